@@ -169,7 +169,7 @@ func geodist(c *Ctx) {
 // distance replies how far two positions are apart in a unit, with four digits behind the point. The error of
 // geohash.About matters only where a fifth digit would be a 5.
 func (c *Ctx) distance(a, b geohash.Point, unit float64) {
-	digits := geohash.About(a, b) / unit * 1e4
+	digits := geohash.ApproxDistance(a, b) / unit * 1e4
 	if math.Abs(digits-math.Floor(digits)-0.5) <= digits*1e-12 {
 		digits = geohash.Distance(a, b) / unit * 1e4
 	}

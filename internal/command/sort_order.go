@@ -111,7 +111,7 @@ func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
 	prefix := s.commonPrefix()
 	for i, r := range s.ranks {
 		if text := s.key(r); text != nil { // nothing is before all texts
-			s.ranks[i].Key = radix.Head(text[prefix:])
+			s.ranks[i].Key = radix.Prefix(text[prefix:])
 		}
 	}
 }

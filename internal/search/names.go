@@ -46,7 +46,7 @@ const indexInterval = 16
 func (d *TermDict) buildSparseIndex() {
 	d.sparseIndex = make([]uint64, (d.Len()+indexInterval-1)/indexInterval)
 	for i := range d.sparseIndex {
-		d.sparseIndex[i] = radix.Head(d.At(i * indexInterval))
+		d.sparseIndex[i] = radix.Prefix(d.At(i * indexInterval))
 	}
 }
 
@@ -84,7 +84,7 @@ func (d *TermDict) Find(term []byte) int {
 
 // lowerBound returns the ordinal of the first term that is not less than text. The dictionary must be sorted.
 func (d *TermDict) lowerBound(text []byte) int {
-	h := radix.Head(text)
+	h := radix.Prefix(text)
 	first, _ := slices.BinarySearch(d.sparseIndex, h)
 	end := first
 	if first < len(d.sparseIndex) && d.sparseIndex[first] == h {
@@ -101,14 +101,14 @@ func (d *TermDict) Add(kind int, text []byte) {
 	d.prefixes = append(d.prefixes, prefixOf(text))
 }
 
-func prefixOf(text []byte) uint16 { return uint16(radix.Head(text) >> 48) }
+func prefixOf(text []byte) uint16 { return uint16(radix.Prefix(text) >> 48) }
 
 // SortedOrdinals returns all ordinals, sorted by term.
 func (d *TermDict) SortedOrdinals() []uint32 {
 	all := make([]radix.Item, d.Len())
 	for i := range all {
 		YieldAt(i)
-		all[i] = radix.Item{Key: radix.Head(d.At(i)), N: i}
+		all[i] = radix.Item{Key: radix.Prefix(d.At(i)), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
 	sorter.SortTexts(all, d.At)

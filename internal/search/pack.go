@@ -353,7 +353,7 @@ func (c *termCursor) moveTo(dict *TermDict, i int) {
 	c.ord, c.term, c.head = i, nil, math.MaxUint64
 	if i < dict.Len() {
 		c.term = dict.At(i)
-		c.head = radix.Head(c.term)
+		c.head = radix.Prefix(c.term)
 	}
 }
 

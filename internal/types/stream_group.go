@@ -49,15 +49,15 @@ func nameAt(a *arena.Arena, r arena.Ref, off int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(p, at)), n)
 }
 
-func groupHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(nameAt(a, r, groupNameAt)) }
+func groupHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(nameAt(a, r, groupNameAt)) }
 
 func consumerHint(a *arena.Arena, r arena.Ref) uint64 {
-	return radix.Head(nameAt(a, r, consumerNameAt))
+	return radix.Prefix(nameAt(a, r, consumerNameAt))
 }
 
 // findName searches t for the block whose name, stored at offset off, equals name.
 func findName(a *arena.Arena, t *tree.Tree, off int, name []byte) (c tree.Cursor, ok bool) {
-	return t.Find(a, radix.Head(name), compareName(off, name))
+	return t.Find(a, radix.Prefix(name), compareName(off, name))
 }
 
 // compareName returns a function that compares name with the name at offset off of a block.

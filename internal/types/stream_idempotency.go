@@ -67,9 +67,9 @@ func producerAt(a *arena.Arena, r arena.Ref) *producerBlock   { return (*produce
 func recordAt(a *arena.Arena, r arena.Ref) *recordBlock       { return (*recordBlock)(a.Ptr(r)) }
 
 func producerHint(a *arena.Arena, r arena.Ref) uint64 {
-	return radix.Head(nameAt(a, r, producerNameAt))
+	return radix.Prefix(nameAt(a, r, producerNameAt))
 }
-func recordHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(nameAt(a, r, recordIIDAt)) }
+func recordHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(nameAt(a, r, recordIIDAt)) }
 
 // insertNamed inserts block r, whose name is at offset off, into a tree that is ordered by name.
 func insertNamed(a *arena.Arena, t *tree.Tree, off int, r arena.Ref, hint tree.Hint) {

@@ -224,7 +224,7 @@ func (s VectorSet) replace(p table.Probe, name, attributes []byte, n hnsw.Node) 
 		s.attributes++
 	}
 	r := newElement(s.a, name, attributes, n)
-	at, _ := s.names.Find(s.a, radix.Head(name), compareElementName(name))
+	at, _ := s.names.Find(s.a, radix.Prefix(name), compareElementName(name))
 	s.names.Replace(s.a, &at, r, elementHint)
 	p.Replace(r)
 	s.setElement(s.a, n, r)
@@ -257,7 +257,7 @@ func (s VectorSet) Remove(name []byte) bool {
 		s.attributes--
 	}
 	s.table().Delete(s.a, hashField(name), p, hashPair)
-	at, _ := s.names.Find(s.a, radix.Head(name), compareElementName(name))
+	at, _ := s.names.Find(s.a, radix.Prefix(name), compareElementName(name))
 	s.names.Delete(s.a, &at, elementHint)
 	s.drop(n)
 	s.searches.free(s.a, r)
@@ -362,7 +362,7 @@ func (s VectorSet) Rank(name []byte, inclusive bool) int {
 	if inclusive {
 		seek = s.names.SeekGT
 	}
-	at := seek(s.a, radix.Head(name), compareElementName(name))
+	at := seek(s.a, radix.Prefix(name), compareElementName(name))
 	return s.names.Index(s.a, &at)
 }
 
@@ -375,7 +375,7 @@ func compareElementName(name []byte) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return bytes.Compare(name, pairAt(a, r).field()) }
 }
 
-func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Head(pairAt(a, r).field()) }
+func elementHint(a *arena.Arena, r arena.Ref) uint64 { return radix.Prefix(pairAt(a, r).field()) }
 
 // maxColumns is the maximum number of cached filter columns per set.
 const maxColumns = 16

@@ -154,7 +154,7 @@ func (l *elementLoader) readElement(n hnsw.Node) error {
 	}
 	s := l.into
 	r, sum := newElement(s.a, name, attributes, n), hashField(name)
-	l.order, l.sums = append(l.order, radix.Item{Key: radix.Head(name), N: int(r)}), append(l.sums, sum)
+	l.order, l.sums = append(l.order, radix.Item{Key: radix.Prefix(name), N: int(r)}), append(l.sums, sum)
 	if arena.CanPeek { // prefetch the name's bucket for flush
 		prefetch.Line(s.table().BucketLine(s.a, sum))
 	}

@@ -1,19 +1,19 @@
 // Package budget bounds what one command may consume: the size of its reply, its memory, its recursion depth and the
-// number of steps it takes. JSON, search, vector-set and sketch commands use it, because a short request of theirs can
-// multiply its input: a JSONPath with unions, an indentation string, a chain of APPLY steps.
+// number of steps it takes. JSON, search, vector-set and sketch commands use it, because a short request can amplify
+// their work: a JSONPath with unions, an indentation string, a chain of APPLY steps.
 //
-// A command gets a Budget, passes it to the code that does the work, and that code charges it before it works or
-// allocates. The first charge that does not fit exceeds the budget for good: all later charges fail, so loops and
-// recursions unwind without passing errors around, and the command replies with Err. A command that writes must make
-// all its charges before it changes anything.
+// A command gets a Budget and passes it to the code that does the work, which charges the budget before it works or
+// allocates. Once a charge fails, all later charges fail too. Loops and recursions can therefore unwind without passing
+// errors around, and the command replies with Err. A write command must make all its charges before it changes
+// anything.
 //
-// Work that is proportional to the data is legitimate however large the data is. So callers raise the limits in
-// proportion to what a command reads (AllowInput), and only work that grows faster than that runs out.
+// Work that is proportional to the data is legitimate however large the data is. Callers therefore raise the limits in
+// proportion to what a command reads (AllowInput), so that only superlinear work exceeds them.
 //
 // Steps are counted, not timed, so that the same command on the same data always has the same outcome.
 //
-// A nil *Budget has no limits. Commands from a master or from the append-only file run with it: they have been accepted
-// once, perhaps under another configuration, and refusing them would lose data.
+// A nil *Budget has no limits. Commands from a master or from the append-only file run with a nil budget: they have
+// already been accepted once, perhaps under another configuration, and refusing them would lose data.
 //
 // docs/limits.md describes the limits for operators.
 package budget
@@ -33,12 +33,12 @@ var (
 	ErrDepth = errors.New("ERR recursion limit exceeded")
 )
 
-// Budget is what a command may still consume. It must not be used by several goroutines at once.
+// Budget tracks the resources that a command may still consume. It is not safe for concurrent use.
 type Budget struct {
-	output int // limit of the reply that no input raises
-	memory int // limit of the allocated bytes, and separately of the reply
+	output int // hard limit on the reply size, independent of the input
+	memory int // limit on the allocated bytes and, separately, on the reply size
 	used   int // allocated bytes
-	steps  int // that are left
+	steps  int // remaining steps
 	depth  int
 	err    error
 }
@@ -51,7 +51,7 @@ func (b *Budget) Err() error {
 	return b.err
 }
 
-// check exceeds the budget with err unless fits is true, and reports whether the budget still holds.
+// check marks the budget as exceeded with err unless fits is true, and reports whether the budget still holds.
 func (b *Budget) check(fits bool, err error) bool {
 	if !fits && b.err == nil {
 		b.err = err
@@ -81,7 +81,7 @@ func (b *Budget) Alloc(n int) bool {
 	return b.check(b.used <= b.memory, ErrMemory)
 }
 
-// Free gives back n bytes that Alloc has charged.
+// Free refunds n bytes that Alloc has charged.
 func (b *Budget) Free(n int) {
 	if b != nil {
 		b.used -= n
@@ -91,7 +91,7 @@ func (b *Budget) Free(n int) {
 // Memory returns the bytes that are charged, and their limit. b must not be nil.
 func (b *Budget) Memory() (used, limit int) { return b.used, b.memory }
 
-// TreeBytes returns about how much memory the syntax tree of a text of n bytes takes at most.
+// TreeBytes returns an estimated upper bound on the memory of the syntax tree for n bytes of source text.
 func TreeBytes(n int) int { return Product(n, treeBytesPerByte) }
 
 // Parse checks that there is memory for the syntax tree of a text of n bytes, and reports whether the budget still
@@ -110,7 +110,7 @@ func (b *Budget) MaxReply() int {
 	return min(b.output, b.memory)
 }
 
-// Reply checks that a reply of size bytes in all fits, and reports whether the budget still holds.
+// Reply checks that a reply with a total of size bytes fits, and reports whether the budget still holds.
 func (b *Budget) Reply(size int) bool { return b == nil || b.check(size <= b.MaxReply(), ErrReply) }
 
 // Enter charges one level of recursion and reports whether the budget still holds. If it does, the caller must call
@@ -143,7 +143,7 @@ func (b *Budget) AllowSteps(n int) {
 	}
 }
 
-// AllowMemory raises the limit of memory by n bytes. That of the reply rises too, up to the output buffer limit.
+// AllowMemory raises the memory limit by n bytes. The reply limit rises too, up to the output buffer limit.
 func (b *Budget) AllowMemory(n int) {
 	if b != nil {
 		b.memory = sum(b.memory, n)

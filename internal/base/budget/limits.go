@@ -4,55 +4,55 @@ import "math"
 
 // Limits of evaluation.
 const (
-	baseSteps = 1 << 22 // that every command has
-	// StepsPerByte is how many more steps a command has for each byte of a value that it reads.
+	baseSteps = 1 << 22 // steps that every command may take
+	// StepsPerByte is the number of additional steps allowed for each byte of a value that the command reads.
 	StepsPerByte = 16
-	// StepsPerItem is how many more steps it has for each document, row or element that it goes through.
+	// StepsPerItem is the number of additional steps allowed for each document, row or element that it processes.
 	StepsPerItem = 1024
 
-	minMemory     = 32 << 20  // however small maxmemory is: a server that is full must still answer
+	minMemory     = 32 << 20  // applies however small maxmemory is, because a full server must still answer
 	fixedMemory   = 512 << 20 // the default of proto-max-bulk-len
 	minOutput     = 64 << 10  // replies that fit the static buffer do not count against client-output-buffer-limit
 	memoryPerByte = 4         // the text of a value may be longer than the value
 
-	// maxDepth lets a path descend through the deepest JSON document several times, on some tens of megabytes of stack.
+	// maxDepth lets a path descend through the deepest JSON document several times, using tens of megabytes of stack.
 	maxDepth = 50_000
 
 	bytesPerStep     = 32
 	treeBytesPerByte = 64
 )
 
-// Limits of syntax. They do not depend on the configuration, so that what one server has parsed, such as the
-// definition of an index, can be parsed by its replicas and after a restart.
+// Limits of syntax. They do not depend on the configuration, so that anything one server has accepted, such as an index
+// definition, can also be parsed by its replicas and after a restart.
 const (
-	// MaxPathFilters is how deep the filters and parentheses of a JSONPath may be nested.
+	// MaxPathFilters is the maximum nesting depth of filters and parentheses in a JSONPath.
 	MaxPathFilters = 1000
-	// MaxPathNesting is the same for a JSONPath with calculations or functions.
+	// MaxPathNesting is the maximum nesting depth of a JSONPath with arithmetic or functions.
 	MaxPathNesting = 128
-	// MaxQueryNesting is how deep a search query may be nested.
+	// MaxQueryNesting is the maximum nesting depth of a search query.
 	MaxQueryNesting = 250
-	// MaxQueryParts is how many terms and operators a search query may have.
-	MaxQueryParts = 1_000_000
-	// MaxQueryExpansion is how many bytes a search query may gain by using parameters more than once.
+	// MaxQueryNodes is the maximum number of terms and operators in a search query.
+	MaxQueryNodes = 1_000_000
+	// MaxQueryExpansion is the maximum number of bytes by which repeated parameters may expand a search query.
 	MaxQueryExpansion = 32 << 20
-	// MaxExpressionNesting is how deep an expression of APPLY or FILTER may be nested.
+	// MaxExpressionNesting is the maximum nesting depth of an APPLY or FILTER expression.
 	MaxExpressionNesting = 200
-	// MaxParts is how many operands such an expression may have, how many fields RETURN may name, and how many steps,
-	// fields and reducers an aggregation may have in all.
-	MaxParts = 10_000
-	// MaxText is the length of the longest text that the function format of an expression may return.
+	// MaxElements limits the number of operands in such an expression, the number of fields in RETURN, and the total
+	// number of steps, fields and reducers in an aggregation.
+	MaxElements = 10_000
+	// MaxText is the maximum length of the result of the expression function format.
 	MaxText = 1 << 20
 )
 
-// Settings are the parameters of the server from which the limits follow, in bytes.
+// Settings holds the configuration parameters from which the limits are derived, in bytes.
 type Settings struct {
-	MaxMemory    uint64 // maxmemory; 0: none
+	MaxMemory    uint64 // maxmemory; 0 means no limit
 	MaxBulkLen   uint64 // proto-max-bulk-len
-	OutputBuffer uint64 // the hard client-output-buffer-limit of normal clients; 0: none
+	OutputBuffer uint64 // hard client-output-buffer-limit of normal clients; 0 means no limit
 }
 
-// New returns the budget of one command. Its memory is proto-max-bulk-len, which also bounds what SETRANGE or LCS may
-// allocate. With maxmemory it is no more than that, and no less than a quarter of it.
+// New returns the budget of one command. Its memory limit is proto-max-bulk-len, which also bounds what SETRANGE or LCS
+// may allocate. If maxmemory is set, the limit is clamped to between a quarter of maxmemory and maxmemory.
 func New(s Settings) Budget {
 	memory := s.MaxBulkLen
 	if s.MaxMemory != 0 {

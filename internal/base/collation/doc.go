@@ -1,17 +1,17 @@
-// Package collation orders texts as a locale does, where "a" comes before "B" and "é" before "f".
+// Package collation implements locale-aware string comparison, in which "a" sorts before "B" and "é" before "f".
 //
-// The order is that of the C library's strcoll, because it comes from the same tables. localedef has compiled them on
-// this machine, in glibc's format, which has been the same since 2005. In the Unicode tables of golang.org/x/text
-// punctuation counts before letters do; here it counts last. Where the locale is not installed, texts are ordered by
-// their bytes, as the C library does it too.
+// The order matches glibc's strcoll, because the package reads the same LC_COLLATE tables, as compiled by localedef on
+// this machine. Their format has been stable since 2005. golang.org/x/text would give a different order, because it
+// weighs punctuation before letters rather than last. If the locale is not installed, strings are compared bytewise, as
+// in the C library.
 //
-// A text becomes a key, and keys are compared by their bytes. A locale cuts the text into elements, mostly characters,
-// and gives each element one weight per pass:
+// Like strxfrm, the package converts a string to a sort key, and keys are compared bytewise. A locale splits the string
+// into collation elements, usually single characters, and gives each element one weight per pass (comparison level):
 //
 //	pass  1 letters   2 accents   3 case   4 punctuation
-//	"é"   e           acute       small    é
+//	"é"   e           acute       lower    é
 //
-// The key has the weights of all elements for the first pass, then those for the second, and so on. So case matters
-// only where letters and accents are the same. A pass may ignore an element; it may read weights backwards, as
-// French does with accents; and it may also compare where elements stand among ignored ones.
+// The key holds the weights of all elements for the first pass, then for the second, and so on. Case thus matters only
+// if letters and accents are equal. A pass may ignore an element, may read the weights backward (as French does for
+// accents), and may compare the positions of elements among ignored ones.
 package collation

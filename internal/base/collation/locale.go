@@ -14,20 +14,19 @@ import (
 // localesDir is where the C library looks for compiled locales.
 const localesDir = "/usr/lib/locale"
 
-// FromEnvironment is the order of the locale that the environment names: by LC_ALL, else LC_COLLATE, else LANG. It
-// is nil if texts are ordered by their bytes: in the locales C and POSIX, in C.UTF-8, and if the locale is not
-// installed.
+// FromEnvironment returns the order of the locale named by LC_ALL, LC_COLLATE or LANG, in that precedence. It returns
+// nil for bytewise order, which applies to the locales C, POSIX and C.UTF-8, and to locales that are not installed.
 func FromEnvironment() *Order {
 	for _, variable := range []string{"LC_ALL", "LC_COLLATE", "LANG"} {
 		if name := os.Getenv(variable); name != "" {
-			o, _ := Load(name) // the C library does not say either why it has not found a locale
+			o, _ := Load(name) // like the C library, ignore the reason for a failure
 			return o
 		}
 	}
 	return nil
 }
 
-// Load returns the order of a locale, such as en_US.UTF-8, nil if texts are ordered by their bytes.
+// Load returns the order of a locale such as en_US.UTF-8, or nil if the locale uses bytewise order.
 func Load(locale string) (*Order, error) {
 	if locale == "C" || locale == "POSIX" {
 		return nil, nil
@@ -53,7 +52,7 @@ func Load(locale string) (*Order, error) {
 	return nil, fmt.Errorf("locale %q: not installed", locale)
 }
 
-// normalized is the name with its character set as compiled locales write it: utf8 for UTF-8.
+// normalized returns the locale name with its character set spelled as in compiled locales, such as utf8 for UTF-8.
 func normalized(locale string) string {
 	language, rest, _ := strings.Cut(locale, ".")
 	charset, modifier, modified := strings.Cut(rest, "@")
@@ -87,7 +86,7 @@ const collate = 3
 
 var errFormat = errors.New("not in the format of glibc's locales")
 
-// fromArchive returns the rules for ordering texts of a locale from the file in which localedef collects locales.
+// fromArchive returns the LC_COLLATE data of a locale from a glibc locale archive.
 func fromArchive(path, name string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -109,23 +108,23 @@ func fromArchive(path, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Of each name there are its hash, where it stands, and where the places of its categories are.
+	// Each table entry holds a hash, the offset of the name, and the offset of the locale's category records.
 	table := read(word(head[8:]), 12*word(head[16:]))
 	namesAt := word(head[20:])
 	names := read(namesAt, word(head[24:]))
 	for ; err == nil && len(table) > 0; table = table[12:] {
-		at, places := word(table[4:]), word(table[8:])
-		if at >= namesAt && bytes.HasPrefix(names[at-namesAt:], append([]byte(name), 0)) && places != 0 {
-			place := read(places+4+8*collate, 8)
-			return read(word(place), word(place[4:])), err
+		at, records := word(table[4:]), word(table[8:])
+		if at >= namesAt && bytes.HasPrefix(names[at-namesAt:], append([]byte(name), 0)) && records != 0 {
+			record := read(records+4+8*collate, 8)
+			return read(word(record), word(record[4:])), err
 		}
 	}
 	return nil, errors.Join(err, io.EOF)
 }
 
-// parse reads a compiled LC_COLLATE: a magic number, the number of its tables, and the place of each.
+// parse parses a compiled LC_COLLATE file, which starts with a magic number, the number of tables, and their offsets.
 func parse(data []byte) (*Order, error) {
-	const tables = 6 // those needed here; more follow
+	const tables = 6 // the file has more tables, which are not needed
 	word := func(at int) int { return int(binary.NativeEndian.Uint32(data[at:])) }
 	if len(data) < 8+4*(tables+1) || word(0) != 0x20051014^collate {
 		return nil, errFormat

@@ -13,12 +13,12 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// words are texts as people store them, where accents, case, punctuation, digits and scripts decide the order.
+// words holds realistic strings whose order depends on accents, case, punctuation, digits and scripts.
 var words = strings.Fields(`the The THE resume résumé Résumé cote côte coté côté O'Neill ONeill O-Neill Straße strasse
 	Ångström zebra Zebra ch chocolate co-op coop coöp item9 item10 item-10 item_10 user:1000 user:999 User:1000 foo.bar
 	foo-bar foobar FOO Łódź lodz 東京 京都 東京10 한국 สวัสดี Привет привет Ёлка ελληνικά €5 $5 5% 1,000 1.000 #tag @home a/b [x] 😀`)
 
-// randomTexts are sentences, variations of them, and bytes that are no text at all.
+// randomTexts returns sentences, variations of them, and arbitrary bytes.
 func randomTexts(r *rand.Rand, n int) (texts []string) {
 	for range n {
 		var b strings.Builder
@@ -42,8 +42,8 @@ func randomTexts(r *rand.Rand, n int) (texts []string) {
 	return texts
 }
 
-// TestOrderOracle compares the order of random texts with that of SORT. The locales are one that reads accents
-// backwards, one that takes "ch" as a letter, and one whose characters are single bytes.
+// TestOrderOracle compares the order of random texts with Redis's SORT, in a locale with backward accents, one in which
+// "ch" is a letter, and one with a single-byte character set.
 func TestOrderOracle(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -75,7 +75,7 @@ func TestOrderOracle(t *testing.T) {
 	}
 }
 
-// TestArchive: a locale is the same in the file where localedef collects them.
+// TestArchive checks that a locale loads identically from a locale archive.
 func TestArchive(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.MkdirAll(dir+localesDir, 0o700); err != nil {

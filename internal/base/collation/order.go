@@ -5,36 +5,36 @@ import (
 	"encoding/binary"
 )
 
-// Order is the order of texts in a locale; nil is the order of their bytes. It never changes, so any goroutine may use
-// it at any time.
+// Order is the collation order of a locale. A nil *Order is bytewise order. An Order is immutable and safe for
+// concurrent use.
 type Order struct {
 	passes int
-	rules  []byte // for each set of rules one of the constants below per pass
+	rules  []byte // for each rule set, one byte of rule flags per pass
 
-	// Elements are found by their first byte in first, 256 numbers. One that is not negative is the element.
-	// Otherwise its negative is the place in more where the list of all elements with this first byte begins.
+	// first maps the first byte of an element to an int32. A non-negative value is the element itself. A negative value
+	// is the negated offset in more of the list of elements that start with this byte.
 	first    []byte
 	more     []byte
-	indirect []byte // elements of which more names only the first and the last
-	weights  []byte // per pass a length and as many bytes
+	indirect []byte // elements of the ranges in more
+	weights  []byte // for each element and pass, a length followed by that many bytes
 }
 
-// What a rule says, as bits.
+// Rule flags.
 const (
 	ruleBackward = 2 // elements are read from the last to the first
-	rulePosition = 4 // ignored elements between the others count
+	rulePosition = 4 // the positions of ignored elements are significant
 )
 
-// element is a part of a text that has weights: a character, or several that count as one.
+// element is a collation element: one character, or several that sort as one.
 type element struct {
-	weights int   // place in Order.weights of what the next pass needs
-	rules   uint8 // the set of rules
+	weights int   // offset in Order.weights of the weights for the next pass
+	rules   uint8 // index of the rule set
 }
 
 func number(table []byte, i int) int32 { return int32(binary.NativeEndian.Uint32(table[4*i:])) }
 
-// AppendKey appends the key of text up to its first byte of zero, where texts of C end. The order of keys by their
-// bytes is that of the texts.
+// AppendKey appends the sort key of text to key. As in C, text ends at its first zero byte. The bytewise order of keys
+// is the collation order of their texts.
 func (o *Order) AppendKey(key, text []byte) []byte {
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		text = text[:i]
@@ -43,29 +43,29 @@ func (o *Order) AppendKey(key, text []byte) []byte {
 		return append(key, text...)
 	}
 	if len(text) == 0 {
-		return key // before a text of which everything is ignored
+		return key // sorts before a text in which all elements are ignored
 	}
-	var room [64]element
-	elements := room[:0]
+	var buf [64]element
+	elements := buf[:0]
 	for len(text) > 0 {
 		e, n := o.next(text)
 		elements = append(elements, element{int(e & 0xffffff), uint8(e >> 24)})
 		text = text[n:]
 	}
 	for pass := range o.passes {
-		key = append(o.appendPass(key, elements, pass), 0) // less than all weights: the shorter text comes first
+		key = append(o.appendPass(key, elements, pass), 0) // 0 is below all weights, so a prefix sorts first
 	}
 	return key
 }
 
-// Compare orders two texts as C's strcoll does: it returns a negative number if a comes first, and 0 only if they are
-// the same.
+// Compare compares two texts as strcoll does. It returns a negative number if a sorts first, and 0 only if they are
+// equal.
 func (o *Order) Compare(a, b string) int {
-	var roomA, roomB [256]byte
-	return bytes.Compare(o.AppendKey(roomA[:0], []byte(a)), o.AppendKey(roomB[:0], []byte(b)))
+	var bufA, bufB [256]byte
+	return bytes.Compare(o.AppendKey(bufA[:0], []byte(a)), o.AppendKey(bufB[:0], []byte(b)))
 }
 
-// next is the element with which text begins, and how many bytes it has.
+// next returns the first element of text and its length in bytes.
 func (o *Order) next(text []byte) (e int32, n int) {
 	e = number(o.first, int(text[0]))
 	if e >= 0 {
@@ -73,8 +73,8 @@ func (o *Order) next(text []byte) (e int32, n int) {
 	}
 	text = text[1:]
 	for list := o.more[-e:]; ; {
-		// An entry is a number, a length, and the other bytes of the element. A negative number stands for many
-		// elements, and the other bytes of the first and the last of them follow.
+		// An entry holds a number, a length, and the remaining bytes of the element. A negative number denotes a range
+		// of elements, and is followed by the remaining bytes of the first and the last.
 		e, n = number(list, 0), int(list[4])
 		list = list[5:]
 		size := n
@@ -82,7 +82,7 @@ func (o *Order) next(text []byte) (e int32, n int) {
 			size = 2 * n
 		}
 		if len(text) >= n {
-			if e >= 0 && bytes.Equal(text[:n], list[:n]) { // at last one without other bytes
+			if e >= 0 && bytes.Equal(text[:n], list[:n]) { // the last entry has length 0 and always matches
 				return e, 1 + n
 			}
 			if e < 0 && bytes.Compare(text[:n], list[:n]) >= 0 && bytes.Compare(text[:n], list[n:size]) <= 0 {
@@ -93,7 +93,7 @@ func (o *Order) next(text []byte) (e int32, n int) {
 	}
 }
 
-// distance is to - from, both taken as numbers of as many bytes as from has.
+// distance returns to - from, treating both as big-endian numbers of len(from) bytes.
 func distance(from, to []byte) (d int) {
 	for i := range from {
 		d = d<<8 + int(to[i]) - int(from[i])
@@ -101,7 +101,7 @@ func distance(from, to []byte) (d int) {
 	return d
 }
 
-// appendPass appends the weights that elements have in a pass, and leads the elements to those of the next one.
+// appendPass appends the weights of the elements for one pass, and advances the elements to the next pass.
 func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 	rule := func(i int) byte { return o.rules[int(elements[i].rules)*o.passes+pass] }
 	positions, ignored := rule(0)&rulePosition != 0, 0
@@ -114,14 +114,13 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 			ignored++
 		default:
 			key = appendCount(key, ignored)
-			key = append(append(key, weights...), 1) // also less than all weights
+			key = append(append(key, weights...), 1) // 1 is also below all weights
 			ignored = 0
 		}
 		return len(weights) > 0
 	}
-	// Two peculiarities of strcoll are part of the order. Of elements that are read backwards it leaves out the
-	// last but one, unless the text ends with them. And it believes that the first of them is behind the last
-	// element that had a weight.
+	// Reproduce two quirks of strcoll. In a run of backward elements, it skips the second to last, unless the run ends
+	// the text. It also assumes that the run starts right after the last element that had a weight.
 	first := 0
 	for i := 0; i < len(elements); i++ {
 		end := i
@@ -149,14 +148,14 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 	return key
 }
 
-// weightsAt are the weights of an element in one pass.
+// weightsAt returns the weights of one element for one pass.
 func (o *Order) weightsAt(at int) []byte { return o.weights[at+1:][:o.weights[at]] }
 
-// appendCount appends n so that the smaller of two numbers comes first, and none begins with a byte of zero.
+// appendCount appends n in an order-preserving encoding that does not start with a zero byte.
 func appendCount(key []byte, n int) []byte {
-	const most = 254
-	for ; n >= most; n -= most {
-		key = append(key, most+1)
+	const maxByte = 254
+	for ; n >= maxByte; n -= maxByte {
+		key = append(key, maxByte+1)
 	}
 	return append(key, byte(n+1))
 }

@@ -13,68 +13,68 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process may have a limit of processor time: the CPU limit of a container, or CPUQuota of systemd. The kernel grants
-// it for a tenth of a second at a time. A process that has used it up stands still for the rest of that, with all its
-// threads, and clients wait for up to 90 ms. So the background leaves a part of it to others.
+// A process may have a CPU quota, from a container's CPU limit or systemd's CPUQuota. The kernel grants the quota in
+// periods of 100 ms. Once the process has used it up, all its threads are throttled for the rest of the period, and
+// clients wait for up to 90 ms. Background work therefore throttles itself, to leave part of the quota for commands.
 
 const (
-	longestRest = 10 * time.Millisecond
-	leastWork   = longestRest / 16 // between two rests, however much the others use
-	lookEvery   = time.Second      // the limit may change at any time
+	maxPause     = 10 * time.Millisecond
+	minWork      = maxPause / 16 // minimum work between two pauses, however much CPU other threads use
+	refreshEvery = time.Second   // the quota may change at any time
 )
 
-// allowance keeps the background to its part. Times are since the process began.
+// allowance limits background work to its share of the CPU quota. Times are relative to the start of the process.
 type allowance struct {
-	mu     sync.Mutex    // a leaf; it guards all below
-	limit  float64       // cores that the process may use; 0: all
-	looked time.Duration // when the limit was looked up
+	mu        sync.Mutex    // leaf lock; guards all fields
+	limit     float64       // quota in cores, or 0 if there is none
+	refreshed time.Duration // when the quota was last read
 
-	seen   time.Duration // the last call of rest
-	used   time.Duration // processor time of the process until then
-	debt   time.Duration // processor time that it has used too early; negative after a sleep that was too long
-	rested time.Duration // the end of the last rest
+	sampled     time.Duration // time of the last call of pauseFor
+	used        time.Duration // CPU time of the process at that call
+	debt        time.Duration // CPU time used in excess of the share; negative after oversleeping
+	pausedUntil time.Duration // end of the last pause
 }
 
-var allowed = allowance{looked: -lookEvery}
+var allowed = allowance{refreshed: -refreshEvery}
 
-// Rest sleeps if the process has a limit of processor time, and the background has used up its part. Work in the
-// background that doesn't call Yield calls it instead.
-func Rest() {
-	if rest := allowed.look(time.Since(began)); rest > 0 {
-		time.Sleep(rest)
+// Throttle sleeps if the process has a CPU quota and background work has used up its share. Background work that does
+// not call Yield must call Throttle instead.
+func Throttle() {
+	if d := allowed.pause(time.Since(began)); d > 0 {
+		time.Sleep(d)
 	}
 }
 
-// look returns how long the background has to rest now.
-func (a *allowance) look(now time.Duration) time.Duration {
+// pause returns how long background work must sleep now.
+func (a *allowance) pause(now time.Duration) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if now-a.looked >= lookEvery {
-		a.looked, a.limit = now, limitBelow("/", runtime.NumCPU())
+	if now-a.refreshed >= refreshEvery {
+		a.refreshed, a.limit = now, cgroupLimit("/", runtime.NumCPU())
 	}
 	var used unix.Timespec
 	if a.limit == 0 || unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used) != nil {
 		return 0
 	}
-	return a.rest(now, time.Duration(used.Nano()))
+	return a.pauseFor(now, time.Duration(used.Nano()))
 }
 
-// rest is look for a process that has a limit and has used so much processor time.
-func (a *allowance) rest(now, used time.Duration) time.Duration {
-	part := a.limit * 3 / 4 // the rest is for others who begin to work while the background does
-	a.debt += used - a.used - time.Duration(part*float64(now-a.seen))
-	most := time.Duration(part * float64(longestRest))
-	a.debt = min(max(a.debt, -most), most)
-	a.seen, a.used = now, used
-	if a.debt > 0 && now-a.rested >= leastWork {
-		a.rested = now + time.Duration(float64(a.debt)/part)
+// pauseFor implements pause for a process that has a quota. used is the CPU time of the process so far.
+func (a *allowance) pauseFor(now, used time.Duration) time.Duration {
+	share := a.limit * 3 / 4 // leave a quarter for foreground work that may start at any time
+	a.debt += used - a.used - time.Duration(share*float64(now-a.sampled))
+	maxDebt := time.Duration(share * float64(maxPause))
+	a.debt = min(max(a.debt, -maxDebt), maxDebt)
+	a.sampled, a.used = now, used
+	if a.debt > 0 && now-a.pausedUntil >= minWork {
+		a.pausedUntil = now + time.Duration(float64(a.debt)/share)
 	}
-	return max(a.rested-now, 0) // all goroutines of the background rest together
+	return max(a.pausedUntil-now, 0) // all background goroutines pause together
 }
 
-// limitBelow is how many cores the process may use, going by the files below root; 0 if these are all. The limits of
-// all control groups apply in which the process is.
-func limitBelow(root string, all int) (least float64) {
+// cgroupLimit returns the smallest CPU quota, in cores, of the process's cgroups and their ancestors, reading the files
+// under root. It returns 0 if there is no quota below all, the number of CPUs.
+func cgroupLimit(root string, all int) (lowest float64) {
 	groups, err := os.ReadFile(path.Join(root, "proc/self/cgroup"))
 	if err != nil {
 		return 0
@@ -92,25 +92,25 @@ func limitBelow(root string, all int) (least float64) {
 			mount = path.Join(mount, "cpu")
 		}
 		for group := path.Clean("/" + f[2]); ; group = path.Dir(group) {
-			if n := groupLimit(path.Join(mount, group)); n > 0 && (least == 0 || n < least) {
-				least = n
+			if n := groupLimit(path.Join(mount, group)); n > 0 && (lowest == 0 || n < lowest) {
+				lowest = n
 			}
 			if group == "/" {
 				break
 			}
 		}
 	}
-	if least >= float64(all) {
+	if lowest >= float64(all) {
 		return 0
 	}
-	return least
+	return lowest
 }
 
-// groupLimit is the limit of one control group, in cores, or 0. In a container some groups can't be seen.
+// groupLimit returns the CPU quota of one cgroup in cores, or 0 if it has none or is not visible, as in a container.
 func groupLimit(dir string) float64 {
 	quota, err := os.ReadFile(path.Join(dir, "cpu.max")) // "150000 100000", or "max 100000"
 	if err != nil {
-		first, _ := os.ReadFile(path.Join(dir, "cpu.cfs_quota_us")) // -1: none
+		first, _ := os.ReadFile(path.Join(dir, "cpu.cfs_quota_us")) // -1 means no quota
 		period, _ := os.ReadFile(path.Join(dir, "cpu.cfs_period_us"))
 		quota = append(append(bytes.TrimSpace(first), ' '), period...)
 	}
@@ -118,10 +118,10 @@ func groupLimit(dir string) float64 {
 	if len(f) != 2 {
 		return 0
 	}
-	most, _ := strconv.ParseFloat(f[0], 64) // 0 if it is no number
+	allowed, _ := strconv.ParseFloat(f[0], 64) // 0 for "max"
 	period, _ := strconv.ParseFloat(f[1], 64)
-	if most <= 0 || period <= 0 {
+	if allowed <= 0 || period <= 0 {
 		return 0
 	}
-	return most / period
+	return allowed / period
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The limit is the least of those of all control groups above the process, in both versions of the kernel's files.
+// TestLimit checks that the limit is the smallest quota of all ancestor cgroups, for cgroup v1 and v2.
 func TestLimit(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -51,13 +51,14 @@ func TestLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := limitBelow(root, 4); got != c.want {
+		if got := cgroupLimit(root, 4); got != c.want {
 			t.Errorf("%s: the limit is %v cores, want %v", c.name, got, c.want)
 		}
 	}
 }
 
-// The background leaves a part of the limit to others, and goes on even if these use more than that.
+// TestAllowance checks that background work leaves part of the quota unused, and still progresses if other threads
+// exceed that part.
 func TestAllowance(t *testing.T) {
 	const step = 100 * time.Microsecond
 	for _, c := range []struct{ limit, others, least, most float64 }{
@@ -71,7 +72,7 @@ func TestAllowance(t *testing.T) {
 		for now < time.Second {
 			worked += step
 			now += step
-			now += a.rest(now, worked+time.Duration(c.others*float64(now)))
+			now += a.pauseFor(now, worked+time.Duration(c.others*float64(now)))
 		}
 		if share := float64(worked) / float64(now); share < c.least || share > c.most {
 			t.Errorf("limit %v, others use %v: the background has %.2f of a core, want %v to %v",

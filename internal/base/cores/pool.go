@@ -8,25 +8,25 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// A Pool runs work on threads that give way (see GiveWay), so that an event loop which wakes up gets a core at once,
-// however much work there is. It has no thread while there has been no work for a while.
+// A Pool runs functions on low-priority threads (see LowerPriority), so that an event loop that wakes up gets a core
+// immediately, however much work is queued. Idle threads exit after a timeout.
 type Pool struct {
-	most     int           // threads
-	patience time.Duration // after so long without work a thread ends
+	maxThreads  int           // maximum number of threads
+	idleTimeout time.Duration // idle time after which a thread exits
 
 	mu      sync.Mutex
-	queue   []func()      // work that waits for a thread, the oldest first
-	threads int           // that there are
-	idle    int           // those of them that wait for work, less the signals in wake
-	wake    chan struct{} // a signal for each idle thread that is to look into the queue
+	queue   []func()      // pending work, oldest first
+	threads int           // current number of threads
+	idle    int           // idle threads that have not been signaled
+	wake    chan struct{} // one signal per idle thread that should check the queue
 }
 
-// NewPool makes a pool that runs up to so many functions at the same time.
+// NewPool returns a pool with at most the given number of threads.
 func NewPool(threads int) *Pool {
-	return &Pool{most: threads, patience: 5 * time.Second, wake: make(chan struct{}, threads)}
+	return &Pool{maxThreads: threads, idleTimeout: 5 * time.Second, wake: make(chan struct{}, threads)}
 }
 
-// Go has a function run when those that came before have begun. It never waits.
+// Go queues work for execution, in FIFO order. It never blocks.
 func (p *Pool) Go(work func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,24 +35,24 @@ func (p *Pool) Go(work func()) {
 	case p.idle > 0:
 		p.idle--
 		p.wake <- struct{}{}
-	case p.threads < p.most:
+	case p.threads < p.maxThreads:
 		p.threads++
 		go crash.Guarded(p.serve)()
 	}
 }
 
-// serve is the life of a thread.
+// serve is the main loop of a pool thread.
 func (p *Pool) serve() {
 	addProcs(1)
 	defer addProcs(-1)
-	GiveWay()
-	timer := time.NewTimer(p.patience)
+	LowerPriority()
+	timer := time.NewTimer(p.idleTimeout)
 	for {
 		if work := p.next(); work != nil {
 			work()
 			continue
 		}
-		timer.Reset(p.patience)
+		timer.Reset(p.idleTimeout)
 		select {
 		case <-p.wake:
 		case <-timer.C:
@@ -63,7 +63,7 @@ func (p *Pool) serve() {
 	}
 }
 
-// next takes the oldest work. If there is none, the thread counts as idle.
+// next dequeues the oldest work. If there is none, it counts the thread as idle and returns nil.
 func (p *Pool) next() (work func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -76,7 +76,7 @@ func (p *Pool) next() (work func()) {
 	return work
 }
 
-// retire says whether an idle thread may end. It may not if work has come meanwhile.
+// retire reports whether an idle thread may exit, which it may not if work has arrived meanwhile.
 func (p *Pool) retire() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,15 +90,15 @@ func (p *Pool) retire() bool {
 	}
 }
 
-// procs is how many goroutines may run at the same time; 0 in a process that has not called SetProcs.
+// procs holds the current GOMAXPROCS, or 0 if SetProcs has not been called.
 var procs struct {
 	sync.Mutex
 	n int
 }
 
-// SetProcs sets GOMAXPROCS, and lets pools add one to it for each thread that they have. Without that their threads
-// would take all, and an event loop that wakes up would wait for the end of a search. It is called once, before any
-// pool has a thread, and only by a program that has the process to itself.
+// SetProcs sets GOMAXPROCS, and lets pools raise it by one for each of their threads. Otherwise pool threads could
+// occupy all Ps, and an event loop would have to wait for a search to end. It must be called once, before any pool has
+// a thread, and only by a program that owns the process.
 func SetProcs(n int) {
 	procs.Lock()
 	defer procs.Unlock()

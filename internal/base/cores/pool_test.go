@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// All work is done, never by more threads than the pool may have, also when it comes while threads are about to end.
-// In the end no thread is left.
+// TestPool checks that all work runs, even if it arrives while threads are exiting, that the thread limit holds, and
+// that all threads eventually exit.
 func TestPool(t *testing.T) {
 	const threads = 3
 	p := NewPool(threads)
-	p.patience = 50 * time.Microsecond
+	p.idleTimeout = 50 * time.Microsecond
 	var running atomic.Int32
 	for round := range 500 {
 		var all sync.WaitGroup
@@ -28,7 +28,7 @@ func TestPool(t *testing.T) {
 			})
 		}
 		all.Wait()
-		time.Sleep(time.Duration(round%5) * p.patience / 2)
+		time.Sleep(time.Duration(round%5) * p.idleTimeout / 2)
 	}
 	for left := 1; left != 0; time.Sleep(time.Millisecond) {
 		p.mu.Lock()
@@ -37,8 +37,8 @@ func TestPool(t *testing.T) {
 	}
 }
 
-// As many functions as there are threads run at the same time: each of these waits for the others.
-func TestPoolRunsSideBySide(t *testing.T) {
+// TestPoolRunsConcurrently runs one function per thread, each of which waits for all the others.
+func TestPoolRunsConcurrently(t *testing.T) {
 	const threads = 4
 	p := NewPool(threads)
 	for range 3 {

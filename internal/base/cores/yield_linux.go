@@ -1,4 +1,5 @@
-// Package cores has work in the background leave the processor to others.
+// Package cores schedules background work so that it does not delay the event loops. It provides cooperative yielding,
+// a pool of low-priority threads, and self-throttling under a cgroup CPU quota.
 package cores
 
 import (
@@ -9,46 +10,45 @@ import (
 )
 
 var (
-	began       = time.Now() // the process, about; other times count from here
-	busyUntil   atomic.Int64 // Yield does nothing up to then
-	wantedUntil atomic.Int64 // see Wanted
+	began          = time.Now() // approximate start of the process; other times are relative to it
+	busyUntil      atomic.Int64 // Yield does not yield before this time
+	contendedUntil atomic.Int64 // see Contended
 )
 
-// Yield lets other threads run that wait for the core of this one. Long work in the background calls it between two
-// steps, several times in a millisecond. Without that the system interrupts the work anywhere, also where it holds a
-// lock, and an event loop that wakes up on the same core waits until the work's slice is over, 3 to 4 ms. Where no
-// thread waits, the work goes on at once.
+// Yield gives the core to any other thread that is waiting for it (sched_yield). Long background work calls it between
+// steps, several times per millisecond. Otherwise the kernel would preempt the work at arbitrary points, even while it
+// holds a lock, and an event loop that wakes up on the same core would wait 3 to 4 ms for the time slice to end.
 //
-// Where other processes need all cores, each of them takes a whole slice whenever a thread yields, and the work would
-// hardly go on. So the background goes on without yielding for as long as it has just been kept waiting.
+// If other processes keep all cores busy, each yield loses a whole time slice, and the work would starve. After a
+// yield, Yield therefore does nothing for as long as that yield took.
 //
-// Where the process has a limit of processor time, Yield also keeps to the background's part of it: see Rest.
+// Yield also calls Throttle.
 func Yield() {
-	Rest()
+	Throttle()
 	from := int64(time.Since(began))
 	if from < busyUntil.Load() {
 		return
 	}
-	_, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) // it can't fail
+	_, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) // cannot fail
 	to := int64(time.Since(began))
 	busyUntil.Store(to + to - from)
 	if to-from > int64(longYield) {
-		wantedUntil.Store(to + int64(wantedFor))
+		contendedUntil.Store(to + int64(contendedFor))
 	}
 }
 
 const (
-	longYield = 100 * time.Microsecond // another thread had more to do than to answer a command or two
-	wantedFor = 20 * time.Millisecond
+	longYield    = 100 * time.Microsecond // longer than another thread needs for a command or two
+	contendedFor = 20 * time.Millisecond
 )
 
-// Wanted says whether others have lately had much to do on a core that Yield left to them.
-func Wanted() bool { return int64(time.Since(began)) < wantedUntil.Load() }
+// Contended reports whether other threads have recently used much CPU time during a Yield.
+func Contended() bool { return int64(time.Since(began)) < contendedUntil.Load() }
 
-// GiveWay has the calling goroutine, for the rest of its life, run only as long as no thread of the process wakes up
-// that could use its core. Such a thread else often waits until the goroutine's slice is over. Where all cores are
-// busy, the goroutine gets a tenth of what others get.
-func GiveWay() {
+// LowerPriority locks the calling goroutine to its thread permanently and sets the thread's nice value to 10. Other
+// threads that wake up then preempt it, instead of waiting for its time slice to end. When all cores are busy, it gets
+// a tenth of a normal thread's share.
+func LowerPriority() {
 	runtime.LockOSThread()
-	_ = syscall.Setpriority(syscall.PRIO_PROCESS, syscall.Gettid(), 10) // without it the work is done as well
+	_ = syscall.Setpriority(syscall.PRIO_PROCESS, syscall.Gettid(), 10) // best effort
 }

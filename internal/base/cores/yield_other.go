@@ -1,18 +1,19 @@
 //go:build !linux
 
-// Package cores has work in the background leave the processor to others.
+// Package cores schedules background work so that it does not delay the event loops. It provides cooperative yielding,
+// a pool of low-priority threads, and self-throttling under a cgroup CPU quota.
 package cores
 
 import "runtime"
 
-// Yield lets others run that wait for this core, as far as the runtime can tell.
+// Yield lets other goroutines run.
 func Yield() { runtime.Gosched() }
 
-// Wanted says whether others have lately needed the cores. That is not known here, so it is taken for granted.
-func Wanted() bool { return true }
+// Contended reports whether other threads have recently needed the CPU. This system cannot tell, so it returns true.
+func Contended() bool { return true }
 
-// Rest does nothing here: the system's limits of processor time are not known.
-func Rest() {}
+// Throttle does nothing, because CPU quotas are only detected on Linux.
+func Throttle() {}
 
-// GiveWay has the calling goroutine leave its core to others that wake up, where the system can do that for a thread.
-func GiveWay() {}
+// LowerPriority does nothing, because thread priorities are only set on Linux.
+func LowerPriority() {}

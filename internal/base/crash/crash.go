@@ -1,9 +1,9 @@
-// Package crash decides what becomes of a panic.
+// Package crash turns panics into crash reports.
 //
 // Go has no process-wide panic handler: a panic that a goroutine does not recover ends the process with a bare stack
-// trace. So every goroutine of the server defers [Guard] first, which passes the panic to the [Reporter] of the
-// process. Code that works on one key or index defers [GuardKey] or [GuardIndex] as well, so that the report names it.
-// Package archtest checks that no goroutine lacks its guard.
+// trace. Every goroutine of the server therefore defers [Guard] first, which passes the panic to the [Reporter] of the
+// process. Code that works on one key or index also defers [GuardKey] or [GuardIndex], so that the report names the key
+// or index. Package archtest checks that every goroutine has a guard.
 //
 // Code that maintains derived data, which can be discarded and rebuilt, uses [Catch] instead and keeps the process
 // alive.
@@ -18,7 +18,7 @@ import (
 // Panic is a recovered panic.
 type Panic struct {
 	Reason any    // the argument of panic
-	Stack  []byte // of the goroutine, at the point of the panic
+	Stack  []byte // stack trace at the point of the panic
 	Key    []byte // the key that the goroutine was working on; nil if unknown
 	Index  string // the search index that it was working on; "" if unknown
 }

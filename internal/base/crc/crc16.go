@@ -2,7 +2,7 @@ package crc
 
 import "bytes"
 
-// Slots is the number of slots that a cluster's keys are spread over.
+// Slots is the number of hash slots in a cluster.
 const Slots = 1 << 14
 
 // xmodem16 is the polynomial without its leading term, most significant bit first.
@@ -39,9 +39,8 @@ func CRC16(b []byte) uint16 {
 	return crc
 }
 
-// Slot returns the cluster slot of key, 0 to 16383. If key has a hash tag, a part
-// between the first '{' and the first '}' after it that is not empty, only that counts:
-// so keys can be made to share a slot.
+// Slot returns the hash slot of key, from 0 to 16383. If key has a hash tag, which is a non-empty substring between the
+// first '{' and the next '}', only the tag is hashed.
 func Slot(key []byte) int {
 	if open := bytes.IndexByte(key, '{'); open >= 0 {
 		if size := bytes.IndexByte(key[open+1:], '}'); size > 0 {

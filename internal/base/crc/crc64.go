@@ -25,39 +25,39 @@ var table64 = func() (t [8][256]uint64) {
 	return t
 }()
 
-// Zeros64 continues the checksum crc over n bytes of 0, in the time of a thousand however many they are. With it a
-// checksum follows a change far before the end: CRC64 of two texts that differ in their first bytes only differs by
-// Zeros64 of what CRC64 of these bytes differs by.
+// Zeros64 extends the checksum crc over n zero bytes in O(log n) time, like zlib's crc32_combine. It allows a checksum
+// to be patched: if two inputs differ only in their first bytes, the XOR of their checksums is Zeros64 of the XOR of
+// the checksums of these bytes.
 func Zeros64(crc uint64, n int64) uint64 {
-	var m [64]uint64 // what a byte of 0 makes of each bit of a checksum: CRC64 is linear, so that says all
+	var m [64]uint64 // GF(2) matrix of the linear map that appends one zero byte
 	for i := range m {
 		m[i] = CRC64(1<<i, []byte{0})
 	}
 	for ; n > 0; n >>= 1 {
 		if n&1 != 0 {
-			crc = times(&m, crc)
+			crc = multiply(&m, crc)
 		}
 		twice := m
 		for i, column := range m {
-			twice[i] = times(&m, column)
+			twice[i] = multiply(&m, column)
 		}
 		m = twice
 	}
 	return crc
 }
 
-// times is the sum of those columns of m whose bits are in crc.
-func times(m *[64]uint64, crc uint64) (sum uint64) {
+// multiply multiplies the GF(2) matrix m by the bit vector crc.
+func multiply(m *[64]uint64, crc uint64) (sum uint64) {
 	for ; crc != 0; crc &= crc - 1 {
 		sum ^= m[bits.TrailingZeros64(crc)]
 	}
 	return sum
 }
 
-// CRC64 continues the checksum crc, which is 0 at the start, over b.
-func CRC64(crc uint64, b []byte) uint64 { return byTables(shorten(crc, b)) }
+// CRC64 updates the checksum crc with b. The initial checksum is 0.
+func CRC64(crc uint64, b []byte) uint64 { return updateByTables(updateFolded(crc, b)) }
 
-func byTables(crc uint64, b []byte) uint64 {
+func updateByTables(crc uint64, b []byte) uint64 {
 	t := &table64
 	for len(b) >= 8 {
 		crc ^= binary.LittleEndian.Uint64(b)

@@ -7,17 +7,17 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// foldFrom is how many bytes are worth folding.
+// foldFrom is the minimum input length at which folding pays off.
 const foldFrom = 4 * foldSize
 
-// foldSize is how many bytes fold takes in each step.
+// foldSize is the number of bytes that fold consumes per step.
 const foldSize = 64
 
-// foldFactors move the two halves of 16 bytes on by foldSize bytes. The product of two words in reflected order is one
-// bit short, which the powers make up for.
+// foldFactors advance the two halves of a 16-byte lane by foldSize bytes. The exponents are reduced by 1, because the
+// product of two bit-reflected words is shifted by one bit.
 var foldFactors = [2]uint64{powerOfX(8*foldSize + 64 - 1), powerOfX(8*foldSize - 1)}
 
-// powerOfX is x to the n, modulo the polynomial, least significant bit first.
+// powerOfX returns x^n modulo the polynomial, least significant bit first.
 func powerOfX(n int) uint64 {
 	power, poly := uint64(1)<<63, bits.Reverse64(jones64)
 	for range n {
@@ -26,10 +26,10 @@ func powerOfX(n int) uint64 {
 	return power
 }
 
-// shorten continues the checksum over as much of b as the processor can do faster than tables, and returns the rest.
-// It multiplies without carries, as Intel's paper "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ
-// Instruction" describes.
-func shorten(crc uint64, b []byte) (uint64, []byte) {
+// updateFolded updates the checksum with as much of b as is worth folding, and returns the rest of b. It uses
+// carry-less multiplication, as described in Intel's paper "Fast CRC Computation for Generic Polynomials Using
+// PCLMULQDQ Instruction".
+func updateFolded(crc uint64, b []byte) (uint64, []byte) {
 	if len(b) < foldFrom || !cpu.X86.HasPCLMULQDQ {
 		return crc, b
 	}
@@ -37,11 +37,11 @@ func shorten(crc uint64, b []byte) (uint64, []byte) {
 	short := [foldSize]byte(b)
 	binary.LittleEndian.PutUint64(short[:], crc^binary.LittleEndian.Uint64(b))
 	fold(&short, b[foldSize:whole], &foldFactors)
-	return byTables(0, short[:]), b[whole:]
+	return updateByTables(0, short[:]), b[whole:]
 }
 
-// fold makes short a text whose checksum is that of short followed by b. The length of b is a multiple of foldSize,
-// and not 0.
+// fold replaces short with 64 bytes that have the same checksum as short followed by b. The length of b must be a
+// positive multiple of foldSize.
 //
 //go:noescape
 func fold(short *[foldSize]byte, b []byte, factors *[2]uint64)

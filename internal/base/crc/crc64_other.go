@@ -2,5 +2,5 @@
 
 package crc
 
-// shorten leaves all of b to the tables.
-func shorten(crc uint64, b []byte) (uint64, []byte) { return crc, b }
+// updateFolded returns its arguments unchanged, because folding is implemented only for amd64.
+func updateFolded(crc uint64, b []byte) (uint64, []byte) { return crc, b }

@@ -16,7 +16,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-const check = "123456789" // the text by which catalogues of CRCs tell them apart
+const check = "123456789" // the standard check input of CRC catalogs
 
 func TestCheckValues(t *testing.T) {
 	if got := CRC64(0, []byte(check)); got != 0xe9c6d914c4b8d9ca {
@@ -30,7 +30,7 @@ func TestCheckValues(t *testing.T) {
 	}
 }
 
-// slow16 is the definition: a division, bit by bit.
+// slow16 is the bitwise reference implementation.
 func slow16(b []byte) (crc uint16) {
 	for _, c := range b {
 		crc ^= uint16(c) << 8
@@ -125,7 +125,7 @@ func TestSlotOracle(t *testing.T) {
 	}
 }
 
-// freePort returns a port for the cluster's bus, which has to be told one.
+// freePort returns a port for the cluster bus, which must be configured explicitly.
 func freePort(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

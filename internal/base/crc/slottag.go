@@ -2,8 +2,8 @@ package crc
 
 import "sync"
 
-// SlotTag returns the shortest text of digits and letters that hashes to a slot, one to three bytes. As a hash tag,
-// {text}, it leads a key there.
+// SlotTag returns the shortest alphanumeric string, of one to three bytes, that hashes to slot. Used as a hash tag, it
+// places a key in that slot.
 func SlotTag(slot int) string { return slotTags()[slot] }
 
 var slotTags = sync.OnceValue(func() *[Slots]string {

@@ -1,6 +1,6 @@
-// Package elementary has elementary functions that round as the C library does: to the nearest number, in all but a few
-// cases of a thousand. Those of package math are more often off in the last place, which shows in the results of Lua
-// scripts and in search scores. The functions here calculate in double-double arithmetic.
+// Package elementary provides elementary functions that match the C library: their results are correctly rounded in all
+// but a few cases per thousand. The functions of package math are more often off in the last place, which is visible in
+// the results of Lua scripts and in search scores. This package evaluates series in double-double arithmetic.
 package elementary
 
 import (
@@ -9,7 +9,7 @@ import (
 	dd "vermilion/internal/base/doubledouble"
 )
 
-// Pow is a ^ b.
+// Pow returns a to the power of b.
 func Pow(a, b float64) float64 {
 	switch {
 	case b == 2:
@@ -22,7 +22,7 @@ func Pow(a, b float64) float64 {
 		return math.Pow(a, b)
 	}
 	if whole == b && math.Abs(b) <= 1<<10 {
-		if f := wholePower(a, int(b)); !math.IsInf(f, 0) && !math.IsNaN(f) && math.Abs(f) > 1e-290 {
+		if f := integerPower(a, int(b)); !math.IsInf(f, 0) && !math.IsNaN(f) && math.Abs(f) > 1e-290 {
 			return f
 		}
 	}
@@ -37,8 +37,8 @@ func Pow(a, b float64) float64 {
 	return f
 }
 
-// wholePower is a ^ n with the precision of two float64.
-func wholePower(a float64, n int) float64 {
+// integerPower returns a to the power of n, by repeated squaring in double-double arithmetic.
+func integerPower(a float64, n int) float64 {
 	result, square := dd.Of(1), dd.Of(a)
 	for m := max(n, -n); m > 0; m >>= 1 {
 		if m&1 != 0 {
@@ -55,7 +55,7 @@ func wholePower(a float64, n int) float64 {
 
 var log2 = dd.Float{Hi: math.Ln2, Lo: 2.3190468138462996e-17}
 
-// inverses are 1/n.
+// inverses[n] is 1/n.
 var inverses = func() (list [32]dd.Float) {
 	for n := 1; n < len(list); n++ {
 		list[n] = dd.Of(1).Div(dd.Of(float64(n)))
@@ -63,8 +63,8 @@ var inverses = func() (list [32]dd.Float) {
 	return list
 }()
 
-// logarithm is the natural logarithm of a positive number: that of f * 2^e, with f near 1, is 2 (s + s³/3 + s⁵/5 + ...)
-// + e log 2 for s = (f-1) / (f+1).
+// logarithm returns the natural logarithm of a positive number. For a = f * 2^e with f near 1, and s = (f-1) / (f+1),
+// it computes 2 (s + s³/3 + s⁵/5 + ...) + e log 2.
 func logarithm(a float64) dd.Float {
 	f, e := math.Frexp(a)
 	if f < math.Sqrt2/2 {
@@ -79,7 +79,7 @@ func logarithm(a float64) dd.Float {
 	return sum.Mul(s).Mul(dd.Of(2)).Add(log2.Mul(dd.Of(float64(e))))
 }
 
-// Exp is e ^ x.
+// Exp returns e to the power of x.
 func Exp(x float64) float64 {
 	if !(math.Abs(x) < 700) {
 		return math.Exp(x)
@@ -87,7 +87,7 @@ func Exp(x float64) float64 {
 	return exponential(dd.Of(x))
 }
 
-// Log is the natural logarithm.
+// Log returns the natural logarithm of x.
 func Log(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log(x)
@@ -95,7 +95,7 @@ func Log(x float64) float64 {
 	return logarithm(x).Hi
 }
 
-// Log10 is rounded in the steps of C's library: those of the exponent and of the rest.
+// Log10 returns the decimal logarithm of x. Like the C library, it rounds the exponent and mantissa terms separately.
 func Log10(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log10(x)
@@ -104,13 +104,14 @@ func Log10(x float64) float64 {
 	if exponent > 0 {
 		rest, exponent = 2*rest, exponent-1
 	}
-	const high, low = 3.01029995663611771306e-01, 3.69423907715893078616e-13 // of the decimal logarithm of 2
+	const high, low = 3.01029995663611771306e-01, 3.69423907715893078616e-13 // high + low = log10(2)
 	n := float64(exponent)
 	small := float64(n*low) + float64((1/math.Ln10)*Log(rest))
 	return small + float64(n*high)
 }
 
-// exponential is e ^ p, by the series 1 + r (1 + r/2 (1 + r/3 (...))) for a small r = (p - k log 2) / 16.
+// exponential returns e^p. It reduces the argument to r = (p - k log 2) / 16 and evaluates the Taylor series 1 + r (1 +
+// r/2 (1 + r/3 (...))).
 func exponential(p dd.Float) float64 {
 	k := math.Round(p.Hi / math.Ln2)
 	r := p.Add(log2.Mul(dd.Of(-k))).Mul(dd.Of(1.0 / 16))
@@ -124,8 +125,8 @@ func exponential(p dd.Float) float64 {
 	return math.Ldexp(sum.Hi, int(k))
 }
 
-// sineAndCosine returns the sine and the cosine of x, by their series for the rest of x behind k quarters of a turn; ok
-// is false if x is too large for that.
+// sineAndCosine returns the sine and the cosine of x. It reduces x modulo π/2 and evaluates the Taylor series. ok is
+// false if x is too large for that reduction.
 func sineAndCosine(x float64) (sine, cosine dd.Float, ok bool) {
 	if !(math.Abs(x) < 1e6) {
 		return dd.Float{}, dd.Float{}, false
@@ -169,16 +170,15 @@ func Tan(x float64) float64 {
 	return math.Tan(x)
 }
 
-// The inverse functions are those of package math with what is missing to the value whose sine, cosine or tangent is
-// the argument.
+// The inverse functions refine the result of package math with one step of Newton's method.
 
 // Atan2 returns the arc tangent of y/x, in the quadrant of the point (x, y).
 func Atan2(y, x float64) float64 {
 	angle := math.Atan2(y, x)
 	s, c, _ := sineAndCosine(angle)
-	missing := c.Mul(dd.Of(y)).Add(s.Mul(dd.Of(-x))).Hi / (x*c.Hi + y*s.Hi)
-	if math.Abs(missing) < 1e-10 { // or it is none: there are infinite arguments, and zeros
-		return angle + missing
+	correction := c.Mul(dd.Of(y)).Add(s.Mul(dd.Of(-x))).Hi / (x*c.Hi + y*s.Hi)
+	if math.Abs(correction) < 1e-10 { // false for NaN, which infinite or zero arguments produce
+		return angle + correction
 	}
 	return angle
 }

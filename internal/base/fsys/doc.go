@@ -1,23 +1,22 @@
-// Package fsys is the seam between what is written to disk and the disk.
+// Package fsys is a file system abstraction, like pebble's vfs, that lets tests inject faults and simulate crashes.
 //
 //	persist/rdb, persist/aof, ...   write through an FS
 //	        |
 //	      fsys.FS
 //	     /       \
-//	  fsys.OS   faulty.FS           the system's files; files in memory that fail, tear and forget
+//	  fsys.OS   faulty.FS           real files; in-memory files with errors, torn writes and data loss
 //
-// # What a caller may rely on
+// # Durability guarantees
 //
-// Written bytes and changed names are visible to every process at once, but a crash of the machine may undo them:
+// Writes and directory changes are immediately visible to all processes, but a machine crash may undo them:
 //
-//   - The content of a file is durable after its Sync, up to where it was written when Sync began.
-//   - A name (created, renamed or removed) is durable after SyncDir of the directory that holds it. Sync of a file
-//     says nothing about its name, SyncDir nothing about the content behind the names.
-//   - A rename is atomic: after a crash the new name stands for either the file it stood for before or the renamed
-//     one, never for a part or for nothing.
+//   - File contents are durable after Sync, up to the data written when Sync began.
+//   - Creating, renaming or removing a file is durable after SyncDir of its directory. Sync does not make the name
+//     durable, and SyncDir does not make the contents durable.
+//   - Rename is atomic: after a crash, the new name refers to either its previous file or the renamed file.
 //
-// So a file is replaced in five steps: write a temporary file, Sync it, Close it, Rename it, SyncDir.
+// Replacing a file safely therefore takes five steps: write a temporary file, Sync, Close, Rename, SyncDir.
 //
-// Errors are those of package os (*fs.PathError, *os.LinkError), which errors.Is and errors.As see through; ENOSPC is
-// syscall.ENOSPC.
+// Errors have the same types as in package os (*fs.PathError, *os.LinkError) and work with errors.Is and errors.As. A
+// full disk is syscall.ENOSPC.
 package fsys

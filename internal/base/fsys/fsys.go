@@ -9,12 +9,12 @@ import (
 	"syscall"
 )
 
-// FS is a file system. All methods may be called from any goroutine. Names are the system's paths.
+// FS is a file system. Its methods are safe for concurrent use. Names are operating system paths.
 type FS interface {
 	// OpenFile opens a file as os.OpenFile does; flag is a combination of os.O_RDONLY, O_WRONLY, O_RDWR, O_APPEND,
 	// O_CREATE, O_EXCL and O_TRUNC.
 	OpenFile(name string, flag int, perm fs.FileMode) (File, error)
-	// Rename gives a file another name and replaces the file that had it.
+	// Rename renames a file, replacing any existing file with the new name.
 	Rename(oldname, newname string) error
 	// Remove removes a file or an empty directory.
 	Remove(name string) error
@@ -26,30 +26,31 @@ type FS interface {
 	Stat(name string) (fs.FileInfo, error)
 	// Truncate changes a file's size.
 	Truncate(name string, size int64) error
-	// SyncDir makes the names in a directory durable. It does nothing on systems where a directory can't be synced.
+	// SyncDir makes the entries of a directory durable. It does nothing on systems that cannot sync directories.
 	SyncDir(name string) error
 }
 
-// File is an open file. It serves one goroutine, but for Sync, which may run beside the other methods except Close.
+// File is an open file. It is not safe for concurrent use, except that Sync may run concurrently with any method but
+// Close.
 type File interface {
 	io.Reader
 	io.ReaderAt
 	io.Writer
 	io.Seeker
 	io.Closer
-	// Sync makes the file's content durable, with what is needed to read it back (its size, not its times).
+	// Sync makes the file's contents and size durable, but not necessarily its timestamps.
 	Sync() error
-	// Truncate changes the file's size, not the position for reading and writing.
+	// Truncate changes the file's size, but not the file offset.
 	Truncate(size int64) error
 	Stat() (fs.FileInfo, error)
 }
 
-// OS is the system's file system.
+// OS is the operating system's file system.
 var OS FS = system{}
 
 type system struct{}
 
-// file adds to os.File the cheaper Sync.
+// file wraps os.File to use fdatasync where it is available.
 type file struct{ *os.File }
 
 func (f file) Sync() error { return syncData(f.File) }
@@ -70,8 +71,8 @@ func (system) Stat(name string) (fs.FileInfo, error)      { return os.Stat(name)
 func (system) Truncate(name string, size int64) error     { return os.Truncate(name, size) }
 func (system) SyncDir(name string) error                  { return syncDir(name) }
 
-// MkdirIfMissing creates a directory unless there is one. That something else has the name is ENOTDIR. A created
-// directory is durable after SyncDir of its parent.
+// MkdirIfMissing creates a directory unless it exists. It returns ENOTDIR if the name belongs to something else. A new
+// directory is durable only after SyncDir of its parent.
 func MkdirIfMissing(fsys FS, name string, perm fs.FileMode) error {
 	err := fsys.Mkdir(name, perm)
 	if err == nil || !errors.Is(err, fs.ErrExist) {
@@ -83,22 +84,22 @@ func MkdirIfMissing(fsys FS, name string, perm fs.FileMode) error {
 	return nil
 }
 
-// IsDir reports whether there is a directory of that name.
+// IsDir reports whether name is a directory.
 func IsDir(fsys FS, name string) bool {
 	info, err := fsys.Stat(name)
 	return err == nil && info.IsDir()
 }
 
-// IsRegular reports whether there is a regular file of that name.
+// IsRegular reports whether name is a regular file.
 func IsRegular(fsys FS, name string) bool {
 	info, err := fsys.Stat(name)
 	return err == nil && info.Mode().IsRegular()
 }
 
-// Overwrite puts content in the place of what an open file has, and syncs it. It is for files that Rename can't
-// replace, because their names are mount points: containers get single files so. A crash in between leaves parts of
-// both, so the caller keeps a whole copy elsewhere until Overwrite has returned. After an error the file has its old
-// content again, if that can still be written.
+// Overwrite replaces the contents of an open file in place, and syncs it. It is for files that Rename cannot replace
+// because they are mount points, such as single files mounted into a container. A crash can leave a mix of old and new
+// contents, so the caller must keep a complete copy elsewhere until Overwrite returns. After an error, Overwrite tries
+// to restore the old contents.
 func Overwrite(f File, content []byte) error {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
@@ -126,11 +127,11 @@ func overwrite(f File, content []byte) error {
 	return f.Sync()
 }
 
-// SyncFile makes the content of a file durable that is not open, or was written by another process.
+// SyncFile syncs a file by name. It is for files that are not open, or that another process has written.
 func SyncFile(fsys FS, name string) error {
 	flag := os.O_RDONLY
 	if runtime.GOOS == "windows" {
-		flag = os.O_RDWR // there only a file open for writing can be synced
+		flag = os.O_RDWR // Windows can only sync files that are open for writing
 	}
 	f, err := fsys.OpenFile(name, flag, 0)
 	if err != nil {

@@ -13,8 +13,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// Both file systems behave the same as long as nothing fails: TestSame runs one list of steps on each and compares
-// what they report.
+// TestSame runs the same steps on the real and the in-memory file system, without faults, and compares the results.
 func TestSame(t *testing.T) {
 	real := steps(fsys.OS, t.TempDir())
 	fake := steps(faulty.New(1), ".")
@@ -28,7 +27,7 @@ func TestSame(t *testing.T) {
 	}
 }
 
-// script is a list of steps being taken, with what they reported.
+// script runs steps and records their results.
 type script struct {
 	f       fsys.FS
 	root    string
@@ -37,7 +36,7 @@ type script struct {
 
 func (s *script) at(name string) string { return filepath.Join(s.root, name) }
 
-// report notes an error by its number's text, which both file systems share.
+// report records an error by its errno text, which is the same for both file systems.
 func (s *script) report(err error) {
 	text := "ok"
 	var no syscall.Errno
@@ -139,7 +138,7 @@ func TestIsRegularIsDir(t *testing.T) {
 	}
 }
 
-// A disk that is full takes nothing from a file that is overwritten.
+// TestOverwrite checks that a full disk does not destroy the old contents.
 func TestOverwrite(t *testing.T) {
 	f := faulty.New(1)
 	file, err := f.OpenFile("a", os.O_RDWR|os.O_CREATE, 0o644)

@@ -2,5 +2,5 @@
 
 package fsys
 
-// Hold does nothing: a file that is open can be neither removed nor replaced here.
+// Hold does nothing, because this system cannot remove or replace an open file.
 func Hold(FS, string) (release func()) { return func() {} }

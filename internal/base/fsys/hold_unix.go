@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// releaseStep is how much of a file is given back at once, and releaseRest the time between two steps. The system needs
-// 0.4 ms for a megabyte that is cached and on disk, and other threads that need the core wait meanwhile.
+// releaseStep is the number of bytes truncated at a time, and releasePause is the delay between steps. The kernel needs
+// 0.4 ms to free a cached megabyte, and other threads on that core wait meanwhile.
 const (
-	releaseStep = 1 << 20
-	releaseRest = time.Millisecond
+	releaseStep  = 1 << 20
+	releasePause = time.Millisecond
 )
 
-// Hold keeps the content of a file while the file is removed or replaced, so that this takes no time however large it
-// is. The function that it returns then gives the room back in small steps, which may take seconds; it leaves a content
-// alone that has another name (a hard link made for a backup). It is called once.
+// Hold keeps a file open, so that removing or replacing it is fast regardless of its size. The returned function, which
+// must be called once, then frees the disk space by truncating the file in small steps, which may take seconds. It does
+// not truncate a file that still has a name, such as a hard link made for a backup.
 func Hold(fsys FS, name string) (release func()) {
 	info, err := fsys.Stat(name)
 	if err != nil || info.Size() <= releaseStep {
@@ -31,17 +31,17 @@ func Hold(fsys FS, name string) (release func()) {
 	return func() {
 		defer f.Close()
 		info, err := f.Stat()
-		if err != nil || !nameless(info) {
+		if err != nil || !isUnlinked(info) {
 			return
 		}
 		for size := info.Size() - releaseStep; size > 0 && f.Truncate(size) == nil; size -= releaseStep {
-			time.Sleep(releaseRest)
+			time.Sleep(releasePause)
 		}
 	}
 }
 
-// nameless reports whether an open file has no name any more.
-func nameless(info fs.FileInfo) bool {
+// isUnlinked reports whether an open file has no remaining links.
+func isUnlinked(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && stat.Nlink == 0
 }

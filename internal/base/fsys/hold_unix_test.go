@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// Only a content without any name is given back.
+// TestHold checks that only a fully unlinked file is truncated.
 func TestHold(t *testing.T) {
 	content := bytes.Repeat([]byte("x"), 3*releaseStep+1)
 	path := filepath.Join(t.TempDir(), "f")
 	for name, test := range map[string]struct {
 		change func() error
-		kept   string // where the content must still be
+		kept   string // path at which the contents must survive
 	}{
 		"removed":               {func() error { return os.Remove(path) }, ""},
 		"removed, still linked": {func() error { _ = os.Link(path, path+"2"); return os.Remove(path) }, path + "2"},

@@ -10,6 +10,6 @@ import (
 func inheritOwner(f *os.File, old os.FileInfo) {
 	stat, ok := old.Sys().(*syscall.Stat_t)
 	if ok && f.Chown(int(stat.Uid), int(stat.Gid)) != nil {
-		_ = f.Chown(-1, int(stat.Gid)) // members of a group may give files to it
+		_ = f.Chown(-1, int(stat.Gid)) // an unprivileged member of the group can still set the group
 	}
 }

@@ -5,19 +5,19 @@ import (
 	"path/filepath"
 )
 
-// To replace a file of the operator, write a new one and rename it. These two functions keep links, permissions and
-// owner of the old one.
+// These helpers are for replacing a user's file by renaming a new file over it, while preserving symbolic links,
+// permissions and ownership.
 
-// Target is where the file of a name lies. Rename to the name itself would replace a symbolic link that leads there.
+// Target resolves the symbolic links in name. Renaming to name itself would replace the link instead of the file.
 func Target(name string) string {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		return target
 	}
-	return name // there is no file yet
+	return name // the file does not exist yet
 }
 
-// Inherit gives a new file the permissions of the one that it is to replace, and its owner and group as far as the
-// process may.
+// Inherit gives f the permissions of the file that it replaces, and also its owner and group if the process is allowed
+// to.
 func Inherit(f *os.File, old os.FileInfo) error {
 	err := f.Chmod(old.Mode().Perm())
 	inheritOwner(f, old)

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncData uses fdatasync, which writes the size when it changed but leaves out the times.
+// syncData uses fdatasync, which syncs the contents and the size but not the timestamps.
 func syncData(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))

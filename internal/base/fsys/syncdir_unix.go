@@ -15,7 +15,7 @@ func syncDir(name string) error {
 	}
 	defer f.Close()
 	err = f.Sync()
-	// Some file systems know no syncing of directories and keep names safe by other means.
+	// Some file systems do not support syncing directories, and make entries durable by other means.
 	if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF) {
 		return nil
 	}

@@ -2,17 +2,17 @@ package geohash
 
 import "math"
 
-// Area is a circle, a rectangle whose sides run north and east, or a polygon.
+// Area is a search area: a circle, an axis-aligned rectangle, or a polygon.
 type Area struct {
 	Center        Point
-	Radius        float64 // meters, of a circle, or of one around a polygon
-	Width, Height float64 // meters, of a rectangle
-	Box           bool    // it is a rectangle
-	Vertices      []Point // of a polygon, else nil
+	Radius        float64 // in meters; for a polygon, the radius of a bounding circle
+	Width, Height float64 // size of a rectangle, in meters
+	Box           bool    // whether the area is a rectangle
+	Vertices      []Point // nil unless the area is a polygon
 }
 
-// Polygon is the area between at least three vertices. Its center is the middle of the vertices on the globe; its sides
-// are straight on a map where degrees of longitude and latitude have the same length.
+// Polygon returns the area enclosed by at least three vertices. Its center is the spherical centroid of the vertices.
+// Its edges are straight lines in longitude and latitude.
 func Polygon(vertices []Point) Area {
 	var x, y, z float64
 	for _, v := range vertices {
@@ -29,8 +29,9 @@ func Polygon(vertices []Point) Area {
 	return a
 }
 
-// surrounds says whether the polygon is around p: a line from there to the east crosses an odd number of its sides.
-func (a *Area) surrounds(p Point) (inside bool) {
+// polygonContains reports whether p is inside the polygon, by ray casting: a ray from p to the east must cross an odd
+// number of edges.
+func (a *Area) polygonContains(p Point) (inside bool) {
 	from := a.Vertices[len(a.Vertices)-1]
 	for _, to := range a.Vertices {
 		if (to.Lat > p.Lat) != (from.Lat > p.Lat) && p.Lon < (from.Lon-to.Lon)*(p.Lat-to.Lat)/(from.Lat-to.Lat)+to.Lon {
@@ -41,14 +42,14 @@ func (a *Area) surrounds(p Point) (inside bool) {
 	return inside
 }
 
-// Range is the positions from Min to Max-1.
+// Range is the half-open interval [Min, Max) of geohashes.
 type Range struct{ Min, Max uint64 }
 
-// inside is a function that says whether a position is in the area.
+// inside returns a function that reports whether a point is in the area.
 func (a *Area) inside() func(p Point) bool {
 	switch {
 	case a.Vertices != nil:
-		return a.surrounds
+		return a.polygonContains
 	case a.Box:
 		return func(p Point) bool {
 			return latDistance(p.Lat, a.Center.Lat) <= a.Height/2 &&
@@ -58,32 +59,31 @@ func (a *Area) inside() func(p Point) bool {
 	return circleAround(a.Center, a.Radius).contains
 }
 
-// Center is a position from which many others are measured.
+// Center is a point with precomputed values, for measuring many distances from it.
 type Center struct {
 	Point
-	lon, lat, cos float64 // in radians, and the cosine of the latitude
+	lon, lat, cos float64 // coordinates in radians, and the cosine of the latitude
 }
 
-// NewCenter makes p a center.
+// NewCenter returns the Center for p.
 func NewCenter(p Point) Center {
 	lat := radians(p.Lat)
 	return Center{Point: p, lon: radians(p.Lon), lat: lat, cos: math.Cos(lat)}
 }
 
-// Haversine is that of the angle between c and p, which grows with their distance; the relative error is below 1e-13.
-// It takes a small part of the time of Distance.
+// Haversine returns the haversine of the central angle between c and p, which increases with their distance. The
+// relative error is below 1e-13. It is much faster than Distance.
 func (c *Center) Haversine(p Point) float64 {
 	lat := radians(p.Lat)
 	u, v := quickSin((lat-c.lat)/2), quickSin((radians(p.Lon)-c.lon)/2)
 	return u*u + c.cos*math.Cos(lat)*v*v
 }
 
-// circle is ready to compare many distances from its center with a radius. Few positions are so near to the radius that
-// the last digits decide.
+// circle tests many points against one radius. It needs the exact Distance only for points very near the boundary.
 type circle struct {
 	Center
 	radius    float64 // meters
-	haversine float64 // of the radius; 0 beyond a quarter of the globe, where haversines hardly grow any more
+	haversine float64 // haversine of the radius, or 0 if the radius is so large that haversines are too insensitive
 }
 
 func circleAround(center Point, radius float64) *circle {
@@ -95,9 +95,9 @@ func circleAround(center Point, radius float64) *circle {
 	return c
 }
 
-// contains says whether Distance to p is at most the radius.
+// contains reports whether the Distance from the center to p is at most the radius.
 func (c *circle) contains(p Point) bool {
-	const margin = 1e-5 // of the radius
+	const margin = 1e-5 // relative
 	if earthRadius*math.Abs(radians(p.Lat)-c.lat) > c.radius*(1+margin) {
 		return false
 	}
@@ -110,16 +110,16 @@ func (c *circle) contains(p Point) bool {
 	return Distance(c.Point, p) <= c.radius
 }
 
-// quickSin is the sine of x without its last digits.
+// quickSin returns the sine of x, with a small error in the last digits.
 func quickSin(x float64) float64 {
 	if math.Abs(x) > 0.1 {
 		return math.Sin(x)
 	}
-	square := x * x // times what follows: a division would take longer than all the rest
+	square := x * x // multiply by reciprocals below, because division is slow
 	return x * (1 - square*(1./6)*(1-square*(1./20)*(1-square*(1./42))))
 }
 
-// bounds is the smallest rectangle of degrees around the area: south-western and north-eastern corner.
+// bounds returns the southwest and northeast corners of the area's bounding box.
 func (a *Area) bounds() (min, max Point) {
 	if a.Vertices != nil {
 		min, max = a.Vertices[0], a.Vertices[0]
@@ -134,7 +134,7 @@ func (a *Area) bounds() (min, max Point) {
 		height, width = a.Height/2, a.Width/2
 	}
 	lat := degrees(height / earthRadius)
-	wide := a.Center.Lat + lat // where the area spans the most degrees of longitude: nearer to the pole
+	wide := a.Center.Lat + lat // the latitude nearest the pole, where the area spans the most longitude
 	if a.Center.Lat < 0 {
 		wide = a.Center.Lat - lat
 	}
@@ -142,9 +142,9 @@ func (a *Area) bounds() (min, max Point) {
 	return Point{a.Center.Lon - lon, a.Center.Lat - lat}, Point{a.Center.Lon + lon, a.Center.Lat + lat}
 }
 
-// step estimates the size of cells of which nine cover the area: a cell is about as wide as the radius.
+// step estimates the geohash precision at which nine cells cover the area. A cell is then about as wide as the radius.
 func (a *Area) step() int {
-	const equator = 20037726.37 // half of it, meters
+	const equator = 20037726.37 // half the equator, in meters
 	radius := a.Radius
 	if a.Box {
 		radius = math.Sqrt(float64(a.Width/2*(a.Width/2)) + float64(a.Height/2*(a.Height/2)))
@@ -156,7 +156,7 @@ func (a *Area) step() int {
 	for ; radius < equator; radius *= 2 {
 		step++
 	}
-	if lat := math.Abs(a.Center.Lat); lat > 80 { // cells are narrower there
+	if lat := math.Abs(a.Center.Lat); lat > 80 { // cells are narrower near the poles
 		step -= 2
 	} else if lat > 66 {
 		step--
@@ -164,25 +164,25 @@ func (a *Area) step() int {
 	return max(1, min(step, steps))
 }
 
-// around are the cells that are searched, as steps north and east from that of the center.
-var around = [...]struct{ north, east int }{{0, 0}, {1, 0}, {-1, 0}, {0, 1}, {0, -1}, {1, 1}, {1, -1}, {-1, 1}, {-1, -1}}
+// neighborOffsets lists the cells to search, as offsets from the center cell.
+var neighborOffsets = [...]struct{ north, east int }{{0, 0}, {1, 0}, {-1, 0}, {0, 1}, {0, -1}, {1, 1}, {1, -1}, {-1, 1}, {-1, -1}}
 
-// Ranges appends the positions that cover the area, in the order in which they are to be searched.
+// Ranges appends to dst the geohash ranges that cover the area, in search order.
 func (a *Area) Ranges(dst []Range) []Range {
 	min, max := a.bounds()
 	center := cellOf(a.Center, a.step(), LatMax)
-	if center.step > 1 && !center.reaches(min, max) {
+	if center.step > 1 && !center.neighborsCover(min, max) {
 		center = cellOf(a.Center, center.step-1, LatMax)
 	}
 	sw, ne := center.corners()
 	var last cell
-	for i, d := range around {
+	for i, d := range neighborOffsets {
 		if center.step >= 2 && (d.north < 0 && sw.Lat < min.Lat || d.north > 0 && ne.Lat > max.Lat ||
 			d.east < 0 && sw.Lon < min.Lon || d.east > 0 && ne.Lon > max.Lon) {
-			continue // the center's cell reaches beyond the area on that side
+			continue // the center cell already extends past the area on that side
 		}
 		c := center.next(d.north, d.east)
-		if i > 0 && c == last { // where the world is only two cells wide
+		if i > 0 && c == last { // neighbors coincide when the grid is only two cells wide
 			continue
 		}
 		dst = append(dst, c.scores())
@@ -191,8 +191,8 @@ func (a *Area) Ranges(dst []Range) []Range {
 	return dst
 }
 
-// reaches says whether the cells around c reach as far as a rectangle of degrees.
-func (c cell) reaches(min, max Point) bool {
+// neighborsCover reports whether c and its neighbors cover the given bounding box.
+func (c cell) neighborsCover(min, max Point) bool {
 	_, north := c.next(1, 0).corners()
 	south, _ := c.next(-1, 0).corners()
 	_, east := c.next(0, 1).corners()
@@ -200,33 +200,34 @@ func (c cell) reaches(min, max Point) bool {
 	return north.Lat >= max.Lat && south.Lat <= min.Lat && east.Lon >= max.Lon && west.Lon <= min.Lon
 }
 
-// Finder finds the members of an area among those of a sorted set. Most that are searched lie around the area; it knows
-// them by the bits of their scores.
+// Finder tests whether members of a sorted set are in an area. Most candidates are outside, and it rejects them by a
+// bounding-box check on their score bits.
 type Finder struct {
-	inside      func(p Point) bool
-	south, west uint32 // the cells that the area may reach
-	high, wide  uint32 // from there on
+	inside        func(p Point) bool
+	south, west   uint32 // southwest cell of the bounding box
+	height, width uint32 // extent of the bounding box, in cells
 }
 
-// Finder returns one for the area, which must not change.
+// Finder returns a Finder for the area, which must not change afterwards.
 func (a *Area) Finder() Finder {
-	f := Finder{inside: a.inside(), high: math.MaxUint32, wide: math.MaxUint32}
+	f := Finder{inside: a.inside(), height: math.MaxUint32, width: math.MaxUint32}
 	min, max := a.bounds()
 	margin := (max.Lon - min.Lon) / 50 // the bounds of a large rectangle are a little too narrow
 	min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
 	if !min.Valid() || !max.Valid() || max.Lon-min.Lon > 10 || max.Lat > 80 || min.Lat < -80 {
-		return f // it may lie on both sides of the date line, for example
+		return f // no bounding box; for example, the area may cross the antimeridian
 	}
 	from, to := cellOf(min, steps, LatMax), cellOf(max, steps, LatMax)
-	f.south, f.high = from.lat, to.lat-from.lat
-	f.west, f.wide = from.lon, to.lon-from.lon
+	f.south, f.height = from.lat, to.lat-from.lat
+	f.west, f.width = from.lon, to.lon-from.lon
 	return f
 }
 
-// Find returns the position of a member with a score, and whether it is in the area. If not, there may be no position.
+// Find reports whether the member with the given score is in the area. p is its position, and is valid only if inside
+// is true.
 func (f *Finder) Find(score float64) (p Point, inside bool) {
 	bits := scoreBits(score)
-	if uint32(spread.gather(bits))-f.south > f.high || uint32(spread.gather(bits>>1))-f.west > f.wide {
+	if uint32(interleave.gather(bits))-f.south > f.height || uint32(interleave.gather(bits>>1))-f.west > f.width {
 		return p, false
 	}
 	p = Decode(bits)

@@ -1,19 +1,19 @@
-// Package geohash turns positions on the earth into integers that are near each other where the positions are, and
-// finds the ranges of integers that cover an area. A sorted set with such integers as scores can be searched by place.
+// Package geohash implements the 52-bit geohashes of Redis's GEO commands (geohash.c and geohash_helper.c). A geohash
+// is a position on a Z-order curve, so nearby points usually have nearby hashes. With geohashes as scores, an area
+// search in a sorted set becomes a few range scans.
 //
-// Longitude and latitude are cut in half 26 times each. The bits that say which half it was, taken in turns, are the 52
-// bits of a position:
+// Longitude and latitude are each quantized to 26 bits, and their bits are interleaved:
 //
 //	 lat                     longitude first: 0 west, 1 east
 //	+85 +----+----+
-//	    | 01 | 11 |          a cell of step n is a position's first 2n bits,
-//	  0 +----+----+          so all positions in it are one range of integers
+//	    | 01 | 11 |          a cell of step n is a prefix of 2n bits,
+//	  0 +----+----+          so its points form one range of integers
 //	    | 00 | 10 |
 //	-85 +----+----+
 //	  -180   0   +180 lon
 //
-// An area is covered by the cell of its center and the eight around it, of the smallest size that suffices. The same
-// cells in the same order as Redis's are searched, so that replies without an order have the same one.
+// An area is covered by the cell that contains its center and the eight neighbors, at the smallest sufficient cell
+// size. The same cells are searched in the same order as in Redis, so that unsorted replies have the same order.
 //
-// Distances are those on a sphere, by the haversine formula, up to 0.5 % off.
+// Distances are computed on a sphere with the haversine formula, and may be off by up to 0.5%.
 package geohash

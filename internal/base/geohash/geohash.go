@@ -5,8 +5,7 @@ import "math"
 const (
 	steps = 26 // bits per axis
 
-	// LonMax and LatMax bound the positions that can be encoded, in degrees: the square world of web maps
-	// (EPSG:900913).
+	// LonMax and LatMax are the limits of encodable coordinates, in degrees, as in Web Mercator (EPSG:900913).
 	LonMax = 180.0
 	LatMax = 85.05112878
 
@@ -16,17 +15,17 @@ const (
 // Point is a position in degrees.
 type Point struct{ Lon, Lat float64 }
 
-// Valid says whether the position can be encoded.
+// Valid reports whether the point can be encoded.
 func (p Point) Valid() bool {
 	return p.Lon >= -LonMax && p.Lon <= LonMax && p.Lat >= -LatMax && p.Lat <= LatMax
 }
 
-// Encode returns the 52 bits of a valid position.
+// Encode returns the 52-bit geohash of a valid point.
 func Encode(p Point) uint64 { return cellOf(p, steps, LatMax).bits() }
 
-// Decode returns the middle of the smallest cell, which is less than a meter wide.
+// Decode returns the center of a geohash's cell, which is less than a meter wide.
 func Decode(bits uint64) Point {
-	c := cell{uint32(spread.gather(bits)), uint32(spread.gather(bits >> 1)), steps}
+	c := cell{uint32(interleave.gather(bits)), uint32(interleave.gather(bits >> 1)), steps}
 	min, max := c.corners()
 	return Point{
 		Lon: clamp((min.Lon+max.Lon)/2, LonMax),
@@ -34,8 +33,8 @@ func Decode(bits uint64) Point {
 	}
 }
 
-// DecodeScore is Decode for the score of any member of a sorted set. Scores that are no position, infinities among
-// them, become the bits that an x86 processor makes of them in Redis.
+// DecodeScore is like Decode for an arbitrary sorted-set score. Out-of-range scores, including infinities, are
+// converted to integers as in Redis on x86.
 func DecodeScore(score float64) Point { return Decode(scoreBits(score)) }
 
 func scoreBits(score float64) uint64 {
@@ -52,17 +51,17 @@ func scoreBits(score float64) uint64 {
 
 func clamp(x, limit float64) float64 { return max(-limit, min(x, limit)) }
 
-// AppendText appends the position as a geohash of 11 letters, as web sites take it. There latitudes reach to the poles.
+// AppendText appends the standard 11-character base-32 geohash of p, whose latitude range is ±90 degrees.
 func AppendText(dst []byte, p Point) []byte {
 	const letters = "0123456789bcdefghjkmnpqrstuvwxyz"
 	bits := cellOf(p, steps, 90).bits()
 	for shift := 2*steps - 5; shift > 0; shift -= 5 {
 		dst = append(dst, letters[bits>>shift&31])
 	}
-	return append(dst, '0') // two bits are left
+	return append(dst, '0') // only two bits remain, so the last character is always 0
 }
 
-// Distance is how far two positions are apart, in meters, rounded as Redis's is.
+// Distance returns the distance between two points in meters, rounded as in Redis.
 func Distance(a, b Point) float64 {
 	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
@@ -73,8 +72,8 @@ func Distance(a, b Point) float64 {
 	return 2 * earthRadius * asin(math.Sqrt(float64(u*u)+float64(cos(latA)*cos(latB)*v*v)))
 }
 
-// About is Distance without its last digits: the relative error is below 1e-13. It takes a tenth of the time.
-func About(a, b Point) float64 {
+// ApproxDistance is like Distance, but ten times faster, with a relative error below 1e-13.
+func ApproxDistance(a, b Point) float64 {
 	v := math.Sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
 		return latDistance(a.Lat, b.Lat)
@@ -83,7 +82,7 @@ func About(a, b Point) float64 {
 	u := math.Sin((latB - latA) / 2)
 	half := math.Sqrt(u*u + math.Cos(latA)*math.Cos(latB)*v*v) // the sine of half the angle
 	if half > 0.9 {
-		return Distance(a, b) // on the other side of the earth a digit of the sine is worth many of the angle
+		return Distance(a, b) // near the antipode, asin amplifies small errors
 	}
 	return 2 * earthRadius * math.Asin(half)
 }
@@ -93,13 +92,13 @@ func latDistance(a, b float64) float64 { return earthRadius * math.Abs(radians(b
 func radians(degrees float64) float64 { return degrees * (math.Pi / 180) }
 func degrees(radians float64) float64 { return radians / (math.Pi / 180) }
 
-// cell is one of the 4^step rectangles into which the world is cut.
+// cell is one of the 4^step rectangles of the grid at a given precision.
 type cell struct {
 	lat, lon uint32
 	step     int
 }
 
-// cellOf returns the cell of a position, if latitudes go up to latMax.
+// cellOf returns the cell that contains p, for a latitude range of ±latMax.
 func cellOf(p Point, step int, latMax float64) cell {
 	scale := float64(uint64(1) << step)
 	return cell{
@@ -109,16 +108,16 @@ func cellOf(p Point, step int, latMax float64) cell {
 	}
 }
 
-// bits is the bits of both axes in turns, longitude above latitude.
-func (c cell) bits() uint64 { return spread.scatter(c.lat) | spread.scatter(c.lon)<<1 }
+// bits interleaves the cell's coordinates, with longitude in the higher bit of each pair.
+func (c cell) bits() uint64 { return interleave.scatter(c.lat) | interleave.scatter(c.lon)<<1 }
 
-// scores are the positions in the cell: from min to max-1.
+// scores returns the range of geohashes in the cell.
 func (c cell) scores() Range {
 	shift, bits := 2*(steps-c.step), c.bits()
 	return Range{bits << shift, (bits + 1) << shift}
 }
 
-// corners are the south-western and the north-eastern corner.
+// corners returns the southwest and northeast corners.
 func (c cell) corners() (min, max Point) {
 	scale := float64(uint64(1) << c.step)
 	lon := func(i uint32) float64 { return -LonMax + float64(float64(i)/scale*(2*LonMax)) }
@@ -126,7 +125,7 @@ func (c cell) corners() (min, max Point) {
 	return Point{lon(c.lon), lat(c.lat)}, Point{lon(c.lon + 1), lat(c.lat + 1)}
 }
 
-// next is the cell some cells to the north and to the east; the world has no edges.
+// next returns the cell at the given offset, wrapping around at the edges of the grid.
 func (c cell) next(north, east int) cell {
 	mask := uint32(1)<<c.step - 1
 	if north != 0 {
@@ -138,8 +137,8 @@ func (c cell) next(north, east int) cell {
 	return c
 }
 
-// spread are the masks that move the bits of a 32-bit number to the even places of a 64-bit one, and back.
-var spread = masks{0x0000ffff0000ffff, 0x00ff00ff00ff00ff, 0x0f0f0f0f0f0f0f0f, 0x3333333333333333, 0x5555555555555555}
+// interleave holds the masks that move the bits of a uint32 to the even bits of a uint64, and back.
+var interleave = masks{0x0000ffff0000ffff, 0x00ff00ff00ff00ff, 0x0f0f0f0f0f0f0f0f, 0x3333333333333333, 0x5555555555555555}
 
 type masks [5]uint64
 

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestEncode: a position comes back within the width of the smallest cell.
+// TestEncode checks that a point round-trips to within one cell.
 func TestEncode(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for range 10_000 {
@@ -24,14 +24,15 @@ func TestEncode(t *testing.T) {
 	}
 }
 
-// TestText: the geohash of Jutland's tip that every description of the format has.
+// TestText checks the standard example geohash, at the tip of Jutland.
 func TestText(t *testing.T) {
 	if got := string(AppendText(nil, Point{10.40744, 57.64911})); got != "u4pruydqqv0" {
 		t.Error(got)
 	}
 }
 
-// TestRangesCover: what is in an area is in exactly one of its ranges, and its Finder finds it.
+// TestRangesCover checks that every point of an area is in exactly one of its ranges, and that its Finder accepts the
+// point.
 func TestRangesCover(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 2000 {
@@ -73,7 +74,7 @@ func TestDistance(t *testing.T) {
 	}
 }
 
-// TestHaversine: it has the digits that it promises, for distances of millimeters and for half the globe.
+// TestHaversine checks the documented precision, for distances from millimeters to half the globe.
 func TestHaversine(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 8))
 	for range 100_000 {
@@ -93,8 +94,8 @@ func TestHaversine(t *testing.T) {
 	}
 }
 
-// TestAbout: what is quick has the digits that it promises, near the center and on the other side of the earth.
-func TestAbout(t *testing.T) {
+// TestApproxDistance checks the documented precision, for nearby and antipodal points.
+func TestApproxDistance(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	for range 100_000 {
 		a := Point{(r.Float64()*2 - 1) * LonMax, (r.Float64()*2 - 1) * LatMax}
@@ -105,7 +106,7 @@ func TestAbout(t *testing.T) {
 		case 1:
 			b = Point{a.Lon + 180 - near, -a.Lat + near}
 		}
-		if got, want := About(a, b), Distance(a, b); math.Abs(got-want) > 1e-13*want {
+		if got, want := ApproxDistance(a, b), Distance(a, b); math.Abs(got-want) > 1e-13*want {
 			t.Fatalf("%v to %v: %v, not %v", a, b, got, want)
 		}
 	}
@@ -113,7 +114,7 @@ func TestAbout(t *testing.T) {
 
 func BenchmarkDistance(b *testing.B) {
 	x, y := Point{15, 37}, Point{13, 38}
-	for name, distance := range map[string]func(a, b Point) float64{"exact": Distance, "about": About} {
+	for name, distance := range map[string]func(a, b Point) float64{"exact": Distance, "about": ApproxDistance} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				distance(x, y)

@@ -6,32 +6,32 @@ import (
 	dd "vermilion/internal/base/doubledouble"
 )
 
-// The C library rounds sines, cosines and arcsines to the nearest float64 in all but about one of 700 cases; those
-// of Go's math package are off by one unit in the last place far more often. Where a distance is stored as a score,
-// its last digit is seen. So the functions here calculate with about 90 bits and round once, at the end.
+// The C library's sin, cos and asin are correctly rounded in all but about one case in 700. Go's package math is off by
+// one unit in the last place far more often, which is visible when a distance is stored as a score. The functions here
+// therefore use table lookup and double-double arithmetic with about 90 bits of precision, and round only once.
 
-// gridSteps is how many angles the grid has for each radian.
+// gridSteps is the number of table entries per radian.
 const gridSteps = 64
 
-// grid is sine and cosine of the angles 0, 1/gridSteps, 2/gridSteps ... radians up to a quarter of a circle.
+// grid holds the sine and cosine of the multiples of 1/gridSteps from 0 to π/2.
 var grid = func() (grid [102]struct{ sin, cos dd.Float }) {
 	grid[0].cos.Hi = 1
 	step := smallAngle(1./gridSteps, 0)
 	for i := range len(grid) - 1 {
 		g := &grid[i]
-		grid[i+1].sin = step.turn(g.sin, g.cos)
-		grid[i+1].cos = step.turn(g.cos, g.sin.Neg())
+		grid[i+1].sin = step.rotate(g.sin, g.cos)
+		grid[i+1].cos = step.rotate(g.cos, g.sin.Neg())
 	}
 	return grid
 }()
 
-// small is an angle of at most 1/gridSteps by its sine and its cosine less 1.
+// small represents an angle of at most 1/gridSteps by its sine and its cosine minus 1.
 type small struct{ sin, cosLess1 dd.Float }
 
 // minusOneSixth is the coefficient of the cubic term in the Taylor series of the sine.
 var minusOneSixth = dd.Float{Hi: -1. / 6, Lo: -9.25185853854297e-18}
 
-// smallAngle is the angle of r+dr radians, by Taylor series. dr is what rounding took away from r.
+// smallAngle evaluates the Taylor series for the angle r+dr, where dr is the rounding error of r.
 func smallAngle(r, dr float64) small {
 	square := dd.Product(r, r)
 	x := square.Hi
@@ -43,44 +43,44 @@ func smallAngle(r, dr float64) small {
 	return small{sin, cosLess1}
 }
 
-// turn returns the sine of another angle and s together, given the other's sine and cosine. Given its cosine and the
-// negative of its sine, turn returns the cosine.
-func (s small) turn(sin, cos dd.Float) dd.Float {
+// rotate applies the angle addition formula. Given sin(a) and cos(a), it returns sin(a+s). Given cos(a) and -sin(a), it
+// returns cos(a+s).
+func (s small) rotate(sin, cos dd.Float) dd.Float {
 	a, b := cos.MulUnnormalized(s.sin), sin.MulUnnormalized(s.cosLess1)
 	ab := dd.Sum(a.Hi, b.Hi)
 	all := dd.Sum(sin.Hi, ab.Hi)
 	return dd.Sum(all.Hi, all.Lo+(ab.Lo+(sin.Lo+a.Lo+b.Lo)))
 }
 
-// nearest is the angle of the grid that is next to r, and how far r+dr is from there.
+// nearest returns the sine and cosine of the table angle nearest to r, and the remainder of r+dr.
 func nearest(r, dr float64) (sin, cos dd.Float, rest small) {
 	i := int(r*gridSteps + 0.5)
 	return grid[i].sin, grid[i].cos, smallAngle(r-float64(i)/gridSteps, dr)
 }
 
-// sin is the sine of r radians, at most half a circle.
+// sin returns the sine of r, for |r| <= π.
 func sin(r float64) float64 {
 	a, da := math.Abs(r), 0.0
 	if a > dd.HalfPi.Hi {
 		a, da = 2*dd.HalfPi.Hi-a, 2*dd.HalfPi.Lo
 	}
 	sin, cos, rest := nearest(a, da)
-	return math.Copysign(rest.turn(sin, cos).Hi, r)
+	return math.Copysign(rest.rotate(sin, cos).Hi, r)
 }
 
-// cos is the cosine of r radians, at most a quarter of a circle.
+// cos returns the cosine of r, for |r| <= π/2.
 func cos(r float64) float64 {
 	sin, cos, rest := nearest(math.Abs(r), 0)
-	return rest.turn(cos, sin.Neg()).Hi
+	return rest.rotate(cos, sin.Neg()).Hi
 }
 
-// asin is the arcsine of x, which is between 0 and 1, in radians.
+// asin returns the arcsine of x in radians, for 0 <= x <= 1.
 func asin(x float64) float64 {
 	if x <= 0.75 {
 		r, dr := refinedAsin(x, 0)
 		return r + dr
 	}
-	// Near 1 a small step of x is a large one of the angle. But the angle is dd.HalfPi less twice a smaller one.
+	// asin is ill-conditioned near 1, so use asin(x) = π/2 - 2 asin(sqrt((1-x)/2)).
 	square := (1 - x) / 2
 	if square == 0 {
 		return dd.HalfPi.Hi
@@ -91,10 +91,10 @@ func asin(x float64) float64 {
 	return rest.Hi + (rest.Lo + (dd.HalfPi.Lo - 2*dr))
 }
 
-// refinedAsin is the arcsine of x+dx as the sum of r and dr, by a step of Newton's method. x is at most 0.75.
+// refinedAsin returns the arcsine of x+dx as r+dr, using one step of Newton's method. x must be at most 0.75.
 func refinedAsin(x, dx float64) (r, dr float64) {
 	r = math.Asin(x)
 	sin, cos, rest := nearest(r, 0)
-	s := rest.turn(sin, cos)
+	s := rest.rotate(sin, cos)
 	return r, (x - s.Hi + (dx - s.Lo)) / math.Sqrt(1-x*x)
 }

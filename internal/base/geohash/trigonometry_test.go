@@ -27,7 +27,7 @@ func taylorSin(x *big.Float, cosine bool) *big.Float {
 
 func exact(x float64) *big.Float { return new(big.Float).SetPrec(300).SetFloat64(x) }
 
-// TestRounding: what is calculated is the float64 next to the true value.
+// TestRounding checks that the results are correctly rounded.
 func TestRounding(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	for range 500 {
@@ -46,7 +46,7 @@ func TestRounding(t *testing.T) {
 			got := asin(x)
 			below, above := exact(math.Nextafter(got, -1)), exact(math.Nextafter(got, 2))
 			half := exact(0.5)
-			low, high := below.Add(below, exact(got)), above.Add(above, exact(got)) // twice the limits of rounding
+			low, high := below.Add(below, exact(got)), above.Add(above, exact(got)) // twice the rounding boundaries
 			if got != math.Pi/2 && taylorSin(high.Mul(high, half), false).Cmp(exact(x)) < 0 ||
 				taylorSin(low.Mul(low, half), false).Cmp(exact(x)) > 0 {
 				t.Fatalf("asin(%v) = %v is not the nearest", x, got)

@@ -1,32 +1,27 @@
-// Package glob matches strings against the glob patterns of KEYS, SCAN MATCH,
-// PSUBSCRIBE, CONFIG GET and ACL key rules.
+// Package glob matches strings against the glob patterns of KEYS, SCAN MATCH, PSUBSCRIBE, CONFIG GET and ACL key rules.
+// It is compatible with stringmatchlen in Redis's util.c.
 //
 //	?        any one byte
-//	*        any bytes, also none
-//	[a-z_]   one byte of a class; [^...] one byte not of it; \ escapes inside
+//	*        any sequence of bytes, including none
+//	[a-z_]   one byte in a class; [^...] negates the class; \ escapes inside it
 //	\x       x itself
-//	other    that byte, ASCII letters in either case if nocase
+//	other    that byte; with nocase, ASCII letters match in either case
 //
-// There is no error: every pattern means something. The odd cases are Redis's, because
-// patterns in the field depend on them:
+// Every pattern is valid. The following Redis quirks are kept, because existing patterns depend on them:
 //
-//   - Nothing but the empty pattern matches the empty string, not even "*". (KEYS and
-//     SCAN never ask about "*": they treat it as "everything".)
-//   - A class that is not closed ends with the pattern: "[ab" is "[ab]". "[]" and "[^]"
-//     are an empty class and its opposite.
-//   - A range may be written backwards. Its bounds compare as signed bytes, as C's char
-//     on x86-64, so [\x80-a] holds every byte from 0x80 on and every one up to 'a'.
-//   - With nocase an escaped byte inside a class still matches only itself.
-//   - A '\' at the end of the pattern is a backslash.
-//   - A pattern of more than a thousand groups of '*' matches nothing, unless a '*' at the
-//     end has already decided. Redis guards its stack by that; here it is
-//     compatibility only.
+//   - Only the empty pattern matches the empty string; "*" does not. (KEYS and SCAN treat "*" as a special case.)
+//   - An unclosed class ends with the pattern, so "[ab" means "[ab]". "[]" is the empty class, and "[^]" its
+//     complement.
+//   - A range may be reversed. Its bounds compare as signed bytes, like C's char on x86-64, so [\x80-a] contains all
+//     bytes from 0x80 up and all bytes up to 'a'.
+//   - With nocase, an escaped byte inside a class still matches only itself.
+//   - A trailing '\' is a literal backslash.
+//   - A pattern with more than 1000 runs of '*', not counting a trailing one, matches nothing. Redis has this limit to
+//     protect its stack.
 //
 // # Cost
 //
-// No recursion and no allocation. Once the text after a '*' has been found, at the
-// leftmost place, an earlier '*' never needs to be widened: whatever a wider one would
-// reach, the later '*' can skip as well. So only the last '*' is ever tried again, and a
-// match costs at most len(pattern) * len(s) steps, not the exponential time of the naive
-// algorithm.
+// Matching neither recurses nor allocates. It backtracks only to the most recent '*', because that '*' can skip
+// anything that an earlier one could. A match therefore takes at most len(pattern) * len(s) steps, rather than the
+// exponential time of the naive algorithm.
 package glob

@@ -2,31 +2,29 @@ package glob
 
 import "vermilion/internal/base/budget"
 
-// maxStars is the number of groups of '*' that may precede the rest of a pattern.
+// maxStars is the maximum number of runs of '*' in a pattern, not counting a trailing one.
 const maxStars = 1000
 
-// Match tells whether the whole of s matches pattern. If nocase is set, ASCII letters
-// match in either case.
+// Match reports whether all of s matches pattern. If nocase is set, ASCII letters match in either case.
 func Match(pattern, s []byte, nocase bool) bool {
 	matched, _ := match(pattern, s, nocase, nil)
 	return matched
 }
 
-// MatchWithin is Match that charges its steps to a budget. It returns false if they
-// exceed it.
+// MatchWithin is like Match, but charges its work to b. It returns false if the budget is exceeded.
 func MatchWithin(pattern, s []byte, nocase bool, b *budget.Budget) bool {
 	matched, read := match(pattern, s, nocase, b)
 	return b.Step(1+read/readPerStep) && matched
 }
 
 const (
-	readPerStep   = 8    // bytes of the pattern
-	chargedAtOnce = 4096 // likewise
+	readPerStep   = 8    // pattern bytes per budget step
+	chargedAtOnce = 4096 // pattern bytes between charges
 )
 
-// match also returns how many bytes of the pattern it has read but not charged to b.
+// match implements MatchWithin. read is the number of pattern bytes that it has processed but not yet charged.
 func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read int) {
-	// The last '*': where the pattern goes on after it and where in s it was tried.
+	// star is the pattern position after the last '*', and from is the position in s of the current attempt.
 	star, from, stars := -1, 0, 0
 	p, i := 0, 0
 	for p < len(pattern) && i < len(s) {
@@ -59,7 +57,7 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read
 				continue
 			}
 		}
-		// A mismatch, or one side ended before the other: widen the last '*'.
+		// On a mismatch, or if one side ends early, let the last '*' consume one more byte.
 		if star < 0 {
 			return false, max(p, next)
 		}
@@ -114,8 +112,8 @@ func matchClass(pattern []byte, p int, c byte, nocase bool) (next int, ok bool) 
 	return min(p+1, len(pattern)), found != negated
 }
 
-// inRange tells whether c is between a and b, in whichever order they are. The bounds
-// are put in order before their case is folded, as in Redis: with nocase [Z-a] is empty.
+// inRange reports whether c is between a and b, which may be in either order. As in Redis, the bounds are sorted before
+// their case is folded, so [Z-a] is empty with nocase.
 func inRange(a, b, c byte, nocase bool) bool {
 	if int8(a) > int8(b) {
 		a, b = b, a

@@ -62,21 +62,21 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-// TestMatchStars: a thousand '*' are too few to be refused, one more is not.
+// TestMatchStars checks that 1000 runs of '*' are allowed and 1001 are not.
 func TestMatchStars(t *testing.T) {
 	s := []byte(strings.Repeat("a", 2000))
 	for stars, want := range map[int]bool{1: true, 999: true, 1000: true, 1001: false, 1500: false} {
 		if got := Match([]byte(strings.Repeat("*a", stars)), s, false); got != want {
 			t.Errorf("%d stars: %v", stars, got)
 		}
-		// A last '*' decides before it is counted.
+		// A trailing '*' is not counted.
 		if got := Match([]byte(strings.Repeat("*a", stars-1)+"*"), s, false); got != (stars <= 1001) {
 			t.Errorf("%d stars, the last at the end: %v", stars, got)
 		}
 	}
 }
 
-// model is the naive algorithm with all its alternatives, for patterns of few '*'.
+// model is the naive backtracking algorithm, usable for patterns with few '*'.
 func model(pattern, s []byte, nocase bool) bool {
 	if len(pattern) == 0 || len(s) == 0 {
 		return len(pattern) == 0 && len(s) == 0

@@ -38,7 +38,7 @@ func TestKeysOracle(t *testing.T) {
 	matches := 0
 	for _, pattern := range patterns {
 		if pattern == "*" {
-			continue // KEYS does not ask the matcher
+			continue // KEYS special-cases this pattern
 		}
 		var want, got []string
 		for _, elem := range redis.Do("KEYS", pattern).Elems {

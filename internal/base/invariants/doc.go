@@ -1,6 +1,6 @@
-// Package invariants says whether this build checks itself.
+// Package invariants enables expensive runtime assertions, like pebble's package of the same name.
 //
-// Built with the tag `invariants` the storage packages poison freed memory, remember every block that is in
-// use, and walk structures after changes; locks check which worker holds them. Without the tag Enabled is a false
-// constant and the compiler drops the checks.
+// With the invariants build tag, the storage packages poison freed memory, track every allocated block and verify their
+// structures after changes, and locks check which worker holds them. Without the tag, Enabled is the constant false and
+// the compiler removes the checks.
 package invariants

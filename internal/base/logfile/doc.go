@@ -1,17 +1,17 @@
-// Package logfile is Redis's log.
+// Package logfile writes the server log in Redis's format.
 //
 //	4711:M 22 Nov 2026 18:25:10.042 * Ready to accept connections
 //	 │   │  │                       │ └ text
 //	 │   │  └ local time            └ level: . debug  - verbose  * notice  # warning
-//	 │   └ role: M master, S replica, X Sentinel, C a process that saves
+//	 │   └ role: M master, S replica, X Sentinel, C saving child
 //	 └ process id
 //
-// Each line is one write(2), so that lines of several writers on one file - goroutines, processes, a test
-// suite that notes what it does - never mix, and no lock is held over it. A log file is opened anew for each
-// line: it can be moved or deleted while the server runs, and a relative name follows the working
-// directory. Standard output, the log without a file name, stays open and is switched to appending.
+// Each line is written with a single write(2), so lines from different goroutines or processes never interleave, and no
+// lock is needed. The log file is reopened for every line. It can therefore be rotated or deleted while the server
+// runs, and a relative path follows the working directory. Without a file name, the log goes to standard output, which
+// is switched to append mode.
 //
-// The file also gets what the runtime says of a crash that no code of ours can report (stderr.go).
+// Standard error can be redirected to the log file, to capture fatal errors of the Go runtime (stderr.go).
 //
-// A line below the level costs one atomic load. Lines are formatted on the caller's goroutine.
+// A line below the log level costs one atomic load. Lines are formatted on the caller's goroutine.
 package logfile

@@ -7,8 +7,8 @@ import (
 	"runtime/debug"
 )
 
-// appendOnly does nothing: the flag can only be given when a file is opened here.
+// appendOnly does nothing, because this system cannot set O_APPEND on an open file.
 func appendOnly(*os.File) {}
 
-// replaceStderr gives f the reports of Go's runtime. Standard error keeps the rest.
+// replaceStderr copies the runtime's crash output to f. Other output still goes only to standard error.
 func replaceStderr(f *os.File) { _ = debug.SetCrashOutput(f, debug.CrashOptions{}) }

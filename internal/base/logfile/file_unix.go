@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// appendOnly makes writes to f go to its end, wherever others have written meanwhile. Pipes and terminals
-// do not care, and a failure leaves f as it was.
+// appendOnly sets O_APPEND on f if it is a regular file, so that it does not overwrite the output of other writers.
+// Errors are ignored.
 func appendOnly(f *os.File) {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
@@ -20,5 +20,5 @@ func appendOnly(f *os.File) {
 	}
 }
 
-// replaceStderr makes f the standard error. A failure leaves the one that there is.
+// replaceStderr redirects standard error to f. On failure, standard error is unchanged.
 func replaceStderr(f *os.File) { _ = unix.Dup2(int(f.Fd()), unix.Stderr) }

@@ -7,24 +7,24 @@ import (
 	"time"
 )
 
-// Format is the shape of a line.
+// Format is the format of log lines.
 type Format uint8
 
-// The shapes.
+// The line formats.
 const (
 	Legacy Format = iota // 4711:M 01 Jan 2026 12:00:00.000 * text
 	Logfmt               // pid=4711 role=primary timestamp="..." level=notice message="text"
-	JSON                 // the same as an object
+	JSON                 // the fields of Logfmt as a JSON object
 )
 
-// Stamp is the shape of the time in a line.
+// Stamp is the format of timestamps.
 type Stamp uint8
 
-// The shapes.
+// The timestamp formats.
 const (
 	LocalTime    Stamp = iota // 01 Jan 2026 12:00:00.000
 	ISO8601                   // 2026-01-01T12:00:00.000+01:00
-	Milliseconds              // since 1970
+	Milliseconds              // Unix time in milliseconds
 )
 
 var (
@@ -32,20 +32,20 @@ var (
 	roleNames  = map[byte]string{'M': "primary", 'S': "replica", 'X': "sentinel", 'C': "RDB/AOF"}
 )
 
-// SetFormat sets the shape of lines and of the time in them.
+// SetFormat sets the line format and the timestamp format.
 func (l *Logger) SetFormat(f Format, s Stamp) { l.format.Store(uint32(f) | uint32(s)<<8) }
 
-// SetValkey says whether what Redis's log and Valkey's call by different names gets Valkey's.
+// SetValkey selects Valkey's wording for log messages, such as "primary" instead of "master".
 func (l *Logger) SetValkey(on bool) { l.valkey.Store(on) }
 
-// valkeyWords puts Valkey's names into a format. What is formatted, such as the name of a host, stays as it is.
+// valkeyWords converts a format string to Valkey's wording. Arguments, such as host names, are not affected.
 var valkeyWords = strings.NewReplacer(
 	"MASTER", "PRIMARY", "Master", "Primary", "master", "primary",
 	"Redis is ", "Valkey is ", "produced by version", "produced by Redis version",
 	"Background transfer", "Background RDB transfer",
 )
 
-// appendLine appends a line with its end.
+// appendLine appends a formatted line, including its newline.
 func (l *Logger) appendLine(dst []byte, level Level, text string) []byte {
 	format := l.format.Load()
 	stamp := appendTime(make([]byte, 0, 32), l.now(), Stamp(format>>8))
@@ -59,7 +59,7 @@ func (l *Logger) appendLine(dst []byte, level Level, text string) []byte {
 		dst = append(append(dst, ` message="`...), withoutQuotes.Replace(text)...)
 		return append(dst, "\"\n"...)
 	case JSON:
-		quoted, _ := json.Marshal(text) // a text always has a form in JSON
+		quoted, _ := json.Marshal(text) // marshaling a string cannot fail
 		dst = append(append(dst, `{"pid":`...), l.pid...)
 		dst = append(append(dst, `,"role":"`...), roleNames[role]...)
 		dst = append(append(dst, `","timestamp":"`...), stamp...)
@@ -72,7 +72,7 @@ func (l *Logger) appendLine(dst []byte, level Level, text string) []byte {
 	return append(append(dst, text...), '\n')
 }
 
-// withoutQuotes takes out of a text what would end the quotes or the line that it stands in.
+// withoutQuotes replaces the characters that would end a quoted logfmt value or its line.
 var withoutQuotes = strings.NewReplacer(`"`, `'`, "\n", " ", "\r", " ")
 
 func appendTime(dst []byte, t time.Time, s Stamp) []byte {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A Level is the weight of a line.
+// A Level is the severity of a log line.
 type Level int32
 
 // The levels.
@@ -23,11 +23,10 @@ const (
 
 const levelSigns = ".-*#"
 
-// maxText is the number of bytes of a formatted text that are kept; longer texts are cut, as in Redis.
+// maxText is the length in bytes at which formatted messages are truncated, as in Redis.
 const maxText = 1023
 
-// A Logger writes lines. All methods may be called from any goroutine at any time. The zero Logger is not
-// usable; see New.
+// A Logger writes log lines. It is safe for concurrent use. Use New to create one.
 type Logger struct {
 	level  atomic.Int32
 	role   atomic.Uint32
@@ -65,23 +64,23 @@ func (l *Logger) Enabled(level Level) bool { return level >= Level(l.level.Load(
 // SetRole sets the role's letter: M, S, X or C.
 func (l *Logger) SetRole(role byte) { l.role.Store(uint32(role)) }
 
-// SetFile names the log file; the empty name is standard output.
+// SetFile sets the path of the log file. An empty path selects standard output.
 func (l *Logger) SetFile(path string) { l.path.Store(&path) }
 
-// Debugf logs what only helps to find bugs.
+// Debugf logs at level Debug.
 func (l *Logger) Debugf(format string, args ...any) { l.Logf(Debug, format, args...) }
 
-// Verbosef logs what is rarely useful.
+// Verbosef logs at level Verbose.
 func (l *Logger) Verbosef(format string, args ...any) { l.Logf(Verbose, format, args...) }
 
-// Noticef logs what an operator wants to know.
+// Noticef logs at level Notice.
 func (l *Logger) Noticef(format string, args ...any) { l.Logf(Notice, format, args...) }
 
-// Warningf logs what an operator must know.
+// Warningf logs at level Warning.
 func (l *Logger) Warningf(format string, args ...any) { l.Logf(Warning, format, args...) }
 
-// Logf logs a line of the level. The text is cut to 1023 bytes and at a zero byte; other bytes, line breaks
-// too, go out as they are.
+// Logf logs a formatted message. The message is truncated to 1023 bytes and at the first zero byte. Other bytes,
+// including newlines, are not escaped.
 func (l *Logger) Logf(level Level, format string, args ...any) {
 	if !l.Enabled(level) {
 		return
@@ -102,7 +101,7 @@ func (l *Logger) Log(level Level, text string) {
 	l.write(level, l.appendLine(make([]byte, 0, len(text)+128), level, text), text)
 }
 
-// Raw writes text as it is, without time, level or line break: parts of a crash report, the logo.
+// Raw writes text without a prefix or a newline. It is used for crash reports and the logo.
 func (l *Logger) Raw(level Level, text string) {
 	if !l.Enabled(level) {
 		return
@@ -111,7 +110,7 @@ func (l *Logger) Raw(level Level, text string) {
 	l.write(level, []byte(text), text)
 }
 
-// write sends a line out. Errors are dropped: there is nowhere to report them.
+// write writes a line to the log and to syslog. It ignores errors, because there is nowhere to report them.
 func (l *Logger) write(level Level, line []byte, text string) {
 	if path := *l.path.Load(); path == "" {
 		_, _ = l.stdout.Write(line)
@@ -132,7 +131,7 @@ func openFile(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 }
 
-// cut ends text where C would end it.
+// cut truncates text at its first zero byte, as C would.
 func cut(text string) string {
 	text, _, _ = strings.Cut(text, "\x00")
 	return text

@@ -16,7 +16,7 @@ import (
 
 var fixedTime = time.Date(2026, time.November, 2, 8, 5, 3, 42_999_000, time.Local)
 
-// newTest returns a Logger with a fixed time and process id, and what it writes.
+// newTest returns a Logger with a fixed time and process ID, and its output buffer.
 func newTest() (*Logger, *bytes.Buffer) {
 	var out bytes.Buffer
 	return newLogger(&out, 4711, func() time.Time { return fixedTime }), &out
@@ -114,8 +114,8 @@ func TestLongText(t *testing.T) {
 	}
 }
 
-// TestFile sees that the file is opened for each line: a relative name follows the directory, a file that was
-// moved away is made again, and what others append stays.
+// TestFile checks that the file is reopened for each line: a relative path follows the working directory, a moved file
+// is recreated, and lines from other writers are kept.
 func TestFile(t *testing.T) {
 	l, out := newTest()
 	one, two := t.TempDir(), t.TempDir()

@@ -6,13 +6,12 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// stderrPeriod is how long what is written to standard error may still go to a log file that was moved away.
+// stderrPeriod is how often standard error is reopened, so that it follows a rotated log file.
 const stderrPeriod = 10 * time.Second
 
-// CatchStderr has the log file, if there is one, take what the process writes to standard error from now on. Go's
-// runtime tells there why it ends the process: a panic without a recover, or a fault that no Go code gets to see. The
-// standard error of a daemon would be lost. There is one standard error, so this is for the log of a process, not for
-// that of a server in a test.
+// CatchStderr redirects standard error to the log file, if there is one. The Go runtime reports unrecovered panics and
+// fatal signals there, and a daemon would otherwise lose them. The redirection affects the whole process, so servers
+// that run inside tests must not call it.
 func (l *Logger) CatchStderr() {
 	path := *l.path.Load()
 	if path == "" {
@@ -22,6 +21,6 @@ func (l *Logger) CatchStderr() {
 		replaceStderr(f)
 		f.Close()
 	}
-	// The file stays open, but by now it may have been moved or deleted, or the log lies in another working directory.
+	// Repeat periodically, because the file may be moved or deleted, or the working directory may change.
 	time.AfterFunc(stderrPeriod, crash.Guarded(l.CatchStderr))
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Standard error follows a log file that was moved away, though nothing is logged meanwhile.
+// TestStderrFollowsFile checks that standard error follows a rotated log file, even if nothing is logged.
 func TestStderrFollowsFile(t *testing.T) {
 	before, err := syscall.Dup(2)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"syscall"
 )
 
-// Strerror is the text of a system error as C programs print it ("No such file or directory"): the bare
-// reason, without the operation and path that Go puts before it. Other errors keep their text.
+// Strerror returns the text of a system error as C's strerror does, such as "No such file or directory", without Go's
+// operation and path. For other errors it returns err.Error().
 func Strerror(err error) string {
 	var no syscall.Errno
 	if !errors.As(err, &no) {

@@ -6,7 +6,7 @@ import "errors"
 
 type syslogger struct{}
 
-// SetSyslog fails: there is no syslog here.
+// SetSyslog returns an error, because this system has no syslog.
 func (l *Logger) SetSyslog(string, int) error {
 	return errors.New("syslog is not supported on this system")
 }

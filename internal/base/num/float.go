@@ -7,10 +7,9 @@ import (
 	"unsafe"
 )
 
-// ParseFloat reads b as a double as Redis reads scores: decimal or hexadecimal
-// ("0x1.8p3"), a '+' or '-' in front, "inf" and "infinity" in any case. Refused are
-// the empty text, anything before or after the number (spaces too), NaN, finite
-// texts that overflow, and texts that are not zero but underflow to zero.
+// ParseFloat parses a double as Redis parses scores. It accepts decimal and hexadecimal ("0x1.8p3") numbers, an
+// optional sign, and case-insensitive "inf" and "infinity". It rejects empty input, leading or trailing characters
+// (including spaces), NaN, overflow, and underflow to zero.
 func ParseFloat(b []byte) (f float64, ok bool) {
 	if f, ok = parseShort(b); ok {
 		return f, true
@@ -38,9 +37,8 @@ func ParseFloat(b []byte) (f float64, ok bool) {
 	return f, true
 }
 
-// parseShort is ParseFloat's fast path: up to 15 digits with or without a point. As an
-// integer they fit a double exactly, and so does the power of ten that divides it, so
-// the quotient is rounded once and right.
+// parseShort is the fast path for up to 15 digits with an optional decimal point (Clinger's fast path). The digits and
+// the power of ten are both exact doubles, so their quotient is correctly rounded.
 func parseShort(b []byte) (f float64, ok bool) {
 	digits := b
 	if len(b) > 0 && b[0] == '-' {
@@ -71,26 +69,25 @@ func parseShort(b []byte) (f float64, ok bool) {
 		f /= float64(pow10[n-point])
 	}
 	if len(digits) != len(b) {
-		f = -f // as a double, because "-0" is minus zero
+		f = -f // negate the float, so that "-0" gives negative zero
 	}
 	return f, true
 }
 
-// floatText is a float's text taken apart.
+// floatText holds the components of a floating-point literal.
 type floatText struct {
-	mant []byte // digits from the first that is not 0, with at most one '.' between
-	exp  int64  // weight of the first digit: it stands for digit * 10^exp, or digit * 2^exp if hex
+	mant []byte // digits from the first nonzero one, with at most one '.'
+	exp  int64  // exponent of the first digit, to base 10, or to base 2 if hex
 	neg  bool
 	hex  bool
 	inf  bool
-	zero bool // no digit but zeros; mant is empty
+	zero bool // all digits are zero; mant is empty
 }
 
-// expLimit bounds the exponent that is read, far beyond any that matters, so that
-// adding the number of digits cannot overflow.
+// expLimit caps the parsed exponent, far above any meaningful value, so that adding the digit count cannot overflow.
 const expLimit = 1 << 48
 
-// scanFloat takes b apart. The whole of b must follow strtod's grammar; NaN does not count.
+// scanFloat splits b into its components. All of b must match strtod's grammar, excluding NaN.
 func scanFloat(b []byte) (t floatText, ok bool) {
 	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
 		t.neg = b[0] == '-'
@@ -100,7 +97,7 @@ func scanFloat(b []byte) (t floatText, ok bool) {
 		t.inf = true
 		return t, true
 	}
-	digitExp := int64(1) // what one digit is worth in exp
+	digitExp := int64(1) // change of exp per digit
 	if len(b) > 2 && b[0] == '0' && b[1]|0x20 == 'x' {
 		t.hex, digitExp = true, 4
 		b = b[2:]
@@ -114,8 +111,8 @@ func scanFloat(b []byte) (t floatText, ok bool) {
 	return t, ok
 }
 
-// scanMantissa sets t.mant and t.zero from the start of b and returns what follows and
-// the power of the base that the first digit of t.mant stands for.
+// scanMantissa sets t.mant and t.zero from the start of b. It returns the rest of b and the position of the first digit
+// of t.mant relative to the units digit.
 func (t *floatText) scanMantissa(b []byte) (rest []byte, scale int64, ok bool) {
 	first, dot, digits, i := -1, -1, 0, 0
 	for ; i < len(b); i++ {
@@ -180,9 +177,8 @@ func scanExponent(b []byte, hex bool) (exp int64, ok bool) {
 	return exp, true
 }
 
-// longText is a length from which strconv is not given a text as it is: it stops
-// reading an exponent at 10000, and counts only 800 digits before the point, so that
-// "0.000...1e12345" and "1000...e-4000" would come out wrong.
+// longText is the length above which a literal is normalized before it is passed to strconv. strconv caps exponents at
+// 10000 and counts only 800 digits before the point, so it would misparse "0.000...1e12345" and "1000...e-4000".
 const longText = 700
 
 // decimalFloat64 returns the double nearest to |t|, 0 or +Inf where it is out of range.
@@ -200,7 +196,8 @@ func (t *floatText) decimalFloat64(b []byte) float64 {
 	if len(b) > longText {
 		b = t.appendScientific(nil)
 	}
-	f, _ := strconv.ParseFloat(unsafe.String(&b[0], len(b)), 64) // the syntax is right: only the range can fail
+	// the syntax is valid, so only a range error is possible
+	f, _ := strconv.ParseFloat(unsafe.String(&b[0], len(b)), 64)
 	return f
 }
 
@@ -225,14 +222,14 @@ func (t *floatText) hexFloat64() float64 {
 		return 0
 	}
 	w, exp := t.hexBits()
-	w, exp = w.normalise(exp)
-	// 53 bits remain, fewer if the lowest would be worth less than 2^-1074.
+	w, exp = w.normalize(exp)
+	// Keep 53 bits, or fewer for a denormal result.
 	drop := max(64+11, -1074-exp)
 	return math.Ldexp(float64(w.roundOff(uint(min(drop, 129)))), int(exp+drop))
 }
 
-// hexBits returns the digits of a hexadecimal t as an integer: |t| = w * 2^exp.
-// Digits that no longer fit show only in w's lowest bit, set if one of them is not 0.
+// hexBits returns the digits of a hexadecimal t as an integer, so that |t| = w * 2^exp. Digits that do not fit set the
+// sticky bit, the lowest bit of w.
 func (t *floatText) hexBits() (w wide, exp int64) {
 	exp = t.exp + 4
 	for _, c := range t.mant {
@@ -250,7 +247,7 @@ func (t *floatText) hexBits() (w wide, exp int64) {
 	return w, exp
 }
 
-// isDigit tells whether c is a decimal or, if hex, a hexadecimal digit.
+// isDigit reports whether c is a decimal digit or, if hex is set, a hexadecimal digit.
 func isDigit(c byte, hex bool) bool {
 	return c-'0' <= 9 || hex && (c|0x20)-'a' <= 5
 }
@@ -263,7 +260,7 @@ func hexValue(c byte) byte {
 	return c&0xf + 9
 }
 
-// equalFold tells whether b is lower, a lower-case word, in any case.
+// equalFold reports whether b equals the lower-case word lower, ignoring case.
 func equalFold(b []byte, lower string) bool {
 	if len(b) != len(lower) {
 		return false
@@ -276,8 +273,8 @@ func equalFold(b []byte, lower string) bool {
 	return true
 }
 
-// AppendDouble appends f as Redis replies doubles and keeps scores: whole numbers that FloatInt finds in full, all
-// others as AppendShortest writes them.
+// AppendDouble appends f as Redis formats doubles in replies and listpacks: as an integer if FloatInt accepts it, and
+// otherwise as AppendShortest does.
 func AppendDouble(dst []byte, f float64) []byte {
 	if n, ok := FloatInt(f); ok && n != 0 {
 		return strconv.AppendInt(dst, n, 10)
@@ -285,7 +282,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 	return AppendShortest(dst, f)
 }
 
-// AppendDecimal appends a finite f with as many digits as tell it from all others, a decimal point and no exponent.
+// AppendDecimal appends a finite f with the fewest digits that round-trip, always with a decimal point and never with
+// an exponent.
 func AppendDecimal(dst []byte, f float64) []byte {
 	start := len(dst)
 	dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
@@ -295,9 +293,9 @@ func AppendDecimal(dst []byte, f float64) []byte {
 	return dst
 }
 
-// AppendShortest appends f with as few digits as read back as f, "inf", "-inf", "nan" or "-0". It has an exponent if
-// more than seven zeros would follow the digits, so that 100000000 is "1e+8", and if more than six digits would stand
-// behind the point, unless f is between 0.001 and 10000.
+// AppendShortest appends f with the fewest digits that round-trip, or as "inf", "-inf", "nan" or "-0". It uses an
+// exponent in two cases: if more than seven zeros would follow the digits (100000000 is "1e+8"), and if there would be
+// more than six decimal places and f is outside the range 0.001 to 10000.
 func AppendShortest(dst []byte, f float64) []byte {
 	if f != f {
 		return append(dst, "nan"...)
@@ -311,9 +309,9 @@ func AppendShortest(dst []byte, f float64) []byte {
 	case math.IsInf(f, 0):
 		return append(dst, "inf"...)
 	}
-	var room [20]byte
-	digits, scale := shortestDigits(room[:0], f)
-	exponent := scale + len(digits) - 1 // that of the first digit
+	var buf [20]byte
+	digits, scale := shortestDigits(buf[:0], f)
+	exponent := scale + len(digits) - 1 // exponent of the first digit
 	switch {
 	case scale >= 0 && scale <= 7:
 		dst = append(dst, digits...)
@@ -341,8 +339,8 @@ func AppendShortest(dst []byte, f float64) []byte {
 
 func appendZeros(dst []byte, n int) []byte { return append(dst, "00000000"[:n]...) }
 
-// FloatInt returns f as an integer where Redis stores it as one: whole numbers from
-// -2^62 to 2^62. Minus zero counts as 0.
+// FloatInt converts f to an integer if Redis would store it as one, that is, if it is a whole number from -2^62 to
+// 2^62. Negative zero converts to 0.
 func FloatInt(f float64) (n int64, ok bool) {
 	const limit = 1 << 62
 	if !(f >= -limit && f <= limit) {

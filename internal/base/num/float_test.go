@@ -89,7 +89,7 @@ func TestAppendDouble(t *testing.T) {
 	}
 }
 
-// TestPowersOfTen computes the table anew.
+// TestPowersOfTen recomputes the table.
 func TestPowersOfTen(t *testing.T) {
 	for i, got := range powersOfTen {
 		k := firstPower + i*powerStep
@@ -120,7 +120,7 @@ func TestFloatInt(t *testing.T) {
 	}
 }
 
-// FuzzDouble: what is printed reads back as the same double, in both spellings.
+// FuzzDouble checks that both formats round-trip.
 func FuzzDouble(f *testing.F) {
 	for _, x := range []float64{0.1, 1e17, -1e15, 1 << 62, 5e-324, math.Inf(-1)} {
 		f.Add(math.Float64bits(x))

@@ -29,8 +29,8 @@ func ParseInt(b []byte) (n int64, ok bool) {
 	return int64(u), true
 }
 
-// parseDigits reads 1 to 19 digits without leading zeros. Nineteen digits always
-// fit 64 bits, and twenty are beyond int64, so nothing has to be checked per digit.
+// parseDigits parses 1 to 19 digits without leading zeros. Nineteen digits always fit in a uint64 and twenty exceed
+// int64, so no per-digit overflow check is needed.
 func parseDigits(b []byte) (u uint64, ok bool) {
 	if len(b) == 0 || len(b) > 19 || b[0] == '0' && len(b) > 1 {
 		return 0, false
@@ -45,11 +45,9 @@ func parseDigits(b []byte) (u uint64, ok bool) {
 	return u, true
 }
 
-// ParseUint reads b as a decimal uint64 in the way Redis reads the halves of a
-// stream ID. It is laxer than ParseInt: what ParseInt accepts must not be negative,
-// and everything else is read as C's strtoull does. So leading white space, a sign
-// and leading zeros are allowed, a negative number in such a spelling counts down
-// from 2^64, and the text ends at a zero byte. Values of 2^64 and more are refused.
+// ParseUint parses a decimal uint64 as Redis parses the two parts of a stream ID. Input that ParseInt accepts must not
+// be negative. Any other input follows C's strtoull: leading white space, a sign and leading zeros are allowed, a
+// negative number wraps around modulo 2^64, and the input ends at a zero byte. Values of 2^64 and more are rejected.
 func ParseUint(b []byte) (u uint64, ok bool) {
 	b = cString(b)
 	if n, ok := ParseInt(b); ok {
@@ -113,7 +111,7 @@ func Len(n int64) int {
 	return size + max(guess, 1)
 }
 
-// cString cuts b at its first zero byte, where C code that is handed b stops.
+// cString truncates b at its first zero byte, as C would.
 func cString(b []byte) []byte {
 	for i, c := range b {
 		if c == 0 {

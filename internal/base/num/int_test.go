@@ -28,7 +28,7 @@ func TestParseInt(t *testing.T) {
 	}
 }
 
-// FuzzParseInt: a text is an integer exactly if printing the integer gives it back.
+// FuzzParseInt checks that ParseInt accepts exactly the canonical forms.
 func FuzzParseInt(f *testing.F) {
 	for _, seed := range []string{"0", "-1", "007", "9223372036854775807", "-9223372036854775809"} {
 		f.Add([]byte(seed))
@@ -70,7 +70,7 @@ func FuzzParseUint(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		u, ok := ParseUint(b)
 		text := strings.TrimLeft(string(cString(b)), " \t\n\v\f\r")
-		// One sign at most, and digits: then arithmetic modulo 2^64 is the model.
+		// For an optional sign followed by digits, the model is arithmetic modulo 2^64.
 		want, isNumber := new(big.Int).SetString(text, 10)
 		if strings.Contains(text, "_") || !isNumber {
 			if ok {

@@ -6,8 +6,8 @@ import (
 	"math/bits"
 )
 
-// LongDouble is a number in the x87 unit's 80-bit extended format, in which Redis
-// calculates INCRBYFLOAT and HINCRBYFLOAT. The zero value is 0. It is a plain value.
+// LongDouble is a number in the x87 80-bit extended format, which Redis uses for INCRBYFLOAT and HINCRBYFLOAT. The zero
+// value is 0.
 type LongDouble struct {
 	mant uint64 // |value| = mant * 2^exp; top bit set, or exp == minExp
 	exp  int32  // minExp .. maxExp; 0 if mant is 0
@@ -24,17 +24,17 @@ const (
 )
 
 const (
-	minExp = -16445 // of the smallest denormal and of the smallest normal number alike
+	minExp = -16445 // exponent of denormals and of the smallest normal numbers
 	maxExp = 16320
 
-	// maxLongDoubleLen is the length from which Redis does not read a long double.
+	// maxLongDoubleLen is the length from which Redis rejects a long double.
 	maxLongDoubleLen = 5 * 1024
 )
 
 // MaxLongDouble is the largest finite LongDouble.
 var MaxLongDouble = LongDouble{mant: math.MaxUint64, exp: maxExp}
 
-// LongDoubleFromInt returns n, which every LongDouble can hold exactly.
+// LongDoubleFromInt converts n exactly.
 func LongDoubleFromInt(n int64) LongDouble {
 	if n < 0 {
 		return roundWide(wide{lo: -uint64(n)}, 0, true)
@@ -60,7 +60,7 @@ func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	case t.zero:
 		return LongDouble{neg: t.neg}, true
 	case t.exp > 1<<15 || t.exp < -1<<15:
-		return x, false // beyond the range, be it decimal or hexadecimal
+		return x, false // out of range in either base
 	case t.hex:
 		w, exp := t.hexBits()
 		x = roundWide(w, exp, t.neg)
@@ -73,8 +73,7 @@ func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	return x, true
 }
 
-// IsNaNOrInf tells whether x is no finite number: the result of an Add that
-// overflowed, or one with an infinite operand.
+// IsNaNOrInf reports whether x is NaN or infinite.
 func (x LongDouble) IsNaNOrInf() bool { return x.kind != finite }
 
 // Float64 returns the nearest float64, which is infinite beyond its range.
@@ -98,9 +97,9 @@ func (x LongDouble) Neg() LongDouble {
 	return x
 }
 
-// Less tells whether x < y. It is false if one of them is no number.
+// Less reports whether x < y. It returns false if either is NaN.
 func (x LongDouble) Less(y LongDouble) bool {
-	d := x.Add(y.Neg()) // rounding never makes a difference 0
+	d := x.Add(y.Neg()) // a nonzero difference never rounds to 0
 	return d.neg && (d.mant != 0 || d.kind == infinite)
 }
 
@@ -115,8 +114,8 @@ func (x LongDouble) Add(y LongDouble) LongDouble {
 	if y.exp > x.exp || y.exp == x.exp && y.mant > x.mant {
 		x, y = y, x
 	}
-	// Bit 127 stays free for the carry. x loses nothing; of y, what is shifted out
-	// leaves a sticky bit, far below the 64 bits that remain of the result.
+	// Bit 127 is reserved for the carry. x is exact; bits shifted out of y set a sticky bit, far below the 64 result
+	// bits.
 	a := wide{hi: x.mant >> 1, lo: x.mant << 63}
 	b := wide{hi: y.mant >> 1, lo: y.mant << 63}.shiftRightSticky(uint(x.exp - y.exp))
 	if x.neg == y.neg {
@@ -191,8 +190,8 @@ func roundQuotient(a, b uint64, exp int64, neg bool) LongDouble {
 	sa, sb := bits.LeadingZeros64(a), bits.LeadingZeros64(b)
 	a, b = a<<sa, b<<sb
 	exp += int64(sb - sa)
-	// Both now have their top bit set, so halving a where it is not below b makes the
-	// quotient fill 64 bits exactly. A second division yields 64 bits more.
+	// Both now have their top bit set, so halving a if a >= b gives a quotient of exactly 64 bits. A second division
+	// yields 64 more bits.
 	hi, lo := a, uint64(0)
 	if a >= b {
 		hi, lo = a>>1, a<<63
@@ -206,7 +205,7 @@ func roundQuotient(a, b uint64, exp int64, neg bool) LongDouble {
 	return roundWide(wide{q, q2}, exp-128, neg)
 }
 
-// longDecimal converts any number of digits, by exact big integers.
+// longDecimal converts any number of digits, using exact big-integer arithmetic.
 func (t *floatText) longDecimal() LongDouble {
 	text := make([]byte, 0, len(t.mant))
 	for _, c := range t.mant {
@@ -227,8 +226,8 @@ func (t *floatText) longDecimal() LongDouble {
 	return roundBig(n, rest.Sign() != 0, scale-int64(shift), t.neg)
 }
 
-// roundBig returns n * 2^exp, n > 0; sticky tells that a little more is meant, which
-// only an n of more than 128 bits can say.
+// roundBig rounds n * 2^exp, for n > 0. sticky means that the true value is slightly larger, and requires n to have
+// more than 128 bits.
 func roundBig(n *big.Int, sticky bool, exp int64, neg bool) LongDouble {
 	if excess := n.BitLen() - 128; excess > 0 {
 		sticky = sticky || int(n.TrailingZeroBits()) < excess
@@ -249,12 +248,12 @@ func roundWide(w wide, exp int64, neg bool) LongDouble {
 	if w == (wide{}) {
 		return LongDouble{neg: neg}
 	}
-	w, exp = w.normalise(exp)
+	w, exp = w.normalize(exp)
 	drop := max(64, minExp-exp)
 	mant := w.roundOff(uint(min(drop, 129)))
 	exp += drop
 	if mant == 0 {
-		// Either nothing is left, or the carry of rounding up 64 ones fell off the top.
+		// The value either underflowed, or rounding up carried out of the top bit.
 		if drop > 64 {
 			return LongDouble{neg: neg}
 		}
@@ -267,9 +266,8 @@ func roundWide(w wide, exp int64, neg bool) LongDouble {
 	return LongDouble{mant: mant, exp: int32(exp), neg: neg}
 }
 
-// AppendHuman appends x as INCRBYFLOAT replies and stores it: C's "%.17Lf" without
-// trailing zeros, so never with an exponent, and "0" for what is too small to show.
-// A NaN, which Redis never prints, is "nan".
+// AppendHuman appends x as INCRBYFLOAT formats it: like C's "%.17Lf" without trailing zeros. It never uses an exponent,
+// so tiny values become "0". NaN, which Redis never prints, is "nan".
 func (x LongDouble) AppendHuman(dst []byte) []byte {
 	switch x.kind {
 	case infinite:
@@ -307,16 +305,16 @@ func (x LongDouble) AppendHuman(dst []byte) []byte {
 	return append(dst, digits[:end]...)
 }
 
-// split returns |x| as a whole part and 10^-17ths, rounded; x.exp must be <= 0.
+// split returns the integer part of |x| and its rounded fraction in units of 10^-17. x.exp must be <= 0.
 func (x LongDouble) split() (whole, fraction uint64) {
 	const unit = 1e17
 	shift := uint(-x.exp)
-	part := x.mant
+	fractionBits := x.mant
 	if shift < 64 {
 		whole = x.mant >> shift
-		part = x.mant & (1<<shift - 1)
+		fractionBits = x.mant & (1<<shift - 1)
 	}
-	hi, lo := bits.Mul64(part, unit)
+	hi, lo := bits.Mul64(fractionBits, unit)
 	fraction = wide{hi, lo}.roundOff(min(shift, 129))
 	if fraction == unit {
 		return whole + 1, 0
@@ -334,7 +332,7 @@ func (x LongDouble) appendBigInteger(dst []byte) []byte {
 	return n.Append(dst, 10)
 }
 
-// LongDoubleFromFloat returns f, a number, which every LongDouble can hold exactly.
+// LongDoubleFromFloat converts f, which must not be NaN, exactly.
 func LongDoubleFromFloat(f float64) LongDouble {
 	if math.IsInf(f, 0) {
 		return LongDouble{kind: infinite, neg: f < 0}
@@ -343,7 +341,7 @@ func LongDoubleFromFloat(f float64) LongDouble {
 	return roundWide(wide{lo: uint64(math.Ldexp(fraction, 64-11))}, int64(exp)-64+11, math.Signbit(f))
 }
 
-// Int returns x without its fraction, and whether that is an int64.
+// Int truncates x to an integer, and reports whether the result fits in an int64.
 func (x LongDouble) Int() (n int64, ok bool) {
 	switch {
 	case x.kind != finite:
@@ -360,7 +358,7 @@ func (x LongDouble) Int() (n int64, ok bool) {
 	return n, true
 }
 
-// AppendGeneral appends x as C's "%.17Lg": up to 17 significant digits, an exponent below 1e-4 and from 1e17 on.
+// AppendGeneral appends x like C's "%.17Lg": up to 17 significant digits, with an exponent below 1e-4 and from 1e17 on.
 func (x LongDouble) AppendGeneral(dst []byte) []byte {
 	if x.kind != finite {
 		return x.AppendHuman(dst)

@@ -24,9 +24,9 @@ func TestLongDouble(t *testing.T) {
 		{"0.1", "0.2", "0.3"}, {"10.50", "0.1", "10.6"}, {"5.0e3", "2.0e2", "5200"}, {"3", "1.000000000000000005", "4.00000000000000001"},
 		{"0", "0", "0"}, {"-0", "-0", "0"}, {"1", "-1", "0"}, {"1e-30", "0", "0"}, {"-1e-30", "0", "0"}, {"0.00000000000000001", "0", "0.00000000000000001"},
 		{"9223372036854775807", "1", "9223372036854775808"}, {"18446744073709551615", "1", "18446744073709551616"},
-		// Halves to even.
+		// Ties round to even.
 		{"18446744073709551616", "1", "18446744073709551616"}, {"18446744073709551616", "3", "18446744073709551620"},
-		// Not quite halves.
+		// Near ties.
 		{"0x1p64", "0x1.0000000000000002p0", "18446744073709551618"}, {"18446744073709551620", "-0x1.0000000000000002p0", "18446744073709551618"},
 		{"1e20", "0.5", "100000000000000000000"}, {"0x10", "0x.8", "16.5"}, {"1.999999999999999999", "0", "2"},
 		{"-1e25", "0", "-10000000000000000000000000"}, {"0.5", "0.000000000000000005", "0.5"},
@@ -99,11 +99,10 @@ func exact(x LongDouble) *big.Rat {
 	return r
 }
 
-// isRounded tells whether x is the long double next to v: no farther from it than half
-// the distance to x's neighbour on that side, and even if just as far.
+// isRounded reports whether x is v rounded to the nearest long double, with ties to even.
 func isRounded(x LongDouble, v *big.Rat) bool {
 	if x.mant>>63 == 0 && x.exp != minExp && x.mant != 0 || x.mant == 0 && x.exp != 0 || x.exp > maxExp {
-		return false // not normalised
+		return false // not normalized
 	}
 	if v.Sign() != 0 && x.mant != 0 && x.neg != (v.Sign() < 0) {
 		return false
@@ -117,7 +116,7 @@ func isRounded(x LongDouble, v *big.Rat) bool {
 	}
 	half := new(big.Rat).Quo(exact(unit), big.NewRat(2, 1))
 	if v.Cmp(value) < 0 && x.mant == 1<<63 && x.exp != minExp {
-		half.Quo(half, big.NewRat(2, 1)) // below a power of two they lie closer
+		half.Quo(half, big.NewRat(2, 1)) // the spacing halves below a power of two
 	}
 	far := new(big.Rat).Sub(v, value)
 	switch far.Abs(far).Cmp(half) {
@@ -142,7 +141,7 @@ func TestLongDoubleRounding(t *testing.T) {
 		}
 		v, ok := new(big.Rat).SetString(strings.TrimRight(text, "."))
 		if !ok {
-			continue // big.Rat does not read everything
+			continue // big.Rat does not accept every syntax
 		}
 		if !isRounded(x, v) {
 			t.Errorf("ParseLongDouble(%.60q) = %+v is not rounded right", text, x)
@@ -165,7 +164,7 @@ func TestLongDoubleRounding(t *testing.T) {
 	}
 }
 
-// TestIsRounded shows that the check above tells right from wrong.
+// TestIsRounded checks that isRounded rejects wrong results.
 func TestIsRounded(t *testing.T) {
 	x := mustParse(t, "0.1")
 	v := big.NewRat(1, 10)
@@ -178,8 +177,7 @@ func TestIsRounded(t *testing.T) {
 	}
 }
 
-// FuzzLongDouble: a sum does not depend on the order, prints as a number that reads back,
-// and printing that again changes nothing.
+// FuzzLongDouble checks that addition is commutative, and that formatting a sum is stable under reparsing.
 func FuzzLongDouble(f *testing.F) {
 	for i, text := range floatTexts {
 		f.Add([]byte(text), []byte(floatTexts[len(floatTexts)-1-i]))

@@ -2,7 +2,7 @@ package num
 
 import "strconv"
 
-// memoryUnits are the suffixes of a memory size, compared in any case.
+// memoryUnits lists the case-insensitive suffixes of a memory size.
 var memoryUnits = [...]struct {
 	name  string
 	bytes uint64
@@ -13,10 +13,9 @@ var memoryUnits = [...]struct {
 	{"g", 1e9}, {"gb", 1 << 30},
 }
 
-// ParseMemory reads a memory size of a configuration parameter, in bytes: digits and
-// one of the units b, k, kb, m, mb, g, gb in any case, where the two-letter units count
-// in 1024s. As in Redis no digits at all mean 0, more than 64 bits of digits are
-// the largest uint64, the product wraps around, and the text ends at a zero byte.
+// ParseMemory parses a memory size from the configuration and returns it in bytes. The digits may be followed by b, k,
+// kb, m, mb, g or gb in any case; the two-letter units are powers of 1024. As in Redis, missing digits mean 0, the
+// digits saturate at the maximum uint64, the multiplication wraps around, and the input ends at a zero byte.
 func ParseMemory(b []byte) (bytes uint64, ok bool) {
 	b = cString(b)
 	n := 0
@@ -35,7 +34,7 @@ func ParseMemory(b []byte) (bytes uint64, ok bool) {
 	return 0, false
 }
 
-// saturatingUint reads digits, which may be none, and sticks at the largest uint64.
+// saturatingUint parses zero or more digits, saturating at the maximum uint64.
 func saturatingUint(digits []byte) uint64 {
 	if len(digits) == 0 {
 		return 0
@@ -46,8 +45,8 @@ func saturatingUint(digits []byte) uint64 {
 	return 1<<64 - 1
 }
 
-// AppendHumanBytes appends a number of bytes as INFO's *_human fields show it, with two
-// decimals and the unit: 1023B, 1.00K, 2.50M, G, T, P; from 2^60 on in bytes again.
+// AppendHumanBytes appends a byte count in the format of INFO's *_human fields, such as 1023B, 1.00K or 2.50M, up to
+// the unit P. Values of 2^60 and more are shown in bytes.
 func AppendHumanBytes(dst []byte, bytes uint64) []byte {
 	const units = "KMGTP"
 	if bytes < 1<<10 || bytes >= 1<<60 {

@@ -15,7 +15,7 @@ import (
 // batch is the number of commands sent between replies.
 const batch = 200
 
-// floatTexts are the spellings on which strtod's rules, and Redis's, hinge.
+// floatTexts holds edge cases of the syntax of strtod and Redis.
 var floatTexts = []string{
 	"", " ", "+", "-", ".", "+.", "e", "e1", ".e1", "1e", "1e+", "1e-", "1e1.", "1e 1", "--1", "+-1", "1-", "1+", "1..", "1.2.3",
 	" 1", "1 ", "\t1", "\n1", "1\n", "1\x00", "\x001", "1\x002", "1_000", "0x1_0", "1,5", "1d", "1f", "1L", "0b1", "0o7", "०",
@@ -39,7 +39,7 @@ var floatTexts = []string{
 	"0.000000000000000015", "-0.000000000000000005", "-0.000000000000000004", "0.5", "1.5", "0.99999999999999999", "0.999999999999999995", "0.9999999999999999949",
 }
 
-// longTexts are floats whose digits outnumber their exponent's reach.
+// longTexts returns very long floats, with more digits than the exponent range.
 func longTexts() []string {
 	zeros := func(n int) string { return strings.Repeat("0", n) }
 	return []string{
@@ -97,7 +97,7 @@ func testTexts(seed uint64, random int) []string {
 
 const notAFloat = "ERR value is not a valid float"
 
-// TestFloatOracle compares what scores are accepted and what they print as in replies.
+// TestFloatOracle compares with Redis which scores are accepted and how they are formatted in replies.
 func TestFloatOracle(t *testing.T) {
 	// Not a listpack, because that turns -0 into 0.
 	redis := oracletest.Start(t, "--zset-max-listpack-entries", "0")
@@ -145,8 +145,8 @@ func TestScoreOracle(t *testing.T) {
 		redis.Do("RPUSH", "l", "member", text)
 		zset, list := redis.Do("DUMP", "z").Text, redis.Do("DUMP", "l").Text
 		redis.Do("DEL", "l")
-		// Both are: type and lengths, a listpack, the version and checksum of 10 bytes. A
-		// list turns texts into integers just as a sorted set writes integers.
+		// Both payloads consist of a type, lengths, a listpack, and a 10-byte version and checksum. A list encodes
+		// integers in the same way as a sorted set.
 		from := strings.Index(zset, "member")
 		if !strings.HasSuffix(list[:len(list)-10], zset[from:len(zset)-10]) {
 			t.Fatalf("score %v as %q is %q; Redis: %q", f, text, list, zset)
@@ -196,7 +196,7 @@ func TestLongDoubleOracle(t *testing.T) {
 	}
 }
 
-// partner draws the second operand: zero, anything, or a near neighbour whose sum cancels.
+// partner returns a random second operand: zero, any value, or one that nearly cancels the first.
 func partner(r *rand.Rand, text string, texts []string) string {
 	switch r.IntN(4) {
 	case 0:
@@ -214,7 +214,7 @@ func partner(r *rand.Rand, text string, texts []string) string {
 	return texts[r.IntN(len(texts))]
 }
 
-// incrByFloat is INCRBYFLOAT's reply or error.
+// incrByFloat returns the expected reply or error of INCRBYFLOAT.
 func incrByFloat(a, b string) string {
 	x, ok1 := ParseLongDouble([]byte(a))
 	y, ok2 := ParseLongDouble([]byte(b))
@@ -228,7 +228,7 @@ func incrByFloat(a, b string) string {
 	return string(sum.AppendHuman(nil))
 }
 
-// TestUintOracle compares the halves of stream IDs.
+// TestUintOracle compares the parsing of stream ID parts.
 func TestUintOracle(t *testing.T) {
 	redis := oracletest.Start(t)
 	for _, text := range []string{
@@ -261,7 +261,7 @@ func TestMemoryOracle(t *testing.T) {
 			t.Errorf("ParseMemory(%q) = %d, %v; Redis: %q, %s", text, bytes, ok, set.Text, got)
 		}
 	}
-	redis.Do("CONFIG", "SET", "maxmemory", "0") // so that the server goes on serving
+	redis.Do("CONFIG", "SET", "maxmemory", "0") // so that the server keeps accepting commands
 	for _, bytes := range humanSizes {
 		redis.Do("CONFIG", "SET", "maxmemory", string(AppendUint(nil, bytes)))
 		info := redis.Do("INFO", "memory").Text

@@ -5,17 +5,18 @@ import (
 	"math/bits"
 )
 
-// shortestDigits appends digits that, times ten to the power of scale, read back as f, which is positive.
+// shortestDigits appends to dst the decimal digits of the positive number f, such that digits * 10^scale round-trips to
+// f.
 //
-// They are the digits of the algorithm Grisu2 (Florian Loitsch, "Printing Floating-Point Numbers Quickly and Accurately
-// with Integers", 2010), which Redis uses: nearly always the fewest possible. The digits of package strconv always are,
-// so that one number in a hundred would print differently: 4434.9000000000005 as 4434.900000000001.
+// Like Redis, it uses Grisu2 (Florian Loitsch, "Printing Floating-Point Numbers Quickly and Accurately with Integers",
+// 2010), which nearly always finds the shortest digits. Package strconv always does, so it would format about one
+// number in a hundred differently, for example 4434.9000000000005 as 4434.900000000001.
 //
-//	lower        w        upper       between lower and upper every number reads back as f
+//	lower        w        upper       every number between lower and upper rounds to f
 //	--|----------|----------|--
-//	      ^ digits are taken from upper until what is left of it is small enough to be left out
+//	      ^ digits are generated from upper until the remainder fits in this interval
 func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
-	const hidden = 1 << 52 // the first bit of a mantissa, which is not stored
+	const hidden = 1 << 52 // the implicit leading bit of the mantissa
 	mantissa, exponent := math.Float64bits(f)&(hidden-1), int(math.Float64bits(f)>>52)-1075
 	if exponent > -1075 {
 		mantissa |= hidden
@@ -30,59 +31,58 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 	power, point, scale := powerFor(exponent - shift)
 	w, upper, lower = scaled(w, power), scaled(upper, power)-1, scaled(lower, power)+1
 
-	slack, room := upper-w, upper-lower
+	slack, delta := upper-w, upper-lower
 	whole, rest := upper>>point, upper&(1<<point-1)
 	for unit, left := uint64(1e9), 9; left >= 0; unit, left = unit/10, left-1 {
 		if digit := whole / unit; digit > 0 || len(dst) > 0 {
 			dst = append(dst, byte('0'+digit))
 		}
 		whole %= unit
-		if over := whole<<point + rest; over <= room {
-			approach(dst, over, room, slack, unit<<point)
+		if over := whole<<point + rest; over <= delta {
+			roundLastDigit(dst, over, delta, slack, unit<<point)
 			return dst, scale + left
 		}
 	}
 	for left := -1; ; left-- {
-		rest, room, slack = rest*10, room*10, slack*10
+		rest, delta, slack = rest*10, delta*10, slack*10
 		if digit := rest >> point; digit > 0 || len(dst) > 0 {
 			dst = append(dst, byte('0'+digit))
 		}
 		rest &= 1<<point - 1
-		if rest < room {
-			approach(dst, rest, room, slack, 1<<point)
+		if rest < delta {
+			roundLastDigit(dst, rest, delta, slack, 1<<point)
 			return dst, scale + left
 		}
 	}
 }
 
-// approach lowers the last digit, worth unit, as long as that brings the digits closer to the number. They are over
-// below upper, the number is slack below it, and they may be up to room below it.
-func approach(digits []byte, over, room, slack, unit uint64) {
-	for over < slack && room-over >= unit && (over+unit < slack || slack-over > over+unit-slack) {
+// roundLastDigit decrements the last digit, whose value is unit, while that moves the digits closer to the exact
+// number. over, slack and delta are the distances below upper of the digits, the exact number, and lower.
+func roundLastDigit(digits []byte, over, delta, slack, unit uint64) {
+	for over < slack && delta-over >= unit && (over+unit < slack || slack-over > over+unit-slack) {
 		digits[len(digits)-1]--
 		over += unit
 	}
 }
 
-// scaled is the upper half of x*power, rounded.
+// scaled returns the rounded upper 64 bits of x*power.
 func scaled(x, power uint64) uint64 {
 	hi, lo := bits.Mul64(x, power)
 	return hi + lo>>63
 }
 
-// powerFor chooses the power of ten that brings a mantissa times two to the power of exponent to where its digits can
-// be taken: point bits, from 32 to 60, are then behind the decimal point. The number is the product times ten to
-// the power of scale.
+// powerFor selects the cached power of ten for a mantissa with the given binary exponent. The product of the mantissa
+// and power has point fractional bits, from 32 to 60, and must be multiplied by 10^scale to give the original number.
 func powerFor(exponent int) (power uint64, point, scale int) {
-	const least, most = 32, 60
+	const minPoint, maxPoint = 32, 60
 	i := (int(-float64(exponent+len(powersOfTen))*(math.Ln2/math.Ln10)) - firstPower) / powerStep
 	for {
 		k := firstPower + i*powerStep
 		point = -(exponent + (k*217706>>16 - 63) + 64) // the mantissa of 10^k has the exponent floor(k*log2(10)) - 63
 		switch {
-		case point > most:
+		case point > maxPoint:
 			i++
-		case point < least:
+		case point < minPoint:
 			i--
 		default:
 			return powersOfTen[i], point, -k
@@ -95,7 +95,7 @@ const (
 	powerStep  = 8
 )
 
-// powersOfTen are the mantissas of 10^-348, 10^-340, ... 10^340, rounded to 64 bits.
+// powersOfTen holds the mantissas of 10^-348, 10^-340, ..., 10^340, rounded to 64 bits.
 var powersOfTen = [...]uint64{
 	0xfa8fd5a0081c0288, 0xbaaee17fa23ebf76, 0x8b16fb203055ac76, 0xcf42894a5dce35ea, 0x9a6bb0aa55653b2d,
 	0xe61acf033d1a45df, 0xab70fe17c79ac6ca, 0xff77b1fcbebcdc4f, 0xbe5691ef416bd60c, 0x8dd01fad907ffc3c,

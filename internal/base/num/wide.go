@@ -44,9 +44,8 @@ func (w wide) shiftRightSticky(n uint) wide {
 	return r
 }
 
-// normalise shifts w, which is not 0, left until its top bit is set and lowers exp by
-// as much, so that w * 2^exp stays what it is.
-func (w wide) normalise(exp int64) (wide, int64) {
+// normalize shifts the nonzero w left until its top bit is set, and adjusts exp so that w * 2^exp is unchanged.
+func (w wide) normalize(exp int64) (wide, int64) {
 	if w.hi == 0 {
 		w.hi, w.lo = w.lo, 0
 		exp -= 64
@@ -55,8 +54,8 @@ func (w wide) normalise(exp int64) (wide, int64) {
 	return wide{w.hi<<n | w.lo>>(64-n), w.lo << n}, exp - int64(n)
 }
 
-// roundOff returns w / 2^n rounded to nearest, half to even. The result must fit
-// 64 bits, but for a carry out of 64 ones, which yields 0.
+// roundOff returns w / 2^n, rounded half to even. The result must fit in 64 bits, except that rounding up to 2^64
+// yields 0.
 func (w wide) roundOff(n uint) uint64 {
 	if n == 0 {
 		return w.lo

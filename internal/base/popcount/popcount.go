@@ -1,7 +1,7 @@
-// Package popcount counts the ones in a bitmap.
+// Package popcount counts the set bits of a bitmap (population count).
 //
-// Go counts 8 bytes with one instruction. Processors of today count 32 or 64 with as many, which Go's compiler does not
-// use: hence some lines of assembly for amd64. Count chooses when the program starts.
+// Go's compiler counts 8 bytes per instruction. On amd64 this package uses SIMD assembly for 32 or 64 bytes at a time:
+// a nibble lookup table with AVX2, or VPOPCNTQ with AVX-512. The implementation is selected at startup.
 package popcount
 
 import (
@@ -9,7 +9,7 @@ import (
 	"math/bits"
 )
 
-// Count is the number of ones in b.
+// Count returns the number of set bits in b.
 func Count(b []byte) (n int64) {
 	if len(b) >= block {
 		whole := len(b) &^ (block - 1)
@@ -19,7 +19,7 @@ func Count(b []byte) (n int64) {
 	return n + int64(words(b))
 }
 
-// words counts b with what every processor has.
+// words is the portable implementation.
 func words(b []byte) (n int) {
 	for ; len(b) >= 32; b = b[32:] {
 		n += bits.OnesCount64(binary.LittleEndian.Uint64(b)) +

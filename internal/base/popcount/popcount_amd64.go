@@ -2,10 +2,10 @@ package popcount
 
 import "golang.org/x/sys/cpu"
 
-// block is the number of bytes of which blocks counts a multiple.
+// block is the granularity of blocks, in bytes.
 const block = 128
 
-// blocks counts whole blocks, at least one, in the quickest way that the processor knows.
+// blocks is the fastest implementation for this CPU. Its input length must be a positive multiple of block.
 var blocks = func() func([]byte) int {
 	switch {
 	case cpu.X86.HasAVX512F && cpu.X86.HasAVX512VPOPCNTDQ:

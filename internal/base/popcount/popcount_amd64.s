@@ -1,6 +1,6 @@
 #include "textflag.h"
 
-// The number of ones in each number from 0 to 15.
+// Population counts of the nibbles 0 to 15.
 DATA nibbles<>+0(SB)/8, $0x0302020102010100
 DATA nibbles<>+8(SB)/8, $0x0403030203020201
 GLOBL nibbles<>(SB), RODATA|NOPTR, $16
@@ -8,8 +8,8 @@ GLOBL nibbles<>(SB), RODATA|NOPTR, $16
 DATA low<>+0(SB)/4, $0x0f0f0f0f
 GLOBL low<>(SB), RODATA|NOPTR, $4
 
-// COUNT adds to each byte of Y3 the number of ones in the byte of memory at its place: those of the lower four bits and
-// those of the upper four are looked up in Y0.
+// COUNT adds the population count of each input byte to the corresponding byte of Y3. It looks up the low and the
+// high nibble in the table in Y0.
 #define COUNT(memory) \
 	VMOVDQU memory, Y4    \
 	VPSRLW  $4, Y4, Y5    \
@@ -29,7 +29,7 @@ TEXT ·avx2(SB), NOSPLIT, $0-32
 	VPXOR Y2, Y2, Y2 // four sums
 	VPXOR Y6, Y6, Y6
 next:
-	VPXOR Y3, Y3, Y3 // a byte of it has at most 4 * 8 in the end
+	VPXOR Y3, Y3, Y3 // each byte reaches at most 4 * 8
 	COUNT(0(SI))
 	COUNT(32(SI))
 	COUNT(64(SI))

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// TestKernels: whichever way a processor chooses, the sum is the same.
+// TestKernels checks that all implementations agree.
 func TestKernels(t *testing.T) {
 	b := make([]byte, 64*block)
 	_, _ = rand.NewChaCha8([32]byte{2}).Read(b)

@@ -1,6 +1,6 @@
-// Package prefetch asks the processor to bring memory into its caches before it is needed.
+// Package prefetch exposes the CPU's software prefetch instructions.
 //
-// A lookup in a large table misses the cache twice, about 100 ns each: for the bucket and for the entry. Commands that
-// came together in a pipeline are known before the first of them runs, so their misses can overlap. Go has no
-// instruction for it outside its runtime; hence a few lines of assembly for amd64 and arm64, and nothing elsewhere.
+// A lookup in a large hash table has two cache misses of about 100 ns each, for the bucket and for the entry. All
+// commands of a pipeline are known before the first one runs, so prefetching can overlap their misses. Go has no public
+// prefetch intrinsic, so this package uses assembly on amd64 and arm64, and does nothing elsewhere.
 package prefetch

@@ -9,7 +9,7 @@ TEXT ·Line(SB), NOSPLIT, $0-8
 // func ForWrite(p unsafe.Pointer)
 TEXT ·ForWrite(SB), NOSPLIT, $0-8
 	MOVQ p+0(FP), AX
-	BYTE $0x0F; BYTE $0x0D; BYTE $0x08 // PREFETCHW (AX), which the assembler does not know
+	BYTE $0x0F; BYTE $0x0D; BYTE $0x08 // PREFETCHW (AX), which the Go assembler does not support
 	RET
 
 // func Lines(at []unsafe.Pointer)

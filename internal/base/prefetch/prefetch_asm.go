@@ -4,18 +4,18 @@ package prefetch
 
 import "unsafe"
 
-// Line fetches the cache line at p. p may be any address: an invalid one does nothing.
+// Line prefetches the cache line at p. An invalid address is harmless.
 //
 //go:noescape
 func Line(p unsafe.Pointer)
 
-// Lines is Line for many addresses. It overlaps more of the waits than many calls of Line, between which the processor
-// has other things to do.
+// Lines prefetches several cache lines. It overlaps more misses than separate calls of Line, because no other
+// instructions run in between.
 //
 //go:noescape
 func Lines(at []unsafe.Pointer)
 
-// ForWrite is Line for a cache line that will be written: it takes it away from the other cores as well.
+// ForWrite prefetches a cache line for writing, which also invalidates it in the caches of other cores.
 //
 //go:noescape
 func ForWrite(p unsafe.Pointer)

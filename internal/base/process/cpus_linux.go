@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// RunOn lets all threads of the process run on the CPUs of a list only, and returns how many of them there are. If it
-// fails, some threads may keep to the list already.
-func RunOn(list string) (cpus int, err error) {
+// SetAffinity restricts all threads of the process to the CPUs in list, and returns the number of usable CPUs. If it
+// fails, some threads may already be restricted.
+func SetAffinity(list string) (cpus int, err error) {
 	numbers, err := parseCPUs(list)
 	if err != nil {
 		return 0, err
@@ -20,7 +20,7 @@ func RunOn(list string) (cpus int, err error) {
 	for _, cpu := range numbers {
 		set.Set(cpu)
 	}
-	// A new thread has the CPUs of the one that began it. So when no thread is left that was not seen, none can come.
+	// A new thread inherits the affinity of its creator, so it is enough to repeat until no new thread appears.
 	seen := map[string]bool{}
 	for before := -1; before < len(seen); {
 		before = len(seen)
@@ -29,17 +29,18 @@ func RunOn(list string) (cpus int, err error) {
 			return 0, err
 		}
 		for _, t := range threads {
-			id, _ := strconv.Atoi(t.Name()) // the kernel's own text
+			id, _ := strconv.Atoi(t.Name()) // always a number
 			if seen[t.Name()] {
 				continue
 			}
-			if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) { // that one has ended
+			// ESRCH: the thread has exited
+			if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) {
 				return 0, os.NewSyscallError("sched_setaffinity", err)
 			}
 			seen[t.Name()] = true
 		}
 	}
-	if err := unix.SchedGetaffinity(0, &set); err != nil { // without CPUs that the machine does not have
+	if err := unix.SchedGetaffinity(0, &set); err != nil { // excludes CPUs that the machine does not have
 		return 0, os.NewSyscallError("sched_getaffinity", err)
 	}
 	runtime.SetDefaultGOMAXPROCS()

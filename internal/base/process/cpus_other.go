@@ -4,8 +4,8 @@ package process
 
 import "errors"
 
-// RunOn fails: only Linux has this.
-func RunOn(list string) (cpus int, err error) {
+// SetAffinity returns an error, because CPU affinity is supported only on Linux.
+func SetAffinity(list string) (cpus int, err error) {
 	if _, err := parseCPUs(list); err != nil {
 		return 0, err
 	}

@@ -7,11 +7,11 @@ import (
 	"os/exec"
 )
 
-// daemonMark in the environment tells a process that it is the detached one.
+// daemonMark is the environment variable that marks the process started by Daemonize.
 const daemonMark = "VERMILION_DAEMONIZED"
 
-// Detached reports whether this process was started by Daemonize, and forgets the mark, so that processes it
-// starts do not see it. Call it once, before reading the configuration.
+// Detached reports whether this process was started by Daemonize. It removes the mark, so that child processes do not
+// inherit it. Call it once, before reading the configuration.
 func Detached() bool {
 	if os.Getenv(daemonMark) == "" {
 		return false
@@ -20,11 +20,11 @@ func Detached() bool {
 	return true
 }
 
-// Daemonize starts the program again in a session of its own, with /dev/null as standard input, output and
-// error, and returns its process id. The caller then exits with status 0.
+// Daemonize re-executes the program in a new session, with its standard streams connected to /dev/null, and returns the
+// new process ID. The caller should then exit with status 0.
 //
-// The new process starts like this one did: with the command line args, in the directory dir, and with
-// stdin - what this process has read from its standard input, if anything - to read once more.
+// The new process gets the command line args and the working directory dir. stdin holds anything that this process has
+// read from its standard input, and is replayed to the new process.
 func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
 	exe, err := os.Executable()
 	if err != nil {
@@ -49,7 +49,7 @@ func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	// A daemon that does not read all of it has ended early, for reasons it has logged.
+	// If the daemon does not read all of it, the daemon has exited early and logged the reason.
 	_, _ = io.Copy(in, bytes.NewReader(stdin))
 	in.Close()
 	pid = cmd.Process.Pid

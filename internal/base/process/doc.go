@@ -1,19 +1,19 @@
-// Package process is what the server asks of the operating system about itself: the title that ps shows, the
-// pid file, detaching from the terminal, the limit of open files, the CPUs to run on, the out-of-memory score, and
-// telling a supervisor that it is ready. Texts that Redis logs about these are logged here.
+// Package process manages the server's operating system process: its title in ps, the pid file, daemonizing, the open
+// file limit, CPU affinity, the OOM score, and readiness notification to a supervisor. It also writes the corresponding
+// Redis log messages.
 //
-// The title is written over the memory in which the kernel handed over the command line and the environment,
-// because that is where /proc/PID/cmdline reads it from:
+// As in setproctitle, the title overwrites the memory of the command line and the environment, from which the kernel
+// serves /proc/PID/cmdline:
 //
 //	argv[0] \0 argv[1] \0 ... argv[n] \0 ENV=1 \0 ENV=2 \0 ...
 //	└───────── the title may reach this far ─────────────┘
-//	                                └ no zero here tells the kernel that it is a title
+//	                                └ a nonzero byte here tells the kernel that this is a title
 //
-// Go's os.Args are views of that memory, so ReserveTitle, called first in main, replaces them by copies.
+// os.Args points into that memory, so main must first call ReserveTitle, which replaces the arguments with copies.
 //
-// Daemonizing in Redis is a fork, which a Go process with its threads cannot do. Here the process starts
-// itself again in a new session, and the first one exits. See Daemonize.
+// Redis daemonizes by forking, which a multithreaded Go process cannot do. Daemonize re-executes the program in a new
+// session instead.
 //
-// Where a system lacks something - titles and scores outside Linux, sessions and limits on Windows - the
-// functions do nothing, and say so in their comment.
+// Titles and OOM scores are supported only on Linux, and Windows has no sessions or file limits. The comment of each
+// function describes its fallback.
 package process

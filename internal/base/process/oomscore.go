@@ -8,20 +8,19 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// An OOMScore sets the process's weight in the kernel's choice of what to kill when memory runs out, and
-// gives back the one it started with. It is not safe for concurrent use. Only Linux has this; elsewhere
-// setting fails.
+// An OOMScore adjusts the process's oom_score_adj, its priority for the Linux out-of-memory killer, and can restore the
+// original value. It is not safe for concurrent use. On other systems Set fails.
 type OOMScore struct {
-	path     string // the kernel's file
+	path     string // file in /proc
 	adjusted bool
-	base     int // before the first adjustment
+	base     int // value before the first adjustment
 }
 
 // NewOOMScore returns the score of this process, not yet adjusted.
 func NewOOMScore() *OOMScore { return &OOMScore{path: "/proc/self/oom_score_adj"} }
 
-// Set sets the score, within -1000..1000; relative adds the score the process started with. Errors are logged
-// as Redis does, and returned.
+// Set sets the score, clamped to -1000..1000. If relative is true, it first adds the original score. Errors are logged
+// as in Redis, and returned.
 func (o *OOMScore) Set(score int, relative bool, log *logfile.Logger) error {
 	if !o.adjusted {
 		text, err := os.ReadFile(o.path)
@@ -30,7 +29,7 @@ func (o *OOMScore) Set(score int, relative bool, log *logfile.Logger) error {
 			return err
 		}
 		o.adjusted = true
-		o.base, _ = strconv.Atoi(strings.TrimSpace(string(text))) // the kernel's own text
+		o.base, _ = strconv.Atoi(strings.TrimSpace(string(text))) // always a number
 	}
 	if relative {
 		score += o.base
@@ -38,7 +37,7 @@ func (o *OOMScore) Set(score int, relative bool, log *logfile.Logger) error {
 	return o.write(min(max(score, -1000), 1000), log)
 }
 
-// Restore gives the score back that was there before the first Set; without one it does nothing.
+// Restore restores the score from before the first Set. It does nothing if Set has not been called.
 func (o *OOMScore) Restore(log *logfile.Logger) error {
 	if !o.adjusted {
 		return nil

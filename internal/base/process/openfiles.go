@@ -6,21 +6,20 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// reservedFiles are the file descriptors that a server needs beside its clients'.
+// reservedFiles is the number of file descriptors that the server needs in addition to those of its clients.
 const reservedFiles = 32
 
-// ErrOpenFiles says that the limit of open files leaves no room for even one client. The reason is logged;
+// ErrOpenFiles reports that the open file limit is too low for even one client. The details are logged, and
 // redis-server exits with status 1.
 var ErrOpenFiles = errors.New("the limit of open files is too low")
 
-// AllowClients raises the limit of open files so that maxclients clients fit, and returns how many do:
-// maxclients, or fewer if the system refuses. What happened is logged as Redis does. On Windows, which has
-// no such limit, all fit.
+// AllowClients raises the open file limit to accommodate maxclients clients. It returns the number of clients that fit,
+// which is lower if the system refuses, and logs the outcome as Redis does. Windows has no such limit.
 func AllowClients(maxclients int, log *logfile.Logger) (int, error) {
 	return allowClients(maxclients, log, systemFiles)
 }
 
-// fileLimit is the soft limit of open files.
+// fileLimit gets and sets the soft limit on open files.
 type fileLimit struct {
 	get func() (uint64, error)
 	set func(uint64) error
@@ -55,8 +54,8 @@ func allowClients(maxclients int, log *logfile.Logger, files fileLimit) (int, er
 	return fit, nil
 }
 
-// raise sets the highest limit up to want that the system allows, trying in steps of 16, and returns it with
-// the error that stopped it from being higher.
+// raise sets the highest limit up to want that the system allows, trying in steps of 16. It returns that limit and the
+// error from the last failed attempt.
 func (f fileLimit) raise(old, want uint64) (best uint64, err error) {
 	const step = 16
 	for best = want; best > old; best -= step {

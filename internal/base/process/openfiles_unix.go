@@ -18,5 +18,5 @@ var systemFiles = fileLimit{
 	},
 }
 
-// assign stores a limit, whose type has a sign on some systems.
+// assign stores n in an Rlimit field, which is signed on some systems.
 func assign[T int64 | uint64](field *T, n uint64) { *field = T(n) }

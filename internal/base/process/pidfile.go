@@ -13,9 +13,9 @@ func WritePidFile(path string) error {
 	return os.WriteFile(path, fmt.Appendf(nil, "%d\n", os.Getpid()), 0o666)
 }
 
-// RemovePidFile removes the file again, whatever has become of it, except a directory.
+// RemovePidFile removes the file at path, unless it is a directory.
 func RemovePidFile(path string) {
 	if st, err := os.Lstat(path); err == nil && !st.IsDir() {
-		_ = os.Remove(path) // Redis does not mind either
+		_ = os.Remove(path) // Redis also ignores errors
 	}
 }

@@ -131,7 +131,7 @@ func TestOOMScore(t *testing.T) {
 	log, logged := testLog(t)
 	path := filepath.Join(t.TempDir(), "oom_score_adj")
 	score := func() string {
-		// The kernel's file is replaced by each write; a plain one keeps what is longer.
+		// A write replaces the file in /proc, but leaves the tail of a longer value in a regular file.
 		text, _ := os.ReadFile(path)
 		line, _, _ := strings.Cut(string(text), "\n")
 		return line

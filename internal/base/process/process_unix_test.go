@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// TestMain lets tests start this program as one that does what it is told by the environment.
+// TestMain lets tests run this binary as a child process, in a mode that an environment variable selects.
 func TestMain(m *testing.M) {
 	switch os.Getenv("PROCESS_TEST_CHILD") {
 	case "title":
@@ -51,7 +51,7 @@ func TestTitle(t *testing.T) {
 	args := len(strings.Join(cmd.Args, " ")) // with a space for each zero byte but the last
 	exact := strings.Repeat("e", args)
 	titles := []string{"redis-server *:6379", long, "short again", exact, exact[1:], exact + "e", ""}
-	// The environment is the room for long titles.
+	// Long titles extend into the environment.
 	cmd.Env = []string{"PROCESS_TEST_CHILD=title", "PROCESS_TEST_ENV=" + strings.Repeat("v", 300)}
 	cmd.Stdin = strings.NewReader(strings.Join(titles, "\n") + "\n")
 	out, err := cmd.Output()
@@ -69,7 +69,7 @@ func TestTitle(t *testing.T) {
 	}
 }
 
-// daemonChild daemonizes; the detached process connects to a socket and tells what it is.
+// daemonChild daemonizes. The detached process then connects to a socket and reports its state.
 func daemonChild() {
 	if !Detached() {
 		read, _ := io.ReadAll(os.Stdin)

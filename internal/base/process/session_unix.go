@@ -6,8 +6,8 @@ import "syscall"
 
 func newSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
-// Umask returns the process's file mode mask. The system only tells it when it is set: call this before
-// other goroutines create files.
+// Umask returns the process's file mode creation mask. It briefly changes the mask in order to read it, so it must be
+// called before other goroutines create files.
 func Umask() uint32 {
 	old := syscall.Umask(0o777)
 	syscall.Umask(old)

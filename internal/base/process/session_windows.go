@@ -2,11 +2,11 @@ package process
 
 import "syscall"
 
-// newSession detaches from the console, which is what comes nearest to a new session.
+// newSession detaches from the console, which is the closest equivalent of a new session.
 func newSession() *syscall.SysProcAttr {
 	const detachedProcess = 0x8
 	return &syscall.SysProcAttr{CreationFlags: detachedProcess | syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
-// Umask is 0: there is no file mode mask.
+// Umask returns 0, because Windows has no file mode creation mask.
 func Umask() uint32 { return 0 }

@@ -1,4 +1,4 @@
 package process
 
-// StopSelf does nothing: there are no such signals here.
+// StopSelf does nothing, because Windows has no SIGSTOP.
 func StopSelf() {}

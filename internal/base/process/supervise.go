@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// A Supervisor is what started the process and waits to hear that it is ready.
+// A Supervisor is a service manager that starts the process and waits for a readiness notification.
 type Supervisor int
 
 // The supervisors.
@@ -20,9 +20,8 @@ const (
 	Upstart
 )
 
-// Supervise finds out which supervisor there is - AnySupervisor looks at the environment - and tells it that
-// the server is starting. The answer is NoSupervisor if there is none, or not the one asked for. A supervised
-// process must not daemonize.
+// Supervise notifies the supervisor want that the server is starting; AnySupervisor detects it from the environment. It
+// returns the supervisor, or NoSupervisor if the requested one is not present. A supervised process must not daemonize.
 func Supervise(want Supervisor, log *logfile.Logger) Supervisor {
 	if want == AnySupervisor {
 		switch {
@@ -63,7 +62,7 @@ func NotifySystemd(message string, log *logfile.Logger) bool {
 		log.Warningf("systemd supervision error: NOTIFY_SOCKET not found!")
 		return false
 	}
-	// A name that starts with @ is in Linux's abstract name space; package net knows that.
+	// Package net treats a name that starts with @ as an abstract socket address.
 	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err == nil {
 		_, err = conn.Write([]byte(message))
@@ -81,7 +80,7 @@ func isSet(name string) bool {
 	return ok
 }
 
-// errno is the system's number of an error; 0 if it is none of the system's.
+// errno returns the system error number of err, or 0 if it has none.
 func errno(err error) int {
 	var no syscall.Errno
 	errors.As(err, &no)

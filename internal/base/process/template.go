@@ -2,8 +2,8 @@ package process
 
 import "strings"
 
-// ExpandTitle expands a proc-title-template: {name} is replaced by value(name), {{ is one brace. Spaces at
-// both ends are cut off. ok is false if a brace is not closed or value does not know a name.
+// ExpandTitle expands a proc-title-template. It replaces {name} with value(name) and {{ with one brace, and trims
+// surrounding spaces. ok is false if a brace is unclosed or value rejects a name.
 func ExpandTitle(template string, value func(name string) (string, bool)) (title string, ok bool) {
 	var b strings.Builder
 	for {

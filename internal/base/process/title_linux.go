@@ -12,11 +12,11 @@ import (
 var titleMemory struct {
 	sync.Mutex
 	bytes []byte
-	args  int // how much of it is the command line
+	args  int // length of the command line within bytes
 }
 
-// ReserveTitle makes SetTitle possible. It must run before anything keeps a part of os.Args, which is replaced
-// by a copy; Go's environment is a copy anyway. Further calls do nothing.
+// ReserveTitle prepares for SetTitle by replacing os.Args with copies; Go has already copied the environment. It must
+// run before any code retains a string from os.Args. Further calls do nothing.
 func ReserveTitle() {
 	m := &titleMemory
 	m.Lock()
@@ -25,31 +25,31 @@ func ReserveTitle() {
 		return
 	}
 	start := unsafe.StringData(os.Args[0])
-	m.args = adjoining(start, os.Args)
+	m.args = contiguousLen(start, os.Args)
 	if m.args == 0 {
 		return
 	}
 	for i, a := range os.Args {
 		os.Args[i] = strings.Clone(a)
 	}
-	// The kernel puts the environment right behind the command line and tells how long it is. It is still as
-	// it was at the start, so comparing tells whether this is the place.
+	// The kernel places the environment directly after the command line. Verify that by comparing the memory with
+	// /proc/self/environ.
 	end := m.args
 	if env, err := os.ReadFile("/proc/self/environ"); err == nil {
-		behind := unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(start), end)), len(env))
-		if bytes.Equal(env, behind) {
+		following := unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(start), end)), len(env))
+		if bytes.Equal(env, following) {
 			end += len(env)
 		}
 	}
 	m.bytes = unsafe.Slice(start, end)
 }
 
-// adjoining returns the length of those strings that lie one after the other from start on, each with a zero
-// byte at its end.
-func adjoining(start *byte, list []string) (length int) {
+// contiguousLen returns the total size of the leading strings of list that are stored contiguously from start, each
+// with a terminating zero byte.
+func contiguousLen(start *byte, list []string) (length int) {
 	for _, s := range list {
 		next := (*byte)(unsafe.Add(unsafe.Pointer(start), length))
-		// An empty string's pointer may be anything; its zero byte must be there.
+		// The pointer of an empty string is unspecified, so check for its zero byte instead.
 		if s == "" && *next != 0 || s != "" && unsafe.StringData(s) != next {
 			break
 		}
@@ -58,8 +58,8 @@ func adjoining(start *byte, list []string) (length int) {
 	return length
 }
 
-// SetTitle shows title in ps. A title longer than the command line and environment were is cut. Without
-// ReserveTitle, and outside Linux, it does nothing.
+// SetTitle sets the title that ps shows, truncated to the size of the original command line and environment. It does
+// nothing unless ReserveTitle has been called.
 func SetTitle(title string) {
 	m := &titleMemory
 	m.Lock()
@@ -69,12 +69,12 @@ func SetTitle(title string) {
 	}
 	n := copy(m.bytes[:len(m.bytes)-1], title)
 	clear(m.bytes[n:])
-	// The kernel takes it for a title, and shows it up to its zero byte only, if the command line's last byte
-	// is not zero.
+	// The kernel treats the memory as a zero-terminated title only if the last byte of the original command line is
+	// nonzero.
 	switch last := m.args - 1; {
 	case n < last:
 		m.bytes[last] = '.'
 	case n == last && n+1 < len(m.bytes):
-		m.bytes[last] = ' ' // part of the title, for want of room
+		m.bytes[last] = ' ' // becomes part of the title, because there is no space for a terminator before it
 	}
 }

@@ -2,7 +2,7 @@
 
 package process
 
-// ReserveTitle does nothing: this system has no title that a process could set without C.
+// ReserveTitle does nothing, because setting the title on this system would require cgo.
 func ReserveTitle() {}
 
 // SetTitle does nothing.

@@ -1,3 +1,3 @@
-// Package race tells whether the program was built with the race detector, which does not see what assembly reads and
-// makes everything else ten times slower.
+// Package race reports whether the program was built with the race detector. The detector does not see memory accesses
+// in assembly, and slows other code down tenfold.
 package race

@@ -1,5 +1,6 @@
-// Package radix sorts many things without comparing them: by one byte of their keys after the other. For a million
-// that takes about a third of the time of package slices. It needs memory for a second copy of them.
+// Package radix implements radix sort on 64-bit keys. Large inputs are first partitioned by their most significant byte
+// (MSD), until each partition fits in the cache, and then sorted least significant byte first (LSD). A million items
+// take about a third of the time of slices.Sort. The sort needs a second buffer of the same size.
 package radix
 
 import (
@@ -11,13 +12,13 @@ import (
 	"slices"
 )
 
-// Item stands for something that is sorted.
+// Item is an element to sort.
 type Item struct {
-	Key uint64 // by which it is sorted
-	N   int    // by which the caller finds it
+	Key uint64 // sort key
+	N   int    // the caller's identifier for the element
 }
 
-// Number is a number as a key: the larger the number, the larger the key. Both zeros have one key; NaN comes first.
+// Number returns an order-preserving key for x. Both zeros have the same key, and NaN sorts first.
 func Number(x float64) uint64 {
 	switch {
 	case x >= 0:
@@ -28,9 +29,9 @@ func Number(x float64) uint64 {
 	return 0
 }
 
-// Head is the first eight bytes of a text as a key; those that are missing count as zero. Texts whose heads differ are
-// in the order of their heads.
-func Head(text []byte) uint64 {
+// Prefix returns the first eight bytes of text, padded with zeros, as a key. Texts with different prefixes sort in the
+// order of their prefixes.
+func Prefix(text []byte) uint64 {
 	if len(text) >= 8 {
 		return binary.BigEndian.Uint64(text)
 	}
@@ -40,20 +41,20 @@ func Head(text []byte) uint64 {
 }
 
 const (
-	few        = 128     // items are sorted more quickly by comparing them
-	cached     = 1 << 15 // items, twice, fit into the cache of a core
-	pauseEvery = 4096    // items or comparisons
-	mostHeads  = 8       // of a text; texts that are alike for longer are compared
+	smallInput  = 128     // up to this many items, a comparison sort is faster
+	cacheItems  = 1 << 15 // this many items and their copy fit in a core's cache
+	pauseEvery  = 4096    // items or comparisons between calls of Pause
+	maxPrefixes = 8       // texts that are equal in this many 8-byte prefixes are sorted by comparison
 )
 
-// Sorter sorts, and keeps its memory for the next time. The zero value is ready.
+// Sorter sorts items and reuses its buffer between calls. The zero value is ready to use.
 type Sorter struct {
-	Pause func() // if not nil, it is called after some thousand items were moved or compared
+	Pause func() // if not nil, called every few thousand moves or comparisons
 	spare []Item
 	steps int
 }
 
-// count notes that n small steps were done.
+// count records n steps of work, and calls Pause when it is due.
 func (s *Sorter) count(n int) {
 	s.steps += n
 	if s.steps >= pauseEvery && s.Pause != nil {
@@ -62,9 +63,9 @@ func (s *Sorter) count(n int) {
 	}
 }
 
-// Sort sorts by Key. Items with the same one come in any order.
+// Sort sorts by Key. It is not stable.
 func (s *Sorter) Sort(all []Item) {
-	if len(all) <= few {
+	if len(all) <= smallInput {
 		slices.SortFunc(all, func(a, b Item) int { return cmp.Compare(a.Key, b.Key) })
 		s.count(len(all))
 		return
@@ -75,7 +76,7 @@ func (s *Sorter) Sort(all []Item) {
 	}
 	s.spare = slices.Grow(s.spare[:0], len(all))
 	from, to := all, s.spare[:len(all)]
-	if len(all) > cached && differing>>8 != 0 { // the highest eight bits first, then each part on its own
+	if len(all) > cacheItems && differing>>8 != 0 { // MSD pass, then sort each bucket separately
 		ends := s.byByte(to, from, uint(bits.Len64(differing)-8))
 		copy(all, to)
 		begin := 0
@@ -94,8 +95,8 @@ func (s *Sorter) Sort(all []Item) {
 	copy(all, from)
 }
 
-// byByte copies from to to, ordered by one byte of the keys. Items in which that byte is the same keep their order.
-// It returns where the items with each value of the byte end.
+// byByte is one stable counting-sort pass on the key byte at shift. It writes the result to to, and returns the end
+// index of each bucket.
 func (s *Sorter) byByte(to, from []Item, shift uint) (next [256]int) {
 	for _, it := range from {
 		next[byte(it.Key>>shift)]++
@@ -104,26 +105,26 @@ func (s *Sorter) byByte(to, from []Item, shift uint) (next [256]int) {
 	for b, n := range next {
 		next[b], sum = sum, sum+n
 	}
-	for some := range slices.Chunk(from, pauseEvery) {
-		for _, it := range some {
+	for batch := range slices.Chunk(from, pauseEvery) {
+		for _, it := range batch {
 			at := &next[byte(it.Key>>shift)]
 			to[*at] = it
 			*at++
 		}
-		s.count(len(some))
+		s.count(len(batch))
 	}
 	return next
 }
 
-// SortTexts sorts items by their texts, which text returns for an N. Each Key must be the Head of its text, and is
-// undefined afterwards.
+// SortTexts sorts items by text(item.N). Each Key must be the Prefix of its text, and is undefined afterwards.
 func (s *Sorter) SortTexts(all []Item, text func(n int) []byte) { s.sortFrom(1, all, text) }
 
-// sortFrom is SortTexts for items whose keys are head number nth of their texts, which are alike in front of that.
+// sortFrom implements SortTexts for items whose keys hold the nth eight bytes of their texts, counting from 1. All
+// earlier bytes must be equal.
 func (s *Sorter) sortFrom(nth int, all []Item, text func(n int) []byte) {
 	s.Sort(all)
 	s.EachTie(all, func(tie []Item) {
-		if nth == mostHeads {
+		if nth == maxPrefixes {
 			slices.SortFunc(tie, func(a, b Item) int {
 				s.count(1)
 				return bytes.Compare(text(a.N), text(b.N))
@@ -132,14 +133,14 @@ func (s *Sorter) sortFrom(nth int, all []Item, text func(n int) []byte) {
 		}
 		for i := range tie {
 			t := text(tie[i].N)
-			tie[i].Key = Head(t[min(8*nth, len(t)):])
+			tie[i].Key = Prefix(t[min(8*nth, len(t)):])
 			s.count(1)
 		}
 		s.sortFrom(nth+1, tie, text)
 	})
 }
 
-// EachTie calls f with each run of several items that have the same Key. f may change the run.
+// EachTie calls f with each run of two or more items that have the same Key. f may modify the run.
 func (s *Sorter) EachTie(sorted []Item, f func(tie []Item)) {
 	for from, to := 0, 1; from < len(sorted); from, to = to, to+1 {
 		for to < len(sorted) && sorted[to].Key == sorted[from].Key {

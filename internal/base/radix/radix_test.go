@@ -23,7 +23,7 @@ func randomItems(n int, mask uint64) []Item {
 func TestSort(t *testing.T) {
 	pauses := 0
 	s := Sorter{Pause: func() { pauses++ }}
-	for _, n := range []int{0, 1, few, few + 1, 3*pauseEvery + 1, cached + 1} {
+	for _, n := range []int{0, 1, smallInput, smallInput + 1, 3*pauseEvery + 1, cacheItems + 1} {
 		for _, mask := range []uint64{0, 0xF00, 0xFF0000FF, 1<<64 - 1} {
 			all := randomItems(n, mask)
 			s.Sort(all)
@@ -41,16 +41,16 @@ func TestSort(t *testing.T) {
 	}
 }
 
-// Texts of few letters, zero bytes among them, share beginnings of all lengths.
+// TestSortTexts uses a small alphabet, including the zero byte, so that texts share prefixes of all lengths.
 func TestSortTexts(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	texts, all := make([][]byte, 5000), make([]Item, 5000)
 	for i := range texts {
-		texts[i] = bytes.Repeat([]byte("a"), r.IntN(10*mostHeads))
+		texts[i] = bytes.Repeat([]byte("a"), r.IntN(10*maxPrefixes))
 		for range r.IntN(6) {
 			texts[i] = append(texts[i], "\x00a\xff"[r.IntN(3)])
 		}
-		all[i] = Item{Head(texts[i]), i}
+		all[i] = Item{Prefix(texts[i]), i}
 	}
 	new(Sorter).SortTexts(all, func(n int) []byte { return texts[n] })
 	for i, want := range slices.SortedFunc(slices.Values(texts), bytes.Compare) {

@@ -1,7 +1,7 @@
-// Package ticks reads the processor's own clock: a counter that runs at a constant rate.
+// Package ticks reads the CPU's constant-rate cycle counter.
 //
-// Asking the system for the time costs 40 to 60 ns, a tenth of a small command; reading the counter costs about 8. It
-// is only good for short intervals between two looks at the system's clock, from which its rate is learned; see
-// server's clock. On amd64 it is the time stamp counter, where Linux itself trusts it as its clock source; on arm64 the
-// generic timer.
+// Reading the system clock costs 40 to 60 ns, a tenth of a small command, while reading the counter costs about 8 ns.
+// The counter is suitable only for short intervals, and the caller must calibrate its rate against the system clock. On
+// amd64 it is the time stamp counter (TSC), which is trusted only if Linux uses it as its clock source. On arm64 it is
+// the generic timer.
 package ticks

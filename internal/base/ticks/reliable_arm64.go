@@ -1,4 +1,4 @@
 package ticks
 
-// Reliable says that the counter runs at a constant rate, on all cores alike.
+// Reliable reports whether the counter runs at the same constant rate on all cores.
 func Reliable() bool { return true }

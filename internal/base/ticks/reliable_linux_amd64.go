@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Reliable says that the counter runs at a constant rate, on all cores alike.
+// Reliable reports whether the counter runs at the same constant rate on all cores.
 func Reliable() bool {
 	b, err := os.ReadFile("/sys/devices/system/clocksource/clocksource0/current_clocksource")
 	return err == nil && strings.TrimSpace(string(b)) == "tsc"

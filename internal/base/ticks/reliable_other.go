@@ -2,5 +2,5 @@
 
 package ticks
 
-// Reliable says that nothing is known of a counter.
+// Reliable returns false, because this platform has no counter that is known to be reliable.
 func Reliable() bool { return false }

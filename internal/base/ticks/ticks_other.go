@@ -2,5 +2,5 @@
 
 package ticks
 
-// Read returns 0: there is no counter here.
+// Read returns 0, because this architecture has no supported counter.
 func Read() uint64 { return 0 }

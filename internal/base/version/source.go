@@ -6,41 +6,42 @@ import (
 	"sync"
 )
 
-// Source is what a program was built from, in the form in which Redis tells it. What is not known is zero.
+// Source identifies the commit that a program was built from, in the format that Redis reports. Unknown fields hold
+// zeros.
 type Source struct {
-	Commit   string // its first eight digits, hexadecimal
+	Commit   string // first eight hexadecimal digits of the commit hash
 	Modified string // "1" if files differed from the commit, else "0"
-	Time     string // of the commit, in UTC: 20261222180000
+	Time     string // commit time in UTC, such as 20261222180000
 }
 
-// dist/build has the linker set these: Go's own notes are not in packages.
+// dist/build sets these with linker flags, because packaged builds have no Go VCS information.
 var commit, modified, committed string
 
-// Built returns what this program was built from. A program that "go build" has made in a clone knows that by itself.
+// Built returns the Source of this program, from the linker flags or else from Go's build information.
 var Built = sync.OnceValue(func() Source {
 	if commit != "" {
 		return Source{commit, modified, committed}
 	}
 	info, _ := debug.ReadBuildInfo()
-	return noted(info)
+	return fromBuildInfo(info)
 })
 
-// noted reads Go's own notes. Without a clone, in tests and with "go run" there are none.
-func noted(info *debug.BuildInfo) Source {
+// fromBuildInfo reads Go's VCS information, which is absent in tests, with "go run", and outside a Git clone.
+func fromBuildInfo(info *debug.BuildInfo) Source {
 	s := Source{"00000000", "0", "0"}
 	if info == nil {
 		return s
 	}
-	for _, note := range info.Settings {
-		switch note.Key {
+	for _, setting := range info.Settings {
+		switch setting.Key {
 		case "vcs.revision":
-			s.Commit = note.Value[:8]
+			s.Commit = setting.Value[:8]
 		case "vcs.modified":
-			if note.Value == "true" {
+			if setting.Value == "true" {
 				s.Modified = "1"
 			}
 		case "vcs.time": // 2026-12-22T18:00:00Z
-			s.Time = strings.NewReplacer("-", "", "T", "", ":", "", "Z", "").Replace(note.Value)
+			s.Time = strings.NewReplacer("-", "", "T", "", ":", "", "Z", "").Replace(setting.Value)
 		}
 	}
 	return s

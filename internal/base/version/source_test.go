@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestNoted(t *testing.T) {
+func TestFromBuildInfo(t *testing.T) {
 	for _, c := range []struct {
 		info *debug.BuildInfo
 		want Source
@@ -19,7 +19,7 @@ func TestNoted(t *testing.T) {
 			{Key: "vcs.modified", Value: "true"},
 		}}, Source{"01234567", "1", "20261222180001"}},
 	} {
-		if got := noted(c.info); got != c.want {
+		if got := fromBuildInfo(c.info); got != c.want {
 			t.Errorf("%v, want %v", got, c.want)
 		}
 	}

@@ -1,15 +1,13 @@
-// Package version is the version that all programs say they have.
+// Package version holds the version numbers and build information that all programs report.
 package version
 
 // Vermilion is the project's own version number. INFO server reports it as vermilion_version.
 const Vermilion = "0.1.0"
 
-// Redis is the version of Redis as which the server, its tools and its files introduce themselves. Clients decide by it
-// what they can use.
+// Redis is the Redis version that the server, its tools and its files report. Clients use it to detect features.
 const Redis = "8.8.0"
 
-// With "compatibility valkey" the server is this version of Valkey, which claims to be version ValkeyRedis of Redis
-// where one is asked for.
+// With "compatibility valkey", the server reports Valkey as its Valkey version and ValkeyRedis as its Redis version.
 const (
 	Valkey      = "9.1.0"
 	ValkeyRedis = "7.2.4"

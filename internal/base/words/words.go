@@ -1,5 +1,5 @@
-// Package words splits lines into words, and quotes them, as Redis does in inline commands, its configuration file, the
-// manifest of the append-only file, redis-cli and MONITOR.
+// Package words splits lines into words and quotes them, like sdssplitargs and sdscatrepr in Redis. The syntax is used
+// by inline commands, the configuration file, the AOF manifest, redis-cli and MONITOR.
 package words
 
 import (
@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// Split appends the words of a line to dst. Words are separated by white space. A word may end in a part in quotes,
+// Split appends the words of a line to dst. Words are separated by white space. A word may end with a quoted section,
 // which must be followed by white space or the end of the line:
 //
-//	"..."  with \n \r \t \b \a, \xHH for any byte, and \ before any other character for that character
-//	'...'  with \' for a quote and nothing else
+//	"..."  supports \n \r \t \b \a and \xHH; \ before any other character yields that character
+//	'...'  supports only \'
 //
-// ok is false when quotes are not balanced. The words are slices of line or, where quotes had to be decoded, of mem,
-// which is appended to and returned.
+// ok is false if quotes are unbalanced. Unquoted words are slices of line. Quoted words are decoded into mem, which is
+// appended to and returned.
 func Split(dst [][]byte, line, mem []byte) (words [][]byte, memory []byte, ok bool) {
 	for i := 0; ; {
 		for i < len(line) && IsSpace(line[i]) {
@@ -31,8 +31,7 @@ func Split(dst [][]byte, line, mem []byte) (words [][]byte, memory []byte, ok bo
 			dst = append(dst, line[start:i:i])
 			continue
 		}
-		// Decoding never lengthens, so with this capacity words that already point into mem stay where they
-		// are.
+		// Decoding never lengthens the text, so mem is not reallocated again for this line.
 		mem = slices.Grow(mem, len(line)-start)
 		word := len(mem)
 		mem = append(mem, line[start:i]...)
@@ -48,7 +47,7 @@ func Split(dst [][]byte, line, mem []byte) (words [][]byte, memory []byte, ok bo
 	}
 }
 
-// Strings is Split for a string. A zero byte ends the line.
+// Strings is like Split for a string. A zero byte ends the line.
 func Strings(line string) (list []string, ok bool) {
 	line, _, _ = strings.Cut(line, "\x00")
 	words, _, ok := Split(nil, []byte(line), nil)
@@ -61,7 +60,7 @@ func Strings(line string) (list []string, ok bool) {
 	return list, true
 }
 
-// AppendQuoted appends s in double quotes so that Split reads it back, with everything escaped that is not printable
+// AppendQuoted appends s in double quotes, in a form that Split can parse. It escapes all bytes that are not printable
 // ASCII.
 func AppendQuoted[Text string | []byte](dst []byte, s Text) []byte {
 	const hex = "0123456789abcdef"
@@ -91,8 +90,8 @@ func AppendQuoted[Text string | []byte](dst []byte, s Text) []byte {
 	return append(dst, '"')
 }
 
-// unquoteDouble decodes the text in double quotes that starts at line[i] and returns the position behind the
-// closing quote, -1 if there is none.
+// unquoteDouble decodes the double-quoted text that starts at line[i]. It returns the position after the closing quote,
+// or -1 if there is none.
 func unquoteDouble(dst, line []byte, i int) (text []byte, next int) {
 	for i < len(line) {
 		c := line[i]
@@ -113,7 +112,7 @@ func unquoteDouble(dst, line []byte, i int) (text []byte, next int) {
 	return dst, -1
 }
 
-// unquoteSingle is unquoteDouble for single quotes.
+// unquoteSingle is like unquoteDouble for single quotes.
 func unquoteSingle(dst, line []byte, i int) (text []byte, next int) {
 	for i < len(line) {
 		c := line[i]
@@ -131,7 +130,7 @@ func unquoteSingle(dst, line []byte, i int) (text []byte, next int) {
 	return dst, -1
 }
 
-// unescape returns what a backslash and c stand for in double quotes.
+// unescape returns the byte that a backslash followed by c denotes in double quotes.
 func unescape(c byte) byte {
 	switch c {
 	case 'n':
@@ -148,11 +147,11 @@ func unescape(c byte) byte {
 	return c
 }
 
-// IsSpace is C's isspace: what may stand between words and behind a closing quote.
+// IsSpace reports whether c is white space, like C's isspace.
 func IsSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
-// endsPlain tells the bytes that end a word, or the part of it before a quote. Vertical tab and form feed do
-// not, although a word cannot start with them.
+// endsPlain reports whether c ends the unquoted part of a word. Vertical tab and form feed do not, although they are
+// skipped before a word.
 func endsPlain(c byte) bool {
 	switch c {
 	case ' ', '\n', '\r', '\t', '"', '\'':

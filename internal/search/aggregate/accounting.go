@@ -18,7 +18,7 @@ const (
 )
 
 var errPipelineTooLong = fmt.Errorf("SEARCH_LIMIT_OVER An aggregation can have at most %d steps, fields and reducers",
-	budget.MaxParts)
+	budget.MaxElements)
 
 // account charges the time and memory that a plan uses to the command's budget.
 type account struct {
@@ -73,7 +73,7 @@ func sizeOfAll(values []expression.Value) (n int) {
 // much time or stack space.
 func (s *Steps) checkSize() error {
 	nodes, source := s.size()
-	if nodes > budget.MaxParts {
+	if nodes > budget.MaxElements {
 		return errPipelineTooLong
 	}
 	s.Budget.Parse(source)

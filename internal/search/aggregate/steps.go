@@ -197,7 +197,7 @@ func (s *Steps) ParseStep(args [][]byte) (n int, err error) {
 	default:
 		return 0, nil
 	}
-	if err == nil && len(s.list) > budget.MaxParts { // checked early, because SORTBY and LIMIT scan the list
+	if err == nil && len(s.list) > budget.MaxElements { // checked early, because SORTBY and LIMIT scan the list
 		err = errPipelineTooLong
 	}
 	return a.Pos, err

@@ -138,7 +138,7 @@ func (p *parser) expression(minPrecedence uint8) (node, error) {
 // operand parses a constant, a property, a function call, a negation or a parenthesized expression.
 func (p *parser) operand() (node, error) {
 	p.e.operands++
-	if p.e.operands > budget.MaxParts {
+	if p.e.operands > budget.MaxElements {
 		return nil, errTooLarge
 	}
 	t := p.token

@@ -211,7 +211,7 @@ func (p *parser) tags(f *fieldNames) (Node, error) {
 func (p *parser) tag() (Node, error) {
 	t := p.token
 	p.operands++
-	if p.operands > budget.MaxQueryParts {
+	if p.operands > budget.MaxQueryNodes {
 		return nil, errTooLarge
 	}
 	switch t.kind {

@@ -231,7 +231,7 @@ func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 // operand parses one operand of an expression. It returns nil for a stop word.
 func (p *parser) operand(onlyText bool) (Node, error) {
 	p.operands++
-	if p.operands > budget.MaxQueryParts {
+	if p.operands > budget.MaxQueryNodes {
 		return nil, errTooLarge
 	}
 	p.depth++

@@ -339,8 +339,8 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 			r.returns = append(r.returns, f)
 		}
 	}
-	if len(r.returns) > budget.MaxParts {
-		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER RETURN can have at most %d fields", budget.MaxParts))
+	if len(r.returns) > budget.MaxElements {
+		return query.Error(fmt.Sprintf("SEARCH_LIMIT_OVER RETURN can have at most %d fields", budget.MaxElements))
 	}
 	return nil
 }

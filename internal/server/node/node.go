@@ -174,7 +174,7 @@ func (n *node) takeCPUs() int {
 	if list == "" {
 		return runtime.NumCPU()
 	}
-	cpus, err := process.RunOn(list)
+	cpus, err := process.SetAffinity(list)
 	if err != nil {
 		n.log.Warningf("server-cpulist has no effect: %v", err)
 		return runtime.NumCPU()

@@ -278,7 +278,7 @@ func (b *BackgroundSave) throttle() {
 	}
 	if headroom := maxUnwritten - b.Waiting(); headroom > 0 && b.rates.Get(engine.RateCommands) >= busyRate {
 		time.Sleep(b.pause * time.Duration(headroom) / maxUnwritten)
-		cores.Rest()
+		cores.Throttle()
 	} else {
 		cores.Yield()
 	}

@@ -27,7 +27,7 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// A test that asks twice could not be replayed if it got two seeds.
+// TestRandomIsOneSeedPerTest checks that a test gets the same seed on every call, so that it can be replayed.
 func TestRandomIsOneSeedPerTest(t *testing.T) {
 	setEnv(t, "0", "random")
 	first := Seed(t)

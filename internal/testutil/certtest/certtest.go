@@ -1,4 +1,4 @@
-// Package certtest makes certificates for tests, as PEM files that are gone when the test ends. Only tests import it.
+// Package certtest generates X.509 certificates for tests, as temporary PEM files. Only tests import it.
 package certtest
 
 import (
@@ -18,20 +18,20 @@ import (
 	"time"
 )
 
-// Authority signs certificates.
+// Authority is a certificate authority (CA).
 type Authority struct {
-	Dir  string // the directory that has only File
-	File string // its own certificate
+	Dir  string // directory that contains only File
+	File string // path of the CA certificate
 
 	tb   testing.TB
 	cert *x509.Certificate
 	key  crypto.Signer
 }
 
-// Pair is the files of a certificate and its private key, which is in PKCS #8.
+// Pair holds the paths of a certificate and its PKCS #8 private key.
 type Pair struct{ Cert, Key string }
 
-// NewAuthority makes an authority with a self-signed certificate.
+// NewAuthority returns a CA with a self-signed certificate.
 func NewAuthority(tb testing.TB) *Authority {
 	tb.Helper()
 	a := &Authority{tb: tb, Dir: tb.TempDir(), key: newKey(tb)}
@@ -42,13 +42,13 @@ func NewAuthority(tb testing.TB) *Authority {
 	return a
 }
 
-// Issue makes a certificate with an elliptic key. Its name is that of no host; it may have URIs as well.
+// Issue issues an ECDSA certificate with the given common name and URIs, and no host names.
 func (a *Authority) Issue(name string, uris ...string) Pair {
 	a.tb.Helper()
 	return a.issue(name, newKey(a.tb), uris...)
 }
 
-// IssueRSA makes a certificate with an RSA key.
+// IssueRSA issues a certificate with an RSA key.
 func (a *Authority) IssueRSA(name string) Pair {
 	a.tb.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)

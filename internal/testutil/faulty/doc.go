@@ -1,29 +1,29 @@
-// Package faulty is a file system in memory for tests: it fails when told to, runs full, and at a simulated crash
-// forgets what was not synced. Everything it decides by chance follows from its seed.
+// Package faulty is an in-memory file system with fault injection, for crash-consistency tests. It can fail operations,
+// run out of space, and lose unsynced data in a simulated crash. All random decisions derive from its seed.
 //
-// # The model
+// # Model
 //
-// A file is a node with two contents: what a process sees, and what is on the disk. Between them lie its edits, the
-// writes and truncations since the last Sync, in order:
+// A file has two versions of its contents: the visible one, which processes see, and the durable one on the simulated
+// disk. They differ by a list of edits, the writes and truncations since the last Sync:
 //
-//	disk  "abc"   edits  write 3 "def" · truncate 4 · write 4 "xyz"   seen  "abcdxyz"
+//	disk  "abc"   edits  write 3 "def" · truncate 4 · write 4 "xyz"   visible  "abcdxyz"
 //
-// A crash keeps a prefix of the edits of each file, chosen by chance; the last write that is kept may be torn at any
-// byte. So a file that is only appended to comes back as a prefix of what was appended. (A real file system can also
-// show zeros where unsynced bytes should be; that is not modelled, because nothing that reads Redis's formats could
-// go on after them.) Syncing one file says nothing about another.
+// A crash keeps a random prefix of each file's edits, and the last surviving write may be torn at any byte. An
+// append-only file therefore comes back as a prefix of its data. A real file system can also return zeros for unsynced
+// bytes; this is not modeled, because no reader of Redis's formats could continue past them. Syncing one file does not
+// affect others.
 //
-// A directory maps names to nodes, on the disk and as seen; between them lie changes: a name set, a name removed, a
-// rename that does both, perhaps in two directories. A crash keeps each change or not, independently of the others
-// and of the content of files: the new name of a file may be there and the file empty. SyncDir makes the changes of
-// one directory durable, in order; a rename between two directories is made durable by either's SyncDir.
+// A directory likewise has a visible and a durable mapping from names to nodes. They differ by a list of changes:
+// creations, removals and renames, which may span two directories. A crash keeps or drops each change independently of
+// other changes and of file contents, so a renamed file may be present but empty. SyncDir makes the changes of one
+// directory durable, in order. A rename between two directories becomes durable with SyncDir of either.
 //
-// A failed operation changed nothing, but for a write: some of its bytes may have been written, as many as Write
-// says. A failed Sync made nothing durable and a later one makes up for it.
+// A failed operation has no effect, except that a failed Write may write the number of bytes that it returns. A failed
+// Sync makes nothing durable, and a later Sync can still succeed.
 //
-// # Crashing
+// # Crashes
 //
-// CrashAt arms a crash: the n-th operation is cut short, and it and all later ones fail with ErrCrashed, as for a
-// process that is no more. Restart then decides what survived, and the file system can be used again; files opened
-// before stay dead.
+// CrashAt schedules a crash: the nth operation is interrupted, and it and all later operations fail with ErrCrashed.
+// Restart then determines what survived and makes the file system usable again. Files opened before the crash remain
+// invalid.
 package faulty

@@ -42,43 +42,42 @@ type FS struct {
 	mu       sync.Mutex
 	rng      *rand.Rand
 	root     *node
-	journal  []change // of names, not durable yet, oldest first
-	capacity int64    // bytes of file content; negative: no limit
+	journal  []change // directory changes that are not durable yet, oldest first
+	capacity int64    // limit on the total file size in bytes; negative means no limit
 	readOnly bool
 	hook     func(op Op, name string) error
 	ops      int // operations so far
-	crashAt  int // the operation at which the machine crashes; 0: none
+	crashAt  int // number of the operation that crashes, or 0
 	crashed  bool
-	epoch    int // number of restarts; files of an earlier epoch are dead
+	epoch    int // number of restarts; files opened in an earlier epoch are invalid
 	failRate float64
 	failErr  error
 }
 
 var _ fsys.FS = (*FS)(nil)
 
-// New returns an empty file system that decides by seed.
+// New returns an empty file system whose random decisions derive from seed.
 func New(seed uint64) *FS {
 	return &FS{rng: rand.New(rand.NewPCG(seed, 0)), root: newDir(), capacity: -1}
 }
 
-// SetHook has f called before each operation, outside of all locks: it may block. If it returns an error, the
-// operation fails with it and does nothing. Names are cleaned and without leading slash.
+// SetHook installs a function that is called before each operation. It runs without locks and may block. If it returns
+// an error, the operation fails with that error and has no effect. Names are cleaned and have no leading slash.
 func (f *FS) SetHook(hook func(op Op, name string) error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.hook = hook
 }
 
-// FailRandomly lets each operation that changes something fail with err at the given probability; a write that fails
-// so may have written a part.
+// FailRandomly makes each modifying operation fail with err, with the given probability. A failed write may be partial.
 func (f *FS) FailRandomly(probability float64, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.failRate, f.failErr = probability, err
 }
 
-// SetCapacity limits the sum of all files' sizes; writes beyond are cut short and fail with ENOSPC. Negative: no
-// limit.
+// SetCapacity limits the total size of all files. A write beyond the limit is partial and fails with ENOSPC. A negative
+// value means no limit.
 func (f *FS) SetCapacity(bytes int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,7 +98,7 @@ func (f *FS) Ops() int {
 	return f.ops
 }
 
-// CrashAt lets the machine crash at the n-th operation from now on (1 is the next); 0 disarms.
+// CrashAt schedules a crash at the nth operation from now, where 1 is the next. 0 cancels it.
 func (f *FS) CrashAt(n int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -116,22 +115,22 @@ func (f *FS) Crash() {
 	f.crashed = true
 }
 
-// Restart ends a crash, or crashes now: it decides what survived. Faults, limits and the hook are reset.
+// Restart simulates a reboot after a crash, and randomly discards unsynced data. It resets faults, limits and the hook.
 func (f *FS) Restart() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.journal {
 		if f.rng.IntN(2) == 0 {
-			c.apply(stable)
+			c.apply(durable)
 		}
 	}
 	f.journal = nil
-	f.root.forget(f.rng, map[*node]bool{})
+	f.root.simulateCrash(f.rng, map[*node]bool{})
 	f.reset()
 }
 
-// Kill ends all processes without a crash of the machine: what was written stays, files opened before are dead.
-// Faults, limits and the hook are reset.
+// Kill simulates a process crash without a machine crash: written data survives, but open files become invalid. It
+// resets faults, limits and the hook.
 func (f *FS) Kill() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -143,8 +142,8 @@ func (f *FS) reset() {
 	f.epoch++
 }
 
-// begin starts an operation. Without an error it returns with mu held. crash tells that the machine crashes in this
-// operation.
+// begin starts an operation. If it succeeds, it returns with mu held. crash reports whether the machine crashes during
+// this operation.
 func (f *FS) begin(op Op, name string) (crash bool, err error) {
 	f.mu.Lock()
 	hook := f.hook
@@ -174,7 +173,7 @@ func (f *FS) begin(op Op, name string) (crash bool, err error) {
 	return false, nil
 }
 
-// fails decides by chance whether an operation fails.
+// fails randomly decides whether an operation fails.
 func (f *FS) fails() bool { return f.failRate > 0 && f.rng.Float64() < f.failRate }
 
 func (f *FS) changes(op Op) bool {
@@ -193,25 +192,25 @@ func split(name string) []string {
 	return strings.Split(name, "/")
 }
 
-// find returns the node of a name and the directory it is or would be in.
+// find returns the parent directory, base name and node of a path. n is nil if only the parent exists.
 func (f *FS) find(name string) (dir *node, base string, n *node, err error) {
 	dir, n = nil, f.root
-	for _, part := range split(name) {
+	for _, component := range split(name) {
 		if n == nil {
 			return nil, "", nil, syscall.ENOENT
 		}
 		if !n.dir {
 			return nil, "", nil, syscall.ENOTDIR
 		}
-		dir, base = n, part
-		n = dir.names[seen][part]
+		dir, base = n, component
+		n = dir.names[visible][component]
 	}
 	return dir, base, n, nil
 }
 
-// change makes a change of names visible and remembers it for SyncDir.
+// change applies a directory change to the visible state and records it for SyncDir.
 func (f *FS) change(c change) {
-	c.apply(seen)
+	c.apply(visible)
 	f.journal = append(f.journal, c)
 }
 
@@ -274,7 +273,7 @@ func (f *FS) Rename(oldname, newname string) error {
 		return fail(err)
 	case n == nil || from == nil || to == nil:
 		return fail(syscall.ENOENT)
-	case target != nil && target.dir && (!n.dir || len(target.names[seen]) > 0):
+	case target != nil && target.dir && (!n.dir || len(target.names[visible]) > 0):
 		return fail(syscall.EISDIR)
 	case target != nil && !target.dir && n.dir:
 		return fail(syscall.ENOTDIR)
@@ -303,16 +302,17 @@ func (f *FS) Remove(name string) error {
 	case err != nil:
 	case n == nil || dir == nil:
 		err = syscall.ENOENT
-	case n.dir && len(n.names[seen]) > 0:
+	case n.dir && len(n.names[visible]) > 0:
 		err = syscall.ENOTEMPTY
 	default:
-		err = f.perhaps(crash, func() { f.change(change{dir: dir, name: base}) })
+		err = f.applyUnlessLost(crash, func() { f.change(change{dir: dir, name: base}) })
 	}
 	return pathError("remove", name, err)
 }
 
-// perhaps makes a change. If the machine crashes in the middle of it, it is made or not.
-func (f *FS) perhaps(crash bool, change func()) error {
+// applyUnlessLost calls change. If the machine crashes during the operation, it calls change with probability 1/2 and
+// returns ErrCrashed.
+func (f *FS) applyUnlessLost(crash bool, change func()) error {
 	if !crash {
 		change()
 		return nil
@@ -336,7 +336,7 @@ func (f *FS) Mkdir(name string, _ fs.FileMode) error {
 	case n != nil:
 		err = syscall.EEXIST
 	default:
-		err = f.perhaps(crash, func() { f.change(change{dir: dir, name: base, node: newDir()}) })
+		err = f.applyUnlessLost(crash, func() { f.change(change{dir: dir, name: base, node: newDir()}) })
 	}
 	return pathError("mkdir", name, err)
 }
@@ -362,7 +362,7 @@ func (f *FS) ReadDir(name string) ([]fs.DirEntry, error) {
 		return nil, pathError("open", name, err)
 	}
 	var entries []fs.DirEntry
-	for base, child := range n.names[seen] {
+	for base, child := range n.names[visible] {
 		entries = append(entries, fs.FileInfoToDirEntry(child.info(base)))
 	}
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
@@ -404,7 +404,7 @@ func (f *FS) Truncate(name string, size int64) error {
 	case n.dir:
 		err = syscall.EISDIR
 	default:
-		err = f.perhaps(crash, func() { n.edit(edit{off: size, truncate: true}) })
+		err = f.applyUnlessLost(crash, func() { n.edit(edit{off: size, truncate: true}) })
 	}
 	return pathError("truncate", name, err)
 }
@@ -424,13 +424,13 @@ func (f *FS) SyncDir(name string) error {
 	case !n.dir:
 		err = syscall.ENOTDIR
 	default:
-		err = f.perhaps(crash, func() { f.syncDir(n) })
+		err = f.applyUnlessLost(crash, func() { f.syncDir(n) })
 	}
 	return pathError("sync", name, err)
 }
 
-// syncDir makes durable what changed in dir. A rename from another directory drags along what happened to the old
-// name before, so that the file does not come back under it.
+// syncDir makes the changes in dir durable. A rename from another directory also makes the earlier changes to its old
+// name durable, so that the file cannot reappear under that name.
 func (f *FS) syncDir(dir *node) {
 	due := make([]bool, len(f.journal))
 	for i, c := range f.journal {
@@ -447,7 +447,7 @@ func (f *FS) syncDir(dir *node) {
 	var rest []change
 	for i, c := range f.journal {
 		if due[i] {
-			c.apply(stable)
+			c.apply(durable)
 		} else {
 			rest = append(rest, c)
 		}

@@ -49,13 +49,13 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// outcomes runs a scene under many seeds, crashes after it, and counts what report says afterwards.
-func outcomes(t *testing.T, scene func(f *FS), report func(f *FS) string) map[string]int {
+// outcomes runs a scenario with many seeds, crashes after each run, and counts the distinct results of report.
+func outcomes(t *testing.T, scenario func(f *FS), report func(f *FS) string) map[string]int {
 	t.Helper()
 	seen := map[string]int{}
 	for seed := range uint64(200) {
 		f := New(seed)
-		scene(f)
+		scenario(f)
 		f.Restart()
 		seen[report(f)]++
 	}
@@ -75,78 +75,78 @@ func wantOutcomes(t *testing.T, got map[string]int, want ...string) {
 }
 
 func TestCrashKeepsNamesOnlyWithSyncDir(t *testing.T) {
-	scene := func(f *FS) { must(t, put(t, f, "a", "x").Sync()) }
+	scenario := func(f *FS) { must(t, put(t, f, "a", "x").Sync()) }
 	report := func(f *FS) string { return content(t, f, "a") }
-	wantOutcomes(t, outcomes(t, scene, report), "?", "x")
-	wantOutcomes(t, outcomes(t, func(f *FS) { scene(f); must(t, f.SyncDir(".")) }, report), "x")
+	wantOutcomes(t, outcomes(t, scenario, report), "?", "x")
+	wantOutcomes(t, outcomes(t, func(f *FS) { scenario(f); must(t, f.SyncDir(".")) }, report), "x")
 }
 
 func TestCrashTearsUnsyncedWrites(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		file := put(t, f, "a", "ab")
 		must(t, f.SyncDir("."))
 		must(t, file.Sync())
 		io.WriteString(file, "cd")
 		io.WriteString(file, "e")
 	}
-	got := outcomes(t, scene, func(f *FS) string { return content(t, f, "a") })
+	got := outcomes(t, scenario, func(f *FS) string { return content(t, f, "a") })
 	wantOutcomes(t, got, "ab", "abc", "abcd", "abcde")
 }
 
 func TestCrashForgetsTruncation(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		file := put(t, f, "a", "abc")
 		must(t, f.SyncDir("."))
 		must(t, file.Sync())
 		must(t, file.Truncate(1))
 		io.WriteString(file, "z")
 	}
-	got := outcomes(t, scene, func(f *FS) string { return content(t, f, "a") })
+	got := outcomes(t, scenario, func(f *FS) string { return content(t, f, "a") })
 	wantOutcomes(t, got, "abc", "a", "az")
 }
 
 func TestRenameIsAtomic(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		must(t, put(t, f, "a", "old").Sync())
 		must(t, put(t, f, "b", "new").Sync())
 		must(t, f.SyncDir("."))
 		must(t, f.Rename("b", "a"))
 	}
 	report := func(f *FS) string { return content(t, f, "a") + " " + content(t, f, "b") }
-	wantOutcomes(t, outcomes(t, scene, report), "old new", "new ?")
-	wantOutcomes(t, outcomes(t, func(f *FS) { scene(f); must(t, f.SyncDir(".")) }, report), "new ?")
+	wantOutcomes(t, outcomes(t, scenario, report), "old new", "new ?")
+	wantOutcomes(t, outcomes(t, func(f *FS) { scenario(f); must(t, f.SyncDir(".")) }, report), "new ?")
 }
 
 func TestRenameBetweenDirectories(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		must(t, f.Mkdir("d", 0o755))
 		must(t, f.SyncDir("."))
 		must(t, put(t, f, "tmp", "x").Sync())
 		must(t, f.Rename("tmp", "d/a"))
 	}
 	report := func(f *FS) string { return content(t, f, "tmp") + " " + content(t, f, "d/a") }
-	wantOutcomes(t, outcomes(t, scene, report), "? ?", "x ?", "? x")
-	wantOutcomes(t, outcomes(t, func(f *FS) { scene(f); must(t, f.SyncDir("d")) }, report), "? x")
+	wantOutcomes(t, outcomes(t, scenario, report), "? ?", "x ?", "? x")
+	wantOutcomes(t, outcomes(t, func(f *FS) { scenario(f); must(t, f.SyncDir("d")) }, report), "? x")
 }
 
 func TestRemovedNameMayComeBack(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		must(t, put(t, f, "a", "x").Sync())
 		must(t, f.SyncDir("."))
 		must(t, f.Remove("a"))
 	}
 	report := func(f *FS) string { return content(t, f, "a") }
-	wantOutcomes(t, outcomes(t, scene, report), "?", "x")
-	wantOutcomes(t, outcomes(t, func(f *FS) { scene(f); must(t, f.SyncDir("/")) }, report), "?")
+	wantOutcomes(t, outcomes(t, scenario, report), "?", "x")
+	wantOutcomes(t, outcomes(t, func(f *FS) { scenario(f); must(t, f.SyncDir("/")) }, report), "?")
 }
 
 func TestDirectoryIsLostWithItsFiles(t *testing.T) {
-	scene := func(f *FS) {
+	scenario := func(f *FS) {
 		must(t, f.Mkdir("d", 0o755))
 		must(t, put(t, f, "d/a", "x").Sync())
 		must(t, f.SyncDir("d"))
 	}
-	wantOutcomes(t, outcomes(t, scene, func(f *FS) string { return content(t, f, "d/a") }), "?", "x")
+	wantOutcomes(t, outcomes(t, scenario, func(f *FS) string { return content(t, f, "d/a") }), "?", "x")
 }
 
 func TestCrashAt(t *testing.T) {
@@ -215,7 +215,7 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
-func TestHookFailsTheOperationItIsAskedAbout(t *testing.T) {
+func TestHookFailsOperation(t *testing.T) {
 	f := New(1)
 	file := put(t, f, "d", "")
 	var log []string

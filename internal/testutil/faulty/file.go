@@ -47,7 +47,7 @@ func (f *file) Read(p []byte) (int, error) {
 	n, err := f.readAt(crash, p, f.pos)
 	f.pos += int64(n)
 	if n > 0 {
-		err = nil // the end of the file is the next call's news
+		err = nil // the next call reports EOF
 	}
 	return n, err
 }
@@ -96,7 +96,7 @@ func (f *file) Write(p []byte) (int, error) {
 	}
 	n := len(p)
 	if free := f.fs.free(); free >= 0 {
-		// What lies inside the file already needs no room.
+		// Overwriting existing bytes needs no space.
 		n = int(min(int64(n), max(int64(len(f.node.data))-f.pos, 0)+free))
 	}
 	err = nil
@@ -113,7 +113,7 @@ func (f *file) Write(p []byte) (int, error) {
 	return n, pathError("write", f.name, err)
 }
 
-// free returns the room that is left, negative for no limit.
+// free returns the remaining capacity in bytes, or -1 if there is no limit.
 func (f *FS) free() int64 {
 	if f.capacity < 0 {
 		return -1
@@ -121,10 +121,10 @@ func (f *FS) free() int64 {
 	return max(f.capacity-f.root.size(), 0)
 }
 
-// size returns the bytes of the files at and below n, as seen.
+// size returns the total visible size of the files in the tree rooted at n.
 func (n *node) size() int64 {
 	size := int64(len(n.data))
-	for _, child := range n.names[seen] {
+	for _, child := range n.names[visible] {
 		size += child.size()
 	}
 	return size

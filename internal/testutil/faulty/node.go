@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// The two states of names.
+// The two versions of a directory.
 const (
-	seen   = iota // by processes
-	stable        // on the disk
+	visible = iota // as processes see it
+	durable        // as stored on the disk
 )
 
-// A node is a file or a directory; its name is in the directory above.
+// A node is a file or a directory. Its name is stored in its parent.
 type node struct {
 	dir      bool
-	names    [2]map[string]*node // of a directory: seen, stable
-	data     []byte              // of a file: as seen
-	disk     []byte              // of a file: as on the disk
-	edits    []edit              // what lies between disk and data, oldest first
+	names    [2]map[string]*node // directory entries, indexed by visible and durable
+	data     []byte              // visible file contents
+	disk     []byte              // durable file contents
+	edits    []edit              // unsynced edits, oldest first
 	modified time.Time
 }
 
@@ -57,7 +57,7 @@ func (c change) apply(state int) {
 	}
 }
 
-// edit changes a file as seen.
+// edit applies an edit to the visible contents.
 func (n *node) edit(e edit) {
 	n.data = e.apply(n.data)
 	n.edits = append(n.edits, e)
@@ -76,7 +76,7 @@ func (e edit) apply(data []byte) []byte {
 	return data
 }
 
-// sync brings a file's edits to the disk.
+// sync makes a file's edits durable.
 func (n *node) sync() {
 	for _, e := range n.edits {
 		n.disk = e.apply(n.disk)
@@ -84,8 +84,8 @@ func (n *node) sync() {
 	n.edits = nil
 }
 
-// forget turns the tree below n into what a crash left of it. A file that has two names is visited once.
-func (n *node) forget(rng *rand.Rand, visited map[*node]bool) {
+// simulateCrash reduces the tree rooted at n to what survives a crash. A file with two names is visited once.
+func (n *node) simulateCrash(rng *rand.Rand, visited map[*node]bool) {
 	if visited[n] {
 		return
 	}
@@ -102,11 +102,11 @@ func (n *node) forget(rng *rand.Rand, visited map[*node]bool) {
 		n.data = append([]byte(nil), n.disk...)
 		return
 	}
-	n.names[seen] = map[string]*node{}
-	for _, name := range sortedNames(n.names[stable]) {
-		child := n.names[stable][name]
-		n.names[seen][name] = child
-		child.forget(rng, visited)
+	n.names[visible] = map[string]*node{}
+	for _, name := range sortedNames(n.names[durable]) {
+		child := n.names[durable][name]
+		n.names[visible][name] = child
+		child.simulateCrash(rng, visited)
 	}
 }
 

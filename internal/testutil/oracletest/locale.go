@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Locales compiles locales, such as en_US.UTF-8, and makes this process and those that it starts find them, and no
-// others, until the test ends. Without localedef and its sources the test ends: see [Missing].
+// Locales compiles the named locales, such as en_US.UTF-8, and sets LOCPATH so that this process and its children find
+// only these until the test ends. If localedef or its sources are not installed, it calls [Missing].
 func Locales(tb testing.TB, names ...string) {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -19,7 +19,7 @@ func Locales(tb testing.TB, names ...string) {
 	tb.Setenv("LOCPATH", dir)
 }
 
-// Localedef compiles one locale; args say where to.
+// Localedef compiles one locale. args specify the output location.
 func Localedef(tb testing.TB, name string, args ...string) {
 	tb.Helper()
 	language, charset, _ := strings.Cut(name, ".")

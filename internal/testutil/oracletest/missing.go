@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// RequireVariable names the environment variable that turns an absent program from a skip into a failure. test/all
-// and test/full set it after they have installed everything. CI=true would not do: CI services set that for a plain
-// "go test" too.
+// RequireVariable names the environment variable that turns a missing program from a skip into a failure. test/all and
+// test/full set it after they have installed everything. CI=true is unsuitable, because CI services also set it for a
+// plain "go test".
 const RequireVariable = "VERMILION_REQUIRE_PROGRAMS"
 
 // Missing ends a test that needs a program or file that this machine does not have. The message must name it. The

@@ -1,8 +1,7 @@
-// Package oracletest lets a test ask the real Redis 8 how it behaves.
+// Package oracletest runs a real Redis or Valkey server as an oracle for differential tests.
 //
-// It is for the packages at the bottom of the tree, whose tests compare numbers, patterns
-// and byte formats with what redis-server computes, and speaks just enough of the protocol
-// for that. Only tests import it.
+// Low-level packages use it to compare numbers, patterns and byte formats with the results of redis-server. It includes
+// a minimal RESP2 client, so that it does not depend on those packages. Only tests import it.
 package oracletest
 
 import (
@@ -21,7 +20,7 @@ import (
 	"time"
 )
 
-// Server is a running redis-server with one connection to it. It serves one goroutine.
+// Server is a running redis-server and one connection to it. It is not safe for concurrent use.
 type Server struct {
 	tb   testing.TB
 	conn net.Conn
@@ -32,19 +31,19 @@ type Server struct {
 // Reply is a RESP2 reply.
 type Reply struct {
 	Kind  byte    // '+', '-', ':', '$' or '*' as on the wire
-	Text  string  // of all kinds but '*'
-	Null  bool    // of '$' and '*'
-	Elems []Reply // of '*'
+	Text  string  // set for all kinds but '*'
+	Null  bool    // only for '$' and '*'
+	Elems []Reply // only for '*'
 }
 
-// Start runs the redis-server of Redis 8.0 with the given arguments on a unix socket, until the test
-// ends. Without that server the test ends: see [Missing].
+// Start runs Redis 8.0 with the given arguments on a Unix socket until the test ends. If it is not installed, Start
+// calls [Missing].
 func Start(tb testing.TB, args ...string) *Server {
 	tb.Helper()
 	return StartReal(tb, Redis8, args...)
 }
 
-// StartReal is Start for one of the real servers that Find knows.
+// StartReal is like Start for any server that Find supports.
 func StartReal(tb testing.TB, server string, args ...string) *Server {
 	tb.Helper()
 	path := Need(tb, server, "redis-server")
@@ -79,8 +78,8 @@ func startForTest(tb testing.TB, cmd *exec.Cmd) {
 	ended := make(chan struct{})
 	tb.Cleanup(func() { close(ended) })
 	go func() {
-		// The kernel kills the child when the thread that started it ends. Go ends a thread when a goroutine exits
-		// while locked to it, so no other goroutine may get this one.
+		// The kernel kills the child when the thread that started it exits. Go ends a thread when a goroutine exits
+		// while locked to it, so keep other goroutines off this thread.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		started <- cmd.Start()
@@ -111,7 +110,7 @@ func waitReady(tb testing.TB, log io.Reader) {
 	tb.Fatalf("redis-server did not start:\n%s", seen.String())
 }
 
-// Do runs one command and returns its reply; error replies are replies.
+// Do runs one command and returns its reply, which may be an error reply.
 func (s *Server) Do(args ...string) Reply {
 	s.tb.Helper()
 	s.Send(args...)
@@ -174,8 +173,8 @@ func (s *Server) read() (Reply, error) {
 	return reply, nil
 }
 
-// Command returns the command of a program that comes with Redis, like redis-check-aof. Without it the test
-// ends: see [Missing]. It is killed when it still runs after a minute.
+// Command returns an exec.Cmd for a Redis tool such as redis-check-aof, with a timeout of one minute. If the tool is
+// not installed, Command calls [Missing].
 func Command(tb testing.TB, program string, args ...string) *exec.Cmd {
 	tb.Helper()
 	path := Need(tb, Redis7, program)

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Ports are given away in blocks. A process owns a block for as long as it listens on the first port of it. So tests
-// that run at the same time never take each other's ports, not even while a server is started again and nobody listens.
+// Ports are allocated in blocks. A process owns a block while it listens on the block's first port. Concurrent tests
+// therefore never take each other's ports, even while a server restarts.
 const (
 	lowestPort = 10000
 	portBlock  = 100
@@ -18,12 +18,12 @@ const (
 
 var ports struct {
 	sync.Mutex
-	owned     []net.Listener // they have to stay open
-	next, end int            // what is left of the newest block
+	owned     []net.Listener // must stay open
+	next, end int            // unused range of the newest block
 }
 
-// FreePort returns a TCP port that nobody uses, and each only once. It is below the ports that the system gives to
-// outgoing connections, of which tests make thousands, and so is the port of a cluster's bus, 10000 above.
+// FreePort returns an unused TCP port, and never the same one twice. The port and its cluster bus port, 10000 higher,
+// are both below the ephemeral range, from which tests take thousands of ports.
 func FreePort() (int, error) {
 	ports.Lock()
 	defer ports.Unlock()

@@ -10,7 +10,7 @@ import (
 
 // The real servers that tests compare with.
 const (
-	Redis7  = "redis7"  // Redis 7.0.15 as the system has it, in PATH
+	Redis7  = "redis7"  // the system's Redis 7.0.15, in PATH
 	Redis8  = "redis8"  // Redis 8.0, fetched by test/install-servers
 	Redis88 = "redis88" // Redis 8.8.0, the version that we report; test/install-servers needs micromamba for it
 	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs have their redis-* names
@@ -31,13 +31,13 @@ func Find(server, program string) (string, error) {
 	}
 	path, err := exec.LookPath(filepath.Join(dir, server, program))
 	if err != nil {
-		return "", fmt.Errorf("%s is not there, run test/install-servers: %w", server, err)
+		return "", fmt.Errorf("%s is not installed, run test/install-servers: %w", server, err)
 	}
 	return path, nil
 }
 
-// Need is Find for a test. Without the program the test ends: see [Missing]. Redis 8.8 is optional, so its absence
-// only ever skips the test.
+// Need is like Find, but calls [Missing] if the program is not installed. Redis 8.8 is optional, so its absence always
+// skips the test.
 func Need(tb testing.TB, server, program string) string {
 	tb.Helper()
 	path, err := Find(server, program)

@@ -2,38 +2,38 @@ package sim
 
 import "time"
 
-// Node is one process on a machine of its own. A test keeps the process's state beside it.
+// Node is one simulated process on its own machine. The test keeps the process's state.
 type Node struct {
 	ID int // counted from 0
 
-	w       *World
-	up      bool
-	life    int           // grows with each start and crash
-	frozen  time.Duration // until then nothing happens here
-	jumped  time.Duration // how far its clock is off
-	arrival map[*Node]time.Duration
+	w           *World
+	up          bool
+	incarnation int           // incremented on each start and crash
+	frozen      time.Duration // events are delayed until this time
+	skew        time.Duration // clock skew
+	arrival     map[*Node]time.Duration
 }
 
-// AddNode makes a node, which runs.
+// AddNode adds a running node.
 func (w *World) AddNode() *Node {
 	n := &Node{ID: len(w.nodes), w: w, up: true, arrival: make(map[*Node]time.Duration)}
 	w.nodes = append(w.nodes, n)
 	return n
 }
 
-// Up reports whether the node runs.
+// Up reports whether the node is running.
 func (n *Node) Up() bool { return n.up }
 
-// Now is the time on the node's own clock.
-func (n *Node) Now() time.Time { return start.Add(n.w.now + n.jumped) }
+// Now returns the time on the node's own clock.
+func (n *Node) Now() time.Time { return start.Add(n.w.now + n.skew) }
 
-// Jump moves the node's clock, forwards or back. Timers don't mind.
-func (n *Node) Jump(d time.Duration) { n.jumped += d }
+// Jump moves the node's clock forward or backward. Timers are not affected.
+func (n *Node) Jump(d time.Duration) { n.skew += d }
 
-// After calls do once d has passed, unless the node crashes before.
-func (n *Node) After(d time.Duration, do func()) { n.w.plan(n.w.now+d, n, do) }
+// After calls do after d, unless the node crashes first.
+func (n *Node) After(d time.Duration, do func()) { n.w.schedule(n.w.now+d, n, do) }
 
-// Every calls do again and again, d apart, until the node crashes.
+// Every calls do at intervals of d until the node crashes.
 func (n *Node) Every(d time.Duration, do func()) {
 	n.After(d, func() {
 		do()
@@ -41,39 +41,39 @@ func (n *Node) Every(d time.Duration, do func()) {
 	})
 }
 
-// Send calls deliver when a message that is sent now arrives at another node. Messages from one node to another arrive
-// in the order in which they were sent, as on a connection. One is lost if the network is cut when it is sent or
-// arrives, if either end crashes before, or by chance.
+// Send simulates a message to another node, and calls deliver when it arrives. Messages between two nodes arrive in
+// order, as over TCP. A message is lost if the link is cut when it is sent or arrives, if either node crashes before it
+// arrives, or with probability World.Loss.
 func (n *Node) Send(to *Node, deliver func()) {
 	w := n.w
 	delay := w.MinDelay
-	if spread := w.MaxDelay - w.MinDelay; spread > 0 {
-		delay += time.Duration(w.Rand.Int64N(int64(spread)))
+	if jitter := w.MaxDelay - w.MinDelay; jitter > 0 {
+		delay += time.Duration(w.Rand.Int64N(int64(jitter)))
 	}
 	if !n.up || !to.up || w.cut[pair(n, to)] || w.Loss > 0 && w.Rand.Float64() < w.Loss {
 		return
 	}
 	at := max(w.now+delay, n.arrival[to])
 	n.arrival[to] = at
-	life := n.life
-	w.plan(at, to, func() {
-		if n.life == life && !w.cut[pair(n, to)] {
+	incarnation := n.incarnation
+	w.schedule(at, to, func() {
+		if n.incarnation == incarnation && !w.cut[pair(n, to)] {
 			deliver()
 		}
 	})
 }
 
-// Freeze stops the node for d, as a stopped process or a machine without a free core: timers and messages wait.
+// Freeze pauses the node for d, like a process stall. Its timers and messages are delayed.
 func (n *Node) Freeze(d time.Duration) { n.frozen = max(n.frozen, n.w.now+d) }
 
-// Crash ends the node. Its timers, and messages under way to it or from it, are gone.
-func (n *Node) Crash() { n.live(false) }
+// Crash stops the node and discards its timers and all messages in flight to or from it.
+func (n *Node) Crash() { n.setUp(false) }
 
-// Start runs a node that has crashed. The test gives it the state that a real one would find on its disk.
-func (n *Node) Start() { n.live(true) }
+// Start restarts a crashed node. The test must restore the state that a real node would load from disk.
+func (n *Node) Start() { n.setUp(true) }
 
-func (n *Node) live(up bool) {
+func (n *Node) setUp(up bool) {
 	n.up = up
-	n.life++
+	n.incarnation++
 	n.frozen = 0
 }

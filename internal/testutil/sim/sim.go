@@ -1,13 +1,13 @@
-// Package sim is a small deterministic world for tests of distributed protocols: nodes with clocks, timers and
-// messages, and all that goes wrong with them. Everything random comes from one seed, and hours pass in seconds, so a
-// test can look for the one schedule in a thousand that breaks a rule, and then run it again.
+// Package sim is a deterministic discrete-event simulator for testing distributed protocols. It models nodes, clocks,
+// timers and messages, with crashes, partitions, stalls and clock jumps. All randomness derives from one seed, and
+// simulated hours take seconds, so a test can search for a rare schedule that violates an invariant and then replay it.
 //
-//	node A ── Send ──> delay, in order ──> node B      lost if the pair is cut, or either end crashes meanwhile
+//	node A ── Send ──> delay, in order ──> node B      lost if the link is cut or either node crashes
 //	   │                                     │
 //	 After, Now                            Crash, Start, Freeze, Jump
 //
-// A protocol under test is a state machine without sockets and clocks: the test's nodes call it in timers and when
-// messages arrive, and carry out what it asks for. All of it runs on the goroutine that calls [World.Run].
+// The protocol under test must be a state machine without I/O. The test calls it from timers and message deliveries,
+// and performs the actions that it requests. Everything runs on the goroutine that calls [World.Run].
 package sim
 
 import (
@@ -16,21 +16,21 @@ import (
 	"time"
 )
 
-// World is the nodes, the network between them, and what is going to happen.
+// World holds the nodes, the network and the event queue of a simulation.
 type World struct {
-	Rand *rand.Rand // for the test's own choices as well
+	Rand *rand.Rand // also for the test's own random choices
 
-	MinDelay, MaxDelay time.Duration // of a message; New sets 0.1 and 5 ms
-	Loss               float64       // the share of messages that never arrive
+	MinDelay, MaxDelay time.Duration // range of message latency; New sets 0.1 to 5 ms
+	Loss               float64       // probability that a message is dropped
 
-	now    time.Duration // since the beginning
+	now    time.Duration // elapsed simulated time
 	queue  events
 	serial int
 	nodes  []*Node
 	cut    map[[2]int]bool
 }
 
-// New makes a world without nodes. Two of the same seed go the same way.
+// New returns a world without nodes. The same seed gives the same simulation.
 func New(seed uint64) *World {
 	return &World{
 		Rand:     rand.New(rand.NewPCG(seed, 0)),
@@ -40,22 +40,22 @@ func New(seed uint64) *World {
 	}
 }
 
-// start is what clocks show when a world begins.
+// start is the initial time of all clocks.
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// Elapsed is how long the world has been running.
+// Elapsed returns the elapsed simulated time.
 func (w *World) Elapsed() time.Duration { return w.now }
 
-// Run lets d pass.
+// Run advances the simulation by d.
 func (w *World) Run(d time.Duration) {
 	end := w.now + d
 	for len(w.queue) > 0 && w.queue[0].at <= end {
 		e := heap.Pop(&w.queue).(event)
 		w.now = e.at
 		switch n := e.node; {
-		case n.life != e.life:
+		case n.incarnation != e.incarnation:
 		case n.frozen > w.now:
-			e.at = n.frozen // with its old number, so that the order stays
+			e.at = n.frozen // keeps its serial number, which preserves the order
 			heap.Push(&w.queue, e)
 		default:
 			e.do()
@@ -64,13 +64,13 @@ func (w *World) Run(d time.Duration) {
 	w.now = end
 }
 
-// Cut makes the network lose what two nodes send to each other.
+// Cut drops all messages between two nodes.
 func (w *World) Cut(a, b *Node) { w.cut[pair(a, b)] = true }
 
-// Join ends what Cut did to two nodes.
+// Join undoes Cut for two nodes.
 func (w *World) Join(a, b *Node) { delete(w.cut, pair(a, b)) }
 
-// Split cuts the network between those named and all others, and leaves the rest of it alone.
+// Split partitions the given nodes from all others. Other links are not affected.
 func (w *World) Split(side ...*Node) {
 	inside := make(map[*Node]bool, len(side))
 	for _, n := range side {
@@ -85,18 +85,18 @@ func (w *World) Split(side ...*Node) {
 	}
 }
 
-// Heal ends all cuts.
+// Heal restores all links.
 func (w *World) Heal() { clear(w.cut) }
 
 func pair(a, b *Node) [2]int { return [2]int{min(a.ID, b.ID), max(a.ID, b.ID)} }
 
-// event is something that happens to a node, unless it has crashed since it was planned.
+// event is a scheduled action on a node. It is discarded if the node crashes first.
 type event struct {
-	at     time.Duration
-	serial int // order among events of the same time
-	node   *Node
-	life   int
-	do     func()
+	at          time.Duration
+	serial      int // orders events with the same time
+	node        *Node
+	incarnation int
+	do          func()
 }
 
 type events []event
@@ -115,7 +115,7 @@ func (q *events) Pop() any {
 	return e
 }
 
-func (w *World) plan(at time.Duration, n *Node, do func()) {
+func (w *World) schedule(at time.Duration, n *Node, do func()) {
 	w.serial++
-	heap.Push(&w.queue, event{at, w.serial, n, n.life, do})
+	heap.Push(&w.queue, event{at, w.serial, n, n.incarnation, do})
 }

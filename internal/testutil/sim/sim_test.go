@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Messages arrive in their order, and the same seed gives the same world.
+// TestMessages checks that messages arrive in order and that the simulation is deterministic.
 func TestMessages(t *testing.T) {
 	run := func(seed uint64) (got []int, times []time.Duration) {
 		w := New(seed)

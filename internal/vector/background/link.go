@@ -109,7 +109,7 @@ func (l *linker) pop() (g *hnsw.Graph, ok bool) {
 
 // run links one vector of each queued graph in turn, until stop is closed. Several goroutines may run it.
 func (l *linker) run(stop <-chan struct{}) {
-	cores.GiveWay()
+	cores.LowerPriority()
 	for {
 		select {
 		case <-stop:

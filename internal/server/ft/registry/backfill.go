@@ -129,7 +129,7 @@ func (r *Registry) runBackfill() {
 			continue
 		}
 		cores.Yield()
-		if cores.Wanted() && !b.urgent {
+		if cores.Contended() && !b.urgent {
 			pace.Step(backfillBurst)
 		}
 	}
