@@ -36,7 +36,9 @@ var (
 
 	// sharedStructures are mostly tested by one goroutine. The standard run repeats only their concurrentTests under
 	// the race detector.
-	sharedStructures = []string{"internal/keyspace", "internal/search", "internal/vector/hnsw", "internal/base/logfile"}
+	sharedStructures = []string{
+		"internal/keyspace", "internal/search/exec", "internal/vector/hnsw", "internal/base/logfile",
+	}
 
 	// harnessPackages are below test/ but are no black-box suites.
 	harnessPackages = []string{"test/oracle", "test/runner"}

@@ -3,7 +3,7 @@ package aggregate
 import (
 	"slices"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 )
 
@@ -12,7 +12,7 @@ import (
 type DirectDocuments interface {
 	// LoadDirect stores the doc value of field in *to, with the same result as Load. It leaves *to unchanged if the
 	// document lacks the field. If it returns false, the caller falls back to Load for all fields of the document.
-	LoadDirect(hit *search.Hit, field *Field, to *expression.Value) bool
+	LoadDirect(hit *exec.Hit, field *Field, to *expression.Value) bool
 }
 
 // loadDirect is the fast path of load. It reports whether it loaded the row.
@@ -58,10 +58,10 @@ func (p *Plan) GroupsFirst() bool {
 }
 
 // Stream makes the plan read its documents from matches instead of from the hits passed to Rows.
-func (p *Plan) Stream(matches *search.Matches) { p.source.matches = matches }
+func (p *Plan) Stream(matches *exec.Matches) { p.source.matches = matches }
 
 // nextHit returns the next document, or nil at the end.
-func (s *source) nextHit() *search.Hit {
+func (s *source) nextHit() *exec.Hit {
 	if s.matches != nil {
 		return s.matches.Next()
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/testutil/campaign"
@@ -26,20 +26,20 @@ var testSchema = &schema.Schema{Fields: []schema.Field{
 // testDocuments implements Documents with one map of fields per document. The key of a hit is the document's index.
 type testDocuments []map[string]string
 
-func (m testDocuments) hits() []search.Hit {
-	hits := make([]search.Hit, len(m))
+func (m testDocuments) hits() []exec.Hit {
+	hits := make([]exec.Hit, len(m))
 	for i := range hits {
 		hits[i].Key = []byte(strconv.Itoa(i))
 	}
 	return hits
 }
 
-func (m testDocuments) fields(hit *search.Hit) map[string]string {
+func (m testDocuments) fields(hit *exec.Hit) map[string]string {
 	i, _ := strconv.Atoi(string(hit.Key))
 	return m[i]
 }
 
-func (m testDocuments) Load(hit *search.Hit, fields []Field, set func(_ int, value, first []byte)) bool {
+func (m testDocuments) Load(hit *exec.Hit, fields []Field, set func(_ int, value, first []byte)) bool {
 	d := m.fields(hit)
 	for i, f := range fields {
 		if v, ok := d[f.Name]; ok {
@@ -52,7 +52,7 @@ func (m testDocuments) Load(hit *search.Hit, fields []Field, set func(_ int, val
 	return d != nil
 }
 
-func (m testDocuments) LoadAll(hit *search.Hit, set func(string, []byte)) bool {
+func (m testDocuments) LoadAll(hit *exec.Hit, set func(string, []byte)) bool {
 	d := m.fields(hit)
 	for name, v := range d {
 		set(name, []byte(v))
@@ -275,7 +275,7 @@ func TestPushdown(t *testing.T) {
 			}
 			return p
 		}
-		all, together := plan(steps), []search.Hit(nil)
+		all, together := plan(steps), []exec.Hit(nil)
 		for elem := range slices.Chunk(docs.hits(), 200) {
 			ahead := plan(steps.Pushdown()).Rows(elem, docs)
 			hits := ahead.Hits()

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/budget"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
 )
@@ -16,9 +16,9 @@ type Documents interface {
 	// Load calls set for each of the fields that the document has. i is the index in fields, and a nil value means
 	// null. For a multi-valued field, first is the first element, which expressions use; otherwise first is nil. Load
 	// returns false if the document no longer exists.
-	Load(hit *search.Hit, fields []Field, set func(i int, value, first []byte)) bool
+	Load(hit *exec.Hit, fields []Field, set func(i int, value, first []byte)) bool
 	// LoadAll is like Load, but calls set with the name and value of every field of the document.
-	LoadAll(hit *search.Hit, set func(name string, value []byte)) bool
+	LoadAll(hit *exec.Hit, set func(name string, value []byte)) bool
 }
 
 // Field describes a document field that a plan loads.
@@ -52,8 +52,8 @@ type Rows struct {
 
 // row is a row in the pipeline.
 type row struct {
-	hit    *search.Hit // nil after GROUPBY
-	seq    int         // sequence number of the document or group
+	hit    *exec.Hit // nil after GROUPBY
+	seq    int       // sequence number of the document or group
 	values []expression.Value
 }
 
@@ -72,7 +72,7 @@ func (r *row) set(column int, v expression.Value) {
 }
 
 // Rows returns an iterator that runs the plan over hits.
-func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
+func (p *Plan) Rows(hits []exec.Hit, docs Documents) *Rows {
 	p.source.hits, p.source.docs = hits, docs
 	p.source.direct, _ = docs.(DirectDocuments)
 	p.rows.table, p.rows.last, p.rows.sortedBy = p.table, p.last, p.sortedBy
@@ -80,7 +80,7 @@ func (p *Plan) Rows(hits []search.Hit, docs Documents) *Rows {
 }
 
 // SetFetchMore sets a function that is called once, when the initial hits are exhausted, to fetch further hits.
-func (p *Plan) SetFetchMore(more func() ([]search.Hit, error)) { p.source.fetchMore = more }
+func (p *Plan) SetFetchMore(more func() ([]exec.Hit, error)) { p.source.fetchMore = more }
 
 // AddSkipped adds to the total the number of documents that were dropped before they reached the plan. See
 // Steps.Pushdown.
@@ -88,7 +88,7 @@ func (p *Plan) AddSkipped(documents int) { p.source.skipped += documents }
 
 // Hits consumes all rows and returns the hits that produced them, in their original order. The plan must have no
 // GROUPBY.
-func (r *Rows) Hits() (hits []search.Hit) {
+func (r *Rows) Hits() (hits []exec.Hit) {
 	var all []row
 	for r.Next() {
 		all = append(all, row{hit: r.row.hit, seq: r.row.seq})
@@ -166,9 +166,9 @@ func (r *Rows) SortKey() expression.Value {
 
 // source is the first operator of a plan. It returns one row per hit.
 type source struct {
-	hits        []search.Hit
-	fetchMore   func() ([]search.Hit, error) // fetches further hits; may be nil
-	matches     *search.Matches              // if not nil, replaces hits
+	hits        []exec.Hit
+	fetchMore   func() ([]exec.Hit, error) // fetches further hits; may be nil
+	matches     *exec.Matches              // if not nil, replaces hits
 	docs        Documents
 	direct      DirectDocuments // docs if it implements DirectDocuments, otherwise nil
 	table       *table
@@ -190,7 +190,7 @@ type metric struct {
 const ScoreProperty = "__score"
 
 // value returns the metric's value for a hit.
-func (n *metric) value(hit *search.Hit) (value float64, ok bool) {
+func (n *metric) value(hit *exec.Hit) (value float64, ok bool) {
 	if n.name == ScoreProperty {
 		return hit.Score, true
 	}

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
 	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
@@ -153,7 +153,7 @@ func (r *request) parseAggregateOption(a *arguments.Reader) error {
 
 // options returns the options of the search. A cursor has no deadline unless a timeout is an error: a search that was
 // cut short cannot be resumed, so the cursor would lose the rest of its rows.
-func (a *aggregation) options() search.Options {
+func (a *aggregation) options() exec.Options {
 	o := a.searchQuery.options()
 	if a.steps.Cursor != nil && !a.failOnTimeout {
 		o.Deadline = time.Time{}
@@ -165,7 +165,7 @@ func (a *aggregation) options() search.Options {
 func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
-	o.SortBy, o.Limit, o.WithTerms = search.ByDocID, config.MostRows, a.plan.NeedsTerms()
+	o.SortBy, o.Limit, o.WithTerms = exec.ByDocID, config.MostRows, a.plan.NeedsTerms()
 	knn, isKNN := a.root.(*query.KNN)
 	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
@@ -190,7 +190,7 @@ func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	}
 	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
 	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
-		a.plan.SetFetchMore(func() ([]search.Hit, error) { return a.remainingHits(found.Hits, o) })
+		a.plan.SetFetchMore(func() ([]exec.Hit, error) { return a.remainingHits(found.Hits, o) })
 	}
 	return true
 }
@@ -221,14 +221,14 @@ func (a *aggregation) finishRows() {
 }
 
 // retain notes the memory of hits, if a cursor will keep them.
-func (a *aggregation) retain(hits []search.Hit) {
+func (a *aggregation) retain(hits []exec.Hit) {
 	if a.steps.Cursor != nil {
 		a.retained += sizeOfHits(hits)
 	}
 }
 
 // remainingHits are the documents that a search finds beside the first ones.
-func (a *aggregation) remainingHits(first []search.Hit, o search.Options) ([]search.Hit, error) {
+func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hit, error) {
 	seen := make(map[string]bool, len(first))
 	for i := range first {
 		seen[string(first[i].Key)] = true
@@ -238,7 +238,7 @@ func (a *aggregation) remainingHits(first []search.Hit, o search.Options) ([]sea
 	found, err := a.runSearch(a.root, &o)
 	a.timedOut = a.timedOut || found.TimedOut
 	a.retainLocal(found.Hits)
-	return slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return seen[string(h.Key)] }), err
+	return slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return seen[string(h.Key)] }), err
 }
 
 // write replies up to most rows, and reports whether there can be more.
@@ -341,7 +341,7 @@ func (a *aggregation) writeProperties(to *resp.Writer) {
 }
 
 // LoadAll implements pipeline.Documents.
-func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byte)) (exists bool) {
+func (a *aggregation) LoadAll(hit *exec.Hit, set func(name string, value []byte)) (exists bool) {
 	a.withDocument(hit, func(d *document.View) {
 		exists = d.Exists()
 		d.VisitFields(set)
@@ -351,7 +351,7 @@ func (a *aggregation) LoadAll(hit *search.Hit, set func(name string, value []byt
 
 // withDocument calls a function with the document of a hit, while it is locked. One that does not match any more is as
 // if it were gone.
-func (a *aggregation) withDocument(hit *search.Hit, f func(d *document.View)) {
+func (a *aggregation) withDocument(hit *exec.Hit, f func(d *document.View)) {
 	k := a.viewer.Space().Key(hit.Key)
 	a.viewer.WithKeys([]keyspace.Key{k}, func() {
 		d := a.gen.Reader.Open(a.viewer, k, a.replyDialect())

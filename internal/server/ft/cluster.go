@@ -10,7 +10,7 @@ import (
 
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/coordinator"
@@ -201,7 +201,7 @@ func (s *Search) runPartialQuery(
 	write := func(v *document.Viewer, to *resp.Writer) {
 		s.peers.WritePartial(v, to, req.scope, f == nil, func(filter *scatter.KeyFilter) {
 			if filter != nil {
-				f.keyFilter = &search.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
+				f.keyFilter = &exec.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
 			}
 			own := to.Proto
 			to.Proto = req.proto

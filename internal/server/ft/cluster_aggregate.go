@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -77,13 +77,13 @@ func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 }
 
 // keepNearest leaves the nearest of some documents, the nearest first.
-func keepNearest(hits []search.Hit, knn *query.KNN) []search.Hit {
+func keepNearest(hits []exec.Hit, knn *query.KNN) []exec.Hit {
 	sortByDistance(hits, knn.DistanceField)
 	return hits[:min(knn.K, len(hits))]
 }
 
-func sortByDistance(hits []search.Hit, as string) {
-	slices.SortStableFunc(hits, func(a, b search.Hit) int {
+func sortByDistance(hits []exec.Hit, as string) {
+	slices.SortStableFunc(hits, func(a, b exec.Hit) int {
 		x, _ := distanceOf(&a, as)
 		y, _ := distanceOf(&b, as)
 		return cmp.Compare(x, y)
@@ -134,7 +134,7 @@ func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, to
 // Documents that are gone are left out. A row is the key, the score, the distances with their names, and the values of
 // the fields: null for one that the document has not, and 0 for one that is null. Behind these is all that the document
 // has, with names, if the plan needs that.
-func (a *aggregation) writeHitRows(to *resp.Writer, hits []search.Hit) (sent int) {
+func (a *aggregation) writeHitRows(to *resp.Writer, hits []exec.Hit) (sent int) {
 	fields, all := a.plan.RequiredFields()
 	values := make([]*[]byte, len(fields))
 	start := to.Mark()
@@ -208,7 +208,7 @@ func newRemoteDocuments(p *aggregate.Plan, r *request) *remoteDocuments {
 }
 
 // addRows takes rows, and returns their hits.
-func (d *remoteDocuments) addRows(rows []resp.Value) (hits []search.Hit) {
+func (d *remoteDocuments) addRows(rows []resp.Value) (hits []exec.Hit) {
 	for _, row := range rows {
 		fields := row.Elems
 		key := fields[0].Str
@@ -217,9 +217,9 @@ func (d *remoteDocuments) addRows(rows []resp.Value) (hits []search.Hit) {
 			id = uint64(len(d.rows))
 			d.idByKey[key], d.rows = id, append(d.rows, fields[3].Elems)
 		}
-		hit := search.Hit{ID: id, Key: []byte(key), Score: decodeFloat(fields[1])}
+		hit := exec.Hit{ID: id, Key: []byte(key), Score: decodeFloat(fields[1])}
 		for i := 0; i < len(fields[2].Elems); i += 2 {
-			distance := search.Distance{Name: fields[2].Elems[i].Str, Value: decodeFloat(fields[2].Elems[i+1])}
+			distance := exec.Distance{Name: fields[2].Elems[i].Str, Value: decodeFloat(fields[2].Elems[i+1])}
 			hit.Distances = append(hit.Distances, distance)
 		}
 		hits = append(hits, hit)
@@ -235,7 +235,7 @@ func decodeRowValue(v resp.Value) []byte {
 }
 
 // Load implements pipeline.Documents.
-func (d *remoteDocuments) Load(hit *search.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+func (d *remoteDocuments) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
 	for i, f := range fields {
 		if v := d.rows[hit.ID][d.fields[f]]; !v.Null {
 			value := decodeRowValue(v)
@@ -246,7 +246,7 @@ func (d *remoteDocuments) Load(hit *search.Hit, fields []aggregate.Field, set fu
 }
 
 // LoadAll implements pipeline.Documents.
-func (d *remoteDocuments) LoadAll(hit *search.Hit, set func(name string, value []byte)) bool {
+func (d *remoteDocuments) LoadAll(hit *exec.Hit, set func(name string, value []byte)) bool {
 	all := d.rows[hit.ID][len(d.fields):]
 	for i := 0; i < len(all); i += 2 {
 		set(all[i].Str, decodeRowValue(all[i+1]))

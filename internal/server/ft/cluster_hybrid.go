@@ -7,7 +7,7 @@ import (
 
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -49,7 +49,7 @@ func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
 		texts, vectors = append(texts, partial.Elems[1].Elems...), append(vectors, partial.Elems[2].Elems...)
 	}
 	textHits, vectorHits := docs.addRows(texts), docs.addRows(vectors)
-	slices.SortStableFunc(textHits, func(a, b search.Hit) int { return cmp.Compare(b.Score, a.Score) })
+	slices.SortStableFunc(textHits, func(a, b exec.Hit) int { return cmp.Compare(b.Score, a.Score) })
 	sortByDistance(vectorHits, distanceName)
 	limit := q.fusion.window
 	if knn, ok := q.vectors.(*query.KNN); ok {
@@ -92,7 +92,7 @@ func (h *hybrid) writePartial(v *document.Viewer, to *resp.Writer) {
 	for _, o := range h.outcomes {
 		to.Int(partialFlags(o.timedOut, o.truncated))
 	}
-	for _, hits := range [][]search.Hit{texts, vectors} {
+	for _, hits := range [][]exec.Hit{texts, vectors} {
 		mark := to.Mark()
 		to.SetArray(mark, h.writeHitRows(to, hits))
 	}

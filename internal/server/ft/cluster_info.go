@@ -7,7 +7,8 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/observe/infotext"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
 )
@@ -59,9 +60,9 @@ func decodeInfo(partial resp.Value) registry.Info {
 	number := func(i int) int { return int(partial.Elems[i].Int) }
 	size := func(i int) int64 { return partial.Elems[i].Int }
 	f := registry.Info{
-		Stats: search.Stats{
+		Stats: index.Stats{
 			Documents: number(0), MaxID: number(1), Terms: number(2), Records: number(3),
-			Memory: search.Memory{
+			Memory: segment.Memory{
 				Bytes: size(7), DocTable: size(8), Keys: size(9), SortKeys: size(10),
 				Positions: size(11), Vectors: size(12),
 			},

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -70,7 +70,7 @@ func (r *request) extraArgs() [][]byte {
 // bits.
 
 // writePartialHeader is begin for another node.
-func writePartialHeader(to *resp.Writer, found *search.Result) (mark int) {
+func writePartialHeader(to *resp.Writer, found *exec.Result) (mark int) {
 	mark = to.Mark()
 	to.Int(int64(found.Total))
 	to.Int(partialFlags(found.TimedOut, found.Truncated))
@@ -94,7 +94,7 @@ func partialFlags(timedOut, truncated bool) (bits int64) {
 }
 
 // writePartialHit is hit for another node.
-func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	to.Array(5)
 	to.Bulk(h.Key)
 	to.Int(int64(math.Float64bits(h.Score)))
@@ -144,7 +144,7 @@ func decodeHit(v resp.Value) remoteHit {
 
 // merge implements question.
 func (f *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
-	var found search.Result
+	var found exec.Result
 	var hits []remoteHit
 	for _, partial := range partials {
 		found.Total += int(partial.Elems[0].Int)

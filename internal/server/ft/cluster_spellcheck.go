@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/observe/infotext"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
 	"vermilion/internal/server/ft/registry"
@@ -18,28 +18,28 @@ func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 		sp, err := s.parseSpellcheck(ix.Current(), args)
 		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
 			next := 0
-			sp.reply(func(string, []int) ([]search.Correction, bool) {
-				var shards []search.ShardCorrections
+			sp.reply(func(string, []int) ([]exec.Correction, bool) {
+				var shards []exec.ShardCorrections
 				for _, partial := range partials {
 					shards = append(shards, decodeCorrections(partial, next))
 				}
 				next++
-				return search.MergeCorrections(shards)
+				return exec.MergeCorrections(shards)
 			}, to)
 		}), err
 	})
 }
 
 // decodeCorrections reads what a node has said of a word, by its place among the words that are looked up.
-func decodeCorrections(partial resp.Value, word int) search.ShardCorrections {
-	shard := search.ShardCorrections{Documents: int(partial.Elems[0].Int)}
+func decodeCorrections(partial resp.Value, word int) exec.ShardCorrections {
+	shard := exec.ShardCorrections{Documents: int(partial.Elems[0].Int)}
 	if 1+word >= len(partial.Elems) { // its time was over
 		return shard
 	}
 	item := partial.Elems[1+word].Elems
 	shard.Known = item[0].Int != 0
 	for i := 1; i < len(item); i += 2 {
-		correction := search.Correction{Text: item[i].Str, Score: decodeFloat(item[i+1])}
+		correction := exec.Correction{Text: item[i].Str, Score: decodeFloat(item[i+1])}
 		shard.Corrections = append(shard.Corrections, correction)
 	}
 	return shard
@@ -60,7 +60,7 @@ func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
 	s.runPartialQuery(session, c, g, req, nil, func(_ *document.Viewer, to *resp.Writer) {
 		partial, words := resp.Writer{Proto: 2}, 0
 		correct := sp.corrector(g.Core)
-		sp.reply(func(word string, fields []int) ([]search.Correction, bool) {
+		sp.reply(func(word string, fields []int) ([]exec.Correction, bool) {
 			found, known := correct(word, fields)
 			partial.Array(1 + 2*len(found))
 			partial.Int(infotext.Flag(known))

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -278,7 +278,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	}
 	if cur.gen.Failed() {
 		s.cursors.close(cur)
-		c.Error(search.ErrFailed.Error())
+		c.Error(index.ErrFailed.Error())
 		return
 	}
 	if count != 0 {

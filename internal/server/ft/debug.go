@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
@@ -117,8 +117,8 @@ func forceBackgroundGC(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 func (s *Search) dumpTerms(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
 	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
-		terms := g.Core.DumpPostings(-1, nil)
-		terms = slices.DeleteFunc(terms, func(w search.TermPostings) bool { return w.Text == "" })
+		terms := exec.DumpPostings(g.Core, -1, nil)
+		terms = slices.DeleteFunc(terms, func(w exec.TermPostings) bool { return w.Text == "" })
 		to.Array(len(terms))
 		for _, w := range terms {
 			to.BulkString(w.Text)
@@ -141,7 +141,7 @@ func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 
 // dumpPostings replies which documents have a word.
 func dumpPostings(g *registry.Generation, word []byte, to *resp.Writer) error {
-	found := g.Core.DumpPostings(-1, word)
+	found := exec.DumpPostings(g.Core, -1, word)
 	if len(found) == 0 {
 		return query.Error("Can not find the inverted index")
 	}
@@ -155,7 +155,7 @@ func dumpTags(g *registry.Generation, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	tags := g.Core.DumpPostings(field, nil)
+	tags := exec.DumpPostings(g.Core, field, nil)
 	to.Array(len(tags))
 	for _, tag := range tags {
 		to.Array(2)
@@ -172,7 +172,7 @@ func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	segments := g.Core.DumpColumn(field)
+	segments := exec.DumpColumn(g.Core, field)
 	if len(segments) == 0 {
 		segments = [][]uint64{nil}
 	}
@@ -189,7 +189,7 @@ func dumpNumericSummary(g *registry.Generation, name []byte, to *resp.Writer) er
 	if err != nil {
 		return err
 	}
-	ids := slices.Concat(g.Core.DumpColumn(field)...)
+	ids := slices.Concat(exec.DumpColumn(g.Core, field)...)
 	last := uint64(0)
 	if len(ids) > 0 {
 		last = ids[len(ids)-1]
@@ -208,7 +208,7 @@ func dumpGeoShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
 	if err != nil {
 		return err
 	}
-	ids := slices.Compact(slices.Concat(g.Core.DumpColumn(field)...))
+	ids := slices.Compact(slices.Concat(exec.DumpColumn(g.Core, field)...))
 	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !g.Core.IsLive(id) })
 	to.Array(2)
 	to.BulkString("num_docs")

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -241,7 +241,7 @@ func (s *Search) mget(_ *engine.Session, c *command.Ctx) {
 func replyDocument(c *command.Ctx, ix *registry.Index, k keyspace.Key) {
 	g := ix.Current()
 	all := &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}}
-	found, err := g.Core.Search(all, &search.Options{SortBy: search.ByDocID, Keys: [][]byte{k.Name}})
+	found, err := exec.Search(g.Core, all, &exec.Options{SortBy: exec.ByDocID, Keys: [][]byte{k.Name}})
 	if err != nil || found.Total == 0 {
 		c.NullArray()
 		return

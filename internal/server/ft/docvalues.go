@@ -6,11 +6,12 @@ import (
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
 	"vermilion/internal/server/ft/document"
 )
 
@@ -39,7 +40,7 @@ func (f *searchQuery) readsKeys() bool {
 }
 
 // openHit returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
-func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *search.Hit, dialect int) document.View {
+func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, dialect int) document.View {
 	if f.keysNeeded {
 		return f.gen.Reader.Open(v, k, dialect)
 	}
@@ -47,7 +48,7 @@ func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *search.Hit,
 }
 
 // Load implements pipeline.Documents. It reads the key only for fields that have no doc values.
-func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
 	load := func(d *document.View, docValues bool) {
 		for i := range fields {
 			if fields[i].HasDocValues != docValues || fields[i].Name == "__key" {
@@ -79,7 +80,7 @@ func (a *aggregation) Load(hit *search.Hit, fields []aggregate.Field, set func(i
 }
 
 // LoadDirect implements pipeline.DirectDocuments.
-func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expression.Value) bool {
+func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, to *expression.Value) bool {
 	if a.viewer.FiltersSlots() && !a.viewer.ServesHit(hit) {
 		return false
 	}
@@ -91,12 +92,12 @@ func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expres
 		}
 	}
 	switch v := hit.Values.Get(f.SchemaIndex); {
-	case v.Kind == search.NoValue:
+	case v.Kind == segment.NoValue:
 	case inJSON && a.mayBecomeList(f.SchemaIndex, v):
 		return false
-	case v.Kind == search.NumberValue && inJSON:
+	case v.Kind == segment.NumberValue && inJSON:
 		*to = expression.NumberValue(v.Number)
-	case v.Kind == search.NumberValue:
+	case v.Kind == segment.NumberValue:
 		*to = expression.NumberValue(roundAsReply(v.Number))
 	case f.Normalized:
 		*to = expression.TextValue(string(normalized(v.Text)))
@@ -107,7 +108,7 @@ func (a *aggregation) LoadDirect(hit *search.Hit, f *aggregate.Field, to *expres
 }
 
 // stream has the steps take their documents from matches, unless that is nil.
-func (a *aggregation) stream(v *document.Viewer, matches *search.Matches) {
+func (a *aggregation) stream(v *document.Viewer, matches *exec.Matches) {
 	if matches == nil {
 		return
 	}
@@ -120,11 +121,11 @@ func (a *aggregation) stream(v *document.Viewer, matches *search.Matches) {
 }
 
 // mayBecomeList reports whether a doc value of a JSON document may become a list in a row, and not a plain value.
-func (a *aggregation) mayBecomeList(field int, v search.DocValue) bool {
-	if v.Kind == search.SourceValue {
+func (a *aggregation) mayBecomeList(field int, v segment.DocValue) bool {
+	if v.Kind == segment.SourceValue {
 		return true
 	}
-	return a.replyDialect() >= 3 && (v.Kind == search.TextValue || !a.schemaField(field).Sortable)
+	return a.replyDialect() >= 3 && (v.Kind == segment.TextValue || !a.schemaField(field).Sortable)
 }
 
 // roundAsReply rounds a number of a hash as expression.AppendNumber does, because rows have it with the digits that
@@ -155,7 +156,7 @@ func roundAsReply(f float64) float64 {
 }
 
 // retainLocal is retain for hits of this node's index. A cursor gets its own copy of the doc values that it needs.
-func (a *aggregation) retainLocal(hits []search.Hit) {
+func (a *aggregation) retainLocal(hits []exec.Hit) {
 	if a.steps.Cursor == nil {
 		return
 	}
@@ -167,5 +168,5 @@ func (a *aggregation) retainLocal(hits []search.Hit) {
 			fields = append(fields, f.SchemaIndex)
 		}
 	}
-	a.retained += a.gen.Core.Detach(hits, fields)
+	a.retained += exec.Detach(a.gen.Core, hits, fields)
 }

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/coordinator"
 	"vermilion/internal/server/ft/registry"
@@ -202,7 +202,7 @@ func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		if len(c.Args) > 1 {
 			if ix := s.Indexes.Lookup(c.Args[1]); ix != nil && ix.Current().Failed() {
-				c.Error(search.ErrFailed.Error())
+				c.Error(index.ErrFailed.Error())
 				return
 			}
 		}

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"vermilion/internal/command"
-	"vermilion/internal/search"
 	"vermilion/internal/search/arguments"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/highlight"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -124,7 +124,7 @@ func (r *request) checkHighlights() error {
 const tokenizedBytesPerStep = 2
 
 // highlightField returns what a reply shows of a field's text.
-func (f *searchQuery) highlightField(d *document.View, h *search.Hit, name string, value []byte) []byte {
+func (f *searchQuery) highlightField(d *document.View, h *exec.Hit, name string, value []byte) []byte {
 	style, named := f.highlights.fields[name]
 	if named || f.returnsSet || len(f.highlights.fields) == 0 {
 		style = mergeStyles(style, f.highlights.all)
@@ -143,7 +143,7 @@ func (f *searchQuery) highlightField(d *document.View, h *search.Hit, name strin
 	if !f.budget.Step(len(value) / tokenizedBytesPerStep) {
 		return nil
 	}
-	found := f.gen.Core.Highlights(h, field, d.Language(), value)
+	found := f.gen.Core.Highlights(h.Terms, field, d.Language(), value)
 	if !f.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/base/budget"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
@@ -165,7 +165,7 @@ func (h *hybrid) writeWarnings(to *resp.Writer) {
 }
 
 // runSubqueries returns what either search has found, the best first.
-func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []search.Hit, err error) {
+func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []exec.Hit, err error) {
 	o := h.options()
 	o.Limit, o.UnscoredTags, o.Pause = h.fusion.window, true, v.Yield
 	began := time.Now()
@@ -177,7 +177,7 @@ func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []searc
 	}
 	h.outcomes[textSubquery] = subqueryOutcome{texts.TimedOut, texts.Truncated, len(texts.Hits), time.Since(began)}
 	began = time.Now()
-	o.SortBy, o.Limit = search.ByDocID, maxVectorHits
+	o.SortBy, o.Limit = exec.ByDocID, maxVectorHits
 	vectors, err := h.runSearch(h.vectors, &o)
 	if err != nil {
 		return nil, nil, err
@@ -191,21 +191,21 @@ func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []searc
 }
 
 // fuse makes one list of both, the best first.
-func (h *hybrid) fuse(texts, vectors []search.Hit) []search.Hit {
-	all, at := make([]search.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
-	add := func(hit search.Hit, score, weight float64, rank int, as string) {
+func (h *hybrid) fuse(texts, vectors []exec.Hit) []exec.Hit {
+	all, at := make([]exec.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
+	add := func(hit exec.Hit, score, weight float64, rank int, as string) {
 		i, ok := at[hit.ID]
 		if !ok {
 			i = len(all)
 			at[hit.ID] = i
-			all = append(all, search.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
+			all = append(all, exec.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
 		}
 		if h.fusion.linear {
 			all[i].Score += weight * score
 		} else {
 			all[i].Score += 1 / (h.fusion.constant + float64(rank))
 		}
-		all[i].Distances = append(all[i].Distances, search.Distance{Name: as, Value: score})
+		all[i].Distances = append(all[i].Distances, exec.Distance{Name: as, Value: score})
 	}
 	for i, hit := range texts {
 		add(hit, hit.Score, h.fusion.alpha, i+1, h.textAlias)
@@ -214,12 +214,12 @@ func (h *hybrid) fuse(texts, vectors []search.Hit) []search.Hit {
 		distance, _ := distanceOf(&hit, distanceName)
 		add(hit, similarity(h.metric, distance), h.fusion.beta, i+1, h.vectorAlias)
 	}
-	slices.SortStableFunc(all, func(a, b search.Hit) int {
+	slices.SortStableFunc(all, func(a, b exec.Hit) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
 	})
 	if h.combinedAlias != "" {
 		for i := range all {
-			all[i].Distances = append(all[i].Distances, search.Distance{Name: h.combinedAlias, Value: all[i].Score})
+			all[i].Distances = append(all[i].Distances, exec.Distance{Name: h.combinedAlias, Value: all[i].Score})
 		}
 	}
 	return all

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -83,7 +83,7 @@ func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, i
 }
 
 // replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
-func (q *clusterHybrid) replyCursors(texts, vectors []search.Hit, docs aggregate.Documents, to *resp.Writer) {
+func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.Documents, to *resp.Writer) {
 	var both hybridCursors
 	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
 	q.s.peers.WithGate(func() {
@@ -105,16 +105,16 @@ func (q *clusterHybrid) replyCursors(texts, vectors []search.Hit, docs aggregate
 }
 
 // withScores returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
-func (h *hybrid) withScores(texts, vectors []search.Hit) [2][]search.Hit {
+func (h *hybrid) withScores(texts, vectors []exec.Hit) [2][]exec.Hit {
 	for i := range texts {
-		texts[i].Distances = []search.Distance{{Name: h.textAlias, Value: texts[i].Score}}
+		texts[i].Distances = []exec.Distance{{Name: h.textAlias, Value: texts[i].Score}}
 	}
 	vectors = slices.Clone(vectors) // so that a cursor does not keep the hits outside the window
 	for i := range vectors {
 		distance, _ := distanceOf(&vectors[i], distanceName)
-		vectors[i].Distances = []search.Distance{{Name: h.vectorAlias, Value: similarity(h.metric, distance)}}
+		vectors[i].Distances = []exec.Distance{{Name: h.vectorAlias, Value: similarity(h.metric, distance)}}
 	}
-	return [2][]search.Hit{textSubquery: texts, vectorSubquery: vectors}
+	return [2][]exec.Hit{textSubquery: texts, vectorSubquery: vectors}
 }
 
 // replyBoth parks two busy cursors and replies their IDs.

@@ -5,6 +5,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/ft/registry"
 )
@@ -40,7 +41,7 @@ func (p *profile) writeHybridShard(to *resp.Writer) {
 func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
 	node, outcome := p.hybrid.subqueryRoot(subquery), p.hybrid.outcomes[subquery]
 	o := p.options()
-	root, err := p.gen.Core.Profile(node, &o)
+	root, err := exec.ProfileQuery(p.gen.Core, node, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return

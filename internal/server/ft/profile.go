@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
@@ -176,7 +176,7 @@ func (p *profile) writeShard(to *resp.Writer, took time.Duration) {
 		return
 	}
 	o := p.options()
-	root, err := p.gen.Core.Profile(p.root, &o)
+	root, err := exec.ProfileQuery(p.gen.Core, p.root, &o)
 	if err != nil {
 		to.Error(err.Error())
 		return
@@ -285,7 +285,7 @@ func (p *profile) writeTime(to *resp.Writer, name string, d time.Duration) {
 }
 
 // writeIterator writes what a part of the query has done.
-func (p *profile) writeIterator(to *resp.Writer, node *search.Profile) {
+func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
 	mark, n := to.Mark(), 0
 	field := func(name string) *resp.Writer {
 		to.Status(name)
@@ -332,7 +332,7 @@ func (p *profile) writeIterator(to *resp.Writer, node *search.Profile) {
 }
 
 // unionQueryType says what the words of a union have in common.
-func unionQueryType(node *search.Profile) string {
+func unionQueryType(node *exec.Profile) string {
 	if node.Kind != "UNION" {
 		return ""
 	}

@@ -8,7 +8,8 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/engine"
@@ -73,7 +74,7 @@ func (f *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *do
 			o.Snapshot.Release()
 		}
 	}()
-	running := f.gen.Core.Begin(f.root)
+	running := exec.Begin(f.gen.Core, f.root)
 	done = running.RunWithin(timeSlice, &o)
 	f.started, f.startedOn = running, o.Snapshot
 	f.counters.queryTime.Add(int64(time.Since(began)))
@@ -89,15 +90,15 @@ type searchQuery struct {
 	order    sortOrder
 	// unranked says that no hit is better than another one: then the oldest come first, and nobody counts the others.
 	unranked  bool
-	client    *searchQuery      // in place of a find for another node: what its client has asked for
-	keyFilter *search.KeyFilter // of a search for another node: the documents that it covers; nil: all
+	client    *searchQuery    // in place of a find for another node: what its client has asked for
+	keyFilter *exec.KeyFilter // of a search for another node: the documents that it covers; nil: all
 	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
 	onOOM config.OnOOM
 	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
 	incomplete bool
 
-	started   *search.Execution // on the event loop, for the first call of ask; or nil
-	startedOn *search.Snapshot  // what begun searches
+	started   *exec.Execution // on the event loop, for the first call of ask; or nil
+	startedOn *index.Snapshot // what begun searches
 
 	keysNeeded bool // see readsKeys
 
@@ -218,7 +219,7 @@ func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches 
 	if knn, ok := root.(*query.KNN); ok {
 		root = knn.Child
 	}
-	f.gen.WithMatcher(v.Worker, v.DB(), k, func(m *search.Matcher) {
+	f.gen.WithMatcher(v.Worker, v.DB(), k, func(m *exec.Matcher) {
 		o := f.options()
 		matches = m != nil && (root == nil || m.Matches(root, &o))
 	})
@@ -226,9 +227,9 @@ func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches 
 }
 
 // options are those for the index.
-func (f *searchQuery) options() search.Options {
-	o := search.Options{
-		SortBy: search.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
+func (f *searchQuery) options() exec.Options {
+	o := exec.Options{
+		SortBy: exec.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
 		Explain: f.explain, WithTerms: f.highlights.enabled(), Keys: f.inKeys, MinPrefix: f.minPrefix,
 		MaxExpansions: f.maxExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
 	}
@@ -245,19 +246,19 @@ const (
 )
 
 // runSearch asks the index.
-func (f *searchQuery) runSearch(root query.Node, o *search.Options) (search.Result, error) {
+func (f *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, error) {
 	switch f.onOOM {
 	case config.OnOOMFail:
 		f.counters.oomErrors.Add(1)
-		return search.Result{}, errMemory
+		return exec.Result{}, errMemory
 	case config.OnOOMReturn:
 		f.counters.oomWarnings.Add(1)
-		return search.Result{}, nil
+		return exec.Result{}, nil
 	}
 	running := f.started
 	f.started = nil
 	if running == nil {
-		running = f.gen.Core.Begin(root)
+		running = exec.Begin(f.gen.Core, root)
 	}
 	found, err := running.Finish(o)
 	if found.Truncated {
@@ -275,12 +276,12 @@ func (f *searchQuery) runSearch(root query.Node, o *search.Options) (search.Resu
 }
 
 // hitOptions are the options with which the index finds the hits of the reply.
-func (f *searchQuery) hitOptions() search.Options {
+func (f *searchQuery) hitOptions() exec.Options {
 	o := f.options()
 	o.Offset, o.Limit = f.offset, f.limit
 	switch {
 	case f.unranked:
-		o.SortBy = search.ByDocID
+		o.SortBy = exec.ByDocID
 	case f.sortsAfterSearch():
 		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
 	case f.sortBy != "" && f.limit != 0:
@@ -290,7 +291,7 @@ func (f *searchQuery) hitOptions() search.Options {
 }
 
 // findHits are those hits that the reply shall have.
-func (f *searchQuery) findHits(v *document.Viewer) (search.Result, error) {
+func (f *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
 	o := f.hitOptions()
 	o.Pause, o.Snapshot = v.Yield, f.startedOn
 	f.startedOn = nil

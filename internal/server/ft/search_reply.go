@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/server/ft/document"
 )
@@ -19,7 +19,7 @@ const hitsPerLock = 100
 // write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
 // The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more. A
 // reply that needs only doc values shows the snapshot, whatever has changed since.
-func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *search.Result, last bool) (consistent bool) {
+func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Result, last bool) (consistent bool) {
 	consistent = true
 	from := to.Mark()
 	mark, written, missing, outdated := f.writeHeader(to, found), 0, 0, 0
@@ -54,7 +54,7 @@ func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *search.R
 		}
 	}
 	if missing+outdated > 0 {
-		found.Hits = slices.DeleteFunc(found.Hits, func(h search.Hit) bool { return h.Key == nil })
+		found.Hits = slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return h.Key == nil })
 		found.Total -= missing
 		to.Buf = to.Buf[:from]
 		return f.write(v, to, found, last)
@@ -76,7 +76,7 @@ func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write fu
 func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
 
 // writeHeader writes what stands in front of the hits.
-func (f *searchQuery) writeHeader(to *resp.Writer, found *search.Result) (mark int) {
+func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int) {
 	if f.client != nil {
 		return writePartialHeader(to, found)
 	}
@@ -99,7 +99,7 @@ func (f *searchQuery) writeHeader(to *resp.Writer, found *search.Result) (mark i
 }
 
 // writeFooter writes what stands behind them.
-func (f *searchQuery) writeFooter(to *resp.Writer, found *search.Result, mark, written int) {
+func (f *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, written int) {
 	if f.client != nil {
 		to.SetArray(mark, 2+written)
 		return
@@ -152,7 +152,7 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 }
 
 // writeHit writes one hit: see withKeys.
-func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	if f.client != nil {
 		f.writePartialHit(v, k, to, h)
 		return
@@ -203,7 +203,7 @@ func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writ
 }
 
 // writeExplanation writes how a score came about.
-func writeExplanation(to *resp.Writer, explanation *search.Explanation) {
+func writeExplanation(to *resp.Writer, explanation *exec.Explanation) {
 	if len(explanation.Children) == 0 {
 		to.Status(explanation.Text)
 		return
@@ -217,7 +217,7 @@ func writeExplanation(to *resp.Writer, explanation *search.Explanation) {
 }
 
 // writeFields writes the fields that the reply shall have.
-func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *search.Hit) {
+func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	mark, n := to.Mark(), 0
 	d := f.openHit(v, k, h, f.replyDialect())
 	d.ChargeTo(&f.budget)

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
 	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
@@ -46,7 +46,7 @@ func (f *searchQuery) sortsAfterSearch() bool {
 }
 
 // sort sorts hits by a distance, or by a field that is not sortable. One without doc values is read of each key.
-func (f *searchQuery) sort(v *document.Viewer, hits []search.Hit) {
+func (f *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 	keys := make([]sortKey, len(hits))
 	for i := range hits {
 		keys[i].hit = hits[i]
@@ -70,7 +70,7 @@ func (f *searchQuery) sort(v *document.Viewer, hits []search.Hit) {
 	}
 }
 
-func distanceOf(h *search.Hit, as string) (float64, bool) {
+func distanceOf(h *exec.Hit, as string) (float64, bool) {
 	for _, d := range h.Distances {
 		if d.Name == as {
 			return d.Value, true
@@ -81,7 +81,7 @@ func distanceOf(h *search.Hit, as string) (float64, bool) {
 
 // sortKey is a hit with what it is sorted by.
 type sortKey struct {
-	hit     search.Hit
+	hit     exec.Hit
 	present bool
 	number  float64 // of numbers
 	text    []byte  // of all else
@@ -105,7 +105,7 @@ func (k *sortKey) compare(other *sortKey, descending bool) int {
 }
 
 // sortKeyOf is what a hit was sorted by.
-func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *search.Hit) (key sortKey) {
+func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) (key sortKey) {
 	switch {
 	case f.order.field >= 0:
 		d := f.openHit(v, k, h, 1)
@@ -117,7 +117,7 @@ func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *search.Hi
 }
 
 // sortValueOf is the same as a value.
-func (f *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *search.Hit) expression.Value {
+func (f *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) expression.Value {
 	key := f.sortKeyOf(v, k, h)
 	switch {
 	case !key.present:

@@ -4,16 +4,17 @@ import (
 	"unsafe"
 
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 )
 
-func sizeOfHits(hits []search.Hit) int {
-	size := cap(hits) * int(unsafe.Sizeof(search.Hit{}))
+func sizeOfHits(hits []exec.Hit) int {
+	size := cap(hits) * int(unsafe.Sizeof(exec.Hit{}))
 	for i := range hits {
 		h := &hits[i]
 		size += len(h.Key) + len(h.Payload)
-		size += len(h.Distances) * int(unsafe.Sizeof(search.Distance{}))
-		size += len(h.Terms) * int(unsafe.Sizeof(search.MatchedTerm{}))
+		size += len(h.Distances) * int(unsafe.Sizeof(exec.Distance{}))
+		size += len(h.Terms) * int(unsafe.Sizeof(index.MatchedTerm{}))
 	}
 	return size
 }

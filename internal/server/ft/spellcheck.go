@@ -10,7 +10,8 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -68,12 +69,12 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 }
 
 // correctFunc says which words may have been meant by one in some fields, and whether documents have the word itself.
-type correctFunc func(word string, fields []int) (found []search.Correction, known bool)
+type correctFunc func(word string, fields []int) (found []exec.Correction, known bool)
 
 // corrector is the correction by the words of an index.
-func (sp *spellcheckQuery) corrector(core *search.Index) correctFunc {
-	return func(word string, fields []int) ([]search.Correction, bool) {
-		return core.Spellcheck(word, fields, sp.distance, sp.include)
+func (sp *spellcheckQuery) corrector(core *index.Index) correctFunc {
+	return func(word string, fields []int) ([]exec.Correction, bool) {
+		return exec.Spellcheck(core, word, fields, sp.distance, sp.include)
 	}
 }
 
@@ -195,7 +196,7 @@ func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 }
 
 // replyTerm replies a word, and what may have been meant by it unless documents have it.
-func (sp *spellcheckQuery) replyTerm(word string, found []search.Correction, known bool, to *resp.Writer) {
+func (sp *spellcheckQuery) replyTerm(word string, found []exec.Correction, known bool, to *resp.Writer) {
 	if to.Proto != 3 {
 		to.Array(3)
 		to.Status("TERM")

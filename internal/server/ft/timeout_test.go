@@ -4,8 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/search"
 	"vermilion/internal/search/aggregate"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/ft/registry"
@@ -13,15 +14,15 @@ import (
 
 // TestTimeIsOver: what a search has found until then is an answer only if the configuration says so.
 func TestTimeIsOver(t *testing.T) {
-	g := &registry.Generation{Core: search.New(&schema.Schema{Prefixes: []string{""}})}
+	g := &registry.Generation{Core: index.New(&schema.Schema{Prefixes: []string{""}})}
 	defer g.Core.Close()
 	f := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}
 	all := &query.All{Attributes: defaultAttributes()}
-	if _, err := f.runSearch(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
+	if _, err := f.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
 		t.Errorf("the error is %v", err)
 	}
 	f.failOnTimeout = false
-	if found, err := f.runSearch(all, &search.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
+	if found, err := f.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
 		t.Errorf("found %v, error %v", found, err)
 	}
 	if f.counters.timeoutErrors.Load() != 1 || f.counters.timeoutWarnings.Load() != 1 {

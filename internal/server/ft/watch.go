@@ -7,7 +7,7 @@ import (
 
 	"vermilion/internal/command"
 	"vermilion/internal/config"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
@@ -31,10 +31,10 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	limits := s.searchLimits()
-	findMatches := func() ([]search.Hit, error) {
+	findMatches := func() ([]exec.Hit, error) {
 		o := q.Options
 		o.Limit, o.Deadline, o.Budget = config.MostRows, limits.deadline, &limits.budget
-		found, err := g.Core.Search(q.Root, &o)
+		found, err := exec.Search(g.Core, q.Root, &o)
 		if err == nil && found.TimedOut {
 			return nil, errTimeout
 		}
@@ -76,7 +76,7 @@ func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query
 	}
 	return &watch.Query{
 		Args: args, Dialect: r.Dialect, Root: f.root,
-		Options: search.Options{SortBy: search.ByDocID, MinPrefix: r.minPrefix, MaxExpansions: r.maxExpansions},
+		Options: exec.Options{SortBy: exec.ByDocID, MinPrefix: r.minPrefix, MaxExpansions: r.maxExpansions},
 	}, nil
 }
 

@@ -4,8 +4,9 @@ import (
 	"math"
 	"strconv"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/expression"
+	"vermilion/internal/search/segment"
 	"vermilion/internal/types/json"
 )
 
@@ -42,16 +43,16 @@ func (r *Reader) DocValueField(name string) int {
 }
 
 // OpenDocValues returns a view of a hit that has only the fields with doc values, and needs no lock.
-func (r *Reader) OpenDocValues(h *search.Hit, dialect int) View {
+func (r *Reader) OpenDocValues(h *exec.Hit, dialect int) View {
 	return View{reader: r, dialect: dialect, values: &h.Values}
 }
 
 // hashDocValue is hashValue from doc values.
 func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 	switch v := d.values.Get(field); v.Kind {
-	case search.NoValue:
+	case segment.NoValue:
 		return nil, false
-	case search.NumberValue:
+	case segment.NumberValue:
 		return expression.AppendNumber(nil, v.Number), true
 	default:
 		return append([]byte{}, v.Text...), true
@@ -62,11 +63,11 @@ func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 func (d *View) jsonDocValue(field int) (found []json.Match) {
 	var source []byte
 	switch v := d.values.Get(field); v.Kind {
-	case search.NoValue:
+	case segment.NoValue:
 		return nil
-	case search.TextValue:
+	case segment.TextValue:
 		return []json.Match{{Value: json.StringValue(v.Text)}}
-	case search.NumberValue:
+	case segment.NumberValue:
 		source = append(appendJSONNumber([]byte{'['}, v.Number), ']')
 	default:
 		source = v.Text

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"vermilion/internal/base/budget"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/types/json"
 )
@@ -24,7 +24,7 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 			err = d.addJSON(v, &r.schema.Fields[i], found)
 		}
 		if err != nil {
-			return &search.FieldError{Field: i, Text: err.Error()}
+			return &index.FieldError{Field: i, Text: err.Error()}
 		}
 		if r.schema.Fields[i].HasDocValues() {
 			v.Source = appendSource(v.Source, found)
@@ -61,7 +61,7 @@ func (d *Buffer) selectPath(doc json.Value, path *json.Path) []json.Match {
 }
 
 // addJSON adds what a path has found to the value of a field.
-func (d *Buffer) addJSON(v *search.Value, f *schema.Field, found []json.Match) error {
+func (d *Buffer) addJSON(v *index.Value, f *schema.Field, found []json.Match) error {
 	if f.Kind == schema.Vectors {
 		return d.addVectors(v, f.Vector, found)
 	}
@@ -100,7 +100,7 @@ const (
 )
 
 // addSingle adds the only value that a path has found. null stands for none.
-func (d *Buffer) addSingle(v *search.Value, f *schema.Field, value json.Value) error {
+func (d *Buffer) addSingle(v *index.Value, f *schema.Field, value json.Value) error {
 	switch value.Kind() {
 	case json.String:
 		if f.Kind == schema.Numeric {
@@ -127,7 +127,7 @@ func (d *Buffer) addSingle(v *search.Value, f *schema.Field, value json.Value) e
 }
 
 // addElement adds one of several values.
-func (d *Buffer) addElement(v *search.Value, f *schema.Field, elem json.Value) error {
+func (d *Buffer) addElement(v *index.Value, f *schema.Field, elem json.Value) error {
 	if err := d.quota.charge(1, textLen(elem)); err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (d *Buffer) addElement(v *search.Value, f *schema.Field, elem json.Value) e
 }
 
 // addVectors adds vectors: each array of numbers is one, and so are numbers that a path has found one by one.
-func (d *Buffer) addVectors(v *search.Value, kind *schema.Vector, found []json.Match) error {
+func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, found []json.Match) error {
 	var single []float64
 	for _, m := range found {
 		var err error
@@ -177,7 +177,7 @@ func (d *Buffer) addVectors(v *search.Value, kind *schema.Vector, found []json.M
 }
 
 // addVector adds an array of numbers.
-func (d *Buffer) addVector(v *search.Value, kind *schema.Vector, array json.Value) error {
+func (d *Buffer) addVector(v *index.Value, kind *schema.Vector, array json.Value) error {
 	if array.Kind() != json.Array {
 		return errVectorValue
 	}
@@ -210,7 +210,7 @@ func checkComponent(kind *schema.Vector, v json.Value) error {
 	return nil
 }
 
-func (d *Buffer) addNumbers(v *search.Value, kind *schema.Vector, numbers []float64) error {
+func (d *Buffer) addNumbers(v *index.Value, kind *schema.Vector, numbers []float64) error {
 	if len(numbers) == 0 {
 		return nil
 	}

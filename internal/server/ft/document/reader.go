@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
@@ -105,7 +105,7 @@ func parsePath(path string) (*json.Path, error) {
 
 // Buffer is a search.Document with the memory that it is made of.
 type Buffer struct {
-	search.Document
+	index.Document
 	hashFields  []types.HashField // their values may be in them
 	vectorBytes []byte
 	meta        types.HashField
@@ -140,7 +140,7 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 		d.ExpiresAt, _ = e.Expiry()
 	}
 	if cap(d.Fields) < len(r.fields) {
-		d.Fields = make([]search.Value, len(r.fields))
+		d.Fields = make([]index.Value, len(r.fields))
 	}
 	d.Fields = d.Fields[:len(r.fields)]
 	d.vectorBytes = d.vectorBytes[:0]
@@ -250,7 +250,7 @@ func (r *Reader) checkHashQuota(d *Buffer) error {
 			continue
 		}
 		if err := q.charge(1, len(v.Texts[0])); err != nil {
-			return &search.FieldError{Field: i, Text: err.Error()}
+			return &index.FieldError{Field: i, Text: err.Error()}
 		}
 	}
 	return nil

@@ -6,9 +6,9 @@ import (
 	"vermilion/internal/base/budget"
 	"vermilion/internal/base/num"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
 	"vermilion/internal/search/expression"
 	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 	"vermilion/internal/types/json"
@@ -20,8 +20,8 @@ type View struct {
 	dialect int
 	hash    types.Hash
 	isHash  bool
-	doc     json.Value        // nil: there is no document
-	values  *search.DocValues // in place of hash and doc: see OpenDocValues
+	doc     json.Value         // nil: there is no document
+	values  *segment.DocValues // in place of hash and doc: see OpenDocValues
 
 	// budget is that of the request or the expression which reads the document. nil: each path has fixed limits.
 	budget  *budget.Budget

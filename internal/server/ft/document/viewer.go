@@ -5,7 +5,7 @@ import (
 
 	"vermilion/internal/base/cores"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/server/engine"
 )
 
@@ -122,7 +122,7 @@ func (v *Viewer) IsExpired(k keyspace.Key) bool {
 }
 
 // ServesHit is counts for a hit whose key is not locked.
-func (v *Viewer) ServesHit(h *search.Hit) bool {
+func (v *Viewer) ServesHit(h *exec.Hit) bool {
 	if v.slots == nil {
 		return true
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/segment"
 )
 
 // tick is the cron's part in searching: it measures memory, and removes temporary indexes.
@@ -84,7 +84,7 @@ func (r *Registry) measure(indexes []*Index) {
 }
 
 // Memory is that of all that the index knows. Editions that are being filled, or still in use, count as well.
-func (ix *Index) Memory() (all search.Memory) {
+func (ix *Index) Memory() (all segment.Memory) {
 	for _, g := range slices.Concat(ix.generations, ix.retired) {
 		all.Add(g.Core.Stats().Memory)
 	}

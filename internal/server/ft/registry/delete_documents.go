@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/document"
@@ -17,7 +18,7 @@ import (
 // to be created again, so its documents stay, unless they were meant to be temporary.
 func (ix *Index) CheckDeletable() error {
 	if ix.Current().Failed() && !ix.IsTemporary() {
-		return search.ErrFailed
+		return index.ErrFailed
 	}
 	return nil
 }
@@ -49,8 +50,8 @@ func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 // documentKeys returns the keys of all documents of an edition. If it is incomplete they come from the keyspace.
 func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]byte) {
 	if g.backfill == nil && g.partialProgress == 0 && !r.Conditions.Any(engine.IsLoading) {
-		found, err := g.Core.Search(&query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
-			&search.Options{SortBy: -1, Limit: g.Core.NumDocs()})
+		found, err := exec.Search(g.Core, &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
+			&exec.Options{SortBy: -1, Limit: g.Core.NumDocs()})
 		if err == nil {
 			for _, h := range found.Hits {
 				names = append(names, h.Key)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"sync"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 )
 
 // failures are documents that could not be indexed.
@@ -37,7 +37,7 @@ func (f *failures) record(g *Generation, key []byte, err error, fromBackfill boo
 		f.writtenKeys[string(key)] = true
 	}
 	f.last.record(err.Error(), string(key))
-	if fieldErr, ok := err.(*search.FieldError); ok {
+	if fieldErr, ok := err.(*index.FieldError); ok {
 		if f.fields == nil {
 			f.fields = map[string]Failure{}
 		}

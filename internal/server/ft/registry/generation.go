@@ -9,7 +9,8 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/ft/document"
 	"vermilion/internal/vector/background"
@@ -19,7 +20,7 @@ import (
 // beside the old one. That goes on answering until the new one is complete.
 type Generation struct {
 	Schema       *schema.Schema
-	Core         *search.Index
+	Core         *index.Index
 	Reader       *document.Reader
 	failures     *failures
 	vectors      *background.Workers
@@ -49,7 +50,7 @@ func newGeneration(s *schema.Schema) (*Generation, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Generation{Schema: s, Core: search.New(s), Reader: r, failures: new(failures), schemaBytes: sizeOfSchema(s)}
+	g := &Generation{Schema: s, Core: index.New(s), Reader: r, failures: new(failures), schemaBytes: sizeOfSchema(s)}
 	g.refs.Store(1)
 	return g, nil
 }
@@ -77,7 +78,7 @@ func (g *Generation) Release() {
 }
 
 // IsLive says whether a hit is still what the index has found; its key must be locked.
-func (g *Generation) IsLive(h *search.Hit) bool { return !g.dropped && g.Core.IsLive(h.ID) }
+func (g *Generation) IsLive(h *exec.Hit) bool { return !g.dropped && g.Core.IsLive(h.ID) }
 
 // retire has nothing fill the edition any more, nor keep it; the gate must be closed.
 func (g *Generation) retire() {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/vector/background"
 )
 
@@ -27,9 +27,9 @@ type Index struct {
 	dialects      atomic.Uint32 // of queries about it
 	lastUse       atomic.Int64  // Unix ms, of an index that goes when nobody uses it
 	panics        panicLog
-	account       *search.Account // that its editions report their memory to
+	account       *index.Account // that its editions report their memory to
 	vectors       *background.Workers
-	operations    *search.OperationCounts // that they count their work in
+	operations    *index.OperationCounts // that they count their work in
 
 	// skipsInitialScan says that it was created with SKIPINITIALSCAN, and indexedSkippedKeys that a later scan may have
 	// added the keys that it had left out. They are written with the gate closed.

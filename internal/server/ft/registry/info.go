@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 )
 
 // Info are how much an index has.
 type Info struct {
-	search.Stats
+	index.Stats
 	Uses         int
 	IndexingTime time.Duration // on indexing documents
 	Progress     float64       // how much of the keys was looked at, from 0 to 1

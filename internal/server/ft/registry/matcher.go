@@ -5,14 +5,14 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/schema"
 	"vermilion/internal/server/ft/document"
 )
 
 // WithMatcher gives a function a matcher for the document of a key, whose shard must be locked; nil if the index can't
 // have the key.
-func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, f func(m *search.Matcher)) {
+func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, f func(m *exec.Matcher)) {
 	d := document.NewBuffer()
 	defer d.Release()
 	m, loaded := g.matchers.get(g.Schema), false
@@ -37,10 +37,10 @@ func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace
 // matcherPool are those of an edition that nobody uses just now.
 type matcherPool struct {
 	mu   sync.Mutex
-	free []*search.Matcher
+	free []*exec.Matcher
 }
 
-func (ms *matcherPool) get(sch *schema.Schema) *search.Matcher {
+func (ms *matcherPool) get(sch *schema.Schema) *exec.Matcher {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	if last := len(ms.free) - 1; last >= 0 {
@@ -48,10 +48,10 @@ func (ms *matcherPool) get(sch *schema.Schema) *search.Matcher {
 		ms.free = ms.free[:last]
 		return m
 	}
-	return search.NewMatcher(sch)
+	return exec.NewMatcher(sch)
 }
 
-func (ms *matcherPool) put(m *search.Matcher) {
+func (ms *matcherPool) put(m *exec.Matcher) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	ms.free = append(ms.free, m)

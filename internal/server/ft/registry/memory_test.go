@@ -3,7 +3,7 @@ package registry
 import (
 	"testing"
 
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/schema"
 )
 
@@ -25,7 +25,7 @@ func TestMemoryOfAllGenerations(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer g.Release()
-		if err := g.Core.Put(&search.Document{Key: []byte("a"), Fields: make([]search.Value, 1)}); err != nil {
+		if err := g.Core.Put(&index.Document{Key: []byte("a"), Fields: make([]index.Value, 1)}); err != nil {
 			t.Fatal(err)
 		}
 		one = g.Core.Stats().Bytes

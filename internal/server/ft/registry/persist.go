@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 )
 
 // Files have the commands that made an index. In RDB files a definition is an aux field, which servers without indexes
@@ -116,7 +116,7 @@ func (r *Registry) LoadContents(text string) {
 
 // savedSegments are the lists that a file has for an index which is being filled.
 type savedSegments struct {
-	core     *search.Index
+	core     *index.Index
 	chunks   [][]byte
 	panics   *panicLog
 	failures *failures

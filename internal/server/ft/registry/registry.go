@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/keyspace"
-	"vermilion/internal/search"
 	"vermilion/internal/search/catalog"
+	"vermilion/internal/search/index"
 	"vermilion/internal/server/engine"
 )
 
@@ -29,9 +29,9 @@ type Registry struct {
 	expiry         expiry                // of temporary indexes
 	active         activeSet
 
-	memory        atomic.Int64   // bytes of definitions, dictionaries and observers, as last measured by the cron
-	measuredBytes atomic.Int64   // the share of the dictionaries and the catalog in memory
-	account       search.Account // memory of the index contents, always up to date
+	memory        atomic.Int64  // bytes of definitions, dictionaries and observers, as last measured by the cron
+	measuredBytes atomic.Int64  // the share of the dictionaries and the catalog in memory
+	account       index.Account // memory of the index contents, always up to date
 
 	// Used only in cluster mode:
 	catalog  catalog.Catalog          // the versions of the definitions; see versions.go
@@ -54,9 +54,9 @@ type Owner interface {
 
 // IndexingStats counts indexing work since the server started.
 type IndexingStats struct {
-	Operations        search.OperationCounts // fields indexed, by field type
-	RestoredDocuments atomic.Int64           // documents reused from persisted segments
-	RestoredVectors   atomic.Int64           // vectors reused from persisted HNSW graphs
+	Operations        index.OperationCounts // fields indexed, by field type
+	RestoredDocuments atomic.Int64          // documents reused from persisted segments
+	RestoredVectors   atomic.Int64          // vectors reused from persisted HNSW graphs
 }
 
 // New returns an empty Registry. Backfills take their worker from backfillWorker, which must hold exactly one.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"vermilion/internal/command"
-	"vermilion/internal/search"
+	"vermilion/internal/search/index"
 	"vermilion/internal/search/schema"
 )
 
@@ -96,7 +96,7 @@ func (ix *Index) PendingCutover() *Generation {
 // tells so. The gate must be closed.
 func (g *Generation) abandon() {
 	g.Core.Close()
-	g.Core, g.abandoned = search.New(g.Schema), true
+	g.Core, g.abandoned = index.New(g.Schema), true
 }
 
 // isUnused says whether no search uses an edition any more whose place another one has taken.

@@ -1,7 +1,8 @@
 package registry
 
 import (
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
+	"vermilion/internal/search/index"
 	"vermilion/internal/server/ft/document"
 )
 
@@ -14,7 +15,7 @@ import (
 //     the search locks all shards, which waits for it, and takes the snapshot then.
 
 // Snapshot returns a consistent snapshot of the edition, which must be released. keys are those of INKEYS.
-func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *search.Snapshot) {
+func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *index.Snapshot) {
 	v.WithGate(func() {
 		if version, ok := g.writes.BeginRead(); ok {
 			snapshot = g.Core.Snapshot(keys)
@@ -32,5 +33,5 @@ func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *sear
 func (g *Generation) TagValues(v *document.Viewer, field int) [][]byte {
 	snapshot := g.Snapshot(v, nil)
 	defer snapshot.Release()
-	return snapshot.Tags(field)
+	return exec.Tags(snapshot, field)
 }

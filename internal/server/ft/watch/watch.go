@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
-	"vermilion/internal/search"
+	"vermilion/internal/search/exec"
 	"vermilion/internal/search/query"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft/registry"
@@ -58,12 +58,12 @@ type Query struct {
 	Args    [][]byte // the query text and its options
 	Dialect int
 	Root    query.Node
-	Options search.Options
+	Options exec.Options
 }
 
 // InitialSearch finds the documents that match a new watch when it starts.
 type InitialSearch struct {
-	Run    func() ([]search.Hit, error)
+	Run    func() ([]exec.Hit, error)
 	Inline bool // run on the event loop instead of in the background
 }
 
@@ -230,7 +230,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 	if !g.Covers(k.Name) {
 		return
 	}
-	g.WithMatcher(w, db, k, func(matcher *search.Matcher) {
+	g.WithMatcher(w, db, k, func(matcher *exec.Matcher) {
 		for _, watch := range watchesOf(ix) {
 			if watch.relay != nil || watch.tooCostly.Load() {
 				continue

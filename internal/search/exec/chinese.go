@@ -1,0 +1,84 @@
+package exec
+
+import (
+	"slices"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/query"
+)
+
+// mayBeChinese reports whether a query word may occur in documents that were tokenized as Chinese (see
+// analysis.Chinese).
+func (s *searcher) mayBeChinese(word string) bool {
+	return s.Index.HasChinese() && analysis.HasHan(word)
+}
+
+// orChinese returns the union of op and a phrase query for words as the Chinese tokenizer splits them. It returns op
+// itself if that tokenization changes nothing.
+func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
+	if !slices.ContainsFunc(words, s.mayBeChinese) {
+		return op
+	}
+	tokens := s.tokenizeChinese(words)
+	if slices.Equal(tokens, words) {
+		return op
+	}
+	return s.newUnion([]operator{op, s.planPhrase(tokens, a)}, 1)
+}
+
+// orChineseSynonyms returns the union of op and the Chinese phrase queries for the synonyms of n. The index cannot
+// record the synonym groups of a Chinese word that is longer than a bigram, so they are expanded at query time.
+func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
+	synonyms := *s.Index.Synonyms()
+	groups := synonyms.Groups([]byte(n.Text))
+	if n.Verbatim || len(groups) == 0 || !s.Index.HasChinese() || !s.spend(synonyms.Len(), costTerm) {
+		return op
+	}
+	var related []string
+	own := make(map[string]bool, len(groups))
+	for _, group := range groups {
+		own[group] = true
+	}
+	shared := func(group string) bool { return own[group] }
+	for other, otherGroups := range synonyms.All() {
+		if !s.spend(len(otherGroups), costScore) {
+			return op
+		}
+		if other != n.Text && slices.ContainsFunc(otherGroups, shared) {
+			related = append(related, other)
+		}
+	}
+	slices.Sort(related) // keeps the order of floating-point additions deterministic
+	for _, other := range related {
+		op = s.orChinese(op, []string{other}, &n.Attributes)
+	}
+	return op
+}
+
+// tokenizeChinese returns the terms that a Chinese document containing words has at consecutive positions.
+func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
+	var c analysis.Tokenizer
+	wasPair, covered := false, false // covered: the last token is the second half of the preceding bigram
+	for _, word := range words {
+		if !analysis.HasHan(word) { // do not split it again: it may contain escaped separators
+			tokens, wasPair, covered = append(tokens, word), false, false
+			continue
+		}
+		c.Reset([]byte(word), analysis.Chinese)
+		for tok := c.Next(); tok != nil; tok = c.Next() {
+			if s.Index.IsStopWord(tok) {
+				wasPair = false
+				continue
+			}
+			covered, wasPair = wasPair && c.Bigram == nil, c.Bigram != nil
+			if wasPair {
+				tok = c.Bigram
+			}
+			tokens = append(tokens, string(tok))
+		}
+	}
+	if covered {
+		return tokens[:len(tokens)-1]
+	}
+	return tokens
+}

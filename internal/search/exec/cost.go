@@ -1,0 +1,67 @@
+package exec
+
+import (
+	"time"
+
+	"vermilion/internal/search/index"
+)
+
+// Cost model. Handing a search to another thread and receiving its reply takes longer than most searches do. A search
+// can therefore start on the event loop with a time budget. It estimates the cost of each step in advance and is
+// suspended before the first step that exceeds the budget (see Execution.RunWithin). The decision never depends on the
+// clock, so a given query always takes the same path.
+//
+// The costs are rough estimates for one 2 GHz core:
+const (
+	costBitsetWord = 4 * time.Nanosecond   // per query node and 64 documents
+	costEntry      = 2 * time.Nanosecond   // adding a posting or column entry to a bitset; skipping a term
+	costPrunedDoc  = 3 * time.Nanosecond   // a match in bulk scoring with pruning, which skips most matches
+	costScore      = 25 * time.Nanosecond  // one score, position, pair of polygon edges, write buffer token or sort key
+	costTerm       = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
+	costMatch      = 200 * time.Nanosecond // building and scoring the match tree of a document
+	costLookup     = time.Microsecond      // looking up a term in a segment
+	costDistance   = 20 * time.Nanosecond  // a vector distance, plus one nanosecond per 8 bytes of the vector
+	distancesPerEF = 25                    // distances that an HNSW search computes per unit of efSearch
+)
+
+// spend charges n operations of the given cost before they are performed, and reports whether the search may perform
+// them. If it may not, the search counts as timed out from then on.
+func (s *searcher) spend(n int, cost time.Duration) bool {
+	s.spent += time.Duration(n) * cost
+	if s.spent > s.checkAt {
+		s.checkLimits()
+	}
+	s.timedOut = s.timedOut || s.isOverBudget()
+	return !s.isOverBudget() && !s.stopped
+}
+
+// isMetered reports whether the search has a budget or a work limit. Only then are expensive estimates worth computing.
+func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
+
+// metered wraps a term predicate that may compare each of runes pattern characters with each character of a term. The
+// wrapper charges that cost before each call.
+func (s *searcher) metered(runes int, matches func(word []byte) bool) func(word []byte) bool {
+	return func(word []byte) bool { return s.spend(len(word), time.Duration(runes)) && matches(word) }
+}
+
+func (s *searcher) isOverBudget() bool { return s.budget != 0 && s.spent > s.budget }
+
+// distanceCost returns the cost of one distance computation in a vector field.
+func distanceCost(vf *index.VectorField) time.Duration {
+	return costDistance + time.Duration(vf.VectorBytes/8)
+}
+
+// docCost returns the cost of collecting one matching document of a segment.
+func (b *collector) docCost(view *index.SegmentView, bulk bool) time.Duration {
+	switch o := b.options; {
+	case o.Offset+o.Limit == 0 || o.SortBy == ByDocID:
+		return 0
+	case o.Offset+o.Limit > smallTopK: // pruning skips few documents, and the rest are sorted
+		return 3 * costMatch
+	case bulk && view.AvgLength != 0:
+		return costPrunedDoc
+	case bulk || o.SortBy >= 0 && !b.scorer.normalize:
+		return costScore
+	}
+	return costMatch
+}

@@ -1,0 +1,75 @@
+package exec
+
+import (
+	"slices"
+
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Tags returns the distinct values of a TAG field in the live documents of a snapshot, sorted.
+func Tags(sn *index.Snapshot, field int) [][]byte {
+	s := newSearcher(sn.Index, &Options{Snapshot: sn})
+	defer s.close()
+	var tags [][]byte
+	for _, refs := range s.scanTerms(segment.KindTag+field, nil, func([]byte) bool { return true }, -1) {
+		for _, ref := range refs {
+			v := &s.Views[ref.v]
+			if slices.ContainsFunc(s.postingsAt(ref.v, ref.ord).Docs, func(doc uint16) bool { return !v.IsDeleted(doc) }) {
+				tags = append(tags, ref.term[segment.KindLen:])
+				break
+			}
+		}
+	}
+	return tags
+}
+
+// TermPostings is a term with the IDs of the documents that contain it.
+type TermPostings struct {
+	Text string
+	IDs  []uint64
+}
+
+// DumpPostings returns the posting lists of a TAG field, or of all TEXT fields if field is negative, sorted by term. It
+// serves FT.DEBUG. Derived terms keep their marker prefix (see segment.StemPrefix). If only is not nil, the result is
+// restricted to that term. The lists include deleted documents that no merge has dropped yet (see
+// index.Index.ExpungeDeletes).
+func DumpPostings(ix *index.Index, field int, only []byte) []TermPostings {
+	kind := segment.KindText
+	if field >= 0 {
+		kind = segment.KindTag + field
+	}
+	s := newSearcher(ix, &Options{})
+	defer s.close()
+	var entries []TermPostings
+	wanted := func(text []byte) bool { return only == nil || len(text) == len(only) }
+	for _, refs := range s.scanTerms(kind, only, wanted, -1) {
+		e := TermPostings{Text: string(refs[0].term[segment.KindLen:])}
+		for _, ref := range refs {
+			for _, doc := range s.postingsAt(ref.v, ref.ord).Docs {
+				e.IDs = append(e.IDs, s.Views[ref.v].ID(doc))
+			}
+		}
+		slices.Sort(e.IDs)
+		entries = append(entries, e)
+	}
+	return entries
+}
+
+// DumpColumn returns, for each segment, the document ID of every value in a field that is neither TEXT nor TAG. It
+// serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
+func DumpColumn(ix *index.Index, field int) (parts [][]uint64) {
+	s := newSearcher(ix, &Options{})
+	defer s.close()
+	for v := range s.Views {
+		view := &s.Views[v]
+		if docs := view.Columns[field].Docs; len(docs) > 0 {
+			ids := make([]uint64, len(docs))
+			for i, doc := range docs {
+				ids[i] = view.ID(doc)
+			}
+			parts = append(parts, ids)
+		}
+	}
+	return parts
+}

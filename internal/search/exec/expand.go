@@ -1,0 +1,147 @@
+package exec
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
+)
+
+const (
+	defaultMaxExpansions = 200 // terms that a prefix, wildcard or fuzzy term expands to
+	defaultMinPrefix     = 2   // in bytes; shorter prefixes match nothing
+)
+
+// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. A single
+// expansion yields a plain termOp unless keepSingle is set.
+func (s *searcher) planExpansion(kind int, n query.Node, fields segment.FieldMask, termWeight, weight float64, keepSingle bool) operator {
+	var terms [][]termRef
+	limit := cmp.Or(s.options.MaxExpansions, defaultMaxExpansions)
+	switch n := n.(type) {
+	case *query.Affix:
+		terms = s.affixTerms(kind, n, limit)
+	case *query.Wildcard:
+		pattern := []rune(n.Text)
+		s.spend(len(pattern), costEntry)
+		proceed := func(runes int) bool { return s.spend(runes, costEntry) }
+		fits := s.metered(len(pattern), func(word []byte) bool { return matchWildcard(pattern, word, proceed) })
+		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, fits), limit)
+	case *query.Fuzzy:
+		f := newFuzzyMatcher(n.Text, n.Distance)
+		s.spend(len(n.Text), costEntry)
+		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
+		terms = s.scanTerms(kind, nil, s.metered(f.band(), finds), limit)
+	}
+	e := &expansionOp{searcher: s, weight: weight}
+	for _, refs := range terms {
+		if t := s.planExpandedTerm(kind, refs, fields, termWeight); t != nil {
+			e.terms = append(e.terms, t)
+		}
+	}
+	switch {
+	case len(e.terms) == 0:
+		return nil
+	case len(e.terms) == 1 && !keepSingle:
+		return e.terms[0]
+	}
+	return e
+}
+
+// affixTerms returns up to limit terms that have the prefix, suffix or infix of n.
+func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
+	affix := []byte(n.Text)
+	s.spend(len(affix)/64, costEntry)
+	switch {
+	case len(affix) < cmp.Or(s.options.MinPrefix, defaultMinPrefix):
+		return nil
+	case n.Prefix && n.Suffix:
+		has := func(word []byte) bool { return bytes.Contains(word, affix) }
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
+	case n.Suffix:
+		has := func(word []byte) bool { return bytes.HasSuffix(word, affix) }
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
+	}
+	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
+}
+
+// excludeDerived wraps a term predicate so that it rejects derived terms if a TEXT field has WITHSUFFIXTRIE. Without
+// that option, stems match too, as in Redis.
+func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
+	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, func(f schema.Field) bool {
+		return f.Kind == schema.Text && f.SuffixTrie
+	}) {
+		return matches
+	}
+	return func(word []byte) bool { return !segment.IsDerived(word) && matches(word) }
+}
+
+// termRef locates a term in one segment.
+type termRef struct {
+	term   []byte
+	v, ord int // index of the segment, and ordinal of the term
+}
+
+// scanTerms scans the term dictionaries for the terms of a kind that start with prefix and satisfy matches. It returns
+// the first limit terms in sorted order, or all terms if limit is negative. Each element of the result lists the
+// segments that contain one term.
+func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) bool, limit int) (terms [][]termRef) {
+	begin := segment.AppendTerm(nil, kind, prefix)
+	var refs []termRef
+	for v := range s.Views {
+		dict := &s.Views[v].Terms
+		scanned := 0
+		if !dict.IsSorted() { // an unsorted dictionary needs a full scan
+			scanned = dict.Len()
+		}
+		if !s.spend(scanned, costEntry) {
+			return nil
+		}
+		refs = refs[:0]
+		dict.ScanPrefix(begin, func(i int, term []byte) bool {
+			if limit >= 0 && len(terms) > limit && bytes.Compare(term, terms[limit][0].term) > 0 {
+				return !dict.IsSorted()
+			}
+			if matches(term[segment.KindLen:]) {
+				refs = append(refs, termRef{term, v, i})
+			}
+			enough := limit >= 0 && len(refs) > limit && dict.IsSorted() // only a sorted scan can stop early
+			return s.spend(1+len(term)/64, costTerm) && !enough
+		})
+		if !dict.IsSorted() {
+			slices.SortFunc(refs, func(a, b termRef) int { return bytes.Compare(a.term, b.term) })
+		}
+		terms = mergeTermRefs(terms, refs, min(len(s.Views)-v, termRefsCapacity))
+		if limit >= 0 {
+			terms = terms[:min(len(terms), limit+1)]
+		}
+	}
+	if limit >= 0 && len(terms) > limit {
+		terms, s.truncated = terms[:limit], true
+	}
+	return terms
+}
+
+const termRefsCapacity = 4
+
+// mergeTermRefs merges the sorted terms of another segment into terms, which is sorted too. The slice for a new term
+// gets the given capacity.
+func mergeTermRefs(terms [][]termRef, more []termRef, capacity int) [][]termRef {
+	all := make([][]termRef, 0, len(terms)+len(more)/2)
+	for _, ref := range more {
+		order := -1
+		for len(terms) > 0 && order < 0 {
+			order = bytes.Compare(terms[0][0].term, ref.term)
+			if order <= 0 {
+				all, terms = append(all, terms[0]), terms[1:]
+			}
+		}
+		if order != 0 {
+			all = append(all, make([]termRef, 0, capacity))
+		}
+		all[len(all)-1] = append(all[len(all)-1], ref)
+	}
+	return append(all, terms...)
+}

@@ -1,0 +1,90 @@
+package exec
+
+import (
+	"slices"
+	"time"
+
+	"vermilion/internal/base/budget"
+)
+
+// Resource limits. A single step of a search can take much time or memory: for example, a phrase may repeat a word that
+// occurs a million times in one document. The estimates of cost.go therefore also schedule the deadline checks, and
+// memory that grows with the query is charged to Options.Budget. A search that exceeds a limit stops: its operators
+// return early, and their results are ignored.
+
+const (
+	checkInterval = 200 * time.Microsecond // estimated work between two reads of the clock
+	costStep      = costScore              // cost of one step as defined by package budget
+
+	// matchCostCovers is the number of positions or operators that costMatch already includes. Typical documents and
+	// queries have fewer.
+	matchCostCovers = 256
+
+	// A query may read basePositions positions in one document, plus positionsPerOccurrence for each occurrence of its
+	// most frequent term. The positions are read and sorted without a deadline check.
+	basePositions          = 1 << 22
+	positionsPerOccurrence = 16
+)
+
+// checkLimits stops the search if it has exceeded maxWork or its deadline.
+func (s *searcher) checkLimits() {
+	s.checkAt = s.spent + checkInterval
+	switch {
+	case s.maxWork != 0 && s.spent > s.maxWork:
+		s.stop(budget.ErrSteps)
+	case s.options.isPastDeadline():
+		s.stop(nil)
+	}
+}
+
+// stop aborts the search in the middle of a step. If err is nil, the search counts as timed out.
+func (s *searcher) stop(err error) {
+	s.stopped, s.timedOut = true, true
+	if s.err == nil {
+		s.err = err
+	}
+}
+
+// spendOrStop is like spend, for use in the middle of a step. Such a step cannot be resumed, so the search stops if it
+// is over budget.
+func (s *searcher) spendOrStop(n int, cost time.Duration) bool {
+	if !s.spend(n, cost) {
+		s.stop(nil)
+	}
+	return !s.stopped
+}
+
+// alloc charges n bytes to Options.Budget until the search ends, and reports whether the search may continue.
+func (s *searcher) alloc(n int) bool {
+	s.allocated += n
+	if b := s.options.Budget; !b.Alloc(n) {
+		s.stop(b.Err())
+	}
+	return !s.stopped
+}
+
+// free refunds n bytes that alloc has charged.
+func (s *searcher) free(n int) {
+	s.allocated -= n
+	s.options.Budget.Free(n)
+}
+
+// reservePositions charges the time and memory for reading all term positions of m, and reports whether the search may
+// read them. If so, s.positions has enough capacity for them.
+func (s *searcher) reservePositions(m *match) bool {
+	all, perTerm := m.countPositions()
+	if all > basePositions+positionsPerOccurrence*perTerm {
+		s.stop(budget.ErrSteps)
+		return false
+	}
+	if all > matchCostCovers && !s.spendOrStop(all, costScore) {
+		return false
+	}
+	if more := all - cap(s.positions); more > 0 {
+		if !s.alloc(4 * more) {
+			return false
+		}
+		s.positions = slices.Grow(s.positions[:0], all)
+	}
+	return !s.stopped
+}

@@ -1,0 +1,83 @@
+package exec
+
+import (
+	"time"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
+)
+
+// Matcher tests single documents against queries, like a percolator. It searches an index that holds one document at a
+// time, so its results agree with those of Search. A Matcher is not safe for concurrent use.
+type Matcher struct {
+	ix index.SingleDoc
+
+	// State of MatchesWithinLimits:
+	allowance  time.Duration // work limit of one query for the current document
+	sharedLeft time.Duration // remaining work for all expensive queries together
+	options    Options
+	memory     budget.Budget
+}
+
+// The limits of MatchesWithinLimits.
+const (
+	matcherSteps     = 1 << 20 // base allowance; each byte of the document adds budget.StepsPerByte
+	sharedAllowances = 4       // number of allowances that all expensive queries share
+	cheapDivisor     = 64      // a query is expensive if it uses more than 1/cheapDivisor of its allowance
+)
+
+// NewMatcher returns a Matcher for a schema. The caller must Close it.
+func NewMatcher(s *schema.Schema) *Matcher { return &Matcher{ix: index.NewSingleDoc(s)} }
+
+// Load replaces the document that queries are tested against. It returns the same errors as index.Index.Put. After an
+// error, no query matches.
+func (m *Matcher) Load(doc *index.Document) error {
+	m.allowance = time.Duration(matcherSteps+doc.Size()*budget.StepsPerByte) * costStep
+	m.sharedLeft = sharedAllowances * m.allowance
+	return m.ix.Load(doc)
+}
+
+// Matches reports whether the loaded document matches a query. Only the options that affect the interpretation of query
+// terms are used.
+func (m *Matcher) Matches(q query.Node, o *Options) bool {
+	s := newSearcher(m.ix.Index, o)
+	defer s.close()
+	return s.matchesFirst(q)
+}
+
+// MatchesWithinLimits is like Matches, for queries of other clients, which must not delay the writer of the document.
+// The work of each query is limited in proportion to the document's size, and so is the total work of all expensive
+// queries since Load. If a limit is exceeded, it returns an error of package budget.
+func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
+	m.options, m.memory = *o, budget.Fixed()
+	m.options.Budget = &m.memory
+	s := newSearcher(m.ix.Index, &m.options)
+	defer s.close()
+	cheap := m.allowance / cheapDivisor
+	s.maxWork = max(cheap, min(m.allowance, m.sharedLeft))
+	matches := s.matchesFirst(q)
+	if s.spent > cheap {
+		m.sharedLeft -= min(s.spent, s.maxWork)
+	}
+	if s.stopped {
+		return false, s.err
+	}
+	return matches, nil
+}
+
+// matchesFirst reports whether the first document of the index matches a query.
+func (s *searcher) matchesFirst(q query.Node) bool {
+	root := s.plan(q)
+	if root == nil || s.err != nil || s.stopped || s.LiveDocs == 0 {
+		return false
+	}
+	found := segment.NewBitset(1)
+	root.findDocs(0, found)
+	return found.Has(0) && !s.stopped
+}
+
+// Close frees the matcher's memory.
+func (m *Matcher) Close() { m.ix.Close() }

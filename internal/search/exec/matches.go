@@ -1,0 +1,54 @@
+package exec
+
+import (
+	"math/bits"
+	"slices"
+
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Matches iterates over all matching documents in ID order, without scoring them. It takes one bit per document,
+// whereas a Hit takes over a hundred bytes. See Options.Unscored.
+type Matches struct {
+	segments []segmentMatches // the remaining segments
+	word     int              // index of the first word of segments[0].docs that may be nonzero
+	hit      Hit
+	noKeys   bool
+}
+
+type segmentMatches struct {
+	seg  *segment.Segment
+	docs segment.Bitset
+}
+
+func (m *Matches) add(view *index.SegmentView, docs segment.Bitset) {
+	m.segments = append(m.segments, segmentMatches{view.Segment, slices.Clone(docs)})
+}
+
+// OmitKeys makes Next leave Hit.ID and Hit.Key unset, which saves time.
+func (m *Matches) OmitKeys() { m.noKeys = true }
+
+// Next returns the next document, or nil after the last document. Only the ID, Key and Values of the hit are set. The
+// hit is valid until the next call.
+func (m *Matches) Next() *Hit {
+	for len(m.segments) > 0 {
+		s, docs := m.segments[0].seg, m.segments[0].docs
+		for ; m.word < len(docs); m.word++ {
+			w := docs[m.word]
+			if w == 0 {
+				continue
+			}
+			docs[m.word] = w & (w - 1)
+			doc := uint16(m.word<<6 + bits.TrailingZeros64(w))
+			m.hit.Values = s.DocValues(doc)
+			if !m.noKeys {
+				m.hit.ID, m.hit.Key = s.ID(doc), s.AppendKey(m.hit.Key[:0], doc)
+			}
+			return &m.hit
+		}
+		m.segments, m.word = m.segments[1:], 0
+	}
+	*m = Matches{} // an exhausted cursor must not keep the segments in memory
+	return nil
+}

@@ -1,0 +1,159 @@
+package exec
+
+import (
+	"sort"
+
+	"vermilion/internal/search/bm25"
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Dynamic pruning, a variant of MaxScore (Turtle and Flood, "Query evaluation: strategies and optimizations", 1995).
+// Once the collector has k hits, the k-th best score is a threshold that few documents can exceed. Each long posting
+// list stores its top postings in descending order of score, and an upper bound for the score of the remaining
+// postings, the tail (see segment.Impacts).
+//
+// The threshold is divided among the terms of the query. A competitive document must exceed the per-term threshold of
+// at least one term, so it appears in a prefix of that term's top postings:
+//
+//	threshold 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  tail: 2.0     term threshold: 2.7
+//	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  tail: 1.8                     2.3
+//
+// Only the documents to the left of the bars are scored, which saves three cache misses for each of the others. Pruning
+// changes neither the total count nor the hits.
+//
+// All postings of a short list are treated as top postings. If the tail bounds alone add up to more than the threshold,
+// increasingly long lists are treated as short.
+
+// scoreBound holds the score upper bounds of one term, or of the expansions of one prefix, wildcard or fuzzy term, in
+// the current segment.
+type scoreBound struct {
+	terms     []*termOp // at most one of these contributes to a document's score
+	weight    float64   // multiplies the scores of the terms
+	maxScore  float64   // upper bound for any document
+	tailScore float64   // upper bound for a document that is not a top posting of any of the terms
+}
+
+// keepCompetitive appends to docs the documents of found that may score above minScore. If it appends any, it also
+// removes all other documents from found.
+func (acc *accumulator) keepCompetitive(docs []uint16, view *index.SegmentView, found segment.Bitset, root bulkScorer, avgLength, minScore float64) []uint16 {
+	// If the index's average document length has grown since the segment was built, all its postings score higher.
+	acc.drift = min(1, view.AvgLength/avgLength)
+	const rounding = 1 + 1e-9
+	threshold := minScore / (float64(view.MaxDocScore) * rounding)
+	for acc.shortListDocs = segment.ShortListDocs; acc.shortListDocs <= max(segment.ShortListDocs, view.MaxDoc/8); acc.shortListDocs *= 4 {
+		acc.bounds = acc.bounds[:0]
+		root.addBounds(acc, 1)
+		maxScore, tailScore := 0.0, 0.0
+		for _, b := range acc.bounds {
+			maxScore, tailScore = maxScore+b.maxScore, tailScore+b.tailScore
+		}
+		if maxScore <= threshold {
+			return docs
+		}
+		if tailScore <= threshold {
+			return acc.keepAbove(docs, found, (threshold-tailScore)/(maxScore-tailScore))
+		}
+	}
+	return found.AppendTo(docs)
+}
+
+// keepAbove implements keepCompetitive once the threshold is divided. The threshold of each term lies between its tail
+// bound (fraction 0) and its maximum score (fraction 1).
+func (acc *accumulator) keepAbove(docs []uint16, found segment.Bitset, fraction float64) []uint16 {
+	acc.competitive = append(acc.competitive[:0], make(segment.Bitset, len(found))...)
+	for _, b := range acc.bounds {
+		for _, t := range b.terms {
+			acc.addAbove(t, b.weight, b.tailScore+(b.maxScore-b.tailScore)*fraction)
+		}
+	}
+	found.And(acc.competitive)
+	return found.AppendTo(docs)
+}
+
+func (acc *accumulator) isShortList(t *termOp) bool {
+	return t.Impacts == nil || len(t.Docs) <= acc.shortListDocs
+}
+
+// addAbove adds to acc.competitive the documents in which the weighted score of t may exceed threshold. The threshold
+// must not be below the term's tail bound.
+func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
+	if maxScore, _ := acc.termBounds(t); weight*maxScore <= threshold {
+		return
+	}
+	if acc.isShortList(t) {
+		acc.competitive.AddAll(t.Docs)
+		return
+	}
+	top, to := t.Impacts.Top, acc.competitive
+	isBelow := func(i int) bool { return weight*t.scoreAt(top[i].NormPerFreq()*acc.drift) <= threshold }
+	for _, d := range top[:sort.Search(len(top), isBelow)] {
+		to.Add(uint16(d))
+	}
+}
+
+// scoreAt returns the BM25 score of a posting of t with the given normPerFreq.
+func (t *termOp) scoreAt(normPerFreq float64) float64 {
+	return t.result.weight * t.idfStd * (bm25.K1 + 1) / (1 + bm25.K1*normPerFreq)
+}
+
+// termBounds returns upper bounds for the score of t in any document of the segment and in a document of the list's
+// tail. A posting's normPerFreq may have fallen to drift times its value at the time the segment was built.
+func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
+	switch impacts := t.Impacts; {
+	case len(t.Docs) == 0:
+		return 0, 0
+	case impacts == nil:
+		return t.scoreAt(0), 0
+	default:
+		tailScore = t.scoreAt(impacts.Cutoff * acc.drift)
+		maxScore = tailScore
+		if len(impacts.Top) > 0 {
+			maxScore = t.scoreAt(impacts.Top[0].NormPerFreq() * acc.drift)
+		}
+	}
+	if acc.isShortList(t) {
+		return maxScore, 0
+	}
+	return maxScore, tailScore
+}
+
+// addTermsBound appends the bound for a group of terms of which at most one counts per document.
+func (acc *accumulator) addTermsBound(weight float64, terms []*termOp) {
+	b := scoreBound{terms: terms, weight: weight}
+	for _, t := range terms {
+		maxScore, tailScore := acc.termBounds(t)
+		b.maxScore, b.tailScore = max(b.maxScore, weight*maxScore), max(b.tailScore, weight*tailScore)
+	}
+	acc.bounds = append(acc.bounds, b)
+}
+
+func (t *termOp) addBounds(acc *accumulator, weight float64) {
+	t.self[0] = t
+	acc.addTermsBound(weight, t.self[:])
+}
+
+func (e *expansionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addTermsBound(weight*e.weight, e.terms)
+}
+
+func (u *unionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(u.children, weight*u.weight)
+}
+
+func (n *intersectOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(n.children, weight*n.weight)
+}
+
+func (acc *accumulator) addAllBounds(ops []operator, weight float64) {
+	for _, op := range ops {
+		op.(bulkScorer).addBounds(acc, weight)
+	}
+}
+
+func (e *matchAllOp) addBounds(acc *accumulator, weight float64) {
+	acc.bounds = append(acc.bounds, scoreBound{maxScore: weight * (bm25.K1 + 1), tailScore: weight * (bm25.K1 + 1)})
+}
+
+func (m *filterOp) addBounds(*accumulator, float64) {}
+func (n *notOp) addBounds(*accumulator, float64)    {}

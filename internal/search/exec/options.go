@@ -1,0 +1,87 @@
+package exec
+
+import (
+	"time"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Options are the parameters of a search other than its query.
+type Options struct {
+	Offset, Limit int // select the hits to return; all matches are counted
+	SortBy        int // the number of a sortable field, ByScore or ByDocID
+	Descending    bool
+	Scorer        string   // name of the scoring function; "" for BM25STD
+	Language      string   // language for stemming the query, in lowercase; "" for the schema's default
+	Payload       []byte   // the query payload for the HAMMING scorer
+	Explain       bool     // set Hit.Explanation
+	WithTerms     bool     // set Hit.Terms
+	Keys          [][]byte // if not nil, only these keys can match (INKEYS)
+	UnscoredTags  bool     // tag matches do not contribute to scores
+
+	// Snapshot is the state to search. It must have been taken with the same Keys. If it is nil, the search takes its
+	// own snapshot.
+	Snapshot *index.Snapshot
+	// Unscored returns all matches in Result.Matches instead of Result.Hits.
+	Unscored bool
+
+	Filter *KeyFilter // may be nil
+
+	// For these three, 0 selects the default.
+	MinPrefix     int     // minimum length of a prefix, suffix or infix, in bytes
+	MaxExpansions int     // maximum number of terms that one query term expands to
+	TanhFactor    float64 // stretch factor of BM25STD.TANH
+
+	Deadline time.Time // when to stop and return partial results; zero for no deadline
+	// Budget is charged for the memory that the search uses while it runs. It may be nil.
+	Budget *budget.Budget
+	// Pause is called after each step of a search, so that the caller can yield the CPU. A step usually takes a
+	// fraction of a millisecond. It may be nil.
+	Pause func()
+}
+
+func (o *Options) pause() {
+	if o.Pause != nil {
+		o.Pause()
+	}
+}
+
+func (o *Options) isPastDeadline() bool { return !o.Deadline.IsZero() && time.Now().After(o.Deadline) }
+
+// Special values of Options.SortBy. ByScore sorts by descending score. ByDocID sorts by ascending document ID, which is
+// the order of indexing.
+const (
+	ByScore = -1
+	ByDocID = -2
+)
+
+// KeyFilter restricts a search to a subset of keys, such as the keys of some hash slots. Other documents are neither
+// returned nor counted, but they still contribute to the statistics used for scoring.
+type KeyFilter struct {
+	// Allows reports whether a document may match. It is called at least once for each document that is counted, and
+	// must not retain key.
+	Allows func(key []byte) bool
+	// Selective is a hint that Allows rejects most documents. A KNN query then tests all keys first, which is cheaper
+	// than traversing the graph until enough allowed documents are found.
+	Selective bool
+}
+
+// allows reports whether Options.Filter, which must not be nil, allows a document.
+func (s *searcher) allows(v int, doc uint16) bool {
+	s.termBuf = s.Views[v].AppendKey(s.termBuf[:0], doc)
+	return s.options.Filter.Allows(s.termBuf)
+}
+
+// applyKeyFilter removes the documents that Options.Filter rejects from docs, a set for segment v.
+func (s *searcher) applyKeyFilter(v int, docs segment.Bitset) {
+	if s.options.Filter == nil {
+		return
+	}
+	for doc := range docs.All {
+		if !s.allows(v, doc) {
+			docs.Remove(doc)
+		}
+	}
+}

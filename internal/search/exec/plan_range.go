@@ -1,0 +1,110 @@
+package exec
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"vermilion/internal/base/geohash"
+	"vermilion/internal/search/geometry"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/segment"
+)
+
+// nextAbove returns the next float64 above x. For +Inf it returns NaN, a bound that no number satisfies.
+func nextAbove(x float64) float64 {
+	if math.IsInf(x, 1) {
+		return math.NaN()
+	}
+	return math.Nextafter(x, math.Inf(1))
+}
+
+// rangeOf converts the bounds of a numeric query, which may be exclusive, to a closed interval.
+func rangeOf(n *query.NumericRange) segment.Range {
+	r := segment.Range{n.Min, n.Max}
+	if n.MinOpen {
+		r.Min = nextAbove(n.Min)
+	}
+	if n.MaxOpen {
+		r.Max = -nextAbove(-n.Max)
+	}
+	return r
+}
+
+// planColumn returns an operator that calls find on the field's column in each segment. reads returns the number of
+// entries that find will read, and cost is the cost per entry.
+func (s *searcher) planColumn(
+	field int, find func(c *segment.Column, found segment.Bitset), reads func(c *segment.Column) int, cost time.Duration,
+) *filterOp {
+	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, found: s.scratchBitset()}
+	op.add = func(v int, to segment.Bitset) { find(&s.Views[v].Columns[field], to) }
+	for v := range s.Views {
+		c := &s.Views[v].Columns[field]
+		op.estimated += float64(len(c.Docs))
+		if s.isMetered() && s.spend(1, 2*costLookup) {
+			s.spend(reads(c), cost)
+		}
+	}
+	return op
+}
+
+func (s *searcher) planNumericRange(n *query.NumericRange) operator {
+	if s.Index.Schema().Fields[n.Field].NoIndex { // the field is only sortable
+		return nil
+	}
+	r := rangeOf(n)
+	find := func(c *segment.Column, found segment.Bitset) { c.FindRange(r, found) }
+	return s.planColumn(n.Field, find, func(c *segment.Column) int { return c.RangeCost(r) }, costEntry)
+}
+
+// wholeEarthRadius is a radius in meters that covers the whole earth.
+const wholeEarthRadius = 21_000_000
+
+// planGeoRadius plans a GEO query. It scans the geohash ranges that cover the circle and tests each point in them.
+func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
+	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.RadiusMeters}
+	if !area.Center.Valid() || !(area.Radius >= 0) {
+		return nil
+	}
+	area.Radius = min(area.Radius, wholeEarthRadius)
+	var ranges []segment.Range
+	for _, r := range area.Ranges(nil) {
+		ranges = append(ranges, segment.Range{float64(r.Min), float64(r.Max - 1)})
+	}
+	finder := area.Finder()
+	find := func(c *segment.Column, found segment.Bitset) { c.FindPoints(ranges, &finder, found) }
+	reads := func(c *segment.Column) (n int) {
+		for _, r := range ranges {
+			n += c.RangeCost(r)
+		}
+		return n
+	}
+	return s.planColumn(n.Field, find, reads, costScore)
+}
+
+// planShape plans a GEOSHAPE query, which matches the shapes that have a spatial relation to the query shape.
+func (s *searcher) planShape(n *query.GeoShape) operator {
+	edges := min(1+len(n.Text)/8, 1<<12) // an estimate; validation may compare every pair of edges
+	if !s.spend(edges*edges, costScore) {
+		return nil
+	}
+	flat := s.Index.Schema().Fields[n.Field].Flat
+	finder, err := geometry.NewMatcher(n.Relation, n.Text, flat)
+	if err != nil {
+		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
+		return nil
+	}
+	views := make([]segment.Bitset, len(s.Views))
+	op := &filterOp{add: func(v int, to segment.Bitset) { to.Or(views[v]) }, result: match{kind: matchVirtual}, found: s.scratchBitset()}
+	for v := range s.Views {
+		found := s.newBitset(s.Views[v].MaxDoc)
+		c := &s.Views[v].Columns[n.Field]
+		if !s.spend(len(c.Numbers), time.Duration(edges)*costScore) {
+			return nil
+		}
+		c.FindShapes(finder, flat, found)
+		views[v] = found
+		op.estimated += float64(found.Count())
+	}
+	return op
+}

@@ -1,0 +1,53 @@
+package exec
+
+import (
+	"slices"
+	"time"
+
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Result is the result of a search. Total counts all matches, including those outside the requested page.
+type Result struct {
+	Total     int
+	Hits      []Hit
+	TimedOut  bool // the deadline passed, and the result is partial
+	Truncated bool // a query term had more than Options.MaxExpansions expansions; the rest were ignored
+
+	Matches *Matches      // set if Options.Unscored is true; may be nil if nothing matches
+	Cost    time.Duration // estimated work, independent of the clock
+}
+
+// Hit is a document in a search result. It must not be modified.
+type Hit struct {
+	ID          uint64 // identifies this version of the document; see index.Index.IsLive
+	Key         []byte
+	Score       float64
+	Explanation *Explanation
+	Payload     []byte
+	Distances   []Distance
+	Terms       []index.MatchedTerm
+	Values      segment.DocValues
+}
+
+// Distance is the distance between a query vector and a document, with the name that the query gave it.
+type Distance struct {
+	Name  string
+	Value float64
+}
+
+// Explanation is a node of an EXPLAINSCORE tree: a description of a score, and the scores that it was computed from.
+type Explanation struct {
+	Text     string
+	Children []Explanation
+}
+
+// Detach copies the doc values of the given fields of hits, so that long-lived hits do not keep obsolete segments in
+// memory. Other fields cannot be read afterwards. It returns the size of the copy in bytes.
+func Detach(ix *index.Index, hits []Hit, fields []int) (size int) {
+	for chunk := range slices.Chunk(hits, segment.MaxDocs) {
+		size += segment.Detach(ix.Schema(), fields, len(chunk), func(i int) *segment.DocValues { return &chunk[i].Values })
+	}
+	return size
+}

@@ -1,0 +1,133 @@
+package exec
+
+import (
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/query"
+	"vermilion/internal/search/segment"
+)
+
+// searcher holds the state of one search: its snapshot, limits and scratch memory.
+type searcher struct {
+	index.Snapshot
+	options      *Options
+	ownsSnapshot bool
+	termBuf      []byte // scratch space for a term or key
+	err          error
+	timedOut     bool // the deadline or the budget was exceeded
+	truncated    bool // see Result.Truncated
+
+	budget, spent time.Duration // see cost.go; a budget of 0 is unlimited
+
+	// Resource limits; see limits.go.
+	maxWork   time.Duration // the search fails if spent exceeds this; 0 for no limit
+	checkAt   time.Duration // value of spent at which checkLimits runs next
+	stopped   bool          // a step was aborted, so operators and matches are incomplete
+	allocated int           // bytes charged to Options.Budget
+	planSize  int           // number of query nodes and terms, which bounds the cost of one match tree
+
+	positions     []uint32   // scratch space for withinSlop
+	positionLists [][]uint32 // scratch space for withinSlop
+
+	pooledSets []*[segment.MaxDocs / 64]uint64 // to be returned to bitsetPool
+	origins    map[operator]query.Node         // the query node of each operator; nil unless profiling
+}
+
+// newSearcher starts a search of ix. The caller must close the searcher.
+func newSearcher(ix *index.Index, o *Options) *searcher {
+	s := &searcher{options: o, checkAt: checkInterval, ownsSnapshot: o.Snapshot == nil}
+	if s.ownsSnapshot {
+		s.Snapshot.Acquire(ix, o.Keys)
+	} else {
+		s.Snapshot = *o.Snapshot
+	}
+	return s
+}
+
+// bitsetPool recycles large bitsets. Allocating them would take longer than many searches do.
+var bitsetPool = sync.Pool{New: func() any { return new([segment.MaxDocs / 64]uint64) }}
+
+// newBitset returns an empty bitset for the given number of documents. It is valid until the searcher is closed.
+func (s *searcher) newBitset(documents int) segment.Bitset {
+	s.alloc(documents / 8) // if the budget is exceeded, the search stops before it allocates much more
+	if documents < segment.MaxDocs/8 {
+		return segment.NewBitset(documents)
+	}
+	memory := bitsetPool.Get().(*[segment.MaxDocs / 64]uint64)
+	s.pooledSets = append(s.pooledSets, memory)
+	empty := segment.Bitset(memory[:]).Prefix(documents)
+	clear(empty)
+	return empty
+}
+
+// scratchBitset returns an empty bitset that is large enough for any segment.
+func (s *searcher) scratchBitset() segment.Bitset {
+	maxDoc := 0
+	for v := range s.Views {
+		maxDoc = max(maxDoc, s.Views[v].MaxDoc)
+	}
+	return s.newBitset(maxDoc)
+}
+
+// liveDocs returns the set of live documents of segment v.
+func (s *searcher) liveDocs(v int) segment.Bitset {
+	live := s.newBitset(s.Views[v].MaxDoc)
+	live.Fill(s.Views[v].MaxDoc)
+	live.AndNot(s.Views[v].Deleted)
+	return live
+}
+
+// close releases the memory and the snapshot of the search.
+func (s *searcher) close() {
+	s.free(s.allocated)
+	for _, memory := range s.pooledSets {
+		bitsetPool.Put(memory)
+	}
+	if s.ownsSnapshot {
+		s.Release()
+	}
+}
+
+// postings returns the posting list of a term in segment v. The list is empty if the segment lacks the term.
+func (s *searcher) postings(v int, term []byte) segment.PostingList {
+	ord := s.FindTerm(v, term)
+	if ord < 0 {
+		return segment.PostingList{}
+	}
+	return s.postingsAt(v, ord)
+}
+
+// postingsAt returns the posting list for a term ordinal in segment v. Reading a write buffer is charged to the time
+// budget; the list is empty if the search cannot afford it.
+func (s *searcher) postingsAt(v, ord int) segment.PostingList {
+	if s.budget == 0 {
+		return s.Postings(v, ord, nil)
+	}
+	return s.Postings(v, ord, func(tokens int) bool { return s.spend(tokens, costScore) })
+}
+
+// locate returns the segment index and document number for an ID. v is negative if the snapshot does not contain the
+// ID.
+func (s *searcher) locate(id uint64) (v int, doc uint16) {
+	v = sort.Search(len(s.Views), func(v int) bool { return s.Views[v].MaxDoc == 0 || s.Views[v].FirstID > id }) - 1
+	if v >= 0 {
+		if doc, found := s.Views[v].Find(id); found {
+			return v, doc
+		}
+	}
+	return -1, 0
+}
+
+// lastDocID returns the highest document ID in the snapshot. RediSearch uses it as the estimate for NOT and OPTIONAL.
+func (s *searcher) lastDocID() float64 {
+	for _, v := range slices.Backward(s.Views) {
+		if v.MaxDoc > 0 {
+			return float64(v.ID(uint16(v.MaxDoc - 1)))
+		}
+	}
+	return 0
+}

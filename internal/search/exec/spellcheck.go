@@ -1,0 +1,126 @@
+package exec
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/index"
+	"vermilion/internal/search/segment"
+)
+
+// Correction is a spelling suggestion for FT.SPELLCHECK.
+type Correction struct {
+	Text  string
+	Score float64 // fraction of the documents that contain the word
+}
+
+// Spellcheck returns the words within a Levenshtein distance of word, best first. The candidates are the terms of the
+// given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If word itself is indexed in
+// any field, known is true and there are no suggestions.
+func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictionaries [][]string) (
+	found []Correction, known bool) {
+
+	s := newSearcher(ix, &Options{})
+	defer s.close()
+	if s.planTerm(segment.KindText, word, segment.AllFields, 1) != nil {
+		return nil, true
+	}
+	mask := segment.AllFields
+	if fields != nil && !ix.Schema().NoFields {
+		mask = ix.TextFieldMask(fields)
+	}
+	fuzzy := newFuzzyMatcher(word, distance)
+	for _, refs := range s.scanTerms(segment.KindText, nil, fuzzy.matches, -1) {
+		if t := s.planExpandedTerm(segment.KindText, refs, mask, 1); t != nil {
+			found = append(found, Correction{t.text, float64(t.docFreq) / float64(s.LiveDocs)})
+		}
+	}
+	if len(dictionaries) > 0 {
+		found = appendFromDictionaries(found, fuzzy, dictionaries)
+	}
+	sortCorrections(found)
+	return found, false
+}
+
+// appendFromDictionaries appends the dictionary words that fuzzy matches, skipping case-insensitive duplicates.
+func appendFromDictionaries(found []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
+	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
+	has := make(map[string]bool, len(found))
+	for _, c := range found {
+		has[fold(c.Text)] = true
+	}
+	for _, d := range dictionaries {
+		for _, w := range d {
+			if fuzzy.matches(analysis.Lower(nil, []byte(w))) && !has[fold(w)] {
+				has[fold(w)] = true
+				found = append(found, Correction{w, 0})
+			}
+		}
+	}
+	return found
+}
+
+// rankedPrefix is the length in bytes of the longest prefix that sortCorrections considers. Hashing all prefixes would
+// take time quadratic in the length of a word.
+const rankedPrefix = 64
+
+// sortCorrections sorts by descending score. As in Redis, a tie goes to the word that shares its distinguishing prefix
+// with a higher-scoring word.
+func sortCorrections(found []Correction) {
+	best := map[string]float64{} // by prefix: the highest score of any word with that prefix
+	for _, c := range found {
+		for i := range min(len(c.Text), rankedPrefix) + 1 {
+			best[c.Text[:i]] = max(best[c.Text[:i]], c.Score)
+		}
+	}
+	slices.SortFunc(found, func(a, b Correction) int {
+		if a.Score != b.Score {
+			return cmp.Compare(b.Score, a.Score)
+		}
+		shared := 0
+		for shared < min(len(a.Text), len(b.Text)) && a.Text[shared] == b.Text[shared] {
+			shared++
+		}
+		x, y := a.Text[:min(shared+1, len(a.Text))], b.Text[:min(shared+1, len(b.Text))]
+		return cmp.Or(cmp.Compare(best[y], best[x]), strings.Compare(x, y))
+	})
+}
+
+// ShardCorrections is the result of Spellcheck on one shard of a cluster.
+type ShardCorrections struct {
+	Documents   int // number of live documents in the shard's index
+	Corrections []Correction
+	Known       bool
+}
+
+// MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
+// with all their documents.
+func MergeCorrections(shards []ShardCorrections) (found []Correction, known bool) {
+	documents, docFreqs, at := 0, []float64(nil), map[string]int{}
+	for _, shard := range shards {
+		known = known || shard.Known
+		documents += shard.Documents
+		for _, c := range shard.Corrections {
+			i, ok := at[c.Text]
+			if !ok {
+				i = len(found)
+				at[c.Text] = i
+				found, docFreqs = append(found, Correction{Text: c.Text}), append(docFreqs, 0)
+			}
+			docFreqs[i] += math.Round(c.Score * float64(shard.Documents))
+		}
+	}
+	if known {
+		return nil, true
+	}
+	for i := range found {
+		if documents != 0 {
+			found[i].Score = docFreqs[i] / float64(documents)
+		}
+	}
+	sortCorrections(found)
+	return found, false
+}

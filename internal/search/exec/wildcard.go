@@ -1,0 +1,43 @@
+package exec
+
+import "unicode/utf8"
+
+// matchWildcard reports whether word matches a pattern in which ? stands for any character and * for any sequence of
+// characters. Backtracking can take time proportional to the product of both lengths. matchWildcard therefore calls
+// proceed periodically with the number of characters that it has backtracked over, and gives up if proceed returns
+// false.
+func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bool {
+	const reportInterval = 1 << 14
+	wasted := 0
+	star, from := -1, 0 // index of the last * in pattern, and end of its match in word
+	p := 0
+	for i := 0; i < len(word); {
+		r, size := utf8.DecodeRune(word[i:])
+		switch {
+		case p < len(pattern) && pattern[p] == '*':
+			star, from = p, i
+			p++
+			continue
+		case p < len(pattern) && (pattern[p] == '?' || pattern[p] == r):
+			p++
+			i += size
+			continue
+		case star < 0:
+			return false
+		}
+		wasted += p - star
+		if wasted >= reportInterval {
+			if !proceed(wasted) {
+				return false
+			}
+			wasted = 0
+		}
+		_, size = utf8.DecodeRune(word[from:])
+		from += size
+		p, i = star+1, from
+	}
+	for p < len(pattern) && pattern[p] == '*' {
+		p++
+	}
+	return p == len(pattern)
+}

@@ -1,0 +1,267 @@
+package index
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// Memory accounting. A deleted document keeps its memory until its segment is merged, so eviction cannot see the effect
+// of a deletion at once. After each change, an index therefore reports to an Account how much memory it uses and how
+// much of that is about to be released. Under a memory limit, three rules bound the remaining overhead, so that a full
+// cache holds a steady number of keys:
+//
+//   - A segment is merged when a quarter of it is deleted, instead of half.
+//   - The write buffer, which takes about three times the memory of a flushed segment, is flushed at a small fraction
+//     of the limit. It is flushed earlier if the buffers of all indexes together are large, because deleting a document
+//     from a buffer releases nothing. The size of merged segments is limited too, because a merge temporarily doubles
+//     their memory.
+//   - Writers wait while the merge backlog is too large (backpressure).
+
+// Thresholds, as divisors of the memory limit: 32 means 1/32 of the limit.
+const (
+	writeBufferDivisor = 32 // size of one index's write buffer
+	garbageDivisor     = 64 // deleted documents in one write buffer
+	segmentDivisor     = 4  // size of a merged segment
+	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
+	allBuffersDivisor  = 8  // total size of all write buffers, as checked by writers
+	// idleBuffersDivisor limits the total size of all write buffers, as checked by Maintain. The threshold is lower
+	// than that of writers, so that idle indexes flush first and leave the memory to busy indexes.
+	idleBuffersDivisor = 16
+)
+
+// minBufferBytes is the size up to which a write buffer is exempt from the limits on the total size of all buffers.
+const minBufferBytes = 4 << 10
+
+// Maintain flushes a write buffer whose deleted documents take more than this many bytes.
+const (
+	minGarbageWhenIdle  = 64 << 10
+	minGarbageNearLimit = 4 << 10
+)
+
+// Account tracks the total memory of the indexes that share a memory limit. The zero value has no limit. An Account is
+// safe for concurrent use.
+type Account struct {
+	bytes, reclaimable, unflushed, buffered, merging atomic.Int64 // totals of the fields of usage
+
+	limit     atomic.Int64
+	nearLimit atomic.Bool
+
+	mu      sync.Mutex // guards waiters; a leaf lock, acquired while an index lock is held
+	waiters []func()
+}
+
+// usage is the contribution of a segment or an index to an Account.
+type usage struct {
+	bytes       int64
+	reclaimable int64 // subset of bytes that is about to be released
+	unflushed   int64 // subset of bytes: live documents in sealed write buffers that are waiting for a flush
+	buffered    int64 // subset of bytes: open write buffers larger than minBufferBytes
+	merging     int64 // 1 for an index that is merging segments
+}
+
+func (u *usage) add(v usage, sign int64) {
+	u.bytes += sign * v.bytes
+	u.reclaimable += sign * v.reclaimable
+	u.unflushed += sign * v.unflushed
+	u.buffered += sign * v.buffered
+	u.merging += sign * v.merging
+}
+
+// SetLimit sets the server's memory limit in bytes (0 for no limit) and records whether the server is near the limit.
+func (a *Account) SetLimit(bytes int64, near bool) {
+	a.limit.Store(bytes)
+	a.nearLimit.Store(near)
+}
+
+// Bytes returns the total memory of the indexes.
+func (a *Account) Bytes() int64 { return a.bytes.Load() }
+
+// Reclaimable returns how much of Bytes belongs to deleted documents and will be released without further deletions,
+// either by a pending merge or when the snapshots that can still read the documents are released.
+func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
+
+// Unflushed returns how much of Bytes is in write buffers that are about to be flushed, which shrinks them.
+func (a *Account) Unflushed() int64 { return a.unflushed.Load() }
+
+// isBacklogged reports whether writers should wait for merges.
+func (a *Account) isBacklogged() bool {
+	limit := a.limit.Load()
+	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unflushed() > limit/backlogDivisor
+}
+
+// await calls resume, on any goroutine, when the merges have caught up.
+func (a *Account) await(resume func()) {
+	a.mu.Lock()
+	a.waiters = append(a.waiters, resume)
+	a.mu.Unlock()
+	a.resumeWaiters()
+}
+
+func (a *Account) resumeWaiters() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.isBacklogged() {
+		return
+	}
+	for _, resume := range a.waiters {
+		resume()
+	}
+	a.waiters = nil
+}
+
+// update replaces an index's previous report with a new report.
+func (a *Account) update(from, to usage) {
+	if from == to {
+		return
+	}
+	to.add(from, -1)
+	a.bytes.Add(to.bytes)
+	if to.buffered != 0 {
+		a.buffered.Add(to.buffered)
+	}
+	if to == (usage{bytes: to.bytes, buffered: to.buffered}) {
+		return
+	}
+	a.reclaimable.Add(to.reclaimable)
+	a.unflushed.Add(to.unflushed)
+	a.merging.Add(to.merging)
+	if to.reclaimable+to.unflushed < 0 || to.merging < 0 {
+		a.resumeWaiters()
+	}
+}
+
+// accounting records what an index has reported to its Account. It is guarded by the index lock.
+type accounting struct {
+	account  atomic.Pointer[Account] // nil if there is no account; may be read without the lock
+	reported usage
+	segments usage // sum of the usage of all segments
+}
+
+// SetAccount makes the index report its memory to a, or to no account if a is nil. The index's memory is subtracted
+// from the previous account.
+func (ix *Index) SetAccount(a *Account) {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	ix.setAccount(a)
+}
+
+func (ix *Index) setAccount(a *Account) {
+	if old := ix.accounting.account.Swap(a); old != nil {
+		old.update(ix.accounting.reported, usage{})
+	}
+	ix.accounting.reported = usage{}
+	ix.report()
+}
+
+// Backpressure returns nil unless the writer should pause because of a merge backlog. In that case it returns a
+// function that registers a callback. The callback is called, on any goroutine, when the writer may resume; it must not
+// block or use an index.
+func (ix *Index) Backpressure() (await func(resume func())) {
+	if a := ix.accounting.account.Load(); a != nil && a.isBacklogged() {
+		return a.await
+	}
+	return nil
+}
+
+// memoryLimit returns the limit of the index's account, or 0.
+func (ix *Index) memoryLimit() int64 {
+	if a := ix.accounting.account.Load(); a != nil {
+		return a.limit.Load()
+	}
+	return 0
+}
+
+// report brings the account up to date. The caller must hold the lock.
+func (ix *Index) report() {
+	a := ix.accounting.account.Load()
+	if a == nil {
+		return
+	}
+	now := ix.accounting.segments
+	now.bytes += ix.keys.bytes() + ix.keyExpiry.bytes() + ix.fieldExpiry.bytes()
+	for _, vf := range ix.vectors {
+		if vf != nil {
+			now.bytes += vf.bytes()
+			now.reclaimable += int64(vf.Reclaimable()) + int64(vf.retired)*int64(vf.VectorBytes)
+		}
+	}
+	if ix.merging {
+		now.merging = 1
+	}
+	a.update(ix.accounting.reported, now)
+	ix.accounting.reported = now
+}
+
+// updateUsage measures a segment that has changed and requests a merge if one is due. The caller must hold the lock.
+func (ix *Index) updateUsage(s *managedSegment) {
+	now := usage{bytes: s.memory().Bytes}
+	garbage := int64(float64(now.bytes) * s.DeletedFraction())
+	switch {
+	case s == ix.openSegment():
+		if now.bytes > minBufferBytes && s.Len() > 0 {
+			now.buffered = now.bytes
+		}
+	case s.buffer != nil:
+		now.reclaimable, now.unflushed = garbage, now.bytes-garbage
+	case ix.isWorthMerging(s):
+		now.reclaimable = garbage
+		ix.mergeCheckDue = true
+	}
+	ix.accounting.segments.add(s.usage, -1)
+	ix.accounting.segments.add(now, 1)
+	s.usage = now
+}
+
+// updateAllUsage measures all segments. It must be called, with the lock held, after segments were replaced.
+func (ix *Index) updateAllUsage() {
+	ix.accounting.segments = usage{}
+	for _, s := range ix.segments {
+		s.usage = usage{}
+		ix.updateUsage(s)
+	}
+}
+
+// isWorthMerging reports whether enough of a segment is deleted to justify rewriting it.
+func (ix *Index) isWorthMerging(s *managedSegment) bool {
+	if ix.memoryLimit() != 0 {
+		return s.DeletedFraction() > 0.25
+	}
+	return s.DeletedFraction() > 0.5
+}
+
+// hasGarbage reports whether a segment is worth merging and the merge would release more than the given number of
+// bytes.
+func (ix *Index) hasGarbage(s *managedSegment, bytes int64) bool {
+	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.DeletedFraction() > float64(bytes)
+}
+
+// segmentChanged updates the accounting after a document was added to or deleted from s, and seals the open segment if
+// the memory limit requires it. The caller must hold the lock.
+func (ix *Index) segmentChanged(s *managedSegment) {
+	ix.updateUsage(s)
+	limit := ix.memoryLimit()
+	if limit == 0 || s != ix.openSegment() {
+		return
+	}
+	full := s.usage.bytes > limit/writeBufferDivisor
+	if full || ix.hasGarbage(s, limit/garbageDivisor) || ix.buffersExceed(allBuffersDivisor) {
+		ix.seal(newOpenSegment(len(ix.schema.Fields)))
+	}
+}
+
+// buffersExceed reports whether the write buffer should be flushed because the buffers of all indexes together exceed
+// 1/divisor of the memory limit. The caller must hold the lock.
+func (ix *Index) buffersExceed(divisor int64) bool {
+	a := ix.accounting.account.Load()
+	if a == nil || ix.openSegment().usage.buffered == 0 {
+		return false
+	}
+	limit := a.limit.Load()
+	return limit != 0 && a.buffered.Load() > limit/divisor
+}
+
+// isNearLimit reports whether the server is short of memory.
+func (ix *Index) isNearLimit() bool {
+	a := ix.accounting.account.Load()
+	return a != nil && a.nearLimit.Load()
+}

@@ -1,0 +1,155 @@
+package index
+
+import (
+	"cmp"
+	"math"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
+)
+
+const (
+	defaultMinStemLen     = 4
+	defaultMinPhoneticLen = 3
+	defaultMultiTextSlop  = 100
+	stemWeight            = 0.2 // weight of a stem relative to the word itself
+)
+
+// textField holds the indexing parameters that are derived from the declaration of a TEXT field.
+type textField struct {
+	mask                       segment.FieldMask // the field's bit
+	exact, stem                termWeight        // synonym groups and phonetic codes are weighted like the exact word
+	minStemLen, minPhoneticLen int               // shortest word, in bytes, that gets a stem or a phonetic code
+}
+
+// termWeight describes what one occurrence of a word, or of its stem, contributes to a posting.
+type termWeight struct {
+	weight uint32
+	infoID uint16 // ID of the PostingInfo for a single occurrence; an index into PostingFormat.Singles
+}
+
+// addTextField initializes field i of the schema, which is preceded by textIndex other TEXT fields.
+func (ix *Index) addTextField(i, textIndex int, singles *segment.InfoTable) {
+	s, f := ix.schema, &ix.schema.Fields[i]
+	t := textField{mask: segment.FieldBit(textIndex % segment.MaxTextFields), minStemLen: math.MaxInt, minPhoneticLen: math.MaxInt}
+	weightOf := func(weight float64) termWeight {
+		freq := max(1, uint32(weight))
+		m := segment.PostingInfo{Freq: freq, NumPositions: 1, Fields: t.mask}
+		if s.NoFrequencies {
+			m.Freq = 1
+		}
+		if s.NoOffsets {
+			m.NumPositions = 0
+		}
+		if s.NoFields {
+			m.Fields = segment.AllFields
+		}
+		return termWeight{freq, uint16(singles.Intern(&m))}
+	}
+	t.exact, t.stem = weightOf(f.Weight), weightOf(f.Weight*stemWeight)
+	if f.NoStem {
+		ix.noStemFields = ix.noStemFields.Or(t.mask)
+	} else {
+		t.minStemLen = cmp.Or(s.MinStemLen, defaultMinStemLen)
+	}
+	if f.Phonetic != "" {
+		t.minPhoneticLen = cmp.Or(s.MinPhoneticLen, defaultMinPhoneticLen)
+	}
+	ix.textFields[i] = t
+}
+
+// analyzerSettings determines which terms a token is indexed under.
+type analyzerSettings struct {
+	kind int // term kind: segment.KindText, KindTag+field or KindMissing+field
+
+	// Set for TEXT fields only:
+	field    *textField
+	stemmer  *analysis.Stemmer
+	synonyms *schema.Synonyms
+}
+
+// analyzeText tokenizes the texts of field i. Positions continue after *position, which is advanced to the last
+// position used.
+func (ix *Index) analyzeText(d *analyzedDoc, texts [][]byte, language string, i int, position *uint32) {
+	f := &ix.schema.Fields[i]
+	if f.NoIndex {
+		return
+	}
+	if language == analysis.Chinese {
+		ix.hasChinese.Store(true)
+	}
+	settings := analyzerSettings{segment.KindText, &ix.textFields[i], analysis.StemmerFor(language), ix.synonyms.Load()}
+	from := len(d.positions)
+	d.beginField(settings)
+	for k, t := range texts {
+		if k > 0 {
+			*position += uint32(cmp.Or(ix.schema.MultiTextSlop, defaultMultiTextSlop) - 1)
+		}
+		if len(t) == 0 && f.IndexEmpty {
+			*position++
+			d.addToken(nil, hashToken(nil), *position)
+			continue
+		}
+		d.tokenizer.Reset(t, language)
+		ix.tokenize(d, position)
+	}
+	d.Length += uint32(len(d.positions)-from) * settings.field.exact.weight
+}
+
+// tokenize adds the remaining tokens of d.tokenizer to d, skipping stop words.
+func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
+	c := &d.tokenizer
+	for next := c.Next(); next != nil; next = c.Next() {
+		hash := hashToken(next)
+		if segment.Bitset(ix.stopFilter[:]).Has(ix.stopBit(hash)) && ix.stopWords[string(next)] {
+			continue
+		}
+		if c.Copied {
+			next = d.copyText(next)
+		}
+		*position++
+		d.addToken(next, hash, *position)
+		if c.Bigram != nil {
+			d.addToken(c.Bigram, hashToken(c.Bigram), *position)
+		}
+	}
+}
+
+// eachDerivedTerm calls f with each additional term under which a token is indexed: its stem, its synonym groups and
+// its phonetic code, each with its marker prefix. The term is valid only during the call.
+func (d *analyzedDoc) eachDerivedTerm(w *token, settings *analyzerSettings, f func(term []byte)) {
+	if len(w.text) >= settings.field.minStemLen {
+		var differs bool
+		d.termBuf, differs = settings.stemmer.AppendStem(append(d.termBuf[:0], segment.StemPrefix), w.text, w.hash.low)
+		if differs {
+			f(d.termBuf)
+		}
+	}
+	for _, group := range settings.synonyms.Groups(w.text) {
+		d.termBuf = append(append(d.termBuf[:0], segment.SynonymPrefix), group...)
+		f(d.termBuf)
+	}
+	if len(w.text) >= settings.field.minPhoneticLen {
+		d.termBuf = analysis.AppendPhonetic(append(d.termBuf[:0], segment.PhoneticPrefix), w.text)
+		if len(d.termBuf) > 1 {
+			f(d.termBuf)
+		}
+	}
+}
+
+// warmStemCache stems the tokens of a long document before the index is locked. Stemmers cache their results, and a
+// cache miss takes microseconds.
+func (d *analyzedDoc) warmStemCache() {
+	if len(d.tokens) <= dedupThreshold {
+		return
+	}
+	for i := range d.fields {
+		p := &d.fields[i]
+		for _, w := range d.tokensOf(i) {
+			if p.kind == segment.KindText && len(w.text) >= p.field.minStemLen {
+				d.termBuf, _ = p.stemmer.AppendStem(d.termBuf[:0], w.text, w.hash.low)
+			}
+		}
+	}
+}

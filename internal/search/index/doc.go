@@ -1,0 +1,24 @@
+// Package index implements a mutable inverted index on top of immutable segments, in the manner of Lucene's IndexWriter
+// or a log-structured merge tree (O'Neil et al., 1996). Package exec runs queries on it.
+//
+// # Writing
+//
+// [Index.Put] skips a document whose fingerprint is unchanged (fingerprint.go). Otherwise it analyzes the document
+// without holding the lock (analyze.go). Then, under the lock, it sets the tombstone of the previous version
+// (keytable.go) and appends the tokens to the write buffer of the open segment (writebuffer.go). Vectors are stored in
+// one HNSW graph per field, outside the segments (vectors.go).
+//
+// When the open segment is full or idle, it is sealed. A background goroutine flushes sealed segments (flush.go) and
+// merges flushed segments (merge.go). Indexes report their memory to an [Account], which eviction reads, and they flush
+// and merge earlier under a memory limit (account.go).
+//
+// # Reading
+//
+// A [Snapshot] is a point-in-time view of all segments, including the open segment, so a document is searchable as soon
+// as Put returns. Taking a snapshot holds the index lock for microseconds.
+//
+// # Persistence and failures
+//
+// Flushed segments and HNSW links can be saved with the keys, so that a restart need not analyze all documents again
+// (persist.go, persist_graph.go). A panic during maintenance fails only the affected document or index (failure.go).
+package index

@@ -1,0 +1,150 @@
+package index
+
+import (
+	"container/heap"
+	"math"
+
+	"vermilion/internal/search/segment"
+)
+
+// Expiry. The keyspace removes expired keys and hash fields lazily, so the index may still contain them. The index
+// therefore tracks expiry times itself, and its owner calls Expire before each search.
+
+// expiryHeap is a min-heap of the expiry times of documents. It is guarded by the index lock.
+type expiryHeap struct {
+	entries []expiry
+	indexOf map[uint64]int // position in entries, by document ID
+}
+
+type expiry struct {
+	at int64 // Unix time in milliseconds
+	id uint64
+}
+
+// set sets the expiry time of a document, or removes it if at is 0.
+func (d *expiryHeap) set(id uint64, at int64) {
+	i, found := d.indexOf[id]
+	switch {
+	case found && at == 0:
+		heap.Remove(d, i)
+		d.shrink()
+	case found && at != d.entries[i].at:
+		d.entries[i].at = at
+		heap.Fix(d, i)
+	case !found && at != 0:
+		heap.Push(d, expiry{at, id})
+	}
+}
+
+// popDue removes the earliest entry and returns its document ID if its time is before now. Otherwise it returns 0.
+func (d *expiryHeap) popDue(now int64) (id uint64) {
+	if d.earliest() >= now {
+		return 0
+	}
+	id = heap.Pop(d).(expiry).id
+	d.shrink()
+	return id
+}
+
+// shrink reallocates the heap if most of its capacity is unused. A Go map never shrinks by itself.
+func (d *expiryHeap) shrink() {
+	const minCapacity, unusedFactor = 64, 8
+	if cap(d.entries) <= minCapacity || len(d.entries)*unusedFactor > cap(d.entries) {
+		return
+	}
+	d.entries = append(make([]expiry, 0, len(d.entries)), d.entries...)
+	d.indexOf = make(map[uint64]int, len(d.entries))
+	for i, x := range d.entries {
+		d.indexOf[x.id] = i
+	}
+}
+
+// earliest returns the earliest expiry time, or math.MaxInt64 if the heap is empty.
+func (d *expiryHeap) earliest() int64 {
+	if len(d.entries) == 0 {
+		return math.MaxInt64
+	}
+	return d.entries[0].at
+}
+
+// bytes estimates the heap's memory. A map entry takes 16 bytes, and a fifth of the map's slots are empty.
+func (d *expiryHeap) bytes() int64 { return int64(len(d.indexOf))*21 + segment.BytesOf(d.entries) }
+
+// Len, Less, Swap, Push and Pop implement heap.Interface.
+func (d *expiryHeap) Len() int { return len(d.entries) }
+
+func (d *expiryHeap) Less(i, j int) bool { return d.entries[i].at < d.entries[j].at }
+
+func (d *expiryHeap) Swap(i, j int) {
+	d.entries[i], d.entries[j] = d.entries[j], d.entries[i]
+	d.indexOf[d.entries[i].id], d.indexOf[d.entries[j].id] = i, j
+}
+
+func (d *expiryHeap) Push(x any) {
+	if d.indexOf == nil {
+		d.indexOf = map[uint64]int{}
+	}
+	d.indexOf[x.(expiry).id] = len(d.entries)
+	d.entries = append(d.entries, x.(expiry))
+}
+
+func (d *expiryHeap) Pop() any {
+	last := len(d.entries) - 1
+	x := d.entries[last]
+	d.entries = d.entries[:last]
+	delete(d.indexOf, x.id)
+	return x
+}
+
+// expireBatch is the maximum number of documents that one call of Expire deletes. It bounds how long writers wait for
+// the lock.
+const expireBatch = 250
+
+// HasExpired reports whether the index contains a document or field that expired before now, a Unix time in
+// milliseconds.
+func (ix *Index) HasExpired(now int64) bool { return ix.nextExpiry.Load() < now }
+
+// Expire deletes a batch of the documents that expired before now, a Unix time in milliseconds. HasExpired reports
+// whether more remain.
+//
+// Expire returns the keys of a batch of documents with expired fields. The caller must Put these documents again; until
+// then the expired fields stay indexed and Expire keeps returning the keys.
+func (ix *Index) Expire(now int64) (changed [][]byte) {
+	if !ix.HasExpired(now) {
+		return nil
+	}
+	ix.mu.Lock()
+	defer ix.unlock()
+	defer ix.failOnPanic()
+	defer ix.updateNextExpiry()
+	for range expireBatch {
+		id := ix.keyExpiry.popDue(now)
+		if id == 0 {
+			break
+		}
+		s, doc := ix.locate(id)
+		ix.deleteLocked(s.Key(doc))
+	}
+	for len(changed) < expireBatch/10 { // a smaller batch, because each of these is read and indexed again
+		id := ix.fieldExpiry.popDue(now)
+		if id == 0 {
+			break
+		}
+		s, doc := ix.locate(id)
+		changed = append(changed, s.Key(doc))
+		defer ix.fieldExpiry.set(id, now-1) // reinsert after the loop, which would otherwise pop it again
+	}
+	return changed
+}
+
+// setExpiry records when a document expires and when its next field expires.
+func (ix *Index) setExpiry(id uint64, doc *Document) {
+	ix.keyExpiry.set(id, doc.ExpiresAt)
+	ix.fieldExpiry.set(id, doc.FieldExpiresAt)
+	ix.updateNextExpiry()
+}
+
+// updateNextExpiry publishes the earliest expiry time, so that HasExpired does not need the lock.
+func (ix *Index) updateNextExpiry() {
+	ix.nextExpiry.Store(min(ix.keyExpiry.earliest(), ix.fieldExpiry.earliest()))
+}

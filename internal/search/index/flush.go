@@ -1,0 +1,77 @@
+package index
+
+import "vermilion/internal/search/segment"
+
+// flush builds a flushed segment from a sealed segment and its write buffer. It inverts the token log with a counting
+// sort of all occurrences by term, and then writes the posting lists in term order. It does not need the lock.
+func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
+	flusher := segment.NewFlusher(ix.schema, view, &ix.format)
+	counts := b.positionsByTerm() // upper bounds, because they include deleted documents
+	order := view.Terms.SortedOrdinals()
+	next := make([]uint32, len(counts))
+	total := uint32(0)
+	for _, ord := range order {
+		next[ord] = total
+		total += counts[ord]
+	}
+	all := make([]segment.Occurrence, total)
+	b.sortOccurrences(flusher.DocMap(), all, next)
+
+	flusher.Reserve(int(total))
+	begin := uint32(0)
+	for _, ord := range order {
+		flusher.AddTerm(view.Terms.At(int(ord)), all[begin:next[ord]])
+		begin += counts[ord]
+	}
+	return flusher.Finish()
+}
+
+// eachRun calls f for consecutive batches of the tokens of live documents. f receives the surface form IDs of the batch
+// and the document and position of its first token.
+func (b *writeBuffer) eachRun(docMap []int32, f func(forms []uint32, first segment.Occurrence)) {
+	runs, all := b.tokens.runs, b.tokens.formIDs()
+	for i, r := range runs {
+		end := uint32(len(all))
+		if i+1 < len(runs) {
+			end = runs[i+1].first
+		}
+		for at, doc := r.first, docMap[r.doc]; at < end && doc >= 0; {
+			to := min(end, (at/blockTokens+1)*blockTokens)
+			f(all[at:to], segment.Occurrence{Position: r.positionOf(at), Doc: uint16(doc)})
+			at = to
+			segment.YieldAt(int(at) - 1) // yields at the end of each block
+		}
+	}
+}
+
+// sortOccurrences is the distribution pass of the counting sort. It writes each occurrence of a term to all[next[term]]
+// and increments next[term].
+func (b *writeBuffer) sortOccurrences(docMap []int32, all []segment.Occurrence, next []uint32) {
+	type target struct {
+		term, stem         uint32
+		infoID, stemInfoID uint16
+	}
+	targets := make([]target, len(b.forms)) // a compact copy of b.forms, for cache locality
+	for n := range targets {
+		form := &b.forms[n]
+		targets[n] = target{form.term, form.stem, b.infoIDOf(form, form.term), b.infoIDOf(form, form.stem)}
+	}
+	b.eachRun(docMap, func(forms []uint32, first segment.Occurrence) {
+		for i, n := range forms {
+			put := func(term uint32, infoID uint16) {
+				all[next[term]] = segment.Occurrence{first.Position + uint32(i), first.Doc, infoID}
+				next[term]++
+			}
+			to := &targets[n]
+			put(to.term, to.infoID)
+			if to.stem != noTerm {
+				put(to.stem, to.stemInfoID)
+			}
+			if b.extraTerms != nil {
+				for _, term := range b.extraTerms[n] {
+					put(term, to.infoID)
+				}
+			}
+		}
+	})
+}

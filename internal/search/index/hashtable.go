@@ -1,0 +1,119 @@
+package index
+
+import (
+	"math/rand/v2"
+	"unsafe"
+
+	"vermilion/internal/search/analysis"
+)
+
+// tokenHash identifies a token during indexing, so that a lookup need not compare texts, which would cost another cache
+// miss. It has 96 bits: the probability of any collision among a million tokens is below 1e-17.
+type tokenHash struct {
+	low  uint64 // the low half of analysis.Hash
+	high uint32
+}
+
+func hashToken(word []byte) tokenHash {
+	low, high := analysis.Hash(word)
+	return tokenHash{low, uint32(high)}
+}
+
+// tableHash returns the token's hash for a hashTable. variant distinguishes entries for the same token, such as terms
+// of different kinds.
+func (h tokenHash) tableHash(variant uint32) uint32 { return h.high ^ variant*0x9E3779B1 }
+
+// hashTable is an open-addressing hash table of integer IDs. The caller stores the entries in its own array, indexed by
+// ID.
+type hashTable struct {
+	slots []hashSlot // the length is a power of two; at least a quarter of the slots are empty
+	len   int
+}
+
+// hashSlot holds an entry's hash and its ID plus 1. The slot is empty if id is 0.
+type hashSlot struct{ hash, id uint32 }
+
+const minHashSlots = 64
+
+func (t *hashTable) home(hash uint32) int { return int(hash) & (len(t.slots) - 1) }
+
+// address returns the address of the first slot that lookup probes, for prefetching.
+func (t *hashTable) address(hash uint32) unsafe.Pointer {
+	return unsafe.Pointer(&t.slots[t.home(hash)])
+}
+
+// lookup probes linearly for the entry with this hash for which equal returns true. If there is none, it returns the
+// empty slot for an insert.
+func (t *hashTable) lookup(hash uint32, equal func(id uint32) bool) *hashSlot {
+	for at := hash; ; at++ {
+		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || s.hash == hash && equal(s.id-1) {
+			return s
+		}
+	}
+}
+
+// insert stores an entry in an empty slot that lookup has returned.
+func (t *hashTable) insert(s *hashSlot, hash uint32, id int) {
+	s.hash, s.id = hash, uint32(id)+1
+	t.len++
+}
+
+// reserve ensures capacity for more additional entries.
+func (t *hashTable) reserve(more int) {
+	if 4*(t.len+more) > 3*len(t.slots) {
+		t.grow(t.len + more)
+	}
+}
+
+func (t *hashTable) grow(n int) {
+	old, size := t.slots, minHashSlots
+	for 3*size < 4*n {
+		size *= 2
+	}
+	t.slots = make([]hashSlot, size)
+	for _, s := range old {
+		if s.id != 0 {
+			*t.lookup(s.hash, func(uint32) bool { return false }) = s
+		}
+	}
+}
+
+// reset removes all entries. It keeps the slots, unless there are so many unused slots that clearing them would be
+// wasteful.
+func (t *hashTable) reset() {
+	if t.len == 0 {
+		return
+	}
+	if len(t.slots) > max(16*t.len, 8*minHashSlots) {
+		t.slots = nil
+	}
+	clear(t.slots)
+	t.len = 0
+}
+
+// termFreqs counts the field-weighted term frequencies of one document. A slot's hash identifies the term, and its id
+// field holds the frequency. The table is small and stays in the CPU cache, unlike counters stored with each term of
+// the write buffer.
+type termFreqs struct {
+	hashTable
+	maxFreq uint32
+}
+
+var termSeed = rand.Uint32()
+
+// add adds freq to the frequency of a term. The caller must have reserved a slot.
+func (f *termFreqs) add(term, freq uint32) {
+	hash := (term ^ termSeed) * 0x9E3779B1 // a bijection, seeded so that clients cannot provoke collisions
+	hash ^= hash >> 15
+	at := f.lookup(hash, func(uint32) bool { return true })
+	if at.id == 0 {
+		f.len++
+	}
+	at.hash, at.id = hash, max(1, at.id+freq) // never 0, even on overflow
+	f.maxFreq = max(f.maxFreq, at.id)
+}
+
+func (f *termFreqs) reset() {
+	f.hashTable.reset()
+	f.maxFreq = 0
+}

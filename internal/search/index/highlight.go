@@ -1,0 +1,80 @@
+package index
+
+import (
+	"cmp"
+	"slices"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/highlight"
+	"vermilion/internal/search/schema"
+)
+
+// MatchedTerm is a term of a TEXT field that a document matched. Text includes the marker prefix of a derived term.
+type MatchedTerm struct {
+	Text string
+	IDF  float64
+}
+
+// Highlights returns the occurrences of terms in text, the value of a field in the given language, for highlighting and
+// snippets. It analyzes the text again. The result is nil unless the field is an indexed TEXT field and the index
+// supports highlighting.
+func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, text []byte) []highlight.Match {
+	f := &ix.schema.Fields[field]
+	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
+		return nil
+	}
+	d := newAnalyzedDoc(len(ix.schema.Fields))
+	defer d.release()
+	position := uint32(0)
+	ix.analyzeText(d, [][]byte{text}, language, field, &position)
+	termAt := d.matchPositions(terms, position)
+	// With INDEXEMPTY, an empty text is a term, but the tokenizer does not return it.
+	if len(text) == 0 && termAt[position] != 0 {
+		return []highlight.Match{{Position: int(position), Term: termAt[position]}}
+	}
+	var found []highlight.Match
+	var c analysis.Tokenizer
+	c.Reset(text, language)
+	position = 0
+	for word := c.Next(); word != nil; word = c.Next() {
+		if ix.stopWords[string(word)] {
+			continue
+		}
+		position++
+		if termAt[position] == 0 {
+			continue
+		}
+		w := &terms[termAt[position]-1]
+		at := highlight.Match{From: c.From, Position: int(position), Term: termAt[position], IDF: float32(w.IDF)}
+		if language == analysis.Chinese {
+			at.To = c.To
+			if w.Text == string(c.Bigram) {
+				at.To = c.From + len(c.Bigram)
+			}
+		}
+		found = append(found, at)
+	}
+	return found
+}
+
+// matchPositions maps each position of d, up to last, to the 1-based index of the first of terms that occurs there, or
+// to 0. d must contain exactly one field.
+func (d *analyzedDoc) matchPositions(terms []MatchedTerm, last uint32) []int {
+	numbers := make(map[string]int, len(terms))
+	for i, w := range slices.Backward(terms) {
+		numbers[w.Text] = i + 1
+	}
+	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) }
+	byToken := make([]int, len(d.tokens))
+	for i := range d.tokens {
+		byToken[i] = numbers[string(d.tokens[i].text)]
+		d.eachDerivedTerm(&d.tokens[i], &d.fields[0].analyzerSettings, func(term []byte) {
+			byToken[i] = first(byToken[i], numbers[string(term)])
+		})
+	}
+	byPosition := make([]int, last+1)
+	for _, m := range d.positions {
+		byPosition[m.position] = first(byPosition[m.position], byToken[m.token])
+	}
+	return byPosition
+}

@@ -1,0 +1,61 @@
+package index
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
+
+// Pages are split while keys come and go, and give their memory back.
+func TestKeysAreFound(t *testing.T) {
+	ix, r := New(testSchema), rand.New(rand.NewPCG(1, 1))
+	defer ix.Close()
+	const names = 10 * maxPageKeys
+	want := map[string]uint64{}
+	for i := range 4 * names {
+		key := fmt.Sprint(r.IntN(names))
+		if got := ix.ID([]byte(key)); got != want[key] {
+			t.Fatalf("key %s has document %d, want %d", key, got, want[key])
+		}
+		if r.IntN(4) == 0 {
+			ix.Delete([]byte(key))
+			delete(want, key)
+			continue
+		}
+		want[key] = ix.nextID
+		if err := ix.Put(&Document{Key: []byte(key), Score: float64(i), Fields: make([]Value, 3)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	full := ix.keys.bytes()
+	if each := full / int64(len(want)); each > 14 {
+		t.Errorf("a key takes %d bytes", each)
+	}
+	for key, id := range want {
+		if ix.ID([]byte(key)) != id || !ix.Delete([]byte(key)) {
+			t.Fatalf("key %s is lost", key)
+		}
+	}
+	if empty := ix.keys.bytes(); empty > full/5 {
+		t.Errorf("of %d bytes %d are left without a key", full, empty)
+	}
+}
+
+// An index that is written all the time gives out more numbers than 32 bits can count.
+func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
+	ix := New(testSchema)
+	defer ix.Close()
+	ids := map[string]uint64{"a": 1, "b": 1<<32 - 1, "c": 1 << 32, "d": 1<<32 + 1, "e": 1<<idBits - 1}
+	for _, key := range "abcde" {
+		ix.nextID = ids[string(key)]
+		putText(t, ix, string(key), "word")
+	}
+	for range 2 {
+		for key, id := range ids {
+			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.IsLive(id+2) && key != "b" {
+				t.Errorf("%s has the number %d, want %d", key, ix.ID([]byte(key)), id)
+			}
+		}
+		ix.Flush()
+	}
+}

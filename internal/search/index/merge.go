@@ -1,0 +1,183 @@
+package index
+
+import (
+	"slices"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/search/segment"
+)
+
+const (
+	mergeFactor       = 4       // minimum number of segments in a merge at the tail of the index
+	smallSegmentBytes = 1 << 21 // merges up to this size are cheap and are never postponed
+	maxMergedInfos    = 1 << 16 // limits the PostingInfo table, which keeps the entries of deleted documents
+)
+
+// nextMerge is the merge policy. It returns the segments to rewrite next, or nil: a sealed segment that needs a flush,
+// a run of adjacent segments that fit into one, or a single segment with many deleted documents. The caller must hold
+// the lock.
+func (ix *Index) nextMerge() []*managedSegment {
+	full := ix.segments[:len(ix.segments)-1]
+	if i := slices.IndexFunc(full, func(s *managedSegment) bool { return s.buffer != nil }); i >= 0 {
+		return full[i : i+1]
+	}
+	if ix.restore.byFingerprint != nil { // the restore may still undelete documents
+		return nil
+	}
+	for i, s := range full {
+		if n := mergeCount(full[i:], ix.maxMergedBytes()); n > 1 {
+			return full[i : i+n]
+		}
+		if s.expunge || ix.isWorthMerging(s) {
+			return full[i : i+1]
+		}
+	}
+	return nil
+}
+
+// maxMergedBytes returns the maximum size of a merged segment.
+func (ix *Index) maxMergedBytes() int {
+	if limit := ix.memoryLimit(); limit != 0 {
+		return int(min(limit/segmentDivisor, 4*maxBufferBytes))
+	}
+	return 4 * maxBufferBytes
+}
+
+// mergeCount returns how many leading segments should be merged; less than 2 means no merge. If all segments fit into
+// one, the merge waits for more of them, so that documents are not copied again for each new segment.
+func mergeCount(segments []*managedSegment, maxBytes int) int {
+	var live, size, infos int
+	for n, s := range segments {
+		live, size, infos = live+s.LiveDocs, size+s.Size, infos+s.NumInfos()
+		if live > segment.MaxDocs || size > maxBytes || infos > maxMergedInfos {
+			return n
+		}
+	}
+	if size <= smallSegmentBytes || len(segments) >= mergeFactor && segments[0].Size <= size/2 {
+		return len(segments)
+	}
+	return 0
+}
+
+// runMerges flushes and merges segments until no work is left. It runs on its own goroutine, at most one per index.
+func (ix *Index) runMerges() {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	for !ix.closed && ix.mergeNext() {
+	}
+	ix.merging = false
+	ix.report()
+	ix.mergesDone.Broadcast()
+}
+
+// mergeNext performs the next flush or merge and reports whether it did one. The caller must hold the lock, which is
+// released while the new segment is built.
+func (ix *Index) mergeNext() (merged bool) {
+	defer ix.failOnPanic()
+	from := slices.Clone(ix.nextMerge())
+	if len(from) == 0 {
+		return false
+	}
+	views := make([]segment.View, len(from))
+	for i, s := range from {
+		views[i] = s.View()
+	}
+	buffer := from[0].buffer // a segment with a write buffer is flushed on its own
+	var to *segment.Segment
+	ix.mu.Unlock()
+	ix.guard(func() {
+		if buffer != nil {
+			to = ix.flush(views[0], buffer)
+		} else {
+			to = segment.Merge(ix.schema, views)
+		}
+	})
+	ix.mu.Lock()
+	if ix.Failure() != nil {
+		return false
+	}
+	for i, s := range from { // carry over the deletions that happened during the merge
+		to.ApplyDeletions(&s.Segment, &views[i])
+	}
+	at := slices.Index(ix.segments, from[0])
+	ix.segments = slices.Replace(ix.segments, at, at+len(from), &managedSegment{Segment: *to})
+	if to.Len() == 0 {
+		ix.segments = slices.Delete(ix.segments, at, at+1)
+	}
+	ix.updateAllUsage()
+	ix.report()
+	return true
+}
+
+// Flush flushes the write buffer regardless of its size, and waits until that and all merges that are due have
+// finished. An index flushes by itself when necessary; Flush lets tests and benchmarks choose the moment.
+func (ix *Index) Flush() {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	ix.seal(newOpenSegment(len(ix.schema.Fields)))
+	ix.mergeAndWait()
+}
+
+// ExpungeDeletes rewrites all segments that contain deleted documents and waits until that is done. Without it,
+// background merges release that memory gradually.
+func (ix *Index) ExpungeDeletes() {
+	ix.mu.Lock()
+	defer ix.mu.Unlock()
+	if last := ix.openSegment(); last.LiveDocs < last.Len() {
+		ix.seal(newOpenSegment(len(ix.schema.Fields)))
+	}
+	for _, s := range ix.segments {
+		s.expunge = s.LiveDocs < s.Len()
+	}
+	ix.mergeAndWait()
+}
+
+// mergeAndWait starts the merge goroutine unless it is running, and waits for it to finish. The caller must hold the
+// lock.
+func (ix *Index) mergeAndWait() {
+	if !ix.merging && !ix.closed {
+		ix.merging = true
+		go crash.Guarded(ix.runMerges)()
+	}
+	for ix.merging {
+		ix.mergesDone.Wait()
+	}
+}
+
+// idleState records since when nextID has not changed.
+type idleState struct {
+	nextID uint64
+	since  time.Time
+}
+
+const (
+	idleDelay        = 500 * time.Millisecond
+	largeBufferBytes = 1 << 20 // Maintain flushes an idle write buffer of this size
+	largeBufferDocs  = 1 << 11 // or with this many documents
+)
+
+// Maintain does periodic housekeeping and should be called a few times per second. It flushes a large write buffer that
+// has been idle for a while, which saves memory and speeds up searches. It also releases the memory of deleted
+// documents that no further write would release.
+func (ix *Index) Maintain(now time.Time) {
+	for _, vf := range ix.vectors {
+		if vf != nil && ix.Failure() == nil {
+			ix.guard(func() { vf.Trim() })
+		}
+	}
+	ix.mu.Lock()
+	defer ix.unlock()
+	defer ix.failOnPanic()
+	if ix.idle.nextID != ix.nextID {
+		ix.idle = idleState{ix.nextID, now}
+	}
+	ix.updateAllUsage() // the limit may have changed, and searches grow the write buffer's cache
+	s := ix.openSegment()
+	large := s.Len() >= largeBufferDocs || s.buffer.bytes()+s.buffer.tokens.bytes() >= largeBufferBytes
+	idle := now.Sub(ix.idle.since) >= idleDelay
+	worthFlushing := idle && (large || ix.hasGarbage(s, minGarbageWhenIdle))
+	if worthFlushing || ix.buffersExceed(idleBuffersDivisor) || ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit) {
+		ix.seal(newOpenSegment(len(ix.schema.Fields)))
+	}
+}

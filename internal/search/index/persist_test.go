@@ -1,0 +1,38 @@
+package index
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// If this fails, files of the last release have other lists than documents get now: raise formatVersion.
+func TestSavedVersion(t *testing.T) {
+	ix := New(testSchema)
+	defer ix.Close()
+	ix.salt.Store(1)
+	const text = "The Running foxes\\-dogs, İstanbul's häuser βιβλία knygomis книгами membaca किताबहरू 主从同步 3.14"
+	for language := range strings.FieldsSeq("english german greek lithuanian serbian indonesian nepali chinese") {
+		d := Document{Key: []byte(language), Language: language, Fields: []Value{
+			{Present: true, Texts: [][]byte{[]byte(text)}}, {Present: true, Texts: [][]byte{[]byte(" Red,New York ")}}, {},
+		}}
+		if err := ix.Put(&d); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ix.Flush()
+	ix.segments[0].Size = minPersistedBytes
+	var encoded []byte
+	for chunk := range ix.SaveSegments() {
+		encoded = append(encoded, chunk...)
+	}
+	signatureEnd := 4 + binary.LittleEndian.Uint32(encoded)
+	version, _, _ := bytes.Cut(encoded[4:], []byte(" "))
+	segments := encoded[signatureEnd:]
+	if got, want := fmt.Sprintf("%s %.6x", version, sha256.Sum256(segments)), "3 6912493bb25f"; got != want {
+		t.Errorf("version and lists are %s, and were %s", got, want)
+	}
+}

@@ -1,0 +1,43 @@
+package index
+
+import "vermilion/internal/search/segment"
+
+// Each occurrence of a word also adds a position to the posting list of each of its synonym groups. These limits keep a
+// word that belongs to thousands of groups from multiplying the size of a document. They are not configurable, because
+// all servers must index the same documents.
+const (
+	baseSynonymEntries    = 1 << 20
+	synonymEntriesPerWord = 8
+	groupBytesPerEntry    = 16 // a group's name is copied and hashed for each word, so long names count extra
+)
+
+const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong to too many synonym groups"
+
+// checkSynonyms returns a *FieldError if the synonyms of d's tokens exceed these limits.
+func (ix *Index) checkSynonyms(d *analyzedDoc) error {
+	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
+	for i := range d.fields {
+		p := &d.fields[i]
+		if p.kind != segment.KindText || p.synonyms.Len() == 0 {
+			continue
+		}
+		for _, w := range d.tokensOf(i) {
+			for _, group := range p.synonyms.Groups(w.text) {
+				left -= int(w.count) + len(group)/groupBytesPerEntry
+			}
+			if left < 0 {
+				return &FieldError{Field: ix.fieldNumber(p.field), Text: errTooManySynonyms}
+			}
+		}
+	}
+	return nil
+}
+
+// fieldNumber returns the position of a TEXT field in the schema.
+func (ix *Index) fieldNumber(f *textField) int {
+	i := 0
+	for &ix.textFields[i] != f {
+		i++
+	}
+	return i
+}

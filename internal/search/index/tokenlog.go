@@ -1,0 +1,91 @@
+package index
+
+import (
+	"sort"
+
+	"vermilion/internal/search/segment"
+)
+
+// tokenLog is the token log of a write buffer. It is append-only, so a copy of it is a stable snapshot. Token 0 is a
+// sentinel that ends all chains.
+type tokenLog struct {
+	blocks     []segment.PackedInts // full, bit-packed blocks of blockTokens entries
+	blockBytes int64
+	tail       []uint32
+	runs       []tokenRun
+}
+
+// tokenRun is a sequence of tokens of one document with consecutive positions.
+type tokenRun struct {
+	first    uint32 // number of the first token
+	position uint32 // position of the first token
+	doc      uint16
+}
+
+const blockTokens = 1 << 12
+
+func (t *tokenLog) len() int { return len(t.blocks)*blockTokens + len(t.tail) }
+
+// prev returns the number of the previous token with the same surface form, or 0.
+func (t *tokenLog) prev(token uint32) uint32 {
+	if block := int(token / blockTokens); block < len(t.blocks) {
+		return t.blocks[block].At(int(token % blockTokens))
+	}
+	return t.tail[token%blockTokens]
+}
+
+// add appends a token that follows prev in its chain, and returns the new token's number. Tags have position 0.
+func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
+	switch len(t.tail) {
+	case 0:
+		t.tail = make([]uint32, 1, minHashSlots)
+	case blockTokens:
+		block := segment.NewPackedInts(blockTokens, 0, uint32(t.len()))
+		block.Extend(t.tail)
+		t.blocks, t.blockBytes, t.tail = append(t.blocks, block), t.blockBytes+block.Bytes(), make([]uint32, 0, blockTokens)
+	}
+	n := uint32(t.len())
+	if i := len(t.runs) - 1; i < 0 || t.runs[i].doc != doc || position != 0 && position != t.runs[i].positionOf(n) {
+		t.runs = append(t.runs, tokenRun{n, position, doc})
+	}
+	t.tail = append(t.tail, prev)
+	return n
+}
+
+func (r *tokenRun) positionOf(token uint32) uint32 { return r.position + (token - r.first) }
+
+// runOf returns the index of the run that contains a token. It gallops forward from the run with index from.
+func (t *tokenLog) runOf(token uint32, from int) int {
+	step := 1
+	for ; from+step < len(t.runs) && t.runs[from+step].first <= token; step *= 2 {
+		from += step
+	}
+	rest := t.runs[from+1 : min(from+step, len(t.runs))]
+	return from + sort.Search(len(rest), func(i int) bool { return rest[i].first > token })
+}
+
+// formIDs returns the surface form ID of every token. It relies on form IDs being assigned in order of first
+// occurrence.
+func (t *tokenLog) formIDs() []uint32 {
+	all := make([]uint32, 0, t.len())
+	for i := range t.blocks {
+		all = t.blocks[i].AppendTo(all)
+		segment.YieldAt(len(all) - 1)
+	}
+	all = append(all, t.tail...)
+	next := uint32(0)
+	for token := 1; token < len(all); token++ {
+		segment.YieldAt(token)
+		prev := all[token]
+		all[0] = next // the first token of a new form has prev 0 and reads its ID here
+		all[token] = all[prev]
+		if prev == 0 {
+			next++
+		}
+	}
+	return all
+}
+
+func (t *tokenLog) bytes() int64 {
+	return t.blockBytes + segment.BytesOf(t.blocks) + segment.BytesOf(t.tail) + segment.BytesOf(t.runs)
+}

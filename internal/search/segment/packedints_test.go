@@ -1,0 +1,35 @@
+package segment
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+func TestNarrowArraysOfAllWidths(t *testing.T) {
+	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
+	for width := range 33 {
+		for _, n := range []int{0, 1, 31, 32, 33, 1000} {
+			span := uint64(1) << width
+			base := uint32(r.Uint64N(1<<32 - span + 1))
+			var all PackedInts
+			for range n {
+				all.add(base + uint32(r.Uint64N(span)))
+			}
+			few, inPieces := all.compact(), NewPackedInts(n, base, base+uint32(span-1))
+			for tok := range slices.Chunk(all.words, 1+r.IntN(7)) {
+				inPieces.Extend(tok)
+			}
+			for i, want := range all.words {
+				if few.At(i) != want || inPieces.At(i) != want || all.At(i) != want {
+					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, few.At(i), want)
+				}
+			}
+			if most := (n*max(1, width) + 31) / 32; few.n != n || len(few.words) > most {
+				t.Errorf("%d numbers of %d bits became %d in %d words", n, width, few.n, len(few.words))
+			}
+		}
+	}
+}

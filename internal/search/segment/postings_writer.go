@@ -1,0 +1,77 @@
+package segment
+
+import "encoding/binary"
+
+// Occurrence is one occurrence of a term in a document.
+type Occurrence struct {
+	Position uint32
+	Doc      uint16
+	InfoID   uint16 // the posting's info if this is the only occurrence; an index into PostingFormat.Singles
+}
+
+// PostingFormat holds the index-wide settings from which the PostingInfo of each posting is computed.
+type PostingFormat struct {
+	Singles       []PostingInfo // the possible infos of a posting with a single occurrence
+	NoFrequencies bool
+}
+
+// combine returns the ID of the PostingInfo for several occurrences in one document.
+func (format *PostingFormat) combine(all []Occurrence, table *InfoTable) uint32 {
+	var m PostingInfo
+	for _, o := range all {
+		single := &format.Singles[o.InfoID]
+		m.Freq += single.Freq
+		m.NumPositions += single.NumPositions
+		m.Fields[0] |= single.Fields[0]
+		m.Fields[1] |= single.Fields[1]
+	}
+	if format.NoFrequencies {
+		m.Freq = 1
+	}
+	return table.Intern(&m)
+}
+
+// PostingsWriter encodes occurrences as postings. It holds one growing posting list, or several concatenated lists.
+type PostingsWriter struct {
+	docs      []uint16
+	infoIDs   []uint32
+	positions []byte
+}
+
+// Add appends one posting for each document in all, the occurrences of a term sorted by document and position. hasInfos
+// must be true exactly for terms of KindText. table must start with format.Singles.
+func (w *PostingsWriter) Add(all []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
+	docs, ids, positions := w.docs, w.infoIDs, w.positions
+	hasPositions := hasInfos && format.Singles[0].NumPositions > 0
+	for from, to := 0, 0; from < len(all); from = to {
+		doc, last := all[from].Doc, uint32(0)
+		for ; to < len(all) && all[to].Doc == doc; to++ {
+			if hasPositions {
+				positions, last = binary.AppendUvarint(positions, uint64(all[to].Position-last)), all[to].Position
+			}
+		}
+		docs = append(docs, doc)
+		switch {
+		case !hasInfos:
+		case to-from == 1:
+			ids = append(ids, uint32(all[from].InfoID))
+		default:
+			ids = append(ids, format.combine(all[from:to], table))
+		}
+	}
+	w.docs, w.infoIDs, w.positions = docs, ids, positions
+}
+
+// List returns the postings written so far as one list, without copying them. hasInfos is as for Add.
+func (w *PostingsWriter) List(hasInfos bool) PostingList {
+	list := PostingList{Docs: w.docs, positions: w.positions}
+	if hasInfos {
+		list.infoIDs = new(fullWidth(w.infoIDs))
+	}
+	return list
+}
+
+// Bytes returns the memory of the writer.
+func (w *PostingsWriter) Bytes() int64 {
+	return BytesOf(w.docs) + BytesOf(w.infoIDs) + BytesOf(w.positions)
+}

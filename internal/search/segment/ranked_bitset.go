@@ -1,0 +1,72 @@
+package segment
+
+import (
+	"math/bits"
+	"slices"
+)
+
+// RankedBitset is a Bitset with a rank directory. A flushed segment stores one next to each dense posting list. Two
+// such lists are intersected 64 documents at a time, and a document's index in the list is found with a population
+// count:
+//
+//	docs    0 2 3 65 70 ..
+//	bits    1011000..  0100001..
+//	ranks   0          3            number of set bits in all preceding words
+type RankedBitset struct {
+	Bitset
+	ranks []uint16
+}
+
+// denseDivisor defines dense posting lists: those with more than 1/denseDivisor of a segment's documents. For these,
+// the bitset takes no more memory than the list itself.
+const denseDivisor = 16
+
+func newRankedBitset(docs []uint16, documents int) *RankedBitset {
+	d := &RankedBitset{Bitset: NewBitset(documents)}
+	d.AddAll(docs)
+	d.BuildRanks()
+	return d
+}
+
+// Reset makes d refer to set and discards the rank directory, but keeps its memory.
+func (d *RankedBitset) Reset(set Bitset) { d.Bitset, d.ranks = set, d.ranks[:0] }
+
+// BuildRanks computes the rank directory, unless it was already computed since the last Reset.
+func (d *RankedBitset) BuildRanks() {
+	if len(d.ranks) > 0 {
+		return
+	}
+	d.ranks = slices.Grow(d.ranks[:0], len(d.Bitset))[:len(d.Bitset)]
+	n := 0
+	for i, w := range d.Bitset {
+		d.ranks[i] = uint16(n)
+		n += bits.OnesCount64(w)
+	}
+}
+
+// Rank returns the number of documents in the set that are less than doc. The rank directory must have been built.
+func (d *RankedBitset) Rank(doc uint16) int {
+	return int(d.ranks[doc/64]) + bits.OnesCount64(d.Bitset[doc/64]&(1<<(doc%64)-1))
+}
+
+// countCommon returns the size of the intersection with other, which may be shorter.
+func (d *RankedBitset) countCommon(other Bitset) (n int) {
+	for i, w := range other[:min(len(other), len(d.Bitset))] {
+		n += bits.OnesCount64(w & d.Bitset[i])
+	}
+	return n
+}
+
+// buildBitsets builds a RankedBitset for each dense posting list of a segment with the given number of documents.
+func (l *postingLists) buildBitsets(documents int) {
+	l.denseThreshold = documents / denseDivisor
+	for i := range l.docEnds.n {
+		if from, to := l.docEnds.span(i); int(to-from) > l.denseThreshold {
+			if l.bitsets == nil {
+				l.bitsets = map[int]*RankedBitset{}
+			}
+			l.bitsets[i] = newRankedBitset(l.docs[from:to], documents)
+			l.auxBytes += BytesOf(l.bitsets[i].Bitset) + BytesOf(l.bitsets[i].ranks)
+		}
+	}
+}

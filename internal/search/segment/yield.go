@@ -1,0 +1,39 @@
+package segment
+
+import (
+	"slices"
+
+	"vermilion/internal/base/cores"
+	"vermilion/internal/base/radix"
+)
+
+// Flushes and merges take milliseconds. They run in the background and periodically yield the CPU to the event loops.
+
+const yieldEvery = 4096 // documents, comparisons or similar small steps
+
+// YieldAt yields the CPU at regular intervals of a background loop. The loop calls it with the index of each small
+// step.
+func YieldAt(step int) {
+	if step%yieldEvery == yieldEvery-1 {
+		cores.Yield()
+	}
+}
+
+// sortYielding is like slices.SortFunc, but yields the CPU periodically.
+func sortYielding[T any](s []T, compare func(a, b T) int) {
+	n := 0
+	slices.SortFunc(s, func(a, b T) int {
+		YieldAt(n)
+		n++
+		return compare(a, b)
+	})
+}
+
+// indexesOf returns the N field of each item.
+func indexesOf(sorted []radix.Item) []uint32 {
+	numbers := make([]uint32, len(sorted))
+	for i, k := range sorted {
+		numbers[i] = uint32(k.N)
+	}
+	return numbers
+}
