@@ -115,9 +115,9 @@ func (s *search) step(c *candidate, child uint32) (*candidate, bool) {
 func (s *search) advanceRow(row []uint8, r rune) uint8 {
 	diagonal := row[0]
 	row[0] = min(row[0]+1, 2)
-	for i, prefix := range s.prefix {
+	for i, want := range s.prefix {
 		d := diagonal
-		if prefix != r {
+		if want != r {
 			d = min(d, row[i], row[i+1]) + 1
 		}
 		diagonal, row[i+1] = row[i+1], min(d, 2)
@@ -147,12 +147,12 @@ func (s *search) lengthPenalty(score float32, runes int) float32 {
 // isExact reports whether a string with as many characters as the prefix counts as an exact match. Redis stores
 // characters in two bytes but compares only as many bytes as there are characters, so only the first half matters.
 func (s *search) isExact(text string) bool {
-	for i, prefix := range s.prefix[:(len(s.prefix)+1)/2] {
+	for i, want := range s.prefix[:(len(s.prefix)+1)/2] {
 		r, n := utf8.DecodeRuneInString(text)
 		if 2*i+1 == len(s.prefix) { // compare only the low byte of the middle character
-			return byte(r) == byte(prefix)
+			return byte(r) == byte(want)
 		}
-		if r != prefix {
+		if r != want {
 			return false
 		}
 		text = text[n:]
