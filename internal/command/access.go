@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// The ACL check before a command covers the keys that its arguments name. A handler that reaches other keys must ask
-// here first.
+// The ACL check before a command covers only the keys that its arguments name. A handler that accesses other keys must
+// first call one of the functions in this file.
 
 // MayUsePrefixes reports whether the user may run the command on all keys that begin with one of the prefixes.
 func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
@@ -17,7 +17,7 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
 	return c.User == nil || c.User.AllowsPrefixes(c.Row, c.Args, c.DB.Index, prefixes, access)
 }
 
-// readsAllKeys reports whether the user may run the command if it reads arbitrary keys.
+// readsAllKeys reports whether the user may run the command when the command reads arbitrary keys.
 func (c *Ctx) readsAllKeys() bool {
 	if invariants.Enabled && c.W.Scope() != nil {
 		c.W.Scope().AllKeys = true

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// The commands on arrays are in array.go (values by index), array_insert.go (values one after the other) and
-// array_search.go (ARGREP, AROP).
+// The array commands are in array.go (access by index), array_insert.go (sequential insertion) and array_search.go
+// (ARGREP and AROP).
 var arrayHandlers = Handlers{
 	"arcount":     arcount,
 	"ardel":       ardel,
@@ -32,7 +32,7 @@ var arrayHandlers = Handlers{
 	"arset":       arset,
 }
 
-// arraySearchHandlers run within a budget.
+// arraySearchHandlers holds the array commands that run within a budget.
 var arraySearchHandlers = Handlers{"argrep": argrep}
 
 const (
@@ -40,7 +40,7 @@ const (
 	errArrayOverflow = "ERR array index overflow"
 	errArrayLimit    = "ERR LIMIT must be positive"
 
-	mostArrayRange = 1_000_000 // indexes that ARGETRANGE replies, with a value or not
+	mostArrayRange = 1_000_000 // maximum number of indexes in an ARGETRANGE, including empty ones
 )
 
 func (c *Ctx) arrayLimits() types.ArrayLimits {
@@ -49,7 +49,7 @@ func (c *Ctx) arrayLimits() types.ArrayLimits {
 	}
 }
 
-// arrayIndex is argument i as an index. If it is none, the error is the reply.
+// arrayIndex parses argument i as an array index. On failure it replies with an error.
 func (c *Ctx) arrayIndex(i int) (index uint64, ok bool) {
 	index, ok = num.ParseUint(c.Args[i])
 	if !ok || index == types.NoIndex {
@@ -59,7 +59,8 @@ func (c *Ctx) arrayIndex(i int) (index uint64, ok bool) {
 	return index, true
 }
 
-// arrayIndexes says whether all arguments from i on, each step-th, are indexes. If not, the error is the reply.
+// checkArrayIndexes reports whether every step-th argument from i on is a valid index. If not, it replies with an
+// error.
 func (c *Ctx) arrayIndexes(i, step int) bool {
 	for ; i < len(c.Args); i += step {
 		if _, ok := c.arrayIndex(i); !ok {
@@ -69,13 +70,15 @@ func (c *Ctx) arrayIndexes(i, step int) bool {
 	return true
 }
 
-// readArray is the array at c.Keys[0]; found is false if there is none, ok if the reply was an error.
+// readArray looks up the array at c.Keys[0]. found is false if the key does not exist. ok is false after a WRONGTYPE
+// reply.
 func (c *Ctx) readArray() (x types.Array, found, ok bool) {
 	e, ok := c.Read(0, entry.Array)
 	return types.ArrayOf(c.DB.Arena(c.Keys[0]), e), ok && !e.IsNil(), ok
 }
 
-// makeArray is the array at c.Keys[0], which is made if it is missing: the caller gives it a value.
+// getOrCreateArray returns the array at c.Keys[0] for writing, creating it if necessary. The caller must then store a
+// value.
 func (c *Ctx) makeArray() (x types.Array, ok bool) {
 	e, ok := c.Write(0, entry.Array)
 	a := c.DB.Arena(c.Keys[0])
@@ -85,7 +88,7 @@ func (c *Ctx) makeArray() (x types.Array, ok bool) {
 	return types.ArrayOf(a, e), ok
 }
 
-// arrayValue replies a value, or null.
+// replyArrayValue replies with a value, or with null if the value is absent.
 func (c *Ctx) arrayValue(v types.ArrayValue) {
 	if v.IsNil() {
 		c.Null()
@@ -95,7 +98,7 @@ func (c *Ctx) arrayValue(v types.ArrayValue) {
 	c.Bulk(v.Text(&room))
 }
 
-// uint replies an unsigned integer.
+// replyUint replies with an unsigned integer, as a big number if it exceeds the range of int64.
 func (c *Ctx) uint(n uint64) {
 	if n > math.MaxInt64 {
 		c.BigNumber(strconv.FormatUint(n, 10))
@@ -135,7 +138,7 @@ func armget(c *Ctx) {
 	}
 }
 
-// arset is ARSET key index value [value ...]: values at neighbouring indexes.
+// arset implements ARSET key index value [value ...], which stores the values at consecutive indexes.
 func arset(c *Ctx) {
 	i, ok := c.arrayIndex(2)
 	if !ok {
@@ -158,7 +161,7 @@ func arset(c *Ctx) {
 	c.Int(int64(x.Count() - before))
 }
 
-// armset is ARMSET key index value [index value ...].
+// armset implements ARMSET key index value [index value ...].
 func armset(c *Ctx) {
 	if len(c.Args)%2 != 0 {
 		c.wrongArity()
@@ -186,7 +189,7 @@ func ardel(c *Ctx) {
 	}
 }
 
-// ardelrange is ARDELRANGE key start end [start end ...].
+// ardelrange implements ARDELRANGE key start end [start end ...].
 func ardelrange(c *Ctx) {
 	if len(c.Args)%2 != 0 {
 		c.wrongArity()
@@ -197,8 +200,8 @@ func ardelrange(c *Ctx) {
 	}
 }
 
-// deleteFromArray removes values at indexes, or in ranges whose ends are two arguments each, and replies how many there
-// were. An array without values goes.
+// deleteFromArray implements ARDEL (args is 1) and ARDELRANGE (args is 2), and replies with the number of deleted
+// values. It deletes the key if the array becomes empty.
 func deleteFromArray(c *Ctx, event string, args int) {
 	e, ok := c.Write(0, entry.Array)
 	if !ok {
@@ -249,7 +252,7 @@ func arcount(c *Ctx) {
 	}
 }
 
-// arrayRange is arguments 2 and 3, two indexes. If one is wrong, the error is the reply.
+// arrayRange parses arguments 2 and 3 as indexes. On failure it replies with an error.
 func (c *Ctx) arrayRange() (start, end uint64, ok bool) {
 	if start, ok = c.arrayIndex(2); ok {
 		end, ok = c.arrayIndex(3)
@@ -257,7 +260,8 @@ func (c *Ctx) arrayRange() (start, end uint64, ok bool) {
 	return start, end, ok
 }
 
-// argetrange replies a value or null for each index of a range, in descending order if the start is above the end.
+// argetrange implements ARGETRANGE key start end. It replies with a value or null for each index, in descending order
+// if start > end.
 func argetrange(c *Ctx) {
 	start, end, ok := c.arrayRange()
 	if !ok {
@@ -290,7 +294,7 @@ func argetrange(c *Ctx) {
 	nulls(n)
 }
 
-// arscan is ARSCAN key start end [LIMIT count]: the values that are there, with their indexes.
+// arscan implements ARSCAN key start end [LIMIT count]. It replies with the existing values and their indexes.
 func arscan(c *Ctx) {
 	start, end, ok := c.arrayRange()
 	if !ok {
@@ -326,7 +330,7 @@ func arscan(c *Ctx) {
 	c.SetArray(mark, int(n))
 }
 
-// arrayLimit is argument i, a number of replies. If it is none, the error is the reply.
+// arrayLimit parses argument i as a positive LIMIT. On failure it replies with an error.
 func (c *Ctx) arrayLimit(i int) (n int64, ok bool) {
 	n, ok = c.IntArg(i)
 	if ok && n <= 0 {
@@ -336,8 +340,8 @@ func (c *Ctx) arrayLimit(i int) (n int64, ok bool) {
 	return n, ok
 }
 
-// arinfo is ARINFO key [FULL]. The directory, which in Redis is a table of slices, is a tree here: its size is that of
-// the nodes, in places for a slice.
+// arinfo implements ARINFO key [FULL]. Redis keeps its slices in a directory table and this server keeps them in a
+// tree, so directory-size reports the size of the tree's nodes in 8-byte units.
 func arinfo(c *Ctx) {
 	full := len(c.Args) == 3 && c.Is(2, "full")
 	if len(c.Args) > 2 && !full {

@@ -11,7 +11,7 @@ import (
 
 const errInsertOverflow = "ERR insert index overflow"
 
-// arinsert is ARINSERT key value [value ...]: each value goes behind the one that was inserted last.
+// arinsert implements ARINSERT key value [value ...]. Each value is stored at the index after the previous insertion.
 func arinsert(c *Ctx) {
 	e, ok := c.Write(0, entry.Array)
 	if !ok {
@@ -37,7 +37,8 @@ func arinsert(c *Ctx) {
 	c.uint(last)
 }
 
-// arring is ARRING key size value [value ...]: insertions that begin again at 0 behind index size-1.
+// arring implements ARRING key size value [value ...], which inserts into a ring buffer: the index wraps to 0 after
+// size-1.
 func arring(c *Ctx) {
 	size, ok := c.IntArgOr(2, "ERR invalid size")
 	if !ok {
@@ -62,8 +63,9 @@ func arring(c *Ctx) {
 	c.uint(i)
 }
 
-// resizeRing puts the values of a ring in order, the oldest at 0, if it gets another size: a smaller one, which the
-// latest values keep, or a larger one when it has been full already. What lies beyond an index without value is lost.
+// resizeRing rearranges a ring whose size changes, so that the oldest value is at index 0. That is necessary if the
+// ring shrinks, in which case the newest values are kept, or if it grows after having wrapped. Values older than the
+// newest empty index are discarded.
 func resizeRing(c *Ctx, x types.Array, size uint64) {
 	old, last := x.Len(), x.Last()
 	started := last != types.NoIndex
@@ -74,7 +76,7 @@ func resizeRing(c *Ctx, x types.Array, size uint64) {
 	if started {
 		i = last % old
 	}
-	var kept [][]byte // the latest first
+	var kept [][]byte // newest first
 	for uint64(len(kept)) < min(size, old) {
 		v := x.Get(i)
 		if v.IsNil() {
@@ -95,7 +97,8 @@ func resizeRing(c *Ctx, x types.Array, size uint64) {
 	x.SetLast(uint64(len(kept)) - 1)
 }
 
-// arnext replies the index at which ARINSERT goes on, null if there is none left.
+// arnext implements ARNEXT key. It replies with the index of the next ARINSERT, or with null if the indexes are
+// exhausted.
 func arnext(c *Ctx) {
 	x, found, ok := c.readArray()
 	switch {
@@ -109,7 +112,8 @@ func arnext(c *Ctx) {
 	}
 }
 
-// arseek is ARSEEK key index: there ARINSERT goes on. The index behind the last one says that there is none left.
+// arseek implements ARSEEK key index, which sets the index of the next ARINSERT. Seeking past the highest valid index
+// marks the indexes as exhausted.
 func arseek(c *Ctx) {
 	i, ok := num.ParseUint(c.Args[2])
 	if !ok {
@@ -128,8 +132,8 @@ func arseek(c *Ctx) {
 	}
 }
 
-// arlastitems is ARLASTITEMS key count [REV]: what the latest indexes have, back from the last insertion, or else from
-// the end.
+// arlastitems implements ARLASTITEMS key count [REV]. It replies with the values at the count indexes that end at the
+// last insertion, or at the end of the array if nothing was inserted.
 func arlastitems(c *Ctx) {
 	count, ok := c.IntArgOr(2, "ERR invalid COUNT")
 	switch {
@@ -161,13 +165,13 @@ func arlastitems(c *Ctx) {
 	c.Array(int(n))
 	for k := range uint64(n) {
 		if len(c.Args) == 3 {
-			k = uint64(n) - 1 - k // the oldest first
+			k = uint64(n) - 1 - k // oldest first
 		}
 		c.arrayValue(x.Get(stepBack(latest, k, length)))
 	}
 }
 
-// stepBack is the index k steps before i, where the last one of length comes before 0.
+// stepBack returns the index k steps before i, wrapping around from 0 to length-1.
 func stepBack(i, k, length uint64) uint64 {
 	if k <= i {
 		return i - k

@@ -14,22 +14,22 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// byteExpression is a regular expression for bytes, in the extended syntax of POSIX. Its time is bounded by the length
-// of the text times that of its program.
+// byteRegexp is a POSIX extended regular expression that matches bytes instead of characters. Matching time is bounded
+// by the text length times the program length.
 //
-// Package regexp is about characters of UTF-8. So each byte above 127, of the expression and of the text, is given to
-// it as a character that is no letter, see runeOf.
+// Package regexp matches UTF-8 characters, so every byte above 127 in the pattern and in the text is mapped to a
+// private-use character; see runeOf.
 type byteExpression struct {
 	re   *regexp.Regexp
-	wide []byte // the last text that had such bytes, as characters
+	wide []byte // buffer for the UTF-8 mapping of a text with non-ASCII bytes
 
-	program  *syntax.Prog // the same expression, for matchCounting
-	prefix   []byte       // of each match
-	anchored bool         // a match begins where the text does
+	program  *syntax.Prog // the same expression, compiled for matchCounting
+	prefix   []byte       // literal prefix of every match
+	anchored bool         // matches only at the start of the text
 	threads  threads
 }
 
-// compileBytes compiles an expression. The texts of errors are for the client.
+// compileByteRegexp compiles a pattern. The error messages are meant for the client.
 func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpression, error) {
 	if len(pattern) == 0 {
 		return nil, errors.New("regular expression is empty")
@@ -45,7 +45,7 @@ func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpressio
 	if err != nil {
 		return nil, invalidExpression(reasonOf(err))
 	}
-	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes) // of both programs
+	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes) // covers both compiled programs
 	if !b.Alloc(size) || !b.Scan(size) {
 		return nil, b.Err()
 	}
@@ -62,7 +62,7 @@ func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpressio
 }
 
 func runeOf(c byte) rune {
-	const private = 0xE000 // from there on characters have no meaning
+	const private = 0xE000 // start of the Unicode private use area
 	if c < utf8.RuneSelf {
 		return rune(c)
 	}
@@ -86,7 +86,7 @@ func invalidExpression(reason string) error {
 	return errors.New("invalid regular expression: " + reason)
 }
 
-// reasonOf is what Redis says of an expression for which package regexp has this error.
+// redisRegexpError returns Redis's message for a syntax error reported by package regexp.
 func reasonOf(err error) string {
 	var e *syntax.Error
 	if !errors.As(err, &e) {
@@ -112,16 +112,16 @@ func reasonOf(err error) string {
 	return "Invalid regexp"
 }
 
-// expressionText turns an expression into one that package regexp understands in the same way.
+// regexpTranslator translates a POSIX pattern into an equivalent pattern for package regexp.
 type expressionText struct {
-	left []byte // what was not translated yet
+	left []byte // remaining input
 	text []byte
 
-	open     []int // where in text the groups begin that have not ended
-	groups   int   // that \1 and the like could mean
-	atom     int   // where in text begins what can be repeated now
-	nothing  bool  // there is nothing to repeat: an alternative begins
-	repeated bool  // the atom is a repetition itself
+	open     []int // offsets in text of the unclosed groups
+	groups   int   // number of capturing groups, for validating backreferences
+	atom     int   // offset in text of the atom that a repetition operator would apply to
+	nothing  bool  // at the start of an alternative, where there is nothing to repeat
+	repeated bool  // the current atom is itself a repetition
 }
 
 func (t *expressionText) translate() error {
@@ -160,13 +160,14 @@ func (t *expressionText) translate() error {
 	return nil
 }
 
-// copy takes over a byte.
+// copy copies one input byte to the output.
 func (t *expressionText) copy() {
 	t.text = utf8.AppendRune(t.text, runeOf(t.left[0]))
 	t.left = t.left[1:]
 }
 
-// group begins a group. Behind (? may be i and -i, for the rest of the group around it or, with a colon, for this one.
+// group translates an opening parenthesis. "(?" may be followed by the flags i and -i. The flags apply to the rest of
+// the enclosing group or, if a colon follows, to the new group.
 func (t *expressionText) group() error {
 	t.open = append(t.open, len(t.text))
 	t.copy()
@@ -189,7 +190,8 @@ func (t *expressionText) group() error {
 	return nil
 }
 
-// repeat takes over *, +, ? or bounds. A ? behind them asks for few repetitions, which makes no difference here.
+// repeat translates *, +, ? or {n,m}. A trailing ? requests lazy matching, which does not affect whether a text
+// matches.
 func (t *expressionText) repeat() error {
 	op := string(t.left[:1])
 	if op == "{" {
@@ -219,13 +221,13 @@ func (t *expressionText) repeat() error {
 	return nil
 }
 
-// literal takes over a byte that means itself.
+// literal consumes one input byte and emits it as a literal.
 func (t *expressionText) literal() {
 	t.plain(t.left[0])
 	t.left = t.left[1:]
 }
 
-// escapes are what a letter behind \ stands for, where package regexp sees it in another way.
+// escapes maps the character after a backslash to its equivalent for package regexp.
 var escapes = [256]string{
 	'a': `\a`, 'e': `\x1b`, 'f': `\f`, 'n': `\n`, 'r': `\r`, 't': `\t`,
 	'd': `\d`, 'D': `\D`, 'w': `\w`, 'W': `\W`, 's': `[[:space:]]`, 'S': `[^[:space:]]`,
@@ -243,7 +245,7 @@ func (t *expressionText) escape() error {
 		return errors.New("regular expression backreferences are not supported")
 	case escapes[c] != "":
 		t.text = append(t.text, escapes[c]...)
-	case c == 'Q': // up to \E all bytes mean themselves
+	case c == 'Q': // all bytes up to \E are literals
 		quoted, rest, _ := bytes.Cut(t.left, []byte(`\E`))
 		for _, c := range quoted {
 			t.plain(c)
@@ -257,7 +259,7 @@ func (t *expressionText) escape() error {
 	return nil
 }
 
-// hex reads what is behind \x: up to two digits, or any number of them in braces.
+// hex translates the operand of \x: up to two hex digits, or any number of digits in braces.
 func (t *expressionText) hex() error {
 	digits := 0
 	for digits < min(2, len(t.left)) && bytes.IndexByte([]byte("0123456789abcdefABCDEF"), t.left[digits]) >= 0 {
@@ -277,22 +279,22 @@ func (t *expressionText) hex() error {
 		return invalidExpression("Missing '}'")
 	}
 	if n > 255 {
-		t.text = append(t.text, `[^\x00-\x{10ffff}]`...) // no byte
+		t.text = append(t.text, `[^\x00-\x{10ffff}]`...) // matches nothing
 		return nil
 	}
 	t.plain(byte(n))
 	return nil
 }
 
-// plain adds a byte that means itself.
+// emitLiteral appends the byte c to the output as a literal.
 func (t *expressionText) plain(c byte) {
 	t.text = append(t.text, regexp.QuoteMeta(string(runeOf(c)))...)
 }
 
-// classes are the names that [[:name:]] may have.
+// posixClasses lists the valid names in [[:name:]].
 var classes = strings.Fields("alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit")
 
-// bracket takes over a set of bytes, in which \ is one of them and ] as well if it comes first.
+// bracket translates a bracket expression. Inside the brackets, a backslash is a literal, and so is a leading ].
 func (t *expressionText) bracket() error {
 	t.copy()
 	if len(t.left) > 0 && t.left[0] == '^' {
@@ -325,12 +327,12 @@ func (t *expressionText) bracket() error {
 	return nil
 }
 
-// ranges says whether at position i of what is left is the - of a range.
+// isRangeDash reports whether byte i of the remaining input is the dash of a range.
 func (t *expressionText) ranges(i int) bool {
 	return i+1 < len(t.left) && t.left[i] == '-' && t.left[i+1] != ']'
 }
 
-// bounds reads {n}, {n,} , {,n} or {n,m}.
+// bounds parses {n}, {n,}, {,n} or {n,m}.
 func (t *expressionText) bounds() (text string, err error) {
 	const most = 255
 	end := bytes.IndexByte(t.left, '}')

@@ -8,30 +8,33 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Package regexp can't be interrupted and does not say how much work it has done. To charge its worst case would refuse
-// harmless long expressions, such as a hundred alternative words. So long ones run here, where each instruction counts.
+// Package regexp cannot be interrupted and does not report how much work it has done. Charging the worst case to the
+// budget would reject harmless long patterns, such as an alternation of a hundred words. Long patterns therefore run on
+// the NFA simulation in this file (Thompson's algorithm), which counts the instructions that it executes.
 
-// instructionsPerStep is how many instructions of a regular expression make a step of the budget.
+// instructionsPerStep is the number of regexp instructions that are charged as one budget step.
 const instructionsPerStep = 4
 
-// threads is the memory for running a program at all its possible instructions at once.
+// threads holds the state of the NFA simulation.
 type threads struct {
-	pending []uint32 // instructions to run at the present position
-	waiting []uint32 // those that were reached there and need a character
-	visited []uint64 // by instruction: the last round in which it ran
-	round   uint64   // counts the positions of all texts
+	pending []uint32 // instructions to execute at the current position
+	waiting []uint32 // instructions reached at the current position that consume a character
+	visited []uint64 // for each instruction, the last round in which it was executed
+	round   uint64   // incremented for every position of every text
 }
 
-// findStart notes how all matches begin, so that matchCounting can skip most texts.
+// analyzeStart records the anchor and the literal prefix of the pattern, which let matchCounting reject most texts
+// early.
 func (x *byteExpression) findStart() {
 	x.anchored = x.program.StartCond()&syntax.EmptyBeginText != 0
 	prefix, _ := x.program.Prefix()
-	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // other characters stand for bytes: see runeOf
+	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // stop at mapped bytes; see runeOf
 		x.prefix = append(x.prefix, prefix[i])
 	}
 }
 
-// matchCounting is match that charges the instructions it runs. It returns false if they exceed the budget.
+// matchCounting is like match, but charges b for the instructions that it executes. It returns false if the budget is
+// exceeded.
 func (x *byteExpression) matchCounting(text []byte, b *budget.Budget) bool {
 	if !bytes.Contains(text, x.prefix) {
 		return false
@@ -69,8 +72,8 @@ func (x *byteExpression) matchCounting(text []byte, b *budget.Budget) bool {
 	return false
 }
 
-// advance runs the pending instructions up to those that need a character. It returns whether the expression has
-// matched, and how many instructions it has run.
+// advance executes the pending instructions until every thread needs a character. It reports whether the pattern has
+// matched and returns the number of instructions executed.
 func (t *threads) advance(program *syntax.Prog, context syntax.EmptyOp) (matched bool, ran int) {
 	t.round++
 	t.waiting = t.waiting[:0]

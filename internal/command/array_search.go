@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	mostPredicates    = 250  // of an ARGREP
-	longestExpression = 2048 // bytes of a regular expression
+	mostPredicates    = 250  // per ARGREP command
+	longestExpression = 2048 // in bytes
 
-	// grepStepsPerByte is how many more steps ARGREP has for each byte of a value. It is more than
-	// budget.StepsPerByte, because each of many predicates reads the value.
+	// grepStepsPerByte is the number of budget steps that ARGREP gains per byte of each value. It exceeds
+	// budget.StepsPerByte because every predicate reads the value.
 	grepStepsPerByte = 64
 )
 
-// predicate is a condition of ARGREP on a value.
+// predicate is one ARGREP condition on a value.
 type predicate struct {
 	kind    predicateKind
 	pattern []byte
@@ -50,18 +50,18 @@ func predicateOf(word []byte) predicateKind {
 	}
 }
 
-// arrayFilter is what ARGREP asks of values.
+// arrayFilter holds the predicates and options of ARGREP.
 type arrayFilter struct {
 	predicates         []predicate
-	all                bool // must hold, not only one of them
+	all                bool // AND: all predicates must hold
 	nocase, withValues bool
-	limit              int64 // 0: none
+	limit              int64 // 0 means no limit
 
-	countsExactly bool   // the expressions are long: see matchCounting
-	lowered       []byte // the present value in lower case, once a predicate has needed it
+	countsExactly bool   // the patterns are long, so use matchCounting
+	lowered       []byte // lower-case copy of the current value, computed on first use
 }
 
-// arrayFilter reads the arguments from index i on. If they are wrong, the error is the reply.
+// parseArrayFilter parses the ARGREP arguments from index i on. On failure it replies with an error.
 func (c *Ctx) arrayFilter(i int) (f arrayFilter, ok bool) {
 	for ; i < len(c.Args); i++ {
 		kind, more := predicateOf(c.Args[i]), i+1 < len(c.Args)
@@ -104,7 +104,8 @@ func (c *Ctx) arrayFilter(i int) (f arrayFilter, ok bool) {
 	return f, true
 }
 
-// prepare compiles the predicates, or puts their texts into lower case. The error is for the client.
+// prepare compiles the regular expressions and converts NOCASE substrings to lower case. The error is meant for the
+// client.
 func (f *arrayFilter) prepare(b *budget.Budget) error {
 	instructions := 0
 	for i := range f.predicates {
@@ -120,12 +121,12 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 			instructions += len(p.re.program.Inst)
 		}
 	}
-	// If even the worst case takes only half of what a value allows, it need not be counted exactly.
+	// Exact counting is unnecessary if the worst case uses at most half of a value's allowance.
 	f.countsExactly = instructions > grepStepsPerByte*instructionsPerStep/2
 	return nil
 }
 
-// matches says whether a value is what is looked for. The answer means nothing if the budget is exceeded.
+// matches reports whether a value passes the filter. The result is meaningless if the budget is exceeded.
 func (f *arrayFilter) matches(value []byte, b *budget.Budget) bool {
 	b.AllowSteps(mostPredicates + len(value)*grepStepsPerByte)
 	f.lowered = f.lowered[:0]
@@ -159,7 +160,7 @@ func (f *arrayFilter) holds(p *predicate, value []byte, b *budget.Budget) bool {
 	}
 }
 
-// appendLower appends a text in lower case. Only the letters of ASCII have two cases.
+// appendLower appends text to dst with ASCII letters converted to lower case.
 func appendLower(dst, text []byte) []byte {
 	for _, x := range text {
 		dst = append(dst, lower(x))
@@ -189,8 +190,8 @@ func lower(x byte) byte {
 	return x
 }
 
-// argrep is ARGREP key start end predicate ... [AND | OR] [LIMIT count] [WITHVALUES] [NOCASE]. The start may be - and
-// the end +, and the other way round for a descending order.
+// argrep implements ARGREP key start end predicate ... [AND | OR] [LIMIT count] [WITHVALUES] [NOCASE]. The bounds may
+// be "-" and "+". If start > end, the order is descending.
 func argrep(c *Ctx) {
 	start, ok := c.boundArg(2)
 	if !ok {
@@ -230,7 +231,7 @@ func argrep(c *Ctx) {
 	c.SetArray(mark, int(n))
 }
 
-// boundArg is arrayIndex that takes - for the first index and + for the last one as well.
+// boundArg is like arrayIndex, but also accepts "-" for the lowest index and "+" for the highest index.
 func (c *Ctx) boundArg(i int) (index uint64, ok bool) {
 	switch string(c.Args[i]) {
 	case "-":
@@ -241,7 +242,7 @@ func (c *Ctx) boundArg(i int) (index uint64, ok bool) {
 	return c.arrayIndex(i)
 }
 
-// arop is AROP key start end operation [value].
+// arop implements AROP key start end operation [value].
 func arop(c *Ctx) {
 	start, end, ok := c.arrayRange()
 	if !ok {
@@ -313,11 +314,11 @@ func (c *Ctx) arrayOp(i int) arrayOp {
 
 func (op arrayOp) bitwise() bool { return op == andOf || op == orOf || op == xorOf }
 
-// arraySum is what AROP has made of the values so far.
+// arrayAggregate accumulates the result of AROP.
 type arraySum struct {
 	op      arrayOp
-	equal   []byte // for countEqual
-	any     bool   // there was a value that counts
+	equal   []byte // operand of MATCH
+	any     bool   // at least one value has been accumulated
 	number  num.LongDouble
 	integer int64
 }
@@ -352,7 +353,7 @@ func (s *arraySum) add(v types.ArrayValue) {
 	}
 }
 
-// addBits combines with the whole part of x, if that is an int64.
+// addBits applies the bitwise operation to the integer part of x. It ignores x if that part does not fit in an int64.
 func (s *arraySum) addBits(x num.LongDouble) {
 	n, ok := x.Int()
 	switch {
@@ -368,7 +369,7 @@ func (s *arraySum) addBits(x num.LongDouble) {
 	}
 }
 
-// numberOf is a value as a number, if it is one.
+// numberOf returns a value as a number and reports whether the value is numeric.
 func numberOf(v types.ArrayValue) (x num.LongDouble, ok bool) {
 	if n, ok := v.Integer(); ok {
 		return num.LongDoubleFromInt(n), true

@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// families are the handlers of all files.
+// families lists the handlers of all command families.
 var families = []Handlers{
 	stringHandlers,
 	bitmapHandlers,
@@ -26,8 +26,8 @@ var families = []Handlers{
 	budgeted(dumpHandlers),
 }
 
-// Bind puts every handler into table at its row's ID. It panics on a handler without a row and on a name bound twice:
-// both are mistakes in this package, found by its tests.
+// Bind stores every handler in table at the ID of its cmdtable row. It panics if a handler has no row or a name is
+// bound twice; both are bugs that this package's tests catch.
 func Bind(table []Handler) {
 	for _, family := range families {
 		for name, h := range family {
@@ -43,11 +43,11 @@ func Bind(table []Handler) {
 	}
 }
 
-// Module is one of Redis whose commands are part of this server.
+// Module describes a Redis module whose commands are built into this server.
 type Module struct {
 	Name    string
-	Version int64 // that has the same commands
+	Version int64 // module version that has the same commands
 }
 
-// BuiltIn are these modules.
+// BuiltIn lists the built-in modules.
 var BuiltIn = []Module{{"ReJSON", 80800}, {"search", 80800}, {"vectorset", 1}}

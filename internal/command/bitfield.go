@@ -11,13 +11,13 @@ import (
 
 const errFieldType = "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is."
 
-// fieldOverflow is what becomes of a result that does not fit its field.
+// fieldOverflow is the OVERFLOW mode of BITFIELD: how to handle a result that does not fit in its field.
 type fieldOverflow uint8
 
 const (
-	overflowWrap fieldOverflow = iota // modulo 2^width
-	overflowSat                       // the nearest value that fits
-	overflowFail                      // nothing is stored and the reply is null
+	overflowWrap fieldOverflow = iota // reduce modulo 2^width
+	overflowSat                       // saturate at the minimum or maximum
+	overflowFail                      // store nothing and reply with null
 )
 
 type fieldVerb uint8
@@ -28,19 +28,19 @@ const (
 	fieldIncrby
 )
 
-// bitField is the place of an integer in a bitmap.
+// bitField is the location and type of an integer in a bitmap.
 type bitField struct {
-	offset int64 // of its highest bit
-	width  uint  // in bits: 1 to 64, 63 if unsigned
+	offset int64 // bit offset of the most significant bit
+	width  uint  // in bits: 1 to 64 if signed, 1 to 63 if unsigned
 	signed bool
 }
 
-// fieldOp is one operation of a BITFIELD.
+// fieldOp is one operation of a BITFIELD command.
 type fieldOp struct {
 	bitField
 	verb     fieldVerb
 	overflow fieldOverflow
-	operand  int64 // of SET and INCRBY
+	operand  int64 // value for SET, or increment for INCRBY
 }
 
 func bitfield(c *Ctx) { runFieldOps(c, false) }
@@ -61,8 +61,8 @@ func runFieldOps(c *Ctx, readOnly bool) {
 	}
 }
 
-// parseFieldOps appends the operations on the command line to ops. last is the highest bit that one of them may change,
-// -1 if all are GETs. If the arguments are wrong, the error is the reply.
+// parseFieldOps parses the command's operations and appends them to ops. last is the highest bit that any operation may
+// modify, or -1 if all operations are GETs. On failure it replies with an error.
 func parseFieldOps(c *Ctx, ops []fieldOp) (all []fieldOp, last int64, ok bool) {
 	mode := overflowWrap
 	last = -1
@@ -114,8 +114,8 @@ func overflowArg(c *Ctx, i int) (mode fieldOverflow, ok bool) {
 	}
 }
 
-// fieldArgs reads a field from argument i, its type, and the next one, its offset. If they are wrong, the error is the
-// reply.
+// fieldArgs parses a field's type from argument i and its offset from argument i+1. On failure it replies with an
+// error.
 func fieldArgs(c *Ctx, i int) (f bitField, ok bool) {
 	kind := c.Args[i]
 	if len(kind) < 2 || kind[0] != 'i' && kind[0] != 'u' {
@@ -136,7 +136,7 @@ func fieldArgs(c *Ctx, i int) (f bitField, ok bool) {
 	return f, ok
 }
 
-// readFields runs operations that are all GETs.
+// readFields executes operations that are all GETs.
 func readFields(c *Ctx, ops []fieldOp) {
 	e, ok := c.Read(0, entry.String)
 	if !ok {
@@ -152,8 +152,8 @@ func readFields(c *Ctx, ops []fieldOp) {
 	}
 }
 
-// changeFields runs operations, the highest bit that they may change being last. Room up to it is made even if in the
-// end nothing is stored.
+// changeFields executes operations that include writes. It extends the string to cover bit last, even if every write
+// fails.
 func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	e, ok := c.Write(0, entry.String)
 	if !ok || !findsRoom(c, e, int(last>>3)+1) {
@@ -191,12 +191,13 @@ func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	}
 	if changes > 0 {
 		c.Changed(0, config.NotifyString, "setbit", changes)
-	} else if grown { // by an operation that then failed: for Redis no change, but replicas must have the same bytes
+	} else if grown { // all writes failed; Redis counts no change, but replicas must grow the string too
 		c.forcePropagation()
 	}
 }
 
-// result is what SET or INCRBY stores in a field that holds old. ok is false if it does not fit and must not be stored.
+// result returns the value that SET or INCRBY stores in a field that holds old. ok is false if the value overflows in
+// FAIL mode.
 func (op *fieldOp) result(old int64) (value int64, ok bool) {
 	base, delta := op.operand, int64(0)
 	if op.verb == fieldIncrby {
@@ -218,7 +219,7 @@ func (op *fieldOp) result(old int64) (value int64, ok bool) {
 	return value, true
 }
 
-// limits are the smallest and the largest value that fit.
+// limits returns the minimum and maximum values of the field.
 func (f *bitField) limits() (low, high int64) {
 	if f.signed {
 		high = math.MaxInt64 >> (64 - f.width)
@@ -227,11 +228,11 @@ func (f *bitField) limits() (low, high int64) {
 	return 0, 1<<f.width - 1
 }
 
-// outside says whether base + delta is too large or too small.
+// checkRange reports whether base + delta overflows or underflows the field.
 //
-// It is exact where base fits, that is for INCRBY. A SET has delta 0 and any base: to unsigned fields a negative one is
-// too large, being read as unsigned, and to signed fields so is one that is so small that high - base passes 2^63.
-// Redis saturates those at the upper end, so this does.
+// The result is exact if base fits in the field, as it does for INCRBY. SET passes an arbitrary base and a delta of 0,
+// and has two quirks that match Redis. For an unsigned field, a negative base is read as unsigned and overflows. For a
+// signed field, a base that is so small that high - base exceeds 2^63 also counts as an overflow.
 func (f *bitField) outside(base, delta int64) (over, under bool) {
 	low, high := f.limits()
 	if !f.signed {
@@ -245,7 +246,7 @@ func (f *bitField) outside(base, delta int64) (over, under bool) {
 	return over, !over && (base < low || delta < low-base)
 }
 
-// wrap is v modulo 2^width.
+// wrap returns v modulo 2^width, sign-extended if the field is signed.
 func (f *bitField) wrap(v int64) int64 {
 	if f.signed {
 		return v << (64 - f.width) >> (64 - f.width)
@@ -253,10 +254,10 @@ func (f *bitField) wrap(v int64) int64 {
 	return v & (1<<f.width - 1)
 }
 
-// A field lies in at most nine bytes: the window. Its first eight are one word, in which it begins at bit offset mod 8
-// from the top, and what is left of it is at the top of the ninth.
+// A field spans at most nine bytes, which load and store copy into a window. The first eight bytes form a big-endian
+// word in which the field starts offset mod 8 bits from the top. Any remaining bits are at the top of the ninth byte.
 
-// load is the field's value in a bitmap, which goes on with zeros.
+// load returns the field's value in the bitmap b. Bits beyond the end of b read as zero.
 func (f *bitField) load(b []byte) int64 {
 	var window [9]byte
 	copy(window[:], bytesFrom(b, f.firstByte(b)))
@@ -268,7 +269,7 @@ func (f *bitField) load(b []byte) int64 {
 	return int64(v >> (64 - f.width))
 }
 
-// store writes the low width bits of v into a bitmap that contains the field.
+// store writes the low width bits of v to the field. b must contain the whole field.
 func (f *bitField) store(b []byte, v int64) {
 	b = bytesFrom(b, f.firstByte(b))
 	var window [9]byte
@@ -282,5 +283,5 @@ func (f *bitField) store(b []byte, v int64) {
 	copy(b, window[:])
 }
 
-// firstByte is the index of the byte in which the field begins, len(b) if that is beyond b.
+// firstByte returns the index of the field's first byte, capped at len(b).
 func (f *bitField) firstByte(b []byte) int { return int(min(f.offset>>3, int64(len(b)))) }

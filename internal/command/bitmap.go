@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A bitmap is a string. Bit 0 is the highest bit of the first byte:
+// A bitmap is a string. Bit 0 is the most significant bit of the first byte:
 //
 //	byte       0                1
 //	bit   0 1 2 3 4 5 6 7  8 9 10 ...
 //
-// The commands are in bitmap.go (one bit), bitmap_search.go (BITCOUNT, BITPOS, BITRANGEINTARRAY), bitmap_op.go (BITOP)
-// and bitfield.go (integers of any width).
+// The bitmap commands are in bitmap.go (single bits), bitmap_search.go (BITCOUNT, BITPOS, BITRANGEINTARRAY),
+// bitmap_op.go (BITOP) and bitfield.go (BITFIELD).
 var bitmapHandlers = Handlers{
 	"bitcount":         bitcount,
 	"bitfield":         bitfield,
@@ -30,15 +30,15 @@ const (
 	errBit       = "ERR bit is not an integer or out of range"
 )
 
-// bitOffset reads the number of a bit of a string that may be stored. If width is not 0, "#n" stands for the n-th field
-// of that many bits. If b is none, the error is the reply.
+// bitOffset parses b as a bit offset within the maximum string length. If width is not 0, "#n" means the offset of the
+// n-th field of that width. On failure it replies with an error.
 func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	scale := int64(1)
 	if width > 0 && len(b) > 0 && b[0] == '#' {
 		b, scale = b[1:], width
 	}
 	offset, ok = num.ParseInt(b)
-	// A product beyond 64 bits is cut, as in Redis; what matters is that the result is within the limit.
+	// The product may overflow, as in Redis. Only the final offset has to be within the limit.
 	offset *= scale
 	if !ok || offset < 0 || offset>>3 >= longestString(c) {
 		c.Error(errBitOffset)
@@ -47,8 +47,8 @@ func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	return offset, true
 }
 
-// growBitmap is the bitmap at c.Keys[0] for changing bits from first on, with room for bit last. grown says that it was
-// created or became longer. e is what Write returned for the key.
+// growBitmap returns the bitmap at c.Keys[0], prepared for writing bits first to last and extended as necessary. e is
+// the key's entry as returned by Write. grown reports whether the string was created or extended.
 func growBitmap(c *Ctx, e entry.Entry, first, last int64) (b []byte, grown bool) {
 	n := int(last>>3) + 1
 	grown = e.IsNil() || n > keyspace.StringLen(e)

@@ -19,19 +19,20 @@ const (
 	bitOr
 	bitXor
 	bitNot
-	bitDiff  // in the first, in no other
-	bitDiff1 // in another, not in the first
-	bitAndOr // in the first and in another
-	bitOne   // in exactly one
+	bitDiff  // set in the first source and in no other source
+	bitDiff1 // set in another source but not in the first
+	bitAndOr // set in the first source and in at least one other source
+	bitOne   // set in exactly one source
 )
 
-// bitOps are the operations by name.
+// bitOps holds the names of the operations.
 var bitOps = [...]string{
 	bitAnd: "and", bitOr: "or", bitXor: "xor", bitNot: "not",
 	bitDiff: "diff", bitDiff1: "diff1", bitAndOr: "andor", bitOne: "one",
 }
 
-// bitOpArg is argument 1, the operation. If it is wrong, the error is the reply.
+// bitOpArg parses argument 1 as the operation and checks the number of source keys. On failure it replies with an
+// error.
 func bitOpArg(c *Ctx) (op bitOp, ok bool) {
 	i := slices.IndexFunc(bitOps[:], func(name string) bool { return c.Is(1, name) })
 	op = bitOp(i)
@@ -49,8 +50,8 @@ func bitOpArg(c *Ctx) (op bitOp, ok bool) {
 	return op, true
 }
 
-// bitop computes into the destination's own block. A destination that has expired goes as such, as for any other
-// command; where the result is empty, Redis takes it for a key that BITOP deletes.
+// bitop implements BITOP and computes the result directly in the destination's block. An expired destination is always
+// removed as an expired key, whereas Redis treats it as deleted by BITOP if the result is empty.
 func bitop(c *Ctx) {
 	op, ok := bitOpArg(c)
 	if !ok {
@@ -72,8 +73,8 @@ func bitop(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// bitDestination makes c.Keys[0] a string of n bytes without expiry, to be filled. One of the same length is used
-// again: repeating a BITOP does not cost fresh pages.
+// bitDestination makes c.Keys[0] a string of n bytes without an expiry and returns the bytes for the caller to fill. It
+// reuses an existing string of the same length, so repeating a BITOP touches no new pages.
 func bitDestination(c *Ctx, n int) []byte {
 	k := c.Keys[0]
 	e := c.DB.Write(c.W, k)
@@ -84,9 +85,9 @@ func bitDestination(c *Ctx, n int) []byte {
 	return c.DB.SetZeros(c.W, k, n)
 }
 
-// bitSources appends the values of BITOP's source keys to dst, missing ones as empty, and returns them and the length
-// of the longest. If a key holds another type, the error is the reply. Values that are in the destination's way are
-// copies.
+// bitSources appends the values of BITOP's source keys to dst, treating missing keys as empty, and also returns the
+// greatest length. Values that could be overwritten while the result is computed are copied. If a key has the wrong
+// type, it replies with an error.
 func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 	for i := 1; i < len(c.Keys); i++ {
 		e, ok := c.Read(i, entry.String)
@@ -108,18 +109,18 @@ func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 
 func sameKey(a, b keyspace.Key) bool { return a.Hash == b.Hash && bytes.Equal(a.Name, b.Name) }
 
-// combineBlock is how much of the result is computed at a time, so that it stays in the first cache while the sources
-// pass by.
+// combineBlock is the number of result bytes computed at a time, so that they stay in the L1 cache while the sources
+// are streamed.
 const combineBlock = 16 << 10
 
-// combine fills out, which is as long as the longest source, with the sources combined; shorter ones go on with zeros.
-// It may change their order.
+// combine applies op to the sources and writes the result to out, which is as long as the longest source. Shorter
+// sources are padded with zeros. combine may reorder sources.
 func combine(op bitOp, out []byte, sources [][]byte) {
 	switch op {
 	case bitOne:
 		combineOne(out, sources)
 		return
-	case bitDiff1, bitAndOr: // the others are put together before the first one comes
+	case bitDiff1, bitAndOr: // OR the other sources together, then apply the first source
 		first := sources[0]
 		copy(sources, sources[1:])
 		sources[len(sources)-1] = first
@@ -152,7 +153,7 @@ func combine(op bitOp, out []byte, sources [][]byte) {
 	}
 }
 
-// combineOne is combine for the operation ONE, which has to remember the bits that it has seen more than once.
+// combineOne implements combine for ONE, which must track the bits that are set in more than one source.
 func combineOne(out []byte, sources [][]byte) {
 	var seen [1024]byte
 	for at := 0; at < len(out); at += len(seen) {
@@ -178,10 +179,10 @@ func combineOne(out []byte, sources [][]byte) {
 	}
 }
 
-// bytesFrom is what b has from index at on.
+// bytesFrom returns b[at:], or an empty slice if at is past the end.
 func bytesFrom(b []byte, at int) []byte { return b[min(at, len(b)):] }
 
-// andBytes puts dst & src into dst, as far as src reaches.
+// andBytes computes dst &= src over the length of src.
 func andBytes(dst, src []byte) {
 	for ; len(src) >= 64 && len(dst) >= 64; dst, src = dst[64:], src[64:] {
 		storeWord(dst, loadWord(dst)&loadWord(src))
@@ -198,7 +199,7 @@ func andBytes(dst, src []byte) {
 	}
 }
 
-// orBytes puts dst | src into dst, as far as src reaches.
+// orBytes computes dst |= src over the length of src.
 func orBytes(dst, src []byte) {
 	for ; len(src) >= 64 && len(dst) >= 64; dst, src = dst[64:], src[64:] {
 		storeWord(dst, loadWord(dst)|loadWord(src))
@@ -215,7 +216,7 @@ func orBytes(dst, src []byte) {
 	}
 }
 
-// andNotBytes clears in dst the bits that src has.
+// andNotBytes computes dst &^= src over the length of src.
 func andNotBytes(dst, src []byte) {
 	for ; len(src) >= 32 && len(dst) >= 32; dst, src = dst[32:], src[32:] {
 		storeWord(dst, loadWord(dst)&^loadWord(src))

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// bitUnit reads argument i, the unit of a range: BIT or BYTE. If it is neither, the error is the reply.
+// bitUnit parses argument i as the unit of a range, BIT or BYTE. On failure it replies with an error.
 func bitUnit(c *Ctx, i int) (bit, ok bool) {
 	switch {
 	case c.Is(i, "bit"):
@@ -22,25 +22,26 @@ func bitUnit(c *Ctx, i int) (bit, ok bool) {
 	}
 }
 
-// bitRange is the range of bits that indexes of bits or bytes select in a bitmap of n bytes; empty if from > to.
+// bitRange converts start and end, which are bit or byte indexes, to an inclusive bit range in a bitmap of n bytes. The
+// range is empty if from > to.
 func bitRange(start, end int64, inBits bool, n int) (from, to int64) {
 	if inBits {
 		return clampRange(start, end, int64(n)*8)
 	}
 	start, end = clampRange(start, end, int64(n))
 	if start > end {
-		return 1, 0 // start may be too large to be counted in bits
+		return 1, 0 // start*8 could overflow
 	}
 	return start * 8, end*8 + 7
 }
 
-// bitcount looks the key up first: if it is missing, whatever else was asked for is 0.
+// bitcount implements BITCOUNT key [start end [BYTE | BIT]].
 func bitcount(c *Ctx) {
 	start, end, inBits, ok := int64(0), int64(-1), false, true
 	n := len(c.Args)
 	switch {
 	case n == 2:
-	case n == 3 && c.likeValkey(): // up to the end
+	case n == 3 && c.likeValkey(): // Valkey allows omitting end
 		if start, ok = c.IntArg(2); !ok {
 			return
 		}
@@ -72,7 +73,7 @@ func bitcount(c *Ctx) {
 	}
 }
 
-// onesBetween is the number of ones in a range of a bitmap.
+// onesBetween returns the number of set bits in a range of the bitmap b.
 func onesBetween(b []byte, start, end int64, inBits bool) int64 {
 	from, to := bitRange(start, end, inBits, len(b))
 	if from > to {
@@ -84,7 +85,8 @@ func onesBetween(b []byte, start, end int64, inBits bool) int64 {
 	return n - int64(bits.OnesCount8(last&(1<<(7-to&7)-1)))
 }
 
-// bitpos answers for a missing key before it looks at the range.
+// bitpos implements BITPOS key bit [start [end [BYTE | BIT]]]. The reply for a missing key does not depend on the
+// range.
 func bitpos(c *Ctx) {
 	bit, ok := c.IntArg(2)
 	if !ok {
@@ -112,14 +114,14 @@ func bitpos(c *Ctx) {
 	if from <= to {
 		pos = findBit(b, from, to, bit == 1)
 		if pos < 0 && bit == 0 && len(c.Args) < 5 {
-			// Without an end the bitmap goes on with zeros.
+			// Without an explicit end, the bitmap is treated as padded with zeros.
 			pos = to + 1
 		}
 	}
 	c.Int(pos)
 }
 
-// bitposArgs are the arguments of BITPOS that say where to search. If they are wrong, the error is the reply.
+// bitposArgs parses the range arguments of BITPOS. On failure it replies with an error.
 func bitposArgs(c *Ctx) (start, end int64, inBits, ok bool) {
 	end = -1
 	if len(c.Args) > 6 {
@@ -144,9 +146,9 @@ func bitposArgs(c *Ctx) (start, end int64, inBits, ok bool) {
 	return start, end, inBits, true
 }
 
-// bitrangeintarray is BITRANGEINTARRAY key start end [BYTE | BIT] [LIMIT count] [ZEROS]: the numbers of the ones, or of
-// the zeros, in a range. With a range of bytes, LIMIT still lets the last byte be complete, so that the next call can
-// go on with the byte behind it.
+// bitrangeintarray implements BITRANGEINTARRAY key start end [BYTE | BIT] [LIMIT count] [ZEROS]. It replies with the
+// offsets of the set bits in the range, or of the clear bits with ZEROS. For a byte range, it finishes the current byte
+// after reaching LIMIT, so that the next call can start at the following byte.
 func bitrangeintarray(c *Ctx) {
 	start, ok := c.IntArg(2)
 	if !ok {
@@ -202,9 +204,10 @@ func bitrangeintarray(c *Ctx) {
 	c.SetArray(mark, int(n))
 }
 
-// findBit is the number of the first one, or zero if !one, among bits from..to of a bitmap, -1 if there is none.
+// findBit returns the offset of the first set bit (or clear bit, if one is false) among bits from..to of b, or -1 if
+// there is no such bit.
 func findBit(b []byte, from, to int64, one bool) int64 {
-	flip := uint64(0) // what makes a word that has nothing of interest 0
+	flip := uint64(0) // XOR mask that turns a word without the wanted bit into 0
 	if !one {
 		flip = ^flip
 	}
@@ -234,7 +237,7 @@ func findBit(b []byte, from, to int64, one bool) int64 {
 	return -1
 }
 
-// upTo is pos, or -1 if it is beyond to.
+// upTo returns pos if it is at most to, and otherwise -1.
 func upTo(pos int, to int64) int64 {
 	if int64(pos) > to {
 		return -1

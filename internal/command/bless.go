@@ -5,7 +5,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// BLESS says of a key what memory pressure may not do to it. There is one such protection: NO-EVICT.
+// BLESS protects a key from the effects of memory pressure. The only protection is NO-EVICT.
 
 func blessSet(c *Ctx) { bless(c, true, "bless") }
 
@@ -40,7 +40,7 @@ func blessGet(c *Ctx) {
 	}
 }
 
-// blessScan is BLESS SCAN cursor NO-EVICT [COUNT count].
+// blessScan implements BLESS SCAN cursor NO-EVICT [COUNT count].
 func blessScan(c *Ctx) {
 	cursor, ok := c.scanCursor(2)
 	if !ok {

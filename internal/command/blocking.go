@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// Commands that wait for a key if there is nothing for them. Each first tries all its keys; if that gave no reply, it
-// asks for a wait and says how it is served when one of them is ready.
+// blockingHandlers holds the blocking list and sorted set commands. Each handler first tries all of its keys. If none
+// has data, the handler suspends the command and provides a function that serves the client once a key is ready.
 var blockingHandlers = Handlers{
 	"blmove":     blmove,
 	"blmovem":    blmovem,
@@ -23,7 +23,8 @@ var blockingHandlers = Handlers{
 	"bzpopmin":   bzpopmin,
 }
 
-// timeoutArg is argument i, seconds, as the end of a wait. If it is none, the error is the reply and ok is false.
+// timeoutArg parses argument i as a timeout in seconds and returns the deadline; see deadline. On failure it replies
+// with an error.
 func (c *Ctx) timeoutArg(i int) (until int64, ok bool) {
 	seconds, ok := num.ParseLongDouble(c.Args[i])
 	if !ok {
@@ -40,7 +41,8 @@ func (c *Ctx) timeoutArg(i int) (until int64, ok bool) {
 
 const errTimeoutRange = "ERR timeout is out of range"
 
-// timeout is when a wait of ms milliseconds ends, 0 if it has no end.
+// deadline converts a timeout in ms to a Unix time in ms, or to 0 if the timeout is 0 (unlimited). It replies with an
+// error if the timeout is out of range.
 func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
 	switch {
 	case ms < 0:
@@ -55,8 +57,8 @@ func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
 	return c.Now() + ms, true
 }
 
-// wait asks for a wait for the first n of c.Keys. Where none is possible the reply is that of a command whose time is
-// up.
+// blockOnKeys blocks the client on the first n of c.Keys. If the client cannot block, the command times out
+// immediately.
 func (c *Ctx) wait(n int, t entry.Type, until int64, serve Handler) {
 	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: until, Serve: serve}) {
 		c.NullArray()
@@ -69,7 +71,7 @@ func brpop(c *Ctx) { blockingPop(c, types.Tail, brpopServe) }
 func blpopServe(c *Ctx) { popFirst(c, types.Head) }
 func brpopServe(c *Ctx) { popFirst(c, types.Tail) }
 
-// blockingPop is BLPOP key [key ...] timeout and BRPOP.
+// blockingPop implements BLPOP and BRPOP key [key ...] timeout.
 func blockingPop(c *Ctx, end types.ListEnd, serve Handler) {
 	until, ok := c.timeoutArg(len(c.Args) - 1)
 	if ok && !popFirst(c, end) {
@@ -77,8 +79,8 @@ func blockingPop(c *Ctx, end types.ListEnd, serve Handler) {
 	}
 }
 
-// popFirst takes an element from the first of c.Keys that is a list, and replies it with the list's name. It says
-// whether it has replied; it has not if there is no list.
+// popFirst pops an element from the first existing list in c.Keys and replies with the key and the element. It reports
+// whether it has replied, which is false if none of the keys exists.
 func popFirst(c *Ctx, end types.ListEnd) (replied bool) {
 	for i, k := range c.Keys {
 		l, ok := c.listToChange(i)
@@ -102,7 +104,7 @@ func popFirst(c *Ctx, end types.ListEnd) (replied bool) {
 	return false
 }
 
-// blmpop is BLMPOP timeout numkeys key [key ...] LEFT|RIGHT [COUNT count].
+// blmpop implements BLMPOP timeout numkeys key [key ...] LEFT|RIGHT [COUNT count].
 func blmpop(c *Ctx) {
 	end, count, ok := lmpopOptions(c, 2)
 	if !ok {
@@ -120,7 +122,7 @@ func blmpopServe(c *Ctx) {
 	}
 }
 
-// blmove is BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout.
+// blmove implements BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout.
 func blmove(c *Ctx) {
 	if _, ok := c.endArg(3); !ok {
 		return
@@ -138,7 +140,7 @@ func blmoveServe(c *Ctx) {
 	}
 }
 
-// brpoplpush is BRPOPLPUSH source destination timeout.
+// brpoplpush implements BRPOPLPUSH source destination timeout.
 func brpoplpush(c *Ctx) { blockingMove(c, 3, brpoplpushServe) }
 
 func brpoplpushServe(c *Ctx) {
@@ -150,7 +152,7 @@ func brpoplpushServe(c *Ctx) {
 
 var lmoveWord, rpoplpushWord = []byte("LMOVE"), []byte("RPOPLPUSH")
 
-// blockingMove moves an element as serve does, or waits for one. Argument i is the timeout.
+// blockingMove calls serve if the source list exists, and otherwise blocks. Argument i is the timeout.
 func blockingMove(c *Ctx, i int, serve Handler) {
 	until, ok := c.timeoutArg(i)
 	if !ok {
@@ -174,7 +176,7 @@ func bzpopmax(c *Ctx) { blockingZPop(c, true, bzpopmaxServe) }
 func bzpopminServe(c *Ctx) { zpopFirst(c, false) }
 func bzpopmaxServe(c *Ctx) { zpopFirst(c, true) }
 
-// blockingZPop is BZPOPMIN key [key ...] timeout and BZPOPMAX.
+// blockingZPop implements BZPOPMIN and BZPOPMAX key [key ...] timeout.
 func blockingZPop(c *Ctx, highest bool, serve Handler) {
 	until, ok := c.timeoutArg(len(c.Args) - 1)
 	if ok && !zpopFirst(c, highest) {
@@ -182,8 +184,8 @@ func blockingZPop(c *Ctx, highest bool, serve Handler) {
 	}
 }
 
-// zpopFirst takes a member from the first of c.Keys that is a sorted set, and replies it with the set's name and the
-// score. It says whether it has replied; it has not if there is no sorted set.
+// zpopFirst pops a member from the first existing sorted set in c.Keys and replies with the key, the member and the
+// score. It reports whether it has replied, which is false if none of the keys exists.
 func zpopFirst(c *Ctx, highest bool) (replied bool) {
 	for i, k := range c.Keys {
 		z, ok := c.zsetToChange(i)
@@ -204,7 +206,7 @@ func zpopFirst(c *Ctx, highest bool) (replied bool) {
 	return false
 }
 
-// bzmpop is BZMPOP timeout numkeys key [key ...] MIN|MAX [COUNT count].
+// bzmpop implements BZMPOP timeout numkeys key [key ...] MIN|MAX [COUNT count].
 func bzmpop(c *Ctx) {
 	highest, count, ok := zmpopOptions(c, 2)
 	if !ok {

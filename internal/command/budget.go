@@ -1,15 +1,15 @@
 package command
 
-// budgeted returns handlers that run within the budget of a command; see package budget. A handler that finds c.budget
-// exceeded just returns: whatever it has replied so far is replaced by the budget's error. One that writes must find
-// that out before its first change.
+// budgeted wraps handlers so that they run within the per-command resource limits of package budget. If c.budget is
+// exceeded, a handler simply returns, and the wrapper replaces its partial reply with the budget's error. A write
+// command must detect an exceeded budget before it modifies anything.
 func budgeted(handlers Handlers) Handlers {
 	wrapped := make(Handlers, len(handlers))
 	for name, h := range handlers {
 		wrapped[name] = func(c *Ctx) {
 			errors, lends := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
-			c.ZeroCopy = false // a reply that refers to pinned values could not be taken back under the key's lock
+			c.ZeroCopy = false // a zero-copy reply could not be discarded under the key's lock
 			c.beginBudget()
 			h(c)
 			if err := c.budget.Err(); err != nil {
@@ -23,7 +23,7 @@ func budgeted(handlers Handlers) Handlers {
 	return wrapped
 }
 
-// beginBudget gives the command a full budget, or none if it must not be refused.
+// beginBudget gives the command a fresh budget. Commands that must not be rejected get no budget.
 func (c *Ctx) beginBudget() {
 	c.budget, c.inputs = nil, nil
 	if !c.MustObey {
@@ -32,12 +32,12 @@ func (c *Ctx) beginBudget() {
 	}
 }
 
-// smallInput is the size up to which a value may raise the budget each time it is named: that is little, compared with
-// what the name costs the client.
+// smallInput is the value size in bytes up to which a repeated key raises the budget every time. The gain is small
+// compared with the cost of sending the key name.
 const smallInput = 1 << 10
 
-// allowInput raises the budget in proportion to the value of a key, once however often the command names the key. size
-// is the number of its bytes.
+// allowInput raises the budget in proportion to size, the size of a key's value in bytes. A large value counts only
+// once, however often the command names the key.
 func (c *Ctx) allowInput(key []byte, size int) {
 	if len(c.Keys) > 1 && size > smallInput {
 		if c.inputs[string(key)] {
@@ -51,5 +51,5 @@ func (c *Ctx) allowInput(key []byte, size int) {
 	c.budget.AllowInput(size)
 }
 
-// replyFits reports whether the budget still holds with the reply as it is now.
+// replyFits reports whether the reply written so far is within the budget.
 func (c *Ctx) replyFits() bool { return c.budget.Reply(len(c.Buf) - c.replyFrom) }

@@ -10,16 +10,16 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// ClusterScan is CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot], on a node of a cluster. It
-// walks over the slots in their order, from node to node. last returns the last of the slots that come directly behind
-// a slot and belong to the same node.
+// ClusterScan implements CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]. It scans the hash
+// slots in order, across all nodes. last returns the end of the run of consecutive slots that starts at slot and
+// belongs to one node.
 //
-// The first cursor and the one at the end are 0, all others
+// The initial and final cursors are "0". All other cursors have the form
 //
-//	mark of the node - {tag of the slot} - place in the slot << 14 | slot
+//	node fingerprint - {hash tag of the slot} - position in the slot << 14 | slot
 //
-// which by the tag is a key of the slot: so clients find the node to ask. Another node than the one that made the
-// cursor begins again with the slot, because a place means nothing there.
+// The hash tag makes the cursor hash to its slot, so clients route the next call to the right node. A position is
+// meaningful only on the node that produced it; any other node restarts the slot.
 func ClusterScan(c *Ctx, last func(slot int) int) {
 	o, ok := c.scanOptions(2, true)
 	if !ok {
@@ -29,7 +29,7 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 		c.Error(fmt.Sprintf("ERR unknown type name '%s'", o.typeName))
 		return
 	}
-	matched := -1 // the only slot whose keys can match
+	matched := -1 // the only slot that the pattern can match, or -1
 	if o.filter {
 		matched = patternSlot(o.pattern)
 	}
@@ -68,7 +68,7 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 	c.Insert(keys.mark, head)
 }
 
-// skipToSlot replies no keys and the cursor with which a slot begins, or that the walk is over.
+// skipToSlot replies with no keys and with the cursor for the start of slot, or with the final cursor if done is true.
 func (c *Ctx) skipToSlot(slot int, over bool) {
 	c.Array(2)
 	if over {
@@ -79,7 +79,7 @@ func (c *Ctx) skipToSlot(slot int, over bool) {
 	c.Array(0)
 }
 
-// slotCursor reads a cursor of CLUSTERSCAN other than 0.
+// parseSlotCursor parses a CLUSTERSCAN cursor other than "0".
 func (c *Ctx) slotCursor(text []byte) (slot int, place uint64, ok bool) {
 	mark, rest, _ := bytes.Cut(text, []byte("-"))
 	tag, number, ok := bytes.Cut(rest, []byte("-"))
@@ -94,7 +94,8 @@ func (c *Ctx) slotCursor(text []byte) (slot int, place uint64, ok bool) {
 	return crc.Slot(tag), place, ok
 }
 
-// scanMark is what this process marks its cursors with: six characters, none of which means anything in a cursor.
+// scanFingerprint returns the six characters that identify this process in its cursors. None of them is a cursor
+// delimiter.
 func (c *Ctx) scanMark() string {
 	var mark strings.Builder
 	for shift := 30; shift >= 0; shift -= 6 {

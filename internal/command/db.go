@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The commands in this file change whole databases. The gate is closed while they run.
+// The commands in this file modify whole databases. They run with the gate held exclusively.
 
 const (
 	errFirstDB       = "ERR invalid first DB index"
@@ -27,7 +27,8 @@ func flushdb(c *Ctx) {
 	flush(c, func(w *keyspace.Worker, lazy bool) { w.Dirty += w.Space().Flush(w, c.DB, lazy) })
 }
 
-// flush is logged even when nothing was there: a replica that has more than its master must lose it.
+// flush implements FLUSHDB and FLUSHALL. The command is propagated even if there were no keys, because a replica may
+// have keys that its master lacks.
 func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
 	lazy := c.Cfg.LazyfreeLazyUserFlush
 	switch {
@@ -42,7 +43,7 @@ func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
 	}
 	before := c.W.Dirty
 	empty(c.W, lazy)
-	if !lazy && c.MayBlock() { // as Redis counts it, whose client waits for what happens in the background
+	if !lazy && c.MayBlock() { // Redis runs a SYNC flush in the background and counts it as lazy freeing
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}
 	c.forcePropagation()
@@ -76,8 +77,8 @@ func swapdb(c *Ctx) {
 	c.OK()
 }
 
-// dbIndex is argument i as the index of a database, which need not exist. If it is no number for one, text is the
-// reply.
+// dbIndex parses argument i as a database index without checking that the database exists. On failure it replies with
+// the error text.
 func dbIndex(c *Ctx, i int, text string) (n int64, ok bool) {
 	n, ok = num.ParseInt(c.Args[i])
 	if !ok || n < math.MinInt32 || n > math.MaxInt32 {

@@ -1,17 +1,20 @@
-// Package command is the handlers: what each command does to the keyspace and what it replies.
+// Package command implements the handlers of the Redis commands that operate on keys.
 //
-// A handler is a function of one *Ctx, bound by name to its row of cmdtable in the Handlers of its family's file; a
-// test fails if a handler has no row. Families are files: string.go, hash.go, bitmap.go, generic.go ...
+// A handler is a function of one *Ctx. Each command family (string.go, hash.go, generic.go and so on) has a Handlers
+// map that binds its handlers by name to their rows in package cmdtable. A test fails if a handler has no row.
 //
-// When a handler runs, the argument count is right, the keys that its row declares are hashed in Ctx.Keys in the
-// order of the arguments, and their shards are locked (see cmdtable.LockClass). It validates all arguments before it
-// changes anything, replies exactly once, and reports what it changed:
+// When a handler runs, the arity has been checked, the keys that its row declares are in Ctx.Keys in argument order,
+// and their shards are locked (see cmdtable.LockClass). The handler validates all arguments before it modifies
+// anything, replies exactly once, and reports its modifications:
 //
-//	e, ok := c.Write(0, entry.Hash)        // entry of c.Keys[0], nil if missing; replied WRONGTYPE if !ok
-//	...change it...
-//	c.Changed(0, config.NotifyHash, "hset", n)   // n changes: dirty, watchers, keyspace event
-//	c.Int(n)                                 // the reply
+//	e, ok := c.Write(0, entry.Hash)            // entry of c.Keys[0], nil if missing; !ok after a WRONGTYPE reply
+//	...modify the value...
+//	c.Changed(0, config.NotifyHash, "hset", n) // dirty counter, WATCH and tracking, keyspace event
+//	c.Int(n)                                   // reply
 //
-// It cannot reach a socket, a file or the clock: time is c.Now(), chance is c.W.Rng. So the same handler runs for a
-// client, inside MULTI, in a script, for a master's stream and when an AOF is loaded.
+// By convention, a helper that returns ok == false has already replied with an error, so its caller just returns.
+//
+// Handlers have no access to sockets, files or the clock. They get the time from c.Now and random numbers from c.W.Rng.
+// The same handler can therefore run for a client, inside MULTI, in a script, for the replication stream and during AOF
+// loading.
 package command

@@ -18,11 +18,11 @@ var dumpHandlers = Handlers{
 	"restore-asking": restore,
 }
 
-// Payloads is what all loops share about payloads of RESTORE.
+// Payloads holds the server-wide settings and statistics for RESTORE payloads.
 type Payloads struct {
-	SkipChecksum bool            // DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the gate closed
-	Sanitized    atomic.Int64    // payloads that were checked as a whole, see sanitize-dump-payload
-	Damaged      func(err error) // is told why a payload was refused, under its key's lock; or nil
+	SkipChecksum bool            // DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the gate held exclusively
+	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
+	Damaged      func(err error) // optional; called under the key's lock when a payload is rejected
 }
 
 const (
@@ -34,7 +34,7 @@ const (
 	errInvalidFreq = "ERR Invalid FREQ value, must be >= 0 and <= 255"
 )
 
-// dump is DUMP key. The payload of a key does not tell its expiry.
+// dump implements DUMP key. The payload does not include the key's expiry.
 func dump(c *Ctx) {
 	e := c.DB.Read(c.W, c.Keys[0])
 	if e.IsNil() {
@@ -44,18 +44,18 @@ func dump(c *Ctx) {
 	c.Bulk(c.Payload(c.Keys[0], e))
 }
 
-// Payload is the value of k, whose entry is e, as DUMP replies it and RESTORE takes it.
+// Payload returns the value of key k, whose entry is e, in the format of DUMP and RESTORE.
 func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte {
 	return snapshot.Dump(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
 }
 
-// restoreOptions are what may follow the payload of RESTORE.
+// restoreOptions holds the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
-	idle, freq        int64 // -1: not given
+	idle, freq        int64 // -1 if not given
 }
 
-// restoreOptions parses them; on an error, that is the reply and ok is false.
+// parseRestoreOptions parses the options of RESTORE. On failure it replies with an error.
 func (c *Ctx) restoreOptions() (o restoreOptions, ok bool) {
 	o = restoreOptions{idle: -1, freq: -1}
 	for i := 4; i < len(c.Args); i++ {
@@ -89,7 +89,7 @@ func (c *Ctx) restoreOptions() (o restoreOptions, ok bool) {
 	return o, true
 }
 
-// restore is RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency].
+// restore implements RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency].
 func restore(c *Ctx) {
 	o, ok := c.restoreOptions()
 	if !ok {
@@ -120,12 +120,12 @@ func restore(c *Ctx) {
 		c.Error(errPayload)
 		return
 	}
-	longest := c.Cfg.ProtoMaxBulkLen // as for SETBIT
+	longest := c.Cfg.ProtoMaxBulkLen // the same limit as for SETBIT
 	if c.MustObey {
 		longest = 0
 	}
 	c.budget.AllowInput(len(value))
-	// Built beside the old value, so that a payload which is damaged leaves that as it is.
+	// Build the new value before deleting the old value, so that a corrupt payload leaves the key unchanged.
 	restored, err := snapshot.Restore(c.DB.Arena(k), c.Cfg, value, version, longest, c.budget)
 	if c.budget.Err() != nil {
 		return
@@ -144,7 +144,7 @@ func restore(c *Ctx) {
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
-	blessed := there && c.DB.Blessed(k) // the payload cannot tell, so the key stays what it was
+	blessed := there && c.DB.Blessed(k) // payloads have no BLESS flag, so the key keeps its flag
 	if there {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 	}
@@ -168,7 +168,8 @@ func restore(c *Ctx) {
 	c.rewriteRestore(until, o.absolute)
 }
 
-// restoredDead ends a RESTORE of a key that has expired already: what it has replaced is gone.
+// finishExpiredRestore completes a RESTORE whose expiry is in the past. If the command replaced a key, the effect is a
+// deletion.
 func (c *Ctx) restoredDead(replaced bool) {
 	c.OK()
 	if !replaced {
@@ -182,7 +183,7 @@ func (c *Ctx) restoredDead(replaced bool) {
 	c.Changed(0, config.NotifyGeneric, "del", 1)
 }
 
-// rewriteRestore puts the command into the log with an absolute time.
+// rewriteRestore propagates the command with an absolute expiry.
 func (c *Ctx) rewriteRestore(until int64, absolute bool) {
 	if until == 0 || absolute || !c.Propagating() {
 		return

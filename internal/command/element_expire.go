@@ -10,15 +10,16 @@ import (
 	"vermilion/internal/types"
 )
 
-// elementKind is what the commands on the expiry of hash fields call things, and what they leave in the log.
+// elementKind holds the keywords, event names and propagated commands that differ between hash field expiration and set
+// member expiration. Its methods implement the commands for both.
 type elementKind struct {
 	kind                     entry.Type
-	word                     string // before the number of elements
-	count                    string // that number, as error texts call it
-	nx, xx                   string // options: all elements must be new, or there
+	word                     string // keyword that precedes the element count
+	count                    string // name of an element in error messages
+	nx, xx                   string // options that require all elements to be new, or all to exist
 	class                    config.NotifyFlags
-	removed, expire, persist string // events
-	remove, expireAt         []byte // commands
+	removed, expire, persist string // keyspace event names
+	remove, expireAt         []byte // commands to propagate
 }
 
 var hashFields = &elementKind{
@@ -27,22 +28,22 @@ var hashFields = &elementKind{
 	remove: []byte("HDEL"), expireAt: []byte("HPEXPIREAT"),
 }
 
-// What HEXPIRE replies for each field, and HTTL and HPERSIST if there is no time.
+// Per-element replies of HEXPIRE, HTTL, HPERSIST and related commands.
 const (
 	elementMissing   = -2
 	elementNoExpiry  = -1
-	expiryRefused    = 0 // the condition is not met
+	expiryRefused    = 0 // the NX, XX, GT or LT condition is not met
 	expirySet        = 1
-	elementIsRemoved = 2 // the time is past
+	elementIsRemoved = 2 // the time is in the past, so the element was deleted
 )
 
-// elementExpiryMax is the latest time in Unix ms at which a client may have an element expire.
+// elementExpiryMax is the latest expiry that an element can have, in Unix ms.
 const elementExpiryMax = 1<<46 - 1
 
-// elementArgs are the names of elements in a command line.
+// elementArgs holds the element names of a command.
 type elementArgs struct {
 	names [][]byte
-	at    int // of the word before their number
+	at    int // argument index of the FIELDS or MEMBERS keyword
 }
 
 var setMembers = &elementKind{
@@ -61,14 +62,14 @@ func hexpiretime(c *Ctx)  { hashFields.replyExpiry(c, 0, 1000) }
 func hpexpiretime(c *Ctx) { hashFields.replyExpiry(c, 0, 1) }
 func hpersist(c *Ctx)     { hashFields.removeExpiry(c) }
 
-// elementExpiryArg is argument i, a time in units of so many ms counted from a Unix time, as a Unix time in ms. If it
-// is none that an element can have, the error is the reply.
+// elementExpiryArg parses argument i as n and returns the expiry from + n*unit, in Unix ms. If the expiry is invalid or
+// out of range, it replies with an error.
 func elementExpiryArg(c *Ctx, i int, from, unit int64) (ms int64, ok bool) {
 	n, ok := c.IntArg(i)
 	switch {
 	case !ok:
 		return 0, false
-	case n >= 0 && c.MustObey: // a Valkey may name any later time
+	case n >= 0 && c.MustObey: // a Valkey master may send a later time, so clamp instead of failing
 		return min(max(min(n, elementExpiryMax/unit)*unit+from, 1), elementExpiryMax), true
 	case n < 0 && c.Cfg.Compatibility != config.ValkeyCompatible:
 		c.Error("ERR invalid expire time, must be >= 0")
@@ -79,8 +80,8 @@ func elementExpiryArg(c *Ctx, i int, from, unit int64) (ms int64, ok bool) {
 	return max(n*unit+from, 1), true
 }
 
-// numberedArgs is the elements, each of so many arguments, whose number is argument i. If the number is none, bad is
-// the reply, and if there are fewer another error.
+// countedArgs parses argument i as an element count and returns the following arguments, each per element. It replies
+// with the error bad if the count is invalid, and with an arity error if there are too few arguments.
 func (c *Ctx) numberedArgs(i, each int, bad string) (args [][]byte, ok bool) {
 	n, ok := c.IntArgOr(i, bad)
 	switch {
@@ -100,7 +101,7 @@ func (c *Ctx) unknownArgument(i int) {
 	c.Error("ERR unknown argument: " + ErrorArg(c.Args[i], len(c.Args[i])))
 }
 
-// expireArgs reads what follows the time of HEXPIRE. If it is wrong the error is the reply.
+// expireArgs parses the arguments of HEXPIRE that follow the time. On failure it replies with an error.
 func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok bool) {
 	conditions := 0
 	for i := 3; i < len(c.Args); i++ {
@@ -147,7 +148,7 @@ func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok
 	return only, el, false
 }
 
-// isWord says whether arg is a word in capitals, in any case.
+// isWord reports whether arg equals the upper-case word, ignoring case.
 func isWord(arg []byte, word string) bool {
 	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
 }
@@ -156,8 +157,8 @@ func (k *elementKind) badCount() string {
 	return "ERR Parameter `num" + string(k.word[0]) + strings.ToLower(k.word[1:]) + "` should be greater than 0"
 }
 
-// open is the entry of c.Keys[0], which access looks up, when parse has read the arguments. Redis looks at the key
-// first and Valkey at the arguments, which matters if both are wrong.
+// lookupAndParse calls access to look up c.Keys[0] and parse to parse the arguments. Redis looks up the key first and
+// Valkey parses first, which determines the error if both fail.
 func (k *elementKind) open(
 	c *Ctx, access func(int, entry.Type) (entry.Entry, bool), parse func() bool,
 ) (e entry.Entry, ok bool) {
@@ -171,14 +172,14 @@ func (k *elementKind) open(
 	return e, valkey || parse()
 }
 
-// setExpiry is HEXPIRE and its kin: argument 2 is a time in units of so many milliseconds, counted from a Unix time.
-// The log gets HPEXPIREAT with the elements that have got the expiry, or HDEL for each if that is past.
+// setExpiry implements HEXPIRE and its variants. The expiry is from + unit times argument 2, in Unix ms. The command is
+// propagated as HPEXPIREAT with the affected elements, or as one HDEL per element if the time is in the past.
 func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 	var ms int64
 	var only expireOptions
 	var el elementArgs
 	e, ok := k.open(c, c.Write, func() (ok bool) {
-		if k.valkey(c) { // the time comes last
+		if k.valkey(c) { // Valkey validates the time last
 			if only, el, ok = k.valkeyExpireArgs(c); ok {
 				ms, ok = elementExpiryArg(c, 2, from, unit)
 			}
@@ -210,19 +211,19 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 	c.Rewrite(append(argv, c.Args[el.at+2+len(el.names):]...)...)
 }
 
-// elementChange is a command that changes expiries of some elements of c.Keys[0].
+// elementChange accumulates the expiry changes that one command makes to the elements of c.Keys[0].
 type elementChange struct {
 	*elementKind
 	c *Ctx
 	e entry.Entry
 
-	timed     [][]byte // names of elements that have got another expiry
-	persisted [][]byte // names of elements that have no expiry any more
-	gone      [][]byte // names of elements that were removed, because their new expiry is past
+	timed     [][]byte // elements that got a new expiry
+	persisted [][]byte // elements whose expiry was removed
+	gone      [][]byte // elements that were deleted because their new expiry is in the past
 }
 
-// change begins to change expiries in the value of c.Keys[0], whose entry is e. In Redis the encoding becomes one for
-// elements that expire even if none gets an expiry.
+// beginChange starts modifying expiries in c.Keys[0], whose entry is e. As in Redis, the value switches to an expiring
+// encoding even if no element gets an expiry.
 func (k *elementKind) change(c *Ctx, e entry.Entry) elementChange {
 	if !k.valkey(c) {
 		types.AllowExpiry(c.DB.Arena(c.Keys[0]), e)
@@ -230,13 +231,13 @@ func (k *elementKind) change(c *Ctx, e entry.Entry) elementChange {
 	return elementChange{elementKind: k, c: c, e: e}
 }
 
-// expiry is when an element expires, 0 for never; ok is false if there is none of that name.
+// expiry returns an element's expiry, or 0 if the element does not expire. ok is false if the element does not exist.
 func (w *elementChange) expiry(name []byte) (ms int64, ok bool) {
 	return types.ElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, w.c.W.ElementExpiryTime())
 }
 
-// setExpiry has an element expire at a Unix time in ms, if the old expiry is as only says. It returns what HEXPIRE
-// replies.
+// setExpiry sets an element's expiry to ms, a Unix time in ms, if the conditions in only are met. It returns the
+// HEXPIRE reply for the element.
 func (w *elementChange) setExpiry(name []byte, ms int64, only expireOptions) (reply int64) {
 	old, ok := w.expiry(name)
 	switch {
@@ -256,7 +257,7 @@ func (w *elementChange) setExpiry(name []byte, ms int64, only expireOptions) (re
 	return expirySet
 }
 
-// remove removes an element whose new expiry is past.
+// remove deletes an element whose new expiry is in the past.
 func (w *elementChange) remove(name []byte) {
 	types.RemoveElement(w.c.DB.Arena(w.c.Keys[0]), w.e, name)
 	w.c.W.Stats.ExpiredElements++
@@ -264,7 +265,7 @@ func (w *elementChange) remove(name []byte) {
 	w.gone = append(w.gone, name)
 }
 
-// removeExpiry takes an element's expiry away and returns what HPERSIST replies.
+// removeExpiry makes an element persistent and returns the HPERSIST reply for the element.
 func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 	switch old, ok := w.expiry(name); {
 	case !ok:
@@ -277,7 +278,7 @@ func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 	return 1
 }
 
-// finish reports what was changed. A key that has no elements any more is deleted.
+// finish reports the accumulated changes. It deletes the key if no elements remain.
 func (w *elementChange) finish() {
 	c, k, n := w.c, w.c.Keys[0], len(w.gone)+len(w.timed)+len(w.persisted)
 	if n == 0 {
@@ -287,7 +288,8 @@ func (w *elementChange) finish() {
 	empty := types.NumItems(c.DB.Arena(k), w.e) == 0
 	if empty {
 		c.DB.Delete(c.W, k, false)
-	} else if n > len(w.persisted) || w.valkey(c) { // Redis still counts the key among those with such elements
+	} else if n > len(w.persisted) || w.valkey(c) {
+		// after HPERSIST alone, Redis leaves the key's registration unchanged
 		c.DB.ScheduleElementExpiry(c.W, k)
 	}
 	c.DB.Modified(c.W, k)
@@ -308,7 +310,7 @@ func (w *elementChange) finish() {
 	}
 }
 
-// plainArgs is the elements of a command that has nothing else but the key. If they are wrong the error is the reply.
+// parseElementList parses the element list of a command that has no options. On failure it replies with an error.
 func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
 	if k.valkey(c) {
 		if !c.Is(2, "fields") {
@@ -340,15 +342,15 @@ func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
 	return c.Args[4:], true
 }
 
-// replyExpiry is HTTL and its kin: it replies the expiry of each element, counted from a Unix time, in units of so many
-// milliseconds that have begun.
+// replyExpiry implements HTTL and its variants. For each element it replies with (expiry - from) / unit, where all
+// three are in ms.
 func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	var names [][]byte
 	e, ok := k.open(c, c.Read, func() (ok bool) { names, ok = k.plainArgs(c); return ok })
 	if !ok {
 		return
 	}
-	begun := unit - 1 // of a unit, which counts as a whole one
+	begun := unit - 1 // Redis rounds up, and Valkey rounds to nearest
 	if k.valkey(c) {
 		begun = unit / 2
 	}
@@ -368,8 +370,8 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	}
 }
 
-// removeExpiry is HPERSIST. Elements that have expired are removed first, and the log is told so: where it is read they
-// may still be there, and would stay for ever.
+// removeExpiry implements HPERSIST. It first deletes the named elements that have expired and propagates the deletions.
+// Otherwise a replica that still has those elements would make them persistent.
 func (k *elementKind) removeExpiry(c *Ctx) {
 	var names [][]byte
 	e, ok := k.open(c, c.Write, func() (ok bool) { names, ok = k.plainArgs(c); return ok })

@@ -1,18 +1,18 @@
 package command
 
-// elementOptions are the options of HGETEX, HSETEX and SADDEX.
+// elementOptions holds the options of HGETEX, HSETEX and SADDEX.
 type elementOptions struct {
-	nx, xx           bool // the key must be new, or there
-	allNew, allThere bool // all elements must be so
+	nx, xx           bool // the key must not exist, or must exist
+	allNew, allThere bool // no element may exist, or all elements must exist
 	ttl              ttlOption
-	time             int   // index of the argument with the time, if ttl is timed
-	ms               int64 // that time, in Unix ms
+	time             int   // argument index of the time, if ttl has one
+	ms               int64 // the expiry in Unix ms
 	elements         [][]byte
-	each             int // arguments of an element: 2 for a field with its value
+	each             int // arguments per element; 2 for field-value pairs
 }
 
-// options reads them; barred is the one option that the command does not have, PERSIST for commands that set elements.
-// If they are wrong, the error is the reply.
+// parseOptions parses the options and elements. forbidden is the TTL option that the command lacks, which is PERSIST
+// for commands that set elements. On failure it replies with an error.
 func (k *elementKind) options(c *Ctx, each int, barred ttlOption) (o elementOptions, ok bool) {
 	sets := barred == ttlPersist
 	if k.valkey(c) {
@@ -74,7 +74,7 @@ func (k *elementKind) options(c *Ctx, each int, barred ttlOption) (o elementOpti
 	return o, true
 }
 
-// readExpiry reads the argument with the time.
+// readExpiry parses the time argument into o.ms. On failure it replies with an error.
 func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 	from, unit := int64(0), int64(1)
 	if o.ttl == ttlEX || o.ttl == ttlPX {
@@ -87,7 +87,7 @@ func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 	return ok
 }
 
-// logUntil has the log get the command with its time as a Unix time, if that is not how it was given.
+// propagateAbsolute propagates the command with its expiry rewritten as PXAT.
 func (o *elementOptions) logUntil(c *Ctx) {
 	if c.Propagating() && o.ttl != ttlPXAT {
 		argv := append([][]byte(nil), c.Args...)

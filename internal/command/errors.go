@@ -1,6 +1,6 @@
 package command
 
-// Errors that many commands reply, with their code words.
+// Error replies that several commands share, including their error codes.
 const (
 	ErrWrongType      = "WRONGTYPE Operation against a key holding the wrong kind of value"
 	ErrSyntax         = "ERR syntax error"

@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// ExecConditions says whether all conditions of EXEC [IFEQ key value | IFNE key value | NX key | XX key ...] hold.
-// Their keys are c.Keys from index first to before end. wrong is why that can't be said, or "".
+// ExecConditions reports whether all conditions of EXEC [IFEQ key value | IFNE key value | NX key | XX key ...] hold.
+// The keys of the conditions are c.Keys[first:end]. If the conditions cannot be evaluated, errText holds the reason.
 func (c *Ctx) ExecConditions(first, end int) (hold bool, wrong string) {
 	if first == end && len(c.Args) > 1 {
 		return false, "invalid check condition syntax"

@@ -17,8 +17,8 @@ func pexpire(c *Ctx)   { setExpiry(c, c.Now(), 1) }
 func expireat(c *Ctx)  { setExpiry(c, 0, 1000) }
 func pexpireat(c *Ctx) { setExpiry(c, 0, 1) }
 
-// setExpiry is EXPIRE and its kin: argument 2 is a time in units of so many milliseconds, counted from a Unix time. The
-// log gets PEXPIREAT with the options as they were given, which hold when it is run as they held here.
+// setExpiry implements EXPIRE and its variants. The expiry is from + unit times argument 2, in Unix ms. The command is
+// propagated as PEXPIREAT with the original options, which evaluate in the same way on replay.
 func setExpiry(c *Ctx, from, unit int64) {
 	only, ok := parseExpireOptions(c, len(c.Args))
 	if !ok {
@@ -54,13 +54,13 @@ func setExpiry(c *Ctx, from, unit int64) {
 	}
 }
 
-// past says that a key with that expiry would be removed at once.
+// isPast reports whether a key with the expiry ms would be deleted immediately.
 func (c *Ctx) past(ms int64) bool {
 	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
 
-// deletePast deletes the key at c.Keys[0], which was given an expiry that is past. To Redis that is a deletion, to
-// Valkey the key has expired.
+// deletePast deletes c.Keys[0] after it was given an expiry in the past. Redis reports this as a deletion, and Valkey
+// reports it as an expiration.
 func deletePast(c *Ctx, lazy bool) {
 	if c.Cfg.Compatibility == config.RedisCompatible {
 		deleteString(c, lazy)
@@ -69,16 +69,15 @@ func deletePast(c *Ctx, lazy bool) {
 	}
 }
 
-// expireOptions are the conditions on the old expiry under which EXPIRE sets the new one.
+// expireOptions holds the NX, XX, GT and LT conditions of EXPIRE.
 type expireOptions struct {
 	nx bool // only if there is no expiry
 	xx bool // only if there is an expiry
-	gt bool // only if the present expiry is earlier; no expiry counts as the latest
-	lt bool // only if the present expiry is later
+	gt bool // only if the new expiry is later; no expiry counts as infinite
+	lt bool // only if the new expiry is earlier
 }
 
-// parseExpireOptions reads the arguments from the fourth on, those before end. If they are wrong, the error is the
-// reply.
+// parseExpireOptions parses c.Args[3:end]. On failure it replies with an error.
 func parseExpireOptions(c *Ctx, end int) (o expireOptions, ok bool) {
 	for i := 3; i < end; i++ {
 		switch {
@@ -106,7 +105,7 @@ func parseExpireOptions(c *Ctx, end int) (o expireOptions, ok bool) {
 	return o, true
 }
 
-// allow says whether the time ms may replace the old one, if there is one.
+// allow reports whether the conditions permit setting the expiry ms. old is the current expiry if hasExpiry is true.
 func (o expireOptions) allow(old int64, there bool, ms int64) bool {
 	if !there {
 		return !o.xx && !o.gt
@@ -119,8 +118,8 @@ func pttl(c *Ctx)        { replyExpiry(c, c.Now(), 1) }
 func expiretime(c *Ctx)  { replyExpiry(c, 0, 1000) }
 func pexpiretime(c *Ctx) { replyExpiry(c, 0, 1) }
 
-// replyExpiry replies the key's expiry, counted from a Unix time, rounded to units of so many milliseconds; -1 without
-// expiry, -2 without key.
+// replyExpiry implements TTL and its variants. It replies with (expiry - from) / unit, rounded to nearest, where all
+// three are in ms. The reply is -1 if the key has no expiry and -2 if the key does not exist.
 func replyExpiry(c *Ctx, from, unit int64) {
 	e := c.DB.Lookup(c.W, c.Keys[0], keyspace.NoTouch)
 	if e.IsNil() {
@@ -132,7 +131,7 @@ func replyExpiry(c *Ctx, from, unit int64) {
 		c.Int(-1)
 		return
 	}
-	left := uint64(max(ms-from, 0)) // unsigned, because rounding the last half second of all time would overflow
+	left := uint64(max(ms-from, 0)) // unsigned, because rounding could overflow an int64
 	c.Int(int64((left + uint64(unit)/2) / uint64(unit)))
 }
 

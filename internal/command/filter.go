@@ -39,7 +39,7 @@ const (
 	errCMSMerge    = "CMS: MERGE overflow"
 )
 
-// cmsInitByDim is CMS.INITBYDIM key width depth.
+// cmsInitByDim implements CMS.INITBYDIM key width depth.
 func cmsInitByDim(c *Ctx) {
 	if !c.cmsIsNew() {
 		return
@@ -53,7 +53,7 @@ func cmsInitByDim(c *Ctx) {
 	}
 }
 
-// cmsSize is argument i, which must be at least 1. If not, text is the reply.
+// cmsSize parses argument i as a positive integer. On failure it replies with the error text.
 func (c *Ctx) cmsSize(i int, text string) (n uint64, ok bool) {
 	size, ok := num.ParseInt(c.Args[i])
 	if !ok || size < 1 {
@@ -63,8 +63,8 @@ func (c *Ctx) cmsSize(i int, text string) (n uint64, ok bool) {
 	return uint64(size), true
 }
 
-// cmsInitByProb is CMS.INITBYPROB key error probability: with the probability an estimate is too high by more than this
-// part of everything that was counted.
+// cmsInitByProb implements CMS.INITBYPROB key error probability. The sketch is sized so that an estimate exceeds the
+// true count by more than error times the total count with at most the given probability.
 func cmsInitByProb(c *Ctx) {
 	if !c.cmsIsNew() {
 		return
@@ -79,15 +79,15 @@ func cmsInitByProb(c *Ctx) {
 		c.Error(errCMSProb)
 		return
 	}
-	// In single precision, as in Redis, where it decides between two depths.
+	// Use single precision, as Redis does, because rounding can change the depth.
 	halves := float32(math.Log10(float64(float32(prob)))) / float32(math.Log10(0.5))
 	c.makeCMS(cmsDimension(2/over), cmsDimension(float64(halves)))
 }
 
-// cmsDimension rounds a width or a depth up. It is at least 1, and small enough to be converted.
+// cmsDimension rounds a width or depth up and clamps it to [1, MaxUint32].
 func cmsDimension(f float64) uint64 { return uint64(min(max(math.Ceil(f), 1), math.MaxUint32)) }
 
-// cmsIsNew says that the key is free; if not, the error is the reply.
+// cmsIsNew reports whether the key does not exist yet. If the key exists, it replies with an error.
 func (c *Ctx) cmsIsNew() bool {
 	if !c.DB.Write(c.W, c.Keys[0]).IsNil() {
 		c.Error(errCMSExists)
@@ -112,13 +112,14 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	c.OK()
 }
 
-// changedQuietly reports a change of c.Keys[0], of which there is no keyspace event.
+// changedWithoutEvent reports a modification of c.Keys[0] without publishing a keyspace event.
 func (c *Ctx) changedQuietly() {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
 }
 
-// cms is the sketch in an entry of c.Keys[i]. If there is none, the error is the reply.
+// cms returns the count-min sketch in e, the entry of c.Keys[i]. If the key is missing or has the wrong type, it
+// replies with an error.
 func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 	if e, ok = c.checkType(e, entry.CountMin); !ok {
 		return nil, false
@@ -130,17 +131,19 @@ func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 	return types.Object(c.DB.Arena(c.Keys[i]), e), true
 }
 
-// writeCMS is the sketch at c.Keys[0], and what must be told before its bytes change.
+// writeCMS returns the sketch at c.Keys[0] for writing, and a function that must be called before bytes of the sketch
+// are modified.
 func (c *Ctx) writeCMS() (s probabilistic.CountMin, changing func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
 	return s, func(from, to int) { types.BeforeObjectWrite(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
 }
 
-// freeCMSDepth is the depth up to which a sketch can take any number of items at once. CMS.INITBYPROB stays below it.
+// freeCMSDepth is the depth up to which hashing is not charged to the budget. CMS.INITBYPROB never exceeds it.
 const freeCMSDepth = 256
 
-// chargeHashes charges hashing the arguments once for each row of a sketch, and reports whether the budget still holds.
+// chargeHashes charges the budget for hashing each argument once per row of the sketch, and reports whether the budget
+// still holds.
 func (c *Ctx) chargeHashes(s probabilistic.CountMin) bool {
 	if s.Depth() <= freeCMSDepth {
 		return true
@@ -152,7 +155,7 @@ func (c *Ctx) chargeHashes(s probabilistic.CountMin) bool {
 	return c.budget.Err() == nil
 }
 
-// cmsIncrBy is CMS.INCRBY key item increment [item increment ...].
+// cmsIncrBy implements CMS.INCRBY key item increment [item increment ...].
 func cmsIncrBy(c *Ctx) {
 	if len(c.Args)%2 != 0 {
 		c.wrongArity()
@@ -175,8 +178,8 @@ func cmsIncrBy(c *Ctx) {
 	if !c.chargeHashes(s) {
 		return
 	}
-	// A counter that overflows stays at its maximum and the other items are counted, so the command is propagated
-	// despite the errors in its reply. Where it is replayed, the same outcome is a success.
+	// A counter that overflows saturates and the other items are still counted, so the command is propagated even if
+	// its reply contains errors. On replay, an overflow is not reported as an error.
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
@@ -190,7 +193,7 @@ func cmsIncrBy(c *Ctx) {
 	c.changedQuietly()
 }
 
-// cmsQuery is CMS.QUERY key item [item ...].
+// cmsQuery implements CMS.QUERY key item [item ...].
 func cmsQuery(c *Ctx) {
 	s, ok := c.cms(0, c.DB.Read(c.W, c.Keys[0]))
 	if !ok || !c.chargeHashes(s) {
@@ -202,7 +205,7 @@ func cmsQuery(c *Ctx) {
 	}
 }
 
-// cmsInfo is CMS.INFO key.
+// cmsInfo implements CMS.INFO key.
 func cmsInfo(c *Ctx) {
 	s, ok := c.cms(0, c.DB.Read(c.W, c.Keys[0]))
 	if !ok {
@@ -217,8 +220,8 @@ func cmsInfo(c *Ctx) {
 	c.Int(int64(s.Count()))
 }
 
-// mergedCMS is how many sketches CMS.MERGE adds up, and where their weights are, 0 if there are none. If the arguments
-// don't fit, the error is the reply.
+// parseCMSMerge returns the number of source sketches of CMS.MERGE and the argument index of the first weight, or 0 if
+// there are no weights. On failure it replies with an error.
 func (c *Ctx) mergedCMS() (n, weights int, ok bool) {
 	count, ok := c.IntArgOr(2, errCMSNumKeys)
 	if !ok {
@@ -246,7 +249,7 @@ func (c *Ctx) mergedCMS() (n, weights int, ok bool) {
 	return n, weights, true
 }
 
-// cmsMerge is CMS.MERGE destination numkeys key [key ...] [WEIGHTS weight [weight ...]].
+// cmsMerge implements CMS.MERGE destination numkeys key [key ...] [WEIGHTS weight [weight ...]].
 func cmsMerge(c *Ctx) {
 	dst, changing, ok := c.writeCMS()
 	if !ok {

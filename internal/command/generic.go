@@ -5,9 +5,8 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The commands on keys of any type are in generic.go (one key at a time), generic_move.go (a key gets another name or
-// database), expire.go, bless.go, object.go (what a value looks like inside), scan.go (many keys) and db.go (whole
-// databases).
+// The commands for keys of any type are in generic.go (DEL, EXISTS, TYPE), generic_move.go (RENAME, MOVE, COPY),
+// expire.go, bless.go, object.go (OBJECT, MEMORY USAGE), scan.go (SCAN, KEYS) and db.go (FLUSHDB, SWAPDB).
 var genericHandlers = Handlers{
 	"bless|clear":     blessClear,
 	"bless|get":       blessGet,
@@ -70,7 +69,7 @@ func touch(c *Ctx) {
 	c.W.NoTouch = untouching
 }
 
-// countKeys replies how many of the keys are there; a key that is named twice counts twice.
+// countKeys replies with the number of named keys that exist. A key that is named twice counts twice.
 func countKeys(c *Ctx, flags keyspace.LookupFlags) {
 	n := int64(0)
 	for _, k := range c.eachKey() {

@@ -32,9 +32,9 @@ func renamenx(c *Ctx) {
 	}
 }
 
-// renameKey gives the first key the second one's name, which it may have to replace. ok is false if there is nothing
-// to reply: that was an error, or the command will run again. A large value that would have to be copied to another
-// shard stays where it is, and its new name comes to it, with the gate closed.
+// renameKey implements RENAME and RENAMENX. If ok is false, the caller must not reply, because an error was sent or the
+// command was suspended. A large value is not copied to the destination's shard. Instead, with the gate held
+// exclusively, a partition override maps the new name to the value's current shard.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
 	if c.DB.Write(c.W, src).IsNil() {
@@ -60,8 +60,8 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	return true, true
 }
 
-// vacate makes room for k: what is there is deleted if replace allows it, without an event. It says whether k is free.
-// was is the type of what was there, or entry.Types.
+// vacate deletes k, without a keyspace event, if k exists and replace is true. It reports whether k is now free.
+// oldType is the type that k had, or entry.NumTypes if k did not exist.
 func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (was entry.Type, free bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
@@ -71,8 +71,8 @@ func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (was entry.Ty
 	return was, replace && db.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 }
 
-// overwritten reports that a value has taken the place of another one. The types are those of the two; was is
-// entry.Types if the key is new.
+// notifyOverwritten publishes the "overwritten" and "type_changed" events for k. It does nothing if oldType is
+// entry.NumTypes, which means that the key is new.
 func (c *Ctx) overwritten(db *keyspace.DB, k keyspace.Key, was, is entry.Type) {
 	if was == entry.NumTypes {
 		return
@@ -83,7 +83,8 @@ func (c *Ctx) overwritten(db *keyspace.DB, k keyspace.Key, was, is entry.Type) {
 	}
 }
 
-// overwriting must come before c.Keys[i] gets a new value of type is, whatever it has: it reports what that replaces.
+// beforeOverwrite publishes the overwrite events for c.Keys[i]. It must be called before the key gets a new value of
+// type newType.
 func (c *Ctx) overwriting(i int, is entry.Type) {
 	if c.Cfg.NotifyKeyspaceEvents&(config.NotifyOverwritten|config.NotifyTypeChanged) == 0 {
 		return
@@ -93,7 +94,7 @@ func (c *Ctx) overwriting(i int, is entry.Type) {
 	}
 }
 
-// transfer moves src to the key dst of db, which is free, and reports both ends.
+// transfer moves src to the free key dst in db. It reports both keys as modified and publishes the events from and to.
 func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, from, to string) {
 	c.DB.Transfer(c.W, src, db, dst)
 	c.DB.Modified(c.W, src)
@@ -103,8 +104,8 @@ func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, from
 	c.W.Dirty++
 }
 
-// move is MOVE key db [REPLACE]; the option is Valkey's. The key belongs to the same shard in every database, so the
-// lock that is held covers both.
+// move implements MOVE key db [REPLACE]; REPLACE is a Valkey option. A key maps to the same shard in every database, so
+// one lock covers the source and the destination.
 func move(c *Ctx) {
 	if c.oneDatabase() {
 		c.Error(errMoveCluster)
@@ -134,7 +135,7 @@ func move(c *Ctx) {
 	}
 }
 
-// copyKey is COPY source destination [DB index] [REPLACE].
+// copyKey implements COPY source destination [DB index] [REPLACE].
 func copyKey(c *Ctx) {
 	db, replace := c.DB, false
 	for i := 3; i < len(c.Args); i++ {
@@ -160,7 +161,7 @@ func copyKey(c *Ctx) {
 	old := db.Peek(dst)
 	if replace || old.IsNil() || db.Expired(c.W, old) {
 		if e := c.DB.Peek(src); !e.IsNil() && e.Type() == entry.VectorSet && !c.DB.Expired(c.W, e) {
-			c.Error(errCopyModule) // replicas may be servers that would refuse it
+			c.Error(errCopyModule) // a Redis replica would reject the command
 			return
 		}
 		if c.CanSuspend(ForCopy) && c.DB.SlowToCopy(c.W, src, dst) {
@@ -189,7 +190,7 @@ func copyKey(c *Ctx) {
 	}
 }
 
-// dbArg is the database that argument i names. If it names none, the error is the reply and ok is false.
+// dbArg returns the database that argument i selects. On failure it replies with an error.
 func (c *Ctx) dbArg(i int) (db *keyspace.DB, ok bool) {
 	n, ok := num.ParseInt(c.Args[i])
 	switch {
@@ -203,10 +204,10 @@ func (c *Ctx) dbArg(i int) (db *keyspace.DB, ok bool) {
 	return nil, false
 }
 
-// oneDatabase says that there is only one database, as in a cluster that is not told otherwise.
+// oneDatabase reports whether only database 0 is available, which is the default in cluster mode.
 func (c *Ctx) oneDatabase() bool { return c.Cfg.ClusterEnabled && c.Cfg.ClusterDatabases <= 1 }
 
-// dbAt is the database of that index. If there is none, the error is the reply and ok is false.
+// dbAt returns database n. If that database does not exist, it replies with an error.
 func (c *Ctx) dbAt(n int64) (db *keyspace.DB, ok bool) {
 	s := c.W.Space()
 	if n < 0 || n >= int64(s.Databases()) || n > 0 && c.oneDatabase() {

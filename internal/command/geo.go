@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// Positions are the scores of sorted sets; package geohash makes one from the other. The commands are in geo.go
-// (members) and geo_search.go (areas).
+// A geo index is a sorted set whose scores are geohashes; see package geohash. The commands are in geo.go (individual
+// members) and geo_search.go (area searches).
 var geoHandlers = Handlers{
 	"geoadd":               geoadd,
 	"geodist":              geodist,
@@ -26,7 +26,7 @@ var geoHandlers = Handlers{
 
 const errUnit = "ERR unsupported unit provided. please use M, KM, FT, MI"
 
-// position is arguments i and i+1 as longitude and latitude. If they are none, the error is the reply and ok is false.
+// pointArgs parses arguments i and i+1 as a longitude and a latitude. On failure it replies with an error.
 func (c *Ctx) position(i int) (p geohash.Point, ok bool) {
 	if p.Lon, ok = c.score(i); !ok {
 		return p, false
@@ -48,7 +48,7 @@ func degreesText(f float64) string {
 	return strconv.FormatFloat(f, 'f', 6, 64)
 }
 
-// unit is argument i as a unit of length, in meters. If it is none, the error is the reply and ok is false.
+// unitArg parses argument i as a unit of length and returns its size in meters. On failure it replies with an error.
 func (c *Ctx) unit(i int) (meters float64, ok bool) {
 	switch {
 	case c.Is(i, "m"):
@@ -64,7 +64,7 @@ func (c *Ctx) unit(i int) (meters float64, ok bool) {
 	return 0, false
 }
 
-// positionOf is where a member of z is, which may be nil.
+// positionOf returns the coordinates of a member of z. z may be nil.
 func positionOf(z types.ZSet, member []byte) (p geohash.Point, ok bool) {
 	if z.IsNil() {
 		return p, false
@@ -73,8 +73,8 @@ func positionOf(z types.ZSet, member []byte) (p geohash.Point, ok bool) {
 	return geohash.DecodeScore(score), ok
 }
 
-// geoadd is GEOADD key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]: ZADD with other scores,
-// as which it is logged.
+// geoadd implements GEOADD key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]. It is executed
+// and propagated as a ZADD with geohash scores.
 func geoadd(c *Ctx) {
 	first, nx, xx := 2, false, false
 options:
@@ -111,7 +111,7 @@ var zaddWord = []byte("ZADD")
 
 func geopos(c *Ctx) { replyPositions(c, c.coordinates, c.NullArray) }
 
-// replyPositions replies the position of each member that is named, and missing where there is none.
+// replyPositions calls reply with the position of each named member, and calls missing for members that do not exist.
 func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
 	z, ok := c.zsetToRead(0)
 	if !ok {
@@ -127,7 +127,7 @@ func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
 	}
 }
 
-// coordinates replies a position.
+// replyCoordinates replies with the longitude and latitude of p.
 func (c *Ctx) coordinates(p geohash.Point) {
 	c.Array(2)
 	for _, degrees := range [...]float64{p.Lon, p.Lat} {
@@ -140,7 +140,7 @@ func geohashText(c *Ctx) {
 	replyPositions(c, func(p geohash.Point) { c.Bulk(geohash.AppendText(room[:0], p)) }, c.Null)
 }
 
-// geodist is GEODIST key member1 member2 [unit].
+// geodist implements GEODIST key member1 member2 [unit].
 func geodist(c *Ctx) {
 	unit := 1.0
 	if len(c.Args) > 5 {
@@ -166,8 +166,8 @@ func geodist(c *Ctx) {
 	c.distance(a, b, unit)
 }
 
-// distance replies how far two positions are apart in a unit, with four digits behind the point. The error of
-// geohash.About matters only where a fifth digit would be a 5.
+// replyDistance replies with the distance between two points in the given unit, with four decimal places. It uses a
+// fast approximation, and the exact formula only if the result is close to a rounding boundary.
 func (c *Ctx) distance(a, b geohash.Point, unit float64) {
 	digits := geohash.ApproxDistance(a, b) / unit * 1e4
 	if math.Abs(digits-math.Floor(digits)-0.5) <= digits*1e-12 {

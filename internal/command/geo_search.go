@@ -16,42 +16,42 @@ const (
 	errCountPositive = "ERR COUNT must be > 0"
 )
 
-// geoQuery is what GEOSEARCH, GEOSEARCHSTORE and the older GEORADIUS commands ask for.
+// geoQuery is a parsed GEOSEARCH, GEOSEARCHSTORE or GEORADIUS* command.
 type geoQuery struct {
-	search bool // GEOSEARCH or GEOSEARCHSTORE: the area is among the options
-	stores bool // an option may name a key for the result, or GEOSEARCHSTORE has named it
+	search bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
+	stores bool // the command can store its result
 
 	area                          geohash.Area
-	fromMember, fromPoint         bool // which of the options named the center
-	byRadius                      bool // one of the options named the radius; area says so of a box and a polygon
+	fromMember, fromPoint         bool // FROMMEMBER or FROMLONLAT was given
+	byRadius                      bool // BYRADIUS was given; area records BYBOX and BYPOLYGON
 	unit                          float64
 	withCoord, withDist, withHash bool
-	count                         int64 // 0: all
-	any                           bool  // the first count that are found
-	order                         int   // 1 nearest first, -1 farthest first, 0 as found
-	into                          bool  // the result is stored
-	distances                     bool  // the stored scores are distances
+	count                         int64 // 0 means no limit
+	any                           bool  // ANY: stop after count matches
+	order                         int   // 1 for ASC, -1 for DESC, 0 for unsorted
+	into                          bool  // store the result instead of replying with it
+	distances                     bool  // STOREDIST: store distances as the scores
 
 	*places
 }
 
-// places are the members that were found.
+// geoHits holds the results of a search.
 type places struct {
 	members []place
-	names   []byte // of the members, one behind the other
+	names   []byte // concatenated member names
 }
 
-// Up to this many members, and bytes of their names, the next command uses the memory again.
+// Result buffers up to these capacities are reused by the next command.
 const (
 	keptPlaces = 4096
 	keptNames  = 128 << 10
 )
 
-// place is a member in the area.
+// geoHit is a member inside the search area.
 type place struct {
-	from, to int // in places.names
+	from, to int // range in geoHits.names
 	score    float64
-	far      float64 // the haversine of the angle to the center; 0 if the members are in no order
+	far      float64 // haversine of the angle to the center; 0 if the results are unsorted
 }
 
 func (m *place) at() geohash.Point { return geohash.DecodeScore(m.score) }
@@ -65,7 +65,7 @@ func geosearchstore(c *Ctx) {
 	searchArea(c, 1, 3, geoQuery{search: true, stores: true, into: true})
 }
 
-// searchRadius is GEORADIUS key longitude latitude radius unit [options].
+// searchRadius implements GEORADIUS key longitude latitude radius unit [options].
 func searchRadius(c *Ctx, q geoQuery) {
 	z, ok := c.zsetToRead(0)
 	if !ok {
@@ -76,8 +76,8 @@ func searchRadius(c *Ctx, q geoQuery) {
 	}
 }
 
-// searchRadiusByMember is GEORADIUSBYMEMBER key member radius unit [options]. If there is no key, the radius is not
-// checked.
+// searchRadiusByMember implements GEORADIUSBYMEMBER key member radius unit [options]. The radius is not validated if
+// the key does not exist.
 func searchRadiusByMember(c *Ctx, q geoQuery) {
 	z, ok := c.zsetToRead(0)
 	if !ok {
@@ -91,8 +91,8 @@ func searchRadiusByMember(c *Ctx, q geoQuery) {
 	}
 }
 
-// searchArea is GEOSEARCH key options and GEOSEARCHSTORE destination key options; source is the source's index in
-// c.Keys, first that of the first option.
+// searchArea implements GEOSEARCH and GEOSEARCHSTORE. source is the index of the source key in c.Keys, and first is the
+// argument index of the first option.
 func searchArea(c *Ctx, source, first int, q geoQuery) {
 	z, ok := c.zsetToRead(source)
 	if ok && q.parseOptions(c, first, z) {
@@ -100,7 +100,7 @@ func searchArea(c *Ctx, source, first int, q geoQuery) {
 	}
 }
 
-// parseMember makes argument i, a member of z, the center.
+// parseMember sets the center to the position of the member of z that argument i names.
 func (q *geoQuery) parseMember(c *Ctx, i int, z types.ZSet) (ok bool) {
 	q.area.Center, ok = positionOf(z, c.Args[i])
 	switch {
@@ -113,7 +113,7 @@ func (q *geoQuery) parseMember(c *Ctx, i int, z types.ZSet) (ok bool) {
 	return ok
 }
 
-// parseRadius reads a radius and its unit from argument i on.
+// parseRadius parses a radius and a unit, starting at argument i.
 func (q *geoQuery) parseRadius(c *Ctx, i int) (ok bool) {
 	radius, ok := c.floatArgOr(i, "ERR need numeric radius")
 	if !ok {
@@ -128,7 +128,7 @@ func (q *geoQuery) parseRadius(c *Ctx, i int) (ok bool) {
 	return ok
 }
 
-// parseBox reads a width, a height and their unit from argument i on.
+// parseBox parses a width, a height and a unit, starting at argument i.
 func (q *geoQuery) parseBox(c *Ctx, i int) (ok bool) {
 	width, ok := c.floatArgOr(i, "ERR need numeric width")
 	if !ok {
@@ -147,8 +147,8 @@ func (q *geoQuery) parseBox(c *Ctx, i int) (ok bool) {
 	return ok
 }
 
-// parsePolygon reads a number of vertices and their positions from argument i on, and returns how many arguments these
-// are. Argument i is one of more.
+// parsePolygon parses a vertex count and the vertices, starting at argument i, and returns the number of arguments
+// consumed. more is the number of remaining arguments, including argument i.
 func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
 	const badNumber = "ERR invalid number of vertices"
 	n, ok := c.IntArgOr(i, badNumber)
@@ -172,10 +172,10 @@ func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
 	return 1 + 2*int(n), true
 }
 
-// parseOptions reads the options from argument i on. z is the source, nil if there is none.
+// parseOptions parses the options, starting at argument i. z is the source, which is nil if the key does not exist.
 func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 	for ; i < len(c.Args); i++ {
-		more := len(c.Args) - 1 - i // arguments behind this one
+		more := len(c.Args) - 1 - i // number of arguments after argument i
 		switch {
 		case c.Is(i, "withdist"):
 			q.withDist = true
@@ -210,7 +210,8 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 	return q.complete(c)
 }
 
-// parsePlace reads an option that says where to search or where to store, and how many arguments it has.
+// parseAreaOrStore parses an option that specifies the center, the shape or the destination. It returns the number of
+// operands consumed.
 func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok bool) {
 	switch {
 	case q.stores && !q.search && more >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
@@ -221,7 +222,7 @@ func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok b
 		return 0, true
 	case q.search && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && more >= 2 && c.Is(i, "bypolygon"):
 		return q.parsePolygon(c, i+1, more)
-	case q.area.Vertices != nil: // a polygon has a center and is all of the area
+	case q.area.Vertices != nil: // BYPOLYGON excludes all other center and shape options
 	case q.search && !q.fromPoint && more >= 1 && c.Is(i, "frommember"):
 		q.fromMember = true
 		return 1, z.IsNil() || q.parseMember(c, i+1, z)
@@ -239,7 +240,7 @@ func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok b
 	return 0, false
 }
 
-// complete says whether the options go together; if not, the error is the reply.
+// validate reports whether the combination of options is valid. If not, it replies with an error.
 func (q *geoQuery) complete(c *Ctx) bool {
 	text := ""
 	switch {
@@ -266,7 +267,7 @@ func (q *geoQuery) complete(c *Ctx) bool {
 	return false
 }
 
-// run searches z and replies or stores what is found.
+// run searches z and then replies with the results or stores them.
 func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	if q.order == 0 && q.count != 0 && !q.any {
 		q.order = 1
@@ -293,10 +294,10 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	}
 }
 
-// fewFound is up to how many members are chosen by insertion, whose cost grows with their number.
+// maxPartialSort is the largest COUNT for which sort selects the results by insertion instead of sorting all members.
 const fewFound = 64
 
-// sort brings the first n of the members to the front, in their order. Equal ones stay as they were found.
+// sort moves the first n members in sort order to the front of the slice. Ties keep the order in which they were found.
 func (q *geoQuery) sort(members []place, n int) {
 	order := func(a, b place) int {
 		switch difference, certain := a.far-b.far, 1e-12*a.far; {
@@ -322,7 +323,7 @@ func (q *geoQuery) sort(members []place, n int) {
 	}
 }
 
-// compare says which of two members is nearer, by all digits of their distances.
+// compare compares two members by their exact distances from the center.
 func (q *geoQuery) compare(a, b *place) int {
 	if a.score == b.score {
 		return 0
@@ -330,7 +331,7 @@ func (q *geoQuery) compare(a, b *place) int {
 	return cmp.Compare(geohash.Distance(q.area.Center, a.at()), geohash.Distance(q.area.Center, b.at()))
 }
 
-// find finds the members in the area.
+// find collects the members of z that are inside the area.
 func (q *geoQuery) find(z types.ZSet) {
 	var room [9]geohash.Range
 	finder, center := q.area.Finder(), geohash.NewCenter(q.area.Center)
@@ -381,7 +382,7 @@ func (q *geoQuery) reply(c *Ctx, members []place) {
 	}
 }
 
-// store makes a sorted set of the members. The destination is the first key of GEOSEARCHSTORE and the last one of
+// store saves the members as a sorted set. The destination is the first key for GEOSEARCHSTORE and the last key for
 // GEORADIUS.
 func (q *geoQuery) store(c *Ctx, members []place) {
 	destination, event := len(c.Keys)-1, "georadiusstore"
@@ -398,5 +399,5 @@ func (q *geoQuery) store(c *Ctx, members []place) {
 		result.Append(q.names[m.from:m.to], score)
 	}
 	storeZSet(c, destination, &result, event)
-	c.W.Dirty += int64(max(len(members)-1, 0)) // each member is a change
+	c.W.Dirty += int64(max(len(members)-1, 0)) // each member counts as one change
 }

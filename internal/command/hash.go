@@ -39,11 +39,10 @@ const (
 	errNotFinite      = "ERR value is NaN or Infinity"
 )
 
-// hash is the value of e, which Read or Write returned for c.Keys[0] and which is not nil, without fields that have
-// expired.
+// hash returns the hash in e, the non-nil entry of c.Keys[0], with expired fields hidden.
 func (c *Ctx) hash(e entry.Entry) types.Hash { return c.hashAt(c.Keys[0], e) }
 
-// hashAt is hash for any key.
+// hashAt is like hash, for an arbitrary key.
 func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 	h := types.HashOf(c.DB.Arena(k), e)
 	if e.Encoding().Expiring() {
@@ -52,27 +51,27 @@ func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 	return h
 }
 
-// expireNamed removes those elements of c.Keys[0], whose entry is e, that a command names and that have expired. It
-// says whether the key is still there.
+// expireNamed deletes those of the named elements of c.Keys[0] that have expired. e is the key's entry. It reports
+// whether the key still exists.
 func (c *Ctx) expireNamed(e entry.Entry, names [][]byte) (there bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, false)
 }
 
-// expireToChange is expireNamed for a command that changes what it names. If it says false the hash is empty, and the
-// command has to set a field or to call dropEmpty.
+// expireBeforeWrite is like expireNamed, but keeps the key even if the hash becomes empty. If it returns false, the
+// hash is empty, and the caller must either set a field or call dropEmpty.
 func (c *Ctx) expireToChange(e entry.Entry, names [][]byte) (there bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, true)
 }
 
-// dropEmpty deletes c.Keys[0], whose last element has gone.
+// dropEmpty deletes c.Keys[0] after its last element was removed.
 func (c *Ctx) dropEmpty() {
 	c.DB.Delete(c.W, c.Keys[0], false)
 	c.notifyEmptied(0)
 }
 
-// hashToRead is the hash at c.Keys[0], of which the command reads some fields, found being false if there is none. With
-// ok false WRONGTYPE is the reply. With Valkey's replies fields that have expired are left to the cron, and HLEN counts
-// them.
+// hashToRead looks up the hash at c.Keys[0] and deletes those of the given fields that have expired. found is false if
+// the key does not exist, and ok is false after a WRONGTYPE reply. In Valkey mode, expired fields are left to active
+// expiration, and HLEN counts them until then.
 func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
 	e, ok := c.Read(0, entry.Hash)
 	if !ok || e.IsNil() || !c.likeValkey() && !c.expireNamed(e, fields) {
@@ -81,8 +80,8 @@ func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
 	return c.hash(e), true, true
 }
 
-// hashToSet is the hash at c.Keys[0], of which the command reads some fields, and which is created if there is none: a
-// field must be set then. With ok false WRONGTYPE is the reply.
+// hashToSet returns the hash at c.Keys[0] for writing, after deleting those of the given fields that have expired. It
+// creates the hash if necessary, in which case the caller must set a field. ok is false after a WRONGTYPE reply.
 func (c *Ctx) hashToSet(fields [][]byte) (h types.Hash, ok bool) {
 	e, ok := c.Write(0, entry.Hash)
 	if !ok {
@@ -99,14 +98,14 @@ func (c *Ctx) hashLimits() types.HashLimits {
 	return types.HashLimits{Entries: c.Cfg.HashMaxListpackEntries, Value: c.Cfg.HashMaxListpackValue}
 }
 
-// fieldsChanged is Changed for n fields of c.Keys[0]; names may be nil unless Worker.NamesElements.
+// fieldsChanged is like Changed, for n fields of c.Keys[0]. names may be nil if no listener needs element names.
 func (c *Ctx) fieldsChanged(event string, n int, names [][]byte) {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.NotifyElements(config.NotifyHash, event, c.DB, c.Keys[0].Name, names)
 	c.W.Dirty += int64(n)
 }
 
-// namesOf is the fields in a list of fields and values, nil unless Worker.NamesElements.
+// namesOf returns the field names of a list of field-value pairs, or nil if no listener needs element names.
 func (c *Ctx) namesOf(pairs [][]byte) (names [][]byte) {
 	if c.W.NeedsElementNames() {
 		for i := 0; i < len(pairs); i += 2 {
@@ -128,7 +127,7 @@ func hmset(c *Ctx) {
 	}
 }
 
-// setFields is HSET and HMSET but for the reply of success.
+// setFields implements HSET and HMSET, except for the success reply.
 func setFields(c *Ctx) (created int, ok bool) {
 	if len(c.Args)%2 != 0 {
 		c.wrongArity()
@@ -178,7 +177,7 @@ func hget(c *Ctx) {
 	replyValue(c, h, c.Args[2])
 }
 
-// replyValue replies the value of one field.
+// replyValue replies with the value of one field, or with null.
 func replyValue(c *Ctx, h types.Hash, field []byte) {
 	if f, ok := h.Find(field); ok {
 		c.Bulk(f.Value())
@@ -300,8 +299,8 @@ func hdel(c *Ctx) {
 	c.Int(int64(c.deleteFields(c.hash(e), c.Args[2:], nil)))
 }
 
-// deleteFields deletes fields, and the key with the last one. It calls before, if that is not nil, with each field
-// before that is deleted. It returns how many were there.
+// deleteFields deletes the given fields and returns the number that existed. It deletes the key if the hash becomes
+// empty. If before is not nil, it is called for each field before the deletion.
 func (c *Ctx) deleteFields(h types.Hash, fields [][]byte, before func(c *Ctx, h types.Hash, field []byte)) (n int) {
 	var names [][]byte
 	for _, field := range h.Prefetched(fields, 1) {
@@ -319,7 +318,7 @@ func (c *Ctx) deleteFields(h types.Hash, fields [][]byte, before func(c *Ctx, h 
 	return n
 }
 
-// fieldsDeleted reports that n fields were deleted. If no field is left the key goes as well.
+// fieldsDeleted reports the deletion of n fields, and deletes the key if the hash is empty.
 func (c *Ctx) fieldsDeleted(h types.Hash, event string, n int, names [][]byte) {
 	if n == 0 {
 		return
@@ -353,7 +352,7 @@ func hincrby(c *Ctx) {
 		}
 	}
 	sum := old + by
-	if (sum > old) != (by > 0) { // it wrapped around
+	if (sum > old) != (by > 0) { // overflow
 		c.Error(ErrOverflow)
 		return
 	}
@@ -394,11 +393,11 @@ func hincrbyfloat(c *Ctx) {
 	text := sum.AppendHuman(room[:0])
 	h.SetKeepTTL(c.Args[2], text, c.hashLimits())
 	c.fieldsChanged("hincrbyfloat", 1, c.Args[2:3])
-	if c.Propagating() { // the result itself, because a replica might calculate or print it differently
+	if c.Propagating() { // propagate the result, because a replica might round or format differently
 		text := bytes.Clone(text)
 		if h.Expiring() {
 			c.Rewrite(hsetexWord, c.Args[1], keepttlWord, fieldsWord, oneWord, c.Args[2], text)
-		} else { // as Redis 7 knows it
+		} else { // use a command that Redis 7 supports
 			c.Rewrite(hsetWord, c.Args[1], c.Args[2], text)
 		}
 	}

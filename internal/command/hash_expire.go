@@ -28,8 +28,8 @@ var (
 	oneWord      = []byte("1")
 )
 
-// fieldsToChange begins the reply with the values of fields of the hash in e, which may be nil. It says false if none
-// can be there, and the reply is complete.
+// beginValuesReply starts the reply of HGETEX or HGETDEL for the hash in e, which may be nil. If the hash does not
+// exist, it completes the reply with nulls and returns false.
 func (c *Ctx) fieldsToChange(e entry.Entry, fields [][]byte) bool {
 	c.Array(len(fields))
 	if !e.IsNil() {
@@ -44,7 +44,7 @@ func (c *Ctx) fieldsToChange(e entry.Entry, fields [][]byte) bool {
 	return false
 }
 
-// hgetex is HGETEX key [EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field [field ...].
+// hgetex implements HGETEX key [EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field [field ...].
 func hgetex(c *Ctx) {
 	var o elementOptions
 	e, ok := hashFields.open(c, c.Write, func() (ok bool) { o, ok = hashFields.options(c, 1, ttlKeep); return ok })
@@ -79,7 +79,7 @@ func hgetex(c *Ctx) {
 	}
 }
 
-// hgetdel is HGETDEL key FIELDS n field [field ...].
+// hgetdel implements HGETDEL key FIELDS n field [field ...].
 func hgetdel(c *Ctx) {
 	var fields [][]byte
 	e, ok := hashFields.open(c, c.Write, func() (ok bool) { fields, ok = hashFields.plainArgs(c); return ok })
@@ -93,7 +93,7 @@ func hgetdel(c *Ctx) {
 	c.Rewrite(append([][]byte{hashFields.remove, c.Args[1]}, fields...)...)
 }
 
-// hsetex is HSETEX key [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] FIELDS n field value [field value ...].
+// hsetex implements HSETEX key [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] FIELDS n field value [field value ...].
 func hsetex(c *Ctx) {
 	o, ok := hashFields.options(c, 2, ttlPersist)
 	if !ok {
@@ -109,8 +109,8 @@ func hsetex(c *Ctx) {
 			return
 		}
 	}
-	var expired [][]byte  // fields that must not be there any more; the values among them do no harm
-	if o.ttl == ttlKeep { // or a replica, which removes none by itself, would keep a time that is past
+	var expired [][]byte  // fields to expire first; the interleaved values are harmless
+	if o.ttl == ttlKeep { // otherwise a replica, which never expires fields itself, would keep a past expiry
 		expired = o.elements
 	}
 	h, ok := c.hashToSet(expired)
@@ -142,13 +142,13 @@ func hsetex(c *Ctx) {
 	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
 	if !hashFields.valkey(c) {
 		o.logUntil(c)
-	} else if c.Propagating() { // without the conditions, which are met
+	} else if c.Propagating() { // omit the conditions, which are known to hold
 		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
 		c.Rewrite(append(argv, c.Args[len(c.Args)-len(o.elements)-2:]...)...)
 	}
 }
 
-// fieldsAre says whether the fields are as FNX and FXX ask for, in the hash in e, which may be nil.
+// fieldConditionHolds reports whether the FNX or FXX condition holds for the hash in e, which may be nil.
 func (c *Ctx) fieldsAre(e entry.Entry, o *elementOptions) bool {
 	if e.IsNil() {
 		return o.allNew
@@ -158,8 +158,8 @@ func (c *Ctx) fieldsAre(e entry.Entry, o *elementOptions) bool {
 			if o.allThere {
 				c.dropEmpty()
 			} else {
-				// The key's own expiry goes with it, as where the log is read. No event tells of a key that comes back
-				// at once.
+				// Delete the key so that its expiry is dropped, as on a replica. Publish no event, because the key is
+				// recreated immediately.
 				c.DB.Delete(c.W, c.Keys[0], false)
 			}
 			return o.allNew
@@ -171,10 +171,10 @@ func (c *Ctx) fieldsAre(e entry.Entry, o *elementOptions) bool {
 	return true
 }
 
-// setPastFields is what HSETEX does with a time that is past: the fields are set and removed at once.
+// setPastFields implements HSETEX with an expiry in the past: the fields are set and immediately deleted.
 func (c *Ctx) setPastFields(h types.Hash, o *elementOptions) {
 	if !hashFields.valkey(c) {
-		h.AllowExpiry() // the encoding becomes that of Redis
+		h.AllowExpiry() // match the encoding that Redis would have
 	}
 	for i := 0; i < len(o.elements); i += 2 {
 		h.Delete(o.elements[i])

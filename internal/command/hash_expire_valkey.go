@@ -4,18 +4,18 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Valkey has the same commands on the expiry of hash fields, but reads their arguments in another way: what it calls
-// FIELDS comes after all options, and nothing may follow the fields.
+// Valkey has the same hash field expiration commands as Redis but parses them differently: FIELDS must follow all
+// options, and nothing may follow the fields.
 
 const errFieldCount = "ERR numfields should be greater than 0 and match the provided number of fields"
 
-// valkey says whether these are commands that Valkey has, and its replies are wanted.
+// valkey reports whether to use Valkey's syntax and replies. That applies only to hashes, in Valkey compatibility mode.
 func (k *elementKind) valkey(c *Ctx) bool {
 	return k.kind == entry.Hash && c.likeValkey()
 }
 
-// lastFields is the fields, each of so many arguments, that end the command line, argument i being their number. If
-// that is wrong the error is the reply, bad if they are not so many.
+// trailingFields parses argument i as a field count and returns the remaining arguments, each per field. It replies
+// with the error bad if the count does not match the number of arguments.
 func (c *Ctx) lastFields(i, each int, bad string) (fields [][]byte, ok bool) {
 	n, ok := c.IntArg(i)
 	if !ok {
@@ -29,7 +29,8 @@ func (c *Ctx) lastFields(i, each int, bad string) (fields [][]byte, ok bool) {
 	return fields, true
 }
 
-// fieldsAt is the first argument from i on that is the word FIELDS and not the last one; 0 if there is none.
+// fieldsAt returns the index of the first FIELDS keyword at or after argument i, ignoring the last argument. It returns
+// 0 if there is none.
 func (c *Ctx) fieldsAt(i int) int {
 	for ; i < len(c.Args)-1; i++ {
 		if c.Is(i, "fields") {
@@ -39,7 +40,7 @@ func (c *Ctx) fieldsAt(i int) int {
 	return 0
 }
 
-// valkeyExpireArgs is expireArgs for Valkey.
+// valkeyExpireArgs is the Valkey version of expireArgs.
 func (k *elementKind) valkeyExpireArgs(c *Ctx) (only expireOptions, el elementArgs, ok bool) {
 	el.at = c.fieldsAt(3)
 	if el.at == 0 {
@@ -53,7 +54,8 @@ func (k *elementKind) valkeyExpireArgs(c *Ctx) (only expireOptions, el elementAr
 	return only, el, ok
 }
 
-// valkeyFieldOptions is options for Valkey, which has NX and XX for the key as well.
+// valkeyFieldOptions is the Valkey version of elementKind.parseOptions. Valkey also accepts NX and XX as conditions on
+// the key.
 func (c *Ctx) valkeyFieldOptions(each int, barred ttlOption) (o elementOptions, ok bool) {
 	o.each = each
 	end := c.fieldsAt(2)

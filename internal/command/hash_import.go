@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/types"
 )
 
-// Fieldsets are the lists of fields that HIMPORT PREPARE gave names, for HIMPORT SET to make hashes of them.
+// Fieldsets holds the named field lists that HIMPORT PREPARE defines and HIMPORT SET uses to create hashes.
 type Fieldsets struct {
 	byName map[string]fieldset
-	Memory int // bytes of names and fields
+	Memory int // approximate size of all fieldsets, in bytes
 }
 
-// fieldset is fields in the order of their names, as the hashes have them, each with the place of its value in a
-// command.
+// fieldset is a list of fields sorted by name, which is the order in which they are inserted into a hash. Each field
+// records the position of its value in HIMPORT SET.
 type fieldset struct {
 	fields []fieldPlace
 	memory int
@@ -27,7 +27,7 @@ type fieldPlace struct {
 	value int
 }
 
-// drop forgets a fieldset and says whether there was one of the name.
+// drop deletes the named fieldset and reports whether it existed.
 func (f *Fieldsets) drop(name []byte) bool {
 	set, found := f.byName[string(name)]
 	if found {
@@ -37,9 +37,9 @@ func (f *Fieldsets) drop(name []byte) bool {
 	return found
 }
 
-// himportPrepare is HIMPORT PREPARE fieldset field [field ...].
+// himportPrepare implements HIMPORT PREPARE fieldset field [field ...].
 func himportPrepare(c *Ctx) {
-	const overhead = 64 // bytes of a field beside its text, about
+	const overhead = 64 // approximate overhead per field, in bytes
 	name, args := c.Args[2], c.Args[3:]
 	set := fieldset{fields: make([]fieldPlace, len(args)), memory: len(name) + overhead}
 	for i, field := range args {
@@ -78,7 +78,7 @@ func himportDiscardAll(c *Ctx) {
 
 var hsetWord = []byte("HSET")
 
-// himportSet is HIMPORT SET key fieldset value [value ...].
+// himportSet implements HIMPORT SET key fieldset value [value ...].
 func himportSet(c *Ctx) {
 	set, found := c.Fieldsets.byName[string(c.Args[3])]
 	values := c.Args[4:]

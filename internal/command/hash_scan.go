@@ -27,7 +27,7 @@ func hscan(c *Ctx) {
 	})
 }
 
-// hashToDraw is hashToRead for a command that draws from all fields. Expired fields are removed before.
+// hashToSample is like hashToRead, but first deletes all expired fields, so that sampling sees only live fields.
 func (c *Ctx) hashToDraw() (h types.Hash, found, ok bool) {
 	e, ok := c.Read(0, entry.Hash)
 	if !ok || e.IsNil() {
@@ -39,7 +39,7 @@ func (c *Ctx) hashToDraw() (h types.Hash, found, ok bool) {
 		}
 	}
 	h = c.hash(e)
-	return h, h.LiveLen() > 0, true // a replica removes none, nor does Valkey
+	return h, h.LiveLen() > 0, true // expired fields remain on replicas and in Valkey mode
 }
 
 func hrandfield(c *Ctx) {
@@ -59,7 +59,8 @@ func hrandfield(c *Ctx) {
 	c.Bulk(f.Field())
 }
 
-// hrandfieldCount is HRANDFIELD key count [WITHVALUES]: count different fields, or if it is negative as many draws.
+// hrandfieldCount implements HRANDFIELD key count [WITHVALUES]. A positive count returns distinct fields, and a
+// negative count allows repeats.
 func hrandfieldCount(c *Ctx) {
 	count, withValues, ok := c.drawCount("withvalues")
 	if !ok {

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/storage/hll"
 )
 
-// A HyperLogLog is a string; package hll knows its bytes.
+// A HyperLogLog is stored as a string. Package hll implements the format.
 var hyperloglogHandlers = Handlers{
 	"pfadd":      pfadd,
 	"pfcount":    pfcount,
@@ -21,8 +21,8 @@ const (
 	errCorruptHLL = "INVALIDOBJ Corrupted HLL object detected"
 )
 
-// hllValue is the HyperLogLog in e, the entry of c.Keys[i]: a view, nil if there is none. If it is something else, the
-// error is the reply and ok is false.
+// hllValue returns a view of the HyperLogLog in e, the entry of c.Keys[i], or nil if the key does not exist. If the
+// string is not a HyperLogLog, it replies with an error.
 func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 	if e.IsNil() {
 		return nil, true
@@ -35,8 +35,8 @@ func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 	return b, true
 }
 
-// hllEdit is a HyperLogLog that is being changed. A dense one keeps its size and is changed where it is. Any other is a
-// view that must not be written to, until copy has been called, and a copy until it is stored.
+// hllEdit is a HyperLogLog that is being modified. A dense HyperLogLog has a fixed size and is modified in place. A
+// sparse HyperLogLog starts as a read-only view; copy makes it writable, and store writes the copy back.
 type hllEdit struct {
 	value   []byte
 	created bool
@@ -46,13 +46,13 @@ type hllEdit struct {
 
 func (h *hllEdit) copy() {
 	if h.view {
-		const room = 32 // for what a few elements add
+		const room = 32 // extra capacity for a few more elements
 		h.value = append(make([]byte, 0, len(h.value)+room), h.value...)
 		h.view, h.copied = false, true
 	}
 }
 
-// editHLL is the HyperLogLog at c.Keys[0], a new one if there is none.
+// editHLL returns the HyperLogLog at c.Keys[0] for modification, or a new one if the key does not exist.
 func editHLL(c *Ctx) (h hllEdit, ok bool) {
 	e, ok := c.Write(0, entry.String)
 	if !ok {
@@ -70,7 +70,7 @@ func editHLL(c *Ctx) (h hllEdit, ok bool) {
 	return hllEdit{value: b, view: true}, true
 }
 
-// store stores the value at c.Keys[0].
+// store invalidates the cached cardinality and writes a copied value back to c.Keys[0].
 func (h *hllEdit) store(c *Ctx) {
 	hll.InvalidateCache(h.value)
 	if h.copied {
@@ -111,8 +111,8 @@ func pfadd(c *Ctx) {
 	c.Int(1)
 }
 
-// mergeHLLs takes together the HyperLogLogs of all c.Keys. dense says that one of them has that encoding. If one is
-// something else, the error is the reply and ok is false.
+// mergeHLLs returns the union of the HyperLogLogs at c.Keys. dense reports whether any of them is dense. If a key holds
+// an invalid value, it replies with an error.
 func mergeHLLs(c *Ctx) (all *hll.Set, dense, ok bool) {
 	all = new(hll.Set)
 	for i := range c.Keys {
@@ -167,7 +167,8 @@ func pfcount(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// rememberCount writes an estimate into the HyperLogLog at c.Keys[0], a change that replicas have to see.
+// cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so the command
+// is propagated.
 func rememberCount(c *Ctx, n uint64) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	hll.SetCached(writableString(c, 0, e, 0, keyspace.StringLen(e)), n)
@@ -201,14 +202,14 @@ func pfmerge(c *Ctx) {
 	c.OK()
 }
 
-// pfdebug is PFDEBUG GETREG|DECODE|ENCODING|TODENSE key.
+// pfdebug implements PFDEBUG GETREG|DECODE|ENCODING|TODENSE key.
 func pfdebug(c *Ctx) {
 	if c.Is(1, "simd") {
 		if !c.Is(2, "on") && !c.Is(2, "off") {
 			c.Error("ERR Argument must be ON or OFF")
 			return
 		}
-		c.Status("disabled") // as on a processor without such instructions
+		c.Status("disabled") // Redis's reply on a CPU without SIMD support
 		return
 	}
 	e, ok := c.Write(0, entry.String)
@@ -248,7 +249,7 @@ func pfdebug(c *Ctx) {
 	}
 }
 
-// makeDense gives b, the HyperLogLog at c.Keys[0], the dense encoding.
+// makeDense converts b, the HyperLogLog at c.Keys[0], to the dense encoding.
 func makeDense(c *Ctx, b []byte) (out []byte, converted, ok bool) {
 	if hll.Dense(b) {
 		return b, false, true

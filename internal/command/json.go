@@ -55,7 +55,7 @@ const (
 	errJSONExpected = "WRONGTYPE wrong type of path value - expected "
 )
 
-// jsonText is argument i, which must be UTF-8. If it is not, the error is the reply.
+// jsonText returns argument i. If the argument is not valid UTF-8, it replies with an error.
 func (c *Ctx) jsonText(i int) (text []byte, ok bool) {
 	if !utf8.Valid(c.Args[i]) {
 		c.Error(errJSONUTF8)
@@ -64,7 +64,7 @@ func (c *Ctx) jsonText(i int) (text []byte, ok bool) {
 	return c.Args[i], true
 }
 
-// parsePath is json.ParsePath within the budget.
+// parsePath parses a JSONPath or legacy path and charges the budget for parsing.
 func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	if !c.budget.Parse(len(text)) {
 		return nil, c.budget.Err()
@@ -72,8 +72,8 @@ func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	return json.ParsePath(string(text))
 }
 
-// jsonPath is argument i as a path to parts of a document, or that of the whole document if there is no such argument.
-// If it is none, the error is the reply.
+// jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the root. On failure,
+// or if the path is a computed expression, it replies with an error.
 func (c *Ctx) jsonPath(i int) (p *json.Path, ok bool) {
 	if p, ok = c.readPath(i); ok && p.IsComputed() {
 		c.Error(errJSONReadOnly)
@@ -82,7 +82,7 @@ func (c *Ctx) jsonPath(i int) (p *json.Path, ok bool) {
 	return p, ok
 }
 
-// readPath is jsonPath for a path that may also stand for something calculated.
+// readPath is like jsonPath, but also accepts computed expressions.
 func (c *Ctx) readPath(i int) (p *json.Path, ok bool) {
 	if i >= len(c.Args) {
 		return json.Root, true
@@ -98,7 +98,8 @@ func (c *Ctx) readPath(i int) (p *json.Path, ok bool) {
 	return p, err == nil
 }
 
-// document is the one in an entry of c.Keys[i], nil if there is none. If it is another value, the error is the reply.
+// document returns the JSON document in e, the entry of c.Keys[i], or nil if the key does not exist. If the key has
+// another type, it replies with an error.
 func (c *Ctx) document(i int, e entry.Entry) (doc json.Value, ok bool) {
 	switch {
 	case e.IsNil():
@@ -112,8 +113,8 @@ func (c *Ctx) document(i int, e entry.Entry) (doc json.Value, ok bool) {
 	return doc, true
 }
 
-// readJSON is what a path, argument i, finds in the document at c.Keys[0]. doc is nil if there is none, and then the
-// path is not looked at. With lenient, an argument that should mean one part and is no path finds nothing.
+// readJSON evaluates the path in argument i on the document at c.Keys[0]. If the key does not exist, doc is nil and the
+// path is not validated. If lenient is true, a malformed legacy path matches nothing instead of causing an error.
 func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found []json.Match, ok bool) {
 	if doc, ok = c.document(0, c.DB.Read(c.W, c.Keys[0])); !ok {
 		return nil, nil, nil, false
@@ -143,19 +144,19 @@ func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found
 	return doc, p, found, ok
 }
 
-// find is what a path finds in a document. ok is false if that exceeds the budget.
+// evalPath returns the nodes of doc that p matches. ok is false if the evaluation exceeds the budget.
 func (c *Ctx) find(p *json.Path, doc json.Value) (found []json.Match, ok bool) {
 	s := p.SelectWithin(doc, c.budget)
 	s.Release()
 	return s.Matches(), s.Err() == nil
 }
 
-// limitText has a layout stop once the reply no longer fits the budget.
+// limitText configures l to stop serializing when the reply exceeds the budget.
 func (c *Ctx) limitText(l *json.Layout) {
 	l.Max = c.replyFrom + min(c.budget.MaxReply(), math.MaxInt-c.replyFrom)
 }
 
-// replyEach replies an array with an element for each match, as long as the budget holds.
+// replyEach replies with an array that has one element per match. It stops early if the reply exceeds the budget.
 func (c *Ctx) replyEach(found []json.Match, reply func(v json.Value)) {
 	c.Array(len(found))
 	for _, m := range found {
@@ -166,7 +167,7 @@ func (c *Ctx) replyEach(found []json.Match, reply func(v json.Value)) {
 	}
 }
 
-// jsonGet is JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...].
+// jsonGet implements JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path ...].
 func jsonGet(c *Ctx) {
 	var layout json.Layout
 	var paths [][]byte
@@ -223,7 +224,7 @@ func jsonGet(c *Ctx) {
 	}
 }
 
-// replyPath replies what one path finds as text.
+// replyPath replies with the matches of one path, serialized as JSON text.
 func (c *Ctx) replyPath(doc json.Value, path []byte, l *json.Layout) {
 	p, err := c.parsePath(path)
 	if err != nil {
@@ -235,8 +236,8 @@ func (c *Ctx) replyPath(doc json.Value, path []byte, l *json.Layout) {
 	}
 }
 
-// replyFound replies what a path has found as text: an array or, if the path means one part, that. It says false, and
-// has not replied, if there is no such part.
+// replyMatches replies with the matches as JSON text: an array for a JSONPath, or the first match for a legacy path. If
+// a legacy path has no match, it returns false without replying.
 func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool {
 	mark := c.Mark()
 	c.limitText(l)
@@ -254,7 +255,7 @@ func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool 
 	return true
 }
 
-// replyPaths replies an object that has what each path finds. Paths that are none are left out.
+// replyPaths replies with a JSON object that maps each path to its matches. Malformed paths are omitted.
 func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 	one := true
 	var names [][]byte
@@ -291,7 +292,8 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 	}
 }
 
-// replyExpanded replies what paths find as values of RESP3. Without deep, containers are texts.
+// replyExpanded replies with the matches of each path as RESP3 values. If deep is false, containers are serialized as
+// JSON text.
 func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 	c.Array(len(paths))
 	for _, path := range paths {
@@ -342,7 +344,7 @@ func (c *Ctx) replyNumber(v json.Value) {
 	}
 }
 
-// jsonMGet is JSON.MGET key [key ...] path.
+// jsonMGet implements JSON.MGET key [key ...] path.
 func jsonMGet(c *Ctx) {
 	p, ok := c.readPath(len(c.Args) - 1)
 	if !ok {
@@ -371,7 +373,7 @@ var jsonTypeNames = [...]string{
 	json.Array: "array", json.Object: "object",
 }
 
-// jsonType is JSON.TYPE key [path].
+// jsonType implements JSON.TYPE key [path].
 func jsonType(c *Ctx) {
 	doc, p, found, ok := c.readJSON(2, true)
 	if !ok {
@@ -390,17 +392,18 @@ func jsonType(c *Ctx) {
 	}
 }
 
-// jsonMeasure tells something of parts of one kind.
+// jsonInspector describes a read-only command that reports a property of the matched nodes of one kind, such as
+// JSON.STRLEN.
 type jsonMeasure struct {
 	kind  json.Kind
 	reply func(c *Ctx, v json.Value)
-	// What a path that means one part is answered.
-	noKey func(c *Ctx) // there is no document
-	none  func(c *Ctx) // there is no such part
-	other string       // it is of another kind
-	// many is the error if there is no document, for a path that means many parts.
+	// Replies for a legacy path.
+	noKey func(c *Ctx) // the key does not exist
+	none  func(c *Ctx) // the path matches nothing
+	other string       // error if the match has another kind
+	// noKeyError is the error for a JSONPath if the key does not exist.
 	many string
-	// lenient is as in readJSON.
+	// lenient is passed to readJSON.
 	lenient bool
 }
 
@@ -473,7 +476,7 @@ func jsonObjKeys(c *Ctx) {
 	}).run(c)
 }
 
-// jsonArrIndex is JSON.ARRINDEX key path json [start [stop]].
+// jsonArrIndex implements JSON.ARRINDEX key path json [start [stop]].
 func jsonArrIndex(c *Ctx) {
 	if len(c.Args) > 6 {
 		c.wrongArity()
@@ -531,8 +534,8 @@ func jsonArrIndex(c *Ctx) {
 	}
 }
 
-// indexIn is the place of the first element of an array that equals v, from start on and before stop, which is the end
-// if it is 0; -1 if there is none.
+// indexIn returns the index of the first element in [start, stop) of array that equals v, or -1. A stop of 0 means the
+// end of the array.
 func (c *Ctx) indexIn(array, v json.Value, start, stop int64) int64 {
 	c.budget.Step(array.LenSteps())
 	n := int64(array.Len())
@@ -556,7 +559,7 @@ func (c *Ctx) indexIn(array, v json.Value, start, stop int64) int64 {
 	return -1
 }
 
-// jsonResp is JSON.RESP key [path].
+// jsonResp implements JSON.RESP key [path].
 func jsonResp(c *Ctx) {
 	doc, ok := c.document(0, c.DB.Read(c.W, c.Keys[0]))
 	if !ok {
@@ -615,7 +618,7 @@ func (c *Ctx) replyRESP(v json.Value) {
 	}
 }
 
-// jsonDebug is JSON.DEBUG HELP | MEMORY key [path], which tells how many bytes a part of a document takes.
+// jsonDebug implements JSON.DEBUG HELP and JSON.DEBUG MEMORY key [path], which reports the size of nodes in bytes.
 func jsonDebug(c *Ctx) {
 	switch {
 	case c.Is(1, "help"):

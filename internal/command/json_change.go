@@ -8,26 +8,28 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// jsonChange is a command that changes parts of one kind.
+// jsonChange describes a command that modifies the matched nodes of certain kinds.
 type jsonChange struct {
 	kind  func(k json.Kind) bool
-	other string // what is missing where a path that means one part finds none of the kind
+	other string // error suffix for a legacy path that matches no node of the right kind
 	event string
-	more  int // bytes by which the document may grow
-	// check, unless nil, reports whether match i can be changed. If not, it has sent an error and nothing changes.
+	more  int // maximum growth per match, in bytes
+	// check, if not nil, reports whether match i can be modified. If not, it has replied with an error, and nothing is
+	// modified.
 	check func(ed *json.Editor, i int) (ok bool)
-	// idle says that a part stays as it is, though it is of the kind; nil: none does.
+	// isNoop, if not nil, reports whether the command leaves a node of the right kind unchanged.
 	idle func(v json.Value) bool
-	// change changes part i and returns its reply.
+	// change modifies match i and returns a function that writes the reply for that match.
 	change func(ed *json.Editor, i int) (reply func())
-	// reply replies for all parts, of which some were changed, instead of those replies; nil: it does not.
+	// reply, if not nil, writes the whole reply instead of the per-match functions. last is the index of the last
+	// modified match.
 	reply func(p *json.Path, parts, changed int)
 }
 
 func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool { return k == want } }
 
-// run changes what the path in argument i finds. A path that means one part changes all that it finds, too, and its
-// reply is that of the last one.
+// run modifies the matches of the path in argument i. A legacy path also modifies all of its matches, but replies only
+// for the last one.
 func (ch *jsonChange) run(c *Ctx, i int) {
 	_, p, ed := c.openJSON(i, ch.more, errorReply(errJSONMissing))
 	if ed == nil {
@@ -72,7 +74,7 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 	}
 }
 
-// jsonToggle is JSON.TOGGLE key path.
+// jsonToggle implements JSON.TOGGLE key path.
 func jsonToggle(c *Ctx) {
 	if !c.checkMaxArgs(3) {
 		return
@@ -94,17 +96,17 @@ func jsonToggle(c *Ctx) {
 	}).run(c, 2)
 }
 
-// jsonStrAppend is JSON.STRAPPEND key [path] json-string.
+// jsonStrAppend implements JSON.STRAPPEND key [path] json-string.
 func jsonStrAppend(c *Ctx) {
 	path, last := 2, 3
 	if len(c.Args) == 3 {
-		path, last = len(c.Args), 2 // no path
+		path, last = len(c.Args), 2 // the path is omitted
 	}
 	var more json.Value
 	(&jsonChange{
 		kind: isKind(json.String), other: "not a string", event: "json.strappend", more: len(c.Args[last]),
 		check: func(*json.Editor, int) (ok bool) {
-			if more != nil { // for another part
+			if more != nil { // already parsed for an earlier match
 				return true
 			}
 			if more, ok = c.jsonArg(last, "ERR "); ok && more.Kind() != json.String {
@@ -121,12 +123,12 @@ func jsonStrAppend(c *Ctx) {
 	}).run(c, path)
 }
 
-// changeArrays is a command that changes arrays. change returns the reply.
+// changeArrays runs a jsonChange on the arrays that the path in argument 2 matches.
 func (c *Ctx) changeArrays(event string, more int, change func(ed *json.Editor, i int) (reply func())) {
 	(&jsonChange{kind: isKind(json.Array), other: "not an array", event: event, more: more, change: change}).run(c, 2)
 }
 
-// jsonArrAppend is JSON.ARRAPPEND key path json [json ...].
+// jsonArrAppend implements JSON.ARRAPPEND key path json [json ...].
 func jsonArrAppend(c *Ctx) {
 	values, n, ok := c.jsonArgs(3)
 	if !ok {
@@ -139,7 +141,7 @@ func jsonArrAppend(c *Ctx) {
 	})
 }
 
-// jsonArrInsert is JSON.ARRINSERT key path index json [json ...].
+// jsonArrInsert implements JSON.ARRINSERT key path index json [json ...].
 func jsonArrInsert(c *Ctx) {
 	index, ok := c.IntArgOr(3, errJSONInt)
 	if !ok {
@@ -173,7 +175,7 @@ func jsonArrInsert(c *Ctx) {
 	}).run(c, 2)
 }
 
-// jsonArrPop is JSON.ARRPOP key [FORMAT format] [path [index]].
+// jsonArrPop implements JSON.ARRPOP key [FORMAT format] [path [index]].
 func jsonArrPop(c *Ctx) {
 	path, format := 2, ""
 	if len(c.Args) > 3 && c.Is(2, "format") {
@@ -214,12 +216,12 @@ func jsonArrPop(c *Ctx) {
 	}).run(c, path)
 }
 
-// popFormatError is what is wrong with the format that JSON.ARRPOP should reply in, "" if nothing is.
+// popFormatError validates the FORMAT option of JSON.ARRPOP and returns an error text, or "" if the option is valid.
 func (c *Ctx) popFormatError(format string, path int) string {
 	switch {
 	case !slices.Contains([]string{"STRINGS", "EXPAND", "EXPAND1"}, format):
 		return errJSONFormat
-	case c.Proto == 2 && !c.MustObey: // commands of RESP3 clients are replayed in RESP2
+	case c.Proto == 2 && !c.MustObey: // commands from RESP3 clients are replayed in RESP2
 		return errJSONFormat2
 	case format != "STRINGS" && (path >= len(c.Args) || json.IsLegacy(c.Args[path])):
 		return "Legacy paths are supported only with FORMAT STRINGS"
@@ -227,7 +229,7 @@ func (c *Ctx) popFormatError(format string, path int) string {
 	return ""
 }
 
-// jsonArrTrim is JSON.ARRTRIM key path start stop: only the elements from start to stop stay.
+// jsonArrTrim implements JSON.ARRTRIM key path start stop, which keeps the elements from start to stop, inclusive.
 func jsonArrTrim(c *Ctx) {
 	if !c.checkMaxArgs(5) {
 		return
@@ -258,16 +260,16 @@ func jsonArrTrim(c *Ctx) {
 	})
 }
 
-// jsonNumIncrBy is JSON.NUMINCRBY key path number.
+// jsonNumIncrBy implements JSON.NUMINCRBY key path number.
 func jsonNumIncrBy(c *Ctx) { c.calculate("json.numincrby", json.Add) }
 
-// jsonNumMultBy is JSON.NUMMULTBY key path number.
+// jsonNumMultBy implements JSON.NUMMULTBY key path number.
 func jsonNumMultBy(c *Ctx) { c.calculate("json.nummultby", json.Multiply) }
 
-// jsonNumPowBy is JSON.NUMPOWBY key path exponent.
+// jsonNumPowBy implements JSON.NUMPOWBY key path exponent.
 func jsonNumPowBy(c *Ctx) { c.calculate("json.numpowby", json.Raise) }
 
-// calculate applies an operation to the numbers that the path finds.
+// jsonArithmetic applies op to every number that the path matches.
 func (c *Ctx) calculate(event string, op json.Operation) {
 	if !c.checkMaxArgs(4) {
 		return
@@ -278,12 +280,12 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 	}
 	var by json.Value
 	results := map[int]json.Value{}
-	latest := map[int]json.Value{} // by position: a path such as $[0,0] finds a number more than once
+	latest := map[int]json.Value{} // keyed by position, because a path such as $[0,0] matches a number twice
 	(&jsonChange{
 		kind:  func(k json.Kind) bool { return k == json.Integer || k == json.Number },
 		other: "does not contains a number", event: event, more: 9,
 		check: func(ed *json.Editor, i int) (ok bool) {
-			if by == nil { // else it was read for another part
+			if by == nil { // parse the operand at the first match
 				if by, ok = c.jsonArg(3, "ERR "); !ok {
 					return false
 				}
@@ -312,7 +314,7 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 	}).run(c, 2)
 }
 
-// replyCalculated replies the results for some parts; those that are no numbers have none.
+// replyArithmetic replies with the result for each match, using null for matches that are not numbers.
 func (c *Ctx) replyCalculated(p *json.Path, results map[int]json.Value, parts, last int) {
 	if c.Proto == 2 && p.Legacy {
 		c.Bulk(results[last].AppendText(nil, &json.Layout{}))

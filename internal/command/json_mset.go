@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// jsonAssignment is one key, path and value of JSON.MSET.
+// jsonAssignment is one key-path-value triple of JSON.MSET.
 type jsonAssignment struct {
 	value   json.Value
-	room    int  // bytes that the document may need at most
-	dynamic bool // the path may find several parts
-	long    bool // the path may reach so deep that the value does not fit below it
+	room    int  // upper bound on the resulting document size, in bytes
+	dynamic bool // the path may match several nodes
+	long    bool // the path may be deep enough for the value to exceed the nesting limit
 }
 
-// jsonMSet is JSON.MSET key path json [key path json ...]: all or, if one can't be set, none.
+// jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
 func jsonMSet(c *Ctx) {
 	all, room := make([]jsonAssignment, len(c.Keys)), 0
 	for i := range all {
@@ -50,8 +50,8 @@ func jsonMSet(c *Ctx) {
 	c.OK()
 }
 
-// checkMSet checks the assignment to c.Keys[i] against the document as it is before the command. If the line has no
-// value, or it can't be set, the error is the reply.
+// checkMSet validates the assignment to c.Keys[i] against the document's state before the command. If the value is
+// missing or cannot be set, it replies with an error.
 func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	doc, ok := c.document(i, c.DB.Write(c.W, c.Keys[i]))
 	c.budget.AllowSteps(budget.StepsPerItem)
@@ -97,7 +97,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	return a, true
 }
 
-// canAdd says whether something could be added where a path finds nothing. If not, the error is the reply.
+// canAdd reports whether a new node could be created at p, a path without matches. If not, it replies with an error.
 func (c *Ctx) canAdd(p *json.Path) bool {
 	parent, _, err := p.Parent()
 	if err != nil {
@@ -108,9 +108,10 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 	return err == nil && parent != nil
 }
 
-// rehearseMSet reports whether the limits hold for assignments that build on each other. A path also finds the parts
-// that earlier assignments to its key bring, which checkMSet has not seen. Where that can matter, the assignments to
-// the key are tried on a copy of its document. A replica has no limits, so none may be skipped later.
+// dryRunMSet reports whether assignments that depend on each other stay within the limits. A path can also match nodes
+// that earlier assignments to the same key create, which checkMSet does not see. If that is possible, dryRunMSet
+// applies the key's assignments to a copy of the document. The check must happen up front: replicas apply no limits, so
+// the master cannot skip an assignment later.
 func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 	isLong := func(a jsonAssignment) bool { return a.long }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
@@ -152,7 +153,8 @@ func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 	return true
 }
 
-// editorOfCopy edits a copy, on Go's heap, of the document of c.Keys[i]. If a limit is exceeded, it sets refusal.
+// editorOfCopy returns an editor for a heap copy of the document at c.Keys[i]. If a limit is exceeded, the editor
+// stores the error text in errText.
 func (c *Ctx) editorOfCopy(i int, doc *json.Value, refusal *string) jsonEditor {
 	grow := func(size int) []byte {
 		*doc = append(*doc, make([]byte, max(size-len(*doc), 0))...)

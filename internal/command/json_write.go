@@ -11,16 +11,17 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// writeDocument is the document at c.Keys[0], nil if there is none, with its entry. If it is another value, the error
-// is the reply.
+// writeDocument looks up the document at c.Keys[0] for writing. doc is nil if the key does not exist. If the key has
+// another type, it replies with an error.
 func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 	e = c.DB.Write(c.W, c.Keys[0])
 	doc, ok = c.document(0, e)
 	return e, doc, ok
 }
 
-// checkMaxArgs reports whether the command has at most n arguments, its name included. If not, the error is the
-// reply. The row's arity cannot say this: earlier versions ignored extra arguments, and their logs must be replayed.
+// checkMaxArgs reports whether the command has at most n arguments, including its name. If not, it replies with an
+// error. The row's arity cannot enforce this, because earlier versions ignored extra arguments and their AOFs must
+// still load.
 func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {
 		c.wrongArity()
@@ -29,7 +30,7 @@ func (c *Ctx) checkMaxArgs(n int) bool {
 	return true
 }
 
-// jsonArg parses argument i. If it is no JSON, the error is the reply, with a prefix.
+// jsonArg parses argument i as JSON. On failure it replies with an error; syntax errors start with prefix.
 func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 	text := c.Args[i]
 	if uint64(len(text)) > json.MaxSize {
@@ -50,7 +51,7 @@ func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 	return v, err == nil
 }
 
-// jsonArgs parses arguments from index i on and returns them one behind the other.
+// jsonArgs parses the arguments from index i on as JSON. It returns the concatenated values and their number.
 func (c *Ctx) jsonArgs(i int) (values []byte, n int, ok bool) {
 	for ; i < len(c.Args); i++ {
 		v, ok := c.jsonArg(i, "")
@@ -62,18 +63,18 @@ func (c *Ctx) jsonArgs(i int) (values []byte, n int, ok bool) {
 	return values, n, true
 }
 
-// editJSON begins to change what a path finds in the document of e, the entry of c.Keys[i]. Each part may grow by more
-// bytes. If there is no room for that, or the document could become too deep, err is the reply.
+// editJSON returns an editor for the matches of p in the document in e, the entry of c.Keys[i]. Each match may grow by
+// up to growth bytes. If the document could become too large or too deep, it returns an error text instead.
 func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.Editor, err string) {
 	a := c.DB.Arena(c.Keys[i])
 	memory := types.Object(a, e)
-	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // the next changes find room
+	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // reserve capacity for later changes
 	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.BeforeObjectWrite(a, e, from, to) })
 	return c.allowGrowth(i, memory, ed, more)
 }
 
-// allowGrowth returns ed if each part that it has found in memory, the document of c.Keys[i], may grow by more bytes.
-// Otherwise err is the reply.
+// allowGrowth returns ed if each of its matches in memory, the document of c.Keys[i], may grow by growth bytes.
+// Otherwise it returns an error text.
 func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *json.Editor, err string) {
 	if !ed.Charge(more) {
 		return nil, ed.Err().Error()
@@ -93,16 +94,16 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *j
 	return ed, ""
 }
 
-// jsonEditor is editJSON for one document.
+// jsonEditor is editJSON bound to one document.
 type jsonEditor func(p *json.Path, more int) (ed *json.Editor, err string)
 
-// editorOf edits the document of e, the entry of c.Keys[i].
+// editorOf returns the jsonEditor for the document in e, the entry of c.Keys[i].
 func (c *Ctx) editorOf(i int, e entry.Entry) jsonEditor {
 	return func(p *json.Path, more int) (*json.Editor, string) { return c.editJSON(i, e, p, more) }
 }
 
-// openJSON begins to change what the path in argument i finds in the document at c.Keys[0], which may grow by more
-// bytes. If there is none, the reply is that of none. ed is nil if that or an error is the reply.
+// openJSON returns an editor for the matches of the path in argument i in the document at c.Keys[0]; see editJSON. If
+// the key does not exist, it calls replyNoKey. ed is nil if a reply has been sent.
 func (c *Ctx) openJSON(i, more int, none func(c *Ctx)) (e entry.Entry, p *json.Path, ed *json.Editor) {
 	e, doc, ok := c.writeDocument()
 	if !ok {
@@ -122,8 +123,8 @@ func (c *Ctx) openJSON(i, more int, none func(c *Ctx)) (e entry.Entry, p *json.P
 	return e, p, ed
 }
 
-// jsonChanged reports that a command has changed the document at c.Keys[i], and gives back what it does not need any
-// more.
+// jsonChanged reports a modification of the document at c.Keys[i], and shrinks the document's block if less than half
+// of it is used.
 func (c *Ctx) jsonChanged(i int, event string) {
 	a, e := c.DB.Arena(c.Keys[i]), c.DB.Peek(c.Keys[i])
 	if !e.IsNil() && !e.Frozen() {
@@ -135,11 +136,11 @@ func (c *Ctx) jsonChanged(i int, event string) {
 	c.Changed(i, config.NotifyModule, event, 1)
 }
 
-// storeDocument makes v the document at c.Keys[i]. A document that is there keeps its expiry.
+// storeDocument makes v the document at c.Keys[i]. An existing key keeps its expiry.
 func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	if e.IsNil() {
 		if len(v) > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[i], len(v)) {
-			return ErrOOM // numbers may take more than their text
+			return ErrOOM // encoded numbers can be larger than their text
 		}
 		c.DB.Add(c.W, c.Keys[i], entry.JSON, entry.Native, types.NewPacked(c.DB.Arena(c.Keys[i]), v))
 		return ""
@@ -152,8 +153,8 @@ func (c *Ctx) storeDocument(i int, e entry.Entry, v json.Value) (err string) {
 	return err
 }
 
-// jsonSet is JSON.SET key path json [NX | XX] [FPHA precision] [EX seconds | PX milliseconds | EXAT time | PXAT time |
-// KEEPTTL].
+// jsonSet implements JSON.SET key path json [NX | XX] [FPHA precision] [EX seconds | PX milliseconds | EXAT time | PXAT
+// time | KEEPTTL].
 func jsonSet(c *Ctx) {
 	o, ok := parseStringOptions(c, 4, optionsOfJSON)
 	if !ok {
@@ -193,8 +194,8 @@ func jsonSet(c *Ctx) {
 	}
 }
 
-// replyChange replies whether the document at c.Keys[0] was changed, and reports it if so. err is the reply if that
-// could not be.
+// replyChange replies with err if it is not empty, with null if the document at c.Keys[0] is unchanged, and otherwise
+// with OK. In the last case it reports the modification and returns true.
 func (c *Ctx) replyChange(event string, changed bool, err string) bool {
 	switch {
 	case err != "":
@@ -209,7 +210,7 @@ func (c *Ctx) replyChange(event string, changed bool, err string) bool {
 	return false
 }
 
-// expireDocument does what the options of JSON.SET say of the key's expiry.
+// expireDocument applies the expiry options of JSON.SET.
 func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	if !o.ttl.timed() {
 		return
@@ -225,8 +226,8 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	}
 }
 
-// setJSON gives the parts that a path, the argument behind that of c.Keys[i], finds another value, or adds that to an
-// object. err is what the reply should be if this can't be.
+// setJSON replaces the matches of the path that follows c.Keys[i] with v. If there are no matches, it adds v as a new
+// object member. err is the error text to reply with, or "".
 func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (changed bool, err string) {
 	p, bad := c.parsePath(c.Args[2+3*i])
 	switch {
@@ -252,7 +253,8 @@ func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (c
 	return addJSON(edit, p, v)
 }
 
-// addJSON adds a member to the objects in which a path should have found one. err is as for setJSON.
+// addJSON adds v as a new member to the objects that the parent of p matches. err is the error text to reply with, or
+// "".
 func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err string) {
 	parent, key, bad := p.Parent()
 	if bad != nil {
@@ -280,7 +282,7 @@ func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err str
 	return changed, ""
 }
 
-// jsonMerge is JSON.MERGE key path json [FORMAT JSON].
+// jsonMerge implements JSON.MERGE key path json [FORMAT JSON], which applies a JSON merge patch (RFC 7396).
 func jsonMerge(c *Ctx) {
 	if len(c.Args) > 4 && (len(c.Args) > 6 || !c.Is(4, "format")) {
 		c.Error(ErrSyntax)
@@ -321,7 +323,7 @@ func jsonMerge(c *Ctx) {
 	c.replyChange("json.merge", changed, text)
 }
 
-// jsonDel is JSON.DEL key [path].
+// jsonDel implements JSON.DEL key [path].
 func jsonDel(c *Ctx) {
 	e, _, ed := c.openJSON(2, 0, func(c *Ctx) { c.Int(0) })
 	if ed == nil {
@@ -351,7 +353,7 @@ func jsonDel(c *Ctx) {
 	c.Int(int64(deleted))
 }
 
-// jsonClear is JSON.CLEAR key [path]: containers become empty and numbers 0.
+// jsonClear implements JSON.CLEAR key [path], which empties containers and sets numbers to 0.
 func jsonClear(c *Ctx) {
 	if !c.checkMaxArgs(3) {
 		return

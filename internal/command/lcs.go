@@ -10,7 +10,7 @@ type lcsOptions struct {
 	length       bool
 	ranges       bool  // IDX
 	withMatchLen bool  // WITHMATCHLEN
-	minMatchLen  int64 // MINMATCHLEN: shorter ranges are left out
+	minMatchLen  int64 // MINMATCHLEN: omit shorter ranges
 }
 
 func parseLCSOptions(c *Ctx) (o lcsOptions, ok bool) {
@@ -61,7 +61,7 @@ func lcs(c *Ctx) {
 		c.Error("ERR String too long for LCS")
 		return
 	}
-	// Redis keeps four bytes for each pair of prefixes and refuses what would take too many.
+	// Redis needs four bytes per pair of prefixes and rejects inputs that exceed the limit.
 	if uint64(len(a)+1)*uint64(len(b)+1) > uint64(c.Cfg.ProtoMaxBulkLen)/4 {
 		c.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
@@ -76,9 +76,9 @@ func lcs(c *Ctx) {
 	}
 }
 
-// lcsPath remembers, for each pair of prefixes, from which smaller pair its longest common subsequence comes, where the
-// last bytes differ: a set bit says that a's last byte was dropped, a clear one b's. Redis's table of lengths, compared
-// when the path is walked, takes 32 times as much.
+// lcsPath is the traceback matrix for the longest common subsequence, with one bit per pair of prefixes. If the
+// prefixes end in different bytes, a set bit means that the last byte of a is dropped, and a clear bit means that the
+// last byte of b is dropped. Redis stores the lengths instead, which takes 32 times as much memory.
 type lcsPath struct {
 	bits  []uint64
 	width int // len(b)
@@ -92,12 +92,12 @@ func (p *lcsPath) set(i, j int) { n := i*p.width + j; p.bits[n/64] |= 1 << (n % 
 
 func (p *lcsPath) dropA(i, j int) bool { n := i*p.width + j; return p.bits[n/64]>>(n%64)&1 != 0 }
 
-// lcsLength is the length of the longest common subsequence of a and b, by dynamic programming over the lengths for all
-// pairs of prefixes, of which one row is kept. path is filled if it is not nil.
+// lcsLength returns the length of the longest common subsequence of a and b. It uses the standard dynamic programming
+// algorithm and keeps only one row. If path is not nil, it also records the traceback.
 func lcsLength(a, b []byte, path *lcsPath) uint32 {
-	row := make([]uint32, len(b)+1) // row[j] belongs to the prefixes a[:i] and b[:j]
+	row := make([]uint32, len(b)+1) // row[j] is the result for a[:i] and b[:j]
 	for i, x := range a {
-		diagonal, left := uint32(0), uint32(0) // of a[:i], b[:j] and of a[:i+1], b[:j]
+		diagonal, left := uint32(0), uint32(0) // results for (a[:i], b[:j]) and (a[:i+1], b[:j])
 		for j, y := range b {
 			above := row[j+1]
 			switch {
@@ -132,8 +132,8 @@ func replyLCSText(c *Ctx, a, b []byte) {
 	c.Bulk(text)
 }
 
-// replyLCSRanges replies the length and the ranges of bytes that match, from the end of the strings to their beginning.
-// As in Redis it stops at the first range that reaches the beginning of one of them.
+// replyLCSRanges replies with the matching ranges, from the end of the strings to their start, and with the total
+// length. As in Redis, it stops when a range reaches the start of either string.
 func replyLCSRanges(c *Ctx, a, b []byte, o lcsOptions) {
 	path := newLCSPath(a, b)
 	length := lcsLength(a, b, &path)
@@ -141,7 +141,7 @@ func replyLCSRanges(c *Ctx, a, b []byte, o lcsOptions) {
 	c.BulkString("matches")
 	mark, ranges := c.Mark(), 0
 	for i, j := len(a), len(b); i > 0 && j > 0; {
-		n := 0 // bytes that match before i and j
+		n := 0 // length of the match that ends at i and j
 		for n < min(i, j) && a[i-1-n] == b[j-1-n] {
 			n++
 		}

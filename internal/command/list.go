@@ -11,8 +11,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// The commands on lists are in list.go, list_pop.go (elements leave at the ends or move to another list), list_move.go
-// (several elements move) and sort.go.
+// The list commands are in list.go, list_pop.go (LPOP, LMPOP, LMOVE), list_move.go (LMOVEM) and sort.go.
 var listHandlers = Handlers{
 	"lindex":    lindex,
 	"linsert":   linsert,
@@ -43,10 +42,11 @@ const (
 	errMaxLenNegative = "ERR MAXLEN can't be negative"
 )
 
-// list is the value of e, which Read or Write returned for k and which is not nil.
+// list returns the list in e, the non-nil entry of key k.
 func (c *Ctx) list(k keyspace.Key, e entry.Entry) types.List { return types.ListOf(c.DB.Arena(k), e) }
 
-// listToRead is the list at c.Keys[0], nil if there is none. With ok false WRONGTYPE is the reply.
+// listToRead returns the list at c.Keys[0], which is nil if the key does not exist. ok is false after a WRONGTYPE
+// reply.
 func (c *Ctx) listToRead() (l types.List, ok bool) {
 	e, ok := c.Read(0, entry.List)
 	if !ok || e.IsNil() {
@@ -55,7 +55,7 @@ func (c *Ctx) listToRead() (l types.List, ok bool) {
 	return c.list(c.Keys[0], e), true
 }
 
-// listToChange is listToRead for changing c.Keys[i].
+// listToChange is like listToRead, but looks up c.Keys[i] for writing.
 func (c *Ctx) listToChange(i int) (l types.List, ok bool) {
 	e, ok := c.Write(i, entry.List)
 	if !ok || e.IsNil() {
@@ -64,7 +64,7 @@ func (c *Ctx) listToChange(i int) (l types.List, ok bool) {
 	return c.list(c.Keys[i], e), true
 }
 
-// newList creates c.Keys[i], which is not there, with an empty list, to which something must be added then.
+// newList creates the missing key c.Keys[i] with an empty list. The caller must then add an element.
 func (c *Ctx) newList(i int) types.List {
 	root := types.NewList(c.DB.Arena(c.Keys[i]))
 	return c.list(c.Keys[i], c.DB.Add(c.W, c.Keys[i], entry.List, entry.ShortList, root))
@@ -72,7 +72,7 @@ func (c *Ctx) newList(i int) types.List {
 
 func (c *Ctx) listFill() types.ListFill { return types.ListFill(c.Cfg.ListMaxListpackSize) }
 
-// pushEvents and popEvents are the events of changes at the ends.
+// pushEvents and popEvents hold the keyspace event names for each end of a list.
 var (
 	pushEvents = [...]string{types.Head: "lpush", types.Tail: "rpush"}
 	popEvents  = [...]string{types.Head: "lpop", types.Tail: "rpop"}
@@ -121,7 +121,7 @@ func lindex(c *Ctx) {
 	if !ok {
 		return
 	}
-	if l.IsNil() { // whatever the index is
+	if l.IsNil() { // the index is not validated for a missing key
 		c.Null()
 		return
 	}
@@ -153,7 +153,7 @@ func lset(c *Ctx) {
 	if !ok {
 		return
 	}
-	i := int(int32(n)) // as in Redis: a replica that refuses what its master has done would differ from it
+	i := int(int32(n)) // truncate as Redis does, so that a replica accepts whatever a Redis master accepted
 	if i < 0 {
 		i += l.Len()
 	}
@@ -168,7 +168,7 @@ func lset(c *Ctx) {
 	}
 }
 
-// stretchArgs are arguments 2 and 3 as the first and the last index of a stretch.
+// indexRangeArgs parses arguments 2 and 3 as the first and last index of a range.
 func (c *Ctx) stretchArgs() (first, last int64, ok bool) {
 	if first, ok = c.IntArg(2); !ok {
 		return
@@ -177,8 +177,8 @@ func (c *Ctx) stretchArgs() (first, last int64, ok bool) {
 	return
 }
 
-// stretch is the part of n elements that two indexes name: it begins at from and has count elements, 0 if there are
-// none.
+// indexRange converts inclusive indexes, which count from the end if negative, to a start and a count within a list of
+// n elements. count is 0 if the range is empty.
 func stretch(first, last int64, n int) (from, count int) {
 	size := int64(n)
 	if first < 0 {
@@ -213,21 +213,20 @@ func lrange(c *Ctx) {
 
 const (
 	manyElements  = 1 << 10
-	replyOverhead = 6        // about what an element of a reply takes beside its text
-	maxReserve    = 32 << 20 // bytes: the elements that were looked at may be much larger than others
+	replyOverhead = 6        // approximate RESP overhead per element, in bytes
+	maxReserve    = 32 << 20 // in bytes; the size estimate may be far too high
 )
 
-// reserve makes room for many elements of a reply, each of about so many bytes: or else the reply would move several
-// times while it grows.
+// reserve grows the reply buffer for count elements of about size bytes each, to avoid repeated reallocation.
 func (c *Ctx) reserve(count, size int) { c.Buf = slices.Grow(c.Buf, min(count*size, maxReserve)) }
 
-// replyElements replies count elements, which must be there, from one on toward an end.
+// replyElements replies with count elements, starting at index from and moving toward one end. The elements must exist.
 func replyElements(c *Ctx, l types.List, from, count int, toward types.ListEnd) {
 	c.Array(count)
 	if count > manyElements {
 		c.reserve(count, l.ElementSize()+replyOverhead)
 	}
-	buf := c.Buf // a local variable: to store a pointer for each element costs much while the collector is at work
+	buf := c.Buf // storing to c.Buf for every element would incur GC write barriers
 	for it := l.From(from, toward); count > 0 && it.Next(); count-- {
 		if b := it.Bytes(); len(b) < keyspace.PinThreshold {
 			buf = resp.AppendBulk(buf, b)
@@ -260,7 +259,8 @@ func ltrim(c *Ctx) {
 	c.shortened(0, l, "ltrim", n-count)
 }
 
-// shortened reports that n elements of the list l at c.Keys[i] were removed, and deletes the key if none are left.
+// listElementsRemoved reports the removal of n elements from l, the list at c.Keys[i]. It deletes the key if the list
+// is empty.
 func (c *Ctx) shortened(i int, l types.List, event string, n int) {
 	empty := l.Len() == 0
 	if empty {
@@ -291,7 +291,7 @@ func lrem(c *Ctx) {
 	if count < 0 {
 		end, count = types.Tail, -count
 	}
-	if count <= 0 { // all; the least integer has no negative
+	if count <= 0 { // 0 removes all matches
 		count = math.MaxInt64
 	}
 	removed := l.Remove(end, c.Args[3], int(min(count, math.MaxInt)))
@@ -326,14 +326,14 @@ func linsert(c *Ctx) {
 }
 
 type lposOptions struct {
-	end    types.ListEnd // where the search begins
-	rank   int64         // the first match to reply, from 1
-	many   bool          // reply a list
-	count  int64         // of matches in it, 0 for all
-	maxLen int           // elements to look at
+	end    types.ListEnd // the end at which the search starts
+	rank   int64         // RANK: the first match to return, starting at 1
+	many   bool          // COUNT was given, so reply with an array
+	count  int64         // maximum number of matches; 0 means all
+	maxLen int           // maximum number of elements to examine
 }
 
-// lposOptions reads the arguments from the fourth on. If they are wrong, the error is the reply and ok is false.
+// parseLposOptions parses the options of LPOS. On failure it replies with an error.
 func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
 	o = lposOptions{end: types.Head, rank: 1, maxLen: math.MaxInt}
 	for i := 3; i < len(c.Args); i += 2 {
@@ -374,7 +374,7 @@ func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
 	return o, true
 }
 
-// natural is argument i as an integer that is not negative. If it is none, text is the error and ok is false.
+// nonNegativeArg parses argument i as a non-negative integer. On failure it replies with the error text.
 func (c *Ctx) natural(i int, text string) (n int64, ok bool) {
 	if n, ok = c.IntArgOr(i, text); ok && n < 0 {
 		c.Error(text)

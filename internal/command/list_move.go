@@ -6,15 +6,16 @@ import (
 	"vermilion/internal/types"
 )
 
-// listMove is what LMOVEM and BLMOVEM are asked for: to take elements from an end of c.Keys[0] to an end of c.Keys[1].
+// listMove is a parsed LMOVEM or BLMOVEM command, which moves elements from one end of c.Keys[0] to one end of
+// c.Keys[1].
 type listMove struct {
 	from, to types.ListEnd
 	count    int64
-	exactly  bool // rather none than fewer than count
-	single   bool // one after the other, so that a move to the same end reverses them
+	exactly  bool // EXACTLY: move nothing if there are fewer than count elements
+	single   bool // OBO: move one by one, which reverses the elements if both ends are the same
 }
 
-// listMove reads LEFT|RIGHT LEFT|RIGHT from argument 3 on, and [COUNT|EXACTLY count OBO|BULK] from argument i on.
+// parseListMove parses the two ends at arguments 3 and 4, and [COUNT|EXACTLY count OBO|BULK] starting at argument i.
 func (c *Ctx) listMove(i int) (m listMove, ok bool) {
 	m.count = 1
 	if m.from, ok = c.endArg(3); !ok {
@@ -36,15 +37,15 @@ func (c *Ctx) listMove(i int) (m listMove, ok bool) {
 	return m, ok
 }
 
-// lmovem is LMOVEM source destination LEFT|RIGHT LEFT|RIGHT [COUNT|EXACTLY count OBO|BULK].
+// lmovem implements LMOVEM source destination LEFT|RIGHT LEFT|RIGHT [COUNT|EXACTLY count OBO|BULK].
 func lmovem(c *Ctx) {
 	if m, ok := c.listMove(5); ok && !m.run(c) {
 		c.NullArray()
 	}
 }
 
-// run moves the elements and replies them in the order that they have in the destination. It says whether it has
-// replied; it has not if the source has too few elements.
+// run moves the elements and replies with them in their destination order. It reports whether it has replied, which is
+// false if the source has too few elements.
 func (m *listMove) run(c *Ctx) (replied bool) {
 	src, ok := c.listToChange(0)
 	if !ok || src.IsNil() {
@@ -63,8 +64,8 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.from == types.Tail {
 		first = size - n
 	}
-	// The elements leave their list before they are pushed, because both may be the same; meanwhile they live in the
-	// reply.
+	// The source and destination may be the same list, so remove the elements before pushing them. In between, the
+	// reply buffer holds the only copies.
 	c.Array(n)
 	it := src.From(first, types.Tail)
 	if m.single && m.from == m.to {
@@ -94,7 +95,7 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	return true
 }
 
-// blmovem is BLMOVEM source destination LEFT|RIGHT LEFT|RIGHT timeout [COUNT|EXACTLY count OBO|BULK].
+// blmovem implements BLMOVEM source destination LEFT|RIGHT LEFT|RIGHT timeout [COUNT|EXACTLY count OBO|BULK].
 func blmovem(c *Ctx) {
 	m, ok := c.listMove(6)
 	if !ok {
@@ -113,7 +114,7 @@ func blmovemServe(c *Ctx) {
 
 var lmovemWord = []byte("LMOVEM")
 
-// runBlocking is run with LMOVEM in the log.
+// runBlocking calls run and propagates the command as LMOVEM.
 func (m *listMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)

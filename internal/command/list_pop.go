@@ -10,13 +10,13 @@ const (
 	errPopCounts = "ERR count should be greater than 0"
 )
 
-// popWords are the commands that take elements from the ends, for the log.
+// popWords holds the command that is propagated for a pop at each end.
 var popWords = [...][]byte{types.Head: []byte("LPOP"), types.Tail: []byte("RPOP")}
 
 func lpop(c *Ctx) { pop(c, types.Head) }
 func rpop(c *Ctx) { pop(c, types.Tail) }
 
-// pop is LPOP key [count] and RPOP.
+// pop implements LPOP and RPOP key [count].
 func pop(c *Ctx, end types.ListEnd) {
 	many, count := len(c.Args) == 3, int64(1)
 	switch {
@@ -48,8 +48,8 @@ func pop(c *Ctx, end types.ListEnd) {
 	}
 }
 
-// popMany takes up to count elements from the list l at c.Keys[i], replies them in the order in which they go, and
-// returns their number.
+// popMany pops up to count elements from l, the list at c.Keys[i], and replies with them in pop order. It returns the
+// number of elements.
 func popMany(c *Ctx, i int, l types.List, end types.ListEnd, count int64) (n int) {
 	size := l.Len()
 	n = int(min(count, int64(size)))
@@ -64,7 +64,7 @@ func popMany(c *Ctx, i int, l types.List, end types.ListEnd, count int64) (n int
 	return n
 }
 
-// endArg is argument i as an end of a list, LEFT or RIGHT. If it is neither, the error is the reply and ok is false.
+// endArg parses argument i as LEFT or RIGHT. On failure it replies with an error.
 func (c *Ctx) endArg(i int) (end types.ListEnd, ok bool) {
 	switch {
 	case c.Is(i, "left"):
@@ -76,7 +76,7 @@ func (c *Ctx) endArg(i int) (end types.ListEnd, ok bool) {
 	return 0, false
 }
 
-// lmpop is LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count].
+// lmpop implements LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count].
 func lmpop(c *Ctx) {
 	end, count, ok := lmpopOptions(c, 1)
 	if ok && !lmpopFirst(c, end, count) {
@@ -84,7 +84,7 @@ func lmpop(c *Ctx) {
 	}
 }
 
-// lmpopOptions reads numkeys, which is argument i, and what follows the keys.
+// lmpopOptions parses numkeys at argument i and the options that follow the keys.
 func lmpopOptions(c *Ctx, i int) (end types.ListEnd, count int64, ok bool) {
 	numKeys, ok := c.IntArgOr(i, errNumKeys)
 	switch {
@@ -115,8 +115,8 @@ func lmpopOptions(c *Ctx, i int) (end types.ListEnd, count int64, ok bool) {
 	return end, count, true
 }
 
-// lmpopFirst takes elements from the first of c.Keys that is a list, and replies them with its name. It says whether it
-// has replied; it has not if there is no list.
+// lmpopFirst pops elements from the first existing list in c.Keys and replies with the key and the elements. It reports
+// whether it has replied, which is false if none of the keys exists.
 func lmpopFirst(c *Ctx, end types.ListEnd, count int64) (replied bool) {
 	for i := range c.Keys {
 		l, ok := c.listToChange(i)
@@ -137,7 +137,7 @@ func lmpopFirst(c *Ctx, end types.ListEnd, count int64) (replied bool) {
 	return false
 }
 
-// popCount is argument i as the count of LMPOP.
+// popCount parses argument i as a positive COUNT. On failure it replies with an error.
 func (c *Ctx) popCount(i int) (n int64, ok bool) {
 	if n, ok = c.IntArgOr(i, errPopCounts); ok && n < 1 {
 		c.Error(errPopCounts)
@@ -148,7 +148,7 @@ func (c *Ctx) popCount(i int) (n int64, ok bool) {
 
 func rpoplpush(c *Ctx) { moveElement(c, types.Tail, types.Head) }
 
-// lmove is LMOVE source destination LEFT|RIGHT LEFT|RIGHT.
+// lmove implements LMOVE source destination LEFT|RIGHT LEFT|RIGHT.
 func lmove(c *Ctx) {
 	from, ok := c.endArg(3)
 	if !ok {
@@ -159,13 +159,13 @@ func lmove(c *Ctx) {
 	}
 }
 
-// moveElement moves an element from an end of c.Keys[0] to an end of c.Keys[1], which may be the same list.
+// moveElement moves an element from one end of c.Keys[0] to one end of c.Keys[1], which may be the same list.
 func moveElement(c *Ctx, from, to types.ListEnd) {
 	src, ok := c.listToChange(0)
 	if !ok {
 		return
 	}
-	if src.IsNil() { // whatever the destination is
+	if src.IsNil() { // the destination's type is not checked in this case
 		c.Null()
 		return
 	}
@@ -176,7 +176,8 @@ func moveElement(c *Ctx, from, to types.ListEnd) {
 	e := src.End(from)
 	mark := c.Mark()
 	c.Writer.Bulk(e.Bytes())
-	// The element leaves its list before it is pushed, because both may be the same; meanwhile it lives in the reply.
+	// The source and destination may be the same list, so remove the element before pushing it. In between, the reply
+	// buffer holds the only copy.
 	element := bulkText(c.Buf[mark:])
 	src.Drop(from)
 	if dst.IsNil() {
@@ -187,7 +188,7 @@ func moveElement(c *Ctx, from, to types.ListEnd) {
 	c.shortened(0, src, popEvents[from], 1)
 }
 
-// bulkText is the content of a bulk string as it is sent.
+// bulkText returns the payload of the RESP bulk string b.
 func bulkText(b []byte) []byte {
 	for i := range b {
 		if b[i] == '\n' {

@@ -15,8 +15,8 @@ const (
 		"when switching between policies at runtime LRU and LFU data will take some time to adjust."
 )
 
-// inspect is the entry of c.Keys[0], which is not touched by being looked at. If there is none, null is the reply and
-// ok is false.
+// inspect looks up c.Keys[0] without updating its access time. If the key does not exist, it replies with null and
+// returns false.
 func inspect(c *Ctx) (e entry.Entry, ok bool) {
 	e = c.DB.Lookup(c.W, c.Keys[0], keyspace.NoTouch|keyspace.NoNotify)
 	if e.IsNil() {
@@ -31,7 +31,7 @@ func objectEncoding(c *Ctx) {
 	switch {
 	case !ok:
 	case e.Encoding() == entry.ListpackEx && c.likeValkey():
-		c.BulkString(entry.HashTable.String()) // which a hash becomes there when a field gets an expiry
+		c.BulkString(entry.HashTable.String()) // Valkey converts a hash to a hashtable when a field gets an expiry
 	default:
 		c.BulkString(e.EncodingName())
 	}
@@ -59,7 +59,7 @@ func objectIdletime(c *Ctx) {
 	}
 }
 
-// objectRefcount is OBJECT REFCOUNT key: as in Redis 8.8 each value has one owner.
+// objectRefcount implements OBJECT REFCOUNT key. As in Redis 8.8, values are never shared, so the count is always 1.
 func objectRefcount(c *Ctx) {
 	if _, ok := inspect(c); ok {
 		c.Int(1)
@@ -79,7 +79,8 @@ func objectHelp(c *Ctx) {
 	)
 }
 
-// Help replies the HELP of a command with subcommands: pairs of a subcommand's usage and what it does.
+// Help replies to the HELP subcommand of a container command. pairs alternates between a subcommand's syntax and its
+// description.
 func (c *Ctx) Help(pairs ...string) {
 	c.Array(len(pairs) + 3)
 	c.Status(c.CalledAs() + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:")
@@ -93,7 +94,7 @@ func (c *Ctx) Help(pairs ...string) {
 
 const defaultSamples = 5
 
-// memoryUsage is MEMORY USAGE key [SAMPLES count]. It sees keys that have expired as long as they take memory.
+// memoryUsage implements MEMORY USAGE key [SAMPLES count]. It includes expired keys that have not been deleted yet.
 func memoryUsage(c *Ctx) {
 	samples := int64(defaultSamples)
 	for i := 3; i < len(c.Args); i += 2 {

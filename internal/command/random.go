@@ -7,9 +7,8 @@ const (
 	errCountDouble = "ERR value is out of range"
 )
 
-// drawCount parses the [count [word]] of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER, which starts at the second argument:
-// word asks for values or scores, so that a reply has twice as many elements. If it is wrong, the error is the reply
-// and ok is false.
+// sampleCountArgs parses the count of HRANDFIELD, SRANDMEMBER or ZRANDMEMBER at argument 2. with reports whether the
+// option word, such as WITHVALUES, follows, which doubles the length of the reply. On failure it replies with an error.
 func (c *Ctx) drawCount(word string) (count int64, with, ok bool) {
 	if count, ok = c.countArg(2); !ok {
 		return 0, false, false

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// The commands in this file look at all keys. No shard is locked when they begin: the database locks them one by one.
+// The commands in this file iterate over all keys. They start with no shard locked; the database locks one shard at a
+// time.
 
 func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
@@ -37,11 +38,11 @@ func keys(c *Ctx) {
 	c.SetArray(mark, n)
 }
 
-// maxScanCount bounds COUNT, so that no multiple of it overflows.
+// maxScanCount caps COUNT so that arithmetic on it cannot overflow.
 const maxScanCount = 1 << 40
 
-// scan is SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Keys that have expired are not returned, and removed
-// if they match.
+// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Expired keys are not returned, and are deleted
+// if they match the pattern.
 func scan(c *Ctx) {
 	cursor, ok := c.scanCursor(1)
 	if !ok {
@@ -59,7 +60,7 @@ func scan(c *Ctx) {
 	count := min(o.count, maxScanCount)
 	if slot < 0 {
 		cursor = c.DB.Scan(c.W, cursor, count, keys.visit)
-	} else { // no other slot has keys that match
+	} else { // the pattern can match keys in only one slot
 		next, place := c.DB.ScanSlots(c.W, slot, slot, cursor>>14, count, keys.visit)
 		cursor = 0
 		if next == slot {
@@ -70,11 +71,11 @@ func scan(c *Ctx) {
 	keys.expire()
 }
 
-// keyScan replies the names of those keys, of all that it is shown, that the options ask for.
+// keyScan filters the keys of a scan by the scan options and writes the matching names to the reply.
 type keyScan struct {
 	c       *Ctx
 	o       scanOptions
-	mark, n int // where the names begin in the reply, and how many there are
+	mark, n int // offset of the first name in the reply; number of names
 	expired [][]byte
 }
 
@@ -88,14 +89,14 @@ func (k *keyScan) visit(e entry.Entry) {
 		c.W.Stats.Hits++
 	default:
 		if typed {
-			c.W.Stats.Hits++ // Redis looks a key up to learn its type, and only then
+			c.W.Stats.Hits++ // Redis performs a lookup, and counts a hit, only to check TYPE
 		}
 		c.Bulk(name)
 		k.n++
 	}
 }
 
-// expire removes the keys that were found to have expired.
+// expire deletes the expired keys that the scan encountered.
 func (k *keyScan) expire() {
 	if nested := !k.c.MayBlock(); nested && !k.c.Cfg.LazyexpireNestedArbitraryKeys {
 		return
@@ -109,8 +110,8 @@ func (k *keyScan) expire() {
 	}
 }
 
-// scanElements is HSCAN, SSCAN and ZSCAN: key cursor [MATCH pattern] [COUNT count]. find looks for the value, and reply
-// replies those elements of a part of the page (c.scanned) that match, and says how many replies these are.
+// scanElements implements HSCAN, SSCAN and ZSCAN key cursor [MATCH pattern] [COUNT count]. find looks up the value.
+// reply writes the next matching elements of the page in c.scanned and returns the number of reply items written.
 func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 	cursor, ok := c.scanCursor(2)
 	if !ok {
@@ -120,7 +121,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 	if !ok {
 		return
 	}
-	if !found { // before the options are looked at
+	if !found { // the options are not validated for a missing key
 		c.scanReply(c.Mark(), 0, 0)
 		return
 	}
@@ -135,7 +136,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 	c.scanReply(mark, c.scanned.page.Cursor, replied)
 }
 
-// lookupAlone looks up a key whose shard is not locked, which removes it if it has expired.
+// lockAndLookup locks the shard of a key and looks the key up, which deletes the key if it has expired.
 func (c *Ctx) lookupAlone(name []byte, flags keyspace.LookupFlags) {
 	k := [1]keyspace.Key{c.W.Space().Key(name)}
 	c.W.Lock(c.DB, k[:])

@@ -11,23 +11,23 @@ import (
 
 var clusterscanRow = cmdtable.Lookup([]byte("clusterscan"))
 
-// scanOptions are the options that SCAN, HSCAN, SSCAN and ZSCAN share.
+// scanOptions holds the options of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN.
 type scanOptions struct {
-	count    int    // COUNT: the number of elements to look at, at least 1
-	filter   bool   // MATCH was given, and is not *
-	pattern  []byte // of MATCH
-	typeName []byte // of TYPE, which only SCAN and CLUSTERSCAN have; nil if it was not given
-	slot     int    // of SLOT, which only CLUSTERSCAN has; -1 if it was not given
-	bare     bool   // NOVALUES of HSCAN or NOSCORES of ZSCAN: names are enough
+	count    int    // COUNT: the number of elements to examine, at least 1
+	filter   bool   // MATCH was given with a pattern other than *
+	pattern  []byte // MATCH
+	typeName []byte // TYPE, for SCAN and CLUSTERSCAN; nil if not given
+	slot     int    // SLOT, for CLUSTERSCAN; -1 if not given
+	bare     bool   // NOVALUES for HSCAN, or NOSCORES for ZSCAN
 }
 
-// matches says whether an element is to be returned as far as MATCH is concerned.
+// matches reports whether name passes the MATCH filter.
 func (o *scanOptions) matches(name []byte) bool {
 	return !o.filter || glob.Match(o.pattern, name, false)
 }
 
-// scanOptions reads the options from argument i on; withType allows TYPE. If they are wrong the error is the reply and
-// ok is false.
+// parseScanOptions parses the options, starting at argument i. withType allows TYPE. On failure it replies with an
+// error.
 func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
 	o.count, o.slot = 10, -1
 	for ; i < len(c.Args); i += 2 {
@@ -96,7 +96,7 @@ func isTypeName(name []byte) bool {
 	return false
 }
 
-// scanCursor is argument i as a cursor. If it is none, the error is the reply and ok is false.
+// scanCursor parses argument i as a cursor. On failure it replies with an error.
 func (c *Ctx) scanCursor(i int) (cursor uint64, ok bool) {
 	cursor, ok = num.ParseUint(c.Args[i])
 	if !ok {
@@ -105,7 +105,7 @@ func (c *Ctx) scanCursor(i int) (cursor uint64, ok bool) {
 	return cursor, ok
 }
 
-// scanReply completes the reply of a scan: n elements have been written from mark on, the next call goes on at cursor.
+// scanReply completes a scan reply by inserting the header and the next cursor at mark, where the n elements start.
 func (c *Ctx) scanReply(mark int, cursor uint64, n int) {
 	var text [64]byte
 	head := resp.AppendArray(text[:0], 2)

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// The commands on sets are in set.go (members of one set), set_random.go, and set_operations.go and set_cardinality.go
+// The set commands are in set.go (one set), set_random.go, set_expire.go, and set_operations.go and set_cardinality.go
 // (several sets).
 var setHandlers = Handlers{
 	"sadd":        sadd,
@@ -33,8 +33,8 @@ var setHandlers = Handlers{
 	"sunionstore": sunionstore,
 }
 
-// set is the value of e, which Read or Write returned for k and which is not nil. Members that have expired are
-// removed, or hidden if that is not this server's to do; if no others are left, it is nil.
+// set returns the set in e, the non-nil entry of key k. Expired members are deleted, or hidden if this server must not
+// delete them. The result is nil if no live members remain.
 func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	s := types.SetOf(c.DB.Arena(k), e)
 	if !e.Volatile() {
@@ -50,7 +50,7 @@ func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	return s
 }
 
-// setToRead is the set at c.Keys[0], nil if there is none. With ok false WRONGTYPE is the reply.
+// setToRead returns the set at c.Keys[0], which is nil if the key does not exist. ok is false after a WRONGTYPE reply.
 func (c *Ctx) setToRead() (s types.Set, ok bool) {
 	e, ok := c.Read(0, entry.Set)
 	if !ok || e.IsNil() {
@@ -59,7 +59,7 @@ func (c *Ctx) setToRead() (s types.Set, ok bool) {
 	return c.set(c.Keys[0], e), true
 }
 
-// setToChange is setToRead for changing.
+// setToChange is like setToRead, but looks the key up for writing.
 func (c *Ctx) setToChange() (s types.Set, ok bool) {
 	e, ok := c.Write(0, entry.Set)
 	if !ok || e.IsNil() {
@@ -74,14 +74,14 @@ func (c *Ctx) setLimits() types.SetLimits {
 	}
 }
 
-// newSet creates the key k, which is not there, with an empty set for n members, the first of which is given. They must
-// be added then.
+// newSet creates the missing key k with an empty set that is encoded to suit n members, starting with first. The caller
+// must then add the members.
 func (c *Ctx) newSet(k keyspace.Key, first []byte, n int) types.Set {
 	enc, root := types.NewSet(c.DB.Arena(k), first, n, c.setLimits())
 	return c.set(k, c.DB.Add(c.W, k, entry.Set, enc, root))
 }
 
-// smallEncoding is the encoding with which a set begins that is made of members of s.
+// smallEncoding returns the initial encoding for a new set that is built from members of s.
 func smallEncoding(s types.Set) entry.Encoding {
 	if s.IsIntset() {
 		return entry.IntSet
@@ -124,7 +124,7 @@ func srem(c *Ctx) {
 	c.Int(int64(c.removeMembers(s, c.Args[2:])))
 }
 
-// removeMembers removes members from s, the set at c.Keys[0], and says how many of them it had.
+// removeMembers removes members from s, the set at c.Keys[0], and returns the number that existed.
 func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
 	for _, member := range s.Prefetched(members) {
 		if s.Remove(member) {
@@ -140,7 +140,8 @@ func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
 	return removed
 }
 
-// taken reports that an event took n members of s, the set at c.Keys[0]. If none is left the key goes as well.
+// setMembersRemoved reports the removal of n members from s, the set at c.Keys[0]. It deletes the key if the set is
+// empty.
 func (c *Ctx) taken(s types.Set, event string, n int) {
 	empty := s.Len() == 0
 	if empty {
@@ -156,7 +157,7 @@ func (c *Ctx) taken(s types.Set, event string, n int) {
 
 func smove(c *Ctx) {
 	src, dst, member := c.DB.Write(c.W, c.Keys[0]), c.DB.Write(c.W, c.Keys[1]), c.Args[3]
-	if src.IsNil() { // whatever the destination is
+	if src.IsNil() { // the destination's type is not checked in this case
 		c.Int(0)
 		return
 	}
@@ -193,7 +194,7 @@ func smove(c *Ctx) {
 	c.Int(1)
 }
 
-// replyHas replies whether member is in s, which may be nil.
+// replyHas replies with 1 if member is in s, and otherwise with 0. s may be nil.
 func replyHas(c *Ctx, s types.Set, member []byte) {
 	n := int64(0)
 	if !s.IsNil() && s.Has(member) {
@@ -202,7 +203,7 @@ func replyHas(c *Ctx, s types.Set, member []byte) {
 	c.Int(n)
 }
 
-// sismember is SISMEMBER key member [XX]. XX tells a key that is not there from a set without the member.
+// sismember implements SISMEMBER key member [XX]. With XX, the reply for a missing key is -1.
 func sismember(c *Ctx) {
 	exists := len(c.Args) > 3
 	switch s, ok := c.setToRead(); {
@@ -243,7 +244,7 @@ func smembers(c *Ctx) {
 	}
 }
 
-// replyMembers replies all members of s, which may be nil.
+// replyMembers replies with all members of s, which may be nil.
 func replyMembers(c *Ctx, s types.Set) {
 	if s.IsNil() {
 		c.Set(0)
@@ -254,7 +255,7 @@ func replyMembers(c *Ctx, s types.Set) {
 	c.Set(left)
 	from, rest := len(c.Buf), left-sample
 	for it := s.Members(); it.Next(); left-- {
-		if left == rest && rest > manyElements { // those before tell how large the others are
+		if left == rest && rest > manyElements { // estimate the reply size from the first members
 			c.reserve(rest, (len(c.Buf)-from)/sample)
 		}
 		c.Bulk(it.Bytes())

@@ -16,9 +16,8 @@ const (
 	errLimit       = "ERR LIMIT can't be negative"
 )
 
-// cardinalityOptions reads the arguments of SINTERCARD, SUNIONCARD and SDIFFCARD, which are numkeys key [key ...]
-// [LIMIT limit]: the number at which counting may end, the largest if there is no limit. APPROX is allowed if mayGuess.
-// With ok false an error is the reply.
+// cardinalityOptions parses the arguments of SINTERCARD, SUNIONCARD and SDIFFCARD: numkeys key [key ...] [LIMIT limit],
+// plus APPROX if allowApprox is true. limit is math.MaxInt if there is no limit. On failure it replies with an error.
 func (c *Ctx) cardinalityOptions(mayGuess bool) (limit int, guess, ok bool) {
 	numkeys, ok := num.ParseInt(c.Args[1])
 	if !ok || numkeys < 1 {
@@ -52,7 +51,7 @@ func (c *Ctx) cardinalityOptions(mayGuess bool) (limit int, guess, ok bool) {
 	return limit, guess, true
 }
 
-// countFiltered counts the members that f visits up to limit.
+// countFiltered counts the members that f yields, up to limit.
 func countFiltered(f *types.SetFilter, limit int) (n int) {
 	for n < limit && f.Next() {
 		n++
@@ -112,9 +111,9 @@ func sunioncard(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// guessUnion estimates the number of different members of sets, as PFCOUNT does, in 16 KiB of memory.
+// estimateUnion estimates the cardinality of the union of sets with a 16 KiB HyperLogLog.
 func guessUnion(sets []types.Set, limit int) int {
-	const pause = 1024 // members at least between two looks at the estimate
+	const pause = 1024 // minimum number of members between two checks of the estimate
 	seen, next, all := 0, limit, new(hll.Set)
 	for _, s := range sets {
 		for it := s.Members(); it.Next(); {
@@ -147,7 +146,7 @@ func sdiffcard(c *Ctx) {
 	case probes(from, subtract):
 		f := from.Difference(subtract)
 		c.Int(int64(countFiltered(&f, limit)))
-	default: // then one lookup in the union of the others is less work
+	default: // building the union of the other sets and probing it once is cheaper
 		union := c.newTempSet(entry.HashTable)
 		for _, s := range subtract {
 			addMembers(c, union, s)

@@ -18,7 +18,7 @@ var setExpiryHandlers = Handlers{
 	"sttl":         func(c *Ctx) { setMembers.replyExpiry(c, c.Now(), 1000) },
 }
 
-// saddex is SADDEX key [MNX|MXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] MEMBERS n member [member ...].
+// saddex implements SADDEX key [MNX|MXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] MEMBERS n member [member ...].
 func saddex(c *Ctx) {
 	o, ok := setMembers.options(c, 1, ttlPersist)
 	if !ok {
@@ -63,7 +63,7 @@ func saddex(c *Ctx) {
 	o.logUntil(c)
 }
 
-// membersAre says whether the members are as MNX and MXX ask for, in s, which may be nil.
+// memberConditionHolds reports whether the MNX or MXX condition holds for s, which may be nil.
 func membersAre(s types.Set, o *elementOptions) bool {
 	for _, member := range o.elements {
 		if (!s.IsNil() && s.Has(member)) != o.allThere {

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	operandRoom     = 16 // sets that a command may name without allocating
+	operandRoom     = 16 // number of operands that need no heap allocation
 	maxProbedUnions = 8
 )
 
-// operands are the sets of keys that are there, and the first one in any case: it is nil if there is none. missing
-// counts all that are not there. room is where the sets are put if it is large enough. With ok false WRONGTYPE is the
-// reply.
+// operands looks up the sets at keys and returns those that exist, using buf as storage if it is large enough. The
+// first operand is always included, as a nil set if its key does not exist. missing is the number of keys that do not
+// exist. ok is false after a WRONGTYPE reply.
 func (c *Ctx) operands(keys []keyspace.Key, room []types.Set) (sets []types.Set, missing int, ok bool) {
 	sets = room[:0]
 	for i, k := range keys {
@@ -79,7 +79,7 @@ func sinterstore(c *Ctx) {
 	storeSet(c, result, "sinterstore")
 }
 
-// newTempSet makes an empty set that can become the value of c.Keys[0].
+// newTempSet returns an empty temporary set in the arena of c.Keys[0].
 func (c *Ctx) newTempSet(enc entry.Encoding) types.TempSet {
 	return types.NewTempSet(c.DB.Arena(c.Keys[0]), enc)
 }
@@ -97,7 +97,7 @@ func addMembers(c *Ctx, into types.TempSet, s types.Set) {
 	}
 }
 
-// storeSet makes result the value of c.Keys[0], or deletes the key if result is empty, and replies how large it is.
+// storeSet stores result at c.Keys[0], or deletes the key if result is empty, and replies with the cardinality.
 func storeSet(c *Ctx, result types.TempSet, event string) {
 	n := result.Len()
 	if n == 0 {
@@ -115,7 +115,7 @@ func storeSet(c *Ctx, result types.TempSet, event string) {
 	c.Int(int64(n))
 }
 
-// present takes the sets that are not there out of sets.
+// withoutNil removes the nil sets from sets.
 func present(sets []types.Set) []types.Set { return slices.DeleteFunc(sets, types.Set.IsNil) }
 
 func sunion(c *Ctx) {
@@ -129,7 +129,7 @@ func sunion(c *Ctx) {
 		c.Set(0)
 	case len(sets) == 1:
 		replyMembers(c, sets[0])
-	case !slices.ContainsFunc(sets, isNoIntset): // the union comes in ascending order then
+	case !slices.ContainsFunc(sets, isNoIntset): // a union of intsets is returned in ascending order
 		sunionMerged(c, sets, entry.IntSet)
 	case probingUnites(sets):
 		sunionProbed(c, sets)
@@ -140,8 +140,8 @@ func sunion(c *Ctx) {
 
 func isNoIntset(s types.Set) bool { return !s.IsIntset() }
 
-// probingUnites says whether it is less work to look up the members of each set in those before than to make a set of
-// all members. Of the small sets, in which a lookup is a walk, each counts twice.
+// unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the
+// union. Packed sets count twice, because their lookups are slower.
 func probingUnites(sets []types.Set) bool {
 	n := len(sets)
 	for _, s := range sets {
@@ -152,7 +152,7 @@ func probingUnites(sets []types.Set) bool {
 	return n <= maxProbedUnions
 }
 
-// sunionMerged makes a set of all members, which has the encoding enc at first.
+// sunionMerged builds the union as a temporary set with the initial encoding enc, and replies with its members.
 func sunionMerged(c *Ctx, sets []types.Set, enc entry.Encoding) {
 	union := c.newTempSet(enc)
 	for _, s := range sets {
@@ -162,8 +162,8 @@ func sunionMerged(c *Ctx, sets []types.Set, enc entry.Encoding) {
 	union.Free()
 }
 
-// sunionProbed replies of each set what none of those before has. The largest sets come first, so that few members are
-// looked up.
+// sunionProbed replies with the members of each set that are in no preceding set. It processes the largest set first,
+// to minimize the number of lookups.
 func sunionProbed(c *Ctx, sets []types.Set) {
 	slices.SortFunc(sets, largerFirst)
 	mark, n := c.Mark(), 0
@@ -190,8 +190,8 @@ func sunionstore(c *Ctx) {
 	storeSet(c, union, "sunionstore")
 }
 
-// minuend splits the operands of a difference: from is the first set, nil if nothing can be left of it; subtract are
-// the other sets, without missing ones.
+// diffOperands returns the operands of a set difference. from is the first set, or nil if the result is known to be
+// empty. subtract holds the other sets that exist.
 func (c *Ctx) minuend(keys []keyspace.Key, room []types.Set) (from types.Set, subtract []types.Set, ok bool) {
 	sets, _, ok := c.operands(keys, room)
 	if !ok || sets[0].IsNil() || slices.Contains(sets[1:], sets[0]) {
@@ -200,10 +200,10 @@ func (c *Ctx) minuend(keys []keyspace.Key, room []types.Set) (from types.Set, su
 	return sets[0], present(sets[1:]), true
 }
 
-// probes says which of two ways to a difference is less work, by Redis's measure: to look up each member of from in the
-// other sets, or to remove the members of all others from a copy. The encoding of the result may depend on it: a copy
-// stays a hashtable when all but its integers are removed. If probes, it puts the largest set first, which is the most
-// likely one to have a member.
+// diffByProbing chooses between the two difference algorithms, using Redis's cost estimate. It returns true to look up
+// each member of from in the other sets, and false to remove the members of the other sets from a copy. The choice can
+// affect the result's encoding, because a copy stays a hashtable even if only integers remain. If it returns true, it
+// sorts subtract so that the largest set, which is the most likely to contain a member, is probed first.
 func probes(from types.Set, subtract []types.Set) bool {
 	probing, removing := from.Len()*(1+len(subtract))/2, from.Len()
 	for _, s := range subtract {
@@ -216,7 +216,7 @@ func probes(from types.Set, subtract []types.Set) bool {
 	return true
 }
 
-// difference makes a copy of from without the members of the other sets.
+// difference returns a copy of from without the members of the other sets.
 func difference(c *Ctx, from types.Set, subtract []types.Set) types.TempSet {
 	result := c.newTempSet(entry.IntSet)
 	addMembers(c, result, from)

@@ -11,7 +11,7 @@ import (
 
 var sremCommand = []byte("SREM")
 
-// spop is SPOP key [count]. What goes to the log is which members went.
+// spop implements SPOP key [count]. It is propagated as the removal of the chosen members.
 func spop(c *Ctx) {
 	switch len(c.Args) {
 	case 2:
@@ -36,17 +36,17 @@ func spopOne(c *Ctx) {
 	c.taken(s, "spop", 1)
 }
 
-// popRandom replies a random member and removes it.
+// popRandom replies with a random member and removes the member.
 func popRandom(c *Ctx, s types.Set) {
 	m := s.Random(c.W.Rng)
 	c.popped(m.Bytes())
 	s.Remove(m.Bytes())
 }
 
-// removedAtOnce is how many members one SREM of the log removes at most.
+// maxMembersPerSrem is the maximum number of members in one propagated SREM.
 const removedAtOnce = 1024
 
-// popped replies a member that is about to go and logs its removal.
+// replyPopped replies with a member that is about to be removed, and propagates the removal.
 func (c *Ctx) popped(member []byte) {
 	c.Bulk(member)
 	if !c.Propagating() {
@@ -91,15 +91,16 @@ func spopCount(c *Ctx) {
 	c.taken(s, "spop", count)
 }
 
-// hasRoomForPart says whether there is room for a copy of some of the size members of the set at c.Keys[0].
+// hasCapacityForSubset reports whether the shard has capacity for a copy of the given number of members of the set at
+// c.Keys[0], whose cardinality is size.
 func hasRoomForPart(c *Ctx, members, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
 	return c.DB.HasCapacity(c.Keys[0], 2*members*bytes)
 }
 
-// spopAll replies the whole set and deletes it.
+// spopAll replies with the whole set and deletes the key.
 func spopAll(c *Ctx, size int) {
-	e, _ := c.Read(0, entry.Set) // counts as a hit: in Redis the reply is that of SUNION
+	e, _ := c.Read(0, entry.Set) // counts as a keyspace hit, because Redis implements this case with SUNION
 	replyMembers(c, c.set(c.Keys[0], e))
 	c.DB.Delete(c.W, c.Keys[0], c.Cfg.LazyfreeLazyServerDel)
 	c.Changed(0, config.NotifySet, "spop", size)
@@ -111,8 +112,8 @@ func spopAll(c *Ctx, size int) {
 	c.Rewrite(word, c.Args[1])
 }
 
-// popMost removes and replies all but left random members. It draws the members that stay, because they are few, and
-// makes a new set of them, an intset only if s is one. In s no member expires.
+// popMost pops all but left random members. Because few members remain, it samples those and builds a new set from
+// them, which is an intset only if s is an intset. s must have no expiring members.
 func popMost(c *Ctx, s types.Set, left int) {
 	stay := c.newTempSet(smallEncoding(s))
 	limits := c.setLimits()
@@ -124,7 +125,8 @@ func popMost(c *Ctx, s types.Set, left int) {
 	s.Replace(stay)
 }
 
-// srandmember is SRANDMEMBER key [count]: count different members, or if it is negative as many draws.
+// srandmember implements SRANDMEMBER key [count]. A positive count returns distinct members, and a negative count
+// allows repeats.
 func srandmember(c *Ctx) {
 	if len(c.Args) > 3 {
 		c.Error(ErrSyntax)

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// SORT is in sort.go (the command), sort_order.go (bringing elements into order) and sort_pattern.go (the values of
-// other keys that BY and GET name).
+// SORT is implemented in sort.go (the command), sort_order.go (the sorting algorithm) and sort_pattern.go (BY and GET
+// lookups).
 
 const (
 	errSortByCluster  = "ERR BY" + errSortElsewhere
@@ -21,21 +21,22 @@ const (
 type sortOptions struct {
 	desc     bool
 	alpha    bool
-	unsorted bool // BY was given a pattern that leads nowhere
+	unsorted bool // the BY pattern has no *, which disables sorting
 	by       *sortPattern
 	get      []sortPattern
 	offset   int64
-	count    int64 // negative for all
-	store    bool  // in c.Keys[1]
+	count    int64 // negative means all
+	store    bool  // store the result in c.Keys[1]
 }
 
-// sortKey is SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] [STORE destination].
+// sortKey implements SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] [STORE
+// destination].
 func sortKey(c *Ctx) { sortElements(c, true) }
 
-// sortReadOnly is SORT_RO, which has no STORE.
+// sortReadOnly implements SORT_RO, which is SORT without STORE.
 func sortReadOnly(c *Ctx) { sortElements(c, false) }
 
-// sortOptions reads the arguments from the third on. If they are wrong, the error is the reply and ok is false.
+// parseSortOptions parses the options of SORT. On failure it replies with an error.
 func (c *Ctx) sortOptions(stores bool) (o sortOptions, ok bool) {
 	o.count = -1
 	for i := 2; i < len(c.Args); i++ {
@@ -91,8 +92,8 @@ func (c *Ctx) sortOptions(stores bool) (o sortOptions, ok bool) {
 	return o, true
 }
 
-// leavesSlot says whether a cluster has to refuse a pattern because it may lead to other slots than that of the sorted
-// key.
+// leavesSlot reports whether a pattern must be rejected in cluster mode because it can refer to keys outside the slot
+// of the sorted key.
 func (c *Ctx) leavesSlot(pattern []byte) bool {
 	if !c.Cfg.ClusterEnabled && !c.SampleClusterCheck() || patternSlot(pattern) == crc.Slot(c.Args[1]) {
 		return false
@@ -111,7 +112,7 @@ func sortElements(c *Ctx, stores bool) {
 		return
 	}
 	if o.unsorted && (o.store || c.InScript) && src.isSet() {
-		// A set has no order of its own, and what is stored, or seen by a script, must be the same everywhere.
+		// A set has no defined order, but stored results and script inputs must be deterministic.
 		o.unsorted, o.alpha, o.by = false, true, nil
 	}
 	from, to := o.limit(src.n)
@@ -136,7 +137,7 @@ func sortElements(c *Ctx, stores bool) {
 	}
 }
 
-// limit is the part of n elements that LIMIT leaves: from is where it begins, to where it ends.
+// limit returns the range [from, to) that LIMIT selects from n elements.
 func (o *sortOptions) limit(n int) (from, to int) {
 	from = int(min(max(o.offset, 0), int64(n)))
 	if o.count < 0 {
@@ -145,7 +146,7 @@ func (o *sortOptions) limit(n int) (from, to int) {
 	return from, from + int(min(o.count, int64(n-from)))
 }
 
-// sortSource is what is to be sorted: nothing, or one of the three.
+// sortSource is the input of SORT. At most one of list, set and zset is not nil.
 type sortSource struct {
 	n    int
 	list types.List
@@ -153,7 +154,7 @@ type sortSource struct {
 	zset types.ZSet
 }
 
-// sortSource is the value of c.Keys[0]. If it cannot be sorted, WRONGTYPE is the reply and ok is false.
+// sortSource returns the value at c.Keys[0]. If its type cannot be sorted, it replies with WRONGTYPE.
 func (c *Ctx) sortSource() (src sortSource, ok bool) {
 	k := c.Keys[0]
 	e := c.DB.Read(c.W, k)
@@ -183,7 +184,8 @@ func (c *Ctx) sortSource() (src sortSource, ok bool) {
 
 func (src *sortSource) isSet() bool { return !src.set.IsNil() }
 
-// each calls visit for the elements whose ranks are from to to-1, counted from the end if reverse; of a set for all.
+// each calls visit for the elements at positions [from, to), counted from the end if reverse is true. For a set it
+// visits all members.
 func (src *sortSource) each(from, to int, reverse bool, visit func(element []byte)) {
 	switch {
 	case from == to:
@@ -209,7 +211,7 @@ func (src *sortSource) each(from, to int, reverse bool, visit func(element []byt
 	}
 }
 
-// replySorted replies the elements whose places are from to to-1, or what GET makes of them.
+// replySorted replies with the elements at sorted positions [from, to), or with their GET values.
 func replySorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 	c.Array((to - from) * max(1, len(o.get)))
 	for ; from < to; from++ {
@@ -227,8 +229,8 @@ func replySorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 	}
 }
 
-// storeSorted makes a list of them the value of c.Keys[1], or deletes it if there are none, and replies how many they
-// are.
+// storeSorted stores the elements at sorted positions [from, to), or their GET values, as a list at c.Keys[1] and
+// replies with the length. If the range is empty, it deletes the key.
 func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 	if from == to {
 		if c.DB.Delete(c.W, c.Keys[1], c.Cfg.LazyfreeLazyServerDel) {
@@ -244,7 +246,7 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 			result.Push(types.Tail, element, fill)
 		}
 		for i := range o.get {
-			v, _ := o.get[i].value(c, element) // nothing is stored as an empty string
+			v, _ := o.get[i].value(c, element) // a missing value is stored as an empty string
 			if c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[1], len(v.Bytes())) {
 				result.Free()
 				c.Error(ErrOOM)

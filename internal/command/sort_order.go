@@ -12,25 +12,25 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// sorter is elements on their way into order. They are copied into one stretch of memory, each behind its length and
-// its number, and ordered by moving their ranks, which decide most comparisons alone.
+// sorter sorts the elements of a SORT command. It copies them into one buffer, each after its length and its original
+// index. It then sorts an array of small items whose 64-bit keys decide most comparisons without touching the buffer.
 //
-//	text   [3][0]foo[3][1]barbaz[4][2]quux
-//	ranks  {"foo", 0} {"barbaz", 11} {"quux", 25}
+//	text   [3][0]foo[6][1]barbaz[4][2]quux
+//	items  {"foo", 0} {"barbaz", 11} {"quux", 25}
 type sorter struct {
 	text  []byte
 	ranks []sortRank
-	by    [][]byte // texts to sort by, nil for a missing one; nil if sorted by the elements or by numbers
+	by    [][]byte // sort strings by original index, nil where missing; nil when sorting by the elements or by numbers
 	desc  bool
 }
 
-// sortRank is an element, and its place in the order or near it. N is where it is in text. Key is its rank: a number,
-// so that it sorts, or the first eight bytes in which texts differ; turned round for DESC.
+// sortItem represents one element. N is the element's offset in sorter.text. Key is an order-preserving encoding of the
+// element's number, or the first eight bytes of its sort string after the common prefix. Key is inverted for DESC.
 type sortRank = radix.Item
 
-const sortHeader = 8 // bytes before an element
+const sortHeader = 8 // size of the header before each element, in bytes
 
-// loadSorter copies the elements of src whose ranks are from to to-1.
+// loadSorter copies the elements of src at positions [from, to).
 func loadSorter(src sortSource, from, to int, reverse bool) *sorter {
 	size := 0
 	src.each(from, to, reverse, func(element []byte) { size += sortHeader + len(element) })
@@ -51,10 +51,10 @@ func (s *sorter) element(r sortRank) []byte {
 
 func (s *sorter) number(r sortRank) int { return int(binary.LittleEndian.Uint32(s.text[r.N+4:])) }
 
-// at is the element in place i of the order.
+// at returns the element at position i of the current order.
 func (s *sorter) at(i int) []byte { return s.element(s.ranks[i]) }
 
-// key is the text by which an element is sorted, nil if there is none.
+// key returns the string by which an element is sorted, or nil if its BY value is missing.
 func (s *sorter) key(r sortRank) []byte {
 	if s.by == nil {
 		return s.element(r)
@@ -62,7 +62,8 @@ func (s *sorter) key(r sortRank) []byte {
 	return s.by[s.number(r)]
 }
 
-// rank finds out by what the elements are to be sorted, and says whether all numbers were numbers.
+// computeKeys computes the sort key of every element. It returns false if a numeric sort encounters a value that is not
+// a number.
 func (s *sorter) rank(c *Ctx, o *sortOptions) (ok bool) {
 	s.desc, ok = o.desc, true
 	if o.alpha {
@@ -110,14 +111,14 @@ func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
 	}
 	prefix := s.commonPrefix()
 	for i, r := range s.ranks {
-		if text := s.key(r); text != nil { // nothing is before all texts
+		if text := s.key(r); text != nil { // a missing value keeps key 0 and sorts first
 			s.ranks[i].Key = radix.Prefix(text[prefix:])
 		}
 	}
 }
 
-// collate makes the elements be sorted as C's strcoll compares texts: in the order of the locale, and up to their first
-// byte of zero. What is stored is sorted by all bytes instead, so that it is the same on replicas.
+// collate replaces the sort strings by collation keys that match C's strcoll, which uses the locale's order and stops
+// at the first zero byte. SORT with STORE compares raw bytes instead, so that replicas get the same result.
 func (s *sorter) collate(order *collation.Order) {
 	hasZero := func(r sortRank) bool { return bytes.IndexByte(s.key(r), 0) >= 0 }
 	if order == nil && !slices.ContainsFunc(s.ranks, hasZero) {
@@ -134,7 +135,7 @@ func (s *sorter) collate(order *collation.Order) {
 	s.by = keys
 }
 
-// commonPrefix is the length of what all texts begin with.
+// commonPrefix returns the length of the prefix that all sort strings share.
 func (s *sorter) commonPrefix() int {
 	var first []byte
 	for _, r := range s.ranks {
@@ -154,7 +155,7 @@ func (s *sorter) commonPrefix() int {
 	return len(first)
 }
 
-// cText is b up to its first byte of zero.
+// cText returns b up to its first zero byte.
 func cText(b []byte) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		return b[:i]
@@ -162,7 +163,7 @@ func cText(b []byte) []byte {
 	return b
 }
 
-// compare is the order of two elements. No two are equal: what would be stays in the order in which it came.
+// compare orders two elements. Ties are broken by original position, so the sort is stable.
 func (s *sorter) compare(x, y sortRank) int {
 	if x.Key != y.Key {
 		return cmp.Compare(x.Key, y.Key)
@@ -177,7 +178,8 @@ func (s *sorter) compare(x, y sortRank) int {
 	return d
 }
 
-// compareTexts compares elements of the same rank: numbers by their texts.
+// compareTexts compares two elements with equal keys by their sort strings. Equal numbers are compared by the elements
+// themselves.
 func (s *sorter) compareTexts(x, y sortRank) int {
 	a, b := s.key(x), s.key(y)
 	switch {
@@ -191,8 +193,7 @@ func (s *sorter) compareTexts(x, y sortRank) int {
 	return bytes.Compare(a, b)
 }
 
-// sort brings the elements whose places are from to to-1 into order. What is outside of that is only put on its right
-// side.
+// sort sorts positions [from, to). Elements outside that range end up on the correct side, but in no particular order.
 func (s *sorter) sort(from, to int) {
 	if from == 0 && to == len(s.ranks) {
 		s.sortAll()
@@ -201,15 +202,15 @@ func (s *sorter) sort(from, to int) {
 	s.sortPart(s.ranks, from, to, 2*bits.Len(uint(len(s.ranks))))
 }
 
-// sortAll sorts by rank, then the elements of the same rank by their texts.
+// sortAll radix-sorts the items by key, and then sorts each run of equal keys by string.
 func (s *sorter) sortAll() {
 	var by radix.Sorter
 	by.Sort(s.ranks)
 	by.EachTie(s.ranks, func(tie []sortRank) { slices.SortFunc(tie, s.compare) })
 }
 
-// sortPart is sort for some of the ranks. It is a quicksort that leaves parts outside from and to unsorted. After limit
-// divisions it stops dividing, because the divisions were uneven.
+// partialSort sorts positions [from, to) of items with a partial quicksort, which skips partitions outside the range.
+// As in introsort, it falls back to a full sort after limit partitioning steps.
 func (s *sorter) sortPart(ranks []sortRank, from, to, limit int) {
 	const small = 64
 	for ; len(ranks) > small && (from > 0 || to < len(ranks)) && limit > 0; limit-- {
@@ -230,8 +231,8 @@ func (s *sorter) sortPart(ranks []sortRank, from, to, limit int) {
 	slices.SortFunc(ranks, s.compare)
 }
 
-// divide moves the ranks so that none of the first m comes after one of the others, 0 < m < len(ranks) (Hoare's
-// partition, around the median of three).
+// partition rearranges items so that items[:m] sort before items[m:], where 0 < m < len(items). It uses Hoare's scheme
+// with a median-of-three pivot.
 func (s *sorter) divide(ranks []sortRank) (m int) {
 	last := len(ranks) - 1
 	mid := last / 2

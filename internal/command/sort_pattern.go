@@ -8,14 +8,14 @@ import (
 	"vermilion/internal/types"
 )
 
-// sortPattern is a pattern of BY or GET: "weight_*" names the key of which an element is part, "object_*->name" the
-// field of a hash, "#" the element itself.
+// sortPattern is a BY or GET pattern. In "weight_*", the element replaces the * to form a key name. "object_*->name"
+// refers to a hash field, and "#" refers to the element itself.
 type sortPattern struct {
-	text  []byte // of the key
-	field []byte // nil if the value is a string
-	star  int    // where in text the element comes, negative if nowhere
+	text  []byte // the key part of the pattern
+	field []byte // the hash field, or nil for a string value
+	star  int    // index of the * in text, or negative if there is none
 	self  bool
-	name  []byte // scratch for the key
+	name  []byte // scratch buffer for the key name
 }
 
 func newSortPattern(text []byte) sortPattern {
@@ -30,7 +30,8 @@ func newSortPattern(text []byte) sortPattern {
 	return p
 }
 
-// patternSlot is the cluster's slot of all keys that a pattern can name, -1 if they may be in several.
+// patternSlot returns the hash slot of all keys that a glob pattern can match, or -1 if the keys can be in different
+// slots.
 func patternSlot(pattern []byte) int {
 	wild := bytes.IndexAny(pattern, `*?[\`)
 	if wild < 0 {
@@ -43,14 +44,14 @@ func patternSlot(pattern []byte) int {
 	return crc.Slot(fixed)
 }
 
-// sortValue is what a pattern leads to; it is valid until the next one is looked up.
+// sortValue is the result of a pattern lookup. It is valid until the next lookup.
 type sortValue struct {
 	text []byte
-	hash types.HashField // instead of text if set
+	hash types.HashField // used instead of text if isField is true
 	held bool
 }
 
-// Bytes is the value, empty if there is none.
+// Bytes returns the value, which is empty if the lookup failed.
 func (v *sortValue) Bytes() []byte {
 	if v.held {
 		return v.hash.Value()
@@ -58,8 +59,8 @@ func (v *sortValue) Bytes() []byte {
 	return v.text
 }
 
-// value is what the pattern leads to for an element. found is false if there is no such key or field, or the key has
-// another type.
+// value looks up the pattern for an element. found is false if the key or field does not exist, or if the key has the
+// wrong type.
 func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 	if p.self {
 		return sortValue{text: element}, true

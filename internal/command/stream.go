@@ -9,9 +9,9 @@ import (
 	"vermilion/internal/types"
 )
 
-// The commands on streams are in stream.go, stream_add.go and stream_delete.go (entries), stream_idempotency.go,
-// stream_read.go (XREAD and XREADGROUP), stream_group.go, stream_pending.go and stream_claim.go (groups and what they
-// have pending) and stream_info.go.
+// The stream commands are in stream.go, stream_add.go and stream_delete.go (entries), stream_idempotency.go,
+// stream_read.go (XREAD and XREADGROUP), stream_group.go, stream_pending.go and stream_claim.go (consumer groups and
+// their pending entries), and stream_info.go.
 var streamHandlers = Handlers{
 	"xack":                  xack,
 	"xackdel":               xackdel,
@@ -48,7 +48,7 @@ const (
 	errNotGreater = "ERR The ID specified in XADD is equal or smaller than the target stream top item"
 )
 
-// stream is the value of e, which Read or Write returned for c.Keys[i]; nil if e is.
+// stream returns the stream in e, the entry of c.Keys[i]. The result is nil if e is nil.
 func (c *Ctx) stream(i int, e entry.Entry) types.Stream {
 	if e.IsNil() {
 		return types.Stream{}
@@ -56,7 +56,8 @@ func (c *Ctx) stream(i int, e entry.Entry) types.Stream {
 	return types.StreamOf(c.DB.Arena(c.Keys[i]), e)
 }
 
-// streamToRead is the stream at c.Keys[i], nil if there is none. With ok false WRONGTYPE is the reply.
+// streamToRead returns the stream at c.Keys[i], which is nil if the key does not exist. ok is false after a WRONGTYPE
+// reply.
 func (c *Ctx) streamToRead(i int) (s types.Stream, ok bool) {
 	e, ok := c.Read(i, entry.Stream)
 	if !ok {
@@ -65,7 +66,7 @@ func (c *Ctx) streamToRead(i int) (s types.Stream, ok bool) {
 	return c.stream(i, e), true
 }
 
-// streamToChange is streamToRead for changing c.Keys[i].
+// streamToChange is like streamToRead, but looks the key up for writing.
 func (c *Ctx) streamToChange(i int) (s types.Stream, ok bool) {
 	e, ok := c.Write(i, entry.Stream)
 	if !ok {
@@ -74,7 +75,7 @@ func (c *Ctx) streamToChange(i int) (s types.Stream, ok bool) {
 	return c.stream(i, e), true
 }
 
-// newStream creates c.Keys[i], which is not there, with an empty stream.
+// newStream creates the missing key c.Keys[i] with an empty stream.
 func (c *Ctx) newStream(i int) types.Stream {
 	root := types.NewStream(c.DB.Arena(c.Keys[i]))
 	s := c.stream(i, c.DB.Add(c.W, c.Keys[i], entry.Stream, entry.Native, root))
@@ -82,15 +83,14 @@ func (c *Ctx) newStream(i int) types.Stream {
 	return s
 }
 
-// noted reports n changes of the stream at c.Keys[i] that neither WATCH nor client tracking notices, of its groups for
-// example.
+// streamMetadataChanged publishes an event and counts n changes for the stream at c.Keys[i], without triggering WATCH
+// or client tracking. It is used for changes such as those to consumer groups.
 func (c *Ctx) noted(i int, event string, n int) {
 	c.W.Notify(config.NotifyStream, event, c.DB, c.Keys[i].Name)
 	c.W.Dirty += int64(n)
 }
 
-// idArg is argument i as the ID of an entry; one without a second number has 0 there. If it is none, the error is the
-// reply and ok is false.
+// idArg parses argument i as an entry ID. A missing sequence number defaults to 0. On failure it replies with an error.
 func (c *Ctx) idArg(i int) (id types.StreamID, ok bool) {
 	if id, ok = plainID(c.Args[i]); !ok {
 		c.Error(errStreamID)
@@ -98,8 +98,8 @@ func (c *Ctx) idArg(i int) (id types.StreamID, ok bool) {
 	return id, ok
 }
 
-// limitArg is argument i as an end of a range: an ID, "-" or "+", or "(" and an ID that is not in the range itself. seq
-// completes an ID without a second number.
+// rangeBoundArg parses argument i as a range bound: an ID, "-", "+", or "(" followed by an ID for an exclusive bound. A
+// missing sequence number defaults to seq.
 func (c *Ctx) limitArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
 	text := c.Args[i]
 	switch {
@@ -118,7 +118,7 @@ func (c *Ctx) limitArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
 	return id, open, true
 }
 
-// firstArg is argument i as the first ID of a range.
+// firstArg parses argument i as the start of a range and returns the first included ID.
 func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
 	id, open, ok := c.limitArg(i, 0)
 	if ok && open {
@@ -129,7 +129,7 @@ func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
 	return id, ok
 }
 
-// lastArg is argument i as the last ID of a range.
+// lastArg parses argument i as the end of a range and returns the last included ID.
 func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
 	id, open, ok := c.limitArg(i, math.MaxUint64)
 	if ok && open {
@@ -140,7 +140,7 @@ func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
 	return id, ok
 }
 
-// plainID reads the ID of an entry, for where it may be something else.
+// parseStreamID parses an entry ID without replying on failure.
 func plainID(text []byte) (id types.StreamID, ok bool) {
 	id, auto, ok := streampack.ParseID(text, 0)
 	return id, ok && !auto
@@ -148,23 +148,23 @@ func plainID(text []byte) (id types.StreamID, ok bool) {
 
 func idText(id types.StreamID) []byte { return id.AppendText(nil) }
 
-// id replies an ID.
+// replyID replies with an entry ID.
 func (c *Ctx) id(id types.StreamID) {
 	var room [48]byte
 	c.Bulk(id.AppendText(room[:0]))
 }
 
-// entry replies an entry of a stream.
+// replyEntry replies with a stream entry.
 func (c *Ctx) entry(e *streampack.Entry) {
 	c.Array(2)
 	c.fields(e)
 }
 
-// fields replies the ID of an entry and its names and values.
+// replyIDAndFields writes two reply items: an entry's ID, and the array of its fields and values.
 func (c *Ctx) fields(e *streampack.Entry) {
 	c.id(e.ID)
 	c.Array(2 * e.Fields)
-	for p := e.Pairs(); p.Next(); { // copies: other entries of the block are deleted in place
+	for p := e.Pairs(); p.Next(); { // no zero-copy reply, because other entries of the block are deleted in place
 		c.Writer.Bulk(p.Name())
 		c.Writer.Bulk(p.Value())
 	}
@@ -184,7 +184,7 @@ func xlen(c *Ctx) {
 func xrange(c *Ctx)    { streamRange(c, 2, 3, false) }
 func xrevrange(c *Ctx) { streamRange(c, 3, 2, true) }
 
-// streamRange replies the entries between two IDs, which are the arguments from and to.
+// streamRange implements XRANGE and XREVRANGE. from and to are the argument indexes of the lower and upper bounds.
 func streamRange(c *Ctx, from, to int, back bool) {
 	first, ok := c.firstArg(from)
 	if !ok {
@@ -216,7 +216,7 @@ func streamRange(c *Ctx, from, to int, back bool) {
 	}
 }
 
-// entries replies the entries between two IDs, count at most, and returns how many these are.
+// replyEntries replies with up to count entries with IDs from first to last, and returns their number.
 func (c *Ctx) entries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
 	mark := c.Mark()
 	for it := s.Range(first, last, back); int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
@@ -226,7 +226,7 @@ func (c *Ctx) entries(s types.Stream, first, last types.StreamID, back bool, cou
 	return n
 }
 
-// xsetid is XSETID key last-id [ENTRIESADDED count] [MAXDELETEDID id].
+// xsetid implements XSETID key last-id [ENTRIESADDED count] [MAXDELETEDID id].
 func xsetid(c *Ctx) {
 	last, ok := c.idArg(2)
 	if !ok {

@@ -7,20 +7,20 @@ import (
 	"vermilion/internal/types"
 )
 
-// trimArgs are the options of XADD and XTRIM.
+// trimArgs holds the options of XADD and XTRIM.
 type trimArgs struct {
 	types.StreamTrim
 	trims     bool
-	threshold int // its argument
+	threshold int // argument index of the MAXLEN or MINID threshold
 	limited   bool
 	noMake    bool           // NOMKSTREAM
-	refs      bool           // Refs was given
-	last      types.StreamID // the last entry that has gone, unless Refs is KeepRefs
+	refs      bool           // KEEPREF, DELREF or ACKED was given
+	last      types.StreamID // ID of the last trimmed entry; not set with KeepRefs
 	idempotence
 }
 
-// trimArgs reads options from the third argument on. Those of XADD end at what must be the ID, argument next. If they
-// are wrong, the error is the reply and ok is false.
+// parseTrimArgs parses the options of XADD (if add is true) or XTRIM. For XADD, next is the argument index of the entry
+// ID. On failure it replies with an error.
 func (c *Ctx) trimArgs(add bool) (o trimArgs, next int, ok bool) {
 	i := 2
 	for ; i < len(c.Args); i++ {
@@ -68,7 +68,7 @@ func (c *Ctx) trimArgs(add bool) (o trimArgs, next int, ok bool) {
 	return o, i, c.checkTrim(&o, add)
 }
 
-// thresholdArg reads MAXLEN or MINID, argument i, and what belongs to it, whose last argument it returns.
+// thresholdArg parses the MAXLEN or MINID option at argument i and returns the index of its last operand.
 func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 	if o.trims {
 		c.Error("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
@@ -94,7 +94,7 @@ func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 	return i, ok
 }
 
-// checkTrim completes options and says whether they go together; if not, the error is the reply.
+// checkTrim validates the combination of options and fills in the default LIMIT. On failure it replies with an error.
 func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 	switch {
 	case o.Limit != 0 && !o.trims:
@@ -107,7 +107,7 @@ func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 	case o.limited && !o.Approx:
 		c.Error("ERR syntax error, LIMIT cannot be used without the special ~ option")
 	default:
-		if !o.limited && o.Approx { // so that one command does not take too long
+		if !o.limited && o.Approx { // bound the work of one command
 			const packs, least, most = 100, 10_000, 1_000_000
 			o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, most)
 			if o.Limit <= 0 {
@@ -120,14 +120,15 @@ func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 	return false
 }
 
-// trim removes entries and returns how many.
+// trim trims the stream and returns the number of removed entries.
 func (o *trimArgs) trim(s types.Stream) (removed int64) {
 	removed, o.last = s.Trim(o.StreamTrim)
 	return removed
 }
 
-// exact makes the threshold in argv, a copy of the command line, that to which s was trimmed. If references matter, it
-// is behind the last entry that has gone, before which others may have stayed.
+// rewriteExact replaces the approximate threshold in argv, a copy of the arguments, with the exact threshold to which s
+// was trimmed. With DELREF or ACKED, earlier entries may have been kept, so the threshold becomes a MINID just after
+// the last removed entry.
 func (o *trimArgs) exact(argv [][]byte, s types.Stream) {
 	argv[o.threshold-1] = []byte("=")
 	switch {
@@ -141,8 +142,8 @@ func (o *trimArgs) exact(argv [][]byte, s types.Stream) {
 	}
 }
 
-// xadd is XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer|IDMP producer iid] [MAXLEN|MINID [=|~]
-// threshold [LIMIT count]] *|id field value [field value ...].
+// xadd implements XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer|IDMP producer iid] [MAXLEN|MINID
+// [=|~] threshold [LIMIT count]] *|id field value [field value ...].
 func xadd(c *Ctx) {
 	o, at, ok := c.trimArgs(true)
 	if !ok {
@@ -218,7 +219,7 @@ func xadd(c *Ctx) {
 	}
 }
 
-// xtrim is XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
+// xtrim implements XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
 func xtrim(c *Ctx) {
 	o, _, ok := c.trimArgs(false)
 	if !ok {

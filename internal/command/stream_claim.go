@@ -7,16 +7,16 @@ import (
 	"vermilion/internal/types"
 )
 
-// claimOptions are the options of XCLAIM.
+// claimOptions holds the options of XCLAIM.
 type claimOptions struct {
-	delivered int64 // Unix ms
-	count     int64 // of deliveries; -1: one more
-	force     bool  // also what is not pending
+	delivered int64 // new delivery time, in Unix ms
+	count     int64 // new delivery count; -1 increments the count
+	force     bool  // also claim entries that are not pending
 	justID    bool
 	last      types.StreamID
 }
 
-// claimOptions reads the arguments from i on. If they are wrong, the error is the reply and ok is false.
+// parseClaimOptions parses the options, starting at argument i. On failure it replies with an error.
 func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
 	o = claimOptions{delivered: c.Now(), count: -1}
 	for ; i < len(c.Args); i++ {
@@ -47,16 +47,16 @@ func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
 		}
 		i++
 	}
-	if o.delivered < 0 || o.delivered > c.Now() { // by a clock that differs from ours
+	if o.delivered < 0 || o.delivered > c.Now() { // the client's clock may differ from the server's
 		o.delivered = c.Now()
 	}
 	return o, true
 }
 
-// xclaim is XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE] [JUSTID]
-// [LASTID id].
+// xclaim implements XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME ms] [RETRYCOUNT count] [FORCE]
+// [JUSTID] [LASTID id].
 func xclaim(c *Ctx) {
-	c.preventPropagation() // but what the log gets instead
+	c.preventPropagation() // only the effects are propagated
 	s, g, ok := c.groupNeeded()
 	if !ok {
 		return
@@ -69,7 +69,7 @@ func xclaim(c *Ctx) {
 	for i := 5; i < len(c.Args); i++ {
 		id, ok := plainID(c.Args[i])
 		if !ok {
-			break // the options begin
+			break // first option
 		}
 		ids = append(ids, id)
 	}
@@ -94,7 +94,7 @@ func xclaim(c *Ctx) {
 		case !there, p.IsNil() && !o.force, !p.IsNil() && tooYoung(c, p, idle):
 		default:
 			c.claim(s, g, id, p, to, o)
-			moved = false // the log has it
+			moved = false // the propagated XCLAIM includes LASTID
 			n++
 		}
 	}
@@ -109,7 +109,7 @@ func xclaim(c *Ctx) {
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
-// claim delivers an entry, which may be pending, to a consumer, and replies it.
+// claim assigns entry id to a consumer and replies with the entry. p is the pending entry, or nil with FORCE.
 func (c *Ctx) claim(
 	s types.Stream, g types.Group, id types.StreamID, p types.Pending, to types.Consumer, o claimOptions,
 ) {
@@ -135,9 +135,9 @@ func (c *Ctx) claim(
 	c.W.Dirty++
 }
 
-// forget removes a pending entry that the stream has lost. The log gets a claim, which has the same effect wherever the
-// entry is not there, or an acknowledgement if the entry had no consumer. located says that this also logged up to
-// where the group has read.
+// dropDeletedPending removes a pending entry whose stream entry has been deleted. It propagates an XCLAIM, which has
+// the same effect on replay, or an XACK if the entry has no consumer. sentLastID reports whether the group's last
+// delivered ID was propagated too.
 func (c *Ctx) forget(g types.Group, p types.Pending) (located bool) {
 	located = !p.Consumer().IsNil()
 	if located {
@@ -150,9 +150,9 @@ func (c *Ctx) forget(g types.Group, p types.Pending) (located bool) {
 	return located
 }
 
-// xautoclaim is XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID].
+// xautoclaim implements XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID].
 func xautoclaim(c *Ctx) {
-	c.preventPropagation() // but what the log gets instead
+	c.preventPropagation() // only the effects are propagated
 	idle, ok := c.IntArgOr(4, "ERR Invalid min-idle-time argument for XAUTOCLAIM")
 	if !ok {
 		return
@@ -161,13 +161,13 @@ func xautoclaim(c *Ctx) {
 	if !ok {
 		return
 	}
-	const triesEach = 10 // entries looked at for each that is wanted
+	const triesEach = 10 // entries examined per requested entry
 	count, o := int64(100), claimOptions{delivered: c.Now(), count: -1}
 	for i := 6; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "count") && i+1 < len(c.Args):
 			i++
-			const most = math.MaxInt64 / 16 // the size of an ID
+			const most = math.MaxInt64 / 16 // 16 is the size of an ID in bytes
 			const errCount = "ERR COUNT must be > 0"
 			if count, ok = c.IntArgOr(i, errCount); !ok {
 				return
@@ -225,7 +225,7 @@ func xautoclaim(c *Ctx) {
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
-// tooYoung says whether an entry was delivered to its consumer too short a time ago to be claimed.
+// notIdleEnough reports whether a pending entry was delivered to its consumer less than idle ms ago.
 func tooYoung(c *Ctx, p types.Pending, idle int64) bool {
 	return idle > 0 && !p.Consumer().IsNil() && c.Now()-p.Delivered() < idle
 }

@@ -14,7 +14,7 @@ func xdel(c *Ctx) {
 		c.Int(0)
 		return
 	}
-	for i := range c.Args[2:] { // all or nothing
+	for i := range c.Args[2:] { // validate all IDs before deleting any entry
 		if _, ok := c.idArg(2 + i); !ok {
 			return
 		}
@@ -31,7 +31,7 @@ func xdel(c *Ctx) {
 	c.Int(int64(deleted))
 }
 
-// refsArg reads KEEPREF, DELREF or ACKED, and says whether argument i is one of them.
+// refsArg parses argument i as KEEPREF, DELREF or ACKED, and reports whether it is one of these.
 func (c *Ctx) refsArg(i int, refs *types.RefPolicy) bool {
 	switch {
 	case c.Is(i, "keepref"):
@@ -46,14 +46,14 @@ func (c *Ctx) refsArg(i int, refs *types.RefPolicy) bool {
 	return true
 }
 
-// deletion is the options of XDELEX and XACKDEL.
+// deletion holds the arguments of XDELEX and XACKDEL.
 type deletion struct {
 	refs types.RefPolicy
 	ids  [][]byte
 }
 
-// deletionArgs reads [KEEPREF|DELREF|ACKED] IDS numids id [id ...] from argument i on. If they are wrong, the error is
-// the reply and ok is false.
+// deletionArgs parses [KEEPREF|DELREF|ACKED] IDS numids id [id ...], starting at argument i. On failure it replies with
+// an error.
 func (c *Ctx) deletionArgs(i int) (d deletion, ok bool) {
 	given := false
 	for ; i < len(c.Args); i++ {
@@ -87,7 +87,7 @@ func (c *Ctx) deletionArgs(i int) (d deletion, ok bool) {
 	return d, d.ids != nil
 }
 
-// areIDs says whether all texts are IDs of entries; if not, the error is the reply.
+// checkIDs reports whether all texts are valid entry IDs. If not, it replies with an error.
 func (c *Ctx) areIDs(texts [][]byte) bool {
 	for _, text := range texts {
 		if _, ok := plainID(text); !ok {
@@ -98,14 +98,14 @@ func (c *Ctx) areIDs(texts [][]byte) bool {
 	return true
 }
 
-// What XDELEX and XACKDEL reply about an ID.
+// Per-ID replies of XDELEX and XACKDEL.
 const (
 	entryMissing = -1
 	entryDeleted = 1
-	entryKept    = 2 // a group still refers to it
+	entryKept    = 2 // a consumer group still refers to the entry
 )
 
-// missing replies that none of the entries is there.
+// replyAllMissing replies with entryMissing for every ID.
 func (d *deletion) missing(c *Ctx) {
 	c.Array(len(d.ids))
 	for range d.ids {
@@ -113,7 +113,7 @@ func (d *deletion) missing(c *Ctx) {
 	}
 }
 
-// xdelex is XDELEX key [KEEPREF|DELREF|ACKED] IDS numids id [id ...].
+// xdelex implements XDELEX key [KEEPREF|DELREF|ACKED] IDS numids id [id ...].
 func xdelex(c *Ctx) {
 	s, ok := c.streamToChange(0)
 	if !ok {
@@ -145,12 +145,12 @@ func xdelex(c *Ctx) {
 	if deleted > 0 {
 		c.Changed(0, config.NotifyStream, "xdel", deleted)
 	}
-	if d.refs == types.DropRefs { // of entries, too, that were deleted before
+	if d.refs == types.DropRefs { // references to already deleted entries may have been removed
 		c.forcePropagation()
 	}
 }
 
-// xackdel is XACKDEL key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...].
+// xackdel implements XACKDEL key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...].
 func xackdel(c *Ctx) {
 	s, g, ok := c.groupToRead()
 	if !ok {
@@ -182,7 +182,7 @@ func xackdel(c *Ctx) {
 			c.Int(entryKept)
 			continue
 		}
-		if s.Delete(id) { // or it was deleted before
+		if s.Delete(id) { // false if the entry was already deleted
 			deleted++
 		}
 		c.Int(entryDeleted)

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// consumer is the consumer, by its name, of a group of the stream at c.Keys[i]. It is created if there is none, and
-// made says so.
+// consumer returns the named consumer of group g in the stream at c.Keys[i] and updates its seen time. It creates the
+// consumer if necessary and reports whether it did.
 func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, made bool) {
 	consumer = g.Consumer(name)
 	if !consumer.IsNil() {
@@ -20,15 +20,15 @@ func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consum
 	return consumer, true
 }
 
-// noGroup replies that there is no such group of the stream at c.Keys[0], or no such key.
+// noGroup replies with the error for a missing key or group at c.Keys[0].
 func (c *Ctx) noGroup(name []byte) {
 	c.Error("NOGROUP No such key " + inQuotes(c.Keys[0].Name) + " or consumer group " + inQuotes(name))
 }
 
 func inQuotes(name []byte) string { return "'" + ErrorArg(name, math.MaxInt) + "'" }
 
-// groupOptions reads what may follow the ID in XGROUP CREATE and SETID. If it is wrong, the error is the reply and ok
-// is false.
+// groupOptions parses the options that follow the ID in XGROUP CREATE and XGROUP SETID. On failure it replies with an
+// error.
 func (c *Ctx) groupOptions(create bool) (mkstream bool, read int64, ok bool) {
 	read = -1
 	for i := 5; i < len(c.Args); i++ {
@@ -52,8 +52,8 @@ func (c *Ctx) groupOptions(create bool) (mkstream bool, read int64, ok bool) {
 	return mkstream, read, true
 }
 
-// groupStream is the stream at c.Keys[0], which must be there unless mkstream says that it will be created. With ok
-// false the error is the reply.
+// groupStream returns the stream at c.Keys[0] for XGROUP. If the key does not exist and mkstream is false, it replies
+// with an error.
 func (c *Ctx) groupStream(mkstream bool) (s types.Stream, ok bool) {
 	if s, ok = c.streamToChange(0); ok && s.IsNil() && !mkstream {
 		c.Error("ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use " +
@@ -63,7 +63,7 @@ func (c *Ctx) groupStream(mkstream bool) (s types.Stream, ok bool) {
 	return s, ok
 }
 
-// groupToChange is the group that argument 3 names. With ok false the error is the reply.
+// groupToChange returns the group that argument 3 names. On failure it replies with an error.
 func (c *Ctx) groupToChange() (g types.Group, ok bool) {
 	s, ok := c.groupStream(false)
 	if !ok {
@@ -81,8 +81,8 @@ func (c *Ctx) noSuchGroup() {
 	c.Error("NOGROUP No such consumer group " + inQuotes(c.Args[3]) + " for key name " + inQuotes(c.Keys[0].Name))
 }
 
-// positionArg is argument 4 as the ID behind which a group goes on: that of an entry, or "$" for the last one of s.
-// ends says that "-" and "+" are allowed.
+// positionArg parses argument 4 as a group's last delivered ID. "$" means the last ID of s. If ends is true, "-" and
+// "+" are allowed too.
 func (c *Ctx) positionArg(s types.Stream, ends bool) (id types.StreamID, ok bool) {
 	switch text := string(c.Args[4]); {
 	case text == "$" && !s.IsNil():
@@ -95,7 +95,7 @@ func (c *Ctx) positionArg(s types.Stream, ends bool) (id types.StreamID, ok bool
 	return c.idArg(4)
 }
 
-// xgroupCreate is XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD count].
+// xgroupCreate implements XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD count].
 func xgroupCreate(c *Ctx) {
 	mkstream, read, ok := c.groupOptions(true)
 	if !ok {
@@ -110,7 +110,7 @@ func xgroupCreate(c *Ctx) {
 	} else {
 		read = min(read, 0)
 	}
-	if len(c.Args) > 8 { // an option twice
+	if len(c.Args) > 8 { // a repeated option
 		c.WrongSubcommandArity()
 		return
 	}
@@ -130,7 +130,7 @@ func xgroupCreate(c *Ctx) {
 	c.noted(0, "xgroup-create", 1)
 }
 
-// xgroupSetid is XGROUP SETID key group id|$ [ENTRIESREAD count].
+// xgroupSetid implements XGROUP SETID key group id|$ [ENTRIESREAD count].
 func xgroupSetid(c *Ctx) {
 	_, read, ok := c.groupOptions(false)
 	if !ok {
@@ -149,7 +149,8 @@ func xgroupSetid(c *Ctx) {
 	if !ok {
 		return
 	}
-	// A master's group may have read more than there was, if a client had told it a wrong number before.
+	// Clamp the counter only for clients. On a master it can exceed the number of added entries after an earlier wrong
+	// ENTRIESREAD, and a replica must match the master.
 	if added := int64(s.Info().Added); read > added && !c.MustObey {
 		g.SetLast(last, added)
 		c.logLast(0, g)
@@ -173,7 +174,7 @@ func xgroupDestroy(c *Ctx) {
 	s.DropGroup(g)
 	c.Int(1)
 	c.noted(0, "xgroup-destroy", 1)
-	c.DB.Signal(c.W, c.Keys[0]) // its consumers wait in vain
+	c.DB.Signal(c.W, c.Keys[0]) // unblock the group's consumers
 }
 
 func xgroupCreateconsumer(c *Ctx) {
@@ -207,15 +208,15 @@ func xgroupDelconsumer(c *Ctx) {
 func xgroupHelp(c *Ctx) {
 	c.Help(
 		"CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]",
-		"Start a group that goes on behind <id>, or behind the last entry ($). "+
-			"MKSTREAM creates the stream if there is none; ENTRIESREAD says how many entries are behind the group.",
+		"Create a consumer group that starts reading after <id>, or after the last entry ($). "+
+			"MKSTREAM creates the stream if it does not exist. ENTRIESREAD sets the group's entries-read counter.",
 		"CREATECONSUMER <key> <group> <consumer>",
 		"Add a consumer to a group.",
 		"DELCONSUMER <key> <group> <consumer>",
-		"Remove a consumer with what it has pending.",
+		"Remove a consumer and its pending entries.",
 		"DESTROY <key> <group>",
 		"Remove a group.",
 		"SETID <key> <group> <id|$> [ENTRIESREAD <count>]",
-		"Have a group go on behind another entry.",
+		"Set the group's last delivered ID.",
 	)
 }

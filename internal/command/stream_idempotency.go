@@ -11,14 +11,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// idempotence is IDMP producer iid or IDMPAUTO producer among the options of XADD.
+// idempotence is the IDMP or IDMPAUTO option of XADD.
 type idempotence struct {
-	producer int  // argument; 0: there is no such option
-	auto     bool // the idempotent ID is made of what is added; otherwise it is the next argument
+	producer int  // argument index of the producer ID; 0 if the option is absent
+	auto     bool // IDMPAUTO: derive the IID from the entry; otherwise the IID follows the producer ID
 }
 
-// parse reads the option, argument i, whose last argument it returns. If it is wrong, the error is the reply and ok is
-// false.
+// parse parses the option at argument i and returns the index of its last operand. On failure it replies with an error.
 func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 	word, auto := "IDMP", c.Is(i, "idmpauto")
 	if auto {
@@ -42,7 +41,7 @@ func (o *idempotence) parse(c *Ctx, i int) (last int, ok bool) {
 	return i + 2, true
 }
 
-// iid is the idempotent ID of an entry with these names and values; nil if it has none.
+// iid returns the idempotent ID for an entry with the given field-value pairs, or nil if the option is absent.
 func (o *idempotence) iid(c *Ctx, pairs [][]byte) []byte {
 	switch {
 	case o.producer == 0:
@@ -53,8 +52,8 @@ func (o *idempotence) iid(c *Ctx, pairs [][]byte) []byte {
 	return c.Args[o.producer+1]
 }
 
-// contentID is an ID for names and values, which does not depend on their order. Snapshots carry it to other servers,
-// so it must be the one that Redis makes.
+// contentID returns an order-independent hash of field-value pairs. It must match Redis, because RDB files carry these
+// IDs between servers.
 func contentID(pairs [][]byte) []byte {
 	var sum, xor xxh3.Uint128
 	var text []byte
@@ -72,10 +71,11 @@ func contentID(pairs [][]byte) []byte {
 	return binary.LittleEndian.AppendUint64(id, sum.Hi^bits.RotateLeft64(xor.Lo, 1))
 }
 
-// repeated says whether an entry is there already, which it replies then. given says that the entry has an ID.
+// replyIfDuplicate reports whether the entry is a duplicate, and if so replies with the ID of the original entry. given
+// reports whether the command has an explicit entry ID.
 //
-// In the log an entry that was added has its ID, and one that was not has none. Replicas, and servers that load the
-// log, follow that instead of their own memory of producers: by their clocks other IDs may be too old.
+// A propagated XADD has an explicit ID if the entry was added, and none if it was a duplicate. Replicas and AOF loading
+// rely on that instead of their own IID records, which may expire at different times.
 func (c *Ctx) repeated(s types.Stream, o *idempotence, iid []byte, given bool) bool {
 	if s.IsNil() || c.MustObey && given {
 		return false
@@ -90,7 +90,7 @@ func (c *Ctx) repeated(s types.Stream, o *idempotence, iid []byte, given bool) b
 	return true
 }
 
-// xidmprecord is XIDMPRECORD key producer iid id.
+// xidmprecord implements XIDMPRECORD key producer iid id.
 func xidmprecord(c *Ctx) {
 	id, ok := c.idArg(4)
 	switch {
@@ -125,7 +125,7 @@ func xidmprecord(c *Ctx) {
 	c.OK()
 }
 
-// xcfgset is XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE entries].
+// xcfgset implements XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE entries].
 func xcfgset(c *Ctx) {
 	s, ok := c.streamToChange(0)
 	if !ok {
@@ -163,15 +163,15 @@ func xcfgset(c *Ctx) {
 	if entries != 0 {
 		now.Entries = entries
 	}
-	if now != old { // what is said again by every producer must not make the stream forget
+	if now != old { // repeating the current settings must not discard the IID records
 		s.SetIdempotency(now)
 		c.W.Dirty++
 	}
 	c.OK()
 }
 
-// settingArg reads an option of XCFGSET, argument i, with its value, which is 1 to most. If it is wrong, the error is
-// the reply and ok is false.
+// settingArg parses the XCFGSET option at argument i, whose value must be between 1 and limit. On failure it replies
+// with an error.
 func (c *Ctx) settingArg(i int, value *int, most int64, unit string) (ok bool) {
 	name := strings.ToUpper(string(c.Args[i]))
 	if *value != 0 {

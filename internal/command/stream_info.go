@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// streamToShow is the stream at c.Keys[0]. With ok false there is none, or it is none, and the error is the reply.
+// existingStream returns the stream at c.Keys[0]. If the key is missing or has the wrong type, it replies with an
+// error.
 func (c *Ctx) streamToShow() (s types.Stream, ok bool) {
 	if s, ok = c.streamToRead(0); ok && s.IsNil() {
 		c.Error(ErrNoSuchKey)
@@ -15,7 +16,7 @@ func (c *Ctx) streamToShow() (s types.Stream, ok bool) {
 	return s, ok
 }
 
-// xinfoStream is XINFO STREAM key [FULL [COUNT count]].
+// xinfoStream implements XINFO STREAM key [FULL [COUNT count]].
 func xinfoStream(c *Ctx) {
 	s, ok := c.streamToShow()
 	if !ok {
@@ -72,7 +73,7 @@ func xinfoStream(c *Ctx) {
 
 const idempotencyPairs = 6
 
-// idempotency replies so many pairs about what producers have added, which Valkey does not know.
+// replyIdempotency writes the idempotency fields of XINFO STREAM, except in Valkey mode.
 func (c *Ctx) idempotency(s types.Stream) {
 	if c.likeValkey() {
 		return
@@ -92,7 +93,7 @@ func (c *Ctx) idempotency(s types.Stream) {
 	}
 }
 
-// edge replies the first or the last entry, or null.
+// replyEdgeEntry replies with the first or last entry, or with null if the stream is empty.
 func (c *Ctx) edge(s types.Stream, last bool) {
 	if it := s.Range(types.StreamID{}, newEntries, last); it.Next() {
 		c.entry(&it.Entry)
@@ -101,8 +102,8 @@ func (c *Ctx) edge(s types.Stream, last bool) {
 	}
 }
 
-// fullInfo replies the first entries of a stream, and its groups with the first of what they and their consumers have
-// pending; count 0 is all.
+// replyFullInfo writes the entries and groups of XINFO STREAM FULL. Each list of entries or pending entries is limited
+// to count items; 0 means no limit.
 func (c *Ctx) fullInfo(s types.Stream, count int64) {
 	if count == 0 {
 		count = 1<<63 - 1
@@ -146,7 +147,8 @@ func (c *Ctx) fullInfo(s types.Stream, count int64) {
 	})
 }
 
-// pending replies pending entries, count at most, of a group with the names of their consumers.
+// replyPending replies with up to count pending entries. If names is true, it includes the name of each entry's
+// consumer.
 func (c *Ctx) pending(it types.PendingIterator, count int64, names bool) {
 	mark, n := c.Mark(), 0
 	for ; int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
@@ -164,7 +166,7 @@ func (c *Ctx) pending(it types.PendingIterator, count int64, names bool) {
 	c.SetArray(mark, n)
 }
 
-// progress replies three pairs about how far a group has got.
+// replyGroupProgress writes a group's last-delivered-id, entries-read and lag fields.
 func (c *Ctx) progress(g types.Group) {
 	c.BulkString("last-delivered-id")
 	c.id(g.Last())
@@ -174,7 +176,7 @@ func (c *Ctx) progress(g types.Group) {
 	c.known(g.Lag(c.likeValkey()))
 }
 
-// known replies a number, or null if it is not known.
+// replyIntOrNull replies with n if ok is true, and otherwise with null.
 func (c *Ctx) known(n int64, ok bool) {
 	if ok {
 		c.Int(n)
@@ -236,26 +238,25 @@ func xinfoHelp(c *Ctx) {
 		"GROUPS <key>",
 		"Describe the groups of a stream.",
 		"STREAM <key> [FULL [COUNT <count>]]",
-		"Describe a stream. FULL shows groups, consumers and what they have pending as well, <count> entries of each.",
+		"Describe a stream. FULL adds entries, groups, consumers and pending entries, at most <count> per list.",
 	)
 }
 
-// radixNodes is the number of nodes of the radix tree in which Redis would keep the packs of s, by master IDs. Beyond
-// the first thousands they are taken to be like these.
+// radixNodes returns the number of nodes in the radix tree that Redis would build for the master IDs of s. It examines
+// up to 4096 IDs and extrapolates.
 //
-// That tree has a node for each place where keys part, for each stretch that is common to keys between two such places,
-// or between one and the end of a key, and a leaf for each key.
+// The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {
 	const most = 4096
 	var last, key [16]byte
-	var forks []int // depths at which the last key has parted from others, ascending
+	var forks []int // ascending depths of the branching points on the path of the previous key
 	nodes, keys := int64(0), 0
-	stretch := func(from, to int) { // from below a fork to the next node
+	stretch := func(from, to int) { // counts the compressed path over depths [from, to), if any
 		if from < to {
 			nodes++
 		}
 	}
-	part := func(depth int) { // the last key parts from the next one at depth, and its nodes below are complete
+	part := func(depth int) { // the next key branches off at depth, so the nodes below are final
 		below := len(key)
 		for len(forks) > 0 && forks[len(forks)-1] > depth {
 			fork := forks[len(forks)-1]

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// groupToRead is the group of the stream at c.Keys[0] that argument 2 names; the stream is nil if there is none, the
-// group is nil if there is none. With ok false WRONGTYPE is the reply.
+// groupToRead returns the stream at c.Keys[0] and its group that argument 2 names. Each is nil if it does not exist. ok
+// is false after a WRONGTYPE reply.
 func (c *Ctx) groupToRead() (s types.Stream, g types.Group, ok bool) {
 	s, ok = c.streamToRead(0)
 	if ok && !s.IsNil() {
@@ -16,8 +16,7 @@ func (c *Ctx) groupToRead() (s types.Stream, g types.Group, ok bool) {
 	return s, g, ok
 }
 
-// groupNeeded is groupToRead for a command that needs the group: if there is none, the error is the reply and ok is
-// false.
+// requireGroup is like groupToRead, but replies with an error if the group does not exist.
 func (c *Ctx) groupNeeded() (s types.Stream, g types.Group, ok bool) {
 	if s, g, ok = c.groupToRead(); ok && g.IsNil() {
 		c.noGroup(c.Args[2])
@@ -26,10 +25,11 @@ func (c *Ctx) groupNeeded() (s types.Stream, g types.Group, ok bool) {
 	return s, g, ok
 }
 
-// keepForSnapshot must come before the stream at c.Keys[0], which was looked up for reading, is changed.
+// upgradeToWrite looks up c.Keys[0] again for writing, so that a running snapshot can preserve the stream. It must be
+// called before a stream that was looked up for reading is modified.
 func (c *Ctx) keepForSnapshot() { c.DB.Write(c.W, c.Keys[0]) }
 
-// xack is XACK key group id [id ...].
+// xack implements XACK key group id [id ...].
 func xack(c *Ctx) {
 	_, g, ok := c.groupToRead()
 	if !ok {
@@ -40,7 +40,7 @@ func xack(c *Ctx) {
 		return
 	}
 	ids := make([]types.StreamID, len(c.Args)-3)
-	for i := range ids { // all or nothing
+	for i := range ids { // validate all IDs before acknowledging any entry
 		if ids[i], ok = c.idArg(3 + i); !ok {
 			return
 		}
@@ -57,7 +57,7 @@ func xack(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// xpending is XPENDING key group [[IDLE ms] start end count [consumer]].
+// xpending implements XPENDING key group [[IDLE ms] start end count [consumer]].
 func xpending(c *Ctx) {
 	if n := len(c.Args); n != 3 && (n < 6 || n > 9) {
 		c.Error(ErrSyntax)
@@ -107,7 +107,7 @@ func xpending(c *Ctx) {
 	}
 	mark, n := c.Mark(), 0
 	for int64(n) < count && !c.ReplyOverLimit() && it.Next() && !last.Less(it.ID()) {
-		since := int64(-1) // of an entry that was released
+		since := int64(-1) // the idle time reported for a released entry
 		if !it.Consumer().IsNil() {
 			since = c.Now() - it.Delivered()
 			if idle != 0 && since < idle {
@@ -125,7 +125,8 @@ func xpending(c *Ctx) {
 	c.SetArray(mark, n)
 }
 
-// pendingSummary replies how much a group has pending, from which ID to which, and how much of it each consumer has.
+// pendingSummary replies with the summary form of XPENDING: the number of pending entries, their lowest and highest
+// IDs, and the count per consumer.
 func (c *Ctx) pendingSummary(g types.Group) {
 	c.Array(4)
 	c.Int(int64(g.Len()))
@@ -151,24 +152,24 @@ func (c *Ctx) pendingSummary(g types.Group) {
 	c.SetArray(mark, n)
 }
 
-// releaseOptions are the options of XNACK.
+// releaseOptions holds the arguments of XNACK.
 type releaseOptions struct {
 	mode  releaseMode
-	count int64 // of deliveries; -1: what the mode says
-	force bool  // also what is not pending
+	count int64 // new delivery count; -1 derives the count from mode
+	force bool  // also release entries that are not pending
 	ids   [][]byte
 }
 
-// releaseMode says what releasing an entry does to the number of its deliveries.
+// releaseMode specifies how XNACK changes an entry's delivery count.
 type releaseMode uint8
 
 const (
-	releaseSilent releaseMode = iota // one less: as if it had not been delivered
-	releaseFailed                    // none
-	releaseFatal                     // the greatest number, which tells consumers not to try again
+	releaseSilent releaseMode = iota // decrement, as if the entry had not been delivered
+	releaseFailed                    // leave unchanged
+	releaseFatal                     // set to the maximum, which marks the entry as not to be retried
 )
 
-// parse reads the arguments. If they are wrong, the error is the reply and ok is false.
+// parse parses the arguments of XNACK. On failure it replies with an error.
 func (o *releaseOptions) parse(c *Ctx) (ok bool) {
 	switch {
 	case c.Is(3, "silent"):
@@ -221,7 +222,7 @@ func (o *releaseOptions) parse(c *Ctx) (ok bool) {
 	return o.ids != nil
 }
 
-// deliveries is the number that an entry has which was delivered so often before.
+// deliveries returns the new delivery count for an entry whose count was before.
 func (o *releaseOptions) deliveries(before uint64) uint64 {
 	switch {
 	case o.count >= 0:
@@ -234,7 +235,7 @@ func (o *releaseOptions) deliveries(before uint64) uint64 {
 	return before
 }
 
-// xnack is XNACK key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE].
+// xnack implements XNACK key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE].
 func xnack(c *Ctx) {
 	s, ok := c.streamToChange(0)
 	if !ok {
@@ -268,6 +269,6 @@ func xnack(c *Ctx) {
 	c.Int(int64(released))
 	if released > 0 {
 		c.W.Dirty += int64(released)
-		c.DB.Signal(c.W, c.Keys[0]) // a client may wait for entries to claim
+		c.DB.Signal(c.W, c.Keys[0]) // wake clients blocked in XREADGROUP CLAIM
 	}
 }

@@ -10,43 +10,43 @@ import (
 	"vermilion/internal/types"
 )
 
-// readArgs are the options of XREAD and XREADGROUP.
+// readArgs holds the options and state of an XREAD or XREADGROUP command.
 type readArgs struct {
 	grouped bool // XREADGROUP
-	group   int  // argument; the consumer follows
+	group   int  // argument index of the group name, which the consumer name follows
 	noAck   bool
-	claims  bool  // also entries that are pending and idle
-	idle    int64 // for how many ms
-	oldest  int64 // delivery, Unix ms, of what can be claimed later; 0: nothing is pending
-	count   int64 // of entries of each stream; 0: all
+	claims  bool  // CLAIM: also deliver idle pending entries
+	idle    int64 // minimum idle time for CLAIM, in ms
+	oldest  int64 // earliest delivery time, in Unix ms, of an entry that is not yet claimable; 0 if there is none
+	count   int64 // maximum entries per stream; 0 means no limit
 	replyLimits
 	waits   bool
 	until   int64
-	streams int              // argument that is the first key
-	after   []types.StreamID // of each stream: entries behind it are wanted; newEntries
+	streams int              // argument index of the first key
+	after   []types.StreamID // for each stream, the ID after which to read, or newEntries
 }
 
-// replyLimits are MAXCOUNT and MAXSIZE, which hold for all streams together; 0 is no limit. One entry goes out however
-// large it is.
+// replyLimits holds MAXCOUNT and MAXSIZE, which apply to all streams together. 0 means no limit. The first entry is
+// always sent, regardless of its size.
 type replyLimits struct {
-	maxCount int64 // entries
-	maxSize  int64 // bytes; no further entry begins behind so many
+	maxCount int64 // in entries
+	maxSize  int64 // in bytes; no further entry is added once the reply has this size
 
-	begin int   // of the reply
-	sent  int64 // entries in it
+	begin int   // offset of the reply in the output buffer
+	sent  int64 // number of entries in the reply
 }
 
-// newEntries stands for ">": what no consumer of the group has got.
+// newEntries represents the ID ">", which selects the entries that were never delivered to the group.
 var newEntries = streampack.MaxID
 
 func xread(c *Ctx)      { readStreams(c, readArgs{}, false) }
 func xreadgroup(c *Ctx) { readStreams(c, readArgs{grouped: true}, false) }
 
-// What runs when a stream that the command waits for has changed.
+// xreadServe and xreadgroupServe resume a blocked command after one of its streams has changed.
 func xreadServe(c *Ctx)      { readStreams(c, readArgs{}, true) }
 func xreadgroupServe(c *Ctx) { readStreams(c, readArgs{grouped: true}, true) }
 
-// parse reads the options up to the keys. If they are wrong, the error is the reply and ok is false.
+// parse parses the options up to STREAMS. On failure it replies with an error.
 func (o *readArgs) parse(c *Ctx) (ok bool) {
 	for i := 1; i < len(c.Args) && o.streams == 0; i++ {
 		more := len(c.Args) - i - 1
@@ -117,7 +117,7 @@ func (o *readArgs) parse(c *Ctx) (ok bool) {
 	return true
 }
 
-// limitOption is argument i, the value of MAXCOUNT or MAXSIZE. If it is wrong, the error is the reply and ok is false.
+// limitOption parses argument i as the value of MAXCOUNT or MAXSIZE. On failure it replies with an error.
 func (c *Ctx) limitOption(i int) (n int64, ok bool) {
 	if n, ok = c.IntArg(i); ok && n < 1 {
 		c.Error("ERR " + strings.ToUpper(string(c.Args[i-1])) + " must be a positive integer")
@@ -138,7 +138,8 @@ func (o *readArgs) unbalanced(c *Ctx) {
 		" must be specified.")
 }
 
-// BlockArg is argument i, milliseconds, as the end of a wait.
+// BlockArg parses argument i as a timeout in ms and returns the deadline in Unix ms, or 0 for no deadline. On failure
+// it replies with an error.
 func (c *Ctx) BlockArg(i int) (until int64, ok bool) {
 	ms, ok := c.IntArgOr(i, "ERR timeout is not an integer or out of range")
 	if !ok {
@@ -147,7 +148,7 @@ func (c *Ctx) BlockArg(i int) (until int64, ok bool) {
 	return c.timeout(ms)
 }
 
-// resolve finds out what is wanted of each stream. If that can't be, the error is the reply and ok is false.
+// resolve parses the ID argument of each stream into o.after. On failure it replies with an error.
 func (o *readArgs) resolve(c *Ctx) (ok bool) {
 	for i := range c.Keys {
 		s, ok := c.streamToRead(i)
@@ -188,14 +189,14 @@ func (o *readArgs) resolve(c *Ctx) (ok bool) {
 	return true
 }
 
-// idAt is the argument that says what is wanted of the stream at c.Keys[i].
+// idAt returns the argument index of the ID for the stream at c.Keys[i].
 func (o *readArgs) idAt(c *Ctx, i int) int { return o.streams + len(c.Keys) + i }
 
-// readStreams is XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id ...] and
-// XREADGROUP, which has GROUP group consumer and may have CLAIM min-idle-time and NOACK as well. waited says that the
-// command has waited, and goes on waiting if there still is nothing for it.
+// readStreams implements XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id
+// ...], and XREADGROUP, which adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed reports that the command
+// was blocked; it stays blocked if there is still nothing to return.
 func readStreams(c *Ctx, o readArgs, waited bool) {
-	c.preventPropagation() // but what the log gets instead
+	c.preventPropagation() // only the effects are propagated
 	if !o.parse(c) || !o.resolve(c) {
 		return
 	}
@@ -224,13 +225,13 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 	}
 }
 
-// room says whether the reply may have another entry, after n of the same stream.
+// canAddEntry reports whether the limits allow another entry after n entries of the current stream.
 func (o *readArgs) room(c *Ctx, n int) bool {
 	return (o.count == 0 || int64(n) < o.count) && (o.maxCount == 0 || o.sent < o.maxCount) &&
 		(o.maxSize == 0 || o.sent == 0 || int64(c.ReplySize(o.begin)) < o.maxSize)
 }
 
-// named begins the reply about the stream at c.Keys[i].
+// beginStreamReply starts the reply for the stream at c.Keys[i].
 func (c *Ctx) named(i int) {
 	if c.Proto != 3 {
 		c.Array(2)
@@ -238,7 +239,8 @@ func (c *Ctx) named(i int) {
 	c.Bulk(c.Keys[i].Name)
 }
 
-// read replies what the stream at c.Keys[i] has behind an ID, and says whether there was something.
+// read replies with the entries of the stream at c.Keys[i] that follow the requested ID. It reports whether there were
+// any.
 func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	s, _ := c.streamToRead(i)
 	if s.IsNil() || s.Info().Length == 0 || !o.after[i].Less(s.End()) {
@@ -255,7 +257,7 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	return true
 }
 
-// readGroup is read for a consumer of a group: an ID asks for what the consumer has pending behind it.
+// readGroup is like read, for XREADGROUP. An explicit ID selects the consumer's pending entries after that ID.
 func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	s, _ := c.streamToChange(i)
 	g := s.Group(c.Args[o.group])
@@ -288,7 +290,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	return replied
 }
 
-// history replies what a consumer has pending from an ID on, which counts as another delivery.
+// history replies with the consumer's pending entries, starting at first, and counts each as delivered again.
 func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, first types.StreamID) {
 	mark, n := c.Mark(), 0
 	for it := consumer.PendingFrom(first); o.room(c, n) && it.Next(); n++ {
@@ -296,7 +298,7 @@ func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
 			c.entry(&e.Entry)
 			g.Deliver(it.ID(), consumer, c.Now(), delivered(it.Count()))
-		} else { // the stream has lost it
+		} else { // the entry has been deleted from the stream
 			c.Array(2)
 			c.id(it.ID())
 			c.NullArray()
@@ -305,7 +307,7 @@ func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types
 	c.SetArray(mark, n)
 }
 
-// delivered is a number of deliveries after one more.
+// incrDeliveryCount returns count+1, saturating at math.MaxInt64.
 func delivered(count uint64) uint64 {
 	if count == math.MaxInt64 {
 		return count
@@ -313,18 +315,18 @@ func delivered(count uint64) uint64 {
 	return count + 1
 }
 
-// claimable is the entries that are pending and idle long enough, the oldest first, as many as are wanted. If there is
-// none, it notes when the next one was delivered.
+// claimable returns the IDs of the pending entries that have been idle long enough, oldest first and within the reply
+// limits. If there are none, it updates o.oldest.
 func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types.StreamID) {
 	if !o.claims {
 		return nil
 	}
 	for it := g.ClaimQueue(); o.room(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
-		idle := uint64(c.Now() - it.Delivered()) // of one that the clock says is to come: for ever
+		idle := uint64(c.Now() - it.Delivered()) // a delivery time in the future wraps around and counts as idle
 		switch enough := idle >= uint64(o.idle); {
 		case enough && s.Has(it.ID()):
 			ids = append(ids, it.ID())
-		case enough || !s.Has(it.ID()): // the stream has lost it
+		case enough || !s.Has(it.ID()): // skip an entry that has been deleted from the stream
 		default:
 			if len(ids) == 0 && (o.oldest == 0 || it.Delivered() < o.oldest) {
 				o.oldest = it.Delivered()
@@ -335,7 +337,7 @@ func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types
 	return ids
 }
 
-// claimableAt is the Unix time in milliseconds at which the first pending entry can be claimed, 0 if none is wanted.
+// claimableAt returns the Unix time in ms at which the next pending entry becomes claimable, or 0 without CLAIM.
 func (o *readArgs) claimableAt(c *Ctx) int64 {
 	if !o.claims {
 		return 0
@@ -347,8 +349,8 @@ func (o *readArgs) claimableAt(c *Ctx) int64 {
 	return oldest + min(o.idle, math.MaxInt64-oldest)
 }
 
-// claim replies pending entries, with the time for which they were idle and the number of deliveries before, and hands
-// them over to a consumer. It returns how many these are.
+// claim transfers pending entries to a consumer and replies with each entry, its idle time and its previous delivery
+// count. It returns the number of entries.
 func (o *readArgs) claim(
 	c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, ids []types.StreamID,
 ) (n int) {
@@ -367,8 +369,8 @@ func (o *readArgs) claim(
 	return n
 }
 
-// deliver replies the entries that the group has not got yet, which are the consumer's from then on. n is how many of
-// the stream are in the reply, before and then.
+// deliver replies with the entries that the group has not read yet and, without NOACK, adds them to the consumer's
+// pending entries. n is the number of this stream's entries in the reply so far; deliver returns the new number.
 func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, n int) int {
 	before := g.Last()
 	first, _ := before.Next()
@@ -394,8 +396,8 @@ func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, to type
 	return n
 }
 
-// wait asks for a wait for any of the streams. When one of them has changed, the whole command runs again. "$" means
-// the last entry of now, so its ID takes that place.
+// block blocks the client on all streams. When one of them changes, the whole command runs again. Each "$" is therefore
+// replaced by the ID that it means now.
 func (o *readArgs) wait(c *Ctx) {
 	serve := xreadServe
 	if o.grouped {
@@ -413,7 +415,7 @@ func (o *readArgs) wait(c *Ctx) {
 	}
 }
 
-// Words of commands that the log gets in place of others.
+// Words for the commands that are propagated in place of XREADGROUP, XCLAIM and XAUTOCLAIM.
 var (
 	xackWord           = []byte("XACK")
 	xclaimWord         = []byte("XCLAIM")
@@ -429,8 +431,8 @@ var (
 	entriesreadWord    = []byte("ENTRIESREAD")
 )
 
-// logClaim logs that an entry of a group of the stream at c.Keys[i] was delivered to its consumer. The group has got at
-// least up to last.
+// propagateClaim propagates the delivery of a pending entry of the stream at c.Keys[i] as an XCLAIM. last is a lower
+// bound for the group's last delivered ID.
 func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamID) {
 	if c.Propagating() {
 		c.Rewrite(xclaimWord, c.Keys[i].Name, g.Name(), p.Consumer().Name(), zeroWord, idText(p.ID()),
@@ -439,15 +441,15 @@ func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamI
 	}
 }
 
-// logConsumer logs that a consumer was made. It is not needed beside a claim for that consumer in the log, which makes
-// it as well.
+// propagateConsumer propagates the creation of a consumer. That is unnecessary if an XCLAIM for the consumer is
+// propagated, because XCLAIM creates the consumer too.
 func (c *Ctx) logConsumer(i int, g types.Group, consumer types.Consumer) {
 	if c.Propagating() {
 		c.Rewrite(xgroupWord, createconsumerWord, c.Keys[i].Name, g.Name(), consumer.Name())
 	}
 }
 
-// logLast logs where a group has got to.
+// propagateGroupPosition propagates a group's last delivered ID and entries-read counter.
 func (c *Ctx) logLast(i int, g types.Group) {
 	if c.Propagating() {
 		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.EntriesRead()))

@@ -7,9 +7,9 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// The commands of the strings family are in string.go (one value, whole), string_expire.go (options of SET and GETEX),
-// string_demand.go (only if the value is as expected), string_range.go (parts of a value), string_number.go and
-// string_increx.go (INCR and its kin), string_multi.go (several keys) and lcs.go.
+// The string commands are in string.go (whole values), string_expire.go (options of SET and GETEX), string_condition.go
+// (IFEQ and related conditions), string_range.go (substrings), string_number.go and string_increx.go (INCR and its
+// variants), string_multi.go (several keys) and lcs.go.
 var stringHandlers = Handlers{
 	"append":      appendString,
 	"decr":        decr,
@@ -40,7 +40,7 @@ var stringHandlers = Handlers{
 	"substr":      getrange,
 }
 
-// Words of the commands that effects are logged as.
+// Words for propagated commands.
 var (
 	setWord       = []byte("SET")
 	pxatWord      = []byte("PXAT")
@@ -51,7 +51,7 @@ var (
 	pexpireatWord = []byte("PEXPIREAT")
 )
 
-// replyString replies the string at c.Keys[0], or null. ok is false if the reply was an error.
+// replyString replies with the string at c.Keys[0], or with null. ok is false after a WRONGTYPE reply.
 func replyString(c *Ctx) (e entry.Entry, ok bool) {
 	e, ok = c.Read(0, entry.String)
 	switch {
@@ -64,16 +64,16 @@ func replyString(c *Ctx) (e entry.Entry, ok bool) {
 	return e, ok
 }
 
-// storeString makes c.Keys[i] the string val and reports it.
+// storeString stores val at c.Keys[i] and reports the modification.
 func storeString(c *Ctx, i int, val []byte, expiry int64) {
 	c.overwriting(i, entry.String)
 	c.DB.SetString(c.W, c.Keys[i], val, expiry)
 	c.Changed(i, config.NotifyString, "set", 1)
 }
 
-// writableString is the string at c.Keys[i] with encoding raw, for changing its bytes in place: n bytes, or more if it
-// is longer already. What is added is zero. Of what is there, the caller changes nothing but bytes from to n-1. e is
-// what Write returned for the key; nil creates it.
+// writableString returns the string at c.Keys[i], raw-encoded and zero-extended to at least n bytes, for modification
+// in place. The caller may modify only bytes [from, n). e is the key's entry as returned by Write; if e is nil, the key
+// is created.
 func writableString(c *Ctx, i int, e entry.Entry, from, n int) []byte {
 	k := c.Keys[i]
 	if e.IsNil() {
@@ -88,7 +88,7 @@ func writableString(c *Ctx, i int, e entry.Entry, from, n int) []byte {
 	return c.DB.String(k, e, nil)
 }
 
-// longestString is how many bytes a string may have.
+// maxStringLen returns the maximum length of a string in bytes.
 func longestString(c *Ctx) int64 {
 	if c.MustObey {
 		return entry.MaxLen
@@ -96,7 +96,7 @@ func longestString(c *Ctx) int64 {
 	return min(int64(c.Cfg.ProtoMaxBulkLen), entry.MaxLen)
 }
 
-// fitsString says whether a string of size bytes may grow by more bytes; if not, the error is the reply.
+// fitsString reports whether a string of size bytes may grow by more bytes. If not, it replies with an error.
 func fitsString(c *Ctx, size, more int64) bool {
 	if total := size + more; total < size || total > longestString(c) {
 		c.Error(ErrStringTooLong)
@@ -105,8 +105,8 @@ func fitsString(c *Ctx, size, more int64) bool {
 	return true
 }
 
-// findsRoom says whether there is room to change the first n bytes of the string at c.Keys[0], or to make them; if not,
-// the error is the reply. e is what Write returned for the key.
+// checkStringCapacity reports whether the shard has capacity to modify or create the first n bytes of the string at
+// c.Keys[0]. If not, it replies with an OOM error. e is the key's entry as returned by Write.
 func findsRoom(c *Ctx, e entry.Entry, n int) bool {
 	if c.DB.HasCapacityToChange(c.Keys[0], e, n) || !c.ChecksCapacity() {
 		return true
@@ -117,7 +117,7 @@ func findsRoom(c *Ctx, e entry.Entry, n int) bool {
 
 func get(c *Ctx) { replyString(c) }
 
-// getset logs itself as SET: the log needs no reply.
+// getset implements GETSET key value. It is propagated as SET.
 func getset(c *Ctx) {
 	if _, ok := replyString(c); !ok {
 		return
@@ -136,10 +136,10 @@ func getdel(c *Ctx) {
 	deleteString(c, false)
 }
 
-// deleteString deletes the string at c.Keys[0] and logs it as a deletion of its own.
+// deleteString deletes c.Keys[0] and propagates a DEL or UNLINK.
 func deleteString(c *Ctx, lazy bool) { deleteFor(c, lazy, config.NotifyGeneric, "del") }
 
-// deleteFor is deleteString for any key, with another event. It says whether there was the key.
+// deleteWithEvent is like deleteString, with a custom keyspace event. It reports whether the key existed.
 func deleteFor(c *Ctx, lazy bool, class config.NotifyFlags, event string) bool {
 	if !c.DB.Delete(c.W, c.Keys[0], lazy) {
 		return false
@@ -204,5 +204,5 @@ func appendString(c *Ctx) {
 	c.Int(int64(n))
 }
 
-// intText is n's decimal text in memory of its own, for the log.
+// intText returns the decimal text of n in a new slice, for use in a propagated command.
 func intText(n int64) []byte { return num.AppendInt(nil, n) }

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A demand is what SET, DELEX and DELIFEQ ask of the present value before they replace or delete it. A client that
-// changes a value which it has read learns in this way whether another one was faster.
+// A valueCondition is a compare-and-swap condition on a key's current value, used by SET, DELEX and DELIFEQ. It lets a
+// client detect that another client has modified a value since the client read it.
 type demand struct {
 	kind    demandKind
 	operand []byte // the value or digest to compare with
@@ -21,12 +21,12 @@ type demandKind uint8
 const (
 	demandNothing   demandKind = iota
 	ifEqual                    // IFEQ
-	ifUnequal                  // IFNE: a missing key does, too
+	ifUnequal                  // IFNE; also holds for a missing key
 	ifDigestEqual              // IFDEQ
-	ifDigestUnequal            // IFDNE: a missing key does, too
+	ifDigestUnequal            // IFDNE; also holds for a missing key
 )
 
-// demandOf is the demand that a word names.
+// valueConditionOf returns the condition that an option word names.
 func demandOf(word []byte) demandKind {
 	switch {
 	case EqualFold(word, "ifeq"):
@@ -42,8 +42,8 @@ func demandOf(word []byte) demandKind {
 	}
 }
 
-// met says whether e, the entry of c.Keys[0] or nil, is as demanded. If that cannot be said, the error is the reply and
-// ok is false.
+// met reports whether the condition holds for e, the entry of c.Keys[0] or nil. If the condition cannot be evaluated,
+// it replies with an error.
 func (d demand) met(c *Ctx, e entry.Entry) (met, ok bool) {
 	if d.kind == demandNothing {
 		return true, true
@@ -67,10 +67,10 @@ func (d demand) met(c *Ctx, e entry.Entry) (met, ok bool) {
 	return bytes.EqualFold(appendDigest(digits[:0], value), d.operand) != unequal, true
 }
 
-// digestLen is the length of a digest's text.
+// digestLen is the length of a digest in hex digits.
 const digestLen = 16
 
-// appendDigest appends the digest of a value: its XXH3 hash of 64 bits in hexadecimal digits.
+// appendDigest appends the digest of a value, which is its 64-bit XXH3 hash in hexadecimal.
 func appendDigest(dst, value []byte) []byte {
 	hash := xxh3.Hash(value)
 	for shift := 60; shift >= 0; shift -= 4 {
@@ -91,8 +91,8 @@ func digest(c *Ctx) {
 	}
 }
 
-// delex is DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]. Without a demand it deletes a key of any
-// type.
+// delex implements DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]. Without a condition it deletes a
+// key of any type.
 func delex(c *Ctx) {
 	if len(c.Args) == 2 {
 		deleteKeys(c, c.Cfg.LazyfreeLazyServerDel)
@@ -116,10 +116,10 @@ func delex(c *Ctx) {
 	}
 }
 
-// delifeq is Valkey's DELEX key IFEQ value.
+// delifeq implements DELIFEQ key value, Valkey's equivalent of DELEX key IFEQ value.
 func delifeq(c *Ctx) { deleteIf(c, c.DB.Write(c.W, c.Keys[0]), demand{ifEqual, c.Args[2]}) }
 
-// deleteIf deletes the string e at c.Keys[0] if it is as demanded.
+// deleteIf deletes c.Keys[0], whose entry is e, if the condition holds.
 func deleteIf(c *Ctx, e entry.Entry, d demand) {
 	met, ok := d.met(c, e)
 	switch {

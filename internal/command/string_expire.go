@@ -9,11 +9,12 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// ttlOption is what a SET or GETEX does to the key's expiry. Only one kind may be given, but it may be repeated.
+// ttlOption is the expiry option of SET, GETEX and similar commands. A command may repeat an option but may not combine
+// different options.
 type ttlOption uint8
 
 const (
-	ttlDefault ttlOption = iota // SET removes the expiry, GETEX leaves it
+	ttlDefault ttlOption = iota // no option: SET removes the expiry, and GETEX keeps it
 	ttlEX                       // seconds from now
 	ttlPX                       // milliseconds from now
 	ttlEXAT                     // Unix time in seconds
@@ -22,7 +23,7 @@ const (
 	ttlPersist
 )
 
-// ttlOptionOf is the option that a word names.
+// ttlOptionOf returns the option that a word names, or ttlDefault.
 func ttlOptionOf(word []byte) ttlOption {
 	switch {
 	case EqualFold(word, "ex"):
@@ -42,10 +43,10 @@ func ttlOptionOf(word []byte) ttlOption {
 	}
 }
 
-// timed says that the option is followed by a time.
+// timed reports whether the option takes a time argument.
 func (o ttlOption) timed() bool { return o >= ttlEX && o <= ttlPXAT }
 
-// optionsOf says whose options parseStringOptions reads: each command has some that the others lack.
+// optionsOf identifies the command for parseStringOptions, because each command accepts a different set of options.
 type optionsOf uint8
 
 const (
@@ -55,16 +56,16 @@ const (
 	optionsOfJSON
 )
 
-// stringOptions are the options of SET, GETEX, MSETEX and JSON.SET.
+// stringOptions holds the options of SET, GETEX, MSETEX and JSON.SET.
 type stringOptions struct {
 	nx, xx, get bool
-	demand      demand // on the old value
+	demand      demand // IFEQ, IFNE, IFDEQ or IFDNE
 	ttl         ttlOption
-	time        int             // index of the argument with the time, if ttl is timed
-	precision   *json.Precision // of arrays of numbers; nil: all of it
+	time        int             // argument index of the time, if ttl has one
+	precision   *json.Precision // FPHA: precision for arrays of numbers; nil means full precision
 }
 
-// parseStringOptions reads the arguments from index i on. If they are wrong, the error is the reply.
+// parseStringOptions parses the options, starting at argument i. On failure it replies with an error.
 func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) {
 	for ; i < len(c.Args); i++ {
 		word := c.Args[i]
@@ -125,8 +126,8 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 	return o, true
 }
 
-// expiry reads the option's time, if it has one: a Unix time in milliseconds, or else what SetString takes instead. If
-// the time is wrong, the error is the reply.
+// expiry returns the expiry argument for SetString: a Unix time in ms, keyspace.KeepExpiry or keyspace.NoExpiry. If the
+// time is invalid, it replies with an error.
 func (o *stringOptions) expiry(c *Ctx) (ms int64, ok bool) {
 	switch {
 	case o.ttl.timed():
@@ -138,8 +139,8 @@ func (o *stringOptions) expiry(c *Ctx) (ms int64, ok bool) {
 	}
 }
 
-// expiryArg is argument i, a time of the given kind, as a Unix time in milliseconds above 0. If it is none, the error
-// is the reply.
+// expiryArg parses argument i as a time of the given kind and returns a positive Unix time in ms. On failure it replies
+// with an error.
 func expiryArg(c *Ctx, i int, kind ttlOption) (ms int64, ok bool) {
 	ms, ok = c.IntArg(i)
 	if !ok {
@@ -166,12 +167,12 @@ func badExpiry(c *Ctx) bool {
 	return false
 }
 
-// storeExpiring makes c.Keys[0] the string val with an expiry; the log gets the expiry as an absolute time, which SET
-// key value PXAT has already. If that is past, the key is deleted instead.
+// storeExpiring stores val at c.Keys[0] with the expiry ms, and propagates the command as SET key value PXAT ms. If the
+// expiry is in the past, it deletes the key instead.
 func storeExpiring(c *Ctx, val []byte, ms int64) {
 	if c.past(ms) {
 		if c.Cfg.Compatibility == config.RedisCompatible {
-			c.W.Stats.Expired++ // also if there was no such key
+			c.W.Stats.Expired++ // counted even if the key did not exist
 		}
 		deletePast(c, c.Cfg.LazyfreeLazyServerDel)
 		return
@@ -233,8 +234,8 @@ func setWithOptions(c *Ctx) {
 	}
 }
 
-// allow says whether the options let the string e, nil if it is missing, be overwritten. If that cannot be said, the
-// error is the reply and ok is false.
+// allow reports whether NX, XX and the value condition permit overwriting e, which is nil for a missing key. If the
+// condition cannot be evaluated, it replies with an error.
 func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	if found := !e.IsNil(); found && o.nx || !found && o.xx {
 		return false, true
@@ -242,7 +243,7 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	return o.demand.met(c, e)
 }
 
-// withoutGet is the command line of a SET without its GET options.
+// withoutGet returns the arguments of a SET without its GET options.
 func withoutGet(args [][]byte) [][]byte {
 	argv := append(make([][]byte, 0, len(args)), args[:3]...)
 	for _, a := range args[3:] {
@@ -253,14 +254,14 @@ func withoutGet(args [][]byte) [][]byte {
 	return argv
 }
 
-// getex is never logged as such: as PEXPIREAT, PERSIST or DEL if it changed something, else not at all.
+// getex implements GETEX. It is propagated as PEXPIREAT, PERSIST or DEL, and only if it modified the key.
 func getex(c *Ctx) {
 	o, ok := parseStringOptions(c, 2, optionsOfGetex)
 	if !ok {
 		return
 	}
 	ms := int64(0)
-	// Redis looks at the key before the time, Valkey after it.
+	// Redis looks up the key before it validates the time; Valkey does the reverse.
 	early := o.ttl.timed() && c.likeValkey()
 	if early {
 		if ms, ok = expiryArg(c, o.time, o.ttl); !ok {

@@ -9,25 +9,25 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// increxOptions are the options of INCREX. Either integer or float has its numbers, as byFloat says.
+// increxOptions holds the options of INCREX. byFloat selects whether integer or float holds the operands.
 type increxOptions struct {
 	byFloat  bool
 	integer  increment[int64]
 	float    increment[num.LongDouble]
-	saturate bool // a sum out of bounds becomes the bound
+	saturate bool // clamp an out-of-bounds sum to the bound
 
-	nx, xx bool // only if the key is missing, or there; these two are Valkey's
+	nx, xx bool // Valkey options: only if the key is missing, or only if it exists
 	ttl    ttlOption
-	expiry int64 // Unix time in milliseconds, if ttl is timed
-	enx    bool  // the expiry is only for a key that has none
+	expiry int64 // Unix time in ms, if ttl has a time
+	enx    bool  // set the expiry only if the key has none
 
-	step, lower, upper, time int // where the arguments are, 0 if not given
+	step, lower, upper, time int // argument indexes; 0 if not given
 }
 
-// increment is what to add, and the bounds of the sum.
+// increment holds an increment and the bounds for the sum.
 type increment[T any] struct{ step, lower, upper T }
 
-// parseIncrex reads the arguments from the third on. If they are wrong, the error is the reply.
+// parseIncrex parses the options of INCREX. On failure it replies with an error.
 func parseIncrex(c *Ctx) (o increxOptions, ok bool) {
 	for i := 2; i < len(c.Args); i++ {
 		word, more := c.Args[i], i+1 < len(c.Args)
@@ -93,7 +93,7 @@ func (o *increxOptions) readStep(c *Ctx) (ok bool) {
 	return ok
 }
 
-// readBounds reads the bounds, or else fills in what the type can hold.
+// readBounds parses LBOUND and UBOUND, which default to the limits of the numeric type.
 func (o *increxOptions) readBounds(c *Ctx) (ok bool) {
 	n, x := &o.integer, &o.float
 	n.lower, n.upper = math.MinInt64, math.MaxInt64
@@ -126,8 +126,8 @@ func (o *increxOptions) readBound(c *Ctx, i int, name string, n *int64, x *num.L
 	return ok
 }
 
-// increx replies the new value and what was added to the old one. If the sum is out of bounds, the key stays as it is.
-// The log gets what has come of it as SET or DEL.
+// increx implements INCREX. It replies with the new value and the applied increment. Without SATURATE, an out-of-bounds
+// sum leaves the key unchanged. The result is propagated as SET or DEL.
 func increx(c *Ctx) {
 	o, ok := parseIncrex(c)
 	if !ok {
@@ -158,8 +158,8 @@ func increx(c *Ctx) {
 	}
 }
 
-// addInteger adds to the integer in e, which may be nil, and replies. sum is the text to store; nil if the key has to
-// stay as it is.
+// addInteger computes the integer sum for e, which may be nil, and writes the reply. It returns the text to store, or
+// nil if the key must stay unchanged.
 func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte) {
 	old, ok := integerIn(c, e)
 	if !ok {
@@ -172,7 +172,7 @@ func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte
 		c.Int(0)
 		return nil
 	}
-	if (n > old) != (n-old > 0) { // from one end of the range to the other
+	if (n > old) != (n-old > 0) { // n - old overflows
 		c.Error("ERR applied increment would overflow")
 		return nil
 	}
@@ -182,7 +182,7 @@ func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte
 	return intText(n)
 }
 
-// addBounded is old + by.step. If that is out of bounds, it is the bound, and within is false.
+// addBounded returns old + by.step. If the sum is out of bounds, it returns the exceeded bound and false.
 func addBounded(old int64, by *increment[int64]) (sum int64, within bool) {
 	sum = old + by.step
 	switch overflow := (sum < old) != (by.step < 0); {
@@ -194,7 +194,7 @@ func addBounded(old int64, by *increment[int64]) (sum int64, within bool) {
 	return sum, true
 }
 
-// addFloat is addInteger for decimal numbers.
+// addFloat is the floating-point version of addInteger.
 func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) {
 	old, ok := floatIn(c, e)
 	if !ok {
@@ -224,7 +224,7 @@ func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) 
 	return sum
 }
 
-// addBoundedFloat is addBounded for decimal numbers. What is beyond their range is never within.
+// addBoundedFloat is the floating-point version of addBounded. An infinite sum is always out of bounds.
 func addBoundedFloat(old num.LongDouble, by *increment[num.LongDouble]) (sum num.LongDouble, within bool) {
 	sum = old.Add(by.step)
 	switch {
@@ -236,7 +236,7 @@ func addBoundedFloat(old num.LongDouble, by *increment[num.LongDouble]) (sum num
 	return sum, !sum.IsNaNOrInf()
 }
 
-// store makes c.Keys[0] the sum. had says that the key had an expiry.
+// store stores the sum at c.Keys[0] and propagates the result. hadExpiry reports whether the key had an expiry.
 func (o *increxOptions) store(c *Ctx, sum []byte, had bool) {
 	expiry, event := keyspace.KeepExpiry, ""
 	argv := [][]byte{setWord, c.Args[1], sum}

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// mget replies null for a key of another type too.
+// mget implements MGET. A key of another type yields null instead of an error.
 func mget(c *Ctx) {
 	c.Array(len(c.Keys))
 	for i, k := range c.eachKey() {
@@ -45,7 +45,7 @@ func msetnx(c *Ctx) {
 	c.Int(1)
 }
 
-// pairedArgs says whether each key has a value; if not, the error is the reply.
+// pairedArgs reports whether every key has a value. If not, it replies with an arity error.
 func pairedArgs(c *Ctx) bool {
 	if len(c.Args)%2 == 0 {
 		c.wrongArity()
@@ -60,7 +60,8 @@ func storePairs(c *Ctx) {
 	}
 }
 
-// msetex is MSETEX numkeys key value [key value ...] [NX | XX] [expiry]. The log gets an expiry as an absolute time.
+// msetex implements MSETEX numkeys key value [key value ...] [NX | XX] [expiry]. The expiry is propagated as an
+// absolute time.
 func msetex(c *Ctx) {
 	n, ok := num.ParseInt(c.Args[1])
 	badNumber, fewPairs := "ERR invalid numkeys value", "ERR wrong number of key-value pairs"
@@ -106,7 +107,7 @@ func msetex(c *Ctx) {
 	past := o.ttl.timed() && c.past(expiry)
 	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, options, expiry)
-		if past && (o.nx || o.xx) { // a key that comes twice was deleted in between, and XX would fail on replicas
+		if past && (o.nx || o.xx) { // a repeated key was deleted in between, so XX would fail on replicas
 			argv = append(argv[:options], pxatWord, intText(expiry))
 		}
 		c.Rewrite(argv...)
@@ -114,7 +115,7 @@ func msetex(c *Ctx) {
 	c.Int(1)
 }
 
-// withAbsoluteExpiry is a command line whose options, from index i on, have EX or PX, with PXAT in their place.
+// withAbsoluteExpiry returns a copy of args in which every expiry option from index i on is replaced by PXAT ms.
 func withAbsoluteExpiry(args [][]byte, i int, ms int64) [][]byte {
 	argv := slices.Clone(args)
 	for ; i < len(argv); i++ {

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// embStrMax is the length of the longest string with encoding embstr.
+// embStrMax is the maximum length of an embstr-encoded string.
 const embStrMax = 44
 
 func incr(c *Ctx) { addInteger(c, 1) }
@@ -27,14 +27,14 @@ func decrby(c *Ctx) {
 	n, ok := c.IntArg(2)
 	switch {
 	case !ok:
-	case n == math.MinInt64: // -n is no int64
+	case n == math.MinInt64: // -n would overflow
 		c.Error("ERR decrement would overflow")
 	default:
 		addInteger(c, -n)
 	}
 }
 
-// addInteger adds delta to the integer at c.Keys[0]; a missing key counts as 0.
+// addInteger adds delta to the integer at c.Keys[0]. A missing key counts as 0.
 func addInteger(c *Ctx, delta int64) {
 	e, ok := c.Write(0, entry.String)
 	if !ok {
@@ -58,8 +58,8 @@ func addInteger(c *Ctx, delta int64) {
 	c.Int(n)
 }
 
-// integerIn is the number in e, the string at c.Keys[0]; 0 if e is nil. If there is another text, the error is the
-// reply.
+// integerIn returns the integer in e, the string at c.Keys[0], or 0 if e is nil. If the string is not an integer, it
+// replies with an error.
 func integerIn(c *Ctx, e entry.Entry) (n int64, ok bool) {
 	switch {
 	case e.IsNil():
@@ -73,7 +73,7 @@ func integerIn(c *Ctx, e entry.Entry) (n int64, ok bool) {
 	return n, ok
 }
 
-// floatIn is integerIn for decimal numbers.
+// floatIn is the floating-point version of integerIn.
 func floatIn(c *Ctx, e entry.Entry) (x num.LongDouble, ok bool) {
 	switch {
 	case e.IsNil():
@@ -87,8 +87,8 @@ func floatIn(c *Ctx, e entry.Entry) (x num.LongDouble, ok bool) {
 	return x, ok
 }
 
-// incrbyfloat calculates as an x87 unit does (num.LongDouble), stores the result as text, even where it is an integer,
-// and logs it as SET, so that replicas agree whatever they calculate with.
+// incrbyfloat implements INCRBYFLOAT in x87 long double precision (see num.LongDouble). It always stores the result as
+// text. The command is propagated as SET, so replicas agree regardless of their arithmetic.
 func incrbyfloat(c *Ctx) {
 	e, ok := c.Write(0, entry.String)
 	if !ok {
@@ -117,7 +117,7 @@ func incrbyfloat(c *Ctx) {
 	}
 }
 
-// storeFloat makes c.Keys[0] a number's text, which never gets the encoding int.
+// storeFloat stores the text of a number at c.Keys[0] without using the int encoding.
 func storeFloat(c *Ctx, text []byte, expiry int64) {
 	enc := entry.EmbStr
 	if len(text) > embStrMax {

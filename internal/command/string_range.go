@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// clampRange turns a range of indexes, which count from the end if negative, into one inside of n elements. It is empty
-// if start > end.
+// clampRange converts inclusive indexes, which count from the end if negative, to a range within n elements. The result
+// is empty if start > end.
 func clampRange(start, end, n int64) (int64, int64) {
 	if start < 0 {
 		start = max(start+n, 0)
@@ -31,7 +31,7 @@ func getrange(c *Ctx) {
 	if !ok {
 		return
 	}
-	if e.IsNil() || start < 0 && end < 0 && start > end { // else -1 -100 would be the first byte
+	if e.IsNil() || start < 0 && end < 0 && start > end { // otherwise -1 -100 could be clamped to the first byte
 		c.Bulk(nil)
 		return
 	}

@@ -18,7 +18,7 @@ var suggestionHandlers = Handlers{
 	"ft.suglen": sugLen,
 }
 
-// editSuggestions is what changes those in e, the entry of c.Keys[0].
+// editSuggestions returns an editor for the suggestion dictionary in e, the entry of c.Keys[0].
 func (c *Ctx) editSuggestions(e entry.Entry) *suggest.Editor {
 	a := c.DB.Arena(c.Keys[0])
 	return &suggest.Editor{
@@ -28,7 +28,7 @@ func (c *Ctx) editSuggestions(e entry.Entry) *suggest.Editor {
 	}
 }
 
-// sugAdd is FT.SUGADD key string score [INCR] [PAYLOAD payload].
+// sugAdd implements FT.SUGADD key string score [INCR] [PAYLOAD payload].
 func sugAdd(c *Ctx) {
 	if len(c.Args) < 4 || len(c.Args) > 7 {
 		c.wrongArity()
@@ -74,7 +74,7 @@ func sugAdd(c *Ctx) {
 	c.changedQuietly()
 }
 
-// sugDel is FT.SUGDEL key string.
+// sugDel implements FT.SUGDEL key string.
 func sugDel(c *Ctx) {
 	if len(c.Args) != 3 {
 		c.wrongArity()
@@ -102,7 +102,7 @@ func sugDel(c *Ctx) {
 	c.changedQuietly()
 }
 
-// suggestions are those at c.Keys[0], or nil.
+// suggestions returns the dictionary at c.Keys[0], or nil if the key does not exist.
 func (c *Ctx) suggestions() (d suggest.Dictionary, ok bool) {
 	e, ok := c.Read(0, entry.Suggestions)
 	if !ok || e.IsNil() {
@@ -111,7 +111,7 @@ func (c *Ctx) suggestions() (d suggest.Dictionary, ok bool) {
 	return types.Object(c.DB.Arena(c.Keys[0]), e), true
 }
 
-// sugLen is FT.SUGLEN key.
+// sugLen implements FT.SUGLEN key.
 func sugLen(c *Ctx) {
 	if len(c.Args) != 2 {
 		c.wrongArity()
@@ -128,11 +128,11 @@ func sugLen(c *Ctx) {
 }
 
 const (
-	mostTyped       = 199 // bytes that FT.SUGGET completes
-	mostSuggestions = 5   // unless MAX says another number
+	mostTyped       = 199 // maximum prefix length for FT.SUGGET, in bytes
+	mostSuggestions = 5   // default for MAX
 )
 
-// sugGet is FT.SUGGET key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX num].
+// sugGet implements FT.SUGGET key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX num].
 func sugGet(c *Ctx) {
 	if len(c.Args) < 3 || len(c.Args) > 10 {
 		c.wrongArity()
@@ -153,7 +153,7 @@ func sugGet(c *Ctx) {
 			payloads = true
 		case c.Is(i, "trim"):
 			trim = true
-		case c.Is(i, "optimize"): // it is always quick
+		case c.Is(i, "optimize"): // accepted and ignored
 		case c.Is(i, "max"):
 			i++
 			var problem string
@@ -183,7 +183,7 @@ func sugGet(c *Ctx) {
 	c.replySuggestions(found, scores, payloads)
 }
 
-// mostSuggestions is the number behind MAX, or what is wrong with it.
+// maxSuggestionsArg parses argument i as the value of MAX. On failure it returns an error text.
 func (c *Ctx) mostSuggestions(i int) (n int, problem string) {
 	if i == len(c.Args) {
 		return 0, "Expected an argument, but none provided"

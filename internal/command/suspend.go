@@ -55,8 +55,8 @@ type Suspension struct {
 	Deadline     int64          // timeout, in Unix ms; 0 for none
 	// RetryAt is a time, in Unix ms, at which Serve runs even if no key has changed, or 0. Serve may set the next one.
 	RetryAt int64
-	// Serve resumes the command, with Ctx.Keys set to Keys followed by Also. It replies what the command would reply if
-	// it arrived now. If it replies nothing, the command stays suspended.
+	// Serve resumes the command, with Ctx.Keys set to Keys followed by ExtraKeys. It replies as if the command had just
+	// arrived. If it does not reply, the command stays suspended.
 	Serve Handler
 
 	// For ForTask:
@@ -93,11 +93,11 @@ func (c *Ctx) Suspend(s Suspension) bool {
 	return true
 }
 
-// MayBlock reports whether the client can be made to wait. It cannot in a transaction, in a script, or if the command
-// comes from a master or the AOF.
+// MayBlock reports whether the client can be blocked. That is impossible in a transaction, in a script, and for
+// commands from a master or the AOF.
 func (c *Ctx) MayBlock() bool { return c.CanSuspend(ForKeys) }
 
-// SetMayBlock sets what MayBlock reports.
+// SetMayBlock sets the result of MayBlock.
 func (c *Ctx) SetMayBlock(may bool) {
 	c.MaySuspend &^= ForKeys
 	if may {

@@ -47,16 +47,16 @@ const (
 	mostVectorLinks = 4096
 )
 
-// codeNames are what vector sets call their codes.
+// quantizationNames holds the names of the quantization types in VINFO and VEMB replies.
 var codeNames = [...]string{hnsw.FP32: "f32", hnsw.Q8: "int8", hnsw.BIN: "bin"}
 
-// vectorSet is the vector set at c.Keys[0], for reading. there is false if there is none; ok is false if the error that
-// it is another value was the reply.
+// vectorSet looks up the vector set at c.Keys[0] for reading. found is false if the key does not exist. ok is false
+// after a WRONGTYPE reply.
 func (c *Ctx) vectorSet() (s types.VectorSet, there, ok bool) {
 	return c.vectorSetIn(c.Read(0, entry.VectorSet))
 }
 
-// vectorSetToChange is vectorSet for changing it.
+// vectorSetToChange is like vectorSet, but looks the key up for writing.
 func (c *Ctx) vectorSetToChange() (s types.VectorSet, there, ok bool) {
 	return c.vectorSetIn(c.Write(0, entry.VectorSet))
 }
@@ -68,7 +68,7 @@ func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, there, _ b
 	return types.VectorSetOf(c.DB.Arena(c.Keys[0]), e), true, true
 }
 
-// vectorElement is what most commands begin with: the set at c.Keys[0] and the node of the element, argument 2.
+// vectorElement looks up the vector set at c.Keys[0] and the node of the element that argument 2 names.
 func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, there, ok bool) {
 	s, there, ok = c.vectorSet()
 	if there {
@@ -77,7 +77,8 @@ func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, there, ok bool) {
 	return s, n, there, ok
 }
 
-// vectorElementOrNull is vectorElement for commands that reply null where there is no element. ok says that there is.
+// vectorElementOrNull is like vectorElement, but replies with null if the element does not exist. ok reports whether
+// the element was found.
 func (c *Ctx) vectorElementOrNull() (s types.VectorSet, n hnsw.Node, ok bool) {
 	s, n, there, ok := c.vectorElement()
 	if ok && !there {
@@ -86,7 +87,7 @@ func (c *Ctx) vectorElementOrNull() (s types.VectorSet, n hnsw.Node, ok bool) {
 	return s, n, there
 }
 
-// vectorAttributes replies the attributes of an element, null if it has none.
+// replyAttributes replies with an element's attributes, or with null if they are empty.
 func (c *Ctx) vectorAttributes(attributes []byte) {
 	if len(attributes) != 0 {
 		c.Bulk(attributes)
@@ -95,14 +96,14 @@ func (c *Ctx) vectorAttributes(attributes []byte) {
 	}
 }
 
-// vectorChanged reports a change of c.Keys[0], of which there is no keyspace event.
+// vectorChanged reports a modification of c.Keys[0] without publishing a keyspace event.
 func (c *Ctx) vectorChanged() {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
 }
 
-// vector reads FP32 blob or VALUES n x ..., which begin with argument i, and returns the argument behind them. ok is
-// false if there is neither.
+// parseVector parses FP32 blob or VALUES n x ..., starting at argument i, and returns the index of the next argument.
+// ok is false if the vector is malformed; no reply is sent.
 func (c *Ctx) vector(i int) (v []float32, next int, ok bool) {
 	if i+1 >= len(c.Args) {
 		return nil, 0, false
@@ -135,8 +136,8 @@ func (c *Ctx) vector(i int) (v []float32, next int, ok bool) {
 	return v, next, c.finite(v)
 }
 
-// finite says whether v has no infinite numbers and none that is NaN, which have no direction. In what a master has
-// taken they count as 0.
+// finite reports whether v contains no NaN or infinity. Commands from a master cannot be rejected, so for them it
+// replaces such values with 0 instead.
 func (c *Ctx) finite(v []float32) bool {
 	for j, x := range v {
 		if x-x != 0 {
@@ -149,20 +150,21 @@ func (c *Ctx) finite(v []float32) bool {
 	return true
 }
 
-// vectorOptions are those of VADD.
+// vectorOptions holds the options of VADD.
 type vectorOptions struct {
 	hnsw.Options
-	effort     int // EF, which counts for this vector only; 0: the usual one
-	reduce     int // to so many dimensions; 0: not at all
+	effort     int // EF, which applies to this insertion only; 0 means the default
+	reduce     int // REDUCE: the target dimension; 0 means no projection
 	attributes []byte
 }
 
-// linkedInline is the size up to which VADD links an element itself. That is quicker than to wake another goroutine,
-// and elements that are linked concurrently would not become each other's neighbours.
+// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. That is
+// faster than waking a background worker, and elements that are inserted concurrently would not become each other's
+// neighbors.
 const linkedInline = 16
 
-// vadd is VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json] [M n].
-// CAS is ignored: Redis searches for neighbours in another thread then.
+// vadd implements VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json]
+// [M n]. CAS, which makes Redis search for neighbors on another thread, is ignored.
 func vadd(c *Ctx) {
 	v, reduce, at, ok := c.vectorToAdd()
 	if !ok {
@@ -203,8 +205,8 @@ func vadd(c *Ctx) {
 	c.Bool(created)
 }
 
-// vectorToAdd reads [REDUCE dim] and the vector behind it, and returns the argument behind that. reduce is 0 if REDUCE
-// is not there; ok is false if something is wrong.
+// vectorToAdd parses [REDUCE dim] and the vector of VADD, and returns the index of the next argument. reduce is 0
+// without REDUCE. ok is false if the arguments are malformed; no reply is sent.
 func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
 	next = 2
 	if c.hasReduce() {
@@ -220,8 +222,8 @@ func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
 
 func (c *Ctx) hasReduce() bool { return len(c.Args) > 4 && c.Is(2, "reduce") }
 
-// reduceAhead multiplies the vector of VADD ... REDUCE, which takes long and needs no key, before the keys are locked.
-// If something is wrong, the command finds that out.
+// projectBeforeLock applies the projection of VADD ... REDUCE before the key is locked, because the projection is slow
+// and does not depend on the key. It ignores malformed arguments, which the handler reports later.
 func (c *Ctx) reduceAhead() {
 	if !c.hasReduce() {
 		return
@@ -231,7 +233,7 @@ func (c *Ctx) reduceAhead() {
 	}
 }
 
-// readVectorOptions reads the options that begin with argument i. If one is wrong, the error is the reply.
+// readVectorOptions parses the options of VADD, starting at argument i. On failure it replies with an error.
 func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 	o.Type, o.M = hnsw.Q8, 16
 	for ; i < len(c.Args); i++ {
@@ -265,7 +267,7 @@ func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 	return true
 }
 
-// vectorNumber is argument i, which must be from least to most. If it is not, text is the reply.
+// intArgInRange parses argument i as an integer from lo to hi. On failure it replies with the error text.
 func (c *Ctx) vectorNumber(i int, least, most int64, text string) (n int, ok bool) {
 	x, ok := num.ParseInt(c.Args[i])
 	if !ok || x < least || x > most {
@@ -286,8 +288,8 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 	return types.VectorSetOf(a, c.DB.Add(c.W, c.Keys[0], entry.VectorSet, entry.Native, root))
 }
 
-// vectorFits says whether a vector of so many dimensions can be added to s with these options. If not, the error is the
-// reply.
+// vectorFits reports whether a vector with dim dimensions can be added to s with the options o. If not, it replies with
+// an error.
 func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
 	has, r := s.Graph().Options(), s.Projection()
 	switch {
@@ -316,7 +318,7 @@ func (c *Ctx) wrongInput(got, expected int) {
 		strconv.Itoa(expected))
 }
 
-// vrem is VREM key element.
+// vrem implements VREM key element.
 func vrem(c *Ctx) {
 	s, there, ok := c.vectorSetToChange()
 	if !ok {
@@ -333,7 +335,7 @@ func vrem(c *Ctx) {
 	c.Bool(true)
 }
 
-// vsetattr is VSETATTR key element json; an empty text takes the attributes away.
+// vsetattr implements VSETATTR key element json. An empty string removes the attributes.
 func vsetattr(c *Ctx) {
 	s, there, ok := c.vectorSetToChange()
 	if !ok {
@@ -346,7 +348,7 @@ func vsetattr(c *Ctx) {
 	c.Bool(set)
 }
 
-// vgetattr is VGETATTR key element.
+// vgetattr implements VGETATTR key element.
 func vgetattr(c *Ctx) {
 	if s, n, ok := c.vectorElementOrNull(); ok {
 		_, attributes, _ := s.Element(n)
@@ -354,7 +356,7 @@ func vgetattr(c *Ctx) {
 	}
 }
 
-// vcard is VCARD key.
+// vcard implements VCARD key.
 func vcard(c *Ctx) {
 	s, there, ok := c.vectorSet()
 	switch {
@@ -366,7 +368,7 @@ func vcard(c *Ctx) {
 	}
 }
 
-// vdim is VDIM key.
+// vdim implements VDIM key.
 func vdim(c *Ctx) {
 	s, there, ok := c.vectorSet()
 	switch {
@@ -378,14 +380,14 @@ func vdim(c *Ctx) {
 	}
 }
 
-// vismember is VISMEMBER key element.
+// vismember implements VISMEMBER key element.
 func vismember(c *Ctx) {
 	if _, _, there, ok := c.vectorElement(); ok {
 		c.Bool(there)
 	}
 }
 
-// vemb is VEMB key element [RAW].
+// vemb implements VEMB key element [RAW].
 func vemb(c *Ctx) {
 	for i := 3; i < len(c.Args); i++ {
 		if !c.Is(i, "raw") {
@@ -417,7 +419,7 @@ func vemb(c *Ctx) {
 	}
 }
 
-// vectorOf is the vector of an element as it was added, as far as the set knows it.
+// vectorOf reconstructs the original vector of an element, up to quantization error.
 func vectorOf(g *hnsw.Graph, n hnsw.Node) []float32 {
 	v := g.Vector(nil, n)
 	if g.Options().Type != hnsw.BIN {
@@ -429,7 +431,7 @@ func vectorOf(g *hnsw.Graph, n hnsw.Node) []float32 {
 	return v
 }
 
-// vinfo is VINFO key.
+// vinfo implements VINFO key.
 func vinfo(c *Ctx) {
 	s, there, ok := c.vectorSet()
 	if !ok {
@@ -471,7 +473,8 @@ func vinfo(c *Ctx) {
 	}
 }
 
-// vlinks is VLINKS key element [WITHSCORES]: the neighbours on each level, the highest first.
+// vlinks implements VLINKS key element [WITHSCORES]. It replies with the element's neighbors on each HNSW level,
+// starting at the top.
 func vlinks(c *Ctx) {
 	scores := len(c.Args) == 4
 	if len(c.Args) > 4 || scores && !c.Is(3, "withscores") {
@@ -483,7 +486,7 @@ func vlinks(c *Ctx) {
 		return
 	}
 	g := s.Graph()
-	s.Link() // any element that still waits may become a neighbour of this one
+	s.Link() // any queued element could become a neighbor
 	var near []hnsw.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
@@ -503,7 +506,7 @@ func vlinks(c *Ctx) {
 	}
 }
 
-// vrandmember is VRANDMEMBER key [count]; a negative count allows an element to come several times.
+// vrandmember implements VRANDMEMBER key [count]. A negative count allows repeats.
 func vrandmember(c *Ctx) {
 	if len(c.Args) > 3 {
 		c.wrongArity()
@@ -538,7 +541,7 @@ func vrandmember(c *Ctx) {
 	}
 }
 
-// replyRandomElements replies n elements, which may repeat, as long as the budget holds.
+// replyRandomElements replies with n random elements, which may repeat. It stops early if the reply exceeds the budget.
 func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 	const shortest = len("$0\r\n\r\n")
 	if !c.budget.Reply(budget.Product(n, shortest)) {
@@ -553,7 +556,8 @@ func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 	}
 }
 
-// nameLimit reads [name, (name, or the word that stands for no limit.
+// parseNameBound parses a VRANGE bound: "[name" (inclusive), "(name" (exclusive), or "-" or "+" (unbounded, for which
+// name is nil).
 func nameLimit(arg []byte) (name []byte, open, ok bool) {
 	if len(arg) < 2 || arg[0] != '[' && arg[0] != '(' {
 		return nil, false, string(arg) == "-" || string(arg) == "+"

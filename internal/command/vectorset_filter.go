@@ -8,16 +8,16 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// How a search with a filter goes depends on how many elements match. To look at each of a few thousand is quick, and
-// misses none. Where many match, the way through the graph is quicker, because it meets enough of them.
+// The strategy for a filtered search depends on the filter's selectivity. If few elements match, a brute-force scan of
+// the matches is fast and exact. If many match, HNSW traversal is faster, because it encounters enough matches.
 const (
-	fewMatches    = 12000 // so many are looked at one by one
-	countedBlocks = 1024  // of 64 elements; in a larger set some of them tell about how many match,
-	sampledBlocks = 64    // so many
-	sampledNodes  = 256   // and so many where an element takes longer
+	fewMatches    = 12000 // up to this many matches are scanned by brute force
+	countedBlocks = 1024  // matches are counted exactly in up to this many blocks of 64 nodes
+	sampledBlocks = 64    // number of blocks sampled in a larger set
+	sampledNodes  = 256   // number of nodes sampled if the filter cannot use columns
 )
 
-// search finds the nearest elements. It needs no lock.
+// search returns the nearest neighbors that pass the filter. It needs no lock.
 func (q *similar) search(look *types.VectorSearch) []hnsw.Hit {
 	g, to := look.Graph(), hnsw.Float32Bytes(q.to)
 	if q.filter == nil {
@@ -42,8 +42,9 @@ func (q *similar) search(look *types.VectorSearch) []hnsw.Hit {
 	return g.Search(nil, to, q.count, q.effort, accept)
 }
 
-// searchFew is for a client that wants only some of the nearest elements to be looked at, fewer than any search meets.
-// Redis stops there whatever FILTER-EF is; here a larger one makes no difference, because no match is missed.
+// searchPostFilter handles a FILTER-EF below efSearch by filtering only the FILTER-EF nearest elements. Redis applies
+// that limit for every FILTER-EF. Here, larger values have no effect, because the other strategies do not give up on
+// matches.
 func (q *similar) searchFew(look *types.VectorSearch, to []byte) (hits []hnsw.Hit) {
 	for _, h := range look.Graph().Search(nil, to, q.filterEF, q.effort, nil) {
 		if a := look.Attributes(h.Node); len(hits) < q.count && len(a) != 0 && q.matcher.Match(a) {
@@ -53,18 +54,19 @@ func (q *similar) searchFew(look *types.VectorSearch, to []byte) (hits []hnsw.Hi
 	return hits
 }
 
-// scan finds matches by columns. It returns nil if these can't tell.
+// scan returns the filter's matches, evaluated on columns. It returns nil if the filter has no columns.
 func (q *similar) scan(look *types.VectorSearch) *scanned {
 	if q.columns == nil {
 		return nil
 	}
 	attributes := func(row int) []byte { return look.Attributes(hnsw.Node(row)) }
-	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // there are columns only if it can
+	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // columns are set only if the filter supports scanning
 	words := look.NodeLimit()/64 + 1
 	return &scanned{Scan: s, of: look.Graph(), words: make([]uint64, words), known: make([]bool, words)}
 }
 
-// matches is a function that says which nodes match, and whether these are so few that each should be looked at.
+// matches returns a predicate that evaluates the filter on a node's attributes. few reports whether a sample suggests
+// that brute force is the better strategy.
 func (q *similar) matches(look *types.VectorSearch) (accept func(n hnsw.Node) bool, few bool) {
 	accept = func(n hnsw.Node) bool {
 		a := look.Attributes(n)
@@ -79,7 +81,7 @@ func (q *similar) matches(look *types.VectorSearch) (accept func(n hnsw.Node) bo
 	return accept, found*step <= 2*q.effort
 }
 
-// scanned are the matches as far as somebody has asked for them, 64 nodes in a word.
+// matchBitset is a lazily computed bitset of the nodes that match a filter, with 64 nodes per word.
 type scanned struct {
 	*filter.Scan
 	of    *hnsw.Graph
@@ -98,7 +100,7 @@ func (m *scanned) word(i int) uint64 {
 	return m.words[i]
 }
 
-// nodes are all that match.
+// nodes returns all matching nodes.
 func (m *scanned) nodes() (all []hnsw.Node) {
 	for i := range m.words {
 		if i%64 == 0 && m.of.Closed() {
@@ -111,7 +113,7 @@ func (m *scanned) nodes() (all []hnsw.Node) {
 	return all
 }
 
-// count is how many nodes match, about if there are many.
+// count returns the number of matching nodes. For a large set, the result is estimated from a sample.
 func (m *scanned) count() (n int) {
 	step := 1
 	if len(m.words) > countedBlocks {

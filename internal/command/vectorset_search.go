@@ -28,24 +28,25 @@ const (
 	errRangeCount = "ERR invalid COUNT value"
 )
 
-// similar is a search for elements like a vector.
+// similarityQuery is a parsed VSIM command.
 type similar struct {
 	to         []float32
-	count      int // elements that are asked for
+	count      int // COUNT
 	effort     int // EF
-	filterEF   int // 0: none was given
+	filterEF   int // FILTER-EF; 0 if not given
 	epsilon    float32
-	recall     float64 // share of the true hits that is asked for in place of EF; 0: none
+	recall     float64 // RECALL: the target recall, which overrides EF; 0 if not given
 	scores     bool
 	attributes bool
 	exact      bool
-	noThread   bool             // NOTHREAD
-	filter     *filter.Program  // nil: all elements will do
-	matcher    *filter.Matcher  // of filter
-	columns    []*filter.Column // of its fields; nil: there are too many, or they are of no use
+	noThread   bool            // NOTHREAD
+	filter     *filter.Program // nil if there is no FILTER
+	matcher    *filter.Matcher // evaluates filter
+	// columns for the filter's fields; nil if there are too many fields or the filter cannot use columns
+	columns []*filter.Column
 }
 
-// vsim is VSIM key ELE element|FP32 blob|VALUES n x ... [options].
+// vsim implements VSIM key ELE element|FP32 blob|VALUES n x ... [options].
 func vsim(c *Ctx) {
 	flags := keyspace.LookupFlags(0)
 	done, resumed := c.Resumed.(*vectorSearch)
@@ -83,8 +84,8 @@ func vsim(c *Ctx) {
 	c.replySimilar(s, &q, hits)
 }
 
-// chargeFilter charges running a filter, which may be nil, on each element, and reports whether the budget still holds.
-// That is the worst case; it is charged in advance because the search may go on after the handler has returned.
+// chargeFilter charges the budget for evaluating a filter, which may be nil, on every element, and reports whether the
+// budget still holds. It charges this worst case up front because the search may continue after the handler returns.
 func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 	if filter == nil {
 		return true
@@ -95,8 +96,8 @@ func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 	return c.budget.Step(budget.Product(s.Len(), steps)) && c.budget.Scan(budget.Product(s.AttributeBytes(), passes))
 }
 
-// likeWhat sets the vector that elements should be like, and returns the argument behind it. If there is a mistake in
-// it, the error is the reply.
+// parseQueryVector sets the query vector of q and returns the index of the next argument. On failure it replies with an
+// error.
 func (c *Ctx) likeWhat(s types.VectorSet, q *similar) (next int, ok bool) {
 	g, r := s.Graph(), s.Projection()
 	has := g.Options().Dim
@@ -108,7 +109,7 @@ func (c *Ctx) likeWhat(s types.VectorSet, q *similar) (next int, ok bool) {
 		}
 		q.to = vectorOf(g, n)
 		for i, x := range q.to {
-			if x-x != 0 { // the numbers were so large that the vector's length is infinite
+			if x-x != 0 { // the vector's norm overflowed to infinity
 				q.to[i] = 0
 			}
 		}
@@ -132,7 +133,7 @@ func (c *Ctx) likeWhat(s types.VectorSet, q *similar) (next int, ok bool) {
 	return next, true
 }
 
-// readSimilarOptions reads the options that begin with argument i. If one is wrong, the error is the reply.
+// readSimilarOptions parses the options of VSIM, starting at argument i. On failure it replies with an error.
 func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 	q.effort = 100
 	for ; i < len(c.Args); i++ {
@@ -194,7 +195,7 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 	return true
 }
 
-// quickSearch is up to how many elements a search is so quick that it keeps the lock.
+// maxLockedSearchSize is the set size up to which a search is fast enough to run under the shard lock.
 const quickSearch = 256
 
 // vectorSearch is the Task of a VSIM that searches without the lock of its key.
@@ -216,7 +217,7 @@ func (s *vectorSearch) isCurrent(set types.VectorSet) bool {
 	return unchanged
 }
 
-// A search is long from this effort on, or if it may have to look at so many elements.
+// A search counts as long if efSearch is at least longEFSearch, or if it may scan at least longScan elements.
 const (
 	longEffort = 1000
 	longScan   = 50_000
@@ -233,9 +234,9 @@ func (q *similar) offload(s types.VectorSet) Offload {
 	return OffloadIfBusy
 }
 
-// findSimilar returns the hits of a query. If the search may take a while, findSimilar suspends the command instead and
-// returns false, so that other clients can use the shard meanwhile. done is the finished search of a resumed command,
-// or nil.
+// findSimilar returns the hits of a query. If the search may be slow, it suspends the command instead and returns
+// false, so that other clients can use the shard in the meantime. done is the finished search of a resumed command, or
+// nil.
 func (c *Ctx) findSimilar(s types.VectorSet, q *similar, done *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
@@ -260,8 +261,8 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similar, done *vectorSearch) (hi
 	return nil, false
 }
 
-// hitsNow are the hits of a search that had no lock, corrected by what has changed meanwhile. If that leaves too few
-// elements, or if the key or the element of ELE has another value, it searches once more under the lock.
+// validatedHits returns the hits of a lock-free search, updated for modifications made since the search began. It
+// searches again under the lock if too few hits remain, or if the key or the ELE element has been replaced.
 func (q *similar) hitsNow(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
 	switch same, unchanged := s.ValidateSearch(&done.look); {
 	case unchanged:
@@ -283,16 +284,16 @@ func (q *similar) searchLocked(s types.VectorSet) []hnsw.Hit {
 	return q.search(&look)
 }
 
-// takeColumns has the set keep columns of the fields that the filter compares. One that needs the attributes themselves
-// gets none: each takes memory, and time whenever an element changes.
+// attachColumns asks the set to maintain columns for the filter's fields. It skips filters that must read the raw
+// attributes, because each column costs memory and slows down writes.
 func (q *similar) takeColumns(s types.VectorSet) {
 	if q.filter != nil && q.filter.CanScan() {
 		q.columns, _ = s.Columns(q.filter.Fields())
 	}
 }
 
-// correct brings hits up to date with a set that has changed. It says false if there may be others in place of those
-// that have gone.
+// refreshHits rechecks and rescores hits against the modified set. enough is false if hits were dropped and other
+// elements might take their place.
 func (q *similar) correct(s types.VectorSet, hits []hnsw.Hit) (now []hnsw.Hit, enough bool) {
 	now = hits[:0]
 	for _, h := range hits {
@@ -305,7 +306,8 @@ func (q *similar) correct(s types.VectorSet, hits []hnsw.Hit) (now []hnsw.Hit, e
 	return now, len(now) == min(q.count, s.Len())
 }
 
-// replySimilar replies the elements, with what was asked for. RESP3 has a map if that is anything.
+// replySimilar replies with the hits and the requested scores and attributes. In RESP3, the reply is a map if either
+// was requested.
 func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []hnsw.Hit) {
 	per := 1
 	if q.scores {
@@ -334,7 +336,7 @@ func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []hnsw.Hit) {
 	}
 }
 
-// vrange is VRANGE key start end [count].
+// vrange implements VRANGE key start end [count].
 func vrange(c *Ctx) {
 	if len(c.Args) > 5 {
 		c.wrongArity()

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// The commands on sorted sets are in zset.go (members of one sorted set), zset_range.go, zset_pop.go, zset_random.go
-// and zset_combine.go (several sorted sets).
+// The sorted set commands are in zset.go (individual members), zset_range.go, zset_pop.go, zset_random.go, zset_move.go
+// and zset_combine.go (union, intersection and difference).
 var zsetHandlers = Handlers{
 	"zadd":             zadd,
 	"zcard":            zcard,
@@ -53,10 +53,11 @@ const (
 	errScoreNaN = "ERR resulting score is not a number (NaN)"
 )
 
-// zset is the value of e, which Read or Write returned for k and which is not nil.
+// zset returns the sorted set in e, the non-nil entry of key k.
 func (c *Ctx) zset(k keyspace.Key, e entry.Entry) types.ZSet { return types.ZSetOf(c.DB.Arena(k), e) }
 
-// zsetToRead is the sorted set at c.Keys[i], nil if there is none. With ok false WRONGTYPE is the reply.
+// zsetToRead returns the sorted set at c.Keys[i], which is nil if the key does not exist. ok is false after a WRONGTYPE
+// reply.
 func (c *Ctx) zsetToRead(i int) (z types.ZSet, ok bool) {
 	e, ok := c.Read(i, entry.ZSet)
 	if !ok || e.IsNil() {
@@ -65,7 +66,7 @@ func (c *Ctx) zsetToRead(i int) (z types.ZSet, ok bool) {
 	return c.zset(c.Keys[i], e), true
 }
 
-// zsetToChange is zsetToRead for changing.
+// zsetToChange is like zsetToRead, but looks the key up for writing.
 func (c *Ctx) zsetToChange(i int) (z types.ZSet, ok bool) {
 	e, ok := c.Write(i, entry.ZSet)
 	if !ok || e.IsNil() {
@@ -78,24 +79,24 @@ func (c *Ctx) zsetLimits() types.ZSetLimits {
 	return types.ZSetLimits{Entries: c.Cfg.ZsetMaxListpackEntries, Value: c.Cfg.ZsetMaxListpackValue}
 }
 
-// newZSet creates c.Keys[i], which is not there, with an empty sorted set, to which first must be added then.
+// newZSet creates the missing key c.Keys[i] with an empty sorted set. The caller must then add the member first.
 func (c *Ctx) newZSet(i int, first []byte) types.ZSet {
 	enc, root := types.NewZSet(c.DB.Arena(c.Keys[i]), first, c.zsetLimits())
 	return c.zset(c.Keys[i], c.DB.Add(c.W, c.Keys[i], entry.ZSet, enc, root))
 }
 
-// score is argument i as a score. If it is none, the error is the reply and ok is false.
+// scoreArg parses argument i as a score. On failure it replies with an error.
 func (c *Ctx) score(i int) (score float64, ok bool) { return c.floatArgOr(i, ErrNotFloat) }
 
 func zadd(c *Ctx) { addScores(c, 0) }
 
 func zincrby(c *Ctx) { addScores(c, types.ZAddIncr) }
 
-// scoreRoom is the number of scores that ZADD has room for without allocating.
+// inlineScores is the number of scores that ZADD parses without a heap allocation.
 const scoreRoom = 32
 
-// addScores is ZADD key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]. ZINCRBY is the same with a flag
-// set.
+// addScores implements ZADD key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...], and ZINCRBY as ZADD with
+// the INCR flag.
 func addScores(c *Ctx, flags types.ZAddFlags) {
 	flags, changed, first := zaddOptions(c, flags)
 	pairs := c.Args[first:]
@@ -151,7 +152,7 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	replyAdded(c, flags, now, result, added)
 }
 
-// replyAdded replies what ZADD did: the score that INCR made if it made one, else how many members count.
+// replyAdded writes the reply of ZADD: with INCR the new score or null, and otherwise the count n.
 func replyAdded(c *Ctx, flags types.ZAddFlags, now float64, result types.ZAddResult, n int) {
 	switch {
 	case flags&types.ZAddIncr == 0:
@@ -163,7 +164,8 @@ func replyAdded(c *Ctx, flags types.ZAddFlags, now float64, result types.ZAddRes
 	}
 }
 
-// zaddOptions reads ZADD's options. changed says that updates count, first is the index of the first score.
+// zaddOptions parses the options of ZADD. changed reports whether CH was given, and first is the argument index of the
+// first score.
 func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, changed bool, first int) {
 	for first = 2; first < len(c.Args); first++ {
 		switch {
@@ -186,7 +188,7 @@ func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, changed bool
 	return flags, changed, first
 }
 
-// zaddConflict is the error if flags do not go together, or not with that many arguments behind them.
+// zaddConflict returns the error text for an invalid combination of flags and the number of remaining arguments, or "".
 func zaddConflict(flags types.ZAddFlags, args int) string {
 	nx, gt, lt := flags&types.ZAddNX != 0, flags&types.ZAddGT != 0, flags&types.ZAddLT != 0
 	switch {
@@ -226,8 +228,8 @@ func zrem(c *Ctx) {
 	c.Int(int64(removed))
 }
 
-// membersRemoved reports that n members of z, the sorted set at c.Keys[0], were removed. If none is left the key goes
-// as well.
+// membersRemoved reports the removal of n members from z, the sorted set at c.Keys[0]. It deletes the key if z is
+// empty.
 func (c *Ctx) membersRemoved(z types.ZSet, n int) {
 	empty := z.Len() == 0
 	if empty {
@@ -268,7 +270,7 @@ func zmscore(c *Ctx) {
 	}
 }
 
-// replyScore replies the score of a member of z, which may be nil.
+// replyScore replies with the score of a member of z, or with null. z may be nil.
 func replyScore(c *Ctx, z types.ZSet, member []byte) {
 	if !z.IsNil() {
 		if score, ok := z.Score(member); ok {
@@ -283,7 +285,7 @@ func zrank(c *Ctx) { replyRank(c, false) }
 
 func zrevrank(c *Ctx) { replyRank(c, true) }
 
-// replyRank is ZRANK key member [WITHSCORE]. With the score the reply is an array of both.
+// replyRank implements ZRANK and ZREVRANK key member [WITHSCORE].
 func replyRank(c *Ctx, reverse bool) {
 	withScore := len(c.Args) > 3
 	switch {

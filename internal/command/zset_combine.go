@@ -13,32 +13,32 @@ import (
 
 const errWeight = "ERR weight value is not a float"
 
-// zoperand is a source of ZUNION and its relatives with its weight.
+// zoperand is a weighted operand of ZUNION, ZINTER or ZDIFF.
 type zoperand struct {
 	types.ZSource
 	size   int // number of members
 	weight float64
 }
 
-// zcombination is what ZUNION, ZINTER, ZDIFF, the commands that store their results, and ZINTERCARD are asked for.
+// zcombination is a parsed ZUNION, ZINTER, ZDIFF or ZINTERCARD command, or one of their STORE variants.
 type zcombination struct {
 	operands   []zoperand
 	aggregate  types.Aggregate
-	counts     bool // AGGREGATE COUNT: a member has a score of 1 in each operand
+	counts     bool // AGGREGATE COUNT: every score counts as 1
 	withScores bool
-	limit      int64 // of ZINTERCARD; 0 is none
+	limit      int64 // LIMIT of ZINTERCARD; 0 means no limit
 }
 
-// zoptions are what a command allows behind its keys.
+// zoptions is the set of options that a command accepts after its keys.
 type zoptions uint8
 
 const (
-	allowWeights zoptions = 1 << iota // and AGGREGATE
+	allowWeights zoptions = 1 << iota // WEIGHTS and AGGREGATE
 	allowScores                       // WITHSCORES
 	allowLimit
 )
 
-// zoperation adds a result to a sorted set under construction.
+// zoperation computes a union, intersection or difference and adds the result to into.
 type zoperation func(q *zcombination, into *types.TempZSet)
 
 func zunion(c *Ctx) { replyCombined(c, allowWeights|allowScores, unite) }
@@ -76,13 +76,13 @@ func storeCombined(c *Ctx, allowed zoptions, op zoperation, event string) {
 	if !ok {
 		return
 	}
-	destination := len(q.operands) // which cmdtable puts behind the sources
+	destination := len(q.operands) // cmdtable lists the destination after the sources
 	result := types.NewTempZSet(c.DB.Arena(c.Keys[destination]))
 	op(&q, &result)
 	storeZSet(c, destination, &result, event)
 }
 
-// storeZSet makes result the value of c.Keys[i], or deletes the key if result is empty, and replies how large it is.
+// storeZSet stores result at c.Keys[i], or deletes the key if result is empty, and replies with the cardinality.
 func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 	n := result.Len()
 	if n == 0 {
@@ -100,8 +100,8 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 	c.Int(int64(n))
 }
 
-// combination reads the arguments from numkeys on, which is argument i, and looks up that many keys, the first of
-// c.Keys. room is where the operands are put if it is large enough. With ok false an error is the reply.
+// parseCombination parses the arguments, starting with numkeys at argument i, and looks up the operands, which are the
+// first numkeys of c.Keys. It uses buf as storage if buf is large enough. On failure it replies with an error.
 func (c *Ctx) combination(i int, allowed zoptions, room []zoperand) (q zcombination, ok bool) {
 	numkeys, ok := c.IntArg(i)
 	switch {
@@ -133,7 +133,7 @@ func (c *Ctx) combination(i int, allowed zoptions, room []zoperand) (q zcombinat
 	return q, true
 }
 
-// zsource is the sorted set or set of k. With ok false WRONGTYPE is the reply.
+// zsource returns the sorted set or set at key k. ok is false after a WRONGTYPE reply.
 func (c *Ctx) zsource(k keyspace.Key) (s types.ZSource, ok bool) {
 	e := c.DB.Read(c.W, k)
 	switch {
@@ -148,7 +148,7 @@ func (c *Ctx) zsource(k keyspace.Key) (s types.ZSource, ok bool) {
 	return s, false
 }
 
-// parseOptions reads the options from argument i on.
+// parseOptions parses the options, starting at argument i. On failure it replies with an error.
 func (q *zcombination) parseOptions(c *Ctx, i int, allowed zoptions) bool {
 	for i < len(c.Args) {
 		left := len(c.Args) - i
@@ -184,7 +184,7 @@ func (q *zcombination) parseOptions(c *Ctx, i int, allowed zoptions) bool {
 	return true
 }
 
-// parseAggregate reads argument i as a way to aggregate and says whether it is one.
+// parseAggregate parses argument i as the value of AGGREGATE and reports whether it is valid.
 func (q *zcombination) parseAggregate(c *Ctx, i int) bool {
 	q.counts = c.Is(i, "count")
 	switch {
@@ -200,7 +200,8 @@ func (q *zcombination) parseAggregate(c *Ctx, i int) bool {
 	return true
 }
 
-// sortBySize puts the smallest operand first. Redis adds scores in this order, which their sum may depend on.
+// sortBySize sorts the operands by ascending size. Redis adds scores in this order, and floating-point sums depend on
+// the order.
 func (q *zcombination) sortBySize() {
 	slices.SortStableFunc(q.operands, func(x, y zoperand) int { return cmp.Compare(x.size, y.size) })
 }
@@ -211,7 +212,7 @@ func unite(q *zcombination, into *types.TempZSet) {
 	last := len(q.operands) - 1
 	for i := range q.operands {
 		o := &q.operands[i]
-		if i == last && into.Len() == 0 { // the only one
+		if i == last && into.Len() == 0 { // a single operand needs no merging
 			o.Each(func(items []types.ZItem) bool {
 				for j := range items {
 					into.Append(items[j].Member, types.Weighted(items[j].Score, o.weight))
@@ -234,7 +235,7 @@ func intersect(q *zcombination, into *types.TempZSet) {
 	})
 }
 
-// eachCommon calls visit for each member that all operands have until it returns false.
+// eachCommon calls visit for each member of the intersection, until visit returns false.
 func (q *zcombination) eachCommon(visit func(member []byte, score float64) bool) {
 	q.sortBySize()
 	others := q.operands[1:]
@@ -251,7 +252,8 @@ func (q *zcombination) eachCommon(visit func(member []byte, score float64) bool)
 	})
 }
 
-// common is the score of a member of the first operand, if all others have it too.
+// common returns the aggregated score of a member of the first operand. ok is false unless all other operands contain
+// the member.
 func (q *zcombination) common(item *types.ZItem) (score float64, ok bool) {
 	first := &q.operands[0]
 	score = types.Weighted(item.Score, first.weight)
@@ -268,7 +270,7 @@ func (q *zcombination) common(item *types.ZItem) (score float64, ok bool) {
 	return score, true
 }
 
-// subtract adds the members of the first operand that no other one has.
+// subtract adds the members of the first operand that are in no other operand.
 func subtract(q *zcombination, into *types.TempZSet) {
 	first, others := &q.operands[0], q.operands[1:]
 	if first.size == 0 {
@@ -281,7 +283,7 @@ func subtract(q *zcombination, into *types.TempZSet) {
 		}
 		members += others[i].size
 	}
-	if probes > members { // then one lookup in the union of the others is less work
+	if probes > members { // building the union of the other operands and probing it once is cheaper
 		union := types.NewTempSet(into.Arena(), entry.HashTable)
 		defer union.Free()
 		for i := range others {
@@ -308,7 +310,7 @@ func subtract(q *zcombination, into *types.TempZSet) {
 	})
 }
 
-// zintercard is ZINTERCARD numkeys key [key ...] [LIMIT limit]; a limit of 0 is none.
+// zintercard implements ZINTERCARD numkeys key [key ...] [LIMIT limit]. A limit of 0 means no limit.
 func zintercard(c *Ctx) {
 	var room [operandRoom]zoperand
 	q, ok := c.combination(1, allowLimit, room[:0])

@@ -11,16 +11,16 @@ import (
 
 const errNumMembers = "ERR num-members should be greater than 0"
 
-// zsetMove is which members ZMOVE and BZMOVE take from c.Keys[0] to c.Keys[1].
+// zsetMove is a parsed ZMOVE or BZMOVE command, which moves members from c.Keys[0] to c.Keys[1].
 type zsetMove struct {
-	event   string // of the source
+	event   string // keyspace event for the source
 	highest bool
 	byScore bool
 	scores  types.ScoreRange
 	count   int64
 }
 
-// zmoveEnd reads argument 3 as MIN or MAX.
+// zmoveEnd parses argument 3 as MIN or MAX and reports whether it is one of these.
 func (m *zsetMove) zmoveEnd(c *Ctx) (ok bool) {
 	m.count = 1
 	switch {
@@ -34,8 +34,7 @@ func (m *zsetMove) zmoveEnd(c *Ctx) (ok bool) {
 	return true
 }
 
-// zmoveCount reads [COUNT count] from argument i on, behind which nothing may come. If it is wrong, the error is the
-// reply and ok is false.
+// zmoveCount parses the optional trailing COUNT count at argument i. On failure it replies with an error.
 func (m *zsetMove) zmoveCount(c *Ctx, i int) (ok bool) {
 	if len(c.Args) == i {
 		return true
@@ -48,7 +47,7 @@ func (m *zsetMove) zmoveCount(c *Ctx, i int) (ok bool) {
 	return ok
 }
 
-// zmove is ZMOVE source destination MIN|MAX|BYSCORE min max [COUNT count].
+// zmove implements ZMOVE source destination MIN|MAX|BYSCORE min max [COUNT count].
 func zmove(c *Ctx) {
 	var m zsetMove
 	options := 4
@@ -74,8 +73,8 @@ func zmove(c *Ctx) {
 	}
 }
 
-// movedZSets are the sorted sets to take members from and to add them to; to is nil if it is not there. With ok false
-// WRONGTYPE is the reply. Without a source, or if both are the same, from is nil.
+// movedZSets returns the source and destination of a move. from is nil if the source does not exist or is the
+// destination, and to is nil if the destination does not exist. ok is false after a WRONGTYPE reply.
 func (c *Ctx) movedZSets() (from, to types.ZSet, ok bool) {
 	if from, ok = c.zsetToChange(0); !ok || from.IsNil() {
 		return from, to, ok
@@ -86,8 +85,8 @@ func (c *Ctx) movedZSets() (from, to types.ZSet, ok bool) {
 	return from, to, ok
 }
 
-// run moves the members and replies them with their scores. It says whether it has replied; it has not if there is
-// nothing to move.
+// run moves the members and replies with them and their scores. It reports whether it has replied, which is false if
+// there is nothing to move.
 func (m *zsetMove) run(c *Ctx) (replied bool) {
 	from, to, ok := c.movedZSets()
 	if !ok || from.IsNil() {
@@ -119,8 +118,8 @@ func (m *zsetMove) run(c *Ctx) (replied bool) {
 	return true
 }
 
-// moveMember replies a member with its score and gives both to the sorted set to, the value of c.Keys[1], which it
-// creates if it is nil. It says whether that changes it.
+// moveMember replies with a member and its score, and adds the member to the destination at c.Keys[1], creating the key
+// if *to is nil. It reports whether the destination changed.
 func (c *Ctx) moveMember(to *types.ZSet, member []byte, score float64) (changed bool) {
 	c.Array(2)
 	c.Bulk(member)
@@ -132,7 +131,7 @@ func (c *Ctx) moveMember(to *types.ZSet, member []byte, score float64) (changed 
 	return result != types.ZAddSame
 }
 
-// bzmove is BZMOVE source destination MIN|MAX timeout [COUNT count].
+// bzmove implements BZMOVE source destination MIN|MAX timeout [COUNT count].
 func bzmove(c *Ctx) {
 	var m zsetMove
 	if !m.zmoveEnd(c) {
@@ -145,7 +144,7 @@ func bzmove(c *Ctx) {
 	until, ok := c.timeoutArg(4)
 	switch {
 	case !ok || m.runBlocking(c):
-	case string(c.Args[1]) == string(c.Args[2]): // nothing will ever move
+	case string(c.Args[1]) == string(c.Args[2]): // a move to the same key never succeeds, so do not block
 		c.NullArray()
 	default:
 		c.wait(1, entry.ZSet, until, bzmoveServe)
@@ -161,7 +160,7 @@ func bzmoveServe(c *Ctx) {
 
 var zmoveWord = []byte("ZMOVE")
 
-// runBlocking is run with ZMOVE in the log.
+// runBlocking calls run and propagates the command as ZMOVE.
 func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
 	errors := c.Errors
 	replied = m.run(c)
@@ -172,7 +171,7 @@ func (m *zsetMove) runBlocking(c *Ctx) (replied bool) {
 	return replied
 }
 
-// zmovemember is ZMOVEMEMBER source destination [NX|XX] MEMBERS num-members member [member ...] [NX|XX].
+// zmovemember implements ZMOVEMEMBER source destination [NX|XX] MEMBERS num-members member [member ...] [NX|XX].
 func zmovemember(c *Ctx) {
 	members, condition, ok := c.membersToMove()
 	if !ok {
@@ -215,7 +214,7 @@ func zmovemember(c *Ctx) {
 	}
 }
 
-// membersToMove reads the arguments of ZMOVEMEMBER behind the keys. The condition is 0, ZAddNX or ZAddXX.
+// membersToMove parses the arguments of ZMOVEMEMBER that follow the keys. condition is 0, ZAddNX or ZAddXX.
 func (c *Ctx) membersToMove() (members [][]byte, condition types.ZAddFlags, ok bool) {
 	for i := 3; i < len(c.Args); i++ {
 		switch {

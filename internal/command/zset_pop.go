@@ -13,7 +13,7 @@ func zpopmin(c *Ctx) { zpop(c, false) }
 
 func zpopmax(c *Ctx) { zpop(c, true) }
 
-// zpop is ZPOPMIN and ZPOPMAX key [count].
+// zpop implements ZPOPMIN and ZPOPMAX key [count].
 func zpop(c *Ctx, highest bool) {
 	if len(c.Args) > 3 {
 		c.Error(ErrSyntax)
@@ -45,8 +45,8 @@ func zpop(c *Ctx, highest bool) {
 	c.pop(0, z, n, highest, nested)
 }
 
-// pop replies the n lowest or highest members of z, the value of c.Keys[i], each with its score and if nested in an
-// array of its own, and removes them.
+// popMembers removes the n lowest or highest members of z, the value of c.Keys[i], and replies with each member and its
+// score. If nested is true, each pair is a separate array.
 func (c *Ctx) pop(i int, z types.ZSet, n int, highest, nested bool) {
 	from, event := 0, "zpopmin"
 	if highest {
@@ -62,7 +62,7 @@ func (c *Ctx) pop(i int, z types.ZSet, n int, highest, nested bool) {
 	c.cut(i, z, from, from+n, event)
 }
 
-// zmpop is ZMPOP numkeys key [key ...] MIN|MAX [COUNT count].
+// zmpop implements ZMPOP numkeys key [key ...] MIN|MAX [COUNT count].
 func zmpop(c *Ctx) {
 	highest, count, ok := zmpopOptions(c, 1)
 	if ok && !zmpopFirst(c, highest, count) {
@@ -70,8 +70,8 @@ func zmpop(c *Ctx) {
 	}
 }
 
-// zmpopFirst takes members from the first of c.Keys that is a sorted set, and replies them with its name. It says
-// whether it has replied; it has not if there is no sorted set.
+// zmpopFirst pops members from the first existing sorted set in c.Keys and replies with the key and the members. It
+// reports whether it has replied, which is false if none of the keys exists.
 func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 	for i, k := range c.Keys {
 		z, ok := c.zsetToChange(i)
@@ -94,7 +94,7 @@ func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 	return false
 }
 
-// zpopCommand is the command that takes members from one end, for the log.
+// zpopCommand returns the command that is propagated for a pop at one end.
 func zpopCommand(highest bool) []byte {
 	if highest {
 		return zpopCommands[1]
@@ -102,7 +102,7 @@ func zpopCommand(highest bool) []byte {
 	return zpopCommands[0]
 }
 
-// zmpopOptions reads numkeys, which is argument i, and what follows the keys.
+// zmpopOptions parses numkeys at argument i and the options that follow the keys.
 func zmpopOptions(c *Ctx, i int) (highest bool, count int64, ok bool) {
 	numkeys, ok := num.ParseInt(c.Args[i])
 	if !ok || numkeys < 1 {

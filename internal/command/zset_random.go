@@ -4,7 +4,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// zrandmember is ZRANDMEMBER key [count [WITHSCORES]].
+// zrandmember implements ZRANDMEMBER key [count [WITHSCORES]].
 func zrandmember(c *Ctx) {
 	if len(c.Args) > 2 {
 		zrandmemberCount(c)
@@ -22,7 +22,8 @@ func zrandmember(c *Ctx) {
 	c.Bulk(m.Member())
 }
 
-// zrandmemberCount replies count different members, or if it is negative as many draws.
+// zrandmemberCount implements ZRANDMEMBER with a count. A positive count returns distinct members, and a negative count
+// allows repeats.
 func zrandmemberCount(c *Ctx) {
 	count, withScores, ok := c.drawCount("withscores")
 	if !ok {

@@ -19,7 +19,7 @@ const (
 	errScoresWithLex = "ERR syntax error, WITHSCORES not supported in combination with BYLEX"
 )
 
-// zrangeBy is what the bounds of a range are.
+// zrangeBy is the kind of a range: by rank, by score or lexicographic.
 type zrangeBy uint8
 
 const (
@@ -28,18 +28,18 @@ const (
 	byLex
 )
 
-// zrangeQuery is what a command of the family of ZRANGE asks for. The commands with long names set by and reverse
-// before the arguments are read.
+// zrangeQuery is a parsed command of the ZRANGE family. Commands such as ZREVRANGEBYSCORE set by and reverse before
+// parsing.
 type zrangeQuery struct {
 	by         zrangeBy
 	reverse    bool
 	withScores bool
-	exists     bool  // XX: without a key there is no array to reply
-	start, end int64 // by rank; negative ones count from the end
+	exists     bool  // XX: reply with a null array if the key does not exist
+	start, end int64 // ranks; negative values count from the end
 	scores     types.ScoreRange
 	lex        types.LexRange
-	offset     int64 // of LIMIT; a negative one leaves nothing
-	count      int64 // of LIMIT; a negative one is no limit
+	offset     int64 // LIMIT offset; a negative value gives an empty result
+	count      int64 // LIMIT count; a negative value means no limit
 }
 
 func zrange(c *Ctx) {
@@ -82,8 +82,8 @@ func (q *zrangeQuery) reply(c *Ctx) {
 	}
 }
 
-// parse reads the arguments: the key is number key, the bounds follow, then options. free allows BYSCORE, BYLEX and
-// REV. If the arguments are wrong, the error is the reply and ok is false.
+// parse parses the bounds and options that follow the source key at argument index key. generic allows BYSCORE, BYLEX
+// and REV. On failure it replies with an error.
 func (q *zrangeQuery) parse(c *Ctx, key int, free bool) (ok bool) {
 	if !q.parseOptions(c, key+3, free, key == 1) {
 		return false
@@ -113,7 +113,7 @@ func (q *zrangeQuery) parse(c *Ctx, key int, free bool) (ok bool) {
 	return ok
 }
 
-// parseOptions reads the options from argument i on; replies allows WITHSCORES and XX.
+// parseOptions parses the options, starting at argument i. replies allows WITHSCORES and XX.
 func (q *zrangeQuery) parseOptions(c *Ctx, i int, free, replies bool) (ok bool) {
 	q.count = -1
 	fixed := q.by
@@ -145,7 +145,7 @@ func (q *zrangeQuery) parseOptions(c *Ctx, i int, free, replies bool) (ok bool) 
 	return true
 }
 
-// ranks finds what the query asks for: the members whose ranks are from to to-1.
+// ranks returns the rank range [from, to) that the query selects from z.
 func (q *zrangeQuery) ranks(z types.ZSet) (from, to int) {
 	n := z.Len()
 	switch {
@@ -176,7 +176,7 @@ func (q *zrangeQuery) ranks(z types.ZSet) (from, to int) {
 	return from, from + left
 }
 
-// rankRange is the ranks from to to-1 of n that start and end stand for, which count from the end if they are negative.
+// rankRange converts inclusive ranks, which count from the end if negative, to a range [from, to) within n members.
 func rankRange(start, end int64, n int) (from, to int) {
 	if start < 0 {
 		start = max(start+int64(n), 0)
@@ -190,7 +190,7 @@ func rankRange(start, end int64, n int) (from, to int) {
 	return int(start), int(min(end, int64(n-1))) + 1
 }
 
-// scoredArray starts an array of n members, with their scores if withScores.
+// scoredArray starts an array reply for n members and, if withScores is true, their scores.
 func (c *Ctx) scoredArray(n int, withScores bool) {
 	if withScores && c.Proto == 2 {
 		n *= 2
@@ -198,7 +198,7 @@ func (c *Ctx) scoredArray(n int, withScores bool) {
 	c.Array(n)
 }
 
-// scoredMember replies one element of a scoredArray.
+// scoredMember writes one member of a reply that scoredArray started.
 func (c *Ctx) scoredMember(m *types.ZSetMember, withScores bool) {
 	if !withScores {
 		c.Bulk(m.Member())
@@ -211,7 +211,7 @@ func (c *Ctx) scoredMember(m *types.ZSetMember, withScores bool) {
 	c.Double(m.Score())
 }
 
-// scoreRange is the interval of scores between two arguments. If they are none, the error is the reply and ok is false.
+// scoreRange parses the arguments at indexes minArg and maxArg as a score range. On failure it replies with an error.
 func (c *Ctx) scoreRange(least, most int) (r types.ScoreRange, ok bool) {
 	if r.Min, r.MinEx, ok = parseScoreBound(c.Args[least]); ok {
 		r.Max, r.MaxEx, ok = parseScoreBound(c.Args[most])
@@ -222,7 +222,7 @@ func (c *Ctx) scoreRange(least, most int) (r types.ScoreRange, ok bool) {
 	return r, ok
 }
 
-// parseScoreBound reads a bound of an interval of scores; one that does not belong to it has a ( in front.
+// parseScoreBound parses one bound of a score range. A leading ( makes the bound exclusive.
 func parseScoreBound(b []byte) (score float64, exclusive, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
 		exclusive, b = true, b[1:]
@@ -231,8 +231,9 @@ func parseScoreBound(b []byte) (score float64, exclusive, ok bool) {
 	return score, exclusive, ok
 }
 
-// parseLoosely reads a number as C's strtod does, which Redis uses for bounds without its further checks: white space
-// may come first, the text ends at a zero byte, no text at all is 0, and what is out of range is infinite or 0.
+// parseLikeStrtod parses a number as C's strtod does, because Redis parses bounds with strtod and no further checks.
+// Leading white space is skipped, the text ends at a zero byte, an empty text is 0, and out-of-range values become
+// infinity or 0.
 func parseLoosely(b []byte) (score float64, ok bool) {
 	if score, ok = num.ParseFloat(b); ok {
 		return score, true
@@ -247,15 +248,15 @@ func parseLoosely(b []byte) (score float64, ok bool) {
 	if score, ok = num.ParseFloat(b); ok {
 		return score, true
 	}
-	if bytes.IndexByte(b, '_') >= 0 { // which Go allows in places
+	if bytes.IndexByte(b, '_') >= 0 { // Go accepts underscores in some numbers, but strtod does not
 		return 0, false
 	}
 	score, err := strconv.ParseFloat(string(b), 64)
 	return score, !math.IsNaN(score) && (err == nil || errors.Is(err, strconv.ErrRange))
 }
 
-// logPlainBounds puts the command into the log with other spellings of the numbers of a scoreRange that begin with
-// white space or are hexadecimal: a replica that is a Valkey refuses these.
+// propagateCanonicalBounds rewrites the propagated score bounds in decimal form if they contain white space or are
+// hexadecimal, because a Valkey replica rejects those forms.
 func (c *Ctx) logPlainBounds(least, most int) {
 	const odd = " \t\n\v\f\rxX"
 	if !c.Propagating() || !bytes.ContainsAny(c.Args[least], odd) && !bytes.ContainsAny(c.Args[most], odd) {
@@ -273,7 +274,8 @@ func (c *Ctx) logPlainBounds(least, most int) {
 	c.Rewrite(argv...)
 }
 
-// lexRange is the interval of members between two arguments. If they are none, the error is the reply and ok is false.
+// lexRange parses the arguments at indexes minArg and maxArg as a lexicographic range. On failure it replies with an
+// error.
 func (c *Ctx) lexRange(least, most int) (r types.LexRange, ok bool) {
 	if r.Min, ok = parseLexBound(c.Args[least]); ok {
 		r.Max, ok = parseLexBound(c.Args[most])
@@ -284,13 +286,13 @@ func (c *Ctx) lexRange(least, most int) (r types.LexRange, ok bool) {
 	return r, ok
 }
 
-// parseLexBound reads a bound of an interval of members: - and + are the ends of all, what follows a [ belongs to it,
-// what follows a ( does not.
+// parseLexBound parses one bound of a lexicographic range: "-" or "+" (unbounded), "[member" (inclusive) or "(member"
+// (exclusive).
 func parseLexBound(b []byte) (bound types.LexBound, ok bool) {
 	if len(b) == 0 {
 		return bound, false
 	}
-	alone := len(b) == 1 || b[1] == 0 // Redis looks for the end of the text
+	alone := len(b) == 1 || b[1] == 0 // Redis checks only for a terminating zero byte
 	switch b[0] {
 	case '-':
 		return types.LexBound{Unbounded: -1}, alone
@@ -353,7 +355,7 @@ func zremrangebylex(c *Ctx) {
 	}
 }
 
-// removeRange removes what q finds and replies how many members that were.
+// removeRange removes the members that q selects and replies with their number.
 func (c *Ctx) removeRange(q *zrangeQuery, event string) {
 	z, ok := c.zsetToChange(0)
 	if !ok {
@@ -368,7 +370,8 @@ func (c *Ctx) removeRange(q *zrangeQuery, event string) {
 	c.Int(int64(n))
 }
 
-// cut removes the members of z, the value of c.Keys[i], whose ranks are from to to-1, and the key if nothing is left.
+// removeRanks removes the members with ranks in [from, to) from z, the value of c.Keys[i]. It deletes the key if no
+// members remain.
 func (c *Ctx) cut(i int, z types.ZSet, from, to int, event string) {
 	if from == to {
 		return
@@ -385,7 +388,7 @@ func (c *Ctx) cut(i int, z types.ZSet, from, to int, event string) {
 	}
 }
 
-// zrangestore is ZRANGESTORE destination source min max [BYSCORE|BYLEX] [REV] [LIMIT offset count].
+// zrangestore implements ZRANGESTORE destination source min max [BYSCORE|BYLEX] [REV] [LIMIT offset count].
 func zrangestore(c *Ctx) {
 	var q zrangeQuery
 	if !q.parse(c, 2, true) {

@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// Populate is DEBUG POPULATE count [prefix] [size]. What it creates counts as no change and is not logged.
+// Populate implements DEBUG POPULATE count [prefix] [size]. The new keys do not count as dirty and are not propagated.
 func Populate(c *command.Ctx) {
 	count, ok := positive(c, 2)
 	if !ok {
@@ -51,7 +51,7 @@ func Populate(c *command.Ctx) {
 	c.OK()
 }
 
-// positive is argument i as an integer that is not negative. If it is none, the error is the reply and ok is false.
+// nonNegativeArg parses argument i as a non-negative integer. On failure it replies with an error.
 func positive(c *command.Ctx, i int) (n int64, ok bool) {
 	if n, ok = num.ParseInt(c.Args[i]); !ok || n < 0 {
 		c.Error(command.ErrNotPositive)
@@ -60,7 +60,7 @@ func positive(c *command.Ctx, i int) (n int64, ok bool) {
 	return n, true
 }
 
-// Object is DEBUG OBJECT key.
+// Object implements DEBUG OBJECT key.
 func Object(c *command.Ctx) {
 	k := c.W.Space().Key(c.Args[2])
 	e := c.DB.Peek(k)
@@ -80,8 +80,8 @@ func Object(c *command.Ctx) {
 	c.Status(string(text))
 }
 
-// appendListNodes describes the blocks of a list in Redis's words. ql_compressed tells what the configuration
-// wants: none is ever compressed.
+// appendListNodes appends Redis's quicklist fields for a list. ql_compressed only reflects the configuration, because
+// nodes are never compressed.
 func appendListNodes(dst []byte, cfg *config.Config, l types.List) []byte {
 	nodes, bytes := 0, 0
 	l.Blocks(func(pack []byte) {
@@ -93,13 +93,13 @@ func appendListNodes(dst []byte, cfg *config.Config, l types.List) []byte {
 		nodes, float64(l.Len())/float64(nodes), cfg.ListMaxListpackSize, compressed, bytes)
 }
 
-// serializedLength is how long the value would be in an RDB file.
+// serializedLength returns the size of the value in an RDB file, in bytes.
 func serializedLength(c *command.Ctx, k keyspace.Key, e entry.Entry) int {
-	const around = 1 + 2 + 8 // the type before it, the version and the checksum behind it
+	const around = 1 + 2 + 8 // a DUMP payload adds the type, the version and the checksum
 	return len(c.Payload(k, e)) - around
 }
 
-// Listpack is DEBUG LISTPACK key.
+// Listpack implements DEBUG LISTPACK key.
 func Listpack(c *command.Ctx) {
 	k := c.W.Space().Key(c.Args[2])
 	e := c.DB.Lookup(c.W, k, keyspace.NoTouch|keyspace.NoNotify|keyspace.NoStats)
@@ -125,7 +125,7 @@ func printListpack(w *os.File, b []byte) {
 	}
 }
 
-// HTStats is DEBUG HTSTATS db.
+// HTStats implements DEBUG HTSTATS db.
 func HTStats(c *command.Ctx) {
 	n, ok := c.IntArg(2)
 	if !ok {
@@ -152,7 +152,7 @@ func HTStats(c *command.Ctx) {
 	c.Verbatim("txt", text)
 }
 
-// HTStatsKey is DEBUG HTSTATS-KEY key.
+// HTStatsKey implements DEBUG HTSTATS-KEY key.
 func HTStatsKey(c *command.Ctx) {
 	k := c.W.Space().Key(c.Args[2])
 	e := c.DB.Lookup(c.W, k, keyspace.NoTouch|keyspace.NoNotify|keyspace.NoStats)
@@ -170,10 +170,10 @@ func HTStatsKey(c *command.Ctx) {
 	c.Verbatim("txt", t.appendTo(nil))
 }
 
-// tableStats says how many buckets hold how many entries. A bucket counts as a slot with its entries as the chain.
+// tableStats is a histogram of bucket occupancy. In Redis's terms, a bucket is a slot and its entries are the chain.
 type tableStats struct {
 	buckets, entries, overflow int
-	lengths                    []int // buckets by number of entries
+	lengths                    []int // lengths[n] is the number of buckets with n entries
 }
 
 func (t *tableStats) add(tab *table.Table, a *arena.Arena) {

@@ -17,19 +17,18 @@ import (
 	"vermilion/internal/types"
 )
 
-// digest is a checksum of data that has no order: digests of elements are combined by exclusive or, which does not care
-// which came first. Where order matters each step takes in the result of the one before. The scheme is that of Redis,
-// so that the same data has the same digest there.
+// digest is a SHA-1 based checksum of a data set. Unordered elements are combined with XOR, and ordered elements are
+// chained. The scheme matches Redis's debug.c, so the same data has the same digest on both servers.
 type digest [sha1.Size]byte
 
-// add takes in something whose place does not matter.
+// add adds b in an order-independent way, like xorDigest in Redis.
 func (d *digest) add(b []byte) {
 	for i, x := range sha1.Sum(b) {
 		d[i] ^= x
 	}
 }
 
-// mix takes in what comes next.
+// mix adds b in an order-dependent way, like mixDigest in Redis.
 func (d *digest) mix(b []byte) {
 	d.add(b)
 	*d = sha1.Sum(d[:])
@@ -43,15 +42,15 @@ func (d *digest) mixNumber(n uint32) {
 
 func (d *digest) String() string { return hex.EncodeToString(d[:]) }
 
-// typeNumbers are the numbers by which Redis knows the types in memory.
+// typeNumbers holds Redis's object type numbers.
 var typeNumbers = [entry.NumTypes]uint32{
 	entry.String: 0, entry.List: 1, entry.Set: 2, entry.ZSet: 3, entry.Hash: 4, entry.Stream: 6, entry.Array: 7,
 }
 
-// moduleNumber is that of all modules.
+// moduleNumber is Redis's object type number for all module types.
 const moduleNumber = 5
 
-// mixValue takes in a value, its type and whether it has an expiry. The encoding makes no difference.
+// mixValue adds a value, its type and the presence of an expiry. The result does not depend on the encoding.
 func (d *digest) mixValue(db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	number := typeNumbers[e.Type()]
 	if types.ObjectType(e.Type()) != nil {
@@ -71,13 +70,13 @@ func (d *digest) mixValue(db *keyspace.DB, k keyspace.Key, e entry.Entry) {
 	}
 }
 
-// elements takes the elements of a value into its digest. It is a types.Visitor. Of a stream only the entries count.
+// elements is a types.Visitor that adds the elements of a value to a digest. For a stream it adds only the entries.
 type elements struct{ *digest }
 
-// Text takes in a string.
+// Text adds a string.
 func (e elements) Text(text []byte) { e.mix(text) }
 
-// Object takes in the parts of an object.
+// Object adds the serialized fields of an object.
 func (e elements) Object(_ entry.Type, save func(to object.Writer)) { save(e) }
 
 // Uint implements object.Writer.
@@ -86,7 +85,7 @@ func (e elements) Uint(n uint64) { e.mix(num.AppendUint(nil, n)) }
 // Float implements object.Writer.
 func (e elements) Float(f float64) { e.Uint(math.Float64bits(f)) }
 
-// Block takes in some elements of a list.
+// Block adds the next elements of a list.
 func (e elements) Block(pack []byte) {
 	var digits [20]byte
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
@@ -94,7 +93,7 @@ func (e elements) Block(pack []byte) {
 	}
 }
 
-// Element takes in a member of a set.
+// Element adds a set member.
 func (e elements) Element(member []byte, expiry int64) {
 	e.add(member)
 	if expiry != 0 {
@@ -102,7 +101,7 @@ func (e elements) Element(member []byte, expiry int64) {
 	}
 }
 
-// Field takes in a field of a hash.
+// Field adds a hash field.
 func (e elements) Field(name, value []byte, expiry int64) {
 	pair := pairOf(name, value)
 	if expiry != 0 {
@@ -111,7 +110,7 @@ func (e elements) Field(name, value []byte, expiry int64) {
 	e.add(pair[:])
 }
 
-// Member takes in a member of a sorted set.
+// Member adds a sorted set member.
 func (e elements) Member(member []byte, score float64) {
 	var text [32]byte
 	pair := pairOf(member, num.AppendShortest(text[:0], score))
@@ -124,7 +123,7 @@ func pairOf(name, value []byte) (pair digest) {
 	return pair
 }
 
-// StreamPack takes in some entries of a stream.
+// StreamPack adds the next entries of a stream.
 func (e elements) StreamPack(master types.StreamID, pack []byte) {
 	for it := streampack.Entries(pack, master); it.Next(); {
 		if it.Deleted {
@@ -138,8 +137,8 @@ func (e elements) StreamPack(master types.StreamID, pack []byte) {
 	}
 }
 
-// mixArray takes in an array, with something for each index that has no value. Redis takes hours for a wide gap; here
-// it counts as a whole.
+// mixArray adds an array, including a placeholder for each empty index. A very wide gap is added as its length instead,
+// because Redis's method would take hours.
 func (d *digest) mixArray(x types.Array) {
 	const wide = 1 << 20
 	next := uint64(0)
@@ -158,7 +157,7 @@ func (d *digest) mixArray(x types.Array) {
 	})
 }
 
-// addVectorSet takes in a vector set, whose elements have no order. The links of its graph make no difference.
+// addVectorSet adds a vector set. The result does not depend on the order of the elements or on the graph's links.
 func (d *digest) addVectorSet(s types.VectorSet) {
 	var all, one digest
 	one.mix(num.AppendInt(nil, int64(s.Len())))
@@ -180,14 +179,14 @@ func (d *digest) addVectorSet(s types.VectorSet) {
 	d.add(all[:])
 }
 
-// ObjectPart is not called: only what is large comes in parts, to a snapshot.
+// ObjectPart is never called, because only frozen objects are visited in pieces.
 func (elements) ObjectPart(func(object.Writer)) {}
 
-// ArrayLast and ArrayValue are not called: see mixArray.
+// ArrayLast and ArrayValue are never called; see mixArray.
 func (elements) ArrayLast(uint64)                    {}
 func (elements) ArrayValue(uint64, types.ArrayValue) {}
 
-// What else streams have makes no difference.
+// Stream metadata and consumer groups are not part of the digest.
 
 func (elements) StreamInfo(types.StreamInfo, int)    {}
 func (elements) StreamGroup(types.GroupInfo)         {}
@@ -198,7 +197,7 @@ func (elements) StreamOwned(types.Delivery)          {}
 func (elements) StreamIdempotency(types.Idempotency) {}
 func (elements) StreamReleased([]types.Delivery)     {}
 
-// Sum is the digest of all databases, in hexadecimal digits; the gate must be closed.
+// Sum returns the digest of all databases in hexadecimal. The gate must be held exclusively.
 func Sum(w *keyspace.Worker) string {
 	var all digest
 	space := w.Space()
@@ -219,12 +218,12 @@ func Sum(w *keyspace.Worker) string {
 	return all.String()
 }
 
-// Digest is DEBUG DIGEST.
+// Digest implements DEBUG DIGEST.
 func Digest(c *command.Ctx) {
 	c.Status(Sum(c.W))
 }
 
-// DigestValue is DEBUG DIGEST-VALUE [key ...]: zeros for a key that is not there.
+// DigestValue implements DEBUG DIGEST-VALUE [key ...]. The digest of a missing key is all zeros.
 func DigestValue(c *command.Ctx) {
 	c.Array(len(c.Args) - 2)
 	for _, name := range c.Args[2:] {

@@ -1,3 +1,4 @@
-// Package debug has those subcommands of DEBUG that look at data or reply examples. They are plain handlers, like those
-// of package command. What changes the server itself is with the parts of the server that it changes.
+// Package debug implements the DEBUG subcommands that inspect or generate data, or that send sample replies. They are
+// ordinary handlers, like those of package command. Subcommands that modify the server are implemented by the
+// subsystems that they affect.
 package debug

@@ -2,7 +2,8 @@ package debug
 
 import "vermilion/internal/command"
 
-// Error replies the text as it is, but for line ends. It counts as no error in the statistics.
+// Error implements DEBUG ERROR text. It replies with the text as an error, with line breaks replaced by spaces. The
+// reply is not counted in the error statistics.
 func Error(c *command.Ctx) {
 	c.Buf = append(c.Buf, '-')
 	for _, b := range c.Args[2] {
@@ -14,7 +15,7 @@ func Error(c *command.Ctx) {
 	c.Buf = append(c.Buf, "\r\n"...)
 }
 
-// Protocol is DEBUG PROTOCOL type: an example of each type of reply.
+// Protocol implements DEBUG PROTOCOL type, which sends a sample reply of the given RESP type.
 func Protocol(c *command.Ctx) {
 	switch {
 	case c.Is(2, "string"):
@@ -54,7 +55,7 @@ func Protocol(c *command.Ctx) {
 			return
 		}
 		c.BulkString("Some real reply following the push reply")
-		c.Push(2) // messages come behind replies
+		c.Push(2) // push messages follow the reply
 		c.BulkString("server-cpu-usage")
 		c.Int(42)
 	case c.Is(2, "true"):
