@@ -40,7 +40,7 @@ const (
 	errArrayOverflow = "ERR array index overflow"
 	errArrayLimit    = "ERR LIMIT must be positive"
 
-	mostArrayRange = 1_000_000 // maximum number of indexes in an ARGETRANGE, including empty ones
+	maxArrayRange = 1_000_000 // maximum number of indexes in an ARGETRANGE, including empty ones
 )
 
 func (c *Ctx) arrayLimits() types.ArrayLimits {
@@ -61,7 +61,7 @@ func (c *Ctx) arrayIndex(i int) (index uint64, ok bool) {
 
 // checkArrayIndexes reports whether every step-th argument from i on is a valid index. If not, it replies with an
 // error.
-func (c *Ctx) arrayIndexes(i, step int) bool {
+func (c *Ctx) checkArrayIndexes(i, step int) bool {
 	for ; i < len(c.Args); i += step {
 		if _, ok := c.arrayIndex(i); !ok {
 			return false
@@ -79,7 +79,7 @@ func (c *Ctx) readArray() (x types.Array, found, ok bool) {
 
 // getOrCreateArray returns the array at c.Keys[0] for writing, creating it if necessary. The caller must then store a
 // value.
-func (c *Ctx) makeArray() (x types.Array, ok bool) {
+func (c *Ctx) getOrCreateArray() (x types.Array, ok bool) {
 	e, ok := c.Write(0, entry.Array)
 	a := c.DB.Arena(c.Keys[0])
 	if ok && e.IsNil() {
@@ -89,17 +89,17 @@ func (c *Ctx) makeArray() (x types.Array, ok bool) {
 }
 
 // replyArrayValue replies with a value, or with null if the value is absent.
-func (c *Ctx) arrayValue(v types.ArrayValue) {
+func (c *Ctx) replyArrayValue(v types.ArrayValue) {
 	if v.IsNil() {
 		c.Null()
 		return
 	}
-	var room [32]byte
-	c.Bulk(v.Text(&room))
+	var buf [32]byte
+	c.Bulk(v.Text(&buf))
 }
 
 // replyUint replies with an unsigned integer, as a big number if it exceeds the range of int64.
-func (c *Ctx) uint(n uint64) {
+func (c *Ctx) replyUint(n uint64) {
 	if n > math.MaxInt64 {
 		c.BigNumber(strconv.FormatUint(n, 10))
 		return
@@ -118,13 +118,13 @@ func arget(c *Ctx) {
 	case !found:
 		c.Null()
 	default:
-		c.arrayValue(x.Get(i))
+		c.replyArrayValue(x.Get(i))
 	}
 }
 
 func armget(c *Ctx) {
 	x, found, ok := c.readArray()
-	if !ok || !c.arrayIndexes(2, 1) {
+	if !ok || !c.checkArrayIndexes(2, 1) {
 		return
 	}
 	c.Array(len(c.Args) - 2)
@@ -134,7 +134,7 @@ func armget(c *Ctx) {
 			continue
 		}
 		i, _ := num.ParseUint(arg)
-		c.arrayValue(x.Get(i))
+		c.replyArrayValue(x.Get(i))
 	}
 }
 
@@ -149,7 +149,7 @@ func arset(c *Ctx) {
 		c.Error(errArrayOverflow)
 		return
 	}
-	x, ok := c.makeArray()
+	x, ok := c.getOrCreateArray()
 	if !ok {
 		return
 	}
@@ -167,10 +167,10 @@ func armset(c *Ctx) {
 		c.wrongArity()
 		return
 	}
-	if !c.arrayIndexes(2, 2) {
+	if !c.checkArrayIndexes(2, 2) {
 		return
 	}
-	x, ok := c.makeArray()
+	x, ok := c.getOrCreateArray()
 	if !ok {
 		return
 	}
@@ -184,7 +184,7 @@ func armset(c *Ctx) {
 }
 
 func ardel(c *Ctx) {
-	if c.arrayIndexes(2, 1) {
+	if c.checkArrayIndexes(2, 1) {
 		deleteFromArray(c, "ardel", 1)
 	}
 }
@@ -195,7 +195,7 @@ func ardelrange(c *Ctx) {
 		c.wrongArity()
 		return
 	}
-	if c.arrayIndexes(2, 1) {
+	if c.checkArrayIndexes(2, 1) {
 		deleteFromArray(c, "ardelrange", 2)
 	}
 }
@@ -237,7 +237,7 @@ func arlen(c *Ctx) {
 	case !found:
 		c.Int(0)
 	default:
-		c.uint(x.Len())
+		c.replyUint(x.Len())
 	}
 }
 
@@ -272,7 +272,7 @@ func argetrange(c *Ctx) {
 		return
 	}
 	n := max(start, end) - min(start, end) + 1
-	if n > mostArrayRange {
+	if n > maxArrayRange {
 		c.Error("ERR range exceeds maximum of 1000000 items")
 		return
 	}
@@ -286,7 +286,7 @@ func argetrange(c *Ctx) {
 	if found {
 		x.Each(start, end, func(i uint64, v types.ArrayValue) bool {
 			nulls(max(start, i) - min(start, i))
-			c.arrayValue(v)
+			c.replyArrayValue(v)
 			replied++
 			return true
 		})
@@ -321,8 +321,8 @@ func arscan(c *Ctx) {
 	if found {
 		x.Each(start, end, func(i uint64, v types.ArrayValue) bool {
 			c.Array(2)
-			c.uint(i)
-			c.arrayValue(v)
+			c.replyUint(i)
+			c.replyArrayValue(v)
 			n++
 			return n != limit && !c.ReplyOverLimit()
 		})
@@ -383,7 +383,7 @@ func arinfo(c *Ctx) {
 
 func (c *Ctx) infoNumber(name string, n uint64) {
 	c.BulkString(name)
-	c.uint(n)
+	c.replyUint(n)
 }
 
 func (c *Ctx) infoRatio(name string, n, of int) {

@@ -27,14 +27,14 @@ func arinsert(c *Ctx) {
 		c.Error(errInsertOverflow)
 		return
 	}
-	x, _ := c.makeArray()
+	x, _ := c.getOrCreateArray()
 	limits := c.arrayLimits()
 	for n, v := range values {
 		x.Set(next+uint64(n), v, limits)
 	}
 	x.SetLast(last)
 	c.Changed(0, config.NotifyArray, "arinsert", len(values))
-	c.uint(last)
+	c.replyUint(last)
 }
 
 // arring implements ARRING key size value [value ...], which inserts into a ring buffer: the index wraps to 0 after
@@ -48,7 +48,7 @@ func arring(c *Ctx) {
 		c.Error("ERR size must be positive")
 		return
 	}
-	x, ok := c.makeArray()
+	x, ok := c.getOrCreateArray()
 	if !ok {
 		return
 	}
@@ -60,7 +60,7 @@ func arring(c *Ctx) {
 		x.SetLast(i)
 	}
 	c.Changed(0, config.NotifyArray, "arring", len(values))
-	c.uint(i)
+	c.replyUint(i)
 }
 
 // resizeRing rearranges a ring whose size changes, so that the oldest value is at index 0. That is necessary if the
@@ -82,8 +82,8 @@ func resizeRing(c *Ctx, x types.Array, size uint64) {
 		if v.IsNil() {
 			break
 		}
-		var room [32]byte
-		kept = append(kept, bytes.Clone(v.Text(&room)))
+		var buf [32]byte
+		kept = append(kept, bytes.Clone(v.Text(&buf)))
 		if i == 0 {
 			i = old
 		}
@@ -108,7 +108,7 @@ func arnext(c *Ctx) {
 	case x.Last() == types.NoIndex-1:
 		c.Null()
 	default:
-		c.uint(x.Last() + 1)
+		c.replyUint(x.Last() + 1)
 	}
 }
 
@@ -167,7 +167,7 @@ func arlastitems(c *Ctx) {
 		if len(c.Args) == 3 {
 			k = uint64(n) - 1 - k // oldest first
 		}
-		c.arrayValue(x.Get(stepBack(latest, k, length)))
+		c.replyArrayValue(x.Get(stepBack(latest, k, length)))
 	}
 }
 

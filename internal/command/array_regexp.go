@@ -19,7 +19,7 @@ import (
 //
 // Package regexp matches UTF-8 characters, so every byte above 127 in the pattern and in the text is mapped to a
 // private-use character; see runeOf.
-type byteExpression struct {
+type byteRegexp struct {
 	re   *regexp.Regexp
 	wide []byte // buffer for the UTF-8 mapping of a text with non-ASCII bytes
 
@@ -30,11 +30,11 @@ type byteExpression struct {
 }
 
 // compileByteRegexp compiles a pattern. The error messages are meant for the client.
-func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpression, error) {
+func compileByteRegexp(pattern []byte, nocase bool, b *budget.Budget) (*byteRegexp, error) {
 	if len(pattern) == 0 {
 		return nil, errors.New("regular expression is empty")
 	}
-	t := expressionText{left: pattern, text: []byte("(?s)")}
+	t := regexpTranslator{rest: pattern, text: []byte("(?s)")}
 	if nocase {
 		t.text = []byte("(?si)")
 	}
@@ -43,21 +43,21 @@ func compileBytes(pattern []byte, nocase bool, b *budget.Budget) (*byteExpressio
 	}
 	tree, err := syntax.Parse(string(t.text), syntax.Perl)
 	if err != nil {
-		return nil, invalidExpression(reasonOf(err))
+		return nil, invalidExpression(redisRegexpError(err))
 	}
 	size := budget.Product(budget.Instructions(tree), 2*budget.InstructionBytes) // covers both compiled programs
 	if !b.Alloc(size) || !b.Scan(size) {
 		return nil, b.Err()
 	}
-	x := &byteExpression{}
+	x := &byteRegexp{}
 	x.re, err = regexp.Compile(string(t.text))
 	if err == nil {
 		x.program, err = syntax.Compile(tree.Simplify())
 	}
 	if err != nil {
-		return nil, invalidExpression(reasonOf(err))
+		return nil, invalidExpression(redisRegexpError(err))
 	}
-	x.findStart()
+	x.analyzeStart()
 	return x, nil
 }
 
@@ -69,7 +69,7 @@ func runeOf(c byte) rune {
 	return private + rune(c)
 }
 
-func (x *byteExpression) match(text []byte) bool {
+func (x *byteRegexp) match(text []byte) bool {
 	for i, c := range text {
 		if c >= utf8.RuneSelf {
 			x.wide = append(x.wide[:0], text[:i]...)
@@ -87,7 +87,7 @@ func invalidExpression(reason string) error {
 }
 
 // redisRegexpError returns Redis's message for a syntax error reported by package regexp.
-func reasonOf(err error) string {
+func redisRegexpError(err error) string {
 	var e *syntax.Error
 	if !errors.As(err, &e) {
 		return err.Error()
@@ -113,21 +113,21 @@ func reasonOf(err error) string {
 }
 
 // regexpTranslator translates a POSIX pattern into an equivalent pattern for package regexp.
-type expressionText struct {
-	left []byte // remaining input
+type regexpTranslator struct {
+	rest []byte // remaining input
 	text []byte
 
 	open     []int // offsets in text of the unclosed groups
 	groups   int   // number of capturing groups, for validating backreferences
 	atom     int   // offset in text of the atom that a repetition operator would apply to
-	nothing  bool  // at the start of an alternative, where there is nothing to repeat
+	noAtom   bool  // at the start of an alternative, where there is nothing to repeat
 	repeated bool  // the current atom is itself a repetition
 }
 
-func (t *expressionText) translate() error {
-	t.nothing = true
-	for len(t.left) > 0 {
-		c := t.left[0]
+func (t *regexpTranslator) translate() error {
+	t.noAtom = true
+	for len(t.rest) > 0 {
+		c := t.rest[0]
 		if c == '*' || c == '+' || c == '?' || c == '{' {
 			if err := t.repeat(); err != nil {
 				return err
@@ -135,7 +135,7 @@ func (t *expressionText) translate() error {
 			continue
 		}
 		t.atom, t.repeated = len(t.text), false
-		t.nothing = c == '|' || c == '('
+		t.noAtom = c == '|' || c == '('
 		var err error
 		switch {
 		case c == '(':
@@ -148,7 +148,7 @@ func (t *expressionText) translate() error {
 			t.literal()
 		case c == '[':
 			err = t.bracket()
-		case c == '\\' && len(t.left) > 1:
+		case c == '\\' && len(t.rest) > 1:
 			err = t.escape()
 		default:
 			t.copy()
@@ -161,56 +161,56 @@ func (t *expressionText) translate() error {
 }
 
 // copy copies one input byte to the output.
-func (t *expressionText) copy() {
-	t.text = utf8.AppendRune(t.text, runeOf(t.left[0]))
-	t.left = t.left[1:]
+func (t *regexpTranslator) copy() {
+	t.text = utf8.AppendRune(t.text, runeOf(t.rest[0]))
+	t.rest = t.rest[1:]
 }
 
 // group translates an opening parenthesis. "(?" may be followed by the flags i and -i. The flags apply to the rest of
 // the enclosing group or, if a colon follows, to the new group.
-func (t *expressionText) group() error {
+func (t *regexpTranslator) group() error {
 	t.open = append(t.open, len(t.text))
 	t.copy()
-	if !bytes.HasPrefix(t.left, []byte("?")) {
+	if !bytes.HasPrefix(t.rest, []byte("?")) {
 		t.groups++
 		return nil
 	}
 	n := 1
-	for n < len(t.left) && (t.left[n] == 'i' || t.left[n] == '-') {
+	for n < len(t.rest) && (t.rest[n] == 'i' || t.rest[n] == '-') {
 		n++
 	}
-	if n == len(t.left) || t.left[n] != ':' && t.left[n] != ')' {
+	if n == len(t.rest) || t.rest[n] != ':' && t.rest[n] != ')' {
 		return invalidExpression("Invalid regexp")
 	}
-	if t.left[n] == ')' {
+	if t.rest[n] == ')' {
 		t.open = t.open[:len(t.open)-1]
 	}
-	t.text = append(t.text, t.left[:n+1]...)
-	t.left = t.left[n+1:]
+	t.text = append(t.text, t.rest[:n+1]...)
+	t.rest = t.rest[n+1:]
 	return nil
 }
 
 // repeat translates *, +, ? or {n,m}. A trailing ? requests lazy matching, which does not affect whether a text
 // matches.
-func (t *expressionText) repeat() error {
-	op := string(t.left[:1])
+func (t *regexpTranslator) repeat() error {
+	op := string(t.rest[:1])
 	if op == "{" {
 		var err error
 		if op, err = t.bounds(); err != nil {
 			return err
 		}
 	} else {
-		t.left = t.left[1:]
+		t.rest = t.rest[1:]
 	}
-	if len(t.left) > 0 {
-		switch t.left[0] {
+	if len(t.rest) > 0 {
+		switch t.rest[0] {
 		case '?':
-			t.left = t.left[1:]
+			t.rest = t.rest[1:]
 		case '*', '+':
 			return invalidExpression("Invalid use of repetition operators")
 		}
 	}
-	if t.nothing {
+	if t.noAtom {
 		return nil
 	}
 	if t.repeated {
@@ -222,9 +222,9 @@ func (t *expressionText) repeat() error {
 }
 
 // literal consumes one input byte and emits it as a literal.
-func (t *expressionText) literal() {
-	t.plain(t.left[0])
-	t.left = t.left[1:]
+func (t *regexpTranslator) literal() {
+	t.emitLiteral(t.rest[0])
+	t.rest = t.rest[1:]
 }
 
 // escapes maps the character after a backslash to its equivalent for package regexp.
@@ -234,9 +234,9 @@ var escapes = [256]string{
 	'<': `\b`, '>': `\b`, 'b': `(?:\b|\A|\z)`, 'B': `\B`,
 }
 
-func (t *expressionText) escape() error {
-	c := t.left[1]
-	t.left = t.left[2:]
+func (t *regexpTranslator) escape() error {
+	c := t.rest[1]
+	t.rest = t.rest[2:]
 	switch {
 	case '0' <= c && c <= '9':
 		if int(c-'0') > t.groups {
@@ -246,34 +246,34 @@ func (t *expressionText) escape() error {
 	case escapes[c] != "":
 		t.text = append(t.text, escapes[c]...)
 	case c == 'Q': // all bytes up to \E are literals
-		quoted, rest, _ := bytes.Cut(t.left, []byte(`\E`))
+		quoted, rest, _ := bytes.Cut(t.rest, []byte(`\E`))
 		for _, c := range quoted {
-			t.plain(c)
+			t.emitLiteral(c)
 		}
-		t.left = rest
+		t.rest = rest
 	case c == 'x':
 		return t.hex()
 	default:
-		t.plain(c)
+		t.emitLiteral(c)
 	}
 	return nil
 }
 
 // hex translates the operand of \x: up to two hex digits, or any number of digits in braces.
-func (t *expressionText) hex() error {
+func (t *regexpTranslator) hex() error {
 	digits := 0
-	for digits < min(2, len(t.left)) && bytes.IndexByte([]byte("0123456789abcdefABCDEF"), t.left[digits]) >= 0 {
+	for digits < min(2, len(t.rest)) && bytes.IndexByte([]byte("0123456789abcdefABCDEF"), t.rest[digits]) >= 0 {
 		digits++
 	}
-	text, rest := t.left[:digits], t.left[digits:]
-	if bytes.HasPrefix(t.left, []byte("{")) {
+	text, rest := t.rest[:digits], t.rest[digits:]
+	if bytes.HasPrefix(t.rest, []byte("{")) {
 		var closed bool
-		text, rest, closed = bytes.Cut(t.left[1:], []byte("}"))
+		text, rest, closed = bytes.Cut(t.rest[1:], []byte("}"))
 		if !closed {
 			return invalidExpression("Missing '}'")
 		}
 	}
-	t.left = rest
+	t.rest = rest
 	n, err := strconv.ParseUint("0"+string(text), 16, 32)
 	if err != nil {
 		return invalidExpression("Missing '}'")
@@ -282,41 +282,41 @@ func (t *expressionText) hex() error {
 		t.text = append(t.text, `[^\x00-\x{10ffff}]`...) // matches nothing
 		return nil
 	}
-	t.plain(byte(n))
+	t.emitLiteral(byte(n))
 	return nil
 }
 
 // emitLiteral appends the byte c to the output as a literal.
-func (t *expressionText) plain(c byte) {
+func (t *regexpTranslator) emitLiteral(c byte) {
 	t.text = append(t.text, regexp.QuoteMeta(string(runeOf(c)))...)
 }
 
 // posixClasses lists the valid names in [[:name:]].
-var classes = strings.Fields("alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit")
+var posixClasses = strings.Fields("alnum alpha ascii blank cntrl digit graph lower print punct space upper xdigit")
 
 // bracket translates a bracket expression. Inside the brackets, a backslash is a literal, and so is a leading ].
-func (t *expressionText) bracket() error {
+func (t *regexpTranslator) bracket() error {
 	t.copy()
-	if len(t.left) > 0 && t.left[0] == '^' {
+	if len(t.rest) > 0 && t.rest[0] == '^' {
 		t.copy()
 	}
-	for first := true; len(t.left) > 0; first = false {
+	for first := true; len(t.rest) > 0; first = false {
 		switch {
-		case t.left[0] == ']' && !first:
+		case t.rest[0] == ']' && !first:
 			t.copy()
 			return nil
-		case bytes.HasPrefix(t.left, []byte("[:")):
-			name, rest, _ := bytes.Cut(t.left[2:], []byte(":]"))
-			if !slices.Contains(classes, string(name)) {
+		case bytes.HasPrefix(t.rest, []byte("[:")):
+			name, rest, _ := bytes.Cut(t.rest[2:], []byte(":]"))
+			if !slices.Contains(posixClasses, string(name)) {
 				return invalidExpression("Unknown character class name")
 			}
 			t.text = append(append(append(t.text, "[:"...), name...), ":]"...)
-			t.left = rest
-		case bytes.HasPrefix(t.left, []byte("[=")), bytes.HasPrefix(t.left, []byte("[.")):
+			t.rest = rest
+		case bytes.HasPrefix(t.rest, []byte("[=")), bytes.HasPrefix(t.rest, []byte("[.")):
 			return invalidExpression("Unknown collating element")
-		case t.left[0] == '-' && !first && t.ranges(0), t.ranges(1) && t.left[0] > t.left[2]:
+		case t.rest[0] == '-' && !first && t.isRangeDash(0), t.isRangeDash(1) && t.rest[0] > t.rest[2]:
 			return invalidExpression("Invalid character range")
-		case t.ranges(1):
+		case t.isRangeDash(1):
 			t.literal()
 			t.copy()
 			t.literal()
@@ -328,19 +328,19 @@ func (t *expressionText) bracket() error {
 }
 
 // isRangeDash reports whether byte i of the remaining input is the dash of a range.
-func (t *expressionText) ranges(i int) bool {
-	return i+1 < len(t.left) && t.left[i] == '-' && t.left[i+1] != ']'
+func (t *regexpTranslator) isRangeDash(i int) bool {
+	return i+1 < len(t.rest) && t.rest[i] == '-' && t.rest[i+1] != ']'
 }
 
 // bounds parses {n}, {n,}, {,n} or {n,m}.
-func (t *expressionText) bounds() (text string, err error) {
-	const most = 255
-	end := bytes.IndexByte(t.left, '}')
+func (t *regexpTranslator) bounds() (text string, err error) {
+	const maxRepeat = 255
+	end := bytes.IndexByte(t.rest, '}')
 	if end < 0 {
 		return "", invalidExpression("Missing '}'")
 	}
-	low, high, ranged := bytes.Cut(t.left[1:end], []byte(","))
-	t.left = t.left[end+1:]
+	low, high, ranged := bytes.Cut(t.rest[1:end], []byte(","))
+	t.rest = t.rest[end+1:]
 	n, m := uint64(0), uint64(0)
 	ok := len(low) > 0 || ranged
 	if len(low) > 0 {
@@ -353,7 +353,7 @@ func (t *expressionText) bounds() (text string, err error) {
 	switch {
 	case !ok:
 		return "", invalidExpression("Invalid contents of {}")
-	case max(n, m) > most:
+	case max(n, m) > maxRepeat:
 		return "", invalidExpression("Maximum repetition in {} larger than 255")
 	}
 	text = "{" + strconv.FormatUint(n, 10)

@@ -25,7 +25,7 @@ type threads struct {
 
 // analyzeStart records the anchor and the literal prefix of the pattern, which let matchCounting reject most texts
 // early.
-func (x *byteExpression) findStart() {
+func (x *byteRegexp) analyzeStart() {
 	x.anchored = x.program.StartCond()&syntax.EmptyBeginText != 0
 	prefix, _ := x.program.Prefix()
 	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // stop at mapped bytes; see runeOf
@@ -35,7 +35,7 @@ func (x *byteExpression) findStart() {
 
 // matchCounting is like match, but charges b for the instructions that it executes. It returns false if the budget is
 // exceeded.
-func (x *byteExpression) matchCounting(text []byte, b *budget.Budget) bool {
+func (x *byteRegexp) matchCounting(text []byte, b *budget.Budget) bool {
 	if !bytes.Contains(text, x.prefix) {
 		return false
 	}

@@ -8,7 +8,7 @@ func FuzzArrayExpression(f *testing.F) {
 		f.Add([]byte(pattern), []byte("Ab\xffc"), true)
 	}
 	f.Fuzz(func(t *testing.T, pattern, text []byte, nocase bool) {
-		x, err := compileBytes(pattern, nocase, nil)
+		x, err := compileByteRegexp(pattern, nocase, nil)
 		if (x == nil) != (err != nil) {
 			t.Fatalf("an expression %v with the error %v", x, err)
 		}

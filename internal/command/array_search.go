@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	mostPredicates    = 250  // per ARGREP command
-	longestExpression = 2048 // in bytes
+	maxPredicates = 250  // per ARGREP command
+	maxRegexpLen  = 2048 // in bytes
 
 	// grepStepsPerByte is the number of budget steps that ARGREP gains per byte of each value. It exceeds
 	// budget.StepsPerByte because every predicate reads the value.
@@ -22,35 +22,35 @@ const (
 type predicate struct {
 	kind    predicateKind
 	pattern []byte
-	re      *byteExpression
+	re      *byteRegexp
 }
 
 type predicateKind uint8
 
 const (
-	noPredicate predicateKind = iota
-	isExactly                 // EXACT
-	contains                  // MATCH
-	matchesGlob               // GLOB
-	matchesRE                 // RE
+	noPredicate     predicateKind = iota
+	predicateExact                // EXACT
+	predicateMatch                // MATCH
+	predicateGlob                 // GLOB
+	predicateRegexp               // RE
 )
 
 func predicateOf(word []byte) predicateKind {
 	switch {
 	case EqualFold(word, "exact"):
-		return isExactly
+		return predicateExact
 	case EqualFold(word, "match"):
-		return contains
+		return predicateMatch
 	case EqualFold(word, "glob"):
-		return matchesGlob
+		return predicateGlob
 	case EqualFold(word, "re"):
-		return matchesRE
+		return predicateRegexp
 	default:
 		return noPredicate
 	}
 }
 
-// arrayFilter holds the predicates and options of ARGREP.
+// parseArrayFilter holds the predicates and options of ARGREP.
 type arrayFilter struct {
 	predicates         []predicate
 	all                bool // AND: all predicates must hold
@@ -62,17 +62,17 @@ type arrayFilter struct {
 }
 
 // parseArrayFilter parses the ARGREP arguments from index i on. On failure it replies with an error.
-func (c *Ctx) arrayFilter(i int) (f arrayFilter, ok bool) {
+func (c *Ctx) parseArrayFilter(i int) (f arrayFilter, ok bool) {
 	for ; i < len(c.Args); i++ {
 		kind, more := predicateOf(c.Args[i]), i+1 < len(c.Args)
 		switch {
 		case kind != noPredicate && more:
 			i++
-			if len(f.predicates) == mostPredicates {
+			if len(f.predicates) == maxPredicates {
 				c.Error("ERR too many predicates, maximum is 250")
 				return f, false
 			}
-			if kind == matchesRE && len(c.Args[i]) > longestExpression {
+			if kind == predicateRegexp && len(c.Args[i]) > maxRegexpLen {
 				c.Error("ERR regular expression is too long, maximum is 2048 bytes")
 				return f, false
 			}
@@ -110,11 +110,11 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 	instructions := 0
 	for i := range f.predicates {
 		switch p := &f.predicates[i]; {
-		case p.kind == contains && f.nocase:
+		case p.kind == predicateMatch && f.nocase:
 			p.pattern = appendLower(nil, p.pattern)
-		case p.kind == matchesRE:
+		case p.kind == predicateRegexp:
 			var err error
-			p.re, err = compileBytes(p.pattern, f.nocase, b)
+			p.re, err = compileByteRegexp(p.pattern, f.nocase, b)
 			if err != nil {
 				return err
 			}
@@ -128,7 +128,7 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 
 // matches reports whether a value passes the filter. The result is meaningless if the budget is exceeded.
 func (f *arrayFilter) matches(value []byte, b *budget.Budget) bool {
-	b.AllowSteps(mostPredicates + len(value)*grepStepsPerByte)
+	b.AllowSteps(maxPredicates + len(value)*grepStepsPerByte)
 	f.lowered = f.lowered[:0]
 	for i := range f.predicates {
 		if f.holds(&f.predicates[i], value, b) != f.all {
@@ -142,16 +142,16 @@ func (f *arrayFilter) holds(p *predicate, value []byte, b *budget.Budget) bool {
 	switch {
 	case !b.Scan(len(value)):
 		return false
-	case p.kind == isExactly:
+	case p.kind == predicateExact:
 		return len(value) == len(p.pattern) && hasPrefix(value, p.pattern, f.nocase)
-	case p.kind == contains && f.nocase:
+	case p.kind == predicateMatch && f.nocase:
 		if len(f.lowered) == 0 {
 			f.lowered = appendLower(f.lowered, value)
 		}
 		return bytes.Contains(f.lowered, p.pattern)
-	case p.kind == contains:
+	case p.kind == predicateMatch:
 		return bytes.Contains(value, p.pattern)
-	case p.kind == matchesGlob:
+	case p.kind == predicateGlob:
 		return glob.MatchWithin(p.pattern, value, f.nocase, b)
 	case f.countsExactly:
 		return p.re.matchCounting(value, b)
@@ -201,7 +201,7 @@ func argrep(c *Ctx) {
 	if !ok {
 		return
 	}
-	f, ok := c.arrayFilter(4)
+	f, ok := c.parseArrayFilter(4)
 	if !ok {
 		return
 	}
@@ -212,15 +212,15 @@ func argrep(c *Ctx) {
 	mark, n := c.Mark(), int64(0)
 	if found {
 		x.Each(start, end, func(i uint64, v types.ArrayValue) bool {
-			var room [32]byte
-			value := v.Text(&room)
+			var buf [32]byte
+			value := v.Text(&buf)
 			if !f.matches(value, c.budget) {
 				return c.budget.Err() == nil
 			}
 			if f.withValues {
 				c.Array(2)
 			}
-			c.uint(i)
+			c.replyUint(i)
 			if f.withValues {
 				c.Bulk(value)
 			}
@@ -248,15 +248,15 @@ func arop(c *Ctx) {
 	if !ok {
 		return
 	}
-	s := arraySum{op: c.arrayOp(4)}
+	s := arrayAggregate{op: c.arrayOp(4)}
 	switch {
 	case s.op == noArrayOp:
 		c.Error("ERR unknown operation")
 		return
-	case s.op == countEqual && len(c.Args) != 6:
+	case s.op == opMatch && len(c.Args) != 6:
 		c.Error("ERR MATCH requires a value argument")
 		return
-	case s.op == countEqual:
+	case s.op == opMatch:
 		s.equal = c.Args[5]
 	case len(c.Args) != 5:
 		c.wrongArity()
@@ -273,7 +273,7 @@ func arop(c *Ctx) {
 		})
 	}
 	switch {
-	case s.op == countEqual || s.op == countAll:
+	case s.op == opMatch || s.op == opUsed:
 		c.Int(s.integer)
 	case !s.any:
 		c.Null()
@@ -287,24 +287,24 @@ func arop(c *Ctx) {
 type arrayOp uint8
 
 const (
-	noArrayOp  arrayOp = iota
-	sumOf              // SUM
-	leastOf            // MIN
-	greatestOf         // MAX
-	andOf              // AND
-	orOf               // OR
-	xorOf              // XOR
-	countEqual         // MATCH
-	countAll           // USED
+	noArrayOp arrayOp = iota
+	opSum             // SUM
+	opMin             // MIN
+	opMax             // MAX
+	opAnd             // AND
+	opOr              // OR
+	opXor             // XOR
+	opMatch           // MATCH
+	opUsed            // USED
 )
 
 var arrayOps = [...]string{
-	sumOf: "sum", leastOf: "min", greatestOf: "max", andOf: "and", orOf: "or", xorOf: "xor",
-	countEqual: "match", countAll: "used",
+	opSum: "sum", opMin: "min", opMax: "max", opAnd: "and", opOr: "or", opXor: "xor",
+	opMatch: "match", opUsed: "used",
 }
 
 func (c *Ctx) arrayOp(i int) arrayOp {
-	for op := sumOf; op <= countAll; op++ {
+	for op := opSum; op <= opUsed; op++ {
 		if c.Is(i, arrayOps[op]) {
 			return op
 		}
@@ -312,10 +312,10 @@ func (c *Ctx) arrayOp(i int) arrayOp {
 	return noArrayOp
 }
 
-func (op arrayOp) bitwise() bool { return op == andOf || op == orOf || op == xorOf }
+func (op arrayOp) bitwise() bool { return op == opAnd || op == opOr || op == opXor }
 
 // arrayAggregate accumulates the result of AROP.
-type arraySum struct {
+type arrayAggregate struct {
 	op      arrayOp
 	equal   []byte // operand of MATCH
 	any     bool   // at least one value has been accumulated
@@ -323,14 +323,14 @@ type arraySum struct {
 	integer int64
 }
 
-func (s *arraySum) add(v types.ArrayValue) {
+func (s *arrayAggregate) add(v types.ArrayValue) {
 	switch s.op {
-	case countAll:
+	case opUsed:
 		s.integer++
 		return
-	case countEqual:
-		var room [32]byte
-		if bytes.Equal(v.Text(&room), s.equal) {
+	case opMatch:
+		var buf [32]byte
+		if bytes.Equal(v.Text(&buf), s.equal) {
 			s.integer++
 		}
 		return
@@ -346,23 +346,23 @@ func (s *arraySum) add(v types.ArrayValue) {
 	switch {
 	case !s.any:
 		s.number, s.any = x, true
-	case s.op == sumOf:
+	case s.op == opSum:
 		s.number = s.number.Add(x)
-	case s.op == leastOf && x.Less(s.number), s.op == greatestOf && s.number.Less(x):
+	case s.op == opMin && x.Less(s.number), s.op == opMax && s.number.Less(x):
 		s.number = x
 	}
 }
 
 // addBits applies the bitwise operation to the integer part of x. It ignores x if that part does not fit in an int64.
-func (s *arraySum) addBits(x num.LongDouble) {
+func (s *arrayAggregate) addBits(x num.LongDouble) {
 	n, ok := x.Int()
 	switch {
 	case !ok:
 	case !s.any:
 		s.integer, s.any = n, true
-	case s.op == andOf:
+	case s.op == opAnd:
 		s.integer &= n
-	case s.op == orOf:
+	case s.op == opOr:
 		s.integer |= n
 	default:
 		s.integer ^= n
@@ -377,6 +377,6 @@ func numberOf(v types.ArrayValue) (x num.LongDouble, ok bool) {
 	if f, ok := v.Float(); ok {
 		return num.LongDoubleFromFloat(f), true
 	}
-	var room [32]byte
-	return num.ParseLongDouble(v.Text(&room))
+	var buf [32]byte
+	return num.ParseLongDouble(v.Text(&buf))
 }

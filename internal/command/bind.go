@@ -21,7 +21,7 @@ var families = []Handlers{
 	streamHandlers,
 	blockingHandlers,
 	arrayHandlers, budgeted(arraySearchHandlers),
-	budgeted(filterHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
+	budgeted(countMinHandlers), budgeted(jsonHandlers), budgeted(vectorSetHandlers), budgeted(suggestionHandlers),
 	genericHandlers,
 	budgeted(dumpHandlers),
 }

@@ -48,8 +48,8 @@ func bitfield(c *Ctx) { runFieldOps(c, false) }
 func bitfieldRO(c *Ctx) { runFieldOps(c, true) }
 
 func runFieldOps(c *Ctx, readOnly bool) {
-	var room [8]fieldOp
-	ops, last, ok := parseFieldOps(c, room[:0])
+	var buf [8]fieldOp
+	ops, last, ok := parseFieldOps(c, buf[:0])
 	switch {
 	case !ok:
 	case last < 0:
@@ -156,7 +156,7 @@ func readFields(c *Ctx, ops []fieldOp) {
 // fails.
 func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	e, ok := c.Write(0, entry.String)
-	if !ok || !findsRoom(c, e, int(last>>3)+1) {
+	if !ok || !checkStringCapacity(c, e, int(last>>3)+1) {
 		return
 	}
 	for i := range ops {
@@ -203,7 +203,7 @@ func (op *fieldOp) result(old int64) (value int64, ok bool) {
 	if op.verb == fieldIncrby {
 		base, delta = old, op.operand
 	}
-	over, under := op.outside(base, delta)
+	over, under := op.checkRange(base, delta)
 	switch {
 	case !over && !under:
 		return base + delta, true
@@ -233,7 +233,7 @@ func (f *bitField) limits() (low, high int64) {
 // The result is exact if base fits in the field, as it does for INCRBY. SET passes an arbitrary base and a delta of 0,
 // and has two quirks that match Redis. For an unsigned field, a negative base is read as unsigned and overflows. For a
 // signed field, a base that is so small that high - base exceeds 2^63 also counts as an overflow.
-func (f *bitField) outside(base, delta int64) (over, under bool) {
+func (f *bitField) checkRange(base, delta int64) (over, under bool) {
 	low, high := f.limits()
 	if !f.signed {
 		over = base < 0 || base > high || delta > high-base

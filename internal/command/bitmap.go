@@ -40,7 +40,7 @@ func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	offset, ok = num.ParseInt(b)
 	// The product may overflow, as in Redis. Only the final offset has to be within the limit.
 	offset *= scale
-	if !ok || offset < 0 || offset>>3 >= longestString(c) {
+	if !ok || offset < 0 || offset>>3 >= maxStringLen(c) {
 		c.Error(errBitOffset)
 		return 0, false
 	}
@@ -69,7 +69,7 @@ func setbit(c *Ctx) {
 		return
 	}
 	e, ok := c.Write(0, entry.String)
-	if !ok || !findsRoom(c, e, int(offset>>3)+1) {
+	if !ok || !checkStringCapacity(c, e, int(offset>>3)+1) {
 		return
 	}
 	b, grown := growBitmap(c, e, offset, offset)

@@ -57,14 +57,14 @@ func bitop(c *Ctx) {
 	if !ok {
 		return
 	}
-	var room [16][]byte
-	sources, n, ok := bitSources(c, room[:0])
+	var buf [16][]byte
+	sources, n, ok := bitSources(c, buf[:0])
 	if !ok {
 		return
 	}
 	switch {
 	case n > 0:
-		c.overwriting(0, entry.String)
+		c.beforeOverwrite(0, entry.String)
 		combine(op, bitDestination(c, n), sources)
 		c.Changed(0, config.NotifyString, "set", 1)
 	case c.DB.Delete(c.W, c.Keys[0], c.Cfg.LazyfreeLazyServerDel):

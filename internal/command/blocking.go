@@ -25,7 +25,7 @@ var blockingHandlers = Handlers{
 
 // timeoutArg parses argument i as a timeout in seconds and returns the deadline; see deadline. On failure it replies
 // with an error.
-func (c *Ctx) timeoutArg(i int) (until int64, ok bool) {
+func (c *Ctx) timeoutArg(i int) (deadline int64, ok bool) {
 	seconds, ok := num.ParseLongDouble(c.Args[i])
 	if !ok {
 		c.Error("ERR timeout is not a float or out of range")
@@ -36,14 +36,14 @@ func (c *Ctx) timeoutArg(i int) (until int64, ok bool) {
 		c.Error(errTimeoutRange)
 		return 0, false
 	}
-	return c.timeout(int64(max(ms, -1)))
+	return c.deadline(int64(max(ms, -1)))
 }
 
 const errTimeoutRange = "ERR timeout is out of range"
 
 // deadline converts a timeout in ms to a Unix time in ms, or to 0 if the timeout is 0 (unlimited). It replies with an
 // error if the timeout is out of range.
-func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
+func (c *Ctx) deadline(ms int64) (deadline int64, ok bool) {
 	switch {
 	case ms < 0:
 		c.Error("ERR timeout is negative")
@@ -59,8 +59,8 @@ func (c *Ctx) timeout(ms int64) (until int64, ok bool) {
 
 // blockOnKeys blocks the client on the first n of c.Keys. If the client cannot block, the command times out
 // immediately.
-func (c *Ctx) wait(n int, t entry.Type, until int64, serve Handler) {
-	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: until, Serve: serve}) {
+func (c *Ctx) blockOnKeys(n int, t entry.Type, deadline int64, serve Handler) {
+	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}) {
 		c.NullArray()
 	}
 }
@@ -73,9 +73,9 @@ func brpopServe(c *Ctx) { popFirst(c, types.Tail) }
 
 // blockingPop implements BLPOP and BRPOP key [key ...] timeout.
 func blockingPop(c *Ctx, end types.ListEnd, serve Handler) {
-	until, ok := c.timeoutArg(len(c.Args) - 1)
+	deadline, ok := c.timeoutArg(len(c.Args) - 1)
 	if ok && !popFirst(c, end) {
-		c.wait(len(c.Keys), entry.List, until, serve)
+		c.blockOnKeys(len(c.Keys), entry.List, deadline, serve)
 	}
 }
 
@@ -95,7 +95,7 @@ func popFirst(c *Ctx, end types.ListEnd) (replied bool) {
 		e := l.End(end)
 		c.Bulk(e.Bytes())
 		l.Drop(end)
-		c.shortened(i, l, popEvents[end], 1)
+		c.listElementsRemoved(i, l, popEvents[end], 1)
 		if c.Propagating() {
 			c.Rewrite(popWords[end], k.Name)
 		}
@@ -110,9 +110,9 @@ func blmpop(c *Ctx) {
 	if !ok {
 		return
 	}
-	until, ok := c.timeoutArg(1)
+	deadline, ok := c.timeoutArg(1)
 	if ok && !lmpopFirst(c, end, count) {
-		c.wait(len(c.Keys), entry.List, until, blmpopServe)
+		c.blockOnKeys(len(c.Keys), entry.List, deadline, blmpopServe)
 	}
 }
 
@@ -154,7 +154,7 @@ var lmoveWord, rpoplpushWord = []byte("LMOVE"), []byte("RPOPLPUSH")
 
 // blockingMove calls serve if the source list exists, and otherwise blocks. Argument i is the timeout.
 func blockingMove(c *Ctx, i int, serve Handler) {
-	until, ok := c.timeoutArg(i)
+	deadline, ok := c.timeoutArg(i)
 	if !ok {
 		return
 	}
@@ -166,7 +166,7 @@ func blockingMove(c *Ctx, i int, serve Handler) {
 	case !c.MayBlock():
 		c.Null()
 	default:
-		c.wait(1, entry.List, until, serve)
+		c.blockOnKeys(1, entry.List, deadline, serve)
 	}
 }
 
@@ -178,9 +178,9 @@ func bzpopmaxServe(c *Ctx) { zpopFirst(c, true) }
 
 // blockingZPop implements BZPOPMIN and BZPOPMAX key [key ...] timeout.
 func blockingZPop(c *Ctx, highest bool, serve Handler) {
-	until, ok := c.timeoutArg(len(c.Args) - 1)
+	deadline, ok := c.timeoutArg(len(c.Args) - 1)
 	if ok && !zpopFirst(c, highest) {
-		c.wait(len(c.Keys), entry.ZSet, until, serve)
+		c.blockOnKeys(len(c.Keys), entry.ZSet, deadline, serve)
 	}
 }
 
@@ -197,7 +197,7 @@ func zpopFirst(c *Ctx, highest bool) (replied bool) {
 		}
 		c.Array(3)
 		c.Bulk(k.Name)
-		c.pop(i, z, 1, highest, false)
+		c.popMembers(i, z, 1, highest, false)
 		if c.Propagating() {
 			c.Rewrite(zpopCommand(highest), k.Name)
 		}
@@ -212,9 +212,9 @@ func bzmpop(c *Ctx) {
 	if !ok {
 		return
 	}
-	until, ok := c.timeoutArg(1)
+	deadline, ok := c.timeoutArg(1)
 	if ok && !zmpopFirst(c, highest, count) {
-		c.wait(len(c.Keys), entry.ZSet, until, bzmpopServe)
+		c.blockOnKeys(len(c.Keys), entry.ZSet, deadline, bzmpopServe)
 	}
 }
 

@@ -7,7 +7,7 @@ func budgeted(handlers Handlers) Handlers {
 	wrapped := make(Handlers, len(handlers))
 	for name, h := range handlers {
 		wrapped[name] = func(c *Ctx) {
-			errors, lends := c.Errors, c.ZeroCopy
+			errors, zeroCopy := c.Errors, c.ZeroCopy
 			c.replyFrom = c.Mark()
 			c.ZeroCopy = false // a zero-copy reply could not be discarded under the key's lock
 			c.beginBudget()
@@ -17,7 +17,7 @@ func budgeted(handlers Handlers) Handlers {
 				c.Errors = errors
 				c.Error(err.Error())
 			}
-			c.inputs, c.ZeroCopy = nil, lends
+			c.inputs, c.ZeroCopy = nil, zeroCopy
 		}
 	}
 	return wrapped

@@ -21,7 +21,7 @@ import (
 // The hash tag makes the cursor hash to its slot, so clients route the next call to the right node. A position is
 // meaningful only on the node that produced it; any other node restarts the slot.
 func ClusterScan(c *Ctx, last func(slot int) int) {
-	o, ok := c.scanOptions(2, true)
+	o, ok := c.parseScanOptions(2, true)
 	if !ok {
 		return
 	}
@@ -33,12 +33,12 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 	if o.filter {
 		matched = patternSlot(o.pattern)
 	}
-	nothing := o.slot >= 0 && matched >= 0 && o.slot != matched
+	noMatch := o.slot >= 0 && matched >= 0 && o.slot != matched
 	if string(c.Args[1]) == "0" {
-		c.skipToSlot(max(o.slot, matched, 0), nothing)
+		c.skipToSlot(max(o.slot, matched, 0), noMatch)
 		return
 	}
-	slot, place, ok := c.slotCursor(c.Args[1])
+	slot, position, ok := c.parseSlotCursor(c.Args[1])
 	switch {
 	case !ok:
 		c.Error("ERR Invalid cursor")
@@ -47,21 +47,21 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 		c.Error("ERR Cursor slot mismatch with SLOT argument")
 		return
 	case matched >= 0 && slot != matched:
-		c.skipToSlot(matched, nothing || matched < slot)
+		c.skipToSlot(matched, noMatch || matched < slot)
 		return
 	}
-	end, one := slot, o.slot >= 0 || matched >= 0
-	if !one {
+	end, singleSlot := slot, o.slot >= 0 || matched >= 0
+	if !singleSlot {
 		end = last(slot)
 	}
 	keys := keyScan{c: c, o: o, mark: c.Mark()}
-	slot, place = c.DB.ScanSlots(c.W, slot, end, place, min(o.count, maxScanCount), keys.visit)
+	slot, position = c.DB.ScanSlots(c.W, slot, end, position, min(o.count, maxScanCount), keys.visit)
 	keys.expire()
 	cursor := "0"
 	switch {
 	case slot <= end:
-		cursor = fmt.Sprintf("%s-{%s}-%d", c.scanMark(), crc.SlotTag(slot), place<<14|uint64(slot))
-	case !one && slot < crc.Slots:
+		cursor = fmt.Sprintf("%s-{%s}-%d", c.scanFingerprint(), crc.SlotTag(slot), position<<14|uint64(slot))
+	case !singleSlot && slot < crc.Slots:
 		cursor = "0-{" + crc.SlotTag(slot) + "}-0"
 	}
 	head := resp.AppendArray(resp.AppendBulkString(resp.AppendArray(nil, 2), cursor), keys.n)
@@ -69,9 +69,9 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 }
 
 // skipToSlot replies with no keys and with the cursor for the start of slot, or with the final cursor if done is true.
-func (c *Ctx) skipToSlot(slot int, over bool) {
+func (c *Ctx) skipToSlot(slot int, done bool) {
 	c.Array(2)
-	if over {
+	if done {
 		c.BulkString("0")
 	} else {
 		c.BulkString("0-{" + crc.SlotTag(slot) + "}-0")
@@ -80,23 +80,23 @@ func (c *Ctx) skipToSlot(slot int, over bool) {
 }
 
 // parseSlotCursor parses a CLUSTERSCAN cursor other than "0".
-func (c *Ctx) slotCursor(text []byte) (slot int, place uint64, ok bool) {
+func (c *Ctx) parseSlotCursor(text []byte) (slot int, position uint64, ok bool) {
 	mark, rest, _ := bytes.Cut(text, []byte("-"))
 	tag, number, ok := bytes.Cut(rest, []byte("-"))
 	if !ok {
 		return 0, 0, false
 	}
-	place, ok = num.ParseUint(number)
-	place >>= 14
-	if string(mark) != c.scanMark() {
-		place = 0
+	position, ok = num.ParseUint(number)
+	position >>= 14
+	if string(mark) != c.scanFingerprint() {
+		position = 0
 	}
-	return crc.Slot(tag), place, ok
+	return crc.Slot(tag), position, ok
 }
 
 // scanFingerprint returns the six characters that identify this process in its cursors. None of them is a cursor
 // delimiter.
-func (c *Ctx) scanMark() string {
+func (c *Ctx) scanFingerprint() string {
 	var mark strings.Builder
 	for shift := 30; shift >= 0; shift -= 6 {
 		mark.WriteByte('0' + byte(c.W.Space().Fingerprint()>>shift&63))

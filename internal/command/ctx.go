@@ -67,7 +67,7 @@ type Ctx struct {
 	ZeroCopy bool
 	Pinned   []keyspace.PinnedBuffer
 
-	reduced []float32 // see reduceAhead
+	projected []float32 // see projectBeforeLock
 
 	// These fields are used by handlers that run within a budget.
 	budget    *budget.Budget  // nil, or a pointer to ownBudget
@@ -75,7 +75,7 @@ type Ctx struct {
 	replyFrom int             // offset of the reply in Buf
 	inputs    map[string]bool // keys whose values have raised the budget
 
-	places  places   // scratch for the results of GEOSEARCH
+	geoHits geoHits  // scratch for the results of GEOSEARCH
 	scratch [32]byte // the digits of an integer; see stringValue
 	scanned struct { // scratch for HSCAN, SSCAN and ZSCAN; a local variable would escape to the heap
 		page table.Page
@@ -96,7 +96,7 @@ func NewShared() *Shared { return &Shared{Vectors: background.New()} }
 func (s *Shared) Background() []func(stop <-chan struct{}) { return s.Vectors.Loops() }
 
 // preparers holds the functions that Prepare calls, by command name.
-var preparers = Handlers{"vadd": (*Ctx).reduceAhead}
+var preparers = Handlers{"vadd": (*Ctx).projectBeforeLock}
 
 // Prepare does the part of a command's work that needs no keys. The executor may call it before it locks the keys of a
 // command whose row has the flag cmdtable.Prepares. It never replies; the handler reports any error.
@@ -107,7 +107,7 @@ func (c *Ctx) Reset() {
 	c.Errors = 0
 	c.Rewritten = c.Rewritten[:0]
 	c.NoPropagate, c.ForcePropagate = false, false
-	c.reduced = nil
+	c.projected = nil
 	c.Suspension.For, c.Suspension.RetryAt = 0, 0
 }
 

@@ -22,7 +22,7 @@ var dumpHandlers = Handlers{
 type Payloads struct {
 	SkipChecksum bool            // DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the gate held exclusively
 	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
-	Damaged      func(err error) // optional; called under the key's lock when a payload is rejected
+	OnCorrupt    func(err error) // optional; called under the key's lock when a payload is rejected
 }
 
 const (
@@ -49,14 +49,14 @@ func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte {
 	return snapshot.Dump(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
 }
 
-// restoreOptions holds the options of RESTORE.
+// parseRestoreOptions holds the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
 	idle, freq        int64 // -1 if not given
 }
 
 // parseRestoreOptions parses the options of RESTORE. On failure it replies with an error.
-func (c *Ctx) restoreOptions() (o restoreOptions, ok bool) {
+func (c *Ctx) parseRestoreOptions() (o restoreOptions, ok bool) {
 	o = restoreOptions{idle: -1, freq: -1}
 	for i := 4; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -91,29 +91,29 @@ func (c *Ctx) restoreOptions() (o restoreOptions, ok bool) {
 
 // restore implements RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency].
 func restore(c *Ctx) {
-	o, ok := c.restoreOptions()
+	o, ok := c.parseRestoreOptions()
 	if !ok {
 		return
 	}
 	k := c.Keys[0]
-	old, was := c.DB.Write(c.W, k), entry.NumTypes
-	there := !old.IsNil()
-	if there {
-		was = old.Type()
+	old, oldType := c.DB.Write(c.W, k), entry.NumTypes
+	found := !old.IsNil()
+	if found {
+		oldType = old.Type()
 	}
-	if there && !o.replace {
+	if found && !o.replace {
 		c.Error(errBusyKey)
 		return
 	}
-	until, ok := c.IntArg(2)
+	expiry, ok := c.IntArg(2)
 	switch {
 	case !ok:
 		return
-	case until < 0:
+	case expiry < 0:
 		c.Error(errInvalidTTL)
 		return
-	case until != 0 && !o.absolute:
-		until += c.Now()
+	case expiry != 0 && !o.absolute:
+		expiry += c.Now()
 	}
 	value, version, err := rdb.VerifyPayload(c.Args[3], c.Payloads.SkipChecksum)
 	if err != nil {
@@ -135,8 +135,8 @@ func restore(c *Ctx) {
 		return
 	}
 	if err != nil {
-		if c.Payloads.Damaged != nil {
-			c.Payloads.Damaged(err)
+		if c.Payloads.OnCorrupt != nil {
+			c.Payloads.OnCorrupt(err)
 		}
 		c.Error(errBadData)
 		return
@@ -144,33 +144,33 @@ func restore(c *Ctx) {
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
-	blessed := there && c.DB.Blessed(k) // payloads have no BLESS flag, so the key keeps its flag
-	if there {
+	blessed := found && c.DB.Blessed(k) // payloads have no BLESS flag, so the key keeps its flag
+	if found {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 	}
-	if until != 0 && c.past(until) {
+	if expiry != 0 && c.isPast(expiry) {
 		restored.Drop()
 		c.W.Stats.Expired++
-		c.restoredDead(there)
+		c.finishExpiredRestore(found)
 		return
 	}
 	e := restored.Add(c.W, c.DB, k)
-	if until != 0 {
-		e = c.DB.SetExpiry(c.W, k, e, until)
+	if expiry != 0 {
+		e = c.DB.SetExpiry(c.W, k, e, expiry)
 	}
 	c.W.RestoreAccessClock(e, o.idle, o.freq)
 	if blessed {
 		c.DB.Bless(c.W, k, true)
 	}
 	c.Changed(0, config.NotifyGeneric, "restore", 1)
-	c.overwritten(c.DB, k, was, e.Type())
+	c.notifyOverwritten(c.DB, k, oldType, e.Type())
 	c.OK()
-	c.rewriteRestore(until, o.absolute)
+	c.rewriteRestore(expiry, o.absolute)
 }
 
 // finishExpiredRestore completes a RESTORE whose expiry is in the past. If the command replaced a key, the effect is a
 // deletion.
-func (c *Ctx) restoredDead(replaced bool) {
+func (c *Ctx) finishExpiredRestore(replaced bool) {
 	c.OK()
 	if !replaced {
 		return
@@ -184,11 +184,11 @@ func (c *Ctx) restoredDead(replaced bool) {
 }
 
 // rewriteRestore propagates the command with an absolute expiry.
-func (c *Ctx) rewriteRestore(until int64, absolute bool) {
-	if until == 0 || absolute || !c.Propagating() {
+func (c *Ctx) rewriteRestore(expiry int64, absolute bool) {
+	if expiry == 0 || absolute || !c.Propagating() {
 		return
 	}
 	argv := append([][]byte(nil), c.Args...)
-	argv[2] = num.AppendInt(nil, until)
+	argv[2] = num.AppendInt(nil, expiry)
 	c.Rewrite(append(argv, []byte("ABSTTL"))...)
 }

@@ -14,8 +14,8 @@ import (
 // member expiration. Its methods implement the commands for both.
 type elementKind struct {
 	kind                     entry.Type
-	word                     string // keyword that precedes the element count
-	count                    string // name of an element in error messages
+	keyword                  string // keyword that precedes the element count
+	noun                     string // name of an element in error messages
 	nx, xx                   string // options that require all elements to be new, or all to exist
 	class                    config.NotifyFlags
 	removed, expire, persist string // keyspace event names
@@ -23,7 +23,7 @@ type elementKind struct {
 }
 
 var hashFields = &elementKind{
-	kind: entry.Hash, word: "FIELDS", count: "field", nx: "FNX", xx: "FXX",
+	kind: entry.Hash, keyword: "FIELDS", noun: "field", nx: "FNX", xx: "FXX",
 	class: config.NotifyHash, removed: "hdel", expire: "hexpire", persist: "hpersist",
 	remove: []byte("HDEL"), expireAt: []byte("HPEXPIREAT"),
 }
@@ -47,7 +47,7 @@ type elementArgs struct {
 }
 
 var setMembers = &elementKind{
-	kind: entry.Set, word: "MEMBERS", count: "member", nx: "MNX", xx: "MXX",
+	kind: entry.Set, keyword: "MEMBERS", noun: "member", nx: "MNX", xx: "MXX",
 	class: config.NotifySet, removed: "srem", expire: "sexpire", persist: "spersist",
 	remove: []byte("SREM"), expireAt: []byte("SPEXPIREAT"),
 }
@@ -82,7 +82,7 @@ func elementExpiryArg(c *Ctx, i int, from, unit int64) (ms int64, ok bool) {
 
 // countedArgs parses argument i as an element count and returns the following arguments, each per element. It replies
 // with the error bad if the count is invalid, and with an arity error if there are too few arguments.
-func (c *Ctx) numberedArgs(i, each int, bad string) (args [][]byte, ok bool) {
+func (c *Ctx) countedArgs(i, each int, bad string) (args [][]byte, ok bool) {
 	n, ok := c.IntArgOr(i, bad)
 	switch {
 	case !ok:
@@ -115,18 +115,18 @@ func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok
 			flag = &only.gt
 		case c.Is(i, "lt"):
 			flag = &only.lt
-		case !isWord(c.Args[i], k.word):
+		case !isWord(c.Args[i], k.keyword):
 			c.unknownArgument(i)
 			return only, el, false
 		case el.at != 0:
-			c.Error("ERR " + k.word + " keyword specified multiple times")
+			c.Error("ERR " + k.keyword + " keyword specified multiple times")
 			return only, el, false
 		case i >= len(c.Args)-2:
-			c.Error("ERR " + k.word + " requires at least num" + k.count + "s and one " + k.count + " argument")
+			c.Error("ERR " + k.keyword + " requires at least num" + k.noun + "s and one " + k.noun + " argument")
 			return only, el, false
 		default:
 			el.at = i
-			if el.names, ok = c.numberedArgs(i+1, 1, k.badCount()); !ok {
+			if el.names, ok = c.countedArgs(i+1, 1, k.badCount()); !ok {
 				return only, el, false
 			}
 			i += 1 + len(el.names)
@@ -139,7 +139,7 @@ func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok
 	}
 	switch {
 	case el.at == 0:
-		c.Error("ERR missing " + k.word + " argument")
+		c.Error("ERR missing " + k.keyword + " argument")
 	case conditions > 1:
 		c.Error("ERR Multiple condition flags specified")
 	default:
@@ -154,12 +154,12 @@ func isWord(arg []byte, word string) bool {
 }
 
 func (k *elementKind) badCount() string {
-	return "ERR Parameter `num" + string(k.word[0]) + strings.ToLower(k.word[1:]) + "` should be greater than 0"
+	return "ERR Parameter `num" + string(k.keyword[0]) + strings.ToLower(k.keyword[1:]) + "` should be greater than 0"
 }
 
 // lookupAndParse calls access to look up c.Keys[0] and parse to parse the arguments. Redis looks up the key first and
 // Valkey parses first, which determines the error if both fail.
-func (k *elementKind) open(
+func (k *elementKind) lookupAndParse(
 	c *Ctx, access func(int, entry.Type) (entry.Entry, bool), parse func() bool,
 ) (e entry.Entry, ok bool) {
 	valkey := k.valkey(c)
@@ -178,7 +178,7 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 	var ms int64
 	var only expireOptions
 	var el elementArgs
-	e, ok := k.open(c, c.Write, func() (ok bool) {
+	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) {
 		if k.valkey(c) { // Valkey validates the time last
 			if only, el, ok = k.valkeyExpireArgs(c); ok {
 				ms, ok = elementExpiryArg(c, 2, from, unit)
@@ -198,16 +198,16 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 		}
 		return
 	}
-	w := k.change(c, e)
+	w := k.beginChange(c, e)
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
 		c.Int(w.setExpiry(name, ms, only))
 	}
 	w.finish()
-	if len(w.timed) == 0 || !c.Propagating() || from == 0 && unit == 1 && len(w.timed) == len(el.names) {
+	if len(w.updated) == 0 || !c.Propagating() || from == 0 && unit == 1 && len(w.updated) == len(el.names) {
 		return
 	}
 	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.at+1]...)
-	argv = append(append(argv, intText(int64(len(w.timed)))), w.timed...)
+	argv = append(append(argv, intText(int64(len(w.updated)))), w.updated...)
 	c.Rewrite(append(argv, c.Args[el.at+2+len(el.names):]...)...)
 }
 
@@ -217,14 +217,14 @@ type elementChange struct {
 	c *Ctx
 	e entry.Entry
 
-	timed     [][]byte // elements that got a new expiry
+	updated   [][]byte // elements that got a new expiry
 	persisted [][]byte // elements whose expiry was removed
-	gone      [][]byte // elements that were deleted because their new expiry is in the past
+	deleted   [][]byte // elements that were deleted because their new expiry is in the past
 }
 
 // beginChange starts modifying expiries in c.Keys[0], whose entry is e. As in Redis, the value switches to an expiring
 // encoding even if no element gets an expiry.
-func (k *elementKind) change(c *Ctx, e entry.Entry) elementChange {
+func (k *elementKind) beginChange(c *Ctx, e entry.Entry) elementChange {
 	if !k.valkey(c) {
 		types.AllowExpiry(c.DB.Arena(c.Keys[0]), e)
 	}
@@ -245,7 +245,7 @@ func (w *elementChange) setExpiry(name []byte, ms int64, only expireOptions) (re
 		return elementMissing
 	case !only.allow(old, old != 0, ms):
 		return expiryRefused
-	case w.c.past(ms):
+	case w.c.isPast(ms):
 		w.remove(name)
 		return elementIsRemoved
 	}
@@ -253,7 +253,7 @@ func (w *elementChange) setExpiry(name []byte, ms int64, only expireOptions) (re
 		types.AllowExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e)
 		types.SetElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, ms)
 	}
-	w.timed = append(w.timed, name)
+	w.updated = append(w.updated, name)
 	return expirySet
 }
 
@@ -262,7 +262,7 @@ func (w *elementChange) remove(name []byte) {
 	types.RemoveElement(w.c.DB.Arena(w.c.Keys[0]), w.e, name)
 	w.c.W.Stats.ExpiredElements++
 	w.c.Rewrite(w.elementKind.remove, w.c.Args[1], name)
-	w.gone = append(w.gone, name)
+	w.deleted = append(w.deleted, name)
 }
 
 // removeExpiry makes an element persistent and returns the HPERSIST reply for the element.
@@ -280,7 +280,7 @@ func (w *elementChange) removeExpiry(name []byte) (reply int64) {
 
 // finish reports the accumulated changes. It deletes the key if no elements remain.
 func (w *elementChange) finish() {
-	c, k, n := w.c, w.c.Keys[0], len(w.gone)+len(w.timed)+len(w.persisted)
+	c, k, n := w.c, w.c.Keys[0], len(w.deleted)+len(w.updated)+len(w.persisted)
 	if n == 0 {
 		return
 	}
@@ -297,12 +297,12 @@ func (w *elementChange) finish() {
 	if w.valkey(c) {
 		removed = "hexpired"
 	}
-	for _, told := range [...]struct {
+	for _, change := range [...]struct {
 		event string
 		names [][]byte
-	}{{removed, w.gone}, {w.elementKind.expire, w.timed}, {w.persist, w.persisted}} {
-		if len(told.names) > 0 {
-			c.W.NotifyElements(w.class, told.event, c.DB, k.Name, told.names)
+	}{{removed, w.deleted}, {w.elementKind.expire, w.updated}, {w.persist, w.persisted}} {
+		if len(change.names) > 0 {
+			c.W.NotifyElements(w.class, change.event, c.DB, k.Name, change.names)
 		}
 	}
 	if empty {
@@ -311,7 +311,7 @@ func (w *elementChange) finish() {
 }
 
 // parseElementList parses the element list of a command that has no options. On failure it replies with an error.
-func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
+func (k *elementKind) parseElementList(c *Ctx) (names [][]byte, ok bool) {
 	if k.valkey(c) {
 		if !c.Is(2, "fields") {
 			c.Error(ErrSyntax)
@@ -321,13 +321,13 @@ func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
 		if c.Row.Flags&cmdtable.ReadOnly != 0 {
 			bad = ErrSyntax
 		}
-		return c.lastFields(3, 1, bad)
+		return c.trailingFields(3, 1, bad)
 	}
-	if !isWord(c.Args[2], k.word) {
-		c.Error("ERR Mandatory argument " + k.word + " is missing or not at the right position")
+	if !isWord(c.Args[2], k.keyword) {
+		c.Error("ERR Mandatory argument " + k.keyword + " is missing or not at the right position")
 		return nil, false
 	}
-	bad := "ERR Number of " + k.count + "s must be a positive integer"
+	bad := "ERR Number of " + k.noun + "s must be a positive integer"
 	n, ok := c.IntArgOr(3, bad)
 	switch {
 	case !ok:
@@ -336,7 +336,7 @@ func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
 		c.Error(bad)
 		return nil, false
 	case n != int64(len(c.Args)-4):
-		c.Error("ERR The `num" + k.count + "s` parameter must match the number of arguments")
+		c.Error("ERR The `num" + k.noun + "s` parameter must match the number of arguments")
 		return nil, false
 	}
 	return c.Args[4:], true
@@ -346,13 +346,13 @@ func (k *elementKind) plainArgs(c *Ctx) (names [][]byte, ok bool) {
 // three are in ms.
 func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	var names [][]byte
-	e, ok := k.open(c, c.Read, func() (ok bool) { names, ok = k.plainArgs(c); return ok })
+	e, ok := k.lookupAndParse(c, c.Read, func() (ok bool) { names, ok = k.parseElementList(c); return ok })
 	if !ok {
 		return
 	}
-	begun := unit - 1 // Redis rounds up, and Valkey rounds to nearest
+	rounding := unit - 1 // Redis rounds up, and Valkey rounds to nearest
 	if k.valkey(c) {
-		begun = unit / 2
+		rounding = unit / 2
 	}
 	c.Array(len(names))
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
@@ -363,7 +363,7 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 			case ok && ms == 0:
 				reply = elementNoExpiry
 			case ok:
-				reply = (ms - from + begun) / unit
+				reply = (ms - from + rounding) / unit
 			}
 		}
 		c.Int(reply)
@@ -374,7 +374,7 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 // Otherwise a replica that still has those elements would make them persistent.
 func (k *elementKind) removeExpiry(c *Ctx) {
 	var names [][]byte
-	e, ok := k.open(c, c.Write, func() (ok bool) { names, ok = k.plainArgs(c); return ok })
+	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) { names, ok = k.parseElementList(c); return ok })
 	if !ok {
 		return
 	}

@@ -3,46 +3,46 @@ package command
 // elementOptions holds the options of HGETEX, HSETEX and SADDEX.
 type elementOptions struct {
 	nx, xx           bool // the key must not exist, or must exist
-	allNew, allThere bool // no element may exist, or all elements must exist
+	allNew, allExist bool // no element may exist, or all elements must exist
 	ttl              ttlOption
 	time             int   // argument index of the time, if ttl has one
 	ms               int64 // the expiry in Unix ms
 	elements         [][]byte
-	each             int // arguments per element; 2 for field-value pairs
+	argsPerElement   int // arguments per element; 2 for field-value pairs
 }
 
 // parseOptions parses the options and elements. forbidden is the TTL option that the command lacks, which is PERSIST
 // for commands that set elements. On failure it replies with an error.
-func (k *elementKind) options(c *Ctx, each int, barred ttlOption) (o elementOptions, ok bool) {
-	sets := barred == ttlPersist
+func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o elementOptions, ok bool) {
+	sets := forbidden == ttlPersist
 	if k.valkey(c) {
-		return c.valkeyFieldOptions(each, barred)
+		return c.valkeyFieldOptions(each, forbidden)
 	}
-	o.each = each
+	o.argsPerElement = each
 	for i := 2; i < len(c.Args); i++ {
 		ttl := ttlOptionOf(c.Args[i])
 		switch {
-		case isWord(c.Args[i], k.word):
+		case isWord(c.Args[i], k.keyword):
 			if o.elements != nil {
-				c.Error("ERR " + k.word + " keyword specified multiple times")
+				c.Error("ERR " + k.keyword + " keyword specified multiple times")
 				return o, false
 			}
 			if i+1 == len(c.Args) {
 				c.wrongArity()
 				return o, false
 			}
-			if o.elements, ok = c.numberedArgs(i+1, each, "ERR invalid number of "+k.count+"s"); !ok {
+			if o.elements, ok = c.countedArgs(i+1, each, "ERR invalid number of "+k.noun+"s"); !ok {
 				return o, false
 			}
 			i += 1 + len(o.elements)
 		case sets && (isWord(c.Args[i], k.nx) || isWord(c.Args[i], k.xx)):
-			if o.allNew || o.allThere {
+			if o.allNew || o.allExist {
 				c.Error("ERR Only one of " + k.xx + " or " + k.nx + " arguments can be specified")
 				return o, false
 			}
 			o.allNew = isWord(c.Args[i], k.nx)
-			o.allThere = !o.allNew
-		case ttl == ttlDefault || ttl == barred:
+			o.allExist = !o.allNew
+		case ttl == ttlDefault || ttl == forbidden:
 			c.unknownArgument(i)
 			return o, false
 		case o.ttl != ttlDefault:
@@ -68,7 +68,7 @@ func (k *elementKind) options(c *Ctx, each int, barred ttlOption) (o elementOpti
 		}
 	}
 	if o.elements == nil {
-		c.Error("ERR missing " + k.word + " argument")
+		c.Error("ERR missing " + k.keyword + " argument")
 		return o, false
 	}
 	return o, true
@@ -88,7 +88,7 @@ func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
 }
 
 // propagateAbsolute propagates the command with its expiry rewritten as PXAT.
-func (o *elementOptions) logUntil(c *Ctx) {
+func (o *elementOptions) propagateAbsolute(c *Ctx) {
 	if c.Propagating() && o.ttl != ttlPXAT {
 		argv := append([][]byte(nil), c.Args...)
 		argv[o.time-1], argv[o.time] = pxatWord, intText(o.ms)

@@ -7,7 +7,7 @@ import (
 
 // ExecConditions reports whether all conditions of EXEC [IFEQ key value | IFNE key value | NX key | XX key ...] hold.
 // The keys of the conditions are c.Keys[first:end]. If the conditions cannot be evaluated, errText holds the reason.
-func (c *Ctx) ExecConditions(first, end int) (hold bool, wrong string) {
+func (c *Ctx) ExecConditions(first, end int) (hold bool, errText string) {
 	if first == end && len(c.Args) > 1 {
 		return false, "invalid check condition syntax"
 	}
@@ -16,8 +16,8 @@ func (c *Ctx) ExecConditions(first, end int) (hold bool, wrong string) {
 	for i := 1; i < len(c.Args); first++ {
 		c.Keys = all[first:end]
 		e := c.DB.Lookup(c.W, c.Keys[0], keyspace.NoTouch|keyspace.NoStats)
-		d := demand{kind: demandOf(c.Args[i])}
-		if d.kind == demandNothing {
+		d := valueCondition{kind: valueConditionOf(c.Args[i])}
+		if d.kind == noValueCondition {
 			hold = e.IsNil() == c.Is(i, "nx")
 			i += 2
 		} else {

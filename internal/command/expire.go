@@ -38,12 +38,12 @@ func setExpiry(c *Ctx, from, unit int64) {
 		c.Int(0)
 		return
 	}
-	if old, there := e.Expiry(); !only.allow(old, there, ms) {
+	if old, hasExpiry := e.Expiry(); !only.allow(old, hasExpiry, ms) {
 		c.Int(0)
 		return
 	}
 	c.Int(1)
-	if c.past(ms) {
+	if c.isPast(ms) {
 		deletePast(c, c.Cfg.LazyfreeLazyExpire)
 		return
 	}
@@ -55,7 +55,7 @@ func setExpiry(c *Ctx, from, unit int64) {
 }
 
 // isPast reports whether a key with the expiry ms would be deleted immediately.
-func (c *Ctx) past(ms int64) bool {
+func (c *Ctx) isPast(ms int64) bool {
 	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
 
@@ -64,7 +64,7 @@ func (c *Ctx) past(ms int64) bool {
 func deletePast(c *Ctx, lazy bool) {
 	if c.Cfg.Compatibility == config.RedisCompatible {
 		deleteString(c, lazy)
-	} else if deleteFor(c, c.Cfg.LazyfreeLazyExpire, config.NotifyExpired, "expired") {
+	} else if deleteWithEvent(c, c.Cfg.LazyfreeLazyExpire, config.NotifyExpired, "expired") {
 		c.W.Stats.Expired++
 	}
 }
@@ -106,8 +106,8 @@ func parseExpireOptions(c *Ctx, end int) (o expireOptions, ok bool) {
 }
 
 // allow reports whether the conditions permit setting the expiry ms. old is the current expiry if hasExpiry is true.
-func (o expireOptions) allow(old int64, there bool, ms int64) bool {
-	if !there {
+func (o expireOptions) allow(old int64, hasExpiry bool, ms int64) bool {
+	if !hasExpiry {
 		return !o.xx && !o.gt
 	}
 	return !o.nx && (!o.gt || ms > old) && (!o.lt || ms < old)

@@ -63,10 +63,10 @@ func deleteKeys(c *Ctx, lazy bool) {
 func exists(c *Ctx) { countKeys(c, keyspace.NoTouch) }
 
 func touch(c *Ctx) {
-	untouching := c.W.NoTouch
+	wasNoTouch := c.W.NoTouch
 	c.W.NoTouch = false
 	countKeys(c, 0)
-	c.W.NoTouch = untouching
+	c.W.NoTouch = wasNoTouch
 }
 
 // countKeys replies with the number of named keys that exist. A key that is named twice counts twice.

@@ -48,7 +48,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if costly && c.Suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
-	was, free := vacate(c, c.DB, dst, replace)
+	oldType, free := vacate(c, c.DB, dst, replace)
 	if !free {
 		return false, true
 	}
@@ -56,41 +56,41 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 		dst = c.W.Space().OverridePartition(c.W, dst, src)
 	}
 	c.transfer(src, c.DB, dst, "rename_from", "rename_to")
-	c.overwritten(c.DB, dst, was, c.DB.Peek(dst).Type())
+	c.notifyOverwritten(c.DB, dst, oldType, c.DB.Peek(dst).Type())
 	return true, true
 }
 
 // vacate deletes k, without a keyspace event, if k exists and replace is true. It reports whether k is now free.
 // oldType is the type that k had, or entry.NumTypes if k did not exist.
-func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (was entry.Type, free bool) {
+func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, free bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
 		return entry.NumTypes, true
 	}
-	was = e.Type()
-	return was, replace && db.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
+	oldType = e.Type()
+	return oldType, replace && db.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 }
 
 // notifyOverwritten publishes the "overwritten" and "type_changed" events for k. It does nothing if oldType is
 // entry.NumTypes, which means that the key is new.
-func (c *Ctx) overwritten(db *keyspace.DB, k keyspace.Key, was, is entry.Type) {
-	if was == entry.NumTypes {
+func (c *Ctx) notifyOverwritten(db *keyspace.DB, k keyspace.Key, oldType, newType entry.Type) {
+	if oldType == entry.NumTypes {
 		return
 	}
 	c.W.Notify(config.NotifyOverwritten, "overwritten", db, k.Name)
-	if was != is {
+	if oldType != newType {
 		c.W.Notify(config.NotifyTypeChanged, "type_changed", db, k.Name)
 	}
 }
 
 // beforeOverwrite publishes the overwrite events for c.Keys[i]. It must be called before the key gets a new value of
 // type newType.
-func (c *Ctx) overwriting(i int, is entry.Type) {
+func (c *Ctx) beforeOverwrite(i int, newType entry.Type) {
 	if c.Cfg.NotifyKeyspaceEvents&(config.NotifyOverwritten|config.NotifyTypeChanged) == 0 {
 		return
 	}
 	if e := c.DB.Write(c.W, c.Keys[i]); !e.IsNil() {
-		c.overwritten(c.DB, c.Keys[i], e.Type(), is)
+		c.notifyOverwritten(c.DB, c.Keys[i], e.Type(), newType)
 	}
 }
 
@@ -124,13 +124,13 @@ func move(c *Ctx) {
 	case c.DB.Write(c.W, k).IsNil():
 		c.Int(0)
 	default:
-		was, free := vacate(c, db, k, replace)
+		oldType, free := vacate(c, db, k, replace)
 		if !free {
 			c.Int(0)
 			return
 		}
 		c.transfer(k, db, k, "move_from", "move_to")
-		c.overwritten(db, k, was, db.Peek(k).Type())
+		c.notifyOverwritten(db, k, oldType, db.Peek(k).Type())
 		c.Int(1)
 	}
 }
@@ -178,14 +178,14 @@ func copyKey(c *Ctx) {
 	case c.ChecksCapacity() && !c.DB.HasCapacityToCopy(c.W, src, dst):
 		c.Error(ErrOOM)
 	default:
-		was, free := vacate(c, db, dst, replace)
+		oldType, free := vacate(c, db, dst, replace)
 		if !free {
 			c.Int(0)
 			return
 		}
 		c.DB.Copy(c.W, src, db, dst)
 		c.ChangedKey(db, dst, config.NotifyGeneric, "copy_to", 1)
-		c.overwritten(db, dst, was, db.Peek(dst).Type())
+		c.notifyOverwritten(db, dst, oldType, db.Peek(dst).Type())
 		c.Int(1)
 	}
 }

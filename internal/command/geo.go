@@ -27,11 +27,11 @@ var geoHandlers = Handlers{
 const errUnit = "ERR unsupported unit provided. please use M, KM, FT, MI"
 
 // pointArgs parses arguments i and i+1 as a longitude and a latitude. On failure it replies with an error.
-func (c *Ctx) position(i int) (p geohash.Point, ok bool) {
-	if p.Lon, ok = c.score(i); !ok {
+func (c *Ctx) pointArgs(i int) (p geohash.Point, ok bool) {
+	if p.Lon, ok = c.scoreArg(i); !ok {
 		return p, false
 	}
-	if p.Lat, ok = c.score(i + 1); !ok {
+	if p.Lat, ok = c.scoreArg(i + 1); !ok {
 		return p, false
 	}
 	if !p.Valid() {
@@ -49,7 +49,7 @@ func degreesText(f float64) string {
 }
 
 // unitArg parses argument i as a unit of length and returns its size in meters. On failure it replies with an error.
-func (c *Ctx) unit(i int) (meters float64, ok bool) {
+func (c *Ctx) unitArg(i int) (meters float64, ok bool) {
 	switch {
 	case c.Is(i, "m"):
 		return 1, true
@@ -94,7 +94,7 @@ options:
 	}
 	argv := append([][]byte{zaddWord}, c.Args[1:first]...)
 	for i := first; i < len(c.Args); i += 3 {
-		p, ok := c.position(i)
+		p, ok := c.pointArgs(i)
 		if !ok {
 			return
 		}
@@ -109,7 +109,7 @@ options:
 
 var zaddWord = []byte("ZADD")
 
-func geopos(c *Ctx) { replyPositions(c, c.coordinates, c.NullArray) }
+func geopos(c *Ctx) { replyPositions(c, c.replyCoordinates, c.NullArray) }
 
 // replyPositions calls reply with the position of each named member, and calls missing for members that do not exist.
 func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
@@ -128,7 +128,7 @@ func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
 }
 
 // replyCoordinates replies with the longitude and latitude of p.
-func (c *Ctx) coordinates(p geohash.Point) {
+func (c *Ctx) replyCoordinates(p geohash.Point) {
 	c.Array(2)
 	for _, degrees := range [...]float64{p.Lon, p.Lat} {
 		c.Double(degrees)
@@ -136,8 +136,8 @@ func (c *Ctx) coordinates(p geohash.Point) {
 }
 
 func geohashText(c *Ctx) {
-	var room [16]byte
-	replyPositions(c, func(p geohash.Point) { c.Bulk(geohash.AppendText(room[:0], p)) }, c.Null)
+	var buf [16]byte
+	replyPositions(c, func(p geohash.Point) { c.Bulk(geohash.AppendText(buf[:0], p)) }, c.Null)
 }
 
 // geodist implements GEODIST key member1 member2 [unit].
@@ -149,7 +149,7 @@ func geodist(c *Ctx) {
 	}
 	if len(c.Args) == 5 {
 		var ok bool
-		if unit, ok = c.unit(4); !ok {
+		if unit, ok = c.unitArg(4); !ok {
 			return
 		}
 	}
@@ -163,16 +163,16 @@ func geodist(c *Ctx) {
 		c.Null()
 		return
 	}
-	c.distance(a, b, unit)
+	c.replyDistance(a, b, unit)
 }
 
 // replyDistance replies with the distance between two points in the given unit, with four decimal places. It uses a
 // fast approximation, and the exact formula only if the result is close to a rounding boundary.
-func (c *Ctx) distance(a, b geohash.Point, unit float64) {
+func (c *Ctx) replyDistance(a, b geohash.Point, unit float64) {
 	digits := geohash.ApproxDistance(a, b) / unit * 1e4
 	if math.Abs(digits-math.Floor(digits)-0.5) <= digits*1e-12 {
 		digits = geohash.Distance(a, b) / unit * 1e4
 	}
-	var room [32]byte
-	c.Bulk(strconv.AppendFloat(room[:0], math.RoundToEven(digits)/1e4, 'f', 4, 64))
+	var buf [32]byte
+	c.Bulk(strconv.AppendFloat(buf[:0], math.RoundToEven(digits)/1e4, 'f', 4, 64))
 }

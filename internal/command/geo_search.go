@@ -18,8 +18,8 @@ const (
 
 // geoQuery is a parsed GEOSEARCH, GEOSEARCHSTORE or GEORADIUS* command.
 type geoQuery struct {
-	search bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
-	stores bool // the command can store its result
+	search   bool // GEOSEARCH or GEOSEARCHSTORE, which specify the area through options
+	canStore bool // the command can store its result
 
 	area                          geohash.Area
 	fromMember, fromPoint         bool // FROMMEMBER or FROMLONLAT was given
@@ -29,40 +29,40 @@ type geoQuery struct {
 	count                         int64 // 0 means no limit
 	any                           bool  // ANY: stop after count matches
 	order                         int   // 1 for ASC, -1 for DESC, 0 for unsorted
-	into                          bool  // store the result instead of replying with it
-	distances                     bool  // STOREDIST: store distances as the scores
+	storeResult                   bool  // store the result instead of replying with it
+	storeDist                     bool  // STOREDIST: store distances as the scores
 
-	*places
+	*geoHits
 }
 
 // geoHits holds the results of a search.
-type places struct {
-	members []place
+type geoHits struct {
+	members []geoHit
 	names   []byte // concatenated member names
 }
 
 // Result buffers up to these capacities are reused by the next command.
 const (
-	keptPlaces = 4096
-	keptNames  = 128 << 10
+	maxRetainedHits  = 4096
+	maxRetainedNames = 128 << 10
 )
 
 // geoHit is a member inside the search area.
-type place struct {
-	from, to int // range in geoHits.names
-	score    float64
-	far      float64 // haversine of the angle to the center; 0 if the results are unsorted
+type geoHit struct {
+	from, to  int // range in geoHits.names
+	score     float64
+	haversine float64 // haversine of the angle to the center; 0 if the results are unsorted
 }
 
-func (m *place) at() geohash.Point { return geohash.DecodeScore(m.score) }
+func (m *geoHit) point() geohash.Point { return geohash.DecodeScore(m.score) }
 
-func georadius(c *Ctx)           { searchRadius(c, geoQuery{stores: true}) }
+func georadius(c *Ctx)           { searchRadius(c, geoQuery{canStore: true}) }
 func georadiusRO(c *Ctx)         { searchRadius(c, geoQuery{}) }
-func georadiusbymember(c *Ctx)   { searchRadiusByMember(c, geoQuery{stores: true}) }
+func georadiusbymember(c *Ctx)   { searchRadiusByMember(c, geoQuery{canStore: true}) }
 func georadiusbymemberRO(c *Ctx) { searchRadiusByMember(c, geoQuery{}) }
 func geosearch(c *Ctx)           { searchArea(c, 0, 2, geoQuery{search: true}) }
 func geosearchstore(c *Ctx) {
-	searchArea(c, 1, 3, geoQuery{search: true, stores: true, into: true})
+	searchArea(c, 1, 3, geoQuery{search: true, canStore: true, storeResult: true})
 }
 
 // searchRadius implements GEORADIUS key longitude latitude radius unit [options].
@@ -71,7 +71,7 @@ func searchRadius(c *Ctx, q geoQuery) {
 	if !ok {
 		return
 	}
-	if q.area.Center, ok = c.position(2); ok && q.parseRadius(c, 4) && q.parseOptions(c, 6, z) {
+	if q.area.Center, ok = c.pointArgs(2); ok && q.parseRadius(c, 4) && q.parseOptions(c, 6, z) {
 		q.run(c, z)
 	}
 }
@@ -123,7 +123,7 @@ func (q *geoQuery) parseRadius(c *Ctx, i int) (ok bool) {
 		c.Error("ERR radius cannot be negative")
 		return false
 	}
-	q.unit, ok = c.unit(i + 1)
+	q.unit, ok = c.unitArg(i + 1)
 	q.area.Radius = radius * q.unit
 	return ok
 }
@@ -142,7 +142,7 @@ func (q *geoQuery) parseBox(c *Ctx, i int) (ok bool) {
 		c.Error("ERR height or width cannot be negative")
 		return false
 	}
-	q.unit, ok = c.unit(i + 2)
+	q.unit, ok = c.unitArg(i + 2)
 	q.area.Box, q.area.Width, q.area.Height = true, width*q.unit, height*q.unit
 	return ok
 }
@@ -164,7 +164,7 @@ func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
 	}
 	vertices := make([]geohash.Point, n)
 	for j := range vertices {
-		if vertices[j], ok = c.position(i + 1 + 2*j); !ok {
+		if vertices[j], ok = c.pointArgs(i + 1 + 2*j); !ok {
 			return 0, false
 		}
 	}
@@ -200,25 +200,25 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 			}
 			i++
 		default:
-			used, ok := q.parsePlace(c, i, more, z)
+			used, ok := q.parseAreaOrStore(c, i, more, z)
 			if !ok {
 				return false
 			}
 			i += used
 		}
 	}
-	return q.complete(c)
+	return q.validate(c)
 }
 
 // parseAreaOrStore parses an option that specifies the center, the shape or the destination. It returns the number of
 // operands consumed.
-func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok bool) {
+func (q *geoQuery) parseAreaOrStore(c *Ctx, i, more int, z types.ZSet) (used int, ok bool) {
 	switch {
-	case q.stores && !q.search && more >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
-		q.into, q.distances = true, c.Is(i, "storedist")
+	case q.canStore && !q.search && more >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
+		q.storeResult, q.storeDist = true, c.Is(i, "storedist")
 		return 1, true
-	case q.stores && q.search && c.Is(i, "storedist"):
-		q.distances = true
+	case q.canStore && q.search && c.Is(i, "storedist"):
+		q.storeDist = true
 		return 0, true
 	case q.search && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && more >= 2 && c.Is(i, "bypolygon"):
 		return q.parsePolygon(c, i+1, more)
@@ -228,7 +228,7 @@ func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok b
 		return 1, z.IsNil() || q.parseMember(c, i+1, z)
 	case q.search && !q.fromMember && more >= 2 && c.Is(i, "fromlonlat"):
 		q.fromPoint = true
-		q.area.Center, ok = c.position(i + 1)
+		q.area.Center, ok = c.pointArgs(i + 1)
 		return 2, ok
 	case q.search && !q.area.Box && more >= 2 && c.Is(i, "byradius"):
 		q.byRadius = true
@@ -241,10 +241,10 @@ func (q *geoQuery) parsePlace(c *Ctx, i, more int, z types.ZSet) (used int, ok b
 }
 
 // validate reports whether the combination of options is valid. If not, it replies with an error.
-func (q *geoQuery) complete(c *Ctx) bool {
+func (q *geoQuery) validate(c *Ctx) bool {
 	text := ""
 	switch {
-	case q.into && (q.withDist || q.withHash || q.withCoord):
+	case q.storeResult && (q.withDist || q.withHash || q.withCoord):
 		text = "STORE option in GEORADIUS"
 		if q.search {
 			text = "GEOSEARCHSTORE"
@@ -272,7 +272,7 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	if q.order == 0 && q.count != 0 && !q.any {
 		q.order = 1
 	}
-	q.places = &c.places
+	q.geoHits = &c.geoHits
 	q.members, q.names = q.members[:0], q.names[:0]
 	if !z.IsNil() {
 		q.find(z)
@@ -284,31 +284,31 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	if q.order != 0 {
 		q.sort(members, n)
 	}
-	if q.into {
+	if q.storeResult {
 		q.store(c, members[:n])
 	} else {
 		q.reply(c, members[:n])
 	}
-	if cap(q.members) > keptPlaces || cap(q.names) > keptNames {
-		*q.places = places{}
+	if cap(q.members) > maxRetainedHits || cap(q.names) > maxRetainedNames {
+		*q.geoHits = geoHits{}
 	}
 }
 
 // maxPartialSort is the largest COUNT for which sort selects the results by insertion instead of sorting all members.
-const fewFound = 64
+const maxPartialSort = 64
 
 // sort moves the first n members in sort order to the front of the slice. Ties keep the order in which they were found.
-func (q *geoQuery) sort(members []place, n int) {
-	order := func(a, b place) int {
-		switch difference, certain := a.far-b.far, 1e-12*a.far; {
-		case difference > certain:
+func (q *geoQuery) sort(members []geoHit, n int) {
+	order := func(a, b geoHit) int {
+		switch difference, tolerance := a.haversine-b.haversine, 1e-12*a.haversine; {
+		case difference > tolerance:
 			return q.order
-		case difference < -certain:
+		case difference < -tolerance:
 			return -q.order
 		}
 		return cmp.Or(q.order*q.compare(&a, &b), cmp.Compare(a.from, b.from))
 	}
-	if n > fewFound {
+	if n > maxPartialSort {
 		n = len(members)
 	}
 	first := members[:n]
@@ -324,21 +324,21 @@ func (q *geoQuery) sort(members []place, n int) {
 }
 
 // compare compares two members by their exact distances from the center.
-func (q *geoQuery) compare(a, b *place) int {
+func (q *geoQuery) compare(a, b *geoHit) int {
 	if a.score == b.score {
 		return 0
 	}
-	return cmp.Compare(geohash.Distance(q.area.Center, a.at()), geohash.Distance(q.area.Center, b.at()))
+	return cmp.Compare(geohash.Distance(q.area.Center, a.point()), geohash.Distance(q.area.Center, b.point()))
 }
 
 // find collects the members of z that are inside the area.
 func (q *geoQuery) find(z types.ZSet) {
-	var room [9]geohash.Range
+	var buf [9]geohash.Range
 	finder, center := q.area.Finder(), geohash.NewCenter(q.area.Center)
-	for _, r := range q.area.Ranges(room[:0]) {
+	for _, r := range q.area.Ranges(buf[:0]) {
 		from, to := z.ByScore(types.ScoreRange{Min: float64(r.Min), Max: float64(r.Max), MaxEx: true})
 		for it := z.Range(from, to, false); it.Next(); {
-			m := place{from: len(q.names), score: it.Score()}
+			m := geoHit{from: len(q.names), score: it.Score()}
 			at, inside := finder.Find(m.score)
 			if !inside {
 				continue
@@ -346,7 +346,7 @@ func (q *geoQuery) find(z types.ZSet) {
 			q.names = append(q.names, it.Member()...)
 			m.to = len(q.names)
 			if q.order != 0 {
-				m.far = center.Haversine(at)
+				m.haversine = center.Haversine(at)
 			}
 			q.members = append(q.members, m)
 			if q.any && int64(len(q.members)) == q.count {
@@ -356,35 +356,35 @@ func (q *geoQuery) find(z types.ZSet) {
 	}
 }
 
-func (q *geoQuery) reply(c *Ctx, members []place) {
-	parts := 1
+func (q *geoQuery) reply(c *Ctx, members []geoHit) {
+	fields := 1
 	for _, with := range [...]bool{q.withDist, q.withHash, q.withCoord} {
 		if with {
-			parts++
+			fields++
 		}
 	}
 	c.Array(len(members))
 	for i := range members {
 		m := &members[i]
-		if parts > 1 {
-			c.Array(parts)
+		if fields > 1 {
+			c.Array(fields)
 		}
 		c.Bulk(q.names[m.from:m.to])
 		if q.withDist {
-			c.distance(q.area.Center, m.at(), q.unit)
+			c.replyDistance(q.area.Center, m.point(), q.unit)
 		}
 		if q.withHash {
 			c.Int(int64(m.score))
 		}
 		if q.withCoord {
-			c.coordinates(m.at())
+			c.replyCoordinates(m.point())
 		}
 	}
 }
 
 // store saves the members as a sorted set. The destination is the first key for GEOSEARCHSTORE and the last key for
 // GEORADIUS.
-func (q *geoQuery) store(c *Ctx, members []place) {
+func (q *geoQuery) store(c *Ctx, members []geoHit) {
 	destination, event := len(c.Keys)-1, "georadiusstore"
 	if q.search {
 		destination, event = 0, "geosearchstore"
@@ -393,8 +393,8 @@ func (q *geoQuery) store(c *Ctx, members []place) {
 	for i := range members {
 		m := &members[i]
 		score := m.score
-		if q.distances {
-			score = geohash.Distance(q.area.Center, m.at()) / q.unit
+		if q.storeDist {
+			score = geohash.Distance(q.area.Center, m.point()) / q.unit
 		}
 		result.Append(q.names[m.from:m.to], score)
 	}

@@ -21,7 +21,7 @@ func TestNearestOfMany(t *testing.T) {
 	for _, order := range []string{"ASC", "DESC"} {
 		search := []string{"GEOSEARCH", "k", "FROMLONLAT", "2.1", "48.1", "BYRADIUS", "10", "km", order}
 		_, all, _ := strings.Cut(r.do(search...), "\r\n")
-		for _, count := range []int{1, 2, 10, fewFound, fewFound + 1, 300} {
+		for _, count := range []int{1, 2, 10, maxPartialSort, maxPartialSort + 1, 300} {
 			_, some, _ := strings.Cut(r.do(append(search, "COUNT", strconv.Itoa(count))...), "\r\n")
 			want := strings.Join(strings.SplitAfter(all, "\r\n")[:min(2*count, strings.Count(all, "\r\n"))], "")
 			if some != want {

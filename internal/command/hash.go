@@ -53,13 +53,13 @@ func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 
 // expireNamed deletes those of the named elements of c.Keys[0] that have expired. e is the key's entry. It reports
 // whether the key still exists.
-func (c *Ctx) expireNamed(e entry.Entry, names [][]byte) (there bool) {
+func (c *Ctx) expireNamed(e entry.Entry, names [][]byte) (found bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, false)
 }
 
 // expireBeforeWrite is like expireNamed, but keeps the key even if the hash becomes empty. If it returns false, the
 // hash is empty, and the caller must either set a field or call dropEmpty.
-func (c *Ctx) expireToChange(e entry.Entry, names [][]byte) (there bool) {
+func (c *Ctx) expireBeforeWrite(e entry.Entry, names [][]byte) (found bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, true)
 }
 
@@ -389,8 +389,8 @@ func hincrbyfloat(c *Ctx) {
 		c.Error(ErrNaNOrInfinity)
 		return
 	}
-	var room [64]byte
-	text := sum.AppendHuman(room[:0])
+	var buf [64]byte
+	text := sum.AppendHuman(buf[:0])
 	h.SetKeepTTL(c.Args[2], text, c.hashLimits())
 	c.fieldsChanged("hincrbyfloat", 1, c.Args[2:3])
 	if c.Propagating() { // propagate the result, because a replica might round or format differently

@@ -30,10 +30,10 @@ var (
 
 // beginValuesReply starts the reply of HGETEX or HGETDEL for the hash in e, which may be nil. If the hash does not
 // exist, it completes the reply with nulls and returns false.
-func (c *Ctx) fieldsToChange(e entry.Entry, fields [][]byte) bool {
+func (c *Ctx) beginValuesReply(e entry.Entry, fields [][]byte) bool {
 	c.Array(len(fields))
 	if !e.IsNil() {
-		if c.expireToChange(e, fields) {
+		if c.expireBeforeWrite(e, fields) {
 			return true
 		}
 		c.dropEmpty()
@@ -47,16 +47,16 @@ func (c *Ctx) fieldsToChange(e entry.Entry, fields [][]byte) bool {
 // hgetex implements HGETEX key [EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field [field ...].
 func hgetex(c *Ctx) {
 	var o elementOptions
-	e, ok := hashFields.open(c, c.Write, func() (ok bool) { o, ok = hashFields.options(c, 1, ttlKeep); return ok })
+	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) { o, ok = hashFields.parseOptions(c, 1, ttlKeep); return ok })
 	if !ok {
 		return
 	}
-	if !c.fieldsToChange(e, o.elements) {
+	if !c.beginValuesReply(e, o.elements) {
 		return
 	}
 	w := elementChange{elementKind: hashFields, c: c, e: e}
 	if o.ttl != ttlDefault {
-		w = hashFields.change(c, e)
+		w = hashFields.beginChange(c, e)
 	}
 	for _, name := range o.elements {
 		replyValue(c, c.hash(e), name)
@@ -70,7 +70,7 @@ func hgetex(c *Ctx) {
 	w.finish()
 	switch {
 	case !c.Propagating():
-	case len(w.timed) > 0:
+	case len(w.updated) > 0:
 		argv := [][]byte{hashFields.expireAt, c.Args[1], intText(o.ms), fieldsWord, intText(int64(len(o.elements)))}
 		c.Rewrite(append(argv, o.elements...)...)
 	case len(w.persisted) > 0:
@@ -82,11 +82,11 @@ func hgetex(c *Ctx) {
 // hgetdel implements HGETDEL key FIELDS n field [field ...].
 func hgetdel(c *Ctx) {
 	var fields [][]byte
-	e, ok := hashFields.open(c, c.Write, func() (ok bool) { fields, ok = hashFields.plainArgs(c); return ok })
+	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) { fields, ok = hashFields.parseElementList(c); return ok })
 	if !ok {
 		return
 	}
-	if !c.fieldsToChange(e, fields) {
+	if !c.beginValuesReply(e, fields) {
 		return
 	}
 	c.deleteFields(c.hash(e), fields, replyValue)
@@ -95,16 +95,16 @@ func hgetdel(c *Ctx) {
 
 // hsetex implements HSETEX key [FNX|FXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] FIELDS n field value [field value ...].
 func hsetex(c *Ctx) {
-	o, ok := hashFields.options(c, 2, ttlPersist)
+	o, ok := hashFields.parseOptions(c, 2, ttlPersist)
 	if !ok {
 		return
 	}
-	if o.nx || o.xx || o.allNew || o.allThere {
+	if o.nx || o.xx || o.allNew || o.allExist {
 		e, ok := c.Write(0, entry.Hash)
 		if !ok {
 			return
 		}
-		if o.nx && !e.IsNil() || o.xx && e.IsNil() || (o.allNew || o.allThere) && !c.fieldsAre(e, &o) {
+		if o.nx && !e.IsNil() || o.xx && e.IsNil() || (o.allNew || o.allExist) && !c.fieldConditionHolds(e, &o) {
 			c.Int(0)
 			return
 		}
@@ -119,7 +119,7 @@ func hsetex(c *Ctx) {
 	}
 	c.Int(1)
 	limits := c.hashLimits()
-	if o.ttl.timed() && c.past(o.ms) {
+	if o.ttl.timed() && c.isPast(o.ms) {
 		c.setPastFields(h, &o)
 		return
 	}
@@ -141,7 +141,7 @@ func hsetex(c *Ctx) {
 	}
 	c.W.NotifyElements(config.NotifyHash, hashFields.expire, c.DB, c.Keys[0].Name, names)
 	if !hashFields.valkey(c) {
-		o.logUntil(c)
+		o.propagateAbsolute(c)
 	} else if c.Propagating() { // omit the conditions, which are known to hold
 		argv := [][]byte{c.Args[0], c.Args[1], pxatWord, intText(o.ms)}
 		c.Rewrite(append(argv, c.Args[len(c.Args)-len(o.elements)-2:]...)...)
@@ -149,13 +149,13 @@ func hsetex(c *Ctx) {
 }
 
 // fieldConditionHolds reports whether the FNX or FXX condition holds for the hash in e, which may be nil.
-func (c *Ctx) fieldsAre(e entry.Entry, o *elementOptions) bool {
+func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 	if e.IsNil() {
 		return o.allNew
 	}
 	for i := 0; i < len(o.elements); i += 2 {
-		if !c.expireToChange(e, o.elements[i:i+1]) {
-			if o.allThere {
+		if !c.expireBeforeWrite(e, o.elements[i:i+1]) {
+			if o.allExist {
 				c.dropEmpty()
 			} else {
 				// Delete the key so that its expiry is dropped, as on a replica. Publish no event, because the key is
@@ -164,7 +164,7 @@ func (c *Ctx) fieldsAre(e entry.Entry, o *elementOptions) bool {
 			}
 			return o.allNew
 		}
-		if _, found := c.hash(e).Find(o.elements[i]); found != o.allThere {
+		if _, found := c.hash(e).Find(o.elements[i]); found != o.allExist {
 			return false
 		}
 	}

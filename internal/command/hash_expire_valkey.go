@@ -16,7 +16,7 @@ func (k *elementKind) valkey(c *Ctx) bool {
 
 // trailingFields parses argument i as a field count and returns the remaining arguments, each per field. It replies
 // with the error bad if the count does not match the number of arguments.
-func (c *Ctx) lastFields(i, each int, bad string) (fields [][]byte, ok bool) {
+func (c *Ctx) trailingFields(i, each int, bad string) (fields [][]byte, ok bool) {
 	n, ok := c.IntArg(i)
 	if !ok {
 		return nil, false
@@ -50,14 +50,14 @@ func (k *elementKind) valkeyExpireArgs(c *Ctx) (only expireOptions, el elementAr
 	if only, ok = parseExpireOptions(c, el.at); !ok {
 		return only, el, false
 	}
-	el.names, ok = c.lastFields(el.at+1, 1, errFieldCount)
+	el.names, ok = c.trailingFields(el.at+1, 1, errFieldCount)
 	return only, el, ok
 }
 
 // valkeyFieldOptions is the Valkey version of elementKind.parseOptions. Valkey also accepts NX and XX as conditions on
 // the key.
-func (c *Ctx) valkeyFieldOptions(each int, barred ttlOption) (o elementOptions, ok bool) {
-	o.each = each
+func (c *Ctx) valkeyFieldOptions(each int, forbidden ttlOption) (o elementOptions, ok bool) {
+	o.argsPerElement = each
 	end := c.fieldsAt(2)
 	if end == 0 {
 		c.Error(errFieldCount)
@@ -70,11 +70,11 @@ func (c *Ctx) valkeyFieldOptions(each int, barred ttlOption) (o elementOptions, 
 			o.nx = true
 		case each == 2 && c.Is(i, "xx") && !o.nx:
 			o.xx = true
-		case each == 2 && c.Is(i, "fnx") && !o.allThere:
+		case each == 2 && c.Is(i, "fnx") && !o.allExist:
 			o.allNew = true
 		case each == 2 && c.Is(i, "fxx") && !o.allNew:
-			o.allThere = true
-		case ttl == ttlDefault || ttl == barred || o.ttl != ttlDefault && o.ttl != ttl || ttl.timed() && i+1 == end:
+			o.allExist = true
+		case ttl == ttlDefault || ttl == forbidden || o.ttl != ttlDefault && o.ttl != ttl || ttl.timed() && i+1 == end:
 			c.Error(ErrSyntax)
 			return o, false
 		default:
@@ -85,7 +85,7 @@ func (c *Ctx) valkeyFieldOptions(each int, barred ttlOption) (o elementOptions, 
 			}
 		}
 	}
-	if o.elements, ok = c.lastFields(end+1, each, errFieldCount); ok && o.ttl.timed() {
+	if o.elements, ok = c.trailingFields(end+1, each, errFieldCount); ok && o.ttl.timed() {
 		ok = o.readExpiry(c)
 	}
 	return o, ok

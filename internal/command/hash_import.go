@@ -18,11 +18,11 @@ type Fieldsets struct {
 // fieldset is a list of fields sorted by name, which is the order in which they are inserted into a hash. Each field
 // records the position of its value in HIMPORT SET.
 type fieldset struct {
-	fields []fieldPlace
+	fields []fieldsetField
 	memory int
 }
 
-type fieldPlace struct {
+type fieldsetField struct {
 	name  []byte
 	value int
 }
@@ -41,12 +41,12 @@ func (f *Fieldsets) drop(name []byte) bool {
 func himportPrepare(c *Ctx) {
 	const overhead = 64 // approximate overhead per field, in bytes
 	name, args := c.Args[2], c.Args[3:]
-	set := fieldset{fields: make([]fieldPlace, len(args)), memory: len(name) + overhead}
+	set := fieldset{fields: make([]fieldsetField, len(args)), memory: len(name) + overhead}
 	for i, field := range args {
-		set.fields[i] = fieldPlace{bytes.Clone(field), i}
+		set.fields[i] = fieldsetField{bytes.Clone(field), i}
 		set.memory += len(field) + overhead
 	}
-	slices.SortFunc(set.fields, func(x, y fieldPlace) int { return bytes.Compare(x.name, y.name) })
+	slices.SortFunc(set.fields, func(x, y fieldsetField) int { return bytes.Compare(x.name, y.name) })
 	for i := range set.fields[1:] {
 		if bytes.Equal(set.fields[i].name, set.fields[i+1].name) {
 			c.Error("ERR duplicate field name in fieldset")

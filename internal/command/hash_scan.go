@@ -17,7 +17,7 @@ func hscan(c *Ctx) {
 			if name := it.Field(); c.scanned.matches(name) {
 				c.Bulk(name)
 				replied++
-				if !c.scanned.bare {
+				if !c.scanned.namesOnly {
 					c.Bulk(it.Value())
 					replied++
 				}
@@ -28,13 +28,13 @@ func hscan(c *Ctx) {
 }
 
 // hashToSample is like hashToRead, but first deletes all expired fields, so that sampling sees only live fields.
-func (c *Ctx) hashToDraw() (h types.Hash, found, ok bool) {
+func (c *Ctx) hashToSample() (h types.Hash, found, ok bool) {
 	e, ok := c.Read(0, entry.Hash)
 	if !ok || e.IsNil() {
 		return h, false, ok
 	}
 	if e.Encoding().Expiring() && !c.likeValkey() {
-		if _, there := c.DB.ExpireElements(c.W, c.Keys[0], e, math.MaxInt); !there {
+		if _, found := c.DB.ExpireElements(c.W, c.Keys[0], e, math.MaxInt); !found {
 			return h, false, true
 		}
 	}
@@ -47,7 +47,7 @@ func hrandfield(c *Ctx) {
 		hrandfieldCount(c)
 		return
 	}
-	h, found, ok := c.hashToDraw()
+	h, found, ok := c.hashToSample()
 	if !ok {
 		return
 	}
@@ -62,11 +62,11 @@ func hrandfield(c *Ctx) {
 // hrandfieldCount implements HRANDFIELD key count [WITHVALUES]. A positive count returns distinct fields, and a
 // negative count allows repeats.
 func hrandfieldCount(c *Ctx) {
-	count, withValues, ok := c.drawCount("withvalues")
+	count, withValues, ok := c.sampleCountArgs("withvalues")
 	if !ok {
 		return
 	}
-	h, found, ok := c.hashToDraw()
+	h, found, ok := c.hashToSample()
 	if !ok {
 		return
 	}
@@ -84,8 +84,8 @@ func hrandfieldCount(c *Ctx) {
 		}
 	}
 	size := int64(h.LiveLen())
-	different := count >= 0
-	if different {
+	distinct := count >= 0
+	if distinct {
 		count = min(count, size)
 	} else {
 		count = -count
@@ -95,7 +95,7 @@ func hrandfieldCount(c *Ctx) {
 	} else {
 		c.Array(int(count))
 	}
-	if different {
+	if distinct {
 		h.Sample(c.W.Rng, int(count), reply)
 	} else {
 		c.replyInChunks(int(count), func(n int) { h.SampleWithReplacement(c.W.Rng, n, reply) })

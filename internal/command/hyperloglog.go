@@ -46,8 +46,8 @@ type hllEdit struct {
 
 func (h *hllEdit) copy() {
 	if h.view {
-		const room = 32 // extra capacity for a few more elements
-		h.value = append(make([]byte, 0, len(h.value)+room), h.value...)
+		const slack = 32 // extra capacity for a few more elements
+		h.value = append(make([]byte, 0, len(h.value)+slack), h.value...)
 		h.view, h.copied = false, true
 	}
 }
@@ -162,14 +162,14 @@ func pfcount(c *Ctx) {
 			c.Error(errCorruptHLL)
 			return
 		}
-		rememberCount(c, n)
+		cacheCount(c, n)
 	}
 	c.Int(int64(n))
 }
 
 // cacheCount stores the cardinality estimate in the HyperLogLog at c.Keys[0]. This modifies the value, so the command
 // is propagated.
-func rememberCount(c *Ctx, n uint64) {
+func cacheCount(c *Ctx, n uint64) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	hll.SetCached(writableString(c, 0, e, 0, keyspace.StringLen(e)), n)
 	c.DB.Modified(c.W, c.Keys[0])

@@ -50,7 +50,7 @@ const (
 	errJSONBounds   = "ERR index out of bounds"
 	errJSONFormat   = "ERR wrong reply format"
 	errJSONFormat2  = "ERR FORMAT argument is not supported on RESP2"
-	errJSONSize     = "ERR a JSON document can't be so large"
+	errJSONSize     = "ERR JSON document exceeds the maximum size"
 	errJSONReadOnly = "ERR computed/projection expressions are only supported by JSON.GET/JSON.MGET/JSON.RESP"
 	errJSONExpected = "WRONGTYPE wrong type of path value - expected "
 )
@@ -134,18 +134,18 @@ func (c *Ctx) readJSON(i int, lenient bool) (doc json.Value, p *json.Path, found
 		if _, ok = c.jsonText(i); !ok {
 			return nil, nil, nil, false
 		}
-		found, ok = c.find(p, doc)
+		found, ok = c.evalPath(p, doc)
 		return doc, p, found, ok
 	}
 	if p, ok = c.jsonPath(i); !ok {
 		return nil, nil, nil, false
 	}
-	found, ok = c.find(p, doc)
+	found, ok = c.evalPath(p, doc)
 	return doc, p, found, ok
 }
 
 // evalPath returns the nodes of doc that p matches. ok is false if the evaluation exceeds the budget.
-func (c *Ctx) find(p *json.Path, doc json.Value) (found []json.Match, ok bool) {
+func (c *Ctx) evalPath(p *json.Path, doc json.Value) (found []json.Match, ok bool) {
 	s := p.SelectWithin(doc, c.budget)
 	s.Release()
 	return s.Matches(), s.Err() == nil
@@ -231,14 +231,14 @@ func (c *Ctx) replyPath(doc json.Value, path []byte, l *json.Layout) {
 		c.Error(err.Error())
 		return
 	}
-	if found, ok := c.find(p, doc); ok && !c.replyFound(p, found, l) {
+	if found, ok := c.evalPath(p, doc); ok && !c.replyMatches(p, found, l) {
 		c.Error(errJSONPath)
 	}
 }
 
 // replyMatches replies with the matches as JSON text: an array for a JSONPath, or the first match for a legacy path. If
 // a legacy path has no match, it returns false without replying.
-func (c *Ctx) replyFound(p *json.Path, found []json.Match, l *json.Layout) bool {
+func (c *Ctx) replyMatches(p *json.Path, found []json.Match, l *json.Layout) bool {
 	mark := c.Mark()
 	c.limitText(l)
 	switch {
@@ -302,7 +302,7 @@ func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 			c.Array(0)
 			continue
 		}
-		found, ok := c.find(p, doc)
+		found, ok := c.evalPath(p, doc)
 		if !ok {
 			return
 		}
@@ -358,11 +358,11 @@ func jsonMGet(c *Ctx) {
 			continue
 		}
 		doc, _ := c.document(i, e)
-		found, ok := c.find(p, doc)
+		found, ok := c.evalPath(p, doc)
 		if !ok {
 			return
 		}
-		if !c.replyFound(p, found, &json.Layout{}) {
+		if !c.replyMatches(p, found, &json.Layout{}) {
 			c.Null()
 		}
 	}
@@ -394,29 +394,29 @@ func jsonType(c *Ctx) {
 
 // jsonInspector describes a read-only command that reports a property of the matched nodes of one kind, such as
 // JSON.STRLEN.
-type jsonMeasure struct {
+type jsonInspector struct {
 	kind  json.Kind
 	reply func(c *Ctx, v json.Value)
 	// Replies for a legacy path.
-	noKey func(c *Ctx) // the key does not exist
-	none  func(c *Ctx) // the path matches nothing
-	other string       // error if the match has another kind
+	noKey          func(c *Ctx) // the key does not exist
+	noMatch        func(c *Ctx) // the path matches nothing
+	wrongKindError string       // error if the match has another kind
 	// noKeyError is the error for a JSONPath if the key does not exist.
-	many string
+	noKeyError string
 	// lenient is passed to readJSON.
 	lenient bool
 }
 
 func errorReply(text string) func(c *Ctx) { return func(c *Ctx) { c.Error(text) } }
 
-func (m *jsonMeasure) run(c *Ctx) {
+func (m *jsonInspector) run(c *Ctx) {
 	doc, p, found, ok := c.readJSON(2, m.lenient)
 	switch {
 	case !ok:
 	case doc == nil && p.Legacy:
 		m.noKey(c)
 	case doc == nil:
-		c.Error(m.many)
+		c.Error(m.noKeyError)
 	case !p.Legacy:
 		c.replyEach(found, func(v json.Value) {
 			if v.Kind() == m.kind {
@@ -426,9 +426,9 @@ func (m *jsonMeasure) run(c *Ctx) {
 			}
 		})
 	case len(found) == 0:
-		m.none(c)
+		m.noMatch(c)
 	case found[0].Kind() != m.kind:
-		c.Error(m.other)
+		c.Error(m.wrongKindError)
 	default:
 		m.reply(c, found[0].Value)
 	}
@@ -440,38 +440,38 @@ func replyLen(c *Ctx, v json.Value) {
 }
 
 func jsonStrLen(c *Ctx) {
-	(&jsonMeasure{
+	(&jsonInspector{
 		kind: json.String, reply: func(c *Ctx, v json.Value) { c.Int(int64(len(v.Text()))) },
-		noKey: (*Ctx).Null, none: errorReply(errJSONPath), other: errJSONExpected + "string", many: errJSONMissing,
+		noKey: (*Ctx).Null, noMatch: errorReply(errJSONPath), wrongKindError: errJSONExpected + "string", noKeyError: errJSONMissing,
 	}).run(c)
 }
 
 func jsonArrLen(c *Ctx) {
-	(&jsonMeasure{
+	(&jsonInspector{
 		kind: json.Array, reply: replyLen,
-		noKey: (*Ctx).Null, none: errorReply(errJSONPath), other: errJSONPath + " or not an array",
-		many: errJSONMissing,
+		noKey: (*Ctx).Null, noMatch: errorReply(errJSONPath), wrongKindError: errJSONPath + " or not an array",
+		noKeyError: errJSONMissing,
 	}).run(c)
 }
 
 func jsonObjLen(c *Ctx) {
-	(&jsonMeasure{
+	(&jsonInspector{
 		kind: json.Object, reply: replyLen,
-		noKey: (*Ctx).Null, none: (*Ctx).Null, other: errJSONExpected + "object",
-		many:    errJSONPath + " or not an object",
-		lenient: true,
+		noKey: (*Ctx).Null, noMatch: (*Ctx).Null, wrongKindError: errJSONExpected + "object",
+		noKeyError: errJSONPath + " or not an object",
+		lenient:    true,
 	}).run(c)
 }
 
 func jsonObjKeys(c *Ctx) {
-	(&jsonMeasure{
+	(&jsonInspector{
 		kind: json.Object, reply: func(c *Ctx, v json.Value) {
 			c.Array(v.Len())
 			for it := v.Elements(); it.Next(); {
 				c.Bulk(it.Key)
 			}
 		},
-		noKey: (*Ctx).Null, none: (*Ctx).Null, other: errJSONPath + " or not an object", many: errJSONMissing,
+		noKey: (*Ctx).Null, noMatch: (*Ctx).Null, wrongKindError: errJSONPath + " or not an object", noKeyError: errJSONMissing,
 		lenient: true,
 	}).run(c)
 }
@@ -510,7 +510,7 @@ func jsonArrIndex(c *Ctx) {
 	if !ok {
 		return
 	}
-	found, ok := c.find(p, doc)
+	found, ok := c.evalPath(p, doc)
 	if !ok {
 		return
 	}
@@ -573,7 +573,7 @@ func jsonResp(c *Ctx) {
 	if !ok {
 		return
 	}
-	found, ok := c.find(p, doc)
+	found, ok := c.evalPath(p, doc)
 	switch {
 	case !ok:
 	case !p.Legacy:
@@ -623,8 +623,8 @@ func jsonDebug(c *Ctx) {
 	switch {
 	case c.Is(1, "help"):
 		c.Array(2)
-		c.BulkString("MEMORY <key> [path] - bytes that a part of a document takes")
-		c.BulkString("HELP                - this text")
+		c.BulkString("MEMORY <key> [path] - report the size of a JSON value in bytes")
+		c.BulkString("HELP                - show this text")
 		return
 	case !c.Is(1, "memory"):
 		c.Error("ERR unknown subcommand - try `JSON.DEBUG HELP`")

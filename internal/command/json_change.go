@@ -10,20 +10,20 @@ import (
 
 // jsonChange describes a command that modifies the matched nodes of certain kinds.
 type jsonChange struct {
-	kind  func(k json.Kind) bool
-	other string // error suffix for a legacy path that matches no node of the right kind
-	event string
-	more  int // maximum growth per match, in bytes
+	kind           func(k json.Kind) bool
+	wrongKindError string // error suffix for a legacy path that matches no node of the right kind
+	event          string
+	growth         int // maximum growth per match, in bytes
 	// check, if not nil, reports whether match i can be modified. If not, it has replied with an error, and nothing is
 	// modified.
 	check func(ed *json.Editor, i int) (ok bool)
 	// isNoop, if not nil, reports whether the command leaves a node of the right kind unchanged.
-	idle func(v json.Value) bool
+	isNoop func(v json.Value) bool
 	// change modifies match i and returns a function that writes the reply for that match.
 	change func(ed *json.Editor, i int) (reply func())
 	// reply, if not nil, writes the whole reply instead of the per-match functions. last is the index of the last
 	// modified match.
-	reply func(p *json.Path, parts, changed int)
+	reply func(p *json.Path, matches, changed int)
 }
 
 func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool { return k == want } }
@@ -31,7 +31,7 @@ func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool
 // run modifies the matches of the path in argument i. A legacy path also modifies all of its matches, but replies only
 // for the last one.
 func (ch *jsonChange) run(c *Ctx, i int) {
-	_, p, ed := c.openJSON(i, ch.more, errorReply(errJSONMissing))
+	_, p, ed := c.openJSON(i, ch.growth, errorReply(errJSONMissing))
 	if ed == nil {
 		return
 	}
@@ -42,11 +42,11 @@ func (ch *jsonChange) run(c *Ctx, i int) {
 				return
 			}
 			n, last = n+1, at
-			changed = changed || ch.idle == nil || !ch.idle(v)
+			changed = changed || ch.isNoop == nil || !ch.isNoop(v)
 		}
 	}
 	if p.Legacy && n == 0 && (ch.reply == nil || c.Proto == 2) {
-		c.Error(errJSONPath + " or " + ch.other)
+		c.Error(errJSONPath + " or " + ch.wrongKindError)
 		return
 	}
 	for _, at := range ed.Backwards() {
@@ -81,7 +81,7 @@ func jsonToggle(c *Ctx) {
 	}
 	one := json.IsLegacy(c.Args[2])
 	(&jsonChange{
-		kind: isKind(json.Bool), other: "not a bool", event: "json.toggle",
+		kind: isKind(json.Bool), wrongKindError: "not a bool", event: "json.toggle",
 		change: func(ed *json.Editor, i int) func() {
 			is := !ed.Node(i).Bool()
 			ed.Replace(i, json.BoolValue(is))
@@ -102,21 +102,21 @@ func jsonStrAppend(c *Ctx) {
 	if len(c.Args) == 3 {
 		path, last = len(c.Args), 2 // the path is omitted
 	}
-	var more json.Value
+	var suffix json.Value
 	(&jsonChange{
-		kind: isKind(json.String), other: "not a string", event: "json.strappend", more: len(c.Args[last]),
+		kind: isKind(json.String), wrongKindError: "not a string", event: "json.strappend", growth: len(c.Args[last]),
 		check: func(*json.Editor, int) (ok bool) {
-			if more != nil { // already parsed for an earlier match
+			if suffix != nil { // already parsed for an earlier match
 				return true
 			}
-			if more, ok = c.jsonArg(last, "ERR "); ok && more.Kind() != json.String {
+			if suffix, ok = c.jsonArg(last, "ERR "); ok && suffix.Kind() != json.String {
 				c.Error(errJSONExpected + "string")
 				return false
 			}
 			return ok
 		},
 		change: func(ed *json.Editor, i int) func() {
-			text := slices.Concat(ed.Node(i).Text(), more.Text())
+			text := slices.Concat(ed.Node(i).Text(), suffix.Text())
 			ed.Replace(i, json.StringValue(text))
 			return func() { c.Int(int64(len(text))) }
 		},
@@ -124,8 +124,8 @@ func jsonStrAppend(c *Ctx) {
 }
 
 // changeArrays runs a jsonChange on the arrays that the path in argument 2 matches.
-func (c *Ctx) changeArrays(event string, more int, change func(ed *json.Editor, i int) (reply func())) {
-	(&jsonChange{kind: isKind(json.Array), other: "not an array", event: event, more: more, change: change}).run(c, 2)
+func (c *Ctx) changeArrays(event string, growth int, change func(ed *json.Editor, i int) (reply func())) {
+	(&jsonChange{kind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change}).run(c, 2)
 }
 
 // jsonArrAppend implements JSON.ARRAPPEND key path json [json ...].
@@ -151,17 +151,17 @@ func jsonArrInsert(c *Ctx) {
 	if !ok {
 		return
 	}
-	place := func(v json.Value) int64 {
+	position := func(v json.Value) int64 {
 		if index < 0 {
 			return index + int64(v.Len())
 		}
 		return index
 	}
 	(&jsonChange{
-		kind: isKind(json.Array), other: "not an array", event: "json.arrinsert", more: len(values),
+		kind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrinsert", growth: len(values),
 		check: func(ed *json.Editor, i int) bool {
 			v := ed.Node(i)
-			ok := place(v) >= 0 && place(v) <= int64(v.Len())
+			ok := position(v) >= 0 && position(v) <= int64(v.Len())
 			if !ok {
 				c.Error(errJSONBounds)
 			}
@@ -169,7 +169,7 @@ func jsonArrInsert(c *Ctx) {
 		},
 		change: func(ed *json.Editor, i int) func() {
 			have := ed.Node(i).Len()
-			ed.Insert(i, int(place(ed.Node(i))), values, n)
+			ed.Insert(i, int(position(ed.Node(i))), values, n)
 			return func() { c.Int(int64(have + n)) }
 		},
 	}).run(c, 2)
@@ -192,7 +192,7 @@ func jsonArrPop(c *Ctx) {
 		}
 	}
 	(&jsonChange{
-		kind: isKind(json.Array), other: "not an array", event: "json.arrpop", idle: json.Value.IsEmpty,
+		kind: isKind(json.Array), wrongKindError: "not an array", event: "json.arrpop", isNoop: json.Value.IsEmpty,
 		change: func(ed *json.Editor, i int) func() {
 			n := int64(ed.Node(i).Len())
 			if n == 0 {
@@ -261,16 +261,16 @@ func jsonArrTrim(c *Ctx) {
 }
 
 // jsonNumIncrBy implements JSON.NUMINCRBY key path number.
-func jsonNumIncrBy(c *Ctx) { c.calculate("json.numincrby", json.Add) }
+func jsonNumIncrBy(c *Ctx) { c.jsonArithmetic("json.numincrby", json.Add) }
 
 // jsonNumMultBy implements JSON.NUMMULTBY key path number.
-func jsonNumMultBy(c *Ctx) { c.calculate("json.nummultby", json.Multiply) }
+func jsonNumMultBy(c *Ctx) { c.jsonArithmetic("json.nummultby", json.Multiply) }
 
 // jsonNumPowBy implements JSON.NUMPOWBY key path exponent.
-func jsonNumPowBy(c *Ctx) { c.calculate("json.numpowby", json.Raise) }
+func jsonNumPowBy(c *Ctx) { c.jsonArithmetic("json.numpowby", json.Raise) }
 
 // jsonArithmetic applies op to every number that the path matches.
-func (c *Ctx) calculate(event string, op json.Operation) {
+func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
 	if !c.checkMaxArgs(4) {
 		return
 	}
@@ -282,8 +282,8 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 	results := map[int]json.Value{}
 	latest := map[int]json.Value{} // keyed by position, because a path such as $[0,0] matches a number twice
 	(&jsonChange{
-		kind:  func(k json.Kind) bool { return k == json.Integer || k == json.Number },
-		other: "does not contains a number", event: event, more: 9,
+		kind:           func(k json.Kind) bool { return k == json.Integer || k == json.Number },
+		wrongKindError: "does not contains a number", event: event, growth: 9,
 		check: func(ed *json.Editor, i int) (ok bool) {
 			if by == nil { // parse the operand at the first match
 				if by, ok = c.jsonArg(3, "ERR "); !ok {
@@ -310,19 +310,19 @@ func (c *Ctx) calculate(event string, op json.Operation) {
 			ed.Replace(i, results[i])
 			return nil
 		},
-		reply: func(p *json.Path, parts, last int) { c.replyCalculated(p, results, parts, last) },
+		reply: func(p *json.Path, matches, last int) { c.replyArithmetic(p, results, matches, last) },
 	}).run(c, 2)
 }
 
 // replyArithmetic replies with the result for each match, using null for matches that are not numbers.
-func (c *Ctx) replyCalculated(p *json.Path, results map[int]json.Value, parts, last int) {
+func (c *Ctx) replyArithmetic(p *json.Path, results map[int]json.Value, matches, last int) {
 	if c.Proto == 2 && p.Legacy {
 		c.Bulk(results[last].AppendText(nil, &json.Layout{}))
 		return
 	}
 	if c.Proto == 3 {
-		c.Array(parts)
-		for i := range parts {
+		c.Array(matches)
+		for i := range matches {
 			if v, ok := results[i]; ok {
 				c.replyNumber(v)
 			} else {
@@ -331,7 +331,7 @@ func (c *Ctx) replyCalculated(p *json.Path, results map[int]json.Value, parts, l
 		}
 		return
 	}
-	all := make([]json.Match, parts)
+	all := make([]json.Match, matches)
 	for i := range all {
 		all[i].Value = json.NullValue()
 		if v, ok := results[i]; ok {

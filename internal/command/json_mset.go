@@ -11,28 +11,28 @@ import (
 // jsonAssignment is one key-path-value triple of JSON.MSET.
 type jsonAssignment struct {
 	value   json.Value
-	room    int  // upper bound on the resulting document size, in bytes
+	maxSize int  // upper bound on the resulting document size, in bytes
 	dynamic bool // the path may match several nodes
 	long    bool // the path may be deep enough for the value to exceed the nesting limit
 }
 
 // jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
 func jsonMSet(c *Ctx) {
-	all, room := make([]jsonAssignment, len(c.Keys)), 0
+	all, totalSize := make([]jsonAssignment, len(c.Keys)), 0
 	for i := range all {
 		var ok bool
 		if all[i], ok = c.checkMSet(i); !ok {
 			return
 		}
-		room += all[i].room
+		totalSize += all[i].maxSize
 	}
 	for _, k := range c.Keys {
-		if room > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(k, room) {
+		if totalSize > keyspace.PinThreshold && c.ChecksCapacity() && !c.DB.HasCapacity(k, totalSize) {
 			c.Error(ErrOOM)
 			return
 		}
 	}
-	if !c.rehearseMSet(all) {
+	if !c.dryRunMSet(all) {
 		return
 	}
 	c.budget = nil // everything has been charged, and the command must not stop halfway
@@ -83,7 +83,7 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 		}
 		times = max(len(found.Matches()), 1)
 		a.long = len(c.Args[at]) >= json.MaxStoredDepth-json.MaxDepth
-		a.room, a.dynamic = doc.Size(), !p.IsStatic()
+		a.maxSize, a.dynamic = doc.Size(), !p.IsStatic()
 	}
 	if at+1 == len(c.Args) {
 		c.wrongArity()
@@ -92,8 +92,8 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	if a.value, ok = c.jsonArg(at+1, ""); !ok || found != nil && !found.Charge(len(a.value)) {
 		return a, false
 	}
-	a.room += len(a.value) * times
-	a.room += a.room / 4
+	a.maxSize += len(a.value) * times
+	a.maxSize += a.maxSize / 4
 	return a, true
 }
 
@@ -112,7 +112,7 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 // that earlier assignments to the same key create, which checkMSet does not see. If that is possible, dryRunMSet
 // applies the key's assignments to a copy of the document. The check must happen up front: replicas apply no limits, so
 // the master cannot skip an assignment later.
-func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
+func (c *Ctx) dryRunMSet(all []jsonAssignment) bool {
 	isLong := func(a jsonAssignment) bool { return a.long }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
 	if c.budget == nil || !slices.ContainsFunc(all, isLong) && !slices.ContainsFunc(all[1:], isDynamic) {
@@ -140,12 +140,12 @@ func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 			continue
 		}
 		doc := copies[key]
-		refusal := ""
-		c.setJSON(i, c.editorOfCopy(i, &doc, &refusal), a.value, &stringOptions{})
-		if refusal != "" {
-			c.Error(refusal)
+		errText := ""
+		c.setJSON(i, c.editorOfCopy(i, &doc, &errText), a.value, &stringOptions{})
+		if errText != "" {
+			c.Error(errText)
 		}
-		if refusal != "" || c.budget.Err() != nil {
+		if errText != "" || c.budget.Err() != nil {
 			return false
 		}
 		copies[key] = doc
@@ -155,14 +155,14 @@ func (c *Ctx) rehearseMSet(all []jsonAssignment) bool {
 
 // editorOfCopy returns an editor for a heap copy of the document at c.Keys[i]. If a limit is exceeded, the editor
 // stores the error text in errText.
-func (c *Ctx) editorOfCopy(i int, doc *json.Value, refusal *string) jsonEditor {
+func (c *Ctx) editorOfCopy(i int, doc *json.Value, errText *string) jsonEditor {
 	grow := func(size int) []byte {
 		*doc = append(*doc, make([]byte, max(size-len(*doc), 0))...)
 		return *doc
 	}
-	return func(p *json.Path, more int) (*json.Editor, string) {
+	return func(p *json.Path, growth int) (*json.Editor, string) {
 		ed := p.Edit(*doc, c.budget, grow, func(from, to int) {})
-		ed, *refusal = c.allowGrowth(i, *doc, ed, more)
-		return ed, *refusal
+		ed, *errText = c.allowGrowth(i, *doc, ed, growth)
+		return ed, *errText
 	}
 }

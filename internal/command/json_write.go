@@ -65,24 +65,24 @@ func (c *Ctx) jsonArgs(i int) (values []byte, n int, ok bool) {
 
 // editJSON returns an editor for the matches of p in the document in e, the entry of c.Keys[i]. Each match may grow by
 // up to growth bytes. If the document could become too large or too deep, it returns an error text instead.
-func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, more int) (ed *json.Editor, err string) {
+func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, growth int) (ed *json.Editor, err string) {
 	a := c.DB.Arena(c.Keys[i])
 	memory := types.Object(a, e)
 	grow := func(n int) []byte { return types.ResizeObject(a, e, n+n/8) } // reserve capacity for later changes
 	ed = p.Edit(memory, c.budget, grow, func(from, to int) { types.BeforeObjectWrite(a, e, from, to) })
-	return c.allowGrowth(i, memory, ed, more)
+	return c.allowGrowth(i, memory, ed, growth)
 }
 
 // allowGrowth returns ed if each of its matches in memory, the document of c.Keys[i], may grow by growth bytes.
 // Otherwise it returns an error text.
-func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *json.Editor, err string) {
-	if !ed.Charge(more) {
+func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, growth int) (_ *json.Editor, err string) {
+	if !ed.Charge(growth) {
 		return nil, ed.Err().Error()
 	}
-	if more == 0 || !c.ChecksCapacity() {
+	if growth == 0 || !c.ChecksCapacity() {
 		return ed, ""
 	}
-	size := json.Value(memory).Size() + more*len(ed.Matches())
+	size := json.Value(memory).Size() + growth*len(ed.Matches())
 	switch size += size / 4; {
 	case uint64(size) > json.MaxSize:
 		return nil, errJSONSize
@@ -95,28 +95,28 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, more int) (_ *j
 }
 
 // jsonEditor is editJSON bound to one document.
-type jsonEditor func(p *json.Path, more int) (ed *json.Editor, err string)
+type jsonEditor func(p *json.Path, growth int) (ed *json.Editor, err string)
 
 // editorOf returns the jsonEditor for the document in e, the entry of c.Keys[i].
 func (c *Ctx) editorOf(i int, e entry.Entry) jsonEditor {
-	return func(p *json.Path, more int) (*json.Editor, string) { return c.editJSON(i, e, p, more) }
+	return func(p *json.Path, growth int) (*json.Editor, string) { return c.editJSON(i, e, p, growth) }
 }
 
 // openJSON returns an editor for the matches of the path in argument i in the document at c.Keys[0]; see editJSON. If
 // the key does not exist, it calls replyNoKey. ed is nil if a reply has been sent.
-func (c *Ctx) openJSON(i, more int, none func(c *Ctx)) (e entry.Entry, p *json.Path, ed *json.Editor) {
+func (c *Ctx) openJSON(i, growth int, replyNoKey func(c *Ctx)) (e entry.Entry, p *json.Path, ed *json.Editor) {
 	e, doc, ok := c.writeDocument()
 	if !ok {
 		return e, nil, nil
 	}
 	if doc == nil {
-		none(c)
+		replyNoKey(c)
 		return e, nil, nil
 	}
 	if p, ok = c.jsonPath(i); !ok {
 		return e, nil, nil
 	}
-	ed, err := c.editJSON(0, e, p, more)
+	ed, err := c.editJSON(0, e, p, growth)
 	if err != "" {
 		c.Error(err)
 	}
@@ -215,7 +215,7 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	if !o.ttl.timed() {
 		return
 	}
-	if c.past(ms) {
+	if c.isPast(ms) {
 		deletePast(c, c.Cfg.LazyfreeLazyServerDel)
 		return
 	}
@@ -273,7 +273,7 @@ func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err str
 	}
 	for _, at := range ed.Backwards() {
 		object := ed.Node(at)
-		if _, there := object.Member(key); object.Kind() == json.Object && !there {
+		if _, found := object.Member(key); object.Kind() == json.Object && !found {
 			ed.Add(at, key, v)
 			changed = true
 		}
@@ -329,25 +329,25 @@ func jsonDel(c *Ctx) {
 	if ed == nil {
 		return
 	}
-	order, gone := ed.Outermost(), false
+	order, deleteKey := ed.Outermost(), false
 	for _, at := range order {
-		gone = ed.IsDocument(at)
-		if !gone {
+		deleteKey = ed.IsDocument(at)
+		if !deleteKey {
 			ed.Remove(at)
 		}
 	}
-	if !gone {
+	if !deleteKey {
 		ed.Done()
 	}
 	deleted := len(order)
-	gone = gone || deleted > 0 && json.Value(types.Object(c.DB.Arena(c.Keys[0]), e)).IsEmpty()
-	if gone {
+	deleteKey = deleteKey || deleted > 0 && json.Value(types.Object(c.DB.Arena(c.Keys[0]), e)).IsEmpty()
+	if deleteKey {
 		c.DB.Delete(c.W, c.Keys[0], false)
 	}
 	if deleted > 0 {
 		c.jsonChanged(0, "json.del")
 	}
-	if gone {
+	if deleteKey {
 		c.notifyEmptied(0)
 	}
 	c.Int(int64(deleted))

@@ -169,7 +169,7 @@ func lset(c *Ctx) {
 }
 
 // indexRangeArgs parses arguments 2 and 3 as the first and last index of a range.
-func (c *Ctx) stretchArgs() (first, last int64, ok bool) {
+func (c *Ctx) indexRangeArgs() (first, last int64, ok bool) {
 	if first, ok = c.IntArg(2); !ok {
 		return
 	}
@@ -179,7 +179,7 @@ func (c *Ctx) stretchArgs() (first, last int64, ok bool) {
 
 // indexRange converts inclusive indexes, which count from the end if negative, to a start and a count within a list of
 // n elements. count is 0 if the range is empty.
-func stretch(first, last int64, n int) (from, count int) {
+func indexRange(first, last int64, n int) (from, count int) {
 	size := int64(n)
 	if first < 0 {
 		first = max(0, first+size)
@@ -195,7 +195,7 @@ func stretch(first, last int64, n int) (from, count int) {
 }
 
 func lrange(c *Ctx) {
-	first, last, ok := c.stretchArgs()
+	first, last, ok := c.indexRangeArgs()
 	if !ok {
 		return
 	}
@@ -207,7 +207,7 @@ func lrange(c *Ctx) {
 		c.Array(0)
 		return
 	}
-	from, count := stretch(first, last, l.Len())
+	from, count := indexRange(first, last, l.Len())
 	replyElements(c, l, from, count, types.Tail)
 }
 
@@ -240,7 +240,7 @@ func replyElements(c *Ctx, l types.List, from, count int, toward types.ListEnd) 
 }
 
 func ltrim(c *Ctx) {
-	first, last, ok := c.stretchArgs()
+	first, last, ok := c.indexRangeArgs()
 	if !ok {
 		return
 	}
@@ -253,15 +253,15 @@ func ltrim(c *Ctx) {
 		return
 	}
 	n := l.Len()
-	from, count := stretch(first, last, n)
+	from, count := indexRange(first, last, n)
 	l.DeleteRange(from+count, n-from-count)
 	l.DeleteRange(0, from)
-	c.shortened(0, l, "ltrim", n-count)
+	c.listElementsRemoved(0, l, "ltrim", n-count)
 }
 
 // listElementsRemoved reports the removal of n elements from l, the list at c.Keys[i]. It deletes the key if the list
 // is empty.
-func (c *Ctx) shortened(i int, l types.List, event string, n int) {
+func (c *Ctx) listElementsRemoved(i int, l types.List, event string, n int) {
 	empty := l.Len() == 0
 	if empty {
 		c.DB.Delete(c.W, c.Keys[i], false)
@@ -296,7 +296,7 @@ func lrem(c *Ctx) {
 	}
 	removed := l.Remove(end, c.Args[3], int(min(count, math.MaxInt)))
 	if removed > 0 {
-		c.shortened(0, l, "lrem", removed)
+		c.listElementsRemoved(0, l, "lrem", removed)
 	}
 	c.Int(int64(removed))
 }
@@ -334,7 +334,7 @@ type lposOptions struct {
 }
 
 // parseLposOptions parses the options of LPOS. On failure it replies with an error.
-func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
+func (c *Ctx) parseLposOptions() (o lposOptions, ok bool) {
 	o = lposOptions{end: types.Head, rank: 1, maxLen: math.MaxInt}
 	for i := 3; i < len(c.Args); i += 2 {
 		switch {
@@ -350,12 +350,12 @@ func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
 				return o, false
 			}
 		case c.Is(i, "count"):
-			if o.count, ok = c.natural(i+1, errCountNegative); !ok {
+			if o.count, ok = c.nonNegativeArg(i+1, errCountNegative); !ok {
 				return o, false
 			}
 			o.many = true
 		case c.Is(i, "maxlen"):
-			n, ok := c.natural(i+1, errMaxLenNegative)
+			n, ok := c.nonNegativeArg(i+1, errMaxLenNegative)
 			if !ok {
 				return o, false
 			}
@@ -375,7 +375,7 @@ func (c *Ctx) lposOptions() (o lposOptions, ok bool) {
 }
 
 // nonNegativeArg parses argument i as a non-negative integer. On failure it replies with the error text.
-func (c *Ctx) natural(i int, text string) (n int64, ok bool) {
+func (c *Ctx) nonNegativeArg(i int, text string) (n int64, ok bool) {
 	if n, ok = c.IntArgOr(i, text); ok && n < 0 {
 		c.Error(text)
 		return n, false
@@ -384,7 +384,7 @@ func (c *Ctx) natural(i int, text string) (n int64, ok bool) {
 }
 
 func lpos(c *Ctx) {
-	o, ok := c.lposOptions()
+	o, ok := c.parseLposOptions()
 	if !ok {
 		return
 	}

@@ -6,17 +6,17 @@ import (
 	"vermilion/internal/types"
 )
 
-// listMove is a parsed LMOVEM or BLMOVEM command, which moves elements from one end of c.Keys[0] to one end of
+// parseListMove is a parsed LMOVEM or BLMOVEM command, which moves elements from one end of c.Keys[0] to one end of
 // c.Keys[1].
 type listMove struct {
 	from, to types.ListEnd
 	count    int64
 	exactly  bool // EXACTLY: move nothing if there are fewer than count elements
-	single   bool // OBO: move one by one, which reverses the elements if both ends are the same
+	oneByOne bool // OBO: move one by one, which reverses the elements if both ends are the same
 }
 
 // parseListMove parses the two ends at arguments 3 and 4, and [COUNT|EXACTLY count OBO|BULK] starting at argument i.
-func (c *Ctx) listMove(i int) (m listMove, ok bool) {
+func (c *Ctx) parseListMove(i int) (m listMove, ok bool) {
 	m.count = 1
 	if m.from, ok = c.endArg(3); !ok {
 		return m, false
@@ -28,8 +28,8 @@ func (c *Ctx) listMove(i int) (m listMove, ok bool) {
 		c.Error(ErrSyntax)
 		return m, false
 	}
-	m.exactly, m.single = c.Is(i, "exactly"), c.Is(i+2, "obo")
-	if !m.exactly && !c.Is(i, "count") || !m.single && !c.Is(i+2, "bulk") {
+	m.exactly, m.oneByOne = c.Is(i, "exactly"), c.Is(i+2, "obo")
+	if !m.exactly && !c.Is(i, "count") || !m.oneByOne && !c.Is(i+2, "bulk") {
 		c.Error(ErrSyntax)
 		return m, false
 	}
@@ -39,7 +39,7 @@ func (c *Ctx) listMove(i int) (m listMove, ok bool) {
 
 // lmovem implements LMOVEM source destination LEFT|RIGHT LEFT|RIGHT [COUNT|EXACTLY count OBO|BULK].
 func lmovem(c *Ctx) {
-	if m, ok := c.listMove(5); ok && !m.run(c) {
+	if m, ok := c.parseListMove(5); ok && !m.run(c) {
 		c.NullArray()
 	}
 }
@@ -68,11 +68,11 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	// reply buffer holds the only copies.
 	c.Array(n)
 	it := src.From(first, types.Tail)
-	if m.single && m.from == m.to {
+	if m.oneByOne && m.from == m.to {
 		it = src.From(first+n-1, types.Head)
 	}
-	var room [operandRoom]int
-	starts := room[:0]
+	var buf [inlineOperands]int
+	starts := buf[:0]
 	for range n {
 		it.Next()
 		starts = append(starts, c.Mark())
@@ -91,23 +91,23 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 		dst.Push(m.to, element, dst.BeforeGrow(c.listFill(), element))
 	}
 	c.Changed(1, config.NotifyList, pushEvents[m.to], 0)
-	c.shortened(0, src, popEvents[m.from], n)
+	c.listElementsRemoved(0, src, popEvents[m.from], n)
 	return true
 }
 
 // blmovem implements BLMOVEM source destination LEFT|RIGHT LEFT|RIGHT timeout [COUNT|EXACTLY count OBO|BULK].
 func blmovem(c *Ctx) {
-	m, ok := c.listMove(6)
+	m, ok := c.parseListMove(6)
 	if !ok {
 		return
 	}
-	if until, ok := c.timeoutArg(5); ok && !m.runBlocking(c) {
-		c.wait(1, entry.List, until, blmovemServe)
+	if deadline, ok := c.timeoutArg(5); ok && !m.runBlocking(c) {
+		c.blockOnKeys(1, entry.List, deadline, blmovemServe)
 	}
 }
 
 func blmovemServe(c *Ctx) {
-	if m, ok := c.listMove(6); ok {
+	if m, ok := c.parseListMove(6); ok {
 		m.runBlocking(c)
 	}
 }

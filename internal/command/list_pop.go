@@ -25,7 +25,7 @@ func pop(c *Ctx, end types.ListEnd) {
 		return
 	case many:
 		var ok bool
-		if count, ok = c.natural(2, ErrNotPositive); !ok {
+		if count, ok = c.nonNegativeArg(2, ErrNotPositive); !ok {
 			return
 		}
 	}
@@ -40,7 +40,7 @@ func pop(c *Ctx, end types.ListEnd) {
 		e := l.End(end)
 		c.Bulk(e.Bytes())
 		l.Drop(end)
-		c.shortened(0, l, popEvents[end], 1)
+		c.listElementsRemoved(0, l, popEvents[end], 1)
 	case count == 0:
 		c.Array(0)
 	default:
@@ -60,7 +60,7 @@ func popMany(c *Ctx, i int, l types.List, end types.ListEnd, count int64) (n int
 		replyElements(c, l, size-1, n, types.Head)
 		l.DeleteRange(size-n, n)
 	}
-	c.shortened(i, l, popEvents[end], n)
+	c.listElementsRemoved(i, l, popEvents[end], n)
 	return n
 }
 
@@ -185,7 +185,7 @@ func moveElement(c *Ctx, from, to types.ListEnd) {
 	}
 	dst.Push(to, element, dst.BeforeGrow(c.listFill(), element))
 	c.Changed(1, config.NotifyList, pushEvents[to], 0)
-	c.shortened(0, src, popEvents[from], 1)
+	c.listElementsRemoved(0, src, popEvents[from], 1)
 }
 
 // bulkText returns the payload of the RESP bulk string b.

@@ -9,7 +9,7 @@ const (
 
 // sampleCountArgs parses the count of HRANDFIELD, SRANDMEMBER or ZRANDMEMBER at argument 2. with reports whether the
 // option word, such as WITHVALUES, follows, which doubles the length of the reply. On failure it replies with an error.
-func (c *Ctx) drawCount(word string) (count int64, with, ok bool) {
+func (c *Ctx) sampleCountArgs(word string) (count int64, with, ok bool) {
 	if count, ok = c.countArg(2); !ok {
 		return 0, false, false
 	}

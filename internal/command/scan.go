@@ -48,7 +48,7 @@ func scan(c *Ctx) {
 	if !ok {
 		return
 	}
-	o, ok := c.scanOptions(2, true)
+	o, ok := c.parseScanOptions(2, true)
 	if !ok {
 		return
 	}
@@ -61,10 +61,10 @@ func scan(c *Ctx) {
 	if slot < 0 {
 		cursor = c.DB.Scan(c.W, cursor, count, keys.visit)
 	} else { // the pattern can match keys in only one slot
-		next, place := c.DB.ScanSlots(c.W, slot, slot, cursor>>14, count, keys.visit)
+		next, position := c.DB.ScanSlots(c.W, slot, slot, cursor>>14, count, keys.visit)
 		cursor = 0
 		if next == slot {
-			cursor = place<<14 | uint64(slot)
+			cursor = position<<14 | uint64(slot)
 		}
 	}
 	c.scanReply(keys.mark, cursor, keys.n)
@@ -106,7 +106,7 @@ func (k *keyScan) expire() {
 		flags |= keyspace.NoStats | keyspace.NoNotify
 	}
 	for _, name := range k.expired {
-		k.c.lookupAlone(name, flags)
+		k.c.lockAndLookup(name, flags)
 	}
 }
 
@@ -125,7 +125,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 		c.scanReply(c.Mark(), 0, 0)
 		return
 	}
-	if c.scanned.scanOptions, ok = c.scanOptions(3, false); !ok {
+	if c.scanned.scanOptions, ok = c.parseScanOptions(3, false); !ok {
 		return
 	}
 	mark, replied := c.Mark(), 0
@@ -137,7 +137,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 }
 
 // lockAndLookup locks the shard of a key and looks the key up, which deletes the key if it has expired.
-func (c *Ctx) lookupAlone(name []byte, flags keyspace.LookupFlags) {
+func (c *Ctx) lockAndLookup(name []byte, flags keyspace.LookupFlags) {
 	k := [1]keyspace.Key{c.W.Space().Key(name)}
 	c.W.Lock(c.DB, k[:])
 	c.DB.Lookup(c.W, k[0], flags)

@@ -11,14 +11,14 @@ import (
 
 var clusterscanRow = cmdtable.Lookup([]byte("clusterscan"))
 
-// scanOptions holds the options of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN.
+// parseScanOptions holds the options of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN.
 type scanOptions struct {
-	count    int    // COUNT: the number of elements to examine, at least 1
-	filter   bool   // MATCH was given with a pattern other than *
-	pattern  []byte // MATCH
-	typeName []byte // TYPE, for SCAN and CLUSTERSCAN; nil if not given
-	slot     int    // SLOT, for CLUSTERSCAN; -1 if not given
-	bare     bool   // NOVALUES for HSCAN, or NOSCORES for ZSCAN
+	count     int    // COUNT: the number of elements to examine, at least 1
+	filter    bool   // MATCH was given with a pattern other than *
+	pattern   []byte // MATCH
+	typeName  []byte // TYPE, for SCAN and CLUSTERSCAN; nil if not given
+	slot      int    // SLOT, for CLUSTERSCAN; -1 if not given
+	namesOnly bool   // NOVALUES for HSCAN, or NOSCORES for ZSCAN
 }
 
 // matches reports whether name passes the MATCH filter.
@@ -28,20 +28,20 @@ func (o *scanOptions) matches(name []byte) bool {
 
 // parseScanOptions parses the options, starting at argument i. withType allows TYPE. On failure it replies with an
 // error.
-func (c *Ctx) scanOptions(i int, withType bool) (o scanOptions, ok bool) {
+func (c *Ctx) parseScanOptions(i int, withType bool) (o scanOptions, ok bool) {
 	o.count, o.slot = 10, -1
 	for ; i < len(c.Args); i += 2 {
 		switch last := i+1 == len(c.Args); {
 		case c.Is(i, "novalues"):
-			o.bare = c.Row.Name == "hscan"
-			if !o.bare {
+			o.namesOnly = c.Row.Name == "hscan"
+			if !o.namesOnly {
 				c.Error("ERR NOVALUES option can only be used in HSCAN")
 				return o, false
 			}
 			i--
 		case c.Is(i, "noscores"):
-			o.bare = c.Row.Name == "zscan"
-			if !o.bare {
+			o.namesOnly = c.Row.Name == "zscan"
+			if !o.namesOnly {
 				c.Error("ERR NOSCORES option can only be used in ZSCAN")
 				return o, false
 			}

@@ -28,7 +28,7 @@ func TestScanOptions(t *testing.T) {
 		for _, word := range strings.Fields(c.args) {
 			r.c.Args = append(r.c.Args, []byte(word))
 		}
-		got, ok := r.c.scanOptions(2, true)
+		got, ok := r.c.parseScanOptions(2, true)
 		if ok != (c.error == "") || r.c.LastError != c.error {
 			t.Errorf("%q: ok %t, error %q, want %q", c.args, ok, r.c.LastError, c.error)
 			continue

@@ -46,7 +46,7 @@ func TestMatchCountingAgreesWithRegexp(t *testing.T) {
 	pieces := []string{"a", "B", "\xff", ".", "*", "+", "?", "|", "(a|b)", "()", "^", "$", `\b`, `\B`, "[^a]", "{2}"}
 	for range 3000 {
 		pattern := join(7, pieces...)
-		x, err := compileBytes(pattern, r.IntN(2) == 0, nil)
+		x, err := compileByteRegexp(pattern, r.IntN(2) == 0, nil)
 		for i := 0; err == nil && i < 10; i++ {
 			text := join(6, "a", "b", "B", " ", "\n", "\xff")
 			if got := x.matchCounting(text, nil); got != x.match(text) {

@@ -40,7 +40,7 @@ func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	if !e.Volatile() {
 		return s
 	}
-	if _, there := c.DB.ExpireElements(c.W, k, e, math.MaxInt); !there {
+	if _, found := c.DB.ExpireElements(c.W, k, e, math.MaxInt); !found {
 		return types.Set{}
 	}
 	s = s.AsOf(c.W.ElementExpiryTime())
@@ -135,14 +135,14 @@ func (c *Ctx) removeMembers(s types.Set, members [][]byte) (removed int) {
 		}
 	}
 	if removed > 0 {
-		c.taken(s, "srem", removed)
+		c.setMembersRemoved(s, "srem", removed)
 	}
 	return removed
 }
 
 // setMembersRemoved reports the removal of n members from s, the set at c.Keys[0]. It deletes the key if the set is
 // empty.
-func (c *Ctx) taken(s types.Set, event string, n int) {
+func (c *Ctx) setMembersRemoved(s types.Set, event string, n int) {
 	empty := s.Len() == 0
 	if empty {
 		c.DB.Delete(c.W, c.Keys[0], false)
@@ -180,7 +180,7 @@ func smove(c *Ctx) {
 		c.Int(0)
 		return
 	}
-	c.taken(from, "srem", 1)
+	c.setMembersRemoved(from, "srem", 1)
 	var to types.Set
 	if !dst.IsNil() {
 		to = c.set(c.Keys[1], dst)

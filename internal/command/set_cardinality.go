@@ -18,7 +18,7 @@ const (
 
 // cardinalityOptions parses the arguments of SINTERCARD, SUNIONCARD and SDIFFCARD: numkeys key [key ...] [LIMIT limit],
 // plus APPROX if allowApprox is true. limit is math.MaxInt if there is no limit. On failure it replies with an error.
-func (c *Ctx) cardinalityOptions(mayGuess bool) (limit int, guess, ok bool) {
+func (c *Ctx) cardinalityOptions(allowApprox bool) (limit int, approx, ok bool) {
 	numkeys, ok := num.ParseInt(c.Args[1])
 	if !ok || numkeys < 1 {
 		c.Error(errNumkeys)
@@ -38,8 +38,8 @@ func (c *Ctx) cardinalityOptions(mayGuess bool) (limit int, guess, ok bool) {
 				return 0, false, false
 			}
 			limit = int(n)
-		case mayGuess && c.Is(i, "approx"):
-			guess = true
+		case allowApprox && c.Is(i, "approx"):
+			approx = true
 		default:
 			c.Error(ErrSyntax)
 			return 0, false, false
@@ -48,7 +48,7 @@ func (c *Ctx) cardinalityOptions(mayGuess bool) (limit int, guess, ok bool) {
 	if limit == 0 {
 		limit = math.MaxInt
 	}
-	return limit, guess, true
+	return limit, approx, true
 }
 
 // countFiltered counts the members that f yields, up to limit.
@@ -64,8 +64,8 @@ func sintercard(c *Ctx) {
 	if !ok {
 		return
 	}
-	var room [operandRoom]types.Set
-	sets, missing, ok := c.operands(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	sets, missing, ok := c.operands(c.Keys, buf[:])
 	if !ok {
 		return
 	}
@@ -78,23 +78,23 @@ func sintercard(c *Ctx) {
 }
 
 func sunioncard(c *Ctx) {
-	limit, guess, ok := c.cardinalityOptions(true)
+	limit, approx, ok := c.cardinalityOptions(true)
 	if !ok {
 		return
 	}
-	var room [operandRoom]types.Set
-	sets, _, ok := c.operands(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	sets, _, ok := c.operands(c.Keys, buf[:])
 	if !ok {
 		return
 	}
-	sets = present(sets)
+	sets = withoutNil(sets)
 	n := 0
 	switch {
-	case guess:
-		n = guessUnion(sets, limit)
+	case approx:
+		n = estimateUnion(sets, limit)
 	case slices.ContainsFunc(sets, func(s types.Set) bool { return s.Len() >= limit }):
 		n = limit
-	case probingUnites(sets):
+	case unionByProbing(sets):
 		slices.SortFunc(sets, largerFirst)
 		for i, s := range sets {
 			f := s.Difference(sets[:i])
@@ -112,8 +112,8 @@ func sunioncard(c *Ctx) {
 }
 
 // estimateUnion estimates the cardinality of the union of sets with a 16 KiB HyperLogLog.
-func guessUnion(sets []types.Set, limit int) int {
-	const pause = 1024 // minimum number of members between two checks of the estimate
+func estimateUnion(sets []types.Set, limit int) int {
+	const checkInterval = 1024 // minimum number of members between two checks of the estimate
 	seen, next, all := 0, limit, new(hll.Set)
 	for _, s := range sets {
 		for it := s.Members(); it.Next(); {
@@ -126,7 +126,7 @@ func guessUnion(sets []types.Set, limit int) int {
 			if n >= limit {
 				return limit
 			}
-			next = seen + max(limit-n, pause)
+			next = seen + max(limit-n, checkInterval)
 		}
 	}
 	return min(int(all.Count()), limit)
@@ -137,13 +137,13 @@ func sdiffcard(c *Ctx) {
 	if !ok {
 		return
 	}
-	var room [operandRoom]types.Set
-	from, subtract, ok := c.minuend(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	from, subtract, ok := c.diffOperands(c.Keys, buf[:])
 	switch {
 	case !ok:
 	case from.IsNil():
 		c.Int(0)
-	case probes(from, subtract):
+	case diffByProbing(from, subtract):
 		f := from.Difference(subtract)
 		c.Int(int64(countFiltered(&f, limit)))
 	default: // building the union of the other sets and probing it once is cheaper

@@ -20,7 +20,7 @@ var setExpiryHandlers = Handlers{
 
 // saddex implements SADDEX key [MNX|MXX] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL] MEMBERS n member [member ...].
 func saddex(c *Ctx) {
-	o, ok := setMembers.options(c, 1, ttlPersist)
+	o, ok := setMembers.parseOptions(c, 1, ttlPersist)
 	if !ok {
 		return
 	}
@@ -28,12 +28,12 @@ func saddex(c *Ctx) {
 	if !ok {
 		return
 	}
-	if (o.allNew || o.allThere) && !membersAre(s, &o) {
+	if (o.allNew || o.allExist) && !memberConditionHolds(s, &o) {
 		c.Int(0)
 		return
 	}
 	c.Int(1)
-	past := o.ttl.timed() && c.past(o.ms)
+	past := o.ttl.timed() && c.isPast(o.ms)
 	limits := c.setLimits()
 	if s.IsNil() {
 		s = c.newSet(c.Keys[0], o.elements[0], len(o.elements))
@@ -60,13 +60,13 @@ func saddex(c *Ctx) {
 		return
 	}
 	c.W.NotifyElements(config.NotifySet, setMembers.expire, c.DB, c.Keys[0].Name, o.elements)
-	o.logUntil(c)
+	o.propagateAbsolute(c)
 }
 
 // memberConditionHolds reports whether the MNX or MXX condition holds for s, which may be nil.
-func membersAre(s types.Set, o *elementOptions) bool {
+func memberConditionHolds(s types.Set, o *elementOptions) bool {
 	for _, member := range o.elements {
-		if (!s.IsNil() && s.Has(member)) != o.allThere {
+		if (!s.IsNil() && s.Has(member)) != o.allExist {
 			return false
 		}
 	}

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	operandRoom     = 16 // number of operands that need no heap allocation
+	inlineOperands  = 16 // number of operands that need no heap allocation
 	maxProbedUnions = 8
 )
 
 // operands looks up the sets at keys and returns those that exist, using buf as storage if it is large enough. The
 // first operand is always included, as a nil set if its key does not exist. missing is the number of keys that do not
 // exist. ok is false after a WRONGTYPE reply.
-func (c *Ctx) operands(keys []keyspace.Key, room []types.Set) (sets []types.Set, missing int, ok bool) {
-	sets = room[:0]
+func (c *Ctx) operands(keys []keyspace.Key, buf []types.Set) (sets []types.Set, missing int, ok bool) {
+	sets = buf[:0]
 	for i, k := range keys {
 		e, ok := c.checkType(c.DB.Read(c.W, k), entry.Set)
 		if !ok {
@@ -40,8 +40,8 @@ func (c *Ctx) operands(keys []keyspace.Key, room []types.Set) (sets []types.Set,
 }
 
 func sinter(c *Ctx) {
-	var room [operandRoom]types.Set
-	sets, missing, ok := c.operands(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	sets, missing, ok := c.operands(c.Keys, buf[:])
 	switch {
 	case !ok:
 	case missing > 0:
@@ -63,8 +63,8 @@ func replyFiltered(c *Ctx, f *types.SetFilter) {
 }
 
 func sinterstore(c *Ctx) {
-	var room [operandRoom]types.Set
-	sets, missing, ok := c.operands(c.Keys[1:], room[:])
+	var buf [inlineOperands]types.Set
+	sets, missing, ok := c.operands(c.Keys[1:], buf[:])
 	if !ok {
 		return
 	}
@@ -109,40 +109,40 @@ func storeSet(c *Ctx, result types.TempSet, event string) {
 		return
 	}
 	enc, root := result.Take()
-	c.overwriting(0, entry.Set)
+	c.beforeOverwrite(0, entry.Set)
 	c.DB.Put(c.W, c.Keys[0], entry.Set, enc, root)
 	c.Changed(0, config.NotifySet, event, 1)
 	c.Int(int64(n))
 }
 
 // withoutNil removes the nil sets from sets.
-func present(sets []types.Set) []types.Set { return slices.DeleteFunc(sets, types.Set.IsNil) }
+func withoutNil(sets []types.Set) []types.Set { return slices.DeleteFunc(sets, types.Set.IsNil) }
 
 func sunion(c *Ctx) {
-	var room [operandRoom]types.Set
-	sets, _, ok := c.operands(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	sets, _, ok := c.operands(c.Keys, buf[:])
 	if !ok {
 		return
 	}
-	switch sets = present(sets); {
+	switch sets = withoutNil(sets); {
 	case len(sets) == 0:
 		c.Set(0)
 	case len(sets) == 1:
 		replyMembers(c, sets[0])
-	case !slices.ContainsFunc(sets, isNoIntset): // a union of intsets is returned in ascending order
+	case !slices.ContainsFunc(sets, isNotIntset): // a union of intsets is returned in ascending order
 		sunionMerged(c, sets, entry.IntSet)
-	case probingUnites(sets):
+	case unionByProbing(sets):
 		sunionProbed(c, sets)
 	default:
 		sunionMerged(c, sets, entry.HashTable)
 	}
 }
 
-func isNoIntset(s types.Set) bool { return !s.IsIntset() }
+func isNotIntset(s types.Set) bool { return !s.IsIntset() }
 
 // unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the
 // union. Packed sets count twice, because their lookups are slower.
-func probingUnites(sets []types.Set) bool {
+func unionByProbing(sets []types.Set) bool {
 	n := len(sets)
 	for _, s := range sets {
 		if !s.IsHashtable() {
@@ -178,13 +178,13 @@ func sunionProbed(c *Ctx, sets []types.Set) {
 func largerFirst(x, y types.Set) int { return cmp.Compare(y.Len(), x.Len()) }
 
 func sunionstore(c *Ctx) {
-	var room [operandRoom]types.Set
-	sets, _, ok := c.operands(c.Keys[1:], room[:])
+	var buf [inlineOperands]types.Set
+	sets, _, ok := c.operands(c.Keys[1:], buf[:])
 	if !ok {
 		return
 	}
 	union := c.newTempSet(entry.IntSet)
-	for _, s := range present(sets) {
+	for _, s := range withoutNil(sets) {
 		addMembers(c, union, s)
 	}
 	storeSet(c, union, "sunionstore")
@@ -192,19 +192,19 @@ func sunionstore(c *Ctx) {
 
 // diffOperands returns the operands of a set difference. from is the first set, or nil if the result is known to be
 // empty. subtract holds the other sets that exist.
-func (c *Ctx) minuend(keys []keyspace.Key, room []types.Set) (from types.Set, subtract []types.Set, ok bool) {
-	sets, _, ok := c.operands(keys, room)
+func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (from types.Set, subtract []types.Set, ok bool) {
+	sets, _, ok := c.operands(keys, buf)
 	if !ok || sets[0].IsNil() || slices.Contains(sets[1:], sets[0]) {
 		return types.Set{}, nil, ok
 	}
-	return sets[0], present(sets[1:]), true
+	return sets[0], withoutNil(sets[1:]), true
 }
 
 // diffByProbing chooses between the two difference algorithms, using Redis's cost estimate. It returns true to look up
 // each member of from in the other sets, and false to remove the members of the other sets from a copy. The choice can
 // affect the result's encoding, because a copy stays a hashtable even if only integers remain. If it returns true, it
 // sorts subtract so that the largest set, which is the most likely to contain a member, is probed first.
-func probes(from types.Set, subtract []types.Set) bool {
+func diffByProbing(from types.Set, subtract []types.Set) bool {
 	probing, removing := from.Len()*(1+len(subtract))/2, from.Len()
 	for _, s := range subtract {
 		removing += s.Len()
@@ -229,13 +229,13 @@ func difference(c *Ctx, from types.Set, subtract []types.Set) types.TempSet {
 }
 
 func sdiff(c *Ctx) {
-	var room [operandRoom]types.Set
-	from, subtract, ok := c.minuend(c.Keys, room[:])
+	var buf [inlineOperands]types.Set
+	from, subtract, ok := c.diffOperands(c.Keys, buf[:])
 	switch {
 	case !ok:
 	case from.IsNil():
 		c.Set(0)
-	case probes(from, subtract):
+	case diffByProbing(from, subtract):
 		f := from.Difference(subtract)
 		replyFiltered(c, &f)
 	default:
@@ -246,13 +246,13 @@ func sdiff(c *Ctx) {
 }
 
 func sdiffstore(c *Ctx) {
-	var room [operandRoom]types.Set
-	from, subtract, ok := c.minuend(c.Keys[1:], room[:])
+	var buf [inlineOperands]types.Set
+	from, subtract, ok := c.diffOperands(c.Keys[1:], buf[:])
 	switch {
 	case !ok:
 	case from.IsNil():
 		storeSet(c, c.newTempSet(entry.IntSet), "sdiffstore")
-	case probes(from, subtract):
+	case diffByProbing(from, subtract):
 		result := c.newTempSet(entry.IntSet)
 		f := from.Difference(subtract)
 		addFiltered(c, result, &f)

@@ -33,27 +33,27 @@ func spopOne(c *Ctx) {
 		return
 	}
 	popRandom(c, s)
-	c.taken(s, "spop", 1)
+	c.setMembersRemoved(s, "spop", 1)
 }
 
 // popRandom replies with a random member and removes the member.
 func popRandom(c *Ctx, s types.Set) {
 	m := s.Random(c.W.Rng)
-	c.popped(m.Bytes())
+	c.replyPopped(m.Bytes())
 	s.Remove(m.Bytes())
 }
 
 // maxMembersPerSrem is the maximum number of members in one propagated SREM.
-const removedAtOnce = 1024
+const maxMembersPerSrem = 1024
 
 // replyPopped replies with a member that is about to be removed, and propagates the removal.
-func (c *Ctx) popped(member []byte) {
+func (c *Ctx) replyPopped(member []byte) {
 	c.Bulk(member)
 	if !c.Propagating() {
 		return
 	}
 	last := len(c.Rewritten) - 1
-	if last < 0 || len(c.Rewritten[last]) >= 2+removedAtOnce || !bytes.Equal(c.Rewritten[last][0], sremCommand) {
+	if last < 0 || len(c.Rewritten[last]) >= 2+maxMembersPerSrem || !bytes.Equal(c.Rewritten[last][0], sremCommand) {
 		c.Rewrite(sremCommand, c.Args[1])
 		last++
 	}
@@ -81,19 +81,19 @@ func spopCount(c *Ctx) {
 	}
 	count := int(n)
 	c.Set(count)
-	if left := size - count; 5*left > count || s.Expiring() || !hasRoomForPart(c, left, size) {
+	if left := size - count; 5*left > count || s.Expiring() || !hasCapacityForSubset(c, left, size) {
 		for range count {
 			popRandom(c, s)
 		}
 	} else {
 		popMost(c, s, left)
 	}
-	c.taken(s, "spop", count)
+	c.setMembersRemoved(s, "spop", count)
 }
 
 // hasCapacityForSubset reports whether the shard has capacity for a copy of the given number of members of the set at
 // c.Keys[0], whose cardinality is size.
-func hasRoomForPart(c *Ctx, members, size int) bool {
+func hasCapacityForSubset(c *Ctx, members, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
 	return c.DB.HasCapacity(c.Keys[0], 2*members*bytes)
 }
@@ -115,14 +115,14 @@ func spopAll(c *Ctx, size int) {
 // popMost pops all but left random members. Because few members remain, it samples those and builds a new set from
 // them, which is an intset only if s is an intset. s must have no expiring members.
 func popMost(c *Ctx, s types.Set, left int) {
-	stay := c.newTempSet(smallEncoding(s))
+	remaining := c.newTempSet(smallEncoding(s))
 	limits := c.setLimits()
-	s.Sample(c.W.Rng, left, func(member []byte) { stay.Add(member, limits) })
-	only := [...]types.Set{stay.Set}
+	s.Sample(c.W.Rng, left, func(member []byte) { remaining.Add(member, limits) })
+	only := [...]types.Set{remaining.Set}
 	for f := s.Difference(only[:]); f.Next(); {
-		c.popped(f.Bytes())
+		c.replyPopped(f.Bytes())
 	}
-	s.Replace(stay)
+	s.Replace(remaining)
 }
 
 // srandmember implements SRANDMEMBER key [count]. A positive count returns distinct members, and a negative count
@@ -149,7 +149,7 @@ func srandmember(c *Ctx) {
 }
 
 func srandmemberCount(c *Ctx) {
-	count, _, ok := c.drawCount("")
+	count, _, ok := c.sampleCountArgs("")
 	if !ok {
 		return
 	}

@@ -37,7 +37,7 @@ func sortKey(c *Ctx) { sortElements(c, true) }
 func sortReadOnly(c *Ctx) { sortElements(c, false) }
 
 // parseSortOptions parses the options of SORT. On failure it replies with an error.
-func (c *Ctx) sortOptions(stores bool) (o sortOptions, ok bool) {
+func (c *Ctx) parseSortOptions(stores bool) (o sortOptions, ok bool) {
 	o.count = -1
 	for i := 2; i < len(c.Args); i++ {
 		left := len(c.Args) - i - 1
@@ -103,7 +103,7 @@ func (c *Ctx) leavesSlot(pattern []byte) bool {
 }
 
 func sortElements(c *Ctx, stores bool) {
-	o, ok := c.sortOptions(stores)
+	o, ok := c.parseSortOptions(stores)
 	if !ok {
 		return
 	}
@@ -124,7 +124,7 @@ func sortElements(c *Ctx, stores bool) {
 		s = loadSorter(src, 0, src.n, false)
 	}
 	if !o.unsorted {
-		if !s.rank(c, &o) {
+		if !s.computeKeys(c, &o) {
 			c.Error(errSortNumber)
 			return
 		}
@@ -258,7 +258,7 @@ func storeSorted(c *Ctx, s *sorter, o *sortOptions, from, to int) {
 	result.AfterBuild(fill)
 	n := result.Len()
 	enc, root := result.Take()
-	c.overwriting(1, entry.List)
+	c.beforeOverwrite(1, entry.List)
 	c.DB.Put(c.W, c.Keys[1], entry.List, enc, root)
 	c.Changed(1, config.NotifyList, "sortstore", n)
 	c.Int(int64(n))

@@ -19,14 +19,14 @@ import (
 //	items  {"foo", 0} {"barbaz", 11} {"quux", 25}
 type sorter struct {
 	text  []byte
-	ranks []sortRank
+	items []sortItem
 	by    [][]byte // sort strings by original index, nil where missing; nil when sorting by the elements or by numbers
 	desc  bool
 }
 
 // sortItem represents one element. N is the element's offset in sorter.text. Key is an order-preserving encoding of the
 // element's number, or the first eight bytes of its sort string after the common prefix. Key is inverted for DESC.
-type sortRank = radix.Item
+type sortItem = radix.Item
 
 const sortHeader = 8 // size of the header before each element, in bytes
 
@@ -34,55 +34,55 @@ const sortHeader = 8 // size of the header before each element, in bytes
 func loadSorter(src sortSource, from, to int, reverse bool) *sorter {
 	size := 0
 	src.each(from, to, reverse, func(element []byte) { size += sortHeader + len(element) })
-	s := &sorter{text: make([]byte, 0, size), ranks: make([]sortRank, 0, to-from)}
+	s := &sorter{text: make([]byte, 0, size), items: make([]sortItem, 0, to-from)}
 	src.each(from, to, reverse, func(element []byte) {
-		s.ranks = append(s.ranks, sortRank{N: len(s.text)})
+		s.items = append(s.items, sortItem{N: len(s.text)})
 		s.text = binary.LittleEndian.AppendUint32(s.text, uint32(len(element)))
-		s.text = binary.LittleEndian.AppendUint32(s.text, uint32(len(s.ranks)-1))
+		s.text = binary.LittleEndian.AppendUint32(s.text, uint32(len(s.items)-1))
 		s.text = append(s.text, element...)
 	})
 	return s
 }
 
-func (s *sorter) element(r sortRank) []byte {
+func (s *sorter) element(r sortItem) []byte {
 	b := s.text[r.N:]
 	return b[sortHeader : sortHeader+int(binary.LittleEndian.Uint32(b))]
 }
 
-func (s *sorter) number(r sortRank) int { return int(binary.LittleEndian.Uint32(s.text[r.N+4:])) }
+func (s *sorter) index(r sortItem) int { return int(binary.LittleEndian.Uint32(s.text[r.N+4:])) }
 
 // at returns the element at position i of the current order.
-func (s *sorter) at(i int) []byte { return s.element(s.ranks[i]) }
+func (s *sorter) at(i int) []byte { return s.element(s.items[i]) }
 
 // key returns the string by which an element is sorted, or nil if its BY value is missing.
-func (s *sorter) key(r sortRank) []byte {
+func (s *sorter) key(r sortItem) []byte {
 	if s.by == nil {
 		return s.element(r)
 	}
-	return s.by[s.number(r)]
+	return s.by[s.index(r)]
 }
 
 // computeKeys computes the sort key of every element. It returns false if a numeric sort encounters a value that is not
 // a number.
-func (s *sorter) rank(c *Ctx, o *sortOptions) (ok bool) {
+func (s *sorter) computeKeys(c *Ctx, o *sortOptions) (ok bool) {
 	s.desc, ok = o.desc, true
 	if o.alpha {
-		s.rankTexts(c, o)
+		s.computeStringKeys(c, o)
 	} else {
-		ok = s.rankNumbers(c, o)
+		ok = s.computeNumberKeys(c, o)
 	}
-	for i := range s.ranks {
+	for i := range s.items {
 		if o.desc {
-			s.ranks[i].Key = ^s.ranks[i].Key
+			s.items[i].Key = ^s.items[i].Key
 		}
 	}
 	return ok
 }
 
-func (s *sorter) rankNumbers(c *Ctx, o *sortOptions) (ok bool) {
+func (s *sorter) computeNumberKeys(c *Ctx, o *sortOptions) (ok bool) {
 	ok = true
 	var v sortValue
-	for i := range s.ranks {
+	for i := range s.items {
 		text, found := s.at(i), true
 		if o.by != nil {
 			v, found = o.by.value(c, text)
@@ -92,15 +92,15 @@ func (s *sorter) rankNumbers(c *Ctx, o *sortOptions) (ok bool) {
 		if found {
 			f, isNumber = num.ParseFloat(text)
 		}
-		s.ranks[i].Key, ok = radix.Number(f), ok && isNumber
+		s.items[i].Key, ok = radix.Number(f), ok && isNumber
 	}
 	return ok
 }
 
-func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
+func (s *sorter) computeStringKeys(c *Ctx, o *sortOptions) {
 	if o.by != nil {
-		s.by = make([][]byte, len(s.ranks))
-		for i := range s.ranks {
+		s.by = make([][]byte, len(s.items))
+		for i := range s.items {
 			if v, found := o.by.value(c, s.at(i)); found {
 				s.by[i] = append([]byte{}, v.Bytes()...)
 			}
@@ -110,9 +110,9 @@ func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
 		s.collate(c.Cfg.Collation)
 	}
 	prefix := s.commonPrefix()
-	for i, r := range s.ranks {
+	for i, r := range s.items {
 		if text := s.key(r); text != nil { // a missing value keeps key 0 and sorts first
-			s.ranks[i].Key = radix.Prefix(text[prefix:])
+			s.items[i].Key = radix.Prefix(text[prefix:])
 		}
 	}
 }
@@ -120,12 +120,12 @@ func (s *sorter) rankTexts(c *Ctx, o *sortOptions) {
 // collate replaces the sort strings by collation keys that match C's strcoll, which uses the locale's order and stops
 // at the first zero byte. SORT with STORE compares raw bytes instead, so that replicas get the same result.
 func (s *sorter) collate(order *collation.Order) {
-	hasZero := func(r sortRank) bool { return bytes.IndexByte(s.key(r), 0) >= 0 }
-	if order == nil && !slices.ContainsFunc(s.ranks, hasZero) {
+	hasZero := func(r sortItem) bool { return bytes.IndexByte(s.key(r), 0) >= 0 }
+	if order == nil && !slices.ContainsFunc(s.items, hasZero) {
 		return
 	}
-	keys, all := make([][]byte, len(s.ranks)), make([]byte, 0, len(s.text))
-	for i, r := range s.ranks {
+	keys, all := make([][]byte, len(s.items)), make([]byte, 0, len(s.text))
+	for i, r := range s.items {
 		if text := s.key(r); text != nil {
 			from := len(all)
 			all = order.AppendKey(all, text)
@@ -138,7 +138,7 @@ func (s *sorter) collate(order *collation.Order) {
 // commonPrefix returns the length of the prefix that all sort strings share.
 func (s *sorter) commonPrefix() int {
 	var first []byte
-	for _, r := range s.ranks {
+	for _, r := range s.items {
 		text := s.key(r)
 		if text == nil {
 			continue
@@ -164,7 +164,7 @@ func cText(b []byte) []byte {
 }
 
 // compare orders two elements. Ties are broken by original position, so the sort is stable.
-func (s *sorter) compare(x, y sortRank) int {
+func (s *sorter) compare(x, y sortItem) int {
 	if x.Key != y.Key {
 		return cmp.Compare(x.Key, y.Key)
 	}
@@ -180,7 +180,7 @@ func (s *sorter) compare(x, y sortRank) int {
 
 // compareTexts compares two elements with equal keys by their sort strings. Equal numbers are compared by the elements
 // themselves.
-func (s *sorter) compareTexts(x, y sortRank) int {
+func (s *sorter) compareTexts(x, y sortItem) int {
 	a, b := s.key(x), s.key(y)
 	switch {
 	case a == nil && b == nil:
@@ -195,67 +195,67 @@ func (s *sorter) compareTexts(x, y sortRank) int {
 
 // sort sorts positions [from, to). Elements outside that range end up on the correct side, but in no particular order.
 func (s *sorter) sort(from, to int) {
-	if from == 0 && to == len(s.ranks) {
+	if from == 0 && to == len(s.items) {
 		s.sortAll()
 		return
 	}
-	s.sortPart(s.ranks, from, to, 2*bits.Len(uint(len(s.ranks))))
+	s.partialSort(s.items, from, to, 2*bits.Len(uint(len(s.items))))
 }
 
 // sortAll radix-sorts the items by key, and then sorts each run of equal keys by string.
 func (s *sorter) sortAll() {
 	var by radix.Sorter
-	by.Sort(s.ranks)
-	by.EachTie(s.ranks, func(tie []sortRank) { slices.SortFunc(tie, s.compare) })
+	by.Sort(s.items)
+	by.EachTie(s.items, func(tie []sortItem) { slices.SortFunc(tie, s.compare) })
 }
 
 // partialSort sorts positions [from, to) of items with a partial quicksort, which skips partitions outside the range.
 // As in introsort, it falls back to a full sort after limit partitioning steps.
-func (s *sorter) sortPart(ranks []sortRank, from, to, limit int) {
+func (s *sorter) partialSort(items []sortItem, from, to, limit int) {
 	const small = 64
-	for ; len(ranks) > small && (from > 0 || to < len(ranks)) && limit > 0; limit-- {
+	for ; len(items) > small && (from > 0 || to < len(items)) && limit > 0; limit-- {
 		if from >= to {
 			return
 		}
-		m := s.divide(ranks)
+		m := s.partition(items)
 		switch {
 		case to <= m:
-			ranks = ranks[:m]
+			items = items[:m]
 		case from >= m:
-			ranks, from, to = ranks[m:], from-m, to-m
+			items, from, to = items[m:], from-m, to-m
 		default:
-			s.sortPart(ranks[:m], from, m, limit-1)
-			ranks, from, to = ranks[m:], 0, to-m
+			s.partialSort(items[:m], from, m, limit-1)
+			items, from, to = items[m:], 0, to-m
 		}
 	}
-	slices.SortFunc(ranks, s.compare)
+	slices.SortFunc(items, s.compare)
 }
 
 // partition rearranges items so that items[:m] sort before items[m:], where 0 < m < len(items). It uses Hoare's scheme
 // with a median-of-three pivot.
-func (s *sorter) divide(ranks []sortRank) (m int) {
-	last := len(ranks) - 1
+func (s *sorter) partition(items []sortItem) (m int) {
+	last := len(items) - 1
 	mid := last / 2
-	if s.compare(ranks[mid], ranks[0]) < 0 {
-		ranks[mid], ranks[0] = ranks[0], ranks[mid]
+	if s.compare(items[mid], items[0]) < 0 {
+		items[mid], items[0] = items[0], items[mid]
 	}
-	if s.compare(ranks[last], ranks[mid]) < 0 {
-		ranks[last], ranks[mid] = ranks[mid], ranks[last]
-		if s.compare(ranks[mid], ranks[0]) < 0 {
-			ranks[mid], ranks[0] = ranks[0], ranks[mid]
+	if s.compare(items[last], items[mid]) < 0 {
+		items[last], items[mid] = items[mid], items[last]
+		if s.compare(items[mid], items[0]) < 0 {
+			items[mid], items[0] = items[0], items[mid]
 		}
 	}
-	pivot := ranks[mid]
+	pivot := items[mid]
 	for i, j := 0, last; ; i, j = i+1, j-1 {
-		for s.compare(ranks[i], pivot) < 0 {
+		for s.compare(items[i], pivot) < 0 {
 			i++
 		}
-		for s.compare(pivot, ranks[j]) < 0 {
+		for s.compare(pivot, items[j]) < 0 {
 			j--
 		}
 		if i >= j {
 			return j + 1
 		}
-		ranks[i], ranks[j] = ranks[j], ranks[i]
+		items[i], items[j] = items[j], items[i]
 	}
 }

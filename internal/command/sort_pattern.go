@@ -46,14 +46,14 @@ func patternSlot(pattern []byte) int {
 
 // sortValue is the result of a pattern lookup. It is valid until the next lookup.
 type sortValue struct {
-	text []byte
-	hash types.HashField // used instead of text if isField is true
-	held bool
+	text    []byte
+	hash    types.HashField // used instead of text if isField is true
+	isField bool
 }
 
 // Bytes returns the value, which is empty if the lookup failed.
 func (v *sortValue) Bytes() []byte {
-	if v.held {
+	if v.isField {
 		return v.hash.Value()
 	}
 	return v.text
@@ -78,8 +78,8 @@ func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 		if e.Encoding().Expiring() && !c.DB.ExpireNamed(c.W, k, e, [][]byte{p.field}, false) {
 			return v, false
 		}
-		v.hash, v.held = c.hashAt(k, e).Find(p.field)
-		return v, v.held
+		v.hash, v.isField = c.hashAt(k, e).Find(p.field)
+		return v, v.isField
 	case p.field == nil && e.Type() == entry.String:
 		v.text = c.DB.String(k, e, c.scratch[:])
 		return v, true

@@ -74,11 +74,11 @@ func TestSortPart(t *testing.T) {
 			s := &sorter{by: make([][]byte, n), desc: rng.IntN(2) == 0}
 			for i := range n {
 				rank := map[string]int{"random": rng.IntN(n), "ascending": i, "descending": n - i, "equal": 7, "organ pipe": min(i, n-i)}[shape]
-				s.ranks = append(s.ranks, sortRank{Key: uint64(rank), N: len(s.text)})
+				s.items = append(s.items, sortItem{Key: uint64(rank), N: len(s.text)})
 				s.text = append(s.text, 0, 0, 0, 0, byte(i), byte(i>>8), 0, 0)
 			}
-			want := slices.Clone(s.ranks)
-			slices.SortFunc(want, func(x, y sortRank) int {
+			want := slices.Clone(s.items)
+			slices.SortFunc(want, func(x, y sortItem) int {
 				return cmp.Or(cmp.Compare(x.Key, y.Key), x.N-y.N)
 			})
 			from := rng.IntN(n + 1)
@@ -87,12 +87,12 @@ func TestSortPart(t *testing.T) {
 				from, to = 0, n
 			}
 			s.sort(from, to)
-			if !slices.Equal(s.ranks[from:to], want[from:to]) {
+			if !slices.Equal(s.items[from:to], want[from:to]) {
 				t.Fatalf("%s: places %d to %d of %d are wrong", shape, from, to, n)
 			}
-			slices.SortFunc(s.ranks, func(x, y sortRank) int { return x.N - y.N })
-			for i, r := range s.ranks {
-				if s.number(r) != i {
+			slices.SortFunc(s.items, func(x, y sortItem) int { return x.N - y.N })
+			for i, r := range s.items {
+				if s.index(r) != i {
 					t.Fatalf("%s: element %d is lost", shape, i)
 				}
 			}

@@ -85,14 +85,14 @@ func (c *Ctx) newStream(i int) types.Stream {
 
 // streamMetadataChanged publishes an event and counts n changes for the stream at c.Keys[i], without triggering WATCH
 // or client tracking. It is used for changes such as those to consumer groups.
-func (c *Ctx) noted(i int, event string, n int) {
+func (c *Ctx) streamMetadataChanged(i int, event string, n int) {
 	c.W.Notify(config.NotifyStream, event, c.DB, c.Keys[i].Name)
 	c.W.Dirty += int64(n)
 }
 
 // idArg parses argument i as an entry ID. A missing sequence number defaults to 0. On failure it replies with an error.
 func (c *Ctx) idArg(i int) (id types.StreamID, ok bool) {
-	if id, ok = plainID(c.Args[i]); !ok {
+	if id, ok = parseStreamID(c.Args[i]); !ok {
 		c.Error(errStreamID)
 	}
 	return id, ok
@@ -100,7 +100,7 @@ func (c *Ctx) idArg(i int) (id types.StreamID, ok bool) {
 
 // rangeBoundArg parses argument i as a range bound: an ID, "-", "+", or "(" followed by an ID for an exclusive bound. A
 // missing sequence number defaults to seq.
-func (c *Ctx) limitArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
+func (c *Ctx) rangeBoundArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
 	text := c.Args[i]
 	switch {
 	case string(text) == "-":
@@ -120,7 +120,7 @@ func (c *Ctx) limitArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
 
 // firstArg parses argument i as the start of a range and returns the first included ID.
 func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
-	id, open, ok := c.limitArg(i, 0)
+	id, open, ok := c.rangeBoundArg(i, 0)
 	if ok && open {
 		if id, ok = id.Next(); !ok {
 			c.Error("ERR invalid start ID for the interval")
@@ -131,7 +131,7 @@ func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
 
 // lastArg parses argument i as the end of a range and returns the last included ID.
 func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
-	id, open, ok := c.limitArg(i, math.MaxUint64)
+	id, open, ok := c.rangeBoundArg(i, math.MaxUint64)
 	if ok && open {
 		if id, ok = id.Prev(); !ok {
 			c.Error("ERR invalid end ID for the interval")
@@ -141,7 +141,7 @@ func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
 }
 
 // parseStreamID parses an entry ID without replying on failure.
-func plainID(text []byte) (id types.StreamID, ok bool) {
+func parseStreamID(text []byte) (id types.StreamID, ok bool) {
 	id, auto, ok := streampack.ParseID(text, 0)
 	return id, ok && !auto
 }
@@ -149,20 +149,20 @@ func plainID(text []byte) (id types.StreamID, ok bool) {
 func idText(id types.StreamID) []byte { return id.AppendText(nil) }
 
 // replyID replies with an entry ID.
-func (c *Ctx) id(id types.StreamID) {
-	var room [48]byte
-	c.Bulk(id.AppendText(room[:0]))
+func (c *Ctx) replyID(id types.StreamID) {
+	var buf [48]byte
+	c.Bulk(id.AppendText(buf[:0]))
 }
 
 // replyEntry replies with a stream entry.
-func (c *Ctx) entry(e *streampack.Entry) {
+func (c *Ctx) replyEntry(e *streampack.Entry) {
 	c.Array(2)
-	c.fields(e)
+	c.replyIDAndFields(e)
 }
 
 // replyIDAndFields writes two reply items: an entry's ID, and the array of its fields and values.
-func (c *Ctx) fields(e *streampack.Entry) {
-	c.id(e.ID)
+func (c *Ctx) replyIDAndFields(e *streampack.Entry) {
+	c.replyID(e.ID)
 	c.Array(2 * e.Fields)
 	for p := e.Pairs(); p.Next(); { // no zero-copy reply, because other entries of the block are deleted in place
 		c.Writer.Bulk(p.Name())
@@ -212,15 +212,15 @@ func streamRange(c *Ctx, from, to int, back bool) {
 	case count <= 0:
 		c.NullArray()
 	default:
-		c.entries(s, first, last, back, count)
+		c.replyEntries(s, first, last, back, count)
 	}
 }
 
 // replyEntries replies with up to count entries with IDs from first to last, and returns their number.
-func (c *Ctx) entries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
+func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
 	mark := c.Mark()
 	for it := s.Range(first, last, back); int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
-		c.entry(&it.Entry)
+		c.replyEntry(&it.Entry)
 	}
 	c.SetArray(mark, n)
 	return n
@@ -285,5 +285,5 @@ func xsetid(c *Ctx) {
 	}
 	s.SetLast(last, info.MaxDeleted, info.Added)
 	c.OK()
-	c.noted(0, "xsetid", 1)
+	c.streamMetadataChanged(0, "xsetid", 1)
 }

@@ -7,21 +7,21 @@ import (
 	"vermilion/internal/types"
 )
 
-// trimArgs holds the options of XADD and XTRIM.
+// parseTrimArgs holds the options of XADD and XTRIM.
 type trimArgs struct {
 	types.StreamTrim
-	trims     bool
-	threshold int // argument index of the MAXLEN or MINID threshold
-	limited   bool
-	noMake    bool           // NOMKSTREAM
-	refs      bool           // KEEPREF, DELREF or ACKED was given
-	last      types.StreamID // ID of the last trimmed entry; not set with KeepRefs
+	trims        bool
+	threshold    int // argument index of the MAXLEN or MINID threshold
+	hasLimit     bool
+	noMkStream   bool           // NOMKSTREAM
+	hasRefPolicy bool           // KEEPREF, DELREF or ACKED was given
+	last         types.StreamID // ID of the last trimmed entry; not set with KeepRefs
 	idempotence
 }
 
 // parseTrimArgs parses the options of XADD (if add is true) or XTRIM. For XADD, next is the argument index of the entry
 // ID. On failure it replies with an error.
-func (c *Ctx) trimArgs(add bool) (o trimArgs, next int, ok bool) {
+func (c *Ctx) parseTrimArgs(add bool) (o trimArgs, next int, ok bool) {
 	i := 2
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -41,15 +41,15 @@ func (c *Ctx) trimArgs(add bool) (o trimArgs, next int, ok bool) {
 				c.Error("ERR The LIMIT argument must be >= 0.")
 				return o, i, false
 			}
-			o.limited = true
-		case !o.refs && c.refsArg(i, &o.Refs):
-			o.refs = true
+			o.hasLimit = true
+		case !o.hasRefPolicy && c.refsArg(i, &o.Refs):
+			o.hasRefPolicy = true
 		case add && (c.Is(i, "idmpauto") && more || c.Is(i, "idmp") && i+2 < len(c.Args)):
 			if i, ok = o.idempotence.parse(c, i); !ok {
 				return o, i, false
 			}
 		case add && c.Is(i, "nomkstream"):
-			o.noMake = true
+			o.noMkStream = true
 		case add:
 			if _, _, ok := streampack.ParseID(c.Args[i], 0); !ok {
 				c.Error(errStreamID)
@@ -104,16 +104,16 @@ func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 	case c.MustObey:
 		o.Limit = 0
 		return true
-	case o.limited && !o.Approx:
+	case o.hasLimit && !o.Approx:
 		c.Error("ERR syntax error, LIMIT cannot be used without the special ~ option")
 	default:
-		if !o.limited && o.Approx { // bound the work of one command
-			const packs, least, most = 100, 10_000, 1_000_000
-			o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, most)
+		if !o.hasLimit && o.Approx { // bound the work of one command
+			const packs, defaultLimit, maxLimit = 100, 10_000, 1_000_000
+			o.Limit = packs * min(c.Cfg.StreamNodeMaxEntries, maxLimit)
 			if o.Limit <= 0 {
-				o.Limit = least
+				o.Limit = defaultLimit
 			}
-			o.Limit = min(o.Limit, most)
+			o.Limit = min(o.Limit, maxLimit)
 		}
 		return true
 	}
@@ -129,7 +129,7 @@ func (o *trimArgs) trim(s types.Stream) (removed int64) {
 // rewriteExact replaces the approximate threshold in argv, a copy of the arguments, with the exact threshold to which s
 // was trimmed. With DELREF or ACKED, earlier entries may have been kept, so the threshold becomes a MINID just after
 // the last removed entry.
-func (o *trimArgs) exact(argv [][]byte, s types.Stream) {
+func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
 	argv[o.threshold-1] = []byte("=")
 	switch {
 	case o.Refs != types.KeepRefs:
@@ -145,7 +145,7 @@ func (o *trimArgs) exact(argv [][]byte, s types.Stream) {
 // xadd implements XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer|IDMP producer iid] [MAXLEN|MINID
 // [=|~] threshold [LIMIT count]] *|id field value [field value ...].
 func xadd(c *Ctx) {
-	o, at, ok := c.trimArgs(true)
+	o, at, ok := c.parseTrimArgs(true)
 	if !ok {
 		return
 	}
@@ -163,12 +163,12 @@ func xadd(c *Ctx) {
 	if !ok {
 		return
 	}
-	if s.IsNil() && o.noMake {
+	if s.IsNil() && o.noMkStream {
 		c.Null()
 		return
 	}
 	iid := o.iid(c, pairs)
-	if iid != nil && c.repeated(s, &o.idempotence, iid, given) {
+	if iid != nil && c.replyIfDuplicate(s, &o.idempotence, iid, given) {
 		return
 	}
 	var last types.StreamID
@@ -202,15 +202,15 @@ func xadd(c *Ctx) {
 	if iid != nil {
 		s.RecordIID(c.Args[o.producer], iid, id, c.Now())
 	}
-	c.id(id)
+	c.replyID(id)
 	c.Changed(0, config.NotifyStream, "xadd", 1)
 	if o.trims && o.trim(s) > 0 {
-		c.noted(0, "xtrim", 0)
+		c.streamMetadataChanged(0, "xtrim", 0)
 	}
 	if c.Propagating() && (!given || anySeq || o.Approx) {
 		argv := append([][]byte(nil), c.Args...)
 		if o.Approx {
-			o.exact(argv, s)
+			o.rewriteExact(argv, s)
 		}
 		if !given || anySeq {
 			argv[at] = idText(id)
@@ -221,7 +221,7 @@ func xadd(c *Ctx) {
 
 // xtrim implements XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED].
 func xtrim(c *Ctx) {
-	o, _, ok := c.trimArgs(false)
+	o, _, ok := c.parseTrimArgs(false)
 	if !ok {
 		return
 	}
@@ -241,7 +241,7 @@ func xtrim(c *Ctx) {
 	c.Changed(0, config.NotifyStream, "xtrim", int(removed))
 	if c.Propagating() && o.Approx {
 		argv := append([][]byte(nil), c.Args...)
-		o.exact(argv, s)
+		o.rewriteExact(argv, s)
 		c.Rewrite(argv...)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// claimOptions holds the options of XCLAIM.
+// parseClaimOptions holds the options of XCLAIM.
 type claimOptions struct {
 	delivered int64 // new delivery time, in Unix ms
 	count     int64 // new delivery count; -1 increments the count
@@ -17,7 +17,7 @@ type claimOptions struct {
 }
 
 // parseClaimOptions parses the options, starting at argument i. On failure it replies with an error.
-func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
+func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 	o = claimOptions{delivered: c.Now(), count: -1}
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
@@ -57,7 +57,7 @@ func (c *Ctx) claimOptions(i int) (o claimOptions, ok bool) {
 // [JUSTID] [LASTID id].
 func xclaim(c *Ctx) {
 	c.preventPropagation() // only the effects are propagated
-	s, g, ok := c.groupNeeded()
+	s, g, ok := c.requireGroup()
 	if !ok {
 		return
 	}
@@ -67,18 +67,18 @@ func xclaim(c *Ctx) {
 	}
 	ids := []types.StreamID{}
 	for i := 5; i < len(c.Args); i++ {
-		id, ok := plainID(c.Args[i])
+		id, ok := parseStreamID(c.Args[i])
 		if !ok {
 			break // first option
 		}
 		ids = append(ids, id)
 	}
-	o, ok := c.claimOptions(5 + len(ids))
+	o, ok := c.parseClaimOptions(5 + len(ids))
 	if !ok {
 		return
 	}
-	c.keepForSnapshot()
-	to, made := c.consumer(0, g, c.Args[3])
+	c.upgradeToWrite()
+	to, created := c.consumer(0, g, c.Args[3])
 	moved := g.Last().Less(o.last)
 	if moved {
 		g.SetLast(o.last, g.EntriesRead())
@@ -86,12 +86,12 @@ func xclaim(c *Ctx) {
 	mark, n := c.Mark(), 0
 	for _, id := range ids {
 		p := g.Pending(id)
-		switch there := s.Has(id); {
-		case !there && !p.IsNil():
-			if c.forget(g, p) {
+		switch inStream := s.Has(id); {
+		case !inStream && !p.IsNil():
+			if c.dropDeletedPending(g, p) {
 				moved = false
 			}
-		case !there, p.IsNil() && !o.force, !p.IsNil() && tooYoung(c, p, idle):
+		case !inStream, p.IsNil() && !o.force, !p.IsNil() && notIdleEnough(c, p, idle):
 		default:
 			c.claim(s, g, id, p, to, o)
 			moved = false // the propagated XCLAIM includes LASTID
@@ -99,11 +99,11 @@ func xclaim(c *Ctx) {
 		}
 	}
 	c.SetArray(mark, n)
-	if made && n == 0 {
-		c.logConsumer(0, g, to)
+	if created && n == 0 {
+		c.propagateConsumer(0, g, to)
 	}
 	if moved {
-		c.logLast(0, g)
+		c.propagateGroupPosition(0, g)
 		c.W.Dirty++
 	}
 	c.NoPropagate = len(c.Rewritten) == 0
@@ -120,34 +120,34 @@ func (c *Ctx) claim(
 	if o.count >= 0 {
 		count = uint64(o.count)
 	} else if !o.justID {
-		count = delivered(count)
+		count = incrDeliveryCount(count)
 	}
 	p = g.Deliver(id, to, o.delivered, count)
 	to.SetActive(c.Now())
 	if o.justID {
-		c.id(id)
+		c.replyID(id)
 	} else {
 		e := s.Range(id, id, false)
 		e.Next()
-		c.entry(&e.Entry)
+		c.replyEntry(&e.Entry)
 	}
-	c.logClaim(0, g, p, g.Last())
+	c.propagateClaim(0, g, p, g.Last())
 	c.W.Dirty++
 }
 
 // dropDeletedPending removes a pending entry whose stream entry has been deleted. It propagates an XCLAIM, which has
 // the same effect on replay, or an XACK if the entry has no consumer. sentLastID reports whether the group's last
 // delivered ID was propagated too.
-func (c *Ctx) forget(g types.Group, p types.Pending) (located bool) {
-	located = !p.Consumer().IsNil()
-	if located {
-		c.logClaim(0, g, p, g.Last())
+func (c *Ctx) dropDeletedPending(g types.Group, p types.Pending) (sentLastID bool) {
+	sentLastID = !p.Consumer().IsNil()
+	if sentLastID {
+		c.propagateClaim(0, g, p, g.Last())
 	} else {
 		c.Rewrite(xackWord, c.Keys[0].Name, g.Name(), idText(p.ID()))
 	}
 	g.Acknowledge(p)
 	c.W.Dirty++
-	return located
+	return sentLastID
 }
 
 // xautoclaim implements XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID].
@@ -167,12 +167,12 @@ func xautoclaim(c *Ctx) {
 		switch {
 		case c.Is(i, "count") && i+1 < len(c.Args):
 			i++
-			const most = math.MaxInt64 / 16 // 16 is the size of an ID in bytes
+			const maxCount = math.MaxInt64 / 16 // 16 is the size of an ID in bytes
 			const errCount = "ERR COUNT must be > 0"
 			if count, ok = c.IntArgOr(i, errCount); !ok {
 				return
 			}
-			if count < 1 || count > most {
+			if count < 1 || count > maxCount {
 				c.Error(errCount)
 				return
 			}
@@ -183,26 +183,26 @@ func xautoclaim(c *Ctx) {
 			return
 		}
 	}
-	s, g, ok := c.groupNeeded()
+	s, g, ok := c.requireGroup()
 	if !ok {
 		return
 	}
-	c.keepForSnapshot()
-	to, made := c.consumer(0, g, c.Args[3])
+	c.upgradeToWrite()
+	to, created := c.consumer(0, g, c.Args[3])
 	c.Array(3)
 	mark, n := c.Mark(), 0
-	var lost []types.StreamID
+	var deleted []types.StreamID
 	it := g.PendingFrom(first)
 	more := it.Next()
 	for tries := count * triesEach; more && tries > 0 && count > 0; tries-- {
 		id := it.ID()
 		switch {
 		case !s.Has(id):
-			lost = append(lost, id)
-			c.forget(g, it.Pending)
+			deleted = append(deleted, id)
+			c.dropDeletedPending(g, it.Pending)
 			it = g.PendingFrom(id)
 			count--
-		case !tooYoung(c, it.Pending, idle):
+		case !notIdleEnough(c, it.Pending, idle):
 			c.claim(s, g, id, it.Pending, to, o)
 			n++
 			count--
@@ -210,22 +210,22 @@ func xautoclaim(c *Ctx) {
 		more = it.Next()
 	}
 	c.SetArray(mark, n)
-	if made && n == 0 {
-		c.logConsumer(0, g, to)
+	if created && n == 0 {
+		c.propagateConsumer(0, g, to)
 	}
 	next := types.StreamID{}
 	if more {
 		next = it.ID()
 	}
 	c.Insert(mark, resp.AppendBulk(nil, idText(next)))
-	c.Array(len(lost))
-	for _, id := range lost {
-		c.id(id)
+	c.Array(len(deleted))
+	for _, id := range deleted {
+		c.replyID(id)
 	}
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
 // notIdleEnough reports whether a pending entry was delivered to its consumer less than idle ms ago.
-func tooYoung(c *Ctx, p types.Pending, idle int64) bool {
+func notIdleEnough(c *Ctx, p types.Pending, idle int64) bool {
 	return idle > 0 && !p.Consumer().IsNil() && c.Now()-p.Delivered() < idle
 }

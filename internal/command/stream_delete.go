@@ -21,7 +21,7 @@ func xdel(c *Ctx) {
 	}
 	deleted := 0
 	for _, text := range c.Args[2:] {
-		if id, _ := plainID(text); s.Delete(id) {
+		if id, _ := parseStreamID(text); s.Delete(id) {
 			deleted++
 		}
 	}
@@ -88,9 +88,9 @@ func (c *Ctx) deletionArgs(i int) (d deletion, ok bool) {
 }
 
 // checkIDs reports whether all texts are valid entry IDs. If not, it replies with an error.
-func (c *Ctx) areIDs(texts [][]byte) bool {
+func (c *Ctx) checkIDs(texts [][]byte) bool {
 	for _, text := range texts {
-		if _, ok := plainID(text); !ok {
+		if _, ok := parseStreamID(text); !ok {
 			c.Error(errStreamID)
 			return false
 		}
@@ -106,7 +106,7 @@ const (
 )
 
 // replyAllMissing replies with entryMissing for every ID.
-func (d *deletion) missing(c *Ctx) {
+func (d *deletion) replyAllMissing(c *Ctx) {
 	c.Array(len(d.ids))
 	for range d.ids {
 		c.Int(entryMissing)
@@ -124,15 +124,15 @@ func xdelex(c *Ctx) {
 	case !ok:
 		return
 	case s.IsNil():
-		d.missing(c)
+		d.replyAllMissing(c)
 		return
-	case !c.areIDs(d.ids):
+	case !c.checkIDs(d.ids):
 		return
 	}
 	deleted := 0
 	c.Array(len(d.ids))
 	for _, text := range d.ids {
-		switch id, _ := plainID(text); {
+		switch id, _ := parseStreamID(text); {
 		case !s.PrepareDelete(id, d.refs):
 			c.Int(entryKept)
 		case s.Delete(id):
@@ -161,16 +161,16 @@ func xackdel(c *Ctx) {
 	case !ok:
 		return
 	case g.IsNil():
-		d.missing(c)
+		d.replyAllMissing(c)
 		return
-	case !c.areIDs(d.ids):
+	case !c.checkIDs(d.ids):
 		return
 	}
-	c.keepForSnapshot()
+	c.upgradeToWrite()
 	acknowledged, deleted := 0, 0
 	c.Array(len(d.ids))
 	for _, text := range d.ids {
-		id, _ := plainID(text)
+		id, _ := parseStreamID(text)
 		p := g.Pending(id)
 		if p.IsNil() {
 			c.Int(entryMissing)

@@ -9,14 +9,14 @@ import (
 
 // consumer returns the named consumer of group g in the stream at c.Keys[i] and updates its seen time. It creates the
 // consumer if necessary and reports whether it did.
-func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, made bool) {
+func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, created bool) {
 	consumer = g.Consumer(name)
 	if !consumer.IsNil() {
 		consumer.SetSeen(c.Now())
 		return consumer, false
 	}
 	consumer = g.NewConsumer(name, c.Now())
-	c.noted(i, "xgroup-createconsumer", 1)
+	c.streamMetadataChanged(i, "xgroup-createconsumer", 1)
 	return consumer, true
 }
 
@@ -127,7 +127,7 @@ func xgroupCreate(c *Ctx) {
 	}
 	s.NewGroup(c.Args[3], last, read)
 	c.OK()
-	c.noted(0, "xgroup-create", 1)
+	c.streamMetadataChanged(0, "xgroup-create", 1)
 }
 
 // xgroupSetid implements XGROUP SETID key group id|$ [ENTRIESREAD count].
@@ -153,12 +153,12 @@ func xgroupSetid(c *Ctx) {
 	// ENTRIESREAD, and a replica must match the master.
 	if added := int64(s.Info().Added); read > added && !c.MustObey {
 		g.SetLast(last, added)
-		c.logLast(0, g)
+		c.propagateGroupPosition(0, g)
 	} else {
 		g.SetLast(last, read)
 	}
 	c.OK()
-	c.noted(0, "xgroup-setid", 1)
+	c.streamMetadataChanged(0, "xgroup-setid", 1)
 }
 
 func xgroupDestroy(c *Ctx) {
@@ -173,7 +173,7 @@ func xgroupDestroy(c *Ctx) {
 	}
 	s.DropGroup(g)
 	c.Int(1)
-	c.noted(0, "xgroup-destroy", 1)
+	c.streamMetadataChanged(0, "xgroup-destroy", 1)
 	c.DB.Signal(c.W, c.Keys[0]) // unblock the group's consumers
 }
 
@@ -202,7 +202,7 @@ func xgroupDelconsumer(c *Ctx) {
 	}
 	c.Int(int64(consumer.Len()))
 	g.DropConsumer(consumer)
-	c.noted(0, "xgroup-delconsumer", 1)
+	c.streamMetadataChanged(0, "xgroup-delconsumer", 1)
 }
 
 func xgroupHelp(c *Ctx) {

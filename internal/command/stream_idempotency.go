@@ -76,7 +76,7 @@ func contentID(pairs [][]byte) []byte {
 //
 // A propagated XADD has an explicit ID if the entry was added, and none if it was a duplicate. Replicas and AOF loading
 // rely on that instead of their own IID records, which may expire at different times.
-func (c *Ctx) repeated(s types.Stream, o *idempotence, iid []byte, given bool) bool {
+func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, given bool) bool {
 	if s.IsNil() || c.MustObey && given {
 		return false
 	}
@@ -85,7 +85,7 @@ func (c *Ctx) repeated(s types.Stream, o *idempotence, iid []byte, given bool) b
 		return false
 	}
 	s.CountDuplicate()
-	c.id(id)
+	c.replyID(id)
 	c.W.Dirty++
 	return true
 }
@@ -114,11 +114,11 @@ func xidmprecord(c *Ctx) {
 		c.Error("ERR No such message in stream")
 		return
 	}
-	switch there, known := s.LookupIID(c.Args[2], c.Args[3], c.Now()); {
+	switch recordedID, known := s.LookupIID(c.Args[2], c.Args[3], c.Now()); {
 	case !known:
 		s.RecordIID(c.Args[2], c.Args[3], id, c.Now())
 		c.W.Dirty++
-	case there != id:
+	case recordedID != id:
 		c.Error("ERR IID already exists for this producer with a different stream ID")
 		return
 	}
@@ -135,14 +135,14 @@ func xcfgset(c *Ctx) {
 		c.Error(ErrNoSuchKey)
 		return
 	}
-	const longest, most = 86400, 10000
+	const maxSeconds, maxEntries = 86400, 10000
 	var seconds, entries int
 	for i := 2; i < len(c.Args); i += 2 {
 		switch more := i+1 < len(c.Args); {
 		case more && c.Is(i, "idmp-duration"):
-			ok = c.settingArg(i, &seconds, longest, "seconds")
+			ok = c.settingArg(i, &seconds, maxSeconds, "seconds")
 		case more && c.Is(i, "idmp-maxsize"):
-			ok = c.settingArg(i, &entries, most, "entries")
+			ok = c.settingArg(i, &entries, maxEntries, "entries")
 		default:
 			c.Error(ErrSyntax)
 			return
@@ -156,15 +156,15 @@ func xcfgset(c *Ctx) {
 		return
 	}
 	old := s.IdempotencySettings()
-	now := old
+	updated := old
 	if seconds != 0 {
-		now.Seconds = seconds
+		updated.Seconds = seconds
 	}
 	if entries != 0 {
-		now.Entries = entries
+		updated.Entries = entries
 	}
-	if now != old { // repeating the current settings must not discard the IID records
-		s.SetIdempotency(now)
+	if updated != old { // repeating the current settings must not discard the IID records
+		s.SetIdempotency(updated)
 		c.W.Dirty++
 	}
 	c.OK()
@@ -172,15 +172,15 @@ func xcfgset(c *Ctx) {
 
 // settingArg parses the XCFGSET option at argument i, whose value must be between 1 and limit. On failure it replies
 // with an error.
-func (c *Ctx) settingArg(i int, value *int, most int64, unit string) (ok bool) {
+func (c *Ctx) settingArg(i int, value *int, limit int64, unit string) (ok bool) {
 	name := strings.ToUpper(string(c.Args[i]))
 	if *value != 0 {
 		c.Error("ERR " + name + " specified multiple times")
 		return false
 	}
 	n, ok := c.IntArg(i + 1)
-	if ok && (n < 1 || n > most) {
-		c.Error(fmt.Sprintf("ERR %s must be between 1 and %d %s", name, most, unit))
+	if ok && (n < 1 || n > limit) {
+		c.Error(fmt.Sprintf("ERR %s must be between 1 and %d %s", name, limit, unit))
 		return false
 	}
 	*value = int(n)

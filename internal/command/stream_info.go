@@ -8,7 +8,7 @@ import (
 
 // existingStream returns the stream at c.Keys[0]. If the key is missing or has the wrong type, it replies with an
 // error.
-func (c *Ctx) streamToShow() (s types.Stream, ok bool) {
+func (c *Ctx) existingStream() (s types.Stream, ok bool) {
 	if s, ok = c.streamToRead(0); ok && s.IsNil() {
 		c.Error(ErrNoSuchKey)
 		return s, false
@@ -18,7 +18,7 @@ func (c *Ctx) streamToShow() (s types.Stream, ok bool) {
 
 // xinfoStream implements XINFO STREAM key [FULL [COUNT count]].
 func xinfoStream(c *Ctx) {
-	s, ok := c.streamToShow()
+	s, ok := c.existingStream()
 	if !ok {
 		return
 	}
@@ -51,30 +51,30 @@ func xinfoStream(c *Ctx) {
 	c.BulkString("radix-tree-nodes")
 	c.Int(radixNodes(s))
 	c.BulkString("last-generated-id")
-	c.id(info.Last)
+	c.replyID(info.Last)
 	c.BulkString("max-deleted-entry-id")
-	c.id(info.MaxDeleted)
+	c.replyID(info.MaxDeleted)
 	c.BulkString("entries-added")
 	c.Int(int64(info.Added))
 	c.BulkString("recorded-first-entry-id")
-	c.id(info.First)
-	c.idempotency(s)
+	c.replyID(info.First)
+	c.replyIdempotency(s)
 	if full {
-		c.fullInfo(s, count)
+		c.replyFullInfo(s, count)
 		return
 	}
 	c.BulkString("groups")
 	c.Int(int64(s.Groups()))
 	c.BulkString("first-entry")
-	c.edge(s, false)
+	c.replyEdgeEntry(s, false)
 	c.BulkString("last-entry")
-	c.edge(s, true)
+	c.replyEdgeEntry(s, true)
 }
 
 const idempotencyPairs = 6
 
 // replyIdempotency writes the idempotency fields of XINFO STREAM, except in Valkey mode.
-func (c *Ctx) idempotency(s types.Stream) {
+func (c *Ctx) replyIdempotency(s types.Stream) {
 	if c.likeValkey() {
 		return
 	}
@@ -94,9 +94,9 @@ func (c *Ctx) idempotency(s types.Stream) {
 }
 
 // replyEdgeEntry replies with the first or last entry, or with null if the stream is empty.
-func (c *Ctx) edge(s types.Stream, last bool) {
+func (c *Ctx) replyEdgeEntry(s types.Stream, last bool) {
 	if it := s.Range(types.StreamID{}, newEntries, last); it.Next() {
-		c.entry(&it.Entry)
+		c.replyEntry(&it.Entry)
 	} else {
 		c.Null()
 	}
@@ -104,12 +104,12 @@ func (c *Ctx) edge(s types.Stream, last bool) {
 
 // replyFullInfo writes the entries and groups of XINFO STREAM FULL. Each list of entries or pending entries is limited
 // to count items; 0 means no limit.
-func (c *Ctx) fullInfo(s types.Stream, count int64) {
+func (c *Ctx) replyFullInfo(s types.Stream, count int64) {
 	if count == 0 {
 		count = 1<<63 - 1
 	}
 	c.BulkString("entries")
-	c.entries(s, types.StreamID{}, newEntries, false, count)
+	c.replyEntries(s, types.StreamID{}, newEntries, false, count)
 	c.BulkString("groups")
 	c.Array(s.Groups())
 	s.EachGroup(func(g types.Group) {
@@ -120,7 +120,7 @@ func (c *Ctx) fullInfo(s types.Stream, count int64) {
 		}
 		c.BulkString("name")
 		c.Bulk(g.Name())
-		c.progress(g)
+		c.replyGroupProgress(g)
 		c.BulkString("pel-count")
 		c.Int(int64(g.Len()))
 		if !c.likeValkey() {
@@ -128,7 +128,7 @@ func (c *Ctx) fullInfo(s types.Stream, count int64) {
 			c.Int(int64(g.Released()))
 		}
 		c.BulkString("pending")
-		c.pending(g.PendingFrom(types.StreamID{}), count, true)
+		c.replyPending(g.PendingFrom(types.StreamID{}), count, true)
 		c.BulkString("consumers")
 		c.Array(g.Consumers())
 		g.EachConsumer(func(consumer types.Consumer) {
@@ -142,23 +142,23 @@ func (c *Ctx) fullInfo(s types.Stream, count int64) {
 			c.BulkString("pel-count")
 			c.Int(int64(consumer.Len()))
 			c.BulkString("pending")
-			c.pending(consumer.PendingFrom(types.StreamID{}), count, false)
+			c.replyPending(consumer.PendingFrom(types.StreamID{}), count, false)
 		})
 	})
 }
 
 // replyPending replies with up to count pending entries. If names is true, it includes the name of each entry's
 // consumer.
-func (c *Ctx) pending(it types.PendingIterator, count int64, names bool) {
+func (c *Ctx) replyPending(it types.PendingIterator, count int64, names bool) {
 	mark, n := c.Mark(), 0
 	for ; int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
 		if names {
 			c.Array(4)
-			c.id(it.ID())
+			c.replyID(it.ID())
 			c.Bulk(it.Owner())
 		} else {
 			c.Array(3)
-			c.id(it.ID())
+			c.replyID(it.ID())
 		}
 		c.Int(it.Delivered())
 		c.Int(int64(it.Count()))
@@ -167,17 +167,17 @@ func (c *Ctx) pending(it types.PendingIterator, count int64, names bool) {
 }
 
 // replyGroupProgress writes a group's last-delivered-id, entries-read and lag fields.
-func (c *Ctx) progress(g types.Group) {
+func (c *Ctx) replyGroupProgress(g types.Group) {
 	c.BulkString("last-delivered-id")
-	c.id(g.Last())
+	c.replyID(g.Last())
 	c.BulkString("entries-read")
-	c.known(g.EntriesRead(), g.EntriesRead() >= 0)
+	c.replyIntOrNull(g.EntriesRead(), g.EntriesRead() >= 0)
 	c.BulkString("lag")
-	c.known(g.Lag(c.likeValkey()))
+	c.replyIntOrNull(g.Lag(c.likeValkey()))
 }
 
 // replyIntOrNull replies with n if ok is true, and otherwise with null.
-func (c *Ctx) known(n int64, ok bool) {
+func (c *Ctx) replyIntOrNull(n int64, ok bool) {
 	if ok {
 		c.Int(n)
 	} else {
@@ -186,7 +186,7 @@ func (c *Ctx) known(n int64, ok bool) {
 }
 
 func xinfoGroups(c *Ctx) {
-	s, ok := c.streamToShow()
+	s, ok := c.existingStream()
 	if !ok {
 		return
 	}
@@ -199,12 +199,12 @@ func xinfoGroups(c *Ctx) {
 		c.Int(int64(g.Consumers()))
 		c.BulkString("pending")
 		c.Int(int64(g.Len()))
-		c.progress(g)
+		c.replyGroupProgress(g)
 	})
 }
 
 func xinfoConsumers(c *Ctx) {
-	s, ok := c.streamToShow()
+	s, ok := c.existingStream()
 	if !ok {
 		return
 	}
@@ -247,27 +247,27 @@ func xinfoHelp(c *Ctx) {
 //
 // The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {
-	const most = 4096
+	const maxSampled = 4096
 	var last, key [16]byte
 	var forks []int // ascending depths of the branching points on the path of the previous key
 	nodes, keys := int64(0), 0
-	stretch := func(from, to int) { // counts the compressed path over depths [from, to), if any
+	countPath := func(from, to int) { // counts the compressed path over depths [from, to), if any
 		if from < to {
 			nodes++
 		}
 	}
-	part := func(depth int) { // the next key branches off at depth, so the nodes below are final
+	branchAt := func(depth int) { // the next key branches off at depth, so the nodes below are final
 		below := len(key)
 		for len(forks) > 0 && forks[len(forks)-1] > depth {
 			fork := forks[len(forks)-1]
-			stretch(fork+1, below)
+			countPath(fork+1, below)
 			below, forks = fork, forks[:len(forks)-1]
 		}
 		if len(forks) == 0 || forks[len(forks)-1] < depth {
 			forks = append(forks, depth)
 			nodes++
 		}
-		stretch(depth+1, below)
+		countPath(depth+1, below)
 	}
 	s.Masters(func(id types.StreamID) bool {
 		binary.BigEndian.PutUint64(key[:], id.Ms)
@@ -277,20 +277,20 @@ func radixNodes(s types.Stream) int64 {
 			for last[depth] == key[depth] {
 				depth++
 			}
-			part(depth)
+			branchAt(depth)
 		}
 		last = key
 		keys++
-		return keys < most
+		return keys < maxSampled
 	})
 	if keys == 0 {
 		return 1
 	}
 	below := len(key)
 	for i := len(forks) - 1; i >= 0; i-- {
-		stretch(forks[i]+1, below)
+		countPath(forks[i]+1, below)
 		below = forks[i]
 	}
-	stretch(0, below)
+	countPath(0, below)
 	return nodes*int64(s.Packs())/int64(keys) + int64(s.Packs())
 }

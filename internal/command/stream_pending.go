@@ -17,7 +17,7 @@ func (c *Ctx) groupToRead() (s types.Stream, g types.Group, ok bool) {
 }
 
 // requireGroup is like groupToRead, but replies with an error if the group does not exist.
-func (c *Ctx) groupNeeded() (s types.Stream, g types.Group, ok bool) {
+func (c *Ctx) requireGroup() (s types.Stream, g types.Group, ok bool) {
 	if s, g, ok = c.groupToRead(); ok && g.IsNil() {
 		c.noGroup(c.Args[2])
 		ok = false
@@ -27,7 +27,7 @@ func (c *Ctx) groupNeeded() (s types.Stream, g types.Group, ok bool) {
 
 // upgradeToWrite looks up c.Keys[0] again for writing, so that a running snapshot can preserve the stream. It must be
 // called before a stream that was looked up for reading is modified.
-func (c *Ctx) keepForSnapshot() { c.DB.Write(c.W, c.Keys[0]) }
+func (c *Ctx) upgradeToWrite() { c.DB.Write(c.W, c.Keys[0]) }
 
 // xack implements XACK key group id [id ...].
 func xack(c *Ctx) {
@@ -45,7 +45,7 @@ func xack(c *Ctx) {
 			return
 		}
 	}
-	c.keepForSnapshot()
+	c.upgradeToWrite()
 	n := 0
 	for _, id := range ids {
 		if p := g.Pending(id); !p.IsNil() {
@@ -64,7 +64,7 @@ func xpending(c *Ctx) {
 		return
 	}
 	if len(c.Args) == 3 {
-		if _, g, ok := c.groupNeeded(); ok {
+		if _, g, ok := c.requireGroup(); ok {
 			c.pendingSummary(g)
 		}
 		return
@@ -92,7 +92,7 @@ func xpending(c *Ctx) {
 	if !ok {
 		return
 	}
-	_, g, ok := c.groupNeeded()
+	_, g, ok := c.requireGroup()
 	if !ok {
 		return
 	}
@@ -116,7 +116,7 @@ func xpending(c *Ctx) {
 			since = max(since, 0)
 		}
 		c.Array(4)
-		c.id(it.ID())
+		c.replyID(it.ID())
 		c.Bulk(it.Owner())
 		c.Int(since)
 		c.Int(int64(it.Count()))
@@ -137,8 +137,8 @@ func (c *Ctx) pendingSummary(g types.Group) {
 		c.NullArray()
 		return
 	}
-	c.id(first.ID())
-	c.id(g.LastPending().ID())
+	c.replyID(first.ID())
+	c.replyID(g.LastPending().ID())
 	mark, n := c.Mark(), 0
 	g.EachConsumer(func(consumer types.Consumer) {
 		if consumer.Len() == 0 {
@@ -250,12 +250,12 @@ func xnack(c *Ctx) {
 		return
 	}
 	var o releaseOptions
-	if !o.parse(c) || !c.areIDs(o.ids) {
+	if !o.parse(c) || !c.checkIDs(o.ids) {
 		return
 	}
 	released := 0
 	for _, text := range o.ids {
-		id, _ := plainID(text)
+		id, _ := parseStreamID(text)
 		switch p := g.Pending(id); {
 		case !p.IsNil():
 			g.Release(p, o.deliveries(p.Count()))

@@ -20,10 +20,10 @@ type readArgs struct {
 	oldest  int64 // earliest delivery time, in Unix ms, of an entry that is not yet claimable; 0 if there is none
 	count   int64 // maximum entries per stream; 0 means no limit
 	replyLimits
-	waits   bool
-	until   int64
-	streams int              // argument index of the first key
-	after   []types.StreamID // for each stream, the ID after which to read, or newEntries
+	blocks   bool
+	deadline int64
+	streams  int              // argument index of the first key
+	after    []types.StreamID // for each stream, the ID after which to read, or newEntries
 }
 
 // replyLimits holds MAXCOUNT and MAXSIZE, which apply to all streams together. 0 means no limit. The first entry is
@@ -53,10 +53,10 @@ func (o *readArgs) parse(c *Ctx) (ok bool) {
 		switch {
 		case c.Is(i, "block") && more > 0:
 			i++
-			if o.until, ok = c.BlockArg(i); !ok {
+			if o.deadline, ok = c.BlockArg(i); !ok {
 				return false
 			}
-			o.waits = true
+			o.blocks = true
 		case c.Is(i, "count") && more > 0:
 			i++
 			if o.count, ok = c.IntArg(i); !ok {
@@ -140,12 +140,12 @@ func (o *readArgs) unbalanced(c *Ctx) {
 
 // BlockArg parses argument i as a timeout in ms and returns the deadline in Unix ms, or 0 for no deadline. On failure
 // it replies with an error.
-func (c *Ctx) BlockArg(i int) (until int64, ok bool) {
+func (c *Ctx) BlockArg(i int) (deadline int64, ok bool) {
 	ms, ok := c.IntArgOr(i, "ERR timeout is not an integer or out of range")
 	if !ok {
 		return 0, false
 	}
-	return c.timeout(ms)
+	return c.deadline(ms)
 }
 
 // resolve parses the ID argument of each stream into o.after. On failure it replies with an error.
@@ -195,7 +195,7 @@ func (o *readArgs) idAt(c *Ctx, i int) int { return o.streams + len(c.Keys) + i 
 // readStreams implements XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id
 // ...], and XREADGROUP, which adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed reports that the command
 // was blocked; it stays blocked if there is still nothing to return.
-func readStreams(c *Ctx, o readArgs, waited bool) {
+func readStreams(c *Ctx, o readArgs, resumed bool) {
 	c.preventPropagation() // only the effects are propagated
 	if !o.parse(c) || !o.resolve(c) {
 		return
@@ -203,7 +203,7 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 	mark, replied := c.Mark(), 0
 	o.begin = mark
 	for i := range c.Keys {
-		if !o.room(c, 0) {
+		if !o.canAddEntry(c, 0) {
 			break
 		}
 		if o.grouped && o.readGroup(c, i) || !o.grouped && o.read(c, i) {
@@ -216,23 +216,23 @@ func readStreams(c *Ctx, o readArgs, waited bool) {
 		c.SetMap(mark, replied)
 	case replied > 0:
 		c.SetArray(mark, replied)
-	case waited:
+	case resumed:
 		c.Suspension.RetryAt = o.claimableAt(c)
-	case o.waits:
-		o.wait(c)
+	case o.blocks:
+		o.block(c)
 	default:
 		c.NullArray()
 	}
 }
 
 // canAddEntry reports whether the limits allow another entry after n entries of the current stream.
-func (o *readArgs) room(c *Ctx, n int) bool {
+func (o *readArgs) canAddEntry(c *Ctx, n int) bool {
 	return (o.count == 0 || int64(n) < o.count) && (o.maxCount == 0 || o.sent < o.maxCount) &&
 		(o.maxSize == 0 || o.sent == 0 || int64(c.ReplySize(o.begin)) < o.maxSize)
 }
 
 // beginStreamReply starts the reply for the stream at c.Keys[i].
-func (c *Ctx) named(i int) {
+func (c *Ctx) beginStreamReply(i int) {
 	if c.Proto != 3 {
 		c.Array(2)
 	}
@@ -246,11 +246,11 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	if s.IsNil() || s.Info().Length == 0 || !o.after[i].Less(s.End()) {
 		return false
 	}
-	c.named(i)
+	c.beginStreamReply(i)
 	first, _ := o.after[i].Next()
 	mark, n := c.Mark(), 0
-	for it := s.Range(first, streampack.MaxID, false); o.room(c, n) && !c.ReplyOverLimit() && it.Next(); n++ {
-		c.entry(&it.Entry)
+	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && !c.ReplyOverLimit() && it.Next(); n++ {
+		c.replyEntry(&it.Entry)
 		o.sent++
 	}
 	c.SetArray(mark, n)
@@ -261,11 +261,11 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	s, _ := c.streamToChange(i)
 	g := s.Group(c.Args[o.group])
-	consumer, made := c.consumer(i, g, c.Args[o.group+1])
+	consumer, created := c.consumer(i, g, c.Args[o.group+1])
 	logged := len(c.Rewritten)
 	switch after := o.after[i]; {
 	case after != newEntries:
-		c.named(i)
+		c.beginStreamReply(i)
 		first, _ := after.Next()
 		o.history(c, s, g, consumer, first)
 		replied = true
@@ -275,7 +275,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 		if !replied {
 			break
 		}
-		c.named(i)
+		c.beginStreamReply(i)
 		mark := c.Mark()
 		n := o.claim(c, i, s, g, consumer, claimed)
 		if fresh {
@@ -284,8 +284,8 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 		c.SetArray(mark, n)
 		c.W.Dirty++
 	}
-	if made && (o.noAck || len(c.Rewritten) == logged) {
-		c.logConsumer(i, g, consumer)
+	if created && (o.noAck || len(c.Rewritten) == logged) {
+		c.propagateConsumer(i, g, consumer)
 	}
 	return replied
 }
@@ -293,14 +293,14 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 // history replies with the consumer's pending entries, starting at first, and counts each as delivered again.
 func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, first types.StreamID) {
 	mark, n := c.Mark(), 0
-	for it := consumer.PendingFrom(first); o.room(c, n) && it.Next(); n++ {
+	for it := consumer.PendingFrom(first); o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
-			c.entry(&e.Entry)
-			g.Deliver(it.ID(), consumer, c.Now(), delivered(it.Count()))
+			c.replyEntry(&e.Entry)
+			g.Deliver(it.ID(), consumer, c.Now(), incrDeliveryCount(it.Count()))
 		} else { // the entry has been deleted from the stream
 			c.Array(2)
-			c.id(it.ID())
+			c.replyID(it.ID())
 			c.NullArray()
 		}
 	}
@@ -308,7 +308,7 @@ func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types
 }
 
 // incrDeliveryCount returns count+1, saturating at math.MaxInt64.
-func delivered(count uint64) uint64 {
+func incrDeliveryCount(count uint64) uint64 {
 	if count == math.MaxInt64 {
 		return count
 	}
@@ -321,7 +321,7 @@ func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types
 	if !o.claims {
 		return nil
 	}
-	for it := g.ClaimQueue(); o.room(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
+	for it := g.ClaimQueue(); o.canAddEntry(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
 		idle := uint64(c.Now() - it.Delivered()) // a delivery time in the future wraps around and counts as idle
 		switch enough := idle >= uint64(o.idle); {
 		case enough && s.Has(it.ID()):
@@ -354,17 +354,17 @@ func (o *readArgs) claimableAt(c *Ctx) int64 {
 func (o *readArgs) claim(
 	c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, ids []types.StreamID,
 ) (n int) {
-	for ; n < len(ids) && o.room(c, n); n++ {
+	for ; n < len(ids) && o.canAddEntry(c, n); n++ {
 		id := ids[n]
 		o.sent++
 		p, e := g.Pending(id), s.Range(id, id, false)
 		e.Next()
 		c.Array(4)
-		c.fields(&e.Entry)
+		c.replyIDAndFields(&e.Entry)
 		c.Int(c.Now() - p.Delivered())
 		c.Int(int64(p.Count()))
 		to.SetActive(c.Now())
-		c.logClaim(i, g, g.Deliver(id, to, c.Now(), delivered(p.Count())), g.Last())
+		c.propagateClaim(i, g, g.Deliver(id, to, c.Now(), incrDeliveryCount(p.Count())), g.Last())
 	}
 	return n
 }
@@ -374,36 +374,36 @@ func (o *readArgs) claim(
 func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, n int) int {
 	before := g.Last()
 	first, _ := before.Next()
-	for it := s.Range(first, streampack.MaxID, false); o.room(c, n) && it.Next(); n++ {
+	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		g.Advance(it.ID)
 		if o.claims {
 			c.Array(4)
-			c.fields(&it.Entry)
+			c.replyIDAndFields(&it.Entry)
 			c.Int(0)
 			c.Int(0)
 		} else {
-			c.entry(&it.Entry)
+			c.replyEntry(&it.Entry)
 		}
 		if !o.noAck {
 			to.SetActive(c.Now())
-			c.logClaim(i, g, g.Deliver(it.ID, to, c.Now(), 1), before)
+			c.propagateClaim(i, g, g.Deliver(it.ID, to, c.Now(), 1), before)
 		}
 	}
 	if g.Last() != before {
-		c.logLast(i, g)
+		c.propagateGroupPosition(i, g)
 	}
 	return n
 }
 
 // block blocks the client on all streams. When one of them changes, the whole command runs again. Each "$" is therefore
 // replaced by the ID that it means now.
-func (o *readArgs) wait(c *Ctx) {
+func (o *readArgs) block(c *Ctx) {
 	serve := xreadServe
 	if o.grouped {
 		serve = xreadgroupServe
 	}
-	c.wait(len(c.Keys), entry.Stream, o.until, serve)
+	c.blockOnKeys(len(c.Keys), entry.Stream, o.deadline, serve)
 	if c.Suspension.For != ForKeys {
 		return
 	}
@@ -433,7 +433,7 @@ var (
 
 // propagateClaim propagates the delivery of a pending entry of the stream at c.Keys[i] as an XCLAIM. last is a lower
 // bound for the group's last delivered ID.
-func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamID) {
+func (c *Ctx) propagateClaim(i int, g types.Group, p types.Pending, last types.StreamID) {
 	if c.Propagating() {
 		c.Rewrite(xclaimWord, c.Keys[i].Name, g.Name(), p.Consumer().Name(), zeroWord, idText(p.ID()),
 			timeWord, intText(p.Delivered()), retrycountWord, num.AppendUint(nil, p.Count()),
@@ -443,14 +443,14 @@ func (c *Ctx) logClaim(i int, g types.Group, p types.Pending, last types.StreamI
 
 // propagateConsumer propagates the creation of a consumer. That is unnecessary if an XCLAIM for the consumer is
 // propagated, because XCLAIM creates the consumer too.
-func (c *Ctx) logConsumer(i int, g types.Group, consumer types.Consumer) {
+func (c *Ctx) propagateConsumer(i int, g types.Group, consumer types.Consumer) {
 	if c.Propagating() {
 		c.Rewrite(xgroupWord, createconsumerWord, c.Keys[i].Name, g.Name(), consumer.Name())
 	}
 }
 
 // propagateGroupPosition propagates a group's last delivered ID and entries-read counter.
-func (c *Ctx) logLast(i int, g types.Group) {
+func (c *Ctx) propagateGroupPosition(i int, g types.Group) {
 	if c.Propagating() {
 		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.EntriesRead()))
 	}

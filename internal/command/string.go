@@ -66,7 +66,7 @@ func replyString(c *Ctx) (e entry.Entry, ok bool) {
 
 // storeString stores val at c.Keys[i] and reports the modification.
 func storeString(c *Ctx, i int, val []byte, expiry int64) {
-	c.overwriting(i, entry.String)
+	c.beforeOverwrite(i, entry.String)
 	c.DB.SetString(c.W, c.Keys[i], val, expiry)
 	c.Changed(i, config.NotifyString, "set", 1)
 }
@@ -89,7 +89,7 @@ func writableString(c *Ctx, i int, e entry.Entry, from, n int) []byte {
 }
 
 // maxStringLen returns the maximum length of a string in bytes.
-func longestString(c *Ctx) int64 {
+func maxStringLen(c *Ctx) int64 {
 	if c.MustObey {
 		return entry.MaxLen
 	}
@@ -98,7 +98,7 @@ func longestString(c *Ctx) int64 {
 
 // fitsString reports whether a string of size bytes may grow by more bytes. If not, it replies with an error.
 func fitsString(c *Ctx, size, more int64) bool {
-	if total := size + more; total < size || total > longestString(c) {
+	if total := size + more; total < size || total > maxStringLen(c) {
 		c.Error(ErrStringTooLong)
 		return false
 	}
@@ -107,7 +107,7 @@ func fitsString(c *Ctx, size, more int64) bool {
 
 // checkStringCapacity reports whether the shard has capacity to modify or create the first n bytes of the string at
 // c.Keys[0]. If not, it replies with an OOM error. e is the key's entry as returned by Write.
-func findsRoom(c *Ctx, e entry.Entry, n int) bool {
+func checkStringCapacity(c *Ctx, e entry.Entry, n int) bool {
 	if c.DB.HasCapacityToChange(c.Keys[0], e, n) || !c.ChecksCapacity() {
 		return true
 	}
@@ -137,10 +137,10 @@ func getdel(c *Ctx) {
 }
 
 // deleteString deletes c.Keys[0] and propagates a DEL or UNLINK.
-func deleteString(c *Ctx, lazy bool) { deleteFor(c, lazy, config.NotifyGeneric, "del") }
+func deleteString(c *Ctx, lazy bool) { deleteWithEvent(c, lazy, config.NotifyGeneric, "del") }
 
 // deleteWithEvent is like deleteString, with a custom keyspace event. It reports whether the key existed.
-func deleteFor(c *Ctx, lazy bool, class config.NotifyFlags, event string) bool {
+func deleteWithEvent(c *Ctx, lazy bool, class config.NotifyFlags, event string) bool {
 	if !c.DB.Delete(c.W, c.Keys[0], lazy) {
 		return false
 	}
@@ -194,7 +194,7 @@ func appendString(c *Ctx) {
 		c.DB.SetString(c.W, c.Keys[0], tail, keyspace.NoExpiry)
 	} else {
 		have := keyspace.StringLen(e)
-		if !fitsString(c, int64(have), int64(n)) || !findsRoom(c, e, have+n) {
+		if !fitsString(c, int64(have), int64(n)) || !checkStringCapacity(c, e, have+n) {
 			return
 		}
 		n += have

@@ -59,7 +59,7 @@ const (
 // stringOptions holds the options of SET, GETEX, MSETEX and JSON.SET.
 type stringOptions struct {
 	nx, xx, get bool
-	demand      demand // IFEQ, IFNE, IFDEQ or IFDNE
+	condition   valueCondition // IFEQ, IFNE, IFDEQ or IFDNE
 	ttl         ttlOption
 	time        int             // argument index of the time, if ttl has one
 	precision   *json.Precision // FPHA: precision for arrays of numbers; nil means full precision
@@ -70,7 +70,7 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 	for ; i < len(c.Args); i++ {
 		word := c.Args[i]
 		switch {
-		case o.demand.kind != demandNothing && c.likeValkey() && (EqualFold(word, "nx") || EqualFold(word, "xx")):
+		case o.condition.kind != noValueCondition && c.likeValkey() && (EqualFold(word, "nx") || EqualFold(word, "xx")):
 			c.Error(ErrSyntax)
 			return o, false
 		case of != optionsOfGetex && !o.xx && EqualFold(word, "nx"):
@@ -105,10 +105,10 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 			}
 			continue
 		}
-		if kind := demandOf(word); kind != demandNothing && of == optionsOfSet && !last && !o.nx && !o.xx &&
-			(o.demand.kind == demandNothing || o.demand.kind == kind) {
+		if kind := valueConditionOf(word); kind != noValueCondition && of == optionsOfSet && !last && !o.nx && !o.xx &&
+			(o.condition.kind == noValueCondition || o.condition.kind == kind) {
 			i++
-			o.demand = demand{kind, c.Args[i]}
+			o.condition = valueCondition{kind, c.Args[i]}
 			continue
 		}
 		ttl := ttlOptionOf(word)
@@ -170,7 +170,7 @@ func badExpiry(c *Ctx) bool {
 // storeExpiring stores val at c.Keys[0] with the expiry ms, and propagates the command as SET key value PXAT ms. If the
 // expiry is in the past, it deletes the key instead.
 func storeExpiring(c *Ctx, val []byte, ms int64) {
-	if c.past(ms) {
+	if c.isPast(ms) {
 		if c.Cfg.Compatibility == config.RedisCompatible {
 			c.W.Stats.Expired++ // counted even if the key did not exist
 		}
@@ -207,7 +207,7 @@ func setWithOptions(c *Ctx) {
 		return
 	}
 	allowed := true
-	if o.nx || o.xx || o.demand.kind != demandNothing {
+	if o.nx || o.xx || o.condition.kind != noValueCondition {
 		if allowed, ok = o.allow(c, c.DB.Write(c.W, c.Keys[0])); !ok {
 			return
 		}
@@ -240,7 +240,7 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	if found := !e.IsNil(); found && o.nx || !found && o.xx {
 		return false, true
 	}
-	return o.demand.met(c, e)
+	return o.condition.met(c, e)
 }
 
 // withoutGet returns the arguments of a SET without its GET options.

@@ -137,8 +137,8 @@ func increx(c *Ctx) {
 	if !ok {
 		return
 	}
-	had := !e.IsNil() && e.HasExpiry()
-	if o.enx && had {
+	hadExpiry := !e.IsNil() && e.HasExpiry()
+	if o.enx && hadExpiry {
 		o.ttl = ttlKeep
 	}
 	skip := o.nx && !e.IsNil() || o.xx && e.IsNil()
@@ -150,11 +150,11 @@ func increx(c *Ctx) {
 	}
 	switch {
 	case sum == nil:
-	case o.ttl.timed() && c.past(o.expiry):
+	case o.ttl.timed() && c.isPast(o.expiry):
 		c.W.Stats.Expired++
 		deleteString(c, c.Cfg.LazyfreeLazyExpire)
 	default:
-		o.store(c, sum, had)
+		o.store(c, sum, hadExpiry)
 	}
 }
 
@@ -237,7 +237,7 @@ func addBoundedFloat(old num.LongDouble, by *increment[num.LongDouble]) (sum num
 }
 
 // store stores the sum at c.Keys[0] and propagates the result. hadExpiry reports whether the key had an expiry.
-func (o *increxOptions) store(c *Ctx, sum []byte, had bool) {
+func (o *increxOptions) store(c *Ctx, sum []byte, hadExpiry bool) {
 	expiry, event := keyspace.KeepExpiry, ""
 	argv := [][]byte{setWord, c.Args[1], sum}
 	switch {
@@ -246,7 +246,7 @@ func (o *increxOptions) store(c *Ctx, sum []byte, had bool) {
 		argv = append(argv, pxatWord, intText(expiry))
 	case o.ttl == ttlPersist:
 		expiry = keyspace.NoExpiry
-		if had {
+		if hadExpiry {
 			event = "persist"
 		}
 	default:

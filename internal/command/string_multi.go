@@ -94,7 +94,7 @@ func msetex(c *Ctx) {
 		}
 	}
 	for i, k := range c.Keys {
-		c.overwriting(i, entry.String)
+		c.beforeOverwrite(i, entry.String)
 		c.DB.SetString(c.W, k, c.Args[3+2*i], expiry)
 		if o.ttl.timed() && !c.likeValkey() {
 			c.W.Notify(config.NotifyGeneric, "expire", c.DB, k.Name)
@@ -104,7 +104,7 @@ func msetex(c *Ctx) {
 			c.W.Notify(config.NotifyGeneric, "expire", c.DB, k.Name)
 		}
 	}
-	past := o.ttl.timed() && c.past(expiry)
+	past := o.ttl.timed() && c.isPast(expiry)
 	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, options, expiry)
 		if past && (o.nx || o.xx) { // a repeated key was deleted in between, so XX would fail on replicas

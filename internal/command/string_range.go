@@ -66,7 +66,7 @@ func setrange(c *Ctx) {
 		}
 		return
 	}
-	if !fitsString(c, offset, int64(len(patch))) || !findsRoom(c, e, int(offset)+len(patch)) {
+	if !fitsString(c, offset, int64(len(patch))) || !checkStringCapacity(c, e, int(offset)+len(patch)) {
 		return
 	}
 	s := writableString(c, 0, e, int(offset), int(offset)+len(patch))

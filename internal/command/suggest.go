@@ -71,7 +71,7 @@ func sugAdd(c *Ctx) {
 		return
 	}
 	c.Int(int64(ed.Len()))
-	c.changedQuietly()
+	c.changedWithoutEvent()
 }
 
 // sugDel implements FT.SUGDEL key string.
@@ -99,7 +99,7 @@ func sugDel(c *Ctx) {
 		ed.Resize(ed.Size())
 	}
 	c.Int(1)
-	c.changedQuietly()
+	c.changedWithoutEvent()
 }
 
 // suggestions returns the dictionary at c.Keys[0], or nil if the key does not exist.
@@ -128,8 +128,8 @@ func sugLen(c *Ctx) {
 }
 
 const (
-	mostTyped       = 199 // maximum prefix length for FT.SUGGET, in bytes
-	mostSuggestions = 5   // default for MAX
+	maxPrefixLen          = 199 // maximum prefix length for FT.SUGGET, in bytes
+	defaultMaxSuggestions = 5   // default for MAX
 )
 
 // sugGet implements FT.SUGGET key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX num].
@@ -138,11 +138,11 @@ func sugGet(c *Ctx) {
 		c.wrongArity()
 		return
 	}
-	if len(c.Args[2]) > mostTyped {
+	if len(c.Args[2]) > maxPrefixLen {
 		c.Error("Invalid query length")
 		return
 	}
-	most, fuzzy, scores, payloads, trim := mostSuggestions, false, false, false, false
+	limit, fuzzy, scores, payloads, trim := defaultMaxSuggestions, false, false, false, false
 	for i := 3; i < len(c.Args); i++ {
 		switch {
 		case c.Is(i, "fuzzy"):
@@ -156,10 +156,10 @@ func sugGet(c *Ctx) {
 		case c.Is(i, "optimize"): // accepted and ignored
 		case c.Is(i, "max"):
 			i++
-			var problem string
-			most, problem = c.mostSuggestions(i)
-			if problem != "" {
-				c.Error("SEARCH_PARSE_ARGS MAX: " + problem)
+			var errText string
+			limit, errText = c.maxSuggestionsArg(i)
+			if errText != "" {
+				c.Error("SEARCH_PARSE_ARGS MAX: " + errText)
 				return
 			}
 		default:
@@ -174,7 +174,7 @@ func sugGet(c *Ctx) {
 	var found []suggest.Suggestion
 	if d != nil {
 		c.budget.AllowInput(len(d))
-		found = d.Find(c.Args[2], most, fuzzy)
+		found = d.Find(c.Args[2], limit, fuzzy)
 	}
 	if trim && len(found) > 0 {
 		best := found[0].Score
@@ -184,18 +184,18 @@ func sugGet(c *Ctx) {
 }
 
 // maxSuggestionsArg parses argument i as the value of MAX. On failure it returns an error text.
-func (c *Ctx) mostSuggestions(i int) (n int, problem string) {
+func (c *Ctx) maxSuggestionsArg(i int) (n int, errText string) {
 	if i == len(c.Args) {
 		return 0, "Expected an argument, but none provided"
 	}
-	most, ok := num.ParseInt(c.Args[i])
+	limit, ok := num.ParseInt(c.Args[i])
 	switch {
 	case !ok:
 		return 0, "Could not convert argument to expected type"
-	case most < 1 || most > math.MaxUint32:
+	case limit < 1 || limit > math.MaxUint32:
 		return 0, "Value is outside acceptable bounds"
 	}
-	return int(most), ""
+	return int(limit), ""
 }
 
 func (c *Ctx) replySuggestions(found []suggest.Suggestion, scores, payloads bool) {

@@ -29,39 +29,39 @@ var vectorSetHandlers = Handlers{
 }
 
 const (
-	errVectorMissing = "ERR key does not exist"
-	errVectorForm    = "ERR invalid vector specification"
-	errVectorOption  = "ERR invalid option after element"
-	errVectorEF      = "ERR invalid EF"
-	errVectorM       = "ERR invalid M"
-	errVectorCode    = "ERR asked quantization mismatch with existing vector set"
-	errVectorLinks   = "ERR asked M value mismatch with existing vector set"
-	errVectorRAW     = "ERR invalid option"
-	errVectorCount   = "ERR COUNT value is not an integer"
+	errVectorMissing      = "ERR key does not exist"
+	errVectorSpec         = "ERR invalid vector specification"
+	errVectorOption       = "ERR invalid option after element"
+	errVectorEF           = "ERR invalid EF"
+	errVectorM            = "ERR invalid M"
+	errVectorQuantization = "ERR asked quantization mismatch with existing vector set"
+	errVectorLinks        = "ERR asked M value mismatch with existing vector set"
+	errVectorRAW          = "ERR invalid option"
+	errVectorCount        = "ERR COUNT value is not an integer"
 )
 
 const (
-	mostVectorDims  = 1 << 16
-	mostVectorEF    = 1000000
-	leastVectorLink = 4
-	mostVectorLinks = 4096
+	maxVectorDims = 1 << 16
+	maxVectorEF   = 1000000
+	minVectorM    = 4
+	maxVectorM    = 4096
 )
 
 // quantizationNames holds the names of the quantization types in VINFO and VEMB replies.
-var codeNames = [...]string{hnsw.FP32: "f32", hnsw.Q8: "int8", hnsw.BIN: "bin"}
+var quantizationNames = [...]string{hnsw.FP32: "f32", hnsw.Q8: "int8", hnsw.BIN: "bin"}
 
 // vectorSet looks up the vector set at c.Keys[0] for reading. found is false if the key does not exist. ok is false
 // after a WRONGTYPE reply.
-func (c *Ctx) vectorSet() (s types.VectorSet, there, ok bool) {
+func (c *Ctx) vectorSet() (s types.VectorSet, found, ok bool) {
 	return c.vectorSetIn(c.Read(0, entry.VectorSet))
 }
 
 // vectorSetToChange is like vectorSet, but looks the key up for writing.
-func (c *Ctx) vectorSetToChange() (s types.VectorSet, there, ok bool) {
+func (c *Ctx) vectorSetToChange() (s types.VectorSet, found, ok bool) {
 	return c.vectorSetIn(c.Write(0, entry.VectorSet))
 }
 
-func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, there, _ bool) {
+func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, found, _ bool) {
 	if !ok || e.IsNil() {
 		return s, false, ok
 	}
@@ -69,26 +69,26 @@ func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, there, _ b
 }
 
 // vectorElement looks up the vector set at c.Keys[0] and the node of the element that argument 2 names.
-func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, there, ok bool) {
-	s, there, ok = c.vectorSet()
-	if there {
-		n, there = s.Node(c.Args[2])
+func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, found, ok bool) {
+	s, found, ok = c.vectorSet()
+	if found {
+		n, found = s.Node(c.Args[2])
 	}
-	return s, n, there, ok
+	return s, n, found, ok
 }
 
 // vectorElementOrNull is like vectorElement, but replies with null if the element does not exist. ok reports whether
 // the element was found.
 func (c *Ctx) vectorElementOrNull() (s types.VectorSet, n hnsw.Node, ok bool) {
-	s, n, there, ok := c.vectorElement()
-	if ok && !there {
+	s, n, found, ok := c.vectorElement()
+	if ok && !found {
 		c.Null()
 	}
-	return s, n, there
+	return s, n, found
 }
 
 // replyAttributes replies with an element's attributes, or with null if they are empty.
-func (c *Ctx) vectorAttributes(attributes []byte) {
+func (c *Ctx) replyAttributes(attributes []byte) {
 	if len(attributes) != 0 {
 		c.Bulk(attributes)
 	} else {
@@ -104,13 +104,13 @@ func (c *Ctx) vectorChanged() {
 
 // parseVector parses FP32 blob or VALUES n x ..., starting at argument i, and returns the index of the next argument.
 // ok is false if the vector is malformed; no reply is sent.
-func (c *Ctx) vector(i int) (v []float32, next int, ok bool) {
+func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	if i+1 >= len(c.Args) {
 		return nil, 0, false
 	}
 	switch arg := c.Args[i+1]; {
 	case c.Is(i, "fp32"):
-		if len(arg) == 0 || len(arg)%4 != 0 || len(arg)/4 > mostVectorDims {
+		if len(arg) == 0 || len(arg)%4 != 0 || len(arg)/4 > maxVectorDims {
 			return nil, 0, false
 		}
 		v, next = make([]float32, len(arg)/4), i+2
@@ -119,7 +119,7 @@ func (c *Ctx) vector(i int) (v []float32, next int, ok bool) {
 		}
 	case c.Is(i, "values"):
 		n, ok := num.ParseInt(arg)
-		if !ok || n < 1 || n > mostVectorDims || i+2+int(n) > len(c.Args) {
+		if !ok || n < 1 || n > maxVectorDims || i+2+int(n) > len(c.Args) {
 			return nil, 0, false
 		}
 		v, next = make([]float32, n), i+2+int(n)
@@ -153,22 +153,22 @@ func (c *Ctx) finite(v []float32) bool {
 // vectorOptions holds the options of VADD.
 type vectorOptions struct {
 	hnsw.Options
-	effort     int // EF, which applies to this insertion only; 0 means the default
-	reduce     int // REDUCE: the target dimension; 0 means no projection
-	attributes []byte
+	efConstruction int // EF, which applies to this insertion only; 0 means the default
+	reduce         int // REDUCE: the target dimension; 0 means no projection
+	attributes     []byte
 }
 
 // maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. That is
 // faster than waking a background worker, and elements that are inserted concurrently would not become each other's
 // neighbors.
-const linkedInline = 16
+const maxInlineLinkSize = 16
 
 // vadd implements VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json]
 // [M n]. CAS, which makes Redis search for neighbors on another thread, is ignored.
 func vadd(c *Ctx) {
 	v, reduce, at, ok := c.vectorToAdd()
 	if !ok {
-		c.Error(errVectorForm)
+		c.Error(errVectorSpec)
 		return
 	}
 	o := vectorOptions{reduce: reduce}
@@ -179,11 +179,11 @@ func vadd(c *Ctx) {
 	if !c.readVectorOptions(&o, at+1) {
 		return
 	}
-	s, there, ok := c.vectorSetToChange()
-	if !ok || there && !c.vectorFits(s, &o, len(v)) {
+	s, found, ok := c.vectorSetToChange()
+	if !ok || found && !c.vectorFits(s, &o, len(v)) {
 		return
 	}
-	if !there {
+	if !found {
 		if !c.budget.Alloc(types.ProjectionBytes(len(v), o.reduce)) {
 			return
 		}
@@ -191,13 +191,13 @@ func vadd(c *Ctx) {
 	}
 	switch r := s.Projection(); {
 	case r == nil:
-	case c.reduced != nil && r.IsDefault():
-		v = c.reduced
+	case c.projected != nil && r.IsDefault():
+		v = c.projected
 	default:
 		v = r.Apply(v)
 	}
-	created := s.Add(c.Args[at], v, o.attributes, o.effort)
-	if s.Len() <= linkedInline {
+	created := s.Add(c.Args[at], v, o.attributes, o.efConstruction)
+	if s.Len() <= maxInlineLinkSize {
 		s.Graph().Link(1)
 	}
 	c.Vectors.Link(s.Graph(), &c.W.Debt)
@@ -211,12 +211,12 @@ func (c *Ctx) vectorToAdd() (v []float32, reduce, next int, ok bool) {
 	next = 2
 	if c.hasReduce() {
 		n, ok := num.ParseInt(c.Args[3])
-		if !ok || n <= 0 || n > mostVectorDims {
+		if !ok || n <= 0 || n > maxVectorDims {
 			return nil, 0, 0, false
 		}
 		reduce, next = int(n), 4
 	}
-	v, next, ok = c.vector(next)
+	v, next, ok = c.parseVector(next)
 	return v, reduce, next, ok && (reduce <= len(v) || c.MustObey) && reduce*len(v) <= types.MaxProjectionSize
 }
 
@@ -224,12 +224,12 @@ func (c *Ctx) hasReduce() bool { return len(c.Args) > 4 && c.Is(2, "reduce") }
 
 // projectBeforeLock applies the projection of VADD ... REDUCE before the key is locked, because the projection is slow
 // and does not depend on the key. It ignores malformed arguments, which the handler reports later.
-func (c *Ctx) reduceAhead() {
+func (c *Ctx) projectBeforeLock() {
 	if !c.hasReduce() {
 		return
 	}
 	if v, to, _, ok := c.vectorToAdd(); ok {
-		c.reduced = (&types.Projection{From: len(v), To: to}).Apply(v)
+		c.projected = (&types.Projection{From: len(v), To: to}).Apply(v)
 	}
 }
 
@@ -242,12 +242,12 @@ func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 		case c.Is(i, "cas"):
 		case c.Is(i, "ef") && more:
 			i++
-			if o.effort, ok = c.vectorNumber(i, 1, mostVectorEF, errVectorEF); !ok {
+			if o.efConstruction, ok = c.intArgInRange(i, 1, maxVectorEF, errVectorEF); !ok {
 				return false
 			}
 		case c.Is(i, "m") && more:
 			i++
-			if o.M, ok = c.vectorNumber(i, leastVectorLink, mostVectorLinks, errVectorM); !ok {
+			if o.M, ok = c.intArgInRange(i, minVectorM, maxVectorM, errVectorM); !ok {
 				return false
 			}
 		case c.Is(i, "setattr") && more:
@@ -268,9 +268,9 @@ func (c *Ctx) readVectorOptions(o *vectorOptions, i int) (ok bool) {
 }
 
 // intArgInRange parses argument i as an integer from lo to hi. On failure it replies with the error text.
-func (c *Ctx) vectorNumber(i int, least, most int64, text string) (n int, ok bool) {
+func (c *Ctx) intArgInRange(i int, lo, hi int64, text string) (n int, ok bool) {
 	x, ok := num.ParseInt(c.Args[i])
-	if !ok || x < least || x > most {
+	if !ok || x < lo || x > hi {
 		c.Error(text)
 		return 0, false
 	}
@@ -294,7 +294,7 @@ func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
 	has, r := s.Graph().Options(), s.Projection()
 	switch {
 	case has.Type != o.Type:
-		c.Error(errVectorCode)
+		c.Error(errVectorQuantization)
 	case has.M != o.M:
 		c.Error(errVectorLinks)
 	case r == nil && has.Dim != dim, r != nil && has.Dim != o.reduce:
@@ -320,11 +320,11 @@ func (c *Ctx) wrongInput(got, expected int) {
 
 // vrem implements VREM key element.
 func vrem(c *Ctx) {
-	s, there, ok := c.vectorSetToChange()
+	s, found, ok := c.vectorSetToChange()
 	if !ok {
 		return
 	}
-	if !there || !s.Remove(c.Args[2]) {
+	if !found || !s.Remove(c.Args[2]) {
 		c.Bool(false)
 		return
 	}
@@ -337,11 +337,11 @@ func vrem(c *Ctx) {
 
 // vsetattr implements VSETATTR key element json. An empty string removes the attributes.
 func vsetattr(c *Ctx) {
-	s, there, ok := c.vectorSetToChange()
+	s, found, ok := c.vectorSetToChange()
 	if !ok {
 		return
 	}
-	set := there && s.SetAttributes(c.Args[2], c.Args[3])
+	set := found && s.SetAttributes(c.Args[2], c.Args[3])
 	if set {
 		c.vectorChanged()
 	}
@@ -352,16 +352,16 @@ func vsetattr(c *Ctx) {
 func vgetattr(c *Ctx) {
 	if s, n, ok := c.vectorElementOrNull(); ok {
 		_, attributes, _ := s.Element(n)
-		c.vectorAttributes(attributes)
+		c.replyAttributes(attributes)
 	}
 }
 
 // vcard implements VCARD key.
 func vcard(c *Ctx) {
-	s, there, ok := c.vectorSet()
+	s, found, ok := c.vectorSet()
 	switch {
 	case !ok:
-	case there:
+	case found:
 		c.Int(int64(s.Len()))
 	default:
 		c.Int(0)
@@ -370,10 +370,10 @@ func vcard(c *Ctx) {
 
 // vdim implements VDIM key.
 func vdim(c *Ctx) {
-	s, there, ok := c.vectorSet()
+	s, found, ok := c.vectorSet()
 	switch {
 	case !ok:
-	case there:
+	case found:
 		c.Int(int64(s.Graph().Options().Dim))
 	default:
 		c.Error(errVectorMissing)
@@ -382,8 +382,8 @@ func vdim(c *Ctx) {
 
 // vismember implements VISMEMBER key element.
 func vismember(c *Ctx) {
-	if _, _, there, ok := c.vectorElement(); ok {
-		c.Bool(there)
+	if _, _, found, ok := c.vectorElement(); ok {
+		c.Bool(found)
 	}
 }
 
@@ -408,13 +408,13 @@ func vemb(c *Ctx) {
 		}
 		return
 	}
-	code := g.Options().Type
+	quantization := g.Options().Type
 	raw, scale := g.Raw(nil, n)
-	c.Array(3 + int(code&hnsw.Q8))
-	c.Status(codeNames[code])
+	c.Array(3 + int(quantization&hnsw.Q8))
+	c.Status(quantizationNames[quantization])
 	c.Writer.Bulk(raw)
 	c.Double(float64(g.Norm(n)))
-	if code == hnsw.Q8 {
+	if quantization == hnsw.Q8 {
 		c.Double(float64(scale))
 	}
 }
@@ -433,11 +433,11 @@ func vectorOf(g *hnsw.Graph, n hnsw.Node) []float32 {
 
 // vinfo implements VINFO key.
 func vinfo(c *Ctx) {
-	s, there, ok := c.vectorSet()
+	s, found, ok := c.vectorSet()
 	if !ok {
 		return
 	}
-	if !there {
+	if !found {
 		c.NullArray()
 		return
 	}
@@ -446,14 +446,14 @@ func vinfo(c *Ctx) {
 	if r := s.Projection(); r != nil {
 		input = r.From
 	}
-	recall, repeated := g.Recall()
-	if repeated == 0 {
+	recall, samples := g.Recall()
+	if samples == 0 {
 		c.Map(9)
 	} else {
 		c.Map(11)
 	}
 	c.Status("quant-type")
-	c.Status(codeNames[o.Type])
+	c.Status(quantizationNames[o.Type])
 	for _, f := range []struct {
 		name  string
 		value int
@@ -465,11 +465,11 @@ func vinfo(c *Ctx) {
 		c.Status(f.name)
 		c.Int(int64(f.value))
 	}
-	if repeated != 0 {
+	if samples != 0 {
 		c.Status("recall")
 		c.Double(recall)
 		c.Status("recall-searches")
-		c.Int(int64(repeated))
+		c.Int(int64(samples))
 	}
 }
 
@@ -487,16 +487,16 @@ func vlinks(c *Ctx) {
 	}
 	g := s.Graph()
 	s.Link() // any queued element could become a neighbor
-	var near []hnsw.Node
+	var neighbors []hnsw.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
-		near = g.Neighbors(near[:0], n, level)
+		neighbors = g.Neighbors(neighbors[:0], n, level)
 		if scores {
-			c.Map(len(near))
+			c.Map(len(neighbors))
 		} else {
-			c.Array(len(near))
+			c.Array(len(neighbors))
 		}
-		for _, other := range near {
+		for _, other := range neighbors {
 			name, _, _ := s.Element(other)
 			c.Bulk(name)
 			if scores {
@@ -520,14 +520,14 @@ func vrandmember(c *Ctx) {
 			return
 		}
 	}
-	s, there, ok := c.vectorSet()
+	s, found, ok := c.vectorSet()
 	switch {
 	case !ok:
-	case single && there:
+	case single && found:
 		c.Bulk(s.Random(c.W.Rng))
 	case single:
 		c.Null()
-	case !there:
+	case !found:
 		c.Array(0)
 	case count < 0:
 		c.replyRandomElements(s, int(min(-count, math.MaxInt)))
@@ -558,7 +558,7 @@ func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 
 // parseNameBound parses a VRANGE bound: "[name" (inclusive), "(name" (exclusive), or "-" or "+" (unbounded, for which
 // name is nil).
-func nameLimit(arg []byte) (name []byte, open, ok bool) {
+func parseNameBound(arg []byte) (name []byte, open, ok bool) {
 	if len(arg) < 2 || arg[0] != '[' && arg[0] != '(' {
 		return nil, false, string(arg) == "-" || string(arg) == "+"
 	}

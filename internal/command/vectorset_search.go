@@ -29,10 +29,10 @@ const (
 )
 
 // similarityQuery is a parsed VSIM command.
-type similar struct {
-	to         []float32
+type similarityQuery struct {
+	vector     []float32
 	count      int // COUNT
-	effort     int // EF
+	efSearch   int // EF
 	filterEF   int // FILTER-EF; 0 if not given
 	epsilon    float32
 	recall     float64 // RECALL: the target recall, which overrides EF; 0 if not given
@@ -53,24 +53,24 @@ func vsim(c *Ctx) {
 	if resumed { // the access was counted before the command was suspended
 		flags = keyspace.NoStats | keyspace.NoTouch
 	}
-	s, there, ok := c.vectorSetIn(c.checkType(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
+	s, found, ok := c.vectorSetIn(c.checkType(c.DB.Lookup(c.W, c.Keys[0], flags), entry.VectorSet))
 	if !ok {
 		return
 	}
-	if !there {
+	if !found {
 		c.Array(0)
 		return
 	}
-	q := similar{count: 10, epsilon: 2}
+	q := similarityQuery{count: 10, epsilon: 2}
 	if resumed && done.isCurrent(s) {
 		q = done.query // parsing the arguments again would give the same query
-	} else if next, ok := c.likeWhat(s, &q); !ok || !c.readSimilarOptions(&q, next) {
+	} else if next, ok := c.parseQueryVector(s, &q); !ok || !c.readSimilarOptions(&q, next) {
 		return
 	}
 	if !c.chargeFilter(q.filter, s) {
 		return
 	}
-	q.effort = max(q.effort, q.count)
+	q.efSearch = max(q.efSearch, q.count)
 	hits, ok := c.findSimilar(s, &q, done)
 	if !ok {
 		return
@@ -98,44 +98,44 @@ func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 
 // parseQueryVector sets the query vector of q and returns the index of the next argument. On failure it replies with an
 // error.
-func (c *Ctx) likeWhat(s types.VectorSet, q *similar) (next int, ok bool) {
+func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int, ok bool) {
 	g, r := s.Graph(), s.Projection()
 	has := g.Options().Dim
 	if c.Is(2, "ele") {
-		n, there := s.Node(c.Args[3])
-		if !there {
+		n, found := s.Node(c.Args[3])
+		if !found {
 			c.Error(errSimElement)
 			return 0, false
 		}
-		q.to = vectorOf(g, n)
-		for i, x := range q.to {
+		q.vector = vectorOf(g, n)
+		for i, x := range q.vector {
 			if x-x != 0 { // the vector's norm overflowed to infinity
-				q.to[i] = 0
+				q.vector[i] = 0
 			}
 		}
 		return 4, true
 	}
-	if q.to, next, ok = c.vector(2); !ok {
-		c.Error(errVectorForm)
+	if q.vector, next, ok = c.parseVector(2); !ok {
+		c.Error(errVectorSpec)
 		return 0, false
 	}
-	if r != nil && len(q.to) != has {
-		if len(q.to) != r.From {
-			c.wrongInput(len(q.to), r.From)
+	if r != nil && len(q.vector) != has {
+		if len(q.vector) != r.From {
+			c.wrongInput(len(q.vector), r.From)
 			return 0, false
 		}
-		q.to = r.Apply(q.to)
+		q.vector = r.Apply(q.vector)
 	}
-	if len(q.to) != has {
-		c.wrongDimension(len(q.to), has)
+	if len(q.vector) != has {
+		c.wrongDimension(len(q.vector), has)
 		return 0, false
 	}
 	return next, true
 }
 
 // readSimilarOptions parses the options of VSIM, starting at argument i. On failure it replies with an error.
-func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
-	q.effort = 100
+func (c *Ctx) readSimilarOptions(q *similarityQuery, i int) (ok bool) {
+	q.efSearch = 100
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
 		switch {
@@ -149,7 +149,7 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 			q.noThread = true
 		case c.Is(i, "count") && more:
 			i++
-			if q.count, ok = c.vectorNumber(i, 1, math.MaxInt64, errSimCount); !ok {
+			if q.count, ok = c.intArgInRange(i, 1, math.MaxInt64, errSimCount); !ok {
 				return false
 			}
 		case c.Is(i, "epsilon") && more:
@@ -168,12 +168,12 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 			}
 		case c.Is(i, "ef") && more:
 			i++
-			if q.effort, ok = c.vectorNumber(i, 1, mostVectorEF, errVectorEF); !ok {
+			if q.efSearch, ok = c.intArgInRange(i, 1, maxVectorEF, errVectorEF); !ok {
 				return false
 			}
 		case c.Is(i, "filter-ef") && more:
 			i++
-			if q.filterEF, ok = c.vectorNumber(i, 1, math.MaxInt64, errSimFilterEF); !ok {
+			if q.filterEF, ok = c.intArgInRange(i, 1, math.MaxInt64, errSimFilterEF); !ok {
 				return false
 			}
 		case c.Is(i, "filter") && more:
@@ -196,39 +196,39 @@ func (c *Ctx) readSimilarOptions(q *similar, i int) (ok bool) {
 }
 
 // maxLockedSearchSize is the set size up to which a search is fast enough to run under the shard lock.
-const quickSearch = 256
+const maxLockedSearchSize = 256
 
 // vectorSearch is the Task of a VSIM that searches without the lock of its key.
 type vectorSearch struct {
-	query similar
-	look  types.VectorSearch
+	query similarityQuery
+	view  types.VectorSearch
 	hits  []hnsw.Hit
 }
 
 // Run implements Task. The set cannot be freed until it returns.
 func (s *vectorSearch) Run() {
-	s.hits = s.query.search(&s.look)
-	s.look.End()
+	s.hits = s.query.search(&s.view)
+	s.view.End()
 }
 
 // isCurrent reports whether set is the set that was searched and has not changed since.
 func (s *vectorSearch) isCurrent(set types.VectorSet) bool {
-	_, unchanged := set.ValidateSearch(&s.look)
+	_, unchanged := set.ValidateSearch(&s.view)
 	return unchanged
 }
 
 // A search counts as long if efSearch is at least longEFSearch, or if it may scan at least longScan elements.
 const (
-	longEffort = 1000
-	longScan   = 50_000
+	longEFSearch = 1000
+	longScan     = 50_000
 )
 
 // offload returns the policy for running the search on a background thread.
-func (q *similar) offload(s types.VectorSet) Offload {
+func (q *similarityQuery) offload(s types.VectorSet) Offload {
 	switch {
 	case q.noThread:
 		return OffloadNever
-	case q.effort >= longEffort, (q.exact || q.filter != nil) && s.Len() >= longScan:
+	case q.efSearch >= longEFSearch, (q.exact || q.filter != nil) && s.Len() >= longScan:
 		return OffloadAlways
 	}
 	return OffloadIfBusy
@@ -237,56 +237,56 @@ func (q *similar) offload(s types.VectorSet) Offload {
 // findSimilar returns the hits of a query. If the search may be slow, it suspends the command instead and returns
 // false, so that other clients can use the shard in the meantime. done is the finished search of a resumed command, or
 // nil.
-func (c *Ctx) findSimilar(s types.VectorSet, q *similar, done *vectorSearch) (hits []hnsw.Hit, ok bool) {
+func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, done *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
 	case 0:
 	case 1:
 		q.exact = true
 	default:
-		q.effort = s.Graph().EFForRecall(q.recall, q.count)
+		q.efSearch = s.Graph().EFForRecall(q.recall, q.count)
 	}
-	q.effort = min(q.effort, s.Len())
+	q.efSearch = min(q.efSearch, s.Len())
 	if done != nil {
-		return q.hitsNow(s, done), true
+		return q.validatedHits(s, done), true
 	}
-	if !c.CanSuspend(ForTask) || s.Len() <= quickSearch {
+	if !c.CanSuspend(ForTask) || s.Len() <= maxLockedSearchSize {
 		return q.searchLocked(s), true
 	}
 	if q.filter == nil && !q.exact {
-		c.Vectors.SampleRecall(s.Graph(), q.to, q.count, q.effort)
+		c.Vectors.SampleRecall(s.Graph(), q.vector, q.count, q.efSearch)
 	}
-	q.takeColumns(s)
-	c.Suspend(Suspension{For: ForTask, Task: &vectorSearch{query: *q, look: s.Search()}, Offload: q.offload(s)})
+	q.attachColumns(s)
+	c.Suspend(Suspension{For: ForTask, Task: &vectorSearch{query: *q, view: s.Search()}, Offload: q.offload(s)})
 	return nil, false
 }
 
 // validatedHits returns the hits of a lock-free search, updated for modifications made since the search began. It
 // searches again under the lock if too few hits remain, or if the key or the ELE element has been replaced.
-func (q *similar) hitsNow(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
-	switch same, unchanged := s.ValidateSearch(&done.look); {
+func (q *similarityQuery) validatedHits(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
+	switch same, unchanged := s.ValidateSearch(&done.view); {
 	case unchanged:
 		return done.hits
-	case same && slices.Equal(q.to, done.query.to):
-		if hits, enough := q.correct(s, done.hits); enough {
+	case same && slices.Equal(q.vector, done.query.vector):
+		if hits, enough := q.refreshHits(s, done.hits); enough {
 			return hits
 		}
-	case s.Graph().Options().Dim != len(q.to):
+	case s.Graph().Options().Dim != len(q.vector):
 		return nil
 	}
 	return q.searchLocked(s)
 }
 
-func (q *similar) searchLocked(s types.VectorSet) []hnsw.Hit {
-	q.takeColumns(s)
-	look := s.Search()
-	defer look.End()
-	return q.search(&look)
+func (q *similarityQuery) searchLocked(s types.VectorSet) []hnsw.Hit {
+	q.attachColumns(s)
+	view := s.Search()
+	defer view.End()
+	return q.search(&view)
 }
 
 // attachColumns asks the set to maintain columns for the filter's fields. It skips filters that must read the raw
 // attributes, because each column costs memory and slows down writes.
-func (q *similar) takeColumns(s types.VectorSet) {
+func (q *similarityQuery) attachColumns(s types.VectorSet) {
 	if q.filter != nil && q.filter.CanScan() {
 		q.columns, _ = s.Columns(q.filter.Fields())
 	}
@@ -294,21 +294,21 @@ func (q *similar) takeColumns(s types.VectorSet) {
 
 // refreshHits rechecks and rescores hits against the modified set. enough is false if hits were dropped and other
 // elements might take their place.
-func (q *similar) correct(s types.VectorSet, hits []hnsw.Hit) (now []hnsw.Hit, enough bool) {
-	now = hits[:0]
+func (q *similarityQuery) refreshHits(s types.VectorSet, hits []hnsw.Hit) (current []hnsw.Hit, enough bool) {
+	current = hits[:0]
 	for _, h := range hits {
-		_, attributes, there := s.Element(h.Node)
-		if there && (q.filter == nil || q.matcher.Match(attributes)) {
-			now = append(now, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Float32Bytes(q.to))})
+		_, attributes, found := s.Element(h.Node)
+		if found && (q.filter == nil || q.matcher.Match(attributes)) {
+			current = append(current, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Float32Bytes(q.vector))})
 		}
 	}
-	slices.SortFunc(now, func(a, b hnsw.Hit) int { return cmp.Compare(a.Distance, b.Distance) })
-	return now, len(now) == min(q.count, s.Len())
+	slices.SortFunc(current, func(a, b hnsw.Hit) int { return cmp.Compare(a.Distance, b.Distance) })
+	return current, len(current) == min(q.count, s.Len())
 }
 
 // replySimilar replies with the hits and the requested scores and attributes. In RESP3, the reply is a map if either
 // was requested.
-func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []hnsw.Hit) {
+func (c *Ctx) replySimilar(s types.VectorSet, q *similarityQuery, hits []hnsw.Hit) {
 	per := 1
 	if q.scores {
 		per++
@@ -331,7 +331,7 @@ func (c *Ctx) replySimilar(s types.VectorSet, q *similar, hits []hnsw.Hit) {
 			c.Double(1 - float64(h.Distance)/2)
 		}
 		if q.attributes {
-			c.vectorAttributes(attributes)
+			c.replyAttributes(attributes)
 		}
 	}
 }
@@ -353,12 +353,12 @@ func vrange(c *Ctx) {
 			count = n
 		}
 	}
-	from, after, ok := nameLimit(c.Args[2])
+	from, after, ok := parseNameBound(c.Args[2])
 	if !ok {
 		c.Error(errRangeStart)
 		return
 	}
-	to, before, ok := nameLimit(c.Args[3])
+	to, before, ok := parseNameBound(c.Args[3])
 	if !ok {
 		c.Error(errRangeEnd)
 		return
@@ -367,11 +367,11 @@ func vrange(c *Ctx) {
 		c.Error(errRangeOrder)
 		return
 	}
-	s, there, ok := c.vectorSet()
+	s, found, ok := c.vectorSet()
 	if !ok {
 		return
 	}
-	if !there {
+	if !found {
 		c.Array(0)
 		return
 	}

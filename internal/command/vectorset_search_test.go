@@ -12,7 +12,7 @@ func TestSimilarOfLostKey(t *testing.T) {
 	r := newRunner(t)
 	vsim := []string{"VSIM", "k", "VALUES", "2", "1", "1", "COUNT", "1", "FILTER", ".a * 2 == 4"}
 	for change, want := range map[string]string{"DEL k": "*0\r\n", "SET k 1": "-" + ErrWrongType + "\r\n"} {
-		for i := range 2 * quickSearch {
+		for i := range 2 * maxLockedSearchSize {
 			r.do("VADD", "k", "VALUES", "2", fmt.Sprint(i), "1", fmt.Sprint("e", i))
 		}
 		r.c.MaySuspend = ForTask
@@ -59,7 +59,7 @@ func TestReduceAhead(t *testing.T) {
 		c.Args = append(c.Args, []byte(word))
 	}
 	c.Keys = append(c.Keys[:0], k)
-	c.reduceAhead()
+	c.projectBeforeLock()
 	copy(c.Args[6], "9")
 	c.W.Lock(c.DB, c.Keys)
 	vadd(c)

@@ -86,14 +86,14 @@ func (c *Ctx) newZSet(i int, first []byte) types.ZSet {
 }
 
 // scoreArg parses argument i as a score. On failure it replies with an error.
-func (c *Ctx) score(i int) (score float64, ok bool) { return c.floatArgOr(i, ErrNotFloat) }
+func (c *Ctx) scoreArg(i int) (score float64, ok bool) { return c.floatArgOr(i, ErrNotFloat) }
 
 func zadd(c *Ctx) { addScores(c, 0) }
 
 func zincrby(c *Ctx) { addScores(c, types.ZAddIncr) }
 
 // inlineScores is the number of scores that ZADD parses without a heap allocation.
-const scoreRoom = 32
+const inlineScores = 32
 
 // addScores implements ZADD key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...], and ZINCRBY as ZADD with
 // the INCR flag.
@@ -104,10 +104,10 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 		c.Error(text)
 		return
 	}
-	var room [scoreRoom]float64
-	scores := room[:0]
+	var buf [inlineScores]float64
+	scores := buf[:0]
 	for i := 0; i < len(pairs); i += 2 {
-		score, ok := c.score(first + i)
+		score, ok := c.scoreArg(first + i)
 		if !ok {
 			return
 		}
@@ -124,11 +124,11 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 		}
 		z = c.newZSet(0, pairs[1])
 	}
-	var now float64
+	var newScore float64
 	var result types.ZAddResult
 	added, updated, limits := 0, 0, c.zsetLimits()
 	for i, member := range z.Prefetched(pairs[1:], 2) {
-		now, result = z.Add(member, scores[i/2], flags, limits)
+		newScore, result = z.Add(member, scores[i/2], flags, limits)
 		switch result {
 		case types.ZAddNaN:
 			c.Error(errScoreNaN)
@@ -149,18 +149,18 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 	if changed {
 		added += updated
 	}
-	replyAdded(c, flags, now, result, added)
+	replyAdded(c, flags, newScore, result, added)
 }
 
 // replyAdded writes the reply of ZADD: with INCR the new score or null, and otherwise the count n.
-func replyAdded(c *Ctx, flags types.ZAddFlags, now float64, result types.ZAddResult, n int) {
+func replyAdded(c *Ctx, flags types.ZAddFlags, newScore float64, result types.ZAddResult, n int) {
 	switch {
 	case flags&types.ZAddIncr == 0:
 		c.Int(int64(n))
 	case result == types.ZAddNothing:
 		c.Null()
 	default:
-		c.Double(now)
+		c.Double(newScore)
 	}
 }
 

@@ -50,8 +50,8 @@ func zinterstore(c *Ctx) { storeCombined(c, allowWeights, intersect, "zinterstor
 func zdiffstore(c *Ctx)  { storeCombined(c, 0, subtract, "zdiffstore") }
 
 func replyCombined(c *Ctx, allowed zoptions, op zoperation) {
-	var room [operandRoom]zoperand
-	q, ok := c.combination(1, allowed, room[:0])
+	var buf [inlineOperands]zoperand
+	q, ok := c.parseCombination(1, allowed, buf[:0])
 	if !ok {
 		return
 	}
@@ -71,8 +71,8 @@ func replyCombined(c *Ctx, allowed zoptions, op zoperation) {
 }
 
 func storeCombined(c *Ctx, allowed zoptions, op zoperation, event string) {
-	var room [operandRoom]zoperand
-	q, ok := c.combination(2, allowed, room[:0])
+	var buf [inlineOperands]zoperand
+	q, ok := c.parseCombination(2, allowed, buf[:0])
 	if !ok {
 		return
 	}
@@ -94,7 +94,7 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 		return
 	}
 	enc, root := result.Take(c.zsetLimits())
-	c.overwriting(i, entry.ZSet)
+	c.beforeOverwrite(i, entry.ZSet)
 	c.DB.Put(c.W, c.Keys[i], entry.ZSet, enc, root)
 	c.Changed(i, config.NotifyZset, event, 1)
 	c.Int(int64(n))
@@ -102,7 +102,7 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 
 // parseCombination parses the arguments, starting with numkeys at argument i, and looks up the operands, which are the
 // first numkeys of c.Keys. It uses buf as storage if buf is large enough. On failure it replies with an error.
-func (c *Ctx) combination(i int, allowed zoptions, room []zoperand) (q zcombination, ok bool) {
+func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcombination, ok bool) {
 	numkeys, ok := c.IntArg(i)
 	switch {
 	case !ok:
@@ -114,7 +114,7 @@ func (c *Ctx) combination(i int, allowed zoptions, room []zoperand) (q zcombinat
 		c.Error(ErrSyntax)
 		return q, false
 	}
-	q.operands = slices.Grow(room, int(numkeys))
+	q.operands = slices.Grow(buf, int(numkeys))
 	for _, k := range c.Keys[:numkeys] {
 		source, ok := c.zsource(k)
 		if !ok {
@@ -312,8 +312,8 @@ func subtract(q *zcombination, into *types.TempZSet) {
 
 // zintercard implements ZINTERCARD numkeys key [key ...] [LIMIT limit]. A limit of 0 means no limit.
 func zintercard(c *Ctx) {
-	var room [operandRoom]zoperand
-	q, ok := c.combination(1, allowLimit, room[:0])
+	var buf [inlineOperands]zoperand
+	q, ok := c.parseCombination(1, allowLimit, buf[:0])
 	if !ok {
 		return
 	}

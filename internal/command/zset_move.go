@@ -111,7 +111,7 @@ func (m *zsetMove) run(c *Ctx) (replied bool) {
 			changed++
 		}
 	}
-	c.cut(0, from, first, last, m.event)
+	c.removeRanks(0, from, first, last, m.event)
 	if changed > 0 {
 		c.Changed(1, config.NotifyZset, "zadd", changed)
 	}
@@ -141,13 +141,13 @@ func bzmove(c *Ctx) {
 	if !m.zmoveCount(c, 5) {
 		return
 	}
-	until, ok := c.timeoutArg(4)
+	deadline, ok := c.timeoutArg(4)
 	switch {
 	case !ok || m.runBlocking(c):
 	case string(c.Args[1]) == string(c.Args[2]): // a move to the same key never succeeds, so do not block
 		c.NullArray()
 	default:
-		c.wait(1, entry.ZSet, until, bzmoveServe)
+		c.blockOnKeys(1, entry.ZSet, deadline, bzmoveServe)
 	}
 }
 
@@ -188,11 +188,11 @@ func zmovemember(c *Ctx) {
 		}
 		score, ok := from.Score(member)
 		if ok && condition != 0 {
-			there := false
+			inDest := false
 			if !to.IsNil() {
-				_, there = to.Score(member)
+				_, inDest = to.Score(member)
 			}
-			ok = there == (condition == types.ZAddXX)
+			ok = inDest == (condition == types.ZAddXX)
 		}
 		if !ok {
 			continue

@@ -42,12 +42,12 @@ func zpop(c *Ctx, highest bool) {
 	} else {
 		c.Array(2 * n)
 	}
-	c.pop(0, z, n, highest, nested)
+	c.popMembers(0, z, n, highest, nested)
 }
 
 // popMembers removes the n lowest or highest members of z, the value of c.Keys[i], and replies with each member and its
 // score. If nested is true, each pair is a separate array.
-func (c *Ctx) pop(i int, z types.ZSet, n int, highest, nested bool) {
+func (c *Ctx) popMembers(i int, z types.ZSet, n int, highest, nested bool) {
 	from, event := 0, "zpopmin"
 	if highest {
 		from, event = z.Len()-n, "zpopmax"
@@ -59,7 +59,7 @@ func (c *Ctx) pop(i int, z types.ZSet, n int, highest, nested bool) {
 		c.Bulk(it.Member())
 		c.Double(it.Score())
 	}
-	c.cut(i, z, from, from+n, event)
+	c.removeRanks(i, z, from, from+n, event)
 }
 
 // zmpop implements ZMPOP numkeys key [key ...] MIN|MAX [COUNT count].
@@ -85,7 +85,7 @@ func zmpopFirst(c *Ctx, highest bool, count int64) (replied bool) {
 		c.Array(2)
 		c.Bulk(k.Name)
 		c.Array(n)
-		c.pop(i, z, n, highest, true)
+		c.popMembers(i, z, n, highest, true)
 		if c.Propagating() {
 			c.Rewrite(zpopCommand(highest), k.Name, num.AppendInt(nil, int64(n)))
 		}

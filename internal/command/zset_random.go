@@ -25,7 +25,7 @@ func zrandmember(c *Ctx) {
 // zrandmemberCount implements ZRANDMEMBER with a count. A positive count returns distinct members, and a negative count
 // allows repeats.
 func zrandmemberCount(c *Ctx) {
-	count, withScores, ok := c.drawCount("withscores")
+	count, withScores, ok := c.sampleCountArgs("withscores")
 	if !ok {
 		return
 	}
@@ -63,7 +63,7 @@ func zscan(c *Ctx) {
 			if member := it.Member(); c.scanned.matches(member) {
 				c.Bulk(member)
 				replied++
-				if !c.scanned.bare {
+				if !c.scanned.namesOnly {
 					c.Bulk(it.AppendStoredScore(text[:0]))
 					replied++
 				}

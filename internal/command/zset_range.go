@@ -84,8 +84,8 @@ func (q *zrangeQuery) reply(c *Ctx) {
 
 // parse parses the bounds and options that follow the source key at argument index key. generic allows BYSCORE, BYLEX
 // and REV. On failure it replies with an error.
-func (q *zrangeQuery) parse(c *Ctx, key int, free bool) (ok bool) {
-	if !q.parseOptions(c, key+3, free, key == 1) {
+func (q *zrangeQuery) parse(c *Ctx, key int, generic bool) (ok bool) {
+	if !q.parseOptions(c, key+3, generic, key == 1) {
 		return false
 	}
 	switch {
@@ -96,25 +96,25 @@ func (q *zrangeQuery) parse(c *Ctx, key int, free bool) (ok bool) {
 		c.Error(errScoresWithLex)
 		return false
 	}
-	least, most := key+1, key+2
+	minArg, maxArg := key+1, key+2
 	if q.reverse && q.by != byRank {
-		least, most = most, least
+		minArg, maxArg = maxArg, minArg
 	}
 	switch q.by {
 	case byScore:
-		q.scores, ok = c.scoreRange(least, most)
+		q.scores, ok = c.scoreRange(minArg, maxArg)
 	case byLex:
-		q.lex, ok = c.lexRange(least, most)
+		q.lex, ok = c.lexRange(minArg, maxArg)
 	default:
-		if q.start, ok = c.IntArg(least); ok {
-			q.end, ok = c.IntArg(most)
+		if q.start, ok = c.IntArg(minArg); ok {
+			q.end, ok = c.IntArg(maxArg)
 		}
 	}
 	return ok
 }
 
 // parseOptions parses the options, starting at argument i. replies allows WITHSCORES and XX.
-func (q *zrangeQuery) parseOptions(c *Ctx, i int, free, replies bool) (ok bool) {
+func (q *zrangeQuery) parseOptions(c *Ctx, i int, generic, replies bool) (ok bool) {
 	q.count = -1
 	fixed := q.by
 	for ; i < len(c.Args); i++ {
@@ -131,11 +131,11 @@ func (q *zrangeQuery) parseOptions(c *Ctx, i int, free, replies bool) (ok bool) 
 				return false
 			}
 			i += 2
-		case free && !q.reverse && c.Is(i, "rev"):
+		case generic && !q.reverse && c.Is(i, "rev"):
 			q.reverse = true
-		case free && q.by == fixed && c.Is(i, "bylex"):
+		case generic && q.by == fixed && c.Is(i, "bylex"):
 			q.by = byLex
-		case free && q.by == fixed && c.Is(i, "byscore"):
+		case generic && q.by == fixed && c.Is(i, "byscore"):
 			q.by = byScore
 		default:
 			c.Error(ErrSyntax)
@@ -212,9 +212,9 @@ func (c *Ctx) scoredMember(m *types.ZSetMember, withScores bool) {
 }
 
 // scoreRange parses the arguments at indexes minArg and maxArg as a score range. On failure it replies with an error.
-func (c *Ctx) scoreRange(least, most int) (r types.ScoreRange, ok bool) {
-	if r.Min, r.MinEx, ok = parseScoreBound(c.Args[least]); ok {
-		r.Max, r.MaxEx, ok = parseScoreBound(c.Args[most])
+func (c *Ctx) scoreRange(minArg, maxArg int) (r types.ScoreRange, ok bool) {
+	if r.Min, r.MinEx, ok = parseScoreBound(c.Args[minArg]); ok {
+		r.Max, r.MaxEx, ok = parseScoreBound(c.Args[maxArg])
 	}
 	if !ok {
 		c.Error(errScoreRange)
@@ -227,14 +227,14 @@ func parseScoreBound(b []byte) (score float64, exclusive, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
 		exclusive, b = true, b[1:]
 	}
-	score, ok = parseLoosely(b)
+	score, ok = parseLikeStrtod(b)
 	return score, exclusive, ok
 }
 
 // parseLikeStrtod parses a number as C's strtod does, because Redis parses bounds with strtod and no further checks.
 // Leading white space is skipped, the text ends at a zero byte, an empty text is 0, and out-of-range values become
 // infinity or 0.
-func parseLoosely(b []byte) (score float64, ok bool) {
+func parseLikeStrtod(b []byte) (score float64, ok bool) {
 	if score, ok = num.ParseFloat(b); ok {
 		return score, true
 	}
@@ -257,13 +257,13 @@ func parseLoosely(b []byte) (score float64, ok bool) {
 
 // propagateCanonicalBounds rewrites the propagated score bounds in decimal form if they contain white space or are
 // hexadecimal, because a Valkey replica rejects those forms.
-func (c *Ctx) logPlainBounds(least, most int) {
+func (c *Ctx) propagateCanonicalBounds(minArg, maxArg int) {
 	const odd = " \t\n\v\f\rxX"
-	if !c.Propagating() || !bytes.ContainsAny(c.Args[least], odd) && !bytes.ContainsAny(c.Args[most], odd) {
+	if !c.Propagating() || !bytes.ContainsAny(c.Args[minArg], odd) && !bytes.ContainsAny(c.Args[maxArg], odd) {
 		return
 	}
 	argv := slices.Clone(c.Args)
-	for _, i := range [...]int{least, most} {
+	for _, i := range [...]int{minArg, maxArg} {
 		var text []byte
 		score, exclusive, _ := parseScoreBound(argv[i])
 		if exclusive {
@@ -276,9 +276,9 @@ func (c *Ctx) logPlainBounds(least, most int) {
 
 // lexRange parses the arguments at indexes minArg and maxArg as a lexicographic range. On failure it replies with an
 // error.
-func (c *Ctx) lexRange(least, most int) (r types.LexRange, ok bool) {
-	if r.Min, ok = parseLexBound(c.Args[least]); ok {
-		r.Max, ok = parseLexBound(c.Args[most])
+func (c *Ctx) lexRange(minArg, maxArg int) (r types.LexRange, ok bool) {
+	if r.Min, ok = parseLexBound(c.Args[minArg]); ok {
+		r.Max, ok = parseLexBound(c.Args[maxArg])
 	}
 	if !ok {
 		c.Error(errLexRange)
@@ -344,7 +344,7 @@ func zremrangebyrank(c *Ctx) {
 
 func zremrangebyscore(c *Ctx) {
 	if r, ok := c.scoreRange(2, 3); ok {
-		c.logPlainBounds(2, 3)
+		c.propagateCanonicalBounds(2, 3)
 		c.removeRange(&zrangeQuery{by: byScore, scores: r, count: -1}, "zremrangebyscore")
 	}
 }
@@ -365,14 +365,14 @@ func (c *Ctx) removeRange(q *zrangeQuery, event string) {
 	if !z.IsNil() {
 		from, to := q.ranks(z)
 		n = to - from
-		c.cut(0, z, from, to, event)
+		c.removeRanks(0, z, from, to, event)
 	}
 	c.Int(int64(n))
 }
 
 // removeRanks removes the members with ranks in [from, to) from z, the value of c.Keys[i]. It deletes the key if no
 // members remain.
-func (c *Ctx) cut(i int, z types.ZSet, from, to int, event string) {
+func (c *Ctx) removeRanks(i int, z types.ZSet, from, to int, event string) {
 	if from == to {
 		return
 	}
@@ -395,7 +395,7 @@ func zrangestore(c *Ctx) {
 		return
 	}
 	if q.by == byScore {
-		c.logPlainBounds(3, 4)
+		c.propagateCanonicalBounds(3, 4)
 	}
 	z, ok := c.zsetToRead(1)
 	if !ok {

@@ -17,7 +17,7 @@ import (
 
 // Populate implements DEBUG POPULATE count [prefix] [size]. The new keys do not count as dirty and are not propagated.
 func Populate(c *command.Ctx) {
-	count, ok := positive(c, 2)
+	count, ok := nonNegativeArg(c, 2)
 	if !ok {
 		return
 	}
@@ -26,7 +26,7 @@ func Populate(c *command.Ctx) {
 		prefix = string(c.Args[3])
 	}
 	if len(c.Args) > 4 {
-		if size, ok = positive(c, 4); !ok {
+		if size, ok = nonNegativeArg(c, 4); !ok {
 			return
 		}
 	}
@@ -52,7 +52,7 @@ func Populate(c *command.Ctx) {
 }
 
 // nonNegativeArg parses argument i as a non-negative integer. On failure it replies with an error.
-func positive(c *command.Ctx, i int) (n int64, ok bool) {
+func nonNegativeArg(c *command.Ctx, i int) (n int64, ok bool) {
 	if n, ok = num.ParseInt(c.Args[i]); !ok || n < 0 {
 		c.Error(command.ErrNotPositive)
 		return 0, false
@@ -95,8 +95,8 @@ func appendListNodes(dst []byte, cfg *config.Config, l types.List) []byte {
 
 // serializedLength returns the size of the value in an RDB file, in bytes.
 func serializedLength(c *command.Ctx, k keyspace.Key, e entry.Entry) int {
-	const around = 1 + 2 + 8 // a DUMP payload adds the type, the version and the checksum
-	return len(c.Payload(k, e)) - around
+	const dumpOverhead = 1 + 2 + 8 // a DUMP payload adds the type, the version and the checksum
+	return len(c.Payload(k, e)) - dumpOverhead
 }
 
 // Listpack implements DEBUG LISTPACK key.

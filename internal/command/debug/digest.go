@@ -140,18 +140,18 @@ func (e elements) StreamPack(master types.StreamID, pack []byte) {
 // mixArray adds an array, including a placeholder for each empty index. A very wide gap is added as its length instead,
 // because Redis's method would take hours.
 func (d *digest) mixArray(x types.Array) {
-	const wide = 1 << 20
+	const maxGap = 1 << 20
 	next := uint64(0)
 	x.Each(0, types.NoIndex, func(i uint64, v types.ArrayValue) bool {
-		if i-next > wide {
+		if i-next > maxGap {
 			d.mix(binary.BigEndian.AppendUint64(nil, i-next))
 			next = i
 		}
 		for ; next < i; next++ {
 			d.mix([]byte("(null)"))
 		}
-		var room [32]byte
-		d.mix(v.Text(&room))
+		var buf [32]byte
+		d.mix(v.Text(&buf))
 		next++
 		return true
 	})

@@ -104,7 +104,7 @@ func (p *Persistence) initPersistence() {
 			Functions: p.scripts.Lua.Libraries,
 		})
 	}
-	p.Payloads.Damaged = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
+	p.Payloads.OnCorrupt = func(err error) { p.Log.Verbosef("%s", CorruptionMessage(err)) }
 	for range len(p.Loops) + 1 {
 		p.Loaders = append(p.Loaders, p.Space.NewWorker())
 	}

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/types/probabilistic"
 )
 
-var filterHandlers = Handlers{
+var countMinHandlers = Handlers{
 	"cms.incrby":     cmsIncrBy,
 	"cms.info":       cmsInfo,
 	"cms.initbydim":  cmsInitByDim,
@@ -108,12 +108,12 @@ func (c *Ctx) makeCMS(width, depth uint64) {
 	a := c.DB.Arena(c.Keys[0])
 	e := c.DB.Add(c.W, c.Keys[0], entry.CountMin, entry.Native, types.NewObject(a, size))
 	probabilistic.MakeCountMin(types.Object(a, e), width, depth)
-	c.changedQuietly()
+	c.changedWithoutEvent()
 	c.OK()
 }
 
 // changedWithoutEvent reports a modification of c.Keys[0] without publishing a keyspace event.
-func (c *Ctx) changedQuietly() {
+func (c *Ctx) changedWithoutEvent() {
 	c.DB.Modified(c.W, c.Keys[0])
 	c.W.Dirty++
 }
@@ -133,7 +133,7 @@ func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 
 // writeCMS returns the sketch at c.Keys[0] for writing, and a function that must be called before bytes of the sketch
 // are modified.
-func (c *Ctx) writeCMS() (s probabilistic.CountMin, changing func(from, to int), ok bool) {
+func (c *Ctx) writeCMS() (s probabilistic.CountMin, beforeWrite func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
 	return s, func(from, to int) { types.BeforeObjectWrite(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
@@ -161,7 +161,7 @@ func cmsIncrBy(c *Ctx) {
 		c.wrongArity()
 		return
 	}
-	s, changing, ok := c.writeCMS()
+	s, beforeWrite, ok := c.writeCMS()
 	if !ok {
 		return
 	}
@@ -183,14 +183,14 @@ func cmsIncrBy(c *Ctx) {
 	c.Array(len(c.Args)/2 - 1)
 	for i := 2; i < len(c.Args); i += 2 {
 		n, _ := num.ParseInt(c.Args[i+1])
-		count := s.Add(c.Args[i], uint64(n), changing)
+		count := s.Add(c.Args[i], uint64(n), beforeWrite)
 		if count == math.MaxUint32 && !c.MustObey {
 			c.Error(errCMSIncrBy)
 		} else {
 			c.Int(int64(count))
 		}
 	}
-	c.changedQuietly()
+	c.changedWithoutEvent()
 }
 
 // cmsQuery implements CMS.QUERY key item [item ...].
@@ -222,7 +222,7 @@ func cmsInfo(c *Ctx) {
 
 // parseCMSMerge returns the number of source sketches of CMS.MERGE and the argument index of the first weight, or 0 if
 // there are no weights. On failure it replies with an error.
-func (c *Ctx) mergedCMS() (n, weights int, ok bool) {
+func (c *Ctx) parseCMSMerge() (n, weights int, ok bool) {
 	count, ok := c.IntArgOr(2, errCMSNumKeys)
 	if !ok {
 		return 0, 0, false
@@ -251,11 +251,11 @@ func (c *Ctx) mergedCMS() (n, weights int, ok bool) {
 
 // cmsMerge implements CMS.MERGE destination numkeys key [key ...] [WEIGHTS weight [weight ...]].
 func cmsMerge(c *Ctx) {
-	dst, changing, ok := c.writeCMS()
+	dst, beforeWrite, ok := c.writeCMS()
 	if !ok {
 		return
 	}
-	n, first, ok := c.mergedCMS()
+	n, first, ok := c.parseCMSMerge()
 	if !ok {
 		return
 	}
@@ -279,10 +279,10 @@ func cmsMerge(c *Ctx) {
 			return
 		}
 	}
-	if !dst.Merge(from, weights, changing) {
+	if !dst.Merge(from, weights, beforeWrite) {
 		c.Error(errCMSMerge)
 		return
 	}
-	c.changedQuietly()
+	c.changedWithoutEvent()
 	c.OK()
 }

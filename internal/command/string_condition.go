@@ -11,23 +11,23 @@ import (
 
 // A valueCondition is a compare-and-swap condition on a key's current value, used by SET, DELEX and DELIFEQ. It lets a
 // client detect that another client has modified a value since the client read it.
-type demand struct {
-	kind    demandKind
+type valueCondition struct {
+	kind    valueConditionKind
 	operand []byte // the value or digest to compare with
 }
 
-type demandKind uint8
+type valueConditionKind uint8
 
 const (
-	demandNothing   demandKind = iota
-	ifEqual                    // IFEQ
-	ifUnequal                  // IFNE; also holds for a missing key
-	ifDigestEqual              // IFDEQ
-	ifDigestUnequal            // IFDNE; also holds for a missing key
+	noValueCondition valueConditionKind = iota
+	ifEqual                             // IFEQ
+	ifUnequal                           // IFNE; also holds for a missing key
+	ifDigestEqual                       // IFDEQ
+	ifDigestUnequal                     // IFDNE; also holds for a missing key
 )
 
 // valueConditionOf returns the condition that an option word names.
-func demandOf(word []byte) demandKind {
+func valueConditionOf(word []byte) valueConditionKind {
 	switch {
 	case EqualFold(word, "ifeq"):
 		return ifEqual
@@ -38,14 +38,14 @@ func demandOf(word []byte) demandKind {
 	case EqualFold(word, "ifdne"):
 		return ifDigestUnequal
 	default:
-		return demandNothing
+		return noValueCondition
 	}
 }
 
 // met reports whether the condition holds for e, the entry of c.Keys[0] or nil. If the condition cannot be evaluated,
 // it replies with an error.
-func (d demand) met(c *Ctx, e entry.Entry) (met, ok bool) {
-	if d.kind == demandNothing {
+func (d valueCondition) met(c *Ctx, e entry.Entry) (met, ok bool) {
+	if d.kind == noValueCondition {
 		return true, true
 	}
 	unequal := d.kind == ifUnequal || d.kind == ifDigestUnequal
@@ -103,24 +103,24 @@ func delex(c *Ctx) {
 		return
 	}
 	e := c.DB.Read(c.W, c.Keys[0])
-	kind := demandOf(c.Args[2])
+	kind := valueConditionOf(c.Args[2])
 	switch {
 	case e.IsNil():
 		c.Int(0)
 	case e.Type() != entry.String:
 		c.Error("ERR Key should be of string type if conditions are specified")
-	case kind == demandNothing:
+	case kind == noValueCondition:
 		c.Error("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE")
 	default:
-		deleteIf(c, e, demand{kind, c.Args[3]})
+		deleteIf(c, e, valueCondition{kind, c.Args[3]})
 	}
 }
 
 // delifeq implements DELIFEQ key value, Valkey's equivalent of DELEX key IFEQ value.
-func delifeq(c *Ctx) { deleteIf(c, c.DB.Write(c.W, c.Keys[0]), demand{ifEqual, c.Args[2]}) }
+func delifeq(c *Ctx) { deleteIf(c, c.DB.Write(c.W, c.Keys[0]), valueCondition{ifEqual, c.Args[2]}) }
 
 // deleteIf deletes c.Keys[0], whose entry is e, if the condition holds.
-func deleteIf(c *Ctx, e entry.Entry, d demand) {
+func deleteIf(c *Ctx, e entry.Entry, d valueCondition) {
 	met, ok := d.met(c, e)
 	switch {
 	case !ok:
