@@ -153,10 +153,10 @@ func BenchmarkParseFloat(b *testing.B) {
 func BenchmarkAppendDouble(b *testing.B) {
 	for _, f := range []float64{100, 3.14, 1e20} {
 		b.Run(strconv.FormatFloat(f, 'g', -1, 64), func(b *testing.B) {
-			var room [32]byte
+			var buf [32]byte
 			b.ReportAllocs()
 			for b.Loop() {
-				AppendDouble(room[:0], f)
+				AppendDouble(buf[:0], f)
 			}
 		})
 	}

@@ -42,7 +42,7 @@ func LongDoubleFromInt(n int64) LongDouble {
 	return roundWide(wide{lo: uint64(n)}, 0, false)
 }
 
-// ParseLongDouble reads b as INCRBYFLOAT reads its numbers. The rules are those of
+// ParseLongDouble reads b as INCRBYFLOAT reads its numbers. The rules match
 // [ParseFloat] with the range of a long double; texts of 5120 bytes and more are refused.
 func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	if len(b) >= maxLongDoubleLen {

@@ -210,11 +210,11 @@ func BenchmarkIncrByFloat(b *testing.B) {
 	for _, text := range []string{"100", "3.14", "1234567.890123", "0.12345678901234567", "1e30"} {
 		b.Run(text, func(b *testing.B) {
 			in := []byte(text)
-			var room [64]byte
+			var buf [64]byte
 			b.ReportAllocs()
 			for b.Loop() {
 				x, _ := ParseLongDouble(in)
-				x.Add(x).AppendHuman(room[:0])
+				x.Add(x).AppendHuman(buf[:0])
 			}
 		})
 	}

@@ -42,7 +42,7 @@ type FS struct {
 	mu       sync.Mutex
 	rng      *rand.Rand
 	root     *node
-	journal  []change // directory changes that are not durable yet, oldest first
+	unsynced []change // directory changes that are not durable yet, oldest first
 	capacity int64    // limit on the total file size in bytes; negative means no limit
 	readOnly bool
 	hook     func(op Op, name string) error
@@ -119,12 +119,12 @@ func (f *FS) Crash() {
 func (f *FS) Restart() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, c := range f.journal {
+	for _, c := range f.unsynced {
 		if f.rng.IntN(2) == 0 {
 			c.apply(durable)
 		}
 	}
-	f.journal = nil
+	f.unsynced = nil
 	f.root.simulateCrash(f.rng, map[*node]bool{})
 	f.reset()
 }
@@ -211,7 +211,7 @@ func (f *FS) find(name string) (dir *node, base string, n *node, err error) {
 // change applies a directory change to the visible state and records it for SyncDir.
 func (f *FS) change(c change) {
 	c.apply(visible)
-	f.journal = append(f.journal, c)
+	f.unsynced = append(f.unsynced, c)
 }
 
 // OpenFile implements fsys.FS.
@@ -432,27 +432,27 @@ func (f *FS) SyncDir(name string) error {
 // syncDir makes the changes in dir durable. A rename from another directory also makes the earlier changes to its old
 // name durable, so that the file cannot reappear under that name.
 func (f *FS) syncDir(dir *node) {
-	due := make([]bool, len(f.journal))
-	for i, c := range f.journal {
+	due := make([]bool, len(f.unsynced))
+	for i, c := range f.unsynced {
 		if c.dir != dir && c.from != dir {
 			continue
 		}
 		due[i] = true
-		for j, before := range f.journal[:i] {
+		for j, before := range f.unsynced[:i] {
 			if c.from != nil && before.touches(c.from, c.fromName) || before.touches(c.dir, c.name) {
 				due[j] = true
 			}
 		}
 	}
 	var rest []change
-	for i, c := range f.journal {
+	for i, c := range f.unsynced {
 		if due[i] {
 			c.apply(durable)
 		} else {
 			rest = append(rest, c)
 		}
 	}
-	f.journal = rest
+	f.unsynced = rest
 }
 
 func pathError(op, name string, err error) error {
