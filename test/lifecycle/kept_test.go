@@ -194,8 +194,8 @@ func TestReplicaThatBecomesMasterWithoutDataKeepsIts(t *testing.T) {
 // A master without persistence begins again, empty, while its replicas have all of its data.
 func TestReplicaKeepsWhatAnEmptyMasterHasLost(t *testing.T) {
 	for _, how := range []struct{ load, save, log string }{
-		{"disabled", "3600 1", "and this replica 301"},
-		{"swapdb", "3600 1", "and this replica 301"},
+		{"disabled", "3600 1", "and this replica has 301"},
+		{"swapdb", "3600 1", "and this replica has 301"},
 		{"disabled", "", "which has much less data"}, // a user saves
 	} {
 		t.Run("repl-diskless-load "+how.load+", save "+how.save, func(t *testing.T) {
