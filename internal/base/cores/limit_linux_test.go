@@ -61,11 +61,11 @@ func TestLimit(t *testing.T) {
 // exceed that part.
 func TestAllowance(t *testing.T) {
 	const step = 100 * time.Microsecond
-	for _, c := range []struct{ limit, others, least, most float64 }{
-		{limit: 0.5, others: 0, least: 0.35, most: 0.4},
-		{limit: 0.5, others: 0.2, least: 0.15, most: 0.2},
-		{limit: 0.5, others: 0.9, least: 0.05, most: 0.1},
-		{limit: 1.5, others: 0, least: 1, most: 1},
+	for _, c := range []struct{ limit, others, minShare, maxShare float64 }{
+		{limit: 0.5, others: 0, minShare: 0.35, maxShare: 0.4},
+		{limit: 0.5, others: 0.2, minShare: 0.15, maxShare: 0.2},
+		{limit: 0.5, others: 0.9, minShare: 0.05, maxShare: 0.1},
+		{limit: 1.5, others: 0, minShare: 1, maxShare: 1},
 	} {
 		a := allowance{limit: c.limit}
 		var now, worked time.Duration
@@ -74,9 +74,9 @@ func TestAllowance(t *testing.T) {
 			now += step
 			now += a.pauseFor(now, worked+time.Duration(c.others*float64(now)))
 		}
-		if share := float64(worked) / float64(now); share < c.least || share > c.most {
+		if share := float64(worked) / float64(now); share < c.minShare || share > c.maxShare {
 			t.Errorf("limit %v, others use %v: the background has %.2f of a core, want %v to %v",
-				c.limit, c.others, share, c.least, c.most)
+				c.limit, c.others, share, c.minShare, c.maxShare)
 		}
 	}
 }

@@ -165,7 +165,9 @@ func (a *Area) step() int {
 }
 
 // neighborOffsets lists the cells to search, as offsets from the center cell.
-var neighborOffsets = [...]struct{ north, east int }{{0, 0}, {1, 0}, {-1, 0}, {0, 1}, {0, -1}, {1, 1}, {1, -1}, {-1, 1}, {-1, -1}}
+var neighborOffsets = [...]struct{ north, east int }{
+	{0, 0}, {1, 0}, {-1, 0}, {0, 1}, {0, -1}, {1, 1}, {1, -1}, {-1, 1}, {-1, -1},
+}
 
 // Ranges appends to dst the geohash ranges that cover the area, in search order.
 func (a *Area) Ranges(dst []Range) []Range {

@@ -138,7 +138,9 @@ func (c cell) next(north, east int) cell {
 }
 
 // interleave holds the masks that move the bits of a uint32 to the even bits of a uint64, and back.
-var interleave = masks{0x0000ffff0000ffff, 0x00ff00ff00ff00ff, 0x0f0f0f0f0f0f0f0f, 0x3333333333333333, 0x5555555555555555}
+var interleave = masks{
+	0x0000ffff0000ffff, 0x00ff00ff00ff00ff, 0x0f0f0f0f0f0f0f0f, 0x3333333333333333, 0x5555555555555555,
+}
 
 type masks [5]uint64
 

@@ -42,8 +42,8 @@ func LongDoubleFromInt(n int64) LongDouble {
 	return roundWide(wide{lo: uint64(n)}, 0, false)
 }
 
-// ParseLongDouble reads b as INCRBYFLOAT reads its numbers. The rules match
-// [ParseFloat] with the range of a long double; texts of 5120 bytes and more are refused.
+// ParseLongDouble parses b as INCRBYFLOAT does. It is like [ParseFloat] with the range of a long double, and rejects
+// input of 5120 bytes or more.
 func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 	if len(b) >= maxLongDoubleLen {
 		return x, false

@@ -61,24 +61,24 @@ func newTestLoop(n int) (*Loop, []*Conn) {
 
 // check verifies that the queue's sizes add up and that it retains no consumed chunks.
 func (q *chunks) check(t *rapid.T) {
-	size, lent := -q.off, 0
+	size, pinned := -q.off, 0
 	for i, c := range q.list {
 		if i < q.head && c.b != nil {
-			t.Fatalf("piece %d is gone but kept", i)
+			t.Fatalf("piece %d is consumed but retained", i)
 		}
 		if i >= q.head && len(c.b) == 0 {
 			t.Fatalf("piece %d is empty", i)
 		}
 		size += len(c.b)
 		if c.release != nil {
-			lent += len(c.b)
+			pinned += len(c.b)
 			if i == q.head {
-				lent -= q.off
+				pinned -= q.off
 			}
 		}
 	}
-	if q.size != max(size, 0) || q.pinned != lent || q.size == 0 && q.list != nil {
-		t.Fatalf("size %d, lent %d, pieces hold %d and %d in %d", q.size, q.pinned, size, lent, len(q.list))
+	if q.size != max(size, 0) || q.pinned != pinned || q.size == 0 && q.list != nil {
+		t.Fatalf("size %d, pinned %d, pieces hold %d and %d in %d", q.size, q.pinned, size, pinned, len(q.list))
 	}
 }
 
@@ -87,7 +87,7 @@ func TestChunksModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q chunks
 		var model []byte
-		loans := 0
+		pins := 0
 		next := byte(0)
 		piece := func(t *rapid.T) []byte {
 			n := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(1, 3*blockSize)).Draw(t, "n")
@@ -109,13 +109,13 @@ func TestChunksModel(t *testing.T) {
 				model = append(model, p...)
 				q.adopt(p)
 			},
-			"lend": func(t *rapid.T) {
+			"pin": func(t *rapid.T) {
 				p := piece(t)
 				model = append(model, p...)
-				loans++
+				pins++
 				q.addPinned(p, func() {
 					clear(p) // add must have copied p
-					loans--
+					pins--
 				})
 			},
 			"advance": func(t *rapid.T) {
@@ -150,8 +150,8 @@ func TestChunksModel(t *testing.T) {
 			},
 			"": func(t *rapid.T) {
 				q.check(t)
-				if q.size != len(model) || q.size == 0 && loans != 0 {
-					t.Fatalf("size %d, want %d; %d loans", q.size, len(model), loans)
+				if q.size != len(model) || q.size == 0 && pins != 0 {
+					t.Fatalf("size %d, want %d; %d pins", q.size, len(model), pins)
 				}
 			},
 		})
@@ -181,7 +181,7 @@ func (m *outputModel) reply(t *rapid.T, open []bool) {
 			rapid.IntRange(adoptSize, 2*adoptSize)).Draw(t, "n")
 		p := bytes.Repeat([]byte{byte('a' + n%26)}, n)
 		mine = append(mine, p...)
-		if n != 0 && rapid.IntRange(0, 3).Draw(t, "lend") == 0 {
+		if n != 0 && rapid.IntRange(0, 3).Draw(t, "pin") == 0 {
 			m.pins++
 			m.conns[i].WritePinned(len(out), p, func() { m.pins-- })
 		} else {
@@ -228,7 +228,7 @@ func TestOutputModel(t *testing.T) {
 			t.Fatalf("%d strings were not given back", m.pins)
 		}
 		if len(l.ranges) != 0 || l.turnBytes != 0 || cap(l.turn[0].buf) > turnBufKeep {
-			t.Fatalf("the loop keeps %d ranges, %d bytes of room", len(l.ranges), cap(l.turn[0].buf))
+			t.Fatalf("the loop keeps %d ranges, %d bytes of capacity", len(l.ranges), cap(l.turn[0].buf))
 		}
 	})
 }
@@ -315,7 +315,7 @@ func FuzzInput(f *testing.F) {
 			} else {
 				buf, have, private := c.readBuffer()
 				if have >= len(buf) {
-					t.Fatalf("no room to read: %d of %d", have, len(buf))
+					t.Fatalf("no space to read: %d of %d", have, len(buf))
 				}
 				piece := buf[have:min(len(buf), have+1+next()*next())]
 				for i := range piece {

@@ -223,7 +223,7 @@ func TestParserArgsAreViews(t *testing.T) {
 			t.Errorf("%s: arguments are not slices of the buffer", name)
 		}
 		if cap(p.Args[0]) != 3 || cap(p.Args[1]) != 1 {
-			t.Errorf("%s: arguments have room behind them: %d, %d", name, cap(p.Args[0]), cap(p.Args[1]))
+			t.Errorf("%s: arguments have spare capacity: %d, %d", name, cap(p.Args[0]), cap(p.Args[1]))
 		}
 	}
 }

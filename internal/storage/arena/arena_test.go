@@ -207,14 +207,14 @@ func TestIdleBytes(t *testing.T) {
 		a.Free(short)
 		short = a.Alloc(1 << 20)
 		if n := a.IdleBytes(); n != 2<<20 {
-			t.Errorf("%d bytes to spare, want 2 MiB", n)
+			t.Errorf("%d idle bytes, want 2 MiB", n)
 		}
 	}
 	turns := 1
 	for ; a.IdleBytes() < 3<<20 && turns < 100; turns++ {
 	}
 	if turns < 5 || turns > 20 {
-		t.Errorf("%d turns until all is to spare that a load has used", turns)
+		t.Errorf("%d calls until all memory of the workload is idle", turns)
 	}
 }
 
@@ -248,7 +248,7 @@ func TestFullArenaPanics(t *testing.T) {
 	a.limit = 3
 	a.Alloc(unitSize + 1) // two units
 	defer func() {
-		if msg := fmt.Sprint(recover()); !strings.Contains(msg, "can have") {
+		if msg := fmt.Sprint(recover()); !strings.Contains(msg, "is limited to") {
 			t.Errorf("panic says %q", msg)
 		}
 	}()
@@ -272,7 +272,7 @@ func TestCanAlloc(t *testing.T) {
 			refs = append(refs, a.Alloc(size))
 		}
 		if a.Used() < 18<<20 || !near || !a.NearlyFull() {
-			t.Errorf("size %d: no room beside %d bytes; Near called: %v, Ends: %v", size, a.Used(), near, a.NearlyFull())
+			t.Errorf("size %d: full at %d bytes; OnNearlyFull called: %v, NearlyFull: %v", size, a.Used(), near, a.NearlyFull())
 		}
 		if !a.CanAllocFromReserve(1 << 20) {
 			t.Errorf("size %d: nothing is left for commands that free memory", size)
@@ -281,7 +281,7 @@ func TestCanAlloc(t *testing.T) {
 			a.Free(refs[i])
 		}
 		if !a.CanAlloc(min(size, 100_000)) {
-			t.Errorf("size %d: half of the blocks are free, and there is no room", size)
+			t.Errorf("size %d: half of the blocks are free, but CanAlloc is false", size)
 		}
 	}
 }
@@ -493,10 +493,10 @@ func TestPin(t *testing.T) {
 		a := newArena(t)
 		a.Alloc(size)
 		r := a.Alloc(size)
-		lent := a.View(r, size)[size/2 : size/2+4]
-		copy(lent, "text")
-		_, first := a.Pin(lent)
-		view, second := a.Pin(lent[1:])
+		pinned := a.View(r, size)[size/2 : size/2+4]
+		copy(pinned, "text")
+		_, first := a.Pin(pinned)
+		view, second := a.Pin(pinned[1:])
 		if first == nil || first != second || !a.IsPinned(r) || first.Retainers() != 0 || string(view) != "ext" {
 			t.Fatalf("%d bytes: the block was not found: %v, %v, %q", size, first, second, view)
 		}
@@ -504,12 +504,12 @@ func TestPin(t *testing.T) {
 		own := a.Unshare(r)
 		copy(a.View(own, size)[size/2:], "edit")
 		first.Unpin()
-		if own == r || string(lent) != "text" || a.Used() != used+used/2 || a.PinCount() != 1 || second.Retainers() != 1 {
-			t.Errorf("%d bytes: what was lent was changed or freed: %q, %d bytes in use", size, lent, a.Used())
+		if own == r || string(pinned) != "text" || a.Used() != used+used/2 || a.PinCount() != 1 || second.Retainers() != 1 {
+			t.Errorf("%d bytes: the pinned block was changed or freed: %q, %d bytes in use", size, pinned, a.Used())
 		}
 		second.Unpin()
 		if a.Used() != used || a.PinCount() != 0 || a.Unshare(own) != own {
-			t.Errorf("%d bytes: %d are in use, want %d; %d loans", size, a.Used(), used, a.PinCount())
+			t.Errorf("%d bytes: %d are in use, want %d; %d pins", size, a.Used(), used, a.PinCount())
 		}
 		if err := a.Check(); err != nil {
 			t.Error(err)
@@ -523,7 +523,7 @@ func TestPinForeignMemory(t *testing.T) {
 	a.Alloc(100_000)
 	for _, p := range [][]byte{[]byte("heap"), other.View(other.Alloc(100_000), 100_000)} {
 		if _, l := a.Pin(p); l != nil {
-			t.Errorf("%d bytes that are not the arena's were lent", len(p))
+			t.Errorf("%d bytes outside the arena were pinned", len(p))
 		}
 	}
 }

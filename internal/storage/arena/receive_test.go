@@ -6,24 +6,24 @@ import (
 )
 
 func TestReceive(t *testing.T) {
-	const front, size, behind = 30, 200_000, 10
+	const front, size, trailing = 30, 200_000, 10
 	a, err := New(minSize)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer a.Release()
 	receive := func() (value []byte, l *Pin) {
-		room, l := a.Receive(front, size+behind)
-		if len(room) != front+size+behind || a.Used() != 0 {
-			t.Fatalf("room for %d bytes, with %d used", len(room), a.Used())
+		buf, l := a.Receive(front, size+trailing)
+		if len(buf) != front+size+trailing || a.Used() != 0 {
+			t.Fatalf("buffer of %d bytes, with %d used", len(buf), a.Used())
 		}
-		copy(room, bytes.Repeat([]byte("0123456"), len(room)))
-		return room[front:][:size], l
+		copy(buf, bytes.Repeat([]byte("0123456"), len(buf)))
+		return buf[front:][:size], l
 	}
 	isEmpty := func(when string) {
 		t.Helper()
 		if err := a.Check(); err != nil || a.Used() != 0 || a.PinCount() != 0 {
-			t.Fatalf("%s: %d bytes used, %d loans, %v", when, a.Used(), a.PinCount(), err)
+			t.Fatalf("%s: %d bytes used, %d pins, %v", when, a.Used(), a.PinCount(), err)
 		}
 	}
 
@@ -51,11 +51,11 @@ func TestReceive(t *testing.T) {
 	value, l = receive()
 	a.Free(a.Store(value))
 	l.Unpin()
-	isEmpty("after a value that was freed before the loan ended")
+	isEmpty("after a value that was freed before Unpin")
 
-	for _, wish := range [][2]int{{hugePadding + 1, size}, {front, maxSmall}, {front, minSize}} {
-		if _, l := a.Receive(wish[0], wish[1]); l != nil {
-			t.Errorf("there is room for %d and %d bytes", wish[0], wish[1])
+	for _, request := range [][2]int{{hugePadding + 1, size}, {front, maxSmall}, {front, minSize}} {
+		if _, l := a.Receive(request[0], request[1]); l != nil {
+			t.Errorf("Receive(%d, %d) succeeded", request[0], request[1])
 		}
 	}
 }

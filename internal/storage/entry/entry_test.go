@@ -109,7 +109,7 @@ func (c *content) make(t testing.TB, a *arena.Arena) (arena.Ref, Entry) {
 	}
 	for i, b := range block[size:] {
 		if b != 0xA5 {
-			t.Fatalf("%v: byte %d behind the entry was written", c, i)
+			t.Fatalf("%v: byte %d after the entry was written", c, i)
 		}
 	}
 	return r, e
@@ -270,12 +270,12 @@ func TestInlineCap(t *testing.T) {
 				r, e := c.make(t, a)
 				size := a.Size(r)
 				capacity := e.InlineCap(size)
-				most := size - (c.size() - sl)
+				want := size - (c.size() - sl)
 				if !c.shape.Wide {
-					most = min(most, 255)
+					want = min(want, 255)
 				}
-				if capacity != min(most, InlineMax) || capacity < sl {
-					t.Errorf("%v in a block of %d: room %d, want %d", &c, size, capacity, min(most, InlineMax))
+				if capacity != min(want, InlineMax) || capacity < sl {
+					t.Errorf("%v in a block of %d: capacity %d, want %d", &c, size, capacity, min(want, InlineMax))
 				}
 				for _, n := range []int{capacity, 0, min(capacity, 255), sl} {
 					e.SetStringLen(n)

@@ -112,7 +112,7 @@ func TestInPlace(t *testing.T) {
 	}
 }
 
-func TestValidateRefuses(t *testing.T) {
+func TestValidateRejects(t *testing.T) {
 	for name, bad := range map[string]string{
 		"nothing":        "",
 		"short":          "\x02\x00\x00\x00\x00\x00\x00",

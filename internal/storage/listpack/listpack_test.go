@@ -117,13 +117,13 @@ func TestOperations(t *testing.T) {
 				}
 			},
 			"prepend before": func(t *rapid.T) {
-				val, available := genValue().Draw(t, "val"), rapid.IntRange(0, 20).Draw(t, "room")
+				val, available := genValue().Draw(t, "val"), rapid.IntRange(0, 20).Draw(t, "available")
 				start := EncodedSize([]byte(val)) + available
 				buf := append(make([]byte, start), b...)
 				b = buf[PrependBefore(buf, start, []byte(val)):]
 				model = slices.Insert(model, 0, val)
 				if len(buf)-len(b) != available {
-					t.Fatalf("%d bytes are left of a room of %d", len(buf)-len(b), available)
+					t.Fatalf("%d bytes are left of a gap of %d", len(buf)-len(b), available)
 				}
 			},
 			"drop first": func(t *rapid.T) {

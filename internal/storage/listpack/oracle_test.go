@@ -158,9 +158,9 @@ func editBoth(r *rand.Rand, redis *oracletest.Server, b []byte) []byte {
 		redis.Do("LINSERT", "l", "AFTER", string(pivot), val)
 		return InsertAfter(b, Find(b, First(b), pivot, 0), []byte(val))
 	case 5:
-		gone := GetBytes(b, pos, nil)
-		redis.Do("LREM", "l", "1", string(gone))
-		b, _ = Delete(b, Find(b, First(b), gone, 0))
+		removed := GetBytes(b, pos, nil)
+		redis.Do("LREM", "l", "1", string(removed))
+		b, _ = Delete(b, Find(b, First(b), removed, 0))
 		return b
 	}
 	keep := n - r.IntN(min(3, n))

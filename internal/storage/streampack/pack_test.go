@@ -56,7 +56,7 @@ func TestAgainstModel(t *testing.T) {
 				for _, p := range pairs {
 					argv = append(argv, []byte(p))
 				}
-				room := len(b) + Size(argv)
+				limit := len(b) + Size(argv)
 				if len(model) == 0 {
 					b = New(nil, argv)
 				} else {
@@ -66,8 +66,8 @@ func TestAgainstModel(t *testing.T) {
 					}
 					b = Append(b, master, id, argv)
 				}
-				if len(b) > room {
-					t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), room)
+				if len(b) > limit {
+					t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), limit)
 				}
 				model = append(model, modelEntry{id, false, pairs})
 			case op == 8:
@@ -77,10 +77,10 @@ func TestAgainstModel(t *testing.T) {
 					it.Next()
 				}
 				if !model[i].deleted {
-					room := len(b) + MaxDeleteGrowth
+					limit := len(b) + MaxDeleteGrowth
 					b = Delete(b, &it.Entry)
-					if len(b) > room {
-						t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), room)
+					if len(b) > limit {
+						t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), limit)
 					}
 					model[i].deleted = true
 				}

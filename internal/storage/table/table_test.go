@@ -64,8 +64,8 @@ func (m *model) delete(r arena.Ref) {
 	size := m.tab.size
 	m.tab.Delete(m.a, h, p, m.hash)
 	delete(m.tags, r)
-	if gone := size - m.tab.size; gone > 1 && len(m.tags) > 0 {
-		m.t.Fatalf("a delete took %d buckets away", gone)
+	if removed := size - m.tab.size; removed > 1 && len(m.tags) > 0 {
+		m.t.Fatalf("a delete took %d buckets away", removed)
 	}
 }
 
@@ -316,8 +316,8 @@ func TestGrowthNeverDoubles(t *testing.T) {
 		m.tab.Insert(m.a, h, TagOf(h), r, mixRef)
 		largest = max(largest, m.a.Used()-before)
 	}
-	if most := int64(segmentBuckets*bucketSize + 2*bucketSize + 1024); largest > most {
-		t.Errorf("an insert took %d bytes, want at most %d", largest, most)
+	if limit := int64(segmentBuckets*bucketSize + 2*bucketSize + 1024); largest > limit {
+		t.Errorf("an insert took %d bytes, want at most %d", largest, limit)
 	}
 	if dir := m.a.Size(m.tab.dir); dir > m.tab.Bytes(m.a)/100+64 {
 		t.Errorf("the directory takes %d of %d bytes", dir, m.tab.Bytes(m.a))

@@ -441,7 +441,7 @@ func TestModel(t *testing.T) {
 				}
 				m := newModel(t, kind.form, kind.keyed)
 				rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
-				highest, most, sum := uint8(0), 0, 0
+				highest, maxItems, sum := uint8(0), 0, 0
 				for i := range 2000 {
 					op, x, y := byte(rng.Uint32()), uint16(rng.Uint32()), uint16(rng.Uint32())
 					if op%14 == 7 && y%4 == 0 && i%16 != 0 || op%14 == 13 && i%8 != 0 {
@@ -456,9 +456,9 @@ func TestModel(t *testing.T) {
 					if err := m.check(); err != nil {
 						t.Fatalf("after step %d, op %d %d %d: %v", i, op%14, x, y, err)
 					}
-					highest, most, sum = max(highest, m.tree.depth), max(most, len(m.items)), sum+len(m.items)
+					highest, maxItems, sum = max(highest, m.tree.depth), max(maxItems, len(m.items)), sum+len(m.items)
 				}
-				t.Logf("up to %d items, %d on average, up to %d levels of inner nodes", most, sum/2000, highest)
+				t.Logf("up to %d items, %d on average, up to %d levels of inner nodes", maxItems, sum/2000, highest)
 				if small && highest < 3 || highest < 1 {
 					t.Errorf("%d levels of inner nodes are too few to test much", highest)
 				}

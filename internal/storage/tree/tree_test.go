@@ -38,7 +38,7 @@ func leaves(a *arena.Arena, t *Tree) int {
 // TestBytes checks the memory figures in the package comment.
 func TestBytes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(11, 12))
-	place := map[string]func(a *arena.Arena, tree *Tree, it Item){
+	inserters := map[string]func(a *arena.Arena, tree *Tree, it Item){
 		"append":  func(a *arena.Arena, tree *Tree, it Item) { tree.Append(a, it, nil) },
 		"prepend": func(a *arena.Arena, tree *Tree, it Item) { tree.Prepend(a, it, nil) },
 		"random": func(a *arena.Arena, tree *Tree, it Item) {
@@ -66,7 +66,7 @@ func TestBytes(t *testing.T) {
 			a := newArena(t)
 			tree := New(tt.form)
 			for _, r := range fakes(tt.n) {
-				place[tt.how](a, &tree, Item{r, 1})
+				inserters[tt.how](a, &tree, Item{r, 1})
 			}
 			if err := tree.Check(a, nil, nil); err != nil {
 				t.Fatal(err)

@@ -77,7 +77,7 @@ func BenchmarkSearch(b *testing.B) { withAndWithoutQuantization(b, benchmarkSear
 
 func benchmarkSearch(b *testing.B, quantized bool) {
 	g := benchGraph(b, quantized)
-	b.Logf("%d bytes beside the vector", g.Bytes()/g.Len()-4*benchDim)
+	b.Logf("%d bytes of overhead per vector", g.Bytes()/g.Len()-4*benchDim)
 	queries := hardVectors(500, benchDim, 2)
 	recall := recall(g, queries, 10, 100)
 	i := 0

@@ -174,9 +174,9 @@ func (s *searcher) hasNearer(m Node, c candidate, chosen []choice) bool {
 	return slices.ContainsFunc(distances, func(d float32) bool { return d < c.distance() })
 }
 
-// findVictim returns the link that m can drop in favor of the candidate than: its farthest neighbor that is farther
-// than the candidate and has more than minDegree links. If m has a free link, findVictim returns 0 and true.
-func (s *searcher) findVictim(m Node, than candidate, level, minDegree int) (victim Node, ok bool) {
+// findVictim returns the neighbor that m can drop in favor of newcomer: its farthest neighbor that is farther
+// than newcomer and has more than minDegree links. If m has a free link, findVictim returns 0 and true.
+func (s *searcher) findVictim(m Node, newcomer candidate, level, minDegree int) (victim Node, ok bool) {
 	links := s.view.links(m, level)
 	if degree(links) < len(links) {
 		return 0, true
@@ -190,7 +190,7 @@ func (s *searcher) findVictim(m Node, than candidate, level, minDegree int) (vic
 	nodes, distances := s.computeDistances(s.view.vector(m))
 	for i, d := range distances {
 		c := candidateOf(d, nodes[i])
-		if c > max(than, worst) && degree(s.view.links(nodes[i], level)) > minDegree {
+		if c > max(newcomer, worst) && degree(s.view.links(nodes[i], level)) > minDegree {
 			worst = c
 		}
 	}

@@ -28,9 +28,9 @@ var totalPending atomic.Int64
 func TotalPending() int { return int(totalPending.Load()) }
 
 // add appends n to the queue.
-func (w *pendingQueue) add(n Node) {
-	ring := w.ring.Load()
-	from, to := w.from.Load(), w.to.Load()
+func (q *pendingQueue) add(n Node) {
+	ring := q.ring.Load()
+	from, to := q.from.Load(), q.to.Load()
 	if ring == nil || int(to-from) == len(*ring) {
 		larger := make([]uint32, 16)
 		if ring != nil {
@@ -40,10 +40,10 @@ func (w *pendingQueue) add(n Node) {
 			}
 		}
 		ring = &larger
-		w.ring.Store(ring)
+		q.ring.Store(ring)
 	}
 	atomic.StoreUint32(&(*ring)[to&uint32(len(*ring)-1)], uint32(n))
-	w.to.Store(to + 1)
+	q.to.Store(to + 1)
 	totalPending.Add(1)
 }
 
@@ -68,60 +68,60 @@ func (g *Graph) Backlogged() bool { return g.pending.len() > maxPending }
 func (g *Graph) Progress() uint32 { return g.pending.from.Load() }
 
 // take returns the next node to be linked, or 0.
-func (w *pendingQueue) take() Node {
-	for w.next.Load() != w.to.Load() {
-		i := w.next.Load()
-		w.next.Store(i + 1)
-		if n := w.at(i); n != 0 {
+func (q *pendingQueue) take() Node {
+	for q.next.Load() != q.to.Load() {
+		i := q.next.Load()
+		q.next.Store(i + 1)
+		if n := q.at(i); n != 0 {
 			return n
 		}
 	}
-	w.shrink()
+	q.shrink()
 	return 0
 }
 
-func (w *pendingQueue) at(i uint32) Node {
-	ring := *w.ring.Load()
+func (q *pendingQueue) at(i uint32) Node {
+	ring := *q.ring.Load()
 	return Node(atomic.LoadUint32(&ring[i&uint32(len(ring)-1)]))
 }
 
 // remove removes a linked or deleted node from the queue, if present.
-func (w *pendingQueue) remove(n Node) {
-	for i := w.from.Load(); i != w.to.Load(); i++ {
-		if w.at(i) == n {
-			ring := *w.ring.Load()
+func (q *pendingQueue) remove(n Node) {
+	for i := q.from.Load(); i != q.to.Load(); i++ {
+		if q.at(i) == n {
+			ring := *q.ring.Load()
 			atomic.StoreUint32(&ring[i&uint32(len(ring)-1)], 0)
 			totalPending.Add(-1)
 			break
 		}
 	}
-	w.shrink()
+	q.shrink()
 }
 
-func (w *pendingQueue) shrink() {
-	for i := w.from.Load(); i != w.next.Load() && w.at(i) == 0; i++ {
-		w.from.Store(i + 1)
+func (q *pendingQueue) shrink() {
+	for i := q.from.Load(); i != q.next.Load() && q.at(i) == 0; i++ {
+		q.from.Store(i + 1)
 	}
 }
 
 // reset empties the queue.
-func (w *pendingQueue) reset() {
-	for range w.all() {
+func (q *pendingQueue) reset() {
+	for range q.all() {
 		totalPending.Add(-1)
 	}
-	w.from.Store(w.to.Load())
-	w.next.Store(w.to.Load())
+	q.from.Store(q.to.Load())
+	q.next.Store(q.to.Load())
 }
 
 // len returns the length of the queue, which may include removed entries.
-func (w *pendingQueue) len() int { return int(w.to.Load() - w.from.Load()) }
+func (q *pendingQueue) len() int { return int(q.to.Load() - q.from.Load()) }
 
 // all yields the pending nodes. It needs no lock.
-func (w *pendingQueue) all() iter.Seq[Node] {
+func (q *pendingQueue) all() iter.Seq[Node] {
 	return func(yield func(Node) bool) {
-		from, to := w.from.Load(), w.to.Load()
+		from, to := q.from.Load(), q.to.Load()
 		for i := from; i != to; i++ {
-			if n := w.at(i); n != 0 && !yield(n) {
+			if n := q.at(i); n != 0 && !yield(n) {
 				return
 			}
 		}
