@@ -25,7 +25,7 @@
 //
 // # Indexing
 //
-// The design is that of Lucene. An index is a sequence of segments with up to 65536 documents each. New documents go
+// The design follows Lucene. An index is a sequence of segments with up to 65536 documents each. New documents go
 // into the last segment, the open segment, whose tokens are kept in a write buffer. When the open segment is full or
 // idle, a background goroutine flushes it into an immutable segment with a sorted term dictionary and posting lists.
 // The same goroutine merges small adjacent segments and drops their deleted documents.

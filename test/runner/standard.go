@@ -67,7 +67,7 @@ const (
 	// concurrentTests are the tests of sharedStructures that have several goroutines. TestBigSnapshotIsTheStart
 	// is left to the full run: the race detector takes up to 30 s for it, in the phase that ends last.
 	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsTheStart|FreeInBackground|" +
-		"WhileDocumentsChange|SavedListsAreTaken|RelinkBesideOthers|LinkMoved"
+		"WhileDocumentsChange|RelinkBesideOthers|LinkMoved"
 	// bulkTests move so much data that the race detector takes 20 s or more for each. It is left to the full run.
 	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestManyVectorsAtOnce|TestCacheReachesSteadyState|" +
 		"TestBackfillOfReplicaIgnoresLimit"

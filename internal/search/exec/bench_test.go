@@ -16,7 +16,7 @@ var benchmarkSchema = &schema.Schema{Language: "english", Score: 1, Fields: []sc
 	{Name: "n", Kind: schema.Numeric},
 }}
 
-// benchmarkTexts have 20 words each. A few are very common, most are rare, as in any language.
+// benchmarkTexts returns n texts of 20 words each. Word frequencies follow Zipf's law, as in natural language.
 func benchmarkTexts(n int) [][]byte {
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.1, 8, 100_000)
 	endings := []string{"", "s", "ing", "ed"}
@@ -31,6 +31,7 @@ func benchmarkTexts(n int) [][]byte {
 	return texts
 }
 
+// fill returns an index with n documents. It resets the timer before it puts them.
 func fill(b *testing.B, n int) *index.Index {
 	ix, texts := index.New(benchmarkSchema), benchmarkTexts(n)
 	d := index.Document{Score: 1, Fields: make([]index.Value, 3)}
@@ -65,14 +66,14 @@ func BenchmarkSearch(b *testing.B) {
 		ix := fill(b, documents)
 		word := func(i int) query.Node { return &query.Term{Attributes: defaultAttrs(), Text: fmt.Sprint("wa", i)} }
 		tag := &query.Term{Attributes: defaultAttrs(), Text: "tag7"}
-		for term, q := range map[string]query.Node{
+		for name, q := range map[string]query.Node{
 			"twoCommonWords": &query.And{Attributes: defaultAttrs(), Children: []query.Node{word(4), word(12)}},
 			"twoUsualWords":  &query.And{Attributes: defaultAttrs(), Children: []query.Node{word(52), word(72)}},
 			"prefix":         &query.Affix{Attributes: defaultAttrs(), Text: "wa12", Prefix: true},
 			"tag":            &query.Tags{Attributes: defaultAttrs(), Field: 1, Values: []query.Node{tag}},
 			"range":          &query.NumericRange{Attributes: defaultAttrs(), Field: 2, Min: 100, Max: 200},
 		} {
-			b.Run(fmt.Sprintf("%s/%d", term, documents), func(b *testing.B) {
+			b.Run(fmt.Sprintf("%s/%d", name, documents), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					find(b, ix, q, Options{SortBy: -1, Limit: 10})

@@ -126,24 +126,24 @@ func (acc *accumulator) intersect(t *termOp) []foundEntry {
 	return all
 }
 
-func (e *expansionOp) canBulkScore(bool) bool { return true }
+func (op *expansionOp) canBulkScore(bool) bool { return true }
 
-func (e *expansionOp) addScores(acc *accumulator, scores []float64) {
+func (op *expansionOp) addScores(acc *accumulator, scores []float64) {
 	acc.scored = append(acc.scored[:0], make(segment.Bitset, len(acc.docs)/64+1)...)
-	for _, t := range e.terms {
+	for _, t := range op.terms {
 		weightedIDF := t.result.weight * t.idfStd
 		for _, fe := range acc.intersect(t) {
 			if !acc.scored.Has(fe.rank) {
 				acc.scored.Add(fe.rank)
-				scores[fe.rank] += e.weight * acc.termScore(int(fe.rank), weightedIDF, t.FreqAt(int(fe.entry)))
+				scores[fe.rank] += op.weight * acc.termScore(int(fe.rank), weightedIDF, t.FreqAt(int(fe.entry)))
 			}
 		}
 	}
 }
 
-func (e *matchAllOp) canBulkScore(bool) bool { return true }
+func (op *matchAllOp) canBulkScore(bool) bool { return true }
 
-func (e *matchAllOp) addScores(acc *accumulator, scores []float64) {
+func (op *matchAllOp) addScores(acc *accumulator, scores []float64) {
 	for rank, norm := range acc.norms {
 		scores[rank] += (bm25.K1 + 1) / (1 + norm)
 	}
@@ -160,22 +160,22 @@ func scoresZero(op operator) bool {
 	return false
 }
 
-func (m *filterOp) canBulkScore(bool) bool            { return true }
-func (m *filterOp) addScores(*accumulator, []float64) {} // filters score zero
-func (n *notOp) canBulkScore(bool) bool               { return true }
-func (n *notOp) addScores(*accumulator, []float64)    {} // negations score zero
-func (u *unionOp) canBulkScore(bool) bool             { return canBulkScoreAll(u.children, true) }
+func (op *filterOp) canBulkScore(bool) bool            { return true }
+func (op *filterOp) addScores(*accumulator, []float64) {} // filters score zero
+func (op *notOp) canBulkScore(bool) bool               { return true }
+func (op *notOp) addScores(*accumulator, []float64)    {} // negations score zero
+func (op *unionOp) canBulkScore(bool) bool             { return canBulkScoreAll(op.children, true) }
 
-func (u *unionOp) addScores(acc *accumulator, scores []float64) {
-	acc.addWeighted(u.children, u.weight, scores)
+func (op *unionOp) addScores(acc *accumulator, scores []float64) {
+	acc.addWeighted(op.children, op.weight, scores)
 }
 
-func (n *intersectOp) canBulkScore(partial bool) bool {
-	return !partial && canBulkScoreAll(n.children, false)
+func (op *intersectOp) canBulkScore(partial bool) bool {
+	return !partial && canBulkScoreAll(op.children, false)
 }
 
-func (n *intersectOp) addScores(acc *accumulator, scores []float64) {
-	acc.addWeighted(n.children, n.weight, scores)
+func (op *intersectOp) addScores(acc *accumulator, scores []float64) {
+	acc.addWeighted(op.children, op.weight, scores)
 }
 
 func canBulkScoreAll(ops []operator, partial bool) bool {

@@ -57,22 +57,22 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 
 // tokenizeChinese returns the terms that a Chinese document containing words has at consecutive positions.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
-	var c analysis.Tokenizer
+	var tokenizer analysis.Tokenizer
 	wasPair, covered := false, false // covered: the last token is the second half of the preceding bigram
 	for _, word := range words {
 		if !analysis.HasHan(word) { // do not split it again: it may contain escaped separators
 			tokens, wasPair, covered = append(tokens, word), false, false
 			continue
 		}
-		c.Reset([]byte(word), analysis.Chinese)
-		for tok := c.Next(); tok != nil; tok = c.Next() {
+		tokenizer.Reset([]byte(word), analysis.Chinese)
+		for tok := tokenizer.Next(); tok != nil; tok = tokenizer.Next() {
 			if s.Index.IsStopWord(tok) {
 				wasPair = false
 				continue
 			}
-			covered, wasPair = wasPair && c.Bigram == nil, c.Bigram != nil
+			covered, wasPair = wasPair && tokenizer.Bigram == nil, tokenizer.Bigram != nil
 			if wasPair {
-				tok = c.Bigram
+				tok = tokenizer.Bigram
 			}
 			tokens = append(tokens, string(tok))
 		}

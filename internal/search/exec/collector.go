@@ -46,44 +46,44 @@ type hitDetails struct {
 }
 
 // collect scores the matching documents of a segment one at a time and keeps the competitive ones.
-func (b *collector) collect(view *index.SegmentView, docs segment.Bitset, root operator) {
-	if b.options.Offset+b.options.Limit == 0 {
+func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root operator) {
+	if c.options.Offset+c.options.Limit == 0 {
 		return
 	}
 	for doc := range docs.All {
 		// in ID order, no later document can compete
-		if b.options.SortBy == ByDocID && b.worst != nil || !b.shouldContinue() {
+		if c.options.SortBy == ByDocID && c.worst != nil || !c.shouldContinue() {
 			return
 		}
-		c := candidate{view: view, doc: doc}
-		if b.options.SortBy >= 0 {
-			b.readSortKey(&c)
-			if b.worst != nil && !b.scorer.normalize && b.compare(&c, b.worst) > 0 {
+		cand := candidate{view: view, doc: doc}
+		if c.options.SortBy >= 0 {
+			c.readSortKey(&cand)
+			if c.worst != nil && !c.scorer.normalize && c.compare(&cand, c.worst) > 0 {
 				continue
 			}
 		}
-		m := b.matchDoc(root, doc)
+		m := c.matchDoc(root, doc)
 		if m == nil {
 			return
 		}
-		c.score = b.scorer.score(m, view, doc)
-		b.maxScore = max(b.maxScore, c.score)
-		if b.worst != nil && b.compare(&c, b.worst) > 0 {
+		cand.score = c.scorer.score(m, view, doc)
+		c.maxScore = max(c.maxScore, cand.score)
+		if c.worst != nil && c.compare(&cand, c.worst) > 0 {
 			continue
 		}
-		c.details = b.buildDetails(m, view, doc)
-		b.add(c)
+		cand.details = c.buildDetails(m, view, doc)
+		c.add(cand)
 	}
 }
 
 // matchDoc returns the match tree of a matching document, or nil if the search stops before the document can be scored.
-func (b *collector) matchDoc(root operator, doc uint16) *match {
-	s := b.searcher
+func (c *collector) matchDoc(root operator, doc uint16) *match {
+	s := c.searcher
 	if s.planSize > matchCostCovers && !s.spendOrStop(s.planSize, costScore) {
 		return nil
 	}
 	m := root.match(doc)
-	if s.stopped || b.scorer.usesPositions() && len(m.children) > 1 && !s.reservePositions(m) {
+	if s.stopped || c.scorer.usesPositions() && len(m.children) > 1 && !s.reservePositions(m) {
 		return nil
 	}
 	return m
@@ -91,30 +91,30 @@ func (b *collector) matchDoc(root operator, doc uint16) *match {
 
 // shouldContinue is called before each document and reports whether there is time left. It calls Options.Pause and
 // checks the deadline every deadlineCheckDocs documents.
-func (b *collector) shouldContinue() bool {
-	b.docsSeen++
-	if b.docsSeen%deadlineCheckDocs == 0 {
-		b.options.pause()
-		b.timedOut = b.options.isPastDeadline()
+func (c *collector) shouldContinue() bool {
+	c.docsSeen++
+	if c.docsSeen%deadlineCheckDocs == 0 {
+		c.options.pause()
+		c.timedOut = c.options.isPastDeadline()
 	}
-	return !b.timedOut
+	return !c.timedOut
 }
 
 const deadlineCheckDocs = 4096 // documents between two deadline checks
 
 // buildDetails returns the details of a hit, or nil if the hit has none.
-func (b *collector) buildDetails(m *match, view *index.SegmentView, doc uint16) *hitDetails {
+func (c *collector) buildDetails(m *match, view *index.SegmentView, doc uint16) *hitDetails {
 	d := hitDetails{distances: m.appendDistances(nil)}
-	if b.options.Explain {
-		d.explanation = b.scorer.explain(m, view, doc)
+	if c.options.Explain {
+		d.explanation = c.scorer.explain(m, view, doc)
 	}
-	if b.options.WithTerms {
+	if c.options.WithTerms {
 		d.terms = m.appendTerms(nil)
 	}
 	if d.distances == nil && d.explanation == nil && d.terms == nil {
 		return nil
 	}
-	b.searcher.alloc(d.size()) // if the budget is exceeded, the search stops before the next document
+	c.searcher.alloc(d.size()) // if the budget is exceeded, the search stops before the next document
 	return &d
 }
 
@@ -131,45 +131,45 @@ func (d *hitDetails) size() int {
 }
 
 // add appends a candidate and prunes the buffer when it is full.
-func (b *collector) add(c candidate) {
-	limit := 2*(b.options.Offset+b.options.Limit) + 20
-	if b.candidates == nil {
-		b.candidates = make([]candidate, 0, min(limit, b.total, 100))
+func (c *collector) add(cand candidate) {
+	limit := 2*(c.options.Offset+c.options.Limit) + 20
+	if c.candidates == nil {
+		c.candidates = make([]candidate, 0, min(limit, c.total, 100))
 	}
-	b.candidates = append(b.candidates, c)
-	if len(b.candidates) >= limit {
-		b.prune()
+	c.candidates = append(c.candidates, cand)
+	if len(c.candidates) >= limit {
+		c.prune()
 	}
 }
 
 // collectBulk is like collect, but uses term-at-a-time scoring and MaxScore pruning. It returns the number of documents
 // that it scored.
-func (b *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, root bulkScorer) (scored int) {
-	if b.options.Offset+b.options.Limit == 0 {
+func (c *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, root bulkScorer) (scored int) {
+	if c.options.Offset+c.options.Limit == 0 {
 		return 0
 	}
 	// All scores are zero if the index has no text or the query has no terms, so the first documents win.
-	if b.scorer.avgLength == 0 || scoresZero(root.(operator)) {
+	if c.scorer.avgLength == 0 || scoresZero(root.(operator)) {
 		for doc := range docs.All {
-			if b.worst != nil || !b.shouldContinue() {
+			if c.worst != nil || !c.shouldContinue() {
 				break
 			}
-			b.add(candidate{view: view, doc: doc})
+			c.add(candidate{view: view, doc: doc})
 		}
 		return 0
 	}
 	acc := accumulatorPool.Get().(*accumulator)
 	// Pruning needs a threshold. Score the documents in chunks of growing size, so that the hits of each chunk prune
 	// most of the next chunk.
-	if b.worst == nil && docs.Count() > chunkedScoringDocs {
+	if c.worst == nil && docs.Count() > chunkedScoringDocs {
 		for end := len(docs) / 16; end > 0 && end < len(docs); end *= 4 {
 			acc.chunk = append(append(acc.chunk[:0], docs[:end]...), make(segment.Bitset, len(docs)-end)...)
 			clear(docs[:end])
-			b.scoreChunk(acc, view, acc.chunk, root)
+			c.scoreChunk(acc, view, acc.chunk, root)
 			scored += len(acc.docs)
 		}
 	}
-	b.scoreChunk(acc, view, docs, root)
+	c.scoreChunk(acc, view, docs, root)
 	scored += len(acc.docs)
 	acc.found.Bitset = nil
 	clear(acc.bounds[:cap(acc.bounds)])
@@ -185,76 +185,76 @@ const chunkedScoringDocs = 512
 const smallTopK = 100
 
 // scoreChunk scores the documents in docs that can enter the top k, and adds the competitive ones to the candidates.
-func (b *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs segment.Bitset, root bulkScorer) {
-	if b.worst != nil && view.AvgLength != 0 {
-		acc.docs = acc.keepCompetitive(acc.docs[:0], view, docs, root, b.scorer.avgLength, b.worst.score)
+func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs segment.Bitset, root bulkScorer) {
+	if c.worst != nil && view.AvgLength != 0 {
+		acc.docs = acc.keepCompetitive(acc.docs[:0], view, docs, root, c.scorer.avgLength, c.worst.score)
 	} else {
 		acc.docs = docs.AppendTo(acc.docs[:0])
 	}
 	if len(acc.docs) == 0 {
 		return
 	}
-	acc.begin(view, docs, b.scorer.avgLength)
+	acc.begin(view, docs, c.scorer.avgLength)
 	scores := acc.getScores()
 	root.addScores(acc, scores)
 	for rank, doc := range acc.docs {
-		if b.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= b.worst.score {
+		if c.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= c.worst.score {
 			continue // no document score can make it competitive, so save the cache miss of loading it
 		}
-		if !b.shouldContinue() {
+		if !c.shouldContinue() {
 			break
 		}
 		score := float64(view.Score(doc)) * scores[rank]
-		if b.worst == nil || score > b.worst.score { // on a tie, the earlier document wins
-			b.add(candidate{view: view, doc: doc, score: score})
+		if c.worst == nil || score > c.worst.score { // on a tie, the earlier document wins
+			c.add(candidate{view: view, doc: doc, score: score})
 		}
 	}
 	acc.putScores(scores)
-	if limit := b.options.Offset + b.options.Limit; len(b.candidates) > limit && limit <= smallTopK {
-		b.prune()
+	if limit := c.options.Offset + c.options.Limit; len(c.candidates) > limit && limit <= smallTopK {
+		c.prune()
 	}
 }
 
 // prune sorts the candidates, keeps the best k and updates worst.
-func (b *collector) prune() {
-	slices.SortFunc(b.candidates, func(x, y candidate) int { return b.compare(&x, &y) })
-	if limit := b.options.Offset + b.options.Limit; limit > 0 && len(b.candidates) >= limit {
-		for i := limit; i < len(b.candidates); i++ {
-			b.searcher.free(b.candidates[i].details.size())
+func (c *collector) prune() {
+	slices.SortFunc(c.candidates, func(x, y candidate) int { return c.compare(&x, &y) })
+	if limit := c.options.Offset + c.options.Limit; limit > 0 && len(c.candidates) >= limit {
+		for i := limit; i < len(c.candidates); i++ {
+			c.searcher.free(c.candidates[i].details.size())
 		}
-		clear(b.candidates[limit:])
-		b.candidates = b.candidates[:limit]
-		worst := b.candidates[limit-1]
-		b.worst = &worst
+		clear(c.candidates[limit:])
+		c.candidates = c.candidates[:limit]
+		worst := c.candidates[limit-1]
+		c.worst = &worst
 	}
 }
 
 // readSortKey loads the candidate's value of the SORTBY field.
-func (b *collector) readSortKey(c *candidate) {
-	field := b.options.SortBy
-	if b.schema.Fields[field].Kind != schema.Numeric {
-		c.text, c.hasSortKey = c.view.SortKey(field, c.doc)
+func (c *collector) readSortKey(cand *candidate) {
+	field := c.options.SortBy
+	if c.schema.Fields[field].Kind != schema.Numeric {
+		cand.text, cand.hasSortKey = cand.view.SortKey(field, cand.doc)
 		return
 	}
-	column := &c.view.Columns[field]
-	if from, to := column.Entries(c.doc); from < to {
-		c.number, c.hasSortKey = column.Numbers[from], true
+	column := &cand.view.Columns[field]
+	if from, to := column.Entries(cand.doc); from < to {
+		cand.number, cand.hasSortKey = column.Numbers[from], true
 	}
 }
 
 // compare returns a negative number if x ranks before y, and a positive number if x ranks after y.
-func (b *collector) compare(x, y *candidate) int {
-	if b.options.SortBy == ByScore && x.score > y.score { // fast path
+func (c *collector) compare(x, y *candidate) int {
+	if c.options.SortBy == ByScore && x.score > y.score { // fast path
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
 	if x.view != y.view { // segments are in ID order; comparing the IDs themselves would miss the cache
 		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}
-	if b.options.SortBy == ByDocID {
+	if c.options.SortBy == ByDocID {
 		return order
 	}
-	if b.options.SortBy < 0 {
+	if c.options.SortBy < 0 {
 		return cmp.Or(cmp.Compare(y.score, x.score), order)
 	}
 	if x.hasSortKey != y.hasSortKey { // documents without a value rank last in both directions
@@ -264,7 +264,7 @@ func (b *collector) compare(x, y *candidate) int {
 		return 1
 	}
 	order = cmp.Or(cmp.Compare(x.number, y.number), bytes.Compare(x.text, y.text), order)
-	if b.options.Descending {
+	if c.options.Descending {
 		return -order
 	}
 	return order
@@ -274,33 +274,33 @@ func (b *collector) compare(x, y *candidate) int {
 func (c *candidate) normalize(maxScore float64) {
 	score := c.score / maxScore
 	if c.details != nil && c.details.explanation != nil {
-		c.details.explanation.Text = fmt.Sprintf("Final BM25STD.NORM: %.2f = Original Score: %.2f / Max Score: %.2f", score,
-			c.score, maxScore)
+		c.details.explanation.Text = fmt.Sprintf("Final BM25STD.NORM: %.2f = Original Score: %.2f / Max Score: %.2f",
+			score, c.score, maxScore)
 	}
 	c.score = score
 }
 
 // result returns the page of hits that Options.Offset and Options.Limit select.
-func (b *collector) result() Result {
-	b.prune()
-	result := Result{Total: b.total}
-	if b.options.Offset >= len(b.candidates) {
+func (c *collector) result() Result {
+	c.prune()
+	result := Result{Total: c.total}
+	if c.options.Offset >= len(c.candidates) {
 		return result
 	}
-	found := b.candidates[b.options.Offset:]
+	found := c.candidates[c.options.Offset:]
 	result.Hits = make([]Hit, len(found))
 	keys := make([]byte, 0, 32*len(found))
 	for i := range found {
-		c := &found[i]
-		if b.scorer.normalize && b.maxScore > 0 {
-			c.normalize(b.maxScore)
+		cand := &found[i]
+		if c.scorer.normalize && c.maxScore > 0 {
+			cand.normalize(c.maxScore)
 		}
 		from := len(keys)
-		keys = c.view.AppendKey(keys, c.doc)
+		keys = cand.view.AppendKey(keys, cand.doc)
 		hit := &result.Hits[i]
-		hit.ID, hit.Key, hit.Score = c.view.ID(c.doc), slices.Clip(keys[from:]), c.score
-		hit.Payload, hit.Values = c.view.Payload(c.doc), c.view.DocValues(c.doc)
-		if d := c.details; d != nil {
+		hit.ID, hit.Key, hit.Score = cand.view.ID(cand.doc), slices.Clip(keys[from:]), cand.score
+		hit.Payload, hit.Values = cand.view.Payload(cand.doc), cand.view.DocValues(cand.doc)
+		if d := cand.details; d != nil {
 			hit.Explanation, hit.Distances, hit.Terms = d.explanation, d.distances, d.terms
 		}
 	}

@@ -52,15 +52,15 @@ func distanceCost(vf *index.VectorField) time.Duration {
 }
 
 // docCost returns the cost of collecting one matching document of a segment.
-func (b *collector) docCost(view *index.SegmentView, bulk bool) time.Duration {
-	switch o := b.options; {
+func (c *collector) docCost(view *index.SegmentView, bulk bool) time.Duration {
+	switch o := c.options; {
 	case o.Offset+o.Limit == 0 || o.SortBy == ByDocID:
 		return 0
 	case o.Offset+o.Limit > smallTopK: // pruning skips few documents, and the rest are sorted
 		return 3 * costMatch
 	case bulk && view.AvgLength != 0:
 		return costPrunedDoc
-	case bulk || o.SortBy >= 0 && !b.scorer.normalize:
+	case bulk || o.SortBy >= 0 && !c.scorer.normalize:
 		return costScore
 	}
 	return costMatch

@@ -15,7 +15,8 @@ func Tags(sn *index.Snapshot, field int) [][]byte {
 	for _, refs := range s.scanTerms(segment.KindTag+field, nil, func([]byte) bool { return true }, -1) {
 		for _, ref := range refs {
 			v := &s.Views[ref.v]
-			if slices.ContainsFunc(s.postingsAt(ref.v, ref.ord).Docs, func(doc uint16) bool { return !v.IsDeleted(doc) }) {
+			isLive := func(doc uint16) bool { return !v.IsDeleted(doc) }
+			if slices.ContainsFunc(s.postingsAt(ref.v, ref.ord).Docs, isLive) {
 				tags = append(tags, ref.term[segment.KindLen:])
 				break
 			}
@@ -58,7 +59,7 @@ func DumpPostings(ix *index.Index, field int, only []byte) []TermPostings {
 
 // DumpColumn returns, for each segment, the document ID of every value in a field that is neither TEXT nor TAG. It
 // serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
-func DumpColumn(ix *index.Index, field int) (parts [][]uint64) {
+func DumpColumn(ix *index.Index, field int) (segments [][]uint64) {
 	s := newSearcher(ix, &Options{})
 	defer s.close()
 	for v := range s.Views {
@@ -68,8 +69,8 @@ func DumpColumn(ix *index.Index, field int) (parts [][]uint64) {
 			for i, doc := range docs {
 				ids[i] = view.ID(doc)
 			}
-			parts = append(parts, ids)
+			segments = append(segments, ids)
 		}
 	}
-	return parts
+	return segments
 }

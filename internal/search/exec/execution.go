@@ -30,97 +30,97 @@ func Begin(ix *index.Index, q query.Node) *Execution { return &Execution{ix: ix,
 
 // RunWithin runs the search until its estimated cost would exceed budget, and reports whether the search is complete.
 // It may be called at most once.
-func (r *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
-	keep := false
+func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
+	resumable := false
 	defer func() {
-		if !keep { // also runs after a panic
-			r.close()
-			r.searcher = nil
+		if !resumable { // also runs after a panic
+			e.close()
+			e.searcher = nil
 		}
 	}()
-	r.start(budget, o)
-	if r.isOverBudget() { // the plan is incomplete
+	e.start(budget, o)
+	if e.isOverBudget() { // the plan is incomplete
 		return false
 	}
-	done = r.run()
-	keep = !r.stopped // an aborted step cannot be resumed, so Finish starts over
-	return done && keep
+	done = e.run()
+	resumable = !e.stopped // an aborted step cannot be resumed, so Finish starts over
+	return done && resumable
 }
 
 // Finish completes the search and returns its result. The options must equal those given to RunWithin, except for
 // Pause. The text of the error is meant for clients.
-func (r *Execution) Finish(o *Options) (Result, error) {
-	defer func() { r.close() }()
-	if r.searcher == nil {
-		r.start(0, o)
+func (e *Execution) Finish(o *Options) (Result, error) {
+	defer func() { e.close() }()
+	if e.searcher == nil {
+		e.start(0, o)
 	}
-	r.options, r.collector.options, r.budget = o, o, 0
-	r.run()
-	if r.ix.Failure() != nil {
+	e.options, e.collector.options, e.budget = o, o, 0
+	e.run()
+	if e.ix.Failure() != nil {
 		return Result{}, index.ErrFailed
 	}
-	if r.root == nil || r.err != nil {
-		return Result{TimedOut: r.timedOut, Truncated: r.truncated}, r.err
+	if e.root == nil || e.err != nil {
+		return Result{TimedOut: e.timedOut, Truncated: e.truncated}, e.err
 	}
-	result := r.collector.result()
-	result.TimedOut, result.Truncated, result.Matches, result.Cost = r.timedOut, r.truncated, r.matches, r.spent
+	result := e.collector.result()
+	result.TimedOut, result.Truncated, result.Matches, result.Cost = e.timedOut, e.truncated, e.matches, e.spent
 	return result, nil
 }
 
 // start takes the snapshot and plans the query.
-func (r *Execution) start(budget time.Duration, o *Options) {
-	r.searcher = newSearcher(r.ix, o)
-	r.budget, r.nextView = budget, 0
-	r.spend(len(o.Keys), costLookup)
-	r.root = r.plan(r.query)
+func (e *Execution) start(budget time.Duration, o *Options) {
+	e.searcher = newSearcher(e.ix, o)
+	e.budget, e.nextView = budget, 0
+	e.spend(len(o.Keys), costLookup)
+	e.root = e.plan(e.query)
 	if o.Keys != nil {
-		r.root = r.restrictToKeys(r.root)
+		e.root = e.restrictToKeys(e.root)
 	}
-	if r.err != nil || r.timedOut || r.root == nil {
-		r.root = nil
+	if e.err != nil || e.timedOut || e.root == nil {
+		e.root = nil
 		return
 	}
-	r.collector = collector{searcher: r.searcher, schema: r.ix.Schema(), options: o, scorer: r.newScorer()}
-	r.found, r.bulkScoring = r.scratchBitset(), canBulkScore(r.root, o)
+	e.collector = collector{searcher: e.searcher, schema: e.ix.Schema(), options: o, scorer: e.newScorer()}
+	e.found, e.bulkScoring = e.scratchBitset(), canBulkScore(e.root, o)
 	if o.Unscored {
-		r.matches = new(Matches)
+		e.matches = new(Matches)
 	}
 }
 
 // run searches the remaining segments. It returns false if it was suspended because of the budget.
-func (r *Execution) run() (done bool) {
-	for ; r.root != nil && r.nextView < len(r.Views); r.nextView++ {
-		r.timedOut = r.timedOut || r.options.isPastDeadline()
-		if r.timedOut {
+func (e *Execution) run() (done bool) {
+	for ; e.root != nil && e.nextView < len(e.Views); e.nextView++ {
+		e.timedOut = e.timedOut || e.options.isPastDeadline()
+		if e.timedOut {
 			break
 		}
-		view := &r.Views[r.nextView]
-		docs := r.found.Prefix(view.MaxDoc)
+		view := &e.Views[e.nextView]
+		docs := e.found.Prefix(view.MaxDoc)
 		clear(docs)
-		r.root.findDocs(r.nextView, docs)
+		e.root.findDocs(e.nextView, docs)
 		docs.AndNot(view.Deleted)
-		r.applyKeyFilter(r.nextView, docs)
+		e.applyKeyFilter(e.nextView, docs)
 		n := docs.Count()
-		affordable := r.spend(n, r.collector.docCost(view, r.bulkScoring))
-		if r.stopped {
+		affordable := e.spend(n, e.collector.docCost(view, e.bulkScoring))
+		if e.stopped {
 			break
 		}
 		if !affordable {
-			r.timedOut = false // not a timeout: Finish resumes at this segment
+			e.timedOut = false // not a timeout: Finish resumes at this segment
 			return false
 		}
-		r.collector.total += n
+		e.collector.total += n
 		switch {
 		case n == 0:
-		case r.matches != nil:
-			r.matches.add(view, docs)
-		case r.bulkScoring:
-			r.spent += time.Duration(r.collector.collectBulk(view, docs, r.root.(bulkScorer))) * costScore
+		case e.matches != nil:
+			e.matches.add(view, docs)
+		case e.bulkScoring:
+			e.spent += time.Duration(e.collector.collectBulk(view, docs, e.root.(bulkScorer))) * costScore
 		default:
-			r.collector.collect(view, docs, r.root)
+			e.collector.collect(view, docs, e.root)
 		}
-		r.timedOut = r.collector.timedOut || r.stopped
-		r.options.pause()
+		e.timedOut = e.collector.timedOut || e.stopped
+		e.options.pause()
 	}
 	return true
 }

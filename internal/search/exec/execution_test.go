@@ -13,8 +13,8 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// comparableResult clears what two searches with the same result need not share: the estimate of their work, and the
-// places of the documents, which a merge in the background changes.
+// comparableResult clears the fields in which equivalent results may differ: the cost estimate, and the doc value
+// handles, which a background merge changes.
 func comparableResult(r Result) Result {
 	r.Cost = 0
 	for i := range r.Hits {
@@ -23,8 +23,8 @@ func comparableResult(r Result) Result {
 	return r
 }
 
-// Wherever its budget stops a search, that finds the same in the end, and nothing of it is left in the index.
-func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
+// A search returns the same result wherever its budget suspends it, and always releases its snapshot.
+func TestSuspendedSearchResumes(t *testing.T) {
 	ix, r := index.New(modelSchema()), rand.New(rand.NewPCG(1, 1))
 	defer ix.Close()
 	for i := range 400 {
@@ -33,28 +33,28 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 			flushUnmerged(ix)
 		}
 	}
-	var done, resumed, anew int
+	var done, resumed, restarted int
 	for range 120 {
 		q, o := randomQuery(r, r.IntN(3)), Options{SortBy: []int{ByScore, ByDocID, numberField}[r.IntN(3)], Limit: 5}
 		want, wantErr := Search(ix, q, &o)
 		for budget, over := time.Duration(1), false; !over; budget *= 2 {
-			running := Begin(ix, q)
-			switch over = running.RunWithin(budget, &o); {
+			execution := Begin(ix, q)
+			switch over = execution.RunWithin(budget, &o); {
 			case over:
 				done++
-			case running.searcher != nil:
+			case execution.searcher != nil:
 				resumed++
 			default:
-				anew++
+				restarted++
 			}
-			got, err := running.Finish(&o)
+			got, err := execution.Finish(&o)
 			if !reflect.DeepEqual(comparableResult(got), comparableResult(want)) || (err == nil) != (wantErr == nil) {
 				t.Fatalf("with %v for %#v:\n%+v, %v; want\n%+v, %v", budget, q, got, err, want, wantErr)
 			}
 		}
 	}
-	if done == 0 || resumed == 0 || anew == 0 {
-		t.Errorf("%d searches were completed, %d resumed, %d restarted", done, resumed, anew)
+	if done == 0 || resumed == 0 || restarted == 0 {
+		t.Errorf("%d searches were completed, %d resumed, %d restarted", done, resumed, restarted)
 	}
 	for i := range 350 {
 		ix.Delete(fmt.Append(nil, "doc:", i))
@@ -64,8 +64,8 @@ func TestSearchGoesOnWhenItsBudgetIsSpent(t *testing.T) {
 	}
 }
 
-// What reads much can't be afforded, and what reads little can.
-func TestBudgetTellsLongSearches(t *testing.T) {
+// A search completes within a small budget only if it reads little data.
+func TestBudgetSuspendsExpensiveSearches(t *testing.T) {
 	ix := index.New(benchmarkSchema)
 	defer ix.Close()
 	for i := range 5000 {
@@ -85,18 +85,18 @@ func TestBudgetTellsLongSearches(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		running, o := Begin(ix, q), Options{SortBy: ByScore, Offset: c.offset, Limit: 10}
-		if done := running.RunWithin(40*time.Microsecond, &o); done != want {
+		execution, o := Begin(ix, q), Options{SortBy: ByScore, Offset: c.offset, Limit: 10}
+		if done := execution.RunWithin(40*time.Microsecond, &o); done != want {
 			t.Errorf("%s is done within its budget: %v", text, done)
 		}
-		if found, _ := running.Finish(&o); found.Total == 0 {
+		if found, _ := execution.Finish(&o); found.Total == 0 {
 			t.Errorf("%s finds nothing", text)
 		}
 	}
 }
 
-// A query may take long in the smallest index.
-func TestBudgetTellsLongQueries(t *testing.T) {
+// A long query exceeds the budget even in an index with one document.
+func TestBudgetSuspendsLongQueries(t *testing.T) {
 	ix := index.New(mixedSchema())
 	defer ix.Close()
 	if err := put(ix, "a", strings.Repeat("x", 100), "POINT(1 1)", ""); err != nil {
@@ -110,17 +110,17 @@ func TestBudgetTellsLongQueries(t *testing.T) {
 		&query.Wildcard{Attributes: defaultAttrs(), Text: strings.Repeat("*", 100_000) + "y"},
 		shapeQuery("WITHIN", "POLYGON(("+corners+", 501 0, 0 0))"),
 	} {
-		running, o := Begin(ix, q), Options{SortBy: ByScore, Limit: 10}
-		if running.RunWithin(time.Millisecond, &o) {
+		execution, o := Begin(ix, q), Options{SortBy: ByScore, Limit: 10}
+		if execution.RunWithin(time.Millisecond, &o) {
 			t.Errorf("a long %T is within its budget", q)
 		}
-		if _, err := running.Finish(&o); err != nil {
+		if _, err := execution.Finish(&o); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
-// One segment can take long enough for a deadline to come in the middle of it.
+// The deadline is also checked while a single segment is being scored.
 func TestDeadlineWithinSegment(t *testing.T) {
 	ix := index.New(benchmarkSchema)
 	defer ix.Close()
@@ -132,7 +132,7 @@ func TestDeadlineWithinSegment(t *testing.T) {
 		o.Pause = func() { o.Deadline = time.Now().Add(-time.Second) }
 		found, err := Search(ix, &query.Term{Attributes: defaultAttrs(), Text: "word"}, &o)
 		if err != nil || !found.TimedOut || len(found.Hits) > deadlineCheckDocs {
-			t.Errorf("%s: %d hits, late %v: %v", scorer, len(found.Hits), found.TimedOut, err)
+			t.Errorf("%s: %d hits, timed out %v: %v", scorer, len(found.Hits), found.TimedOut, err)
 		}
 	}
 }

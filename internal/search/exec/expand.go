@@ -17,7 +17,9 @@ const (
 
 // planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. A single
 // expansion yields a plain termOp unless keepSingle is set.
-func (s *searcher) planExpansion(kind int, n query.Node, fields segment.FieldMask, termWeight, weight float64, keepSingle bool) operator {
+func (s *searcher) planExpansion(
+	kind int, n query.Node, fields segment.FieldMask, weight float64, keepSingle bool,
+) operator {
 	var terms [][]termRef
 	limit := cmp.Or(s.options.MaxExpansions, defaultMaxExpansions)
 	switch n := n.(type) {
@@ -27,27 +29,27 @@ func (s *searcher) planExpansion(kind int, n query.Node, fields segment.FieldMas
 		pattern := []rune(n.Text)
 		s.spend(len(pattern), costEntry)
 		proceed := func(runes int) bool { return s.spend(runes, costEntry) }
-		fits := s.metered(len(pattern), func(word []byte) bool { return matchWildcard(pattern, word, proceed) })
-		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, fits), limit)
+		matches := s.metered(len(pattern), func(word []byte) bool { return matchWildcard(pattern, word, proceed) })
+		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, matches), limit)
 	case *query.Fuzzy:
 		f := newFuzzyMatcher(n.Text, n.Distance)
 		s.spend(len(n.Text), costEntry)
-		finds := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
-		terms = s.scanTerms(kind, nil, s.metered(f.band(), finds), limit)
+		matches := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
+		terms = s.scanTerms(kind, nil, s.metered(f.band(), matches), limit)
 	}
-	e := &expansionOp{searcher: s, weight: weight}
+	op := &expansionOp{searcher: s, weight: weight}
 	for _, refs := range terms {
-		if t := s.planExpandedTerm(kind, refs, fields, termWeight); t != nil {
-			e.terms = append(e.terms, t)
+		if t := s.planExpandedTerm(kind, refs, fields); t != nil {
+			op.terms = append(op.terms, t)
 		}
 	}
 	switch {
-	case len(e.terms) == 0:
+	case len(op.terms) == 0:
 		return nil
-	case len(e.terms) == 1 && !keepSingle:
-		return e.terms[0]
+	case len(op.terms) == 1 && !keepSingle:
+		return op.terms[0]
 	}
-	return e
+	return op
 }
 
 // affixTerms returns up to limit terms that have the prefix, suffix or infix of n.
@@ -58,11 +60,11 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	case len(affix) < cmp.Or(s.options.MinPrefix, defaultMinPrefix):
 		return nil
 	case n.Prefix && n.Suffix:
-		has := func(word []byte) bool { return bytes.Contains(word, affix) }
-		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
+		matches := func(word []byte) bool { return bytes.Contains(word, affix) }
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, matches), limit)
 	case n.Suffix:
-		has := func(word []byte) bool { return bytes.HasSuffix(word, affix) }
-		return s.scanTerms(kind, nil, s.excludeDerived(kind, has), limit)
+		matches := func(word []byte) bool { return bytes.HasSuffix(word, affix) }
+		return s.scanTerms(kind, nil, s.excludeDerived(kind, matches), limit)
 	}
 	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }

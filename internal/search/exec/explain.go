@@ -24,12 +24,12 @@ func (s *scorer) explain(m *match, view *index.SegmentView, doc uint16) *Explana
 	case "DOCSCORE":
 		return newExplanation(nil, "Document's score is %.2f", score)
 	case "HAMMING":
-		differ := s.hammingDistance(view, doc)
-		if math.IsInf(differ, 1) {
+		distance := s.hammingDistance(view, doc)
+		if math.IsInf(distance, 1) {
 			return newExplanation(nil, "Payloads provided to scorer vary in length")
 		}
-		return newExplanation(nil, "String length is %d. Bit count is %.0f. Result is (1 / count + 1) = %.2f", len(s.payload),
-			differ, 1/(differ+1))
+		return newExplanation(nil, "String length is %d. Bit count is %.0f. Result is (1 / count + 1) = %.2f",
+			len(s.payload), distance, 1/(distance+1))
 	}
 	termSum := s.bm25Std(m, length)
 	std := func(m *match) float64 { return s.bm25Std(m, length) }
@@ -87,10 +87,11 @@ func explainTFIDF(m *match, score float64, norm uint32, normName string) *Explan
 		if m.kind != matchTerm {
 			return newExplanation(nil, "(TFIDF %.2f = Weight %.2f * Frequency %d)", result, m.weight, m.freq)
 		}
-		return newExplanation(nil, "(TFIDF %.2f = Weight %.2f * TF %d * IDF %.2f)", result, m.weight, m.freq, m.term.idf)
+		return newExplanation(nil, "(TFIDF %.2f = Weight %.2f * TF %d * IDF %.2f)",
+			result, m.weight, m.freq, m.term.idf)
 	})
-	return newExplanation(termSum, "Final TFIDF : words TFIDF %.2f * document score %.2f / norm %d / slop %d", tfidfSum(m),
-		score, norm, m.slop())
+	return newExplanation(termSum, "Final TFIDF : words TFIDF %.2f * document score %.2f / norm %d / slop %d",
+		tfidfSum(m), score, norm, m.slop())
 }
 
 func (s *scorer) explainLegacyBM25(m *match) *Explanation {
@@ -101,7 +102,8 @@ func (s *scorer) explainLegacyBM25(m *match) *Explanation {
 	if m.kind == matchTerm {
 		idf = fmt.Sprintf(" * IDF %.2f", m.term.idf)
 	}
-	return newExplanation(nil, "(%.2f = Weight %.2f%s * F %d / (F %d + k1 1.2 * (1 - b 0.5 + b 0.5 * Average Len %.2f)))",
+	return newExplanation(nil,
+		"(%.2f = Weight %.2f%s * F %d / (F %d + k1 1.2 * (1 - b 0.5 + b 0.5 * Average Len %.2f)))",
 		s.legacyBM25(m), m.weight, idf, m.freq, m.freq, s.avgLength)
 }
 

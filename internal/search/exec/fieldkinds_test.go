@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// The fields of a schema with the kinds that the model does not know.
+// The fields of mixedSchema, which covers features that the model in model_test.go lacks.
 const (
 	nameField = iota
 	shapeField
@@ -30,16 +30,16 @@ func mixedSchema() *schema.Schema {
 	}}
 }
 
-// put puts a document; tags are divided by commas.
-func put(ix *index.Index, key, term, shape, tags string, numbers ...float64) error {
+// put puts a document for mixedSchema. tags is a comma-separated list.
+func put(ix *index.Index, key, name, shape, tags string, numbers ...float64) error {
 	d := &index.Document{Key: []byte(key), Score: 1, Fields: []index.Value{
-		{Present: true, Texts: [][]byte{[]byte(term)}}, {Present: true, Texts: [][]byte{[]byte(shape)}},
+		{Present: true, Texts: [][]byte{[]byte(name)}}, {Present: true, Texts: [][]byte{[]byte(shape)}},
 		{Present: true, Texts: bytes.Split([]byte(tags), []byte{','})}, {Present: true, Numbers: numbers},
 	}}
 	return ix.Put(d)
 }
 
-// keysOf are those that a search finds, in the order of their documents.
+// keysOf returns the keys that match a query, in ID order and separated by spaces.
 func keysOf(t *testing.T, ix *index.Index, n query.Node) string {
 	t.Helper()
 	var keys []string
@@ -59,7 +59,7 @@ func shapeQuery(relation, text string) query.Node {
 	return &query.GeoShape{Attributes: defaultAttrs(), Field: shapeField, Relation: relation, Text: text}
 }
 
-func TestKindsOfQueries(t *testing.T) {
+func TestPhoneticSynonymAndShapeQueries(t *testing.T) {
 	ix := index.New(mixedSchema())
 	defer ix.Close()
 	ix.SetSynonyms(schema.Synonyms{}.With("size", []string{"Big", "large"}).With("other", []string{"large"}))
@@ -99,11 +99,11 @@ func TestKindsOfQueries(t *testing.T) {
 		}
 	}
 	if _, err := Search(ix, shapeQuery("WITHIN", "none"), &Options{}); err == nil {
-		t.Error("a query with a shape that is none has no error")
+		t.Error("a query with an invalid shape returned no error")
 	}
 }
 
-func TestFoundWords(t *testing.T) {
+func TestHighlights(t *testing.T) {
 	ix := index.New(mixedSchema())
 	defer ix.Close()
 	const text = "The runners were running. Smith runs!"
@@ -127,8 +127,8 @@ func TestFoundWords(t *testing.T) {
 	}
 }
 
-// A shape that is none does not keep the rest of the document from being found.
-func TestDocumentsWithStrangeValues(t *testing.T) {
+// Malformed and huge values do not break the index, and a document with an invalid shape is still indexed.
+func TestMalformedAndHugeValues(t *testing.T) {
 	ix := index.New(mixedSchema())
 	defer ix.Close()
 	nan := 0.0
@@ -143,15 +143,15 @@ func TestDocumentsWithStrangeValues(t *testing.T) {
 		{strings.Repeat("\\", 1001), "POLYGON((0 0, 0 0, 0 0))", strings.Repeat("x", 1<<20)},
 	} {
 		for range 3 {
-			_ = put(ix, fmt.Sprint(i), d[0], d[1], d[2], nan, 1, nan) // which may say what is wrong with the shape
+			_ = put(ix, fmt.Sprint(i), d[0], d[1], d[2], nan, 1, nan) // invalid shapes return an error
 		}
 	}
 	ix.Flush()
 	if n := find(t, ix, &query.All{Attributes: defaultAttrs()}, Options{SortBy: nameField, Limit: 10}).Total; n != 6 {
 		t.Errorf("%d documents, want 6", n)
 	}
-	list := &query.NumericRange{Attributes: defaultAttrs(), Field: numbersField, Min: 1, Max: 1}
-	if got := keysOf(t, ix, list); got != "0 1 2 3 4 5" {
+	one := &query.NumericRange{Attributes: defaultAttrs(), Field: numbersField, Min: 1, Max: 1}
+	if got := keysOf(t, ix, one); got != "0 1 2 3 4 5" {
 		t.Errorf("number 1 is in %s", got)
 	}
 	if got := keysOf(t, ix, shapeQuery("INTERSECTS", "POLYGON((0 0, 0 9, 9 9, 9 0))")); got != "3" {
@@ -159,7 +159,7 @@ func TestDocumentsWithStrangeValues(t *testing.T) {
 	}
 }
 
-// Large documents that are replaced again and again do not pile up in the segment that is still open.
+// Old versions of large documents that are replaced repeatedly do not accumulate in the open segment.
 func TestLargeDocumentsDoNotPileUp(t *testing.T) {
 	ix := index.New(mixedSchema())
 	defer ix.Close()
@@ -167,28 +167,28 @@ func TestLargeDocumentsDoNotPileUp(t *testing.T) {
 	for i := range 10_000 {
 		text = fmt.Appendf(text, "w%d ", i%3000)
 	}
-	most := int64(0)
+	peak := int64(0)
 	for i := range 100 {
 		if err := put(ix, fmt.Sprint(i%5), string(text), "POINT(1 1)", ""); err != nil {
 			t.Fatal(err)
 		}
-		most = max(most, ix.Stats().Bytes)
+		peak = max(peak, ix.Stats().Bytes)
 	}
-	if most > 200*int64(len(text)) {
-		t.Errorf("5 documents of %d bytes take %d", len(text), most)
+	if peak > 200*int64(len(text)) {
+		t.Errorf("5 documents of %d bytes take %d", len(text), peak)
 	}
 }
 
-// Each search sees all documents once, whatever writers do meanwhile, by all kinds of fields.
-func TestSearchesOfAllKindsWhileDocumentsChange(t *testing.T) {
+// Queries on every kind of field find each document exactly once while writers replace the documents.
+func TestAllFieldKindsWhileDocumentsChange(t *testing.T) {
 	const keys, changes = 50, 400
 	ix := index.New(mixedSchema())
 	defer ix.Close()
 	change := func(r *rand.Rand, key int) {
 		n := r.IntN(100)
-		term := []string{"smith is big", "smyth is large"}[n%2]
+		name := []string{"smith is big", "smyth is large"}[n%2]
 		shape := fmt.Sprintf("POLYGON((%d %d, %d %d, %d %d))", n, n, n, n+2, n+2, n)
-		if err := put(ix, fmt.Sprint(key), term, shape, fmt.Sprintf("all,t%d", n), float64(n), 1000); err != nil {
+		if err := put(ix, fmt.Sprint(key), name, shape, fmt.Sprintf("all,t%d", n), float64(n), 1000); err != nil {
 			t.Error(err)
 		}
 	}

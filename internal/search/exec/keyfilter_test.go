@@ -11,13 +11,13 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// A filter applies before documents are counted, and before the nearest are chosen.
+// A KeyFilter applies before matches are counted and before the nearest neighbors are selected.
 func TestKeyFilter(t *testing.T) {
 	const documents = 2000
 	point := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		view := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
-		ix := index.New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: view}}})
+		vector := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: 1, Metric: "L2", M: 4, EFConstruction: 8}
+		ix := index.New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: vector}}})
 		for i := range documents {
 			doc := &index.Document{Key: fmt.Append(nil, i), Fields: []index.Value{{Present: true, Texts: [][]byte{point(i)}}}}
 			if err := ix.Put(doc); err != nil {

@@ -14,26 +14,26 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-func phraseOf(word string, count int) *query.Phrase {
-	return &query.Phrase{Attributes: defaultAttrs(), Terms: slices.Repeat([]string{word}, count)}
+func phraseOf(word string, times int) *query.Phrase {
+	return &query.Phrase{Attributes: defaultAttrs(), Terms: slices.Repeat([]string{word}, times)}
 }
 
-func anyOf(n query.Node, count int) *query.Or {
-	return &query.Or{Attributes: defaultAttrs(), Children: slices.Repeat([]query.Node{n}, count)}
+func anyOf(n query.Node, times int) *query.Or {
+	return &query.Or{Attributes: defaultAttrs(), Children: slices.Repeat([]query.Node{n}, times)}
 }
 
 func textDocument(text string) *index.Document {
 	return &index.Document{Key: []byte("k"), Score: 1, Fields: []index.Value{{Present: true, Texts: [][]byte{[]byte(text)}}}}
 }
 
-// smallBudget has so many bytes of memory left.
+// smallBudget returns a budget with the given number of bytes left.
 func smallBudget(bytes int) *budget.Budget {
 	b := budget.New(budget.Settings{})
 	b.Alloc(b.MaxReply() - bytes)
 	return &b
 }
 
-// matchesByFullTable is fuzzy.finds by its definition.
+// matchesByFullTable is a reference implementation of fuzzyMatcher.matches that computes the whole table.
 func matchesByFullTable(text, word []rune, distance int) bool {
 	row := make([]int, len(text)+1)
 	for i := range row {
@@ -74,7 +74,7 @@ func TestFuzzyBand(t *testing.T) {
 	}
 }
 
-// With quadratic time this takes an hour.
+// Fuzzy matching takes linear time. A quadratic algorithm would need an hour for this test.
 func TestFuzzyLongWord(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
 	ix := newTextIndex(t, long+"b")
@@ -87,18 +87,18 @@ func TestFuzzyLongWord(t *testing.T) {
 	}
 }
 
-func TestPatternGivesUp(t *testing.T) {
+func TestWildcardCanBeAborted(t *testing.T) {
 	long := strings.Repeat("a", 1<<20)
 	if matchWildcard([]rune("*"+long[:1<<19]+"b"), []byte(long+"b"), func(int) bool { return false }) {
-		t.Error("it went on to the end")
+		t.Error("the match was not aborted")
 	}
 }
 
-func TestPlacesAreLimited(t *testing.T) {
+func TestPositionsAreLimited(t *testing.T) {
 	ix := newTextIndex(t, strings.Repeat("fox ", 10_000))
 	fox := &query.Term{Attributes: defaultAttrs(), Text: "fox"}
 	near := &query.And{Attributes: query.Attributes{Weight: 1, Slop: 1}, Children: []query.Node{fox, anyOf(fox, 500)}}
-	for term, test := range map[string]struct {
+	for name, test := range map[string]struct {
 		q    query.Node
 		o    Options
 		want error
@@ -110,12 +110,12 @@ func TestPlacesAreLimited(t *testing.T) {
 		"few repeat": {phraseOf("fox", 5), Options{Budget: smallBudget(1 << 20)}, nil},
 	} {
 		if _, err := Search(ix, test.q, &test.o); err != test.want {
-			t.Errorf("%s: %v, want %v", term, err, test.want)
+			t.Errorf("%s: %v, want %v", name, err, test.want)
 		}
 	}
 }
 
-// A search notices its deadline while it compares the places of one document.
+// The deadline is also checked while the positions of a single document are compared.
 func TestDeadlineWithinDocument(t *testing.T) {
 	ix := newTextIndex(t, strings.Repeat("fox ", 10_000))
 	o := Options{}
@@ -125,18 +125,18 @@ func TestDeadlineWithinDocument(t *testing.T) {
 	o.Deadline = time.Unix(1, 0)
 	root.findDocs(0, found)
 	if found.Has(0) || !s.timedOut {
-		t.Errorf("found: %v, late: %v", found.Has(0), s.timedOut)
+		t.Errorf("found: %v, timed out: %v", found.Has(0), s.timedOut)
 	}
 }
 
-// A search that meets a long document leaves the event loop, and finds it nevertheless.
-func TestWithinStopsAtLongDocument(t *testing.T) {
+// RunWithin gives up at a long document, and Finish still returns the complete result.
+func TestRunWithinStopsAtLongDocument(t *testing.T) {
 	ix := newTextIndex(t, strings.Repeat("fox ", 10_000), "fox fox")
 	o := Options{Limit: 9, SortBy: ByScore}
-	find(t, ix, phraseOf("fox", 2), o) // the journal has the list from now on
+	find(t, ix, phraseOf("fox", 2), o) // caches the posting list in the write buffer
 	r := Begin(ix, phraseOf("fox", 2))
 	if r.RunWithin(100*time.Microsecond, &o) {
-		t.Error("it is done within its budget")
+		t.Error("the search completed within its budget")
 	}
 	if found, err := r.Finish(&o); err != nil || found.TimedOut || found.Total != 2 || len(found.Hits) != 2 {
 		t.Errorf("%+v, %v", found, err)
@@ -147,7 +147,7 @@ func TestSearchMemoryIsCharged(t *testing.T) {
 	ix := newTextIndex(t, slices.Repeat([]string{"fox"}, 200)...)
 	fox := &query.Term{Attributes: defaultAttrs(), Text: "fox"}
 	b := smallBudget(1 << 20)
-	for range 5 { // what is dropped is free again, and so is all at the end
+	for range 5 { // pruned candidates and finished searches refund their memory
 		find(t, ix, anyOf(fox, 100), Options{Limit: 1, SortBy: ByScore, Explain: true, Budget: b})
 	}
 	all := Options{Limit: 200, SortBy: ByScore, Explain: true, Budget: b}
@@ -168,7 +168,7 @@ func TestMatcherLimits(t *testing.T) {
 	}
 	absent := &query.Fuzzy{Attributes: defaultAttrs(), Text: "absent", Distance: 1}
 	cheap := &query.Term{Attributes: defaultAttrs(), Text: "w7"}
-	for range 2 { // each document has limits of its own
+	for range 2 { // Load resets the limits
 		if err := m.Load(textDocument(text.String())); err != nil {
 			t.Fatal(err)
 		}

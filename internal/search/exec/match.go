@@ -35,9 +35,9 @@ const (
 const matchAggregate = matchUnion | matchIntersection | matchHybrid
 
 // reset makes m an aggregate match with the given children.
-func (m *match) reset(k matchKind, weight float64, parts ...*match) {
+func (m *match) reset(k matchKind, weight float64, children ...*match) {
 	m.kind, m.weight, m.freq, m.children = k, weight, 0, m.children[:0]
-	for _, child := range parts {
+	for _, child := range children {
 		m.add(child)
 	}
 }
@@ -61,7 +61,7 @@ func (m *match) appendDistances(dst []Distance) []Distance {
 // appendTerms appends the matched terms that have positions to dst.
 func (m *match) appendTerms(dst []index.MatchedTerm) []index.MatchedTerm {
 	if m.kind == matchTerm && m.term.HasPositions() {
-		dst = append(dst, index.MatchedTerm{m.term.text, m.term.idf})
+		dst = append(dst, index.MatchedTerm{Text: m.term.text, IDF: m.term.idf})
 	}
 	for _, child := range m.children {
 		dst = child.appendTerms(dst)

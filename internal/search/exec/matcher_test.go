@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestMatcherAnswersAsAnIndex: a document matches exactly the queries with which an index of many documents finds it.
-func TestMatcherAnswersAsAnIndex(t *testing.T) {
+// A Matcher accepts a document for exactly those queries for which Search finds it in an index of many documents.
+func TestMatcherAgreesWithSearch(t *testing.T) {
 	const documents, queries = 60, 300
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	ix, m := index.New(modelSchema()), NewMatcher(modelSchema())
@@ -24,14 +24,14 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	asked := []query.Node{&query.VectorRange{
+	nodes := []query.Node{&query.VectorRange{
 		Attributes: defaultAttrs(), Field: vectorField, Vector: bytesOfVector([]float32{3, 3, 3}), Radius: 9,
 	}}
 	for range queries {
-		asked = append(asked, randomQuery(r, 2))
+		nodes = append(nodes, randomQuery(r, 2))
 	}
-	found := make([]map[string]bool, len(asked))
-	for i, q := range asked {
+	found := make([]map[string]bool, len(nodes))
+	for i, q := range nodes {
 		found[i] = map[string]bool{}
 		for _, h := range find(t, ix, q, Options{SortBy: ByDocID, Limit: documents}).Hits {
 			found[i][string(h.Key)] = true
@@ -44,7 +44,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 		if err := m.Load(d); err != nil {
 			t.Fatal(err)
 		}
-		for i, q := range asked {
+		for i, q := range nodes {
 			if got := m.Matches(q, &Options{}); got != found[i][string(d.Key)] {
 				t.Errorf("%s matches %s: %v", d.Key, describe(q), got)
 			}
@@ -52,7 +52,7 @@ func TestMatcherAnswersAsAnIndex(t *testing.T) {
 	}
 	docs[0].Fields[numberField].Texts, docs[0].Fields[numberField].Present = [][]byte{[]byte("x")}, true
 	if err := m.Load(docs[0]); err == nil || m.Matches(&query.All{Attributes: defaultAttrs()}, &Options{}) {
-		t.Error("a document that no index takes matches")
+		t.Error("an invalid document matches")
 	}
 }
 

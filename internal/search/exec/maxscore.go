@@ -36,12 +36,15 @@ type scoreBound struct {
 
 // keepCompetitive appends to docs the documents of found that may score above minScore. If it appends any, it also
 // removes all other documents from found.
-func (acc *accumulator) keepCompetitive(docs []uint16, view *index.SegmentView, found segment.Bitset, root bulkScorer, avgLength, minScore float64) []uint16 {
+func (acc *accumulator) keepCompetitive(
+	docs []uint16, view *index.SegmentView, found segment.Bitset, root bulkScorer, avgLength, minScore float64,
+) []uint16 {
 	// If the index's average document length has grown since the segment was built, all its postings score higher.
 	acc.drift = min(1, view.AvgLength/avgLength)
 	const rounding = 1 + 1e-9
 	threshold := minScore / (float64(view.MaxDocScore) * rounding)
-	for acc.shortListDocs = segment.ShortListDocs; acc.shortListDocs <= max(segment.ShortListDocs, view.MaxDoc/8); acc.shortListDocs *= 4 {
+	maxShortListDocs := max(segment.ShortListDocs, view.MaxDoc/8)
+	for acc.shortListDocs = segment.ShortListDocs; acc.shortListDocs <= maxShortListDocs; acc.shortListDocs *= 4 {
 		acc.bounds = acc.bounds[:0]
 		root.addBounds(acc, 1)
 		maxScore, tailScore := 0.0, 0.0
@@ -87,8 +90,8 @@ func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
 	}
 	top, to := t.Impacts.Top, acc.competitive
 	isBelow := func(i int) bool { return weight*t.scoreAt(top[i].NormPerFreq()*acc.drift) <= threshold }
-	for _, d := range top[:sort.Search(len(top), isBelow)] {
-		to.Add(uint16(d))
+	for _, impact := range top[:sort.Search(len(top), isBelow)] {
+		to.Add(uint16(impact))
 	}
 }
 
@@ -133,16 +136,16 @@ func (t *termOp) addBounds(acc *accumulator, weight float64) {
 	acc.addTermsBound(weight, t.self[:])
 }
 
-func (e *expansionOp) addBounds(acc *accumulator, weight float64) {
-	acc.addTermsBound(weight*e.weight, e.terms)
+func (op *expansionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addTermsBound(weight*op.weight, op.terms)
 }
 
-func (u *unionOp) addBounds(acc *accumulator, weight float64) {
-	acc.addAllBounds(u.children, weight*u.weight)
+func (op *unionOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(op.children, weight*op.weight)
 }
 
-func (n *intersectOp) addBounds(acc *accumulator, weight float64) {
-	acc.addAllBounds(n.children, weight*n.weight)
+func (op *intersectOp) addBounds(acc *accumulator, weight float64) {
+	acc.addAllBounds(op.children, weight*op.weight)
 }
 
 func (acc *accumulator) addAllBounds(ops []operator, weight float64) {
@@ -151,9 +154,9 @@ func (acc *accumulator) addAllBounds(ops []operator, weight float64) {
 	}
 }
 
-func (e *matchAllOp) addBounds(acc *accumulator, weight float64) {
+func (op *matchAllOp) addBounds(acc *accumulator, weight float64) {
 	acc.bounds = append(acc.bounds, scoreBound{maxScore: weight * (bm25.K1 + 1), tailScore: weight * (bm25.K1 + 1)})
 }
 
-func (m *filterOp) addBounds(*accumulator, float64) {}
-func (n *notOp) addBounds(*accumulator, float64)    {}
+func (op *filterOp) addBounds(*accumulator, float64) {}
+func (op *notOp) addBounds(*accumulator, float64)    {}

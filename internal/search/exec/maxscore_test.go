@@ -14,21 +14,21 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// The hits of a search that passes over weak documents are those of one that explains, and so scores, every document.
-// Texts become longer from segment to segment and then shorter again, and documents have scores of their own.
-func TestBoundsLoseNoHit(t *testing.T) {
+// A search with pruning returns the same hits as a search with Explain, which scores every document. The average text
+// length varies between segments, and some documents have a static score other than 1.
+func TestPruningKeepsHits(t *testing.T) {
 	ix, r := index.New(benchmarkSchema), rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	defer ix.Close()
 	word := func() string { return fmt.Sprint("w", min(r.IntN(60), r.IntN(60), r.IntN(60))) }
-	for part, longest := range []int{6, 30, 4, 60, 12} {
+	for batch, longest := range []int{6, 30, 4, 60, 12} {
 		for i := range 2000 {
 			words := make([]string, 1+r.IntN(longest))
 			for k := range words {
 				words[k] = word()
 			}
-			d := index.Document{Key: fmt.Append(nil, part, ":", i), Score: 1, Fields: make([]index.Value, 3)}
+			d := index.Document{Key: fmt.Append(nil, batch, ":", i), Score: 1, Fields: make([]index.Value, 3)}
 			if r.IntN(50) == 0 {
-				d.Score = []float64{0, 0.5, 1 + float64(part%2)}[r.IntN(3)]
+				d.Score = []float64{0, 0.5, 1 + float64(batch%2)}[r.IntN(3)]
 			}
 			d.Fields[0] = index.Value{Present: true, Texts: [][]byte{[]byte(strings.Join(words, " "))}}
 			if err := ix.Put(&d); err != nil {
@@ -63,9 +63,9 @@ func TestBoundsLoseNoHit(t *testing.T) {
 	}
 }
 
-// Whatever the worst hit is, no document with a higher score is passed over, not even one that is higher by a hair.
-// Texts are about as long, so that very many documents are strong in one word.
-func TestBetterDocumentsAreKept(t *testing.T) {
+// For any threshold, pruning keeps every document with a higher score, however small the margin. The texts have similar
+// lengths, so that many postings of a term have nearly equal scores.
+func TestCompetitiveDocumentsAreKept(t *testing.T) {
 	ix, r := index.New(benchmarkSchema), rand.New(rand.NewPCG(1, 2))
 	defer ix.Close()
 	word := func() string { return fmt.Sprint("w", r.IntN(60)) }
@@ -93,7 +93,7 @@ func TestBetterDocumentsAreKept(t *testing.T) {
 			kept := new(accumulator).keepCompetitive(nil, view, found, root.(bulkScorer), s.AvgLength, h.Score*(1-1e-6))
 			for _, better := range hits[:k+1] {
 				if _, doc := s.locate(better.ID); !slices.Contains(kept, doc) {
-					t.Fatalf("%s with %v is passed over for %v", better.Key, better.Score, h.Score)
+					t.Fatalf("%s with score %v was pruned at threshold %v", better.Key, better.Score, h.Score)
 				}
 			}
 		}

@@ -41,24 +41,24 @@ func modelSchema() *schema.Schema {
 	}}
 }
 
-// model is an index that looks at every document.
+// model is a reference implementation of search that evaluates a query on every document.
 type model struct {
-	docs []*modelDocument // in the order of their last change
+	docs []*modelDocument // ordered by their last update
 }
 
 type modelDocument struct {
-	key           string
-	score         float64
-	title, body   []string // words
-	tags          []string // nil if the document has no such field
-	number        float64
-	point         geohash.Point
-	vector        []float32
-	freq          map[string]int
-	length        int
-	fields        map[string][2]bool // in which a word is
-	hasNoNumber   bool
-	titleAsSorted string
+	key          string
+	score        float64
+	title, body  []string // words
+	tags         []string // nil if the document has no such field
+	number       float64
+	point        geohash.Point
+	vector       []float32
+	freq         map[string]int
+	length       int
+	fields       map[string][2]bool // by term: whether it occurs in the title and in the body
+	hasNoNumber  bool
+	titleSortKey string
 }
 
 var modelWords = strings.Fields(`fox foxes run running runs runner red green stone stones a b ab abc water walk walked
@@ -88,9 +88,9 @@ func (d *modelDocument) count() {
 	d.freq, d.fields = map[string]int{}, map[string][2]bool{}
 	add := func(w string, field, weight int) {
 		d.freq[w] += weight
-		vf := d.fields[w]
-		vf[field] = true
-		d.fields[w] = vf
+		inField := d.fields[w]
+		inField[field] = true
+		d.fields[w] = inField
 	}
 	for _, w := range d.title {
 		add(w, titleField, 2)
@@ -103,7 +103,7 @@ func (d *modelDocument) count() {
 			add("+"+stem, bodyField, 1)
 		}
 	}
-	d.titleAsSorted = strings.Join(d.title, " ")
+	d.titleSortKey = strings.Join(d.title, " ")
 }
 
 func (d *modelDocument) document() *index.Document {
@@ -147,10 +147,10 @@ func (m *model) delete(key string) {
 	m.docs = slices.DeleteFunc(m.docs, func(d *modelDocument) bool { return d.key == key })
 }
 
-// word is the score of a document for a word as it stands in the index, and whether the document has it.
+// word returns the BM25 score of an index term in a document, and reports whether the term occurs in the given fields.
 func (m *model) word(d *modelDocument, w string, fields []int) (float64, bool) {
-	vf := d.fields[w]
-	if d.freq[w] == 0 || fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return vf[f] }) {
+	inField := d.fields[w]
+	if d.freq[w] == 0 || fields != nil && !slices.ContainsFunc(fields, func(f int) bool { return inField[f] }) {
 		return 0, false
 	}
 	docFreq, length := 0, 0
@@ -160,7 +160,8 @@ func (m *model) word(d *modelDocument, w string, fields []int) (float64, bool) {
 			docFreq++
 		}
 	}
-	return modelBM25(len(m.docs), docFreq, float64(d.freq[w]), float64(d.length), float64(length)/float64(len(m.docs))), true
+	avgLength := float64(length) / float64(len(m.docs))
+	return modelBM25(len(m.docs), docFreq, float64(d.freq[w]), float64(d.length), avgLength), true
 }
 
 func modelBM25(documents, docFreq int, f, length, avgLength float64) float64 {
@@ -168,7 +169,7 @@ func modelBM25(documents, docFreq int, f, length, avgLength float64) float64 {
 	return idf * f * 2.2 / (f + 1.2*(0.25+0.75*length/avgLength))
 }
 
-// search is the score of a document, and whether it matches.
+// search returns the score of a document for a query, and reports whether the document matches.
 func (m *model) search(d *modelDocument, n query.Node) (score float64, found bool) {
 	score, found = m.evaluate(d, n)
 	if !found {
@@ -254,8 +255,8 @@ func (m *model) evaluate(d *modelDocument, n query.Node) (score float64, found b
 	case *query.NumericRange:
 		found = !d.hasNoNumber && d.number >= n.Min && d.number <= n.Max && !(n.MinOpen && d.number == n.Min)
 	case *query.GeoRadius:
-		position := geohash.Decode(geohash.Encode(d.point))
-		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, position) <= n.RadiusMeters
+		point := geohash.Decode(geohash.Encode(d.point))
+		found = geohash.Distance(geohash.Point{Lon: n.Lon, Lat: n.Lat}, point) <= n.RadiusMeters
 	case *query.VectorRange:
 		found = m.distance(d, n.Vector) <= n.Radius
 	}
@@ -279,7 +280,7 @@ func (m *model) distance(d *modelDocument, to []byte) (sum float64) {
 	return sum
 }
 
-// hasModelScore says whether the model knows the scores of a query.
+// hasModelScore reports whether the model can compute the scores of a query.
 func hasModelScore(n query.Node) bool {
 	switch n := n.(type) {
 	case *query.And:
@@ -308,7 +309,7 @@ func resetWeights(n query.Node) {
 	}
 }
 
-// randomQuery makes the tree of a query of some depth.
+// randomQuery returns a random query tree of at most the given depth.
 func randomQuery(r *rand.Rand, depth int) query.Node {
 	a := query.Attributes{Weight: 1, Slop: -1}
 	word := func() string { return modelWords[r.IntN(len(modelWords))] }
@@ -326,10 +327,10 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 			return &query.Not{Attributes: a, Child: randomQuery(r, depth-1)}
 		case 5:
 			part := randomQuery(r, depth-1)
-			if _, ok := part.(*query.Optional); ok { // twice optional counts as *, where it does not match
+			if _, ok := part.(*query.Optional); ok { // a nested optional would score non-matches like *
 				return part
 			}
-			resetWeights(part) // that of an optional part takes the place of others
+			resetWeights(part) // an optional node overrides the weight of its child
 			return &query.Optional{Attributes: a, Child: part}
 		}
 	}
@@ -348,7 +349,7 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 	case 4:
 		return &query.Missing{Attributes: a, Field: tagField}
 	case 5:
-		from := r.IntN(len(modelWords) - 1) // two different words: one that follows itself counts once in RediSearch
+		from := r.IntN(len(modelWords) - 1) // two different words: RediSearch counts an immediately repeated word once
 		return &query.Phrase{Attributes: a, Terms: modelWords[from : from+2]}
 	case 6:
 		return &query.Affix{Attributes: a, Text: []string{"ru", "wa", "st", "+r"}[r.IntN(4)], Prefix: true}
@@ -363,7 +364,7 @@ func randomQuery(r *rand.Rand, depth int) query.Node {
 	return &query.Term{Attributes: a, Text: word()}
 }
 
-// expected is what a search must find.
+// expected returns the documents that a search must find, in order, and their scores by key.
 func (m *model) expected(n query.Node, sortBy int, descending bool) ([]*modelDocument, map[string]float64) {
 	var found []*modelDocument
 	scores := map[string]float64{}
@@ -381,13 +382,16 @@ func (m *model) expected(n query.Node, sortBy int, descending bool) ([]*modelDoc
 		switch sortBy {
 		case numberField:
 			if a.hasNoNumber != b.hasNoNumber {
-				return map[bool]int{true: 1, false: -1}[a.hasNoNumber]
+				if a.hasNoNumber {
+					return 1
+				}
+				return -1
 			}
 			if !a.hasNoNumber {
 				order = cmp.Compare(a.number, b.number)
 			}
 		case titleField:
-			order = cmp.Compare(a.titleAsSorted, b.titleAsSorted)
+			order = cmp.Compare(a.titleSortKey, b.titleSortKey)
 		}
 		if descending {
 			return -order
@@ -450,8 +454,8 @@ func describe(n query.Node) string {
 	return fmt.Sprintf("%T%+v", n, n)[len("*query."):]
 }
 
-// Whatever happened to the documents, a search finds those that match, in the right order and with the right scores.
-func TestSearchFindsWhatMatches(t *testing.T) {
+// After random updates and deletions, searches return the model's matches, order and scores.
+func TestSearchAgreesWithModel(t *testing.T) {
 	for seed := range campaign.Seeds(t, 40) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		ix, m := index.New(modelSchema()), &model{}

@@ -100,30 +100,30 @@ type unionOp struct {
 	result   match
 }
 
-func (u *unionOp) estimate() (sum float64) {
-	for _, child := range u.children {
+func (op *unionOp) estimate() (sum float64) {
+	for _, child := range op.children {
 		sum += child.estimate()
 	}
 	return sum
 }
 
-func (u *unionOp) findDocs(v int, found segment.Bitset) {
-	for _, child := range u.children {
+func (op *unionOp) findDocs(v int, found segment.Bitset) {
+	for _, child := range op.children {
 		child.findDocs(v, found)
 	}
 }
 
-func (u *unionOp) match(doc uint16) *match {
-	u.result.reset(matchUnion, u.weight)
-	for _, child := range u.children {
+func (op *unionOp) match(doc uint16) *match {
+	op.result.reset(matchUnion, op.weight)
+	for _, child := range op.children {
 		if m := child.match(doc); m != nil {
-			u.result.add(m)
+			op.result.add(m)
 		}
 	}
-	if len(u.result.children) == 0 {
+	if len(op.result.children) == 0 {
 		return nil
 	}
-	return &u.result
+	return &op.result
 }
 
 // expansionOp matches the documents that contain one of the expansions of a prefix, suffix, infix, wildcard or fuzzy
@@ -137,40 +137,40 @@ type expansionOp struct {
 	result    match
 }
 
-func (e *expansionOp) estimate() (sum float64) {
-	for _, t := range e.terms {
+func (op *expansionOp) estimate() (sum float64) {
+	for _, t := range op.terms {
 		sum += t.estimate()
 	}
 	return sum
 }
 
-func (e *expansionOp) findDocs(v int, found segment.Bitset) {
-	e.termOfDoc, e.maxDoc = e.termOfDoc[:0], len(found)*64
-	for _, t := range e.terms {
+func (op *expansionOp) findDocs(v int, found segment.Bitset) {
+	op.termOfDoc, op.maxDoc = op.termOfDoc[:0], len(found)*64
+	for _, t := range op.terms {
 		t.findDocs(v, found)
 	}
 }
 
-func (e *expansionOp) match(doc uint16) *match {
-	if len(e.termOfDoc) == 0 {
-		if cap(e.termOfDoc) < e.maxDoc && !e.searcher.alloc(2*(e.maxDoc-cap(e.termOfDoc))) {
+func (op *expansionOp) match(doc uint16) *match {
+	if len(op.termOfDoc) == 0 {
+		if cap(op.termOfDoc) < op.maxDoc && !op.searcher.alloc(2*(op.maxDoc-cap(op.termOfDoc))) {
 			return nil
 		}
-		e.termOfDoc = append(e.termOfDoc, make([]uint16, e.maxDoc)...)
-		for k, t := range slices.Backward(e.terms) {
+		op.termOfDoc = append(op.termOfDoc, make([]uint16, op.maxDoc)...)
+		for k, t := range slices.Backward(op.terms) {
 			for i, doc := range t.Docs {
 				if t.entryMatches(i) {
-					e.termOfDoc[doc] = uint16(k + 1)
+					op.termOfDoc[doc] = uint16(k + 1)
 				}
 			}
 		}
 	}
-	k := e.termOfDoc[doc]
+	k := op.termOfDoc[doc]
 	if k == 0 {
 		return nil
 	}
-	e.result.reset(matchUnion, e.weight, e.terms[k-1].match(doc))
-	return &e.result
+	op.result.reset(matchUnion, op.weight, op.terms[k-1].match(doc))
+	return &op.result
 }
 
 // intersectOp matches the documents that match all children, optionally within a slop or as a phrase.
@@ -185,8 +185,8 @@ type intersectOp struct {
 }
 
 // sortChildren sorts the children as RediSearch does: nested intersections first, then by ascending estimate.
-func (n *intersectOp) sortChildren() {
-	if n.inOrder {
+func (op *intersectOp) sortChildren() {
+	if op.inOrder {
 		return
 	}
 	sortKey := func(child operator) float64 {
@@ -195,12 +195,12 @@ func (n *intersectOp) sortChildren() {
 		}
 		return child.estimate()
 	}
-	slices.SortStableFunc(n.children, func(a, b operator) int { return int(sortKey(a) - sortKey(b)) })
+	slices.SortStableFunc(op.children, func(a, b operator) int { return int(sortKey(a) - sortKey(b)) })
 }
 
-func (n *intersectOp) estimate() float64 {
+func (op *intersectOp) estimate() float64 {
 	smallest := math.MaxFloat64
-	for _, child := range n.children {
+	for _, child := range op.children {
 		smallest = min(smallest, child.estimate())
 	}
 	return smallest
@@ -217,23 +217,23 @@ func denseBitset(child operator, v int) segment.Bitset {
 	return t.Dense.Bitset
 }
 
-func (n *intersectOp) findDocs(v int, found segment.Bitset) {
-	if n.searcher.stopped {
+func (op *intersectOp) findDocs(v int, found segment.Bitset) {
+	if op.searcher.stopped {
 		return
 	}
-	if len(n.children) == 2 && n.slop < 0 {
-		if a, b := denseBitset(n.children[0], v), denseBitset(n.children[1], v); a != nil && b != nil {
+	if len(op.children) == 2 && op.slop < 0 {
+		if a, b := denseBitset(op.children[0], v), denseBitset(op.children[1], v); a != nil && b != nil {
 			found.OrAnd(a, b)
 			return
 		}
 	}
-	if n.scratch[0] == nil {
-		n.scratch = [2]segment.Bitset{n.searcher.scratchBitset(), n.searcher.scratchBitset()}
+	if op.scratch[0] == nil {
+		op.scratch = [2]segment.Bitset{op.searcher.scratchBitset(), op.searcher.scratchBitset()}
 	}
-	all, more := n.scratch[0][:len(found)], n.scratch[1][:len(found)]
+	all, more := op.scratch[0][:len(found)], op.scratch[1][:len(found)]
 	clear(all)
-	n.children[0].findDocs(v, all)
-	for _, child := range n.children[1:] {
+	op.children[0].findDocs(v, all)
+	for _, child := range op.children[1:] {
 		if dense := denseBitset(child, v); dense != nil {
 			all.And(dense)
 			continue
@@ -242,36 +242,36 @@ func (n *intersectOp) findDocs(v int, found segment.Bitset) {
 		child.findDocs(v, more)
 		all.And(more)
 	}
-	if n.slop < 0 {
+	if op.slop < 0 {
 		found.Or(all)
 		return
 	}
 	for doc := range all.All {
-		if n.searcher.stopped {
+		if op.searcher.stopped {
 			return
 		}
-		if n.match(doc) != nil {
+		if op.match(doc) != nil {
 			found.Add(doc)
 		}
 	}
 }
 
-func (n *intersectOp) match(doc uint16) *match {
-	if n.searcher.stopped { // findDocs may not have been called on the children
+func (op *intersectOp) match(doc uint16) *match {
+	if op.searcher.stopped { // findDocs may not have been called on the children
 		return nil
 	}
-	n.result.reset(matchIntersection, n.weight)
-	for _, child := range n.children {
+	op.result.reset(matchIntersection, op.weight)
+	for _, child := range op.children {
 		m := child.match(doc)
 		if m == nil {
 			return nil
 		}
-		n.result.add(m)
+		op.result.add(m)
 	}
-	if n.slop >= 0 && !n.searcher.withinSlop(&n.result, n.slop, n.inOrder) {
+	if op.slop >= 0 && !op.searcher.withinSlop(&op.result, op.slop, op.inOrder) {
 		return nil
 	}
-	return &n.result
+	return &op.result
 }
 
 // notOp matches the documents that do not match its child. A nil child matches nothing.
@@ -283,23 +283,23 @@ type notOp struct {
 	found  segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
-func (n *notOp) estimate() float64 { return n.lastID }
+func (op *notOp) estimate() float64 { return op.lastID }
 
-func (n *notOp) findDocs(v int, found segment.Bitset) {
-	docs := n.found[:len(found)]
+func (op *notOp) findDocs(v int, found segment.Bitset) {
+	docs := op.found[:len(found)]
 	clear(docs)
-	if n.child != nil {
-		n.child.findDocs(v, docs)
+	if op.child != nil {
+		op.child.findDocs(v, docs)
 	}
-	docs.Invert(n.views[v].MaxDoc)
+	docs.Invert(op.views[v].MaxDoc)
 	found.Or(docs)
 }
 
-func (n *notOp) match(doc uint16) *match {
-	if !n.found.Has(doc) {
+func (op *notOp) match(doc uint16) *match {
+	if !op.found.Has(doc) {
 		return nil
 	}
-	return &n.result
+	return &op.result
 }
 
 // optionalOp matches all documents. Documents that also match its child get the child's score.
@@ -311,23 +311,23 @@ type optionalOp struct {
 	result match
 }
 
-func (o *optionalOp) estimate() float64 { return o.lastID }
+func (op *optionalOp) estimate() float64 { return op.lastID }
 
-func (o *optionalOp) findDocs(v int, found segment.Bitset) {
-	if o.child != nil {
-		o.child.findDocs(v, found)
+func (op *optionalOp) findDocs(v int, found segment.Bitset) {
+	if op.child != nil {
+		op.child.findDocs(v, found)
 	}
-	found.Fill(o.views[v].MaxDoc)
+	found.Fill(op.views[v].MaxDoc)
 }
 
-func (o *optionalOp) match(doc uint16) *match {
-	if o.child != nil {
-		if m := o.child.match(doc); m != nil {
-			m.weight = o.weight
+func (op *optionalOp) match(doc uint16) *match {
+	if op.child != nil {
+		if m := op.child.match(doc); m != nil {
+			m.weight = op.weight
 			return m
 		}
 	}
-	return &o.result
+	return &op.result
 }
 
 // matchAllOp matches all documents.
@@ -337,9 +337,9 @@ type matchAllOp struct {
 	result   match
 }
 
-func (e *matchAllOp) estimate() float64                    { return float64(e.liveDocs + 1) }
-func (e *matchAllOp) findDocs(v int, found segment.Bitset) { found.Fill(e.views[v].MaxDoc) }
-func (e *matchAllOp) match(doc uint16) *match              { return &e.result }
+func (op *matchAllOp) estimate() float64                    { return float64(op.liveDocs + 1) }
+func (op *matchAllOp) findDocs(v int, found segment.Bitset) { found.Fill(op.views[v].MaxDoc) }
+func (op *matchAllOp) match(doc uint16) *match              { return &op.result }
 
 // filterOp matches a set of documents that a function computes without term statistics, such as a numeric range, a geo
 // query or a list of keys.
@@ -350,20 +350,20 @@ type filterOp struct {
 	found     segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
-func (m *filterOp) estimate() float64 { return m.estimated }
+func (op *filterOp) estimate() float64 { return op.estimated }
 
-func (m *filterOp) findDocs(v int, found segment.Bitset) {
-	docs := m.found[:len(found)]
+func (op *filterOp) findDocs(v int, found segment.Bitset) {
+	docs := op.found[:len(found)]
 	clear(docs)
-	m.add(v, docs)
+	op.add(v, docs)
 	found.Or(docs)
 }
 
-func (m *filterOp) match(doc uint16) *match {
-	if !m.found.Has(doc) {
+func (op *filterOp) match(doc uint16) *match {
+	if !op.found.Has(doc) {
 		return nil
 	}
-	return &m.result
+	return &op.result
 }
 
 // vectorOp matches the results of a KNN or vector range query, which are computed during planning.
@@ -379,31 +379,31 @@ type vectorOp struct {
 	exhaustive bool
 }
 
-func (m *vectorOp) estimate() float64 { return m.estimated }
+func (op *vectorOp) estimate() float64 { return op.estimated }
 
-func (m *vectorOp) findDocs(v int, found segment.Bitset) {
-	m.found = m.views[v]
-	if m.child != nil && len(m.found.docs) > 0 {
-		m.child.findDocs(v, m.scratch[:len(found)]) // prepares the child for calls of match
+func (op *vectorOp) findDocs(v int, found segment.Bitset) {
+	op.found = op.views[v]
+	if op.child != nil && len(op.found.docs) > 0 {
+		op.child.findDocs(v, op.scratch[:len(found)]) // prepares the child for calls of match
 	}
-	for _, doc := range m.found.docs {
+	for _, doc := range op.found.docs {
 		found.Add(doc)
 	}
 }
 
-func (m *vectorOp) match(doc uint16) *match {
-	i, found := slices.BinarySearch(m.found.docs, doc)
+func (op *vectorOp) match(doc uint16) *match {
+	i, found := slices.BinarySearch(op.found.docs, doc)
 	if !found {
 		return nil
 	}
-	m.distanceMatch.distance = m.found.values[i]
-	if m.child == nil {
-		return &m.distanceMatch
+	op.distanceMatch.distance = op.found.values[i]
+	if op.child == nil {
+		return &op.distanceMatch
 	}
-	inner := m.child.match(doc)
+	inner := op.child.match(doc)
 	if inner == nil {
 		return nil
 	}
-	m.result.reset(matchHybrid, 1, &m.distanceMatch, inner)
-	return &m.result
+	op.result.reset(matchHybrid, 1, &op.distanceMatch, inner)
+	return &op.result
 }

@@ -48,11 +48,11 @@ func (s *searcher) planNode(n query.Node) operator {
 	case *query.Phrase:
 		return s.orChinese(s.planPhrase(n.Terms, a), n.Terms, a)
 	case *query.Affix:
-		return s.orChinese(s.planExpansion(segment.KindText, n, s.fieldMask(a), 1, a.Weight, true), []string{n.Text}, a)
+		return s.orChinese(s.planExpansion(segment.KindText, n, s.fieldMask(a), a.Weight, true), []string{n.Text}, a)
 	case *query.Wildcard:
-		return s.planExpansion(segment.KindText, n, s.fieldMask(a), 1, a.Weight, true)
+		return s.planExpansion(segment.KindText, n, s.fieldMask(a), a.Weight, true)
 	case *query.Fuzzy:
-		return s.planExpansion(segment.KindText, n, s.fieldMask(a), 1, a.Weight, true)
+		return s.planExpansion(segment.KindText, n, s.fieldMask(a), a.Weight, true)
 	case *query.Tags:
 		return s.planTags(n)
 	case *query.Missing:
@@ -87,15 +87,15 @@ func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator
 	if len(ops) == 1 {
 		return ops[0]
 	}
-	n := &intersectOp{children: ops, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder, searcher: s}
-	if n.inOrder && n.slop < 0 {
-		n.slop = math.MaxInt32
+	op := &intersectOp{children: ops, weight: a.Weight, slop: a.Slop, inOrder: a.InOrder, searcher: s}
+	if op.inOrder && op.slop < 0 {
+		op.slop = math.MaxInt32
 	}
-	n.sortChildren()
-	if n.slop >= 0 {
-		s.spend(int(min(n.estimate(), float64(s.LiveDocs))), costMatch)
+	op.sortChildren()
+	if op.slop >= 0 {
+		s.spend(int(min(op.estimate(), float64(s.LiveDocs))), costMatch)
 	}
-	return n
+	return op
 }
 
 // newUnion returns an operator that matches any of ops. Nil operators are ignored.
@@ -131,8 +131,8 @@ func (s *searcher) planTerm(kind int, text string, fields segment.FieldMask, wei
 	return s.newTermOp(kind, text, lists, fields, weight)
 }
 
-// planExpandedTerm is like planTerm, for a term that scanTerms has already located.
-func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields segment.FieldMask, weight float64) *termOp {
+// planExpandedTerm is like planTerm with weight 1, for a term that scanTerms has already located.
+func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields segment.FieldMask) *termOp {
 	if !s.spend(len(s.Views), costTerm) {
 		return nil
 	}
@@ -140,12 +140,14 @@ func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields segment.Fie
 	for _, ref := range refs {
 		lists[ref.v] = s.postingsAt(ref.v, ref.ord)
 	}
-	return s.newTermOp(kind, string(refs[0].term[segment.KindLen:]), lists, fields, weight)
+	return s.newTermOp(kind, string(refs[0].term[segment.KindLen:]), lists, fields, 1)
 }
 
 // newTermOp computes the statistics of a term from its posting lists and returns its operator. It returns nil if the
 // term has no matches or the search is over budget.
-func (s *searcher) newTermOp(kind int, text string, lists []segment.PostingList, fields segment.FieldMask, weight float64) *termOp {
+func (s *searcher) newTermOp(
+	kind int, text string, lists []segment.PostingList, fields segment.FieldMask, weight float64,
+) *termOp {
 	t := &termOp{text: text, isTag: kind != segment.KindText, views: s.Views, lists: lists, fields: fields}
 	for v := range s.Views {
 		l, steps := &lists[v], len(lists[v].Docs)
@@ -166,7 +168,9 @@ func (s *searcher) newTermOp(kind int, text string, lists []segment.PostingList,
 }
 
 // appendTermOp appends the operator for a term to ops, unless the term has no matches.
-func (s *searcher) appendTermOp(ops []operator, kind int, text string, fields segment.FieldMask, weight float64) []operator {
+func (s *searcher) appendTermOp(
+	ops []operator, kind int, text string, fields segment.FieldMask, weight float64,
+) []operator {
 	if t := s.planTerm(kind, text, fields, weight); t != nil {
 		ops = append(ops, t)
 	}
@@ -187,7 +191,8 @@ func (s *searcher) planWord(n *query.Term) operator {
 		ops = s.appendTermOp(ops, segment.KindText, string(segment.SynonymPrefix)+group, fields, 1)
 	}
 	if n.Phonetic && s.Index.Schema().HasPhonetic(n.Fields) {
-		ops = s.appendTermOp(ops, segment.KindText, string(analysis.AppendPhonetic([]byte{segment.PhoneticPrefix}, []byte(n.Text))), fields, 1)
+		code := analysis.AppendPhonetic([]byte{segment.PhoneticPrefix}, []byte(n.Text))
+		ops = s.appendTermOp(ops, segment.KindText, string(code), fields, 1)
 	}
 	stemmed := fields
 	if fields != segment.AllFields {
@@ -232,13 +237,13 @@ func (s *searcher) planTags(n *query.Tags) operator {
 		case *query.Term:
 			ops = s.appendTermOp(ops, kind, s.normalizeTag(n.Field, value.Text), segment.AllFields, weight)
 		case *query.Affix:
-			folded := *value
-			folded.Text = s.normalizeTag(n.Field, value.Text)
-			ops = append(ops, s.planExpansion(kind, &folded, segment.AllFields, 1, weight, false))
+			normalized := *value
+			normalized.Text = s.normalizeTag(n.Field, value.Text)
+			ops = append(ops, s.planExpansion(kind, &normalized, segment.AllFields, weight, false))
 		case *query.Wildcard:
-			folded := *value
-			folded.Text = s.normalizeTag(n.Field, value.Text)
-			ops = append(ops, s.planExpansion(kind, &folded, segment.AllFields, 1, weight, false))
+			normalized := *value
+			normalized.Text = s.normalizeTag(n.Field, value.Text)
+			ops = append(ops, s.planExpansion(kind, &normalized, segment.AllFields, weight, false))
 		}
 	}
 	return s.newUnion(ops, weight)
@@ -249,7 +254,9 @@ func (s *searcher) planMissing(n *query.Missing) operator {
 	if t == nil {
 		return nil
 	}
-	return &filterOp{add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, found: s.scratchBitset()}
+	return &filterOp{
+		add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, found: s.scratchBitset(),
+	}
 }
 
 // planKeys returns an operator that matches the documents of Options.Keys.

@@ -21,7 +21,7 @@ func nextAbove(x float64) float64 {
 
 // rangeOf converts the bounds of a numeric query, which may be exclusive, to a closed interval.
 func rangeOf(n *query.NumericRange) segment.Range {
-	r := segment.Range{n.Min, n.Max}
+	r := segment.Range{Min: n.Min, Max: n.Max}
 	if n.MinOpen {
 		r.Min = nextAbove(n.Min)
 	}
@@ -34,7 +34,7 @@ func rangeOf(n *query.NumericRange) segment.Range {
 // planColumn returns an operator that calls find on the field's column in each segment. reads returns the number of
 // entries that find will read, and cost is the cost per entry.
 func (s *searcher) planColumn(
-	field int, find func(c *segment.Column, found segment.Bitset), reads func(c *segment.Column) int, cost time.Duration,
+	field int, find func(*segment.Column, segment.Bitset), reads func(*segment.Column) int, cost time.Duration,
 ) *filterOp {
 	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, found: s.scratchBitset()}
 	op.add = func(v int, to segment.Bitset) { find(&s.Views[v].Columns[field], to) }
@@ -69,7 +69,7 @@ func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 	area.Radius = min(area.Radius, wholeEarthRadius)
 	var ranges []segment.Range
 	for _, r := range area.Ranges(nil) {
-		ranges = append(ranges, segment.Range{float64(r.Min), float64(r.Max - 1)})
+		ranges = append(ranges, segment.Range{Min: float64(r.Min), Max: float64(r.Max - 1)})
 	}
 	finder := area.Finder()
 	find := func(c *segment.Column, found segment.Bitset) { c.FindPoints(ranges, &finder, found) }
@@ -89,20 +89,21 @@ func (s *searcher) planShape(n *query.GeoShape) operator {
 		return nil
 	}
 	flat := s.Index.Schema().Fields[n.Field].Flat
-	finder, err := geometry.NewMatcher(n.Relation, n.Text, flat)
+	matcher, err := geometry.NewMatcher(n.Relation, n.Text, flat)
 	if err != nil {
 		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
 		return nil
 	}
 	views := make([]segment.Bitset, len(s.Views))
-	op := &filterOp{add: func(v int, to segment.Bitset) { to.Or(views[v]) }, result: match{kind: matchVirtual}, found: s.scratchBitset()}
+	op := &filterOp{result: match{kind: matchVirtual}, found: s.scratchBitset()}
+	op.add = func(v int, to segment.Bitset) { to.Or(views[v]) }
 	for v := range s.Views {
 		found := s.newBitset(s.Views[v].MaxDoc)
 		c := &s.Views[v].Columns[n.Field]
 		if !s.spend(len(c.Numbers), time.Duration(edges)*costScore) {
 			return nil
 		}
-		c.FindShapes(finder, flat, found)
+		c.FindShapes(matcher, flat, found)
 		views[v] = found
 		op.estimated += float64(found.Count())
 	}

@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// beforeAndAfterFlush calls f with an index of some documents while its segment is open, and again when it is packed.
+// beforeAndAfterFlush indexes the documents and calls f twice: before and after the segment is flushed.
 func beforeAndAfterFlush(t *testing.T, s *schema.Schema, documents []*index.Document, f func(ix *index.Index)) {
 	t.Helper()
 	ix := index.New(s)
@@ -30,7 +30,7 @@ func beforeAndAfterFlush(t *testing.T, s *schema.Schema, documents []*index.Docu
 	f(ix)
 }
 
-func TestRangesOfNumbers(t *testing.T) {
+func TestNumericRanges(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	limits := []float64{math.Inf(-1), -math.MaxFloat64, -1, 0, 0.5, 1, 2, 3, 7, 20, math.MaxFloat64, math.Inf(1)}
 	documents, numbers := make([]*index.Document, 300), make([][]float64, 300)
@@ -70,7 +70,7 @@ func expectKeys(t *testing.T, ix *index.Index, n query.Node, want []string) {
 	}
 }
 
-// randomShape is a point, or a quadrangle of any size that fits on half of the earth.
+// randomShape returns the WKT of a point or a square of random size that fits on a hemisphere.
 func randomShape(r *rand.Rand) string {
 	x, y := r.Float64()*300-150, r.Float64()*120-60
 	if r.IntN(3) == 0 {
@@ -81,7 +81,7 @@ func randomShape(r *rand.Rand) string {
 		x, y, x+size, y+size)
 }
 
-func TestShapesAreFoundByTheirOrder(t *testing.T) {
+func TestShapeQueries(t *testing.T) {
 	for _, flat := range []bool{true, false} {
 		r := rand.New(rand.NewPCG(1, 1))
 		documents, shapes := make([]*index.Document, 300), make([][]float64, 300)
@@ -100,7 +100,7 @@ func TestShapesAreFoundByTheirOrder(t *testing.T) {
 			for k := range 200 {
 				relation := strings.Fields("WITHIN CONTAINS INTERSECTS DISJOINT")[k%4]
 				n := &query.GeoShape{Attributes: defaultAttrs(), Relation: relation, Text: randomShape(r)}
-				if k%3 == 0 { // one that documents have
+				if k%3 == 0 { // query with an indexed shape
 					n.Text = string(documents[k].Fields[0].Texts[0])
 				}
 				finder, err := geometry.NewMatcher(relation, n.Text, flat)

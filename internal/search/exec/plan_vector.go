@@ -43,18 +43,23 @@ type docDistances struct {
 
 // computeDistances computes, by brute force, the distances of the documents in found, a set for segment v. Documents
 // outside the wanted bounds may be omitted.
-func (s *searcher) computeDistances(v, field int, vector []byte, found segment.Bitset, wanted hnsw.Bounds) (d docDistances) {
+func (s *searcher) computeDistances(
+	v, field int, vector []byte, found segment.Bitset, bounds hnsw.Bounds,
+) (d docDistances) {
 	c := &s.Views[v].Columns[field]
 	n := min(found.Count(), len(c.Docs))
-	if n == 0 || !s.spend(n, distanceCost(s.Index.VectorField(field))) || !c.OnePerDoc && !s.spend(len(c.Docs), costEntry) {
+	if n == 0 || !s.spend(n, distanceCost(s.Index.VectorField(field))) {
+		return d
+	}
+	if !c.OnePerDoc && !s.spend(len(c.Docs), costEntry) {
 		return d
 	}
 	docs, nodes := vectorsOf(c, found, n)
 	// a document has several vectors, so K vectors may yield fewer than K documents
 	if !c.OnePerDoc && hasDuplicates(docs) {
-		wanted.K = math.MaxInt
+		bounds.K = math.MaxInt
 	}
-	hits, i := s.Index.VectorField(field).Distances(nil, vector, nodes, wanted), 0
+	hits, i := s.Index.VectorField(field).Distances(nil, vector, nodes, bounds), 0
 	d.docs, d.values = docs[:0], make([]float64, 0, len(hits))
 	for _, h := range hits {
 		i += slices.Index(nodes[i:], h.Node)
@@ -164,7 +169,8 @@ func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 	usedGraph = usedGraph && s.recordHits(vf, hits, live, op) == len(hits)
 	for v, d := range op.views {
 		if !usedGraph {
-			d = s.computeDistances(v, n.Field, n.Vector, live[v], hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)})
+			bounds := hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)}
+			d = s.computeDistances(v, n.Field, n.Vector, live[v], bounds)
 		}
 		d.keepWithin(float64(float32(n.Radius))) // round the radius like the distances
 		if s.rerank(v, n.Field, n.Vector, &d) {
@@ -203,10 +209,10 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32)
 	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) || !s.searchGraph(n, ef, op, found, matching) {
 		op.exhaustive = true
-		wanted := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
+		bounds := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
 		for v := range s.Views {
 			s.applyKeyFilter(v, found[v])
-			op.views[v] = s.computeDistances(v, n.Field, n.Vector, found[v], wanted)
+			op.views[v] = s.computeDistances(v, n.Field, n.Vector, found[v], bounds)
 		}
 	}
 	op.estimated = float64(keepNearest(op.views, n.K, op.child != nil))
@@ -227,9 +233,9 @@ func (s *searcher) knnCandidates(field int, filters []operator) (found []segment
 			continue
 		}
 		found[v] = s.liveDocs(v)
-		for _, p := range filters {
+		for _, filter := range filters {
 			clear(scratch)
-			p.findDocs(v, scratch.Prefix(view.MaxDoc))
+			filter.findDocs(v, scratch.Prefix(view.MaxDoc))
 			found[v].And(scratch)
 		}
 		if f := s.options.Filter; f != nil && f.Selective {
@@ -243,8 +249,8 @@ func (s *searcher) knnCandidates(field int, filters []operator) (found []segment
 
 // preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. A search computes about
 // distancesPerEF*ef distances, multiplied by all/matching to make up for the vectors that the filter rejects.
-func preferBruteForce(matching, all, ef int) bool {
-	return float64(matching)*float64(matching) <= 25*float64(ef)*float64(all)
+func preferBruteForce(matching, total, ef int) bool {
+	return float64(matching)*float64(matching) <= 25*float64(ef)*float64(total)
 }
 
 // searchGraph runs an HNSW search and stores the distances in op. It returns false if the search found too few
@@ -268,7 +274,9 @@ func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, found []segme
 
 // recordHits stores in op the distances of the graph hits whose documents are in found, and returns the number of these
 // hits.
-func (s *searcher) recordHits(vf *index.VectorField, hits []hnsw.Hit, found []segment.Bitset, op *vectorOp) (recorded int) {
+func (s *searcher) recordHits(
+	vf *index.VectorField, hits []hnsw.Hit, found []segment.Bitset, op *vectorOp,
+) (recorded int) {
 	for i, id := range s.Index.DocIDs(vf, hits) {
 		if v, doc := s.locate(id); v >= 0 && found[v] != nil && found[v].Has(doc) {
 			op.views[v].add(doc, float64(hits[i].Distance))

@@ -14,16 +14,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// TestDistanceToTheLastDigit: a radius has as many digits as the distances that it is compared with, and those of
-// FLOAT64 are replied with all digits.
-func TestDistanceToTheLastDigit(t *testing.T) {
+// A radius is rounded to the precision of the field's distances, and FLOAT64 distances are returned in full precision.
+func TestDistancePrecision(t *testing.T) {
 	single := func(x float64) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	double := func(x float64) []byte { return binary.LittleEndian.AppendUint64(nil, math.Float64bits(x)) }
 	third, tenth := 0.3162277638912201, 0.1
 	for _, c := range []struct {
 		kind     string
 		bytes    func(x float64) []byte
-		x        float64 // the distance from 0 is its square
+		x        float64 // the squared L2 distance from 0 is x*x
 		distance float64
 		radius   float64
 		found    int
@@ -32,8 +31,8 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 		{"FLOAT32", single, third, float64(float32(0.1)), 0.0999, 0},
 		{"FLOAT64", double, tenth, tenth * tenth, 0.01, 0}, {"FLOAT64", double, tenth, tenth * tenth, tenth * tenth, 1},
 	} {
-		view := &schema.Vector{Algorithm: "HNSW", Type: c.kind, Dim: 1, Metric: "L2"}
-		ix := index.New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: view}}})
+		def := &schema.Vector{Algorithm: "HNSW", Type: c.kind, Dim: 1, Metric: "L2"}
+		ix := index.New(&schema.Schema{Fields: []schema.Field{{Name: "v", Kind: schema.Vectors, Vector: def}}})
 		doc := &index.Document{Key: []byte("a"), Fields: []index.Value{{Present: true, Texts: [][]byte{c.bytes(c.x)}}}}
 		if err := ix.Put(doc); err != nil {
 			t.Fatal(err)
@@ -52,14 +51,14 @@ func TestDistanceToTheLastDigit(t *testing.T) {
 	}
 }
 
-// TestWithinRadiusByLinks: a graph finds nearly all that a look at each vector finds, and nothing else, for a radius
-// with few vectors and for one with most of them.
-func TestWithinRadiusByLinks(t *testing.T) {
+// A range query on an HNSW field finds at least 98% of the brute-force results and no other documents, for both small
+// and large radii.
+func TestVectorRangeWithHNSW(t *testing.T) {
 	const documents, dim = 8000, 4
 	var fields []schema.Field
 	for _, algorithm := range []string{"FLAT", "HNSW"} {
-		view := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", M: 8, EFConstruction: 16}
-		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: view})
+		def := &schema.Vector{Algorithm: algorithm, Type: "FLOAT32", Dim: dim, Metric: "L2", M: 8, EFConstruction: 16}
+		fields = append(fields, schema.Field{Name: algorithm, Kind: schema.Vectors, Vector: def})
 	}
 	ix := index.New(&schema.Schema{Fields: fields})
 	defer ix.Close()
@@ -70,14 +69,14 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		}
 		return b
 	}
-	for i := range documents + 100 { // the first ones are replaced
+	for i := range documents + 100 { // the first 100 documents are replaced
 		v := index.Value{Present: true, Texts: [][]byte{vector()}}
 		if err := ix.Put(&index.Document{Key: fmt.Append(nil, i%documents), Fields: []index.Value{v, v}}); err != nil {
 			t.Fatal(err)
 		}
 		ix.VectorField(1).Link(1)
 	}
-	for radius, walks := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
+	for radius, wantGraph := range map[float64]bool{0: true, 0.02: true, 0.5: false} {
 		within := &query.VectorRange{Attributes: defaultAttrs(), Vector: vector(), Radius: radius}
 		all := Options{SortBy: ByDocID, Limit: documents}
 		want := map[uint64]bool{}
@@ -87,19 +86,19 @@ func TestWithinRadiusByLinks(t *testing.T) {
 		within.Field = 1
 		got := find(t, ix, within, all).Hits
 		if len(got) < len(want)*98/100 || slices.ContainsFunc(got, func(h Hit) bool { return !want[h.ID] }) {
-			t.Errorf("within %v: %d documents, of %d or others", radius, len(got), len(want))
+			t.Errorf("within %v: found %d documents, brute force found %d", radius, len(got), len(want))
 		}
-		if _, usedGraph := searchRadius(ix.VectorField(1), within, (&searcher{options: &Options{}}).spend); usedGraph != walks {
-			t.Errorf("within %v, with %d documents: by the links: %v", radius, len(want), usedGraph)
+		if _, usedGraph := searchRadius(ix.VectorField(1), within, (&searcher{options: &Options{}}).spend); usedGraph != wantGraph {
+			t.Errorf("within %v, with %d documents: used the graph: %v", radius, len(want), usedGraph)
 		}
 	}
 }
 
-// A walk finds the nearest of the documents that pass a filter, also if one of them has been written since the search
-// began and has kept its vector.
-func TestNearestOfSomeByLinks(t *testing.T) {
-	view := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", M: 8, EFConstruction: 16}
-	ix := index.New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: view}, {Kind: schema.Numeric}}})
+// An HNSW search finds the nearest documents that pass a filter, even if one of them was updated during the search and
+// kept its vector.
+func TestFilteredKNNWithHNSW(t *testing.T) {
+	def := &schema.Vector{Algorithm: "HNSW", Type: "FLOAT32", Dim: 1, Metric: "L2", M: 8, EFConstruction: 16}
+	ix := index.New(&schema.Schema{Fields: []schema.Field{{Kind: schema.Vectors, Vector: def}, {Kind: schema.Numeric}}})
 	defer ix.Close()
 	vector := func(x int) []byte { return binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(x))) }
 	put := func(i int, number float64) {

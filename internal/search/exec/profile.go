@@ -41,14 +41,14 @@ func (s *searcher) profile(op operator) Profile {
 		return Profile{Kind: "EMPTY"}
 	}
 	p := Profile{Node: s.origins[op]}
-	began := time.Now()
+	start := time.Now()
 	for v := range s.Views {
 		found := segment.NewBitset(s.Views[v].MaxDoc)
 		op.findDocs(v, found)
 		found.AndNot(s.Views[v].Deleted)
 		p.Matches += found.Count()
 	}
-	p.Duration = time.Since(began)
+	p.Duration = time.Since(start)
 	var children []operator
 	switch op := op.(type) {
 	case *termOp:
@@ -82,8 +82,8 @@ func (s *searcher) profile(op operator) Profile {
 	case *filterOp:
 		p.Kind = filterIteratorType(p.Node)
 	}
-	for _, inner := range children {
-		p.Children = append(p.Children, s.profile(inner))
+	for _, child := range children {
+		p.Children = append(p.Children, s.profile(child))
 	}
 	return p
 }

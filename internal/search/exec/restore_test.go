@@ -32,8 +32,8 @@ func putModel(t testing.TB, ix *index.Index, docs ...*modelDocument) {
 	}
 }
 
-// savedModelIndex returns documents, and the lists of an index that has them.
-func savedModelIndex(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, parts [][]byte) {
+// savedModelIndex returns n random documents and the saved segments of an index that contains them.
+func savedModelIndex(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, chunks [][]byte) {
 	ix := index.New(modelSchema())
 	defer ix.Close()
 	for i := range n {
@@ -43,16 +43,15 @@ func savedModelIndex(t testing.TB, r *rand.Rand, n int) (docs []*modelDocument, 
 	return docs, saveAll(ix)
 }
 
-// Keys change before the lists of a file are read, and while documents come to life. Searches run meanwhile. In the end
-// the index is one that never had a file.
-func TestSavedListsAreTaken(t *testing.T) {
+// Documents change before and during a restore, while searches run. In the end the index must agree with the model.
+func TestRestoreWhileDocumentsChange(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	docs, parts := savedModelIndex(t, r, 100)
+	docs, chunks := savedModelIndex(t, r, 100)
 	ix, m := index.New(modelSchema()), &model{}
 	defer ix.Close()
 	put := func(d *modelDocument) { m.put(d); putModel(t, ix, d) }
 	put(newModelDocument(r, "doc:0"))
-	if err := ix.BeginRestore(parts); err != nil || ix.NumDocs() != 1 {
+	if err := ix.BeginRestore(chunks); err != nil || ix.NumDocs() != 1 {
 		t.Fatalf("%d documents: %v", ix.NumDocs(), err)
 	}
 	var searches sync.WaitGroup
@@ -61,22 +60,22 @@ func TestSavedListsAreTaken(t *testing.T) {
 			_, _ = Search(ix, randomQuery(r, 2), &Options{SortBy: ByScore, Limit: 5})
 		}
 	})
-	for _, d := range docs[1:80] { // the last ones were deleted
+	for _, d := range docs[1:80] { // the remaining documents were deleted after the save
 		put(d)
 	}
 	searches.Wait()
-	for _, d := range docs[1:5] { // what has died once gets another number
+	for _, d := range docs[1:5] { // a deleted document returns under a new ID
 		id := ix.ID([]byte(d.key))
 		ix.Delete([]byte(d.key))
 		put(d)
 		if ix.IsLive(id) {
-			t.Errorf("the former %s lives again", d.key)
+			t.Errorf("the deleted version of %s is live again", d.key)
 		}
 	}
 	put(newModelDocument(r, "doc:80"))
 	ix.ExpungeDeletes()
 	if restored := ix.FinishRestore(); restored != 79 {
-		t.Errorf("%d documents were taken from the file", restored)
+		t.Errorf("%d documents were restored", restored)
 	}
 	put(docs[81])
 	for range 2 {
@@ -90,8 +89,8 @@ func TestSavedListsAreTaken(t *testing.T) {
 	}
 }
 
-func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
-	docs, parts := savedModelIndex(t, rand.New(rand.NewPCG(1, 1)), 10)
+func TestRestoreIgnoresOtherSchemas(t *testing.T) {
+	docs, chunks := savedModelIndex(t, rand.New(rand.NewPCG(1, 1)), 10)
 	for what, change := range map[string]func(s *schema.Schema){
 		"":          func(*schema.Schema) {},
 		"weight":    func(s *schema.Schema) { s.Fields[titleField].Weight++ },
@@ -102,31 +101,31 @@ func TestSavedListsOfOthersAreNotTaken(t *testing.T) {
 		s := modelSchema()
 		change(s)
 		ix := index.New(s)
-		err := ix.BeginRestore(parts)
+		err := ix.BeginRestore(chunks)
 		putModel(t, ix, docs...)
 		if restored := ix.FinishRestore(); err != nil || (restored == len(docs)) != (what == "") || ix.NumDocs() != len(docs) {
-			t.Errorf("with other %s, %d documents were taken: %v", what, restored, err)
+			t.Errorf("after changing %q, %d documents were restored: %v", what, restored, err)
 		}
 		ix.Close()
 	}
 }
 
-// Whatever a file has, the index stays usable and finds each document by its key.
-func FuzzSavedLists(f *testing.F) {
-	docs, parts := savedModelIndex(f, rand.New(rand.NewPCG(1, 1)), 6)
-	whole := slices.Concat(parts...)
+// FuzzRestore corrupts saved segments. The index must stay usable and find each document by its key.
+func FuzzRestore(f *testing.F) {
+	docs, chunks := savedModelIndex(f, rand.New(rand.NewPCG(1, 1)), 6)
+	whole := slices.Concat(chunks...)
 	start := 4 + int(binary.LittleEndian.Uint32(whole)) // skip the signature
 	for at := 0; at < len(whole)-start; at += 7 {
 		f.Add(uint16(at), []byte{byte(at)}, uint16(0), byte(0))
 	}
-	f.Fuzz(func(t *testing.T, at uint16, extra []byte, second uint16, bits byte) {
-		damaged := bytes.Clone(whole)
-		segments := damaged[start:]
-		copy(segments[int(at)%len(segments):], extra)
+	f.Fuzz(func(t *testing.T, at uint16, patch []byte, second uint16, bits byte) {
+		corrupt := bytes.Clone(whole)
+		segments := corrupt[start:]
+		copy(segments[int(at)%len(segments):], patch)
 		segments[int(second)%len(segments)] ^= bits
 		ix, r := index.New(modelSchema()), rand.New(rand.NewPCG(1, 1))
 		defer ix.Close()
-		_ = ix.BeginRestore([][]byte{damaged})
+		_ = ix.BeginRestore([][]byte{corrupt})
 		putModel(t, ix, docs...)
 		ix.FinishRestore()
 		for _, d := range docs[:2] {

@@ -47,7 +47,8 @@ type Explanation struct {
 // memory. Other fields cannot be read afterwards. It returns the size of the copy in bytes.
 func Detach(ix *index.Index, hits []Hit, fields []int) (size int) {
 	for chunk := range slices.Chunk(hits, segment.MaxDocs) {
-		size += segment.Detach(ix.Schema(), fields, len(chunk), func(i int) *segment.DocValues { return &chunk[i].Values })
+		handle := func(i int) *segment.DocValues { return &chunk[i].Values }
+		size += segment.Detach(ix.Schema(), fields, len(chunk), handle)
 	}
 	return size
 }

@@ -143,9 +143,9 @@ func (s *scorer) hammingDistance(view *index.SegmentView, doc uint16) float64 {
 	if len(payload) == 0 || len(payload) != len(s.payload) {
 		return math.Inf(1)
 	}
-	differ := 0
+	distance := 0
 	for i, b := range payload {
-		differ += bits.OnesCount8(b ^ s.payload[i])
+		distance += bits.OnesCount8(b ^ s.payload[i])
 	}
-	return float64(differ)
+	return float64(distance)
 }

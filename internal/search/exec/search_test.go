@@ -33,9 +33,8 @@ func find(t testing.TB, ix *index.Index, n query.Node, o Options) Result {
 	return r
 }
 
-// A document that is replaced is found once by each search, whatever writers do meanwhile, and what is dead is not
-// alive.
-func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
+// Each search finds exactly one version of every document while writers replace the documents.
+func TestSnapshotIsolationWhileDocumentsChange(t *testing.T) {
 	const keys, changes = 200, 3000
 	ix := index.New(modelSchema())
 	defer ix.Close()
@@ -55,7 +54,7 @@ func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
 					t.Error(err)
 				}
 				if ix.Delete([]byte("none")) {
-					t.Error("a document that never was was deleted")
+					t.Error("Delete reported a missing key as deleted")
 				}
 			}
 		})
@@ -90,7 +89,7 @@ func TestSearchesSeeOneMomentWhileDocumentsChange(t *testing.T) {
 	searchers.Wait()
 }
 
-func TestAHitIsAliveUntilItsDocumentChanges(t *testing.T) {
+func TestHitIsLiveUntilItsDocumentChanges(t *testing.T) {
 	ix := index.New(modelSchema())
 	defer ix.Close()
 	r := rand.New(rand.NewPCG(1, 1))
@@ -107,14 +106,14 @@ func TestAHitIsAliveUntilItsDocumentChanges(t *testing.T) {
 	for range 2 {
 		for _, h := range hits {
 			if alive := ix.IsLive(h.ID); alive != (string(h.Key) == "c") {
-				t.Errorf("%s is alive: %v", h.Key, alive)
+				t.Errorf("%s is live: %v", h.Key, alive)
 			}
 		}
 		ix.Flush()
 	}
 }
 
-func TestAVectorThatStaysTheSameKeepsItsNode(t *testing.T) {
+func TestUnchangedVectorKeepsItsNode(t *testing.T) {
 	ix := index.New(modelSchema())
 	defer ix.Close()
 	r := rand.New(rand.NewPCG(1, 1))
@@ -144,7 +143,7 @@ func TestAVectorThatStaysTheSameKeepsItsNode(t *testing.T) {
 	}
 }
 
-// The index forgets dead documents, and what they had in it.
+// Merges release the memory and the postings of replaced documents.
 func TestMemoryDoesNotGrowWhileDocumentsAreReplaced(t *testing.T) {
 	s := modelSchema()
 	s.Fields[vectorField].Vector.Algorithm = "FLAT"
@@ -166,12 +165,12 @@ func TestMemoryDoesNotGrowWhileDocumentsAreReplaced(t *testing.T) {
 	}
 }
 
-// A segment that follows one without any word or tag is searched like all others.
-func TestSegmentsWithoutWords(t *testing.T) {
+// A segment that follows a segment without any terms can be searched.
+func TestSegmentsWithoutTerms(t *testing.T) {
 	ix := index.New(benchmarkSchema)
 	defer ix.Close()
 	without := &query.Not{Attributes: defaultAttrs(), Child: &query.Term{Attributes: defaultAttrs(), Text: "word"}}
-	find(t, ix, without, Options{}) // else the first segment would take them all
+	find(t, ix, without, Options{}) // makes the index seal the segment at searchedBufferDocs
 	for i := range searchedBufferDocs + 1 {
 		d := index.Document{Key: fmt.Append(nil, i), Fields: []index.Value{{}, {}, {Present: true, Numbers: []float64{1}}}}
 		if err := ix.Put(&d); err != nil {

@@ -21,7 +21,7 @@ type Correction struct {
 // given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If word itself is indexed in
 // any field, known is true and there are no suggestions.
 func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictionaries [][]string) (
-	found []Correction, known bool) {
+	corrections []Correction, known bool) {
 
 	s := newSearcher(ix, &Options{})
 	defer s.close()
@@ -34,33 +34,33 @@ func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictio
 	}
 	fuzzy := newFuzzyMatcher(word, distance)
 	for _, refs := range s.scanTerms(segment.KindText, nil, fuzzy.matches, -1) {
-		if t := s.planExpandedTerm(segment.KindText, refs, mask, 1); t != nil {
-			found = append(found, Correction{t.text, float64(t.docFreq) / float64(s.LiveDocs)})
+		if t := s.planExpandedTerm(segment.KindText, refs, mask); t != nil {
+			corrections = append(corrections, Correction{t.text, float64(t.docFreq) / float64(s.LiveDocs)})
 		}
 	}
 	if len(dictionaries) > 0 {
-		found = appendFromDictionaries(found, fuzzy, dictionaries)
+		corrections = appendFromDictionaries(corrections, fuzzy, dictionaries)
 	}
-	sortCorrections(found)
-	return found, false
+	sortCorrections(corrections)
+	return corrections, false
 }
 
 // appendFromDictionaries appends the dictionary words that fuzzy matches, skipping case-insensitive duplicates.
-func appendFromDictionaries(found []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
+func appendFromDictionaries(corrections []Correction, fuzzy *fuzzyMatcher, dictionaries [][]string) []Correction {
 	fold := func(word string) string { return strings.ToLower(strings.ToUpper(word)) }
-	has := make(map[string]bool, len(found))
-	for _, c := range found {
-		has[fold(c.Text)] = true
+	seen := make(map[string]bool, len(corrections))
+	for _, c := range corrections {
+		seen[fold(c.Text)] = true
 	}
 	for _, d := range dictionaries {
 		for _, w := range d {
-			if fuzzy.matches(analysis.Lower(nil, []byte(w))) && !has[fold(w)] {
-				has[fold(w)] = true
-				found = append(found, Correction{w, 0})
+			if fuzzy.matches(analysis.Lower(nil, []byte(w))) && !seen[fold(w)] {
+				seen[fold(w)] = true
+				corrections = append(corrections, Correction{w, 0})
 			}
 		}
 	}
-	return found
+	return corrections
 }
 
 // rankedPrefix is the length in bytes of the longest prefix that sortCorrections considers. Hashing all prefixes would
@@ -69,14 +69,14 @@ const rankedPrefix = 64
 
 // sortCorrections sorts by descending score. As in Redis, a tie goes to the word that shares its distinguishing prefix
 // with a higher-scoring word.
-func sortCorrections(found []Correction) {
-	best := map[string]float64{} // by prefix: the highest score of any word with that prefix
-	for _, c := range found {
+func sortCorrections(corrections []Correction) {
+	maxScore := map[string]float64{} // by prefix: the highest score of any word with that prefix
+	for _, c := range corrections {
 		for i := range min(len(c.Text), rankedPrefix) + 1 {
-			best[c.Text[:i]] = max(best[c.Text[:i]], c.Score)
+			maxScore[c.Text[:i]] = max(maxScore[c.Text[:i]], c.Score)
 		}
 	}
-	slices.SortFunc(found, func(a, b Correction) int {
+	slices.SortFunc(corrections, func(a, b Correction) int {
 		if a.Score != b.Score {
 			return cmp.Compare(b.Score, a.Score)
 		}
@@ -85,7 +85,7 @@ func sortCorrections(found []Correction) {
 			shared++
 		}
 		x, y := a.Text[:min(shared+1, len(a.Text))], b.Text[:min(shared+1, len(b.Text))]
-		return cmp.Or(cmp.Compare(best[y], best[x]), strings.Compare(x, y))
+		return cmp.Or(cmp.Compare(maxScore[y], maxScore[x]), strings.Compare(x, y))
 	})
 }
 
@@ -98,17 +98,17 @@ type ShardCorrections struct {
 
 // MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
 // with all their documents.
-func MergeCorrections(shards []ShardCorrections) (found []Correction, known bool) {
-	documents, docFreqs, at := 0, []float64(nil), map[string]int{}
+func MergeCorrections(shards []ShardCorrections) (corrections []Correction, known bool) {
+	documents, docFreqs, indexOf := 0, []float64(nil), map[string]int{}
 	for _, shard := range shards {
 		known = known || shard.Known
 		documents += shard.Documents
 		for _, c := range shard.Corrections {
-			i, ok := at[c.Text]
+			i, ok := indexOf[c.Text]
 			if !ok {
-				i = len(found)
-				at[c.Text] = i
-				found, docFreqs = append(found, Correction{Text: c.Text}), append(docFreqs, 0)
+				i = len(corrections)
+				indexOf[c.Text] = i
+				corrections, docFreqs = append(corrections, Correction{Text: c.Text}), append(docFreqs, 0)
 			}
 			docFreqs[i] += math.Round(c.Score * float64(shard.Documents))
 		}
@@ -116,11 +116,11 @@ func MergeCorrections(shards []ShardCorrections) (found []Correction, known bool
 	if known {
 		return nil, true
 	}
-	for i := range found {
+	for i := range corrections {
 		if documents != 0 {
-			found[i].Score = docFreqs[i] / float64(documents)
+			corrections[i].Score = docFreqs[i] / float64(documents)
 		}
 	}
-	sortCorrections(found)
-	return found, false
+	sortCorrections(corrections)
+	return corrections, false
 }

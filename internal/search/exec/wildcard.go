@@ -8,7 +8,7 @@ import "unicode/utf8"
 // false.
 func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bool {
 	const reportInterval = 1 << 14
-	wasted := 0
+	backtracked := 0
 	star, from := -1, 0 // index of the last * in pattern, and end of its match in word
 	p := 0
 	for i := 0; i < len(word); {
@@ -25,12 +25,12 @@ func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bo
 		case star < 0:
 			return false
 		}
-		wasted += p - star
-		if wasted >= reportInterval {
-			if !proceed(wasted) {
+		backtracked += p - star
+		if backtracked >= reportInterval {
+			if !proceed(backtracked) {
 				return false
 			}
-			wasted = 0
+			backtracked = 0
 		}
 		_, size = utf8.DecodeRune(word[from:])
 		from += size

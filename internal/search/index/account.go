@@ -177,39 +177,39 @@ func (ix *Index) report() {
 	if a == nil {
 		return
 	}
-	now := ix.accounting.segments
-	now.bytes += ix.keys.bytes() + ix.keyExpiry.bytes() + ix.fieldExpiry.bytes()
+	current := ix.accounting.segments
+	current.bytes += ix.keys.bytes() + ix.keyExpiry.bytes() + ix.fieldExpiry.bytes()
 	for _, vf := range ix.vectors {
 		if vf != nil {
-			now.bytes += vf.bytes()
-			now.reclaimable += int64(vf.Reclaimable()) + int64(vf.retired)*int64(vf.VectorBytes)
+			current.bytes += vf.bytes()
+			current.reclaimable += int64(vf.Reclaimable()) + int64(vf.retired)*int64(vf.VectorBytes)
 		}
 	}
 	if ix.merging {
-		now.merging = 1
+		current.merging = 1
 	}
-	a.update(ix.accounting.reported, now)
-	ix.accounting.reported = now
+	a.update(ix.accounting.reported, current)
+	ix.accounting.reported = current
 }
 
 // updateUsage measures a segment that has changed and requests a merge if one is due. The caller must hold the lock.
 func (ix *Index) updateUsage(s *managedSegment) {
-	now := usage{bytes: s.memory().Bytes}
-	garbage := int64(float64(now.bytes) * s.DeletedFraction())
+	current := usage{bytes: s.memory().Bytes}
+	garbage := int64(float64(current.bytes) * s.DeletedFraction())
 	switch {
 	case s == ix.openSegment():
-		if now.bytes > minBufferBytes && s.Len() > 0 {
-			now.buffered = now.bytes
+		if current.bytes > minBufferBytes && s.Len() > 0 {
+			current.buffered = current.bytes
 		}
 	case s.buffer != nil:
-		now.reclaimable, now.unflushed = garbage, now.bytes-garbage
+		current.reclaimable, current.unflushed = garbage, current.bytes-garbage
 	case ix.isWorthMerging(s):
-		now.reclaimable = garbage
+		current.reclaimable = garbage
 		ix.mergeCheckDue = true
 	}
 	ix.accounting.segments.add(s.usage, -1)
-	ix.accounting.segments.add(now, 1)
-	s.usage = now
+	ix.accounting.segments.add(current, 1)
+	s.usage = current
 }
 
 // updateAllUsage measures all segments. It must be called, with the lock held, after segments were replaced.

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// waitForMerges waits for the merges that are due.
+// waitForMerges waits until the merge goroutine has finished.
 func waitForMerges(ix *Index) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
@@ -44,14 +44,14 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 			}
 		}
 		full := measure()
-		running := ix.Snapshot(nil)
+		snapshot := ix.Snapshot(nil)
 		for _, i := range r.Perm(documents)[1:] {
 			ix.Delete(fmt.Append(nil, i))
 		}
 		if account.Reclaimable() < documents*4*dim*9/10 {
 			t.Errorf("limit %d: only %d bytes are reclaimable during a search", limit, account.Reclaimable())
 		}
-		running.Release()
+		snapshot.Release()
 		ix.Maintain(time.Unix(1, 0))
 		ix.Maintain(time.Unix(2, 0))
 		if left := measure(); left > full/20 || account.Reclaimable() != 0 {
@@ -64,9 +64,9 @@ func TestMemoryFollowsDocuments(t *testing.T) {
 	}
 }
 
-// A few large documents among many small ones release their memory, also in segments that come from a file.
+// Deleting a few large documents among many small documents releases their memory, also in restored segments.
 func TestLargeDocumentsAreReleased(t *testing.T) {
-	view := &schema.Schema{Language: "english", Fields: []schema.Field{{Kind: schema.Tag, Separator: ','}}}
+	def := &schema.Schema{Language: "english", Fields: []schema.Field{{Kind: schema.Tag, Separator: ','}}}
 	fill := func(ix *Index) {
 		for i := range 200 {
 			tag := []byte("a")
@@ -79,7 +79,7 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 			}
 		}
 	}
-	built, loaded := New(view), New(view)
+	built, loaded := New(def), New(def)
 	defer built.Close()
 	defer loaded.Close()
 	fill(built)
@@ -87,30 +87,31 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 	built.seal(newOpenSegment(1))
 	built.unlock()
 	waitForMerges(built)
-	var parts [][]byte
-	for part := range built.SaveSegments() {
-		parts = append(parts, bytes.Clone(part))
+	var chunks [][]byte
+	for chunk := range built.SaveSegments() {
+		chunks = append(chunks, bytes.Clone(chunk))
 	}
-	if err := loaded.BeginRestore(parts); err != nil {
+	if err := loaded.BeginRestore(chunks); err != nil {
 		t.Fatal(err)
 	}
 	fill(loaded)
 	if restored := loaded.FinishRestore(); restored != 200 {
-		t.Fatalf("%d documents come from the file", restored)
+		t.Fatalf("%d documents were restored", restored)
 	}
-	for term, ix := range map[string]*Index{"built": built, "loaded": loaded} {
+	for name, ix := range map[string]*Index{"built": built, "loaded": loaded} {
 		full := ix.Stats().Bytes
 		for i := 0; i < 200; i += 10 {
 			ix.Delete(fmt.Append(nil, i))
 			waitForMerges(ix)
 		}
 		if left := ix.Stats().Bytes; left > full/10 {
-			t.Errorf("%s: %d of %d bytes are left", term, left, full)
+			t.Errorf("%s: %d of %d bytes are left", name, left, full)
 		}
 	}
 }
 
-// The write buffers of many indexes share a part of the limit: deleting their documents would release nothing.
+// The write buffers of all indexes together stay within a fraction of the limit, because deleting a document from a
+// write buffer releases no memory.
 func TestWriteBuffersShareLimit(t *testing.T) {
 	const limit = 4 << 20
 	var account Account
@@ -138,7 +139,7 @@ func TestWriteBuffersShareLimit(t *testing.T) {
 		ix.Maintain(time.Unix(1, 0))
 	}
 	if got := buffers(); got > limit/idleBuffersDivisor+small {
-		t.Errorf("after Tidy the write buffers have %d bytes", got)
+		t.Errorf("after Maintain the write buffers have %d bytes", got)
 	}
 	for _, ix := range indexes {
 		ix.Close()
@@ -148,14 +149,14 @@ func TestWriteBuffersShareLimit(t *testing.T) {
 	}
 }
 
-// Writers wait while full write buffers pile up, and go on when these are packed.
+// Writers wait while sealed write buffers accumulate, and resume when the buffers are flushed.
 func TestBackpressure(t *testing.T) {
 	ix := New(testSchema)
 	defer ix.Close()
 	var account Account
 	account.SetLimit(1<<20, true)
 	ix.SetAccount(&account)
-	ix.merging = true // as if a merge took long
+	ix.merging = true // simulates a slow merge
 	for i := 0; ix.Backpressure() == nil; i++ {
 		if account.Bytes() > 1<<18 {
 			t.Fatalf("no backpressure at %d bytes", account.Bytes())

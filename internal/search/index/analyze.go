@@ -181,12 +181,12 @@ func (ix *Index) analyzeField(d *analyzedDoc, doc *Document, i int, position *ui
 		return checkVectors(ix.vectors[i], v)
 	}
 	if f.Sortable && len(v.Texts) > 0 {
-		c := &d.Values[i]
-		c.HasSortKey = true
+		values := &d.Values[i]
+		values.HasSortKey = true
 		if f.Unnormalized {
-			c.SortKey = append(c.SortKey, v.Texts[0]...)
+			values.SortKey = append(values.SortKey, v.Texts[0]...)
 		} else {
-			c.SortKey = analysis.Fold(c.SortKey, v.Texts[0])
+			values.SortKey = analysis.Fold(values.SortKey, v.Texts[0])
 		}
 	}
 	return nil
@@ -242,8 +242,8 @@ func (d *analyzedDoc) addToken(text []byte, hash tokenHash, position uint32) {
 		n = d.dedupToken(hash)
 	}
 	if n == len(d.tokens) {
-		w := appendZero(&d.tokens)
-		w.text, w.hash = text, hash
+		tok := appendZero(&d.tokens)
+		tok.text, tok.hash = text, hash
 		d.tokenBytes += len(text)
 	}
 	d.tokens[n].count++
@@ -254,11 +254,11 @@ func (d *analyzedDoc) addToken(text []byte, hash tokenHash, position uint32) {
 func (d *analyzedDoc) dedupToken(h tokenHash) int {
 	hash, first := h.tableHash(uint32(len(d.fields))), d.fields[len(d.fields)-1].firstToken
 	d.dedup.reserve(1)
-	at := d.dedup.lookup(hash, func(n uint32) bool { return int(n) >= first && d.tokens[n].hash == h })
-	if at.id == 0 {
-		d.dedup.insert(at, hash, len(d.tokens))
+	slot := d.dedup.lookup(hash, func(n uint32) bool { return int(n) >= first && d.tokens[n].hash == h })
+	if slot.id == 0 {
+		d.dedup.insert(slot, hash, len(d.tokens))
 	}
-	return int(at.id) - 1
+	return int(slot.id) - 1
 }
 
 // maxTagBytes is the length to which tags are truncated in fields with a separator.
@@ -293,36 +293,36 @@ func (d *analyzedDoc) addTag(f *schema.Field, tag []byte) {
 }
 
 func (d *analyzedDoc) addNumbers(field int, v *Value) error {
-	c := &d.Values[field]
-	c.Numbers = append(c.Numbers, v.Numbers...)
+	values := &d.Values[field]
+	values.Numbers = append(values.Numbers, v.Numbers...)
 	for _, t := range v.Texts {
 		f, ok := num.ParseFloat(t)
 		if !ok {
 			return fmt.Errorf("SEARCH_NUMERIC_VALUE_INVALID Invalid numeric value: '%s'", t)
 		}
-		c.Numbers = append(c.Numbers, f)
+		values.Numbers = append(values.Numbers, f)
 	}
 	return nil
 }
 
 // addGeoPoints adds the geohashes of points written as "longitude,latitude". A space may replace the comma.
 func (d *analyzedDoc) addGeoPoints(field int, v *Value) error {
-	c := &d.Values[field]
+	values := &d.Values[field]
 	for _, t := range v.Texts {
 		end := bytes.IndexAny(t, ", ")
-		x, okX := num.ParseFloat(t[:max(0, end)])
-		y, okY := num.ParseFloat(bytes.TrimLeft(t[end+1:], " "))
-		if (!okX || !okY) && len(t) > 128 {
+		lon, lonOK := num.ParseFloat(t[:max(0, end)])
+		lat, latOK := num.ParseFloat(bytes.TrimLeft(t[end+1:], " "))
+		if (!lonOK || !latOK) && len(t) > 128 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Geo string cannot be longer than 128 bytes")
 		}
-		if !okX || !okY {
+		if !lonOK || !latOK {
 			return fmt.Errorf("SEARCH_PARSE_ARGS Invalid geo string")
 		}
-		p := geohash.Point{Lon: x, Lat: y}
+		p := geohash.Point{Lon: lon, Lat: lat}
 		if !p.Valid() {
-			return fmt.Errorf("SEARCH_GEO_COORDINATES_INVALID Invalid geo coordinates: %f, %f", x, y)
+			return fmt.Errorf("SEARCH_GEO_COORDINATES_INVALID Invalid geo coordinates: %f, %f", lon, lat)
 		}
-		c.Numbers = append(c.Numbers, float64(geohash.Encode(p)))
+		values.Numbers = append(values.Numbers, float64(geohash.Encode(p)))
 	}
 	return nil
 }
@@ -333,8 +333,8 @@ func (d *analyzedDoc) addShape(f *schema.Field, field int, v *Value) {
 		return
 	}
 	var err error
-	c := &d.Values[field]
-	if c.Numbers, err = geometry.AppendEncoded(c.Numbers, string(v.Texts[0]), f.Flat); err != nil {
+	values := &d.Values[field]
+	if values.Numbers, err = geometry.AppendEncoded(values.Numbers, string(v.Texts[0]), f.Flat); err != nil {
 		d.shapeErr = &FieldError{Field: field, Text: "SEARCH_VALUE_BAD Error indexing geoshape: " + err.Error()}
 	}
 }
@@ -351,13 +351,13 @@ func checkVectors(vf *VectorField, v *Value) error {
 }
 
 // storeDocValue stores the doc value of a field separately if the number or sort key in c does not reproduce it.
-func storeDocValue(c *segment.FieldValues, f *schema.Field, v *Value) {
+func storeDocValue(values *segment.FieldValues, f *schema.Field, v *Value) {
 	switch {
 	case !f.HasDocValues():
 	case len(v.Source) > 0:
-		c.Store(segment.SourceValue, v.Source)
+		values.Store(segment.SourceValue, v.Source)
 	case !v.Present || f.Kind == schema.Numeric || len(v.Texts) == 0:
-	case !c.HasSortKey || !bytes.Equal(c.SortKey, v.Texts[0]):
-		c.Store(segment.TextValue, v.Texts[0])
+	case !values.HasSortKey || !bytes.Equal(values.SortKey, v.Texts[0]):
+		values.Store(segment.TextValue, v.Texts[0])
 	}
 }

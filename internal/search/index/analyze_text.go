@@ -32,20 +32,24 @@ type termWeight struct {
 // addTextField initializes field i of the schema, which is preceded by textIndex other TEXT fields.
 func (ix *Index) addTextField(i, textIndex int, singles *segment.InfoTable) {
 	s, f := ix.schema, &ix.schema.Fields[i]
-	t := textField{mask: segment.FieldBit(textIndex % segment.MaxTextFields), minStemLen: math.MaxInt, minPhoneticLen: math.MaxInt}
+	t := textField{
+		mask:           segment.FieldBit(textIndex % segment.MaxTextFields),
+		minStemLen:     math.MaxInt,
+		minPhoneticLen: math.MaxInt,
+	}
 	weightOf := func(weight float64) termWeight {
 		freq := max(1, uint32(weight))
-		m := segment.PostingInfo{Freq: freq, NumPositions: 1, Fields: t.mask}
+		info := segment.PostingInfo{Freq: freq, NumPositions: 1, Fields: t.mask}
 		if s.NoFrequencies {
-			m.Freq = 1
+			info.Freq = 1
 		}
 		if s.NoOffsets {
-			m.NumPositions = 0
+			info.NumPositions = 0
 		}
 		if s.NoFields {
-			m.Fields = segment.AllFields
+			info.Fields = segment.AllFields
 		}
-		return termWeight{freq, uint16(singles.Intern(&m))}
+		return termWeight{freq, uint16(singles.Intern(&info))}
 	}
 	t.exact, t.stem = weightOf(f.Weight), weightOf(f.Weight*stemWeight)
 	if f.NoStem {
@@ -99,39 +103,40 @@ func (ix *Index) analyzeText(d *analyzedDoc, texts [][]byte, language string, i 
 
 // tokenize adds the remaining tokens of d.tokenizer to d, skipping stop words.
 func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
-	c := &d.tokenizer
-	for next := c.Next(); next != nil; next = c.Next() {
-		hash := hashToken(next)
-		if segment.Bitset(ix.stopFilter[:]).Has(ix.stopBit(hash)) && ix.stopWords[string(next)] {
+	tokenizer := &d.tokenizer
+	for text := tokenizer.Next(); text != nil; text = tokenizer.Next() {
+		hash := hashToken(text)
+		if segment.Bitset(ix.stopFilter[:]).Has(ix.stopBit(hash)) && ix.stopWords[string(text)] {
 			continue
 		}
-		if c.Copied {
-			next = d.copyText(next)
+		if tokenizer.Copied {
+			text = d.copyText(text)
 		}
 		*position++
-		d.addToken(next, hash, *position)
-		if c.Bigram != nil {
-			d.addToken(c.Bigram, hashToken(c.Bigram), *position)
+		d.addToken(text, hash, *position)
+		if tokenizer.Bigram != nil {
+			d.addToken(tokenizer.Bigram, hashToken(tokenizer.Bigram), *position)
 		}
 	}
 }
 
 // eachDerivedTerm calls f with each additional term under which a token is indexed: its stem, its synonym groups and
 // its phonetic code, each with its marker prefix. The term is valid only during the call.
-func (d *analyzedDoc) eachDerivedTerm(w *token, settings *analyzerSettings, f func(term []byte)) {
-	if len(w.text) >= settings.field.minStemLen {
+func (d *analyzedDoc) eachDerivedTerm(tok *token, settings *analyzerSettings, f func(term []byte)) {
+	if len(tok.text) >= settings.field.minStemLen {
 		var differs bool
-		d.termBuf, differs = settings.stemmer.AppendStem(append(d.termBuf[:0], segment.StemPrefix), w.text, w.hash.low)
+		d.termBuf = append(d.termBuf[:0], segment.StemPrefix)
+		d.termBuf, differs = settings.stemmer.AppendStem(d.termBuf, tok.text, tok.hash.low)
 		if differs {
 			f(d.termBuf)
 		}
 	}
-	for _, group := range settings.synonyms.Groups(w.text) {
+	for _, group := range settings.synonyms.Groups(tok.text) {
 		d.termBuf = append(append(d.termBuf[:0], segment.SynonymPrefix), group...)
 		f(d.termBuf)
 	}
-	if len(w.text) >= settings.field.minPhoneticLen {
-		d.termBuf = analysis.AppendPhonetic(append(d.termBuf[:0], segment.PhoneticPrefix), w.text)
+	if len(tok.text) >= settings.field.minPhoneticLen {
+		d.termBuf = analysis.AppendPhonetic(append(d.termBuf[:0], segment.PhoneticPrefix), tok.text)
 		if len(d.termBuf) > 1 {
 			f(d.termBuf)
 		}
@@ -145,10 +150,10 @@ func (d *analyzedDoc) warmStemCache() {
 		return
 	}
 	for i := range d.fields {
-		p := &d.fields[i]
-		for _, w := range d.tokensOf(i) {
-			if p.kind == segment.KindText && len(w.text) >= p.field.minStemLen {
-				d.termBuf, _ = p.stemmer.AppendStem(d.termBuf[:0], w.text, w.hash.low)
+		field := &d.fields[i]
+		for _, tok := range d.tokensOf(i) {
+			if field.kind == segment.KindText && len(tok.text) >= field.field.minStemLen {
+				d.termBuf, _ = field.stemmer.AppendStem(d.termBuf[:0], tok.text, tok.hash.low)
 			}
 		}
 	}

@@ -22,77 +22,77 @@ type expiry struct {
 }
 
 // set sets the expiry time of a document, or removes it if at is 0.
-func (d *expiryHeap) set(id uint64, at int64) {
-	i, found := d.indexOf[id]
+func (h *expiryHeap) set(id uint64, at int64) {
+	i, found := h.indexOf[id]
 	switch {
 	case found && at == 0:
-		heap.Remove(d, i)
-		d.shrink()
-	case found && at != d.entries[i].at:
-		d.entries[i].at = at
-		heap.Fix(d, i)
+		heap.Remove(h, i)
+		h.shrink()
+	case found && at != h.entries[i].at:
+		h.entries[i].at = at
+		heap.Fix(h, i)
 	case !found && at != 0:
-		heap.Push(d, expiry{at, id})
+		heap.Push(h, expiry{at, id})
 	}
 }
 
 // popDue removes the earliest entry and returns its document ID if its time is before now. Otherwise it returns 0.
-func (d *expiryHeap) popDue(now int64) (id uint64) {
-	if d.earliest() >= now {
+func (h *expiryHeap) popDue(now int64) (id uint64) {
+	if h.earliest() >= now {
 		return 0
 	}
-	id = heap.Pop(d).(expiry).id
-	d.shrink()
+	id = heap.Pop(h).(expiry).id
+	h.shrink()
 	return id
 }
 
 // shrink reallocates the heap if most of its capacity is unused. A Go map never shrinks by itself.
-func (d *expiryHeap) shrink() {
+func (h *expiryHeap) shrink() {
 	const minCapacity, unusedFactor = 64, 8
-	if cap(d.entries) <= minCapacity || len(d.entries)*unusedFactor > cap(d.entries) {
+	if cap(h.entries) <= minCapacity || len(h.entries)*unusedFactor > cap(h.entries) {
 		return
 	}
-	d.entries = append(make([]expiry, 0, len(d.entries)), d.entries...)
-	d.indexOf = make(map[uint64]int, len(d.entries))
-	for i, x := range d.entries {
-		d.indexOf[x.id] = i
+	h.entries = append(make([]expiry, 0, len(h.entries)), h.entries...)
+	h.indexOf = make(map[uint64]int, len(h.entries))
+	for i, x := range h.entries {
+		h.indexOf[x.id] = i
 	}
 }
 
 // earliest returns the earliest expiry time, or math.MaxInt64 if the heap is empty.
-func (d *expiryHeap) earliest() int64 {
-	if len(d.entries) == 0 {
+func (h *expiryHeap) earliest() int64 {
+	if len(h.entries) == 0 {
 		return math.MaxInt64
 	}
-	return d.entries[0].at
+	return h.entries[0].at
 }
 
 // bytes estimates the heap's memory. A map entry takes 16 bytes, and a fifth of the map's slots are empty.
-func (d *expiryHeap) bytes() int64 { return int64(len(d.indexOf))*21 + segment.BytesOf(d.entries) }
+func (h *expiryHeap) bytes() int64 { return int64(len(h.indexOf))*21 + segment.BytesOf(h.entries) }
 
 // Len, Less, Swap, Push and Pop implement heap.Interface.
-func (d *expiryHeap) Len() int { return len(d.entries) }
+func (h *expiryHeap) Len() int { return len(h.entries) }
 
-func (d *expiryHeap) Less(i, j int) bool { return d.entries[i].at < d.entries[j].at }
+func (h *expiryHeap) Less(i, j int) bool { return h.entries[i].at < h.entries[j].at }
 
-func (d *expiryHeap) Swap(i, j int) {
-	d.entries[i], d.entries[j] = d.entries[j], d.entries[i]
-	d.indexOf[d.entries[i].id], d.indexOf[d.entries[j].id] = i, j
+func (h *expiryHeap) Swap(i, j int) {
+	h.entries[i], h.entries[j] = h.entries[j], h.entries[i]
+	h.indexOf[h.entries[i].id], h.indexOf[h.entries[j].id] = i, j
 }
 
-func (d *expiryHeap) Push(x any) {
-	if d.indexOf == nil {
-		d.indexOf = map[uint64]int{}
+func (h *expiryHeap) Push(x any) {
+	if h.indexOf == nil {
+		h.indexOf = map[uint64]int{}
 	}
-	d.indexOf[x.(expiry).id] = len(d.entries)
-	d.entries = append(d.entries, x.(expiry))
+	h.indexOf[x.(expiry).id] = len(h.entries)
+	h.entries = append(h.entries, x.(expiry))
 }
 
-func (d *expiryHeap) Pop() any {
-	last := len(d.entries) - 1
-	x := d.entries[last]
-	d.entries = d.entries[:last]
-	delete(d.indexOf, x.id)
+func (h *expiryHeap) Pop() any {
+	last := len(h.entries) - 1
+	x := h.entries[last]
+	h.entries = h.entries[:last]
+	delete(h.indexOf, x.id)
 	return x
 }
 

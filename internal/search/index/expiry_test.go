@@ -10,12 +10,12 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// TestExpire has documents expire and lose fields at random times, which change again and again.
+// TestExpire compares Expire with a model while the expiry times of documents and fields change at random.
 func TestExpire(t *testing.T) {
 	ix := New(&schema.Schema{Fields: []schema.Field{{Name: "n", Kind: schema.Numeric}}})
 	defer ix.Close()
 	r := rand.New(rand.NewPCG(1, 1))
-	ends, loses := map[string]int64{}, map[string]int64{}
+	keyExpiry, fieldExpiry := map[string]int64{}, map[string]int64{}
 	for now := int64(1); now < 5000; now++ {
 		key := fmt.Sprint(r.IntN(50))
 		doc := Document{
@@ -28,26 +28,27 @@ func TestExpire(t *testing.T) {
 		if err := ix.Put(&doc); err != nil {
 			t.Fatal(err)
 		}
-		ends[key], loses[key] = doc.ExpiresAt, doc.FieldExpiresAt
+		keyExpiry[key], fieldExpiry[key] = doc.ExpiresAt, doc.FieldExpiresAt
 		var changed []string
 		for _, key := range ix.Expire(now) {
 			changed = append(changed, string(key))
 		}
 		past := func(_ string, at int64) bool { return at != 0 && at < now }
-		maps.DeleteFunc(ends, past)
-		maps.DeleteFunc(loses, func(key string, _ int64) bool { _, found := ends[key]; return !found })
-		want := slices.Collect(maps.Keys(loses))
-		want = slices.DeleteFunc(want, func(key string) bool { return !past(key, loses[key]) })
+		maps.DeleteFunc(keyExpiry, past)
+		maps.DeleteFunc(fieldExpiry, func(key string, _ int64) bool { _, found := keyExpiry[key]; return !found })
+		want := slices.Collect(maps.Keys(fieldExpiry))
+		want = slices.DeleteFunc(want, func(key string) bool { return !past(key, fieldExpiry[key]) })
 		slices.Sort(changed)
 		slices.Sort(want)
 		if !slices.Equal(changed, want) {
 			t.Fatalf("at %d: %v have lost fields, want %v", now, changed, want)
 		}
-		if n := ix.NumDocs(); n != len(ends) {
-			t.Fatalf("at %d: %d documents, want %d", now, n, len(ends))
+		if n := ix.NumDocs(); n != len(keyExpiry) {
+			t.Fatalf("at %d: %d documents, want %d", now, n, len(keyExpiry))
 		}
 	}
-	if n := len(ix.keyExpiry.entries) + len(ix.fieldExpiry.entries); n > 2*50 || n != len(ix.keyExpiry.indexOf)+len(ix.fieldExpiry.indexOf) {
-		t.Errorf("there are %d deadlines of 50 documents", n)
+	n := len(ix.keyExpiry.entries) + len(ix.fieldExpiry.entries)
+	if n > 2*50 || n != len(ix.keyExpiry.indexOf)+len(ix.fieldExpiry.indexOf) {
+		t.Errorf("there are %d expiry entries for 50 documents", n)
 	}
 }

@@ -36,16 +36,17 @@ func newVectorIndex(t *testing.T) *Index {
 	return ix
 }
 
-// TestPanicInAnalysisCostsOneDocument: the previous version of the document goes, and the index stays usable.
-func TestPanicInAnalysisCostsOneDocument(t *testing.T) {
+// A panic during analysis deletes the previous version of the document and leaves the index usable.
+func TestPanicInAnalysisDropsOneDocument(t *testing.T) {
 	ix := newVectorIndex(t)
-	err := ix.Put(&Document{Key: []byte("a")}) // it lacks the values of the fields
+	err := ix.Put(&Document{Key: []byte("a")}) // panics because Fields is empty
 	if _, ok := errors.AsType[*crash.Panic](err); !ok || ix.Failure() != nil || ix.NumDocs() != 1 {
 		t.Errorf("error %v, failure %v, %d documents", err, ix.Failure(), ix.NumDocs())
 	}
 }
 
-// TestPanicFailsIndex damages an index so that one kind of maintenance panics. Afterwards every method must return.
+// TestPanicFailsIndex corrupts an index so that one kind of maintenance panics. Afterwards every method must still
+// return.
 func TestPanicFailsIndex(t *testing.T) {
 	for name, provoke := range map[string]func(ix *Index){
 		"put": func(ix *Index) {
@@ -92,14 +93,14 @@ func TestPanicFailsIndex(t *testing.T) {
 				t.Error("the failed index still has documents")
 			}
 			for range ix.SaveGraph(1) {
-				t.Error("the failed index has links for a file")
+				t.Error("the failed index saved graph links")
 			}
 		})
 	}
 }
 
-// TestPanicOfFileWriterIsPassedOn: it is no fault of the index.
-func TestPanicOfFileWriterIsPassedOn(t *testing.T) {
+// A panic in the loop that consumes saved chunks reaches the caller and does not fail the index.
+func TestPanicOfChunkConsumerPropagates(t *testing.T) {
 	ix := New(vectorSchema)
 	defer ix.Close()
 	p := crash.Catch(func() {

@@ -66,8 +66,8 @@ func (ix *Index) isUnchanged(doc *Document, fingerprint uint64) (unchanged, rest
 	defer ix.mu.Unlock()
 	defer ix.failOnPanic()
 	id := ix.keys.find(ix, doc.Key)
-	s, n := ix.locate(id)
-	if s == nil || s.Fingerprint(n) != fingerprint {
+	s, docNum := ix.locate(id)
+	if s == nil || s.Fingerprint(docNum) != fingerprint {
 		_, restorable = ix.restore.byFingerprint[fingerprint]
 		return false, restorable && id == 0
 	}

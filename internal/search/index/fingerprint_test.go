@@ -6,15 +6,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// TestSameDocument: a document costs nothing if all that the index knows of it is as it was, and only then.
-func TestSameDocument(t *testing.T) {
+// Put assigns a new document ID if and only if the indexed content has changed.
+func TestUnchangedDocumentIsSkipped(t *testing.T) {
 	s, err := schema.Parse([][]byte{[]byte("SCHEMA"), []byte("t"), []byte("TEXT"), []byte("n"), []byte("NUMERIC")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ix := New(s)
 	defer ix.Close()
-	list := func() *Document {
+	original := func() *Document {
 		return &Document{Key: []byte("k"), Score: 1, Payload: []byte("p"), Fields: []Value{
 			{Present: true, Texts: [][]byte{[]byte("ab"), []byte("c")}}, {Present: true, Numbers: []float64{1}},
 		}}
@@ -29,8 +29,8 @@ func TestSameDocument(t *testing.T) {
 			t.Errorf("%s: a new document: %v", what, got)
 		}
 	}
-	put("first", list(), true)
-	put("the same", list(), false)
+	put("first", original(), true)
+	put("the same", original(), false)
 	for what, change := range map[string]func(d *Document){
 		"score":    func(d *Document) { d.Score = 0.5 },
 		"language": func(d *Document) { d.Language = "german" },
@@ -39,15 +39,15 @@ func TestSameDocument(t *testing.T) {
 		"number":   func(d *Document) { d.Fields[1].Numbers[0] = 2 },
 		"no field": func(d *Document) { d.Fields[1].Present = false },
 	} {
-		doc := list()
+		doc := original()
 		change(doc)
 		put(what, doc, true)
-		put("back from "+what, list(), true)
+		put("back from "+what, original(), true)
 	}
 	ix.SetSynonyms(schema.Synonyms{}.With("group", []string{"ab"}))
-	put("synonyms", list(), true)
+	put("synonyms", original(), true)
 	ix.Delete([]byte("k"))
-	put("deleted", list(), true)
+	put("deleted", original(), true)
 }
 
 func BenchmarkPutSame(b *testing.B) {

@@ -14,13 +14,13 @@ func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 		next[ord] = total
 		total += counts[ord]
 	}
-	all := make([]segment.Occurrence, total)
-	b.sortOccurrences(flusher.DocMap(), all, next)
+	occurrences := make([]segment.Occurrence, total)
+	b.sortOccurrences(flusher.DocMap(), occurrences, next)
 
 	flusher.Reserve(int(total))
 	begin := uint32(0)
 	for _, ord := range order {
-		flusher.AddTerm(view.Terms.At(int(ord)), all[begin:next[ord]])
+		flusher.AddTerm(view.Terms.At(int(ord)), occurrences[begin:next[ord]])
 		begin += counts[ord]
 	}
 	return flusher.Finish()
@@ -29,24 +29,24 @@ func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 // eachRun calls f for consecutive batches of the tokens of live documents. f receives the surface form IDs of the batch
 // and the document and position of its first token.
 func (b *writeBuffer) eachRun(docMap []int32, f func(forms []uint32, first segment.Occurrence)) {
-	runs, all := b.tokens.runs, b.tokens.formIDs()
+	runs, formIDs := b.tokens.runs, b.tokens.formIDs()
 	for i, r := range runs {
-		end := uint32(len(all))
+		end := uint32(len(formIDs))
 		if i+1 < len(runs) {
 			end = runs[i+1].first
 		}
 		for at, doc := r.first, docMap[r.doc]; at < end && doc >= 0; {
 			to := min(end, (at/blockTokens+1)*blockTokens)
-			f(all[at:to], segment.Occurrence{Position: r.positionOf(at), Doc: uint16(doc)})
+			f(formIDs[at:to], segment.Occurrence{Position: r.positionOf(at), Doc: uint16(doc)})
 			at = to
 			segment.YieldAt(int(at) - 1) // yields at the end of each block
 		}
 	}
 }
 
-// sortOccurrences is the distribution pass of the counting sort. It writes each occurrence of a term to all[next[term]]
-// and increments next[term].
-func (b *writeBuffer) sortOccurrences(docMap []int32, all []segment.Occurrence, next []uint32) {
+// sortOccurrences is the distribution pass of the counting sort. It writes each occurrence of a term to
+// occurrences[next[term]] and increments next[term].
+func (b *writeBuffer) sortOccurrences(docMap []int32, occurrences []segment.Occurrence, next []uint32) {
 	type target struct {
 		term, stem         uint32
 		infoID, stemInfoID uint16
@@ -59,7 +59,8 @@ func (b *writeBuffer) sortOccurrences(docMap []int32, all []segment.Occurrence, 
 	b.eachRun(docMap, func(forms []uint32, first segment.Occurrence) {
 		for i, n := range forms {
 			put := func(term uint32, infoID uint16) {
-				all[next[term]] = segment.Occurrence{first.Position + uint32(i), first.Doc, infoID}
+				position := first.Position + uint32(i)
+				occurrences[next[term]] = segment.Occurrence{Position: position, Doc: first.Doc, InfoID: infoID}
 				next[term]++
 			}
 			to := &targets[n]

@@ -14,8 +14,8 @@ type tokenHash struct {
 	high uint32
 }
 
-func hashToken(word []byte) tokenHash {
-	low, high := analysis.Hash(word)
+func hashToken(text []byte) tokenHash {
+	low, high := analysis.Hash(text)
 	return tokenHash{low, uint32(high)}
 }
 
@@ -78,8 +78,8 @@ func (t *hashTable) grow(n int) {
 	}
 }
 
-// reset removes all entries. It keeps the slots, unless there are so many unused slots that clearing them would be
-// wasteful.
+// reset removes all entries. It keeps the slots, unless the table is far larger than was needed, which would make
+// clearing it slow.
 func (t *hashTable) reset() {
 	if t.len == 0 {
 		return
@@ -105,12 +105,12 @@ var termSeed = rand.Uint32()
 func (f *termFreqs) add(term, freq uint32) {
 	hash := (term ^ termSeed) * 0x9E3779B1 // a bijection, seeded so that clients cannot provoke collisions
 	hash ^= hash >> 15
-	at := f.lookup(hash, func(uint32) bool { return true })
-	if at.id == 0 {
+	slot := f.lookup(hash, func(uint32) bool { return true })
+	if slot.id == 0 {
 		f.len++
 	}
-	at.hash, at.id = hash, max(1, at.id+freq) // never 0, even on overflow
-	f.maxFreq = max(f.maxFreq, at.id)
+	slot.hash, slot.id = hash, max(1, slot.id+freq) // never 0, even on overflow
+	f.maxFreq = max(f.maxFreq, slot.id)
 }
 
 func (f *termFreqs) reset() {

@@ -33,10 +33,10 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 		return []highlight.Match{{Position: int(position), Term: termAt[position]}}
 	}
 	var found []highlight.Match
-	var c analysis.Tokenizer
-	c.Reset(text, language)
+	var tokenizer analysis.Tokenizer
+	tokenizer.Reset(text, language)
 	position = 0
-	for word := c.Next(); word != nil; word = c.Next() {
+	for word := tokenizer.Next(); word != nil; word = tokenizer.Next() {
 		if ix.stopWords[string(word)] {
 			continue
 		}
@@ -44,15 +44,17 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 		if termAt[position] == 0 {
 			continue
 		}
-		w := &terms[termAt[position]-1]
-		at := highlight.Match{From: c.From, Position: int(position), Term: termAt[position], IDF: float32(w.IDF)}
+		term := &terms[termAt[position]-1]
+		match := highlight.Match{
+			From: tokenizer.From, Position: int(position), Term: termAt[position], IDF: float32(term.IDF),
+		}
 		if language == analysis.Chinese {
-			at.To = c.To
-			if w.Text == string(c.Bigram) {
-				at.To = c.From + len(c.Bigram)
+			match.To = tokenizer.To
+			if term.Text == string(tokenizer.Bigram) {
+				match.To = tokenizer.From + len(tokenizer.Bigram)
 			}
 		}
-		found = append(found, at)
+		found = append(found, match)
 	}
 	return found
 }
@@ -60,21 +62,21 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 // matchPositions maps each position of d, up to last, to the 1-based index of the first of terms that occurs there, or
 // to 0. d must contain exactly one field.
 func (d *analyzedDoc) matchPositions(terms []MatchedTerm, last uint32) []int {
-	numbers := make(map[string]int, len(terms))
-	for i, w := range slices.Backward(terms) {
-		numbers[w.Text] = i + 1
+	indexOf := make(map[string]int, len(terms))
+	for i, term := range slices.Backward(terms) {
+		indexOf[term.Text] = i + 1
 	}
 	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) }
 	byToken := make([]int, len(d.tokens))
 	for i := range d.tokens {
-		byToken[i] = numbers[string(d.tokens[i].text)]
+		byToken[i] = indexOf[string(d.tokens[i].text)]
 		d.eachDerivedTerm(&d.tokens[i], &d.fields[0].analyzerSettings, func(term []byte) {
-			byToken[i] = first(byToken[i], numbers[string(term)])
+			byToken[i] = first(byToken[i], indexOf[string(term)])
 		})
 	}
 	byPosition := make([]int, last+1)
-	for _, m := range d.positions {
-		byPosition[m.position] = first(byPosition[m.position], byToken[m.token])
+	for _, at := range d.positions {
+		byPosition[at.position] = first(byPosition[at.position], byToken[at.token])
 	}
 	return byPosition
 }

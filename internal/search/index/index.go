@@ -81,7 +81,7 @@ func New(s *schema.Schema) *Index {
 			}
 		}
 	}
-	ix.format = segment.PostingFormat{slices.Clip(singles.Infos), s.NoFrequencies}
+	ix.format = segment.PostingFormat{Singles: slices.Clip(singles.Infos), NoFrequencies: s.NoFrequencies}
 	return ix
 }
 
@@ -169,7 +169,7 @@ func (ix *Index) insert(doc *Document, d *analyzedDoc) {
 	}
 	ix.deleteLocked(doc.Key)
 	s := ix.openSegment()
-	if !s.hasRoomFor(d) {
+	if !s.canAdd(d) {
 		s = s.successor()
 		ix.seal(s)
 	}
@@ -230,7 +230,8 @@ func (ix *Index) pendingWork() (unused []retiredVector, startMerge bool) {
 		return ix.vectors[r.field].owners.Get(hnsw.Node(r.node)) != r.owner
 	})
 	startMerge = ix.mergeCheckDue && !ix.merging && !ix.closed && len(ix.nextMerge()) > 0
-	ix.mergeCheckDue, ix.merging = false, ix.merging || startMerge
+	ix.mergeCheckDue = false
+	ix.merging = ix.merging || startMerge
 	return unused, startMerge
 }
 

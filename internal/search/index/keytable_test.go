@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// Pages are split while keys come and go, and give their memory back.
-func TestKeysAreFound(t *testing.T) {
+// The key table stays correct and compact while pages split, and shrinks when the keys are deleted.
+func TestKeyTable(t *testing.T) {
 	ix, r := New(testSchema), rand.New(rand.NewPCG(1, 1))
 	defer ix.Close()
-	const names = 10 * maxPageKeys
+	const numKeys = 10 * maxPageKeys
 	want := map[string]uint64{}
-	for i := range 4 * names {
-		key := fmt.Sprint(r.IntN(names))
+	for i := range 4 * numKeys {
+		key := fmt.Sprint(r.IntN(numKeys))
 		if got := ix.ID([]byte(key)); got != want[key] {
 			t.Fatalf("key %s has document %d, want %d", key, got, want[key])
 		}
@@ -41,8 +41,8 @@ func TestKeysAreFound(t *testing.T) {
 	}
 }
 
-// An index that is written all the time gives out more numbers than 32 bits can count.
-func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
+// A long-lived index can assign document IDs that do not fit in 32 bits.
+func TestDocIDsBeyond32Bits(t *testing.T) {
 	ix := New(testSchema)
 	defer ix.Close()
 	ids := map[string]uint64{"a": 1, "b": 1<<32 - 1, "c": 1 << 32, "d": 1<<32 + 1, "e": 1<<idBits - 1}
@@ -53,7 +53,7 @@ func TestNumbersOfDocumentsInOldIndex(t *testing.T) {
 	for range 2 {
 		for key, id := range ids {
 			if ix.ID([]byte(key)) != id || string(ix.Key(id)) != key || ix.IsLive(id+2) && key != "b" {
-				t.Errorf("%s has the number %d, want %d", key, ix.ID([]byte(key)), id)
+				t.Errorf("%s has ID %d, want %d", key, ix.ID([]byte(key)), id)
 			}
 		}
 		ix.Flush()

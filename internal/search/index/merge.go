@@ -18,19 +18,19 @@ const (
 // a run of adjacent segments that fit into one, or a single segment with many deleted documents. The caller must hold
 // the lock.
 func (ix *Index) nextMerge() []*managedSegment {
-	full := ix.segments[:len(ix.segments)-1]
-	if i := slices.IndexFunc(full, func(s *managedSegment) bool { return s.buffer != nil }); i >= 0 {
-		return full[i : i+1]
+	sealed := ix.segments[:len(ix.segments)-1]
+	if i := slices.IndexFunc(sealed, func(s *managedSegment) bool { return s.buffer != nil }); i >= 0 {
+		return sealed[i : i+1]
 	}
 	if ix.restore.byFingerprint != nil { // the restore may still undelete documents
 		return nil
 	}
-	for i, s := range full {
-		if n := mergeCount(full[i:], ix.maxMergedBytes()); n > 1 {
-			return full[i : i+n]
+	for i, s := range sealed {
+		if n := mergeCount(sealed[i:], ix.maxMergedBytes()); n > 1 {
+			return sealed[i : i+n]
 		}
 		if s.expunge || ix.isWorthMerging(s) {
-			return full[i : i+1]
+			return sealed[i : i+1]
 		}
 	}
 	return nil
@@ -176,8 +176,9 @@ func (ix *Index) Maintain(now time.Time) {
 	s := ix.openSegment()
 	large := s.Len() >= largeBufferDocs || s.buffer.bytes()+s.buffer.tokens.bytes() >= largeBufferBytes
 	idle := now.Sub(ix.idle.since) >= idleDelay
-	worthFlushing := idle && (large || ix.hasGarbage(s, minGarbageWhenIdle))
-	if worthFlushing || ix.buffersExceed(idleBuffersDivisor) || ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit) {
+	flushIdle := idle && (large || ix.hasGarbage(s, minGarbageWhenIdle))
+	flushNearLimit := ix.isNearLimit() && ix.hasGarbage(s, minGarbageNearLimit)
+	if flushIdle || flushNearLimit || ix.buffersExceed(idleBuffersDivisor) {
 		ix.seal(newOpenSegment(len(ix.schema.Fields)))
 	}
 }

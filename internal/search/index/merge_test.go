@@ -9,34 +9,34 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-func TestSegmentsWaitToBeJoined(t *testing.T) {
+func TestMergeCount(t *testing.T) {
 	const full, quarter = segment.MaxDocs, maxSearchedBufferDocs
 	for _, c := range []struct {
-		living []int
-		want   int
+		live []int
+		want int
 	}{
 		{[]int{quarter, quarter, quarter}, 0},
 		{[]int{quarter, quarter, quarter, quarter}, 4},
 		{[]int{full, quarter}, 1},
-		{[]int{full / 2, quarter, full}, 2}, // no more can come between them
+		{[]int{full / 2, quarter, full}, 2}, // the third segment does not fit, so waiting is pointless
 		{[]int{10, 10}, 2},
-		{[]int{20_000, 3000, 3000, 3000}, 0}, // the large one would be copied for little
+		{[]int{20_000, 3000, 3000, 3000}, 0}, // copying the large segment would gain little
 	} {
-		var row []*managedSegment
-		for _, n := range c.living {
-			row = append(row, &managedSegment{Segment: segment.Segment{LiveDocs: n, Size: 300 * n}})
+		var segments []*managedSegment
+		for _, n := range c.live {
+			segments = append(segments, &managedSegment{Segment: segment.Segment{LiveDocs: n, Size: 300 * n}})
 		}
-		if got := mergeCount(row, 4*maxBufferBytes); got != c.want {
-			t.Errorf("of %v, %d are joined, want %d", c.living, got, c.want)
+		if got := mergeCount(segments, 4*maxBufferBytes); got != c.want {
+			t.Errorf("of %v, %d are merged, want %d", c.live, got, c.want)
 		}
 	}
 }
 
-// An index at rest packs what is worth it, and then takes less memory.
-func TestTidy(t *testing.T) {
+// Maintain flushes an idle write buffer only if it is large, and the flush saves memory.
+func TestMaintainFlushesIdleBuffer(t *testing.T) {
 	ix, now := New(testSchema), time.Now()
 	defer ix.Close()
-	isPacked := func(after time.Duration) bool {
+	isSealed := func(after time.Duration) bool {
 		now = now.Add(after)
 		ix.Maintain(now)
 		ix.mu.Lock()
@@ -44,14 +44,14 @@ func TestTidy(t *testing.T) {
 		return len(ix.segments) > 1
 	}
 	for i := range largeBufferDocs {
-		if i == 10 && (isPacked(0) || isPacked(time.Hour)) {
-			t.Fatal("ten documents were packed")
+		if i == 10 && (isSealed(0) || isSealed(time.Hour)) {
+			t.Fatal("ten documents were flushed")
 		}
 		putText(t, ix, fmt.Sprint(i), strings.Repeat(fmt.Sprint(" w", i%50), 20))
 	}
 	before := ix.Stats().Bytes
-	if isPacked(time.Hour) || isPacked(idleDelay/2) || !isPacked(idleDelay/2) {
-		t.Fatal("the segment was not packed when it had rested")
+	if isSealed(time.Hour) || isSealed(idleDelay/2) || !isSealed(idleDelay/2) {
+		t.Fatal("the segment was not sealed exactly after idleDelay")
 	}
 	ix.ExpungeDeletes()
 	if ix.Stats().Bytes > before/2 {

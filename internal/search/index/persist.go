@@ -120,7 +120,9 @@ func (ix *Index) FinishRestore() (restored int) {
 	for _, s := range ix.segments {
 		s.EndRestore()
 	}
-	restored, ix.restore, ix.mergeCheckDue = ix.restore.restored, restoreState{}, true
+	restored = ix.restore.restored
+	ix.restore = restoreState{}
+	ix.mergeCheckDue = true
 	return restored
 }
 
@@ -166,13 +168,13 @@ func (ix *Index) undelete(doc *Document, fingerprint uint64, d *analyzedDoc) boo
 	}
 	delete(ix.restore.byFingerprint, fingerprint) // undelete at most once: a deleted ID must never become live again
 	id += ix.restore.firstID
-	s, n := ix.locate(id)
-	if !s.HasKey(n, doc.Key) {
+	s, docNum := ix.locate(id)
+	if !s.HasKey(docNum, doc.Key) {
 		return false
 	}
 	for i, vf := range ix.vectors {
 		if vf != nil {
-			from, to := s.Columns[i].Entries(n)
+			from, to := s.Columns[i].Entries(docNum)
 			if to-from != len(d.Values[i].Nodes) {
 				return false
 			}
@@ -180,7 +182,7 @@ func (ix *Index) undelete(doc *Document, fingerprint uint64, d *analyzedDoc) boo
 		}
 	}
 	ix.deleteLocked(doc.Key)
-	s.Undelete(n)
+	s.Undelete(docNum)
 	ix.restore.restored++
 	ix.updateUsage(s)
 	ix.register(id, doc, d)

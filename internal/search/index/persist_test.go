@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// If this fails, files of the last release have other lists than documents get now: raise formatVersion.
-func TestSavedVersion(t *testing.T) {
+// If this test fails, the encoding or the analysis has changed, and segments saved by the last release are no longer
+// valid. Increment formatVersion in package segment.
+func TestPersistedFormatIsStable(t *testing.T) {
 	ix := New(testSchema)
 	defer ix.Close()
 	ix.salt.Store(1)
@@ -33,6 +34,6 @@ func TestSavedVersion(t *testing.T) {
 	version, _, _ := bytes.Cut(encoded[4:], []byte(" "))
 	segments := encoded[signatureEnd:]
 	if got, want := fmt.Sprintf("%s %.6x", version, sha256.Sum256(segments)), "3 6912493bb25f"; got != want {
-		t.Errorf("version and lists are %s, and were %s", got, want)
+		t.Errorf("format version and checksum are %s, want %s", got, want)
 	}
 }

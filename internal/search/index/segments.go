@@ -29,9 +29,9 @@ func (ix *Index) openSegment() *managedSegment { return ix.segments[len(ix.segme
 
 // seal queues the open segment for a background flush and makes next the open segment. The caller must hold the lock.
 func (ix *Index) seal(next *managedSegment) {
-	full := ix.openSegment()
+	sealed := ix.openSegment()
 	ix.segments, ix.mergeCheckDue = append(ix.segments, next), true
-	ix.updateUsage(full)
+	ix.updateUsage(sealed)
 }
 
 // successor returns the open segment that follows s. If s has filled up, the successor is allocated at the same size,
@@ -46,10 +46,10 @@ func (s *managedSegment) successor() *managedSegment {
 	return next
 }
 
-// hasRoomFor reports whether d can be added to the open segment. A write buffer is slower to search than posting lists,
+// canAdd reports whether d can be added to the open segment. A write buffer is slower to search than posting lists,
 // so a segment that has been searched is sealed earlier. Without searches, filling a few large segments takes a fifth
 // less time than merging small segments.
-func (s *managedSegment) hasRoomFor(d *analyzedDoc) bool {
+func (s *managedSegment) canAdd(d *analyzedDoc) bool {
 	if s.Len() == 0 {
 		return true
 	}

@@ -87,7 +87,8 @@ func (s *Snapshot) Postings(v, ord int, mayRead func(tokens int) bool) segment.P
 	if mayRead != nil && !mayRead(view.buffer.unread(&s.chains)) {
 		return segment.PostingList{}
 	}
-	list, infos := view.buffer.postings(&s.chains, &s.Index.format, segment.TermKind(view.Terms.At(ord)) == segment.KindText)
+	hasInfos := segment.TermKind(view.Terms.At(ord)) == segment.KindText
+	list, infos := view.buffer.postings(&s.chains, &s.Index.format, hasInfos)
 	view.SetInfos(infos)
 	return list.Truncate(view.MaxDoc)
 }
@@ -108,40 +109,40 @@ type retiredVector struct {
 	retiredAt uint64
 }
 
-func (s *snapshotTracker) acquire() uint64 {
-	s.active = append(s.active, s.clock)
-	return s.clock
+func (t *snapshotTracker) acquire() uint64 {
+	t.active = append(t.active, t.clock)
+	return t.clock
 }
 
-func (s *snapshotTracker) release(epoch uint64) {
-	i := slices.Index(s.active, epoch)
-	s.active = slices.Delete(s.active, i, i+1)
+func (t *snapshotTracker) release(epoch uint64) {
+	i := slices.Index(t.active, epoch)
+	t.active = slices.Delete(t.active, i, i+1)
 }
 
-func (s *snapshotTracker) retire(field int, nodes []uint32, owner uint64) {
-	s.clock++
+func (t *snapshotTracker) retire(field int, nodes []uint32, owner uint64) {
+	t.clock++
 	for _, n := range nodes {
-		s.retired = append(s.retired, retiredVector{field, n, owner, s.clock})
+		t.retired = append(t.retired, retiredVector{field, n, owner, t.clock})
 	}
 }
 
 // takeUnreferenced removes and returns the retired vectors that no snapshot can reach.
-func (s *snapshotTracker) takeUnreferenced() []retiredVector {
-	if len(s.retired) == 0 {
+func (t *snapshotTracker) takeUnreferenced() []retiredVector {
+	if len(t.retired) == 0 {
 		return nil
 	}
-	oldest := s.clock
-	for _, b := range s.active {
-		oldest = min(oldest, b)
+	oldest := t.clock
+	for _, epoch := range t.active {
+		oldest = min(oldest, epoch)
 	}
 	n := 0
-	for n < len(s.retired) && s.retired[n].retiredAt <= oldest {
+	for n < len(t.retired) && t.retired[n].retiredAt <= oldest {
 		n++
 	}
-	unused := slices.Clone(s.retired[:n])
-	s.retired = s.retired[n:]
-	if len(s.retired) == 0 && n > mergeCheckInterval {
-		s.retired = nil // drop an array that grew during a long search
+	unused := slices.Clone(t.retired[:n])
+	t.retired = t.retired[n:]
+	if len(t.retired) == 0 && n > mergeCheckInterval {
+		t.retired = nil // drop an array that grew during a long search
 	}
 	return unused
 }

@@ -23,7 +23,10 @@ func (ix *Index) Stats() Stats {
 	defer ix.mu.Unlock()
 	defer ix.failOnPanic()
 	keys, expiries := ix.keys.bytes(), ix.keyExpiry.bytes()+ix.fieldExpiry.bytes()
-	stats := Stats{MaxID: int(ix.nextID) - 1, Memory: segment.Memory{Bytes: keys + expiries, Keys: keys, DocTable: expiries}}
+	stats := Stats{
+		MaxID:  int(ix.nextID) - 1,
+		Memory: segment.Memory{Bytes: keys + expiries, Keys: keys, DocTable: expiries},
+	}
 	for _, s := range ix.segments {
 		stats.Documents += s.LiveDocs
 		stats.Deleted += s.Len() - s.LiveDocs

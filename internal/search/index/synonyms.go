@@ -17,16 +17,16 @@ const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong t
 func (ix *Index) checkSynonyms(d *analyzedDoc) error {
 	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
 	for i := range d.fields {
-		p := &d.fields[i]
-		if p.kind != segment.KindText || p.synonyms.Len() == 0 {
+		field := &d.fields[i]
+		if field.kind != segment.KindText || field.synonyms.Len() == 0 {
 			continue
 		}
-		for _, w := range d.tokensOf(i) {
-			for _, group := range p.synonyms.Groups(w.text) {
-				left -= int(w.count) + len(group)/groupBytesPerEntry
+		for _, tok := range d.tokensOf(i) {
+			for _, group := range field.synonyms.Groups(tok.text) {
+				left -= int(tok.count) + len(group)/groupBytesPerEntry
 			}
 			if left < 0 {
-				return &FieldError{Field: ix.fieldNumber(p.field), Text: errTooManySynonyms}
+				return &FieldError{Field: ix.fieldNumber(field.field), Text: errTooManySynonyms}
 			}
 		}
 	}

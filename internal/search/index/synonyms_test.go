@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-func TestSynonymsOfADocumentAreLimited(t *testing.T) {
+func TestSynonymEntriesAreLimited(t *testing.T) {
 	ix := New(&schema.Schema{Language: "english", Fields: []schema.Field{{Name: "t", Kind: schema.Text, Weight: 1}}})
 	defer ix.Close()
 	textDocument := func(text string) *Document {

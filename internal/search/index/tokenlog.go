@@ -42,7 +42,9 @@ func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
 	case blockTokens:
 		block := segment.NewPackedInts(blockTokens, 0, uint32(t.len()))
 		block.Extend(t.tail)
-		t.blocks, t.blockBytes, t.tail = append(t.blocks, block), t.blockBytes+block.Bytes(), make([]uint32, 0, blockTokens)
+		t.blocks = append(t.blocks, block)
+		t.blockBytes += block.Bytes()
+		t.tail = make([]uint32, 0, blockTokens)
 	}
 	n := uint32(t.len())
 	if i := len(t.runs) - 1; i < 0 || t.runs[i].doc != doc || position != 0 && position != t.runs[i].positionOf(n) {

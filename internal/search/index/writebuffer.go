@@ -73,11 +73,11 @@ const prefetchBatch = 64 // tokens whose cache lines are prefetched together
 
 // addField appends the tokens of d.fields[field] to the write buffer and counts their term frequencies in d.freqs.
 func (s *managedSegment) addField(doc uint16, d *analyzedDoc, field int) {
-	b, p := s.buffer, &d.fields[field]
-	settingsID := b.internSettings(p.analyzerSettings)
+	b, f := s.buffer, &d.fields[field]
+	settingsID := b.internSettings(f.analyzerSettings)
 	for tokens := range slices.Chunk(d.tokensOf(field), prefetchBatch) {
 		s.resolveForms(d, tokens, settingsID)
-		b.countTerms(&d.freqs, tokens, &p.analyzerSettings)
+		b.countTerms(&d.freqs, tokens, &f.analyzerSettings)
 	}
 	for _, at := range d.positionsOf(field) {
 		form := &b.forms[d.tokens[at.token].form]
@@ -87,14 +87,15 @@ func (s *managedSegment) addField(doc uint16, d *analyzedDoc, field int) {
 }
 
 // internSettings returns the ID of the settings, adding them if they are new.
-func (b *writeBuffer) internSettings(w analyzerSettings) uint32 {
-	n, ok := b.settingsIDs[w]
+func (b *writeBuffer) internSettings(settings analyzerSettings) uint32 {
+	n, ok := b.settingsIDs[settings]
 	if !ok {
 		if b.settingsIDs == nil {
 			b.settingsIDs = map[analyzerSettings]uint32{}
 		}
-		n, b.settings = uint32(len(b.settings)), append(b.settings, w)
-		b.settingsIDs[w] = n
+		n = uint32(len(b.settings))
+		b.settings = append(b.settings, settings)
+		b.settingsIDs[settings] = n
 	}
 	return n
 }
@@ -113,40 +114,42 @@ func (s *managedSegment) resolveForms(d *analyzedDoc, tokens []token, settingsID
 	prefetch.Lines(lines)
 	lines = lines[:0]
 	for i := range tokens {
-		w := &tokens[i]
-		if slot := b.formTable.lookup(w.hash.tableHash(settingsID), func(uint32) bool { return true }); slot.id != 0 {
+		tok := &tokens[i]
+		if slot := b.formTable.lookup(tok.hash.tableHash(settingsID), func(uint32) bool { return true }); slot.id != 0 {
 			lines = append(lines, unsafe.Pointer(&b.forms[slot.id-1]))
 			continue
 		}
-		lines = append(lines, b.termTable.address(w.hash.tableHash(uint32(settings.kind))))
+		lines = append(lines, b.termTable.address(tok.hash.tableHash(uint32(settings.kind))))
 		if settings.kind == segment.KindText {
-			settings.stemmer.Prefetch(w.hash.low)
+			settings.stemmer.Prefetch(tok.hash.low)
 		}
 	}
 	prefetch.Lines(lines)
 	for i := range tokens {
-		w := &tokens[i]
-		slot := b.formTable.lookup(w.hash.tableHash(settingsID), func(n uint32) bool {
-			return b.forms[n].hashLow == splitUint64(w.hash.low) && b.forms[n].settingsID == settingsID
+		tok := &tokens[i]
+		slot := b.formTable.lookup(tok.hash.tableHash(settingsID), func(n uint32) bool {
+			return b.forms[n].hashLow == splitUint64(tok.hash.low) && b.forms[n].settingsID == settingsID
 		})
 		if slot.id == 0 {
-			b.formTable.insert(slot, w.hash.tableHash(settingsID), len(b.forms))
-			s.addForm(d, w, settingsID)
+			b.formTable.insert(slot, tok.hash.tableHash(settingsID), len(b.forms))
+			s.addForm(d, tok, settingsID)
 		}
-		w.form = slot.id - 1
+		tok.form = slot.id - 1
 	}
 }
 
 // addForm adds a new surface form and links it to all of its terms.
-func (s *managedSegment) addForm(d *analyzedDoc, w *token, settingsID uint32) {
+func (s *managedSegment) addForm(d *analyzedDoc, tok *token, settingsID uint32) {
 	b := s.buffer
 	n, settings := uint32(len(b.forms)), &b.settings[settingsID]
-	term := s.linkTerm(n, settings.kind, w.text, w.hash)
-	b.forms = append(b.forms, surfaceForm{hashLow: splitUint64(w.hash.low), settingsID: settingsID, term: term, stem: noTerm})
+	term := s.linkTerm(n, settings.kind, tok.text, tok.hash)
+	b.forms = append(b.forms, surfaceForm{
+		hashLow: splitUint64(tok.hash.low), settingsID: settingsID, term: term, stem: noTerm,
+	})
 	if settings.kind != segment.KindText {
 		return
 	}
-	d.eachDerivedTerm(w, settings, func(derived []byte) {
+	d.eachDerivedTerm(tok, settings, func(derived []byte) {
 		term := s.linkTerm(n, segment.KindText, derived, hashToken(derived))
 		if derived[0] == segment.StemPrefix {
 			b.forms[n].stem = term
@@ -164,7 +167,9 @@ func (s *managedSegment) addForm(d *analyzedDoc, w *token, settingsID uint32) {
 func (s *managedSegment) linkTerm(form uint32, kind int, text []byte, hash tokenHash) uint32 {
 	b := s.buffer
 	b.termTable.reserve(1)
-	slot := b.termTable.lookup(hash.tableHash(uint32(kind)), func(n uint32) bool { return s.Terms.Equal(int(n), kind, text) })
+	slot := b.termTable.lookup(hash.tableHash(uint32(kind)), func(n uint32) bool {
+		return s.Terms.Equal(int(n), kind, text)
+	})
 	if slot.id != 0 {
 		last := &b.lastUses[slot.id-1]
 		b.uses = append(b.uses, termUse{form, *last})
@@ -276,7 +281,8 @@ func (b *writeBuffer) loadChains(t *termChains, term int) {
 	t.tokenLog, t.term, t.positions, t.heads = b.tokens, uint32(term), 0, t.heads[:0]
 	add := func(form uint32) {
 		f := &b.forms[form]
-		t.heads, t.positions = append(t.heads, chainHead{f.lastToken, b.infoIDOf(f, t.term)}), t.positions+int(f.count)
+		t.heads = append(t.heads, chainHead{f.lastToken, b.infoIDOf(f, t.term)})
+		t.positions += int(f.count)
 	}
 	u := b.lastUses[term]
 	for ; u&firstUse == 0; u = b.uses[u].prev {
@@ -292,33 +298,36 @@ func (b *writeBuffer) unread(t *termChains) int {
 		return t.len()
 	}
 	defer b.mu.Unlock()
-	if l := b.cache[t.term]; l != nil {
-		return max(0, t.positions-l.occurrences)
+	if cached := b.cache[t.term]; cached != nil {
+		return max(0, t.positions-cached.occurrences)
 	}
 	return t.positions
 }
 
 // postings returns the posting list for t and the PostingInfo table that the list refers to. The list may include
 // documents that were added after t was loaded. hasInfos must be true exactly for terms of segment.KindText.
-func (b *writeBuffer) postings(t *termChains, format *segment.PostingFormat, hasInfos bool) (segment.PostingList, []segment.PostingInfo) {
+func (b *writeBuffer) postings(
+	t *termChains, format *segment.PostingFormat, hasInfos bool,
+) (segment.PostingList, []segment.PostingInfo) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cache == nil {
 		b.cache, b.infoTable.Infos = map[uint32]*cachedPostings{}, format.Singles
 	}
-	l := b.cache[t.term]
-	if l == nil {
-		l = &cachedPostings{}
-		b.cache[t.term] = l
+	cached := b.cache[t.term]
+	if cached == nil {
+		cached = &cachedPostings{}
+		b.cache[t.term] = cached
 		b.cacheBytes.Add(cachedPostingsOverhead)
 	}
-	if t.positions > l.occurrences {
-		before := l.Bytes()
-		l.Add(t.occurrencesAfter(&l.lastToken, t.positions-l.occurrences), hasInfos, format, &b.infoTable)
-		l.occurrences = t.positions
-		b.cacheBytes.Add(l.Bytes() - before)
+	if t.positions > cached.occurrences {
+		before := cached.Bytes()
+		occurrences := t.occurrencesAfter(&cached.lastToken, t.positions-cached.occurrences)
+		cached.Add(occurrences, hasInfos, format, &b.infoTable)
+		cached.occurrences = t.positions
+		b.cacheBytes.Add(cached.Bytes() - before)
 	}
-	return l.List(hasInfos), b.infoTable.Infos
+	return cached.List(hasInfos), b.infoTable.Infos
 }
 
 const cachedPostingsOverhead = 120 // bytes of an empty cachedPostings, including its map entry
@@ -340,7 +349,8 @@ func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []segment.Occurr
 	run := 0
 	for i := range all {
 		o := &all[i]
-		*lastToken, run = o.Position, t.runOf(o.Position, run)
+		*lastToken = o.Position
+		run = t.runOf(o.Position, run)
 		o.Doc, o.Position = t.runs[run].doc, t.runs[run].positionOf(o.Position)
 	}
 	return all
@@ -350,13 +360,14 @@ func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []segment.Occurr
 func (b *writeBuffer) reserveLike(other *writeBuffer) {
 	b.forms = make([]surfaceForm, 0, segment.WithHeadroom(len(other.forms)))
 	b.lastUses = make([]termUseRef, 0, segment.WithHeadroom(len(other.lastUses)))
-	b.uses, b.tokens.runs = make([]termUse, 0, segment.WithHeadroom(len(other.uses))), make([]tokenRun, 0, segment.WithHeadroom(len(other.tokens.runs)))
+	b.uses = make([]termUse, 0, segment.WithHeadroom(len(other.uses)))
+	b.tokens.runs = make([]tokenRun, 0, segment.WithHeadroom(len(other.tokens.runs)))
 	b.formTable.reserve(cap(b.forms))
 	b.termTable.reserve(cap(b.lastUses))
 }
 
 // bytes returns the memory of the write buffer, excluding the token log.
 func (b *writeBuffer) bytes() int64 {
-	return segment.BytesOf(b.forms) + segment.BytesOf(b.formTable.slots) + segment.BytesOf(b.lastUses) + segment.BytesOf(b.termTable.slots) +
-		segment.BytesOf(b.uses) + b.cacheBytes.Load()
+	return segment.BytesOf(b.forms) + segment.BytesOf(b.formTable.slots) + segment.BytesOf(b.lastUses) +
+		segment.BytesOf(b.termTable.slots) + segment.BytesOf(b.uses) + b.cacheBytes.Load()
 }

@@ -38,8 +38,8 @@ func positionsOf(s *Snapshot, word string) (all []string) {
 	return all
 }
 
-// Searches share the lists that they make of a journal, and each still sees its own moment.
-func TestJournalIsReadAsItWas(t *testing.T) {
+// Snapshots share the posting lists that are cached in a write buffer, but each snapshot sees only its own documents.
+func TestWriteBufferSnapshotIsolation(t *testing.T) {
 	ix := New(testSchema)
 	defer ix.Close()
 	putText(t, ix, "a", "red fox red")
@@ -49,20 +49,20 @@ func TestJournalIsReadAsItWas(t *testing.T) {
 	late := ix.Snapshot(nil)
 	defer late.Release()
 	for _, c := range []struct {
-		by         *Snapshot
+		snapshot   *Snapshot
 		word, want string
 	}{
 		{late, "red", "a[1 3] b[2]"}, {early, "red", "a[1 3]"}, {early, "dog", ""}, {late, "dog", "b[3]"},
 		{late, "cat", ""},
 	} {
-		if got := strings.Join(positionsOf(c.by, c.word), " "); got != c.want {
+		if got := strings.Join(positionsOf(c.snapshot, c.word), " "); got != c.want {
 			t.Errorf("%s is in %q, want %q", c.word, got, c.want)
 		}
 	}
 }
 
-// Lists are the same whether they were read bit by bit from the journal or packed, across its blocks, too.
-func TestJournalAndPackedListsAgree(t *testing.T) {
+// Posting lists that are built incrementally from a token log of several blocks equal those of the flushed segment.
+func TestBufferedAndFlushedPostingsAgree(t *testing.T) {
 	ix, r := New(testSchema), rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	defer ix.Close()
 	const words = 300
@@ -93,8 +93,8 @@ func TestJournalAndPackedListsAgree(t *testing.T) {
 	}
 }
 
-// In a long text a draft has each word once. That changes nothing of what the index knows.
-func TestLongTextCountsAsShortOnes(t *testing.T) {
+// Deduplicating the tokens of a long text changes neither frequencies nor positions.
+func TestTokenDedupKeepsStatistics(t *testing.T) {
 	ix := New(testSchema)
 	defer ix.Close()
 	const count = 2 * dedupThreshold

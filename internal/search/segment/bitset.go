@@ -7,7 +7,7 @@ import "math/bits"
 type Bitset []uint64
 
 // NewBitset returns an empty set for the given number of documents.
-func NewBitset(documents int) Bitset { return make(Bitset, (documents+63)/64) }
+func NewBitset(numDocs int) Bitset { return make(Bitset, (numDocs+63)/64) }
 
 // Prefix returns the words of s that cover the first n documents.
 func (s Bitset) Prefix(n int) Bitset { return s[:(n+63)/64] }

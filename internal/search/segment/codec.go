@@ -65,7 +65,8 @@ func Encode(w io.Writer, def *schema.Schema, salt uint64, segments []*Segment) e
 func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint64, err error) {
 	c, readers := codec{}, make([]io.Reader, len(chunks))
 	for i, chunk := range chunks {
-		readers[i], c.remaining = bytes.NewReader(chunk), c.remaining+len(chunk)
+		readers[i] = bytes.NewReader(chunk)
+		c.remaining += len(chunk)
 	}
 	c.from = io.MultiReader(readers...)
 	signature, salt, n := c.header(nil, 0, 0)
@@ -78,7 +79,8 @@ func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint
 		if c.err != nil {
 			return nil, 0, fmt.Errorf("segment %d of %d: %w", len(segments)+1, n, c.err)
 		}
-		s.open, s.Size = false, before-c.remaining+s.Len()*len(s.keyPrefix)
+		s.open = false
+		s.Size = before - c.remaining + s.Len()*len(s.keyPrefix)
 		segments = append(segments, s)
 	}
 	if err := completeAll(segments, def); err != nil {
@@ -134,8 +136,8 @@ var errCorrupt = errors.New("corrupt segment encoding")
 // header encodes or decodes the header, and returns its signature, salt and number of segments.
 func (c *codec) header(signature []byte, salt uint64, segments int) ([]byte, uint64, uint64) {
 	numbers := []uint64{salt, uint64(segments)}
-	array(c, &signature)
-	array(c, &numbers)
+	codeArray(c, &signature)
+	codeArray(c, &numbers)
 	if len(numbers) != 2 {
 		c.err = errCorrupt
 		return nil, 0, 0
@@ -143,8 +145,8 @@ func (c *codec) header(signature []byte, salt uint64, segments int) ([]byte, uin
 	return signature, numbers[0], numbers[1]
 }
 
-// array encodes or decodes a length-prefixed array.
-func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
+// codeArray encodes or decodes a length-prefixed array.
+func codeArray[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 	const batch = 1 << 14 // elements converted at a time
 	n := []uint32{uint32(len(*s))}
 	c.transfer(n)
@@ -155,7 +157,8 @@ func array[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 			c.err = io.ErrUnexpectedEOF
 			return
 		}
-		*s, c.remaining = make([]T, n[0]), c.remaining-int(size)
+		*s = make([]T, n[0])
+		c.remaining -= int(size)
 	}
 	for chunk := range slices.Chunk(*s, batch) {
 		c.transfer(chunk)
@@ -176,8 +179,8 @@ func (c *codec) transfer(numbers any) {
 // packedInts encodes or decodes a PackedInts.
 func (c *codec) packedInts(a *PackedInts) {
 	head := []uint32{uint32(a.n), a.base, uint32(a.unusedBits)}
-	array(c, &head)
-	array(c, &a.words)
+	codeArray(c, &head)
+	codeArray(c, &a.words)
 	if c.to != nil || c.err != nil {
 		return
 	}
@@ -194,10 +197,10 @@ func (c *codec) packedInts(a *PackedInts) {
 // infos encodes or decodes a PostingInfo table, with three 64-bit numbers per entry.
 func (c *codec) infos(infos *[]PostingInfo) {
 	var numbers []uint64
-	for _, m := range *infos {
-		numbers = append(numbers, uint64(m.Freq)<<32|uint64(m.NumPositions), m.Fields[0], m.Fields[1])
+	for _, info := range *infos {
+		numbers = append(numbers, uint64(info.Freq)<<32|uint64(info.NumPositions), info.Fields[0], info.Fields[1])
 	}
-	array(c, &numbers)
+	codeArray(c, &numbers)
 	for ; c.to == nil && len(numbers) >= 3; numbers = numbers[3:] {
 		fields := FieldMask{numbers[1], numbers[2]}
 		*infos = append(*infos, PostingInfo{uint32(numbers[0] >> 32), uint32(numbers[0]), fields})
@@ -208,16 +211,16 @@ func (c *codec) infos(infos *[]PostingInfo) {
 // so it needs no lock.
 func (s *Segment) codeArrays(c *codec) {
 	records := []uint32{uint32(s.Records)}
-	array(c, &records)
+	codeArray(c, &records)
 	if c.to == nil && len(records) == 1 {
 		s.Records = int(records[0])
 	}
-	array(c, &s.keyPrefix)
-	array(c, &s.keySuffixes)
-	array(c, &s.fingerprints)
-	array(c, &s.Terms.text)
-	array(c, &s.postings.docs)
-	array(c, &s.postings.positions)
+	codeArray(c, &s.keyPrefix)
+	codeArray(c, &s.keySuffixes)
+	codeArray(c, &s.fingerprints)
+	codeArray(c, &s.Terms.text)
+	codeArray(c, &s.postings.docs)
+	codeArray(c, &s.postings.positions)
 	for _, a := range s.persistedDocArrays() {
 		c.packedInts(a)
 	}
@@ -227,18 +230,18 @@ func (s *Segment) codeArrays(c *codec) {
 	c.packedInts(&s.postings.positionEnds)
 	c.infos(&s.infoTable.Infos)
 	for i := range s.Columns {
-		array(c, &s.Columns[i].Docs)
-		array(c, &s.Columns[i].Numbers)
+		codeArray(c, &s.Columns[i].Docs)
+		codeArray(c, &s.Columns[i].Numbers)
 	}
 	for i := range s.sortKeys {
-		array(c, &s.sortKeys[i].docs)
-		array(c, &s.sortKeys[i].data)
-		array(c, &s.sortKeys[i].ends)
+		codeArray(c, &s.sortKeys[i].docs)
+		codeArray(c, &s.sortKeys[i].data)
+		codeArray(c, &s.sortKeys[i].ends)
 	}
 	for i := range s.stored {
-		array(c, &s.stored[i].docs)
+		codeArray(c, &s.stored[i].docs)
 		c.packedInts(&s.stored[i].ordinals)
-		array(c, &s.stored[i].entries)
+		codeArray(c, &s.stored[i].entries)
 		c.packedInts(&s.stored[i].ends)
 	}
 }
@@ -247,7 +250,8 @@ func (s *Segment) codeArrays(c *codec) {
 func (s *Segment) derive(def *schema.Schema) {
 	s.LiveDocs = s.Len()
 	for doc := range s.Len() {
-		s.LiveLength, s.MaxDocScore = s.LiveLength+int(s.lengths.At(doc)), max(s.MaxDocScore, s.Score(uint16(doc)))
+		s.LiveLength += int(s.lengths.At(doc))
+		s.MaxDocScore = max(s.MaxDocScore, s.Score(uint16(doc)))
 	}
 	s.deriveDocSizes()
 	for i := range s.Terms.Len() {

@@ -19,7 +19,9 @@ type Column struct {
 // Entries returns the half-open range of a document's entries.
 func (c *Column) Entries(doc uint16) (from, to int) {
 	from = firstEntry(c.Docs, doc)
-	for to = from; to < len(c.Docs) && c.Docs[to] == doc; to++ {
+	to = from
+	for to < len(c.Docs) && c.Docs[to] == doc {
+		to++
 	}
 	return from, to
 }
@@ -69,24 +71,24 @@ type bytesColumn struct {
 }
 
 // get returns the string of a document, and reports whether there is one.
-func (t *bytesColumn) get(doc uint16) (text []byte, ok bool) {
-	i := firstEntry(t.docs, doc)
-	if i == len(t.docs) || t.docs[i] != doc {
+func (c *bytesColumn) get(doc uint16) (text []byte, ok bool) {
+	i := firstEntry(c.docs, doc)
+	if i == len(c.docs) || c.docs[i] != doc {
 		return nil, false
 	}
-	return t.at(i), true
+	return c.at(i), true
 }
 
-func (t *bytesColumn) at(i int) []byte {
+func (c *bytesColumn) at(i int) []byte {
 	from := uint32(0)
 	if i > 0 {
-		from = t.ends[i-1]
+		from = c.ends[i-1]
 	}
-	return t.data[from:t.ends[i]:t.ends[i]]
+	return c.data[from:c.ends[i]:c.ends[i]]
 }
 
-func (t *bytesColumn) add(doc uint16, text []byte) {
-	t.docs = append(t.docs, doc)
-	t.data = append(t.data, text...)
-	t.ends = append(t.ends, uint32(len(t.data)))
+func (c *bytesColumn) add(doc uint16, text []byte) {
+	c.docs = append(c.docs, doc)
+	c.data = append(c.data, text...)
+	c.ends = append(c.ends, uint32(len(c.data)))
 }

@@ -162,14 +162,14 @@ func (s *storedValues) valid(n int) bool {
 }
 
 // addStored copies the stored values of the live documents to the new segment and deduplicates their entries.
-func (p *merger) addStored() {
-	for field := range p.to.stored {
-		to, ordinals := &p.to.stored[field], map[string]uint32{}
-		for v := range p.from {
-			from := &p.from[v].stored[field]
+func (m *merger) addStored() {
+	for field := range m.to.stored {
+		to, ordinals := &m.to.stored[field], map[string]uint32{}
+		for v := range m.from {
+			from := &m.from[v].stored[field]
 			for i, doc := range from.docs {
 				YieldAt(i)
-				newDoc, entry := p.docMaps[v][doc], from.at(i)
+				newDoc, entry := m.docMaps[v][doc], from.at(i)
 				if newDoc < 0 {
 					continue
 				}

@@ -36,7 +36,7 @@ func normPerFreq(f float64, length uint32, avgLength float64) float64 {
 type Impact uint32
 
 // NormPerFreq returns a value slightly below the posting's exact normPerFreq, which gives an upper bound of its score.
-func (d Impact) NormPerFreq() float64 { return float64(math.Float32frombits(uint32(d) &^ 0xFFFF)) }
+func (imp Impact) NormPerFreq() float64 { return float64(math.Float32frombits(uint32(imp) &^ 0xFFFF)) }
 
 func newImpact(doc uint16, ratio float64) Impact {
 	return Impact((math.Float32bits(float32(ratio))-1)&^0xFFFF | uint32(doc)) // subtract 1 because float32 may round up
@@ -54,9 +54,9 @@ func (s *Segment) buildImpacts() {
 		norms[doc] = normPerFreq(1, s.lengths.At(doc), s.AvgLength)
 	}
 	var top []Impact
-	for n := range s.Terms.Len() {
-		if from, to := s.postings.docEnds.span(n); to-from > ShortListDocs {
-			r := PostingsReader{PostingList: s.postings.at(n), Infos: s.infoTable.Infos}
+	for ord := range s.Terms.Len() {
+		if from, to := s.postings.docEnds.span(ord); to-from > ShortListDocs {
+			r := PostingsReader{PostingList: s.postings.at(ord), Infos: s.infoTable.Infos}
 			cutoff := r.impactCutoff(norms)
 			top = top[:0]
 			for i, doc := range r.Docs {
@@ -65,8 +65,8 @@ func (s *Segment) buildImpacts() {
 				}
 			}
 			slices.Sort(top)
-			s.postings.impacts[n] = &Impacts{slices.Clone(top), cutoff}
-			s.postings.auxBytes += impactsOverhead + BytesOf(s.postings.impacts[n].Top)
+			s.postings.impacts[ord] = &Impacts{slices.Clone(top), cutoff}
+			s.postings.auxBytes += impactsOverhead + BytesOf(s.postings.impacts[ord].Top)
 			if len(s.postings.impacts)%16 == 0 || r.Dense != nil {
 				cores.Yield()
 			}

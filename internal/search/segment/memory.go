@@ -34,10 +34,11 @@ func (m *Memory) Postings() int64 {
 func (s *Segment) Memory() Memory {
 	l := &s.postings
 	m := Memory{
-		DocTable: s.idGaps[0].Bytes() + s.idGaps[1].Bytes() + s.scores.Bytes() + s.lengths.Bytes() + s.maxFreqs.Bytes() +
-			s.docSizes.Bytes() + BytesOf(s.fingerprints) + BytesOf(s.deleted),
-		Keys: BytesOf(s.keyPrefix) + BytesOf(s.keySuffixes) + s.keyEnds.Bytes(), Positions: BytesOf(l.positions),
+		Keys:      BytesOf(s.keyPrefix) + BytesOf(s.keySuffixes) + s.keyEnds.Bytes(),
+		Positions: BytesOf(l.positions),
 	}
+	m.DocTable = s.idGaps[0].Bytes() + s.idGaps[1].Bytes() + s.scores.Bytes() + s.lengths.Bytes() +
+		s.maxFreqs.Bytes() + s.docSizes.Bytes() + BytesOf(s.fingerprints) + BytesOf(s.deleted)
 	for i := range s.sortKeys {
 		t := &s.sortKeys[i]
 		m.SortKeys += BytesOf(t.docs) + BytesOf(t.data) + BytesOf(t.ends)
@@ -47,8 +48,8 @@ func (s *Segment) Memory() Memory {
 	}
 	m.Bytes += m.DocTable + m.Keys + m.Positions + m.SortKeys
 	m.Bytes += BytesOf(s.Terms.text) + s.Terms.ends.Bytes() + BytesOf(s.Terms.prefixes) + BytesOf(s.Terms.sparseIndex)
-	m.Bytes += BytesOf(l.docs) + l.infoIDs.Bytes() + l.docEnds.Bytes() + l.positionEnds.Bytes() + 2*BytesOf(s.infoTable.Infos)
-	m.Bytes += l.auxBytes
+	m.Bytes += BytesOf(l.docs) + l.infoIDs.Bytes() + l.docEnds.Bytes() + l.positionEnds.Bytes()
+	m.Bytes += 2*BytesOf(s.infoTable.Infos) + l.auxBytes
 	for i := range s.Columns {
 		c := &s.Columns[i]
 		m.Bytes += BytesOf(c.Numbers) + BytesOf(c.Nodes) + BytesOf(c.order)

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-func TestNarrowArraysOfAllWidths(t *testing.T) {
+func TestPackedIntsOfAllWidths(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
 	for width := range 33 {
 		for _, n := range []int{0, 1, 31, 32, 33, 1000} {
@@ -18,17 +18,17 @@ func TestNarrowArraysOfAllWidths(t *testing.T) {
 			for range n {
 				all.add(base + uint32(r.Uint64N(span)))
 			}
-			few, inPieces := all.compact(), NewPackedInts(n, base, base+uint32(span-1))
+			compact, extended := all.compact(), NewPackedInts(n, base, base+uint32(span-1))
 			for tok := range slices.Chunk(all.words, 1+r.IntN(7)) {
-				inPieces.Extend(tok)
+				extended.Extend(tok)
 			}
 			for i, want := range all.words {
-				if few.At(i) != want || inPieces.At(i) != want || all.At(i) != want {
-					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, few.At(i), want)
+				if compact.At(i) != want || extended.At(i) != want || all.At(i) != want {
+					t.Fatalf("%d bits: number %d of %d is %d, want %d", width, i, n, compact.At(i), want)
 				}
 			}
-			if most := (n*max(1, width) + 31) / 32; few.n != n || len(few.words) > most {
-				t.Errorf("%d numbers of %d bits became %d in %d words", n, width, few.n, len(few.words))
+			if maxWords := (n*max(1, width) + 31) / 32; compact.n != n || len(compact.words) > maxWords {
+				t.Errorf("%d numbers of %d bits became %d in %d words", n, width, compact.n, len(compact.words))
 			}
 		}
 	}

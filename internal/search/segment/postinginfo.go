@@ -16,25 +16,25 @@ type InfoTable struct {
 }
 
 // Intern returns the ID of a PostingInfo, adding it to the table if it is new.
-func (m *InfoTable) Intern(k *PostingInfo) uint32 {
-	recent := &m.recent[(uint64(k.Freq)+4*k.Fields[0])%uint64(len(m.recent))]
-	if int(*recent) >= len(m.Infos) || m.Infos[*recent] != *k {
-		*recent = m.internSlow(*k)
+func (t *InfoTable) Intern(info *PostingInfo) uint32 {
+	recent := &t.recent[(uint64(info.Freq)+4*info.Fields[0])%uint64(len(t.recent))]
+	if int(*recent) >= len(t.Infos) || t.Infos[*recent] != *info {
+		*recent = t.internSlow(*info)
 	}
 	return *recent
 }
 
-func (m *InfoTable) internSlow(k PostingInfo) uint32 {
-	if n, ok := m.ids[k]; ok {
-		return n
+func (t *InfoTable) internSlow(info PostingInfo) uint32 {
+	if id, ok := t.ids[info]; ok {
+		return id
 	}
-	if m.ids == nil {
-		m.ids = map[PostingInfo]uint32{}
+	if t.ids == nil {
+		t.ids = map[PostingInfo]uint32{}
 	}
-	n := uint32(len(m.Infos))
-	m.Infos = append(m.Infos, k)
-	m.ids[k] = n
-	return n
+	id := uint32(len(t.Infos))
+	t.Infos = append(t.Infos, info)
+	t.ids[info] = id
+	return id
 }
 
 // FieldMask is a set of TEXT fields. Bit i stands for the i-th TEXT field of the schema.

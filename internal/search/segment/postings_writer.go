@@ -16,19 +16,19 @@ type PostingFormat struct {
 }
 
 // combine returns the ID of the PostingInfo for several occurrences in one document.
-func (format *PostingFormat) combine(all []Occurrence, table *InfoTable) uint32 {
-	var m PostingInfo
+func (f *PostingFormat) combine(all []Occurrence, table *InfoTable) uint32 {
+	var info PostingInfo
 	for _, o := range all {
-		single := &format.Singles[o.InfoID]
-		m.Freq += single.Freq
-		m.NumPositions += single.NumPositions
-		m.Fields[0] |= single.Fields[0]
-		m.Fields[1] |= single.Fields[1]
+		single := &f.Singles[o.InfoID]
+		info.Freq += single.Freq
+		info.NumPositions += single.NumPositions
+		info.Fields[0] |= single.Fields[0]
+		info.Fields[1] |= single.Fields[1]
 	}
-	if format.NoFrequencies {
-		m.Freq = 1
+	if f.NoFrequencies {
+		info.Freq = 1
 	}
-	return table.Intern(&m)
+	return table.Intern(&info)
 }
 
 // PostingsWriter encodes occurrences as postings. It holds one growing posting list, or several concatenated lists.
@@ -47,7 +47,8 @@ func (w *PostingsWriter) Add(all []Occurrence, hasInfos bool, format *PostingFor
 		doc, last := all[from].Doc, uint32(0)
 		for ; to < len(all) && all[to].Doc == doc; to++ {
 			if hasPositions {
-				positions, last = binary.AppendUvarint(positions, uint64(all[to].Position-last)), all[to].Position
+				positions = binary.AppendUvarint(positions, uint64(all[to].Position-last))
+				last = all[to].Position
 			}
 		}
 		docs = append(docs, doc)

@@ -140,8 +140,8 @@ func (c *Column) FindShapes(matcher *geometry.Matcher, flat bool, found Bitset) 
 
 // findSortedShapes implements FindShapes for a sorted column. It tests only the shapes near the query shape. For a
 // relation that distant shapes satisfy, it starts with all documents and removes those that fail the test.
-func (c *Column) findSortedShapes(finder *geometry.Matcher, flat bool, found Bitset) {
-	if finder.MatchesDisjoint() {
+func (c *Column) findSortedShapes(matcher *geometry.Matcher, flat bool, found Bitset) {
+	if matcher.MatchesDisjoint() {
 		for _, doc := range c.Docs {
 			found.Add(doc)
 		}
@@ -153,10 +153,10 @@ func (c *Column) findSortedShapes(finder *geometry.Matcher, flat bool, found Bit
 	for at, end := 0, 0; at < len(c.order); at = end { // one size class per iteration
 		size := key(at).SizeClass
 		end = at + sort.Search(len(c.order)-at, func(i int) bool { return key(at+i).SizeClass > size })
-		at += sort.Search(end-at, func(i int) bool { return finder.CompareKey(key(at+i)) >= 0 })
-		for ; at < end && finder.CompareKey(key(at)) == 0; at++ {
+		at += sort.Search(end-at, func(i int) bool { return matcher.CompareKey(key(at+i)) >= 0 })
+		for ; at < end && matcher.CompareKey(key(at)) == 0; at++ {
 			from := int(c.order[at])
-			if finder.Matches(c.Numbers[from:c.endOfShape(from)]) != finder.MatchesDisjoint() {
+			if matcher.Matches(c.Numbers[from:c.endOfShape(from)]) != matcher.MatchesDisjoint() {
 				doc := c.Docs[from]
 				found[doc>>6] ^= 1 << (doc & 63)
 			}

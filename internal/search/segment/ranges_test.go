@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-func TestNumbersAreOrdered(t *testing.T) {
+func TestSortNumbers(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
-	odd := []float64{0, math.Copysign(0, -1), math.Inf(1), math.Inf(-1), math.NaN(), 5e-324, -5e-324, 1, -1}
+	special := []float64{0, math.Copysign(0, -1), math.Inf(1), math.Inf(-1), math.NaN(), 5e-324, -5e-324, 1, -1}
 	for _, n := range []int{0, 1, 100, 3 * yieldEvery} {
 		var c Column
 		for i := range n {
-			x := []float64{odd[r.IntN(len(odd))], r.NormFloat64(), math.Float64frombits(r.Uint64())}[r.IntN(3)]
+			x := []float64{special[r.IntN(len(special))], r.NormFloat64(), math.Float64frombits(r.Uint64())}[r.IntN(3)]
 			c.add(uint16(i), []float64{x}, nil)
 		}
 		c.sortNumbers()

@@ -21,51 +21,51 @@ type RankedBitset struct {
 // the bitset takes no more memory than the list itself.
 const denseDivisor = 16
 
-func newRankedBitset(docs []uint16, documents int) *RankedBitset {
-	d := &RankedBitset{Bitset: NewBitset(documents)}
-	d.AddAll(docs)
-	d.BuildRanks()
-	return d
+func newRankedBitset(docs []uint16, numDocs int) *RankedBitset {
+	b := &RankedBitset{Bitset: NewBitset(numDocs)}
+	b.AddAll(docs)
+	b.BuildRanks()
+	return b
 }
 
 // Reset makes d refer to set and discards the rank directory, but keeps its memory.
-func (d *RankedBitset) Reset(set Bitset) { d.Bitset, d.ranks = set, d.ranks[:0] }
+func (b *RankedBitset) Reset(set Bitset) { b.Bitset, b.ranks = set, b.ranks[:0] }
 
 // BuildRanks computes the rank directory, unless it was already computed since the last Reset.
-func (d *RankedBitset) BuildRanks() {
-	if len(d.ranks) > 0 {
+func (b *RankedBitset) BuildRanks() {
+	if len(b.ranks) > 0 {
 		return
 	}
-	d.ranks = slices.Grow(d.ranks[:0], len(d.Bitset))[:len(d.Bitset)]
+	b.ranks = slices.Grow(b.ranks[:0], len(b.Bitset))[:len(b.Bitset)]
 	n := 0
-	for i, w := range d.Bitset {
-		d.ranks[i] = uint16(n)
+	for i, w := range b.Bitset {
+		b.ranks[i] = uint16(n)
 		n += bits.OnesCount64(w)
 	}
 }
 
 // Rank returns the number of documents in the set that are less than doc. The rank directory must have been built.
-func (d *RankedBitset) Rank(doc uint16) int {
-	return int(d.ranks[doc/64]) + bits.OnesCount64(d.Bitset[doc/64]&(1<<(doc%64)-1))
+func (b *RankedBitset) Rank(doc uint16) int {
+	return int(b.ranks[doc/64]) + bits.OnesCount64(b.Bitset[doc/64]&(1<<(doc%64)-1))
 }
 
 // countCommon returns the size of the intersection with other, which may be shorter.
-func (d *RankedBitset) countCommon(other Bitset) (n int) {
-	for i, w := range other[:min(len(other), len(d.Bitset))] {
-		n += bits.OnesCount64(w & d.Bitset[i])
+func (b *RankedBitset) countCommon(other Bitset) (n int) {
+	for i, w := range other[:min(len(other), len(b.Bitset))] {
+		n += bits.OnesCount64(w & b.Bitset[i])
 	}
 	return n
 }
 
 // buildBitsets builds a RankedBitset for each dense posting list of a segment with the given number of documents.
-func (l *postingLists) buildBitsets(documents int) {
-	l.denseThreshold = documents / denseDivisor
+func (l *postingLists) buildBitsets(numDocs int) {
+	l.denseThreshold = numDocs / denseDivisor
 	for i := range l.docEnds.n {
 		if from, to := l.docEnds.span(i); int(to-from) > l.denseThreshold {
 			if l.bitsets == nil {
 				l.bitsets = map[int]*RankedBitset{}
 			}
-			l.bitsets[i] = newRankedBitset(l.docs[from:to], documents)
+			l.bitsets[i] = newRankedBitset(l.docs[from:to], numDocs)
 			l.auxBytes += BytesOf(l.bitsets[i].Bitset) + BytesOf(l.bitsets[i].ranks)
 		}
 	}

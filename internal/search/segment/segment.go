@@ -73,10 +73,10 @@ func (s *Segment) ReserveLike(other *Segment) {
 }
 
 // reserve allocates the per-document arrays of an empty segment. keys is the total size of the keys.
-func (s *Segment) reserve(documents, keys int) {
-	s.keySuffixes, s.fingerprints = make([]byte, 0, keys), make([]uint64, 0, documents)
+func (s *Segment) reserve(numDocs, keys int) {
+	s.keySuffixes, s.fingerprints = make([]byte, 0, keys), make([]uint64, 0, numDocs)
 	for _, a := range append(s.persistedDocArrays(), &s.docSizes) {
-		a.reserve(documents)
+		a.reserve(numDocs)
 	}
 }
 
@@ -162,7 +162,8 @@ func (s *Segment) addDocument(id uint64, key []byte, score float32, length, maxF
 	s.lengths.add(length)
 	s.maxFreqs.add(maxFreq)
 	s.LiveDocs++
-	s.LiveLength, s.MaxDocScore = s.LiveLength+int(length), max(s.MaxDocScore, score)
+	s.LiveLength += int(length)
+	s.MaxDocScore = max(s.MaxDocScore, score)
 }
 
 // addDocSize records the estimated size of the next document.

@@ -133,7 +133,10 @@ func (d *TermDict) SortedOrdinals() []uint32 {
 // includes the kind. Terms are visited in ordinal order.
 func (d *TermDict) ScanPrefix(prefix []byte, f func(i int, term []byte) bool) {
 	if d.IsSorted() {
-		for i := d.lowerBound(prefix); i < d.Len() && bytes.HasPrefix(d.At(i), prefix) && f(i, d.At(i)); i++ {
+		for i := d.lowerBound(prefix); i < d.Len(); i++ {
+			if term := d.At(i); !bytes.HasPrefix(term, prefix) || !f(i, term) {
+				break
+			}
 		}
 		return
 	}

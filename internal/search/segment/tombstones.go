@@ -15,9 +15,9 @@ func (s *Segment) Delete(doc uint16) {
 func (s *Segment) mutableDeleted() Bitset {
 	size := (s.Len() + 63) / 64
 	if s.deletedShared || len(s.deleted) < size {
-		dead := make(Bitset, size)
-		copy(dead, s.deleted)
-		s.deleted, s.deletedShared = dead, false
+		deleted := make(Bitset, size)
+		copy(deleted, s.deleted)
+		s.deleted, s.deletedShared = deleted, false
 	}
 	return s.deleted
 }

@@ -70,14 +70,14 @@ func (s *Segment) validatePostings() error {
 
 // validate reports whether all info IDs of l are in the table, and whether l has exactly as many positions as its infos
 // declare.
-func (m *InfoTable) validate(l *PostingList) bool {
+func (t *InfoTable) validate(l *PostingList) bool {
 	left, run := int64(0), 0
 	for i := range l.Docs {
-		n := l.InfoID(i)
-		if int64(n) >= int64(len(m.Infos)) {
+		id := l.InfoID(i)
+		if int64(id) >= int64(len(t.Infos)) {
 			return false
 		}
-		left += int64(m.Infos[n].NumPositions)
+		left += int64(t.Infos[id].NumPositions)
 	}
 	for _, b := range l.positions {
 		run++

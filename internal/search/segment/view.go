@@ -20,8 +20,10 @@ func (s *Segment) View() View {
 		frozen := *s
 		frozen.Columns, frozen.sortKeys = slices.Clone(s.Columns), slices.Clone(s.sortKeys)
 		frozen.stored = slices.Clone(s.stored)
-		for i := 0; i < len(s.Columns) && s.restoring; i++ { // a restore overwrites the nodes in place
-			frozen.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
+		if s.restoring { // a restore overwrites the nodes in place
+			for i := range s.Columns {
+				frozen.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
+			}
 		}
 		v.Segment = &frozen
 	}
