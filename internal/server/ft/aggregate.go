@@ -21,7 +21,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// aggregate is FT.AGGREGATE index query [options and steps].
+// aggregate handles FT.AGGREGATE index query [options and steps].
 func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -65,23 +65,23 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// aggregation is an FT.AGGREGATE that was understood, and then its rows.
+// aggregation is a parsed FT.AGGREGATE and, once executed, its stream of rows.
 type aggregation struct {
 	*searchQuery
 	steps    aggregate.Steps
 	plan     *aggregate.Plan
 	rows     *aggregate.Rows
-	rowsLeft int              // rows that may still be replied
-	viewer   *document.Viewer // that reads documents for the present reply
-	// buffered makes the total of a RESP2 reply that of Redis with worker threads: see write.
+	rowsLeft int              // rows still allowed by search-max-aggregate-results
+	viewer   *document.Viewer // reads documents for the current reply
+	// buffered makes a RESP2 reply report the total as Redis with worker threads does; see write.
 	buffered bool
-	// resumed says that a cursor reads on, so that documents may have changed long after they were found.
+	// resumed is set by FT.CURSOR READ. Documents may then have changed long after the search found them.
 	resumed bool
-	// retained is the bytes that it keeps beside those in its budget: the command and the hits.
+	// retained is the memory in bytes that a cursor keeps in addition to its budget: the command and the hits.
 	retained int
 }
 
-// parseAggregate is understand for FT.AGGREGATE.
+// parseAggregate is like parseSearch for FT.AGGREGATE.
 func (s *Search) parseAggregate(ix *registry.Index, args [][]byte) (*aggregation, error) {
 	a, err := s.parseAggregateFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
@@ -90,6 +90,7 @@ func (s *Search) parseAggregate(ix *registry.Index, args [][]byte) (*aggregation
 	return a, err
 }
 
+// parseAggregateFor parses FT.AGGREGATE against the schema of one generation, and plans its pipeline.
 func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggregation, error) {
 	a := &aggregation{rowsLeft: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
 	a.steps.MaxLimit = a.rowsLeft
@@ -122,14 +123,15 @@ func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggr
 	return a, err
 }
 
-// budgetSteps has the steps of an aggregation charge its budget. Sorting or grouping all documents is ordinary work, so
-// they may take as much more memory as the data has.
+// budgetSteps charges the pipeline to the aggregation's budget. Sorting or grouping all documents is a legitimate use,
+// so the memory budget is raised by the size of the dataset.
 func (s *Search) budgetSteps(a *aggregation) {
 	a.steps.Budget = &a.budget
 	a.budget.AllowMemory(int(min(s.Space.UsedMemory(), math.MaxInt)))
 }
 
-// computedProperties are the names of what the search finds out of each document.
+// computedProperties returns the names of the properties that the search itself computes: vector distances and the
+// score.
 func (a *aggregation) computedProperties() []string {
 	names := query.DistanceFields(a.root)
 	if a.scores {
@@ -138,7 +140,7 @@ func (a *aggregation) computedProperties() []string {
 	return names
 }
 
-// parseAggregateOption reads an option of FT.AGGREGATE that is no step.
+// parseAggregateOption parses an option of FT.AGGREGATE that is not a pipeline step.
 func (r *request) parseAggregateOption(a *arguments.Reader) error {
 	switch word := strings.ToUpper(string(a.Args[a.Pos])); word {
 	case "RETURN", "SUMMARIZE", "HIGHLIGHT":
@@ -151,8 +153,8 @@ func (r *request) parseAggregateOption(a *arguments.Reader) error {
 	return r.parseOption(a)
 }
 
-// options returns the options of the search. A cursor has no deadline unless a timeout is an error: a search that was
-// cut short cannot be resumed, so the cursor would lose the rest of its rows.
+// options returns the search options. A cursor has no deadline unless a timeout is an error, because an interrupted
+// search cannot be resumed and the cursor would lose its remaining rows.
 func (a *aggregation) options() exec.Options {
 	o := a.searchQuery.options()
 	if a.steps.Cursor != nil && !a.failOnTimeout {
@@ -161,7 +163,7 @@ func (a *aggregation) options() exec.Options {
 	return o
 }
 
-// execute finds the documents. If there is an error, it is the reply, and the result is false.
+// execute runs the search and sets up the pipeline's rows. On failure it writes the error reply and returns false.
 func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
@@ -170,7 +172,7 @@ func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
 	}
-	first := o // what follows may be asked for with keys locked, and must not pause
+	first := o // only this search may yield; remainingHits may run with keys locked
 	first.Pause, first.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
 	first.Snapshot = a.gen.Snapshot(v, o.Keys)
 	defer first.Snapshot.Release()
@@ -185,17 +187,17 @@ func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	a.retainLocal(found.Hits)
 	a.stream(v, found.Matches)
 	a.viewer, a.rows = v, a.plan.Rows(found.Hits, a)
-	if !found.TimedOut { // otherwise the documents found in time are the partial result
+	if !found.TimedOut { // otherwise the hits found in time form the partial result
 		a.setDeadline(o.Deadline)
 	}
 	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
-	if len(found.Hits) == o.Limit { // but some of them may be gone when their turn comes
+	if len(found.Hits) == o.Limit { // more hits are needed if some of these are deleted before they are loaded
 		a.plan.SetFetchMore(func() ([]exec.Hit, error) { return a.remainingHits(found.Hits, o) })
 	}
 	return true
 }
 
-// setDeadline applies the timeout to the steps.
+// setDeadline applies the timeout to the pipeline.
 func (a *aggregation) setDeadline(deadline time.Time) {
 	if a.failOnTimeout {
 		a.rows.SetDeadline(deadline, errTimeout)
@@ -204,7 +206,7 @@ func (a *aggregation) setDeadline(deadline time.Time) {
 	}
 }
 
-// finishRows is called after the last row of a reply. It completes the total for WITHCOUNT, and notes a timeout.
+// finishRows is called after the last row of a reply. It completes the total for WITHCOUNT, and counts a timeout.
 func (a *aggregation) finishRows() {
 	if a.steps.WithCount {
 		a.rows.CountAll()
@@ -220,14 +222,14 @@ func (a *aggregation) finishRows() {
 	}
 }
 
-// retain notes the memory of hits, if a cursor will keep them.
+// retain accounts for the memory of hits if a cursor will keep them.
 func (a *aggregation) retain(hits []exec.Hit) {
 	if a.steps.Cursor != nil {
 		a.retained += sizeOfHits(hits)
 	}
 }
 
-// remainingHits are the documents that a search finds beside the first ones.
+// remainingHits repeats the search without a limit, and returns the hits that are not in first.
 func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hit, error) {
 	seen := make(map[string]bool, len(first))
 	for i := range first {
@@ -241,11 +243,11 @@ func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hi
 	return slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return seen[string(h.Key)] }), err
 }
 
-// write replies up to most rows, and reports whether there can be more.
+// write replies with up to limit rows, and reports whether more rows may follow.
 //
-// The total is the number of documents or groups that the reply took and no FILTER rejected. In RESP2 it precedes the
-// rows, and without WITHCOUNT Redis writes it as soon as it has the first row. Its worker threads load the documents of
-// a whole reply before that, so there the total includes them all.
+// The total is the number of documents or groups that the reply has consumed and no FILTER has rejected. In RESP2 the
+// total precedes the rows, and without WITHCOUNT Redis writes it as soon as the first row is known. With worker
+// threads, Redis first loads the documents of the whole reply, so the total includes them all.
 func (a *aggregation) write(to *resp.Writer, limit int) (more bool) {
 	a.rows.ResetTotal()
 	mark, written := to.Mark(), 0
@@ -303,6 +305,7 @@ func (a *aggregation) write(to *resp.Writer, limit int) (more bool) {
 	return more
 }
 
+// writeRow writes the current row.
 func (a *aggregation) writeRow(to *resp.Writer) {
 	row, entries := to.Mark(), 0
 	name := func(text string) {
@@ -340,7 +343,7 @@ func (a *aggregation) writeProperties(to *resp.Writer) {
 	to.SetMap(mark, n)
 }
 
-// LoadAll implements pipeline.Documents.
+// LoadAll implements aggregate.Documents.
 func (a *aggregation) LoadAll(hit *exec.Hit, set func(name string, value []byte)) (exists bool) {
 	a.withDocument(hit, func(d *document.View) {
 		exists = d.Exists()
@@ -349,8 +352,8 @@ func (a *aggregation) LoadAll(hit *exec.Hit, set func(name string, value []byte)
 	return exists
 }
 
-// withDocument calls a function with the document of a hit, while it is locked. One that does not match any more is as
-// if it were gone.
+// withDocument calls f with the document of a hit while its key is locked. When a cursor is resumed, a document that no
+// longer matches the query appears not to exist.
 func (a *aggregation) withDocument(hit *exec.Hit, f func(d *document.View)) {
 	k := a.viewer.Space().Key(hit.Key)
 	a.viewer.WithKeys([]keyspace.Key{k}, func() {

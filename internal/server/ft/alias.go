@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// aliasAdd is FT.ALIASADD alias index.
+// aliasAdd handles FT.ALIASADD alias index.
 func (s *Search) aliasAdd(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 3:
@@ -16,6 +16,7 @@ func (s *Search) aliasAdd(c *command.Ctx) {
 	}
 }
 
+// aliasAddIfMissing handles FT._ALIASADDIFNX alias index.
 func (s *Search) aliasAddIfMissing(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 3:
@@ -27,6 +28,7 @@ func (s *Search) aliasAddIfMissing(c *command.Ctx) {
 	}
 }
 
+// addAlias checks and adds the alias in c.Args[1] to the index in c.Args[2], and replies.
 func (s *Search) addAlias(c *command.Ctx) {
 	ix, alias := s.Indexes.Lookup(c.Args[2]), string(c.Args[1])
 	switch {
@@ -48,7 +50,7 @@ func (s *Search) addAlias(c *command.Ctx) {
 	c.OK()
 }
 
-// aliasUpdate is FT.ALIASUPDATE alias index: the alias may have been that of another index.
+// aliasUpdate handles FT.ALIASUPDATE alias index. The alias may currently belong to another index.
 func (s *Search) aliasUpdate(c *command.Ctx) {
 	if len(c.Args) != 3 {
 		wrongArity(c)
@@ -75,7 +77,7 @@ func (s *Search) aliasUpdate(c *command.Ctx) {
 	s.addAlias(c)
 }
 
-// aliasList is FT.ALIASLIST index.
+// aliasList handles FT.ALIASLIST index.
 func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case len(c.Args) != 2:
@@ -88,7 +90,7 @@ func (s *Search) aliasList(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aliasDelete is FT.ALIASDEL alias.
+// aliasDelete handles FT.ALIASDEL alias.
 func (s *Search) aliasDelete(c *command.Ctx) {
 	switch {
 	case len(c.Args) != 2:
@@ -106,6 +108,7 @@ func (s *Search) aliasDelete(c *command.Ctx) {
 	}
 }
 
+// aliasDeleteIfExists handles FT._ALIASDELIFX alias.
 func (s *Search) aliasDeleteIfExists(c *command.Ctx) {
 	if len(c.Args) == 2 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()

@@ -19,34 +19,31 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// Scatter-gather: a command that needs the documents of all masters goes to each of them as it is, with three more
-// arguments: a scope (shard.go), the protocol of the client, and a checksum of the index's definition. Each replies a
-// partial result, and the node that was asked, the coordinator, merges them:
+// In a cluster, queries run by scatter-gather. The node that receives a query is its coordinator. It forwards the
+// command to every master with three more arguments: a scatter.Scope, the client's RESP version, and the checksum of
+// the index definition. Each master replies with a partial result, and the coordinator merges them.
 //
-//	client ── FT.SEARCH ──> node ──┬── FT.SEARCH ... "" 3 checksum ──> master ── its slots, and its hits ──┐
-//	       <── the best ──────┐    └── FT.SEARCH ... "" 3 checksum ──> master ─────────────────────────────┤
-//	                          └────────────────────────────────────────────────────────────────────────────┘
+// A master whose checksum differs rejects the query. The coordinator then reconciles the definitions and retries. This
+// guarantees that the coordinator's ACL check was based on the definition that all masters use.
 //
-// coverage.go sees to it that each document is in exactly one of the partial results.
-//
-// A master with another definition refuses: then both are brought in line first. So what the user may read was decided
-// by the definition that all of them use.
+// Each command has two handlers for this. For example, searchCluster runs on the coordinator and searchPartial on each
+// master.
 
-// distributedQuery is a command that was understood at the node that a client has asked.
+// distributedQuery is a parsed query on the coordinator.
 type distributedQuery interface {
-	// extraArgs are words that the other nodes need behind the command, for what their own configuration must not
-	// decide.
+	// extraArgs returns options to append to the forwarded command, so that the result does not depend on the
+	// configuration of the masters.
 	extraArgs() [][]byte
-	// merge replies what follows from the partial results. Ties keep the order of these.
+	// merge combines the partial results and writes the client's reply. Ties keep the order of partials.
 	merge(partials []resp.Value, to *resp.Writer)
 }
 
-// queryParser makes a question of a command line behind the name of its index. It is called inside the gate. Errors are
-// texts for clients, who speak a version of the protocol.
+// A queryParser parses the arguments after the index name on the coordinator, with the gate held. proto is the client's
+// RESP version. Errors are texts for clients.
 type queryParser func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error)
 
-// routeInCluster has other nodes take part in a command, and says whether it did: all runs it for a client that needs
-// their documents, part for one of them that has asked for those of this node.
+// routeInCluster calls serve if the command comes from a coordinator, and coordinate if it comes from a client and
+// other masters have documents. It returns false if neither applies, so that the query runs locally.
 func (s *Search) routeInCluster(session *engine.Session, c *command.Ctx, coordinate, serve engine.Handler) (done bool) {
 	switch {
 	case session.Auth.Peer:
@@ -59,31 +56,32 @@ func (s *Search) routeInCluster(session *engine.Session, c *command.Ctx, coordin
 	return true
 }
 
-// retryableError is an error that may be over when the nodes have agreed.
+// retryableError is an error that reconciling the definitions may resolve.
 type retryableError struct {
 	text       string
-	maxRetries int // after which it is the reply
+	maxRetries int // after these retries the client receives the error
 }
 
 func (u retryableError) Error() string { return u.text }
 
-// gather replies to a command on an index with the help of all masters.
+// gather suspends the client, runs its query on all masters, and replies with the merged result.
 func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryParser) {
 	if !scatter.MayWait(c) {
 		return
 	}
 	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check, when c is reused
+	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check after c is reused
 	ctx, cancel := context.WithCancel(s.peers.Context())
 	session.ReplyLater(c, func() []byte {
 		defer cancel()
 		s.writeGathered(ctx, &to, argv, client, parse)
 		return to.Buf
 	})
-	session.Blocked.OnEnd = cancel // a client that has left does not keep its place in the queue for a connection
+	session.Blocked.OnEnd = cancel // stop waiting for peer connections if the client disconnects
 }
 
-// writeGathered asks until all masters know the index in the same way, and replies.
+// writeGathered calls gatherOnce until it succeeds or fails permanently, and reconciles the definitions between
+// attempts.
 func (s *Search) writeGathered(
 	ctx context.Context, to *resp.Writer, argv [][]byte, client *command.Ctx, parse queryParser,
 ) {
@@ -104,7 +102,7 @@ func (s *Search) writeGathered(
 	}
 }
 
-// gatherOnce is one try. After an error nothing is written.
+// gatherOnce makes one attempt to parse, scatter and merge a query. If it returns an error, it has written nothing.
 func (s *Search) gatherOnce(
 	ctx context.Context, argv [][]byte, client *command.Ctx, parse queryParser, to *resp.Writer,
 ) error {
@@ -137,14 +135,14 @@ func (s *Search) gatherOnce(
 	return err
 }
 
-// peerRequest is what a coordinator sends after the command of its client.
+// peerRequest holds the arguments that a coordinator appends to a client's command.
 type peerRequest struct {
 	scope *scatter.Scope
-	proto int // of the client
+	proto int // the client's RESP version
 }
 
-// parsePeerRequest reads what stands behind a command of another node, and leaves the command as the client has sent it
-// to that. If this one knows the index in another way, that is the reply and ix is nil.
+// parsePeerRequest removes the coordinator's arguments from c.Args, parses them, and looks up the index. If the
+// definitions differ or another check fails, it writes the error reply and returns a nil index.
 func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerRequest) {
 	last := len(c.Args) - 1
 	if last < 4 {
@@ -156,7 +154,7 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 	c.Args = c.Args[:last-2]
 	ix = s.Indexes.Lookup(c.Args[1])
 	if ix == nil || string(ix.Checksum()) != sum {
-		if ix != nil && ix.PendingCutover() != nil { // the other node may have found that all are ready
+		if ix != nil && ix.PendingCutover() != nil { // the coordinator may already have cut over
 			s.coordinator.StartCutover()
 		}
 		c.Error(coordinator.ErrDefinitionMismatch)
@@ -177,10 +175,11 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 	return ix, req
 }
 
-// partialParser understands a command of another node behind the name of its index, and returns what writes the part.
+// A partialParser parses the arguments after the index name on a master. It returns the query and the function that
+// writes the partial result.
 type partialParser func(ix *registry.Index, args [][]byte) (f *searchQuery, partial replyFunc, err error)
 
-// replyPartial replies to another node that needs documents.
+// replyPartial handles a query from a coordinator.
 func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse partialParser) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {
@@ -194,7 +193,8 @@ func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse par
 	s.runPartialQuery(session, c, f.gen, req, f, partial)
 }
 
-// runPartialQuery is answer for another node. See writePartialResult for f.
+// runPartialQuery is like runQuery for a query from a coordinator. f is the search that reply runs, which is then
+// restricted to the requested slots. f is nil if the reply describes the whole node.
 func (s *Search) runPartialQuery(
 	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, f *searchQuery, reply replyFunc,
 ) {
@@ -209,15 +209,15 @@ func (s *Search) runPartialQuery(
 			to.Proto = own
 		})
 	}
-	if req.scope.MayWait() && canRunInBackground(c) { // it may have to wait for MIGRATE
+	if req.scope.MayWait() && canRunInBackground(c) { // an event loop must not wait for MIGRATE
 		s.runInBackground(session, c, g, s.instrument(g, write))
 		return
 	}
 	s.runQuery(session, c, g, write)
 }
 
-// applyShardRatio lowers the K of a KNN query to this node's share, if SHARD_K_RATIO asks for that. All masters
-// together still return at least K documents if each has enough. Inside the gate.
+// applyShardRatio lowers the K of a KNN query to this node's share, if the query has SHARD_K_RATIO. Together the
+// masters still return at least K documents, provided that each has enough. The caller must hold the gate.
 func (s *Search) applyShardRatio(root query.Node) {
 	knn, ok := root.(*query.KNN)
 	if !ok || knn.ShardRatio == 0 {
@@ -228,7 +228,7 @@ func (s *Search) applyShardRatio(root query.Node) {
 	knn.K = min(knn.K, max(share, (knn.K+shards-1)/shards))
 }
 
-// mergeFunc is one behind which the other nodes need nothing more.
+// mergeFunc adapts a function to a distributedQuery without extra arguments.
 type mergeFunc func(partials []resp.Value, to *resp.Writer)
 
 func (mergeFunc) extraArgs() [][]byte { return nil }

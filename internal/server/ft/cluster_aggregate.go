@@ -16,17 +16,17 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// For FT.AGGREGATE and FT.HYBRID the masters send the documents that they have found, with the fields that the steps
-// need. All steps are done by the node that was asked: so each of them gives what it gives on one server. Up to the
-// first GROUPBY, SORTBY or LIMIT the masters do them, too, to find out which documents can't be in the result, and keep
-// these.
+// For FT.AGGREGATE and FT.HYBRID, the masters send their matching documents with the fields that the pipeline needs.
+// The coordinator runs the whole pipeline, so every step gives the same result as on a single server. As a pushdown,
+// the masters also run the steps up to the first GROUPBY, SORTBY or LIMIT, and omit the documents that cannot be in the
+// result.
 
-// aggregateCluster is FT.AGGREGATE of a client that wants the documents of all nodes.
+// aggregateCluster handles FT.AGGREGATE on the coordinator.
 func (s *Search) aggregateCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, s.parseClusterAggregate)
 }
 
-// parseClusterAggregate is a reading.
+// parseClusterAggregate is the queryParser of FT.AGGREGATE.
 func (s *Search) parseClusterAggregate(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
 	a, err := s.parseAggregate(ix, args)
 	if err == nil {
@@ -35,14 +35,14 @@ func (s *Search) parseClusterAggregate(ix *registry.Index, args [][]byte, proto 
 	return &clusterAggregation{a, s, ix}, err
 }
 
-// clusterAggregation is an aggregation of the documents of all nodes.
+// clusterAggregation is an FT.AGGREGATE on the coordinator.
 type clusterAggregation struct {
 	*aggregation
 	s  *Search
 	ix *registry.Index
 }
 
-// merge implements question.
+// merge implements distributedQuery.
 func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 	docs, flags := newRemoteDocuments(q.plan, q.request), int64(0)
 	var rows []resp.Value
@@ -76,7 +76,7 @@ func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 	q.s.cursors.closeOnPanic(cursor, func() { q.s.cursors.reply(cursor, to) })
 }
 
-// keepNearest leaves the nearest of some documents, the nearest first.
+// keepNearest sorts hits by ascending distance and returns the first K.
 func keepNearest(hits []exec.Hit, knn *query.KNN) []exec.Hit {
 	sortByDistance(hits, knn.DistanceField)
 	return hits[:min(knn.K, len(hits))]
@@ -90,12 +90,12 @@ func sortByDistance(hits []exec.Hit, as string) {
 	})
 }
 
-// aggregatePartial is FT.AGGREGATE of another node.
+// aggregatePartial handles FT.AGGREGATE from a coordinator.
 func (s *Search) aggregatePartial(session *engine.Session, c *command.Ctx) {
 	s.replyPartial(session, c, s.parsePartialAggregate)
 }
 
-// parsePartialAggregate is a partialParser.
+// parsePartialAggregate is the partialParser of FT.AGGREGATE.
 func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
 	a, err := s.parseAggregate(ix, args)
 	if err != nil {
@@ -103,7 +103,7 @@ func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*sear
 	}
 	s.applyShardRatio(a.root)
 	pushdown := &aggregation{searchQuery: a.searchQuery}
-	if _, knn := a.root.(*query.KNN); !knn { // which of these count only all nodes together know
+	if _, knn := a.root.(*query.KNN); !knn { // no pushdown for KNN: only the coordinator can determine the K nearest
 		pushdown.steps = a.steps.Pushdown()
 	}
 	pushdown.steps.Budget = a.steps.Budget
@@ -111,7 +111,8 @@ func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*sear
 	return a.searchQuery, func(v *document.Viewer, to *resp.Writer) { a.writePartial(pushdown, v, to) }, err
 }
 
-// writePartial writes what may not be all, how many documents were left out, and a row for each other one.
+// writePartial runs the pushdown and writes the partial result: its partialFlags, the number of omitted documents, and
+// a row for each remaining document.
 func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, to *resp.Writer) {
 	from := to.Mark()
 	if !pushdown.execute(v, to) {
@@ -130,10 +131,12 @@ func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, to
 	a.fits(to, from)
 }
 
-// writeHitRows writes hits for another node, with what the plan needs of their documents, and returns how many.
-// Documents that are gone are left out. A row is the key, the score, the distances with their names, and the values of
-// the fields: null for one that the document has not, and 0 for one that is null. Behind these is all that the document
-// has, with names, if the plan needs that.
+// writeHitRows writes one row per hit for the coordinator, and returns the number of rows. Deleted documents are
+// skipped.
+//
+// A row consists of the key, the score, the names and values of the distances, and an array of the fields that the plan
+// requires. A missing field is a RESP null, and a JSON null is the integer 0. If the plan loads whole documents, that
+// array continues with all field names and values.
 func (a *aggregation) writeHitRows(to *resp.Writer, hits []exec.Hit) (sent int) {
 	fields, all := a.plan.RequiredFields()
 	values := make([]*[]byte, len(fields))
@@ -189,10 +192,10 @@ func writeRowValue(to *resp.Writer, value []byte) {
 	}
 }
 
-// remoteDocuments are documents of other nodes, as a pipeline.Documents.
+// remoteDocuments implements aggregate.Documents on the rows that the masters have sent.
 type remoteDocuments struct {
-	fields map[aggregate.Field]int // where each stands in a row
-	// rows has for each document what stands in its row behind the distances. Its hit's ID is the index.
+	fields map[aggregate.Field]int // position of each field in a row's array of fields
+	// rows holds each document's array of fields, indexed by the ID of the document's hit.
 	rows    [][]resp.Value
 	idByKey map[string]uint64
 	request *request
@@ -207,7 +210,7 @@ func newRemoteDocuments(p *aggregate.Plan, r *request) *remoteDocuments {
 	return d
 }
 
-// addRows takes rows, and returns their hits.
+// addRows adds rows written by writeHitRows, and returns a hit for each.
 func (d *remoteDocuments) addRows(rows []resp.Value) (hits []exec.Hit) {
 	for _, row := range rows {
 		fields := row.Elems
@@ -234,7 +237,7 @@ func decodeRowValue(v resp.Value) []byte {
 	return []byte(v.Str)
 }
 
-// Load implements pipeline.Documents.
+// Load implements aggregate.Documents.
 func (d *remoteDocuments) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
 	for i, f := range fields {
 		if v := d.rows[hit.ID][d.fields[f]]; !v.Null {
@@ -245,7 +248,7 @@ func (d *remoteDocuments) Load(hit *exec.Hit, fields []aggregate.Field, set func
 	return true
 }
 
-// LoadAll implements pipeline.Documents.
+// LoadAll implements aggregate.Documents.
 func (d *remoteDocuments) LoadAll(hit *exec.Hit, set func(name string, value []byte)) bool {
 	all := d.rows[hit.ID][len(d.fields):]
 	for i := 0; i < len(all); i += 2 {

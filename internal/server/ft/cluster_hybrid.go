@@ -14,18 +14,18 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// hybridCluster is FT.HYBRID of a client that wants the documents of all nodes.
+// hybridCluster handles FT.HYBRID on the coordinator.
 func (s *Search) hybridCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, s.parseClusterHybrid)
 }
 
-// parseClusterHybrid is a reading.
+// parseClusterHybrid is the queryParser of FT.HYBRID.
 func (s *Search) parseClusterHybrid(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 	h, err := s.parseHybrid(ix.Current(), args)
 	return &clusterHybrid{h, s, ix, time.Now()}, err
 }
 
-// clusterHybrid is an FT.HYBRID over the documents of all nodes.
+// clusterHybrid is an FT.HYBRID on the coordinator.
 type clusterHybrid struct {
 	*hybrid
 	s     *Search
@@ -33,10 +33,10 @@ type clusterHybrid struct {
 	began time.Time
 }
 
-// extraArgs implements question. FT.HYBRID has no dialect.
+// extraArgs implements distributedQuery. It omits DIALECT, which FT.HYBRID does not accept.
 func (q *clusterHybrid) extraArgs() [][]byte { return q.request.extraArgs()[2:] }
 
-// merge implements question.
+// merge implements distributedQuery. It builds the global ranking of each subquery, and then fuses the two rankings.
 func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
 	docs := newRemoteDocuments(q.plan, q.request)
 	var texts, vectors []resp.Value
@@ -66,7 +66,7 @@ func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
 	q.writeRows(to, q.began)
 }
 
-// hybridPartial is FT.HYBRID of another node.
+// hybridPartial handles FT.HYBRID from a coordinator.
 func (s *Search) hybridPartial(session *engine.Session, c *command.Ctx) {
 	s.replyPartial(session, c, func(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
 		h, err := s.parseHybrid(ix.Current(), args)
@@ -78,7 +78,8 @@ func (s *Search) hybridPartial(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// writePartial writes the shortfall of each subquery, and both lists.
+// writePartial runs both subqueries and writes the partial result: their partialFlags, the rows of the text hits, and
+// the rows of the vector hits.
 func (h *hybrid) writePartial(v *document.Viewer, to *resp.Writer) {
 	texts, vectors, err := h.runSubqueries(v)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// infoCluster is FT.INFO of a client: figures are sums of those of all nodes.
+// infoCluster handles FT.INFO on the coordinator. The reply combines the statistics of all masters.
 func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, _ [][]byte, _ int) (distributedQuery, error) {
 		g := ix.Newest()
@@ -31,7 +31,7 @@ func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// infoPartial is FT.INFO of another node.
+// infoPartial handles FT.INFO from a coordinator.
 func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {
@@ -56,6 +56,7 @@ func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
+// decodeInfo decodes the partial result that infoPartial writes.
 func decodeInfo(partial resp.Value) registry.Info {
 	number := func(i int) int { return int(partial.Elems[i].Int) }
 	size := func(i int) int64 { return partial.Elems[i].Int }

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// profileCluster is FT.PROFILE of a client that wants the documents of all nodes: its reply tells of each master.
+// profileCluster handles FT.PROFILE on the coordinator. The reply has a profile for each master.
 func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 	asked := time.Now()
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
@@ -27,7 +27,7 @@ func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// parseClusterProfile is the reading of the command that is profiled.
+// parseClusterProfile parses the profiled command on the coordinator.
 func (s *Search) parseClusterProfile(
 	p *profile, ix *registry.Index, args [][]byte, proto int,
 ) (distributedQuery, error) {
@@ -45,19 +45,19 @@ func (s *Search) parseClusterProfile(
 	return inner, inner.(*clusterAggregation).enableProfiling()
 }
 
-// clusterProfile is a command that is profiled on all masters. A part has what the master replies to the command, and
-// what it tells of that.
+// clusterProfile is an FT.PROFILE on the coordinator. Each master replies with a pair: the partial result of the
+// profiled command, and its RESP-encoded profile.
 type clusterProfile struct {
 	inner   distributedQuery
 	profile *profile
 	began   time.Time
-	queued  time.Duration // it has waited before
+	queued  time.Duration // time between receiving and parsing the command
 }
 
-// extraArgs implements question.
+// extraArgs implements distributedQuery.
 func (q *clusterProfile) extraArgs() [][]byte { return q.inner.extraArgs() }
 
-// merge implements question.
+// merge implements distributedQuery.
 func (q *clusterProfile) merge(partials []resp.Value, to *resp.Writer) {
 	arrived, documents := time.Now(), 0
 	results := make([]resp.Value, len(partials))
@@ -93,8 +93,8 @@ func (q *clusterProfile) merge(partials []resp.Value, to *resp.Writer) {
 	q.profile.writeTime(to, "Coordinator queue time", q.queued)
 }
 
-// writeAggregateCoordinator writes what the node that was asked has done for FT.AGGREGATE with the documents that it
-// got.
+// writeAggregateCoordinator writes the coordinator's profile of FT.AGGREGATE. documents is the number of rows received
+// from the masters.
 func (p *profile) writeAggregateCoordinator(
 	to *resp.Writer, rows *clusterAggregation, documents int, took time.Duration,
 ) {
@@ -109,7 +109,7 @@ func (p *profile) writeAggregateCoordinator(
 	to.SetMap(mark, n+2)
 }
 
-// profilePartial is FT.PROFILE of another node.
+// profilePartial handles FT.PROFILE from a coordinator.
 func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 	s.replyPartial(session, c, func(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
 		began := time.Now()
@@ -131,7 +131,7 @@ func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// parsePartialProfile is the partialParser of the command that is profiled.
+// parsePartialProfile parses the profiled command on a master.
 func (s *Search) parsePartialProfile(p *profile, ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
 	switch {
 	case p.isSearch:

@@ -17,12 +17,12 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// searchCluster is FT.SEARCH of a client that wants the documents of all nodes.
+// searchCluster handles FT.SEARCH on the coordinator.
 func (s *Search) searchCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, s.parseClusterSearch)
 }
 
-// parseClusterSearch is a reading.
+// parseClusterSearch is the queryParser of FT.SEARCH.
 func (s *Search) parseClusterSearch(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
 	f, err := s.parseSearch(ix, args)
 	if err == nil {
@@ -31,13 +31,13 @@ func (s *Search) parseClusterSearch(ix *registry.Index, args [][]byte, proto int
 	return f, err
 }
 
-// searchPartial is FT.SEARCH of another node.
+// searchPartial handles FT.SEARCH from a coordinator.
 func (s *Search) searchPartial(session *engine.Session, c *command.Ctx) {
 	s.replyPartial(session, c, s.parsePartialSearch)
 }
 
-// parsePartialSearch is a partialParser. A node sends as many hits as the client may get, in case that these are the
-// best.
+// parsePartialSearch is the partialParser of FT.SEARCH. Each master returns its top offset+limit hits, because all of
+// the global top hits may be on that master.
 func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
 	f, err := s.parseSearch(ix, args)
 	if err != nil {
@@ -49,7 +49,8 @@ func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQ
 	if f.limit != 0 {
 		f.offset, f.limit = 0, f.offset+f.limit
 		knn, ok := f.root.(*query.KNN)
-		// only all nodes together know which are the nearest
+		// If a KNN query is not sorted by ascending distance, return all K hits. Only the coordinator can determine
+		// which are the nearest.
 		if ok && (f.descending || f.order.distance != knn.DistanceField) {
 			f.limit = min(knn.K, config.MostRows)
 		}
@@ -57,7 +58,7 @@ func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQ
 	return f, f.reply, nil
 }
 
-// extraArgs implements question.
+// extraArgs implements distributedQuery.
 func (r *request) extraArgs() [][]byte {
 	return [][]byte{
 		[]byte("DIALECT"), strconv.AppendInt(nil, int64(r.Dialect), 10),
@@ -65,11 +66,11 @@ func (r *request) extraArgs() [][]byte {
 	}
 }
 
-// A part of FT.SEARCH has the number of documents, whether these are all (see shortfall), and for each hit: its key,
-// its score, its distance, what it is sorted by, and what the client gets. Floating-point numbers are sent as their
-// bits.
+// A partial result of FT.SEARCH consists of the number of matches, the partialFlags, and an array for each hit. That
+// array holds the key, score, distance and sort key, and the hit encoded for the client. Floating-point numbers are
+// sent as integers that hold their IEEE 754 bits.
 
-// writePartialHeader is begin for another node.
+// writePartialHeader is like writeHeader for a partial result.
 func writePartialHeader(to *resp.Writer, found *exec.Result) (mark int) {
 	mark = to.Mark()
 	to.Int(int64(found.Total))
@@ -77,7 +78,7 @@ func writePartialHeader(to *resp.Writer, found *exec.Result) (mark int) {
 	return mark
 }
 
-// What another node says of a part that is not all that it has: one of these, or both.
+// Flags that mark a partial result as incomplete.
 const (
 	partialTimedOut  = 1
 	partialTruncated = 2
@@ -93,7 +94,7 @@ func partialFlags(timedOut, truncated bool) (bits int64) {
 	return bits
 }
 
-// writePartialHit is hit for another node.
+// writePartialHit is like writeHit for a partial result.
 func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	to.Array(5)
 	to.Bulk(h.Key)
@@ -116,17 +117,18 @@ func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *re
 	to.SetBulk(mark)
 }
 
-// remoteHit is a hit of some node.
+// remoteHit is a hit received from a master.
 type remoteHit struct {
 	key      string
 	score    float64
 	distance float64
 	sortKey  sortKey
-	encoded  string // for the client
+	encoded  string // the hit as it appears in the client's reply
 }
 
 func decodeFloat(v resp.Value) float64 { return math.Float64frombits(uint64(v.Int)) }
 
+// decodeHit decodes a hit written by writePartialHit.
 func decodeHit(v resp.Value) remoteHit {
 	fields := v.Elems
 	g := remoteHit{
@@ -142,7 +144,7 @@ func decodeHit(v resp.Value) remoteHit {
 	return g
 }
 
-// merge implements question.
+// merge implements distributedQuery.
 func (f *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
 	var found exec.Result
 	var hits []remoteHit
@@ -169,8 +171,8 @@ func (f *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
 	f.writeFooter(to, &found, mark, len(hits))
 }
 
-// sortMerged sorts hits. Ties keep the order of the partial results, and within each the order of its node. Neither
-// depends on LIMIT or on the coordinator, so pages do not overlap.
+// sortMerged sorts the hits of all masters. Ties keep the order of the partial results, and the order within each
+// partial result. Neither order depends on LIMIT or on the coordinator, so pages do not overlap.
 func (f *searchQuery) sortMerged(hits []remoteHit) {
 	switch {
 	case f.unranked:

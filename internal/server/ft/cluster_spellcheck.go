@@ -12,7 +12,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// spellcheckCluster is FT.SPELLCHECK with the words of all nodes.
+// spellcheckCluster handles FT.SPELLCHECK on the coordinator. It merges the suggestions from the term dictionaries of
+// all masters.
 func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		sp, err := s.parseSpellcheck(ix.Current(), args)
@@ -30,10 +31,11 @@ func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// decodeCorrections reads what a node has said of a word, by its place among the words that are looked up.
+// decodeCorrections decodes a master's suggestions for one term. word is the position of the term among those that are
+// looked up.
 func decodeCorrections(partial resp.Value, word int) exec.ShardCorrections {
 	shard := exec.ShardCorrections{Documents: int(partial.Elems[0].Int)}
-	if 1+word >= len(partial.Elems) { // its time was over
+	if 1+word >= len(partial.Elems) { // the master timed out before this term
 		return shard
 	}
 	item := partial.Elems[1+word].Elems
@@ -45,7 +47,8 @@ func decodeCorrections(partial resp.Value, word int) exec.ShardCorrections {
 	return shard
 }
 
-// spellcheckPartial is FT.SPELLCHECK of another node.
+// spellcheckPartial handles FT.SPELLCHECK from a coordinator. The partial result is the number of documents, followed
+// by an array for each term: whether the term is indexed, and its suggestions with their scores.
 func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {

@@ -13,15 +13,16 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// parameter is one that FT.CONFIG knows.
+// parameter describes an option of FT.CONFIG.
 type parameter struct {
-	name       string // for CONFIG; "": CONFIG does not have it, and nobody can change its value
-	value      string // of a parameter without that name; "": null
+	name       string // name for CONFIG; "" for a constant that exists only in FT.CONFIG
+	value      string // value of a constant; "" means null
 	help       string
-	rangeError string // of a number that is out of range, or of a word; "": the usual one
+	rangeError string // error for an out-of-range number or invalid keyword; "" for the generic error
 }
 
-// parameters are told with the words of Redis, mistakes included. The others are named as for CONFIG, in another form.
+// parameters lists the options that have their own name, help or error text. The texts are those of Redis, including
+// the typos. The name of any other option is derived from its CONFIG name.
 var parameters = map[string]parameter{
 	"DEFAULT_DIALECT": {
 		name:       "search-default-dialect",
@@ -71,7 +72,7 @@ var parameters = map[string]parameter{
 	"SEARCH_THREADS":           {name: "search-threads"},
 	"PRIVILEGED_THREADS_NUM":   {name: "search-workers-priority-bias-threshold"},
 
-	// Older clients read these:
+	// Constants that older clients read.
 	"EXTLOAD":             {},
 	"FRISOINI":            {},
 	"GC_POLICY":           {value: "fork"},
@@ -89,7 +90,7 @@ const (
 	errThreads     = "SEARCH_LIMIT_OVER Number of worker threads cannot exceed 16"
 )
 
-// parameter is the one with a name of FT.CONFIG.
+// parameter looks up an option of FT.CONFIG by its upper-case name.
 func (s *Search) parameter(option string) (p parameter, ok bool) {
 	if p, ok = parameters[option]; ok {
 		return p, true
@@ -102,7 +103,7 @@ func (s *Search) parameter(option string) (p parameter, ok bool) {
 	return p, config.Lookup(p.name) != nil
 }
 
-// optionNames are the names of all parameters for FT.CONFIG, in order.
+// optionNames returns the sorted names of all options of FT.CONFIG.
 func optionNames() (all []string) {
 	named := map[string]bool{}
 	for option, p := range parameters {
@@ -117,8 +118,8 @@ func optionNames() (all []string) {
 	return all
 }
 
-// config is FT.CONFIG GET option, HELP option, or SET option value: an older way to CONFIG. The option * stands for all
-// of them. It runs with the gate closed.
+// config handles FT.CONFIG GET option, HELP option and SET option value, the legacy interface to the search-*
+// parameters. The option * selects all options. It runs with the gate held exclusively.
 func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 1 && !c.Is(1, "get") && !c.Is(1, "help") && !c.Is(1, "set") {
 		c.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.Args[1], c.Row.FullName()))
@@ -159,20 +160,21 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
+// setParameter runs FT.CONFIG SET, and translates errors to those of RediSearch.
 func setParameter(c *command.Ctx, p parameter) {
 	value := string(c.Args[3])
 	kind := config.Lookup(p.name).Kind
-	if kind == config.Bool { // whose values have other names there
+	if kind == config.Bool { // CONFIG uses yes and no instead of true and false
 		value = map[string]string{"true": "yes", "false": "no"}[strings.ToLower(value)]
 	}
 	n, isNumber := num.ParseInt(c.Args[3])
-	if n < 0 && strings.HasSuffix(p.name, "-results") { // any number
+	if n < 0 && strings.HasSuffix(p.name, "-results") { // a negative limit means unlimited
 		value = strconv.Itoa(config.MostRows)
 	}
 	switch err := c.Cfg.Set([]config.Pair{{Name: p.name, Value: value}}, config.SetOptions{}); {
 	case err == nil:
 		c.OK()
-	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // its refusal is for large values
+	case isNumber && n == 0 && p.name == "search-bg-index-sleep-duration-us": // rangeError is only for large values
 		c.Error("SEARCH_PARSE_ARGS " + arguments.ReasonBounds)
 	case p.rangeError != "" && (kind != config.Integer || n >= 0 && isNumber || p.name == "search-default-dialect"):
 		c.Error(p.rangeError)
@@ -183,7 +185,7 @@ func setParameter(c *command.Ctx, p parameter) {
 	}
 }
 
-// replyParameter replies the value of a parameter, and what it means if somebody asks for help.
+// replyParameter writes the value of an option, and its description if help is set.
 func (s *Search) replyParameter(c *command.Ctx, option string, help bool) {
 	p, _ := s.parameter(option)
 	showValue := func() {
@@ -214,7 +216,7 @@ func (s *Search) replyParameter(c *command.Ctx, option string, help bool) {
 	showValue()
 }
 
-// parameterValue is the value of a parameter in the words of FT.CONFIG.
+// parameterValue returns the value of a parameter as FT.CONFIG formats it.
 func (s *Search) parameterValue(p parameter) string {
 	if p.name == "" {
 		return p.value

@@ -19,36 +19,37 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// cursors are the results of FT.AGGREGATE and FT.HYBRID WITHCURSOR that were not read to their ends.
+// cursors is the set of open cursors of FT.AGGREGATE and FT.HYBRID.
 type cursors struct {
 	mu   sync.Mutex
 	byID map[int64]*cursor
-	// bytes is the sum of their sizes. It is written under mu, and counts in used_memory.
+	// bytes is the total size of the cursors, which counts toward used_memory. It is written under mu.
 	bytes atomic.Int64
 }
 
-// cursor is one of them. Its fields belong to whoever reads on, the rest to cursors.
+// cursor is an aggregation whose rows are read over several commands. While it is busy, only the command that is
+// reading may use the aggregation. The bookkeeping fields are guarded by cursors.mu.
 type cursor struct {
 	*aggregation
 	id    int64
-	count int // rows of a reply: what the last command with COUNT has said
+	count int // rows per reply, from the most recent COUNT
 
 	index        *registry.Index
-	busy         bool // somebody reads on
-	closePending bool // it shall end when that is done
-	maxIdle      int  // ms
-	size         int  // bytes that it kept after its last reply
+	busy         bool // a command is reading from the cursor
+	closePending bool // close the cursor when that command finishes
+	maxIdle      int  // in milliseconds
+	size         int  // bytes retained after the last reply
 	lastUse      time.Time
 
-	keysDeparted func() bool // see TrackDepartures; may be nil
+	keysDeparted func() bool // see scatter.Peers.TrackDepartures; may be nil
 }
 
-const defaultCursorCount = 1000 // of a reply
+const defaultCursorCount = 1000 // rows per reply
 
 const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
 	"proto-max-bulk-len"
 
-// openCursor begins a cursor, which is busy. Inside the gate.
+// openCursor creates a cursor, which is initially busy. The caller must hold the gate.
 func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error) {
 	cs := &s.cursors
 	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}
@@ -67,7 +68,7 @@ func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error)
 			s.Cfg.SearchIndexCursorLimit))
 	}
 	for c.id == 0 || cs.byID[c.id] != nil {
-		c.id = int64(rand.Int32()) // programs parse it as a signed 32-bit integer
+		c.id = int64(rand.Int32()) // clients parse the ID as a signed 32-bit integer
 	}
 	if cs.byID == nil {
 		cs.byID = map[int64]*cursor{}
@@ -77,6 +78,7 @@ func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error)
 	return c, nil
 }
 
+// count returns the number of cursors on an index. cs.mu must be held.
 func (cs *cursors) count(ix *registry.Index) (n int) {
 	for _, c := range cs.byID {
 		if c.index == ix {
@@ -86,7 +88,8 @@ func (cs *cursors) count(ix *registry.Index) (n int) {
 	return n
 }
 
-// acquire returns a cursor for reading on, or nil if there is none for the user, or another client reads on.
+// acquire marks a cursor as busy and returns it. It returns nil if the cursor does not exist, is already busy, or is
+// not accessible to the user.
 func (cs *cursors) acquire(id int64, reader *command.Ctx) *cursor {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -98,14 +101,15 @@ func (cs *cursors) acquire(id int64, reader *command.Ctx) *cursor {
 	return c
 }
 
-// reply replies some more rows of a cursor that is busy, and its ID, or 0 if these were the last.
+// reply writes the next rows of a busy cursor, followed by the cursor's ID, or by 0 after the last row. It then parks
+// or closes the cursor.
 func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 	from := to.Mark()
 	to.Array(2)
 	rows := to.Mark()
 	if !c.write(to, c.count) {
 		cs.close(c)
-		if to.Buf[rows] == '-' { // the error is the whole reply: clients do not look for one in the array
+		if to.Buf[rows] == '-' { // reply with the bare error, because clients do not expect one inside the array
 			to.Buf = append(to.Buf[:from], to.Buf[rows:]...)
 			return
 		}
@@ -119,9 +123,11 @@ func (cs *cursors) reply(c *cursor, to *resp.Writer) {
 	}
 }
 
-// park keeps a busy cursor for the next FT.CURSOR READ, and reports whether there is memory for it. If not, it ends.
-// All cursors together have the limit of one aggregation, but one alone always fits: it needs no more than the same
-// command without a cursor.
+// park makes a busy cursor idle until the next FT.CURSOR READ. If there is not enough memory to keep the cursor, park
+// closes it and returns false.
+//
+// All cursors together share the memory limit of one aggregation. A single cursor always fits, because it needs no more
+// memory than the same command without a cursor.
 func (cs *cursors) park(c *cursor) bool {
 	used, limit := c.budget.Memory()
 	size := used + c.retained
@@ -142,8 +148,8 @@ func (cs *cursors) park(c *cursor) bool {
 	return true
 }
 
-// closeOnPanic calls read, which uses a busy cursor. If that panics the cursor ends, because nothing else would end it
-// while it is busy.
+// closeOnPanic calls read, which uses a busy cursor. If read panics, the cursor is closed, because it would otherwise
+// stay busy forever.
 func (cs *cursors) closeOnPanic(c *cursor, read func()) {
 	returned := false
 	defer func() {
@@ -155,7 +161,7 @@ func (cs *cursors) closeOnPanic(c *cursor, read func()) {
 	returned = true
 }
 
-// runCursorQuery is answer for a function that uses a busy cursor.
+// runCursorQuery is like runQuery for a function that uses a busy cursor.
 func (s *Search) runCursorQuery(session *engine.Session, c *command.Ctx, cur *cursor, reply replyFunc) {
 	reply = s.instrument(cur.gen, reply)
 	s.dispatch(session, c, cur.gen, func(v *document.Viewer, to *resp.Writer) {
@@ -163,14 +169,14 @@ func (s *Search) runCursorQuery(session *engine.Session, c *command.Ctx, cur *cu
 	})
 }
 
-// close ends a cursor that is busy.
+// close closes a busy cursor.
 func (cs *cursors) close(c *cursor) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.remove(c)
 }
 
-// remove removes a cursor, unless that was done; cs.mu must be locked.
+// remove removes a cursor, unless it was already removed. cs.mu must be held.
 func (cs *cursors) remove(c *cursor) {
 	if cs.byID[c.id] != c {
 		return
@@ -180,7 +186,8 @@ func (cs *cursors) remove(c *cursor) {
 	c.gen.Release()
 }
 
-// closeIf ends the cursors for which a function says so.
+// closeIf closes the cursors for which match returns true, and returns their number. A busy cursor is closed when its
+// command finishes.
 func (cs *cursors) closeIf(match func(c *cursor) bool) (n int) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -198,12 +205,12 @@ func (cs *cursors) closeIf(match func(c *cursor) bool) (n int) {
 	return n
 }
 
-// closeIdle ends the cursors that nobody has read for too long, and returns how many.
+// closeIdle closes the cursors that have exceeded their idle time, and returns their number.
 func (cs *cursors) closeIdle(now time.Time) int {
 	return cs.closeIf(func(c *cursor) bool { return !c.busy && now.Sub(c.lastUse).Milliseconds() > int64(c.maxIdle) })
 }
 
-// counts returns how many cursors there are, and how many of them nobody reads at the moment.
+// counts returns the number of idle cursors and the number of all cursors.
 func (cs *cursors) counts() (idle, all int) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -215,7 +222,7 @@ func (cs *cursors) counts() (idle, all int) {
 	return idle, len(cs.byID)
 }
 
-// replyStats is what FT.INFO tells of cursors.
+// replyStats writes the cursor_stats of FT.INFO.
 func (cs *cursors) replyStats(c *command.Ctx, ix *registry.Index, capacity int) {
 	idle, all := cs.counts()
 	cs.mu.Lock()
@@ -228,7 +235,7 @@ func (cs *cursors) replyStats(c *command.Ctx, ix *registry.Index, capacity int) 
 	f.end()
 }
 
-// cursor is FT.CURSOR READ index id [COUNT n], DEL index id, or GC index id, which ignores the id.
+// cursor handles FT.CURSOR READ index id [COUNT n], DEL index id, and GC index id. GC ignores the id.
 func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 4 {
 		c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
@@ -252,6 +259,7 @@ func (s *Search) cursor(session *engine.Session, c *command.Ctx) {
 	}
 }
 
+// readCursor runs FT.CURSOR READ.
 func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	count := 0
 	if len(c.Args) > 5 {
@@ -292,8 +300,8 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 	})
 }
 
-// mayUseCursor reports whether the user may run the command on a cursor. The cursor's edition decides, because the
-// index may have covered other keys when the cursor was opened.
+// mayUseCursor reports whether the user may run the command on a cursor. It checks the prefixes of the cursor's
+// generation, because the index may have been redefined since the cursor was opened.
 func mayUseCursor(c *command.Ctx, cur *cursor) bool {
 	return c.MayUsePrefixes(cur.gen.Schema.Prefixes, acl.Read)
 }

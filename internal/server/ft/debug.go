@@ -17,11 +17,11 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// debugDump is a subcommand of _FT.DEBUG that shows what an index has in memory. The argument behind the name of the
-// index is what it shall show. It may run outside the gate. Errors are texts for clients.
+// A debugDump is a subcommand of _FT.DEBUG that dumps part of an index. arg is the argument after the index name. It
+// may run in the background. Errors are texts for clients.
 type debugDump func(g *registry.Generation, arg []byte, to *resp.Writer) error
 
-// debugDumps are those subcommands of Redis that have something to show here.
+// debugDumps are the dump subcommands of RediSearch that have an equivalent in this implementation.
 var debugDumps = map[string]debugDump{
 	"DOCIDTOID": func(g *registry.Generation, key []byte, to *resp.Writer) error {
 		to.Int(int64(g.Core.ID(key)))
@@ -35,8 +35,8 @@ var debugDumps = map[string]debugDump{
 	"NUMIDX_SUMMARY": dumpNumericSummary,
 }
 
-// debug is _FT.DEBUG subcommand index ...: what an index of this node has in memory. Lists have dead documents, too,
-// until somebody collects them.
+// debug handles _FT.DEBUG subcommand index ..., which inspects an index on this node. Posting lists include deleted
+// documents until they are expunged.
 func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -83,7 +83,7 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// debugTTL replies after how many seconds a temporary index goes if nobody uses it.
+// debugTTL replies with the seconds until a temporary index expires if it stays idle.
 func (s *Search) debugTTL(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	if !ix.IsTemporary() {
 		c.Error("Index is not temporary")
@@ -92,7 +92,7 @@ func (s *Search) debugTTL(_ *engine.Session, c *command.Ctx, ix *registry.Index)
 	c.Int(int64(s.Indexes.TimeLeft(ix).Seconds()))
 }
 
-// forceGC has the index give back the memory of documents that are dead.
+// forceGC expunges the deleted documents of an index to free their memory.
 func (s *Search) forceGC(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
 	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
@@ -101,7 +101,7 @@ func (s *Search) forceGC(session *engine.Session, c *command.Ctx, ix *registry.I
 	})
 }
 
-// forceBackgroundGC is collect whose client does not wait.
+// forceBackgroundGC is like forceGC, but replies without waiting.
 func forceBackgroundGC(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
 	g.Retain()
@@ -113,7 +113,7 @@ func forceBackgroundGC(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	c.OK()
 }
 
-// dumpTerms replies all words of texts, and what else they are found by.
+// dumpTerms replies with all terms of the TEXT fields, including derived terms such as stems.
 func (s *Search) dumpTerms(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
 	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
@@ -126,6 +126,7 @@ func (s *Search) dumpTerms(session *engine.Session, c *command.Ctx, ix *registry
 	})
 }
 
+// dumpKey replies with the key of a document ID.
 func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	n, ok := num.ParseInt(id)
 	if !ok {
@@ -139,7 +140,7 @@ func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	return nil
 }
 
-// dumpPostings replies which documents have a word.
+// dumpPostings replies with the IDs of the documents that contain a term.
 func dumpPostings(g *registry.Generation, word []byte, to *resp.Writer) error {
 	found := exec.DumpPostings(g.Core, -1, word)
 	if len(found) == 0 {
@@ -149,7 +150,7 @@ func dumpPostings(g *registry.Generation, word []byte, to *resp.Writer) error {
 	return nil
 }
 
-// dumpTags replies each tag of a field with the documents that have it.
+// dumpTags replies with each tag of a field and the IDs of its documents.
 func dumpTags(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Tag)
 	if err != nil {
@@ -165,8 +166,8 @@ func dumpTags(g *registry.Generation, name []byte, to *resp.Writer) error {
 	return nil
 }
 
-// dumpNumeric replies which documents have a number, or a place: a list for each part of the index, and
-// one at least.
+// dumpNumeric replies with the IDs of the documents that have a value in a NUMERIC or GEO field. The reply has one
+// array per segment, and at least one array.
 func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
@@ -183,7 +184,7 @@ func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
 	return nil
 }
 
-// dumpNumericSummary replies how many numbers a field has, and the last document with one.
+// dumpNumericSummary replies with the number of values in a field, and the highest ID of a document that has a value.
 func dumpNumericSummary(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
@@ -202,7 +203,7 @@ func dumpNumericSummary(g *registry.Generation, name []byte, to *resp.Writer) er
 	return nil
 }
 
-// dumpGeoShapes replies how many documents have a shape.
+// dumpGeoShapes replies with the number of live documents that have a value in a GEOSHAPE field.
 func dumpGeoShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
 	field, err := lookupField(g, name, schema.GeoShape)
 	if err != nil {
@@ -223,7 +224,7 @@ func writeIDs(to *resp.Writer, ids []uint64) {
 	}
 }
 
-// lookupField is the number of the field with a name, which must be of one of some kinds.
+// lookupField returns the schema position of the named field, which must be of one of the given kinds.
 func lookupField(g *registry.Generation, name []byte, kinds ...schema.Kind) (int, error) {
 	if i := g.Schema.Lookup(string(name)); i >= 0 && slices.Contains(kinds, g.Schema.Fields[i].Kind) {
 		return i, nil

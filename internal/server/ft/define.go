@@ -9,9 +9,9 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// definitionHandlers are those of the commands that make, change and remove indexes and dictionaries. They run with the
-// gate closed, and need no client: they also come from files and from a master. Redis sends its replicas those whose
-// names begin with _.
+// definitionHandlers returns the handlers of the commands that change indexes, aliases, dictionaries or documents. They
+// need no session, because these commands also come from files and from a master. Commands that change definitions run
+// with the gate held exclusively. The names that start with "ft._" are the variants that Redis sends to its replicas.
 func (s *Search) definitionHandlers() command.Handlers {
 	return command.Handlers{
 		"ft.create":        s.create,
@@ -37,7 +37,7 @@ func (s *Search) definitionHandlers() command.Handlers {
 	}
 }
 
-// bindDefinitions binds these handlers, and that of _FT.APPLY.
+// bindDefinitions binds the definitionHandlers and the handler of _FT.APPLY.
 func (s *Search) bindDefinitions() {
 	handlers := command.Handlers{"_ft.apply": s.coordinator.Apply}
 	for name, h := range s.definitionHandlers() {
@@ -56,7 +56,7 @@ const (
 	errAliasElsewhere = "SEARCH_INDEX_NOT_FOUND Alias does not belong to provided spec"
 )
 
-// create is FT.CREATE index [REPLACE] [options] SCHEMA field ...
+// create handles FT.CREATE index [REPLACE] [options] SCHEMA field ...
 func (s *Search) create(c *command.Ctx) {
 	switch {
 	case len(c.Args) < 2:
@@ -82,6 +82,7 @@ func (s *Search) create(c *command.Ctx) {
 	c.OK()
 }
 
+// createIfMissing handles FT._CREATEIFNX, which does nothing if the index exists.
 func (s *Search) createIfMissing(c *command.Ctx) {
 	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) != nil {
 		c.OK()
@@ -90,7 +91,7 @@ func (s *Search) createIfMissing(c *command.Ctx) {
 	s.create(c)
 }
 
-// alter is FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field ...
+// alter handles FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field ...
 func (s *Search) alter(c *command.Ctx) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -113,6 +114,7 @@ func (s *Search) alter(c *command.Ctx) {
 	c.OK()
 }
 
+// alterIfMissing handles FT._ALTERIFNX, which does nothing if the first of the new fields exists.
 func (s *Search) alterIfMissing(c *command.Ctx) {
 	if len(c.Args) < 5 {
 		wrongArity(c)
@@ -122,7 +124,7 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	first := 4 // the position of the first field, which decides
+	first := 4 // position of the first field
 	if c.Is(2, "skipinitialscan") {
 		first++
 	}
@@ -133,7 +135,8 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	s.alter(c)
 }
 
-// dropIndex is FT.DROPINDEX index [DD], or the old FT.DROP index [KEEPDOCS], which deletes documents by default.
+// dropIndex handles FT.DROPINDEX index [DD]. If legacy is set it handles FT.DROP index [KEEPDOCS], which deletes the
+// documents by default.
 func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -143,7 +146,7 @@ func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 	if ix == nil {
 		return
 	}
-	deleteDocs := legacy || ix.OwnsDocuments() && !c.MustObey // a master sends the deletions
+	deleteDocs := legacy || ix.OwnsDocuments() && !c.MustObey // a master propagates the deletions separately
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
@@ -175,6 +178,7 @@ func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 	c.OK()
 }
 
+// dropIfExists is like dropIndex, but does nothing if the index does not exist.
 func (s *Search) dropIfExists(c *command.Ctx, legacy bool) {
 	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()
@@ -189,12 +193,13 @@ func (s *Search) canonicalCreate(c *command.Ctx) [][]byte {
 		return s.Indexes.ClampCreate(c.Args)
 	}
 	if s.peers.IsPeerCommand(c) {
-		return c.Args // the node that the client has asked has added its own settings
+		return c.Args // the coordinator has already added its settings
 	}
 	return s.Indexes.WithSettings(c.Args)
 }
 
-// propagateByName has the command in c propagated with the name of its index, if its first argument is an alias.
+// propagateByName rewrites the command for propagation if its first argument is an alias, so that it names the index
+// itself.
 func propagateByName(c *command.Ctx, ix *registry.Index) {
 	if string(c.Args[1]) != ix.Name {
 		c.Rewrite(slices.Concat(c.Args[:1], resp.Args(ix.Name), c.Args[2:])...)

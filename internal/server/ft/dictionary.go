@@ -5,12 +5,13 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// dictAdd is FT.DICTADD dictionary word ...
+// dictAdd handles FT.DICTADD dictionary word ...
 func (s *Search) dictAdd(c *command.Ctx) { s.changeDictionary(c, s.Indexes.AddWords) }
 
-// dictDel is FT.DICTDEL dictionary word ...
+// dictDel handles FT.DICTDEL dictionary word ...
 func (s *Search) dictDel(c *command.Ctx) { s.changeDictionary(c, s.Indexes.DeleteWords) }
 
+// changeDictionary applies change to the dictionary and words in c, and replies with the number of words changed.
 func (s *Search) changeDictionary(c *command.Ctx, change func(name string, words [][]byte) int) {
 	switch len(c.Args) {
 	case 1:
@@ -25,7 +26,7 @@ func (s *Search) changeDictionary(c *command.Ctx, change func(name string, words
 	c.Int(int64(changed))
 }
 
-// dictDump is FT.DICTDUMP dictionary.
+// dictDump handles FT.DICTDUMP dictionary.
 func (s *Search) dictDump(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) != 2 {
 		wrongArity(c)

@@ -18,25 +18,25 @@ import (
 // through the Viewer.
 type replyFunc func(v *document.Viewer, to *resp.Writer)
 
-// Commands about indexes with few documents run on the event loop itself. Others, and long queries, run beside it, and
-// their clients alone wait.
+// Short queries on small indexes run on the event loop. All others run in the background, so that they do not delay
+// other clients.
 const (
-	smallIndexDocs  = 1000 // documents
-	shortQueryBytes = 1000 // bytes
+	smallIndexDocs  = 1000
+	shortQueryBytes = 1000
 )
 
-// hasShortQuery says whether no argument is long that may be the query of a command.
+// hasShortQuery reports whether all arguments that could be the query text are at most shortQueryBytes long.
 func hasShortQuery(args [][]byte) bool {
 	return !slices.ContainsFunc(args[:min(5, len(args))], func(a []byte) bool { return len(a) > shortQueryBytes })
 }
 
-// runQuery has the client hear what a function replies. Only where a client can't wait, as in transactions and scripts,
-// all others do.
+// runQuery runs a query on generation g and sends its reply, either directly or from the background. A query that
+// cannot block, as in a transaction or script, always runs on the event loop.
 func (s *Search) runQuery(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
 	s.dispatch(session, c, g, s.instrument(g, reply))
 }
 
-// dispatch is answer for a reply that is framed.
+// dispatch is like runQuery for a function that is already wrapped by instrument.
 func (s *Search) dispatch(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
 	if !canRunInBackground(c) || g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args) {
 		reply(s.newViewer(c.W), &c.Writer)
@@ -45,13 +45,14 @@ func (s *Search) dispatch(session *engine.Session, c *command.Ctx, g *registry.G
 	s.runInBackground(session, c, g, reply)
 }
 
+// canRunInBackground reports whether the command may be suspended while its query runs on another thread.
 func canRunInBackground(c *command.Ctx) bool { return c.MayBlock() && !c.InScript && !c.W.GateClosed() }
 
-// runInBackground is answer on another thread, for a reply that is framed.
+// runInBackground suspends the client and runs reply on a background thread. reply must be wrapped by instrument.
 func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
 	var keysDeparted func() bool
-	if !session.Auth.Peer { // a partial result has its own check
+	if !session.Auth.Peer { // for a coordinator, scatter makes this check
 		keysDeparted = s.peers.TrackDepartures()
 	}
 	g.Retain()
@@ -77,8 +78,8 @@ func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *reg
 	})
 }
 
-// instrument returns reply with what comes before and behind every reply: the edition forgets what has expired, and
-// INFO knows that a reply is being made and how long that took.
+// instrument wraps reply with the steps that all queries share. It first removes expired documents from the generation,
+// and it records the running query and its duration for INFO.
 func (s *Search) instrument(g *registry.Generation, reply replyFunc) replyFunc {
 	return func(v *document.Viewer, to *resp.Writer) {
 		began := time.Now()
@@ -92,16 +93,17 @@ func (s *Search) instrument(g *registry.Generation, reply replyFunc) replyFunc {
 	}
 }
 
-// newViewer returns the visitor for a worker that is inside the gate.
+// newViewer returns a Viewer for a worker that holds the gate.
 func (s *Search) newViewer(w *keyspace.Worker) *document.Viewer {
 	return document.NewViewer(w, s.Space.DB(0), s.Slots)
 }
 
-// scriptSuspended reports whether a slow script is half done, unless the server is shutting down. Inside the gate.
+// scriptSuspended reports whether a script is suspended in the middle of its run. It returns false once the server is
+// shutting down. The caller must hold the gate.
 func (s *Search) scriptSuspended() bool {
 	return s.Conditions.Any(engine.ScriptBusy) && s.peers.Context().Err() == nil
 }
 
-// A node that has all slots of its cluster answers from its own index. It cannot fetch documents that leave while it
-// does so, when a second master gets its first slots.
+// A node that owns all slots of its cluster answers queries from its own index. If slots migrate to a second master
+// during a query, the node cannot fetch their documents and replies with this error.
 const errKeysDeparted = "TRYAGAIN Documents have moved to another node during the query"

@@ -18,16 +18,16 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Before hashes were indexed wherever they came from, documents went through an index: FT.ADD, FT.DEL, FT.GET and
-// FT.MGET. Old programs still do that. The documents are the same hashes.
+// FT.ADD, FT.DEL, FT.GET and FT.MGET are the legacy commands of RediSearch 1.x, in which documents were written and
+// read through an index. They operate on ordinary hashes.
 
-// addRequest is an FT.ADD that was understood.
+// addRequest is a parsed FT.ADD.
 type addRequest struct {
 	score                      []byte
 	replace, partial, noCreate bool
 	language, payload          []byte
-	condition                  []byte   // of the present document, or nil
-	fields                     [][]byte // names and values
+	condition                  []byte   // IF expression on the existing document, or nil
+	fields                     [][]byte // alternating names and values
 }
 
 // storesScore reports whether the score is written to the hash. The default of 1 is written only by a partial update.
@@ -36,8 +36,8 @@ func (a *addRequest) storesScore() bool {
 	return score != 1 || a.partial
 }
 
-// openForDocuments opens the index that a command about documents names. The error is the reply if there is none, or if
-// there are fewer arguments than least.
+// openForDocuments opens the index of a legacy document command. If that fails or the command has fewer than minArgs
+// elements, it writes the error reply and returns nil.
 func (s *Search) openForDocuments(c *command.Ctx, minArgs int) *registry.Index {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -54,14 +54,14 @@ func (s *Search) openForDocuments(c *command.Ctx, minArgs int) *registry.Index {
 	return ix
 }
 
-// add is FT.ADD index key score [REPLACE [PARTIAL] [NOCREATE]] [LANGUAGE language] [PAYLOAD payload] [IF expression]
-// FIELDS field value [field value ...].
+// add handles FT.ADD index key score [REPLACE [PARTIAL] [NOCREATE]] [LANGUAGE language] [PAYLOAD payload] [IF
+// expression] FIELDS field value [field value ...].
 func (s *Search) add(c *command.Ctx) {
 	ix := s.openForDocuments(c, 4)
 	if ix == nil {
 		return
 	}
-	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the gate is closed: nobody has locked keys
+	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // no key lock is needed, because the gate is held exclusively
 	a, err := parseAdd(c.Args[3:])
 	if err == nil {
 		err = s.checkAdd(c, ix, a)
@@ -90,6 +90,7 @@ func (s *Search) add(c *command.Ctx) {
 	c.OK()
 }
 
+// parseAdd parses the arguments of FT.ADD after the key.
 func parseAdd(args [][]byte) (*addRequest, error) {
 	a := &addRequest{score: args[0]}
 	switch score, ok := num.ParseFloat(args[0]); {
@@ -135,7 +136,8 @@ func parseAdd(args [][]byte) (*addRequest, error) {
 
 var errNotAdded = errors.New("the condition is not met")
 
-// checkAdd says why a document can't be added to those that are there.
+// checkAdd returns an error if the existing key, or its absence, forbids the FT.ADD. It returns errNotAdded if the IF
+// condition is false.
 func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) error {
 	e := c.DB.Read(c.W, c.Keys[0])
 	switch {
@@ -171,7 +173,8 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 	return err
 }
 
-// setHash runs HSET. The log has FT.ADD, from which replicas learn the same.
+// setHash writes the document by running HSET. The propagated command is still FT.ADD, so that replicas adopt the same
+// metadata fields.
 func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 	row := cmdtable.Lookup([]byte("hset"))
 	argv := append([][]byte{[]byte("HSET"), c.Args[2]}, a.fields...)
@@ -184,14 +187,14 @@ func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 	if a.payload != nil {
 		argv = append(argv, []byte(registry.PayloadField), a.payload)
 	}
-	if len(argv) == 2 { // a document without fields is none
+	if len(argv) == 2 { // a hash cannot be empty
 		return
 	}
 	set := command.Ctx{Args: argv, Row: row, Keys: c.Keys, DB: c.DB, W: c.W, Cfg: c.Cfg, MustObey: true}
 	s.Handler(row)(&set)
 }
 
-// deleteDocument is FT.DEL index key [DD].
+// deleteDocument handles FT.DEL index key [DD].
 func (s *Search) deleteDocument(c *command.Ctx) {
 	ix := s.openForDocuments(c, 3)
 	if ix == nil {
@@ -204,7 +207,7 @@ func (s *Search) deleteDocument(c *command.Ctx) {
 	c.Buf = append(c.Buf, deletion.Buf...)
 }
 
-// get is FT.GET index key.
+// get handles FT.GET index key.
 func (s *Search) get(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 3 {
 		wrongArity(c)
@@ -215,7 +218,7 @@ func (s *Search) get(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// mget is FT.MGET index key [key ...].
+// mget handles FT.MGET index key [key ...].
 func (s *Search) mget(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -237,7 +240,7 @@ func (s *Search) mget(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// replyDocument replies the fields of a document, or null if the index does not have it.
+// replyDocument writes the fields of a document, or null if the document is not in the index.
 func replyDocument(c *command.Ctx, ix *registry.Index, k keyspace.Key) {
 	g := ix.Current()
 	all := &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}}
@@ -247,14 +250,14 @@ func replyDocument(c *command.Ctx, ix *registry.Index, k keyspace.Key) {
 		return
 	}
 	d := g.Reader.Open(document.NewViewer(c.W, c.DB, nil), k, 1)
-	if !d.Exists() { // it has expired
+	if !d.Exists() { // the key has expired
 		c.NullArray()
 		return
 	}
 	mark, n := c.Mark(), 0
 	d.VisitFields(func(name string, value []byte) {
 		c.BulkString(name)
-		c.Writer.Bulk(value) // copied, so that the reply can be taken back
+		c.Writer.Bulk(value) // not zero-copy, so that the reply can be truncated
 		n += 2
 	})
 	c.SetArray(mark, n)

@@ -15,10 +15,10 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// Replies take NUMERIC, TAG and SORTABLE fields from the doc values of the search's snapshot, and must spell them
-// exactly as if they had read the key.
+// Replies read NUMERIC, TAG and SORTABLE fields from the doc values of the search's snapshot, which avoids locking
+// keys. The values must be formatted exactly as if they had been read from the key.
 
-// readsKeys reports whether the reply of FT.SEARCH needs more of a document than its doc values.
+// readsKeys reports whether the reply of FT.SEARCH needs any field that has no doc values.
 func (f *searchQuery) readsKeys() bool {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).HasDocValues() {
 		return true
@@ -39,7 +39,8 @@ func (f *searchQuery) readsKeys() bool {
 	return false
 }
 
-// openHit returns the document of a hit for the reply of FT.SEARCH. If that reads keys, the hit's key must be locked.
+// openHit returns the document of a hit for the reply of FT.SEARCH. If f.keysNeeded is set, the hit's key must be
+// locked.
 func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, dialect int) document.View {
 	if f.keysNeeded {
 		return f.gen.Reader.Open(v, k, dialect)
@@ -47,7 +48,7 @@ func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, d
 	return f.gen.Reader.OpenDocValues(h, dialect)
 }
 
-// Load implements pipeline.Documents. It reads the key only for fields that have no doc values.
+// Load implements aggregate.Documents. It reads the key only for fields that have no doc values.
 func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
 	load := func(d *document.View, docValues bool) {
 		for i := range fields {
@@ -79,7 +80,7 @@ func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i i
 	return exists
 }
 
-// LoadDirect implements pipeline.DirectDocuments.
+// LoadDirect implements aggregate.DirectDocuments.
 func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, to *expression.Value) bool {
 	if a.viewer.FiltersSlots() && !a.viewer.ServesHit(hit) {
 		return false
@@ -107,7 +108,7 @@ func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, to *expressi
 	return true
 }
 
-// stream has the steps take their documents from matches, unless that is nil.
+// stream makes the pipeline read its documents from matches. It does nothing if matches is nil.
 func (a *aggregation) stream(v *document.Viewer, matches *exec.Matches) {
 	if matches == nil {
 		return
@@ -120,7 +121,7 @@ func (a *aggregation) stream(v *document.Viewer, matches *exec.Matches) {
 	a.plan.Stream(matches)
 }
 
-// mayBecomeList reports whether a doc value of a JSON document may become a list in a row, and not a plain value.
+// mayBecomeList reports whether a doc value of a JSON document may appear in a row as a list rather than a scalar.
 func (a *aggregation) mayBecomeList(field int, v segment.DocValue) bool {
 	if v.Kind == segment.SourceValue {
 		return true
@@ -128,11 +129,11 @@ func (a *aggregation) mayBecomeList(field int, v segment.DocValue) bool {
 	return a.replyDialect() >= 3 && (v.Kind == segment.TextValue || !a.schemaField(field).Sortable)
 }
 
-// roundAsReply rounds a number of a hash as expression.AppendNumber does, because rows have it with the digits that
-// replies and other nodes get.
+// roundAsReply rounds a number from a hash to the digits that expression.AppendNumber prints. Rows must hold the same
+// value that replies and other nodes would see.
 func roundAsReply(f float64) float64 {
 	if f == 0 {
-		return 0 // without a sign
+		return 0 // turns -0 into 0
 	}
 	size := math.Abs(f)
 	if f == math.Trunc(f) && size < 1<<63 {
@@ -146,7 +147,8 @@ func roundAsReply(f float64) float64 {
 		for size*scale < 1e11 {
 			scale *= 10
 		}
-		// The division rounds as parsing the twelve digits would. Near a tie the product is not exact enough.
+		// The division rounds exactly as parsing the twelve digits would. Close to a tie, the product is not precise
+		// enough, so the slow path decides.
 		if digits := math.Round(f * scale); math.Abs(f*scale-digits) < 0.49 {
 			return digits / scale
 		}
@@ -155,7 +157,8 @@ func roundAsReply(f float64) float64 {
 	return shown
 }
 
-// retainLocal is retain for hits of this node's index. A cursor gets its own copy of the doc values that it needs.
+// retainLocal is like retain for hits from the local index. It also copies the doc values that the cursor needs out of
+// the snapshot.
 func (a *aggregation) retainLocal(hits []exec.Hit) {
 	if a.steps.Cursor == nil {
 		return

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// explain is FT.EXPLAIN index query [options], and FT.EXPLAINCLI, whose reply has a line for each line.
+// explain handles FT.EXPLAIN index query [options]. It also handles FT.EXPLAINCLI, which replies with an array of
+// lines.
 func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -40,8 +41,8 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// expansions are the words that are looked for beside one: those that mean the same or sound alike, those with the same
-// stem, and the stem itself.
+// expansions returns the terms that query expansion adds to a term: its synonym groups, its phonetic code, its stem
+// marked with "+", and the plain stem.
 func (f *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
 	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
 		all = append(all, query.Expansion{Text: "~" + group})
@@ -57,7 +58,7 @@ func (f *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
 	return all
 }
 
-// queryLanguage is that of the query: LANGUAGE, or what the index says.
+// queryLanguage returns the LANGUAGE of the query, or else the default language of the index.
 func (f *searchQuery) queryLanguage() string {
 	if f.language != "" {
 		return f.language

@@ -10,15 +10,16 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// legacyFilter is an option FILTER or GEOFILTER: what else documents must meet, said beside the query.
+// legacyFilter is a FILTER or GEOFILTER option of FT.SEARCH: a numeric or geographic condition given outside the query
+// text.
 type legacyFilter struct {
 	field string
 	node  func(field int) query.Node
 	kind  schema.Kind
-	empty bool // one of its numbers is an empty text, which is 0 in dialect 1 and an error in later ones
+	empty bool // a number was given as "", which means 0 in dialect 1 and is an error later
 }
 
-// parseFilter reads FILTER field min max, or GEOFILTER field longitude latitude radius unit.
+// parseFilter parses FILTER field min max, or GEOFILTER field longitude latitude radius unit.
 func (r *request) parseFilter(a *arguments.Reader, geo bool) error {
 	if geo {
 		return r.parseGeoFilter(a)
@@ -53,9 +54,10 @@ func (f *legacyFilter) number(a *arguments.Reader) []byte {
 	return []byte("0")
 }
 
+// defaultAttributes returns the attributes of a query node with weight 1 and no slop limit.
 func defaultAttributes() query.Attributes { return query.Attributes{Weight: 1, Slop: -1} }
 
-// parseBound reads a limit of a range: 5, or (5 if that is outside, or -inf.
+// parseBound parses a bound of a numeric range, such as "5" or "-inf". A leading "(" makes the bound exclusive.
 func parseBound(text []byte) (f float64, open, ok bool) {
 	if len(text) > 0 && text[0] == '(' {
 		text, open = text[1:], true
@@ -97,8 +99,8 @@ func (r *request) parseGeoFilter(a *arguments.Reader) error {
 	return nil
 }
 
-// applyFilters is the query with all that the filters demand. In dialect 1 documents match none whose field is of
-// another kind, or is not there; later it is an error.
+// applyFilters returns the intersection of a query and the request's filters. In dialect 1, a filter on a missing field
+// or on a field of the wrong type matches nothing. In later dialects it is an error.
 func (r *request) applyFilters(root query.Node) (query.Node, error) {
 	if len(r.filters) == 0 {
 		return root, nil
@@ -122,10 +124,10 @@ func (r *request) applyFilters(root query.Node) (query.Node, error) {
 			return nil, query.Error("SEARCH_QUERY_BAD Field is not a numeric field, field: " + f.field)
 		}
 	}
-	if knn, ok := root.(*query.KNN); ok { // which is looked for among those that match
+	if knn, ok := root.(*query.KNN); ok { // the filters restrict the candidates of KNN, not its result
 		node := *knn
 		children[0] = knn.Child
-		if knn.Child == nil { // the query has only stop words in front of KNN, which restrict nothing
+		if knn.Child == nil { // the text before KNN had only stop words, which match everything
 			children[0] = &query.All{Attributes: defaultAttributes()}
 		}
 		node.Child = &query.And{Attributes: defaultAttributes(), Children: children}

@@ -11,11 +11,12 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// FORMAT EXPAND has JSON values nested in the reply as arrays and maps. By default they are texts.
+// expanded reports whether the request has FORMAT EXPAND, which returns JSON values as nested RESP3 arrays and maps
+// instead of strings.
 
 func (r *request) expanded() bool { return strings.EqualFold(r.format, "EXPAND") }
 
-// replyDialect is the dialect by which values are shown.
+// replyDialect returns the dialect that determines how values are formatted.
 func (r *request) replyDialect() int {
 	if r.expanded() {
 		return max(r.Dialect, 3)
@@ -23,8 +24,8 @@ func (r *request) replyDialect() int {
 	return r.Dialect
 }
 
-// firstElement returns the first value of what a path has found in a JSON document, which is a list from dialect 3 on.
-// It returns nil if the value is no list, or one that is empty or begins with null.
+// firstElement returns the first match of a JSONPath, given the JSON array of matches that dialect 3 and later produce.
+// It returns nil if value is not such an array, is empty, or starts with null.
 func (r *request) firstElement(value []byte) []byte {
 	if !r.Schema.JSON || r.replyDialect() < 3 || len(value) == 0 || value[0] != '[' {
 		return nil
@@ -40,7 +41,7 @@ func (r *request) firstElement(value []byte) []byte {
 	return document.FirstValue([]json.Match{{Value: it.Value}})
 }
 
-// checkFormat says whether a client can have its reply in the format that it asks for.
+// checkFormat returns an error if the requested FORMAT is not possible with this dialect, protocol or index.
 func (r *request) checkFormat(proto int) error {
 	switch {
 	case !r.expanded():
@@ -55,8 +56,8 @@ func (r *request) checkFormat(proto int) error {
 	return nil
 }
 
-// writeValue writes the value of a field in the format of the request. From dialect 3 on what a path has found is the
-// text of an array.
+// writeValue writes the value of a field in the requested format. With FORMAT EXPAND, the matches of a JSONPath arrive
+// as the text of a JSON array.
 func (r *request) writeValue(to *resp.Writer, value []byte) {
 	if r.expanded() && len(value) > 0 && value[0] == '[' {
 		if v, err := json.Parse(nil, value, json.MaxDepth); err == nil {
@@ -90,7 +91,7 @@ func (r *request) writeExpanded(to *resp.Writer, v expression.Value) {
 	}
 }
 
-// writeNumber writes a number as such, for FORMAT EXPAND.
+// writeNumber writes a number as a RESP integer or double, for FORMAT EXPAND.
 func writeNumber(to *resp.Writer, f float64) {
 	if f == float64(int64(f)) {
 		to.Int(int64(f))
@@ -99,6 +100,7 @@ func writeNumber(to *resp.Writer, f float64) {
 	}
 }
 
+// writeJSON writes a JSON value as nested RESP3 values.
 func writeJSON(to *resp.Writer, v json.Value) {
 	switch v.Kind() {
 	case json.Null:

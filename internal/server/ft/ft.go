@@ -72,7 +72,7 @@ func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
 	return pool
 }
 
-// tick does the periodic work of the subsystem. The cron calls it outside the gate.
+// tick does the periodic work of the subsystem. The cron calls it without holding the gate.
 func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.peers.CloseIdle(now)
 	s.cursors.closeIdle(now)
@@ -96,8 +96,8 @@ func (s *Search) CutoverPending() { s.coordinator.StartCutover() }
 // ExpireInCluster implements registry.Owner.
 func (s *Search) ExpireInCluster(expired []*registry.Index) { s.coordinator.ExpireIndexes(expired) }
 
-// guarded is a handler whose defects cost its client the answer, and not everybody the server: whoever only reads has
-// left nothing half done. Nor does it answer from an index that is incomplete.
+// guarded wraps the handler of a read-only command. It turns a panic into an error reply, which is safe because the
+// command has changed nothing. It also replies LOADING to a query on an index that is being rebuilt.
 func (s *Search) guarded(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		defer s.Indexes.RecoverReply(&c.Writer, c.Mark(), s.indexNamedBy(c.Args))
@@ -109,7 +109,8 @@ func (s *Search) guarded(h engine.Handler) engine.Handler {
 	}
 }
 
-// indexNamedBy returns the name of the index that the first argument of a command refers to, or "". Inside the gate.
+// indexNamedBy returns the name of the index that a command's first argument refers to, or "". The caller must hold the
+// gate.
 func (s *Search) indexNamedBy(argv [][]byte) string {
 	if len(argv) < 2 {
 		return ""
@@ -120,7 +121,7 @@ func (s *Search) indexNamedBy(argv [][]byte) string {
 	return ""
 }
 
-// handlers are those of the commands that read indexes.
+// handlers returns the handlers of the commands that do not change definitions or documents.
 func (s *Search) handlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"ft._list":       s.list,
@@ -150,8 +151,8 @@ func (s *Search) handlers() map[string]engine.Handler {
 	}
 }
 
-// open is the index that argument i of a command names, for reading. If there is none, or the client may not read the
-// keys that it covers, the error is the reply and the result nil.
+// open returns the index named by argument i, and restarts its idle time. If the index does not exist or the user may
+// not read its keys, open writes the error reply and returns nil.
 func (s *Search) open(c *command.Ctx, i int) *registry.Index {
 	ix := s.openWithoutKeepAlive(c, i)
 	if ix != nil {
@@ -160,7 +161,7 @@ func (s *Search) open(c *command.Ctx, i int) *registry.Index {
 	return ix
 }
 
-// openWithoutKeepAlive is open without restarting the idle time of a temporary index.
+// openWithoutKeepAlive is like open, but does not restart the idle time of a temporary index.
 func (s *Search) openWithoutKeepAlive(c *command.Ctx, i int) *registry.Index {
 	ix := s.Indexes.Lookup(c.Args[i])
 	switch {
@@ -171,13 +172,13 @@ func (s *Search) openWithoutKeepAlive(c *command.Ctx, i int) *registry.Index {
 		c.Error(registry.ErrNoPermission)
 		return nil
 	}
-	if c.Row.Lock == cmdtable.LockSelf { // the others are about keys that are locked
+	if c.Row.Lock == cmdtable.LockSelf { // other commands already hold key locks and cannot take more
 		s.Indexes.RemoveExpiredDocuments(ix, c.W)
 	}
 	return ix
 }
 
-// list is FT._LIST.
+// list handles FT._LIST.
 func (s *Search) list(_ *engine.Session, c *command.Ctx) {
 	c.Set(len(s.Indexes.All()))
 	for _, ix := range s.Indexes.All() {
@@ -185,19 +186,20 @@ func (s *Search) list(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// wrongArity replies that a command has too few arguments, or too many. The table of commands demands none, as that of
-// Redis.
+// wrongArity writes the error for a wrong number of arguments. As in Redis, the command table does not check the arity
+// of these commands.
 func wrongArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
 
-// wrongInnerArity is the same where Redis runs another command inside that finds it out.
+// wrongInnerArity is like wrongArity for errors that RediSearch detects in an internal command, whose name starts with
+// "_".
 func wrongInnerArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
 }
 
-// unlessFailed wraps the handler of a command that reads the index named by its first argument. A failed index has no
-// documents, and an empty reply would pass for a true one.
+// unlessFailed wraps the handler of a command that reads the index named by its first argument, and rejects the command
+// if the index has failed. A failed index has no documents, so its empty results would be mistaken for correct ones.
 func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		if len(c.Args) > 1 {
@@ -210,5 +212,5 @@ func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	}
 }
 
-// coordinatorWorkers is how many goroutines can be in a call of inside.
+// coordinatorWorkers is the number of goroutines that can be in scatter.Peers.WithGate at the same time.
 const coordinatorWorkers = 2

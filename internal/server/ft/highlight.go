@@ -12,15 +12,15 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// highlights are what SUMMARIZE and HIGHLIGHT do with the texts of a reply.
+// highlights holds the SUMMARIZE and HIGHLIGHT options of a request.
 type highlights struct {
-	all    highlight.Style            // of all fields, unless some are named
-	fields map[string]highlight.Style // by name
+	all    highlight.Style            // from options without FIELDS
+	fields map[string]highlight.Style // from options with FIELDS, by field name
 }
 
 func (e *highlights) enabled() bool { return e.all.Highlight || e.all.Summarize || len(e.fields) != 0 }
 
-// mergeStyles returns a style that does what s or all does. Where both say how, s counts.
+// mergeStyles returns the union of two styles. Where both enable a feature, the settings of s take precedence.
 func mergeStyles(s, all highlight.Style) highlight.Style {
 	if !s.Highlight && all.Highlight {
 		s.Highlight, s.Open, s.Close = true, all.Open, all.Close
@@ -31,7 +31,7 @@ func mergeStyles(s, all highlight.Style) highlight.Style {
 	return s
 }
 
-// parseHighlight reads what stands behind SUMMARIZE or HIGHLIGHT.
+// parseHighlight parses the arguments of SUMMARIZE or HIGHLIGHT.
 func (r *request) parseHighlight(a *arguments.Reader, option string) error {
 	var names [][]byte
 	if a.Remaining() != 0 && command.EqualFold(a.Args[a.Pos], "fields") {
@@ -65,7 +65,8 @@ func (r *request) parseHighlight(a *arguments.Reader, option string) error {
 	return nil
 }
 
-// parseSummarizeOption reads one of: LEN words, FRAGS pieces, SEPARATOR text. It says false if there is something else.
+// parseSummarizeOption parses one of LEN n, FRAGS n and SEPARATOR text. It returns false, consuming nothing, at any
+// other argument.
 func parseSummarizeOption(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	switch word := strings.ToUpper(string(a.Next())); word {
 	case "LEN":
@@ -83,7 +84,7 @@ func parseSummarizeOption(a *arguments.Reader, s *highlight.Style) (more bool, e
 	return true, err
 }
 
-// parseHighlightTags reads: TAGS open close
+// parseHighlightTags parses TAGS open close. It returns false, consuming nothing, at any other argument.
 func parseHighlightTags(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	if !command.EqualFold(a.Args[a.Pos], "tags") {
 		return false, nil
@@ -99,7 +100,7 @@ func parseHighlightTags(a *arguments.Reader, s *highlight.Style) (more bool, err
 	return true, nil
 }
 
-// checkHighlights says whether the index can do what SUMMARIZE and HIGHLIGHT ask for.
+// checkHighlights returns an error if the index does not support the requested SUMMARIZE or HIGHLIGHT.
 func (r *request) checkHighlights() error {
 	switch {
 	case !r.highlights.enabled():
@@ -120,10 +121,10 @@ func (r *request) checkHighlights() error {
 	return nil
 }
 
-// tokenizedBytesPerStep is how many bytes of a text are searched for words in the time of one step.
+// tokenizedBytesPerStep is the number of bytes whose tokenization costs one step of the budget.
 const tokenizedBytesPerStep = 2
 
-// highlightField returns what a reply shows of a field's text.
+// highlightField applies SUMMARIZE and HIGHLIGHT to the value of a field. It returns nil if the budget is exceeded.
 func (f *searchQuery) highlightField(d *document.View, h *exec.Hit, name string, value []byte) []byte {
 	style, named := f.highlights.fields[name]
 	if named || f.returnsSet || len(f.highlights.fields) == 0 {

@@ -17,17 +17,17 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// hybrid is an FT.HYBRID that was understood: a search by words and one for vectors. What either has found becomes one
-// list, whose scores are made of those of both, and goes through the steps of FT.AGGREGATE.
+// hybrid is a parsed FT.HYBRID. It runs a full-text subquery and a vector subquery, fuses their rankings into one, and
+// passes the result through an FT.AGGREGATE pipeline.
 type hybrid struct {
-	aggregation // root and options are those of the words
+	aggregation // its root and options belong to the text subquery
 	vectors     query.Node
-	metric      string             // of the vectors
-	outcomes    [2]subqueryOutcome // of the subqueries
+	metric      string             // distance metric of the vector field
+	outcomes    [2]subqueryOutcome // indexed by subquery
 	unsorted    bool               // NOSORT
 
 	fusion        fusion
-	textAlias     string // names under which rows have the scores; "": they have none
+	textAlias     string // this and the next two are the YIELD_SCORE_AS names, or ""
 	vectorAlias   string
 	combinedAlias string
 }
@@ -38,31 +38,32 @@ const (
 	vectorSubquery
 )
 
-// subqueryNames are how replies refer to the subqueries.
+// subqueryNames are the names of the subqueries in replies.
 var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
 
-// subqueryOutcome is what warnings and FT.PROFILE report about a subquery.
+// subqueryOutcome holds the facts about a subquery that warnings and FT.PROFILE report.
 type subqueryOutcome struct {
 	timedOut, truncated bool // see search.Result
-	hits                int  // within the window
+	hits                int  // number of hits within the window
 	took                time.Duration
 }
 
-// fusion is how two scores become one.
+// fusion holds the COMBINE options. The method is either a weighted sum of the scores, or reciprocal rank fusion (RRF;
+// Cormack, Clarke and Büttcher, SIGIR 2009).
 type fusion struct {
 	linear      bool
-	constant    float64 // RRF: 1/(constant+rank) of either list
-	alpha, beta float64 // LINEAR: weights of the words' score and the vectors'
-	window      int     // hits of either list that count
+	constant    float64 // RRF: each ranking contributes 1/(constant+rank)
+	alpha, beta float64 // LINEAR: weights of the text score and the vector score
+	window      int     // number of top hits taken from each ranking
 }
 
-// maxVectorHits is how many documents can be within a radius.
+// maxVectorHits limits the hits of a vector subquery, and the values of K and WINDOW.
 const maxVectorHits = 1_000_000
 
-// distanceName is the name under which hits have their distance.
+// distanceName is the name of the distance in the hits of the vector subquery.
 const distanceName = "__distance"
 
-// hybrid is FT.HYBRID index SEARCH query ... VSIM @field $vector ... [COMBINE ...] [steps].
+// hybrid handles FT.HYBRID index SEARCH query ... VSIM @field $vector ... [COMBINE ...] [steps].
 func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -88,7 +89,7 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 	s.runQuery(session, c, h.gen, h.reply)
 }
 
-// reply finds, and replies.
+// reply runs the query and writes its reply.
 func (h *hybrid) reply(v *document.Viewer, to *resp.Writer) {
 	began, deadline := time.Now(), h.options().Deadline
 	texts, vectors, err := h.runSubqueries(v)
@@ -106,7 +107,7 @@ func (h *hybrid) reply(v *document.Viewer, to *resp.Writer) {
 // hybridFields is the number of entries in the reply of FT.HYBRID.
 const hybridFields = 4
 
-// writeRows replies the rows.
+// writeRows runs the pipeline and writes the reply.
 func (h *hybrid) writeRows(to *resp.Writer, began time.Time) {
 	mark := to.Mark()
 	to.Map(hybridFields)
@@ -164,7 +165,7 @@ func (h *hybrid) writeWarnings(to *resp.Writer) {
 	to.SetArray(mark, n)
 }
 
-// runSubqueries returns what either search has found, the best first.
+// runSubqueries runs both subqueries on the same snapshot, and returns the top hits of each, best first.
 func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []exec.Hit, err error) {
 	o := h.options()
 	o.Limit, o.UnscoredTags, o.Pause = h.fusion.window, true, v.Yield
@@ -190,7 +191,7 @@ func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []exec.
 	return texts.Hits, vectorHits, nil
 }
 
-// fuse makes one list of both, the best first.
+// fuse merges the two rankings into one, ordered by descending combined score.
 func (h *hybrid) fuse(texts, vectors []exec.Hit) []exec.Hit {
 	all, at := make([]exec.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
 	add := func(hit exec.Hit, score, weight float64, rank int, as string) {
@@ -225,7 +226,7 @@ func (h *hybrid) fuse(texts, vectors []exec.Hit) []exec.Hit {
 	return all
 }
 
-// similarity is the score for a distance: 1 for the same vector.
+// similarity converts a distance to a score, which is 1 for identical vectors.
 func similarity(metric string, distance float64) float64 {
 	if metric == "L2" {
 		return 1 / (1 + distance)
@@ -233,7 +234,7 @@ func similarity(metric string, distance float64) float64 {
 	return 1 - distance/2
 }
 
-// parseHybrid understands FT.HYBRID behind the name of the index. Errors are texts for clients.
+// parseHybrid parses the arguments of FT.HYBRID after the index name. Errors are texts for clients.
 func (s *Search) parseHybrid(g *registry.Generation, args [][]byte) (*hybrid, error) {
 	h := &hybrid{fusion: fusion{constant: 60, alpha: 0.3, beta: 0.7, window: 20}}
 	h.steps.Hybrid, h.steps.MaxLimit = true, s.Cfg.SearchMaxSearchResults
@@ -270,8 +271,8 @@ func (s *Search) parseHybrid(g *registry.Generation, args [][]byte) (*hybrid, er
 	return h, err
 }
 
-// completeSteps adds the steps that are implied. The rows of a cursor come from one subquery, which only LOAD
-// applies to.
+// completeSteps adds the implicit steps to the pipeline. With WITHCURSOR, each cursor returns the rows of one subquery,
+// and only the LOAD steps apply.
 func (h *hybrid) completeSteps() {
 	if h.steps.Cursor != nil {
 		h.combinedAlias = ""
@@ -281,15 +282,15 @@ func (h *hybrid) completeSteps() {
 	h.steps.AddHybridDefaults([]string{"__key", aggregate.ScoreProperty}, h.scoreAliases(), sorted)
 }
 
-// scoreAliases returns the names that YIELD_SCORE_AS has given to scores.
+// scoreAliases returns the names given by YIELD_SCORE_AS.
 func (h *hybrid) scoreAliases() []string {
 	aliases := []string{h.textAlias, h.vectorAlias, h.combinedAlias}
 	return slices.DeleteFunc(aliases, func(name string) bool { return name == "" })
 }
 
-// computedProperties returns the names of the scores that steps can use.
+// computedProperties returns the names of the scores that the pipeline can use.
 func (h *hybrid) computedProperties() []string {
-	if h.steps.Cursor != nil || h.combinedAlias != "" { // there is no combined score, or it has another name
+	if h.steps.Cursor != nil || h.combinedAlias != "" { // the combined score is absent or renamed
 		return h.scoreAliases()
 	}
 	return append(h.scoreAliases(), aggregate.ScoreProperty)

@@ -14,13 +14,13 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// FT.HYBRID ... WITHCURSOR does not merge its subqueries. As in Redis, it replies one cursor for each of them, whose
-// rows FT.CURSOR READ returns as it does those of FT.AGGREGATE.
+// FT.HYBRID ... WITHCURSOR does not fuse its subqueries. As in Redis, it replies with one cursor per subquery.
+// FT.CURSOR READ reads these cursors like those of FT.AGGREGATE.
 
-// hybridCursors are the cursors of the subqueries.
+// hybridCursors holds one cursor per subquery.
 type hybridCursors [len(subqueryNames)]*cursor
 
-// subqueryRoot returns the query of a subquery.
+// subqueryRoot returns the query tree of a subquery.
 func (h *hybrid) subqueryRoot(subquery int) query.Node {
 	if subquery == vectorSubquery {
 		return h.vectors
@@ -28,8 +28,8 @@ func (h *hybrid) subqueryRoot(subquery int) query.Node {
 	return h.root
 }
 
-// subquery returns an aggregation for the rows of one subquery. It shares nothing mutable with that of the other one,
-// because two clients may read the cursors at the same time.
+// subquery returns an aggregation for the rows of one subquery. The two aggregations share no mutable state, because
+// two clients may read the cursors concurrently.
 func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
 	r, f := *h.request, *h.searchQuery
 	f.request, f.root = &r, h.subqueryRoot(subquery)
@@ -39,7 +39,8 @@ func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
 	return a, err
 }
 
-// openHybridCursors opens both cursors, which are busy, or none. Inside the gate.
+// openHybridCursors opens both cursors, which are initially busy. On error it opens neither. The caller must hold the
+// gate.
 func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCursors, err error) {
 	for i := range both {
 		var a *aggregation
@@ -57,7 +58,7 @@ func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCu
 	return both, err
 }
 
-// runHybridWithCursors is FT.HYBRID ... WITHCURSOR on a single server.
+// runHybridWithCursors runs FT.HYBRID ... WITHCURSOR on the local index.
 func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, ix *registry.Index, h *hybrid) {
 	both, err := s.openHybridCursors(ix, h)
 	if err != nil {
@@ -82,7 +83,7 @@ func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, i
 	})
 }
 
-// replyCursors is FT.HYBRID ... WITHCURSOR on the coordinator of a cluster.
+// replyCursors completes FT.HYBRID ... WITHCURSOR on the coordinator.
 func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.Documents, to *resp.Writer) {
 	var both hybridCursors
 	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
@@ -104,12 +105,12 @@ func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.D
 	})
 }
 
-// withScores returns the hits of both subqueries, with their scores under the names that YIELD_SCORE_AS has given.
+// withScores returns the hits of both subqueries, with each score attached under its YIELD_SCORE_AS name.
 func (h *hybrid) withScores(texts, vectors []exec.Hit) [2][]exec.Hit {
 	for i := range texts {
 		texts[i].Distances = []exec.Distance{{Name: h.textAlias, Value: texts[i].Score}}
 	}
-	vectors = slices.Clone(vectors) // so that a cursor does not keep the hits outside the window
+	vectors = slices.Clone(vectors) // so that the cursor does not retain the hits outside the window
 	for i := range vectors {
 		distance, _ := distanceOf(&vectors[i], distanceName)
 		vectors[i].Distances = []exec.Distance{{Name: h.vectorAlias, Value: similarity(h.metric, distance)}}
@@ -117,7 +118,7 @@ func (h *hybrid) withScores(texts, vectors []exec.Hit) [2][]exec.Hit {
 	return [2][]exec.Hit{textSubquery: texts, vectorSubquery: vectors}
 }
 
-// replyBoth parks two busy cursors and replies their IDs.
+// replyBoth parks two busy cursors and replies with their IDs.
 func (cs *cursors) replyBoth(both hybridCursors, h *hybrid, to *resp.Writer) {
 	if !cs.park(both[textSubquery]) || !cs.park(both[vectorSubquery]) {
 		cs.closeBoth(both)
@@ -138,7 +139,7 @@ func (cs *cursors) closeBoth(both hybridCursors) {
 	}
 }
 
-// closeBothOnPanic is closeOnPanic for two cursors.
+// closeBothOnPanic is like closeOnPanic for two cursors.
 func (cs *cursors) closeBothOnPanic(both hybridCursors, use func()) {
 	cs.closeOnPanic(both[textSubquery], func() { cs.closeOnPanic(both[vectorSubquery], use) })
 }

@@ -16,7 +16,7 @@ const errNoDialect = query.Error("SEARCH_PARSE_ARGS DIALECT is not supported in 
 	"subqueries. Please check the " +
 	"documentation on search-default-dialect configuration.")
 
-// parseTextSubquery reads [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name].
+// parseTextSubquery parses [2] SEARCH query [SCORER name] [YIELD_SCORE_AS name], and consumes the keyword VSIM.
 func (h *hybrid) parseTextSubquery(a *arguments.Reader, r *request) (err error) {
 	if n, ok := num.ParseInt(a.Args[a.Pos]); ok && n > 0 {
 		a.Pos++
@@ -60,7 +60,7 @@ func errTooFewArguments(clause string, n int64, a *arguments.Reader) error {
 		a.Remaining()))
 }
 
-// parseScoreAlias reads the name behind YIELD_SCORE_AS.
+// parseScoreAlias parses the name after YIELD_SCORE_AS.
 func parseScoreAlias(a *arguments.Reader) (string, error) {
 	if a.Remaining() == 0 {
 		return "", query.Error("SEARCH_PARSE_ARGS Missing argument value for YIELD_SCORE_AS")
@@ -68,7 +68,7 @@ func parseScoreAlias(a *arguments.Reader) (string, error) {
 	return string(a.Next()), nil
 }
 
-// parsePairs reads n arguments, of which every other one is a name.
+// parsePairs parses n arguments as name-value pairs. Each name must be one of names, and may occur only once.
 func parsePairs(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	for i := 0; i < n; i += 2 {
@@ -89,9 +89,9 @@ func parsePairs(a *arguments.Reader, clause string, n int, names ...string) (map
 	return all, nil
 }
 
-// vsimClause is what stands behind VSIM.
+// vsimClause is the parsed VSIM clause of FT.HYBRID.
 type vsimClause struct {
-	field, vector string // names of the field and of the parameter
+	field, vector string // names of the vector field and of the parameter with the query vector
 	isRange       bool
 	k             int
 	radius        float64
@@ -101,7 +101,7 @@ type vsimClause struct {
 	alias         string
 }
 
-// parseVectorSubquery reads @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
+// parseVectorSubquery parses @field $vector [KNN ...|RANGE ...] [FILTER ...] [YIELD_SCORE_AS name].
 func parseVectorSubquery(a *arguments.Reader) (v vsimClause, err error) {
 	v.k = 10
 	if a.Remaining() == 0 {
@@ -135,7 +135,8 @@ func parseVectorSubquery(a *arguments.Reader) (v vsimClause, err error) {
 	return v, err
 }
 
-// parseMethod reads the settings of KNN or RANGE, of which one is needed.
+// parseMethod parses the counted name-value pairs of KNN or RANGE. names lists the valid names, and required must be
+// present.
 func (v *vsimClause) parseMethod(a *arguments.Reader, clause, required string, names ...string) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
@@ -183,7 +184,7 @@ func (v *vsimClause) parseMethod(a *arguments.Reader, clause, required string, n
 	return nil
 }
 
-// parseFilter reads [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without the count there is a query only.
+// parseFilter parses [count] query [POLICY ADHOC|BATCHES] [BATCH_SIZE n]. Without a count, only the query is parsed.
 func (v *vsimClause) parseFilter(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count for FILTER")
@@ -217,7 +218,7 @@ func (v *vsimClause) parseFilter(a *arguments.Reader) error {
 	return nil
 }
 
-// node is the search as a part of a query.
+// node builds the query tree of the vector subquery.
 func (v *vsimClause) node(r *request, window int) (query.Node, error) {
 	field := r.Schema.Lookup(v.field)
 	if field < 0 {
@@ -265,7 +266,7 @@ func (v *vsimClause) node(r *request, window int) (query.Node, error) {
 	return &query.And{Attributes: defaultAttributes(), Children: []query.Node{node, filter}}, nil
 }
 
-// parseTail reads COMBINE, the steps, and what FT.SEARCH has, too.
+// parseTail parses the arguments after the subqueries: COMBINE, pipeline steps, and options shared with FT.SEARCH.
 func (h *hybrid) parseTail(a *arguments.Reader, r *request) error {
 	sorted := false
 	for a.Remaining() != 0 {
@@ -295,7 +296,7 @@ func (h *hybrid) parseTail(a *arguments.Reader, r *request) error {
 	return nil
 }
 
-// parseStep reads the step whose keyword was the last argument.
+// parseStep parses a pipeline step whose keyword has just been consumed.
 func (h *hybrid) parseStep(a *arguments.Reader) error {
 	a.Pos--
 	n, err := h.steps.ParseStep(a.Args[a.Pos:])
@@ -306,7 +307,7 @@ func (h *hybrid) parseStep(a *arguments.Reader) error {
 	return err
 }
 
-// parseCombine reads RRF or LINEAR with its settings, and perhaps YIELD_SCORE_AS behind them.
+// parseCombine parses RRF or LINEAR with its settings, and an optional trailing YIELD_SCORE_AS.
 func (h *hybrid) parseCombine(a *arguments.Reader) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS COMBINE: " + arguments.ReasonMissing)
@@ -354,7 +355,7 @@ func (h *hybrid) parseCombine(a *arguments.Reader) error {
 	return err
 }
 
-// set sets what was given of its numbers.
+// set parses and applies the numeric settings of COMBINE.
 func (c *fusion) set(given map[string][]byte) error {
 	if text := given["WINDOW"]; text != nil {
 		n, ok := num.ParseInt(text)

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// parseProfiledHybrid parses the FT.HYBRID of FT.PROFILE.
+// parseProfiledHybrid parses the FT.HYBRID command inside FT.PROFILE.
 func (s *Search) parseProfiledHybrid(ix *registry.Index, args [][]byte, p *profile) error {
 	h, err := s.parseHybrid(ix.Current(), args)
 	if err != nil {
@@ -36,8 +36,8 @@ func (p *profile) writeHybridShard(to *resp.Writer) {
 	to.SetMap(mark, n+len(subqueryNames))
 }
 
-// writeSubquery writes the profile of one subquery. It lists the stages that Redis has. The index does the work of all
-// of them at once, so the first one has all the time.
+// writeSubquery writes the profile of one subquery, with the result processors that RediSearch has. The index does the
+// work of all these processors in one pass, so all the time is attributed to the first.
 func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
 	node, outcome := p.hybrid.subqueryRoot(subquery), p.hybrid.outcomes[subquery]
 	o := p.options()
@@ -69,8 +69,8 @@ func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
 	to.SetMap(mark, n+3)
 }
 
-// writeHybridCoordinator writes the profile of the merge and of the steps after it. gathered says that the hits came
-// from the masters of a cluster.
+// writeHybridCoordinator writes the profile of the fusion and of the pipeline after it. gathered is set if the hits
+// came from the masters of a cluster.
 func (p *profile) writeHybridCoordinator(to *resp.Writer, took time.Duration, gathered bool) {
 	mark := to.Mark()
 	n := p.writeShardID(to)

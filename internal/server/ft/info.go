@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// mapWriter writes names with their values: a map, whose size is known at the end.
+// mapWriter writes a RESP map whose size is not known until end is called.
 type mapWriter struct {
 	c    *command.Ctx
 	mark int
@@ -25,7 +25,7 @@ func newMapWriter(c *command.Ctx) *mapWriter { return &mapWriter{c: c, mark: c.M
 
 func (f *mapWriter) end() { f.c.SetMap(f.mark, f.n) }
 
-// name begins a field, whose value the caller writes.
+// name writes the name of an entry. The caller then writes the value.
 func (f *mapWriter) name(name string) *command.Ctx {
 	f.n++
 	f.c.Status(name)
@@ -42,12 +42,12 @@ func (f *mapWriter) double(name string, x float64) {
 	f.name(name).HumanDouble(expression.AppendNumber(nil, x))
 }
 
-// oneLine is a text that somebody has chosen, for a reply that ends with its line.
+// oneLine escapes line breaks, so that a user-supplied string can be sent as a RESP simple string.
 var oneLine = strings.NewReplacer("\r", `\r`, "\n", `\n`).Replace
 
-// info is FT.INFO index.
+// info handles FT.INFO index.
 func (s *Search) info(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 2 && !session.Auth.Peer { // another node puts words of its own behind the command
+	if len(c.Args) != 2 && !session.Auth.Peer { // a coordinator appends arguments
 		wrongArity(c)
 		return
 	}
@@ -60,10 +60,10 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 	}
 }
 
-// replyInfo writes what there is to say of an index. Inside the gate.
+// replyInfo writes the reply of FT.INFO. The caller must hold the gate.
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
-	defer replyFits(&b, &c.Writer, c.Mark()) // afterwards is early enough: it has little more than the definition
+	defer replyFits(&b, &c.Writer, c.Mark()) // checking at the end suffices, because the definition bounds the size
 	f := newMapWriter(c)
 	defer f.end()
 	f.text("index_name", ix.Name)
@@ -82,7 +82,7 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 	if g.Partial() {
 		status = "OOM failure"
 	}
-	if !ix.Dropped() && ix.Failed() { // in a cluster it may have been dropped while the nodes were asked
+	if !ix.Dropped() && ix.Failed() { // a drop is possible while a coordinator waits for the masters
 		status = "failed"
 	}
 	replyFailures(c, info.Failures[0], status)
@@ -143,8 +143,8 @@ var kindNames = map[schema.Kind]string{
 	schema.Vectors: "VECTOR",
 }
 
-// replyAttribute describes a field of the schema. What is either so or not is a word behind the names with their
-// values; in RESP3 these words are a list of their own.
+// replyAttribute describes a field of the schema. Boolean options are listed as bare keywords: in RESP2 after the
+// name-value pairs, and in RESP3 in the entry "flags".
 func replyAttribute(c *command.Ctx, a *schema.Field) {
 	f := newMapWriter(c)
 	f.text("identifier", a.Identifier)
@@ -223,8 +223,8 @@ func withDefault(n, fallback int) int {
 	return n
 }
 
-// replyStatistics tells how much the index has. Figures that follow from how Redis keeps its indexes are those of an
-// index that has nothing to tell about it.
+// replyStatistics writes the statistics of FT.INFO. Those that describe RediSearch's internal structures are reported
+// as zero.
 func (s *Search) replyStatistics(f *mapWriter, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
 	const mega = 1 << 20
 	f.int("num_docs", stats.Documents)
@@ -255,9 +255,9 @@ func (s *Search) replyStatistics(f *mapWriter, ix *registry.Index, g *registry.G
 	}
 	f.int("number_of_uses", stats.Uses)
 	f.int("cleaning", 0)
-	if !g.Schema.Temporary { // the others are too short-lived for it
+	if !g.Schema.Temporary { // RediSearch omits gc_stats for temporary indexes
 		f.name("gc_stats")
-		gcStats := newMapWriter(f.c) // there is none
+		gcStats := newMapWriter(f.c) // all zero, because there is no garbage collector
 		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
 			"last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"} {
 			gcStats.double(name, 0)
@@ -279,11 +279,11 @@ func (s *Search) replyStatistics(f *mapWriter, ix *registry.Index, g *registry.G
 	}
 }
 
-// ratio is no number where there is nothing to divide by.
+// ratio returns a/b as a float, which is NaN for 0/0.
 func ratio(a, b int) float64 { return float64(a) / float64(b) }
 
-// replyFailures tells how often something could not be indexed, and why the last time. status is that of the index, or
-// nothing for a field.
+// replyFailures writes the count of indexing failures and the most recent error. status is the background indexing
+// status of the index, or "" for a field.
 func replyFailures(c *command.Ctx, failure registry.Failure, status string) {
 	text, key := "N/A", "N/A"
 	if failure.Count != 0 {

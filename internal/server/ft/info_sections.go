@@ -14,31 +14,31 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// latestDialect is the newest dialect of queries.
+// latestDialect is the highest query dialect.
 const latestDialect = 4
 
-// counters count since the server started.
+// counters holds the query statistics since the server started.
 type counters struct {
 	queries           atomic.Int64
-	cursorReads       atomic.Int64 // of cursors
-	queryTime         atomic.Int64 // ns until queries and reads had their replies
-	timeoutErrors     atomic.Int64 // searches that ended with an error because their time was over
-	timeoutWarnings   atomic.Int64 // searches that replied a part then
-	oomErrors         atomic.Int64 // searches that ended with an error because memory was short
-	oomWarnings       atomic.Int64 // searches that found nothing because of that
+	cursorReads       atomic.Int64 // FT.CURSOR READ commands
+	queryTime         atomic.Int64 // nanoseconds spent on queries and cursor reads
+	timeoutErrors     atomic.Int64 // searches that failed with a timeout
+	timeoutWarnings   atomic.Int64 // searches that returned a partial result after a timeout
+	oomErrors         atomic.Int64 // searches rejected because of maxmemory
+	oomWarnings       atomic.Int64 // searches that returned an empty result because of maxmemory
 	expansionWarnings atomic.Int64 // searches that reached search-max-prefix-expansions
-	syntaxErrors      atomic.Int64 // queries that could not be parsed
-	argumentErrors    atomic.Int64 // commands whose other arguments could not
+	syntaxErrors      atomic.Int64 // commands with an invalid query
+	argumentErrors    atomic.Int64 // commands with other invalid arguments
 }
 
-// countQuery counts a query about an index. Inside the gate.
+// countQuery counts a query on an index. The caller must hold the gate.
 func (s *Search) countQuery(ix *registry.Index, dialect int) {
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(dialect)
 	s.counters.queries.Add(1)
 }
 
-// countError counts the error with which a query was refused, by its code.
+// countError counts an error reply by its error code.
 func (n *counters) countError(text string) {
 	switch code, _, _ := strings.Cut(text, " "); code {
 	case "SEARCH_SYNTAX":
@@ -48,7 +48,7 @@ func (n *counters) countError(text string) {
 	}
 }
 
-// countingErrors wraps the handler of a query command, and counts the errors that it replies at once.
+// countingErrors wraps the handler of a query command, and counts the errors that the handler writes synchronously.
 func (s *Search) countingErrors(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		from := c.Mark()
@@ -65,8 +65,8 @@ type Section struct {
 	Write func(i *infotext.Writer)
 }
 
-// Sections are those that Redis's search module adds to INFO. Monitoring asks for some figures of that module's garbage
-// collector and threads, which are 0 here.
+// Sections returns the sections that RediSearch adds to INFO. Monitoring tools expect the fields about RediSearch's
+// garbage collector and thread pools, so these are reported as 0.
 func (s *Search) Sections() []Section {
 	return []Section{
 		{"search_version", infoVersion},
@@ -90,7 +90,7 @@ func infoVersion(i *infotext.Writer) {
 	i.Word("search_redis_version", "8.8.0 - oss")
 }
 
-// infoThreads has the gauges of the module's thread pools, which do not exist here.
+// infoThreads writes the gauges of RediSearch's thread pools, which do not exist here.
 func infoThreads(i *infotext.Writer) {
 	i.Nums(0, "search_uv_threads_running_queries", "search_uv_threads_running_topology_update",
 		"search_active_worker_threads", "search_active_coord_threads", "search_workers_low_priority_pending_jobs",
@@ -148,12 +148,12 @@ func (s *Search) infoVectors(i *infotext.Writer) {
 	i.Nums(0, "search_hnsw_direct_main_thread_insertions", "search_tiered_index_frontend_buffer_size")
 }
 
-// fieldProperties are the names under which INFO counts fields.
+// fieldProperties are the field options that INFO counts.
 var fieldProperties = [...]string{
 	"Sortable", "NoIndex", "CaseSensitive", "Flat", "HNSW", "SVS_VAMANA", "SVS_VAMANA_Compressed",
 }
 
-// infoFields tells how many fields of each kind all schemas have, and how indexing them has gone.
+// infoFields writes, for each field type, the number of fields in all schemas and their indexing statistics.
 func (s *Search) infoFields(i *infotext.Writer) {
 	for kind := schema.Text; kind <= schema.Vectors; kind++ {
 		var all, failed int
@@ -243,7 +243,8 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 	infoQueryErrors(i, "search_shard_total_query_", new(counters), shardCounters)
 }
 
-// infoCoordinatorErrors has the errors that the node which receives a query finds. Without a cluster these are all.
+// infoCoordinatorErrors writes the errors found by the node that receives a query. Outside a cluster, that includes all
+// errors.
 func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 	own := &s.counters
 	if s.Cfg.ClusterEnabled {
@@ -252,7 +253,7 @@ func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
 	infoQueryErrors(i, "search_coord_total_query_", &s.counters, own)
 }
 
-// infoQueryErrors writes the counters of errors in parsing queries, and of errors and warnings in running them.
+// infoQueryErrors writes the parse errors counted in parsing, and the execution errors and warnings counted in running.
 func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counters) {
 	i.Num(prefix+"errors_syntax", parsing.syntaxErrors.Load())
 	i.Num(prefix+"errors_arguments", parsing.argumentErrors.Load())
@@ -265,7 +266,7 @@ func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counte
 	i.Num(prefix+"warnings_asm_inaccurate_results", 0)
 }
 
-// infoDialects tells in which dialects there were queries.
+// infoDialects writes which query dialects have been used.
 func (s *Search) infoDialects(i *infotext.Writer) {
 	for d := 1; d <= latestDialect; d++ {
 		met := slices.ContainsFunc(s.Indexes.All(), func(ix *registry.Index) bool { return ix.UsedDialect(d) })

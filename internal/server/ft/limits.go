@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// searchLimits are those of a command that searches, but has no TIMEOUT option.
+// searchLimits holds the limits of a command that searches but has no TIMEOUT option.
 type searchLimits struct {
-	deadline time.Time // zero: none
+	deadline time.Time // zero if there is none
 	budget   budget.Budget
 }
 
-// searchLimits returns the limits of a command that begins now. Inside the gate.
+// searchLimits returns the limits for a command that starts now. The caller must hold the gate.
 func (s *Search) searchLimits() *searchLimits {
 	l := &searchLimits{budget: s.Cfg.NewBudget()}
 	if s.Cfg.SearchTimeout != 0 {
@@ -22,8 +22,8 @@ func (s *Search) searchLimits() *searchLimits {
 	return l
 }
 
-// replyFits reports whether a budget still holds with the reply that begins at from. If not, the reply becomes its
-// error.
+// replyFits reports whether the reply that starts at offset from is within the budget. If not, it replaces the reply
+// with the budget's error.
 func replyFits(b *budget.Budget, to *resp.Writer, from int) bool {
 	if b.Reply(len(to.Buf) - from) {
 		return true
@@ -33,7 +33,7 @@ func replyFits(b *budget.Budget, to *resp.Writer, from int) bool {
 	return false
 }
 
-// replySet replies a set of texts, or the error of the budget if they don't fit.
+// replySet writes a set of strings, or the budget's error if the reply is too large.
 func replySet[T string | []byte](b *budget.Budget, to *resp.Writer, texts []T) {
 	from := to.Mark()
 	to.Set(len(texts))

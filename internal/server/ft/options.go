@@ -16,13 +16,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// request is what FT.SEARCH asks for: its query, and the options behind it. Only the text is a part of the command
-// line, and of no use when the query is understood: while a search runs beside the event loops, other clients get the
-// memory of its command line.
+// request holds the query text and options of FT.SEARCH and related commands.
+//
+// Only text points into the command's arguments, and it must not be used after the query is parsed. The memory of the
+// arguments is reused for other clients while a query runs in the background.
 type request struct {
 	query.Options
 	text []byte
-	// budget lasts as long as the request: that of a cursor is for all its replies, but for the size of each.
+	// budget spans the whole request. For a cursor it covers all replies together, except that the reply size is
+	// limited per reply.
 	budget budget.Budget
 
 	offset, limit int
@@ -30,12 +32,12 @@ type request struct {
 	scores        bool
 	payloads      bool
 	sortKeys      bool
-	rawIDs        bool // those that documents have in the index
+	rawIDs        bool // WITHRAWIDS: return the internal document IDs
 	explain       bool
 
-	sortBy     string // a name without its @; "": by score
+	sortBy     string // field name without "@"; "" sorts by score
 	descending bool
-	returns    []returnField // nil: all fields
+	returns    []returnField // nil for all fields
 	returnsSet bool
 	highlights highlights
 
@@ -46,30 +48,31 @@ type request struct {
 	inFields []string
 	filters  []legacyFilter
 	format   string
-	// dialectSet says that the request names a dialect, and not the configuration.
+	// dialectSet reports that the dialect comes from the request rather than the configuration.
 	dialectSet    bool
-	timeout       int  // ms; 0: none
-	failOnTimeout bool // a part of what there is, found in that time, is an error and no reply
-	withCount     bool // WITHCOUNT, or WITHOUTCOUNT
+	timeout       int  // in milliseconds; 0 for none
+	failOnTimeout bool // a timeout is an error rather than a partial result
+	withCount     bool // WITHCOUNT or WITHOUTCOUNT
 	countSet      bool
 
-	// What the configuration allows:
+	// Limits and settings from the configuration.
 	maxHits       int
 	maxExpansions int
 	minPrefix     int
 	tanhFactor    int
-	inCluster     bool // of a cluster: nobody knows the highest score of all nodes
+	inCluster     bool // cluster mode, where no node has the global maximum score
 }
 
-// returnField is a field that a reply shall have.
+// returnField is a field listed in RETURN, with its name in the reply.
 type returnField struct{ name, as string }
 
-// newArgReader goes through the options of a query. Positions in errors count from the query.
+// newArgReader returns a reader for the options of a query, starting at args[at]. Positions in error messages count
+// from args[0], the query text.
 func newArgReader(args [][]byte, at int) *arguments.Reader {
 	return &arguments.Reader{Args: args, Pos: at, MaxInt: math.MaxInt32}
 }
 
-// parseRequest understands FT.SEARCH behind the name of the index. Errors are texts for the client.
+// parseRequest parses the arguments of FT.SEARCH after the index name. Errors are texts for clients.
 func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request, error) {
 	r := newRequest(args[0], s, cfg)
 	a := newArgReader(args, 1)
@@ -81,6 +84,7 @@ func parseRequest(args [][]byte, s *schema.Schema, cfg *config.Config) (*request
 	return r, r.check()
 }
 
+// newRequest returns a request with the default options.
 func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 	r := &request{
 		text: text, limit: 10, format: "STRING", scorer: cfg.SearchDefaultScorer.String(),
@@ -94,17 +98,17 @@ func newRequest(text []byte, s *schema.Schema, cfg *config.Config) *request {
 	return r
 }
 
-// maxTimeout is the longest timeout of a search in milliseconds, about 25 days. Longer ones are shortened to it,
-// because they could overflow a time.Duration.
+// maxTimeout is the longest search timeout in milliseconds, about 25 days. Longer timeouts are clamped, because they
+// could overflow a time.Duration.
 const maxTimeout = math.MaxInt32
 
 // configuredTimeout returns the configured timeout of searches in milliseconds, or 0 for none.
 func configuredTimeout(cfg *config.Config) int { return min(cfg.SearchTimeout, maxTimeout) }
 
-// expanders are the names of what expands words in Redis when nobody asks for something else.
+// expanders are the names of RediSearch's built-in query expanders.
 var expanders = []string{"DEFAULT", "SBSTEM", "SYNONYM", "PHONETIC"}
 
-// parseOption reads one option.
+// parseOption parses one option of FT.SEARCH.
 func (r *request) parseOption(a *arguments.Reader) (err error) {
 	var n int
 	switch word := strings.ToUpper(string(a.Next())); word {
@@ -134,7 +138,7 @@ func (r *request) parseOption(a *arguments.Reader) (err error) {
 		if n, err = a.Integer(word, math.MinInt32); err == nil {
 			r.Slop = max(n, -1)
 		}
-	case "EXPANDER": // there is one way to expand words, the stemmer, and its name may be another one
+	case "EXPANDER": // all built-in expanders act alike, and an unknown name disables expansion
 		var name []byte
 		name, err = a.Text(word)
 		r.Verbatim = r.Verbatim || !slices.Contains(expanders, strings.ToUpper(string(name)))
@@ -170,7 +174,7 @@ func (r *request) parseOption(a *arguments.Reader) (err error) {
 	return err
 }
 
-// parseCommonOption reads an option that FT.AGGREGATE has, too.
+// parseCommonOption parses an option that FT.SEARCH shares with FT.AGGREGATE. word is its keyword, already consumed.
 func (r *request) parseCommonOption(a *arguments.Reader, word string) error {
 	switch word {
 	case "LIMIT":
@@ -314,7 +318,7 @@ func (r *request) parseScorer(a *arguments.Reader) error {
 	return nil
 }
 
-// parseReturn reads: a number of arguments, and names of fields, each perhaps with AS and another name.
+// parseReturn parses RETURN count field [AS name] ...
 func (r *request) parseReturn(a *arguments.Reader) error {
 	words, err := a.List("RETURN")
 	if err != nil {
@@ -334,7 +338,7 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
 			}
 		}
-		if !taken[f.as] { // else the first one has the name
+		if !taken[f.as] { // the first field with a given name wins
 			taken[f.as] = true
 			r.returns = append(r.returns, f)
 		}
@@ -345,12 +349,13 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 	return nil
 }
 
-// scorers are the ways to give documents a score.
+// scorers are the names of the supported scoring functions.
 var scorers = []string{
 	"TFIDF", "TFIDF.DOCNORM", "BM25", "BM25STD", "BM25STD.TANH", "BM25STD.NORM", "DISMAX", "DOCSCORE", "HAMMING",
 }
 
-// check looks at what can be judged only when all options are known, and completes the request.
+// check validates the combination of options and fills in the derived fields. It is called after all options are
+// parsed.
 func (r *request) check() error {
 	if r.explain && !r.scores {
 		return query.Error("SEARCH_PARSE_ARGS EXPLAINSCORE must be accompanied with WITHSCORES")

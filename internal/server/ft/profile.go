@@ -18,8 +18,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// profile is FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]: the reply of the command, and
-// what the parts of the query have found.
+// profile handles FT.PROFILE index SEARCH|AGGREGATE|HYBRID [LIMITED] QUERY query [options]. It replies with the result
+// of the command, and with statistics on each query operator and result processor.
 func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 5 {
 		wrongArity(c)
@@ -41,13 +41,14 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	p.failOnTimeout = false // a part of what there is comes with a warning
+	p.failOnTimeout = false // a timeout returns a partial result with a warning
 	p.parseTime = time.Since(began)
 	s.countQuery(ix, p.Dialect)
 	s.runQuery(session, c, p.gen, p.write)
 }
 
-// parseProfileOptions reads what stands between the index and the query, and returns what begins with that.
+// parseProfileOptions parses the arguments between the index name and the query. It returns the remaining arguments,
+// starting with the query.
 func (s *Search) parseProfileOptions(args [][]byte) (p *profile, rest [][]byte, err error) {
 	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
 	p.isHybrid = command.EqualFold(args[0], "hybrid")
@@ -67,7 +68,7 @@ func (s *Search) parseProfileOptions(args [][]byte) (p *profile, rest [][]byte, 
 
 const errProfileCursor = query.Error("FT.PROFILE does not support cursor")
 
-// parseProfiled understands the command that is profiled.
+// parseProfiled parses the profiled command into p.
 func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (err error) {
 	if p.isHybrid {
 		return s.parseProfiledHybrid(ix, args, p)
@@ -91,7 +92,7 @@ func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (e
 	return a.enableProfiling()
 }
 
-// enableProfiling plans the steps again, so that they are measured.
+// enableProfiling plans the pipeline again, with measurement of each step.
 func (a *aggregation) enableProfiling() (err error) {
 	if a.steps.Cursor != nil {
 		return errProfileCursor
@@ -101,20 +102,21 @@ func (a *aggregation) enableProfiling() (err error) {
 	return err
 }
 
-// profile is a command that is profiled.
+// profile is a parsed FT.PROFILE.
 type profile struct {
 	*searchQuery
-	run       replyFunc // replies what the command does
+	run       replyFunc // runs the profiled command
 	isSearch  bool
 	isHybrid  bool    // if neither is set, the command is FT.AGGREGATE
-	hybrid    *hybrid // the FT.HYBRID
-	limited   bool    // long lists of words are not shown
-	clock     bool    // times are
+	hybrid    *hybrid // set if isHybrid
+	limited   bool    // LIMITED: omit the terms of expansions
+	clock     bool    // include times
 	parseTime time.Duration
-	node      string            // the ID of this node, if it is one of several in the reply
-	stages    []aggregate.Stage // of FT.AGGREGATE; nil if this node only sends documents to another one
+	node      string            // this node's ID in a cluster query, or ""
+	stages    []aggregate.Stage // pipeline of FT.AGGREGATE; nil for a partial result
 }
 
+// write runs the profiled command and writes the reply of FT.PROFILE.
 func (p *profile) write(v *document.Viewer, to *resp.Writer) {
 	began, from := time.Now(), to.Mark()
 	p.run(v, to)
@@ -132,14 +134,14 @@ func (p *profile) write(v *document.Viewer, to *resp.Writer) {
 	}
 }
 
-// wrapResults makes the reply of the profiled command, which begins at from, the beginning of that of FT.PROFILE. It
-// returns false if the reply is an error, which stands alone.
+// wrapResults turns the reply of the profiled command, which starts at offset from, into the first part of the
+// FT.PROFILE reply. If that reply is an error, wrapResults leaves it unchanged and returns false.
 func (p *profile) wrapResults(to *resp.Writer, from int) bool {
 	if to.Buf[from] == '-' {
 		return false
 	}
 	head := resp.Writer{Proto: to.Proto}
-	if p.isHybrid { // the profile is one more entry of the map, which has no name in RESP2
+	if p.isHybrid { // the profile is one more entry of the reply's map, and is unnamed in RESP2
 		head.Map(hybridFields)
 		to.Buf = slices.Delete(to.Buf, from, from+len(head.Buf))
 		head.Buf = head.Buf[:0]
@@ -159,7 +161,8 @@ func (p *profile) wrapResults(to *resp.Writer, from int) bool {
 	return true
 }
 
-// beginShards goes on behind the results. Then comes what each of some servers has done, and Coordinator.
+// beginShards starts the profile after the results. The caller then writes n shard profiles and the entry
+// "Coordinator".
 func beginShards(to *resp.Writer, n int) {
 	if to.Proto == 3 {
 		to.Status("Profile")
@@ -169,7 +172,7 @@ func beginShards(to *resp.Writer, n int) {
 	to.Array(n)
 }
 
-// writeShard writes what this server has done.
+// writeShard writes the profile of this server.
 func (p *profile) writeShard(to *resp.Writer, took time.Duration) {
 	if p.isHybrid {
 		p.writeHybridShard(to)
@@ -192,7 +195,7 @@ func (p *profile) writeShard(to *resp.Writer, took time.Duration) {
 	to.SetMap(mark, n)
 }
 
-// writeShardID writes the ID of this node in a cluster, and returns how many fields that are.
+// writeShardID writes this node's ID in a cluster query, and returns the number of map entries written.
 func (p *profile) writeShardID(to *resp.Writer) (fields int) {
 	if p.node == "" {
 		return 0
@@ -202,8 +205,8 @@ func (p *profile) writeShardID(to *resp.Writer) (fields int) {
 	return 1
 }
 
-// writeTimes writes how long it took to understand the command and to run it, and returns how many fields that are. The
-// wait for a thread and the planning of the steps are not measured separately.
+// writeTimes writes the parsing and total times, and returns the number of map entries written. The time spent waiting
+// for a thread and planning the pipeline is not measured separately.
 func (p *profile) writeTimes(to *resp.Writer, took time.Duration) (fields int) {
 	if !p.clock {
 		return 0
@@ -221,7 +224,7 @@ func (p *profile) writeWarning(to *resp.Writer, text string) {
 	to.Status(cmp.Or(text, "None"))
 }
 
-// processors returns what documents went through behind the parts of the query, and how many came out of each step.
+// processors returns the result processors that follow the query operators, each with its number of output rows.
 func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
 	all := []aggregate.Stage{{Name: "Index", Rows: found, Duration: p.searchTime}}
 	if p.isSearch {
@@ -249,7 +252,8 @@ func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
 	}
 }
 
-// searchStages are those of FT.SEARCH behind the index. That sorts while it finds, so that has no time of its own.
+// searchStages returns the result processors of FT.SEARCH after the index. The index sorts while it searches, so the
+// sorter has no time of its own.
 func (p *profile) searchStages(took time.Duration, found int) (all []aggregate.Stage) {
 	shown := min(found, p.offset+p.limit)
 	switch {
@@ -264,7 +268,8 @@ func (p *profile) searchStages(took time.Duration, found int) (all []aggregate.S
 	return all
 }
 
-// scoringStages are the steps that give documents distances and scores. The index does that, too.
+// scoringStages returns the result processors that compute distances and scores. The index does that work, so they have
+// no time of their own.
 func (p *profile) scoringStages(found int) (all []aggregate.Stage) {
 	if len(query.DistanceFields(p.root)) > 0 {
 		all = append(all, aggregate.Stage{Name: "Metrics Applier", Rows: found})
@@ -284,7 +289,7 @@ func (p *profile) writeTime(to *resp.Writer, name string, d time.Duration) {
 	to.HumanDouble(expression.AppendNumber(nil, float64(d.Microseconds())/1000))
 }
 
-// writeIterator writes what a part of the query has done.
+// writeIterator writes the profile of a query operator and its children.
 func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
 	mark, n := to.Mark(), 0
 	field := func(name string) *resp.Writer {
@@ -331,7 +336,8 @@ func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
 	to.SetMap(mark, n)
 }
 
-// unionQueryType says what the words of a union have in common.
+// unionQueryType returns the "Query type" of a union, which names the expansion that produced it. It returns "" for
+// other operators.
 func unionQueryType(node *exec.Profile) string {
 	if node.Kind != "UNION" {
 		return ""
@@ -339,7 +345,7 @@ func unionQueryType(node *exec.Profile) string {
 	switch n := node.Node.(type) {
 	case *query.Tags:
 		return "TAG"
-	case *query.Affix: // also of *a and *a*, as in Redis
+	case *query.Affix: // includes suffix and infix queries, as in Redis
 		return "PREFIX - " + n.Text
 	case *query.Fuzzy:
 		return "FUZZY - " + n.Text

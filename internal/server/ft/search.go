@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// search is FT.SEARCH index query [options].
+// search handles FT.SEARCH index query [options].
 func (s *Search) search(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -44,21 +44,22 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		s.instrument(f.gen, f.reply)(v, &c.Writer)
 		return
 	}
-	if f.started != nil && canRunInBackground(c) { // however few documents there are
+	if f.started != nil && canRunInBackground(c) { // it used up its time slice, even if the index is small
 		s.runInBackground(session, c, f.gen, s.instrument(f.gen, f.reply))
 		return
 	}
 	s.runQuery(session, c, f.gen, f.reply)
 }
 
-// FT.SEARCH begins on the event loop in any case, because the way to another thread and back takes up to 0.3 ms. It
-// leaves when it has had so much time.
+// FT.SEARCH starts on the event loop, because a round trip to another thread takes up to 0.3 ms. It moves to the
+// background once it has used up one of these time slices.
 const (
 	inlineTimeContended = 40 * time.Microsecond
-	inlineTimeIdle      = time.Millisecond // no other client is likely to wait, or the index is small
+	inlineTimeIdle      = time.Millisecond // if no other client is likely to be waiting, or the index is small
 )
 
-// startInline begins the search on the event loop, and says whether no more than the reply is left to be done.
+// startInline runs the search on the event loop for one time slice, and reports whether it has finished. It does not
+// start a search whose reply is expensive.
 func (f *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
 	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.highlights.enabled() ||
 		f.onOOM != config.OnOOMIgnore || f.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
@@ -81,36 +82,40 @@ func (f *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *do
 	return done
 }
 
-// searchQuery is a search that was understood.
+// searchQuery is a parsed query with its execution state.
 type searchQuery struct {
 	*request
 	gen      *registry.Generation
 	counters *counters
 	root     query.Node
 	order    sortOrder
-	// unranked says that no hit is better than another one: then the oldest come first, and nobody counts the others.
+	// unranked is set if the hits need neither ranking nor counting. The search then returns the oldest documents and
+	// stops at the limit.
 	unranked  bool
-	client    *searchQuery    // in place of a find for another node: what its client has asked for
-	keyFilter *exec.KeyFilter // of a search for another node: the documents that it covers; nil: all
-	// onOOM is what becomes of the search because memory is short now: it is ignored if it is not.
+	client    *searchQuery    // for a partial result: the query with the client's options
+	keyFilter *exec.KeyFilter // for a partial result: the keys to include, or nil for all
+	// onOOM is the search-on-oom policy if memory use exceeded maxmemory when the query was parsed, and OnOOMIgnore
+	// otherwise.
 	onOOM config.OnOOM
 	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
 	incomplete bool
 
-	started   *exec.Execution // on the event loop, for the first call of ask; or nil
-	startedOn *index.Snapshot // what begun searches
+	started   *exec.Execution // started by startInline and continued by runSearch, or nil
+	startedOn *index.Snapshot // the snapshot that started reads
 
-	keysNeeded bool // see readsKeys
+	keysNeeded bool // result of readsKeys
 
-	digits [24]byte // scratch for a distance
+	digits [24]byte // scratch space for formatting a distance
 
-	timedOut   bool          // the time was over before all documents were found
+	timedOut   bool          // the timeout expired before the search finished
 	truncated  bool          // see search.Result
-	searchTime time.Duration // until the index had answered, for FT.PROFILE
+	searchTime time.Duration // time spent in the index, for FT.PROFILE
 }
 
-// parseSearch reads a query with its options. Errors are texts for clients. While FT.ALTER fills an index anew, queries
-// about new fields get what there is of these yet.
+// parseSearch parses a query and its options. Errors are texts for clients.
+//
+// A query that is invalid for the current generation is parsed again for the newest visible one. So while FT.ALTER
+// backfills, a query on a new field sees the documents indexed so far.
 func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, error) {
 	f, err := s.parseSearchFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
@@ -119,6 +124,7 @@ func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, e
 	return f, err
 }
 
+// parseSearchFor is like parseSearch for one generation.
 func (s *Search) parseSearchFor(g *registry.Generation, args [][]byte) (*searchQuery, error) {
 	r, err := parseRequest(args, g.Schema, s.Cfg)
 	if err != nil {
@@ -135,6 +141,7 @@ func (s *Search) parseSearchFor(g *registry.Generation, args [][]byte) (*searchQ
 	return f, nil
 }
 
+// newSearchQuery parses the query text of a request.
 func (s *Search) newSearchQuery(g *registry.Generation, r *request) (f *searchQuery, err error) {
 	f = &searchQuery{request: r, gen: g, order: sortOrder{field: -1}, counters: &s.counters}
 	f.incomplete = g.Partial()
@@ -153,24 +160,24 @@ func (s *Search) newSearchQuery(g *registry.Generation, r *request) (f *searchQu
 	f.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(f.root) && len(query.DistanceFields(f.root)) == 0
 	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
 		f.onOOM = s.Cfg.SearchOnOom
-		if r.inCluster { // the node that was asked would not hear that something is missing
+		if r.inCluster { // an empty partial result would silently make the merged result incomplete
 			f.onOOM = config.OnOOMFail
 		}
 	}
 	return f, nil
 }
 
-// maxAttempts is how often a search is made because documents have changed before they were read.
+// maxAttempts limits how often a search runs if its hits change before they are read.
 const maxAttempts = 3
 
-// The last try locks all keys, so that nothing can change, if its estimated cost is at most maxLockedTime.
+// The last attempt locks all keys, so that no hit can change, if its estimated cost is at most maxLockedTime.
 const (
 	maxLockedTime = 5 * time.Millisecond
 	costPerKey    = time.Microsecond
-	costPerByte   = time.Nanosecond // of the reply
+	costPerByte   = time.Nanosecond // per byte of the reply
 )
 
-// reply finds, and replies.
+// reply runs the search and writes its reply, and retries if a hit changes in between.
 func (f *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
 	var cost time.Duration
 	for range maxAttempts - 1 {
@@ -189,8 +196,8 @@ func (f *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
 	})
 }
 
-// attempt searches once and replies. Unless it is the last try, it replies nothing if a hit has changed before its key
-// was read; then it returns an estimate of what another try will cost.
+// attempt runs the search once and writes the reply. If a hit has changed before its key is read and this is not the
+// last attempt, it discards the reply and returns the estimated cost of another attempt.
 func (f *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
 	began := time.Now()
 	found, err := f.findHits(v)
@@ -212,8 +219,8 @@ func (f *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (c
 	return cost, false
 }
 
-// stillMatches says whether a document that has changed since it was found would be found again; its key must be
-// locked. For the nearest of some documents all others would have to be asked: it only has to pass their filter.
+// stillMatches reports whether a document that has changed since the search still matches the query. The key must be
+// locked. For a KNN query only the filter is checked, because the ranking depends on all other documents.
 func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
 	root := f.root
 	if knn, ok := root.(*query.KNN); ok {
@@ -226,7 +233,7 @@ func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches 
 	return matches
 }
 
-// options are those for the index.
+// options returns the search options that all commands share. The timeout starts at the call.
 func (f *searchQuery) options() exec.Options {
 	o := exec.Options{
 		SortBy: exec.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
@@ -245,7 +252,8 @@ const (
 	errMemory  = query.Error("SEARCH_OOM Not enough memory available to execute the query")
 )
 
-// runSearch asks the index.
+// runSearch runs a search on the index, or finishes the one that startInline began. It applies the policies for
+// timeouts and memory shortage.
 func (f *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, error) {
 	switch f.onOOM {
 	case config.OnOOMFail:
@@ -275,7 +283,7 @@ func (f *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, 
 	return found, nil
 }
 
-// hitOptions are the options with which the index finds the hits of the reply.
+// hitOptions returns the search options for the page of hits that FT.SEARCH requests.
 func (f *searchQuery) hitOptions() exec.Options {
 	o := f.options()
 	o.Offset, o.Limit = f.offset, f.limit
@@ -290,7 +298,7 @@ func (f *searchQuery) hitOptions() exec.Options {
 	return o
 }
 
-// findHits are those hits that the reply shall have.
+// findHits returns the requested page of hits, in the order of the reply.
 func (f *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
 	o := f.hitOptions()
 	o.Pause, o.Snapshot = v.Yield, f.startedOn

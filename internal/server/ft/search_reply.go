@@ -12,19 +12,21 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// hitsPerLock is of how many hits the keys are locked at the same time, so that a reply shows one moment of the data.
-// Of more, each is as it was when its turn came.
+// hitsPerLock is the number of hits whose keys are locked together. A reply of up to this many hits shows the keys at
+// one point in time. A larger reply reads them in batches.
 const hitsPerLock = 100
 
-// write replies hits. It says false if one of them is no longer what was found: then the search has to be repeated.
-// The last time such a hit is shown as it is now, in the place where it was found, unless it matches no more. A
-// reply that needs only doc values shows the snapshot, whatever has changed since.
+// write writes the reply of FT.SEARCH. It returns false if a hit has changed since the search, in which case the search
+// must be repeated.
+//
+// On the last attempt, a changed hit keeps its rank and shows its current contents, or is omitted if it no longer
+// matches. A reply that needs only doc values shows the snapshot and ignores later changes.
 func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Result, last bool) (consistent bool) {
 	consistent = true
 	from := to.Mark()
 	mark, written, missing, outdated := f.writeHeader(to, found), 0, 0, 0
 	batchSize := hitsPerLock
-	if f.highlights.enabled() { // to find words in long texts takes a while
+	if f.highlights.enabled() { // highlighting long texts is slow, so hold the locks briefly
 		batchSize = 1
 	}
 	for batch := range slices.Chunk(found.Hits, batchSize) {
@@ -37,7 +39,7 @@ func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 				switch changed := f.keysNeeded && !f.gen.IsLive(&batch[i]); {
 				case changed && !last:
 					consistent = false
-				case changed && !f.stillMatches(v, keys[i]): // the total stays that of the snapshot
+				case changed && !f.stillMatches(v, keys[i]): // the total remains that of the snapshot
 					batch[i].Key = nil
 					outdated++
 				case !v.ServesKey(keys[i]) || f.keysNeeded && v.IsExpired(keys[i]):
@@ -63,7 +65,7 @@ func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 	return consistent
 }
 
-// withKeys calls write with what it needs to show some hits: their keys locked, or only the gate.
+// withKeys calls write with the gate held, and with the keys locked if the reply reads them.
 func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
 	if f.keysNeeded {
 		v.WithKeys(keys, write)
@@ -72,10 +74,10 @@ func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write fu
 	}
 }
 
-// fits reports whether the budget still holds with the reply that begins at from. If not, the reply becomes its error.
+// fits calls replyFits with the request's budget.
 func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
 
-// writeHeader writes what stands in front of the hits.
+// writeHeader writes the part of the reply before the hits, and returns the mark for writeFooter.
 func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int) {
 	if f.client != nil {
 		return writePartialHeader(to, found)
@@ -83,7 +85,7 @@ func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int
 	if to.Proto != 3 {
 		mark = to.Mark()
 		total := found.Total
-		if f.unranked { // as many as were found when the number is written: the first
+		if f.unranked { // Redis writes the total when it has found only the first hit
 			total = min(total, 1)
 		}
 		to.Int(int64(total))
@@ -98,7 +100,7 @@ func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int
 	return to.Mark()
 }
 
-// writeFooter writes what stands behind them.
+// writeFooter completes the reply after the hits.
 func (f *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, written int) {
 	if f.client != nil {
 		to.SetArray(mark, 2+written)
@@ -126,7 +128,7 @@ func (f *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, wri
 // timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
 const timeoutWarning = "Timeout limit was reached"
 
-// warningFor says in RESP3 why a search has not found all that there is; "" if it has.
+// warningFor returns the RESP3 warning that explains an incomplete result, or "" if the result is complete.
 func (f *searchQuery) warningFor(timedOut, truncated bool) string {
 	switch {
 	case f.onOOM == config.OnOOMReturn:
@@ -151,7 +153,7 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 	to.Status(warning)
 }
 
-// writeHit writes one hit: see withKeys.
+// writeHit writes one hit. It must be called within withKeys.
 func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	if f.client != nil {
 		f.writePartialHit(v, k, to, h)
@@ -202,7 +204,7 @@ func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writ
 	}
 }
 
-// writeExplanation writes how a score came about.
+// writeExplanation writes the tree of EXPLAINSCORE.
 func writeExplanation(to *resp.Writer, explanation *exec.Explanation) {
 	if len(explanation.Children) == 0 {
 		to.Status(explanation.Text)
@@ -216,7 +218,7 @@ func writeExplanation(to *resp.Writer, explanation *exec.Explanation) {
 	}
 }
 
-// writeFields writes the fields that the reply shall have.
+// writeFields writes the requested fields of a hit.
 func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	mark, n := to.Mark(), 0
 	d := f.openHit(v, k, h, f.replyDialect())
@@ -227,7 +229,7 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 		}
 		if f.highlights.enabled() {
 			value = f.highlightField(&d, h, name, value)
-			if value == nil { // an empty text is not null
+			if value == nil { // an empty string, not null
 				value = []byte{}
 			}
 		}
@@ -250,7 +252,7 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 		}
 		f.visitAllFields(&d, add)
 	}
-	for _, distance := range h.Distances { // they come first, as in Redis, wherever RETURN names them
+	for _, distance := range h.Distances { // as in Redis, distances come first regardless of the order in RETURN
 		for _, r := range f.returns {
 			if r.name == distance.Name {
 				addDistance(r.as, distance.Value)
@@ -265,7 +267,7 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 			add(r.as, h.Key)
 		} else if value, ok := d.Value(r.name); ok {
 			add(r.as, value)
-		} else if r.as == f.sortBy && f.order.field >= 0 { // the name stands for what was sorted by
+		} else if r.as == f.sortBy && f.order.field >= 0 { // the alias refers to the sort field
 			if value, ok := d.Value(f.sortBy); ok {
 				add(r.as, value)
 			}
@@ -274,8 +276,8 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 	to.SetMap(mark, n)
 }
 
-// visitAllFields calls add with all that a document has. What it was sorted by comes first; if the schema has another
-// name for it, or it is a part of a JSON document, it comes once more.
+// visitAllFields calls add for every field of a document, starting with the sort field. The sort field appears twice if
+// it has an alias in the schema or is part of a JSON document.
 func (f *searchQuery) visitAllFields(d *document.View, add func(name string, value []byte)) {
 	if f.order.field < 0 || !d.Exists() {
 		d.VisitFields(add)
@@ -301,7 +303,7 @@ func (f *searchQuery) visitAllFields(d *document.View, add func(name string, val
 	})
 }
 
-// writeText writes a value, of which nil is null.
+// writeText writes a bulk string, or null if value is nil.
 func writeText(to *resp.Writer, value []byte) {
 	if value == nil {
 		to.Null()

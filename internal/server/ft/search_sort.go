@@ -17,16 +17,16 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// sortOrder is that of the hits.
+// sortOrder is the resolved argument of SORTBY.
 type sortOrder struct {
-	field    int    // of the schema, or -1
-	distance string // the name of a distance; "": none
+	field    int    // position in the schema, or -1
+	distance string // name of a vector distance, or ""
 }
 
-// resolveOrder finds out what SORTBY names.
+// resolveOrder resolves the name in SORTBY to a field or a vector distance.
 func (f *searchQuery) resolveOrder() error {
 	g, r := f.gen, f.request
-	if r.sortBy == "" || r.limit == 0 { // who only counts does not sort
+	if r.sortBy == "" || r.limit == 0 { // a query that only counts needs no order
 		return nil
 	}
 	f.order.field = g.Schema.Lookup(r.sortBy)
@@ -39,13 +39,14 @@ func (f *searchQuery) resolveOrder() error {
 	return nil
 }
 
-// sortsAfterSearch says that the index can't bring the hits into the order that the reply shall have.
+// sortsAfterSearch reports whether the hits must be sorted here, because the index cannot sort by the requested key.
 func (f *searchQuery) sortsAfterSearch() bool {
 	i := f.order.field
 	return f.sortBy != "" && f.limit != 0 && (i < 0 || !f.schemaField(i).Sortable)
 }
 
-// sort sorts hits by a distance, or by a field that is not sortable. One without doc values is read of each key.
+// sort sorts hits by a vector distance or by a field that is not SORTABLE. If the field has no doc values, it reads
+// each key.
 func (f *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 	keys := make([]sortKey, len(hits))
 	for i := range hits {
@@ -70,6 +71,7 @@ func (f *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 	}
 }
 
+// distanceOf returns the named distance of a hit.
 func distanceOf(h *exec.Hit, as string) (float64, bool) {
 	for _, d := range h.Distances {
 		if d.Name == as {
@@ -79,16 +81,16 @@ func distanceOf(h *exec.Hit, as string) (float64, bool) {
 	return 0, false
 }
 
-// sortKey is a hit with what it is sorted by.
+// sortKey is a hit with its sort value.
 type sortKey struct {
 	hit     exec.Hit
 	present bool
-	number  float64 // of numbers
-	text    []byte  // of all else
+	number  float64 // for a numeric field or a distance
+	text    []byte  // for any other field
 }
 
-// compare orders two hits. Those without a value come last, and of equal ones the older document comes first, or last
-// if the order is descending.
+// compare orders two hits. Hits without a value come last in either direction. Ties are broken by document ID, in the
+// direction of the sort.
 func (k *sortKey) compare(other *sortKey, descending bool) int {
 	if k.present != other.present {
 		if k.present {
@@ -104,7 +106,7 @@ func (k *sortKey) compare(other *sortKey, descending bool) int {
 	return n
 }
 
-// sortKeyOf is what a hit was sorted by.
+// sortKeyOf returns the sort key of a hit.
 func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) (key sortKey) {
 	switch {
 	case f.order.field >= 0:
@@ -116,7 +118,7 @@ func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *exec.Hit)
 	return key
 }
 
-// sortValueOf is the same as a value.
+// sortValueOf returns the sort key of a hit as an expression value.
 func (f *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) expression.Value {
 	key := f.sortKeyOf(v, k, h)
 	switch {
@@ -128,7 +130,7 @@ func (f *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hi
 	return expression.NumberValue(key.number)
 }
 
-// writeSortKey writes what a hit or a row was sorted by: numbers begin with #, texts with $.
+// writeSortKey writes a sort key for WITHSORTKEYS. Numbers are prefixed with "#" and strings with "$".
 func writeSortKey(to *resp.Writer, key expression.Value) {
 	switch key.Kind {
 	case expression.Number:
@@ -140,14 +142,14 @@ func writeSortKey(to *resp.Writer, key expression.Value) {
 	}
 }
 
-// sortKey reads the value of a field by which documents are sorted.
+// readSortKey reads the sort value of a field into key.
 func readSortKey(d *document.View, field int, key *sortKey) {
 	f := d.SchemaField(field)
 	value, ok := d.SortValue(field)
 	if !ok {
 		return
 	}
-	if value == nil { // null comes before all other values
+	if value == nil { // null sorts before all other values
 		key.present, key.number = true, math.Inf(-1)
 		return
 	}
@@ -161,5 +163,5 @@ func readSortKey(d *document.View, field int, key *sortKey) {
 	}
 }
 
-// normalized is a text as it is sorted.
+// normalized returns a case-folded copy of a string, for sorting.
 func normalized(value []byte) []byte { return analysis.Fold([]byte{}, value) }

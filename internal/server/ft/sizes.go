@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/search/index"
 )
 
+// sizeOfHits returns the approximate memory of hits that a cursor retains, in bytes.
 func sizeOfHits(hits []exec.Hit) int {
 	size := cap(hits) * int(unsafe.Sizeof(exec.Hit{}))
 	for i := range hits {
@@ -19,7 +20,7 @@ func sizeOfHits(hits []exec.Hit) int {
 	return size
 }
 
-// sizeOfReplies returns the memory of what other nodes have replied.
+// sizeOfReplies returns the approximate memory of replies from other nodes, in bytes.
 func sizeOfReplies(values []resp.Value) int {
 	size := len(values) * int(unsafe.Sizeof(resp.Value{}))
 	for i := range values {

@@ -18,26 +18,26 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// spellcheckQuery is what FT.SPELLCHECK asks for.
+// spellcheckQuery is a parsed FT.SPELLCHECK.
 type spellcheckQuery struct {
 	*searchLimits
 	root     query.Node
 	distance int
-	include  [][]string         // dictionaries with words that may have been meant, in order
-	exclude  [][]string         // those with words that are right
-	seen     map[[2]string]bool // the kinds and names of these dictionaries: to repeat one changes nothing
+	include  [][]string         // sorted dictionaries of additional suggestions
+	exclude  [][]string         // sorted dictionaries of words that count as correct
+	seen     map[[2]string]bool // kinds and names of the dictionaries so far; repeats are ignored
 	dialect  int
 
-	// fullScoreInfo says that scores are numbers of documents, and not their shares; then the reply has the number of
-	// all, and also words that documents have.
+	// fullScoreInfo makes each score a number of documents instead of a fraction. The reply then also includes the
+	// total number of documents, and the terms that exist in the index.
 	fullScoreInfo bool
 	documents     int
 }
 
-// maxDistance is in how many letters a word and what was meant can differ.
+// maxDistance is the maximum Levenshtein distance between a term and a suggestion.
 const maxDistance = 4
 
-// spellcheck is FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dictionary] ... [FULLSCOREINFO]
+// spellcheck handles FT.SPELLCHECK index query [DISTANCE n] [TERMS INCLUDE|EXCLUDE dictionary] ... [FULLSCOREINFO]
 // [PARAMS n name value ...] [DIALECT n].
 func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
@@ -68,16 +68,17 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// correctFunc says which words may have been meant by one in some fields, and whether documents have the word itself.
+// A correctFunc returns the suggestions for a word in the given fields, and reports whether the word itself is indexed.
 type correctFunc func(word string, fields []int) (found []exec.Correction, known bool)
 
-// corrector is the correction by the words of an index.
+// corrector returns a correctFunc that uses the term dictionary of an index.
 func (sp *spellcheckQuery) corrector(core *index.Index) correctFunc {
 	return func(word string, fields []int) ([]exec.Correction, bool) {
 		return exec.Spellcheck(core, word, fields, sp.distance, sp.include)
 	}
 }
 
+// parseSpellcheck parses the arguments of FT.SPELLCHECK after the index name. Unknown arguments are ignored.
 func (s *Search) parseSpellcheck(g *registry.Generation, args [][]byte) (*spellcheckQuery, error) {
 	o := query.Options{Schema: g.Schema, Dialect: s.Cfg.SearchDefaultDialect, Slop: -1, KeepStopWords: true}
 	sp := &spellcheckQuery{searchLimits: s.searchLimits(), distance: 1, seen: map[[2]string]bool{}}
@@ -118,7 +119,7 @@ func (s *Search) parseSpellcheck(g *registry.Generation, args [][]byte) (*spellc
 	return sp, err
 }
 
-// parseTerms reads what stands behind TERMS: INCLUDE or EXCLUDE, and the name of a dictionary.
+// parseTerms parses the arguments of TERMS: INCLUDE or EXCLUDE, and the name of a dictionary.
 func (s *Search) parseTerms(sp *spellcheckQuery, args [][]byte) error {
 	if len(args) < 2 {
 		return query.Error("TERM arg is given but no TERM params comes after")
@@ -144,7 +145,7 @@ func (s *Search) parseTerms(sp *spellcheckQuery, args [][]byte) error {
 	return nil
 }
 
-// reply replies the words that nobody has written, each with those that may have been meant.
+// reply writes each query term that is not in the index, with its suggestions.
 func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 	begin := to.Mark()
 	if to.Proto == 3 {
@@ -195,7 +196,7 @@ func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 	}
 }
 
-// replyTerm replies a word, and what may have been meant by it unless documents have it.
+// replyTerm writes a term with its suggestions, or with a note that the term exists in the index.
 func (sp *spellcheckQuery) replyTerm(word string, found []exec.Correction, known bool, to *resp.Writer) {
 	if to.Proto != 3 {
 		to.Array(3)

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// synUpdate is FT.SYNUPDATE index group [SKIPINITIALSCAN] word ...
+// synUpdate handles FT.SYNUPDATE index group [SKIPINITIALSCAN] word ...
 func (s *Search) synUpdate(c *command.Ctx) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
@@ -38,10 +38,10 @@ func (s *Search) synUpdate(c *command.Ctx) {
 	c.OK()
 }
 
-// maxSynonymWords is how many different words the synonym groups of an index may have, as in Redis.
+// maxSynonymWords limits the distinct words in the synonym groups of an index, as in Redis.
 const maxSynonymWords = 1_000_000
 
-// synDump is FT.SYNDUMP index: each word with its groups.
+// synDump handles FT.SYNDUMP index. It replies with each word and its groups.
 func (s *Search) synDump(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) != 2 {
 		wrongArity(c)
@@ -66,5 +66,5 @@ func (s *Search) synDump(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// synAdd is FT.SYNADD, which is no more.
+// synAdd handles the obsolete FT.SYNADD.
 func synAdd(c *command.Ctx) { c.Error("No longer supported, use FT.SYNUPDATE") }

@@ -13,9 +13,9 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// tagvals is FT.TAGVALS index field.
+// tagvals handles FT.TAGVALS index field.
 func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
-	if len(c.Args) != 3 && !session.Auth.Peer { // another node puts words of its own behind the command
+	if len(c.Args) != 3 && !session.Auth.Peer { // a coordinator appends arguments
 		wrongArity(c)
 		return
 	}
@@ -36,7 +36,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 	s.runQuery(session, c, g, func(v *document.Viewer, to *resp.Writer) { replySet(&b, to, g.TagValues(v, field)) })
 }
 
-// tagField returns the number of a TAG field. Errors are texts for clients.
+// tagField returns the schema position of a TAG field. Errors are texts for clients.
 func tagField(g *registry.Generation, name []byte) (int, error) {
 	field := g.Schema.Lookup(string(name))
 	switch {
@@ -48,7 +48,7 @@ func tagField(g *registry.Generation, name []byte) (int, error) {
 	return field, nil
 }
 
-// tagvalsCluster is FT.TAGVALS for the documents of all nodes.
+// tagvalsCluster handles FT.TAGVALS on the coordinator. It replies with the union of the tags of all masters.
 func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		_, err := tagField(ix.Current(), args[0])
@@ -67,7 +67,7 @@ func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 	})
 }
 
-// tagvalsPartial is FT.TAGVALS of another node.
+// tagvalsPartial handles FT.TAGVALS from a coordinator.
 func (s *Search) tagvalsPartial(_ *engine.Session, c *command.Ctx) {
 	ix, req := s.parsePeerRequest(c)
 	if ix == nil {

@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/server/ft/watch"
 )
 
-// watch is FT.WATCH index query [PARAMS n name value ...] [DIALECT n].
+// watch handles FT.WATCH index query [PARAMS n name value ...] [DIALECT n].
 func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	if len(c.Args) < 3 {
 		wrongArity(c)
@@ -44,9 +44,9 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	s.watches.Subscribe(session, c, ix, q, watch.InitialSearch{Run: findMatches, Inline: inline})
 }
 
-// parseWatch reads a query with the options that a watch may have.
+// parseWatch parses the arguments of FT.WATCH after the index name.
 func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query, error) {
-	args := make([][]byte, len(argv)) // the client's buffer has them only for now
+	args := make([][]byte, len(argv)) // copied, because the watch outlives the command's buffer
 	for i, a := range argv {
 		args[i] = bytes.Clone(a)
 	}
@@ -80,7 +80,7 @@ func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query
 	}, nil
 }
 
-// unwatch is FT.UNWATCH [watch ...]: without names it ends all that the client has.
+// unwatch handles FT.UNWATCH [watch ...]. Without names it ends all of the client's subscriptions.
 func (s *Search) unwatch(session *engine.Session, c *command.Ctx) {
 	c.Int(int64(s.broker.Unwatch(session, c.Args[1:])))
 }

@@ -9,37 +9,29 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// The coordinator does not rely on its own view of who serves which slots, because that lags during failovers and
-// migrations. Each partial result names the slots that it covers, and has exactly the documents of these (shard.go).
-// The coordinator accepts results that do not overlap, and asks again for the slots that are left until each one is
-// covered once. In a stable cluster that takes one round.
-//
-// A slot that migrates key by key has documents on two nodes. The source answers first, and lists the keys that it has
-// counted. The target answers in a later round and leaves these out. Keys move only from the source to the target, so
-// none is missed in this order.
-
-// coverage is the state of one scatter-gather.
+// coverage tracks which slots the partial results of one Gather have covered so far. The package comment describes the
+// protocol.
 type coverage struct {
-	pending  cluster.SlotSet     // not covered yet
-	handoffs map[int]*handoff    // those of them for which a source has answered
-	accepted []partialResult     // they have no document in common
-	round    int                 // how many have been evaluated
-	hold     map[string]struct{} // IDs of the nodes from which keys have left during their search
+	pending  cluster.SlotSet     // slots that are not covered yet
+	handoffs map[int]*handoff    // pending slots for which the migration source has replied
+	accepted []partialResult     // no key occurs in two of these results
+	round    int                 // number of rounds evaluated
+	hold     map[string]struct{} // IDs of the nodes that lost keys while they computed a result
 }
 
-// handoff is a slot whose remaining documents have to come from the target of its migration.
+// handoff describes a migrating slot whose remaining keys must come from the migration target.
 type handoff struct {
-	target  string   // ID
-	counted []string // keys
-	round   int      // in which the source has answered
-	// unclaimed means that the target has answered without the slot. Either the slot has moved on, or the target
-	// does not import it. The latter is true if the source reports the same migration again.
+	target  string   // node ID
+	counted []string // keys that the source has already included
+	round   int      // round in which the source replied
+	// unclaimed is set if the target has replied without covering the slot. Either the slot has migrated further, or
+	// the target is not importing it. The latter is the case if the source reports the same migration again.
 	unclaimed bool
 }
 
-// partialResult is a node's reply to a query.
+// partialResult is one node's reply in one round.
 type partialResult struct {
-	node string // ID
+	node string // node ID
 	report
 	payload resp.Value
 }
@@ -48,9 +40,10 @@ func newCoverage() *coverage { return &coverage{pending: allSlots} }
 
 var allSlots = cluster.SetOf([]cluster.Range{{From: 0, To: cluster.Slots - 1}})
 
+// complete reports whether all slots are covered.
 func (c *coverage) complete() bool { return c.pending == cluster.SlotSet{} }
 
-// scopeFor returns what a node is asked for in the next round. nil stands for everything.
+// scopeFor returns the scope to request from a node in the next round. A nil scope requests all slots.
 func (c *coverage) scopeFor(node string) *Scope {
 	if c.round == 0 {
 		return nil
@@ -58,7 +51,7 @@ func (c *coverage) scopeFor(node string) *Scope {
 	sc := &Scope{wanted: c.pending}
 	_, sc.hold = c.hold[node]
 	for slot, h := range c.handoffs {
-		if h.round == c.round-1 && h.target != node { // others are asked only if the target does not cover it
+		if h.round == c.round-1 && h.target != node { // try the target first, and other nodes only later
 			sc.wanted.Remove(slot)
 			continue
 		}
@@ -68,9 +61,10 @@ func (c *coverage) scopeFor(node string) *Scope {
 	return sc
 }
 
-// evaluate accepts as many results of a round as do not overlap.
+// evaluate accepts a set of non-overlapping results from one round, and advances to the next round.
 func (c *coverage) evaluate(results []partialResult) {
-	// Of two nodes that claim a slot, prefer one that completes it, and then the one that has taken it over.
+	// If two nodes claim a slot, prefer the node with fewer outgoing migrations, and then the node with the higher
+	// configuration epoch, which is the newer owner.
 	slices.SortFunc(results, func(a, b partialResult) int {
 		return cmp.Or(
 			cmp.Compare(len(a.leaving), len(b.leaving)), cmp.Compare(b.epoch, a.epoch), cmp.Compare(a.node, b.node),
@@ -100,6 +94,8 @@ func (c *coverage) evaluate(results []partialResult) {
 	c.round++
 }
 
+// accept adds a result and marks its slots as covered. Slots that are migrating away from the node stay pending until
+// the target has replied.
 func (c *coverage) accept(r partialResult) {
 	if r.flags&reportWholeNode != 0 {
 		c.accepted = slices.DeleteFunc(c.accepted, func(earlier partialResult) bool { return earlier.node == r.node })
@@ -132,8 +128,8 @@ func (c *coverage) accept(r partialResult) {
 	}
 }
 
-// payloads returns the accepted results in the order of their first slots. All merges are stable, so this order breaks
-// ties between nodes, and it is the same on every coordinator.
+// payloads returns the payloads of the accepted results, ordered by their lowest slots. This order is the same on every
+// coordinator, so a stable merge breaks ties between nodes deterministically.
 func (c *coverage) payloads() []resp.Value {
 	first := make([]int, len(c.accepted))
 	atMostOnce := make([]int, len(c.accepted))

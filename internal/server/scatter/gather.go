@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Rounds that cover no further slot are repeated at once at first, because a migration takes several. Then they are
-// repeated with a growing delay, for about two seconds in all, while the nodes learn of a failover.
+// A round that covers no new slot is retried. The first retries are immediate, because a migration takes several
+// rounds. Later retries back off exponentially, for about two seconds in total, to let the nodes learn of a failover.
 const (
 	immediateRetries = 3
 	maxRetries       = 30
@@ -36,8 +36,11 @@ type Request struct {
 	Conflict string
 }
 
-// Gather returns partial results that together have each document of the cluster once. The scope of each node is
-// sent between command and trailer.
+// Gather sends a request to all masters and returns their payloads, which together cover each key of the cluster
+// exactly once. The payloads are ordered by their lowest slots.
+//
+// Gather blocks, and must be called outside the gate. If a payload is an error reply, Gather returns it as the error.
+// Errors other than ErrConflict and those of ctx are texts for clients.
 func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	c := newCoverage()
 	for retries := 0; ; {
@@ -64,8 +67,8 @@ func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	}
 }
 
-// gatherRound asks the masters for the slots that are not covered yet. The failure of a node is an error only if its
-// documents may be missing.
+// gatherRound queries the masters concurrently for the slots that are not covered yet. A node's failure is an error
+// only if the node has slots and some slots remain uncovered.
 func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error {
 	all, err := p.Masters()
 	if err != nil {
@@ -99,7 +102,7 @@ func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error
 	return nil
 }
 
-// fetchPartial sends a query to a master.
+// fetchPartial sends a query to a master and parses its partial result.
 func (p *Peers) fetchPartial(ctx context.Context, node *Node, argv [][]byte, conflict string) (partialResult, error) {
 	reply, err := p.sendQuery(ctx, node, argv)
 	switch {

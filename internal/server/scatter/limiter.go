@@ -5,38 +5,41 @@ import (
 	"sync"
 )
 
-// A connection to another node carries one command at a time. Their number is bounded by semaphores, at which further
-// commands wait in the order of their arrival.
+// A peer connection carries one command at a time. Semaphores limit the number of connections to each node, and further
+// commands wait in order of arrival.
 //
-// This cannot deadlock. A node answers another one without asking a third, a goroutine holds a connection only until
-// the reply is there, and cursors hold none.
+// The limits cannot cause a deadlock: a node replies without querying a third node, a goroutine holds a connection only
+// until the reply arrives, and cursors hold no connections.
 const (
 	maxQueriesPerNode = 32
-	// maxQueriesPerGroup leaves connections to other indexes while one is slow or being rebuilt.
+	// maxQueriesPerGroup keeps connections available for other groups while the queries of one group, such as those on
+	// one index, are slow.
 	maxQueriesPerGroup = maxQueriesPerNode / 2
-	// maxControlPerNode is for commands about definitions. They do not wait for queries, nor queries for them.
+	// maxControlPerNode limits the commands of Send. The limit is separate, so that these commands and queries never
+	// wait for each other.
 	maxControlPerNode = 4
 )
 
-// limitKey names one semaphore.
+// limitKey identifies a semaphore.
 type limitKey struct {
-	node  string // ID
-	group string // "" for a limit of the whole node
+	node  string // node ID
+	group string // "" for a limit on the whole node
 	limit int
 }
 
-// limiter are the semaphores that are in use.
+// limiter is a set of semaphores. Each is created on first use and deleted when it has no users.
 type limiter struct {
-	mu         sync.Mutex // a leaf
+	mu         sync.Mutex // leaf lock
 	semaphores map[limitKey]*semaphore
 }
 
 type semaphore struct {
 	tokens chan struct{}
-	users  int // goroutines that hold it or wait for it
+	users  int // goroutines that hold the semaphore or wait for it
 }
 
-// acquire waits for a free place in a lane, or until ctx ends. waited reports that none was free at first.
+// acquire takes a token from the semaphore l, waiting until one is free or ctx is done. waited reports that no token
+// was free at first.
 func (lim *limiter) acquire(ctx context.Context, l limitKey) (release func(), waited bool, err error) {
 	sem := lim.join(l)
 	release = func() {
@@ -57,26 +60,28 @@ func (lim *limiter) acquire(ctx context.Context, l limitKey) (release func(), wa
 	}
 }
 
-func (ls *limiter) join(l limitKey) *semaphore {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if ls.semaphores == nil {
-		ls.semaphores = map[limitKey]*semaphore{}
+// join registers a user of the semaphore l, and creates the semaphore if necessary.
+func (lim *limiter) join(l limitKey) *semaphore {
+	lim.mu.Lock()
+	defer lim.mu.Unlock()
+	if lim.semaphores == nil {
+		lim.semaphores = map[limitKey]*semaphore{}
 	}
-	sem := ls.semaphores[l]
+	sem := lim.semaphores[l]
 	if sem == nil {
 		sem = &semaphore{tokens: make(chan struct{}, l.limit)}
-		ls.semaphores[l] = sem
+		lim.semaphores[l] = sem
 	}
 	sem.users++
 	return sem
 }
 
-func (ls *limiter) leave(l limitKey, sem *semaphore) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
+// leave undoes join.
+func (lim *limiter) leave(l limitKey, sem *semaphore) {
+	lim.mu.Lock()
+	defer lim.mu.Unlock()
 	sem.users--
 	if sem.users == 0 {
-		delete(ls.semaphores, l)
+		delete(lim.semaphores, l)
 	}
 }

@@ -6,19 +6,20 @@ import (
 	"vermilion/internal/cluster"
 )
 
-// ownership is which slots this node has documents of. It is replaced, never changed.
+// ownership is an immutable snapshot of the slots for which this node holds keys.
 type ownership struct {
 	master    bool
-	owned     cluster.SlotSet // without those whose owner is in doubt
-	leaving   map[int]string  // the IDs of the targets of owned slots that migrate key by key
-	importing cluster.SlotSet // key by key
-	hidden    cluster.SlotSet // being imported atomically, or being trimmed
-	shards    int             // masters with slots
+	owned     cluster.SlotSet // excludes slots whose owner is uncertain
+	leaving   map[int]string  // target node IDs of the owned slots that are migrating key by key
+	importing cluster.SlotSet // slots being imported key by key
+	hidden    cluster.SlotSet // slots being imported atomically or being trimmed
+	shards    int             // number of masters with slots
 
-	exclusive bool // all keys of this node are in owned slots, and none is about to come or go
+	exclusive bool // all local keys are in owned slots, and no migration is in progress
 }
 
-// readOwnership returns the present ownership, without the field exclusive. Inside the gate.
+// readOwnership computes the ownership from the slot map, except for the field exclusive. The caller must hold the
+// gate.
 func (p *Peers) readOwnership() *ownership {
 	m := p.Slots
 	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}
@@ -50,13 +51,13 @@ func (p *Peers) readOwnership() *ownership {
 }
 
 // TrackSlots makes Peers follow the slot map; a node in cluster mode must call it once. After each change of this
-// node's ownership, notify is called with the gate closed. gainedSlots reports that the node may serve new slots.
-// leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
+// node's ownership, notify is called with the gate held exclusively. gainedSlots reports that the node may serve new
+// slots. leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
 func (p *Peers) TrackSlots(notify func(gainedSlots, leftCluster bool)) {
 	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(notify) })
 }
 
-// slotsChanged updates s.ownership; the gate must be closed.
+// slotsChanged updates p.ownership after a change of the slot map. The caller must hold the gate exclusively.
 func (p *Peers) slotsChanged(notify func(gainedSlots, leftCluster bool)) {
 	before, now := p.ownership, p.readOwnership()
 	if before != nil && before.equal(now) {
@@ -71,12 +72,12 @@ func (p *Peers) slotsChanged(notify func(gainedSlots, leftCluster bool)) {
 	leftCluster := now.shards == 0 && (before == nil || before.shards != 0)
 	notify(gainedSlots, leftCluster)
 	if before == nil || before.losesKeys(now) {
-		p.Departures.Record(func() {}) // they are deleted at any time from now on
+		p.Departures.Record(func() {}) // the keys of the lost slots may be deleted at any time from now on
 	}
 }
 
-// losesKeys reports whether keys go with the change to another ownership. Those of slots that were leaving have gone
-// before, by MIGRATE.
+// losesKeys reports whether the change from o to next removes keys from this node. Slots that were migrating key by key
+// do not count, because MIGRATE has already moved their keys.
 func (o *ownership) losesKeys(next *ownership) bool {
 	lost := o.owned
 	lost.RemoveAll(&next.owned)
@@ -86,7 +87,7 @@ func (o *ownership) losesKeys(next *ownership) bool {
 	return lost != cluster.SlotSet{} || o.master && !next.master
 }
 
-// gainsSlots reports whether another ownership has slots that this one lacks.
+// gainsSlots reports whether next owns slots that o does not.
 func (o *ownership) gainsSlots(next *ownership) bool {
 	gained := next.owned
 	gained.RemoveAll(&o.owned)
@@ -98,7 +99,8 @@ func (o *ownership) equal(other *ownership) bool {
 		o.hidden == other.hidden && o.shards == other.shards && maps.Equal(o.leaving, other.leaving)
 }
 
-// currentOwnership is s.ownership, also before the slots have changed for the first time. Inside the gate.
+// currentOwnership returns p.ownership, or computes the ownership if the slots have not changed yet. The caller must
+// hold the gate.
 func (p *Peers) currentOwnership() *ownership {
 	if p.ownership == nil {
 		return p.readOwnership()
@@ -106,8 +108,9 @@ func (p *Peers) currentOwnership() *ownership {
 	return p.ownership
 }
 
-// TrackDepartures returns a function that reports whether such a node has lost keys since now, or nil if this is no
-// such node. Inside the gate.
+// TrackDepartures serves a node that owns all slots of its cluster and therefore answers queries without Gather. It
+// returns a function that reports whether keys have left the node since the call. On any other node it returns nil. The
+// caller must hold the gate.
 func (p *Peers) TrackDepartures() (keysLeft func() bool) {
 	if p.Slots == nil || p.Slots.Sharded {
 		return nil
@@ -116,5 +119,5 @@ func (p *Peers) TrackDepartures() (keysLeft func() bool) {
 	return func() bool { return p.Departures.Since(mark) }
 }
 
-// NumShards returns the number of masters that serve slots. Inside the gate.
+// NumShards returns the number of masters that serve slots. The caller must hold the gate.
 func (p *Peers) NumShards() int { return p.currentOwnership().shards }

@@ -9,22 +9,21 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// This file is a master's side of the protocol that coverage.go describes.
-
-// Scope is what a coordinator asks for after its first round. A nil scope asks for all slots.
+// Scope is the set of slots that a coordinator requests from a master after the first round. A nil *Scope requests all
+// slots.
 type Scope struct {
 	wanted    cluster.SlotSet
-	remainder cluster.SlotSet // wanted slots for which the source of their migration has answered
-	counted   []string        // the keys of these that it has counted
-	hold      bool            // make MIGRATE wait during the search: it has invalidated an earlier one
+	remainder cluster.SlotSet // wanted slots for which the migration source has already replied
+	counted   []string        // keys of the remainder that the source has included
+	hold      bool            // block MIGRATE during the query, because MIGRATE invalidated an earlier result
 }
 
-// MayWait reports whether WritePartial may have to wait for a running MIGRATE, so that it should be called in the
-// background. sc may be nil.
+// MayWait reports whether WritePartial may have to wait for a running MIGRATE. If so, WritePartial should be called in
+// the background. sc may be nil.
 func (sc *Scope) MayWait() bool { return sc != nil && sc.hold }
 
-// encode returns the scope as an argument: empty for nil, else a byte for hold, both sets, and each key after its
-// length.
+// encode returns the scope as a command argument. A nil scope is empty. Any other scope is one byte for hold, the
+// bitmaps of wanted and remainder, and the counted keys, each prefixed with its length as a uvarint.
 func (sc *Scope) encode() []byte {
 	if sc == nil {
 		return []byte{}
@@ -40,6 +39,8 @@ func (sc *Scope) encode() []byte {
 	return b
 }
 
+// DecodeScope decodes the scope argument of a Request. It returns a nil Scope for an empty argument, and false for a
+// malformed one.
 func DecodeScope(b []byte) (sc *Scope, ok bool) {
 	if len(b) == 0 {
 		return nil, true
@@ -62,23 +63,24 @@ func DecodeScope(b []byte) (sc *Scope, ok bool) {
 	return sc, true
 }
 
-// report says which documents a partial result stands for.
+// report describes which keys a partial result covers.
 type report struct {
 	flags   int64
 	epoch   int64 // the node's configuration epoch
 	covered cluster.SlotSet
-	leaving map[int]string // the IDs of the targets of covered slots that migrate key by key
-	counted []string       // the keys of these slots that the search has seen
+	leaving map[int]string // target node IDs of the covered slots that are migrating key by key
+	counted []string       // keys of the migrating slots that the result includes
 }
 
-// The flags of a report.
+// Flags of a report.
 const (
 	reportMaster    = 1 << iota // the node is a master
-	reportAnswered              // the payload is to be used
-	reportInvalid               // keys have left or arrived during the search
-	reportWholeNode             // the payload is about all of the node's index, whichever slots are covered
+	reportAnswered              // the reply has a payload
+	reportInvalid               // keys left or arrived while the payload was computed
+	reportWholeNode             // the payload describes the whole node, regardless of the covered slots
 )
 
+// write encodes the report as a RESP array.
 func (r *report) write(to *resp.Writer) {
 	to.Array(5)
 	to.Int(r.flags)
@@ -95,6 +97,7 @@ func (r *report) write(to *resp.Writer) {
 	}
 }
 
+// parseReport is the inverse of report.write.
 func parseReport(v resp.Value) (r report, ok bool) {
 	fields := v.Elems
 	if len(fields) != 5 || len(fields[2].Str) != len(r.covered) || len(fields[3].Elems)%2 != 0 {
@@ -117,14 +120,14 @@ func parseReport(v resp.Value) (r report, ok bool) {
 	return r, true
 }
 
-// newReport returns what this node can cover of a scope.
+// newReport returns the report for the part of a scope that this node can cover.
 func (p *Peers) newReport(o *ownership, sc *Scope) *report {
 	r := o.cover(sc)
 	p.Hooks.ReadCluster(func(c *cluster.State) { r.epoch = int64(c.Self.ConfigEpoch) })
 	return r
 }
 
-// cover is newReport without the epoch.
+// cover is like newReport, but leaves the epoch unset.
 func (o *ownership) cover(sc *Scope) *report {
 	r := &report{covered: o.owned}
 	if sc != nil {
@@ -142,7 +145,7 @@ func (o *ownership) cover(sc *Scope) *report {
 	if o.master {
 		r.flags |= reportMaster
 	}
-	// A master without slots answers once, so that FT.INFO and FT.PROFILE tell of it.
+	// A master without slots replies in the first round only, so that it appears in per-node statistics.
 	if r.covered != (cluster.SlotSet{}) || o.master && sc == nil {
 		r.flags |= reportAnswered
 	}
@@ -159,13 +162,13 @@ type KeyFilter struct {
 	Selective bool
 }
 
-// keyFilter returns the filter that restricts a search to what the report covers, or nil if none is needed. The filter
-// adds to r.counted.
+// keyFilter returns a filter that allows only the keys that the report covers, or nil if the node has no other keys.
+// The filter appends to r.counted.
 func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.counted) == 0) {
 		return nil
 	}
-	decided := map[string]bool{} // false for the keys that another node has counted
+	decided := map[string]bool{} // false for keys that another node has already included
 	if sc != nil {
 		for _, key := range sc.counted {
 			decided[key] = false
@@ -192,7 +195,7 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 
 // A Worker gives WritePartial access to the gate.
 type Worker interface {
-	// WithGate calls f inside the gate.
+	// WithGate calls f with the gate held.
 	WithGate(f func())
 
 	// Background reports whether the caller runs off the event loops, where it may block.
@@ -239,7 +242,7 @@ func (p *Peers) WritePartial(w Worker, to *resp.Writer, sc *Scope, wholeNode boo
 }
 
 // BeginWholeNode begins a reply to a Gather whose payload describes the whole node. The caller then writes the payload.
-// Inside the gate.
+// The caller must hold the gate.
 func (p *Peers) BeginWholeNode(to *resp.Writer, sc *Scope) {
 	r := p.newReport(p.currentOwnership(), sc)
 	r.flags |= reportWholeNode

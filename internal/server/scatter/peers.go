@@ -20,13 +20,6 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// In a cluster each master has indexes of its own keys. The node that a client asks asks all masters, itself included,
-// over internal connections. It opens these at the bus port, and shows the secret of the cluster there. Then it is a
-// colleague (engine.Session.Colleague), which sends commands as a client does, and gets what a node has itself in a
-// form that can be merged. links.go bounds the number of connections.
-//
-// No goroutine keeps a reader while it waits for another node: that one may be waiting for a reader of this one.
-
 // Peers sends commands to the other nodes of a cluster, and answers their scatter-gather requests. It is safe for
 // concurrent use.
 type Peers struct {
@@ -36,7 +29,7 @@ type Peers struct {
 	idle      listen.Links // idle connections
 	limiter   limiter
 	workers   chan *keyspace.Worker // for WithGate
-	ownership *ownership            // nil until the slots first change; written with the gate closed
+	ownership *ownership            // nil until the slots first change; written with the gate held exclusively
 }
 
 // New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared
@@ -53,19 +46,20 @@ func (p *Peers) Context() context.Context { return p.ctx }
 // CloseIdle closes the connections that have been idle for too long.
 func (p *Peers) CloseIdle(now time.Time) { p.idle.CloseUnused(now.Add(-listen.IdleLink)) }
 
-// Node is another master of the cluster, or this one, as the others reach it.
+// Node is a node of the cluster, possibly this one.
 type Node struct {
-	ID, address  string // address has the port of the cluster bus
+	ID, address  string // address is the host and port of the cluster bus
 	HasSlots     bool
 	tls          bool
-	OwnsSlotZero bool // it serves slot 0, and therefore runs each change of definitions first
+	OwnsSlotZero bool // identifies one master on which all nodes agree, to serialize changes
 	IsSelf       bool
 }
 
-// Masters returns all masters. It is an error if one that has keys is down.
+// Masters returns all masters, including this node if it is one. It returns an error if a master with slots is down or
+// a slot is unassigned.
 func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
-// Nodes returns all masters, and, if they are wanted, the replicas that are there.
+// Nodes is like Masters. If withReplicas is set, it also returns the replicas that are not suspected of having failed.
 func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 	p.Hooks.ReadCluster(func(c *cluster.State) {
 		served := 0
@@ -81,7 +75,7 @@ func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 			}
 			served += n.NumSlots
 			host := n.IP
-			if host == "" { // nobody has told this node yet where it is
+			if host == "" { // this node has not learned its own address yet
 				host = "127.0.0.1"
 			}
 			all = append(all, Node{
@@ -96,7 +90,7 @@ func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 	return all, err
 }
 
-// isReachable says whether this node takes another one for alive.
+// isReachable reports whether a node is known and not flagged PFAIL or FAIL.
 func (p *Peers) isReachable(id string) (reachable bool) {
 	p.Hooks.ReadCluster(func(c *cluster.State) {
 		n := c.Node(id)
@@ -105,17 +99,18 @@ func (p *Peers) isReachable(id string) (reachable bool) {
 	return reachable
 }
 
-// Close closes the connections to other nodes, but for those that wait for an answer.
+// Close cancels the context of p and closes the idle connections. Connections that await a reply stay open.
 func (p *Peers) Close() {
 	p.cancel()
 	p.idle.CloseUnused(time.Now())
 }
 
-// dialTimeout is how long it may take until a node has accepted a connection and its secret.
+// dialTimeout limits the time for connecting to a node and authenticating.
 const dialTimeout = 5 * time.Second
 
-// Dial opens an internal connection to a master, which lasts until ctx ends. A wrong secret is tried again, because it
-// takes a moment until nodes that have just met agree on one.
+// Dial opens an authenticated peer connection that lasts until ctx is done. The connection does not count toward the
+// connection limits. Dial retries if the cluster secret is rejected, because nodes that have just met take a moment to
+// agree on a secret.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
 		l, err := p.Ports.Dial(ctx, "", node.address, node.tls, dialTimeout)
@@ -140,8 +135,10 @@ func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 	}
 }
 
-// Send sends a command about definitions to a master, and returns the reply, which may be an error reply. A question
-// may come twice if a connection ends, an order must not: it gets a new connection.
+// Send sends a command to a node and returns the reply, which may be an error reply.
+//
+// Normally the command is resent if a pooled connection turns out to be broken, so it may run twice. With atMostOnce it
+// is sent once, on a new connection.
 func (p *Peers) Send(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
 	release, err := p.acquire(p.ctx, limitKey{node: node.ID, limit: maxControlPerNode})
 	if err != nil {
@@ -151,8 +148,8 @@ func (p *Peers) Send(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, er
 	return p.roundTrip(node, argv, atMostOnce)
 }
 
-// sendQuery is ask for a command that reads the index which its first argument names. It stops waiting for a connection
-// when ctx ends.
+// sendQuery is like Send for the read-only commands of Gather, which have their own connection limits. It stops waiting
+// for a connection when ctx is done.
 func (p *Peers) sendQuery(ctx context.Context, node *Node, argv [][]byte) (resp.Value, error) {
 	for _, l := range [...]limitKey{
 		{node: node.ID, group: string(argv[1]), limit: maxQueriesPerGroup},
@@ -167,8 +164,8 @@ func (p *Peers) sendQuery(ctx context.Context, node *Node, argv [][]byte) (resp.
 	return p.roundTrip(node, argv, false)
 }
 
-// acquire waits until a connection may be used. If the node has failed meanwhile that is an error, so that those in
-// the queue do not wait for it one after the other.
+// acquire waits until a connection may be used. It returns an error if the node has failed in the meantime, so that the
+// queued commands do not time out one after another.
 func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err error) {
 	release, waited, err := p.limiter.acquire(ctx, l)
 	if err != nil {
@@ -181,8 +178,8 @@ func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err er
 	return release, nil
 }
 
-// roundTrip sends a command and reads the reply. The caller has entered a lane. A connection is opened only when none
-// is idle, or in place of an idle one, so the lanes bound their number.
+// roundTrip sends a command and reads the reply. The caller must hold a token of the limiter. A connection is opened
+// only if none is idle, or to replace an idle one, so the tokens bound the number of connections.
 func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
 	for {
 		l := p.idle.Take(node.address)
@@ -209,7 +206,8 @@ func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Valu
 	}
 }
 
-// SendAll is ask for several masters at once. The error is that of any of them, if one can't be asked.
+// SendAll calls Send for several nodes concurrently and returns the replies in the order of nodes. If any node cannot
+// be reached, it returns the first such error.
 func (p *Peers) SendAll(nodes []Node, argv [][]byte, atMostOnce bool) ([]resp.Value, error) {
 	replies, failures := make([]resp.Value, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup
@@ -234,7 +232,7 @@ func (p *Peers) IsPeerCommand(c *command.Ctx) bool {
 	return l != nil && l.Running != nil && l.Running.Auth.Peer
 }
 
-// MayWait says whether a client can wait for other nodes. If not, that is the reply.
+// MayWait reports whether the command in c may block to wait for other nodes. If not, MayWait writes the error reply.
 func MayWait(c *command.Ctx) bool {
 	if c.MayBlock() && !c.InScript {
 		return true
@@ -243,8 +241,7 @@ func MayWait(c *command.Ctx) bool {
 	return false
 }
 
-// WithGate calls a short function inside the gate, for goroutines that are no event loops. It has workers of its own,
-// because long searches may hold all readers.
+// WithGate calls f with the gate held, for goroutines other than event loops. f must return quickly.
 func (p *Peers) WithGate(f func()) {
 	w := <-p.workers
 	w.Enter()

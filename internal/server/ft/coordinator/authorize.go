@@ -13,26 +13,22 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// An index reveals the contents of the keys that it covers, even through its counters. So a user may create or use an
-// index only if a single selector allows the command, database 0, and reading every key with the index's prefixes. The
-// engine has checked the command and the database, but it does not know the prefixes.
-
-// mayChange reports whether the user may run a command that all masters of a cluster will run. They do not know the
-// user, so this node decides by its own definitions: see authorize.
+// mayChange reports whether the user may run a command that will be broadcast to all masters. The other masters do not
+// know the user, so this node decides based on its own definitions; see authorize.
 func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	switch c.Row.Defines {
 	case cmdtable.DefinesNewIndex:
 		return co.indexes.MayCreate(c)
 	case cmdtable.DefinesDictionary:
 		return true
-	case cmdtable.DefinesAlias: // it may be taken from another index
+	case cmdtable.DefinesAlias: // the command may take the alias away from another index
 		if previous := co.indexAt(c, 1); previous != nil && !registry.MayRead(c, previous) {
 			return false
 		}
 	}
 	ix := co.target(c)
 	switch {
-	case ix == nil: // other nodes may have the index, with any prefix
+	case ix == nil: // other nodes may have the index, with any prefixes
 		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
 	case co.deletesDocuments(c):
 		return registry.MayDelete(c, ix)
@@ -40,9 +36,9 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	return registry.MayRead(c, ix)
 }
 
-// authorize decides by this node's definitions whether a client's change may run, and whether it deletes documents.
-// These may be out of date by the time that a master runs it, so it gets the condition that they still hold there.
-// Inside the gate.
+// authorize checks a client's change against the local definitions, and determines whether it deletes documents. The
+// definitions may be stale by the time a master runs the change. So authorize adds a condition under which each master
+// verifies that its definitions lead to the same decision. The caller must hold the gate.
 func (co *Coordinator) authorize(ch *change) error {
 	c := ch.client
 	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil
@@ -67,8 +63,8 @@ func (co *Coordinator) authorize(ch *change) error {
 	return nil
 }
 
-// keysChecksum covers all that authorize needs to know of an index, which may be nil. Users choose prefixes, so they
-// must not be able to find collisions.
+// keysChecksum hashes the properties of an index on which authorize depends. ix may be nil. The hash is cryptographic,
+// because users choose the prefixes and must not be able to construct collisions.
 func keysChecksum(ix *registry.Index) string {
 	if ix == nil {
 		return ""

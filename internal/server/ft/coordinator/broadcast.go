@@ -14,16 +14,8 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// All masters of a cluster have the same indexes, aliases and dictionaries, and their replicas follow them. The node
-// that a client asks for a change coordinates it:
-//
-//  1. It reconciles the catalogs of all masters, which costs one round trip if they agree (reconcile.go).
-//  2. The owner of slot 0 runs the command and chooses its version. So of two changes that contradict each other the
-//     second one fails.
-//  3. The other masters run the same command with the same version, if their catalog is what that owner's was.
-//     Otherwise, as when changes overlap, they get the result by another reconciliation.
-
-// Broadcast is engine.Parts.DefineEverywhere.
+// Broadcast runs a client's command that changes definitions on all masters, and replies when they have finished. The
+// engine calls it instead of the command's handler if other masters serve slots.
 func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	if !scatter.MayWait(c) {
 		return
@@ -31,7 +23,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	allowed, creates := co.mayChange(c), c.Row.Defines == cmdtable.DefinesNewIndex
 	switch {
 	case !allowed && !creates && co.target(c) == nil:
-		co.Handler(c.Row)(c) // it changes nothing, and replies as usual that there is no such index
+		co.Handler(c.Row)(c) // changes nothing, and replies that the index does not exist
 		return
 	case !allowed:
 		c.Error(registry.ErrNoPermission)
@@ -41,9 +33,9 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	// The ACL is checked again later, when c has been reused.
+	// Copy the command, because the ACL is checked again after c has been reused.
 	client := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
-	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes use the settings of this one
+	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes must use this node's settings
 		argv = co.indexes.WithSettings(argv)
 	}
 	ch := change{argv: argv, client: client}
@@ -63,7 +55,7 @@ var (
 	createIfMissingRow = cmdtable.Lookup([]byte("ft._createifnx"))
 )
 
-// broadcastAndReply runs a command on all masters, and replies.
+// broadcastAndReply runs a change on all masters and writes the client's reply.
 func (co *Coordinator) broadcastAndReply(to *resp.Writer, ch change) {
 	defer co.indexes.RecoverReply(to, 0, "")
 	switch reply, err := co.broadcastWithRetry(ch); {
@@ -78,30 +70,31 @@ func (co *Coordinator) broadcastAndReply(to *resp.Writer, ch change) {
 	}
 }
 
-// change is a command for all masters.
+// change is a command to run on all masters.
 type change struct {
 	argv      [][]byte
-	purge     bool     // it drops the index that argv[1] names, with its documents
+	purge     bool     // the command drops the index argv[1] with its documents
 	condition [][]byte // the IF and IFKEYS clauses of _FT.APPLY, or nil
 
-	client *command.Ctx // the client's command, from which authorize sets purge and condition; or nil
+	client *command.Ctx // the client's command, for authorize; nil for an internal change
 }
 
-// maxChangeTries is how often a change is tried while the masters know its index differently than this node does.
+// maxChangeTries limits the attempts to run a change while the masters' definitions differ from this node's.
 const maxChangeTries = 20
 
-// broadcastWithRetry is broadcast, repeated if the definitions by which the change was authorized were out of date.
+// broadcastWithRetry calls broadcast, and retries if the change was authorized against stale definitions.
 func (co *Coordinator) broadcastWithRetry(ch change) (resp.Value, error) {
 	for try := 1; ; try++ {
 		reply, err := co.broadcast(ch)
 		if err != nil || !reply.IsError() || reply.Str != ErrDefinitionMismatch || try == maxChangeTries {
 			return reply, err
 		}
-		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // a replica has to hear from its master
+		time.Sleep(time.Duration(try) * 10 * time.Millisecond) // give a replica time to catch up with its master
 	}
 }
 
-// broadcast runs a command on all masters. It returns the reply from the owner of slot 0.
+// broadcast runs a change on all masters, as the package comment describes. It returns the reply from the owner of slot
+// 0.
 func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 	co.broadcastMu.Lock() // overlapping changes would each need a full reconciliation
 	defer co.broadcastMu.Unlock()
@@ -122,8 +115,8 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 		}
 	}
 	request := append(resp.Args(registry.ApplyCommand), ch.condition...)
-	// Documents go first, because a master that gets the drop by reconciliation keeps them. None is deleted unless all
-	// masters are ready to.
+	// Delete the documents before the index, because a master that learns of the drop by reconciliation keeps its
+	// documents. PREPARE ensures that nothing is deleted unless all masters can do so.
 	var steps []string
 	if ch.purge {
 		steps = []string{"PREPARE", "PURGE"}
@@ -148,7 +141,8 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 	return result.Elems[changeReply], nil
 }
 
-// repeatOnOthers has the masters after the first one make the change that it has replied.
+// repeatOnOthers runs a change on all[1:], given the result of CHANGE on all[0]. If a master ends up with a different
+// catalog, the catalogs are reconciled.
 func (co *Coordinator) repeatOnOthers(all []scatter.Node, result []resp.Value, argv [][]byte) error {
 	before, after := result[changeBefore].Int, result[changeAfter].Int
 	if before == after {

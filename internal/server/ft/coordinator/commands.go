@@ -15,8 +15,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// The nodes of a cluster read each other's catalogs with _FT.CATALOG and change them with _FT.APPLY. Clients can use
-// neither. everywhere.go and reconcile.go have the sending side.
+// Cluster nodes read each other's catalogs with _FT.CATALOG and change them with _FT.APPLY. Clients can use neither
+// command. This file handles the commands; broadcast.go and reconcile.go send them.
 const (
 	catalogCommand = "_FT.CATALOG"
 
@@ -24,11 +24,11 @@ const (
 	errCatalogChanged  = "TRYAGAIN The definitions of the indexes have changed meanwhile"
 )
 
-// Catalog is _FT.CATALOG:
+// Catalog handles _FT.CATALOG. The subcommands reply with:
 //
 //	SUMMARY            the fields of catalog.Summary
-//	LIST [index ...]   those, followed by the entries of all names or of some indexes
-//	IDLE index         the milliseconds since a temporary index was used here, and until it expires; or 0 and 0
+//	LIST [index ...]   the summary, followed by the entries of the given indexes or of all names
+//	IDLE index         a temporary index's idle time and remaining time in milliseconds, or 0 and 0
 func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	switch {
 	case !session.Auth.Peer:
@@ -51,9 +51,10 @@ func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	}
 }
 
-// summaryFields is the number of integers with which the replies to SUMMARY and LIST begin.
+// summaryFields is the number of integers at the start of the replies to SUMMARY and LIST.
 const summaryFields = 6
 
+// replyCatalog replies with the summary of the local catalog, followed by encoded entries.
 func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 	sum, justFlushed := co.indexes.Summary(), uint64(0)
 	if sum.JustFlushed {
@@ -70,19 +71,19 @@ func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 	}
 }
 
-// Apply is _FT.APPLY. Files and masters have the subcommands that replay takes. Other nodes send these:
+// Apply handles _FT.APPLY. Records from a file or a master go to Registry.Replay. Other nodes send these subcommands:
 //
 //	CHANGE seen command ...             run a command, with a new version that is greater than seen
-//	REPEAT version digest command ...   run it with that version, if the catalog has that digest
-//	MERGE entry ...                     install the entries that are newer
-//	HORIZON version live                raise the horizon, if the live entries have that checksum
+//	REPEAT version digest command ...   run a command with this version, if the catalog has this digest
+//	MERGE entry ...                     install the entries that are newer than the local ones
+//	HORIZON version live                raise the horizon, if the live entries have this checksum
 //	RESET                               forget all definitions, if this node has no slots
-//	PREPARE index                       fail if PURGE would
+//	PREPARE index                       fail if PURGE would fail
 //	PURGE index                         delete the documents of an index
-//	IF index version subcommand ...     do one of these, if the index has that version
-//	IFKEYS name checksum subcommand ... do one of these, if the name has that keysChecksum; may be repeated
+//	IF index version subcommand ...     run the subcommand if the index has this version
+//	IFKEYS name checksum subcommand ... run the subcommand if the name has this keysChecksum; repeatable
 func (co *Coordinator) Apply(c *command.Ctx) {
-	if invariants.Enabled { // the coordinator has checked the user's permissions for the documents that are deleted
+	if invariants.Enabled { // the coordinating node has already checked the user's access to the deleted keys
 		defer c.W.SetScope(nil)()
 	}
 	var err error
@@ -103,7 +104,7 @@ func (co *Coordinator) Apply(c *command.Ctx) {
 	}
 }
 
-// replyOK replies OK if err is nil. Otherwise it returns err as an error for clients.
+// replyOK replies OK if err is nil. Otherwise it returns err with the prefix ERR.
 func replyOK(c *command.Ctx, err error) error {
 	if err != nil {
 		return errors.New("ERR " + err.Error())
@@ -162,7 +163,7 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 			}
 		}
 	case name == "PURGE" && len(args) == 2:
-		c.NoPropagate = true // the deletions are logged one by one
+		c.NoPropagate = true // the deletions are propagated individually
 		if ix := co.indexes.Lookup(args[1]); ix != nil {
 			return co.purge(c, ix)
 		}
@@ -181,6 +182,7 @@ func propagate(c *command.Ctx, record [][]byte) {
 	c.W.Dirty++
 }
 
+// purge deletes the documents of an index and replies OK.
 func (co *Coordinator) purge(c *command.Ctx, ix *registry.Index) error {
 	if err := ix.CheckDeletable(); err != nil {
 		return err
@@ -193,13 +195,14 @@ func (co *Coordinator) purge(c *command.Ctx, ix *registry.Index) error {
 // The fields of the reply to CHANGE and REPEAT.
 const (
 	changeVersion = iota
-	changeBefore  // the digest of the catalog
+	changeBefore  // digest of the catalog before the change
 	changeAfter
-	changeReply // of the command
+	changeReply // reply of the command itself
 	changeFields
 )
 
-// runChange runs a client's command that changes definitions.
+// runChange runs a client's command that changes definitions, assigns the version to its changes, and replies with the
+// fields above.
 func (co *Coordinator) runChange(c *command.Ctx, version catalog.Version, argv [][]byte) error {
 	row := cmdtable.Lookup(argv[0])
 	if row == nil || !row.DefinesIndexes() {

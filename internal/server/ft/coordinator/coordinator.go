@@ -15,7 +15,7 @@ type Coordinator struct {
 	*engine.Engine
 	indexes  *registry.Registry
 	peers    *scatter.Peers
-	workers  chan *keyspace.Worker // shared with background queries; a cutover borrows one to close the gate
+	workers  chan *keyspace.Worker // shared with background queries; a cutover borrows one to take the gate
 	handlers command.Handlers      // the handlers of the commands that change definitions
 	check    catalogCheck
 

@@ -8,7 +8,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// StartCutover is tryCutover beside the caller, which is inside the gate or outside, unless that is being done.
+// StartCutover runs tryCutover in the background, unless it is already running. The caller may or may not hold the
+// gate.
 func (co *Coordinator) StartCutover() {
 	if co.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
 		return
@@ -22,7 +23,7 @@ func (co *Coordinator) StartCutover() {
 	}()
 }
 
-// tryCutover has indexes that wait for other nodes take the place of older ones, if all nodes have filled theirs.
+// tryCutover cuts over each index whose replacement generation is complete on all nodes, including replicas.
 func (co *Coordinator) tryCutover() error {
 	pending := map[*registry.Index]*registry.Generation{}
 	request := []string{"LIST"}

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// ExpireIndexes starts to drop indexes on all masters, unless that is in progress. Inside the gate.
+// ExpireIndexes starts to drop expired temporary indexes on all masters, unless an earlier call is still in progress.
+// The caller must hold the gate.
 func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	if !co.expiryMu.TryLock() {
 		return
@@ -30,7 +31,7 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	}()
 }
 
-// dropIfIdle drops a version of a temporary index on all masters, unless one of them has seen a later use.
+// dropIfIdle drops the given version of a temporary index on all masters, unless a master has used the index recently.
 func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) error {
 	all, err := co.peers.Masters()
 	if err != nil {
@@ -46,7 +47,7 @@ func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) e
 			return errors.New(reply.String())
 		}
 		idle, left := reply.Elems[0].Int, reply.Elems[1].Int
-		if left > 0 { // count from that use on, instead of asking again at each turn of the cron
+		if left > 0 { // adopt that master's last use, to avoid repeating this check on every tick
 			busy = true
 			ix.NoteRemoteUse(co.Space.Now().UnixMilli() - idle)
 		}

@@ -15,12 +15,7 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// A master may have missed changes: it has restarted from an old file, has joined, was flushed, or is a replica that
-// was promoted too early. Any node can repair that at any time (anti-entropy): it compares the summaries of all
-// catalogs, and if they differ, merges the catalogs and sends each master the newer entries. That happens before each
-// change, when a search finds that masters differ, and in the background.
-
-// Reconcile reconciles the catalogs of all masters.
+// Reconcile brings the catalogs of all masters into agreement. It blocks, and must be called without holding the gate.
 func (co *Coordinator) Reconcile() error {
 	all, err := co.peers.Masters()
 	if err == nil {
@@ -29,7 +24,8 @@ func (co *Coordinator) Reconcile() error {
 	return err
 }
 
-// reconcile reconciles the catalogs of the masters, and returns the greatest version that any of them has seen.
+// reconcile compares the catalogs of the masters and repairs them if they differ. It returns the greatest version that
+// any master has seen.
 func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err error) {
 	nodes, err := co.fetchCatalogs(all, "SUMMARY")
 	if err != nil {
@@ -43,16 +39,17 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 	}
 	co.repairMu.Lock()
 	defer co.repairMu.Unlock()
-	nodes, err = co.fetchCatalogs(all, "SUMMARY") // another search may have repaired it meanwhile
+	nodes, err = co.fetchCatalogs(all, "SUMMARY") // another goroutine may have repaired them in the meantime
 	if err != nil || catalog.InSync(nodes) {
 		return clock, err
 	}
 	return clock, co.repair(all)
 }
 
-// repair merges the catalogs of the masters, and sends each of them what it lacks.
+// repair merges the catalogs of the masters, and sends each master the entries that it lacks.
 func (co *Coordinator) repair(all []scatter.Node) error {
-	// Those without slots are read first. Otherwise a change in progress could make one of them look foreign.
+	// Read the masters without slots first. Otherwise a change in progress could make one of them appear to have
+	// definitions from another cluster, and it would be reset.
 	empty := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return m.HasSlots })
 	serving := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return !m.HasSlots })
 	first, err := co.fetchCatalogs(empty, "LIST")
@@ -73,6 +70,7 @@ func (co *Coordinator) repair(all []scatter.Node) error {
 	return failure
 }
 
+// sendRepair sends the _FT.APPLY commands for a repair to one master.
 func (co *Coordinator) sendRepair(m *scatter.Node, r *catalog.Repair) error {
 	var requests [][][]byte
 	if r.Reset {
@@ -101,7 +99,7 @@ func (co *Coordinator) sendRepair(m *scatter.Node, r *catalog.Repair) error {
 	return nil
 }
 
-// fetchCatalogs sends _FT.CATALOG SUMMARY or LIST to some nodes.
+// fetchCatalogs sends _FT.CATALOG SUMMARY or LIST to the targets and parses their replies.
 func (co *Coordinator) fetchCatalogs(targets []scatter.Node, args ...string) ([]catalog.Node, error) {
 	replies, err := co.peers.SendAll(targets, append(resp.Args(catalogCommand), resp.Args(args...)...), false)
 	if err != nil {
@@ -140,17 +138,17 @@ func parseCatalog(reply resp.Value) (n catalog.Node, err error) {
 	return n, err
 }
 
-// checkPeriod is how often a master compares its catalog with that of the next one.
+// checkPeriod is the interval at which a master compares its catalog with that of the next master.
 const checkPeriod = time.Second
 
-// catalogCheck is the state of the background check, which belongs to the cron.
+// catalogCheck is the state of the periodic comparison. Only the cron accesses it.
 type catalogCheck struct {
 	next    time.Time
-	masters string          // their IDs at the last check
+	masters string          // concatenated IDs of the masters at the last check
 	flushed catalog.Version // Summary.Flushed at the last check
 }
 
-// Tick starts the periodic comparison of catalogs when it is due. The cron calls it outside the gate.
+// Tick starts the periodic comparison of catalogs when it is due. The cron calls it without holding the gate.
 func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	own, isMaster := co.indexes.Summary(), co.Slots != nil && !co.IsReplica()
@@ -161,12 +159,12 @@ func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// checkCatalogs is the cron's part of reconciliation, on a master that has ever seen a definition. Each master compares
-// with the next one in the order of their IDs, so the cost for the cluster is linear. It compares with all of them when
-// the set of masters has changed, and while its FLUSHALL may be waiting for the others.
+// checkCatalogs starts a background comparison of catalogs, if one is due. Each master compares with the next master in
+// ID order, so the total cost is linear in the size of the cluster. A master compares with all others when the set of
+// masters has changed, and while its FLUSHALL vote may be pending.
 func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now time.Time) {
 	due := !now.Before(co.check.next) || own.Flushed != co.check.flushed
-	if !due && !ownsSlotZero { // the owner of slot 0 looks for new masters at every turn
+	if !due && !ownsSlotZero { // the owner of slot 0 checks for new masters on every tick
 		return
 	}
 	all, err := co.peers.Masters()
@@ -195,7 +193,8 @@ func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now
 	}()
 }
 
-// compareCatalogs reconciles if the next master, or with everyone set any master, has another catalog.
+// compareCatalogs reconciles the catalogs if the next master's catalog differs from own. If compareAll is set, it
+// compares all masters.
 func (co *Coordinator) compareCatalogs(all []scatter.Node, own catalog.Summary, compareAll bool) error {
 	if len(all) < 2 {
 		return nil
@@ -208,7 +207,7 @@ func (co *Coordinator) compareCatalogs(all []scatter.Node, own catalog.Summary, 
 		}
 	}
 	nodes, err := co.fetchCatalogs(all, "SUMMARY")
-	if err != nil || catalog.InSync(nodes) || catalog.Flushing(nodes) { // don't bring back what is being removed
+	if err != nil || catalog.InSync(nodes) || catalog.Flushing(nodes) { // do not undo a flush in progress
 		return err
 	}
 	_, err = co.reconcile(all)

@@ -10,8 +10,9 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// appendSource appends search.Value.Source for what a path has found: all of it as a JSON array, unless it is one
-// string, or one number that appendJSONNumber spells as the document does.
+// appendSource appends the search.Value.Source for the matches of a JSONPath, which is a JSON array of all matches. It
+// appends nothing if the doc value alone reproduces the text of the document. That holds for a single string, and for a
+// single number that appendJSONNumber formats as the document does.
 func appendSource(b []byte, found []json.Match) []byte {
 	if len(found) == 0 {
 		return b
@@ -27,6 +28,7 @@ func appendSource(b []byte, found []json.Match) []byte {
 	return new(json.Layout).AppendList(b, found, 0)
 }
 
+// appendJSONNumber formats a numeric doc value of a JSON document.
 func appendJSONNumber(b []byte, f float64) []byte {
 	if f == math.Trunc(f) {
 		return strconv.AppendInt(b, int64(f), 10)
@@ -34,7 +36,7 @@ func appendJSONNumber(b []byte, f float64) []byte {
 	return json.AppendFloat(b, f)
 }
 
-// DocValueField returns the number of the field with a name if it has doc values, or -1.
+// DocValueField returns the schema position of the named field if the field has doc values, and -1 otherwise.
 func (r *Reader) DocValueField(name string) int {
 	if i := r.schema.Lookup(name); i >= 0 && r.schema.Fields[i].HasDocValues() {
 		return i
@@ -42,12 +44,13 @@ func (r *Reader) DocValueField(name string) int {
 	return -1
 }
 
-// OpenDocValues returns a view of a hit that has only the fields with doc values, and needs no lock.
+// OpenDocValues returns a View of a hit that is backed by the hit's doc values and needs no lock. The View has only the
+// fields with doc values, and formats them exactly as if they had been read from the key.
 func (r *Reader) OpenDocValues(h *exec.Hit, dialect int) View {
 	return View{reader: r, dialect: dialect, values: &h.Values}
 }
 
-// hashDocValue is hashValue from doc values.
+// hashDocValue is like hashValue, but reads the doc values.
 func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 	switch v := d.values.Get(field); v.Kind {
 	case segment.NoValue:
@@ -59,7 +62,7 @@ func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 	}
 }
 
-// jsonDocValue returns what the path of a field has found when the document was indexed.
+// jsonDocValue reconstructs the matches that a field's JSONPath had when the document was indexed.
 func (d *View) jsonDocValue(field int) (found []json.Match) {
 	var source []byte
 	switch v := d.values.Get(field); v.Kind {
@@ -73,7 +76,7 @@ func (d *View) jsonDocValue(field int) (found []json.Match) {
 		source = v.Text
 	}
 	list, err := json.Parse(nil, source, json.MaxDepth)
-	if err != nil || list.Kind() != json.Array { // it comes from a damaged file
+	if err != nil || list.Kind() != json.Array { // possible only with a corrupt file
 		return nil
 	}
 	for it := list.Elements(); it.Next(); {

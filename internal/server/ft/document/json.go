@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// readJSON reads a JSON document.
+// readJSON extracts the schema's fields, and the language, score and payload, from a JSON document into d.
 func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	d.quota, d.budget = quota{unmeasured: doc}, budget.Fixed()
 	d.budget.AllowInput(doc.Size())
@@ -52,7 +52,7 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	return d.budget.Err()
 }
 
-// selectPath returns what a path finds, which is incomplete if that exceeds d.budget.
+// selectPath returns the matches of a JSONPath. They are incomplete if the evaluation exceeds d.budget.
 func (d *Buffer) selectPath(doc json.Value, path *json.Path) []json.Match {
 	d.budget.AllowSteps(budget.StepsPerItem)
 	found := path.SelectWithin(doc, &d.budget)
@@ -60,7 +60,7 @@ func (d *Buffer) selectPath(doc json.Value, path *json.Path) []json.Match {
 	return found.Matches()
 }
 
-// addJSON adds what a path has found to the value of a field.
+// addJSON adds the matches of a field's JSONPath to the field's value.
 func (d *Buffer) addJSON(v *index.Value, f *schema.Field, found []json.Match) error {
 	if f.Kind == schema.Vectors {
 		return d.addVectors(v, f.Vector, found)
@@ -87,7 +87,7 @@ func (d *Buffer) addJSON(v *index.Value, f *schema.Field, found []json.Match) er
 	return nil
 }
 
-// Why a document has no place in an index.
+// Indexing errors for JSON values of the wrong type, as RediSearch words them.
 const (
 	errOnlyText = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: String type can represent only TEXT, TAG, GEO or " +
 		"GEOMETRY field"
@@ -99,7 +99,7 @@ const (
 	errNumericElement = "SEARCH_VALUE_BAD NUMERIC fields can only contain numeric or nulls"
 )
 
-// addSingle adds the only value that a path has found. null stands for none.
+// addSingle adds the only match of a JSONPath. A null adds nothing.
 func (d *Buffer) addSingle(v *index.Value, f *schema.Field, value json.Value) error {
 	switch value.Kind() {
 	case json.String:
@@ -126,7 +126,7 @@ func (d *Buffer) addSingle(v *index.Value, f *schema.Field, value json.Value) er
 	return d.addElement(v, f, value)
 }
 
-// addElement adds one of several values.
+// addElement adds one value of a multi-value field. A null adds nothing.
 func (d *Buffer) addElement(v *index.Value, f *schema.Field, elem json.Value) error {
 	if err := d.quota.charge(1, textLen(elem)); err != nil {
 		return err
@@ -148,7 +148,8 @@ func (d *Buffer) addElement(v *index.Value, f *schema.Field, elem json.Value) er
 	return nil
 }
 
-// addVectors adds vectors: each array of numbers is one, and so are numbers that a path has found one by one.
+// addVectors adds the matches of a VECTOR field. Each array of numbers is a vector. All matches that are plain numbers
+// together form one more vector.
 func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, found []json.Match) error {
 	var single []float64
 	for _, m := range found {
@@ -176,7 +177,7 @@ func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, found []json.Ma
 	return d.addNumbers(v, kind, single)
 }
 
-// addVector adds an array of numbers.
+// addVector adds a JSON array of numbers as one vector.
 func (d *Buffer) addVector(v *index.Value, kind *schema.Vector, array json.Value) error {
 	if array.Kind() != json.Array {
 		return errVectorValue
@@ -197,7 +198,7 @@ func (d *Buffer) addVector(v *index.Value, kind *schema.Vector, array json.Value
 	return d.addNumbers(v, kind, numbers)
 }
 
-// checkComponent returns an error unless a JSON value can be a component of a vector of this kind.
+// checkComponent returns an error unless a JSON value is a valid component for the element type of the vector.
 func checkComponent(kind *schema.Vector, v json.Value) error {
 	switch k := v.Kind(); {
 	case k == json.Integer:
@@ -210,6 +211,7 @@ func checkComponent(kind *schema.Vector, v json.Value) error {
 	return nil
 }
 
+// addNumbers encodes numbers as one binary vector and adds it to v.
 func (d *Buffer) addNumbers(v *index.Value, kind *schema.Vector, numbers []float64) error {
 	if len(numbers) == 0 {
 		return nil
@@ -232,13 +234,13 @@ var (
 	errEmptyVector = errors.New("SEARCH_VALUE_BAD Empty array for vector field on JSON document")
 )
 
-// precisions are how the types of vectors keep a number, but for INT8 and UINT8.
+// precisions maps the floating-point element types of vectors to their encodings.
 var precisions = map[string]*json.Precision{
 	"FLOAT16": json.ParsePrecision([]byte("FP16")), "BFLOAT16": json.ParsePrecision([]byte("BF16")),
 	"FLOAT32": json.ParsePrecision([]byte("FP32")), "FLOAT64": json.ParsePrecision([]byte("FP64")),
 }
 
-// appendVector appends numbers as vectors of a type have them. ok is false if one is too large for it.
+// appendVector appends numbers in the binary encoding of an element type. ok is false if a number is out of range.
 func appendVector(b []byte, kind string, numbers []float64) (_ []byte, ok bool) {
 	p := precisions[kind]
 	for _, x := range numbers {

@@ -6,28 +6,28 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// Many fields of a schema may name the same value, and a path with unions finds one value many times. A quota keeps
-// what an index takes from a document in proportion to the document. Both are measured by their contents alone, not by
-// the configuration or by their layout in memory, so all servers come to the same result.
+// Many fields of a schema may refer to the same value, and a JSONPath with unions can match one value many times. A
+// quota keeps the data extracted from a document proportional to the document's size. Both sizes depend only on the
+// contents, not on the configuration or the memory layout, so all servers accept the same documents.
 const (
-	quotaBase   = 1 << 20 // bytes that may be taken from any document
-	quotaFactor = 8       // how many times its own size may be taken beyond that
-	valueWeight = 8       // bytes that a value counts beside its text
+	quotaBase   = 1 << 20 // bytes that may be extracted from any document
+	quotaFactor = 8       // additional allowance, as a multiple of the document's size
+	valueWeight = 8       // bytes charged for each value in addition to its text
 )
 
 var errQuota = errors.New("SEARCH_LIMIT_OVER The document is too large for this index: its fields repeat the same " +
 	"values too often")
 
-// quota counts what is taken from one document. The zero value is that of an empty one.
+// quota counts the bytes extracted from one document. The zero value is the quota of an empty document.
 type quota struct {
 	charged, size int
-	unmeasured    json.Value // a document that is not in size yet; few are large enough to be worth measuring
+	unmeasured    json.Value // a document not yet included in size; measured only once quotaBase is exceeded
 }
 
-// addSize adds a text to the size of the document.
+// addSize adds a string value to the size of the document.
 func (q *quota) addSize(text []byte) { q.size += valueWeight + len(text) }
 
-// charge counts some values with textBytes of text in all, and returns errQuota if they don't fit.
+// charge counts extracted values, whose strings total textBytes. It returns errQuota if the quota is exceeded.
 func (q *quota) charge(values, textBytes int) error {
 	q.charged += values*valueWeight + textBytes
 	if q.charged <= quotaBase {
@@ -43,7 +43,7 @@ func (q *quota) charge(values, textBytes int) error {
 	return nil
 }
 
-// jsonSize returns the size of a JSON value as a quota counts it.
+// jsonSize returns the size of a JSON value for the purposes of a quota.
 func jsonSize(v json.Value) int {
 	size := valueWeight + textLen(v)
 	for it := v.Elements(); it.Next(); {

@@ -16,24 +16,25 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// Reader reads from keys what an index wants to know of them.
+// A Reader extracts the fields of a schema from hashes or JSON documents.
 type Reader struct {
 	schema *schema.Schema
-	fields []source               // of the schema's fields
-	filter *expression.Expression // that documents have to meet, or nil
-	// Fields that are about the document as a whole.
+	fields []source               // parallel to the schema's fields
+	filter *expression.Expression // the FILTER of the index, or nil
+	// The sources of the document's metadata.
 	language, score, payload source
 }
 
-// source is where a value is: a field of hashes, or a path in JSON documents.
+// source locates a value by the name of a hash field or by a JSONPath.
 type source struct {
 	name []byte
-	path *json.Path // nil: of a hash
-	// duplicate says that an earlier field of the schema has the same source.
+	path *json.Path // nil for a hash field
+	// duplicate is set if an earlier field of the schema has the same source.
 	duplicate bool
 }
 
-// NewReader makes the reader for a schema. Its error is one for the client, but for the name of the index.
+// NewReader returns a Reader for a schema. It fails if the FILTER or a JSONPath is invalid. The error is a text for
+// clients, to which the caller adds the name of the index.
 func NewReader(s *schema.Schema) (*Reader, error) {
 	r := &Reader{schema: s}
 	if s.Filter != "" {
@@ -91,7 +92,7 @@ func newSource(s *schema.Schema, identifier string) (src source, err error) {
 	return src, err
 }
 
-// parsePath understands a path of an index, where the dot behind the $ may be missing: $name.
+// parsePath parses a JSONPath of a schema or query. The dot after the $ may be omitted, as in $name.
 func parsePath(path string) (*json.Path, error) {
 	if len(path) > 1 && path[0] == '$' && json.IsLegacy([]byte(path)) {
 		path = "$." + path[1:]
@@ -103,19 +104,19 @@ func parsePath(path string) (*json.Path, error) {
 	return json.ParsePath(path)
 }
 
-// Buffer is a search.Document with the memory that it is made of.
+// A Buffer is a reusable search.Document together with its backing memory.
 type Buffer struct {
 	index.Document
-	hashFields  []types.HashField // their values may be in them
+	hashFields  []types.HashField // field values may point into these
 	vectorBytes []byte
 	meta        types.HashField
 
-	// For all fields together:
+	// Limits that all fields of the document share.
 	quota  quota
-	budget budget.Budget // of the paths
+	budget budget.Budget // for evaluating JSONPaths
 }
 
-// bufferPool are those that nobody uses just now.
+// bufferPool holds unused Buffers.
 var bufferPool = sync.Pool{New: func() any { return new(Buffer) }}
 
 // NewBuffer returns a Buffer from a pool. The caller must call Release.
@@ -124,8 +125,10 @@ func NewBuffer() *Buffer { return bufferPool.Get().(*Buffer) }
 // Release returns the Buffer to the pool.
 func (d *Buffer) Release() { bufferPool.Put(d) }
 
-// Read reads a key, whose shard must be locked, into d. It says false if the key is none that an index can have. An
-// error is a *search.FieldError if it is about a field of the schema.
+// Read extracts the document at a key into d. The key's shard must be locked, and d refers to the key's memory.
+//
+// isDocument is false if the key is missing or expired, has the wrong type, or fails the FILTER. An error that concerns
+// one field of the schema is a *search.FieldError.
 func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (isDocument bool, err error) {
 	e := db.Peek(k)
 	if e.IsNil() || db.Expired(w, e) {
@@ -167,14 +170,15 @@ func (r *Reader) matchesFilter(w *keyspace.Worker, db *keyspace.DB, k keyspace.K
 	return r.filter.Matches(values)
 }
 
-// Properties reads the values that an expression needs from a key, which must be locked.
+// Properties reads the values of the properties that an expression refers to, in the order of expr.Properties. The key
+// must be locked.
 func (r *Reader) Properties(
 	expr *expression.Expression, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key,
 ) ([]expression.Value, error) {
 	d := r.Open(&Viewer{Worker: w, db: db}, k, 1)
 	b, q := budget.Fixed(), quota{unmeasured: d.doc}
 	d.ChargeTo(&b)
-	allowed := map[string]bool{} // fields of a hash
+	allowed := map[string]bool{} // hash fields already added to the quota's size
 	values := make([]expression.Value, len(expr.Properties()))
 	for i, name := range expr.Properties() {
 		if name == "__key" {
@@ -198,7 +202,7 @@ func (r *Reader) Properties(
 	return values, b.Err()
 }
 
-// identifier returns what documents call a field that is named as in a query.
+// identifier maps a field name, as queries use it, to the hash field or JSONPath in the document.
 func (r *Reader) identifier(name string) string {
 	if i := r.schema.Lookup(name); i >= 0 {
 		return r.schema.Fields[i].Identifier
@@ -206,7 +210,7 @@ func (r *Reader) identifier(name string) string {
 	return name
 }
 
-// readHash reads a hash.
+// readHash extracts the schema's fields, and the language, score and payload, from a hash into d.
 func (r *Reader) readHash(h types.Hash, d *Buffer) {
 	if cap(d.hashFields) < len(r.fields)+1 {
 		d.hashFields = make([]types.HashField, len(r.fields)+1)
@@ -235,8 +239,8 @@ func (r *Reader) readHash(h types.Hash, d *Buffer) {
 	}
 }
 
-// checkHashQuota returns an error if the fields that readHash has read exceed the quota. Only these count as the size
-// of the hash, which may have any number of others.
+// checkHashQuota returns an error if the fields extracted by readHash exceed the quota. Only those fields count toward
+// the size of the hash, because the hash may have any number of other fields.
 func (r *Reader) checkHashQuota(d *Buffer) error {
 	var q quota
 	for i := range d.Fields {
@@ -256,7 +260,7 @@ func (r *Reader) checkHashQuota(d *Buffer) error {
 	return nil
 }
 
-// findField finds a field, and notes when the document will lose it.
+// findField looks up a hash field, and keeps track of the earliest expiry among the document's fields.
 func (d *Buffer) findField(h types.Hash, name []byte, f *types.HashField) (ok bool) {
 	if *f, ok = h.Find(name); ok {
 		if at := f.Expiry(); at != 0 && (d.FieldExpiresAt == 0 || at < d.FieldExpiresAt) {
@@ -266,12 +270,12 @@ func (d *Buffer) findField(h types.Hash, name []byte, f *types.HashField) (ok bo
 	return ok
 }
 
-// setLanguage sets the language that a document names, if there is such a one.
+// setLanguage sets the document's language. Unknown names are ignored.
 func (d *Buffer) setLanguage(name []byte) {
 	if language, ok := schema.LookupLanguage(name); ok {
 		d.Language = language
 	}
 }
 
-// isPath says whether a name in a query about JSON documents is a path, and not the name of a field.
+// isPath reports whether a name in a query on JSON documents is a JSONPath rather than a field name.
 func isPath(name []byte) bool { return bytes.HasPrefix(name, []byte("$")) }

@@ -14,21 +14,22 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// View is a document as replies show it. It is valid while its key is locked.
+// A View reads the fields of one document for a reply. A View from Open is valid only while the key is locked.
 type View struct {
 	reader  *Reader
 	dialect int
 	hash    types.Hash
 	isHash  bool
-	doc     json.Value         // nil: there is no document
-	values  *segment.DocValues // in place of hash and doc: see OpenDocValues
+	doc     json.Value         // nil unless the key is a JSON document
+	values  *segment.DocValues // used instead of hash and doc; see OpenDocValues
 
-	// budget is that of the request or the expression which reads the document. nil: each path has fixed limits.
+	// budget belongs to the request or expression that reads the document. If it is nil, each JSONPath has fixed
+	// limits.
 	budget  *budget.Budget
-	largest int // size of the largest value that has raised the budget
+	largest int // size of the largest value passed to AllowSize
 }
 
-// ChargeTo has a request pay for reading the document.
+// ChargeTo charges all further reads to b, and raises b by the allowance for one document.
 func (d *View) ChargeTo(b *budget.Budget) {
 	d.budget = b
 	b.AllowSteps(budget.StepsPerItem)
@@ -37,7 +38,8 @@ func (d *View) ChargeTo(b *budget.Budget) {
 	}
 }
 
-// AllowSize gives the request steps in proportion to the largest value that it reads of the document, however often.
+// AllowSize raises the step budget in proportion to the largest value read from the document. Reading the same value
+// again does not raise it further.
 func (d *View) AllowSize(size int) {
 	if size > d.largest {
 		d.budget.AllowSteps(budget.Product(size-d.largest, budget.StepsPerByte))
@@ -45,7 +47,7 @@ func (d *View) AllowSize(size int) {
 	}
 }
 
-// selectPath returns what a path finds in the document: nothing if that exceeds the budget.
+// selectPath returns the matches of a JSONPath in the document, or nil if the evaluation exceeds the budget.
 func (d *View) selectPath(path *json.Path) []json.Match {
 	var s *json.Selection
 	if d.budget == nil {
@@ -60,7 +62,7 @@ func (d *View) selectPath(path *json.Path) []json.Match {
 	return s.Matches()
 }
 
-// Open looks at a key, which must be locked.
+// Open returns a View of the document at a key, which must be locked. The dialect selects the format of JSON values.
 func (r *Reader) Open(v *Viewer, k keyspace.Key, dialect int) View {
 	d := View{reader: r, dialect: dialect}
 	e := v.db.Peek(k)
@@ -74,7 +76,7 @@ func (r *Reader) Open(v *Viewer, k keyspace.Key, dialect int) View {
 	return d
 }
 
-// Exists says whether there is a document.
+// Exists reports whether Open found a document.
 func (d *View) Exists() bool { return d.isHash || d.doc != nil }
 
 // Clear makes the View behave as if the document did not exist.
@@ -86,7 +88,8 @@ func (d *View) SchemaField(i int) *schema.Field { return &d.reader.schema.Fields
 // HashField looks up a field by its name in the hash, bypassing the schema and the budget.
 func (d *View) HashField(name string) (types.HashField, bool) { return d.hash.Find([]byte(name)) }
 
-// VisitFields calls add with everything that the document has, but for what is about it as a whole.
+// VisitFields calls add for each field of a hash, except the language, score and payload fields. For a JSON document it
+// calls add once, with the name "$" and the whole document.
 func (d *View) VisitFields(add func(name string, value []byte)) {
 	if d.doc != nil {
 		add("$", d.formatMatches([]json.Match{{Value: d.doc}}))
@@ -102,7 +105,8 @@ func (d *View) VisitFields(add func(name string, value []byte)) {
 	}
 }
 
-// Language is that of the texts of a hash.
+// Language returns the language of a hash: the value of its language field if that is valid, or else the default of the
+// schema.
 func (d *View) Language() string {
 	if name := d.reader.language.name; len(name) != 0 {
 		if field, ok := d.hash.Find(name); ok {
@@ -116,7 +120,8 @@ func (d *View) Language() string {
 
 func (s *source) isField(name []byte) bool { return len(s.name) != 0 && bytes.Equal(s.name, name) }
 
-// Value is that of a field, by its name in the schema or in the document. nil is the value null.
+// Value returns the value of a field, given its name in the schema, its name in the hash, or a JSONPath. A nil value
+// with ok set is a JSON null.
 func (d *View) Value(name string) (value []byte, ok bool) {
 	if !d.budget.Scan(len(name)) {
 		return nil, false
@@ -128,7 +133,7 @@ func (d *View) Value(name string) (value []byte, ok bool) {
 	return value, d.budget.Scan(len(value)) && ok
 }
 
-// rawValue is value without the charge for copying it.
+// rawValue is like Value, but does not charge the budget for copying the value.
 func (d *View) rawValue(name string) (value []byte, ok bool) {
 	i := d.reader.schema.Lookup(name)
 	if d.isHash {
@@ -141,7 +146,7 @@ func (d *View) rawValue(name string) (value []byte, ok bool) {
 	if len(found) == 0 {
 		return nil, false
 	}
-	// The index has a single value as it is, unless that is null.
+	// A single value of a SORTABLE field is returned as a scalar in every dialect, and null counts as missing.
 	if i >= 0 && d.reader.schema.Fields[i].Sortable && len(found) == 1 && found[0].Value.Kind() != json.Array {
 		value = formatScalar(found[0].Value)
 		return value, value != nil
@@ -149,7 +154,8 @@ func (d *View) rawValue(name string) (value []byte, ok bool) {
 	return d.formatMatches(found), true
 }
 
-// selectField returns what a JSON document has in a field or at a path. i is the number of the field, or -1.
+// selectField returns the matches of a field or JSONPath in a JSON document. i is the field's position in the schema,
+// or -1.
 func (d *View) selectField(name string, i int) []json.Match {
 	switch {
 	case d.values != nil:
@@ -168,7 +174,8 @@ func (d *View) selectField(name string, i int) []json.Match {
 	return d.selectPath(path)
 }
 
-// SortValue is that by which documents are sorted: of several values the first.
+// SortValue returns the value by which the document sorts on field i. For a multi-value SORTABLE field, that is the
+// first value.
 func (d *View) SortValue(i int) (value []byte, ok bool) {
 	f := &d.reader.schema.Fields[i]
 	if !d.reader.schema.JSON || !f.Sortable {
@@ -180,7 +187,7 @@ func (d *View) SortValue(i int) (value []byte, ok bool) {
 	return value, value != nil
 }
 
-// hashValue is value for hashes. i is the number of the field in the schema, or -1.
+// hashValue implements rawValue for hashes. i is the field's position in the schema, or -1.
 func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 	fieldName := []byte(name)
 	if i >= 0 {
@@ -192,7 +199,7 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 	}
 	if i >= 0 {
 		f := &d.reader.schema.Fields[i]
-		// The index has the number, and not its digits.
+		// Reformat the number, because the index stores its value and not its original digits.
 		if f.Kind == schema.Numeric {
 			if n, ok := num.ParseFloat(field.Value()); ok {
 				return expression.AppendNumber(nil, n), true
@@ -202,8 +209,8 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 	return bytes.Clone(field.Value()), true
 }
 
-// formatMatches is what a path has found, as a reply shows it: from dialect 3 on all of it as a JSON array, before that
-// the first value.
+// formatMatches formats the matches of a JSONPath for a reply. Dialect 3 and later return all matches as a JSON array,
+// and earlier dialects return the first match.
 func (d *View) formatMatches(found []json.Match) []byte {
 	if d.dialect >= 3 {
 		text := (&json.Layout{Max: d.budget.MaxReply()}).AppendList(nil, found, 0)
@@ -215,7 +222,8 @@ func (d *View) formatMatches(found []json.Match) []byte {
 	return formatScalar(found[0].Value)
 }
 
-// FirstValue is the first value that a path has found, or the first one in that if it is an array; nil if it is null.
+// FirstValue formats the first match, or its first element if the match is an array. It returns nil for a null or an
+// empty array. found must not be empty.
 func FirstValue(found []json.Match) []byte {
 	first := found[0].Value
 	if first.Kind() == json.Array {
@@ -228,7 +236,7 @@ func FirstValue(found []json.Match) []byte {
 	return formatScalar(first)
 }
 
-// formatScalar is a value without quotes around a text; nil for null.
+// formatScalar formats a JSON value for a reply: strings without quotes, booleans as 1 or 0, and null as nil.
 func formatScalar(v json.Value) []byte {
 	switch v.Kind() {
 	case json.Null:

@@ -9,26 +9,26 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Viewer is a worker that reads keys for a search: that of an event loop, which is inside the gate, or one beside the
-// loops, which enters it only to read.
+// A Viewer gives a query access to keys, wherever the query runs. On an event loop the gate is already held. In the
+// background the Viewer enters the gate only for the duration of each access.
 type Viewer struct {
 	*keyspace.Worker
 	scriptSuspended func() bool // nil on an event loop
 	db              *keyspace.DB
-	slots           *engine.SlotMap // nil: all keys count
+	slots           *engine.SlotMap // if nil, all keys are visible
 
-	entered   bool // it is beside the loops, and inside the gate just now
-	lockedAll bool // see WithAllKeys
+	entered   bool // a background Viewer currently holds the gate
+	lockedAll bool // WithAllKeys is running
 }
 
-// NewViewer returns a Viewer for a worker that is inside the gate. If slots is not nil, only the keys of the slots that
+// NewViewer returns a Viewer for a worker that holds the gate. If slots is not nil, only the keys of the slots that
 // this node serves or imports are visible.
 func NewViewer(w *keyspace.Worker, db *keyspace.DB, slots *engine.SlotMap) *Viewer {
 	return &Viewer{Worker: w, db: db, slots: slots}
 }
 
-// NewBackgroundViewer is like NewViewer for a worker that runs off the event loops and is outside the gate. After
-// entering the gate, the Viewer waits until scriptSuspended returns false.
+// NewBackgroundViewer is like NewViewer for a worker that runs off the event loops and does not hold the gate. Each
+// access waits until scriptSuspended, which is called with the gate held, returns false.
 func NewBackgroundViewer(
 	w *keyspace.Worker, db *keyspace.DB, slots *engine.SlotMap, scriptSuspended func() bool,
 ) *Viewer {
@@ -44,8 +44,8 @@ func (v *Viewer) DB() *keyspace.DB { return v.db }
 // FiltersSlots reports whether some keys may be hidden because of their slots.
 func (v *Viewer) FiltersSlots() bool { return v.slots != nil }
 
-// ServesKey says whether a key is one that clients of this node can have. Others are copies that came too early, or
-// were left behind when their slot moved: the owner of the slot shows the document.
+// ServesKey reports whether this node serves or imports the slot of a key. Any other key belongs to an unfinished
+// atomic slot migration or was left behind by a migration, and the slot's owner returns that document.
 func (v *Viewer) ServesKey(k keyspace.Key) bool {
 	if v.slots == nil {
 		return true
@@ -54,15 +54,15 @@ func (v *Viewer) ServesKey(k keyspace.Key) bool {
 	return v.slots.IsOurs(slot) || v.slots.IsImporting(slot)
 }
 
-// Yield is what a search calls between its steps. Beside the event loops it lets these have the core: they would else
-// wait for milliseconds where there are more searches than cores.
+// Yield lets the event loops use the CPU. A background query calls it between steps; otherwise the loops would wait for
+// milliseconds when there are more queries than cores. Yield does nothing while the gate is held.
 func (v *Viewer) Yield() {
 	if v.Background() && !v.entered {
 		cores.Yield()
 	}
 }
 
-// WithGate calls a function inside the gate.
+// WithGate calls f with the gate held.
 func (v *Viewer) WithGate(f func()) {
 	if v.Background() && !v.entered {
 		v.enter()
@@ -76,7 +76,7 @@ func (v *Viewer) WithGate(f func()) {
 	f()
 }
 
-// WithKeys calls a function while the keys are locked.
+// WithKeys calls f with the gate held and the keys locked.
 func (v *Viewer) WithKeys(keys []keyspace.Key, f func()) {
 	if v.lockedAll {
 		f()
@@ -89,7 +89,7 @@ func (v *Viewer) WithKeys(keys []keyspace.Key, f func()) {
 	})
 }
 
-// WithAllKeys calls f while no key can change. The visitor must be inside the gate.
+// WithAllKeys calls f with all shards locked. The caller must hold the gate.
 func (v *Viewer) WithAllKeys(f func()) {
 	if v.lockedAll {
 		f()
@@ -104,8 +104,8 @@ func (v *Viewer) WithAllKeys(f func()) {
 	f()
 }
 
-// enter enters the gate from beside the event loops. A slow script opens the gate now and then, so that clients can be
-// told BUSY; a search that began before it waits for its end.
+// enter enters the gate from the background. A suspended script releases the gate so that clients can receive BUSY
+// errors. A query must not see the script's partial effects, so it waits until the script ends.
 func (v *Viewer) enter() {
 	v.Enter()
 	for v.scriptSuspended() {
@@ -115,13 +115,13 @@ func (v *Viewer) enter() {
 	}
 }
 
-// IsExpired reports whether a key, which must be locked, has expired and nobody has removed it yet.
+// IsExpired reports whether a key has expired but has not been deleted yet. The key must be locked.
 func (v *Viewer) IsExpired(k keyspace.Key) bool {
 	e := v.db.Peek(k)
 	return !e.IsNil() && v.db.Expired(v.Worker, e)
 }
 
-// ServesHit is counts for a hit whose key is not locked.
+// ServesHit is like ServesKey for the key of a hit. The caller need not hold the gate.
 func (v *Viewer) ServesHit(h *exec.Hit) bool {
 	if v.slots == nil {
 		return true

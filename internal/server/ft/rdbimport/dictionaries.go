@@ -8,15 +8,18 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// DictionariesType is the name of the data that has the words of FT.DICTADD in files of a Redis with the search module:
+// DictionariesType is the module type name under which RediSearch saves the dictionaries of FT.DICTADD. The layout is:
 //
-//	number of dictionaries, and for each: name, number of words, and for each: word, a double that means nothing here
+//	number of dictionaries; for each: name, number of words; for each word: the word, a double (ignored)
 //
-// Names and words have a NUL behind them. Such data is there twice, the first time without any part.
+// Names and words are NUL-terminated. An RDB file contains this aux data twice, and the first occurrence is empty.
 const DictionariesType = "scdtype00"
 
-// ReadDictionaries returns what makes the dictionaries of such data, each as Restore wants it. next returns the next
-// part of the data, of a number its eight bytes; ok is false behind the last one.
+// ReadDictionaries converts aux data of DictionariesType to one RESP-encoded FT.DICTADD command per non-empty
+// dictionary.
+//
+// next returns the next value of the module data, and ok is false after the last value. A number is returned as eight
+// little-endian bytes.
 func ReadDictionaries(next func() (value []byte, ok bool, err error)) (definitions []string, err error) {
 	r := valueReader{next: next}
 	n := r.count()
@@ -38,7 +41,7 @@ func ReadDictionaries(next func() (value []byte, ok bool, err error)) (definitio
 
 var errTruncated = errors.New("search dictionaries: the data ends early")
 
-// valueReader reads parts until the first error.
+// valueReader reads the values of module data. After the first error, all reads return zero values.
 type valueReader struct {
 	next func() (value []byte, ok bool, err error)
 	err  error

@@ -10,27 +10,26 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// Files of a Redis that has the search module keep the definitions of indexes as data of that module, beside the keys:
+// IndexesType is the module type name under which RediSearch saves its index definitions. The layout is:
 //
-//	number of indexes, and for each: name, flags, fields, rule, stop words, synonyms, seconds, aliases
+//	number of indexes; for each: name, flags, fields, rule, stop words, synonyms, idle timeout, aliases
 //
-// All are texts with a NUL behind them, numbers without a sign, and doubles. Later versions have more of them.
-
-// IndexesType is the name of that data, as the file has it.
+// The values are NUL-terminated strings, unsigned integers and doubles.
 const IndexesType = "ft_index0"
 
-// Versions of the data from which on it has something more, or no longer.
+// Encoding versions that added or removed values, and the range of supported versions.
 const (
-	versionVectorSize   = 20 // of vectors
-	versionMultiVector  = 21 // vectors in a field
+	versionVectorSize   = 20 // added the size of a vector
+	versionMultiVector  = 21 // added the flag for multi-value vector fields
 	versionIndexAll     = 24
-	versionNoInitialCap = 25 // for vectors that are to come
+	versionNoInitialCap = 25 // removed the initial capacity and block size of vector indexes
 	versionRerank       = 27
 	minVersion          = 18
 	maxVersion          = 27
 )
 
-// ReadIndexes returns the definitions that such data has, each as Restore wants it.
+// ReadIndexes converts aux data of IndexesType, in the given encoding version, to one definition per index. A
+// definition is a sequence of RESP-encoded commands: FT.CREATE, followed by any FT.SYNUPDATE and FT.ALIASADD.
 func ReadIndexes(in object.Reader, version int) (definitions []string, err error) {
 	if version < minVersion || version > maxVersion {
 		return nil, fmt.Errorf("search indexes: version %d of their definitions is unknown", version)
@@ -46,7 +45,7 @@ func ReadIndexes(in object.Reader, version int) (definitions []string, err error
 	return definitions, r.err
 }
 
-// indexReader reads parts until the first error.
+// indexReader reads index definitions. After the first error, all reads return zero values.
 type indexReader struct {
 	in      object.Reader
 	version int
@@ -62,6 +61,7 @@ func (r *indexReader) uint() uint64 {
 	return n
 }
 
+// double reads a double and formats it as a command argument.
 func (r *indexReader) double() string {
 	if r.err != nil {
 		return ""
@@ -80,7 +80,7 @@ func (r *indexReader) string() string {
 	return strings.TrimSuffix(string(text), "\x00")
 }
 
-// strings reads a number, and as many texts.
+// strings reads a count followed by that many strings.
 func (r *indexReader) strings() (all []string) {
 	for n := r.uint(); n > 0 && r.err == nil; n-- {
 		all = append(all, r.string())
@@ -88,7 +88,7 @@ func (r *indexReader) strings() (all []string) {
 	return all
 }
 
-// enum is one of some words, by its number.
+// enum reads an integer and returns the word at that position. what names the enumeration in errors.
 func (r *indexReader) enum(what string, words ...string) string {
 	n := r.uint()
 	if r.err == nil && n >= uint64(len(words)) {
@@ -100,21 +100,21 @@ func (r *indexReader) enum(what string, words ...string) string {
 	return words[n]
 }
 
-// languages are in the order of their numbers.
+// languages lists RediSearch's languages in the order of their numeric codes.
 var languages = strings.Fields(`
 	english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian
 	irish lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish
 	tagalog
 `)
 
-// A flag has a word in FT.CREATE, if it is set or if it is not.
+// flagOption maps a flag bit to a keyword of FT.CREATE. The keyword applies if the state of the bit equals set.
 type flagOption struct {
 	bit     uint64
 	set     bool
 	keyword string
 }
 
-// index returns the commands that make an index.
+// index reads one index and returns the commands that create it.
 func (r *indexReader) index() (commands [][][]byte) {
 	name, flags := r.string(), r.uint()
 	schema := []string{"SCHEMA"}
@@ -147,6 +147,7 @@ func (r *indexReader) index() (commands [][][]byte) {
 	return slices.Insert(commands, 0, resp.Args(append(create, schema...)...))
 }
 
+// keywords returns the keywords of the options that apply to flags.
 func keywords(flags uint64, options []flagOption) (all []string) {
 	for _, f := range options {
 		if flags&f.bit != 0 == f.set {
@@ -156,7 +157,7 @@ func keywords(flags uint64, options []flagOption) (all []string) {
 	return all
 }
 
-// rule reads which keys the index covers.
+// rule reads the rule that selects the keys of an index, and returns it as options of FT.CREATE.
 func (r *indexReader) rule() (args []string) {
 	args = append(args, "ON", r.string())
 	prefixes := r.strings()
@@ -173,7 +174,7 @@ func (r *indexReader) rule() (args []string) {
 	return args
 }
 
-// field reads what an index knows of a field.
+// field reads one field and returns its SCHEMA arguments.
 func (r *indexReader) field() (args []string) {
 	name := r.string()
 	identifier := name
@@ -181,11 +182,11 @@ func (r *indexReader) field() (args []string) {
 		identifier = r.string()
 	}
 	kind, options := r.uint(), r.uint()
-	r.uint() // where the index keeps what it is sorted by
+	r.uint() // position in the sorting vector
 	args = append(args, identifier, "AS", name)
 	switch kind {
 	case 0x01:
-		r.uint() // the field's place among those of texts
+		r.uint() // text field ID
 		args = append(args, "TEXT", "WEIGHT", r.double())
 		args = append(args, keywords(options, []flagOption{{0x02, true, "NOSTEM"}, {0x40, true, "WITHSUFFIXTRIE"}})...)
 		if options&0x08 != 0 {
@@ -219,16 +220,16 @@ func (r *indexReader) field() (args []string) {
 	return append(args, keywords(options, []flagOption{{0x04, true, "NOINDEX"}})...)
 }
 
-// vector reads how an index keeps the vectors of a field.
+// vector reads the parameters of a VECTOR field and returns its SCHEMA arguments.
 func (r *indexReader) vector() (args []string) {
 	if r.version >= versionVectorSize {
 		r.uint()
 	}
 	algorithms := []string{"FLAT", "HNSW", "", "SVS-VAMANA"}
 	algorithm := r.enum("algorithm", algorithms...)
-	if algorithm == "" { // new vectors are put aside first
+	if algorithm == "" { // a tiered index, which buffers new vectors; the real algorithm follows
 		algorithm = r.enum("algorithm", algorithms...)
-		r.uint() // how many
+		r.uint() // threshold of the tiered index
 	}
 	kind := r.enum("type", "FLOAT32", "FLOAT64", "BFLOAT16", "FLOAT16", "INT8", "UINT8")
 	args = append(args, "TYPE", kind, "DIM", strconv.FormatUint(r.uint(), 10))
@@ -242,7 +243,7 @@ func (r *indexReader) vector() (args []string) {
 	switch algorithm {
 	case "FLAT":
 		if r.version < versionNoInitialCap {
-			r.uint() // vectors in a block
+			r.uint() // block size
 		}
 	case "HNSW":
 		for _, name := range []string{"M", "EF_CONSTRUCTION", "EF_RUNTIME"} {
@@ -255,7 +256,7 @@ func (r *indexReader) vector() (args []string) {
 			r.uint()
 		}
 	default:
-		for range 5 { // sizes of another graph
+		for range 5 { // SVS-VAMANA parameters, which are ignored
 			r.uint()
 		}
 		r.double()

@@ -10,7 +10,7 @@ import (
 
 const ErrNoPermission = "NOPERM User does not have the required permissions to query the index"
 
-// Prefixes returns the key prefixes of all editions of the index.
+// Prefixes returns the key prefixes of all generations of the index.
 func (ix *Index) Prefixes() []string {
 	if len(ix.generations) == 1 {
 		return ix.generations[0].Schema.Prefixes
@@ -22,16 +22,20 @@ func (ix *Index) Prefixes() []string {
 	return all
 }
 
-// MayRead reports whether the user may run the command on an index.
+// MayRead reports whether the user may run the command in c on an index.
+//
+// An index reveals the contents of its keys, even through its statistics. So a single ACL selector must allow the
+// command, database 0, and reading every key with the index's prefixes. The engine checks the command and the database,
+// but cannot check the prefixes.
 func MayRead(c *command.Ctx, ix *Index) bool { return c.MayUsePrefixes(ix.Prefixes(), acl.Read) }
 
-// MayDelete reports whether the user may run the command on an index if it deletes the documents.
+// MayDelete is like MayRead for a command that deletes the documents, which also requires write access.
 func MayDelete(c *command.Ctx, ix *Index) bool {
 	return c.MayUsePrefixes(ix.Prefixes(), acl.Read|acl.Write)
 }
 
-// MayCreate reports whether the user may run an FT.CREATE. That takes access to the keys of the new index, and to those
-// of the index that it replaces.
+// MayCreate reports whether the user may run the FT.CREATE in c. The user needs access to the keys of the new index,
+// and to the keys of any index that it replaces.
 func (r *Registry) MayCreate(c *command.Ctx) bool {
 	if len(c.Args) < 3 || c.User == nil || c.User.Free() {
 		return true
@@ -45,7 +49,7 @@ func (r *Registry) MayCreate(c *command.Ctx) bool {
 	if old := r.Lookup(argv[1]); replace && old != nil {
 		prefixes = slices.Concat(prefixes, old.Prefixes())
 	}
-	if sch.Temporary { // its expiry deletes the documents
+	if sch.Temporary { // the documents are deleted when the index expires
 		return c.MayUsePrefixes(prefixes, acl.Read|acl.Write)
 	}
 	return c.MayUsePrefixes(prefixes, acl.Read)

@@ -5,25 +5,25 @@ import (
 	"sync"
 )
 
-// activeSet has the indexes that the cron looks at in each turn, so that its work does not grow with the number of
-// idle ones. An index joins when it changes, and leaves when it has been quiet for a while.
+// activeSet holds the indexes that the cron visits on every tick, so that the cron's work does not grow with the number
+// of idle indexes. An index is added when it changes, and removed after it has been idle for activeTicks.
 type activeSet struct {
-	mu       sync.Mutex // a leaf
+	mu       sync.Mutex // leaf lock
 	indexes  []*Index
-	nextIdle int // where in Search.indexes the next turn goes on
+	nextIdle int // position in Registry.indexes of the rotation over idle indexes
 }
 
 const (
-	// activeTicks is for how many turns of the cron an index stays active after a change.
+	// activeTicks is the number of cron ticks for which an index stays active after a change.
 	activeTicks = 32
-	// idlePerTick is how many idle indexes the cron also looks at, in rotation. That finds what background work, such
-	// as a long merge, has changed.
+	// idlePerTick is the number of idle indexes that the cron also visits on each tick, in rotation. These visits pick
+	// up the results of background work, such as a long merge.
 	idlePerTick = 8
 )
 
-// add makes an index active. Inside the gate.
+// add marks an index as active. The caller must hold the gate.
 func (a *activeSet) add(ix *Index) {
-	if ix.ticksLeft.Load() == activeTicks { // so writers on several cores only read
+	if ix.ticksLeft.Load() == activeTicks { // avoid a write, so that cores do not contend for the cache line
 		return
 	}
 	left := ix.ticksLeft.Swap(activeTicks)
@@ -34,7 +34,8 @@ func (a *activeSet) add(ix *Index) {
 	}
 }
 
-// due returns the indexes for one turn of the cron, given all. Inside the gate.
+// due returns the indexes to visit on this tick: the active indexes, and the next few of all. The caller must hold the
+// gate.
 func (a *activeSet) due(all []*Index) []*Index {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -51,7 +52,7 @@ func (a *activeSet) due(all []*Index) []*Index {
 	return due
 }
 
-// needsCron reports whether an index has work in progress that the cron follows.
+// needsCron reports whether an index has work in progress that keeps it active.
 func (ix *Index) needsCron() bool {
 	return len(ix.generations) > 1 || len(ix.retired) != 0 || ix.Newest().backfill != nil || ix.Observer() != nil
 }

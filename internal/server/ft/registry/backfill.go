@@ -15,38 +15,36 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// Keys that are there before an index are indexed by a goroutine that walks the database in small steps beside the
-// event loops:
+// A backfill indexes the keys that existed before some generations were created. A background goroutine scans database
+// 0 in small steps, indexes each key under its shard lock, and yields between steps.
 //
-//	FT.CREATE ── gate closed ──> the edition hears of changes from now on
-//	                        └──> goroutine: Scan some keys under their shard's lock, index them, yield, ...
+// The generations receive keyspace changes from the moment they are created. A concurrent write indexes its key under
+// the same shard lock, so the backfill never overwrites a document with an older version.
 //
-// A key that changes meanwhile is indexed by whoever changes it, under the same lock. So the walk never makes anything
-// older than it is. One walk goes at a time; all indexes that come meanwhile share the next one.
-
-// backfill fills some editions with the keys that are there.
+// One backfill runs at a time. All generations created in the meantime share the next backfill.
 type backfill struct {
-	generations map[*Generation]*Index // left to be filled; read inside the gate, changed with the gate closed
-	// searches wait for it, so it takes no rests: see refill.go. Written before it begins
+	generations map[*Generation]*Index // still being filled; written with the gate held exclusively
+	// urgent is set if queries wait for the backfill, which then does not throttle itself. It is written before the
+	// backfill starts.
 	urgent   bool
-	segments []savedSegments // of the file that was loaded. Likewise
-	scanned  bool            // over all keys; only vectors are left to be linked. Written with the gate closed
+	segments []savedSegments // from the loaded RDB file; written before the backfill starts
+	scanned  bool            // only HNSW insertions remain; written with the gate held exclusively
 
-	seen, total atomic.Int64 // keys
+	seen, total atomic.Int64 // numbers of keys
 }
 
 const (
-	keysPerStep      = 16                     // keys read at a time
-	backfillBurst    = 200 * time.Microsecond // while others want the cores; see keyspace.Pace
-	memoryCheckSteps = 64                     // steps after which it looks whether there is memory left
+	keysPerStep      = 16                     // keys scanned in one step
+	backfillBurst    = 200 * time.Microsecond // run time between pauses while the CPUs are busy
+	memoryCheckSteps = 64                     // steps between checks of maxmemory
 
-	// firstYieldStep is the step after which it first yields: clients expect an index of a few keys to be there at
-	// once.
+	// firstYieldStep is the first step after which the backfill yields. Clients expect an index of a few keys to be
+	// complete immediately.
 	firstYieldStep = 4
 )
 
-// startBackfill begins to fill editions of some indexes; the gate must be closed. While data is loaded it does nothing:
-// Refill comes later.
+// startBackfill adds generations to the next backfill. While data is being loaded it does nothing, because Rebuild
+// follows the load. The caller must hold the gate exclusively.
 func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	if r.Conditions.Any(engine.IsLoading) {
 		return
@@ -76,14 +74,14 @@ func (r *Registry) startBackfill(generations map[*Generation]*Index) {
 	}
 }
 
-// keyspaceIsEmpty says whether there are no keys to fill an index with; the gate must be closed.
+// keyspaceIsEmpty reports whether database 0 has no keys. The caller must hold the gate exclusively.
 func (r *Registry) keyspaceIsEmpty() bool {
 	n := 0
 	r.Space.DB(0).Tables(func(keys, _ *table.Table, _ *arena.Arena) { n += keys.Len() })
 	return n == 0
 }
 
-// progress is how much of the keys was looked at, from 0 to 1.
+// progress returns the fraction of the keys scanned so far, from 0 to 1.
 func (b *backfill) progress() float64 {
 	total := b.total.Load()
 	if total == 0 {
@@ -92,7 +90,7 @@ func (b *backfill) progress() float64 {
 	return min(1, float64(b.seen.Load())/float64(total))
 }
 
-// runBackfill walks over all keys. It ends early when no edition is left to be filled.
+// runBackfill runs the next backfill. It stops early if all its generations are dropped, or if memory runs out.
 func (r *Registry) runBackfill() {
 	w := <-r.backfillWorker
 	defer func() { r.backfillWorker <- w }()
@@ -141,7 +139,7 @@ func (r *Registry) runBackfill() {
 		filled, b.scanned = slices.Collect(maps.Keys(b.generations)), true
 		r.ResumePostponed()
 	})
-	for _, g := range filled { // one that was dropped meanwhile has no vectors left
+	for _, g := range filled { // a generation that was dropped in the meantime has no graphs
 		r.IndexingStats.RestoredVectors.Add(int64(g.Core.FinishGraphRestore()))
 		for _, graph := range g.Core.Graphs() {
 			for r.Vectors.Link(graph, &w.Debt); graph.Backlogged(); r.Vectors.Link(graph, &w.Debt) {
@@ -159,7 +157,8 @@ func (r *Registry) runBackfill() {
 	})
 }
 
-// awaitMerges blocks while the merges of segments are behind what a worker has indexed. It must hold no lock.
+// awaitMerges applies backpressure: it blocks while segment merges lag behind the worker's indexing. The worker must
+// hold no lock.
 func awaitMerges(w *keyspace.Worker) {
 	await := w.Backpressure
 	if await == nil {
@@ -171,20 +170,20 @@ func awaitMerges(w *keyspace.Worker) {
 	<-done
 }
 
-// isOverMemory says whether the server takes clearly more memory than it may. Eviction has then not helped, and an
-// index must not take what is left of the machine's. Write buffers that are about to be packed do not count. Inside the
-// gate.
+// isOverMemory reports whether memory use exceeds maxmemory by more than 5%. In that case eviction has not helped, and
+// the backfill must not exhaust the machine's memory. Write buffers that are about to be flushed do not count. The
+// caller must hold the gate.
 func (r *Registry) isOverMemory() bool {
 	r.MeasureMemory()
-	if r.IsReplica() && r.Cfg.ReplicaIgnoreMaxmemory { // it has to index what its master has
+	if r.IsReplica() && r.Cfg.ReplicaIgnoreMaxmemory { // a replica must index everything that its master has
 		return false
 	}
 	limit := int64(r.Cfg.Maxmemory)
 	return limit != 0 && r.MemoryOverLimit()-r.account.Unflushed() > limit/20
 }
 
-// isOverMemoryAfterEviction evicts keys and then asks isOverMemory again: a cache is always full, and still needs its
-// indexes after a restart. The worker is inside the gate, and leaves it meanwhile.
+// isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. A cache is always full, but still needs its
+// indexes after a restart. The worker must hold the gate, and releases it during the eviction.
 func (r *Registry) isOverMemoryAfterEviction(w *keyspace.Worker) bool {
 	w.Leave()
 	r.Cron.EvictAndWait()
@@ -192,7 +191,8 @@ func (r *Registry) isOverMemoryAfterEviction(w *keyspace.Worker) bool {
 	return r.isOverMemory()
 }
 
-// abort leaves the editions as they are; the gate must be closed. Those that are older go on answering.
+// abort ends a backfill that ran out of memory, leaving its generations incomplete. Older generations continue to serve
+// queries. The caller must hold the gate exclusively.
 func (b *backfill) abort() {
 	for g := range b.generations {
 		g.backfill, g.partialProgress = nil, b.progress()
@@ -205,7 +205,7 @@ func (b *backfill) abort() {
 	clear(b.generations)
 }
 
-// backfillKey has the editions of a scan know a key.
+// backfillKey indexes one key in all generations of the backfill that cover it.
 func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	w.Lock(db, []keyspace.Key{k})
 	defer w.Unlock()
@@ -222,14 +222,14 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 	}
 }
 
-// finishBackfill puts the editions of a scan that are complete in force; the gate must be closed. One that replaces
-// another index waits for the other nodes of a cluster.
+// finishBackfill cuts over to the completed generations. In a cluster, a replacement generation waits until the other
+// nodes have completed theirs. The caller must hold the gate exclusively.
 func (r *Registry) finishBackfill(b *backfill) {
 	for g, ix := range b.generations {
 		g.backfill = nil
 		g.failures.backfillDone()
 		g.reportFailure(nil)
-		if g.Failed() { // an older edition goes on answering
+		if g.Failed() { // an older generation continues to serve queries
 			continue
 		}
 		if !g.replacement || r.Slots == nil || !r.Slots.Sharded {
@@ -240,10 +240,11 @@ func (r *Registry) finishBackfill(b *backfill) {
 	r.Owner.CutoverPending()
 }
 
-// Cutover puts an edition in force, in place of older ones; the gate must be closed.
+// Cutover makes g the current generation of the index, and retires the older generations. The caller must hold the gate
+// exclusively.
 func (r *Registry) Cutover(ix *Index, g *Generation) {
 	i := slices.Index(ix.generations, g)
-	if i < 0 { // a newer one has, or will, or the index is gone
+	if i < 0 { // g was superseded, or the index was dropped
 		return
 	}
 	if g.replacement {

@@ -10,23 +10,23 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Files, replicas and the other nodes of a cluster get a definition as commands. These must mean the same wherever and
-// whenever they run, so they are stored and propagated in a canonical form:
+// Index definitions reach files, replicas and other cluster nodes as commands. A command must mean the same wherever
+// and whenever it runs, so it is stored and propagated in a canonical form:
 //
-//   - They name the index itself, never an alias.
-//   - The parameters of the configuration that affect the analysis of texts are options of FT.CREATE. A missing option
-//     stands for the built-in default, whatever the configuration of the server that reads it says. So with the default
-//     configuration the commands remain ones that Redis understands.
+//   - It names the index itself, never an alias.
+//   - Configuration parameters that affect text analysis become options of FT.CREATE. A missing option means the
+//     built-in default, regardless of the configuration of the server that runs the command. With the default
+//     configuration, the commands therefore remain valid for Redis.
 
 // The built-in defaults of search-min-stem-len, search-min-phonetic-term-len and search-multi-text-slop. Stored
-// definitions rely on them: they must never change.
+// definitions rely on these values, so they must never change.
 const (
 	defaultMinStemLen     = 4
 	defaultMinPhoneticLen = 3
 	defaultMultiTextSlop  = 100
 )
 
-// parseSchema parses what follows the name in a canonical FT.CREATE.
+// parseSchema parses the arguments after the index name in a canonical FT.CREATE.
 func parseSchema(args [][]byte) (*schema.Schema, error) {
 	sch, err := schema.Parse(args)
 	if err != nil {
@@ -46,8 +46,8 @@ func optionsStart(argv [][]byte) int {
 	return 2
 }
 
-// WithSettings returns a client's FT.CREATE with an option for each parameter that differs from its default. They come
-// first, so that the client's own options override them. Inside the gate.
+// WithSettings returns a client's FT.CREATE with an added option for each configuration parameter that differs from its
+// default. The added options come first, so that the client's own options override them. The caller must hold the gate.
 func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 	var options [][]byte
 	for _, setting := range []struct {
@@ -66,8 +66,8 @@ func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 	return slices.Concat(argv[:at], options, argv[at:])
 }
 
-// ClampCreate returns an FT.CREATE from a file or a master with its numeric options within their bounds. Refusing it
-// would lose the index, and the documents of later FT.ADD commands with it.
+// ClampCreate returns a copy of an FT.CREATE from a file or a master, with its numeric options clamped to their valid
+// ranges. Rejecting the command would lose the index, and with it the documents of later FT.ADD commands.
 func (r *Registry) ClampCreate(argv [][]byte) [][]byte {
 	argv = slices.Clone(argv)
 	r.logClamped(string(argv[1]), schema.Clamp(argv[optionsStart(argv):]))

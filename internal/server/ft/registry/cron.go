@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// tick is the cron's part in searching: it measures memory, and removes temporary indexes.
+// Tick does the registry's periodic work: it maintains the active indexes, measures memory, releases retired
+// generations and drops expired temporary indexes. The cron calls it without holding the gate.
 func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	r.updateMemoryLimit()
@@ -50,7 +51,7 @@ func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// followMemoryLimit keeps the indexes informed of maxmemory.
+// followMemoryLimit passes maxmemory to the memory account, now and whenever the parameter changes.
 func (r *Registry) followMemoryLimit() {
 	r.account.SetLimit(int64(r.Cfg.Maxmemory), false)
 	r.Cfg.OnChange(func() error {
@@ -59,22 +60,24 @@ func (r *Registry) followMemoryLimit() {
 	}, "maxmemory")
 }
 
-// updateMemoryLimit tells the indexes of maxmemory, and whether less than an eighth of it is free. Inside the gate.
+// updateMemoryLimit sets the limit of the memory account, and whether less than an eighth of that limit is free. The
+// caller must hold the gate.
 func (r *Registry) updateMemoryLimit() {
 	if r.Cfg.Maxmemory == 0 {
 		r.account.SetLimit(0, false)
 		return
 	}
-	// Write buffers and the merge backlog are shares of this limit. They displace keys, so what the server needs
-	// without any data does not count.
+	// Write buffers and the merge backlog are sized as fractions of this limit. They compete with keys for memory, so
+	// the memory of an empty server is subtracted.
 	limit := max(1, int64(r.Cfg.Maxmemory)-r.Counters.StartMemory)
 	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
 }
 
-// MeasureMemory finds out how much memory the indexes take beside what they report themselves. Inside the gate.
+// MeasureMemory updates the estimate of the memory that definitions, dictionaries and observers use. The contents of
+// the indexes are accounted for separately. The caller must hold the gate.
 func (r *Registry) MeasureMemory() { r.measure(r.indexes) }
 
-// measure is measure if only some indexes may have changed.
+// measure is like MeasureMemory, but revisits only the given indexes.
 func (r *Registry) measure(indexes []*Index) {
 	update := func(share *atomic.Int64, bytes int64) { r.memory.Add(bytes - share.Swap(bytes)) }
 	update(&r.measuredBytes, r.dictionaryBytes+r.catalog.Bytes())
@@ -83,7 +86,8 @@ func (r *Registry) measure(indexes []*Index) {
 	}
 }
 
-// Memory is that of all that the index knows. Editions that are being filled, or still in use, count as well.
+// Memory returns the memory used by the index, including its observer and the generations that are being backfilled or
+// are retired.
 func (ix *Index) Memory() (all segment.Memory) {
 	for _, g := range slices.Concat(ix.generations, ix.retired) {
 		all.Add(g.Core.Stats().Memory)

@@ -18,7 +18,8 @@ const (
 	ErrAliasOfAlias  = "SEARCH_INDEX_NOT_FOUND Unknown index name (or name is an alias itself)"
 )
 
-// withIndexName puts the name of an index into an error of NewReader, as clients get it.
+// withIndexName returns the client's text for an error of document.NewReader. Errors about a JSONPath end with the
+// index name.
 func withIndexName(err error, name string) string {
 	if strings.HasPrefix(err.Error(), "SEARCH_PATH_BAD Invalid JSONPath") {
 		return err.Error() + " in index '" + name + "'"
@@ -26,7 +27,8 @@ func withIndexName(err error, name string) string {
 	return err.Error()
 }
 
-// Create makes the index of a canonical FT.CREATE with three arguments or more. Errors are texts for clients.
+// Create creates or replaces an index, given a canonical FT.CREATE of at least three elements, and starts its backfill.
+// Errors are texts for clients. The caller must hold the gate exclusively.
 func (r *Registry) Create(argv [][]byte) error {
 	argv, replace := cutReplace(argv)
 	name := string(argv[1])
@@ -67,7 +69,8 @@ func (r *Registry) Create(argv [][]byte) error {
 	return nil
 }
 
-// checkFilter returns the error in the FILTER of a definition, if any. Redis reports it before errors that follow it.
+// checkFilter returns the error in the FILTER of a definition, if any. Redis reports this error in preference to errors
+// in later arguments.
 func checkFilter(name string, args [][]byte) error {
 	filter := schema.ParseFilter(args)
 	if filter == "" {
@@ -79,7 +82,7 @@ func checkFilter(name string, args [][]byte) error {
 	return nil
 }
 
-// CloneCommand copies a command line, under its usual name.
+// CloneCommand returns a deep copy of argv in which the command name is replaced by name.
 func CloneCommand(name string, argv [][]byte) [][]byte {
 	kept := [][]byte{[]byte(name)}
 	for _, a := range argv[1:] {
@@ -88,8 +91,9 @@ func CloneCommand(name string, argv [][]byte) [][]byte {
 	return kept
 }
 
-// Alter gives an index the further fields of a command FT.ALTER. With clamp, for a file or a master, options that
-// are out of range are lowered instead of refused. Errors are texts for clients.
+// Alter adds the fields of an FT.ALTER command to an index, by backfilling a new generation. If clamp is set, as it is
+// for commands from a file or a master, out-of-range options are clamped instead of rejected. Errors are texts for
+// clients. The caller must hold the gate exclusively.
 func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	argv = CloneCommand("FT.ALTER", argv)
 	argv[1] = []byte(ix.Name)
@@ -120,7 +124,7 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	g.replacement, g.failures = ix.Newest().replacement, ix.Newest().failures
 	ix.definition = append(ix.definition, argv)
 	ix.measureCommands()
-	if skip { // what is known of the new fields comes with changes, and the rest must remain known
+	if skip { // the backfill still runs, because the new generation needs the existing fields
 		g.Schema.SkipInitialScan = true
 	}
 	r.touchName(ix.Name)
@@ -128,7 +132,7 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	return nil
 }
 
-// Drop removes an index with its aliases; the gate must be closed.
+// Drop removes an index and its aliases, but not its documents. The caller must hold the gate exclusively.
 func (r *Registry) Drop(ix *Index) {
 	delete(r.byName, ix.Name)
 	r.touchName(ix.Name)
@@ -138,26 +142,27 @@ func (r *Registry) Drop(ix *Index) {
 	}
 	r.indexes = slices.DeleteFunc(r.indexes, func(other *Index) bool { return other == ix })
 	ix.endObserver("The index was dropped")
-	r.memory.Add(-ix.measuredBytes.Swap(0)) // the next write may need it, before the cron has looked
+	r.memory.Add(-ix.measuredBytes.Swap(0)) // the next write may need this memory before the next tick
 	ix.drop()
 	r.Owner.IndexesDropped()
 	r.prefixes.update(ix)
 	r.updateListening()
 }
 
-// IsAlias says whether a name is an alias.
+// IsAlias reports whether name is an alias.
 func (r *Registry) IsAlias(name []byte) bool {
 	ix := r.Lookup(name)
 	return ix != nil && ix.Name != string(name)
 }
 
+// AddAlias adds an alias, which must not be in use, to an index. The caller must hold the gate exclusively.
 func (r *Registry) AddAlias(ix *Index, alias string) {
 	r.byName[alias], ix.Aliases = ix, append(ix.Aliases, alias)
 	ix.aliasBytes += sizeOfAlias(alias)
 	r.touchName(alias)
 }
 
-// RemoveAlias removes an alias, which must be one.
+// RemoveAlias removes an existing alias. The caller must hold the gate exclusively.
 func (r *Registry) RemoveAlias(alias []byte) {
 	ix := r.Lookup(alias)
 	ix.Aliases = slices.DeleteFunc(ix.Aliases, func(other string) bool { return other == string(alias) })
@@ -166,5 +171,5 @@ func (r *Registry) RemoveAlias(alias []byte) {
 	r.touchName(string(alias))
 }
 
-// ErrNoIndex returns the error for a name that is neither an index nor an alias.
+// ErrNoIndex returns the error reply for a name that is neither an index nor an alias.
 func ErrNoIndex(name string) string { return "SEARCH_INDEX_NOT_FOUND Index not found: " + name }

@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// CheckDeletable returns an error if the documents of an index must not be deleted with it. A failed index is dropped
-// to be created again, so its documents stay, unless they were meant to be temporary.
+// CheckDeletable returns an error if the documents of the index must not be deleted with it. A failed index is normally
+// dropped in order to be recreated, so its documents are protected unless the index is temporary.
 func (ix *Index) CheckDeletable() error {
 	if ix.Current().Failed() && !ix.IsTemporary() {
 		return index.ErrFailed
@@ -23,8 +23,8 @@ func (ix *Index) CheckDeletable() error {
 	return nil
 }
 
-// owningGeneration returns the edition whose documents are deleted with the index. While a temporary index replaces
-// another one, the documents of the other one stay: they may never have been temporary.
+// owningGeneration returns the generation whose documents are deleted with the index. If a temporary index is replacing
+// another index, the documents of the old index are kept, because they may never have been temporary.
 func (ix *Index) owningGeneration() *Generation {
 	if g := ix.Newest(); g.replacement && g.Schema.Temporary {
 		return g
@@ -32,8 +32,8 @@ func (ix *Index) owningGeneration() *Generation {
 	return ix.Current()
 }
 
-// DeleteDocuments deletes the keys that an index has, or will have when it is filled. The log gets a command for each.
-// The gate must be closed.
+// DeleteDocuments deletes the keys that an index contains, or would contain after its backfill. It propagates an UNLINK
+// for each key. The caller must hold the gate exclusively.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	db := r.Space.DB(0)
 	for _, name := range r.documentKeys(w, ix.owningGeneration()) {
@@ -47,7 +47,8 @@ func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	}
 }
 
-// documentKeys returns the keys of all documents of an edition. If it is incomplete they come from the keyspace.
+// documentKeys returns the keys of all documents of a generation. If the generation is incomplete, it scans the
+// keyspace for them.
 func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]byte) {
 	if g.backfill == nil && g.partialProgress == 0 && !r.Conditions.Any(engine.IsLoading) {
 		found, err := exec.Search(g.Core, &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}},
@@ -71,7 +72,7 @@ func (r *Registry) documentKeys(w *keyspace.Worker, g *Generation) (names [][]by
 	return slices.DeleteFunc(names, func(name []byte) bool { return !g.accepts(w, db, r.Space.Key(name)) })
 }
 
-// accepts reports whether the edition would index a key that it covers.
+// accepts reports whether the generation would index a key. The key must match one of the generation's prefixes.
 func (g *Generation) accepts(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (ok bool) {
 	d := document.NewBuffer()
 	defer d.Release()

@@ -8,13 +8,14 @@ import (
 	"vermilion/internal/search/catalog"
 )
 
-// dictionaries are those of FT.DICTADD, by their names: words that FT.SPELLCHECK takes for right. None is empty.
+// dictionaries maps the name of each FT.DICTADD dictionary to its set of words, for FT.SPELLCHECK. No dictionary is
+// empty.
 type dictionaries map[string]map[string]bool
 
-// wordOverhead is about what a word takes in a dictionary beside its letters.
+// wordOverhead is the approximate memory of a dictionary entry in bytes, excluding the word itself.
 const wordOverhead = 40
 
-// size returns the memory of one dictionary.
+// size returns the approximate memory of one dictionary in bytes.
 func (d dictionaries) size(name string) (sum int64) {
 	for w := range d[name] {
 		sum += wordOverhead + int64(len(w))
@@ -22,7 +23,8 @@ func (d dictionaries) size(name string) (sum int64) {
 	return sum
 }
 
-// AddWords adds words to a dictionary, which may be new, and says how many it did not have. The empty one is none.
+// AddWords adds words to a dictionary, creating it if necessary, and returns the number of new words. Empty words are
+// ignored. The caller must hold the gate exclusively.
 func (r *Registry) AddWords(name string, words [][]byte) (added int) {
 	dict := r.dictionaries[name]
 	for _, w := range words {
@@ -42,7 +44,8 @@ func (r *Registry) AddWords(name string, words [][]byte) (added int) {
 	return added
 }
 
-// DeleteWords removes words from a dictionary and says how many it had.
+// DeleteWords removes words from a dictionary and returns the number removed. The caller must hold the gate
+// exclusively.
 func (r *Registry) DeleteWords(name string, words [][]byte) (deleted int) {
 	dict := r.dictionaries[name]
 	for _, w := range words {
@@ -60,7 +63,7 @@ func (r *Registry) DeleteWords(name string, words [][]byte) (deleted int) {
 	return deleted
 }
 
-// command returns the command that makes a dictionary.
+// command returns the FT.DICTADD command that recreates a dictionary.
 func (d dictionaries) command(name string) [][]byte {
 	return append(resp.Args("FT.DICTADD", name), resp.Args(slices.Sorted(maps.Keys(d[name]))...)...)
 }

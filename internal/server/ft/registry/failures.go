@@ -7,15 +7,15 @@ import (
 	"vermilion/internal/search/index"
 )
 
-// failures are documents that could not be indexed.
+// failures counts the documents that could not be indexed, for FT.INFO.
 type failures struct {
 	mu          sync.Mutex
 	last        Failure
-	fields      map[string]Failure // by the name of the field
-	writtenKeys map[string]bool    // keys that were written while the index is filled, and that the scan may find again
+	fields      map[string]Failure // by field name
+	writtenKeys map[string]bool    // keys that failed on a write during the backfill, which must not count them again
 }
 
-// Failure is the last of some.
+// Failure is a count of indexing failures, with the error message and key of the most recent one.
 type Failure struct {
 	Count        int
 	Message, Key string
@@ -23,7 +23,7 @@ type Failure struct {
 
 func (f *Failure) record(text, key string) { *f = Failure{f.Count + 1, text, key} }
 
-// record counts a document that could not be indexed. scanned says that the scan has found it, and not a write.
+// record counts a document that could not be indexed. fromBackfill distinguishes the backfill from a write.
 func (f *failures) record(g *Generation, key []byte, err error, fromBackfill bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,21 +48,21 @@ func (f *failures) record(g *Generation, key []byte, err error, fromBackfill boo
 	}
 }
 
-// recordIndex counts a failure that is not about one field. key is nil if no key was involved.
+// recordIndex counts a failure that does not concern a particular field. key is nil if no key was involved.
 func (f *failures) recordIndex(text string, key []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.last.record(text, cmp.Or(string(key), "N/A"))
 }
 
-// backfillDone notes that the scan has ended.
+// backfillDone discards the state that is needed only during a backfill.
 func (f *failures) backfillDone() {
 	f.mu.Lock()
 	f.writtenKeys = nil
 	f.mu.Unlock()
 }
 
-// get returns the failures of a field; of all, if the name is "".
+// get returns the failures of a field, or of the whole index if field is "".
 func (f *failures) get(field string) Failure {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -16,8 +16,10 @@ import (
 	"vermilion/internal/vector/background"
 )
 
-// Generation is an index filled by one schema. FT.ALTER, and FT.CREATE with REPLACE, begin another one, which is filled
-// beside the old one. That goes on answering until the new one is complete.
+// A Generation is the contents of an index under one schema. FT.ALTER and FT.CREATE ... REPLACE create a new
+// generation, which is backfilled while the old generation continues to serve queries.
+//
+// Plain fields are read with the gate held and written with the gate held exclusively.
 type Generation struct {
 	Schema       *schema.Schema
 	Core         *index.Index
@@ -25,21 +27,21 @@ type Generation struct {
 	failures     *failures
 	vectors      *background.Workers
 	matchers     matcherPool
-	writes       keyspace.SeqLock // see snapshot.go
-	replacement  bool             // FT.CREATE ... REPLACE began it: until it is complete it is for no query
-	rebuildStart time.Time        // when Refill began it; zero: a command did
-	abandoned    bool             // it is for no query, and will not be complete: see abandon
+	writes       keyspace.SeqLock // held by writers; see Snapshot
+	replacement  bool             // created by FT.CREATE ... REPLACE, and invisible to queries until the cutover
+	rebuildStart time.Time        // when a rebuild created the generation; zero if a command did
+	abandoned    bool             // will never be complete or serve queries; see abandon
 
-	backfill     *backfill    // that fills it; nil: it is complete
-	refs         atomic.Int64 // searches that use it, and one more until it is dropped
-	running      atomic.Int64 // searches that run
-	indexingTime atomic.Int64 // on indexing documents, in ns
-	dropped      bool         // it was dropped; written with the gate closed
-	// partialProgress is how much of the keys, from 0 to 1, it knows because there was no memory for all; 0 if it was
-	// not so. Written with the gate closed.
+	backfill     *backfill    // the backfill in progress, or nil
+	refs         atomic.Int64 // one per Retain, plus one until the generation is discarded
+	running      atomic.Int64 // number of running queries
+	indexingTime atomic.Int64 // total, in nanoseconds
+	dropped      bool         // see Dropped
+	// partialProgress is the fraction of the keys that the backfill had scanned when it ran out of memory, or 0 if it
+	// did not run out.
 	partialProgress float64
 
-	panics          *panicLog   // that of its index
+	panics          *panicLog   // shared with the index
 	failureReported atomic.Bool // see reportFailure
 
 	schemaBytes int // see definitionBytes
@@ -55,7 +57,7 @@ func newGeneration(s *schema.Schema) (*Generation, error) {
 	return g, nil
 }
 
-// newGeneration makes an edition for the index, without adding it.
+// newGeneration creates a generation for the index, but does not add it to the index.
 func (ix *Index) newGeneration(s *schema.Schema) (*Generation, error) {
 	g, err := newGeneration(s)
 	if err != nil {
@@ -67,9 +69,11 @@ func (ix *Index) newGeneration(s *schema.Schema) (*Generation, error) {
 	return g, nil
 }
 
-// Retain keeps the edition's memory until release, for work outside the gate. Inside the gate.
+// Retain keeps the generation's memory allocated until Release, so that it can be used without the gate. The caller
+// must hold the gate.
 func (g *Generation) Retain() { g.refs.Add(1) }
 
+// Release undoes Retain. It frees the generation if that was the last reference.
 func (g *Generation) Release() {
 	if g.refs.Add(-1) == 0 {
 		g.Core.Close()
@@ -77,26 +81,27 @@ func (g *Generation) Release() {
 	}
 }
 
-// IsLive says whether a hit is still what the index has found; its key must be locked.
+// IsLive reports whether the document of a hit is unchanged since the search found it. The key must be locked.
 func (g *Generation) IsLive(h *exec.Hit) bool { return !g.dropped && g.Core.IsLive(h.ID) }
 
-// retire has nothing fill the edition any more, nor keep it; the gate must be closed.
+// retire removes the generation from its backfill and releases the index's reference to it. The caller must hold the
+// gate exclusively.
 func (g *Generation) retire() {
 	if g.backfill != nil {
 		delete(g.backfill.generations, g)
 	}
-	g.Core.SetAccount(nil) // the next write may need the memory, before the last search has ended
+	g.Core.SetAccount(nil) // the next write may need this memory before the last query has ended
 	g.Release()
 }
 
-// Covers says whether the name of a key begins as it should.
+// Covers reports whether a key matches one of the generation's prefixes. An abandoned generation covers no keys.
 func (g *Generation) Covers(key []byte) bool {
 	return !g.abandoned && slices.ContainsFunc(g.Schema.Prefixes, func(p string) bool {
 		return len(key) >= len(p) && strings.HasPrefix(string(key[:len(p)]), p)
 	})
 }
 
-// update has the edition know a key as it is now, under the lock of its shard. An error is why it could not be indexed.
+// update reindexes a key, whose shard must be locked. It returns the reason if the document could not be indexed.
 func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
 	if g.Failed() {
 		return nil
@@ -107,7 +112,7 @@ func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 	g.indexingTime.Add(int64(time.Since(began)))
 	if g.Failed() {
 		g.reportFailure(k.Name)
-		return nil // reportFailure has counted it
+		return nil // reportFailure has already counted the failure
 	}
 	if err != nil {
 		g.reportPanic(k.Name, err)
@@ -115,7 +120,7 @@ func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 	return err
 }
 
-// put reads a key and adds it to the edition, or removes it if it is no valid document.
+// put reads a key and adds it to the generation, or removes it if the key is not a valid document.
 func (g *Generation) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (err error) {
 	d := document.NewBuffer()
 	defer d.Release()
@@ -137,16 +142,19 @@ func (g *Generation) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (e
 	return err
 }
 
-// Backfilling reports whether a backfill is adding the existing keys to the generation. Inside the gate.
+// Backfilling reports whether a backfill is adding the existing keys to the generation. The caller must hold the gate.
 func (g *Generation) Backfilling() bool { return g.backfill != nil }
 
-// Partial reports whether the generation lacks documents because its backfill ran out of memory. Inside the gate.
+// Partial reports whether the generation lacks documents because its backfill ran out of memory. The caller must hold
+// the gate.
 func (g *Generation) Partial() bool { return g.partialProgress != 0 }
 
-// Replacing reports whether the generation comes from FT.CREATE ... REPLACE and awaits its cutover. Inside the gate.
+// Replacing reports whether the generation comes from FT.CREATE ... REPLACE and awaits its cutover. The caller must
+// hold the gate.
 func (g *Generation) Replacing() bool { return g.replacement }
 
-// Dropped reports whether the generation was dropped with its index, or discarded by a rebuild. Inside the gate.
+// Dropped reports whether the generation was dropped with its index, or discarded by a rebuild. The caller must hold
+// the gate.
 func (g *Generation) Dropped() bool { return g.dropped }
 
 // IndexName returns the name of the index that the generation belongs to.

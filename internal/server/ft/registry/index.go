@@ -11,40 +11,42 @@ import (
 	"vermilion/internal/vector/background"
 )
 
-// Index is what FT.CREATE has made.
+// An Index is a search index created by FT.CREATE: a definition, and one or more generations of its contents.
+//
+// Plain fields are read with the gate held and written with the gate held exclusively.
 type Index struct {
 	Name          string
 	Aliases       []string
-	treePrefixes  []string                 // the prefixes under which Search.prefixes has it
-	definition    [][][]byte               // the commands that made it: FT.CREATE, then FT.ALTER
-	previous      [][][]byte               // of the one that answers until FT.CREATE ... REPLACE is done; or nil
-	generations   []*Generation            // what it knows, in some forms; see answering
-	retired       []*Generation            // whose place others have taken, and which searches still use
+	treePrefixes  []string                 // the prefixes under which the index is in Registry.prefixes
+	definition    [][][]byte               // the canonical FT.CREATE, followed by any FT.ALTER commands
+	previous      [][][]byte               // the definition that serves queries until a REPLACE cuts over, or nil
+	generations   []*Generation            // oldest first; see Current and Newest
+	retired       []*Generation            // superseded generations that queries still use
 	observer      atomic.Pointer[Observer] // nil if there is none
-	ticksLeft     atomic.Int32             // until it leaves the activeSet
-	measuredBytes atomic.Int64             // its share of Search.memory
+	ticksLeft     atomic.Int32             // cron ticks until the index leaves the activeSet
+	measuredBytes atomic.Int64             // the index's share of Registry.memory
 	uses          atomic.Int64
-	dialects      atomic.Uint32 // of queries about it
-	lastUse       atomic.Int64  // Unix ms, of an index that goes when nobody uses it
+	dialects      atomic.Uint32 // bit set of the query dialects used
+	lastUse       atomic.Int64  // in Unix milliseconds; only for a temporary index
 	panics        panicLog
-	account       *index.Account // that its editions report their memory to
+	account       *index.Account // receives the memory use of the generations
 	vectors       *background.Workers
-	operations    *index.OperationCounts // that they count their work in
+	operations    *index.OperationCounts // receives the indexing counts of the generations
 
-	// skipsInitialScan says that it was created with SKIPINITIALSCAN, and indexedSkippedKeys that a later scan may have
-	// added the keys that it had left out. They are written with the gate closed.
+	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if a later
+	// backfill may have indexed the skipped keys.
 	skipsInitialScan, indexedSkippedKeys bool
 
 	commandBytes, aliasBytes int // see definitionBytes
 }
 
-// Current is the edition that answers queries.
+// Current returns the generation that serves queries.
 func (ix *Index) Current() *Generation { return ix.generations[0] }
 
-// Newest is the edition with the schema as it should be.
+// Newest returns the generation with the latest schema. It may still be backfilling.
 func (ix *Index) Newest() *Generation { return ix.generations[len(ix.generations)-1] }
 
-// drop gives all memory back when the last search has ended; the gate must be closed.
+// drop discards all generations. Each is freed when its last query ends. The caller must hold the gate exclusively.
 func (ix *Index) drop() {
 	for _, g := range slices.Concat(ix.retired, ix.generations) {
 		g.dropped = true
@@ -53,15 +55,16 @@ func (ix *Index) drop() {
 	ix.retired, ix.generations = nil, nil
 }
 
-// update has an edition know a key that has changed. Failures count only for the newest edition: it shares them with
-// those that it will replace.
+// update reindexes a changed key in one generation. Failures are recorded only for the newest generation, because it
+// shares its counters with the generations that it will supersede.
 func (ix *Index) update(g *Generation, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	if err := g.update(w, db, k); err != nil && g == ix.Newest() {
 		g.failures.record(g, k.Name, err, false)
 	}
 }
 
-// Checksum is that of what defines the index, and the one that answers in its place. Inside the gate.
+// Checksum returns a hash of the definition, including the previous definition during a REPLACE. Cluster nodes compare
+// checksums to make sure that they query the same index. The caller must hold the gate.
 func (ix *Index) Checksum() []byte {
 	sum := fnv.New64a()
 	for _, argv := range slices.Concat(ix.previous, ix.definition) {
@@ -73,5 +76,5 @@ func (ix *Index) Checksum() []byte {
 	return strconv.AppendUint(nil, sum.Sum64(), 16)
 }
 
-// Dropped reports whether the index has been dropped. Inside the gate.
+// Dropped reports whether the index has been dropped. The caller must hold the gate.
 func (ix *Index) Dropped() bool { return len(ix.generations) == 0 }

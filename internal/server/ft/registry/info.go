@@ -8,16 +8,17 @@ import (
 	"vermilion/internal/search/index"
 )
 
-// Info are how much an index has.
+// Info holds the statistics that FT.INFO reports for an index.
 type Info struct {
 	index.Stats
 	Uses         int
-	IndexingTime time.Duration // on indexing documents
-	Progress     float64       // how much of the keys was looked at, from 0 to 1
-	Backfilling  bool          // more is being looked at
-	Failures     []Failure     // all together, then those of each field
+	IndexingTime time.Duration // total time spent indexing documents
+	Progress     float64       // fraction of the keys scanned, from 0 to 1
+	Backfilling  bool          // a backfill is in progress
+	Failures     []Failure     // for the whole index, followed by one per field of the schema
 }
 
+// Info returns the statistics of generation g, with the memory of the whole index. The caller must hold the gate.
 func (ix *Index) Info(g *Generation) Info {
 	ix.reportFailures()
 	f := Info{
@@ -35,7 +36,8 @@ func (ix *Index) Info(g *Generation) Info {
 	return f
 }
 
-// Merge adds the figures of another node. A word that several nodes have counts several times, as in Redis.
+// Merge adds the statistics of another cluster node. As in Redis, a term that occurs on several nodes is counted once
+// per node.
 func (f *Info) Merge(other Info) {
 	f.Documents += other.Documents
 	f.MaxID += other.MaxID
@@ -53,7 +55,7 @@ func (f *Info) Merge(other Info) {
 	}
 }
 
-// RunningQueries is how many searches of an index run now.
+// RunningQueries returns the number of queries that are running on the index. The caller must hold the gate.
 func (ix *Index) RunningQueries() (n int64) {
 	for _, g := range slices.Concat(ix.retired, ix.generations) {
 		n += g.running.Load()
@@ -61,19 +63,19 @@ func (ix *Index) RunningQueries() (n int64) {
 	return n
 }
 
-// Metrics are what metrics tell of an index.
+// Metrics holds the Prometheus metrics of an index.
 type Metrics struct {
 	Index            string
 	Documents        int
-	Bytes            int64   // of memory
-	Progress         float64 // the share of the keys that it has looked at, from 0 to 1
-	Uses             int64   // by commands
-	IndexingFailures int     // documents that it could not take
-	Failed           bool    // a panic has made it unusable
-	Panics           int64   // recovered while it was maintained
+	Bytes            int64   // memory used
+	Progress         float64 // fraction of the keys scanned, from 0 to 1
+	Uses             int64   // number of commands that used the index
+	IndexingFailures int     // number of documents that could not be indexed
+	Failed           bool    // a panic has made the index unusable
+	Panics           int64   // number of panics recovered during indexing
 }
 
-// Metrics returns those of all indexes; the gate must be closed.
+// Metrics returns the metrics of all indexes. The caller must hold the gate exclusively.
 func (r *Registry) Metrics() []Metrics {
 	all := make([]Metrics, len(r.indexes))
 	for i, ix := range r.indexes {

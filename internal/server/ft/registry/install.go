@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// install makes this node's definition of a name that of an entry from another node. It never deletes documents: they
-// may have been written after the drop that this node has missed. The gate must be closed.
+// install replaces this node's definition of a name with a catalog entry from another node. It never deletes documents,
+// because they may have been written after a drop that this node missed. The caller must hold the gate exclusively.
 func (r *Registry) install(e *catalog.Entry) (err error) {
 	r.StampUnversioned()
 	switch {
@@ -26,7 +26,7 @@ func (r *Registry) install(e *catalog.Entry) (err error) {
 	default:
 		err = r.installIndex(e)
 	}
-	for k := range r.touched { // such as the aliases of an index that is gone
+	for k := range r.touched { // for example, the aliases of a dropped index
 		if !r.isDefined(k) {
 			r.catalog.Delete(k)
 		}
@@ -76,7 +76,8 @@ func (r *Registry) installAlias(e *catalog.Entry) error {
 	return nil
 }
 
-// installIndex keeps the index that is there if the entry only adds fields or changes synonyms.
+// installIndex installs the definition of an index. An existing index is kept if the entry only adds fields or changes
+// synonyms.
 func (r *Registry) installIndex(e *catalog.Entry) error {
 	definition, synonyms, err := parseIndex(e)
 	if err != nil {
@@ -88,7 +89,7 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 	old := r.byName[e.Name]
 	switch {
 	case old != nil && isPrefixOf(old.definition, definition):
-	case old != nil && e.Replacing: // it answers meanwhile, as on the other nodes
+	case old != nil && e.Replacing: // the old index serves queries until the cutover, as on the other nodes
 		err = r.Create(slices.Concat(definition[0][:2], resp.Args("REPLACE"), definition[0][2:]))
 	default:
 		err = r.recreate(old, definition[0])
@@ -108,14 +109,16 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 			r.reindex(ix)
 		}
 	}
-	// Clients know the index complete, and would take a part of this node's documents for all of them.
+	// The index is complete on the other nodes, so clients would mistake a partial result from this node for a full
+	// one. A rebuild makes queries wait.
 	if ix != old && !e.Backfilling && ix.Current().backfill != nil {
 		r.rebuild([]*Index{ix})
 	}
 	return nil
 }
 
-// recreate creates an index in place of old, which may be nil. The aliases stay: they have versions of their own.
+// recreate creates an index in place of old, which may be nil. The aliases are kept, because they are versioned
+// separately.
 func (r *Registry) recreate(old *Index, create [][]byte) error {
 	var aliases []string
 	if old != nil {
@@ -155,13 +158,15 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 	return definition, synonyms, nil
 }
 
-// isPrefixOf reports whether one definition is the other, or becomes it by FT.ALTER.
+// isPrefixOf reports whether longer equals definition or extends it with FT.ALTER commands.
 func isPrefixOf(definition, longer [][][]byte) bool {
 	same := func(a, b [][]byte) bool { return slices.EqualFunc(withoutAdopted(a), withoutAdopted(b), bytes.Equal) }
 	return len(definition) <= len(longer) && slices.EqualFunc(definition, longer[:len(definition)], same)
 }
 
-// Merge installs those of the encoded entries that are newer than this node's. Only these are propagated.
+// Merge decodes catalog entries from another node and installs those that are newer than the local ones. It returns the
+// record that propagates the installed entries, or nil if there are none. The record is valid even if err is not nil.
+// The caller must hold the gate exclusively.
 func (r *Registry) Merge(words [][]byte) (record [][]byte, err error) {
 	entries, err := catalog.ParseEntries(words)
 	record, installed := resp.Args(ApplyCommand, "MERGE"), 0

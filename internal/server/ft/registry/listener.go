@@ -8,13 +8,12 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// Search is the keyspace.Listener that keeps the indexes up to date, while there are any. Only database 0 is indexed.
-
-// updateListening has the keyspace report changes exactly while there are indexes or dictionaries; the gate must be
-// closed.
+// updateListening registers the Registry as a keyspace listener if there are indexes or dictionaries, and unregisters
+// it otherwise. The caller must hold the gate exclusively.
 func (r *Registry) updateListening() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
 
-// Changed implements keyspace.Listener. While data is loaded nothing is indexed: that is done when all is there.
+// Changed implements keyspace.Listener. It reindexes the key in every index with a matching prefix. Nothing is indexed
+// while data is being loaded, because a rebuild follows the load.
 func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, _ bool) {
 	if db.Index != 0 || r.Conditions.Any(engine.IsLoading) {
 		return
@@ -26,7 +25,7 @@ func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, 
 	}
 }
 
-// updateIndex updates an index that has a prefix of the key.
+// updateIndex reindexes a changed key in all generations of an index that cover the key.
 func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	r.active.add(ix)
 	for _, g := range ix.generations {
@@ -39,36 +38,37 @@ func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k
 			ix.update(g, w, db, k)
 		}
 	}
-	if o := ix.Observer(); o != nil { // after the index knows the change; see watch
+	if o := ix.Observer(); o != nil { // last, so that a search started after the notification sees the change
 		o.DocumentChanged(w, db, k)
 	}
 }
 
-// RemoveExpiredDocuments has an index forget some of the keys and fields that have expired, in most cases all. The
-// keyspace may keep them for a while. Inside the gate.
+// RemoveExpiredDocuments removes one batch of expired keys and hash fields from an index, which is usually all of them.
+// The keyspace may delete them later. The caller must hold the gate.
 func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
 	for _, g := range ix.generations {
 		g.removeExpired(w, r.Space.DB(0))
 	}
 }
 
-// removeExpired is one step of forgetting what has expired. Inside the gate.
+// removeExpired reindexes one batch of documents that have expired or have expired fields. The caller must hold the
+// gate.
 func (g *Generation) removeExpired(w *keyspace.Worker, db *keyspace.DB) {
 	for _, name := range g.Core.Expire(w.ElementExpiryTime()) {
 		k := w.Space().Key(name)
 		w.Lock(db, []keyspace.Key{k})
-		_ = g.update(w, db, k) // what is wrong with the other fields was counted when they were written
+		_ = g.update(w, db, k) // errors in the remaining fields were counted when the key was written
 		w.Unlock()
 	}
 }
 
-// RemoveAllExpired has an edition forget all that has expired by now. Beside the event loops the gate is left between
-// steps.
+// RemoveAllExpired removes all keys and hash fields that have expired by now from the generation. A background Viewer
+// releases the gate between batches.
 func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 	began := int64(math.MaxInt64)
 	for more := g.Core.HasExpired(v.Space().Now().UnixMilli()); more; {
 		v.WithGate(func() {
-			// The time does not advance, or there would be no end while keys expire all the time.
+			// Keep the time fixed. Otherwise the loop would not end while keys expire continuously.
 			began = min(began, v.ElementExpiryTime())
 			more = !g.dropped && g.Core.HasExpired(began)
 			if more {
@@ -78,11 +78,11 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 	}
 }
 
-// Flushed implements keyspace.Listener: FLUSHALL, and FLUSHDB of database 0, remove indexes and dictionaries as well.
+// Flushed implements keyspace.Listener. Flushing database 0 also removes all indexes and dictionaries.
 func (r *Registry) Flushed(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	for _, db := range dbs {
 		if db.Index == 0 {
-			if r.Conditions.Any(engine.IsLoading) { // the vote of a FLUSHALL in the append-only file is long over
+			if r.Conditions.Any(engine.IsLoading) { // a replayed FLUSHALL casts no vote in the catalog
 				r.ForgetDefinitions()
 				return
 			}
@@ -93,7 +93,7 @@ func (r *Registry) Flushed(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	}
 }
 
-// clear removes all indexes and dictionaries; the gate must be closed.
+// clear removes all indexes and dictionaries. The caller must hold the gate exclusively.
 func (r *Registry) clear() {
 	clear(r.touched)
 	clear(r.dictionaries)
@@ -105,7 +105,7 @@ func (r *Registry) clear() {
 	}
 	r.indexes = nil
 	clear(r.byName)
-	r.MeasureMemory() // the next write may need the memory, before the cron has looked
+	r.MeasureMemory() // the next write may need the freed memory before the next tick
 	r.Owner.IndexesDropped()
 	r.updateListening()
 }

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// WithMatcher gives a function a matcher for the document of a key, whose shard must be locked; nil if the index can't
-// have the key.
+// WithMatcher calls f with a Matcher that holds the current document at a key, so that f can test queries against that
+// document. The Matcher is nil if the key is not a valid document. The key's shard must be locked.
 func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, f func(m *exec.Matcher)) {
 	d := document.NewBuffer()
 	defer d.Release()
@@ -22,7 +22,7 @@ func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace
 	})
 	if p != nil {
 		g.panics.logDocument(k.Name, p)
-		m.Close() // it may be inconsistent
+		m.Close() // the panic may have left the matcher inconsistent
 		f(nil)
 		return
 	}
@@ -34,7 +34,7 @@ func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace
 	f(m)
 }
 
-// matcherPool are those of an edition that nobody uses just now.
+// matcherPool holds the unused matchers of a generation.
 type matcherPool struct {
 	mu   sync.Mutex
 	free []*exec.Matcher
@@ -57,7 +57,7 @@ func (ms *matcherPool) put(m *exec.Matcher) {
 	ms.free = append(ms.free, m)
 }
 
-// close frees them all. Nobody must use one.
+// close frees all matchers. None may be in use.
 func (ms *matcherPool) close() {
 	for _, m := range ms.free {
 		m.Close()

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// The fields in which FT.ADD keeps what is about a document as a whole, unless the index has others for it.
+// The hash fields in which FT.ADD stores the score, language and payload of a document.
 const (
 	ScoreField    = "__score"
 	LanguageField = "__language"
@@ -15,8 +15,8 @@ const (
 )
 
 // AdoptMetaFields makes an index on hashes read the score, language or payload of documents from the fields that FT.ADD
-// writes, unless the schema names its own. The options are added to the stored definition, so they are persisted. The
-// gate must be closed.
+// writes, unless the schema names other fields. The options are added to the stored definition, so they are persisted.
+// The caller must hold the gate exclusively.
 func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 	sch := ix.Newest().Schema
 	if sch.JSON {
@@ -40,13 +40,13 @@ func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 	}
 }
 
-// adoptedOptions are those that FT.ADD puts at the start of the FT.CREATE of an index: see index.learn.
+// adoptedOptions are the options that AdoptMetaFields inserts at the start of an FT.CREATE, with their values.
 var adoptedOptions = map[string]string{
 	"SCORE_FIELD": ScoreField, "LANGUAGE_FIELD": LanguageField, "PAYLOAD_FIELD": PayloadField,
 }
 
-// withoutAdopted returns a command of a definition without these options. FT.ADD reaches only the master of its key,
-// so the nodes of a cluster leave them out when they compare definitions.
+// withoutAdopted returns a command of a definition without the adoptedOptions. FT.ADD runs only on the master of its
+// key, so cluster nodes ignore these options when they compare definitions.
 func withoutAdopted(argv [][]byte) [][]byte {
 	for len(argv) > 4 {
 		field, ok := adoptedOptions[string(argv[2])]

@@ -7,11 +7,11 @@ type Observer interface {
 	// DocumentChanged is called under the key's shard lock, after the index has been updated.
 	DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 
-	// Tick is called on each cron tick, inside the gate.
+	// Tick is called on each cron tick, with the gate held.
 	Tick()
 
-	// End is called with the gate closed when the index is dropped, replaced or rebuilt. The reason is a text for
-	// clients. End must remove the Observer from the index.
+	// End is called with the gate held exclusively when the index is dropped, replaced or rebuilt. The reason is a text
+	// for clients. End must remove the Observer from the index.
 	End(reason string)
 
 	// Bytes returns the memory that the Observer uses, which counts as memory of the index.
@@ -36,11 +36,11 @@ func (ix *Index) SetObserver(o Observer) {
 	ix.observer.Store(&o)
 }
 
-// MarkActive makes the cron visit the index on every tick for a while, and for as long as it has an observer. Inside
-// the gate.
+// MarkActive makes the cron visit the index on every tick for a while, and for as long as the index has an observer.
+// The caller must hold the gate.
 func (r *Registry) MarkActive(ix *Index) { r.active.add(ix) }
 
-// endObserver ends the observer of the index, if there is one. The gate must be closed.
+// endObserver ends the observer of the index, if there is one. The caller must hold the gate exclusively.
 func (ix *Index) endObserver(reason string) {
 	if o := ix.Observer(); o != nil {
 		o.End(reason)

@@ -13,15 +13,15 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A panic while indexing costs one document or one index, never the process: indexing runs again at every start and on
-// every replica, so a crash would repeat there. Package search decides how much is lost. This file reports it in the
-// log, in FT.INFO and in the metrics, and keeps a failed index from answering.
+// A panic during indexing fails one document or one index, but never the process. Indexing is repeated at every start
+// and on every replica, so a crash would be repeated too. The inverted index decides how much is lost. This file
+// reports the panic in the log, in FT.INFO and in the metrics. It also turns a panic in a query into an error reply.
 
-// maxLoggedPanics is how many panics about single documents are logged for an index. A client can cause one with each
-// write, and each entry has a stack trace.
+// maxLoggedPanics limits the logged panics about single documents, per index. A client could cause one with every
+// write, and each log entry has a stack trace.
 const maxLoggedPanics = 10
 
-// panicLog counts and logs the recovered panics of an index. All its editions share it.
+// panicLog counts and logs the recovered panics of an index. All generations of the index share it.
 type panicLog struct {
 	engine *engine.Engine
 	index  string
@@ -34,21 +34,21 @@ func (l *panicLog) write(consequence string, p *crash.Panic) {
 		p.Stack)
 }
 
-// logDocument reports a panic that has kept one key out of the index. Inside the gate.
+// logDocument reports a panic that prevented one key from being indexed. The caller must hold the gate.
 func (l *panicLog) logDocument(key []byte, p *crash.Panic) {
 	if l.count.Add(1) <= maxLoggedPanics {
 		l.write("key "+l.engine.QuoteKey(key)+" is not indexed", p)
 	}
 }
 
-// Failed reports whether a panic has made the edition unusable.
+// Failed reports whether a panic has made the generation unusable.
 func (g *Generation) Failed() bool { return g.Core.Failure() != nil }
 
-// Failed reports whether the edition that answers, or the one that was to follow it, is unusable.
+// Failed reports whether the current or the newest generation is unusable.
 func (ix *Index) Failed() bool { return ix.Current().Failed() || ix.Newest().Failed() }
 
-// reportFailure logs and counts the failure of the edition, once. key is the one that was being indexed, or nil.
-// Inside the gate.
+// reportFailure logs and counts the failure of the generation, if it has failed and this was not reported yet. key is
+// the key that was being indexed, or nil. The caller must hold the gate.
 func (g *Generation) reportFailure(key []byte) {
 	p := g.Core.Failure()
 	if p == nil || g.failureReported.Swap(true) {
@@ -63,25 +63,25 @@ func (g *Generation) reportFailure(key []byte) {
 	g.failures.recordIndex(fmt.Sprint("The index has failed: ", p), key)
 }
 
-// reportFailures reports the failures that background work has caused. Inside the gate.
+// reportFailures reports failures that were caused by background work. The caller must hold the gate.
 func (ix *Index) reportFailures() {
 	for _, g := range ix.generations {
 		g.reportFailure(nil)
 	}
 }
 
-// reportPanic reports err if it is a panic that has cost one document. Inside the gate.
+// reportPanic logs err if it is a panic that prevented one key from being indexed. The caller must hold the gate.
 func (g *Generation) reportPanic(key []byte, err error) {
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
 		g.panics.logDocument(key, p)
 	}
 }
 
-// RecoverReply is deferred around what writes a reply, which began at from. After a panic the reply is an error, and
-// the log has the rest, with the name of the index unless that is "".
+// RecoverReply recovers from a panic in a command, logs it, and replaces the reply that starts at offset from with an
+// error. It must be deferred directly. index names the index for the log, and may be "".
 func (r *Registry) RecoverReply(to *resp.Writer, from int, index string) {
 	if reason := recover(); reason != nil {
-		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake it for an error reply
+		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake this for an error reply
 			panic(reason)
 		}
 		r.logQueryPanic(index, reason)
@@ -92,12 +92,12 @@ func (r *Registry) RecoverReply(to *resp.Writer, from int, index string) {
 
 const errInternal = "ERR The search has failed because of a defect of the server. See its log"
 
-// logQueryPanic writes the reason of a panic into the log.
+// logQueryPanic logs a recovered panic with its stack trace.
 func (r *Registry) logQueryPanic(index string, reason any) {
 	r.Log.Warningf("Search: please report this defect: %v (index %q)\n%s", reason, index, debug.Stack())
 }
 
-// CatchPanic calls a function whose defects must not cost everybody the server. After a panic the log has the reason.
+// CatchPanic calls f and returns its error. If f panics, CatchPanic logs the panic and returns an error for clients.
 func (r *Registry) CatchPanic(ix *Index, f func() error) (err error) {
 	defer func() {
 		if reason := recover(); reason != nil {

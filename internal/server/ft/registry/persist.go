@@ -14,20 +14,21 @@ import (
 	"vermilion/internal/search/index"
 )
 
-// Files have the commands that made an index. In RDB files a definition is an aux field, which servers without indexes
-// read over. When the keys are loaded, the index is filled from them in the background.
+// An index is persisted as the commands that define it. In an RDB file each definition is an aux field, which servers
+// without search ignore. After the keys are loaded, a backfill rebuilds the index.
 //
-// Two things take long then: to cut texts into words, and to find out which vectors are near each other. So RDB files
-// have the lists of words and the links between vectors, too, in aux fields behind the keys:
+// The slow parts of a rebuild are analyzing text and constructing HNSW graphs. So an RDB file also contains the
+// segments and graphs, as chunks in aux fields after the keys:
 //
-//	name of the index, 0, name of the field, 0, a part of the links (see package graph)
-//	name of the index, 0, segmentsField,        0, a part of the lists (see search.Index.Lists)
+//	index name, NUL, field name,    NUL, chunk of the field's HNSW graph
+//	index name, NUL, segmentsField, NUL, chunk of the segments
 //
-// They are read after the keys were saved, when some may have changed already. That does no harm, as no snapshot of
-// them is needed: what does not fit is indexed or linked anew.
+// The chunks are written after the keys, so they are not a consistent snapshot of the keys. That is harmless: the
+// backfill reindexes every document and vector that does not match its key.
 
-// Definitions are the commands that make all indexes, with their aliases, and all dictionaries: for each of them a
-// text, in which they stand as clients send them. In a cluster their versions follow. The gate must be closed.
+// Definitions returns one definition for each index, with its synonyms and aliases, and one for each dictionary. A
+// definition is a sequence of RESP-encoded commands, which Restore accepts. In a cluster, the records of the catalog
+// follow. The caller must hold the gate exclusively.
 func (r *Registry) Definitions() (texts []string) {
 	for _, ix := range r.indexes {
 		commands := ix.commands()
@@ -45,13 +46,13 @@ func (r *Registry) Definitions() (texts []string) {
 	return texts
 }
 
-// commands are those that make an index with its synonyms.
+// commands returns the commands that recreate the index and its synonyms.
 func (ix *Index) commands() [][][]byte {
 	return slices.Concat(ix.definition, synonymCommands(ix.Name, ix.Newest().Schema.Synonyms))
 }
 
-// decodeCommands is the inverse of encodeCommands, for commands with two arguments or more. After an error it returns
-// the commands before the damage.
+// decodeCommands is the inverse of encodeCommands, for commands with at least two arguments. On error it also returns
+// the commands that precede the corrupt one.
 func decodeCommands(text string) (commands [][][]byte, err error) {
 	var p resp.Parser
 	limits := resp.DefaultLimits()
@@ -66,8 +67,8 @@ func decodeCommands(text string) (commands [][][]byte, err error) {
 	return commands, nil
 }
 
-// SaveContents returns the lists of all indexes and the links of all vectors, as files have them. The gate must be
-// closed for the call, but not for what it returns, which may be used long after. A part is valid until the next one.
+// SaveContents returns the segments and HNSW graphs of all indexes, as chunks for an RDB file. The caller must hold the
+// gate exclusively, but may iterate later without the gate. Each chunk is valid until the next one is yielded.
 func (r *Registry) SaveContents() iter.Seq[[]byte] {
 	type field struct {
 		header string
@@ -94,13 +95,14 @@ func (r *Registry) SaveContents() iter.Seq[[]byte] {
 	}
 }
 
-// chunkHeader is what the parts about a field of an index begin with in files.
+// chunkHeader returns the prefix of the persisted chunks of a field.
 func chunkHeader(index, field string) string { return index + "\x00" + field + "\x00" }
 
-// segmentsField stands where links have the name of a field.
+// segmentsField takes the place of the field name in the chunks of segments.
 const segmentsField = "\xFFlists"
 
-// LoadContents takes a part of Links out of a file for the next Refill; the gate must be closed.
+// LoadContents keeps a chunk that SaveContents wrote to an RDB file, for use by the next Rebuild. The caller must hold
+// the gate exclusively.
 func (r *Registry) LoadContents(text string) {
 	index, rest, _ := strings.Cut(text, "\x00")
 	field, chunk, ok := strings.Cut(rest, "\x00")
@@ -114,7 +116,7 @@ func (r *Registry) LoadContents(text string) {
 	r.loadedChunks[header] = append(r.loadedChunks[header], []byte(chunk))
 }
 
-// savedSegments are the lists that a file has for an index which is being filled.
+// savedSegments holds the persisted segments of a generation that is about to be backfilled.
 type savedSegments struct {
 	core     *index.Index
 	chunks   [][]byte
@@ -122,8 +124,8 @@ type savedSegments struct {
 	failures *failures
 }
 
-// beginRestore gives them to the index, which takes long: outside the gate. If they are unusable the keys are indexed
-// anew.
+// beginRestore loads the segments into the inverted index. This is slow, so the gate must not be held. If the segments
+// are unusable, the backfill reindexes all keys.
 func (l *savedSegments) beginRestore(r *Registry) {
 	err := l.core.BeginRestore(l.chunks)
 	l.chunks = nil
@@ -137,8 +139,9 @@ func (l *savedSegments) beginRestore(r *Registry) {
 	}
 }
 
-// Restore makes the index or dictionary of a definition out of a file; the gate must be closed. An index that is there
-// remains as it is. A command of the definition that fails does not keep the later ones from running.
+// Restore recreates an index or dictionary from a definition that Definitions returned. An existing index of the same
+// name is left unchanged. If a command after FT.CREATE fails, the remaining commands still run. The caller must hold
+// the gate exclusively.
 func (r *Registry) Restore(text string) error {
 	commands, err := decodeCommands(text)
 	errs := []error{err}
@@ -161,9 +164,9 @@ func (r *Registry) Restore(text string) error {
 	return errors.Join(errs...)
 }
 
-// restoreCommand runs a command that follows the FT.CREATE of ix in a definition; ix is nil for a dictionary. The name
-// in the command is ignored: earlier versions have stored the alias that a client used, which may not exist yet, or any
-// more.
+// restoreCommand runs a command of a definition other than FT.CREATE. ix is the index that the definition has created,
+// or nil. The index name in the command is ignored, because earlier versions stored the alias that the client used, and
+// that alias may not exist at this point.
 func (r *Registry) restoreCommand(ix *Index, argv [][]byte) error {
 	switch name := strings.ToUpper(string(argv[0])); {
 	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:

@@ -6,16 +6,17 @@ import (
 	"strings"
 )
 
-// prefixTree is a radix tree from key prefixes to the indexes that have them. A write walks it along its key, so its
-// cost does not depend on the indexes that don't cover the key. The zero value is an empty tree.
+// prefixTree is a radix tree that maps key prefixes to indexes. A write walks the tree along its key, so indexes that
+// do not cover the key add no cost. The zero value is an empty tree.
 type prefixTree struct {
-	label      string // on the edge from the parent
+	label      string // label of the edge from the parent
 	indexes    []*Index
-	firstBytes []byte // of the labels of the children
+	firstBytes []byte // first byte of each child's label
 	children   []*prefixTree
 }
 
-// next returns the child whose label key begins with, and the rest of the key. The child is nil if there is none.
+// next returns the child whose label is a prefix of key, and the rest of the key. It returns nil if there is no such
+// child.
 func (t *prefixTree) next(key []byte) (*prefixTree, []byte) {
 	if len(key) == 0 {
 		return nil, nil
@@ -53,7 +54,7 @@ func (t *prefixTree) add(prefix string, ix *Index) {
 	t.indexes = append(t.indexes, ix)
 }
 
-// remove undoes an add.
+// remove undoes add.
 func (t *prefixTree) remove(prefix string, ix *Index) {
 	if prefix == "" {
 		t.indexes = slices.DeleteFunc(t.indexes, func(other *Index) bool { return other == ix })
@@ -72,8 +73,8 @@ func (t *prefixTree) remove(prefix string, ix *Index) {
 	}
 }
 
-// update registers an index under the prefixes of all its editions, of which a dropped index has none. It must be
-// called when these have changed, with the gate closed.
+// update registers an index under the prefixes of all its generations, which removes a dropped index from the tree. It
+// must be called whenever the generations change. The caller must hold the gate exclusively.
 func (t *prefixTree) update(ix *Index) {
 	for _, prefix := range ix.treePrefixes {
 		t.remove(prefix, ix)
@@ -85,7 +86,7 @@ func (t *prefixTree) update(ix *Index) {
 	slices.Sort(all)
 	ix.treePrefixes = nil
 	for _, prefix := range all {
-		// A prefix that extends another one is left out, so that a key finds the index once.
+		// Skip a prefix that extends another prefix, so that a key reaches the index only once.
 		if n := len(ix.treePrefixes); n == 0 || !strings.HasPrefix(prefix, ix.treePrefixes[n-1]) {
 			ix.treePrefixes = append(ix.treePrefixes, prefix)
 			t.add(prefix, ix)

@@ -2,24 +2,23 @@ package registry
 
 import "time"
 
-// After a restart or a full synchronization the indexes are filled again, while the server answers all other commands.
-// Clients knew these indexes complete, and would take a part of the documents for all. So a search waits until its
-// index has all keys. Where it can't wait, and when the filling has taken longer than search-timeout, it gets the error
-// that Redis gives until its indexes are complete: LOADING.
-
-// Rebuild has all indexes begin anew, because other data is there; the gate must be closed.
+// Rebuild discards the contents of all indexes and backfills them again. It is called when the dataset has been
+// replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
+//
+// The server answers other commands during the rebuild. Clients expect these indexes to be complete, so queries must
+// not be answered while Generation.Rebuilding is true.
 func (r *Registry) Rebuild() {
 	r.StampUnversioned()
 	r.expiry.restart(r.Space.Now())
 	r.rebuild(r.indexes)
 }
 
-// rebuild rebuilds indexes from the keys. Searches wait until they are complete.
+// rebuild is like Rebuild for the given indexes.
 func (r *Registry) rebuild(indexes []*Index) {
 	generations := map[*Generation]*Index{}
 	for _, ix := range indexes {
 		g, err := ix.newGeneration(ix.Newest().Schema)
-		if err != nil { // the same schema was good before
+		if err != nil { // not expected, because the same schema was accepted before
 			r.Log.Warningf("Search: index '%s' can't be filled: %v", ix.Name, err)
 			continue
 		}
@@ -34,7 +33,7 @@ func (r *Registry) rebuild(indexes []*Index) {
 	r.startBackfill(generations)
 }
 
-// Rebuilding reports whether the generation is being rebuilt and still lacks keys. Inside the gate.
+// Rebuilding reports whether the generation is being rebuilt and still lacks keys. The caller must hold the gate.
 func (g *Generation) Rebuilding() bool {
 	return g.backfill != nil && !g.backfill.scanned && !g.rebuildStart.IsZero()
 }

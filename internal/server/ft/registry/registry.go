@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read inside
-// the gate and written with the gate closed.
+// Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read with
+// the gate held and written with the gate held exclusively.
 type Registry struct {
 	*engine.Engine
 	Owner         Owner
@@ -26,11 +26,11 @@ type Registry struct {
 	loadedChunks   map[string][][]byte   // persisted segments and graphs of the RDB file being loaded, by chunk header
 	backfillWorker chan *keyspace.Worker // holds one worker, so one backfill runs at a time
 	nextBackfill   *backfill             // the backfill that waits for that worker, or nil
-	expiry         expiry                // of temporary indexes
+	expiry         expiry                // expiry times of temporary indexes
 	active         activeSet
 
 	memory        atomic.Int64  // bytes of definitions, dictionaries and observers, as last measured by the cron
-	measuredBytes atomic.Int64  // the share of the dictionaries and the catalog in memory
+	measuredBytes atomic.Int64  // the part of memory that is due to the dictionaries and the catalog
 	account       index.Account // memory of the index contents, always up to date
 
 	// Used only in cluster mode:
@@ -41,14 +41,14 @@ type Registry struct {
 
 // Owner receives the events of a Registry that concern cursors and other cluster nodes. Its methods must not block.
 type Owner interface {
-	// IndexesDropped is called with the gate closed after one or more indexes were dropped.
+	// IndexesDropped is called with the gate held exclusively after indexes were dropped.
 	IndexesDropped()
 
 	// CutoverPending is called when a replacement generation may be complete and waiting for the other nodes.
 	CutoverPending()
 
-	// ExpireInCluster is called with the gate closed for temporary indexes that have expired on this node, if other
-	// masters share the slots. The Registry does not drop these indexes itself.
+	// ExpireInCluster is called with the gate held exclusively for temporary indexes that have expired on this node, if
+	// other masters also serve slots. The Registry does not drop these indexes itself.
 	ExpireInCluster(expired []*Index)
 }
 
@@ -77,5 +77,5 @@ func (r *Registry) TrackMemory() {
 // All returns the indexes in order of creation. The caller must not modify the slice.
 func (r *Registry) All() []*Index { return r.indexes }
 
-// Lookup is the index with a name or an alias, or nil.
+// Lookup returns the index with the given name or alias, or nil.
 func (r *Registry) Lookup(name []byte) *Index { return r.byName[string(name)] }

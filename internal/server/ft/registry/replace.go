@@ -9,22 +9,21 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// FT.CREATE index REPLACE ... gives a name to another index. The new one is filled as another edition beside the old
-// one, which answers all queries until then. Files and replicas get the definition of the new one at once: a server
-// that starts has nothing else to answer with.
-
-// In a cluster each node fills its own, and that waits until all nodes have filled theirs, also the replicas, any of
-// which may become a master. Each node finds that out by itself (turnOver), soon after the last one is done. In the
-// moment in which some have turned over and others have not, their definitions differ, and searches wait until it has
-// passed, as they do whenever definitions differ: no answer mixes both indexes.
+// FT.CREATE index REPLACE ... redefines an index without downtime. The new definition is backfilled as a replacement
+// generation, while the old generation serves all queries until the cutover. Files and replicas receive the new
+// definition immediately, because a server that starts from them has no old generation to serve.
+//
+// In a cluster, each node backfills its own replacement. The cutover waits for all nodes, including replicas, since any
+// replica may become a master. Each node detects this by itself, soon after the last node has finished. While only some
+// nodes have cut over, their checksums differ and queries are retried, so no reply mixes the two indexes.
 
 const errReplaceSkipScan = "SEARCH_PARSE_ARGS REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the " +
 	"index empty"
 
-// isReplace says whether a command FT.CREATE has the word REPLACE behind the name of the index.
+// isReplace reports whether an FT.CREATE has the keyword REPLACE after the index name.
 func isReplace(argv [][]byte) bool { return command.EqualFold(argv[2], "replace") }
 
-// cutReplace takes that word out of the command.
+// cutReplace returns an FT.CREATE without the keyword REPLACE, and reports whether it was present.
 func cutReplace(argv [][]byte) (_ [][]byte, replace bool) {
 	if !isReplace(argv) {
 		return argv, false
@@ -32,9 +31,9 @@ func cutReplace(argv [][]byte) (_ [][]byte, replace bool) {
 	return slices.Concat(argv[:2], argv[3:]), true
 }
 
-// replace has an index become another one as soon as that is filled. definition is the FT.CREATE of the new one.
+// replace starts the backfill of a replacement generation. definition is the new FT.CREATE.
 func (r *Registry) replace(ix *Index, definition [][]byte, sch *schema.Schema) error {
-	r.touchName(ix.Name) // even if nothing changes here: another node may have to rebuild the index
+	r.touchName(ix.Name) // even if nothing changes on this node, another node may have to rebuild the index
 	if ix.hasDefinition(definition) {
 		return nil
 	}
@@ -49,23 +48,23 @@ func (r *Registry) replace(ix *Index, definition [][]byte, sch *schema.Schema) e
 	}
 	ix.definition = [][][]byte{definition}
 	ix.measureCommands()
-	ix.lastUse.Store(r.Space.Now().UnixMilli()) // the new definition may be the first temporary one
+	ix.lastUse.Store(r.Space.Now().UnixMilli()) // the index may become temporary with this definition
 	r.expiry.schedule(sch)
 	r.addGeneration(ix, g)
 	return nil
 }
 
-// hasDefinition says whether an index is what an FT.CREATE asks for, or will be when it is filled. So a program may
-// begin with that command each time without having the server do the work again.
+// hasDefinition reports whether the index is, or will be after its backfill, exactly what an FT.CREATE would produce.
+// An application can therefore send FT.CREATE ... REPLACE at every start without causing a rebuild.
 func (ix *Index) hasDefinition(definition [][]byte) bool {
 	g := ix.Newest()
 	return len(ix.definition) == 1 && slices.EqualFunc(ix.definition[0], definition, bytes.Equal) &&
 		g.Schema.Synonyms.Len() == 0 && g.partialProgress == 0 && !g.Failed()
 }
 
-// addGeneration has an edition take the place of those that an index has, when it is filled. The gate must be closed.
+// addGeneration adds a generation to an index and starts its backfill. The caller must hold the gate exclusively.
 func (r *Registry) addGeneration(ix *Index, g *Generation) {
-	// nobody needs the one between
+	// An unfinished generation of the same kind is superseded before it has served any query.
 	if last := ix.Newest(); len(ix.generations) > 1 && last.replacement == g.replacement {
 		last.retire()
 		ix.generations = ix.generations[:len(ix.generations)-1]
@@ -75,7 +74,7 @@ func (r *Registry) addGeneration(ix *Index, g *Generation) {
 	r.startBackfill(map[*Generation]*Index{g: ix})
 }
 
-// NewestVisible is the newest edition that queries may see.
+// NewestVisible returns the newest generation that is not a replacement awaiting its cutover.
 func (ix *Index) NewestVisible() *Generation {
 	at := len(ix.generations) - 1
 	for ix.generations[at].replacement {
@@ -84,7 +83,8 @@ func (ix *Index) NewestVisible() *Generation {
 	return ix.generations[at]
 }
 
-// PendingCutover is the edition that only waits for other nodes to replace others, or nil.
+// PendingCutover returns the replacement generation if it is complete and only waits for other cluster nodes. Otherwise
+// it returns nil.
 func (ix *Index) PendingCutover() *Generation {
 	if g := ix.Newest(); g.replacement && g.backfill == nil && !g.abandoned && !g.Failed() {
 		return g
@@ -92,17 +92,17 @@ func (ix *Index) PendingCutover() *Generation {
 	return nil
 }
 
-// abandon gives back the memory of an edition that was to replace others, for which there was no room. It remains, and
-// tells so. The gate must be closed.
+// abandon frees the contents of a replacement generation whose backfill ran out of memory. The empty generation stays
+// in the index, so that FT.INFO reports the failure. The caller must hold the gate exclusively.
 func (g *Generation) abandon() {
 	g.Core.Close()
 	g.Core, g.abandoned = index.New(g.Schema), true
 }
 
-// isUnused says whether no search uses an edition any more whose place another one has taken.
+// isUnused reports whether no query uses a retired generation any more.
 func (g *Generation) isUnused() bool { return g.refs.Load() == 1 }
 
-// releaseRetired gives back the memory of such editions. The gate must be closed.
+// releaseRetired frees the retired generations that are unused. The caller must hold the gate exclusively.
 func (r *Registry) releaseRetired() {
 	for _, ix := range r.indexes {
 		if len(ix.retired) == 0 {

@@ -7,18 +7,18 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Definitions and cursors lie on Go's heap, where nothing measures them. These estimates count in used_memory.
+// Definitions live on the Go heap, which used_memory does not measure. This file estimates their sizes.
 
-// About how many bytes things take beside their texts.
+// Approximate overheads in bytes, excluding string contents.
 const (
 	stringBytes   = int(unsafe.Sizeof(""))
 	sliceBytes    = int(unsafe.Sizeof([]byte{}))
 	mapEntryBytes = 64
-	fieldBytes    = 512 // of a schema, with what the reader and an empty index have for it
+	fieldBytes    = 512 // per schema field, including its state in the Reader and in an empty index
 )
 
-// definitionBytes returns the memory of the commands, aliases, schemas and synonyms of the index. The cron asks often,
-// so the parts are measured when they change.
+// definitionBytes returns the memory of the commands, aliases, schemas and synonyms of the index. The cron calls it
+// often, so the individual sizes are cached.
 func (ix *Index) definitionBytes() int64 {
 	sum := ix.commandBytes + ix.aliasBytes
 	for _, g := range ix.generations {
@@ -30,7 +30,7 @@ func (ix *Index) definitionBytes() int64 {
 	return int64(sum)
 }
 
-// measureCommands must be called when ix.definition or ix.before has changed.
+// measureCommands must be called whenever ix.definition or ix.previous has changed.
 func (ix *Index) measureCommands() {
 	ix.commandBytes = 0
 	for _, commands := range [...][][][]byte{ix.definition, ix.previous} {
@@ -40,6 +40,7 @@ func (ix *Index) measureCommands() {
 	}
 }
 
+// SizeOfCommand returns the approximate memory of a command's arguments in bytes.
 func SizeOfCommand(argv [][]byte) (size int) {
 	for _, arg := range argv {
 		size += sliceBytes + len(arg)
@@ -49,7 +50,8 @@ func SizeOfCommand(argv [][]byte) (size int) {
 
 func sizeOfAlias(alias string) int { return mapEntryBytes + stringBytes + len(alias) }
 
-// sizeOfSchema includes the synonyms, and the parsed paths and filter of a Reader.
+// sizeOfSchema returns the approximate memory of a schema, including its synonyms and the parsed JSONPaths and filter
+// of its Reader.
 func sizeOfSchema(s *schema.Schema) int {
 	sizeOfSource := func(identifier string) int {
 		if s.JSON {

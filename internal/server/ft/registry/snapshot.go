@@ -6,15 +6,16 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// A search must see a transaction, a script or a command on several keys entirely or not at all, but an index hears of
-// their changes one by one. So a search reads a snapshot that is taken while none of them is half done:
+// Snapshot returns a consistent snapshot of the generation, which the caller must release. keys are the arguments of
+// INKEYS, or nil.
 //
-//   - Those that close the gate can't be, because the snapshot is taken inside the gate. A search among their own
-//     commands sees their earlier writes.
-//   - The others hold the edition's sequence lock from their first change until they unlock their keys. If one does,
-//     the search locks all shards, which waits for it, and takes the snapshot then.
-
-// Snapshot returns a consistent snapshot of the edition, which must be released. keys are those of INKEYS.
+// A query must see all or none of the changes of a transaction, script or multi-key command, but the index receives
+// these changes one by one. So the snapshot is taken while no such writer is in progress:
+//
+//   - A writer that holds the gate exclusively cannot be in progress, because the snapshot is taken with the gate held.
+//     A query issued by that writer itself sees the writer's earlier changes.
+//   - Any other writer holds the generation's sequence lock from its first change until it unlocks its keys. If the
+//     lock is held, Snapshot locks all shards, which waits for the writer.
 func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *index.Snapshot) {
 	v.WithGate(func() {
 		if version, ok := g.writes.BeginRead(); ok {
@@ -29,7 +30,7 @@ func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *inde
 	return snapshot
 }
 
-// TagValues returns the values that documents have in a TAG field.
+// TagValues returns the distinct values of a TAG field.
 func (g *Generation) TagValues(v *document.Viewer, field int) [][]byte {
 	snapshot := g.Snapshot(v, nil)
 	defer snapshot.Release()

@@ -8,7 +8,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// AddSynonyms adds words to a group, which may be new. The index goes on answering while its documents are read again.
+// AddSynonyms adds words to a synonym group, creating the group if necessary. Unless skip is set, it reindexes all
+// documents in the background, while the index continues to serve queries. The caller must hold the gate exclusively.
 func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skip bool) {
 	texts := toStrings(words)
 	for _, g := range ix.generations {
@@ -20,7 +21,7 @@ func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skip boo
 	}
 }
 
-// setSynonyms replaces the synonyms of an index, except in the editions that REPLACE is about to remove.
+// setSynonyms replaces the synonyms of an index, except in the generations that a REPLACE is about to retire.
 func (ix *Index) setSynonyms(all schema.Synonyms) {
 	for _, g := range ix.generations {
 		if g.replacement == ix.Newest().replacement {
@@ -47,18 +48,18 @@ func toStrings(words [][]byte) []string {
 	return texts
 }
 
-// reindex reads all documents again, after the synonyms have changed.
+// reindex backfills the newest generation again, after its synonyms have changed.
 func (r *Registry) reindex(ix *Index) {
 	g := ix.Newest()
-	if g.backfill != nil { // it has read some keys by the old synonyms
+	if g.backfill != nil { // the running backfill has indexed some keys with the old synonyms
 		delete(g.backfill.generations, g)
 	}
 	r.startBackfill(map[*Generation]*Index{g: ix})
 }
 
-// synonymCommands are the commands that make the synonyms of an index. FT.SYNDUMP shows the groups of a word in the
-// order in which it has joined them, so the commands add each word to its first group, then each to its second one, and
-// so on.
+// synonymCommands returns the commands that recreate the synonyms of an index. FT.SYNDUMP lists the groups of a word in
+// the order in which the word was added to them. To preserve that order, the commands add every word to its first
+// group, then every word to its second group, and so on.
 func synonymCommands(name string, synonyms schema.Synonyms) (commands [][][]byte) {
 	all := maps.Collect(synonyms.All())
 	words := slices.Sorted(maps.Keys(all))
@@ -77,7 +78,7 @@ func synonymCommands(name string, synonyms schema.Synonyms) (commands [][][]byte
 	return commands
 }
 
-// ExceedsSynonymLimit reports whether an update adds new words, so that there are more than limit.
+// ExceedsSynonymLimit reports whether adding words to a group would add new words and bring their total above limit.
 func ExceedsSynonymLimit(all schema.Synonyms, group string, words [][]byte, limit int) bool {
 	if all.Len()+len(words) <= limit {
 		return false

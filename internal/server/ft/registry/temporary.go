@@ -12,41 +12,43 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// An index with TEMPORARY is dropped with its documents when nobody has used it for so many seconds. A master decides
-// that for its replicas. In a cluster the owner of slot 0 does, once the index is idle on all masters.
+// An index created with TEMPORARY is dropped, together with its documents, after it has been idle for the given number
+// of seconds. Replicas leave that decision to their master. In a cluster, the owner of slot 0 drops the index once it
+// is idle on all masters.
 
-// expiry is when temporary indexes may expire, in Unix milliseconds. It is written with the gate closed, or by the
-// cron inside the gate.
+// expiry tracks when temporary indexes may expire, in Unix milliseconds. It is written with the gate held exclusively,
+// or by the cron with the gate held.
 type expiry struct {
-	next int64 // none does before, so the cron need not look at them
-	// since is when the data was loaded, or this server was last seen to be a replica. Earlier uses are unknown, so
-	// all indexes count as used then. Commands read it too.
+	next int64 // no index expires before this time, so the cron can skip the check
+	// since is the time when the data was loaded, or when this server was last seen to be a replica. Earlier uses are
+	// unknown, so every index counts as used at that time. It is atomic because commands read it too.
 	since atomic.Int64
 }
 
-// restart has all indexes count as used now.
+// restart restarts the idle time of all indexes.
 func (x *expiry) restart(now time.Time) { x.since.Store(now.UnixMilli()) }
 
-// schedule must be called for each new schema.
+// schedule makes the cron recompute the next expiry if sch is temporary. It must be called for each new schema.
 func (x *expiry) schedule(sch *schema.Schema) {
 	if sch.Temporary {
 		x.next = 0
 	}
 }
 
+// IsTemporary reports whether the index was created with TEMPORARY.
 func (ix *Index) IsTemporary() bool { return ix.Newest().Schema.Temporary }
 
-// OwnsDocuments reports whether the documents go with the index even without DD. They stay if they can't be told from
-// the keys that SKIPINITIALSCAN has left out, which were never temporary.
+// OwnsDocuments reports whether dropping the index deletes its documents even without DD. That is true of a temporary
+// index, unless the index may contain keys that SKIPINITIALSCAN had excluded. Those keys were never temporary.
 func (ix *Index) OwnsDocuments() bool { return ix.IsTemporary() && !ix.indexedSkippedKeys }
 
-// NoteUse notes that somebody needs the index. Inside the gate.
+// NoteUse counts a use of the index and restarts its idle time. The caller must hold the gate.
 func (ix *Index) NoteUse(now time.Time) {
 	ix.uses.Add(1)
 	ix.KeepAlive(now)
 }
 
-// KeepAlive restarts the idle time of a temporary index. Inside the gate.
+// KeepAlive restarts the idle time of a temporary index. The caller must hold the gate.
 func (ix *Index) KeepAlive(now time.Time) {
 	if ix.IsTemporary() {
 		ix.lastUse.Store(now.UnixMilli())
@@ -56,18 +58,19 @@ func (ix *Index) KeepAlive(now time.Time) {
 // NoteRemoteUse records that another node used a temporary index at the given Unix time in milliseconds.
 func (ix *Index) NoteRemoteUse(at int64) { ix.lastUse.Store(max(ix.lastUse.Load(), at)) }
 
-// deadline returns when a temporary index expires if nobody uses it, in Unix milliseconds. Inside the gate.
+// deadline returns when a temporary index expires if it stays idle, in Unix milliseconds. The caller must hold the
+// gate.
 func (r *Registry) deadline(ix *Index) int64 {
 	return max(ix.lastUse.Load(), r.expiry.since.Load()) + int64(ix.Newest().Schema.IdleSeconds)*1000
 }
 
-// TimeLeft returns how long a temporary index stays if nobody uses it. Inside the gate.
+// TimeLeft returns the time until a temporary index expires if it stays idle. The caller must hold the gate.
 func (r *Registry) TimeLeft(ix *Index) time.Duration {
 	return time.Duration(r.deadline(ix)-r.Space.Now().UnixMilli()) * time.Millisecond
 }
 
-// mayExpire reports whether this server may drop temporary indexes now. As with keys, it may not on a replica or while
-// writes are paused. Inside the gate.
+// mayExpire reports whether this server may drop temporary indexes now. As with keys, nothing expires on a replica or
+// while writes are paused. The caller must hold the gate.
 func (r *Registry) mayExpire() bool {
 	if r.IsReplica() || r.Space.ExpiryMode() != keyspace.ExpireDelete {
 		return false
@@ -76,7 +79,8 @@ func (r *Registry) mayExpire() bool {
 	return m == nil || m.Paused == cluster.SlotSet{} && (!m.Sharded || m.Owner[0] == m.Self)
 }
 
-// expiredIndexes returns the temporary indexes that this server should drop. It is for the cron, inside the gate.
+// expiredIndexes returns the temporary indexes that this server should drop. Only the cron calls it, with the gate
+// held.
 func (r *Registry) expiredIndexes() (expired []*Index) {
 	now := r.Space.Now()
 	if r.IsReplica() {
@@ -99,7 +103,7 @@ func (r *Registry) expiredIndexes() (expired []*Index) {
 	return expired
 }
 
-// dropExpired drops those of the indexes that are still expired. The gate must be closed.
+// dropExpired drops the given indexes if they are still expired. The caller must hold the gate exclusively.
 func (r *Registry) dropExpired(w *keyspace.Worker, expired []*Index) {
 	expired = slices.DeleteFunc(expired, func(ix *Index) bool {
 		return r.byName[ix.Name] != ix || !ix.IsTemporary() || r.TimeLeft(ix) > 0

@@ -11,28 +11,30 @@ import (
 	"vermilion/internal/search/catalog"
 )
 
-// In a cluster each index (with its synonyms), alias and dictionary has a version: see package catalog. This file keeps
-// the versions in step with the definitions of this node. All of it needs the gate closed, unless it only reads.
+// In a cluster, each index (with its synonyms), alias and dictionary has a version; see package catalog. This file
+// keeps the versions consistent with the local definitions. Functions that only read require the gate, and all others
+// require it exclusively.
 //
-// Whatever changes a definition calls touch. When the command ends, commit stamps the touched names, and the stamps
-// follow the command to the append-only file and the replicas:
+// Every change to a definition calls touch. When the command ends, Commit stamps the touched names with a new version.
+// The stamps are propagated to the AOF and the replicas after the command:
 //
 //	FT.ALTER i SCHEMA ADD n NUMERIC
 //	_FT.APPLY STAMP i <version> <flags> ""
 //
-// Snapshots have the same records after their definitions. Outside a cluster there are no versions and no such records.
+// Snapshots contain the same records after the definitions. Outside a cluster there are no versions and no such
+// records.
 
 // ApplyCommand is the name of the internal command that carries catalog records.
 const ApplyCommand = "_FT.APPLY"
 
-// touch notes that the definition of a name has changed.
+// touch records that the definition of a name has changed.
 func (r *Registry) touch(k catalog.Key) {
 	if r.Cfg.ClusterEnabled {
 		r.touched[k] = struct{}{}
 	}
 }
 
-// touchName is touch for an index or an alias. It also has the cron measure the index.
+// touchName is like touch for an index or alias. It also marks the index as active, so that the cron measures it.
 func (r *Registry) touchName(name string) {
 	r.touch(catalog.Key{Name: name})
 	if ix := r.byName[name]; ix != nil {
@@ -51,7 +53,7 @@ func (r *Registry) isDefined(k catalog.Key) bool {
 // Versioned wraps the handler of a command that changes definitions, so that its changes get a new version.
 func (r *Registry) Versioned(h command.Handler) command.Handler {
 	return func(c *command.Ctx) {
-		if c.MustObey { // the stamps follow
+		if c.MustObey { // the file or master supplies the stamps in the next record
 			h(c)
 			return
 		}
@@ -70,12 +72,12 @@ func (r *Registry) Versioned(h command.Handler) command.Handler {
 // Summary returns the summary of this node's catalog.
 func (r *Registry) Summary() catalog.Summary { return r.catalog.Summary(r.Space.Now()) }
 
-// NextVersion returns a version that is greater than seen and than all that this node knows.
+// NextVersion returns a version greater than seen and than every version in the local catalog.
 func (r *Registry) NextVersion(seen catalog.Version) catalog.Version {
 	return catalog.After(max(seen, r.Summary().Clock), r.Space.Now())
 }
 
-// Commit gives a version to the touched names, and returns the records that do the same on a replica.
+// Commit assigns a version to the touched names, and returns the records that do the same on a replica.
 func (r *Registry) Commit(version catalog.Version) (records [][][]byte) {
 	if len(r.touched) == 0 {
 		return nil
@@ -107,9 +109,11 @@ func (r *Registry) horizonRecord() [][]byte {
 	return resp.Args(ApplyCommand, "HORIZON", FormatVersion(r.Summary().Horizon))
 }
 
+// FormatVersion formats a version as a command argument.
 func FormatVersion(v catalog.Version) string { return strconv.FormatUint(uint64(v), 10) }
 
-// StampUnversioned stamps the definitions that came from a file or a master without a version.
+// StampUnversioned assigns versions, derived from their contents, to definitions that came from a file or a master
+// without one.
 func (r *Registry) StampUnversioned() {
 	for k := range r.touched {
 		if r.isDefined(k) {
@@ -122,7 +126,7 @@ func (r *Registry) StampUnversioned() {
 	clear(r.touched)
 }
 
-// entry returns a stamp with this node's definition of the name.
+// entry returns the catalog entry for a name, made of stamp and the local definition.
 func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	e, ix := catalog.Entry{Key: k, Stamp: stamp}, r.byName[k.Name]
 	switch {
@@ -140,9 +144,10 @@ func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	return e
 }
 
-// OwnershipChanged keeps what this node has dropped from reaching documents that it was not about. before may be nil.
+// OwnershipChanged adjusts the catalog after this node has gained slots or left its cluster. An earlier flush or drop
+// on this node must not remove the indexes of other data. The caller must hold the gate exclusively.
 func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
-	if gainedSlots { // a FLUSHALL says nothing about the keys of the new slots
+	if gainedSlots { // an earlier FLUSHALL did not apply to the keys of the new slots
 		r.catalog.WithdrawVote()
 	}
 	if leftCluster && r.Summary().Clock != 0 {
@@ -151,11 +156,11 @@ func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 	}
 }
 
-// logDetached keeps the drops of a former cluster from coming back with the append-only file. Nothing may be logged
-// while writes are paused, so it may have to be called again.
+// logDetached propagates a DETACH record, so that replaying the AOF does not restore the tombstones of a former
+// cluster. Nothing may be propagated while writes are paused, so r.detached then stays set and the cron tries again.
 func (r *Registry) logDetached(w *keyspace.Worker) {
 	switch {
-	case r.IsReplica(): // it gets the catalog of its master
+	case r.IsReplica(): // a replica receives its master's catalog
 		r.detached = false
 	case r.Space.ExpiryMode() == keyspace.ExpireDelete:
 		r.detached = false
@@ -169,7 +174,7 @@ func (r *Registry) logDetached(w *keyspace.Worker) {
 // stampsPerRecord keeps the records of a snapshot small.
 const stampsPerRecord = 256
 
-// catalogRecords returns the commands that restore the catalog once the definitions are there.
+// catalogRecords returns the commands that restore the catalog. They must run after the definitions are restored.
 func (r *Registry) catalogRecords() (records [][][]byte) {
 	if r.Summary().Horizon != 0 {
 		records = append(records, r.horizonRecord())
@@ -190,7 +195,7 @@ func (r *Registry) catalogRecords() (records [][][]byte) {
 
 var errUnknownRecord = errors.New("unknown catalog record")
 
-// Replay applies a record of the catalog from a file or a master. args are those after _FT.APPLY, at least one.
+// Replay applies a catalog record from a file or a master. args are the arguments of _FT.APPLY, and must not be empty.
 func (r *Registry) Replay(args [][]byte) error {
 	switch {
 	case command.EqualFold(args[0], "stamp"):
@@ -228,19 +233,19 @@ func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
 	case r.isDefined(k) != stamp.Dropped:
 		r.catalog.Set(k, stamp)
 		delete(r.touched, k)
-	case !stamp.Dropped: // the definition was damaged, and its absence must not pass for a drop
+	case !stamp.Dropped: // the definition was corrupt, and its absence must not be taken for a drop
 		r.catalog.SetHorizon(0)
 	}
 }
 
-// ForgetDefinitions removes all indexes and dictionaries with their versions, for data that takes the place of what
-// was there. Unlike FLUSHALL, that says nothing about the other nodes of a cluster. The gate must be closed.
+// ForgetDefinitions removes all indexes and dictionaries with their versions, before the dataset is replaced. Unlike
+// FLUSHALL, it has no effect on the other nodes of a cluster. The caller must hold the gate exclusively.
 func (r *Registry) ForgetDefinitions() {
 	r.catalog = catalog.Catalog{}
 	r.clear()
 }
 
-// encodeCommands returns commands as clients send them.
+// encodeCommands returns the RESP encoding of commands.
 func encodeCommands(commands ...[][]byte) string {
 	var text []byte
 	for _, argv := range commands {
@@ -249,7 +254,8 @@ func encodeCommands(commands ...[][]byte) string {
 	return string(text)
 }
 
-// EncodeEntries encodes the entries of some indexes, or all entries if there are no names.
+// EncodeEntries encodes the catalog entries of the named indexes as command arguments. Without names it encodes all
+// entries.
 func (r *Registry) EncodeEntries(names [][]byte) (words [][]byte) {
 	add := func(k catalog.Key, stamp catalog.Stamp) {
 		if _, unversioned := r.touched[k]; stamp.Version != 0 && !unversioned {

@@ -1,15 +1,15 @@
 package watch
 
-// keySet is some keys.
+// keySet is a set of keys that tracks its memory use.
 type keySet struct {
 	names map[string]struct{}
-	bytes int64 // that they take
+	bytes int64 // approximate memory
 }
 
-// keyOverhead is what a key takes in a watch, beside its name.
+// keyOverhead is the approximate memory of an entry in bytes, excluding the key itself.
 const keyOverhead = 48
 
-// set notes whether a key is one of them, and says whether that is new.
+// set adds or removes a key, and reports whether the set changed.
 func (k *keySet) set(key string, member bool) (changed bool) {
 	if _, wasMember := k.names[key]; wasMember == member {
 		return false

@@ -34,7 +34,8 @@ func (m *Manager) setWatches(ix *registry.Index, all []*watch) {
 	ix.SetObserver(&list{manager: m, index: ix, watches: all})
 }
 
-// removeWatches removes some. watches.mu must be locked.
+// removeWatches removes the watches for which shouldRemove returns true, and stops their relays. Manager.mu must be
+// held.
 func (m *Manager) removeWatches(ix *registry.Index, shouldRemove func(w *watch) bool) {
 	m.setWatches(ix, slices.DeleteFunc(slices.Clone(watchesOf(ix)), func(w *watch) bool {
 		remove := shouldRemove(w)

@@ -14,28 +14,25 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// relay has the clients of a watch hear of the documents of all masters of a cluster. This node is for that a client of
-// each of them, itself included:
+// A relay extends a watch to all masters of a cluster. It sends FT.WATCH to each master, including this node, over a
+// peer connection. Each master replies with its matching keys and then pushes every change.
 //
-//	client ── FT.WATCH ──> node ──┬── FT.WATCH ──> master ── the keys that match there, then each change ──┐
-//	       <── what is new ───┐   └── FT.WATCH ──> master ─────────────────────────────────────────────────┤
-//	                          └── is it new for all of them together? <────────────────────────────────────┘
-//
-// It remembers which keys match on each master. So clients hear nothing when a document only moves to another master,
-// or a replica takes over; and when a connection was lost, they hear afterwards what has changed meanwhile.
+// The relay tracks the matching keys of each master, and notifies subscribers only when their union changes. So
+// subscribers receive no event when a document merely moves to another master or a replica takes over. After a lost
+// connection, they receive the changes that happened in the meantime.
 type relay struct {
 	manager *Manager
 	watch   *watch
-	command []byte             // FT.WATCH for the masters
-	keys    map[string]*keySet // that match, by the ID of the master; of watch.mu
+	command []byte             // the RESP-encoded FT.WATCH for the masters
+	keys    map[string]*keySet // matching keys by master ID; guarded by watch.mu
 
 	ctx    context.Context
-	cancel context.CancelFunc      // called when nobody hears the watch any more, or it is over
-	links  map[string]*listen.Link // to the masters that tell, by their IDs; of one goroutine
-	lost   chan *listen.Link       // has those that have ended
+	cancel context.CancelFunc      // called when the watch ends or has no subscribers left
+	links  map[string]*listen.Link // connections by master ID; used only by start and then run
+	lost   chan *listen.Link       // receives the connections that have ended
 }
 
-// newRelay makes the relay of a watch that a client has asked for by some arguments.
+// newRelay returns the relay for a watch. argv is the client's FT.WATCH command.
 func (m *Manager) newRelay(w *watch, argv [][]byte) *relay {
 	dialect := [][]byte{[]byte("DIALECT"), strconv.AppendInt(nil, int64(w.Dialect), 10)}
 	r := &relay{
@@ -46,7 +43,7 @@ func (m *Manager) newRelay(w *watch, argv [][]byte) *relay {
 	return r
 }
 
-// start has all masters tell, and goes on to see to it.
+// start subscribes to all masters, and starts the goroutine that maintains the subscriptions.
 func (r *relay) start() error {
 	err := r.connect()
 	if err == nil {
@@ -55,9 +52,10 @@ func (r *relay) start() error {
 	return err
 }
 
-// relayCheckPeriod is how often a relay looks whether the masters are still the same.
+// relayCheckPeriod is the interval at which a relay checks whether the set of masters has changed.
 const relayCheckPeriod = time.Second
 
+// run reconnects after a connection is lost or the masters change, until the relay is canceled.
 func (r *relay) run() {
 	for {
 		select {
@@ -73,8 +71,8 @@ func (r *relay) run() {
 	}
 }
 
-// connect has those masters tell that don't yet. Only when all do it forgets what those have told that are none any
-// more: who has taken over has the same documents.
+// connect subscribes to each master that has no connection yet. It discards the keys of former masters only once all
+// current masters are connected, because their successors report the same documents.
 func (r *relay) connect() error {
 	all, err := r.manager.peers.Masters()
 	if err != nil {
@@ -107,14 +105,14 @@ func (r *relay) connect() error {
 	return nil
 }
 
-// subscribe has a master tell.
+// subscribe sends FT.WATCH to a master, records its matching keys, and starts to receive its events.
 func (r *relay) subscribe(m *scatter.Node) error {
 	l, err := r.manager.peers.Dial(r.ctx, m)
 	if err != nil {
 		return err
 	}
 	reply, err := l.Ask(r.command)
-	if err == nil && len(reply.Elems) == 0 { // the name of the watch comes first
+	if err == nil && len(reply.Elems) == 0 { // the first element must be the name of the watch
 		err = errors.New("ERR The node " + m.ID + " of the cluster does not tell of its documents: " + reply.String())
 	}
 	if err != nil {
@@ -136,7 +134,7 @@ func (r *relay) subscribe(m *scatter.Node) error {
 	return nil
 }
 
-// receive hears what a master tells, until the connection ends or the master has nothing more to tell.
+// receive applies the events from a master until the connection or the master's watch ends.
 func (r *relay) receive(id string, l *listen.Link) {
 	defer crash.Guard()
 	defer l.Close()
@@ -159,7 +157,7 @@ func (r *relay) receive(id string, l *listen.Link) {
 	}
 }
 
-// replaceKeys notes all keys that match on a master. watch.mu must be locked.
+// replaceKeys replaces the set of matching keys of a master. watch.mu must be held.
 func (r *relay) replaceKeys(id string, matching map[string]bool) {
 	for key := range r.keys[id].names {
 		if !matching[key] {
@@ -171,12 +169,13 @@ func (r *relay) replaceKeys(id string, matching map[string]bool) {
 	}
 }
 
-// update notes whether a key matches on a master, and tells clients if that is new. watch.mu must be locked.
+// update records whether a key matches on a master, and notifies the subscribers if the cluster-wide result has
+// changed. watch.mu must be held.
 func (r *relay) update(id, key string, matches bool) {
-	if nodeKeys := r.keys[id]; nodeKeys == nil || !nodeKeys.set(key, matches) { // nil: it is no master any more
+	if nodeKeys := r.keys[id]; nodeKeys == nil || !nodeKeys.set(key, matches) { // nil for a former master
 		return
 	}
-	for _, keys := range r.keys { // it may be on its way to another master
+	for _, keys := range r.keys { // a migrating key may still match on another master
 		_, found := keys.names[key]
 		matches = matches || found
 	}

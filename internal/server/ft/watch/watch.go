@@ -21,16 +21,6 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// FT.WATCH tells a client when a document begins or ceases to match a query:
-//
-//	FT.WATCH ──> the watch is there, and notes the keys that change
-//	        └──> a search finds the keys that match already, beside the event loops
-//	reply    ──> the client subscribes to the watch; from now on every change is told
-//	HSET     ──> under the lock of the key: that document alone is compared with each watched query
-//
-// Clients with the same query share a watch. The cron removes those that nobody hears any more. In a cluster a client
-// hears of the documents of all masters: see relay.
-
 // Manager manages the watches of all indexes.
 type Manager struct {
 	*engine.Engine
@@ -67,22 +57,23 @@ type InitialSearch struct {
 	Inline bool // run on the event loop instead of in the background
 }
 
-// watch is a query with the keys that match it.
+// watch is a live query with the set of keys that currently match it.
 type watch struct {
-	name string // for clients
+	name string // identifies the watch to clients
 	*Query
-	ended bool   // its index is no more; written with the gate closed
-	relay *relay // it is of the documents of all masters; nil: of those of this node
+	ended bool   // the index was dropped, replaced or rebuilt; written with the gate held exclusively
+	relay *relay // nil if the watch covers only this node's documents
 
-	tooCostly atomic.Bool // see endCostly; written under watches.mu
+	tooCostly atomic.Bool // see endCostly; written under Manager.mu
 
-	mu      sync.Mutex      // of all that follows
-	keys    keySet          // those that match
-	pending map[string]bool // keys that have changed since it is there, and whether they match; nil: it has begun
+	mu   sync.Mutex // guards the following fields
+	keys keySet     // matching keys
+	// match results of the keys changed during the initial search; nil once the watch has started
+	pending map[string]bool
 }
 
 // Subscribe subscribes the session to a watch for q, which it creates if necessary, and replies to the FT.WATCH command
-// in c. The reply may be deferred. Inside the gate.
+// in c. The reply may be deferred. The caller must hold the gate.
 func (m *Manager) Subscribe(
 	session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch,
 ) {
@@ -139,7 +130,7 @@ func (w *watch) loadMatches(initial InitialSearch) error {
 	return err
 }
 
-// confirm replies the name of the watch, and to another node also the keys that match.
+// confirm replies with the name of the watch. Another cluster node also receives the matching keys.
 func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
 	if !session.Auth.Peer {
 		to.BulkString(w.name)
@@ -154,7 +145,8 @@ func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
 	}
 }
 
-// join has a session hear of a watch with the same query that has begun, and returns it, or nil if there is none.
+// join subscribes a session to a started watch with the same query, and returns that watch. It returns nil if there is
+// none.
 func (m *Manager) join(session *engine.Session, ix *registry.Index, q *Query, clusterWide bool) *watch {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -174,7 +166,7 @@ func (w *watch) hasStarted() bool {
 	return w.pending == nil
 }
 
-// addWatch has a watch hear of changes.
+// addWatch names a watch and attaches it to an index, so that it receives changes.
 func (m *Manager) addWatch(ix *registry.Index, w *watch) {
 	m.indexes.MarkActive(ix)
 	m.mu.Lock()
@@ -184,12 +176,13 @@ func (m *Manager) addWatch(ix *registry.Index, w *watch) {
 	m.setWatches(ix, append(slices.Clone(watchesOf(ix)), w))
 }
 
-// start has a session hear of a new watch from now on, on its loop inside the gate, and replies. err is why the search
-// before has failed; then, and if the index has gone meanwhile, there is no watch.
+// start finishes the creation of a watch: it subscribes the session and writes the reply. err is the result of the
+// initial search. If that failed, or the index no longer exists, start removes the watch instead. It runs on the
+// session's event loop with the gate held.
 func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, err error, to *resp.Writer) {
 	if w.ended {
 		err = query.Error(registry.ErrNoIndex(ix.Name))
-	} else if !m.mayWatch(session.User, w.name) { // the rules may have changed during the search
+	} else if !m.mayWatch(session.User, w.name) { // the user's ACL rules may have changed during the search
 		err = query.Error(registry.ErrNoPermission)
 	}
 	if err != nil {
@@ -206,7 +199,7 @@ func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, e
 	}
 	m.broker.Watch(session, w.name)
 	w.mu.Lock()
-	for key, matches := range w.pending { // what the search has found of them may be older
+	for key, matches := range w.pending { // these results are newer than those of the initial search
 		w.keys.set(key, matches)
 	}
 	w.pending = nil
@@ -214,7 +207,7 @@ func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, e
 	w.confirm(session, to)
 }
 
-// removeUnstarted removes a watch that has not begun, such as one whose client has gone before.
+// removeUnstarted removes a watch if it has not started, for example because its client disconnected.
 func (m *Manager) removeUnstarted(ix *registry.Index, w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -223,8 +216,8 @@ func (m *Manager) removeUnstarted(ix *registry.Index, w *watch) {
 	}
 }
 
-// matchChange compares a key that has changed with the watched queries of an index, under the lock of its shard, so
-// that each client hears of the changes of a document in their order.
+// matchChange tests a changed key against each watch of an index, and sends the resulting events. It runs under the
+// key's shard lock, so subscribers receive the events of a document in order.
 func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	g := ix.Current()
 	if !g.Covers(k.Name) {
@@ -237,7 +230,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 			}
 			matches, exceeded := false, error(nil)
 			if matcher != nil {
-				_ = m.indexes.CatchPanic(ix, func() error { // after a defect, which the log has, it does not
+				_ = m.indexes.CatchPanic(ix, func() error { // a panic is logged and counts as no match
 					matches, exceeded = matcher.MatchesWithinLimits(watch.Root, &watch.Options)
 					return nil
 				})
@@ -253,7 +246,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 	})
 }
 
-// size is the memory of what it knows.
+// size returns the memory of the watch's key sets in bytes.
 func (w *watch) size() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -266,7 +259,7 @@ func (w *watch) size() int64 {
 	return sum
 }
 
-// update notes whether a key matches now, and says what there is to tell.
+// update records whether a key matches. If changed is true, subscribers must be sent the event.
 func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -277,7 +270,7 @@ func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bo
 	return w.updateLocked(string(key), matches)
 }
 
-// updateLocked notes whether a key matches, and says what there is to tell; w.mu must be locked.
+// updateLocked is like update for a started watch. w.mu must be held.
 func (w *watch) updateLocked(key string, matches bool) (event pubsub.Event, changed bool) {
 	if matches {
 		return pubsub.Match, w.keys.set(key, true)
@@ -287,7 +280,7 @@ func (w *watch) updateLocked(key string, matches bool) (event pubsub.Event, chan
 
 var watchRow = cmdtable.Lookup([]byte("ft.watch"))
 
-// mayWatch reports whether a user, whose rules have changed, could still start the watch of that name.
+// mayWatch reports whether a user's current ACL rules allow the named watch.
 func (m *Manager) mayWatch(u *acl.User, name string) bool {
 	for _, ix := range m.indexes.All() {
 		if slices.ContainsFunc(watchesOf(ix), func(w *watch) bool { return w.name == name }) {
@@ -295,14 +288,14 @@ func (m *Manager) mayWatch(u *acl.User, name string) bool {
 			return u.AllowsPrefixes(watchRow, argv, 0, ix.Prefixes(), acl.Read)
 		}
 	}
-	return true // it has just ended
+	return true // the watch has just ended
 }
 
-// errTooCostly is why endCostly ends a watch.
+// errTooCostly is the reason that endCostly sends to subscribers.
 const errTooCostly = "The query takes too much work to be compared with each change"
 
-// endCostly ends a watch whose query has exceeded its limits for a document: to skip the document would leave clients
-// with a wrong picture. The cron removes the watch when its subscribers are gone.
+// endCostly ends a watch whose query has exceeded its budget on a document. Skipping the document would leave the
+// subscribers with a wrong result. The cron removes the watch once its subscribers are gone.
 func (m *Manager) endCostly(w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,0 +1,24 @@
+// Package coordinator keeps the definitions of indexes, aliases and dictionaries identical on all masters of a cluster.
+// Replicas receive the definitions from their masters.
+//
+// # Schema broadcast
+//
+// The node that receives a command such as FT.CREATE coordinates the change:
+//
+//  1. It reconciles the catalogs of all masters, which takes one round trip if they already agree.
+//  2. The owner of slot 0 runs the command and chooses its version. This serializes changes, so the second of two
+//     conflicting changes fails.
+//  3. Each other master runs the command with the same version, provided that its catalog equals the catalog that the
+//     owner of slot 0 had before. Otherwise, as when changes overlap, the master receives the result by reconciliation.
+//
+// # Reconciliation
+//
+// A master can miss changes: it may restart from an old file, join the cluster, be flushed, or be promoted while it
+// lags as a replica. Any node can repair that by anti-entropy (Demers et al., "Epidemic Algorithms for Replicated
+// Database Maintenance", 1987). The node compares the summaries of all catalogs. If they differ, it merges the catalogs
+// and sends each master the newer entries. Reconciliation runs before each change, when a query finds differing
+// definitions, and periodically.
+//
+// The package also makes two decisions that depend on all nodes: the cutover after FT.CREATE ... REPLACE, and the
+// expiry of temporary indexes.
+package coordinator

@@ -1,0 +1,26 @@
+// Package ft implements the FT.* commands of RediSearch: full-text search, vector search, hybrid search and aggregation
+// over hashes and JSON documents.
+//
+// This package contains the command handlers, which parse arguments, run queries and write replies. [New] connects them
+// to the packages that do the rest:
+//
+//   - registry holds the indexes and keeps them consistent with the keyspace.
+//   - document reads keys as documents.
+//   - coordinator keeps the index definitions identical across a cluster.
+//   - watch implements the live queries of FT.WATCH.
+//   - rdbimport converts the index definitions in RediSearch's RDB files.
+//
+// # Query execution
+//
+// A query is parsed on the event loop with the gate held; the gate is the server's big-reader lock. The query then
+// searches a snapshot of the index without locking any keys. Small queries run on the event loop, and others on a
+// background thread (dispatch.go). Replies take fields from the snapshot's doc values where possible, and lock keys
+// only to read other fields. FT.SEARCH uses optimistic concurrency: if a hit has changed by the time its key is read,
+// the search is repeated.
+//
+// # Clusters
+//
+// Each master indexes its own keys. The node that receives a query collects partial results from all masters with
+// package scatter, and merges them (cluster.go). The code for partial results stays in this package, in the files
+// cluster_*.go, because both sides of the exchange need the parsed query and the reply writers of each command.
+package ft

@@ -1,0 +1,26 @@
+// Package registry holds the search indexes of a server and keeps them consistent with the keyspace. It handles no
+// commands and does not communicate with other nodes.
+//
+// # Indexing
+//
+// The [Registry] is a keyspace listener. When a key of database 0 changes, the Registry finds the indexes that cover
+// the key in a radix tree of prefixes, and reindexes the key synchronously, under its shard lock. Keys that existed
+// before an index was created are indexed by a backfill, which scans the keyspace in the background.
+//
+// # Generations
+//
+// An [Index] has one or more generations. A [Generation] is an inverted index built under one schema. A schema change
+// creates a new generation and backfills it while the old generation continues to serve queries. The cutover then
+// retires the old generation. Generations are reference counted, so background queries can outlive a cutover or a drop.
+//
+// # Definitions
+//
+// An index is defined by the commands that created it, in a canonical form (canonical.go). These commands are what RDB
+// files, the AOF and replicas receive (persist.go). In a cluster each definition also has a version (versions.go), so
+// that newer definitions from other nodes can replace older ones (install.go).
+//
+// # Locking
+//
+// The gate is the server's big-reader lock. Unless documented otherwise, functions that change definitions require the
+// gate exclusively, and functions that read them require it in shared mode.
+package registry
