@@ -8,12 +8,12 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// needsAuth says whether the session may run only what needs no authentication.
+// needsAuth reports whether the session must authenticate before it can run ordinary commands.
 func (s *Session) needsAuth() bool {
 	return !s.Auth.Authenticated && !s.Loop.Engine.Users.Default().Open()
 }
 
-// refuseByACL is the error if the session's user may not run the command, or "".
+// refuseByACL returns the NOPERM error if the session's user may not run the command, or "".
 func (s *Session) refuseByACL(c *command.Ctx, row *cmdtable.Row) string {
 	if s.exemptFromACL(row) {
 		return ""
@@ -25,7 +25,7 @@ func (s *Session) refuseByACL(c *command.Ctx, row *cmdtable.Row) string {
 	return "NOPERM " + DenialText(v, s.User, row)
 }
 
-// DenialText says what a user was denied. It names neither key nor channel.
+// DenialText returns the explanation of a NOPERM error. It does not name the key or channel.
 func DenialText(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	switch v {
 	case acl.DeniedKey:
@@ -39,7 +39,7 @@ func DenialText(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	}
 }
 
-// refuseByACLInExec is denied for a command that was allowed when it was queued.
+// refuseByACLInExec is refuseByACL for a command that was allowed when it was queued.
 func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 	reason := "no permission to execute the command or subcommand"
 	switch s.CheckACL(c, row) {
@@ -56,11 +56,11 @@ func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 		"for the following reason: " + reason
 }
 
-// CheckACL asks the user's rules, and puts what they deny into the log.
+// CheckACL checks a command against the rules of the session's user, and records a denial in the ACL log.
 func (s *Session) CheckACL(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	db := c.DB.Index
 	if t := s.multi; t != nil && t.exec == nil && inTransaction(row) {
-		db = t.db // the command is queued, perhaps after a SELECT
+		db = t.db // the command is being queued, possibly after a SELECT
 	}
 	if invariants.Enabled {
 		s.aclScope = recordScope(s.aclScope, row, c.Args, db)
@@ -77,7 +77,7 @@ func (s *Session) CheckACL(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	return v
 }
 
-// LogDenial puts what a user was denied into the ACL log. object is the command, key or channel.
+// LogDenial adds an entry to the ACL log. object is the command, key or channel that was denied.
 func (s *Session) LogDenial(c *command.Ctx, v acl.Verdict, object, user string) {
 	e := s.Loop.Engine
 	context := acl.TopLevel
@@ -91,7 +91,7 @@ func (s *Session) LogDenial(c *command.Ctx, v acl.Verdict, object, user string) 
 	}, e.Cfg.AcllogMaxLen)
 }
 
-// authenticateByCertificate logs a client in by its certificate: as the first enabled user that has one of the names.
+// authenticateByCertificate authenticates a TLS client as the first enabled user that is named in its certificate.
 func (s *Session) authenticateByCertificate(names listen.CertifiedNames) {
 	e := s.Loop.Engine
 	for _, name := range names {
@@ -107,5 +107,5 @@ func (s *Session) authenticateByCertificate(names listen.CertifiedNames) {
 	}, e.Cfg.AcllogMaxLen)
 }
 
-// ArgText is an argument as texts show it.
+// ArgText returns an argument as error messages show it: up to its first zero byte.
 func ArgText(arg []byte) string { return command.ErrorArg(arg, len(arg)) }

@@ -5,13 +5,13 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The invariants build asserts that a handler accesses only the databases and keys that the ACL check saw. It does so
-// for every client, whatever its user may do, so that any test finds a handler that disagrees with the command table.
-// Session.Check records a keyspace.Scope, and Loop.Handle gives it to the worker while the handler runs. Checks that
-// the handler makes itself (SORT ... BY, the prefixes of an index) widen the scope.
+// The invariants build asserts that a handler accesses only the databases and keys that the ACL check covered. It does
+// so for every client, whatever its permissions, so that any test can find a handler that disagrees with the command
+// table. Session.CheckACL records a keyspace.Scope, and Loop.Handle sets it on the worker while the handler runs.
+// Checks that the handler makes itself, as for SORT ... BY, widen the scope.
 
-// recordScope returns what the ACL check sees of a command line while the database selected is selected. It reuses
-// scope if that is not nil.
+// recordScope returns the databases and keys that the ACL check covers for a command line. selected is the index of the
+// current database. If scope is not nil, it is reused.
 func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, selected int) *keyspace.Scope {
 	if scope == nil {
 		scope = new(keyspace.Scope)
@@ -32,12 +32,12 @@ func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, select
 	return scope
 }
 
-// handlerScope returns the scope in which the handler of the command that was checked last must stay.
+// handlerScope returns the scope for the handler of the command that was checked last, or nil for no restriction.
 func (s *Session) handlerScope(row *cmdtable.Row) *keyspace.Scope {
 	switch {
 	case s.Roles.Master != nil, s.exemptFromACL(row): // not subject to the ACL
 		return nil
-	case runsScript(row): // each command of a script is checked by itself
+	case runsScript(row): // each command of a script is checked separately
 		return nil
 	case s.aclScope == nil || s.aclScope.Command != row.FullName():
 		panic("BUG: ACL: " + row.FullName() + " runs without an ACL check")

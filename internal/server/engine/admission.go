@@ -10,34 +10,34 @@ import (
 	"vermilion/internal/config"
 )
 
-// conditions are the reasons for which a server refuses some commands, or lets them wait: a bit for each. A healthy
-// server has none, so a command looks at one word. The part of the server that a condition is about sets it, with the
-// gate closed if nothing else is said.
+// conditions is a bit set of the server states that make the engine refuse or postpone commands. A healthy standalone
+// server has none, so admitting a command takes a single load. The responsible subsystem sets each bit, with the gate
+// held exclusively unless noted otherwise.
 type conditions struct{ word atomic.Uint32 }
 
 type condition uint32
 
 // The conditions.
 const (
-	IsClustered    condition = 1 << iota // other nodes may serve the keys
+	IsClustered    condition = 1 << iota // cluster mode is enabled
 	HasMaxmemory                         // maxmemory is set
-	RDBFailed                            // the last snapshot could not be written
-	AOFFailed                            // the append-only file can not be written; any goroutine may set it
-	LacksReplicas                        // min-replicas-to-write forbids to change data; set inside the gate
+	RDBFailed                            // the last RDB save failed
+	AOFFailed                            // the AOF cannot be written; set by any goroutine
+	LacksReplicas                        // min-replicas-to-write forbids writes; set inside the gate
 	HasMaster                            // this server is a replica
-	MasterLinkDown                       // its link to the master is down; set under the lock of that
-	// its old data is gone and its master's not there: nothing is answered or saved
+	MasterLinkDown                       // the link to the master is down; set under the link's lock
+	// a replica has dropped its old data but lacks the master's, so it neither serves nor saves data
 	DataDiscarded
-	IsLoading            // the data is not all there
-	ScriptBusy           // a script was left in the middle
-	isPaused             // CLIENT PAUSE, or another pauseReason
-	pausesSlots          // writes to SlotMap.Paused wait
-	ShardNearlyFull      // a shard is; set under the shard's lock
-	IsCopying            // see copying
-	SamplesClusterChecks // some commands are checked for whether a cluster would take them
+	IsLoading            // data is being loaded
+	ScriptBusy           // a slow script is suspended
+	isPaused             // a pause is in effect; see pauseReason
+	pausesSlots          // writes to the slots in SlotMap.Paused are postponed
+	ShardNearlyFull      // set under the lock of that shard
+	IsCopying            // a backgroundCopy is active
+	SamplesClusterChecks // see cluster_check.go
 )
 
-// Set says whether a condition holds from now on.
+// Set sets or clears the given conditions.
 func (c *conditions) Set(which condition, on bool) {
 	if on {
 		c.word.Or(uint32(which))
@@ -46,13 +46,15 @@ func (c *conditions) Set(which condition, on bool) {
 	}
 }
 
-// Any says whether one of the given conditions holds.
+// Any reports whether any of the given conditions holds.
 func (c *conditions) Any(of condition) bool { return c.word.Load()&uint32(of) != 0 }
 
-// postponing are the conditions whose end sessions wait for. Each tick of a loop looks whether it has come.
+// postponing is the set of conditions that sessions may be waiting out. While one holds, the loops keep ticking at full
+// rate.
 const postponing = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying
 
-// refuse is the error with which the server's state refuses a command, or "".
+// refuse runs the admission checks, in the order of processCommand in Redis. It returns the error for the command, or
+// "".
 func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	e := s.Loop.Engine
 	if row.Flags&cmdtable.Protected != 0 {
@@ -87,7 +89,7 @@ func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) st
 	return s.refuseByConditions(now, c, row, p)
 }
 
-// refuseInMulti is the error for a command that makes a transaction fail, or "".
+// refuseInMulti returns the error for a command that is not allowed in a transaction, or "".
 func (e *Engine) refuseInMulti(row *cmdtable.Row) string {
 	forbidden := row.Flags&cmdtable.NoMulti != 0
 	if e.Cfg.Compatibility != config.ValkeyCompatible {
@@ -102,7 +104,7 @@ func (e *Engine) refuseInMulti(row *cmdtable.Row) string {
 	return ""
 }
 
-// refuseByConditions is refuse for a server under some conditions, and for sessions that may not send every command.
+// refuseByConditions is the slow part of refuse, for when a condition holds or the client is not a normal one.
 func (s *Session) refuseByConditions(now condition, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	if now&IsClustered != 0 {
 		if text := s.Redirect(c, row, p); text != "" {
@@ -114,7 +116,7 @@ func (s *Session) refuseByConditions(now condition, c *command.Ctx, row *cmdtabl
 	}
 	if now&HasMaster != 0 && s.mustRedirectToMaster(row) {
 		if s.awaitsFailover(row) {
-			return "" // see mustWait
+			return "" // mustWait will postpone the command
 		}
 		return RedirectionTo(s.Loop.Engine.Cfg.Replicaof)
 	}
@@ -160,20 +162,21 @@ const (
 	ErrTooFewReplicas = "NOREPLICAS Not enough good replicas to write."
 )
 
-// hasFlag says whether a command has a flag, or, for EXEC, one of the queued commands has it.
+// hasFlag reports whether the command has any of the flags f. For EXEC, the queued commands count too.
 func (s *Session) hasFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
 	return row.Flags&f != 0 || row == ExecRow && s.multi != nil && s.multi.flags&f != 0
 }
 
-// lacksFlag says whether the command, or any command that EXEC would run, is without the flag.
+// lacksFlag reports whether the command, or any command that EXEC would run, lacks the flag f.
 func (s *Session) lacksFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
 	return row.Flags&f == 0 || row == ExecRow && s.multi != nil && s.multi.lacks&f != 0
 }
 
-// Writes says whether a command may change data.
+// Writes reports whether the command may change data.
 func (s *Session) Writes(row *cmdtable.Row) bool { return s.hasFlag(row, cmdtable.Write) }
 
-// protectedCommand refuses DEBUG and MODULE where enable-debug-command and enable-module-command do not allow them.
+// protectedCommand returns the error for DEBUG or MODULE if enable-debug-command or enable-module-command forbids it,
+// or "".
 func (e *Engine) protectedCommand(s *Session, row *cmdtable.Row) string {
 	name, allow := "DEBUG", e.Cfg.EnableDebugCommand
 	if row.Name == "module" || row.Parent != nil && row.Parent.Name == "module" {
@@ -190,8 +193,8 @@ func (e *Engine) protectedCommand(s *Session, row *cmdtable.Row) string {
 		"local connection, otherwise you need to set this option in the configuration file, and then restart the server."
 }
 
-// mustRedirectToMaster says that a client of this replica has to send a command to the master: it can follow a
-// redirection, and may not read copies.
+// mustRedirectToMaster reports whether a replica should answer the command with -REDIRECT. The client must support
+// redirects, and the command must be a write, or a read without READONLY.
 func (s *Session) mustRedirectToMaster(row *cmdtable.Row) bool {
 	if !s.Settings.Redirectable || s.Loop.Engine.Slots != nil {
 		return false
@@ -199,19 +202,19 @@ func (s *Session) mustRedirectToMaster(row *cmdtable.Row) bool {
 	return s.Writes(row) || !s.Settings.ReadOnly && s.hasFlag(row, cmdtable.ReadOnly)
 }
 
-// awaitsFailover says that a command belongs to a master that is about to be one: until then it would send the client
-// back.
+// awaitsFailover reports whether the command would be redirected to a master that is still being promoted, and that
+// would redirect the client back.
 func (s *Session) awaitsFailover(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return e.Pause.By[PausedByFailover].Kind != NotPaused && e.IsReplica() && s.mustRedirectToMaster(row)
 }
 
-// RedirectionTo is the error that sends a client to a master.
+// RedirectionTo returns the -REDIRECT error for a master.
 func RedirectionTo(master config.Master) string {
 	return fmt.Sprintf("REDIRECT %s:%d", master.Host, master.Port)
 }
 
-// RefuseIfReadOnly is the error for a client's command that would change the data of a replica, or "".
+// RefuseIfReadOnly returns the error for a write on a read-only replica, or "".
 func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
 	e := s.Loop.Engine
 	if e.IsReplica() && e.Cfg.ReplicaReadOnly && s.Writes(row) && !s.mustBroadcast(row) {
@@ -220,14 +223,14 @@ func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
 	return ""
 }
 
-// mustBroadcast says whether a command defines something that all masters of a cluster have, so that this node has
-// to see to it that they do, whatever its own role is.
+// mustBroadcast reports whether this node has to run the command on all masters of the cluster; see Hooks.Broadcast. It
+// does so even if it is a replica.
 func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded && !s.Auth.Peer && s.Roles.Master == nil && !e.Loading()
 }
 
-// RefuseIfStale is the error for a command that would look at data which may be old, or "".
+// RefuseIfStale returns the MASTERDOWN error if this replica may not serve the command from stale data, or "".
 func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 	e := s.Loop.Engine
 	discarded := e.Conditions.Any(DataDiscarded)
@@ -242,7 +245,7 @@ func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 
 const ErrDataDiscarded = "MASTERDOWN This replica has given up its old data, and has not got that of its MASTER."
 
-// refuseIfLoading is the error for a command that needs data which is still being loaded, or "".
+// refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
 func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
 	if state == nil || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) || !state.Async && !s.lacksFlag(row, cmdtable.Loading) {
@@ -254,7 +257,7 @@ func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
 	return ErrLoading
 }
 
-// What Valkey runs while it loads data, and Redis does not.
+// Valkey allows these commands while it loads data; Redis does not.
 var (
 	memoryPurgeRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("purge"))
 	mallocStatsRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("malloc-stats"))
@@ -262,22 +265,23 @@ var (
 
 const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
-// loadingGracePeriod is how long a client waits for much data that is being loaded before it gets an error.
+// loadingGracePeriod is how long after the start of loading commands are postponed instead of refused.
 const loadingGracePeriod = 100 * time.Millisecond
 
-// awaitsLoading says whether a command waits for data that is being loaded. Little data is not worth an error, however
-// long a busy machine takes to load it; as in Redis, "little" is less than loading-process-events-interval-bytes.
+// awaitsLoading reports whether a command should be postponed until loading ends, instead of getting LOADING. That is
+// always so for a small data set, however long a busy machine takes to load it. As in Redis, small means less than
+// loading-process-events-interval-bytes.
 func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
 	if state == nil || state.Async || s.Roles.Master != nil || s.refuseIfLoading(row) == "" {
 		return false
 	}
-	total := state.Total.Load() // -1 where a master streams, which may take long for few bytes
+	total := state.Total.Load() // -1 for a diskless sync, which may be slow even if it is small
 	small := !state.Slow.Load() && total >= 0 && total < s.Loop.Engine.Cfg.LoadingProcessEventsIntervalBytes
 	return small || time.Since(state.Began) < loadingGracePeriod
 }
 
-// RefuseOnDiskError is the error for a command that changes data which could not be saved, or "".
+// RefuseOnDiskError returns the error for a write or PING while the data cannot be persisted, or "".
 func (s *Session) RefuseOnDiskError(row *cmdtable.Row) string {
 	if !s.Writes(row) && row != pingRow {
 		return ""
@@ -287,8 +291,8 @@ func (s *Session) RefuseOnDiskError(row *cmdtable.Row) string {
 
 var pingRow = cmdtable.Lookup([]byte("ping"))
 
-// refuseSubscribed is the error for a command that a subscriber may not send in RESP2, where its reply could not be
-// told from messages; or "".
+// refuseSubscribed returns the error for a command that a RESP2 subscriber may not send, or "". The client could not
+// tell such a reply from a message.
 func (s *Session) refuseSubscribed(row *cmdtable.Row) string {
 	if s.Proto != 2 || row.Flags&cmdtable.AllowSubscribed != 0 {
 		return ""
@@ -297,20 +301,19 @@ func (s *Session) refuseSubscribed(row *cmdtable.Row) string {
 		"in this context"
 }
 
-// refuseMonitor is the error for a command that a session may not send while it monitors, or "".
+// refuseMonitor returns the error for a keyspace command from a MONITOR client or a replica, or "".
 func refuseMonitor(row *cmdtable.Row) string {
 	if row.Flags&(cmdtable.ReadOnly|cmdtable.Write|cmdtable.MayReplicate) == 0 {
 		return ""
 	}
-	return "ERR Replica can't interact with the keyspace" // Redis treats clients in MONITOR as replicas
+	return "ERR Replica can't interact with the keyspace" // Redis treats MONITOR clients as replicas
 }
 
-// Lifecycle.Loading is how far data is that is being loaded. It is in force from New until the data is there, and while
-// a replica takes over the data of its master.
+// LoadState is the progress of loading, at startup or during a full synchronization.
 type LoadState struct {
 	Began  time.Time
-	Total  atomic.Int64 // bytes to read; -1 where a master streams them
+	Total  atomic.Int64 // bytes to read; -1 if the master streams a snapshot of unknown size
 	Loaded atomic.Int64
-	Slow   atomic.Bool // it may take long, although there is little to read: a script runs
+	Slow   atomic.Bool // a script is running, so even a small file may take long
 	Async  bool        // the old data is served meanwhile
 }

@@ -11,22 +11,21 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// backgroundCopy is a COPY of a value that is too large to be copied while others wait. A goroutine copies it beside
-// them (keyspace.Copier). The session is postponed until then, and its command runs once more, from the beginning. So
-// the value is copied at one moment, also for the log of changes. Other commands that would change the value wait until
-// the command has run.
+// backgroundCopy is a COPY of a value that is too large to copy under the shard locks. A goroutine makes the copy in
+// small steps (keyspace.Copier) while the session is postponed. The command then runs again and installs the copy, so
+// it is still atomic, also in the propagation log. Commands that would change the source are postponed until then.
 //
-// There is one at a time. Further ones wait.
+// Only one background copy is active at a time; further ones wait.
 type backgroundCopy struct {
 	*keyspace.Copier
 	from     string
-	owner    atomic.Pointer[Session] // nil: its command has run, or never will
-	finished chan struct{}           // closed then
-	// ready says that the copy is there, or can't be made: the command should run. Written with the gate closed.
+	owner    atomic.Pointer[Session] // nil once the command has run or its session has closed
+	finished chan struct{}           // closed when owner becomes nil
+	// ready is set, with the gate held exclusively, when the copy is complete or has failed. The command can then run.
 	ready bool
 }
 
-// startBackgroundCopy begins to copy what a COPY needs, unless another one is under way, and postpones the command.
+// startBackgroundCopy postpones a COPY command and starts copying its value, unless another copy is active.
 func (l *Loop) startBackgroundCopy(s *Session, c *command.Ctx) {
 	e, w := l.Engine, l.Worker
 	w.CloseGate()
@@ -66,7 +65,7 @@ func (k *backgroundCopy) run(e *Engine) {
 	})
 }
 
-// ownCopy is the copying that is under way for the session's next command, or nil. Inside the gate.
+// ownCopy returns the active copy if it belongs to this session, or nil. The caller must be inside the gate.
 func (s *Session) ownCopy() *backgroundCopy {
 	if k := s.Loop.Engine.activeCopy; k != nil && k.owner.Load() == s {
 		return k
@@ -74,14 +73,15 @@ func (s *Session) ownCopy() *backgroundCopy {
 	return nil
 }
 
-// endCopy is called when a command of the session has run, or when the session ends.
+// endCopy releases the session's background copy, if any. It is called after each command and when the session closes.
 func (s *Session) endCopy() {
 	if k := s.ownCopy(); k != nil && k.owner.CompareAndSwap(s, nil) {
 		close(k.finished)
 	}
 }
 
-// postponeForCopy postpones a command about c.Keys that has to wait for the copying under way, and says whether it did.
+// postponeForCopy postpones the command if it has to wait for the active copy, and reports whether it did. c.Keys must
+// hold the command's keys.
 func (s *Session) postponeForCopy(c *command.Ctx, row *cmdtable.Row) (waits bool) {
 	k := s.Loop.Engine.activeCopy
 	if own := s.ownCopy(); own != nil {
@@ -95,7 +95,8 @@ func (s *Session) postponeForCopy(c *command.Ctx, row *cmdtable.Row) (waits bool
 	return waits
 }
 
-// postponeScriptForCopy is postponeForCopy for a script that will run alone, as far as it says what its keys are.
+// postponeScriptForCopy is postponeForCopy for a script that will hold the gate exclusively. Only its declared keys are
+// considered.
 func (s *Session) postponeScriptForCopy(c *command.Ctx, row *cmdtable.Row) bool {
 	c.Keys = s.Loop.AppendKeys(c.Keys[:0], row, c.Args)
 	return s.postponeForCopy(c, row)

@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// maxBatch is how many commands of a pipeline are parsed before the first of them runs.
+// maxBatch is the number of pipelined commands that are parsed before the first of them runs.
 const maxBatch = keyspace.MaxPrefetch
 
-// retainedArgs is how many arguments a loop always keeps memory for.
+// retainedArgs is the number of arguments for which a loop always keeps memory.
 const retainedArgs = 4096
 
-// shrinkArgv gives back the memory that commands with very many arguments have left, once none came between two ticks:
-// a client that goes on sending them is spared the allocations.
+// shrinkArgv frees the memory left by commands with very many arguments, once a whole tick has passed without such a
+// command. A client that keeps sending them causes no new allocations.
 func (l *Loop) shrinkArgv() {
 	if cap(l.Argv) > retainedArgs && l.peakArgs < cap(l.Argv)/4 && l.ScriptCaller == nil {
 		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
@@ -24,20 +24,20 @@ func (l *Loop) shrinkArgv() {
 	l.peakArgs = 0
 }
 
-// ParsedCommand is a command of a batch.
+// ParsedCommand is a command in a batch.
 type ParsedCommand struct {
-	from, to  int // arguments in Loop.Argv
-	end       int // bytes of input up to and with it
-	Size      int // its own bytes
+	from, to  int // the range of its arguments in Loop.Argv
+	end       int // input offset just after the command
+	Size      int // its length in bytes
 	row       *cmdtable.Row
-	key       int  // its only key is this one of Loop.keys, counted from 1; 0: it is not hashed yet
-	fast      bool // it can run without questions; see runFastPath
-	routed    bool // all keys of the line are in Ctx.Keys; see Redirect
-	keyScoped bool // it runs a script that needs only the locks of its keys
+	key       int  // 1 + the index of its only key in Loop.keys; 0 if the key has not been hashed
+	fast      bool // it qualifies for the fast path
+	routed    bool // Ctx.Keys already holds all its keys; see Redirect
+	keyScoped bool // it runs a script that needs only the locks of its declared keys
 }
 
-// keyPositions is, by row ID, where the key stands of commands that have exactly one at a fixed place; 0 for the
-// others.
+// keyPositions returns, by row ID, the argument index of a command's key if it has exactly one key at a fixed position,
+// and 0 otherwise.
 func keyPositions() []int {
 	at := make([]int, cmdtable.Count())
 	for _, row := range cmdtable.All() {
@@ -51,19 +51,19 @@ func keyPositions() []int {
 	return at
 }
 
-// parseBatch parses the complete commands at the start of in, up to maxBatch, into l.batch. ahead is how many bytes
-// they take, empty commands behind them included; more says that there may be further ones. Bytes that are no command
-// are left in l.badInput, to be answered after what came before them.
+// parseBatch parses up to maxBatch complete commands from the start of in into l.batch. parsed is the number of bytes
+// used, including trailing empty commands, and more reports whether further commands may follow. A protocol error is
+// stored in l.badInput, to be reported after the commands that precede it.
 func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 	l.peakArgs = max(l.peakArgs, len(l.Argv))
 	l.badInput = nil
 	limit := maxBatch
 	authenticated := !s.needsAuth()
-	if !authenticated || s.Conn.HasReceiveBuffer() { // AUTH changes the limits for what follows; see also receiveInPlace
+	if !authenticated || s.Conn.HasReceiveBuffer() { // AUTH changes the limits for the next command; see also receiveInPlace
 		limit = 1
 	}
 	limits := &l.Limits
-	if s.replicates() || s.Auth.Peer { // another node sends a definition of any size as one argument
+	if s.replicates() || s.Auth.Peer { // peers may send arguments of any size
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
@@ -79,7 +79,7 @@ func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 		l.Argv = argv
 		if !ok {
 			l.badInput, more = err, false
-			if err == nil && !s.replicates() { // whose arguments have no limit: memory for them comes as they arrive
+			if err == nil && !s.replicates() { // a master's lengths are unchecked, so its buffer grows as data arrives
 				s.Conn.Want(s.Parser.Want())
 			}
 			break
@@ -95,21 +95,21 @@ func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 		row := l.Engine.Commands.Lookup(argv[from])
 		l.batch = append(l.batch, ParsedCommand{from: from, to: len(argv), end: parsed, Size: n, row: row})
 		if s.Parser.Inline {
-			break // its words may lie in memory that the parser uses again
+			break // the arguments of an inline command may point into a buffer that the parser reuses
 		}
 	}
 	return parsed, more
 }
 
-// discardLookahead forgets what gather has parsed beyond the last command that ran. After RESET has logged a session
-// out, that input must be parsed again under the limits for unauthenticated clients.
+// discardLookahead discards the input that parseBatch has parsed beyond the last executed command. After RESET has
+// logged a session out, that input must be parsed again under the limits for unauthenticated clients.
 func (l *Loop) discardLookahead(s *Session) {
 	l.badInput = nil
 	s.Parser.Reset()
 	s.Conn.Want(0)
 }
 
-// parseComplete adds the complete commands at in[from:] to the batch, as far as there is room, and returns their
+// parseComplete appends the complete commands in in[from:] to the batch, as many as fit, and returns their total
 // length.
 func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length int) {
 	var lines [maxBatch]resp.Line
@@ -129,8 +129,8 @@ func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length i
 	return length
 }
 
-// prefetch hashes the keys of the batch's commands that have one, and brings their data into the cache. A batch of one
-// has no other command whose waits for memory could overlap with its own.
+// prefetch hashes the keys of the batch's single-key commands and prefetches their entries, so that the cache misses
+// overlap. Prefetching is skipped for a batch of one command.
 func (l *Loop) prefetch() {
 	l.keys, l.hashedAt = l.keys[:0], l.Worker.Space().OverrideEpoch()
 	for i := range l.batch {
@@ -152,14 +152,14 @@ func (l *Loop) prefetch() {
 	l.Count.Prefetched += int64(len(l.keys))
 }
 
-// keyOf is the only key of a command of the batch.
+// keyOf returns the hashed key of a single-key command in the batch.
 func (l *Loop) keyOf(p *ParsedCommand) keyspace.Key {
 	l.rehash(nil)
 	return l.keys[p.key-1]
 }
 
-// rehash hashes the keys of the batch and some others anew if names have moved since they were hashed: see
-// keyspace.Space.Settlements.
+// rehash hashes the keys of the batch, and the keys in others, again if a partition override has changed since they
+// were hashed. See keyspace.Space.OverrideEpoch.
 func (l *Loop) rehash(others []keyspace.Key) {
 	s := l.Worker.Space()
 	if l.hashedAt == s.OverrideEpoch() {
@@ -173,8 +173,9 @@ func (l *Loop) rehash(others []keyspace.Key) {
 	}
 }
 
-// masterLimits do not protect this server: the master has accepted what it sends.
+// masterLimits are the parser limits for a master, which are as wide as possible: the master has already accepted what
+// it sends.
 var masterLimits = resp.Limits{MaxBulkLen: entry.MaxLen, MaxInline: resp.DefaultLimits().MaxInline, MaxMultibulk: math.MaxInt32}
 
-// errMasterInline is what a line of words means that comes from a master.
+// errMasterInline is the error for an inline command from a master.
 var errMasterInline = &resp.ProtocolError{Text: "Master using the inline protocol. Desync?"}

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/command"
 )
 
-// Handler runs a command that is about the client or the server.
+// Handler runs a command that needs the client's session.
 type Handler func(s *Session, c *command.Ctx)
 
-// BindSessionless is Bind for commands that need no client, so that files may have them.
+// BindSessionless is Bind for handlers that need no session, so that their commands can be replayed from a file.
 func (e *Engine) BindSessionless(family command.Handlers) {
 	for name, h := range family {
 		row := cmdtable.ServerTable().LookupFullName([]byte(name))
@@ -21,7 +21,8 @@ func (e *Engine) BindSessionless(family command.Handlers) {
 	}
 }
 
-// Bind puts every handler into the engine's table at its row's ID; it panics on one without a row or bound twice.
+// Bind registers handlers under the full names of their commands. It panics if a name is not in the command table or is
+// already bound.
 func (e *Engine) Bind(families ...map[string]Handler) {
 	for _, family := range families {
 		for name, h := range family {

@@ -16,42 +16,41 @@ import (
 
 var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 
-// Blocked is a command of a session that waits for one of its keys. The session reads nothing meanwhile.
+// Blocked is a command that waits for its reply, usually for data in one of its keys. Its session reads no input
+// meanwhile.
 //
-//	blocked ── Waiter in the queue of each key            over is set under the locks of all its keys, or with the
-//	   │                                                  gate closed, by whichever comes first:
-//	   ├── served by the loop that changes a key ──┐      the key, the time-out, CLIENT UNBLOCK, or the
-//	   ├── time-out, on the session's loop         ├──>   end of the session. That thread takes the Waiter off
-//	   └── CLIENT UNBLOCK, on any loop ────────────┘      the queues, and the reply goes to the session's loop.
+// The first of four events ends the wait: a write to one of the keys, the timeout, CLIENT UNBLOCK, or the end of the
+// session. The thread that handles the event sets Done, under the locks of all the keys or with the gate held
+// exclusively. It then removes the Waiter from the keys' queues and sends the reply to the session's loop.
 //
-// All but Over, again and at never changes, so that a loop which serves another one's session need not look at the
-// session.
+// Blocked holds a copy of the session state that serving the command needs, so that another loop can serve it without
+// accessing the session.
 type Blocked struct {
 	keyspace.Waiter
 
 	Session   *Session
-	Tracking  TrackingClient // the session's, if it had one
+	Tracking  TrackingClient // the session's client-side caching role, or nil
 	user      *acl.User
 	row       *cmdtable.Row
-	args      [][]byte // the command line, copied
+	args      [][]byte // a copy of the command line
 	serve     command.Handler
 	proto     int
-	muted     bool          // CLIENT REPLY drops the reply
-	Deadline  int64         // Unix ms; 0: without end
-	retryAt   int64         // see command.Suspension; the session's loop's
-	OnTimeout func() []byte // the reply when its time is up; nil: null
-	OnEnd     func()        // called on the session's loop when it waits no more; may be nil
-	NoUnblock bool          // CLIENT UNBLOCK does not end it
+	muted     bool          // CLIENT REPLY suppresses the reply
+	Deadline  int64         // Unix ms; 0 for no timeout
+	retryAt   int64         // see command.Suspension.RetryAt; owned by the session's loop
+	OnTimeout func() []byte // returns the reply on timeout; if nil, the reply is null
+	OnEnd     func()        // if not nil, called on the session's loop when the wait ends
+	NoUnblock bool          // CLIENT UNBLOCK does not apply
 
 	Done      bool
-	heapIndex int // index in Loop.timeouts, or -1; the session's loop's
+	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
-	// How it ended, for the statistics.
-	took    int64 // ns to serve it
+	// The outcome, for statistics.
+	took    int64 // time to serve the command, in ns
 	failed  bool
-	refused bool // it was not served because it is not allowed any more
+	refused bool // the command was no longer allowed when it woke up
 
-	// What the command line and the names of the keys are copied to, with room for those of usual size.
+	// text holds the copied arguments and key names. inline avoids allocations for commands of usual size.
 	text   []byte
 	inline struct {
 		keys [2]keyspace.Key
@@ -94,26 +93,26 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Blocked = b
 	s.Loop.addTimeout(b)
 	s.Conn.PauseRead()
-	s.Parser.Reset() // what was understood of a command further behind will come again
+	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
 
-// serveWaiter is Waiter.Serve of a blocked command. A client that has hung up gets nothing, though its loop has not
-// heard of it yet: the element would be lost.
+// serveWaiter is the Waiter.Serve function of a blocked command. It skips a client that has disconnected, even if the
+// client's loop has not noticed yet, because a popped element would be lost.
 func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bool {
 	b := waiter.Owner.(*Blocked)
 	return !b.Session.Conn.HungUp() && b.Session.Loop.Engine.LoopOf(w).serve(b)
 }
 
-// copyBytes returns a copy of p in memory of b.
+// copyBytes returns a copy of p in b.text.
 func (b *Blocked) copyBytes(p []byte) []byte {
 	from := len(b.text)
 	b.text = append(b.text, p...)
 	return b.text[from:len(b.text):len(b.text)]
 }
 
-// serve runs a waiting command when one of its keys has become ready, as a unit of the log of its own, sends the reply
-// to the session, and says whether there was one. It runs on the loop that changed the key, under that command's locks
-// and those of all keys of b.
+// serve runs a blocked command because one of its keys is ready, and reports whether the command replied. If so, it
+// sends the reply to the session. The command is propagated as a separate unit. serve runs on the loop that changed the
+// key, under the locks of the writing command and of all keys of b.
 func (l *Loop) serve(b *Blocked) bool {
 	if invariants.Enabled {
 		l.servingScope = recordScope(l.servingScope, b.row, b.args, b.DB.Index)
@@ -152,7 +151,7 @@ func (l *Loop) serve(b *Blocked) bool {
 		b.Tracking.Served(l)
 	}
 	if ns >= l.Clock.slowThreshold {
-		l.recordSlow(b.Session, b.row, b.args, 1, ns) // what it reads of the session does not change while it waits
+		l.recordSlow(b.Session, b.row, b.args, 1, ns) // the session fields that it reads do not change while blocked
 	}
 	l.recordSize(b.Session, b.row, b.args, RequestSize(b.args), len(c.Buf))
 	if l.hot != nil {
@@ -171,7 +170,7 @@ func (l *Loop) serve(b *Blocked) bool {
 	return true
 }
 
-// refuseOnWakeup is the error if a command may not run any more that was allowed when it began to wait, or "".
+// refuseOnWakeup returns the error for a blocked command that is no longer allowed to run, or "".
 func (l *Loop) refuseOnWakeup(b *Blocked, c *command.Ctx) string {
 	if v, _ := b.user.Check(b.row, b.args, b.DB.Index); v != acl.Allowed {
 		return "NOPERM " + DenialText(v, b.user, b.row)
@@ -185,7 +184,8 @@ func (l *Loop) refuseOnWakeup(b *Blocked, c *command.Ctx) string {
 	return ""
 }
 
-// FinishBlocked sends the reply of a wait that is over to its session, on whichever loop that is.
+// FinishBlocked updates the statistics of a blocked command that is done and sends the reply to its session, which may
+// be on another loop.
 func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
 	l.chargeUnblocked(b, reply)
 	l.countUnblocked(b)
@@ -195,14 +195,15 @@ func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
 	if b.Session.Loop == l {
 		b.Session.Unblock(b, reply)
 		if cap(b.text) == len(b.inline.text) {
-			b.Session.spareBlocked = b // another loop that served it would not be done with it yet
+			b.Session.spareBlocked = b // only safe here: another loop might still be using b
 		}
 	} else {
 		b.Session.Loop.MailReply(b, reply)
 	}
 }
 
-// MailReply has a waiting session hear its reply from another loop.
+// MailReply sends the reply of a blocked command through l's mailbox. l must be the session's loop. Any goroutine may
+// call it.
 func (l *Loop) MailReply(b *Blocked, reply []byte) {
 	l.Mail(Message{Deliver: deliverReply, Arg: b}, reply, nil)
 }
@@ -212,9 +213,9 @@ func deliverReply(_ *Loop, arg any, reply, _ []byte) {
 	b.Session.Unblock(b, reply)
 }
 
-// Unblock gives the session its reply and lets it go on with its next command. On its loop.
+// Unblock writes the reply of a blocked command and resumes reading. It must be called on the session's loop.
 func (s *Session) Unblock(b *Blocked, reply []byte) {
-	if s.Blocked != b { // the session has ended
+	if s.Blocked != b { // the session has been closed
 		return
 	}
 	s.Blocked = nil
@@ -227,7 +228,8 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 	s.Conn.ResumeRead()
 }
 
-// stopWaiting ends the wait of a session that ends. On its loop inside the gate, without any shard locked.
+// stopWaiting cancels the blocked command of a closing session. It must be called on the session's loop, inside the
+// gate and without shard locks.
 func (s *Session) stopWaiting() {
 	b := s.Blocked
 	if b == nil {
@@ -239,15 +241,16 @@ func (s *Session) stopWaiting() {
 	s.Loop.cancelBlocked(b)
 }
 
-// cancelBlocked takes a command that was not served yet off the queues, and says whether it did. On its session's loop
-// inside the gate, without any shard locked.
+// cancelBlocked cancels a blocked command unless it is already done, and reports whether it did. It must be called on
+// the session's loop, inside the gate and without shard locks.
 func (l *Loop) cancelBlocked(b *Blocked) bool {
 	l.Worker.Lock(b.DB, b.Keys)
 	defer l.Worker.Unlock()
 	return b.Cancel(l.Worker)
 }
 
-// Cancel is cancelBlocked for a caller that has locked all keys of b, or closed the gate.
+// Cancel marks b as done and removes it from the queues of its keys. It returns false if b was already done. w must
+// hold the locks of all the keys, or the gate exclusively.
 func (b *Blocked) Cancel(w *keyspace.Worker) bool {
 	if b.Done {
 		return false
@@ -262,7 +265,7 @@ const (
 	ErrRoleChanged = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 )
 
-// clientUnblock is CLIENT UNBLOCK id [TIMEOUT|ERROR]; it runs with the gate closed.
+// clientUnblock implements CLIENT UNBLOCK id [TIMEOUT|ERROR], with the gate held exclusively.
 func clientUnblock(s *Session, c *command.Ctx) {
 	failed := false
 	switch {
@@ -297,7 +300,7 @@ func clientUnblock(s *Session, c *command.Ctx) {
 	c.Int(0)
 }
 
-// timeoutReply is the reply when the time is up.
+// timeoutReply returns the reply for a timeout.
 func (b *Blocked) timeoutReply() []byte {
 	if b.OnTimeout != nil {
 		return b.OnTimeout()
@@ -314,7 +317,7 @@ func (b *Blocked) end() {
 	}
 }
 
-// extractReply removes what was replied since a mark, and returns it.
+// extractReply removes the reply bytes from offset mark on and returns them.
 func (s *Session) extractReply(c *command.Ctx, mark int) []byte {
 	s.Loop.copyPinned(c, mark)
 	reply := slices.Clone(c.Buf[mark:])
@@ -322,7 +325,7 @@ func (s *Session) extractReply(c *command.Ctx, mark int) []byte {
 	return reply
 }
 
-// ReplyLater has the session alone wait for a reply, which a function finds on a goroutine of its own.
+// ReplyLater blocks the session and calls find on a new goroutine. The result of find is the reply.
 func (s *Session) ReplyLater(c *command.Ctx, find func() []byte) {
 	answer := s.AwaitReply(c)
 	go func() {
@@ -331,18 +334,18 @@ func (s *Session) ReplyLater(c *command.Ctx, find func() []byte) {
 	}()
 }
 
-// AwaitReply has the session alone wait until answer is called, by any goroutine.
+// AwaitReply blocks the session until answer is called with the reply. Any goroutine may call answer.
 func (s *Session) AwaitReply(c *command.Ctx) (answer func(reply []byte)) {
 	later := s.AwaitReplyFunc(c)
 	return func(reply []byte) { later(func() []byte { return reply }) }
 }
 
-// AwaitReplyFunc is AwaitReply for a reply that is made on the session's loop, inside the gate, at the moment when the
-// session gets it; never, if it waits no more.
+// AwaitReplyFunc is like AwaitReply, but answer takes a function that builds the reply. The function is called on the
+// session's loop, inside the gate, and only if the session is still blocked.
 func (s *Session) AwaitReplyFunc(c *command.Ctx) (answer func(reply func() []byte)) {
 	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
-	b.text = nil // so the session will not use it for its next wait, should this one be ended before
+	b.text = nil // prevents the reuse of b, because answer may be called after the wait was canceled
 	return func(reply func() []byte) {
 		s.Post(func() {
 			l.Enter()

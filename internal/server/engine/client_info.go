@@ -9,12 +9,13 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// Clients are all sessions in the order in which they were accepted; the gate must be closed.
+// Clients returns all sessions, ordered by ID. The gate must be held exclusively.
 func (e *Engine) Clients() []*Session {
 	return slices.SortedFunc(e.AllClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// AllClients yields the same as Clients, in any order and without a copy: no session may begin or end meanwhile.
+// AllClients iterates over all sessions in no particular order, without making a copy. No session may be added or
+// removed meanwhile.
 func (e *Engine) AllClients(yield func(*Session) bool) {
 	for _, l := range e.Loops {
 		for _, s := range l.Sessions {
@@ -25,8 +26,8 @@ func (e *Engine) AllClients(yield func(*Session) bool) {
 	}
 }
 
-// AppendInfo appends the session's line of CLIENT LIST, without line end. running is the command line that the session
-// is executing right now, or nil.
+// AppendInfo appends the session's CLIENT LIST line to dst, without a newline. running is the command line that the
+// session is executing, or nil.
 func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
 	_, argv := s.Parser.Pending()
 	queued, queuedBytes := -1, 0
@@ -65,11 +66,11 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
 	line.num(" multi=", int64(queued))
 	line.num(" watch=", s.WatchedKeys())
 	unread, size := s.Buffers.Unread, s.queryBuffer.size
-	if running != nil { // it lies in the buffer that all clients share
+	if running != nil { // the command is in the loop's shared input buffer
 		size = max(size, minQueryBuffer)
 	}
 	free := max(0, size-unread)
-	if running != nil && len(s.Loop.Engine.Loops) > 1 { // as in Redis with I/O threads, which empty the buffer before
+	if running != nil && len(s.Loop.Engine.Loops) > 1 { // Redis with I/O threads has emptied the buffer by now
 		unread = 0
 	}
 	line.num(" qbuf=", int64(unread))
@@ -114,7 +115,7 @@ func (s *Session) subscriptions(kind channels.Kind) int64 {
 	return int64(s.Roles.Subscriber.Count(kind))
 }
 
-// Redirection is the ID of the client that gets notes about what this one has read; see [Reader].
+// Redirection returns the redir field of CLIENT LIST; see [TrackingClient].
 func (s *Session) Redirection() int64 {
 	if s.Roles.Tracking == nil {
 		return -1
@@ -122,21 +123,21 @@ func (s *Session) Redirection() int64 {
 	return s.Roles.Tracking.Redirection()
 }
 
-// infoLine builds a line of words name=value. A name comes with what stands around it: " name=".
+// infoLine builds a line of name=value pairs. Callers pass each name with its separators, as in " name=".
 type infoLine struct{ b []byte }
 
 func (l *infoLine) word(name, value string) { l.b = append(append(l.b, name...), value...) }
 
 func (l *infoLine) num(name string, n int64) {
 	l.b = append(l.b, name...)
-	if uint64(n) < 10 { // most are
+	if uint64(n) < 10 { // the common case
 		l.b = append(l.b, '0'+byte(n))
 		return
 	}
 	l.b = num.AppendInt(l.b, n)
 }
 
-// LastCommand is the name of the session's latest command, NULL if it has sent none.
+// LastCommand returns the name of the session's latest command, or "NULL" if there is none.
 func (s *Session) LastCommand() string {
 	if s.lastRow == nil {
 		return "NULL"
@@ -144,16 +145,16 @@ func (s *Session) LastCommand() string {
 	return s.lastRow.FullName()
 }
 
-// Age is the time since the session was accepted, in seconds.
+// Age returns the number of seconds since the connection was accepted.
 func (s *Session) Age(nowMs int64) int64 { return nowMs/1000 - s.created/1000 }
 
-// Idle is the time since the client has sent something, in seconds.
+// Idle returns the number of seconds since the client's latest input.
 func (s *Session) Idle(nowMs int64) int64 { return max(0, nowMs/1000-s.lastActive/1000) }
 
 // CapabilityLetters are all letters that Capabilities can return.
 const CapabilityLetters = "r"
 
-// Capabilities are letters for what the client has said that it can do: see CLIENT CAPA.
+// Capabilities returns the letters for the capabilities that the client has declared with CLIENT CAPA.
 func (s *Session) Capabilities() string {
 	if s.Settings.Redirectable {
 		return CapabilityLetters
@@ -164,7 +165,7 @@ func (s *Session) Capabilities() string {
 // FlagLetters are the letters that the flags field of CLIENT LIST can have in this server, in Redis or in Valkey.
 const FlagLetters = "ACEIMNOPRSTUbcdegiortuxB"
 
-// Flags are the letters of the flags field.
+// Flags returns the flags field of CLIENT LIST.
 func (s *Session) Flags() string {
 	var f []byte
 	if s.monitoring {
@@ -220,7 +221,7 @@ func (s *Session) Flags() string {
 	return string(f)
 }
 
-// events says what the loop waits for: input, and room for output.
+// events returns the events field of CLIENT LIST: r if the loop waits for input, w if it waits to write.
 func (s *Session) events() string {
 	events := "r"
 	if s.Closing {

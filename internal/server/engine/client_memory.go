@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// minLimit is the least that maxmemory-clients and maxmemory-scripts can mean: with less no client could send a
-// command, and no script would be kept for a second call.
+// minLimit is the lowest effective value of maxmemory-clients and maxmemory-scripts. With less, no client could send a
+// command and no script could be cached.
 const minLimit = 128 << 10
 
-// MemoryLimit is what maxmemory-clients or maxmemory-scripts means, in bytes; 0 is no limit.
+// MemoryLimit converts a value of maxmemory-clients or maxmemory-scripts to bytes. 0 means no limit.
 func MemoryLimit(cfg *config.Config, limit int64) int64 {
-	if limit < 0 { // percent of maxmemory
+	if limit < 0 { // a percentage of maxmemory
 		limit = int64(float64(cfg.Maxmemory) * float64(-limit) / 100)
 	}
 	if limit == 0 {
@@ -23,8 +23,8 @@ func MemoryLimit(cfg *config.Config, limit int64) int64 {
 	return max(limit, minLimit)
 }
 
-// CountMemory brings the session's share of the memory of all clients up to date. On its loop inside the gate, or with
-// the gate closed.
+// CountMemory updates the session's share of the client memory. It is called on the session's loop inside the gate, or
+// with the gate held exclusively.
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
 	if m := s.totalMemory() + retained; !s.closed && (m != s.memory || retained != s.retained) {
@@ -32,7 +32,7 @@ func (s *Session) CountMemory() {
 	}
 }
 
-// setMemory makes memory the session's share of that of all clients on its loop. kept bytes of it are in the keyspace.
+// setMemory sets the session's share of its loop's client memory. retained is the part that the keyspace also counts.
 func (s *Session) setMemory(memory, retained int64) {
 	l, more := s.Loop, memory-s.memory
 	l.clientMemory.Add(more)
@@ -43,15 +43,14 @@ func (s *Session) setMemory(memory, retained int64) {
 	s.memory, s.retained = memory, retained
 }
 
-// totalMemory is what the session takes: itself, its buffers, and what it has asked the server to remember. Replies
-// that wait for the end of the loop's turn are not part of it: they lie in a buffer that all clients share. Nor is what
-// it is sent from the keyspace; see lent.
+// totalMemory returns the size of the session, its buffers, and its state such as subscriptions. It excludes the
+// replies of the current turn, which are in the loop's shared buffer, and pinned buffers (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
 	return sessionMemory + int64(s.Buffers.InputCap) + int64(s.Buffers.Backlog) + s.multiMemory() + s.roleMemory() +
 		int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
 }
 
-// SetNoEvict is CLIENT NO-EVICT.
+// SetNoEvict implements CLIENT NO-EVICT.
 func (s *Session) SetNoEvict(on bool) {
 	if s.noEvict == on || s.closed {
 		return
@@ -64,7 +63,7 @@ func (s *Session) SetNoEvict(on bool) {
 	}
 }
 
-// clientsOverLimit says whether the clients that may be evicted take as much as maxmemory-clients or more.
+// clientsOverLimit reports whether the memory of evictable clients has reached maxmemory-clients.
 func (e *Engine) clientsOverLimit() bool {
 	if e.clientLimit == 0 {
 		return false
@@ -73,8 +72,8 @@ func (e *Engine) clientsOverLimit() bool {
 	return all-exempt >= e.clientLimit
 }
 
-// ClientMemory is what all sessions and their buffers take, and the part of it that CLIENT NO-EVICT spares. Any
-// goroutine may ask.
+// ClientMemory returns the memory of all clients in bytes, and the part that CLIENT NO-EVICT exempts. Any goroutine may
+// call it.
 func (e *Engine) ClientMemory() (all, exempt int64) {
 	for _, l := range e.Loops {
 		all += l.clientMemory.Load()
@@ -83,8 +82,8 @@ func (e *Engine) ClientMemory() (all, exempt int64) {
 	return all, exempt
 }
 
-// evictClients drops the clients that take the most memory until the rest is under maxmemory-clients; w must have
-// closed the gate.
+// evictClients disconnects the largest clients until the rest fit in maxmemory-clients. w must hold the gate
+// exclusively.
 func (e *Engine) evictClients(w *keyspace.Worker) {
 	if !e.clientsOverLimit() {
 		return
@@ -105,12 +104,12 @@ func (e *Engine) evictClients(w *keyspace.Worker) {
 	e.Log.Warningf("Over client maxmemory after evicting all evictable clients")
 }
 
-// evictClients is Engine.evictClients for a loop inside the gate.
+// evictClients is Engine.evictClients for a loop that is inside the gate.
 func (l *Loop) evictClients() {
 	if !l.Engine.clientsOverLimit() {
 		return
 	}
-	if l.Worker.GateClosed() { // between two scripts
+	if l.Worker.GateClosed() { // the gate was kept between two scripts
 		l.Engine.evictClients(l.Worker)
 		return
 	}

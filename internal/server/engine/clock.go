@@ -10,39 +10,39 @@ import (
 	"vermilion/internal/config"
 )
 
-// maxGroup is how many commands share one look at the clock.
+// maxGroup is the maximum number of commands that are timed together.
 const maxGroup = 16
 
-// clock tells a loop the time and measures how long commands take. Commands of one row that are cheap and come directly
-// behind each other form a group whose time is divided evenly. Cheap are those with Redis's flag fast, and those of
-// constant time, such as SET, that lack it.
+// clock provides a loop with the time and measures the duration of commands. Consecutive cheap commands of the same row
+// form a group, which is timed as a whole; each command is assigned the average. A command is cheap if it has Redis's
+// "fast" flag or, like SET, takes constant time.
 //
-// Times are nanoseconds since base. Between two looks at the system's clock, ten per second, they come from the
-// processor's counter where that is reliable.
+// Times are in nanoseconds since base. The clock synchronizes with the system clock ten times per second. In between it
+// uses the CPU's cycle counter, if that is reliable.
 type clock struct {
 	base  time.Time
-	exact bool // no groups: something asked for every single time
+	exact bool // every command is timed separately
 
-	synced     int64         // time of the last look at the system's clock
-	syncedWall int64         // the same as Unix time in ns, of the keyspace's clock
-	offset     time.Duration // of that clock before the system's
-	counter    uint64        // the processor's counter then
+	synced     int64         // time of the last synchronization
+	syncedWall int64         // the keyspace's Unix time at synced, in ns
+	offset     time.Duration // of the keyspace's clock from the system clock
+	counter    uint64        // the cycle counter at synced
 	firstSync  int64
 	firstCount uint64
-	rate       uint64 // ns per count, 32.32 fixed point; 0: not known, ask the system each time
+	rate       uint64 // ns per cycle, in 32.32 fixed point; while it is 0, every read uses the system clock
 
-	Began         int64 // start of the group
+	Began         int64 // start of the current group
 	row           *cmdtable.Row
 	n             int64
-	slowThreshold int64    // ns from which on a group is worth a note; see slowLimit
-	s             *Session // of the group's commands
-	args          [][]byte // of the first of them; valid until the batch ends, and so does the group
+	slowThreshold int64    // duration in ns from which a group is recorded as slow; see slowLimit
+	s             *Session // the session that runs the group
+	args          [][]byte // the group's first command; a group ends with its batch, so the arguments stay valid
 
-	batch     int64 // start of the batch
-	batchWall int64 // the same as Unix time in ms
+	batch     int64 // start of the current batch
+	batchWall int64 // the same time in Unix ms
 }
 
-// calibrationNs is the time over which the counter's rate is learned before it is used.
+// calibrationNs is how long the cycle counter's rate is measured before the counter is used.
 const calibrationNs = int64(500 * time.Millisecond)
 
 func newClock() clock {
@@ -52,7 +52,7 @@ func newClock() clock {
 	return k
 }
 
-// Sync looks at the system's clock, which the keyspace's may be ahead of.
+// Sync synchronizes with the system clock. The second argument is the offset of the keyspace's clock from it.
 func (k *clock) Sync(now time.Time, ahead time.Duration) {
 	t, c := int64(now.Sub(k.base)), ticks.Read()
 	elapsed, counts := t-k.firstSync, c-k.firstCount
@@ -60,7 +60,7 @@ func (k *clock) Sync(now time.Time, ahead time.Duration) {
 		hi, lo := bits.Mul64(uint64(elapsed), 1<<32)
 		rate, _ := bits.Div64(hi, lo, counts)
 		if k.rate != 0 && (rate > k.rate+k.rate/64 || rate < k.rate-k.rate/64) {
-			k.firstSync, k.firstCount, rate = t, c, 0 // another machine, it seems: learn again
+			k.firstSync, k.firstCount, rate = t, c, 0 // the rate has changed, as after a VM migration; recalibrate
 		}
 		k.rate = rate
 	}
@@ -69,7 +69,7 @@ func (k *clock) Sync(now time.Time, ahead time.Duration) {
 
 var reliableTicks = ticks.Reliable()
 
-// Now is the time.
+// Now returns the current time in nanoseconds since base.
 func (k *clock) Now() int64 {
 	if k.rate == 0 {
 		return int64(time.Since(k.base))
@@ -92,17 +92,17 @@ func (k *clock) start() int64 {
 	return k.batchWall
 }
 
-// stale says that it is time for a look at the system's clock. That is also so if the batch seems to have begun before
-// the last one, because the processor's counter has begun anew.
+// stale reports whether the clock needs to be synchronized. That includes the case that time seems to have run
+// backwards because the cycle counter was reset.
 func (k *clock) stale() bool { return uint64(k.batch-k.synced) >= uint64(CronPeriod) }
 
-// wall is the Unix time in milliseconds at t, a time of the running batch.
+// wall converts t, a time during the current batch, to Unix ms.
 func (k *clock) wall(t int64) int64 { return k.batchWall + (t-k.batch)/1e6 }
 
-// BeganAt is the time at which the command began that runs, with all that it runs itself.
+// BeganAt returns the start time of the current top-level command.
 func (k *clock) BeganAt() time.Time { return time.Unix(0, k.syncedWall+k.Began-k.synced) }
 
-// cheapRows says by row ID which commands may share a look at the clock.
+// cheapRows returns, by row ID, which commands may be timed in groups.
 func cheapRows() []bool {
 	cheap := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
@@ -112,12 +112,11 @@ func cheapRows() []bool {
 	return cheap
 }
 
-// setExact decides whether groups are allowed under a configuration. always says that the time of every single command
-// is needed.
+// setExact disables groups if the configuration needs the duration of each command, or if always is set.
 func (k *clock) setExact(cfg *config.Config, always bool) {
 	slow := cfg.SlowlogLogSlowerThan
-	k.exact = always || slow >= 0 && slow < 1000 || // a group must not hide a command that is worth logging
-		cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0 // and may be about several slots
+	k.exact = always || slow >= 0 && slow < 1000 || // a group must not hide a slow command
+		cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0 // a group may span slots
 }
 
 // Begin is called before a command runs.
@@ -131,7 +130,7 @@ func (k *clock) Begin(l *Loop, s *Session, row *cmdtable.Row, args [][]byte) {
 	}
 }
 
-// Restart forgets the time since begin: the command had to wait for others.
+// Restart restarts the timing of the current command, to exclude a wait for other threads.
 func (k *clock) Restart() { k.Began = k.Now() }
 
 // end is called after a command has run.
@@ -142,11 +141,11 @@ func (k *clock) end(l *Loop, row *cmdtable.Row) {
 	}
 }
 
-// slowReadNs is from how many nanoseconds on others notice that they wait for a command: their own way to the server
-// and back takes as long.
+// slowReadNs is the duration from which a read noticeably delays other clients. It is about one network round trip.
 const slowReadNs = 50_000
 
-// CountCalls accounts for n commands of one row that took ns together; args is the command line of the first.
+// CountCalls updates the statistics for n commands of one row that took ns nanoseconds in total. args is the first
+// command.
 func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
@@ -164,7 +163,7 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	}
 }
 
-// Flush ends the group and accounts for it.
+// Flush ends the current group and updates the statistics.
 func (k *clock) Flush(l *Loop) {
 	if k.n == 0 {
 		return
@@ -175,6 +174,6 @@ func (k *clock) Flush(l *Loop) {
 		l.slots.chargeCPU(l.slots.current, max(t-k.Began, 0))
 	}
 	k.Began, k.n = t, 0
-	k.s, k.args = nil, nil // a session must not live as long as its loop
+	k.s, k.args = nil, nil // do not keep a closed session alive
 	l.Worker.Now = k.wall(t)
 }

@@ -7,20 +7,19 @@ import (
 	"vermilion/internal/config"
 )
 
-// Outside of a cluster, cluster-compatibility-sample-ratio has some percent of the commands checked for whether a
-// cluster would take them. INFO counts those that it would refuse, so that users see what to change before they move to
-// one.
+// Outside cluster mode, cluster-compatibility-sample-ratio selects a percentage of commands to be checked for cluster
+// compatibility. INFO counts the commands that a cluster would refuse, so that users can fix them before they migrate.
 
-// samplesClusterChecks says whether a configuration asks for that.
+// samplesClusterChecks reports whether the configuration enables these checks.
 func samplesClusterChecks(cfg *config.Config) bool {
 	return cfg.ClusterCompatibilitySampleRatio > 0 && !cfg.ClusterEnabled
 }
 
-// SlotUnchecked is Loop.Slot for a command that is not checked, or has been counted already: what the script does that
-// it runs is not looked at.
+// SlotUnchecked is the value of Loop.Slot for a command that was not sampled or has already been counted. If the
+// command runs a script, the script's commands are not checked.
 const SlotUnchecked = -2
 
-// sampleClusterCheck checks a command if chance picks it, and leaves the slot of its keys in l.Slot as Redirect does.
+// sampleClusterCheck checks a command if it is sampled, and stores the slot of its keys in Loop.Slot as Redirect does.
 func (s *Session) sampleClusterCheck(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	s.Loop.Slot = SlotUnchecked
 	if s.Loop.Engine.routed[row.ID] && c.SampleClusterCheck() {
@@ -28,8 +27,8 @@ func (s *Session) sampleClusterCheck(c *command.Ctx, row *cmdtable.Row, p *Parse
 	}
 }
 
-// CommonSlot is the slot of a command's keys, -1 if it has none. If they are in several, the command is counted, and
-// the result is Unchecked.
+// CommonSlot returns the slot of a command's keys, or -1 if it has none. If the keys are in different slots, it counts
+// the command as incompatible and returns SlotUnchecked.
 func (s *Session) CommonSlot(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) int {
 	common := -1
 	for _, k := range s.routedKeys(c, row, p) {

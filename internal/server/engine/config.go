@@ -6,8 +6,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// watchConfig registers what has to happen in the engine when parameters change. The functions run with the gate
-// closed.
+// watchConfig registers the engine's callbacks for changed parameters. They run with the gate held exclusively.
 func (e *Engine) watchConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
@@ -73,7 +72,7 @@ func (e *Engine) watchConfig() {
 		return nil
 	}, "watchdog-period")
 	cfg.OnChange(func() error {
-		// The loop that runs CONFIG SET looks at it when its batch is done.
+		// The loop that runs CONFIG SET enforces the new limit after its batch.
 		e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 		return nil
 	}, "maxmemory-clients", "maxmemory")
@@ -87,12 +86,12 @@ func (e *Engine) watchConfig() {
 	}, "replica-read-only")
 }
 
-// watchSlotStatsConfig is the part of watchConfig about what is measured of slots and keys.
+// watchSlotStatsConfig registers the callbacks for per-slot and per-key statistics.
 func (e *Engine) watchSlotStatsConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
-			if fresh := newSlotCounter(cfg); fresh == nil || l.slots == nil { // else the counts go on
+			if fresh := newSlotCounter(cfg); fresh == nil || l.slots == nil { // otherwise keep the counts
 				l.slots = fresh
 			}
 		}
@@ -108,7 +107,8 @@ func (e *Engine) watchSlotStatsConfig() {
 	}, "cluster-slot-stats-enabled", "key-memory-histograms")
 }
 
-// TracksKeyMemory says whether a parameter asks for the memory of keys. As in Redis that has to be so from the start.
+// TracksKeyMemory reports whether the configuration enables per-key memory tracking. As in Redis, it can be enabled
+// only at startup.
 func TracksKeyMemory(cfg *config.Config) bool {
 	return cfg.KeyMemoryHistograms || cfg.ClusterSlotStatsEnabled&config.SlotStatsMem != 0
 }

@@ -17,11 +17,11 @@ import (
 	"vermilion/internal/observe/slowlog"
 )
 
-// Assertion is what a failed assertion panics with.
+// Assertion is the panic value of a failed assertion.
 type Assertion string
 
-// ReportPanic is deferred around a batch of commands. A panic means that the server's memory may be wrong, perhaps half
-// of a change was made: it writes a report to the log and ends the process before anything wrong can be saved or sent.
+// ReportPanic is deferred around a batch of commands. After a panic the data may be inconsistent, so ReportPanic logs a
+// crash report and exits before anything can be saved or sent.
 func (l *Loop) ReportPanic(s *Session) {
 	if reason := recover(); reason != nil {
 		l.crash(s, reason, debug.Stack())
@@ -37,8 +37,8 @@ const (
 	reportEnd   = "\n=== REDIS BUG REPORT END. Make sure to include from START to END. ===\n\n" +
 		"       Please report this to the project, with what the server was doing.\n\n"
 
-	reportArgs   = 32  // arguments shown
-	reportArgLen = 128 // bytes of each
+	reportArgs   = 32  // arguments shown in a report
+	reportArgLen = 128 // bytes shown of each argument
 )
 
 // ReportGoroutinePanic implements crash.Reporter: it is ReportPanic for a goroutine that is not running a command. The
@@ -69,10 +69,10 @@ func (e *Engine) QuoteKey(key []byte) string {
 	return strconv.Quote(e.redact(string(key[:min(len(key), reportArgLen)])))
 }
 
-// crashGateTimeout is how long a report waits for the gate: a server that got a signal of a crash may be stuck.
+// crashGateTimeout is how long a crash report waits for the gate. The event loops of a crashing server may be stuck.
 const crashGateTimeout = 5 * time.Second
 
-// CrashReport writes the report of a crash that a signal from outside caused. The caller then ends the process.
+// CrashReport logs the report for a fatal signal. The caller then ends the process.
 func (e *Engine) CrashReport(signal int) {
 	if !e.Cfg.CrashLogEnabled {
 		return
@@ -89,10 +89,11 @@ func (e *Engine) CrashReport(signal int) {
 	e.removePidFile()
 }
 
-// crashState are the parts of a report that need the gate.
+// crashState holds the sections of a crash report that need the gate.
 type crashState struct{ info, clients string }
 
-// stateAtCrash closes the gate for a moment. If that does not succeed in time, there is only what does not need it.
+// stateAtCrash collects those sections with the gate held exclusively. If that times out, it returns only what is
+// available without the gate.
 func (e *Engine) stateAtCrash() crashState {
 	found := make(chan crashState, 1)
 	go func() {
@@ -115,14 +116,14 @@ func (e *Engine) stateAtCrash() crashState {
 	}
 }
 
-// removePidFile leaves nothing that says that the process is still there.
+// removePidFile removes the PID file of a daemonized server.
 func (e *Engine) removePidFile() {
 	if e.Cfg.Daemonize && e.Cfg.Pidfile != "" {
-		_ = os.Remove(e.Cfg.Pidfile) // nothing to do about a failure
+		_ = os.Remove(e.Cfg.Pidfile) // nothing can be done about a failure
 	}
 }
 
-// crash writes the report. The parts that could fail themselves come last.
+// crash logs the report for a panic on the loop. The sections that could panic again come last.
 func (l *Loop) crash(s *Session, reason any, stack []byte) {
 	log := l.Engine.Log
 	log.Raw(logfile.Warning, reportStart)
@@ -156,13 +157,14 @@ func logReason(log *logfile.Logger, reason any) {
 	}
 }
 
-// logReportSection writes one part of the report, as far as it can be made.
+// logReportSection logs one section of a crash report.
 func logReportSection(log *logfile.Logger, title string, text func() string) {
 	log.Raw(logfile.Warning, "\n------ "+title+" ------\n")
 	log.Raw(logfile.Warning, textOrPanic(text))
 }
 
-// textOrPanic is a text, or why it can't be made: what it is about may be what has broken.
+// textOrPanic returns the result of text or, if text panics, a note with the reason. The state that text describes may
+// be corrupt.
 func textOrPanic(text func() string) (made string) {
 	defer func() {
 		if again := recover(); again != nil {
@@ -172,11 +174,11 @@ func textOrPanic(text func() string) (made string) {
 	return text()
 }
 
-// currentClient is the client whose command was running, and the command without its secrets.
+// currentClient describes the running client and its command, with secrets redacted.
 func (l *Loop) currentClient(s *Session) string {
 	args := l.Ctx.Args
 	text := []byte(l.Engine.redactNames(string(s.AppendInfo(nil, l.Worker.Now, args)) + "\n"))
-	name := 1 // words
+	name := 1 // number of words in the command's name
 	if row := l.Ctx.Row; row != nil {
 		args = slowlog.Redacted(row, args)
 		name += strings.Count(row.FullName(), "|")
@@ -191,7 +193,8 @@ func (l *Loop) currentClient(s *Session) string {
 	return string(text)
 }
 
-// clientsAtCrash is CLIENT LIST: with all clients if this loop keeps the gate closed, else with its own.
+// clientsAtCrash returns CLIENT LIST for all clients if this loop holds the gate exclusively, and otherwise for its
+// own.
 func (l *Loop) clientsAtCrash() string {
 	if l.Worker.GateClosed() {
 		return l.Engine.clientList(l.Engine.Clients(), l.Worker.Now)

@@ -10,33 +10,34 @@ import (
 	"vermilion/internal/observe/latency"
 )
 
-// cron is the work that no client asks for: expiry, statistics, freeing, giving memory back.
+// cron runs the server's periodic background work, like serverCron in Redis: active expiry, eviction, statistics,
+// compaction, and returning memory to the operating system.
 type cron struct {
 	engine        *Engine
 	Worker        *keyspace.Worker
 	Rates         Rates
-	EvictPending  atomic.Bool // maxmemory was changed; see evictPending
-	ExpireBehind  atomic.Bool // the last search for expired keys had no time for all of them
-	wasNearlyFull bool        // a shard was nearly full in the last turn
+	EvictPending  atomic.Bool // maxmemory was changed, or a command left eviction unfinished
+	ExpireBehind  atomic.Bool // the last expire cycle ran out of time
+	wasNearlyFull bool        // a shard was nearly full in the previous cycle
 
-	idle atomic.Bool // there is nothing to do; call Poke when that changes
+	idle atomic.Bool // the cron runs at CronPeriodIdle; Wake ends that
 
 	wake  chan struct{}
-	Calls chan func() // to be run by the cron at once
+	Calls chan func() // functions to run immediately on the cron's goroutine
 	Quit  chan struct{}
 	done  sync.WaitGroup
 }
 
 const (
 	CronPeriod     = 100 * time.Millisecond
-	CronPeriodIdle = 500 * time.Millisecond // each turn wakes the whole process, which costs more than the turn
+	CronPeriodIdle = 500 * time.Millisecond // on an idle server, the wakeups cost more than the work
 )
 
 func newCron(s *Engine) *cron {
 	return &cron{engine: s, Worker: s.Space.NewWorker(), wake: make(chan struct{}, 1), Calls: make(chan func()), Quit: make(chan struct{})}
 }
 
-// Start begins the work, on goroutines of its own.
+// Start starts the cron and the other background goroutines.
 func (c *cron) Start() {
 	c.Rates.last = time.Now()
 	c.done.Go(func() {
@@ -49,7 +50,7 @@ func (c *cron) Start() {
 	c.done.Go(crash.Guarded(c.run))
 }
 
-// Period is how long the cron pauses between two turns, unless there is more to do. The parts of a turn may ask for it.
+// Period returns the current interval between cycles. Cron jobs may call it.
 func (c *cron) Period() time.Duration {
 	if c.idle.Load() {
 		return CronPeriodIdle
@@ -57,7 +58,7 @@ func (c *cron) Period() time.Duration {
 	return CronPeriod
 }
 
-// Wake has the cron do at once what does not wait for its turn. Any goroutine may call it.
+// Wake makes the cron run the Hooks.CronUrgent jobs immediately. Any goroutine may call it.
 func (c *cron) Wake() {
 	select {
 	case c.wake <- struct{}{}:
@@ -65,7 +66,7 @@ func (c *cron) Wake() {
 	}
 }
 
-// Stop ends the work and waits for that.
+// Stop stops the background goroutines and waits for them.
 func (c *cron) Stop() {
 	close(c.Quit)
 	c.done.Wait()
@@ -126,16 +127,16 @@ func (c *cron) run() {
 	}
 }
 
-// detectStall is called when the cron has waited.
+// detectStall must be called after each wait of the cron.
 func (c *cron) detectStall() {
 	c.Worker.Enter()
 	c.engine.DetectStall(c.Worker)
 	c.Worker.Leave()
 }
 
-// mayIdle says that clients have sent nearly nothing for a while, and that no key will expire.
+// mayIdle reports whether clients have been almost inactive for a while and no key has an expiry.
 func (c *cron) mayIdle() bool {
-	if c.engine.Cfg.Sentinel { // it has nothing that expires or is saved
+	if c.engine.Cfg.Sentinel { // a Sentinel has nothing to expire or save
 		return true
 	}
 	if !c.Rates.isIdle() {
@@ -162,7 +163,8 @@ func (c *cron) runJobs(jobs []cronJob, now time.Time) {
 	}
 }
 
-// serveDeleted has a loop serve the commands that wait for the removal of a key, when the cron has removed one.
+// serveDeleted passes keys that the cron has deleted to an event loop, which serves the commands that are blocked on
+// them.
 func (c *cron) serveDeleted() {
 	lost := c.Worker.Ready
 	if len(lost) == 0 {
@@ -179,17 +181,17 @@ func (c *cron) serveDeleted() {
 	})
 }
 
-// purgeBudget is how long the cron gives memory back in one turn: half a gigabyte or so.
+// purgeBudget is the time per cycle for returning memory to the operating system. It is enough for about 500 MB.
 const purgeBudget = 25 * time.Millisecond
 
-// compactBudget is how long the cron moves values together in one turn.
+// compactBudget is the time per cycle for compaction.
 const compactBudget = 3 * time.Millisecond
 
-// timePerExpiredKey is how long a search may have taken for each key that it has found.
+// timePerExpiredKey is the working time that each expired key justifies.
 const timePerExpiredKey = 20 * time.Microsecond
 
-// expire searches for expired keys and says when to do it again. A search that finds little may take a tenth of one
-// core. One that finds many keys goes on, with the share of a core that active-expire-effort allows.
+// expire runs an active expire cycle and returns the time until the next one. Cycles that find little use at most a
+// tenth of a core. Cycles that find many keys repeat, using the share of a core that active-expire-effort allows.
 func (c *cron) expire() (pause time.Duration) {
 	c.Worker.Enter()
 	effort, threshold := c.engine.Cfg.ActiveExpireEffort, c.engine.Cfg.LatencyMonitorThreshold
@@ -202,7 +204,7 @@ func (c *cron) expire() (pause time.Duration) {
 	return 10 * (worked - time.Duration(removed)*timePerExpiredKey)
 }
 
-// ExpireAll removes all expired keys. The first round may have begun before their time came.
+// ExpireAll deletes all expired keys. It makes two passes, because the first may have started before the keys expired.
 func (c *cron) ExpireAll() {
 	for range 2 {
 		for done := false; !done; {

@@ -8,42 +8,44 @@ import (
 	"vermilion/internal/base/process"
 )
 
-// debugSettings are what DEBUG changes. Plain fields are written with the gate closed and read inside it.
+// debugSettings are the settings of the DEBUG command. Non-atomic fields are written with the gate held exclusively and
+// read inside the gate.
 type debugSettings struct {
-	PauseCron           atomic.Bool // no periodic work
-	AllowExpired        bool        // what has expired remains
-	PeakResetMs         int64       // how long a peak of a session's replyBuffer counts; negative: for ever
-	NoReplyBufferResize bool        // replyBuffer is not resized
-	LogFlushSleep       int64       // µs before each write to the append-only file
+	PauseCron           atomic.Bool // suspends all periodic work
+	AllowExpired        bool        // expired keys stay accessible
+	PeakResetMs         int64       // how long the peak of a session's replyBuffer is remembered; negative for forever
+	NoReplyBufferResize bool        // replyBuffer keeps its size
+	LogFlushSleep       int64       // sleep before each write to the AOF, in µs
 
-	GraceSec int64 // for which a Valkey's place in the stream is kept behind its snapshot; 0: as usual
+	GraceSec int64 // how long the backlog is kept for a Valkey replica after its snapshot; 0 for the default
 
-	HoldMigrationBeforePause   bool // slots that leave whole don't get as far as that clients may not write,
-	HoldMigrationBeforeCutover bool // or are not given away then
+	HoldMigrationBeforePause   bool // outgoing slot migrations stop before they pause writes
+	HoldMigrationBeforeCutover bool // outgoing slot migrations stop before they transfer ownership
 
-	StopAt atomic.Uint32 // moments of full synchronizations at which the process stops itself
+	StopAt atomic.Uint32 // the SyncStage values at which the process stops itself
 }
 
-// SyncStage is one of a full synchronization.
+// SyncStage is a stage of a full synchronization at which tests can have the process stop.
 type SyncStage uint32
 
-// The moments.
+// The stages.
 const (
-	// the master writes a snapshot; a replica has not asked for the stream behind it
-	SnapshotBegun          SyncStage = 1 << iota
-	BeforeSnapshot                   // the replica has a second connection, and asks for the snapshot
-	ApplyingBufferedStream           // the replica runs what has waited for the snapshot
+	// the master is writing a snapshot; the replica has not yet requested the stream
+	SnapshotBegun SyncStage = 1 << iota
+	// the replica has opened its second connection and is about to request the snapshot
+	BeforeSnapshot
+	ApplyingBufferedStream // the replica is applying the stream that it buffered during the snapshot
 )
 
-// replyGracePeriod is how long a stop of the process waits for replies of commands that have led to it.
+// replyGracePeriod is how long the process waits before it stops, so that pending replies can be sent.
 const replyGracePeriod = 50 * time.Millisecond
 
-// StopIfRequested stops the process if DEBUG has asked for that at this moment.
+// StopIfRequested stops the process, as SIGSTOP does, if DEBUG has requested that for stage m.
 func (d *debugSettings) StopIfRequested(m SyncStage) {
 	if SyncStage(d.StopAt.Load())&m == 0 {
 		return
 	}
-	if m == ApplyingBufferedStream { // it lasts: one stop is enough
+	if m == ApplyingBufferedStream { // this stage is reported repeatedly, so stop only once
 		d.StopAt.And(^uint32(m))
 	} else {
 		time.Sleep(replyGracePeriod)
@@ -51,12 +53,13 @@ func (d *debugSettings) StopIfRequested(m SyncStage) {
 	process.StopSelf()
 }
 
-// snapshotGracePeriod is how long a stop of the process waits for the end of a snapshot.
+// snapshotGracePeriod is how long the process waits for a snapshot to finish before it stops.
 const snapshotGracePeriod = time.Second
 
-// SnapshotBegins is called when a snapshot for replicas begins, done being closed when it ends; the gate must be
-// closed. If DEBUG has asked for a stop, all clients are paused from now on. In Redis and Valkey it is a child process
-// that writes the snapshot, and goes on meanwhile; here a small one is completed before the stop.
+// SnapshotBegins is called, with the gate held exclusively, when a snapshot for replicas starts. done is closed when
+// the snapshot ends. If DEBUG has requested a stop, SnapshotBegins pauses all clients and lets a small snapshot finish
+// before it stops the process. That imitates Redis and Valkey, whose forked child keeps writing while the parent is
+// stopped.
 func (e *Engine) SnapshotBegins(now int64, done <-chan struct{}) {
 	if SyncStage(e.Debug.StopAt.Load())&SnapshotBegun == 0 {
 		return
@@ -72,12 +75,12 @@ func (e *Engine) SnapshotBegins(now int64, done <-chan struct{}) {
 	}()
 }
 
-// scriptDebugMode is what SCRIPT DEBUG has made of a session.
+// scriptDebugMode is a session's SCRIPT DEBUG mode.
 type scriptDebugMode uint8
 
 const (
 	ScriptDebugOff      scriptDebugMode = iota
-	ScriptDebugSync                     // SYNC
-	ScriptDebugViaClone                 // YES
-	ScriptDebugInClone                  // it runs in the copy, for a session with ScriptDebugViaClone
+	ScriptDebugSync                     // SCRIPT DEBUG SYNC
+	ScriptDebugViaClone                 // SCRIPT DEBUG YES: scripts run in a clone of the server
+	ScriptDebugInClone                  // the session inside such a clone
 )

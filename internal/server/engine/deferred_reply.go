@@ -8,29 +8,30 @@ import (
 	"vermilion/internal/command"
 )
 
-// DeferredReply is what the reply to a command that runs with the gate closed waits for: a disk, as a rule. Its client
-// alone waits. What a command of a transaction or of a script has to wait for holds up the reply of the whole.
+// DeferredReply holds back the reply to a command that ran with the gate held exclusively until background work,
+// usually disk I/O, is done. Only that command's client waits. If the command is part of a transaction or a script, the
+// whole reply is held back.
 type DeferredReply struct {
 	mu      sync.Mutex
-	pending int // calls of done that are still to come, and one more until the command has ended
+	pending int // outstanding calls of done, plus 1 until the command has returned
 	late    []lateReply
-	send    func() // sends the reply; nil until the command has ended
+	send    func() // sends the reply; nil until the command has returned
 }
 
-// lateReply is a reply that was not known when its command ended.
+// lateReply is a reply that becomes known after its command has returned.
 type lateReply struct {
-	at   int // where it belongs in Loop.Ctx.Buf
+	at   int // its offset in Loop.Ctx.Buf
 	text []byte
 }
 
-// DeferReply has the client of the present command, which runs with the gate closed, wait for its reply until done is
-// called, by any goroutine. A text that done gets is the reply of the command, which must not have replied itself.
+// DeferReply holds back the reply to the current command until done is called. Any goroutine may call done. If it
+// passes a text, that is the command's reply, and the command must not reply itself. The gate must be held exclusively.
 func (l *Loop) DeferReply() (done func(text []byte)) {
 	if l.Deferred == nil {
 		l.Deferred = &DeferredReply{pending: 1}
 	}
 	d, row := l.Deferred, l.Ctx.Row
-	d.mu.Lock() // others may be done by now
+	d.mu.Lock() // earlier done functions may be running
 	defer d.mu.Unlock()
 	i := len(d.late)
 	d.late = append(d.late, lateReply{at: len(l.Ctx.Buf)})
@@ -46,7 +47,7 @@ func (l *Loop) DeferReply() (done func(text []byte)) {
 	}
 }
 
-// DeferReplyUntil is DeferReply for what is over when a channel is closed.
+// DeferReplyUntil holds back the reply to the current command until the channel is closed.
 func (l *Loop) DeferReplyUntil(over <-chan struct{}) {
 	done := l.DeferReply()
 	go func() {
@@ -56,8 +57,8 @@ func (l *Loop) DeferReplyUntil(over <-chan struct{}) {
 	}()
 }
 
-// DeferReplyFunc has the client of the present command wait while a goroutine finds the reply. A script goes on with
-// OK.
+// DeferReplyFunc calls find on a new goroutine and uses its result as the reply to the current command. Inside a script
+// the command replies OK immediately, and only the script's own reply is held back.
 func (l *Loop) DeferReplyFunc(c *command.Ctx, find func() []byte) {
 	done, scripted := l.DeferReply(), c.InScript
 	if scripted {
@@ -73,13 +74,13 @@ func (l *Loop) DeferReplyFunc(c *command.Ctx, find func() []byte) {
 	}()
 }
 
-// countLateError puts an error that came when its command had ended into the statistics.
+// countLateError adds an error reply that arrived after its command returned to the statistics.
 func (l *Loop) countLateError(row *cmdtable.Row, text []byte) {
 	l.Stats[row.ID].Failed++
 	l.CountError(string(text[1:len(text)-2]), 1)
 }
 
-// end is called under mu for each call of done, and when the command has ended.
+// end is called with mu held, once for each call of done and once when the command has returned.
 func (d *DeferredReply) end() {
 	d.pending--
 	if d.pending == 0 {
@@ -87,11 +88,11 @@ func (d *DeferredReply) end() {
 	}
 }
 
-// assemble puts the late replies into a reply that began at from.
+// assemble inserts the late replies into reply, which started at offset from of the output buffer.
 func (d *DeferredReply) assemble(reply []byte, from int) []byte {
 	var all []byte
 	for _, late := range d.late {
-		if n := late.at - from; late.text != nil && n <= len(reply) { // or CLIENT REPLY has dropped it
+		if n := late.at - from; late.text != nil && n <= len(reply) { // otherwise CLIENT REPLY has suppressed it
 			all = append(append(all, reply[:n]...), late.text...)
 			reply, from = reply[n:], late.at
 		}
@@ -99,8 +100,8 @@ func (d *DeferredReply) assemble(reply []byte, from int) []byte {
 	return append(all, reply...)
 }
 
-// blockOnDeferredReply has the session wait for what the loop's Delay is about, if there is one. from is where its
-// reply begins. To a master nothing is replied.
+// blockOnDeferredReply blocks the session if the command has deferred its reply, which starts at offset from. A master
+// gets no replies and is never blocked.
 func (l *Loop) blockOnDeferredReply(s *Session, c *command.Ctx, row *cmdtable.Row, from int) {
 	d := l.Deferred
 	l.Deferred = nil

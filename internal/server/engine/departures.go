@@ -11,17 +11,18 @@ import (
 )
 
 // Departures tracks keys that leave this node for another one. A reader that runs off the event loops uses it to find
-// out whether its result may lack such keys, and to keep MIGRATE waiting while it tries again. Any goroutine may use
-// it.
+// out whether its result may lack such keys, and to keep MIGRATE waiting while it retries. It is safe for concurrent
+// use.
 //
 // Readers that call Hold and MIGRATE commands take turns, as in a phase-fair lock (Brandenburg and Anderson 2009), so
-// neither starves. The turns only ensure progress: MIGRATE in a transaction cannot wait, so readers check Since anyway.
+// neither starves. The turns only ensure progress: MIGRATE in a transaction cannot wait, so readers must still check
+// Since.
 type Departures struct {
 	begun, ended atomic.Uint64 // a sequence lock with several writers
 
-	mu             sync.Mutex // a leaf
-	readers        int        // that have their turn
-	migrations     int        // likewise
+	mu             sync.Mutex // no other lock is taken under it
+	readers        int        // readers in the current phase
+	migrations     int        // MIGRATE commands in the current phase
 	nextReaders    []chan struct{}
 	nextMigrations []func()
 }
@@ -69,8 +70,8 @@ func (d *Departures) endRead() {
 	}
 }
 
-// beginMigration reports whether a MIGRATE may run now. If not, it calls suspend, and later the function which that
-// returns. Either way endMigration must follow.
+// beginMigration reports whether a MIGRATE may run now. If not, it calls suspend, and calls the returned function when
+// the command's turn has come. In both cases endMigration must follow.
 func (d *Departures) beginMigration(suspend func() (resume func())) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 
 var replconfRow = cmdtable.Lookup([]byte("replconf"))
 
-// execute runs one command of a session and leaves its reply in c.Buf.
+// execute runs one command of the session, with all admission checks, and appends its reply to c.Buf.
 func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	l := s.Loop
 	isReplica := s.Class == config.ClientReplica
@@ -24,7 +24,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	c.Args = l.Argv[p.from:p.to:p.to]
 	s.setZeroCopy(c)
 	if s.Roles.Master != nil && p.row == replconfRow {
-		s.Roles.Master.Acknowledge() // REPLCONF GETACK; the master sends no other
+		s.Roles.Master.Acknowledge() // a master sends only REPLCONF GETACK
 		s.appendPendingPush(c)
 		return
 	}
@@ -46,7 +46,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		} else if text := s.refuse(c, effective, p); text != "" {
 			l.Stats[row.ID].Rejected++
 			s.reject(c, row, text)
-		} else if s.closed { // evicted, to make room
+		} else if s.closed { // the client was evicted to free memory
 			return
 		} else if l.Engine.Conditions.Any(isPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) ||
 			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
@@ -84,25 +84,26 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	s.AfterCommand(c)
 }
 
-// runsScript says whether the command runs a script or function.
+// runsScript reports whether the command runs a script or function.
 func runsScript(row *cmdtable.Row) bool {
 	return row.Cats&cmdtable.CatScripting != 0 && row.Parent == nil && row.Sub == nil
 }
 
-// mayRunScript says whether a command may run a script, itself or by what it does.
+// mayRunScript reports whether the command may run a script, directly or through other commands.
 func (s *Session) mayRunScript(row *cmdtable.Row) bool {
 	return runsScript(row) || row == ExecRow && s.multi != nil && s.multi.runsScript || row == debugRow // DEBUG LOADAOF
 }
 
 var debugRow = cmdtable.Lookup([]byte("debug"))
 
-// isKeyScoped says, and notes in p, whether a command runs a script that needs nothing but the locks of its keys.
+// isKeyScoped reports whether the command runs a script that needs only the locks of its declared keys. It records the
+// result in p.
 func (s *Session) isKeyScoped(row *cmdtable.Row, argv [][]byte, p *ParsedCommand) bool {
 	p.keyScoped = runsScript(row) && s.Loop.Engine.Hooks.Scripts.KeyScoped(s, row, argv)
 	return p.keyScoped
 }
 
-// AfterCommand is what follows a command, whatever became of it.
+// AfterCommand does the bookkeeping that follows every command, whether it ran or was refused.
 func (s *Session) AfterCommand(c *command.Ctx) {
 	l := s.Loop
 	if c.Errors != 0 {
@@ -130,7 +131,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	s.appendPendingPush(c)
 }
 
-// appendPendingPush puts behind the reply what the command pushed to its own session.
+// appendPendingPush appends the messages that the command pushed to its own session after the reply.
 func (s *Session) appendPendingPush(c *command.Ctx) {
 	if l := s.Loop; len(l.PendingPush) != 0 {
 		c.Buf = append(c.Buf, l.PendingPush...)
@@ -138,7 +139,7 @@ func (s *Session) appendPendingPush(c *command.Ctx) {
 	}
 }
 
-// mute drops replies as CLIENT REPLY demands.
+// mute discards the reply from offset mark on, as CLIENT REPLY requires.
 func (s *Session) mute(c *command.Ctx, mark int) {
 	c.Buf = c.Buf[:mark]
 	switch s.Settings.Replies {
@@ -149,8 +150,8 @@ func (s *Session) mute(c *command.Ctx, mark int) {
 	}
 }
 
-// resolve finds the row of a command line, whose first word's row is given, and checks the number of arguments; the
-// error is the reply.
+// resolve returns the row of the command or subcommand in c.Args and checks its arity. row is the row of the first
+// word, or nil. On failure, resolve replies with an error and returns nil.
 func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.Row {
 	s.lastRow = nil
 	if row == nil {
@@ -183,7 +184,7 @@ func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.
 	return row
 }
 
-// Implements says whether a top-level command, or one of its subcommands, has a handler.
+// Implements reports whether a top-level command, or any of its subcommands, has a handler.
 func (e *Engine) Implements(row *cmdtable.Row) bool {
 	if e.bound[row.ID] {
 		return true
@@ -218,8 +219,8 @@ func (l *Loop) rejectUnknown(s *Session, c *command.Ctx) {
 	s.rejectMalformed(c, nil, string(b))
 }
 
-// rejectMalformed rejects a command line that is none of a command. row is nil if there is no such command. As in
-// Valkey, if that is asked for, a client that has yet to log in learns nothing from it.
+// rejectMalformed rejects an unknown command, for which row is nil, or a wrong number of arguments. In Valkey
+// compatibility mode an unauthenticated client gets NOAUTH instead, which reveals nothing.
 func (s *Session) rejectMalformed(c *command.Ctx, row *cmdtable.Row, text string) {
 	unauthenticated := s.needsAuth() && (row == nil || row.Flags&cmdtable.NoAuth == 0)
 	if unauthenticated && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
@@ -228,7 +229,8 @@ func (s *Session) rejectMalformed(c *command.Ctx, row *cmdtable.Row, text string
 	s.reject(c, row, text)
 }
 
-// Call runs the handler under the locks its row asks for, then the effects, and accounts for it.
+// Call takes the locks that the command's row requires, runs the handler, propagates the command and updates the
+// statistics. It corresponds to call in Redis.
 func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if l.slots != nil {
 		l.beginSlotStats(s, c)
@@ -262,7 +264,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 	l.account(s, c, row, p.Size, failed)
 }
 
-// callExclusive is Call for a command that needs the gate closed.
+// callExclusive runs a command with the gate held exclusively.
 func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w, text := l.Worker, ""
 	if !w.GateClosed() {
@@ -274,7 +276,7 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		text = l.RefuseIfShardFull(s, c, row)
 	}
 	switch {
-	case s.closed: // it was killed meanwhile; what a master sent that is none any more must not happen
+	case s.closed: // killed while waiting for the gate; a former master's command must not run
 	case s.postponed:
 	case text != "":
 		s.reject(c, row, text)
@@ -292,7 +294,7 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
-// callOnKeys is Call for a command that needs the locks of c.Keys.
+// callOnKeys runs a command under the locks of c.Keys.
 func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w := l.Worker
 	if row.Flags&cmdtable.Prepares != 0 {
@@ -324,14 +326,14 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w.Unlock()
 }
 
-// account is what Call does when a command of size bytes has run and nothing is locked any more. failed is how many
-// errors there were before it.
+// account updates the statistics after a command of size bytes has run and released its locks. failed is the value of
+// c.Errors before the command.
 func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, failed int) {
-	if len(l.Worker.Ready) != 0 { // it found keys that have expired
+	if len(l.Worker.Ready) != 0 { // the command has deleted expired keys that clients are blocked on
 		l.Worker.ServeDeleted()
 	}
 	if s.Blocked != nil {
-		l.Clock.Flush(l) // its own time is measured when it is served
+		l.Clock.Flush(l) // the command is counted when it is served
 		return
 	}
 	if c.Errors != failed {
@@ -341,16 +343,16 @@ func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, fail
 	l.Clock.end(l, row)
 }
 
-// serveReady serves the clients that wait for what a command has changed, if it has not expired while the command, a
-// transaction for example, went on.
+// serveReady serves the clients that are blocked on keys that the command has changed. It first updates the time,
+// because a key may have expired during a long command or transaction.
 func (l *Loop) serveReady() {
 	l.Worker.Now = l.Clock.wall(l.Clock.Now())
 	l.Worker.ServeReady()
 }
 
-// closeGate closes the gate for a command. Others may have changed the server's state before it was closed: what refuse
-// said may have become wrong, and is the error then. The command is postponed if a pause has begun, as that promises
-// that nothing is written any more.
+// closeGate acquires the gate exclusively for a command and returns an error if the command is no longer allowed, or
+// "". The server's state may have changed during the wait. If a pause has started, closeGate postpones the command,
+// because a pause guarantees that there are no more writes.
 func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	e, w := s.Loop.Engine, s.Loop.Worker
 	if s.Roles.Master != nil {
@@ -374,7 +376,8 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	return s.refuseIfLoading(row)
 }
 
-// recheck says why a command may not run for which the loop has left the gate since it was allowed to.
+// recheck repeats the admission checks whose outcome may have changed while the loop was outside the gate. It returns
+// an error or "".
 func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 	e := s.Loop.Engine
 	if e.Conditions.Any(ScriptBusy) && row.Flags&cmdtable.AllowBusy == 0 {
@@ -388,8 +391,8 @@ func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 	return s.RefuseIfReadOnly(row)
 }
 
-// CloseGateBetweenScripts closes the gate at a moment at which no slow script has been left in the middle. If ctx ends
-// before there is one, it closes the gate all the same.
+// CloseGateBetweenScripts acquires the gate exclusively at a moment when no script is suspended. If ctx is canceled
+// first, it acquires the gate anyway.
 func (e *Engine) CloseGateBetweenScripts(w *keyspace.Worker, ctx context.Context) {
 	for w.CloseGate(); e.Conditions.Any(ScriptBusy) && ctx.Err() == nil; w.CloseGate() {
 		w.OpenAndLeave()
@@ -397,8 +400,7 @@ func (e *Engine) CloseGateBetweenScripts(w *keyspace.Worker, ctx context.Context
 	}
 }
 
-// runAndPropagate runs the handler and puts what it did into the log, as one unit, under the locks that the caller
-// holds.
+// runAndPropagate runs the handler and propagates its effects as one unit. The caller holds the locks.
 func (l *Loop) runAndPropagate(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if !c.Propagating() {
 		l.Handle(s, c, row)
@@ -413,7 +415,7 @@ func (l *Loop) runAndPropagate(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	l.Worker.EndUnit()
 }
 
-// Handle runs the handler, for a client or for a script, and then tells client tracking and MONITOR of it.
+// Handle runs the handler, for a client or a script, and then notifies client tracking and monitors.
 func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if invariants.Enabled {
 		defer l.Worker.SetScope(s.handlerScope(row))()
@@ -425,10 +427,10 @@ func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	} else {
 		l.Engine.sessionHandlers[row.ID](s, c)
 	}
-	if c.Suspension.For&command.ForRerun != 0 { // it will run once more
+	if c.Suspension.For&command.ForRerun != 0 { // the command will run again
 		return
 	}
-	// a script reads what its commands read
+	// a script's commands are tracked individually
 	if s.Roles.Tracking != nil && row.Flags&cmdtable.ReadOnly != 0 && !runsScript(row) {
 		s.Roles.Tracking.TrackKeys(c, row)
 	}
@@ -437,7 +439,7 @@ func (l *Loop) Handle(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
-// hashKeys fills c.Keys with the keys that the row finds in the command line.
+// hashKeys sets c.Keys to the hashed keys of the command.
 func (l *Loop) hashKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if p.routed {
 		return
@@ -450,7 +452,7 @@ func (l *Loop) hashKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	c.Keys = l.AppendKeys(c.Keys, row, c.Args)
 }
 
-// AppendKeys appends the keys that the row finds in a command line to dst, hashed.
+// AppendKeys appends the hashed keys of a command line to dst.
 func (l *Loop) AppendKeys(dst []keyspace.Key, row *cmdtable.Row, argv [][]byte) []keyspace.Key {
 	refs := l.RoutingKeys(row, argv)
 	dst = slices.Grow(dst, len(refs))
@@ -460,14 +462,14 @@ func (l *Loop) AppendKeys(dst []keyspace.Key, row *cmdtable.Row, argv [][]byte) 
 	return dst
 }
 
-// RoutingKeys are the places of a command line's keys. They are valid until the next call.
+// RoutingKeys returns the positions of a command line's keys. The result is valid until the next call.
 func (l *Loop) RoutingKeys(row *cmdtable.Row, argv [][]byte) []cmdtable.KeyRef {
 	l.refs = row.RoutingKeys(argv, l.refs[:0])
 	return l.refs
 }
 
-// Propagate puts a command that changed something into the log's open unit. alone says that nothing can follow it
-// there.
+// Propagate adds a command, or its rewritten form, to the open propagation unit. isLast is set if nothing else will be
+// added to the unit.
 func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	if c.NoPropagate || row.Propagate == cmdtable.PropagateNone {
 		return
@@ -487,7 +489,7 @@ func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	}
 }
 
-// IsLocal says whether the client is on this host.
+// IsLocal reports whether the client is connected through a Unix socket or the loopback interface.
 func (s *Session) IsLocal() bool {
 	return s.Conn.Kind != 0 || s.Conn.Remote.Addr().Unmap().IsLoopback()
 }

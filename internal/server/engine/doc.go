@@ -1,45 +1,56 @@
-// Package engine runs the commands of clients on event loops. It turns bytes of connections into commands on the
-// keyspace, and decides when a command runs, waits, or is refused.
+// Package engine executes client commands on event loops. It parses the input of connections, decides whether each
+// command runs, waits or is refused, locks its keys, and calls its handler. It corresponds to networking.c, blocked.c,
+// multi.c and processCommand in Redis, but runs commands on several threads at once.
 //
-//	netpoll loop ── Data(bytes) ──> Session: parse ──> dispatch: row, checks ──> locks ──> handler ──> effects
-//	                                                                                            │
-//	netpoll loop <── replies of the turn, one write per connection <────────────────────────────┘
+//	netpoll loop ── Data(bytes) ──> parse ──> admission checks ──> lock keys ──> handler ──> propagate
+//	                                                                                             │
+//	netpoll loop <── the replies of the turn, in one write per connection <──────────────────────┘
 //
-// Each netpoll loop has a [Loop] here with everything that its commands need and no other thread touches: a keyspace
-// worker, one command.Ctx, statistics by row, its sessions. A batch, which is all commands that one read brought, runs
-// inside the gate; a thread that has closed the gate may read and change all of that.
+// Each event loop has a [Loop] with its own keyspace worker, command context, statistics and sessions. The thread that
+// reads a command runs it to completion. A batch is a group of pipelined commands that are parsed and prefetched
+// together. A turn is one iteration of an event loop.
 //
-// # Which thread may touch what
+// # Concurrency
 //
-//   - Fields of a [Session] are read and written by its loop inside the gate, by others with the gate closed.
-//   - A netpoll.Conn is used on its loop only. Others post a function to the loop.
-//   - The configuration is written with the gate closed and read inside it. What is needed outside is copied into
-//     atomics.
-//   - Another thread that has something for a loop's sessions puts a letter into the loop's mailbox ([Loop.Mail]):
-//     messages, replies of commands that waited, lines for MONITOR. The mailbox's lock is a leaf, so that a handler may
-//     send letters under the locks of shards.
+// Commands run inside the gate, the big-reader lock of package keyspace. A goroutine that holds the gate exclusively
+// may access the state of all loops and sessions.
 //
-// # What stands on the engine
+//   - A [Session] is accessed by its own loop inside the gate, and by other goroutines with the gate held exclusively.
+//   - A netpoll.Conn is used only on its loop. Other goroutines post a function to the loop.
+//   - The configuration is written with the gate held exclusively and read inside the gate. Values that are needed
+//     outside are copied into atomics.
+//   - Other goroutines send output to a loop's sessions through the loop's mailbox ([Loop.Mail]). No other lock is
+//     taken under the mailbox's lock, so a handler may use the mailbox while it holds shard locks.
 //
-// The engine knows none of the parts above it. They bind their commands ([Engine.Bind]) and add functions to
-// Engine.Parts: for the end of a loop's turn, for the cron, for CONFIG RESETSTAT. A session that is more than a client,
-// such as a replica, has a role for that (roles.go): an interface, which the part that it belongs to implements. The
-// server's state as far as it decides about commands is one word of conditions, in which each part sets its own bit
-// (refuse.go).
+// # Subsystems
 //
-// # Time that jumps
+// The engine imports none of the subsystems built on it. A subsystem binds its commands ([Engine.Bind]) and registers
+// callbacks in Engine.Hooks (subsystem_hooks.go). It attaches its per-client state to a session as a role, such as
+// [Replica] (roles.go). It makes the engine refuse or postpone commands by setting a bit in Engine.Conditions
+// (admission.go).
 //
-// A process may stand still, and then others may have taken over what it was allowed to do. Each thread that comes out
-// of a wait checks for that before it does anything else, and tells the parts ([Engine.Awake]).
+// # Commands that wait
 //
-// # Transactions and waiting
+// A session runs its commands in order, so a command that waits holds up the rest of its pipeline. It is in one of two
+// states:
 //
-// EXEC locks the keys of all queued commands and the watched ones at once, or closes the gate if a command needs more.
-// A command that waits for a key, such as BLPOP, stands in the queue of each of its keys ([Blocked]); the command that
-// changes the key serves it before any other client sees the change.
+//   - A postponed command stays unexecuted in the input buffer and is parsed again later. Causes are CLIENT PAUSE,
+//     loading, and a command that suspends itself in order to run again (suspend.go).
+//   - A blocked command, such as BLPOP or WAIT, has run and waits for its reply ([Blocked]). If it waits for a key, the
+//     command that changes the key serves it before any other client can see the change.
+//
+// # Transactions
+//
+// EXEC locks the watched keys and the keys of all queued commands at once. If a queued command needs more than key
+// locks, EXEC holds the gate exclusively.
+//
+// # Process stalls
+//
+// While the process is stalled, other servers may fail over. Every thread checks for a stall after each wait, before it
+// does anything else; see [Engine.DetectStall].
 //
 // # Timing
 //
-// Every command's time is known (commandstats, latency histograms) at the price of less than one look at the clock
-// each: commands that are alike, cheap and directly behind each other in a batch share one, up to sixteen of them.
+// Command statistics and latency histograms cost less than one clock read per command: up to 16 consecutive cheap
+// commands of the same kind are timed together (clock.go).
 package engine

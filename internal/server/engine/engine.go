@@ -116,11 +116,11 @@ type diagnostics struct {
 
 const shardsPerLoop = 8
 
-// internalClients is how many client IDs are taken before the first client connects. In Redis scripts and functions run
-// as clients of their own; some programs know the first ID that they see.
+// internalClients is the number of client IDs that are skipped at startup. Redis assigns them to its internal script
+// clients, and some programs depend on the first ID that they see.
 const internalClients = 3
 
-// New makes an engine for a configuration. Nothing listens yet.
+// New returns an engine for the configuration. It does not listen yet.
 func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	n := cfg.IoThreads
 	if n == 0 {
@@ -196,10 +196,10 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	return e, nil
 }
 
-// ApplyAcceptLimits tells the ports that the rules for new connections may have changed; the gate must be closed.
+// ApplyAcceptLimits updates the listeners' rules for new connections. The gate must be held exclusively.
 func (e *Engine) ApplyAcceptLimits() { e.Ports.ApplyLimits(e.Users.Default().NoPassword()) }
 
-// LoopOf is the loop that the worker belongs to, or nil.
+// LoopOf returns the loop that owns w, or nil.
 func (e *Engine) LoopOf(w *keyspace.Worker) *Loop {
 	for _, l := range e.Loops {
 		if l.Worker == w {
@@ -209,7 +209,7 @@ func (e *Engine) LoopOf(w *keyspace.Worker) *Loop {
 	return nil
 }
 
-// Mode is what INFO and HELLO call the server.
+// Mode returns the server mode for INFO and HELLO.
 func (e *Engine) Mode() string {
 	switch {
 	case e.Cfg.ClusterEnabled:
@@ -220,10 +220,10 @@ func (e *Engine) Mode() string {
 	return "standalone"
 }
 
-// Loading says that the data is still being loaded.
+// Loading reports whether data is being loaded.
 func (e *Engine) Loading() bool { return e.Lifecycle.Loading.Load() != nil }
 
-// ClientByID is the session with an ID, or nil; the gate must be closed.
+// ClientByID returns the session with the given ID, or nil. The gate must be held exclusively.
 func (e *Engine) ClientByID(id int64) *Session {
 	for _, l := range e.Loops {
 		for _, s := range l.Sessions {
@@ -235,10 +235,10 @@ func (e *Engine) ClientByID(id int64) *Session {
 	return nil
 }
 
-// IsReplica says whether this server follows a master. Inside the gate.
+// IsReplica reports whether this server is configured as a replica. The caller must be inside the gate.
 func (e *Engine) IsReplica() bool { return e.Cfg.Replicaof.Host != "" }
 
-// ApplyExpiryMode sets what becomes of expired keys; the gate must be closed.
+// ApplyExpiryMode sets the keyspace's expiry mode from the server's role and state. The gate must be held exclusively.
 func (e *Engine) ApplyExpiryMode() {
 	mode := keyspace.ExpireDelete
 	if e.IsReplica() || e.Pause.Kind != NotPaused || e.Cfg.ImportMode {
@@ -251,7 +251,7 @@ func (e *Engine) ApplyExpiryMode() {
 	e.Space.SetLocalExpiry(e.IsReplica() && !e.Cfg.ReplicaReadOnly)
 }
 
-// Keys is the number of keys in all databases, for w inside the gate.
+// Keys returns the number of keys in all databases. w must be inside the gate.
 func (e *Engine) Keys(w *keyspace.Worker) (n int64) {
 	for i := range e.Space.Databases() {
 		n += int64(e.Space.DB(i).Len(w))

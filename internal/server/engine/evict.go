@@ -8,14 +8,14 @@ import (
 	"vermilion/internal/observe/latency"
 )
 
-// PerformEvictions evicts keys while memory is over maxmemory, as far as the policy allows, and says whether it is
-// under it. If that would take longer than maxmemory-eviction-tenacity allows, the cron does the rest, and there is
-// room.
+// PerformEvictions evicts keys while memory use is over maxmemory and the policy allows it, and reports whether memory
+// is within the limit. If that takes longer than maxmemory-eviction-tenacity allows, it leaves the rest to the cron and
+// returns true.
 func (l *Loop) PerformEvictions() bool {
-	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() { // the data stands still, or is not all there
+	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() { // the data must not change, or is incomplete
 		return true
 	}
-	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // the master evicts
+	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
 		return true
 	}
 	over := l.Engine.MemoryOverLimit
@@ -29,7 +29,7 @@ func (l *Loop) PerformEvictions() bool {
 	}
 	l.Clock.Flush(l)
 	began := l.Clock.Now()
-	l.evictClients() // before data goes
+	l.evictClients() // evict clients before keys
 	l.PushBeforeReply = true
 	until, started, late := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
 	fits := l.Worker.Space().Evict(l.Worker, func() int64 {
@@ -39,7 +39,7 @@ func (l *Loop) PerformEvictions() bool {
 			late = true
 			return 0
 		}
-		started = true // one key goes in any case, or it shows that none can
+		started = true // always try one key, to find out whether any can be evicted
 		return more
 	})
 	l.Engine.Counters.OverLimit.record(late || !fits)
@@ -54,12 +54,12 @@ func (l *Loop) PerformEvictions() bool {
 }
 
 const (
-	evictBudget = 25 * time.Millisecond  // how long the cron evicts in one turn
-	evictBurst  = 500 * time.Microsecond // and how long without leaving the gate
+	evictBudget = 25 * time.Millisecond  // eviction time per cron cycle
+	evictBurst  = 500 * time.Microsecond // eviction time without leaving the gate
 )
 
-// evictionLimit is how many nanoseconds a command may evict: up to half a millisecond, from 10 on 15 % more with each
-// step, at 100 without end.
+// evictionLimit returns how many nanoseconds a command may spend on eviction. As in Redis, the limit grows linearly to
+// 500 µs at tenacity 10, then by 15% per step, and is unlimited at 100.
 func evictionLimit(tenacity int) int64 {
 	const step = 50_000
 	switch {
@@ -71,7 +71,7 @@ func evictionLimit(tenacity int) int64 {
 	return math.MaxInt64 / 2
 }
 
-// evictPending evicts what a change of maxmemory has made too much. Otherwise commands do so before they run.
+// evictPending continues an eviction that a command left unfinished, or that a change of maxmemory requires.
 func (c *cron) evictPending() {
 	if !c.EvictPending.Swap(false) {
 		return
@@ -86,8 +86,9 @@ func (c *cron) evictPending() {
 	}
 }
 
-// EvictAndWait has the cron evict keys until memory is below maxmemory, as far as the policy allows. It is for
-// background work that allocates while no command may come to evict. The caller must be outside the gate.
+// EvictAndWait makes the cron evict keys until memory use is below maxmemory, as far as the policy allows. It is for
+// background work that allocates while there may be no commands to trigger eviction. The caller must be outside the
+// gate.
 func (c *cron) EvictAndWait() {
 	more := make(chan bool, 1)
 	step := func() { more <- !c.engine.Loading() && c.evictSome() }
@@ -103,7 +104,7 @@ func (c *cron) EvictAndWait() {
 	}
 }
 
-// evictSome evicts for a while and says whether there is more to evict.
+// evictSome evicts for up to evictBurst and reports whether there is more to evict.
 func (c *cron) evictSome() (more bool) {
 	c.Worker.Enter()
 	defer c.Worker.Leave()

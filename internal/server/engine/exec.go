@@ -6,14 +6,14 @@ import (
 	"vermilion/internal/command"
 )
 
-// execLocks says what EXEC has to lock, so that no other client changes data between the check of the watched keys and
-// the last command: the keys of all queued commands, those of the conditions and the watched ones, which it puts into
-// c.Keys, or the world if one of the commands looks at more than its keys. Which database a command will find selected
-// makes no difference: a key's hash chooses its shard.
+// execLocks returns the lock class for EXEC, and sets c.Keys to the keys of the queued commands, the keys of EXEC's
+// conditions, and the watched keys. Locking them all keeps other clients out from the check of the watched keys until
+// the last command. If a queued command needs more than its keys, EXEC needs the gate exclusively. A queued SELECT
+// makes no difference, because a key has the same shard in every database.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
 	if s.multi == nil || s.multi.aborted || s.watchedChanged() {
-		return cmdtable.LockNone // it will fail; see execMulti
+		return cmdtable.LockNone // EXEC will fail; see execMulti
 	}
 	keys, exclusive := s.multi.unpack(s.Loop, c.Keys)
 	s.multi.conditions = len(keys)
@@ -29,7 +29,7 @@ func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	return cmdtable.LockKeys
 }
 
-// execMulti runs the session's transaction; everything that execLocks asked for is locked.
+// execMulti implements EXEC, under the locks that execLocks requested.
 func execMulti(s *Session, c *command.Ctx) {
 	switch t := s.multi; {
 	case t == nil:
@@ -54,7 +54,7 @@ func execMulti(s *Session, c *command.Ctx) {
 	s.DiscardMulti(c.W)
 }
 
-// conditionsHold says whether the conditions of EXEC hold, and replies if they do not.
+// conditionsHold reports whether the conditions of EXEC hold. If not, it replies.
 func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
 	hold, wrong := c.ExecConditions(t.conditions, t.watched)
 	switch {
@@ -66,9 +66,9 @@ func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
 	return hold
 }
 
-// runQueue runs all commands of the transaction. Time stands still meanwhile, and c.Keys are those of all commands.
+// runQueue runs the queued commands. They all see the same time. On entry, c.Keys holds the keys of all of them.
 func (s *Session) runQueue(c *command.Ctx, t *transaction) {
-	if invariants.Enabled { // each command is checked by itself
+	if invariants.Enabled { // each command is checked separately
 		defer c.W.SetScope(nil)()
 	}
 	l := s.Loop
@@ -105,10 +105,10 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 	c.Reset()
 	c.Keys, c.Args, c.Row = keys, args, row
 	c.SetMayBlock(s.Roles.Master == nil)
-	l.ReplyMark = len(c.Buf) // what CLIENT REPLY drops is dropped already
+	l.ReplyMark = len(c.Buf) // CLIENT REPLY has already been applied to each command
 }
 
-// runQueued runs one command of a transaction: what Call does for others, except what is done once for all of them.
+// runQueued runs one command of a transaction. It is Call without the steps that EXEC does once for all commands.
 func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	dirty, mark, closing := l.Worker.Dirty, len(c.Buf), s.Closing
 	c.ZeroCopy = c.ZeroCopy && !closing && !s.Muted()
@@ -123,12 +123,12 @@ func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 			s.Roles.Master.Failed(c, row)
 		}
 	}
-	if closing || s.Muted() { // a client that has killed itself hears of nothing that comes after
+	if closing || s.Muted() { // a client that has killed itself gets no further replies
 		c.Buf = c.Buf[:mark]
 	}
 }
 
-// Muted says that replies go nowhere.
+// Muted reports whether the session's replies are discarded.
 func (s *Session) Muted() bool {
 	return s.Settings.Replies == ReplyOff || s.Settings.Replies == replySkip || s.Roles.Master != nil
 }

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/config"
 )
 
-// Most commands are plain ones: about a single key, of a client in no special state, on a server in none either. They
-// run without the questions that execute asks, because the answers are known.
+// Most commands have a single key, and neither the client nor the server is in a special state. Such commands take a
+// fast path that skips the admission checks of execute, all of which would pass.
 
-// fastPathRows says by row ID which commands can be plain.
+// fastPathRows returns, by row ID, which commands can take the fast path.
 func (e *Engine) fastPathRows() []bool {
 	const special = cmdtable.Blocking | cmdtable.Protected | cmdtable.ScriptRunner | cmdtable.RunsTask
 	fast := make([]bool, cmdtable.Count())
@@ -20,15 +20,15 @@ func (e *Engine) fastPathRows() []bool {
 	return fast
 }
 
-// mayUseFastPath says whether the session's commands can be plain. Only a command that is not plain, or another thread
-// with the gate closed, can change that.
+// mayUseFastPath reports whether the session's state allows the fast path. The result can be changed only by a command
+// on the slow path, or by a goroutine that holds the gate exclusively.
 func (s *Session) mayUseFastPath() bool {
 	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Free() &&
 		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking && !s.monitoring &&
 		s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }
 
-// runFastPath runs a command of a plain session if it is a plain one; if not, nothing has happened.
+// runFastPath runs a command on the fast path if it qualifies, and reports whether it did. mayUseFastPath must be true.
 func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	l := s.Loop
 	e := l.Engine
@@ -47,7 +47,7 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	c.Args, c.Row, s.lastRow = l.Argv[p.from:p.to:p.to], row, row
 	c.Keys = append(c.Keys[:0], l.keyOf(p))
 	if invariants.Enabled {
-		s.CheckACL(c, row) // it allows everything, but records the scope
+		s.CheckACL(c, row) // always passes, but records the scope
 	}
 	l.Clock.Begin(l, s, row, c.Args)
 	c.ZeroCopy = s.zeroCopy

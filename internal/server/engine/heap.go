@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// heapTrimmer has Go's heap give memory back when a load is over. Go itself collects the garbage only when as much
-// again has been allocated, or after two minutes, and what clients needed for large replies would stay that long.
+// heapTrimmer returns unused Go heap to the operating system after a burst of load. By itself, the runtime collects
+// only when the heap has doubled or after two minutes, so the buffers of large replies would stay that long.
 type heapTrimmer struct {
 	next      time.Time
-	allocated uint64 // bytes in all, when looked at last
+	allocated uint64 // total bytes allocated, as of the last check
 	samples   [4]metrics.Sample
 }
 
 const (
 	heapPeriod    = time.Second
-	heapIdleBytes = 1 << 20 // bytes allocated in a period while there is no load to speak of
-	heapWaste     = 2 << 20 // bytes that are worth a collection, if they are also a quarter of what is in use
+	heapIdleBytes = 1 << 20 // the server is idle if it allocates fewer bytes per period
+	heapWaste     = 2 << 20 // reclaimable bytes that justify a collection, if they are also a quarter of the live heap
 )
 
 func newHeapTrimmer() *heapTrimmer {
@@ -32,7 +32,7 @@ func newHeapTrimmer() *heapTrimmer {
 	return h
 }
 
-// trimIfIdle gives memory back if little was allocated since the last look, and much is free or garbage.
+// trimIfIdle frees memory if little was allocated since the last check and much of the heap is free or garbage.
 func (h *heapTrimmer) trimIfIdle(now time.Time) {
 	if now.Before(h.next) {
 		return
@@ -44,7 +44,7 @@ func (h *heapTrimmer) trimIfIdle(now time.Time) {
 	quiet := allocated-h.allocated < heapIdleBytes
 	h.allocated = allocated
 	if quiet && objects+free > live+max(heapWaste, live/4) {
-		runtime.GC() // what lies in a sync.Pool outlives one collection
+		runtime.GC() // objects in a sync.Pool survive one collection
 		debug.FreeOSMemory()
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"vermilion/internal/observe/hotkeys"
 )
 
-// SetHotKeySearch has all loops add the cost of their commands to a search, or to none if it is nil; the gate must be
-// closed.
+// SetHotKeySearch makes all loops add the cost of their commands to search, or stops that if search is nil. The gate
+// must be held exclusively.
 func (e *Engine) SetHotKeySearch(search *hotkeys.Search) {
 	for _, l := range e.Loops {
 		l.hot = nil
@@ -20,7 +20,7 @@ func (e *Engine) SetHotKeySearch(search *hotkeys.Search) {
 	}
 }
 
-// countHot adds what a command has cost to the search for hot keys. What runs inside of a script is part of that.
+// countHot adds a command's cost to the hot key search. The commands of a script count as part of the script.
 func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	if l.ScriptCaller != nil {
 		return
@@ -37,7 +37,7 @@ func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	clear(l.hotNames)
 }
 
-// expireHotKeySearch lets the loop count no more when the time of the search is over.
+// expireHotKeySearch stops the loop's counting when the search's duration has passed.
 func (l *Loop) expireHotKeySearch() {
 	if l.hot != nil && !l.Engine.Diagnostics.HotKeys.Active(l.Worker.Now) {
 		l.hot = nil
@@ -45,11 +45,11 @@ func (l *Loop) expireHotKeySearch() {
 	}
 }
 
-// updateTimingMode has the clock time every single command while hot keys are searched or uses of keys are counted.
+// updateTimingMode makes the clock time each command separately while hot keys or key uses are counted.
 func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.uses != nil) }
 
-// ResetKeyUses has all loops count how often keys are used, as hotkeys-top-k says; the gate must be closed. What was
-// counted before is forgotten, but for the result, which stays until there is another, if keep says so.
+// ResetKeyUses restarts the counting of key accesses with the current hotkeys-top-k settings. If keep is set, the
+// previous result stays available until there is a new one. The gate must be held exclusively.
 func (e *Engine) ResetKeyUses(keep bool) {
 	cfg, now := e.Cfg, e.Space.Now().UnixMilli()
 	var before []hotkeys.Used
@@ -70,8 +70,8 @@ func (e *Engine) ResetKeyUses(keep bool) {
 	}
 }
 
-// CountKeyUses counts a command's keys for ResetKeyUses. What the master sends is no use, and of a script the commands
-// count.
+// CountKeyUses counts an access to each key of a command. It ignores commands from the master, and counts a script's
+// commands instead of the script.
 func (l *Loop) CountKeyUses(s *Session, db int, row *cmdtable.Row, args [][]byte) {
 	if l.uses == nil || s.Roles.Master != nil || runsScript(row) || !l.uses.Chosen() {
 		return

@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Loop is what one event loop's commands need. Its fields belong to the loop's goroutine; see the package's rules.
+// Loop is the engine's state for one event loop. Its fields belong to the loop's goroutine; see the package comment.
 type Loop struct {
 	Engine   *Engine
 	Index    int
@@ -25,112 +25,113 @@ type Loop struct {
 	Limits   resp.Limits
 	refs     []cmdtable.KeyRef
 
-	batch        []ParsedCommand   // see gather
-	keys         []keyspace.Key    // of the batch; see prefetch
-	hashedAt     int64             // keyspace.Space.Settlements when they were hashed
-	Argv         [][]byte          // arguments of the batch
-	peakArgs     int               // the most that there were in a batch since the last tick
-	BatchOffsets propagate.Offsets // of the log of changes before the batch
+	batch        []ParsedCommand   // see parseBatch
+	keys         []keyspace.Key    // the hashed keys of the batch; see prefetch
+	hashedAt     int64             // keyspace.Space.OverrideEpoch when keys were hashed
+	Argv         [][]byte          // the arguments of the batch
+	peakArgs     int               // the largest len(Argv) since the last tick
+	BatchOffsets propagate.Offsets // the propagation offsets before the batch
 	badInput     error
-	// of the keys of the command being run, in a cluster, -1: it has none; see Unchecked, too
+	// the hash slot of the current command; -1 if it has no keys, or SlotUnchecked
 	Slot   int
-	queued []keyspace.Key // scratch: those of a transaction
+	queued []keyspace.Key // scratch for the keys of a transaction
 
-	replyStart int          // in Ctx.Buf, of replies that are not counted yet
-	pinCount   int          // loans of the sessions
-	ReplyMark  int          // start in ctx.Buf of what CLIENT REPLY may drop of the command being run
-	spareMulti *transaction // not in use, for the next MULTI; or nil
+	replyStart int          // offset in Ctx.Buf of the replies that have not been counted yet
+	pinCount   int          // number of buffers pinned by the loop's sessions
+	ReplyMark  int          // offset in Ctx.Buf from which CLIENT REPLY may discard the current reply
+	spareMulti *transaction // reused by the next MULTI; may be nil
 
 	// Publish/subscribe and MONITOR.
 	monitors    []*Session
 	box         mailbox
 	mailWakeup  func()
-	Running     *Session       // whose reply is open
-	Deferred    *DeferredReply // of the command that runs with the gate closed; nil: its reply waits for nothing
-	PendingPush []byte         // what was pushed to it meanwhile
+	Running     *Session       // the session whose commands are running, or nil
+	Deferred    *DeferredReply // set if the current command has deferred its reply
+	PendingPush []byte         // messages pushed to Running, held until its reply is complete
 	overLimit   []*Session     // see EnforceClientLimits
-	pushedBytes int            // pushed since this was last set to 0
-	line        []byte         // scratch: a line for MONITOR
+	pushedBytes int            // bytes pushed to sessions; see maxPushPerTurn
+	line        []byte         // scratch for a MONITOR line
 
-	// Commands that wait; see Blocked.
-	serving  command.Ctx // of a waiting command that is served here, for a session of any loop
-	Served   *Blocked    // that command, while it runs
+	// Blocked commands.
+	serving  command.Ctx // the context for serving a blocked command, which may belong to another loop
+	Served   *Blocked    // the blocked command that is being served, or nil
 	timeouts timeouts
-	timer    *time.Timer // for the first of them; nil before there was one
+	timer    *time.Timer // fires for the earliest timeout; nil until first used
 
-	servingScope *keyspace.Scope // of Served; only in the invariants build
+	servingScope *keyspace.Scope // the ACL scope of Served; only in the invariants build
 
-	// Client side caching.
-	OverMaxmemory   bool // memory is over maxmemory, as of the present command
-	checkCapacity   bool // the present command has to ask for room; see full.go
-	PushBeforeReply bool // no reply has begun: what is sent to the running session comes before its next reply
+	// State of the current command.
+	OverMaxmemory   bool // memory use is over maxmemory
+	checkCapacity   bool // the command needs the check in shard_capacity.go
+	PushBeforeReply bool // messages pushed to Running go before its next reply, which has not started
 
 	// Scripts.
-	ScriptCaller *command.Ctx // of the command whose script runs; nil: none does
-	KeepGate     bool         // the next command, too, runs code: a script leaves the gate closed for it
+	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
+	KeepGate     bool         // the next command also runs a script, so the gate stays exclusively held
 
 	Clock        clock
-	clockStepped bool // the system's; written with the gate closed
+	clockStepped bool // the system clock has stepped; written with the gate held exclusively
 	sizes        sizeLimits
 
-	slots    *slotCounter      // nil: what slots cost is not counted
-	hot      *hotkeys.Tally    // nil: no search for hot keys runs
-	hotBytes int64             // of the request and the reply of the command that has just run
-	hotNames [][]byte          // scratch: its keys
-	uses     *hotkeys.UseTally // nil: uses of keys are not counted
+	slots    *slotCounter      // nil unless per-slot statistics are enabled
+	hot      *hotkeys.Tally    // nil unless a hot key search is running
+	hotBytes int64             // request and reply size of the latest command
+	hotNames [][]byte          // scratch for its key names
+	uses     *hotkeys.UseTally // nil unless key accesses are counted
 
 	Stats      []RowStats
-	ErrorStats map[string]int64 // errorstats by code word
+	ErrorStats map[string]int64 // INFO errorstats, by error code
 	Count      loopCounters
 	turn       turn
 
-	clientMemory   atomic.Int64  // bytes of this loop's sessions and their buffers
-	noEvictMemory  atomic.Int64  // the part of it that CLIENT NO-EVICT spares
-	retainedMemory atomic.Int64  // the part of it that the keyspace counts, too
-	heartbeat      atomic.Int64  // time of the last tick, Unix ns; for the watchdog
-	mayIdle        atomic.Bool   // as of the last tick; see netpoll.Handler
-	slowRead       bool          // the running client's last command only read, and took slowReadNs or more
-	recent         recentClients // the last clients for which that was not so
-	wakeCron       bool          // a client has sent something while the cron rested: the next tick wakes it
+	clientMemory   atomic.Int64  // bytes used by the loop's sessions and their buffers
+	noEvictMemory  atomic.Int64  // the part of clientMemory that CLIENT NO-EVICT exempts
+	retainedMemory atomic.Int64  // the part of clientMemory that the keyspace also counts
+	heartbeat      atomic.Int64  // time of the last tick in Unix ns, for the watchdog
+	mayIdle        atomic.Bool   // the result of the last Tick
+	slowRead       bool          // the last command was a read that took slowReadNs or more
+	recent         recentClients // the latest clients whose last command was not a slow read
+	wakeCron       bool          // a client sent input while the cron was idle; the next tick wakes the cron
 	published      published
 }
 
-// loopCounters are the parts of INFO stats that a loop counts alone.
+// loopCounters are one loop's share of the counters in INFO stats.
 type loopCounters struct {
 	Commands        int64
-	CommandNs       int64 // that they took
+	CommandNs       int64 // total duration of the commands
 	NetInput        int64
 	NetOutput       int64
-	ReplOutput      int64 // to replicas, and no part of NetOutput
+	ReplOutput      int64 // bytes sent to replicas, which NetOutput excludes
 	Errors          int64
 	Reads           int64
-	Parsed          int64 // commands, each as it was parsed,
-	Batches         int64 // and how often some were parsed at once
-	Prefetches      int64 // batches whose keys were fetched into the cache together
-	Prefetched      int64 // those keys
-	BusyTurns       int64 // turns in which a client was heard
-	MaxTurnNs       int64 // ns that the longest of them took
-	MaxTurnCommands int64 // commands of that with the most
-	LogNs           int64 // for handing changes to the append-only file
+	Parsed          int64 // commands parsed
+	Batches         int64 // batches parsed
+	Prefetches      int64 // batches whose keys were prefetched
+	Prefetched      int64 // keys prefetched
+	BusyTurns       int64 // turns with client input
+	MaxTurnNs       int64 // duration of the longest turn
+	MaxTurnCommands int64 // the most commands in one turn
+	LogNs           int64 // time spent writing to the AOF
 	protocolErrors  int64
 	ObufKills       int64
 
-	ReplyShrinks, ReplyExpands int64 // of sessions' replyBuffer
+	ReplyShrinks, ReplyExpands int64 // resizes of a session's replyBuffer
 
-	Slow SlowStats // of all commands
+	Slow SlowStats // over all commands
 }
 
-// turn is what a loop notes of a turn. It is counted inside the gate, when the next one begins.
+// turn holds the measurements of one turn. They are added to the counters at the start of the next turn, inside the
+// gate.
 type turn struct {
-	active   bool // it is the present turn, and a client has been heard
+	active   bool // the turn is in progress and has had client input
 	began    int64
 	took     int64 // ns
-	logging  int64 // ns for handing changes to the append-only file
-	commands int64 // Count.Commands at its beginning
-	cpu      int64 // ns of CPU that the loop's thread had used by then; 0 without off-cpu-tracking
+	logging  int64 // ns spent writing to the AOF
+	commands int64 // Count.Commands at the start of the turn
+	cpu      int64 // the thread's CPU time at the start of the turn, in ns; 0 without off-cpu-tracking
 }
 
-// beginTurn is called when the first client of a turn is heard.
+// beginTurn is called on the first client input of a turn.
 func (l *Loop) beginTurn() {
 	c, last := &l.Count, &l.turn
 	c.BusyTurns++
@@ -143,7 +144,7 @@ func (l *Loop) beginTurn() {
 	}
 }
 
-// AddAOFWriteTime is told how long the loop, outside the gate, has handed changes to the append-only file.
+// AddAOFWriteTime records that the loop has spent ns nanoseconds writing to the AOF. It may be called outside the gate.
 func (l *Loop) AddAOFWriteTime(ns int64) { l.turn.logging += ns }
 
 func newLoop(s *Engine) *Loop {
@@ -165,7 +166,7 @@ func newLoop(s *Engine) *Loop {
 	return l
 }
 
-// loadConfig copies what the loop needs at each command; the gate must be closed.
+// loadConfig caches the parameters that the loop needs for every command. The gate must be held exclusively.
 func (l *Loop) loadConfig() {
 	l.Limits.MaxBulkLen = min(int64(l.Engine.Cfg.ProtoMaxBulkLen), entry.MaxLen)
 	l.updateTimingMode()
@@ -173,10 +174,10 @@ func (l *Loop) loadConfig() {
 	l.sizes = sizeLimitsOf(l.Engine.Cfg)
 }
 
-// Post has the loop run f soon; see netpoll.Loop.Post.
+// Post schedules f to run on the loop; see netpoll.Loop.Post.
 func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(f) }
 
-// Enter enters the gate and looks at the clock. It is the first thing that a loop does when it has waited.
+// Enter enters the gate, updates the time and checks for a process stall. A loop must call it first after every wait.
 func (l *Loop) Enter() {
 	l.Worker.Enter()
 	l.Worker.Now = l.Clock.start()
@@ -188,7 +189,7 @@ func (l *Loop) Enter() {
 	}
 }
 
-// Leave accounts for the commands that have run, and leaves the gate.
+// Leave updates the statistics of the commands that have run and leaves the gate.
 func (l *Loop) Leave() {
 	l.Clock.Flush(l)
 	l.Worker.Leave()
@@ -202,7 +203,7 @@ func (e *Engine) Open(c *netpoll.Conn) {
 		return
 	}
 	l.Enter()
-	from := c.UserData // of a connection that was not accepted
+	from := c.UserData // set for an outgoing connection, or by the TLS handshake
 	sess := newSession(l, c)
 	c.UserData = sess
 	l.add(sess)
@@ -243,8 +244,8 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 	}
 }
 
-// detach takes a session off the list of clients; a second time is harmless. Its loop calls it inside the gate, other
-// threads with the gate closed.
+// detach removes a session from the list of clients and detaches its roles. It is idempotent. It is called on the
+// session's loop inside the gate, or with the gate held exclusively.
 func (l *Loop) detach(s *Session) {
 	if s.closed {
 		return
@@ -274,7 +275,7 @@ func (l *Loop) detach(s *Session) {
 	l.remove(s)
 }
 
-// Data implements netpoll.Handler: it runs every complete command of in.
+// Data implements netpoll.Handler. It runs all complete commands in in.
 func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	s, ok := c.UserData.(*Session)
 	if !ok {
@@ -292,11 +293,11 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	}
 	l.Enter()
 	switch {
-	case s.closed || e.Lifecycle.Exiting.Load(): // what came after the data was saved would be lost
+	case s.closed || e.Lifecycle.Exiting.Load(): // writes after the final save would be lost
 		consumed = len(in)
-	case s.replicates() && e.Conditions.Any(ScriptBusy): // the data stands still; see tick
+	case s.replicates() && e.Conditions.Any(ScriptBusy): // a script is suspended; Session.tick resumes the session
 		s.postpone()
-	case s.awaitsWork: // the end of a pause has had all try again that was postponed
+	case s.awaitsWork: // resumed early by ResumePostponed; keep waiting
 		s.postponeAndKeepAlive()
 	default:
 		if e.Cron.idle.Load() && s.Roles.Master == nil && !s.IsReplica() {
@@ -314,7 +315,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 			s.receiveInPlace(in[consumed:])
 		}
 		s.updateBufferStats(c, len(in)-consumed)
-		c.LowPriority = l.slowRead // most likely the client's next command takes as long
+		c.LowPriority = l.slowRead // its next command is probably slow too, so serve it last
 		if !l.slowRead && !s.halted() {
 			l.recent.record(s.ID, l.Worker.Now)
 		}
@@ -324,7 +325,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	return consumed
 }
 
-// begin readies the loop for commands of a session.
+// begin prepares the loop to run the commands of a session.
 func (l *Loop) begin(s *Session, in []byte) {
 	l.DrainMailbox()
 	l.EnforceClientLimits()
@@ -359,11 +360,11 @@ func (l *Loop) endReplies(s *Session) {
 	s.Conn.End(l.Ctx.Buf)
 }
 
-// runAll runs the session's commands, one batch after another, and returns how many bytes of in they take.
+// runAll runs the session's commands batch by batch and returns the number of bytes consumed.
 func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 	for more := true; more && !s.halted() && !s.yields(); {
 		var parsed int
-		l.Clock.Flush(l) // the arguments of the group are about to go
+		l.Clock.Flush(l) // parseBatch overwrites the arguments of the current group
 		parsed, more = l.parseBatch(s, in[consumed:])
 		if n := len(l.batch); n != 0 {
 			s.traffic.parsed += int64(n)
@@ -390,11 +391,11 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Worker.Backpressure = nil
 			await(s.awaitWork())
 		}
-		// by others, maybe: then it would wait a little longer
+		// if another loop wrote, WAIT merely waits a little longer
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
 			s.LastWrite = now
 		}
-		if s.Conn.HasReceiveBuffer() { // what follows has to lie elsewhere
+		if s.Conn.HasReceiveBuffer() { // the next command must be read into the ordinary buffer
 			if consumed > 0 && consumed < len(in) && !s.halted() && !s.Conn.Paused() {
 				s.Conn.ResumeRead()
 			}
@@ -404,8 +405,8 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 	return consumed
 }
 
-// runBatch runs the commands of the batch, whose input begins at in[base:], until one halts the session or logs it
-// out. It returns how much input is consumed then.
+// runBatch runs the batch, whose input starts at in[base:], until a command halts the session or logs it out. It
+// returns the input offset after the last command that ran.
 func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOut bool) {
 	consumed = base
 	fast := s.mayUseFastPath()
@@ -439,7 +440,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			l.beginReplies(s, s.Conn.Unsent())
 		}
 		if loggedOut || s.halted() {
-			if l.Worker.GateClosed() { // kept for the next script
+			if l.Worker.GateClosed() { // it was kept for the next script
 				l.Worker.OpenGate()
 			}
 			return consumed, loggedOut
@@ -448,7 +449,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 	return consumed, false
 }
 
-// finish ends what begin has begun, and returns how much input is consumed in the end.
+// finish undoes begin, reports any protocol error, and returns the final number of bytes consumed.
 func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	if s.Roles.Master != nil {
 		s.Roles.Master.Applied(in, consumed)
@@ -464,40 +465,40 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	return consumed
 }
 
-// setFromMaster switches the loop to the rules for the master's commands (they are never refused and never block), or
-// back to those for clients.
+// setFromMaster switches the loop to the rules for a master's commands, which are never refused and never block, or
+// back.
 func (l *Loop) setFromMaster(on bool) {
 	l.Worker.FromMaster, l.Ctx.MustObey = on, on
 	l.Ctx.SetMayBlock(!on)
 }
 
-// halted says that the session runs no further command for now: it is about to end, or has to wait.
+// halted reports whether the session is closing or waiting, and so cannot run its next command.
 func (s *Session) halted() bool {
 	return s.Closing || s.postponed || s.awaitsWork || s.ScriptSuspended || s.Blocked != nil || s.Roles.Tunnel != nil
 }
 
-// yields says that the session has to leave the rest of its commands to the loop's next turn: there is much to send
-// first.
+// yields reports whether the session must leave its remaining commands to the next turn, because they have pushed much
+// output that should be sent first.
 func (s *Session) yields() bool {
 	if s.Loop.pushedBytes < maxPushPerTurn {
 		return false
 	}
-	if !s.Conn.Paused() { // else the rest is offered at the end of the pause
+	if !s.Conn.Paused() { // a paused connection redelivers its input when it resumes
 		s.Conn.ResumeRead()
 	}
 	return true
 }
 
-// flushBytes is how much reply is collected before output limits are looked at again.
+// flushBytes is the amount of reply data after which the output limits are checked.
 const flushBytes = 256 << 10
 
-// shouldFlush says that the open replies should go to the connection: they are long, or refer to strings in the
-// keyspace.
+// shouldFlush reports whether the collected replies should be passed to the connection now, because they are large or
+// have pinned buffers.
 func (l *Loop) shouldFlush() bool {
 	return len(l.Ctx.Buf)-l.replyStart > flushBytes || len(l.Ctx.Pinned) != 0
 }
 
-// Flush implements netpoll.Handler: it ends a turn, before replies leave.
+// Flush implements netpoll.Handler. It is called at the end of a turn, before the replies are written.
 func (e *Engine) Flush(nl *netpoll.Loop) {
 	l := e.Loops[nl.Index]
 	for _, do := range e.Hooks.EndOfTurn {
@@ -511,7 +512,7 @@ func (e *Engine) Flush(nl *netpoll.Loop) {
 	}
 }
 
-// Tick implements netpoll.Handler: the loop's cron.
+// Tick implements netpoll.Handler. It does the loop's periodic work, like clientsCron in Redis.
 func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	l := e.Loops[nl.Index]
 	l.heartbeat.Store(now.UnixNano())
@@ -537,7 +538,7 @@ func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	}
 	l.Leave()
 	l.mayIdle.Store(mayIdle)
-	if l.wakeCron { // not at once: a client waits for the reply
+	if l.wakeCron { // deferred to the tick, so that it does not delay a reply
 		l.wakeCron = false
 		e.Cron.Wake()
 	}

@@ -5,39 +5,41 @@ import (
 	"sync/atomic"
 )
 
-// mailbox is what other threads have for a loop's sessions: messages, lines for MONITOR, replies of commands that had
-// to wait, and notes about caching. Letters are delivered in the order in which they came.
+// mailbox is a FIFO queue through which other goroutines send output to a loop's sessions: pub/sub messages, MONITOR
+// lines, replies to blocked commands, and invalidation messages. All payloads are stored back to back in one buffer:
 //
-//	letters   {deliver 4 2} {deliver ...}    function and the lengths of its two parts of text
-//	text      newshi ...
+//	messages   {Deliver, 4, 2} {Deliver, ...}    a function and the lengths of two payload parts
+//	text       newshi ...
 type mailbox struct {
 	mu           sync.Mutex
 	messages     []Message
 	text         []byte
-	wakeupPosted bool // the loop was asked to open the box and has not begun to
+	wakeupPosted bool // a wakeup has been posted to the loop and has not started
 	nonEmpty     atomic.Bool
 
-	// The loop's own: what it took out of the box, and how far it got with it.
+	// These fields belong to the loop: the messages that it has fetched, and its position in them.
 	taken     []Message
 	takenText []byte
-	next      int // in taken
-	nextText  int // in takenText
+	next      int // index in taken
+	nextText  int // offset in takenText
 }
 
-// Message is something for a loop's sessions. Its text lies in the mailbox.
+// Message is an entry in a mailbox. The loop calls Deliver with Arg and the two parts of the payload, which are valid
+// only during the call.
 type Message struct {
 	Deliver       func(l *Loop, arg any, first, second []byte)
-	Arg           any // what deliver needs beside the text; nil: nothing
-	first, second int // lengths of the two parts of the text
+	Arg           any // may be nil
+	first, second int // lengths of the payload parts
 }
 
-// maxRetainedMailBytes is the largest buffer that an empty mailbox keeps, in bytes and in letters.
+// An empty mailbox keeps its buffers up to these sizes.
 const (
 	maxRetainedMailBytes = 256 << 10
 	maxRetainedMessages  = 4096
 )
 
-// Mail puts a letter with a text of two parts into the loop's mailbox and wakes the loop. Any goroutine may call it.
+// Mail adds a message with a copy of a two-part payload to the loop's mailbox and wakes the loop. Any goroutine may
+// call it.
 func (l *Loop) Mail(m Message, first, second []byte) {
 	b := &l.box
 	m.first, m.second = len(first), len(second)
@@ -49,11 +51,11 @@ func (l *Loop) Mail(m Message, first, second []byte) {
 	b.nonEmpty.Store(true)
 	b.mu.Unlock()
 	if call {
-		l.Post(l.mailWakeup) // a loop that has ended has no sessions
+		l.Post(l.mailWakeup) // a stopped loop has no sessions, so failure is harmless
 	}
 }
 
-// onMailWakeup is the loop's answer to a call: it opens its mailbox, and comes back if there was too much for one turn.
+// onMailWakeup delivers the messages in the mailbox. If there are too many for one turn, it schedules itself again.
 func (l *Loop) onMailWakeup() {
 	b := &l.box
 	b.mu.Lock()
@@ -79,14 +81,15 @@ func (l *Loop) onMailWakeup() {
 	}
 }
 
-// DrainMailbox delivers everything that is in the loop's mailbox; inside the gate.
+// DrainMailbox delivers all messages in the loop's mailbox. The loop must be inside the gate.
 func (l *Loop) DrainMailbox() {
 	for l.fetchMail() {
 		l.deliverNext()
 	}
 }
 
-// fetchMail says whether there is a letter to deliver; it empties the box when all that was taken is delivered.
+// fetchMail reports whether there is a message to deliver. When all fetched messages are delivered, it fetches the new
+// ones.
 func (l *Loop) fetchMail() bool {
 	b := &l.box
 	if b.next < len(b.taken) {
@@ -115,6 +118,6 @@ func (l *Loop) deliverNext() {
 	second := b.takenText[b.nextText+m.first:][:m.second]
 	b.next++
 	b.nextText += m.first + m.second
-	b.taken[b.next-1].Arg = nil // the buffer is used again
+	b.taken[b.next-1].Arg = nil // the reused buffer must not keep the argument alive
 	m.Deliver(l, m.Arg, first, second)
 }

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// UsedMemory is INFO's used_memory: data, clients, what tracking remembers, the stream for replicas and what the server
-// needed at start.
+// UsedMemory returns used_memory for INFO: the data, the clients, the replication backlog, the memory that subsystems
+// report, and the memory in use at startup.
 func (e *Engine) UsedMemory() int64 {
 	clients, _ := e.ClientMemory()
 	n := e.Space.UsedMemory() + e.Counters.StartMemory + e.Changes.Stream.Memory() + clients
@@ -21,13 +21,14 @@ func (e *Engine) UsedMemory() int64 {
 	return n
 }
 
-// MemoryOverLimit is by how much the memory exceeds maxmemory, without NotCountedMemory.
+// MemoryOverLimit returns the number of bytes by which UsedMemory, less NotCountedMemory, exceeds maxmemory. It may be
+// negative.
 func (e *Engine) MemoryOverLimit() int64 {
 	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
 }
 
-// NotCountedMemory is the part of UsedMemory that is no reason to evict keys. What the stream keeps for slow replicas
-// would only grow by that, and what indexes are about to release has been paid for by earlier deletions.
+// NotCountedMemory returns the part of UsedMemory that must not cause eviction. Evicting would only enlarge the buffers
+// of slow replicas, and memory that is about to be released has been accounted for by earlier deletions.
 func (e *Engine) NotCountedMemory() int64 {
 	if e.Hooks.Reclaimable == nil {
 		return e.ReplicaBufferMemory()
@@ -35,12 +36,12 @@ func (e *Engine) NotCountedMemory() int64 {
 	return e.ReplicaBufferMemory() + e.Hooks.Reclaimable()
 }
 
-// ReplicaBufferMemory is what the stream takes beyond repl-backlog-size.
+// ReplicaBufferMemory returns the size of the replication buffer beyond repl-backlog-size.
 func (e *Engine) ReplicaBufferMemory() int64 {
 	return max(0, e.Changes.Stream.Memory()-e.Cfg.ReplBacklogSize)
 }
 
-// PeakMemory is the highest UsedMemory seen.
+// PeakMemory records used as a sample of UsedMemory and returns the highest sample.
 func (e *Engine) PeakMemory(used int64) int64 {
 	for {
 		peak := e.Counters.peakMemory.Load()
@@ -54,21 +55,21 @@ func (e *Engine) PeakMemory(used int64) int64 {
 	}
 }
 
-// runtimeHeap is the memory of Go's runtime, in bytes, without what arenas have reserved there.
+// runtimeHeap describes the memory of the Go runtime in bytes, excluding any arenas allocated from it.
 type runtimeHeap struct {
-	Objects int64 // live or not yet collected
-	Spans   int64 // what objects and stacks lie in
-	Held    int64 // of the system
+	Objects int64 // live objects and uncollected garbage
+	Spans   int64 // spans in use, and stacks
+	Held    int64 // obtained from the operating system and not released
 }
 
-// ReadHeap asks the runtime how much memory it has now.
+// ReadHeap returns the current memory statistics of the Go runtime.
 func ReadHeap() runtimeHeap {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"},
 		{Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/memory/classes/total:bytes"},
 		{Name: "/memory/classes/heap/released:bytes"},
 	}
-	arenas := arena.HeapBytes() // before the rest is read, which must not be less
+	arenas := arena.HeapBytes() // read first, so that the differences cannot be negative
 	metrics.Read(samples)
 	n := make([]int64, len(samples))
 	for i, s := range samples {
@@ -77,5 +78,5 @@ func ReadHeap() runtimeHeap {
 	return runtimeHeap{Objects: n[0] - arenas, Spans: n[0] + n[1] + n[2] - arenas, Held: n[3] - n[4] - arenas}
 }
 
-// HeapInUse is the memory of Go's runtime that holds something, in bytes.
+// HeapInUse returns the size in bytes of the Go runtime's spans in use and stacks.
 func HeapInUse() int64 { return ReadHeap().Spans }

@@ -14,8 +14,7 @@ import (
 
 var monitorHandlers = map[string]Handler{"monitor": monitor}
 
-// monitors says how many sessions of which loop show every command. total stands on a cache line that is hardly ever
-// written: each command looks at it.
+// monitors counts the MONITOR clients, in total and per loop. Every command reads total, so it has its own cache line.
 type monitors struct {
 	_     [64]byte
 	total atomic.Int32
@@ -23,7 +22,7 @@ type monitors struct {
 	loops []atomic.Int32
 }
 
-// monitor makes the session one that sees every command.
+// monitor implements MONITOR.
 func monitor(s *Session, c *command.Ctx) {
 	if s.monitoring {
 		return // without a reply, as in Redis
@@ -36,7 +35,8 @@ func monitor(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// StopMonitor ends what MONITOR began. On the session's loop inside the gate, or with the gate closed.
+// StopMonitor takes the session out of MONITOR mode. It is called on the session's loop inside the gate, or with the
+// gate held exclusively.
 func (s *Session) StopMonitor() {
 	if !s.monitoring {
 		return
@@ -49,8 +49,8 @@ func (s *Session) StopMonitor() {
 	l.Engine.monitors.total.Add(-1)
 }
 
-// feedMonitors shows a command that has just run to all clients in MONITOR. The caller still holds the command's locks,
-// so that commands on one key are shown in their order.
+// feedMonitors sends a command that has just run to all MONITOR clients. The caller still holds the command's locks, so
+// the commands on a key appear in order.
 func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	l.line = s.appendMonitorLine(l.line[:0], time.Now(), c, slowlog.Redacted(row, c.Args))
 	l.DrainMailbox()
@@ -66,7 +66,8 @@ func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
-// FeedMonitorsScript is feedMonitors before a script or function runs, because what it runs is shown behind it.
+// FeedMonitorsScript sends a script command to all MONITOR clients. It is called before the script runs, so that the
+// command precedes the script's own commands.
 func (l *Loop) FeedMonitorsScript(s *Session, c *command.Ctx) {
 	if l.Engine.monitors.total.Load() != 0 {
 		l.feedMonitors(s, c, c.Row)
@@ -75,7 +76,7 @@ func (l *Loop) FeedMonitorsScript(s *Session, c *command.Ctx) {
 
 func deliverMonitorLine(l *Loop, _ any, line, _ []byte) { l.feedLocalMonitors(line) }
 
-// feedLocalMonitors gives a line to the loop's own sessions that monitor.
+// feedLocalMonitors sends a line to the MONITOR clients of this loop.
 func (l *Loop) feedLocalMonitors(line []byte) {
 	for _, s := range l.monitors {
 		switch {
@@ -88,7 +89,7 @@ func (l *Loop) feedLocalMonitors(line []byte) {
 	}
 }
 
-// appendMonitorLine appends a command line as MONITOR shows it.
+// appendMonitorLine appends a command line in the format of MONITOR.
 func (s *Session) appendMonitorLine(dst []byte, now time.Time, c *command.Ctx, args [][]byte) []byte {
 	dst = append(dst, '+')
 	dst = strconv.AppendInt(dst, now.Unix(), 10)

@@ -16,7 +16,7 @@ var multiHandlers = map[string]Handler{
 	"discard": discardMulti,
 }
 
-// The rows that are not like others inside MULTI.
+// The rows of commands that need special handling in a transaction.
 var (
 	MultiRow   = cmdtable.Lookup([]byte("multi"))
 	ExecRow    = cmdtable.Lookup([]byte("exec"))
@@ -32,41 +32,41 @@ var (
 	clientReplyRow = cmdtable.Lookup([]byte("client")).LookupSub([]byte("reply"))
 )
 
-// transaction is what a session has queued since MULTI.
+// transaction holds the commands that a session has queued since MULTI. For GET a and SET b 1:
 //
-//	commands   {GET, args 2, keys 1}      {SET, args 5, keys 2}       ends of their shares of args and keys
-//	ends       3  4                       7  8  9                     ends of the arguments in text
-//	text       GETa                       SETb1                       copied from the client's buffer
+//	commands   {GET, args 2, keys 1}   {SET, args 5, keys 2}    end indexes in args and in Ctx.Keys
+//	ends       3  4                    7  8  9                  end offsets of the arguments in text
+//	text       GETa                    SETb1                    copied from the input buffer
 //
-// EXEC makes args and the keys, hashed, out of it. A loop keeps one that is not in use for its next MULTI.
+// EXEC builds args and hashes the keys. Each loop keeps one spare transaction for reuse.
 type transaction struct {
 	commands []queuedCommand
 	text     []byte
 	ends     []int
 	args     [][]byte
 
-	db         int            // selected when the next command runs
-	flags      cmdtable.Flags // of all commands together
-	lacks      cmdtable.Flags // that at least one of them has not
-	runsScript bool           // there are scripts or functions among them
-	aborted    bool           // a command could not be queued: EXEC will fail
+	db         int            // the database that will be selected after the queued commands
+	flags      cmdtable.Flags // the flags that any command has
+	lacks      cmdtable.Flags // the flags that any command lacks
+	runsScript bool           // a command runs a script or function
+	aborted    bool           // a command was rejected, so EXEC will fail
 
-	exec                [][]byte // the command line of EXEC; nil before it
-	conditions, watched int      // where their keys begin in Ctx.Keys, behind those of the commands
+	exec                [][]byte // the command line of EXEC; nil before EXEC
+	conditions, watched int      // start indexes in Ctx.Keys of the keys of EXEC's conditions and of the watched keys
 }
 
 type queuedCommand struct {
 	row  *cmdtable.Row
-	args int // end of its arguments in transaction.args
-	keys int // end of its keys; known when EXEC has hashed them
+	args int // end index of its arguments in transaction.args
+	keys int // end index of its keys; set by unpack
 }
 
 const (
-	maxSpareText = 64 << 10 // bytes of text, and
-	maxSpareArgs = 1 << 10  // arguments for which an unused transaction keeps memory
+	maxSpareText = 64 << 10 // a transaction with more bytes of text is not reused
+	maxSpareArgs = 1 << 10  // a transaction with more arguments is not reused
 )
 
-// queue copies a command line to the end of the queue. flags are those of the row, or what a script says of itself.
+// queue appends a copy of a command line. flags are the row's flags or, for a script, the flags that it declares.
 func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]byte) {
 	for _, a := range argv {
 		t.text = append(t.text, a...)
@@ -78,17 +78,17 @@ func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]by
 	t.runsScript = t.runsScript || runsScript(row)
 }
 
-// argBytes is the memory of the queued arguments as CLIENT LIST counts it: their bytes and a pointer for each.
+// argBytes returns the size of the queued arguments as CLIENT LIST counts it: their bytes plus one pointer each.
 func (t *transaction) argBytes() int { return len(t.text) + 8*len(t.ends) }
 
-// bytes is the memory that the transaction takes.
+// bytes returns the memory used by the transaction.
 func (t *transaction) bytes() int64 {
 	return int64(unsafe.Sizeof(*t)) + int64(cap(t.text)) + int64(cap(t.ends))*8 + int64(cap(t.args))*24 +
 		int64(cap(t.commands))*int64(unsafe.Sizeof(queuedCommand{}))
 }
 
-// unpack makes args out of the copies and hashes the keys into keys. It returns them, and whether the locks of keys are
-// not enough for one of the commands.
+// unpack builds t.args and appends the hashed keys of all commands to keys. It also reports whether any command needs
+// the gate exclusively.
 func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, exclusive bool) {
 	t.args = t.args[:0]
 	for from, i := 0, 0; i < len(t.ends); i++ {
@@ -106,7 +106,7 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 		case cmdtable.LockWorld, cmdtable.LockSelf:
 			exclusive = true
 		}
-		if q.row == renameRow || q.row == renamenxRow { // they need not copy a large value then
+		if q.row == renameRow || q.row == renamenxRow { // this lets them avoid copying a large value
 			exclusive = true
 		}
 		q.keys, from = len(keys), q.args
@@ -114,7 +114,7 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 	return keys, exclusive
 }
 
-// inTransaction says whether the command is queued by a session that has called MULTI, and not run at once.
+// inTransaction reports whether the command is queued after MULTI, instead of running immediately.
 func inTransaction(row *cmdtable.Row) bool {
 	switch row {
 	case ExecRow, discardRow, MultiRow, watchRow, quitRow, ResetRow:
@@ -134,8 +134,8 @@ func (s *Session) enqueue(c *command.Ctx, row *cmdtable.Row, flags cmdtable.Flag
 	c.Status("QUEUED")
 }
 
-// reject replies the error with which a command is refused before it runs; row is nil if there is no such command. The
-// transaction of which it should have been part will fail, and that which it should have run is given up.
+// reject replies with the error for a command that is refused before it runs. row is nil for an unknown command. An
+// open transaction is marked to fail; if the command is EXEC, the transaction is discarded.
 func (s *Session) reject(c *command.Ctx, row *cmdtable.Row, text string) {
 	if s.multi != nil {
 		s.multi.aborted = true
@@ -149,10 +149,10 @@ func (s *Session) reject(c *command.Ctx, row *cmdtable.Row, text string) {
 	c.Error(text)
 }
 
-// DeniedOnOOM says whether the command is refused when memory is over maxmemory.
+// DeniedOnOOM reports whether the command is refused when memory use is over maxmemory.
 func (s *Session) DeniedOnOOM(row *cmdtable.Row) bool { return s.hasFlag(row, cmdtable.DenyOOM) }
 
-// multiMemory is what the session's transaction and watched keys take.
+// multiMemory returns the memory used by the session's transaction and watched keys.
 func (s *Session) multiMemory() (n int64) {
 	if s.multi != nil {
 		n += s.multi.bytes()
@@ -186,7 +186,7 @@ func discardMulti(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// DiscardMulti ends the session's transaction, if there is one, and forgets the watched keys.
+// DiscardMulti discards the session's transaction, if any, and unwatches all keys.
 func (s *Session) DiscardMulti(w *keyspace.Worker) {
 	s.unwatch(w)
 	t := s.multi

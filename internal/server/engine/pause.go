@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/command"
 )
 
-// pauseKind is what a pause holds back.
+// pauseKind is the class of commands that a pause holds back.
 type pauseKind uint8
 
 const (
@@ -16,31 +16,31 @@ const (
 	PauseAll
 )
 
-// pauseReason is what a pause was begun for. The pauses of different reasons end independently.
+// pauseReason is the cause of a pause. Pauses with different reasons end independently.
 type pauseReason uint8
 
 const (
 	pausedByClient pauseReason = iota // CLIENT PAUSE
 	PausedByShutdown
 	PausedByFailover
-	PausedByCluster  // the process stood still: do other nodes still take this one for a master?
-	PausedByReplicas // likewise: are they still there?
+	PausedByCluster  // after a process stall, until the cluster confirms that this node is still a master
+	PausedByReplicas // after a process stall, until enough replicas have responded
 	pauseReasons
 )
 
-// pause is what holds commands back: they wait unexecuted where they are, in the client's input, until its time is over
-// or it is ended, by CLIENT UNPAUSE for example. The data stands still meanwhile: nothing expires and nothing is
-// evicted. It is written with the gate closed.
+// pause is the state of client pauses. Affected commands are postponed until the pause times out or is ended, for
+// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. It is written with the gate held
+// exclusively.
 type pause struct {
-	Kind pauseKind // the strictest of all reasons,
-	end  int64     // and its end, Unix ms
+	Kind pauseKind // the strictest kind over all reasons
+	end  int64     // when that kind ends, in Unix ms
 	By   [pauseReasons]struct {
 		Kind pauseKind
 		end  int64
 	}
 }
 
-// DescribePause is what INFO says of the pause in force: its reason, what it holds back, and for how many ms more.
+// DescribePause returns the reason, kind and remaining milliseconds of the current pause, for INFO.
 func (e *Engine) DescribePause(now int64) (why, what string, ms int64) {
 	p := &e.Pause
 	if p.Kind == NotPaused || p.end <= now {
@@ -64,7 +64,7 @@ func (e *Engine) DescribePause(now int64) (why, what string, ms int64) {
 	return why, what, p.end - now
 }
 
-// shift has pauses end so many ms later by the clock.
+// shift moves the ends of all pauses by ms milliseconds.
 func (p *pause) shift(ms int64) {
 	ends := []*int64{&p.end}
 	for i := range p.By {
@@ -77,11 +77,11 @@ func (p *pause) shift(ms int64) {
 	}
 }
 
-// NoDeadline is the end of a pause without one.
+// NoDeadline is the end time of a pause that lasts until EndPause.
 const NoDeadline = math.MaxInt64
 
-// ClientPause is CLIENT PAUSE timeout [WRITE|ALL]; it runs with the gate closed. A pause that is in force is only made
-// longer and stricter.
+// ClientPause implements CLIENT PAUSE timeout [WRITE|ALL], with the gate held exclusively. It can only extend and
+// tighten an existing pause.
 func ClientPause(s *Session, c *command.Ctx) {
 	kind := PauseAll
 	switch {
@@ -103,28 +103,28 @@ func ClientPause(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// PauseClients begins a pause, or prolongs and hardens the one for the same reason. An end that has passed, or a time
-// that there is not, ends it.
+// PauseClients starts a pause, or extends and tightens the existing pause with the same reason. Times are in Unix ms.
+// If the resulting end is not after now, the pause ends. The gate must be held exclusively.
 func (e *Engine) PauseClients(why pauseReason, kind pauseKind, now, end int64) {
 	p := &e.Pause.By[why]
 	p.Kind, p.end = max(p.Kind, kind), max(p.end, end)
 	e.updatePause(now)
 }
 
-// ClientUnpause is CLIENT UNPAUSE; it runs with the gate closed.
+// ClientUnpause implements CLIENT UNPAUSE, with the gate held exclusively.
 func ClientUnpause(s *Session, c *command.Ctx) {
 	s.Loop.Engine.EndPause(pausedByClient, c.Now())
 	c.OK()
 }
 
-// EndPause ends the pause for one reason; the gate must be closed.
+// EndPause ends the pause with the given reason. The gate must be held exclusively.
 func (e *Engine) EndPause(why pauseReason, now int64) {
 	e.Pause.By[why].Kind = NotPaused
 	e.updatePause(now)
 }
 
-// updatePause finds out what is held back now, and lets commands that wait try again if that is less; the gate must be
-// closed.
+// updatePause recomputes the effective pause, and resumes postponed sessions if it has become less strict. The gate
+// must be held exclusively.
 func (e *Engine) updatePause(now int64) {
 	p := &e.Pause
 	before := p.Kind
@@ -151,7 +151,7 @@ func (e *Engine) updatePause(now int64) {
 	e.ResumePostponed()
 }
 
-// ResumePostponed lets commands that wait for something try again; the gate must be closed.
+// ResumePostponed makes all postponed sessions retry their commands. The gate must be held exclusively.
 func (e *Engine) ResumePostponed() {
 	for _, s := range e.Clients() {
 		if s.postponed {
@@ -160,14 +160,14 @@ func (e *Engine) ResumePostponed() {
 	}
 }
 
-// resume lets the command try again that the session has postponed; the gate must be closed.
+// resume makes the session retry its postponed command. The gate must be held exclusively.
 func (s *Session) resume() {
 	s.postponed = false
 	conn := s.Conn
-	conn.Loop().Post(conn.ResumeRead) // a loop that has ended has closed it already
+	conn.Loop().Post(conn.ResumeRead) // a stopped loop has already closed the connection
 }
 
-// expirePause ends a pause whose time is over. The loop is inside the gate.
+// expirePause ends a pause that has timed out. The loop must be inside the gate.
 func (l *Loop) expirePause() {
 	if l.Engine.Pause.Kind == NotPaused || l.Worker.Now <= l.Engine.Pause.end {
 		return
@@ -177,8 +177,8 @@ func (l *Loop) expirePause() {
 	l.Worker.OpenGate()
 }
 
-// mustWait says whether a command is held back by the pause in force, or because a script is being debugged. One that a
-// transaction would only queue is, too.
+// mustWait reports whether a command has to be postponed because of a pause or a script debugging session. This also
+// applies to a command that a transaction would only queue.
 func (s *Session) mustWait(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	if e.Conditions.Any(ScriptBusy) && e.Hooks.Scripts.IsDebugging() && row.Flags&cmdtable.AllowBusy == 0 {
@@ -187,7 +187,7 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	if e.Conditions.Any(pausesSlots) && s.writesPausedSlots(row) {
 		return true
 	}
-	if e.Pause.Kind == NotPaused || s.IsReplica() { // what it says of its progress may be what the pause waits for
+	if e.Pause.Kind == NotPaused || s.IsReplica() { // the pause may be waiting for a replica's acknowledgment
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {
@@ -200,21 +200,20 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	return flags&(cmdtable.Write|cmdtable.MayReplicate) != 0
 }
 
-// postpone leaves the command, and what the client sent behind it, unread until the pause, the slow script or the
-// loading ends that it waits for.
+// postpone leaves the current command and all later input unexecuted until the session is resumed.
 func (s *Session) postpone() {
 	s.postponed = true
 	s.Conn.PauseRead()
-	s.Parser.Reset() // what was understood of a command further behind will come again
+	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
 
-// resumeOnLoop lets the command try again that the session has postponed, on the session's loop inside the gate.
+// resumeOnLoop is resume for a caller on the session's loop, inside the gate.
 func (s *Session) resumeOnLoop() {
 	s.postponed = false
 	s.Conn.ResumeRead()
 }
 
-// awaitWork postpones the session until done is called, by any goroutine.
+// awaitWork postpones the session until done is called. Any goroutine may call done.
 func (s *Session) awaitWork() (done func()) {
 	l := s.Loop
 	s.awaitsWork = true
@@ -231,7 +230,7 @@ func (s *Session) awaitWork() (done func()) {
 	}
 }
 
-// postponeAndKeepAlive is postpone for a command that runs even if the client hangs up meanwhile.
+// postponeAndKeepAlive is like postpone, but the command still runs if the client disconnects meanwhile.
 func (s *Session) postponeAndKeepAlive() {
 	s.Conn.IgnoreHangup()
 	s.postpone()

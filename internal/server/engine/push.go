@@ -1,14 +1,14 @@
 package engine
 
-// maxPushPerTurn is how many bytes of messages a loop hands to its sessions before it sends them off: what one read
-// brought may publish to many subscribers more than memory should hold.
+// maxPushPerTurn is the number of bytes that a loop pushes to its sessions before it writes them out. Without a limit,
+// one pipeline of PUBLISH commands to many subscribers could exhaust memory.
 const maxPushPerTurn = 1 << 20
 
-// MaxRetainedBuffer is the largest buffer that a loop keeps for its next message.
+// MaxRetainedBuffer is the largest scratch buffer, in bytes, that is kept for reuse.
 const MaxRetainedBuffer = 64 << 10
 
-// Push gives the session a message that answers no command of its own. One for the session whose command is running is
-// held back until the reply is complete.
+// Push sends the session an out-of-band message. If the session is running a command, the message is held until the
+// reply is complete.
 func (s *Session) Push(msg []byte) {
 	l := s.Loop
 	l.pushedBytes += len(msg)
@@ -21,7 +21,8 @@ func (s *Session) Push(msg []byte) {
 	s.traffic.output += int64(len(msg))
 	lim := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class]
 	n := s.Conn.Unsent()
-	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() { // this message, too, is kept here
+	// the connection is backed up, so the message counts as client memory
+	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() {
 		s.Buffers.Backlog = n
 		s.CountMemory()
 	}
@@ -30,7 +31,8 @@ func (s *Session) Push(msg []byte) {
 	}
 }
 
-// prependPendingPush puts what the running session was sent before its next reply, which has not begun.
+// prependPendingPush writes the messages held for the running session before its next reply, which must not have
+// started.
 func (l *Loop) prependPendingPush() {
 	if len(l.PendingPush) != 0 {
 		l.Ctx.Buf = append(l.Ctx.Buf, l.PendingPush...)
@@ -39,7 +41,8 @@ func (l *Loop) prependPendingPush() {
 	}
 }
 
-// BeforeReply has what send sends to the running session come before the reply of its command, unless that runs others.
+// BeforeReply calls send, and places any messages that it pushes to the running session before the current reply.
+// Inside a transaction or a script they follow the reply as usual.
 func (l *Loop) BeforeReply(send func()) {
 	if l.Running == nil || l.PushBeforeReply || !l.Ctx.MayBlock() || runsScript(l.Ctx.Row) {
 		send()
@@ -51,8 +54,8 @@ func (l *Loop) BeforeReply(send func()) {
 	l.prependPendingPush()
 }
 
-// EnforceClientLimits ends the sessions that got more than each, or all together, may have; not while messages are
-// being delivered, and not under the locks of shards.
+// EnforceClientLimits disconnects sessions that exceed their output buffer limit or maxmemory-clients. It must not be
+// called while messages are being delivered or shard locks are held.
 func (l *Loop) EnforceClientLimits() {
 	for i, s := range l.overLimit {
 		l.overLimit[i] = nil
@@ -64,10 +67,10 @@ func (l *Loop) EnforceClientLimits() {
 	l.evictClients()
 }
 
-// Post runs f on the session's loop.
-func (s *Session) Post(f func()) { s.Conn.Loop().Post(f) } // a loop that has ended has closed it already
+// Post schedules f to run on the session's loop.
+func (s *Session) Post(f func()) { s.Conn.Loop().Post(f) } // a stopped loop has already closed the connection
 
-// WriteAsync has text written to the replica, from anywhere.
+// WriteAsync writes text to the session's connection. Any goroutine may call it.
 func (s *Session) WriteAsync(text string) {
 	conn := s.Conn
 	s.Post(func() { conn.Write([]byte(text)) })

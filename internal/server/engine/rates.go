@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Rates are the instantaneous figures of INFO: averages over sixteen samples, one per cron turn.
+// Rates computes the instantaneous_* fields of INFO as averages of 16 samples, one per cron cycle.
 type Rates struct {
 	mu      sync.Mutex
 	last    time.Time
@@ -18,16 +18,16 @@ type Rates struct {
 // The measured rates.
 const (
 	RateCommands = iota
-	RateInput    // of clients, replication aside
+	RateInput    // bytes from clients, excluding replication
 	RateOutput
 	RateReplInput
 	RateReplOutput
-	RateTurns // of the event loops
-	RateWork  // µs of processor time that they take
+	RateTurns // event loop turns
+	RateWork  // CPU time of the event loops, in µs
 	rateCount
 )
 
-// published are a loop's counters as of its last tick, for the cron.
+// published holds a loop's counters as of its last tick, for the cron to read.
 type published [rateCount]atomic.Int64
 
 func (l *Loop) publish() {
@@ -48,7 +48,7 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 			sum += l.published[i].Load()
 		}
 		switch i {
-		case RateReplInput: // not only loops count it
+		case RateReplInput: // also counted outside the loops
 			sum = s.Counters.ReplInput.Load()
 		case RateTurns:
 			sum = int64(loops.Turns)
@@ -63,7 +63,7 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 	r.last, r.next = now, (r.next+1)%len(r.samples[0])
 }
 
-// KBPerSecond is the sum of some rates of bytes in KiB per second.
+// KBPerSecond returns the sum of the given byte rates in KiB per second.
 func (r *Rates) KBPerSecond(of ...int) float64 {
 	sum := int64(0)
 	for _, i := range of {
@@ -72,7 +72,7 @@ func (r *Rates) KBPerSecond(of ...int) float64 {
 	return float64(sum) / 1024
 }
 
-// Get is the average of a rate, per second.
+// Get returns the average per second of rate i.
 func (r *Rates) Get(i int) (perSec int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,16 +82,15 @@ func (r *Rates) Get(i int) (perSec int64) {
 	return perSec / int64(len(r.samples[i]))
 }
 
-// idleCommandsPerSec is how many commands in a second are no load: they come from monitoring, from replicas or from the
-// master.
+// idleCommandsPerSec is the rate below which commands are assumed to come from monitoring and replication.
 const idleCommandsPerSec = 10
 
-// isIdle says that nearly nothing has been asked of the server for as long as rates are measured.
+// isIdle reports whether the server has had almost no commands during the sampled period.
 func (r *Rates) isIdle() bool { return r.Get(RateCommands) < idleCommandsPerSec }
 
 func (r *Rates) reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	turns, work := r.prev[RateTurns], r.prev[RateWork] // which are counted from the start of the process on
+	turns, work := r.prev[RateTurns], r.prev[RateWork] // these counters are never reset
 	r.prev, r.samples = [rateCount]int64{RateTurns: turns, RateWork: work}, [rateCount][16]int64{}
 }

@@ -2,11 +2,11 @@ package engine
 
 import "vermilion/internal/net/netpoll"
 
-// Move is netpoll.Options.Move: it changes sessions from one loop to others, with the gate closed, so that no other
-// thread sees one on the way.
+// Move implements netpoll.Options.Move: it moves sessions to other event loops to balance the load. It holds the gate
+// exclusively, so no other thread sees a session in transit.
 func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	l := e.Loops[from.Index]
-	if e.Conditions.Any(ScriptBusy) { // a loop may be about to take up a script that it has left
+	if e.Conditions.Any(ScriptBusy) { // a loop may be about to resume a suspended script
 		return
 	}
 	l.Worker.Exclusively(func() {
@@ -22,14 +22,14 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	})
 }
 
-// movable says that the session is a client and nothing else, so that no loop has anything of it in its lists, and none
-// sends letters to it.
+// movable reports whether the session can change loops. It cannot if its loop has other references to it, or if mail
+// may be on its way to it.
 func (s *Session) movable() bool {
 	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring && s.Settings.ScriptDebug == ScriptDebugOff &&
 		s.Roles.Replica == nil && s.Roles.Master == nil && s.Roles.Subscriber == nil && s.Roles.Tracking == nil
 }
 
-// moveTo makes the session one of another loop's; the gate must be closed.
+// moveTo moves the session to another loop. The gate must be held exclusively.
 func (s *Session) moveTo(to *Loop) {
 	memory, retained := s.memory, s.retained
 	s.setMemory(0, 0)
@@ -39,13 +39,13 @@ func (s *Session) moveTo(to *Loop) {
 	s.setMemory(memory, retained)
 }
 
-// add puts a session on the loop's list.
+// add adds a session to the loop's list.
 func (l *Loop) add(s *Session) {
 	s.index = len(l.Sessions)
 	l.Sessions = append(l.Sessions, s)
 }
 
-// remove takes it off.
+// remove removes a session from the loop's list.
 func (l *Loop) remove(s *Session) {
 	last := len(l.Sessions) - 1
 	l.Sessions[s.index] = l.Sessions[last]

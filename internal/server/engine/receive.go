@@ -2,16 +2,17 @@ package engine
 
 import "vermilion/internal/cmdtable"
 
-// The value of a large SET is read from the socket into the block in which it will stay: see arena.Receive. The
-// connection's input lies there for this one command, and counts as the client's memory until the command has run.
+// The value of a large SET is read from the socket directly into the arena block that will store it; see
+// keyspace.Worker.PinForReceive. The block serves as the connection's input buffer for that one command, and counts as
+// client memory until the command has run.
 
 const (
-	optionsReserve    = 128      // bytes behind the value: the end of its line, and options such as EX 10
-	receiveTimeoutMs  = 1000     // ms, after which a client that is still sending gets a buffer that is no shard's
-	maxReceiveInPlace = 16 << 20 // bytes of a value; to move more into such a buffer would hold up the loop
+	optionsReserve    = 128      // bytes after the value, for its CRLF and options such as EX 10
+	receiveTimeoutMs  = 1000     // after this time, a client that is still sending is switched to an ordinary buffer
+	maxReceiveInPlace = 16 << 20 // bytes; copying a larger value to an ordinary buffer would stall the loop
 )
 
-// valueArgIndex is which argument of a command becomes the string of the key that is its first one, or 0.
+// valueArgIndex returns the index of the argument that a command stores as the string value of its first key, or 0.
 func valueArgIndex(row *cmdtable.Row) int {
 	switch row.FullName() {
 	case "set", "setnx", "getset":
@@ -22,7 +23,8 @@ func valueArgIndex(row *cmdtable.Row) int {
 	return 0
 }
 
-// receiveInPlace has the connection read into a shard, if the incomplete command in rest waits for such a value.
+// receiveInPlace makes the connection read into an arena block if rest is an incomplete command that is waiting for
+// such a value.
 func (s *Session) receiveInPlace(rest []byte) {
 	l := s.Loop
 	if !s.zeroCopy || s.Conn.HasReceiveBuffer() || s.halted() || s.replicates() || s.multi != nil ||

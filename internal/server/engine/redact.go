@@ -2,10 +2,10 @@ package engine
 
 import "regexp"
 
-// redacted takes the place of what hide-user-data-from-log keeps out of the log.
+// redacted replaces user data in the log if hide-user-data-from-log is set.
 const redacted = "*redacted*"
 
-// redact returns a text for the log that may be user data, or a placeholder under hide-user-data-from-log.
+// redact returns text, or a placeholder if hide-user-data-from-log is set.
 func (e *Engine) redact(text string) string {
 	if e.Cfg.HideUserDataFromLog {
 		return redacted
@@ -15,7 +15,7 @@ func (e *Engine) redact(text string) string {
 
 var namesInLine = regexp.MustCompile(` (name|user)=[^ \n]*`)
 
-// redactNames is lines of CLIENT LIST for the log.
+// redactNames redacts the client and user names in CLIENT LIST lines if hide-user-data-from-log is set.
 func (e *Engine) redactNames(lines string) string {
 	if e.Cfg.HideUserDataFromLog {
 		return namesInLine.ReplaceAllString(lines, " $1="+redacted)
@@ -23,5 +23,5 @@ func (e *Engine) redactNames(lines string) string {
 	return lines
 }
 
-// InfoForLog is currentInfo for the log.
+// InfoForLog returns the session's CLIENT LIST line, redacted for the log.
 func (s *Session) InfoForLog() string { return s.Loop.Engine.redactNames(s.currentInfo()) }

@@ -8,28 +8,27 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// Scripts runs code for the commands that have some: EVAL, FCALL and those like them. It is asked for nothing else.
+// Scripts is the engine's interface to the scripting subsystem. It is used only for commands such as EVAL and FCALL.
 type Scripts interface {
-	// EffectiveRow is the row by which the server decides whether to run such a command now.
+	// EffectiveRow returns the row to use for the admission checks, with the flags that the script declares.
 	EffectiveRow(l *Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row
-	// KeyScoped says whether its script needs nothing but the locks of its keys.
+	// KeyScoped reports whether the script needs only the locks of its declared keys.
 	KeyScoped(s *Session, row *cmdtable.Row, argv [][]byte) bool
-	// Run runs a command that may run code. It returns false if that is slow and was left in the middle: then the
-	// session waits.
+	// Run runs a command that may run a script. It returns false if the script was slow and has been suspended; the
+	// session then waits for it.
 	Run(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool)
-	// BusyError is the error for other clients while a script is left.
+	// BusyError returns the error that other clients get while a script is suspended.
 	BusyError() string
-	// IsDebugging says that a script is left because its client debugs it.
+	// IsDebugging reports whether the suspended script is stopped in the debugger.
 	IsDebugging() bool
-	// Receive takes what a session sends whose script is left, if the script listens.
+	// Receive offers the input of a session whose script is suspended. listens is false unless the debugger takes the
+	// input.
 	Receive(s *Session, in []byte) (consumed int, listens bool)
-	// SessionClosed tells that such a session has ended.
+	// SessionClosed is called when a session whose script is suspended has closed.
 	SessionClosed(s *Session)
 }
 
-// A session may be more than a client. What it is besides belongs to a part of the server above the engine, which keeps
-// its state there; nil stands for a session that has nothing to do with that.
-
+// roles holds the state that subsystems attach to a session. Each field is nil unless the session has that role.
 type roles struct {
 	Replica    Replica        // the client is, or is about to become, a replica of this server
 	Master     Master         // the client is this server's master
@@ -39,86 +38,94 @@ type roles struct {
 	Tunnel     Tunnel         // the client's input is passed on instead of being parsed
 }
 
-// Replica is a session that may follow this server.
+// Replica is the role of a session that is, or is about to become, a replica of this server.
 type Replica interface {
-	// IsReplicating says that it has asked for the stream of changes, or a snapshot.
+	// IsReplicating reports whether the client has requested synchronization.
 	IsReplicating() bool
-	// DropIfTooSlow drops it if it is further behind than client-output-buffer-limit allows, and says whether it did.
+	// DropIfTooSlow disconnects the replica if its lag exceeds client-output-buffer-limit, and reports whether it did.
 	DropIfTooSlow() bool
-	// AppendFlags appends its letters for CLIENT LIST.
+	// AppendFlags appends the role's CLIENT LIST flags.
 	AppendFlags(dst []byte) []byte
-	// UnexpectedReply is told that its command has caused a reply, although nothing but the stream may go there.
+	// UnexpectedReply is called when a command of the replica has produced a reply. The connection may carry only the
+	// replication stream.
 	UnexpectedReply(c *command.Ctx)
-	// Leave takes it off the replicas. On its loop inside the gate, or with the gate closed.
+	// Leave unregisters the replica. It is called on the session's loop inside the gate, or with the gate held
+	// exclusively.
 	Leave()
 }
 
-// IsReplica says that the session follows this server.
+// IsReplica reports whether the client is a replica of this server.
 func (s *Session) IsReplica() bool {
 	return s.Roles.Replica != nil && s.Roles.Replica.IsReplicating()
 }
 
-// Master is the session of the server that this one follows. Its commands are never refused for what protects a server
-// from clients, never block, and get no reply.
+// Master is the role of the session on which this server receives its master's replication stream. Its commands are
+// exempt from client limits, never block, and get no replies.
 type Master interface {
-	// CountInput is told how many bytes it has sent.
+	// CountInput is called with the number of bytes received.
 	CountInput(bytes int)
-	// Begin is called before the commands of a read run.
+	// Begin is called before the commands of one read are run.
 	Begin()
-	// Applied tells that the commands up to position n of the read have run.
+	// Applied is called when the commands in read[:n] have run.
 	Applied(read []byte, n int)
 	// Acknowledge answers REPLCONF GETACK.
 	Acknowledge()
-	// Refuse is the error for a command that no master sends, or that this server can't take, or "".
+	// Refuse returns the error for a command that is invalid in a replication stream or that this server cannot apply,
+	// or "".
 	Refuse(row *cmdtable.Row) string
-	// Failed is told of a command that has failed here.
+	// Failed is called when a command from the master has failed.
 	Failed(c *command.Ctx, row *cmdtable.Row)
-	// ProtocolError is told that what came is no command.
+	// ProtocolError is called when the stream cannot be parsed.
 	ProtocolError()
-	// LinkContext is done when this server follows the master no more.
+	// LinkContext returns a context that is canceled when this server stops replicating from the master.
 	LinkContext() context.Context
-	// Tick is the session's share of its loop's cron.
+	// Tick is called on each tick of the session's loop.
 	Tick(nowMs int64)
-	// Leave tells that the session has ended. On its loop inside the gate, or with the gate closed.
+	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
+	// held exclusively.
 	Leave()
 }
 
-// SessionInitializer is the UserData of a connection that this server has made itself. On its loop inside the gate it
-// gets the session for it.
+// SessionInitializer can be the UserData of a connection that a subsystem hands to an event loop. InitSession is called
+// with the new session, on its loop and inside the gate.
 type SessionInitializer interface{ InitSession(s *Session) }
 
-// Subscriber is a session that subscribes to channels.
+// Subscriber is the role of a session that has subscriptions.
 type Subscriber interface {
-	// Count is how many of a kind it subscribes to.
+	// Count returns the number of subscriptions of the given kind.
 	Count(kind channels.Kind) int
-	// Bytes is the memory that this takes.
+	// Bytes returns the memory used by the subscriptions.
 	Bytes() int64
-	// RevokeDataSubscriptions cancels those of FT.WATCH, and tells the client the reason. On its loop.
+	// RevokeDataSubscriptions cancels the subscriptions that expose keyspace data, and sends the client the reason. It
+	// must be called on the session's loop.
 	RevokeDataSubscriptions(reason string)
-	// Leave cancels all. On its loop inside the gate, or with the gate closed.
+	// Leave cancels all subscriptions. It is called on the session's loop inside the gate, or with the gate held
+	// exclusively.
 	Leave()
 }
 
-// TrackingClient is a session whose client keeps copies of what it reads (CLIENT TRACKING), or gets the messages of one
-// that does.
+// TrackingClient is the role of a session that uses client-side caching (CLIENT TRACKING), or that receives the
+// invalidation messages of another session.
 type TrackingClient interface {
-	// TrackKeys tells that a command has read its keys, whose locks are still held.
+	// TrackKeys is called after a command has read its keys, while they are still locked.
 	TrackKeys(c *command.Ctx, row *cmdtable.Row)
-	// Replied is called when the reply of a command is complete.
+	// Replied is called when the reply to a command is complete.
 	Replied()
-	// Served is called by the loop that has served the session's waiting command, when that has its reply.
+	// Served is called on loop l after l has served the session's blocked command.
 	Served(l *Loop)
-	// Redirection is the ID of the client that its messages go to, 0 if to itself, -1 if it keeps no copies.
+	// Redirection returns the ID of the client that receives the invalidations: 0 for this client, or -1 if tracking is
+	// off.
 	Redirection() int64
-	// AppendFlags appends its letters for CLIENT LIST.
+	// AppendFlags appends the role's CLIENT LIST flags.
 	AppendFlags(dst []byte) []byte
-	// Bytes is the memory that this takes.
+	// Bytes returns the memory used by the role.
 	Bytes() int64
-	// Leave tells that the session has ended. On its loop inside the gate, or with the gate closed.
+	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
+	// held exclusively.
 	Leave()
 }
 
-// roleMemory is what a session's roles take.
+// roleMemory returns the memory used by the session's roles.
 func (s *Session) roleMemory() (n int64) {
 	if s.Roles.Subscriber != nil {
 		n += s.Roles.Subscriber.Bytes()
@@ -129,10 +136,10 @@ func (s *Session) roleMemory() (n int64) {
 	return n
 }
 
-// Tunnel is where everything goes that a session sends, in place of commands.
+// Tunnel receives all input of a session, which is then not parsed as commands.
 type Tunnel interface {
-	// Receive takes what has arrived, and returns how much of it.
+	// Receive handles input and returns the number of bytes consumed.
 	Receive(in []byte) (consumed int)
-	// Leave tells that the session has ended.
+	// Leave is called when the session closes.
 	Leave()
 }

@@ -11,24 +11,24 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// In Sentinel mode a server has the commands of cmdtable.SentinelTable, one loop, and nothing in its keyspace. What
-// makes it a Sentinel is added from outside by the functions of this file, and runs on that loop like commands do: so
-// nothing of it needs a lock.
+// In Sentinel mode the engine has the commands of cmdtable.SentinelTable, one event loop and an empty keyspace. The
+// Sentinel logic attaches through the functions in this file. It runs on that loop, as commands do, so it needs no
+// locks.
 
-// Override has h run a command in place of what this package has for it. To be called before Start.
+// Override replaces the handler of the named command. It must be called before the server starts.
 func (e *Engine) Override(name string, h command.Handler) {
 	row := e.builtin.LookupFullName([]byte(name))
 	e.handlers[row.ID], e.bound[row.ID] = h, true
 }
 
-// Post runs f on the first loop, inside the gate, after what was posted before. Any goroutine may call it once the
-// server has started.
+// Post runs f on the first loop, inside the gate, after the functions that were posted earlier. Any goroutine may call
+// it once the server has started.
 func (e *Engine) Post(f func()) {
 	l := e.Loops[0]
 	l.Post(func() { l.runInGate(f) })
 }
 
-// runInGate runs something inside the gate that is no command.
+// runInGate calls f inside the gate, for work on the loop that is not a command.
 func (l *Loop) runInGate(f func()) {
 	defer l.ReportPanic(nil)
 	l.Enter()
@@ -37,14 +37,14 @@ func (l *Loop) runInGate(f func()) {
 	l.Leave()
 }
 
-// OutboundHandler is a connection to another server that the Sentinel has made. Its methods, and those of the
-// netpoll.Conn, are for the loop, as all that is called by Post.
+// OutboundHandler handles a connection that a Sentinel has opened to another server. Its methods are called on the
+// event loop, and the netpoll.Conn may be used only there.
 type OutboundHandler interface {
-	// Open hands over the connection.
+	// Open is called once, with the connection.
 	Open(c *netpoll.Conn)
-	// Data is that of netpoll.Handler.
+	// Data is like netpoll.Handler.Data.
 	Data(in []byte) (consumed int)
-	// Closed tells that the connection has ended.
+	// Closed is called when the connection has been closed.
 	Closed()
 }
 
@@ -53,11 +53,11 @@ func (l *Loop) receiveOutbound(p OutboundHandler, in []byte) (consumed int) {
 	return consumed
 }
 
-// Adopt gives a connection to the loop, which reads and writes for p. After an error there is none any more.
+// Adopt hands nc to the event loop, which passes its events to p. On error, nc is closed.
 func (e *Engine) Adopt(nc net.Conn, p OutboundHandler) error { return e.Poll.Adopt(nc, p) }
 
-// AtEndOfTurn has f run on the loop, inside the gate, whenever what has come in was dealt with. To be called
-// before Start.
+// AtEndOfTurn registers f to run on the loop, inside the gate, at the end of every turn. It must be called before the
+// server starts.
 func (e *Engine) AtEndOfTurn(f func()) {
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, func(l *Loop) {
 		l.Enter()
@@ -66,13 +66,14 @@ func (e *Engine) AtEndOfTurn(f func()) {
 	})
 }
 
-// AtTick has f run on the loop, inside the gate, ten to twenty times a second. To be called before Start.
+// AtTick registers f to run on the loop, inside the gate, 10 to 20 times per second. It must be called before the
+// server starts.
 func (e *Engine) AtTick(f func()) {
 	e.Hooks.ticks = append(e.Hooks.ticks, func(l *Loop) { l.runInGate(f) })
 }
 
-// TickPeriod is that of the loops' cron. Sentinels that began together must not do everything together, so each has its
-// own.
+// TickPeriod returns the interval between the ticks of an event loop, or 0 for the default. A Sentinel's is random, so
+// that Sentinels that started together do not act in lockstep.
 func (e *Engine) TickPeriod() time.Duration {
 	if !e.Cfg.Sentinel {
 		return 0
@@ -80,15 +81,15 @@ func (e *Engine) TickPeriod() time.Duration {
 	return 50*time.Millisecond + rand.N(50*time.Millisecond)
 }
 
-// ReplyLater takes back what a handler has replied since a mark. find gets it, on a goroutine of its own, and returns
-// what the client is sent in the end. Only this client waits.
+// ReplyLater removes the handler's reply from offset mark on and passes it to find, on a new goroutine. The client is
+// blocked until find returns the final reply.
 func (e *Engine) ReplyLater(c *command.Ctx, mark int, find func(reply []byte) []byte) {
 	client := e.Loops[0].Running
 	reply := client.extractReply(c, mark)
 	client.ReplyLater(c, func() []byte { return find(reply) })
 }
 
-// tableOf is the table of commands that a server has.
+// tableOf returns the command table for the server's mode.
 func tableOf(cfg *config.Config) *cmdtable.Table {
 	if cfg.Sentinel {
 		return cmdtable.SentinelTable()

@@ -123,16 +123,16 @@ func (s *Session) MemoryUsage() int64 { return s.memory }
 // CountOutput adds n bytes that the caller has written to the connection to the session's statistics.
 func (s *Session) CountOutput(n int) { s.traffic.output += int64(n) }
 
-// Library is what the client says of the code that it speaks through: CLIENT SETINFO.
+// Library identifies the client library, as set by CLIENT SETINFO.
 type Library struct{ Name, Version string }
 
-// traffic is what a session has exchanged since it was accepted.
+// traffic counts a session's activity since it connected.
 type traffic struct {
 	input, output int64 // bytes
 	reads         int64
-	parsed        int64 // commands, each as it was parsed,
-	batches       int64 // and how often some were parsed at once
-	commands      int64 // that have run, those inside of scripts and transactions included
+	parsed        int64 // commands parsed
+	batches       int64 // batches parsed
+	commands      int64 // commands executed, including those in scripts and transactions
 }
 
 type replyMode uint8
@@ -140,11 +140,11 @@ type replyMode uint8
 const (
 	ReplyOn replyMode = iota
 	ReplyOff
-	ReplySkipNext // CLIENT REPLY SKIP was this command
-	replySkip     // this command's reply is dropped
+	ReplySkipNext // the current command is CLIENT REPLY SKIP
+	replySkip     // the reply to the current command is discarded
 )
 
-// sessionMemory is what an idle client takes: its Session and its netpoll.Conn.
+// sessionMemory is the size of an idle client: its Session and its netpoll.Conn.
 const sessionMemory = int64(unsafe.Sizeof(Session{}) + unsafe.Sizeof(netpoll.Conn{}))
 
 func newSession(l *Loop, c *netpoll.Conn) *Session {
@@ -157,12 +157,12 @@ func newSession(l *Loop, c *netpoll.Conn) *Session {
 	}
 }
 
-// brief names the client in log lines.
+// brief identifies the client in log lines.
 func (s *Session) brief() string {
 	return fmt.Sprintf("id=%d addr=%s", s.ID, s.Conn.RemoteAddr())
 }
 
-// protocolError replies to bytes that are no command and ends the connection.
+// protocolError replies with a protocol error and closes the connection.
 func (s *Session) protocolError(err error, in []byte) {
 	l := s.Loop
 	l.Count.protocolErrors++
@@ -188,15 +188,15 @@ func (s *Session) protocolError(err error, in []byte) {
 	s.CloseAfterReply()
 }
 
-// CloseAfterReply ends the session when what was replied so far is written.
+// CloseAfterReply closes the session once its pending replies are written.
 func (s *Session) CloseAfterReply() {
 	s.Closing = true
-	if !s.ScriptSuspended { // else this is done when the script has ended
+	if !s.ScriptSuspended { // otherwise the connection is closed when the script ends
 		s.Conn.CloseAfterReply()
 	}
 }
 
-// countInput accounts for bytes that were read.
+// countInput updates the statistics for a read of the given size.
 func (s *Session) countInput(bytes int) {
 	if s.Roles.Master != nil {
 		s.Roles.Master.CountInput(bytes)
@@ -211,7 +211,7 @@ func (s *Session) countInput(bytes int) {
 	s.traffic.reads++
 }
 
-// updateBufferStats notes the sizes of the connection's buffers after a batch.
+// updateBufferStats records the sizes of the connection's buffers after a batch, and enforces the output limit.
 func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	l := s.Loop
 	if s.closed {
@@ -219,7 +219,7 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	}
 	s.lastActive = l.Worker.Now
 	s.Buffers.Unread = unread - s.Parser.Parsed()
-	needed := max(unread, s.Parser.Want()) // room for a big argument is about to be made
+	needed := max(unread, s.Parser.Want()) // the buffer is about to grow for a large argument
 	s.Buffers.InputCap = max(c.InputCap(), needed)
 	if needed > 0 {
 		s.queryBuffer.record(needed)
@@ -230,8 +230,8 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	s.overOutputLimit(s.Buffers.Unsent)
 }
 
-// overInputLimit drops a client that has sent more than client-query-buffer-limit before a command could be run.
-// Commands that wait for EXEC count, too.
+// overInputLimit disconnects the client if its unexecuted input, including queued commands, exceeds
+// client-query-buffer-limit. It reports whether it did.
 func (s *Session) overInputLimit(unread int) bool {
 	e, waiting := s.Loop.Engine, unread
 	if s.multi != nil {
@@ -254,7 +254,7 @@ var (
 	errEvicted      = errors.New("evicted by maxmemory-clients")
 )
 
-// Kill drops the connection at once. On its loop only.
+// Kill closes the connection immediately. It must be called on the session's loop.
 func (s *Session) Kill(err error) {
 	s.Closing = true
 	s.stopWaiting()
@@ -262,7 +262,8 @@ func (s *Session) Kill(err error) {
 	s.Conn.Close(err)
 }
 
-// replyMax is how much can be added to unsent output before overOutputLimit drops the client; 0 is no limit.
+// replyMax returns how many bytes can be added to the unsent output before the hard output limit is reached, or 0 if
+// there is no limit.
 func (s *Session) replyMax(unsent int) int {
 	hard := s.Loop.Engine.Cfg.ClientOutputBufferLimit[s.Class].Hard
 	if hard == 0 {
@@ -271,10 +272,11 @@ func (s *Session) replyMax(unsent int) int {
 	return int(max(1, maxReplyBuffer+int64((hard-1)/replyBlock*replyBlock)-int64(unsent)))
 }
 
-// maxUnauthenticatedOutput is how many bytes may wait for a client that has not logged in: it gets nothing but errors.
+// maxUnauthenticatedOutput is the output limit in bytes for an unauthenticated client, which gets only errors.
 const maxUnauthenticatedOutput = 1 << 10
 
-// overOutputLimit drops a client whose unread replies exceed client-output-buffer-limit.
+// overOutputLimit disconnects the client if its unsent output exceeds client-output-buffer-limit, and reports whether
+// it did.
 func (s *Session) overOutputLimit(unsent int) bool {
 	if s.IsReplica() {
 		return s.Roles.Replica.DropIfTooSlow()
@@ -290,7 +292,7 @@ func (s *Session) overOutputLimit(unsent int) bool {
 	return true
 }
 
-// ExceedsOutputLimit says that what waits for the client is more than its hard limit, or was more than the soft one for
+// ExceedsOutputLimit reports whether waiting bytes of output exceed the hard limit, or have exceeded the soft limit for
 // too long.
 func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, waiting int64) bool {
 	hard, soft := lim.Hard > 0 && waiting >= int64(lim.Hard), lim.Soft > 0 && waiting >= int64(lim.Soft)
@@ -305,12 +307,13 @@ func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, waiting int6
 	return hard || soft
 }
 
-// SilentFor is for how many ms the client has sent nothing while this process could have heard it.
+// SilentFor returns the milliseconds since the client's last input or the end of the last process stall, whichever is
+// later.
 func (s *Session) SilentFor(nowMs int64) int64 {
 	return nowMs - max(s.lastActive, s.Loop.Engine.lastStallEnd)
 }
 
-// tick is the session's share of its loop's cron.
+// tick does the session's periodic work.
 func (s *Session) tick() {
 	now := s.Loop.Worker.Now
 	s.Buffers.Unsent = s.Conn.Unsent()
@@ -323,7 +326,7 @@ func (s *Session) tick() {
 	if s.Conn.HasReceiveBuffer() && now-s.receivesSince > receiveTimeoutMs {
 		s.Conn.DetachReceiveBuffer()
 	}
-	// A command was postponed by a pause, a slow script or the loading of data, and can run now.
+	// Retry a postponed command unless a pause, a script or its own background copy still holds it back.
 	if e := s.Loop.Engine; s.postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(ScriptBusy) || e.Loading()) &&
 		s.ownCopy() == nil {
 		s.resumeOnLoop()
@@ -341,23 +344,22 @@ func (s *Session) tick() {
 	}
 }
 
-// SetNoTouch is CLIENT NO-TOUCH: what the session's commands use looks as unused as before.
+// SetNoTouch implements CLIENT NO-TOUCH: the session's commands do not update the LRU and LFU data of keys.
 func (s *Session) SetNoTouch(on bool) { s.noTouch, s.Loop.Worker.NoTouch = on, on }
 
-// SetImportSource is CLIENT IMPORT-SOURCE: with import-mode, expired keys are there for the session.
+// SetImportSource implements CLIENT IMPORT-SOURCE: in import-mode, the session can access expired keys.
 func (s *Session) SetImportSource(on bool) {
 	s.importSource, s.Loop.Worker.ImportSource = on, on && s.Loop.Engine.Importing()
 }
 
-// Importing says that another server's data is brought here (import-mode): nothing expires, and nothing is evicted.
+// Importing reports whether import-mode is in effect, in which keys neither expire nor are evicted.
 func (e *Engine) Importing() bool { return e.Cfg.ImportMode && !e.IsReplica() }
 
-// currentInfo is the client as CLIENT LIST shows it.
+// currentInfo returns the session's CLIENT LIST line.
 func (s *Session) currentInfo() string { return string(s.AppendInfo(nil, s.Loop.Worker.Now, nil)) }
 
-// KillAsync takes a session that may be another loop's off the list of clients, with the gate closed, so that it
-// runs no further command; its own loop closes the connection soon, for the reason err. w is the worker that has closed
-// the gate.
+// KillAsync closes a session that may belong to another loop. The session runs no more commands, and its loop closes
+// the connection soon, with err as the reason. w must hold the gate exclusively.
 func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 	s.Closing = true
 	if s.Blocked != nil {
@@ -365,11 +367,11 @@ func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 	}
 	s.Loop.detach(s)
 	conn := s.Conn
-	conn.Loop().Post(func() { conn.Close(err) }) // a loop that has ended has closed it already
+	conn.Loop().Post(func() { conn.Close(err) }) // a stopped loop has already closed the connection
 }
 
-// KillOnBehalfOf closes s on behalf of me. If both are the same session, it is closed after its reply. The gate must be
-// closed.
+// KillOnBehalfOf closes s for a command of the session caller. If they are the same session, it is closed after its
+// reply. The gate must be held exclusively.
 func (s *Session) KillOnBehalfOf(caller *Session, err error) {
 	if s == caller {
 		s.CloseAfterReply()

@@ -9,20 +9,20 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A shard can be full before maxmemory is reached: it can have 32 GiB (shard-max-size), the process may use little
-// address space, or the system has no more memory. No command can stop in the middle then. So the shards of a command
-// that may bring much are checked for room before it runs. When a shard is nearly full (ShardNearlyFull), that is done
-// for all commands.
+// A shard can fill up before maxmemory is reached: it holds at most shard-max-size bytes (32 GiB by default), the
+// address space may be limited, or the system may be out of memory. A handler cannot stop halfway, so the engine checks
+// the capacity of a command's shards before it runs a command that may add much data. While any shard is nearly full,
+// it checks every command.
 
-// largeRequestBytes is the size in bytes from which on a command may bring much. What it brings is more than that: each
-// argument may become an element, which takes argumentOverhead bytes beside its own.
+// largeRequestBytes is the request size from which the capacity is checked. Each argument may become an element, which
+// needs argumentOverhead bytes in addition to its data.
 const (
 	largeRequestBytes = 64 << 10
 	argumentOverhead  = 64
 )
 
-// combiningRows says by row ID which commands make a value of those of their keys, which may be large: to store it, or,
-// for sets, to reply it. COPY asks for room itself.
+// combiningRows returns, by row ID, which commands build a possibly large value from the values of their keys, either
+// to store it or, for set operations, to reply it. COPY checks the capacity itself.
 func combiningRows() []bool {
 	combining := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
@@ -34,13 +34,13 @@ func combiningRows() []bool {
 	return combining
 }
 
-// needsCapacityCheck says whether a command of size bytes has to ask for room.
+// needsCapacityCheck reports whether a command of size bytes needs the capacity check.
 func (l *Loop) needsCapacityCheck(row *cmdtable.Row, size int) bool {
 	return size >= largeRequestBytes || l.Engine.combining[row.ID] || row == ExecRow || l.Engine.Conditions.Any(ShardNearlyFull)
 }
 
-// RefuseIfShardFull is the error for a command for which there is no room in the shards of its keys, or "". They must
-// be locked. What only deletes keys is never refused.
+// RefuseIfShardFull returns an error if the shards of the command's keys lack the capacity for it, or "". The keys must
+// be locked. Commands that only delete keys are never refused.
 func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
 	grows, writes, combines := s.hasFlag(row, cmdtable.DenyOOM), s.Writes(row), l.Engine.combining[row.ID]
 	switch {
@@ -54,7 +54,7 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 		size = s.multi.argBytes() + argumentOverhead*len(s.multi.ends)
 	} else if grows {
 		for _, a := range c.Args {
-			if len(a) > entry.MaxLen { // a script has made it
+			if len(a) > entry.MaxLen { // only a script can create such an argument
 				return command.ErrStringTooLong
 			}
 			size += len(a) + argumentOverhead
@@ -72,7 +72,8 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 	return ""
 }
 
-// outOfMemory ends the process when something has no room that can't be refused: what a master or a file tells.
+// outOfMemory exits the process. It is called when an allocation fails for data that cannot be refused, such as data
+// from the master or from a file.
 func (e *Engine) outOfMemory(reason string) {
 	e.Log.Warningf("Out of memory: %s. What is on disk stays as it is. "+
 		"More io-threads divide the data over more shards, and a larger shard-max-size gives each more room.", reason)
@@ -82,14 +83,15 @@ func (e *Engine) outOfMemory(reason string) {
 	os.Exit(1)
 }
 
-// checkShardCapacity finds out whether shards are still nearly full, and tells the log when the first one is.
+// checkShardCapacity clears ShardNearlyFull if no shard is nearly full any more. It logs a warning when the condition
+// first appears.
 func (c *cron) checkShardCapacity() {
 	e, w := c.engine, c.Worker
 	full := e.Conditions.Any(ShardNearlyFull)
 	if full && !e.Space.NearlyFull(w) {
 		e.Conditions.Set(ShardNearlyFull, false)
 		full = e.Space.NearlyFull(w)
-		if full { // one has become so just before
+		if full { // a shard has filled up between the two checks
 			e.Conditions.Set(ShardNearlyFull, true)
 		}
 	}

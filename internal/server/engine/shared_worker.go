@@ -7,16 +7,16 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// sharedWorker is for goroutines that look at the server's state and belong neither to a loop nor to the cron.
+// sharedWorker is a keyspace worker for goroutines that have none of their own.
 type sharedWorker struct {
-	mu       sync.Mutex       // held for a look
-	w        *keyspace.Worker // made for the first look
-	disabled bool             // Look fails from now on. Written with the gate closed under mu, read with either
+	mu       sync.Mutex       // held during WithGate
+	w        *keyspace.Worker // created on first use
+	disabled bool             // written under mu and with the gate held exclusively; read under either
 }
 
 var errServerEnds = errors.New("the server is ending")
 
-// WithGate calls f inside the gate.
+// WithGate calls f inside the gate, with a shared worker. It returns an error if the server is stopping.
 func (e *Engine) WithGate(f func(w *keyspace.Worker)) error {
 	v := &e.shared
 	v.mu.Lock()

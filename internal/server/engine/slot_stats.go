@@ -7,20 +7,20 @@ import (
 	"vermilion/internal/config"
 )
 
-// SlotStats is what commands about the keys of one slot have cost.
+// SlotStats holds the counters of CLUSTER SLOT-STATS for one slot.
 type SlotStats struct {
-	Us      int64 // processor time
-	In, Out int64 // bytes of requests, and of replies and the stream for replicas
+	Us      int64 // CPU time in µs
+	In, Out int64 // bytes of requests; bytes of replies and of replication output
 }
 
-// slotCounter counts for one loop what the slots cost. A loop has it only if cluster-slot-stats-enabled asks for it.
-// Commands inside of a transaction or a script are part of that.
+// slotCounter holds one loop's per-slot statistics. It exists only if cluster-slot-stats-enabled is set. The commands
+// in a transaction or a script count as part of it.
 type slotCounter struct {
 	stats      [cluster.Slots]SlotStats
-	current    int   // slot of the command that runs; -1: none
-	mark       int   // where its reply begins in the buffer of replies
-	replicated int64 // of the loop's worker when it began; see keyspace.Record.Fed
-	ns         int64 // of commands that took less than a microsecond, not counted yet
+	current    int   // the slot charged for the current command, or -1
+	mark       int   // offset of the current reply in the output buffer
+	replicated int64 // keyspace.Record.ReplicatedBytes before the current command
+	ns         int64 // accumulated time of commands shorter than 1 µs
 }
 
 func newSlotCounter(cfg *config.Config) *slotCounter {
@@ -30,11 +30,11 @@ func newSlotCounter(cfg *config.Config) *slotCounter {
 	return &slotCounter{current: -1}
 }
 
-// beginSlotStats finds out which slot pays for a command of the session that may run now.
+// beginSlotStats determines the slot to charge for a command that is about to run.
 func (l *Loop) beginSlotStats(s *Session, c *command.Ctx) {
 	u := l.slots
 	u.current, u.mark, u.replicated = l.Slot, len(c.Buf), l.Worker.Record.ReplicatedBytes
-	if s.Roles.Master == nil { // Redirect has looked
+	if s.Roles.Master == nil { // Redirect has set l.Slot
 		return
 	}
 	u.current = -1
@@ -47,15 +47,14 @@ func (l *Loop) beginSlotStats(s *Session, c *command.Ctx) {
 	}
 }
 
-// endSlotStats counts the bytes of a command that has run, or was refused: of its request, its reply, and what it gave
-// to replicas.
+// endSlotStats charges the request, reply and replication bytes of a command that has run or was refused.
 func (l *Loop) endSlotStats(s *Session, c *command.Ctx, request int) {
 	u := l.slots
-	if s.Blocked != nil || u.current < 0 { // a command that waits is counted at the end of the wait
+	if s.Blocked != nil || u.current < 0 { // a blocked command is charged when it finishes
 		return
 	}
 	if c.Row == ExecRow {
-		request += len("*1\r\n$5\r\nMULTI\r\n") // which had no slot yet
+		request += len("*1\r\n$5\r\nMULTI\r\n") // MULTI itself had no slot
 	}
 	use := &u.stats[u.current]
 	use.In += int64(request)
@@ -67,15 +66,15 @@ func (l *Loop) endSlotStats(s *Session, c *command.Ctx, request int) {
 	}
 }
 
-// ChargeNoSlot is for a command that may use keys of any slot: none pays for it.
+// ChargeNoSlot exempts the current command from per-slot statistics, for example because it may use any slot.
 func (l *Loop) ChargeNoSlot() {
 	if l.slots != nil {
 		l.slots.current = -1
 	}
 }
 
-// chargeCPU counts processor time. Like INFO commandstats it shows whole microseconds of each command; what takes less
-// is put together.
+// chargeCPU charges ns of CPU time to a slot. Like INFO commandstats, it counts whole microseconds per command; shorter
+// durations are accumulated.
 func (u *slotCounter) chargeCPU(slot int, ns int64) {
 	if slot < 0 {
 		return
@@ -88,7 +87,7 @@ func (u *slotCounter) chargeCPU(slot int, ns int64) {
 	u.stats[slot].Us += ns / 1000
 }
 
-// chargeUnblocked counts what the end of a wait has cost.
+// chargeUnblocked charges the request and reply bytes of a blocked command that has finished.
 func (l *Loop) chargeUnblocked(b *Blocked, reply []byte) {
 	if l.slots == nil || len(b.Keys) == 0 {
 		return
@@ -100,14 +99,15 @@ func (l *Loop) chargeUnblocked(b *Blocked, reply []byte) {
 	}
 }
 
-// ChargeShardMessage counts bytes that subscribers of a sharded channel get.
+// ChargeShardMessage charges the bytes sent to the subscribers of a shard channel to the channel's slot.
 func (l *Loop) ChargeShardMessage(channel []byte, bytes int) {
 	if l.slots != nil {
 		l.slots.stats[crc.Slot(channel)].Out += int64(bytes)
 	}
 }
 
-// SlotStats is what a slot has cost since statistics were reset or the slot has come here; the gate must be closed.
+// SlotStats returns a slot's counters since the last reset or since this node acquired the slot. The gate must be held
+// exclusively.
 func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	for _, l := range e.Loops {
 		if l.slots != nil {
@@ -118,7 +118,7 @@ func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	return sum
 }
 
-// resetSlotStats begins anew with the slots that are served here since a change, or are not any more.
+// resetSlotStats resets the counters of the slots that this node has gained or lost compared with before.
 func (e *Engine) resetSlotStats(before *[cluster.Slots]bool) {
 	for slot, ours := range before {
 		if ours == e.Slots.IsOurs(slot) {

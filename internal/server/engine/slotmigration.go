@@ -5,13 +5,15 @@ import (
 	"vermilion/internal/command"
 )
 
-// Importer is the session on which the source of an atomic slot migration sends keys and its replication stream.
+// Importer is the role of the session on which the source of an atomic slot migration sends its keys and its
+// replication stream.
 type Importer interface {
 	// Imports reports whether the session may write to a slot that the source still serves.
 	Imports(slot int) bool
-	// Failed tells that one of its commands has failed, so that the keys here differ from the source's.
+	// Failed is called when one of the session's commands has failed, so that the keys here differ from the source's.
 	Failed()
-	// Leave tells that the session has ended. On its loop inside the gate, or with the gate closed.
+	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
+	// held exclusively.
 	Leave()
 }
 
@@ -24,7 +26,7 @@ const (
 // replicates reports whether the session applies another server's stream, whose sizes that server has accepted.
 func (s *Session) replicates() bool { return s.Roles.Master != nil || s.Roles.Importer != nil }
 
-// importsData reports whether a command is one with which the source of a slot migration changes keys.
+// importsData reports whether the command is a write from the source of a slot migration.
 func (s *Session) importsData(row *cmdtable.Row) bool {
 	return s.Roles.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
 }
@@ -37,14 +39,14 @@ func (s *Session) importRow(name []byte) *cmdtable.Row {
 	return nil
 }
 
-// exemptFromACL reports whether a command belongs to the stream of a slot migration. Like a master's stream it is not
-// checked: the user has needed the right to begin the migration.
+// exemptFromACL reports whether the command belongs to the stream of a slot migration. Like a master's stream it is not
+// checked, because starting the migration already required permission.
 func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
 	return s.Roles.Importer != nil && s.multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
 }
 
-// callImported runs such a command as a replica would: nothing expires, and limits on sizes do not apply. It causes no
-// keyspace notifications, because the source has sent them. Only an error is replied.
+// callImported runs a write of a slot migration as a replica would: nothing expires, and size limits do not apply. It
+// causes no keyspace notifications, because the source has sent them. Only errors are replied.
 func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if l.Slot < 0 || !s.Roles.Importer.Imports(l.Slot) {
 		s.reject(c, row, errNotImported)

@@ -15,9 +15,10 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// SlotMap is the cluster as loops see it: written with the gate closed, read inside it.
+// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate held exclusively and
+// read inside the gate.
 type SlotMap struct {
-	Served [cluster.Slots]bool // by this node, and nothing is special: all that most commands look at
+	Served [cluster.Slots]bool // this node owns the slot, the cluster is up, and the slot is not migrating
 	Owner  [cluster.Slots]*Endpoint
 	Moves  map[int]SlotMove
 	Down   bool
@@ -28,34 +29,34 @@ type SlotMap struct {
 	Hidden cluster.SlotSet
 
 	Self      *Endpoint
-	Master    *Endpoint // of this node; nil: it has none
+	Master    *Endpoint // this node's master, or nil
 	endpoints map[*cluster.Node]*Endpoint
 
-	// Sharded says that other masters have keys, or are about to get some: then no index of this node has all
-	// documents.
+	// Sharded is set if other masters own slots or are about to, so that this node has only a part of the keys.
 	Sharded bool
 
-	// LossCount is how often this node or its master has lost the slot to another one: subscribers have to follow.
+	// LossCount counts how often this node or its master has lost each slot. Subscribers of the slot's shard channels
+	// must then be unsubscribed.
 	LossCount [cluster.Slots]uint32
 }
 
-// SlotMove is a slot on its way from this node or, if there is no target, to it.
+// SlotMove describes a slot that is migrating to the node To or, if To is nil, being imported by this node.
 type SlotMove struct{ To *Endpoint }
 
-// Endpoint is how clients reach a node.
+// Endpoint is the address at which clients reach a node.
 type Endpoint struct {
-	ID            string // of the node
-	IP, IPv6      string // for clients that are connected by IPv4 and by IPv6
+	ID            string // the node ID
+	IP, IPv6      string // for clients that are connected by IPv4 and by IPv6, respectively
 	Hostname      string
-	Port, TLSPort int // for clients without and with TLS
+	Port, TLSPort int // for clients without and with TLS, respectively
 }
 
-// Audience is how the session's client is connected.
+// Audience describes how the client is connected, which determines the addresses that it is given.
 func (s *Session) Audience() cluster.ClientTransport {
 	return cluster.ClientTransport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
-// Update takes over the state of the cluster.
+// Update copies the slot assignment from the cluster state.
 func (m *SlotMap) Update(s *cluster.State) {
 	ends := make(map[*cluster.Node]*Endpoint, len(s.Nodes()))
 	self, master, former := m.Self, m.Master, m.endpoints
@@ -73,9 +74,9 @@ func (m *SlotMap) Update(s *cluster.State) {
 	}
 	m.Down, m.Self, m.Master, m.endpoints, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
 	var owner *cluster.Node
-	var end, was *Endpoint // of the owner, now and before
+	var end, was *Endpoint // the owner's current and previous endpoint
 	for slot := range cluster.Slots {
-		if n := s.Owner(slot); n != owner { // most slots have that of the one before
+		if n := s.Owner(slot); n != owner { // adjacent slots usually have the same owner
 			owner, end, was = n, ends[n], former[n]
 		}
 		if had := m.Owner[slot]; had != end {
@@ -110,13 +111,13 @@ func (m *SlotMap) Update(s *cluster.State) {
 	}
 }
 
-// IsOurs says that a slot is served by this node or its master.
+// IsOurs reports whether this node or its master owns the slot.
 func (m *SlotMap) IsOurs(slot int) bool {
 	owner := m.Owner[slot]
 	return owner != nil && (owner == m.Self || owner == m.Master)
 }
 
-// RangeEnd is the last slot of the range that begins with a slot and has one owner.
+// RangeEnd returns the last slot of the contiguous range that starts at slot and has a single owner.
 func (m *SlotMap) RangeEnd(slot int) int {
 	for slot+1 < cluster.Slots && m.Owner[slot+1] == m.Owner[slot] {
 		slot++
@@ -124,13 +125,13 @@ func (m *SlotMap) RangeEnd(slot int) int {
 	return slot
 }
 
-// IsImporting says that a slot is on its way to this node.
+// IsImporting reports whether this node is importing the slot key by key.
 func (m *SlotMap) IsImporting(slot int) bool {
 	move, moves := m.Moves[slot]
 	return moves && move.To == nil
 }
 
-// The errors that send clients elsewhere, or let them wait. MOVED and ASK are made by endpoint.redirection.
+// The cluster errors. Endpoint.redirection builds the MOVED and ASK errors.
 const (
 	ErrCrossSlot       = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrTryAgain        = "TRYAGAIN Multiple keys request during rehashing of slot"
@@ -139,7 +140,7 @@ const (
 	ErrSlotUnbound     = "CLUSTERDOWN Hash slot not served"
 )
 
-// redirection tells a client which node to ask: by MOVED for all that follows, by ASK for this command.
+// redirection returns the error that redirects a client to e. word is MOVED or ASK.
 func (e *Endpoint) redirection(s *Session, word string, slot int) string {
 	ip, port, client := e.IP, e.Port, s.Audience()
 	if client.IPv6 {
@@ -152,7 +153,7 @@ func (e *Endpoint) redirection(s *Session, word string, slot int) string {
 	return word + " " + strconv.Itoa(slot) + " " + host + ":" + strconv.Itoa(port)
 }
 
-// PreferredHost is the address or the name of a node, as cluster-preferred-endpoint-type wants it.
+// PreferredHost returns a node's IP address or hostname, according to cluster-preferred-endpoint-type.
 func PreferredHost(cfg *config.Config, ip, hostname string) string {
 	switch {
 	case cfg.ClusterPreferredEndpointType == config.EndpointUnknown:
@@ -165,7 +166,7 @@ func PreferredHost(cfg *config.Config, ip, hostname string) string {
 	return hostname
 }
 
-// routedRows says by row ID which commands have keys or shard channels, or run others that may.
+// routedRows returns, by row ID, which commands are routed by slot: those with keys or shard channels, and EXEC.
 func routedRows() []bool {
 	routed := make([]bool, cmdtable.Count())
 	for _, top := range cmdtable.All() {
@@ -176,8 +177,9 @@ func routedRows() []bool {
 	return routed
 }
 
-// Redirect is the error for a command whose keys are not served here, or "". The server is in a cluster. It leaves
-// their slot in Loop.Slot, -1 if there are none, and the keys of all commands but EXEC, hashed, in c.Keys.
+// Redirect returns the cluster error for a command whose keys are not served here, or "". It corresponds to
+// getNodeByQuery in Redis. It sets Loop.Slot to the slot of the keys, or -1 if there are none. Except for EXEC, it also
+// sets c.Keys.
 func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	l := s.Loop
 	l.Slot = -1
@@ -187,8 +189,8 @@ func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) 
 	return s.redirectKeys(c, row, s.routedKeys(c, row, p))
 }
 
-// routedKeys are the keys of a command, hashed, and those of all commands that EXEC would run. For all but EXEC they
-// are in c.Keys from now on.
+// routedKeys returns the hashed keys of a command or, for EXEC, of all queued commands. Except for EXEC, it also sets
+// c.Keys.
 func (s *Session) routedKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) []keyspace.Key {
 	l := s.Loop
 	if row == ExecRow {
@@ -200,7 +202,7 @@ func (s *Session) routedKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand
 	return c.Keys
 }
 
-// redirectKeys is Redirect for the keys of a command, which are locked if it is one of a script.
+// redirectKeys is Redirect for the given keys. If the command comes from a script, they are already locked.
 func (s *Session) redirectKeys(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key) string {
 	if len(keys) == 0 {
 		return ""
@@ -222,7 +224,7 @@ func (s *Session) redirectKeys(c *command.Ctx, row *cmdtable.Row, keys []keyspac
 	return s.redirectSlowPath(c, row, keys, c.InScript)
 }
 
-// appendQueued appends the keys of all commands that EXEC would run, whatever it has to lock for them.
+// appendQueued appends the keys of all queued commands, including commands that do not lock their keys.
 func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
 	if s.multi == nil {
 		return keys
@@ -237,7 +239,7 @@ func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
 	return keys
 }
 
-// redirectSlowPath is redirectKeys for keys of one slot, Loop.Slot, about which something is special.
+// redirectSlowPath is redirectKeys for keys in Loop.Slot when that slot is not in SlotMap.Served.
 func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool) string {
 	l := s.Loop
 	m, cfg, slot := l.Engine.Slots, l.Engine.Cfg, l.Slot
@@ -292,20 +294,20 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 	return owner.redirection(s, "MOVED", slot)
 }
 
-// isSharded says whether a command is about shard channels, which replicas serve, too.
+// isSharded reports whether the command operates on shard channels, which replicas also serve.
 func isSharded(row *cmdtable.Row) bool {
 	return row == ssubscribeRow || row == sunsubscribeRow || row == SPublishRow
 }
 
-// countMissingKeys counts the keys of a command, all of one slot, and those of them that are not here. In a transaction
-// SELECT says in which database that is. stays is false if the command takes a key to another database: whether that
-// has such a key already may be known only where the slot goes.
+// countMissingKeys returns how many keys of a command do not exist here, and how many keys it has. It follows any
+// SELECT in a transaction. stays is false if the command moves or copies a key to another database, because the
+// destination key may already have been migrated.
 func (s *Session) countMissingKeys(
 	c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool,
 ) (missing, all int, stays bool) {
 	l, db := s.Loop, c.DB
 	if s.multi != nil && row != ExecRow && !c.InScript && l.Worker.Space().Databases() > 1 {
-		return 0, len(keys), true // it is queued, perhaps behind SELECT: EXEC will look
+		return 0, len(keys), true // the command may be queued after a SELECT; EXEC will check
 	}
 	if !locked {
 		l.Worker.Lock(db, keys)
@@ -333,7 +335,7 @@ func (s *Session) countMissingKeys(
 	return missing + l.missing(c.DB, keys), all + len(keys), true
 }
 
-// missing counts the keys that a database has not here; they are locked.
+// missing returns how many of the keys, which must be locked, do not exist in db.
 func (l *Loop) missing(db *keyspace.DB, keys []keyspace.Key) (n int) {
 	for _, k := range keys {
 		if e := db.Peek(k); e.IsNil() || db.Expired(l.Worker, e) {
@@ -343,7 +345,7 @@ func (l *Loop) missing(db *keyspace.DB, keys []keyspace.Key) (n int) {
 	return n
 }
 
-// leavesDB says whether a command is MOVE, or COPY to another database than db, where there are several.
+// leavesDB reports whether there are several databases and the command is MOVE, or COPY to a database other than db.
 func (l *Loop) leavesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool {
 	if row != moveRow && row != copyRow || l.Worker.Space().Databases() == 1 {
 		return false
@@ -356,8 +358,8 @@ func (l *Loop) leavesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool 
 	return row == moveRow
 }
 
-// recheckSlot is Redirect once more, now that the command's keys are locked: MIGRATE may have taken them away
-// meanwhile, and if the gate had to be closed, the slot may have gone.
+// recheckSlot repeats Redirect once the command's keys are locked. MIGRATE may have removed them meanwhile, and if the
+// loop has left the gate, the slot may have moved.
 func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	l := s.Loop
 	if l.Slot < 0 || s.Roles.Master != nil || l.Engine.Slots.Served[l.Slot] {
@@ -365,7 +367,7 @@ func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	}
 	keys := c.Keys
 	if row == ExecRow {
-		if s.multi == nil || s.multi.exec == nil { // it will fail
+		if s.multi == nil || s.multi.exec == nil { // EXEC will fail
 			return ""
 		}
 		keys = keys[:s.multi.watched]
@@ -376,8 +378,8 @@ func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	return s.redirectSlowPath(c, row, keys, true)
 }
 
-// ChangeSlots has change write what loops know of the cluster. Clients that wait for keys, or subscribe to shard
-// channels, which are not served here any more are sent elsewhere. The gate must be closed by w.
+// ChangeSlots calls change to update the slot map. It then redirects the clients that are blocked on keys or subscribed
+// to shard channels that are no longer served here. w must hold the gate exclusively.
 func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 	if e.Loops[0].slots != nil {
 		var ours [cluster.Slots]bool
@@ -399,7 +401,8 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 	}
 }
 
-// redirectBlocked ends the wait of clients whose keys will not change here any more; the gate must be closed by w.
+// redirectBlocked unblocks, with a cluster error, the clients whose keys are no longer served here. w must hold the
+// gate exclusively.
 func (e *Engine) redirectBlocked(w *keyspace.Worker) {
 	for _, s := range e.Clients() {
 		b := s.Blocked
@@ -420,8 +423,8 @@ func (e *Engine) redirectBlocked(w *keyspace.Worker) {
 	}
 }
 
-// unreachable is the error for a command that waits for keys which are not served here, or "". All its keys have the
-// same slot.
+// unreachable returns the cluster error for a blocked command whose keys, which share one slot, are not served here, or
+// "".
 func (m *SlotMap) unreachable(space *keyspace.Space, b *Blocked) string {
 	slot := space.SlotOf(b.Keys[0])
 	owner := m.Owner[slot]
@@ -440,7 +443,7 @@ func (m *SlotMap) unreachable(space *keyspace.Space, b *Blocked) string {
 	return owner.redirection(b.Session, "MOVED", slot)
 }
 
-// hasDistinctKeys says that not all keys are the same one.
+// hasDistinctKeys reports whether keys contains at least two different names.
 func hasDistinctKeys(keys []keyspace.Key) bool {
 	for _, k := range keys[1:] {
 		if !bytes.Equal(k.Name, keys[0].Name) {
@@ -450,7 +453,7 @@ func hasDistinctKeys(keys []keyspace.Key) bool {
 	return false
 }
 
-// isRedirection says whether an error is one that Redirect makes, which EXEC replies as it is.
+// isRedirection reports whether text is a cluster error or -REDIRECT. EXEC replies such errors unchanged.
 func isRedirection(text string) bool {
 	switch word, _, _ := strings.Cut(text, " "); word {
 	case "MOVED", "ASK", "CROSSSLOT", "TRYAGAIN", "CLUSTERDOWN", "REDIRECT":

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/observe/slowlog"
 )
 
-// slowLimit is the time in ns from which on a command must be looked at, for the slow log or the latency monitor.
+// slowLimit returns the duration in ns from which a command may enter the slow log or the latency monitor.
 func (l *Loop) slowLimit() int64 {
 	cfg, limit := l.Engine.Cfg, int64(noLimit)
 	if t := cfg.SlowlogLogSlowerThan; t >= 0 && t < noLimit/1000 {
@@ -23,8 +23,8 @@ func (l *Loop) slowLimit() int64 {
 	return limit
 }
 
-// recordSlow remembers commands that took ns together, which is slowLimit or more. args is the command line of the
-// first of the n. They are all of one row; which of them was the slow one is not known, and the entry says so.
+// recordSlow records n commands of one row that took ns nanoseconds in total, which is at least slowLimit. args is the
+// first command. If n > 1, the entry notes that the commands were timed together.
 func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	e, cfg := l.Engine, l.Engine.Cfg
 	event := latency.Command
@@ -46,7 +46,7 @@ func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	}
 }
 
-// logEntry is an entry about n commands of one row, of which args is the first one.
+// logEntry returns a log entry for n commands of one row, of which args is the first.
 func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value int64) slowlog.Entry {
 	cfg := l.Engine.Cfg
 	shown := slowlog.Shown(row, args, cfg.SlowlogEntryMaxArgc, cfg.SlowlogEntryMaxStringLen)
@@ -59,18 +59,18 @@ func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value i
 	}
 }
 
-// cpuUsed is the ns of CPU that the loop's thread has used, 0 where the system does not tell.
+// cpuUsed returns the CPU time of the loop's thread in ns, or 0 if the system does not report it.
 func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].CPUTime()) }
 
-// minOffCPUNs is the ns that a command must take before it is asked for how long it had no CPU.
+// minOffCPUNs is the shortest command duration for which the off-CPU time is estimated.
 const minOffCPUNs = int64(10 * time.Millisecond)
 
-// cpuTime is for how much of the last ns, in which a command ran, the loop's thread had a CPU: at most, since only the
-// turn as a whole is measured, and the time without a CPU may have been before the command. 0 means that it is not
-// known.
+// cpuTime returns an upper bound on the CPU time of a command that has just taken ns nanoseconds, or 0 if that is
+// unknown. It is only a bound because CPU time is measured per turn, and the thread may have been descheduled before
+// the command.
 func (l *Loop) cpuTime(ns int64) int64 {
 	passed := l.Clock.Now() - l.turn.began
-	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > passed { // of the last: a script that was left and returned to
+	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > passed { // a suspended script can span several turns
 		return 0
 	}
 	offCPU := passed - (l.cpuUsed() - l.turn.cpu)
@@ -78,7 +78,7 @@ func (l *Loop) cpuTime(ns int64) int64 {
 	return ns - min(max(offCPU-before, 0), ns)
 }
 
-// sizeLimits are the bytes from which on a command enters the logs of large requests and of large replies.
+// sizeLimits are the sizes in bytes from which a command enters the large request log and the large reply log.
 type sizeLimits struct{ request, reply int }
 
 func sizeLimitsOf(cfg *config.Config) sizeLimits {
@@ -91,7 +91,7 @@ func sizeLimitsOf(cfg *config.Config) sizeLimits {
 	return sizeLimits{limit(cfg.CommandlogRequestLargerThan), limit(cfg.CommandlogReplyLargerThan)}
 }
 
-// recordSize is told the bytes of the request and the reply of a command that has run. It remembers large ones.
+// recordSize records the request and reply sizes of a command, and logs the command if either is large.
 func (l *Loop) recordSize(s *Session, row *cmdtable.Row, args [][]byte, request, reply int) {
 	l.hotBytes = int64(request + reply)
 	if request < l.sizes.request && reply < l.sizes.reply || row.Flags&cmdtable.SkipSlowlog != 0 {
@@ -106,7 +106,7 @@ func (l *Loop) recordSize(s *Session, row *cmdtable.Row, args [][]byte, request,
 	}
 }
 
-// RequestSize is the bytes of a command line as clients send it.
+// RequestSize returns the size of a command line in RESP.
 func RequestSize(args [][]byte) int {
 	size := digits(len(args)) + len("*\r\n")
 	for _, a := range args {

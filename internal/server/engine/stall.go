@@ -11,27 +11,28 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// A process may stand still at any moment and for any time: its machine is suspended or moves to another host, or it
-// swaps. To other servers that looks like a crash, so they may have taken over what it was allowed to do. Therefore
-// each thread that comes out of a wait checks the clock before it does anything else. If the last check was long ago,
-// it tells the parts of the server, with the gate closed:
+// The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
+// migrated, or when it swaps. To other servers a stall looks like a crash, so they may fail over. Each thread therefore
+// checks the clock after every wait, before it does anything else. If the previous check was too long ago, it notifies
+// the subsystems with the gate held exclusively:
 //
-//	event loops: Enter ──────┐
-//	cron: look ──────────────┼──> Awake: no check for a second?      ──> Parts.Woken
-//	bus of the cluster ──────┘           the system's clock was set? ──> Parts.ClockStepped
+//	event loops ───┐
+//	cron ──────────┼──> DetectStall: no check for a second?  ──> Hooks.AfterStall
+//	cluster bus ───┘                 system clock stepped?   ──> Hooks.ClockStepped
 //
-// A part that has to ask others what it may still do lets clients wait meanwhile, by a pause of its own. Commands that
-// were being carried out when the process stood still are another matter: see confirmReplies.
+// A subsystem that has to confirm its role with other servers pauses the clients meanwhile. For commands that were
+// running during the stall, see confirmReplies.
 
 const (
-	// stallThreshold is how long ago the last check must be: twice as long as the cron rests.
+	// stallThreshold is the shortest gap between two checks that counts as a stall.
 	stallThreshold = 2 * CronPeriodIdle
-	// clockStepThreshold is by how much the system's clock must have been set. Less is corrected with the next step.
+	// clockStepThreshold is the smallest step of the system clock that is handled. Smaller steps accumulate.
 	clockStepThreshold = 100 * time.Millisecond
 )
 
-// DetectStall is called by each thread that has waited for the system, inside the gate with w and nothing locked. If w
-// has closed the gate, it stays closed.
+// DetectStall checks for a process stall and for a step of the system clock, and notifies the subsystems of either.
+// Every thread must call it after a wait. w must be inside the gate and hold no shard locks. If w holds the gate
+// exclusively, it still does afterwards.
 func (e *Engine) DetectStall(w *keyspace.Worker) {
 	last, now := e.lastStallCheck.Load(), time.Now()
 	ran := int64(now.Sub(e.Lifecycle.Started))
@@ -50,7 +51,7 @@ func (e *Engine) DetectStall(w *keyspace.Worker) {
 		e.applyClockStep(step)
 	}
 	stall = max(stall, step)
-	if stall >= stallThreshold { // a machine that was suspended has its clock set
+	if stall >= stallThreshold { // a suspended machine shows up as a forward step of the clock
 		w.Now = e.Space.Now().UnixMilli()
 		e.lastStallEnd = w.Now
 		for _, f := range e.Hooks.AfterStall {
@@ -60,13 +61,13 @@ func (e *Engine) DetectStall(w *keyspace.Worker) {
 	e.lastStallCheck.Store(int64(time.Since(e.Lifecycle.Started)))
 }
 
-// clockError is by how much the system's clock was set since the last check.
+// clockError returns how far the system clock has stepped, not counting the steps that have been handled.
 func (e *Engine) clockError(now time.Time) time.Duration {
 	return time.Duration(now.UnixNano()-e.Lifecycle.Started.UnixNano()) - now.Sub(e.Lifecycle.Started) - e.clockSteps
 }
 
-// applyClockStep moves all times that are told by the system's clock, as if it had been right before: no client waits
-// longer or shorter because of that. Only keys expire when it shows their time. The gate is closed.
+// applyClockStep shifts all wall-clock deadlines by a step of the system clock, so that no client waits longer or
+// shorter because of it. The expiry times of keys are absolute and do not move. The gate must be held exclusively.
 func (e *Engine) applyClockStep(by time.Duration) {
 	ms := by.Milliseconds()
 	for _, l := range e.Loops {
@@ -89,25 +90,24 @@ func (e *Engine) applyClockStep(by time.Duration) {
 	}
 }
 
-// ShiftTime moves a time, 0 being none.
+// ShiftTime adds by to *t, unless *t is 0, which stands for no time.
 func ShiftTime(t *int64, by int64) {
 	if *t != 0 {
 		*t += by
 	}
 }
 
-// ShiftTimeAtomic is Shift for a time that is read without the gate.
+// ShiftTimeAtomic is ShiftTime for a time that is read outside the gate.
 func ShiftTimeAtomic(t *atomic.Int64, by int64) {
 	if t.Load() != 0 {
 		t.Add(by)
 	}
 }
 
-// confirmReplies is called at the end of a turn that took so long that the process may have stood still in the middle,
-// with replies that have not left. A node of a cluster waits until it knows whether it was replaced. If it was, its
-// successor may not have what clients were about to hear of as written, so their connections end without a reply. The
-// same can't be done for min-replicas-to-write, because it may be this loop that has to read the replicas' answers.
-// Outside the gate.
+// confirmReplies is called, outside the gate, at the end of a turn that was long enough to contain a stall, before the
+// replies are sent. A cluster node waits until it has found out whether it was replaced. If it was, its successor may
+// lack the writes that the replies would acknowledge, so those connections are closed without a reply. The same cannot
+// be done for min-replicas-to-write, because this loop may have to read the replicas' acknowledgments.
 func (l *Loop) confirmReplies() {
 	e := l.Engine
 	for l.Enter(); e.Pause.By[PausedByCluster].Kind != NotPaused; l.Enter() {
@@ -122,8 +122,8 @@ func (l *Loop) confirmReplies() {
 	}
 }
 
-// CloseWriters closes the connections of clients that have written something and are about to get a reply: it might say
-// that this was done, and it is lost. At the end of a turn, outside the gate.
+// CloseWriters closes the connections of clients that have written data and have unsent replies, because a reply might
+// acknowledge a lost write. It must be called at the end of a turn, outside the gate.
 func (l *Loop) CloseWriters(why error) {
 	l.Enter()
 	defer l.Leave()

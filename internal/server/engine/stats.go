@@ -15,18 +15,18 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// RowStats is what one loop knows about one command.
+// RowStats holds one loop's statistics for one command.
 type RowStats struct {
 	Calls, Ns        int64
 	Rejected, Failed int64
-	Hist             *hdrhistogram.Histogram // ns per call; nil until the first
+	Hist             *hdrhistogram.Histogram // latencies in ns; nil until the first call
 	Slow             SlowStats
 }
 
-// SlowStats are about calls that have entered the slow log.
+// SlowStats summarizes the calls that have entered the slow log.
 type SlowStats struct{ Count, SumUs, MaxUs int64 }
 
-// Add joins the figures of others to s.
+// Add merges o into s.
 func (s *SlowStats) Add(o SlowStats) {
 	s.Count += o.Count
 	s.SumUs += o.SumUs
@@ -51,7 +51,7 @@ func (r *RowStats) add(calls, ns int64, tracked bool) {
 	_ = r.Hist.RecordValues(min(max(ns/calls, histMin), histMax), calls) // in range, so it cannot fail
 }
 
-// countUnblocked accounts for a command that has waited: it counts when its wait is over.
+// countUnblocked counts a blocked command, when its wait has ended.
 func (l *Loop) countUnblocked(b *Blocked) {
 	r := &l.Stats[b.row.ID]
 	if b.refused {
@@ -66,19 +66,19 @@ func (l *Loop) countUnblocked(b *Blocked) {
 	}
 }
 
-// CountFailed accounts for a waiting command that ends with an error which does not come by Answer.
+// CountFailed counts a blocked command as failed, for a caller that sends the error without FinishBlocked.
 func (l *Loop) CountFailed(b *Blocked) {
 	b.failed = true
 	l.countUnblocked(b)
 }
 
-// CountErrors puts a command's error replies into INFO errorstats, by the first word.
+// CountErrors adds a command's error replies to INFO errorstats.
 func (l *Loop) CountErrors(c *command.Ctx) {
 	l.CountError(c.LastError, int64(c.Errors))
 }
 
-// Scripts can make up as many first words of errors as they like. Beyond maxErrorCodes the loop keeps one that says
-// so, until CONFIG RESETSTAT.
+// Scripts can invent any number of error codes. Beyond maxErrorCodes, a loop replaces its counts by the single entry
+// errorStatsStopped, until CONFIG RESETSTAT.
 const (
 	maxErrorCodes     = 128
 	errorStatsStopped = "ERRORSTATS_DISABLED"
@@ -110,43 +110,42 @@ func (l *Loop) CountError(text string, n int64) {
 		log.Warningf("Errorstats stopped adding new errors: there are too many kinds, perhaps of scripts that call " +
 			"error_reply. CONFIG RESETSTAT begins anew.")
 		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.ErrorStats)), ", "))
-		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // Go's collector frees them in the background
+		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // as in Redis; here the garbage collector frees them
 		clear(l.ErrorStats)
 		l.ErrorStats[errorStatsStopped] = 1
 	}
 }
 
-// CountErrorsSentToOthers accounts for the errors that the running command c has had sent to other clients: with any,
-// it counts as failed itself, whatever its own reply says.
+// CountErrorsSentToOthers counts the current command as failed if it has caused error replies to other clients,
+// whatever its own reply is.
 func (l *Loop) CountErrorsSentToOthers(c *command.Ctx, errors int) {
 	if errors != 0 {
 		l.Stats[c.Row.ID].Failed++
 	}
 }
 
-// counters are statistics that not only loops count.
+// counters are the statistics that do not belong to one loop.
 type counters struct {
 	Replicas         atomic.Int32 // connected replicas
 	QueryBufferKills atomic.Int64
 	EvictedClients   atomic.Int64
-	ReplInput        atomic.Int64 // bytes from the master
-	UnexpectedErrors atomic.Int64 // of the master's commands
-	CronNs           atomic.Int64 // that the cron has worked
+	ReplInput        atomic.Int64 // bytes received from the master
+	UnexpectedErrors atomic.Int64 // failed commands from the master or the AOF
+	CronNs           atomic.Int64 // time that the cron has worked
 	OverLimit        overLimit
 	peakMemory       atomic.Int64
 	PeakTime         atomic.Int64 // Unix seconds
 	StartMemory      int64
-	pollBefore       netpoll.Stats // what was counted before CONFIG RESETSTAT; under the closed gate
+	pollBefore       netpoll.Stats // the netpoll counters at the last CONFIG RESETSTAT; needs the gate exclusively
 }
 
-// overLimit measures for how long memory has been over maxmemory, although keys were evicted where the policy allows
-// it.
+// overLimit measures how long memory use has stayed over maxmemory despite eviction.
 type overLimit struct {
-	since atomic.Int64 // Unix ns; 0: it is not over
-	total atomic.Int64 // ns of the times that have ended
+	since atomic.Int64 // Unix ns; 0 while memory is within the limit
+	total atomic.Int64 // total duration of the finished periods, in ns
 }
 
-// record is told after each eviction whether memory is still over the limit. Any goroutine may call it.
+// record is called after each eviction with whether memory is still over the limit. Any goroutine may call it.
 func (o *overLimit) record(over bool) {
 	switch since := o.since.Load(); {
 	case over && since == 0:
@@ -156,7 +155,8 @@ func (o *overLimit) record(over bool) {
 	}
 }
 
-// Times are how long it has been over the limit altogether, and how long now. over says whether it still is.
+// Times returns the total time over the limit and the length of the current period. over is whether memory is over the
+// limit now.
 func (o *overLimit) Times(over bool) (total, current time.Duration) {
 	if !over {
 		o.record(false)
@@ -172,10 +172,10 @@ func (o *overLimit) reset() {
 	o.total.Store(0)
 }
 
-// CommandStats are what the loops know about commands: for each loop a list by row ID.
+// CommandStats holds command statistics, indexed by loop and then by row ID.
 type CommandStats [][]RowStats
 
-// CommandStats are the loops' own; the gate must be closed as long as they are used.
+// CommandStats returns the loops' live statistics. The gate must be held exclusively while they are used.
 func (e *Engine) CommandStats() (all CommandStats) {
 	for _, l := range e.Loops {
 		all = append(all, l.Stats)
@@ -183,7 +183,7 @@ func (e *Engine) CommandStats() (all CommandStats) {
 	return all
 }
 
-// Clone copies them for later.
+// Clone returns a deep copy.
 func (all CommandStats) Clone() (copies CommandStats) {
 	for _, stats := range all {
 		stats = slices.Clone(stats)
@@ -197,7 +197,7 @@ func (all CommandStats) Clone() (copies CommandStats) {
 	return copies
 }
 
-// Total adds up the statistics of one row. Its histogram may be that of a loop.
+// Total returns the sum of one row's statistics over all loops. The histogram may be shared with a loop.
 func (all CommandStats) Total(id int) (t RowStats) {
 	merged := false
 	for _, stats := range all {
@@ -233,7 +233,7 @@ func (all CommandStats) Each(visit func(row *cmdtable.Row, t *RowStats)) {
 	}
 }
 
-// Totals adds up the loops' counters; the gate must be closed.
+// Totals returns the sum of the loops' counters. The gate must be held exclusively.
 func (e *Engine) Totals() (t loopCounters) {
 	for _, l := range e.Loops {
 		c := &l.Count
@@ -261,7 +261,7 @@ func (e *Engine) Totals() (t loopCounters) {
 	return t
 }
 
-// PollStats are what the event loops have done since the statistics were reset; the gate must be closed.
+// PollStats returns the event loops' statistics since the last reset. The gate must be held exclusively.
 func (e *Engine) PollStats() netpoll.Stats {
 	now, before := e.Poll.Stats(), &e.Counters.pollBefore
 	return netpoll.Stats{
@@ -269,14 +269,14 @@ func (e *Engine) PollStats() netpoll.Stats {
 	}
 }
 
-// ResetStats is CONFIG RESETSTAT; the gate must be closed.
+// ResetStats implements CONFIG RESETSTAT. The gate must be held exclusively.
 func (e *Engine) ResetStats() {
 	for _, l := range e.Loops {
 		clear(l.Stats)
 		clear(l.ErrorStats)
 		l.Count = loopCounters{}
 		l.slots = newSlotCounter(e.Cfg)
-		l.publish() // or the next sample of the rates would be what there was before
+		l.publish() // otherwise the next rate sample would use the old counts
 	}
 	e.Space.ResetStats()
 	e.Ports.Received.Store(0)
@@ -296,8 +296,8 @@ func (e *Engine) ResetStats() {
 	}
 }
 
-// UnexpectedError tells of a command that has failed although it had succeeded where it comes from. row is nil if there
-// is none.
+// UnexpectedError logs and counts the failure of a command that had succeeded at its origin, such as the master. row is
+// nil for an unknown command. If fatal is set, it panics.
 func (e *Engine) UnexpectedError(from, to string, c *command.Ctx, row *cmdtable.Row, fatal bool) {
 	name := "<unknown>"
 	if row != nil {

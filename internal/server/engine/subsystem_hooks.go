@@ -8,38 +8,40 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// hooks is what the parts of the server that stand on its engine have added to it. They do so before it starts.
+// hooks are the callbacks that subsystems register with the engine before it starts.
 type hooks struct {
 	// Scripts runs scripts and functions.
 	Scripts Scripts
 
-	EndOfTurn    []func(l *Loop) // for the end of a loop's turn, before replies leave; outside the gate
-	ticks        []func(l *Loop) // for each tick of a loop; outside the gate
-	CronUrgent   []cronJob       // for the cron, whether or not the data is there; also done after Poke
-	CronPeriodic []cronJob       // for the cron, when the data is there
-	StatsReset   []func()        // for CONFIG RESETSTAT; the gate is closed
-	SlotsChanged []func()        // for when slots have moved to or from this node; the gate is closed
-	Memory       []func() int64  // bytes that the parts take beside the data; any goroutine may ask
+	EndOfTurn    []func(l *Loop) // run at the end of a loop's turn, outside the gate, before replies are written
+	ticks        []func(l *Loop) // run on each tick of a loop, outside the gate
+	CronUrgent   []cronJob       // run in every cron cycle, also while loading, and after Wake
+	CronPeriodic []cronJob       // run in every cron cycle, except while loading
+	StatsReset   []func()        // run by CONFIG RESETSTAT, with the gate held exclusively
+	SlotsChanged []func()        // run after the slot map has changed, with the gate held exclusively
+	Memory       []func() int64  // return the bytes that subsystems use outside the keyspace; called on any goroutine
 
-	// Reclaimable returns how much of Memory is about to be released. Any goroutine may ask. nil: nothing is.
+	// Reclaimable, if not nil, returns how much of Memory is about to be released. It is called on any goroutine.
 	Reclaimable func() int64
 
-	// For when the process stood still, and for when the system's clock was set. The gate is closed, by w.
+	// These run after a process stall and after a step of the system clock, with the gate held exclusively.
 	AfterStall   []func(w *keyspace.Worker, still time.Duration)
 	ClockStepped []func(by time.Duration)
 
-	// ReadCluster calls a function with what this node knows of its cluster. Any goroutine may ask. nil: it is in none.
+	// ReadCluster calls read with this node's cluster state. It is nil outside cluster mode. Any goroutine may call it.
 	ReadCluster func(read func(s *cluster.State))
-	// Broadcast runs a command that defines indexes on all nodes of a cluster, and replies.
+	// Broadcast replaces the handler of a command with the flag cmdtable.Broadcast when the cluster has other masters.
+	// It runs the command on all of them and replies.
 	Broadcast Handler
-	// MustPostpone says whether a search command has to wait until its index is complete. Inside the gate.
+	// MustPostpone reports whether a command with the flag cmdtable.MayPostpone has to wait. It is called inside the
+	// gate, and again at every tick while the command is postponed.
 	MustPostpone func(row *cmdtable.Row, argv [][]byte) bool
 
-	// DiskError is why a change of data would be refused because the disk does not take it, or "". Inside the gate.
+	// DiskError returns the error for writes while the data cannot be persisted, or "". It is called inside the gate.
 	DiskError func() string
-	// CrashInfo is INFO for a crash, as far as it can be had: w may be nil, or outside the gate.
+	// CrashInfo returns as much of INFO as is available for a crash report. w may be nil or outside the gate.
 	CrashInfo func(w *keyspace.Worker) string
 }
 
-// cronJob is work of the cron: w is its worker, outside the gate.
+// cronJob is periodic work. w is the cron's worker and is outside the gate.
 type cronJob func(w *keyspace.Worker, now time.Time)

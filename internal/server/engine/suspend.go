@@ -11,11 +11,11 @@ import (
 	"vermilion/internal/command"
 )
 
-// This file is the engine's side of suspending and resuming commands; package command documents the protocol. Commands
-// that wait for keys are in blocked.go, and those that wait for a copy in copying.go.
+// This file is the engine's side of suspending and resuming commands; suspend.go in package command documents the
+// protocol. Commands that wait for keys are in blocked.go, and those that wait for a copy in background_copy.go.
 //
-// A task takes 0.1 ms or more, during which the event loop could not serve its other clients. So the task may be
-// offloaded to a background thread while its session is postponed:
+// A task takes 0.1 ms or more, during which the event loop cannot serve its other clients. So the task may be offloaded
+// to a background thread while its session is postponed:
 //
 //	event loop   command suspends      GET  SET  GET ...      command runs again and replies
 //	                  │                                       ▲
@@ -23,18 +23,18 @@ import (
 //
 // The second run is checked like a new command, so it notices a slot that has moved or an ACL that has changed.
 
-// MaxBackgroundReaders is how many searches of one kind run at the same time beside the event loops, which keep the
-// other half of the cores. With fewer than four, a few long searches would hold up all others.
+// MaxBackgroundReaders is the size of each thread pool for slow reads. It leaves half of the cores to the event loops,
+// but is at least 4, so that a few slow reads cannot hold up all the others.
 var MaxBackgroundReaders = max(runtime.NumCPU()/2, 4)
 
-// recentClients are the last two clients of a loop whose commands were over at once.
+// recentClients records when the last two clients that ran only fast commands were active on a loop.
 type recentClients struct {
-	id     int64        // of the last one
-	at     atomic.Int64 // Unix ms: when it was there; other loops read it
-	before int64        // when another one was
+	id     int64        // the ID of the most recent client
+	at     atomic.Int64 // when that client was last active, in Unix ms; read by other loops
+	before int64        // when a different client was last active, in Unix ms
 }
 
-// recentClientMs is for how many milliseconds such a client is expected to send more.
+// recentClientMs is how long after its last command such a client is expected to send more.
 const recentClientMs = 100
 
 func (q *recentClients) record(id, now int64) {
@@ -47,8 +47,8 @@ func (q *recentClients) record(id, now int64) {
 	}
 }
 
-// WouldDelayOthers says whether another client would be likely to wait for a long command of the session: for its loop,
-// or for a core, because loops do not give way as the threads of searches do.
+// WouldDelayOthers reports whether a slow command of this session would probably delay another client. That client
+// would wait for this loop, or for a core: unlike the background threads, event loops run at normal priority.
 func (s *Session) WouldDelayOthers() bool {
 	since := s.Loop.Worker.Now - recentClientMs
 	return slices.ContainsFunc(s.Loop.Engine.Loops, func(l *Loop) bool {

@@ -8,10 +8,10 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// timeouts are a loop's blocked commands for which something is to be done at some time, the next one first.
+// timeouts is a min-heap of a loop's blocked commands, ordered by nextWakeup.
 type timeouts []*Blocked
 
-// nextWakeup is when something is to be done for b, Unix ms: its end, or another try before. 0 is never.
+// nextWakeup returns the earlier of b's deadline and its retry time in Unix ms, or 0 if it has neither.
 func (b *Blocked) nextWakeup() int64 {
 	if b.Deadline == 0 || b.retryAt != 0 && b.retryAt < b.Deadline {
 		return b.retryAt
@@ -41,7 +41,7 @@ func (t *timeouts) Pop() any {
 	return b
 }
 
-// addTimeout sets the loop's alarm for b.
+// addTimeout schedules b's next wakeup, if it has one.
 func (l *Loop) addTimeout(b *Blocked) {
 	if b.nextWakeup() == 0 {
 		return
@@ -52,21 +52,21 @@ func (l *Loop) addTimeout(b *Blocked) {
 	}
 }
 
-// removeTimeout forgets the end of b. An alarm that was set for it finds nothing to do.
+// removeTimeout cancels b's wakeup. The timer may still fire, which is harmless.
 func (l *Loop) removeTimeout(b *Blocked) {
 	if b.heapIndex >= 0 {
 		heap.Remove(&l.timeouts, b.heapIndex)
 	}
 }
 
-// maxTimerMs bounds a timer: far beyond any wait that a clock change should not have to correct.
+// maxTimerMs caps the timer's duration at one day.
 const maxTimerMs = 24 * 3600 * 1000
 
-// due says that the time of b is up. A wait begins somewhere in the millisecond that the clock shows, so that it is
-// only over when the one in which it ends has passed.
+// due reports whether b's wakeup time has passed. The comparison is strict because a wait starts at an unknown point
+// within its first millisecond, and must not end early.
 func (l *Loop) due(b *Blocked) bool { return b.nextWakeup() < l.Worker.Now }
 
-// setTimer makes the loop look at its timeouts when the first one is due.
+// setTimer sets the timer for the earliest wakeup.
 func (l *Loop) setTimer() {
 	ms := l.timeouts[0].nextWakeup() + 1 - l.Engine.Space.Now().UnixMilli()
 	wait := time.Duration(min(max(ms, 0), maxTimerMs)) * time.Millisecond
@@ -80,13 +80,13 @@ func (l *Loop) setTimer() {
 	}
 }
 
-// retryBlocked runs a waiting command, whose keys have not changed, because it asked for that. On its session's loop
-// inside the gate, without any shard locked.
+// retryBlocked runs a blocked command again at its retry time, although its keys have not changed. It must be called on
+// the session's loop, inside the gate and without shard locks.
 func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)
 	defer w.Unlock()
-	if b.Done { // its reply is on its way
+	if b.Done { // its reply is in the mailbox
 		return
 	}
 	if l.Engine.holdsWrites(b.Keys[0]) {
@@ -103,19 +103,19 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	l.addTimeout(b)
 }
 
-// holdsWrites reports whether a key must not change at the moment.
+// holdsWrites reports whether writes to k are currently paused.
 func (e *Engine) holdsWrites(k keyspace.Key) bool {
 	return e.Conditions.Any(isPaused|ScriptBusy) || e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
 }
 
-// HandleTimeouts answers all blocked commands whose time-out is over, and tries those again that asked for that.
+// HandleTimeouts replies to the blocked commands that have timed out, and retries those whose retry time has come.
 func (l *Loop) HandleTimeouts() {
 	l.Enter()
 	for len(l.timeouts) != 0 && l.due(l.timeouts[0]) {
 		b := heap.Pop(&l.timeouts).(*Blocked)
 		if b.Deadline == 0 || b.Deadline >= l.Worker.Now {
 			l.retryBlocked(b)
-		} else if l.cancelBlocked(b) { // or its reply is on its way
+		} else if l.cancelBlocked(b) { // otherwise it has just been served
 			l.FinishBlocked(b, b.timeoutReply())
 		}
 	}

@@ -10,7 +10,7 @@ var watchHandlers = map[string]Handler{
 	"unwatch": unwatch,
 }
 
-// watch adds keys to those on which the next EXEC depends. Once one of them has changed, no further one matters.
+// watch implements WATCH. Once a watched key has changed, EXEC will fail anyway, so no further keys are added.
 func watch(s *Session, c *command.Ctx) {
 	if s.multi != nil {
 		c.Error("ERR WATCH inside MULTI is not allowed")
@@ -32,14 +32,14 @@ func unwatch(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// unwatch forgets all watched keys. The worker holds the locks of all of them, or none.
+// unwatch unwatches all keys. w must hold the locks of all of them, or no locks.
 func (s *Session) unwatch(w *keyspace.Worker) {
 	if s.watcher != nil {
 		s.watcher.Unwatch(w)
 	}
 }
 
-// WatchedKeys is how many keys the session watches.
+// WatchedKeys returns the number of keys that the session watches.
 func (s *Session) WatchedKeys() int64 {
 	if s.watcher == nil {
 		return 0
@@ -47,6 +47,6 @@ func (s *Session) WatchedKeys() int64 {
 	return int64(s.watcher.Len())
 }
 
-// watchedChanged says that a watched key has changed, so that EXEC will fail. While the keys are not locked it may
-// become true at any time.
+// watchedChanged reports whether a watched key has changed, so that EXEC will fail. Unless the keys are locked, the
+// result may become true at any time.
 func (s *Session) watchedChanged() bool { return s.watcher != nil && s.watcher.Changed() }

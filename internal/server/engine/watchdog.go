@@ -8,11 +8,11 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// minWatchdogPeriod is the shortest watchdog-period that makes sense, in ms: loops show that they are alive every
+// minWatchdogPeriod is the shortest useful watchdog-period in ms, given that loops update their heartbeat every
 // CronPeriod.
 const minWatchdogPeriod = 2 * int(CronPeriod/time.Millisecond)
 
-// ApplyWatchdog starts or stops the goroutine behind watchdog-period; the gate must be closed.
+// ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate must be held exclusively.
 func (e *Engine) ApplyWatchdog() {
 	e.StopWatchdog()
 	if e.Cfg.WatchdogPeriod == 0 {
@@ -23,7 +23,7 @@ func (e *Engine) ApplyWatchdog() {
 	go e.watchLoops(time.Duration(e.Cfg.WatchdogPeriod)*time.Millisecond, e.watchdog)
 }
 
-// StopWatchdog ends the goroutine, if there is one; the gate must be closed.
+// StopWatchdog stops the watchdog if it is running. The gate must be held exclusively.
 func (e *Engine) StopWatchdog() {
 	if e.watchdog != nil {
 		close(e.watchdog)
@@ -31,7 +31,7 @@ func (e *Engine) StopWatchdog() {
 	}
 }
 
-// watchLoops logs what all goroutines are doing when a loop has shown no life for a period: once each time.
+// watchLoops logs the stacks of all goroutines when a loop has had no heartbeat for period, once per incident.
 func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 	defer crash.Guard()
 	ticker := time.NewTicker(period / 4)
@@ -46,7 +46,7 @@ func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 		}
 		stuck := false
 		for i, l := range e.Loops {
-			// a loop may have been stuck before the watchdog began
+			// count from the start of the watchdog at the earliest
 			heartbeat := max(l.heartbeat.Load(), began.UnixNano())
 			stuck = stuck || time.Now().UnixNano()-heartbeat > int64(period) && !e.Poll.Loops()[i].Asleep()
 		}
@@ -57,12 +57,12 @@ func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 	}
 }
 
-// LogStacks logs what all goroutines are doing, below a line that says why. Any goroutine may call it.
+// LogStacks logs the stacks of all goroutines under the heading why. Any goroutine may call it.
 func (e *Engine) LogStacks(why string) {
 	e.Log.Raw(logfile.Warning, "\n"+why+"\n"+allStacks()+"--------\n\n")
 }
 
-// allStacks is what every goroutine is doing.
+// allStacks returns the stack traces of all goroutines.
 func allStacks() string {
 	b := make([]byte, 64<<10)
 	for {

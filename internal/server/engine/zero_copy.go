@@ -7,19 +7,20 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Large strings are sent from where they lie in the keyspace, so that a client that reads slowly holds no copy of them.
-// There they stay as they are until the kernel has taken them, whatever happens to their keys. The reply's writer finds
-// such strings: see command.Ctx.Bulk.
+// Large strings are sent directly from the keyspace, so that a slow client does not hold a copy. Such a string is
+// pinned: it stays unchanged in memory until the kernel has accepted it, whatever happens to its key. See
+// command.Ctx.Bulk.
 
-// pinOverhead is about how many bytes it takes to remember a string that is lent: here, in the keyspace and in netpoll.
+// pinOverhead is the approximate size in bytes of the bookkeeping for one pinned buffer, here, in the keyspace and in
+// netpoll.
 const pinOverhead = 200
 
-// setZeroCopy says whether the replies to the session's commands may refer to large strings.
+// setZeroCopy enables zero-copy replies for the next command if the session can use them.
 func (s *Session) setZeroCopy(c *command.Ctx) {
 	c.ZeroCopy = s.zeroCopy && !s.Muted() && !s.IsReplica()
 }
 
-// sendPinned puts what the open replies refer to where it belongs in the output.
+// sendPinned passes the pinned buffers of the current replies to the connection.
 func (l *Loop) sendPinned(s *Session, c *command.Ctx) {
 	for i := range c.Pinned {
 		s.Conn.WritePinned(c.Holes[i], c.Pinned[i].Bytes, s.unpinOldest)
@@ -30,7 +31,7 @@ func (l *Loop) sendPinned(s *Session, c *command.Ctx) {
 	c.Pinned, c.Holes = c.Pinned[:0], c.Holes[:0]
 }
 
-// unpinOldest returns the oldest of the session's loans, which has been sent or never will be.
+// unpinOldest unpins the session's oldest buffer, which has been sent or discarded.
 func (s *Session) unpinOldest() {
 	w := s.Loop.Worker
 	w.Enter()
@@ -44,7 +45,7 @@ func (s *Session) unpinOldest() {
 	w.Leave()
 }
 
-// copyPinned has the reply contain what it refers to since a mark.
+// copyPinned copies the pinned buffers from offset mark on into the reply, and unpins them.
 func (l *Loop) copyPinned(c *command.Ctx, mark int) {
 	for last := len(c.Holes) - 1; last >= 0 && c.Holes[last] >= mark; last-- {
 		pin := c.Pinned[last]
@@ -54,15 +55,15 @@ func (l *Loop) copyPinned(c *command.Ctx, mark int) {
 	}
 }
 
-// unpin ends a loan, from outside the gate.
+// unpin releases a pinned buffer. The loop must be outside the gate.
 func (l *Loop) unpin(pin keyspace.PinnedBuffer) {
 	l.Worker.Enter()
 	l.Worker.Unpin(pin)
 	l.Worker.Leave()
 }
 
-// pinnedBytes is how many bytes of the session's replies lie in the keyspace, and how many of them are there for the
-// session alone, because their keys have changed or gone.
+// pinnedBytes returns the size of the session's pinned buffers. retained is the part that is in memory only for
+// replies, because the keys have been changed or deleted.
 func (s *Session) pinnedBytes() (shared, retained int64) {
 	add := func(pins []keyspace.PinnedBuffer) {
 		for i := range pins {
@@ -77,7 +78,8 @@ func (s *Session) pinnedBytes() (shared, retained int64) {
 	return shared, retained
 }
 
-// PinnedBytes is Session.lent of all sessions together; the gate must be closed.
+// PinnedBytes returns the total size of all sessions' pinned buffers, and the part of it that is in memory only for
+// replies. The gate must be held exclusively.
 func (e *Engine) PinnedBytes() (shared, retained int64) {
 	for _, l := range e.Loops {
 		if l.pinCount+len(l.Ctx.Pinned) == 0 {
