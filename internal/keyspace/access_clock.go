@@ -4,20 +4,20 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// The access clock of an entry has 24 bits. Under the LRU policies it is the time of the last access in seconds; under
-// the LFU policies it is the time of the last decrement in minutes (16 bits) and a logarithmic counter (8 bits),
-// as in Redis (https://redis.io/docs/latest/develop/reference/eviction/).
+// Each entry has a 24-bit access clock, as in Redis (https://redis.io/docs/latest/develop/reference/eviction/). Under
+// the LRU policies it is the time of the last access in seconds. Under the LFU policies it is the time of the last
+// decay in minutes (16 bits) and a logarithmic Morris counter (8 bits).
 
 const (
 	clockMask  = 1<<24 - 1
-	lfuInitial = 5 // a new key's counter: it must survive until it is used again
+	lfuInitial = 5 // the counter of a new key, so that it is not evicted before its next access
 )
 
 func lruClock(nowMs int64) uint32 { return uint32(nowMs/1000) & clockMask }
 
 func lfuMinutes(nowMs int64) uint32 { return uint32(nowMs/60_000) & 0xFFFF }
 
-// initMetadata sets the access clock and the snapshot bit of a new entry.
+// initMetadata initializes the access clock and the snapshot bit of a new entry.
 func (w *Worker) initMetadata(e entry.Entry) {
 	if w.s.lfu {
 		e.SetClock(lfuMinutes(w.Now)<<8 | lfuInitial)
@@ -27,13 +27,13 @@ func (w *Worker) initMetadata(e entry.Entry) {
 	e.SetSnapshotBit(w.s.snapshotBit)
 }
 
-// touch notes an access.
+// touch records an access to e.
 func (w *Worker) touch(e entry.Entry) {
 	if w.NoTouch {
 		return
 	}
 	if !w.s.lfu {
-		if c := lruClock(w.Now); e.Clock() != c { // an entry that is only read stays in every core's cache
+		if c := lruClock(w.Now); e.Clock() != c { // avoid the write, so that the cache line stays shared between cores
 			e.SetClock(c)
 		}
 		return
@@ -42,7 +42,7 @@ func (w *Worker) touch(e entry.Entry) {
 	e.SetClock(lfuMinutes(w.Now)<<8 | w.incrementCounter(c))
 }
 
-// decayedCounter is the LFU counter of an entry now: one less for each lfu-decay-time minutes without access.
+// decayedCounter returns e's LFU counter, reduced by one for each lfu-decay-time minutes without an access.
 func (s *Space) decayedCounter(nowMs int64, e entry.Entry) uint32 {
 	clock := e.Clock()
 	c, then := clock&0xFF, clock>>8
@@ -53,7 +53,7 @@ func (s *Space) decayedCounter(nowMs int64, e entry.Entry) uint32 {
 	return c - min(c, idle/uint32(s.cfg.LfuDecayTime))
 }
 
-// incrementCounter adds one to an LFU counter with a chance that falls as it grows.
+// incrementCounter increments an LFU counter with a probability that falls as the counter grows.
 func (w *Worker) incrementCounter(c uint32) uint32 {
 	if c == 255 {
 		return c
@@ -68,32 +68,32 @@ func (w *Worker) incrementCounter(c uint32) uint32 {
 	return c
 }
 
-// Frequency is the LFU counter of an entry (OBJECT FREQ).
+// Frequency returns the LFU counter of an entry, for OBJECT FREQ.
 func (w *Worker) Frequency(e entry.Entry) int { return int(w.s.decayedCounter(w.Now, e)) }
 
-// IdleSeconds is the time since an entry was last used, in seconds, under an LRU policy (OBJECT IDLETIME).
+// IdleSeconds returns the time since an entry's last access under an LRU policy, for OBJECT IDLETIME.
 func (w *Worker) IdleSeconds(e entry.Entry) int64 {
 	return IdleSeconds(w.Now, e.Clock())
 }
 
-// IdleSeconds is Worker.IdleSeconds for an access clock, at a time.
+// IdleSeconds returns the idle time of an LRU access clock at the Unix time nowMs.
 func IdleSeconds(nowMs int64, clock uint32) int64 {
 	return int64((lruClock(nowMs) - clock) & clockMask)
 }
 
-// LFUCounter is the LFU counter in an access clock as it was at the last access.
+// LFUCounter returns the counter in an LFU access clock, without decay.
 func LFUCounter(clock uint32) int { return int(clock & 0xFF) }
 
-// LRUClock is the access clock's value now (INFO lru_clock).
+// LRUClock returns the LRU clock at the Unix time nowMs, for INFO.
 func LRUClock(nowMs int64) uint32 { return lruClock(nowMs) }
 
-// SetIdle and SetFrequency set an entry's access clock, for RESTORE and loading.
+// SetIdle sets the LRU idle time of an entry.
 func (w *Worker) SetIdle(e entry.Entry, seconds int64) {
 	e.SetClock(uint32(int64(lruClock(w.Now))-seconds) & clockMask)
 }
 
-// RestoreAccessClock gives an entry the access clock that a file or RESTORE tells, as far as the policy counts it:
-// seconds since it was used, or how often it is used from 0 to 255. Below 0 stands for not told.
+// RestoreAccessClock sets an entry's access clock from an RDB file or RESTORE. Depending on the eviction policy, it
+// uses idle (in seconds) or freq (0 to 255). A negative value means that none was given.
 func (w *Worker) RestoreAccessClock(e entry.Entry, idle, freq int64) {
 	switch {
 	case w.s.lfu && freq >= 0:

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// Scope lists the databases and keys that the ACL check of one command saw. In the invariants build a worker that has
+// Scope lists the databases and keys that the ACL check of one command covered. In the invariants build, a worker with
 // a scope panics when it accesses any other database or key, because the handler then interprets its arguments
-// differently from the check. Other builds never create one.
+// differently from the check. Other builds never create a Scope.
 type Scope struct {
 	Command  string // for the panic message
 	AllDBs   bool
 	DBs      []int
 	AllKeys  bool
-	Prefixes []string // every key that begins with one of these
+	Prefixes []string // keys with any of these prefixes are in scope
 
 	keys map[uint64]bool // hashes of names, so that a scope can be reused without allocating
 }
@@ -46,7 +46,7 @@ func (s *Scope) Clone() *Scope {
 	return &c
 }
 
-// ScopeViolation is the value of that panic.
+// ScopeViolation is the panic value for an access outside the scope.
 type ScopeViolation string
 
 func (s *Scope) violation(what string) ScopeViolation {

@@ -6,10 +6,10 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Blessed keys are never evicted. They are few, so each part keeps the names of its own in a map. As long as no key is
-// blessed, that costs a comparison with nil.
+// Blessed keys are exempt from eviction. They are rare, so each partition keeps their names in a map, which is nil
+// until the first key is blessed.
 
-// Bless protects k, which is there, from eviction, or no longer does. It says whether that is a change.
+// Bless sets whether the existing key k is exempt from eviction, and reports whether that is a change.
 func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
 	p := db.partition(k)
 	switch {
@@ -26,7 +26,7 @@ func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
 	return true
 }
 
-// Blessed says whether k is protected from eviction.
+// Blessed reports whether k is exempt from eviction.
 func (db *DB) Blessed(k Key) bool { return db.partition(k).isBlessed(k.Name) }
 
 func (p *partition) isBlessed(name []byte) bool {
@@ -34,8 +34,8 @@ func (p *partition) isBlessed(name []byte) bool {
 	return ok
 }
 
-// ScanBlessed visits the names of blessed keys from cursor on, those of a shard together, until there were count of
-// them or more, and returns the cursor for the next call: 0 if there are no more. Redis's guarantee for SCAN holds.
+// ScanBlessed visits the names of blessed keys from cursor on, a whole shard at a time, until it has visited at least
+// count. It returns the next cursor, or 0 at the end. The guarantees of SCAN apply.
 func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name string)) uint64 {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -57,10 +57,10 @@ func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name s
 	return 0
 }
 
-// BlessedKeys are the names of the blessed keys of each database; nil if there are none.
+// BlessedKeys holds the names of the blessed keys, indexed by database. It is nil if there are none.
 type BlessedKeys []map[string]struct{}
 
-// Has says whether a key of database db is among them.
+// Has reports whether the named key of database db is in the set.
 func (b BlessedKeys) Has(db int, name []byte) bool {
 	if b == nil {
 		return false
@@ -69,7 +69,7 @@ func (b BlessedKeys) Has(db int, name []byte) bool {
 	return ok
 }
 
-// CountBlessed is the number of blessed keys; the gate must be closed.
+// CountBlessed returns the number of blessed keys. The gate must be held exclusively.
 func (s *Space) CountBlessed() (n int) {
 	if !s.anyBlessed.Load() {
 		return 0
@@ -82,7 +82,7 @@ func (s *Space) CountBlessed() (n int) {
 	return n
 }
 
-// BlessedKeys returns a copy of the names; the gate must be closed.
+// BlessedKeys returns a copy of the names of all blessed keys. The gate must be held exclusively.
 func (s *Space) BlessedKeys() BlessedKeys {
 	if !s.anyBlessed.Load() {
 		return nil

@@ -8,14 +8,15 @@ import (
 	"vermilion/internal/types"
 )
 
-// elementOverhead is how many bytes an element can take in a large value more than in a small one.
+// elementOverhead is the number of extra bytes that an element may need in a large encoding, compared with a compact
+// one.
 const elementOverhead = 64
 
-// HasCapacity says whether the shard of k has room for size more bytes; see arena.Arena.HasCapacity.
+// HasCapacity reports whether size more bytes fit in k's shard.
 func (db *DB) HasCapacity(k Key, size int) bool { return db.arena(k).CanAlloc(size) }
 
-// HasCapacityToChange says whether the first n bytes of the string in e, the entry of k or nil, can be changed or made:
-// the string may need another block for that.
+// HasCapacityToChange reports whether k's shard has the capacity to write the first n bytes of a string, which may need
+// a new block. e is k's entry, or nil.
 func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
 	have := 0
 	if !e.IsNil() {
@@ -29,8 +30,8 @@ func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
 	return stays || a.CanAlloc(grownCapacity(max(n, have)))
 }
 
-// CombinedSize is how many bytes a value can take that is made of those of some keys, whose shards must be locked. It
-// is 0, because to find that out takes a while, if there is so little data that this surely has room.
+// CombinedSize returns an upper bound on the size of a value built from the values of keys, whose shards must be
+// locked. Measuring is slow, so it returns 0 if the keyspace is so small that any such value fits.
 func (db *DB) CombinedSize(keys []Key) (size int) {
 	if 4*db.s.UsedMemory() < db.s.options.shardSize {
 		return 0
@@ -44,7 +45,7 @@ func (db *DB) CombinedSize(keys []Key) (size int) {
 	return size
 }
 
-// NearlyFull says whether there is a shard with little room left. The worker must be outside the gate.
+// NearlyFull reports whether any shard is nearly full. w must be outside the gate.
 func (s *Space) NearlyFull(w *Worker) (full bool) {
 	for i := range s.shards {
 		s.withArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })

@@ -8,31 +8,31 @@ import (
 	"vermilion/internal/types"
 )
 
-// When the sizes of values change over the years, memory is left over between them that no other size can use.
-// Compacting moves the few blocks of the emptiest slabs together, one shard at a time: the arena says which blocks
-// should leave (arena.Vacate), and a walk over all keys of the shard moves them.
+// Compaction (active defragmentation) recovers memory that is stranded in sparsely used slabs after the sizes of values
+// have changed. It works on one shard at a time: the arena selects the emptiest slabs for evacuation, and a scan of the
+// shard's keys relocates the blocks in them.
 
 const (
-	minFragmentedBytes   = 256 << 10        // bytes scattered in a shard that are worth a walk,
-	minFragmentedDivisor = 16               // if they are one part in so many of what is in use
-	compactStep          = 32 << 10         // bytes moved under one lock, about
-	compactBuckets       = 64               // buckets looked at under one lock
-	compactHeadroom      = 64 << 20         // bytes that must be free: a value needs its room twice while it moves
-	compactPause         = 10 * time.Second // between two walks over the same shard
+	minFragmentedBytes   = 256 << 10        // a shard is compacted if more bytes than this are fragmented
+	minFragmentedDivisor = 16               // and if they are more than 1/minFragmentedDivisor of its used memory
+	compactStep          = 32 << 10         // approximate bytes moved per lock acquisition
+	compactBuckets       = 64               // buckets scanned per lock acquisition
+	compactHeadroom      = 64 << 20         // bytes that must be free, because a value exists twice while it moves
+	compactPause         = 10 * time.Second // minimum time between two scans of a shard
 )
 
-// compaction is where the walk over a shard's keys stands.
+// compaction is the position of the compaction scan.
 type compaction struct {
 	shard         int
 	running       bool
 	db, partition int
 	cursor        uint64
-	next          []time.Time // by shard: not before
+	next          []time.Time // earliest time of the next scan, by shard
 	refs          []arena.Ref
 }
 
-// Compact is a turn of compacting, and says whether there is more to do. It works for about as long as budget says, and
-// rests as ExpireCycle does. The worker must be outside the gate.
+// Compact compacts for about the time budget, with pauses as in ExpireCycle, and reports whether there is more to do. w
+// must be outside the gate.
 func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	c := &s.compaction
 	if !c.running && !s.beginCompacting(w) {
@@ -50,10 +50,11 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	return c.running
 }
 
-// hasIncrementalReader says that something reads values in steps, and expects to find them where they are.
+// hasIncrementalReader reports whether a snapshot or a Copier is active. They read values in steps, so values must not
+// move.
 func (s *Space) hasIncrementalReader() bool { return s.snapshot != nil || s.copier != nil }
 
-// beginCompacting looks at the next shard and says whether much of its memory is scattered.
+// beginCompacting advances to the next shard, starts a scan if the shard is fragmented, and reports whether it did.
 func (s *Space) beginCompacting(w *Worker) bool {
 	c := &s.compaction
 	if c.next == nil {
@@ -72,13 +73,13 @@ func (s *Space) beginCompacting(w *Worker) bool {
 	return c.running
 }
 
-// begin begins the walk over the shard with the arena a.
+// begin starts the scan of the current shard, whose arena is a.
 func (c *compaction) begin(a *arena.Arena) {
 	a.BeginDefrag()
 	c.running, c.db, c.partition, c.cursor = true, 0, c.shard, 0
 }
 
-// compactStep moves what should leave among the next keys of the shard. If there is none it ends the walk.
+// compactStep relocates the blocks of the next few keys. It ends the scan after the last key, or if memory is short.
 func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 	c := &s.compaction
 	for moved, walked := 0, 0; moved < compactStep && walked < compactBuckets; walked++ {
@@ -102,8 +103,8 @@ func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 	}
 }
 
-// relocate moves the entry r of a part and its value, as far as they should leave, and returns about how many bytes
-// that were.
+// relocate moves the entry r and the blocks of its value out of any slabs that are being evacuated. It returns the
+// approximate number of bytes moved.
 func (db *DB) relocate(a *arena.Arena, p *partition, r arena.Ref) (bytes int) {
 	e := entry.At(a, r)
 	bytes = types.Relocate(a, e)

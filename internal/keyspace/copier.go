@@ -8,35 +8,35 @@ import (
 	"vermilion/internal/types"
 )
 
-// Copier makes a copy of a large value before the command COPY runs, in small steps between which other commands run.
-// The command then gives the copy its name, which takes no time.
+// Copier copies a large value incrementally before COPY runs, so that other commands can run between the steps. COPY
+// then only has to attach the copy to the destination key.
 //
-//	COPY live old     value of live ──steps──> copy without a name ──COPY──> value of old
+//	COPY src dst     value of src ──steps──> unattached copy ──COPY──> value of dst
 //
-// If the value changes meanwhile the copy is of no use, and the Copier begins anew. So commands that would change it
-// should wait; what can't wait, such as expiry, FLUSHALL or a script, need not. There is one Copier at a time.
+// If the source changes, the Copier starts over. Callers should therefore postpone writes to the source; changes that
+// cannot wait, such as expiry, FLUSHALL or a script, are still handled correctly. A Space has at most one Copier.
 type Copier struct {
 	db     *DB
-	from   []byte // name
-	shards [2]int // of that and of the name to come
+	from   []byte // name of the source key
+	shards [2]int // the shards of the source and the destination
 
-	// Under the locks of both shards:
-	watch    Watcher // of from; marked when that changes
+	// These fields are protected by the locks of both shards.
+	watch    Watcher // detects changes to the source
 	value    types.IncrementalCopy
-	begun    bool // there is a copy, or a part of it
+	begun    bool // a partial or complete copy exists
 	complete bool
 }
 
 const (
-	slowCopyBlocks   = 4096      // blocks, or else
-	slowCopyBytes    = 4 << 20   // bytes of a value that takes too long to be copied at once: about 2 ms
-	copyStepElements = 256       // elements copied under one lock, unless these are
-	copyStepBytes    = 256 << 10 // so many bytes
-	maxCopyAttempts  = 4         // how often a Copier begins
+	slowCopyBlocks   = 4096      // a value with more blocks is slow to copy
+	slowCopyBytes    = 4 << 20   // so is a value with more bytes; either takes about 2 ms
+	copyStepElements = 256       // maximum elements copied per lock acquisition
+	copyStepBytes    = 256 << 10 // maximum bytes copied per lock acquisition
+	maxCopyAttempts  = 4         // the Copier gives up after this many starts
 )
 
-// SlowToCopy says that copying k's value takes longer than others should wait. It is false if a Copier has done that,
-// for the key to.
+// SlowToCopy reports whether copying k's value to the key to would hold the locks for too long. It returns false if a
+// Copier has already made the copy.
 func (db *DB) SlowToCopy(w *Worker, k, to Key) bool {
 	e := db.Peek(k)
 	if e.IsNil() || db.s.copier.hasCopy(w, db, k, db.arena(to)) {
@@ -46,25 +46,25 @@ func (db *DB) SlowToCopy(w *Worker, k, to Key) bool {
 	return types.FreeEffort(a, e) > slowCopyBlocks || types.MemoryUsage(a, e, 16) > slowCopyBytes
 }
 
-// HasCapacityToCopy says whether there is room for a copy of k's value as that of the key to.
+// HasCapacityToCopy reports whether a copy of k's value fits in the shard of the key to.
 func (db *DB) HasCapacityToCopy(w *Worker, k, to Key) bool {
 	return db.s.copier.hasCopy(w, db, k, db.arena(to)) || db.HasCapacity(to, db.CombinedSize([]Key{k}))
 }
 
-// BeginCopier makes the Copier for the value of k, which is to be copied to the key to. The gate must be closed.
+// BeginCopier returns a Copier that copies k's value for the key to. The gate must be held exclusively.
 func (db *DB) BeginCopier(k, to Key) *Copier {
 	db.s.copier = &Copier{db: db, from: bytes.Clone(k.Name), shards: [2]int{db.s.ShardOf(k), db.s.ShardOf(to)}}
 	return db.s.copier
 }
 
-// Run makes the copy. It calls goOn between two steps, outside the gate and all locks, which says whether to go on. The
-// worker must be outside the gate.
+// Run makes the copy. Before each step it calls keepGoing, outside the gate, and stops if that returns false. w must be
+// outside the gate.
 func (c *Copier) Run(w *Worker, keepGoing func() bool) {
 	for tries := maxCopyAttempts; keepGoing() && c.step(w, &tries); {
 	}
 }
 
-// step is a step of Run and says whether there is more to do.
+// step runs one step and reports whether there is more to do.
 func (c *Copier) step(w *Worker, tries *int) (more bool) {
 	w.Enter()
 	defer w.Leave()
@@ -85,7 +85,8 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	if !c.value.DestArena().CanAllocFromReserve(2*copyStepBytes + c.value.MaxOvershoot()) { // the command will find that out
+	// COPY will report the lack of memory
+	if !c.value.DestArena().CanAllocFromReserve(2*copyStepBytes + c.value.MaxOvershoot()) {
 		c.drop(w)
 		return false
 	}
@@ -93,17 +94,17 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 	return !c.complete
 }
 
-// begin begins the copy and says whether there is something to copy.
+// begin starts a copy and reports whether there is anything to copy.
 func (c *Copier) begin(w *Worker) bool {
 	k, into := c.db.s.Key(c.from), c.db.s.shards[c.shards[1]].a
-	if c.db.s.ShardOf(k) != c.shards[0] { // it was deleted, and the name lives elsewhere now
+	if c.db.s.ShardOf(k) != c.shards[0] { // the key was deleted, and its name now maps to another shard
 		return false
 	}
 	e := c.db.Peek(k)
 	if e.IsNil() || c.db.Expired(w, e) || !c.db.SlowToCopy(w, k, k) {
 		return false
 	}
-	if e.Type() == entry.VectorSet { // the key has got another value since COPY; this one can only be moved
+	if e.Type() == entry.VectorSet { // the key was replaced meanwhile by a value that cannot be copied
 		return false
 	}
 	if e.Type() == entry.String && !into.CanAlloc(e.StringLen()) {
@@ -114,20 +115,22 @@ func (c *Copier) begin(w *Worker) bool {
 	return true
 }
 
-// drop gives up the copy, if there is one.
+// drop discards the copy, if any.
 func (c *Copier) drop(w *Worker) {
 	if !c.begun {
 		return
 	}
 	c.watch.Unwatch(w)
 	sh := c.db.s.shards[c.shards[1]]
-	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() { // else all data was replaced
+	// otherwise the arena has been replaced
+	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() {
 		sh.discard(c.db.s, trash{value: rest, implicit: true})
 	}
 	c.begun, c.complete = false, false
 }
 
-// hasCopy says whether there is a copy of k's present value in an arena. The shards of both must be locked.
+// hasCopy reports whether c has a complete copy of k's current value in the arena into. c may be nil. Both shards must
+// be locked.
 func (c *Copier) hasCopy(w *Worker, db *DB, k Key, into *arena.Arena) bool {
 	if c == nil || c.db != db || string(c.from) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
 		return false
@@ -142,7 +145,7 @@ func (c *Copier) transferTo(w *Worker, e entry.Entry) {
 	c.watch.Unwatch(w)
 }
 
-// End ends the use of the Copier. The gate must be closed.
+// End discards any unused copy and unregisters the Copier. The gate must be held exclusively.
 func (c *Copier) End(w *Worker) {
 	c.drop(w)
 	c.db.s.copier = nil

@@ -9,17 +9,17 @@ import (
 	"vermilion/internal/types"
 )
 
-// LookupFlags change what a lookup does besides finding.
+// LookupFlags suppress the side effects of a lookup.
 type LookupFlags uint8
 
 // Flags of Lookup.
 const (
-	NoTouch  LookupFlags = 1 << iota // leave the access clock alone
-	NoStats                          // count neither hit nor miss
-	NoNotify                         // no keymiss event
+	NoTouch  LookupFlags = 1 << iota // do not update the access clock
+	NoStats                          // do not count a hit or miss
+	NoNotify                         // do not publish a keymiss event
 )
 
-// find is the entry of k, expired or not, and its place in the table.
+// find returns k's entry, even if it has expired, and its position in the table.
 func (db *DB) find(k Key) (entry.Entry, table.Probe) {
 	a := db.arena(k)
 	p := db.partition(k).keys.Find(a, k.Hash)
@@ -31,8 +31,8 @@ func (db *DB) find(k Key) (entry.Entry, table.Probe) {
 	return entry.Entry{}, p
 }
 
-// Read is the entry of k for reading; nil if there is none or it has expired. The view is valid under the shard's lock
-// until something is written to the key.
+// Read returns k's entry for reading. The entry is nil if the key does not exist or has expired. It points into the
+// arena, and is valid until the shard is unlocked or the key is written.
 func (db *DB) Read(w *Worker, k Key) entry.Entry { return db.Lookup(w, k, 0) }
 
 // Lookup is Read with flags.
@@ -64,7 +64,8 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	return e
 }
 
-// Write is the entry of k for changing it in place; nil if there is none or it has expired.
+// Write returns k's entry for modification in place, after preserving it for any snapshot. The entry is nil if the key
+// does not exist or has expired.
 func (db *DB) Write(w *Worker, k Key) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -83,7 +84,7 @@ func (db *DB) Write(w *Worker, k Key) entry.Entry {
 	return e
 }
 
-// Peek is the entry of k as it is stored, without any effect: expired entries too.
+// Peek returns k's entry, even if it has expired, without any side effect.
 func (db *DB) Peek(k Key) entry.Entry {
 	if invariants.Enabled {
 		db.holderMustCoverKey(k)
@@ -92,7 +93,7 @@ func (db *DB) Peek(k Key) entry.Entry {
 	return e
 }
 
-// Add creates the key k, which must not exist, with a collection whose root is in the key's arena.
+// Add creates the key k, which must not exist, for a collection whose root block is in the key's arena.
 func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref) entry.Entry {
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.insert(w, k, &s)
@@ -101,7 +102,7 @@ func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena
 	return e
 }
 
-// Put makes k a collection with its root in the key's arena, whatever it was before, without an expiry.
+// Put is like Add, but overwrites any existing value and expiry.
 func (db *DB) Put(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref) {
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.overwrite(w, k, &s, NoExpiry)
@@ -109,7 +110,7 @@ func (db *DB) Put(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena
 	db.scheduleNew(w, k, e)
 }
 
-// insert makes a new entry for a key that is not there and reports the event new.
+// insert creates an entry for a key that does not exist, and publishes the "new" event.
 func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	if invariants.Enabled {
 		w.mustCoverKey(db, k)
@@ -126,8 +127,8 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	return e
 }
 
-// move gives the entry at p a new block of another shape, with the same clock, snapshot bit, expiry and payload (as far
-// as the shapes agree), and returns it.
+// move reallocates the entry at p with shape s and returns the new entry. It keeps the access clock and the snapshot
+// bit, and also the expiry and the payload if the new shape allows.
 func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	a := db.arena(k)
 	old := p.Ref()
@@ -156,8 +157,8 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 	return n
 }
 
-// Delete removes k and frees its value; see freeValue for what lazy means. It says whether the key was there; one that
-// has expired counts as gone, but not where it is only hidden.
+// Delete deletes k and reports whether it existed. An expired key does not count, unless this server only hides expired
+// keys. See freeValue for lazy.
 func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -175,30 +176,30 @@ func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	return true
 }
 
-// remove takes the entry at p out of its tables and frees it.
+// remove deletes the entry at p and frees its value.
 func (db *DB) remove(w *Worker, k Key, e entry.Entry, p table.Probe, lazy bool) {
 	db.preserve(w, k, e)
 	db.freeValue(w, k, e, lazy)
 	db.unlink(w, k, e, p)
 }
 
-// unlink takes the entry at p out of its tables and frees its block, not its value.
+// unlink removes the entry at p from all tables and frees it, but not its value.
 func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	a, r := db.arena(k), p.Ref()
 	if e.HasExpiry() {
 		db.unindexExpiry(k, r)
 	}
 	db.unscheduleElements(w, k, e, r)
-	part := db.partition(k)
-	part.keys.Delete(a, k.Hash, p, w.s.hash)
-	if part.blessed != nil {
-		delete(part.blessed, string(k.Name))
+	partition := db.partition(k)
+	partition.keys.Delete(a, k.Hash, p, w.s.hash)
+	if partition.blessed != nil {
+		delete(partition.blessed, string(k.Name))
 	}
 	a.Free(r)
 }
 
-// freeValue frees e's value. In the background it does so if lazy and the value is large, and if others would wait too
-// long.
+// freeValue frees e's value. It does so in the background if lazy is set and the value is large, or if the value is
+// very large.
 func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	a, limit := db.arena(k), forcedLazyFreeThreshold
 	if e.Frozen() && types.TransferToSnapshot(a, e) {
@@ -214,15 +215,15 @@ func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	types.Free(a, e)
 }
 
-// Transfer moves k to the key to of database dst, which must not exist, with its expiry. Between shards the value is
-// copied; within one it stays where it is.
+// Transfer moves k, with its expiry, to the key to of database dst, which must not exist. The value is copied only if
+// the keys are in different shards.
 func (db *DB) Transfer(w *Worker, k Key, dst *DB, to Key) {
 	e, _ := db.find(k)
 	db.preserve(w, k, e)
 	s := entry.ShapeOf(e)
 	s.KeyLen = len(to.Name)
 	n := dst.insert(w, to, &s)
-	e, p := db.find(k) // the table may have changed
+	e, p := db.find(k) // the insert may have changed the table
 	if from, into := db.arena(k), dst.arena(to); from == into {
 		n.CopyPayload(e)
 		n.SetFrozen(e.Frozen())
@@ -242,7 +243,7 @@ func (db *DB) Transfer(w *Worker, k Key, dst *DB, to Key) {
 	db.unlink(w, k, e, p)
 }
 
-// Copy makes a copy of k under the key to of database dst, which must not exist, with its expiry.
+// Copy copies k, with its expiry, to the key to of database dst, which must not exist.
 func (db *DB) Copy(w *Worker, k Key, dst *DB, to Key) {
 	e, _ := db.find(k)
 	s := entry.ShapeOf(e)
@@ -261,19 +262,20 @@ func (db *DB) Copy(w *Worker, k Key, dst *DB, to Key) {
 	dst.scheduleNew(w, to, n)
 }
 
-// Len is the number of keys, expired ones that were not removed yet included. It locks the shards one by one.
+// Len returns the number of keys, including expired keys that have not been deleted yet. It locks the shards one at a
+// time.
 func (db *DB) Len(w *Worker) (n int) {
 	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.keys.Len() })
 	return n
 }
 
-// Volatile is the number of keys with an expiry.
+// Volatile returns the number of keys with an expiry.
 func (db *DB) Volatile(w *Worker) (n int) {
 	db.eachPartition(w, func(p *partition, _ *arena.Arena) { n += p.expires.Len() })
 	return n
 }
 
-// eachPartition calls f, which changes nothing, for each part under its shard's lock.
+// eachPartition calls f for each partition, under its shard's lock. f must not change anything.
 func (db *DB) eachPartition(w *Worker, f func(p *partition, a *arena.Arena)) {
 	db.readShards(w, func(i int) {
 		for j := i; j < len(db.partitions); j += len(db.s.shards) {
@@ -282,10 +284,10 @@ func (db *DB) eachPartition(w *Worker, f func(p *partition, a *arena.Arena)) {
 	})
 }
 
-// readShards calls f, which changes nothing, with the number of each shard, under its lock.
+// readShards calls f with the index of each shard, under the shard's lock. f must not change anything.
 func (db *DB) readShards(w *Worker, f func(i int)) {
 	for i := range db.s.shards {
-		if w.closed { // Unlock would publish the memory of all shards, once for each shard
+		if w.closed { // avoid Unlock, which would publish the memory use of all shards each time
 			f(i)
 			continue
 		}
@@ -295,8 +297,8 @@ func (db *DB) readShards(w *Worker, f func(i int)) {
 	}
 }
 
-// Tables calls visit for each part with the table of its keys, its index of expiries and their arena, for statistics.
-// The gate must be closed.
+// Tables calls visit with the key table, the expiry index and the arena of each partition, for statistics. The gate
+// must be held exclusively.
 func (db *DB) Tables(visit func(keys, expires *table.Table, a *arena.Arena)) {
 	for i := range db.partitions {
 		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.shard(i).a)

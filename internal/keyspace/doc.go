@@ -1,75 +1,73 @@
-// Package keyspace is the data: databases of keys, cut into shards that many threads use at once.
+// Package keyspace stores the databases of a server as sharded hash tables that many threads use concurrently. It
+// implements key lookup, locking, expiry, eviction, SCAN, copy-on-write snapshots, WATCH, and the wait queues of
+// blocking commands. It corresponds to db.c, expire.c, evict.c and lazyfree.c in Redis.
 //
-//	DB 0      part 0   part 1   part 2  ...  part T-1        a part = table of keys + index of expiries
-//	DB 1      part 0   part 1   part 2  ...  part T-1
-//	 ...        |        |        |             |
-//	shards    shard 0  shard 1  shard 2 ...  shard (T-1) mod S    a shard = one lock + one arena
+//	DB 0     partition 0   partition 1  ...  partition P-1      partition = key table + expiry index
+//	DB 1     partition 0   partition 1  ...  partition P-1
+//	 ...          |             |                 |
+//	shards     shard 0       shard 1    ...  shard (P-1) mod S  shard = lock + arena
 //
-// A key's hash says which part it lives in (in cluster mode its slot does), and a part belongs to the shard of the same
-// number modulo S, in every database. A worker that touches a part holds its shard's lock and allocates from that
-// shard's arena. The new name of a large value that is renamed comes to the value instead (home.go).
+// A key's hash selects its partition; in cluster mode its hash slot does. Partition i of every database belongs to
+// shard i mod S. Code that accesses a partition holds the shard's lock and allocates from the shard's arena. RENAME of
+// a large value overrides the partition of the new name instead of copying the value (partition_override.go).
 //
-// # Workers, the gate and locks
+// # Workers, the gate and shard locks
 //
-// Every thread of execution that touches data is a Worker: each event loop, the cron, the background freeing. A worker
-// enters the gate (Enter), locks the shards of the keys it needs (Lock, LockShard), works, unlocks and leaves.
-// CloseGate waits until every other worker has left: then all data, and everything else that workers only touch inside
-// the gate, belongs to the caller alone, without any further lock. FLUSHALL, SWAPDB, CONFIG SET, INFO and CLIENT LIST
-// work so.
+// Every thread that accesses data has a Worker. A worker enters the gate (Enter), locks the shards of its keys (Lock,
+// LockShard), does its work, unlocks, and leaves.
 //
-// The order is: gate, then shards by ascending number. No worker waits for the gate while it holds a shard, and shards
-// are always locked in ascending order, so there can be no deadlock. The tag invariants checks both rules.
+// The gate is a big-reader lock: each worker has its own mutex on its own cache line, so entering is one uncontended
+// lock operation. CloseGate takes all the mutexes and so holds the gate exclusively. The holder may then access,
+// without further locks, all data and any other state that is only used inside the gate. FLUSHALL, SWAPDB, CONFIG SET,
+// INFO and CLIENT LIST run this way.
 //
-// The gate is one mutex per worker on a cache line of its own; entering it is one uncontended lock. Closing takes all
-// of them.
+// The lock order is the gate, then shards in ascending order. No worker waits for the gate while it holds a shard, so
+// there can be no deadlock. The build tag invariants checks both rules.
 //
-// # Effects
+// # Effects of changes
 //
-// Changes are reported while the lock is still held: through Hooks to the log (AOF, replicas) and as keyspace events,
-// to every Listener, and directly to clients that watch the key or wait for it. Snapshots hook in before the change.
+// A change is reported while its lock is still held: to the propagation log and as a keyspace event (Hooks), to every
+// Listener, and to the clients that watch the key (Watcher) or are blocked on it (Waiter). Snapshots are notified
+// before the change.
 //
-// What one command or transaction puts into the log is a unit (BeginUnit, Log, EndUnit): if there are several records,
-// such as the deletion of an expired key before the command's own, they stand between MULTI and EXEC.
-//
-// Each shard has lists of the clients that watch its keys (Watcher, Watch) and of those that wait for them (Waiter),
-// under the shard's lock.
+// The records that one command or transaction propagates form a unit (BeginUnit, Log, EndUnit). A unit of several
+// records, such as the deletion of an expired key followed by the command itself, is wrapped in MULTI and EXEC.
 //
 // # Snapshots
 //
-// A Snapshot hands all keys to a SnapshotSink as they were at the beginning, without a fork and without a copy of
-// memory. Every lookup for writing preserves an entry that the walk has not met:
+// A Snapshot passes a point-in-time view of all keys to a SnapshotSink without forking. It is copy-on-write per entry:
+// a background scan captures the entries one by one, and a writer captures an entry first if the scan has not reached
+// it.
 //
-//	small value    SnapshotSink.Key, at once, by the walk or by a writer, whichever comes first
-//	large value    frozen at once (package types), then read by the walk in steps of some dozen microseconds under the
-//	               shard's lock; a writer only keeps what it changes itself
+//	small value    passed to SnapshotSink.Key immediately
+//	large value    frozen (see package types), then read by the scan in short steps under the shard's lock;
+//	               a writer saves only the old versions of the elements that it changes
 //
-// A frozen value that is deleted, replaced or flushed is left to the walk, which frees it when it was read; one that is
-// renamed or moved within its shard stays frozen under its new name. Until the walk has freed them, used_memory counts
-// such values.
+// A frozen value that is deleted, overwritten or flushed is freed by the scan after it has been read, and counts toward
+// used_memory until then. A frozen value that is renamed or moved within its shard stays frozen.
 //
-// An operation that replaces all data, such as FLUSHALL of much data, makes another Space and has that take over
-// (ReplaceWith). The old tables and arenas are the snapshot's alone then: it goes on with them, or is cut, and gives
-// them back at its end. Other code need not know whether a snapshot runs.
+// An operation that replaces all data, such as FLUSHALL of a large data set, swaps in a staging keyspace (ReplaceWith).
+// A running snapshot keeps the old tables and arenas and releases them when it ends, so callers need not check for one.
 //
 // # Expiry
 //
-// The index of expiries is a table with the same hash as the keys whose tags are not bits of the hash but say when to
-// look at the entry:
+// The expiry index is a hash table over the same hashes as the key table. Its one-byte tags, instead of holding hash
+// bits, form a two-level timing wheel (Varghese and Lauck 1987):
 //
-//	tags 1 to 128      near: the quarter of a second in which it is due, of the next half minute
-//	tags 129 to 255    far: a quarter of a minute; then it gets another tag, a near one at last
+//	tags 1 to 128      near: the 256 ms interval in which the key expires, within the next 32 s
+//	tags 129 to 255    far: a 16 s interval, at which the key gets a new tag
 //
-// A shard counts its tags. The cron looks whether there is one whose time has come since the last pass, and only then
-// reads the shard's buckets, twelve entries per cache line, and the entries with such tags. So keys that are not due
-// soon cost next to nothing, and an expired key goes within a fraction of a second. Redis samples keys at random
-// instead, and one due key among a million others waits for minutes.
+// Each shard counts its entries by tag. The active expire cycle scans a shard's buckets, twelve tags per cache line,
+// only if a tag has become due since the last pass, and reads only the entries with due tags. Keys that are far from
+// expiring cost almost nothing, and an expired key is deleted within a fraction of a second. Redis samples keys at
+// random instead, so there one expired key among a million may stay for minutes.
 //
-// Keys of whose values some elements expire (fields of hashes, members of sets) are in another index of that kind, by
-// the time of their first element. An element that a command asks for by name is removed first if it is due
-// (ExpireNamed); a command that reads the whole value first removes all that are due (ExpireElements). The cron removes
-// the others, some hundred at a time, so that no command waits long for the lock.
+// Keys with expiring elements (hash fields, set members) are in a second index of the same kind, under the time of
+// their earliest element. A command first removes the expired elements that it names (ExpireNamed), or all of them if
+// it reads the whole value (ExpireElements). The expire cycle removes the rest, a few hundred per lock acquisition.
 //
 // # Memory
 //
-// Arenas count their blocks exactly; a shard publishes its figure when it is unlocked. UsedMemory adds them up.
+// Arenas count their blocks exactly. A shard publishes its total when it is unlocked, and UsedMemory adds up the
+// totals.
 package keyspace

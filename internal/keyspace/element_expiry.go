@@ -9,14 +9,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// Elements that expire: fields of hashes and members of sets. What the value itself knows of them is told in package
-// types. A key with such elements is in an index of its shard, under the time at which the first of them is due or an
-// earlier one, and its entry says so (entry.Entry.Volatile). When an element loses its expiry, the index is not
-// updated: the key is then looked at once in vain, when that time has come.
+// Hash fields and set members can expire; package types stores their times. A key with such elements is in its shard's
+// element expiry index, under the time of its earliest element or an earlier time, and its entry is marked Volatile.
+// The index is not updated when an element loses its expiry, which at worst causes one needless visit.
 
-const maxElementsPerStep = 256 // elements removed under one lock
+const maxElementsPerStep = 256 // elements removed per lock acquisition
 
-// expiringElements is how it is told, by type, that an element has expired.
+// expiringElements holds, by type, the command to propagate and the event to publish when an element expires.
 var expiringElements = [entry.NumTypes]struct {
 	command []byte
 	class   config.NotifyFlags
@@ -26,10 +25,11 @@ var expiringElements = [entry.NumTypes]struct {
 	entry.Set:  {[]byte("SREM"), config.NotifySet, "sexpired"},
 }
 
-// elementIndex is the index in which k is if elements of its value expire.
+// elementIndex returns the element expiry index of k's shard.
 func (db *DB) elementIndex(k Key) *expiryIndex { return &db.elements[db.shardOf(k).index] }
 
-// ElementExpiryTime is the time by which the worker finds elements expired, in Unix ms; 0 if it has to see them all.
+// ElementExpiryTime returns the Unix time in ms by which the worker treats elements as expired, or 0 if it must see all
+// elements.
 func (w *Worker) ElementExpiryTime() int64 {
 	if w.s.expiry == ExpireKeep || w.FromMaster || w.ImportSource {
 		return 0
@@ -37,8 +37,8 @@ func (w *Worker) ElementExpiryTime() int64 {
 	return w.Now
 }
 
-// ScheduleElementExpiry must follow when an element of k's value has got an expiry. It may follow whatever else changes
-// expiries.
+// ScheduleElementExpiry updates k's position in the element expiry index. It must be called after an element has been
+// given an expiry, and may be called after any other change to expiries.
 func (db *DB) ScheduleElementExpiry(w *Worker, k Key) {
 	e, p := db.find(k)
 	ms, ok := types.NextExpiry(db.arena(k), e)
@@ -56,27 +56,27 @@ func (db *DB) ScheduleElementExpiry(w *Worker, k Key) {
 	e.SetVolatile(ok)
 }
 
-// scheduleNew is Schedule for an entry that has just got its value.
+// scheduleNew is ScheduleElementExpiry for an entry that has just received its value.
 func (db *DB) scheduleNew(w *Worker, k Key, e entry.Entry) {
 	if e.Encoding().Expiring() {
 		db.ScheduleElementExpiry(w, k)
 	}
 }
 
-// unscheduleElements takes k, whose entry e is in block r, out of the index if it is there.
+// unscheduleElements removes k, whose entry e is in block r, from the element expiry index if it is there.
 func (db *DB) unscheduleElements(w *Worker, k Key, e entry.Entry, r arena.Ref) {
 	if e.Type() != entry.String && e.Volatile() {
 		db.elementIndex(k).remove(db.shardOf(k), k, r, w.s.hash)
 	}
 }
 
-// VolatileElements is the number of keys with elements that expire.
+// VolatileElements returns the number of keys with expiring elements.
 func (db *DB) VolatileElements(w *Worker) (n int) {
 	db.readShards(w, func(i int) { n += db.elements[i].Len() })
 	return n
 }
 
-// hasExpiredElements says that elements of k's value have expired and are the worker's to remove.
+// hasExpiredElements reports whether k's value has expired elements that this worker should remove.
 func (db *DB) hasExpiredElements(w *Worker, k Key, e entry.Entry) bool {
 	if !e.Volatile() || w.FromMaster || !db.s.deletesExpired(k) {
 		return false
@@ -85,31 +85,31 @@ func (db *DB) hasExpiredElements(w *Worker, k Key, e entry.Entry) bool {
 	return first < w.Now
 }
 
-// ExpireElements removes the elements of k's value that have expired, most at most, and k with the last of them. e is
-// k's entry. It returns how many these were, and whether k is still there.
-func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, limit int) (n int, there bool) {
+// ExpireElements removes up to limit expired elements from k, whose entry is e, and deletes k if it becomes empty. It
+// returns the number of removed elements and whether k still exists.
+func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, limit int) (n int, exists bool) {
 	if !db.hasExpiredElements(w, k, e) {
 		return 0, true
 	}
 	db.preserve(w, k, e)
-	how := &expiringElements[e.Type()]
-	var absent [][]byte
+	kind := &expiringElements[e.Type()]
+	var removed [][]byte
 	n = types.Expire(db.arena(k), e, w.Now, limit, func(name []byte) {
-		w.Log(db.Index, how.command, k.Name, name)
+		w.Log(db.Index, kind.command, k.Name, name)
 		if w.NeedsElementNames() {
-			absent = append(absent, bytes.Clone(name))
+			removed = append(removed, bytes.Clone(name))
 		}
 	})
 	w.Stats.ExpiredElements += int64(n)
-	w.NotifyElements(how.class, how.event, db, k.Name, absent)
+	w.NotifyElements(kind.class, kind.event, db, k.Name, removed)
 	return n, db.afterElementsExpired(w, k, e, false)
 }
 
-// afterElementsExpired is what follows the removal of expired elements. It says whether some are left; if not, k is
-// deleted unless it is to be kept.
-func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keep bool) (there bool) {
-	there = types.NumItems(db.arena(k), e) > 0
-	if there || keep {
+// afterElementsExpired updates the index and notifies listeners after expired elements were removed, and reports
+// whether any elements remain. It deletes an empty key unless keep is set.
+func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keep bool) (exists bool) {
+	exists = types.NumItems(db.arena(k), e) > 0
+	if exists || keep {
 		db.ScheduleElementExpiry(w, k)
 	} else {
 		e, p := db.find(k)
@@ -117,32 +117,32 @@ func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keep bool) (
 		w.Notify(config.NotifyGeneric, "del", db, k.Name)
 	}
 	db.modified(w, k, false)
-	return there
+	return exists
 }
 
-// ExpireNamed removes those of the named elements of k's value that have expired, and k with its last element: so a
-// command that reads an element removes it if it is due. e is k's entry. It says whether k is still there.
+// ExpireNamed removes those of the named elements that have expired from k, whose entry is e. It deletes k if it
+// becomes empty, and reports whether k still has elements.
 //
-// With keep the caller is about to change the value: a key that has no elements any more is left to it, to get others
-// or to be deleted. Without, only the event del tells of the last element, as in Redis.
-func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep bool) (there bool) {
+// If keep is set, an empty key is not deleted; the caller must add elements or delete it. Otherwise, as in Redis, the
+// removal of the last element publishes only the "del" event.
+func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep bool) (exists bool) {
 	if !db.hasExpiredElements(w, k, e) {
 		return true
 	}
 	db.preserve(w, k, e)
-	a, how, n := db.arena(k), &expiringElements[e.Type()], 0
-	var absent [][]byte
+	a, kind, n := db.arena(k), &expiringElements[e.Type()], 0
+	var removed [][]byte
 	left := types.NumItems(a, e)
 	for i := 0; i < len(names) && left > 0; i++ {
 		if ms, ok := types.ElementExpiry(a, e, names[i], 0); !ok || ms == 0 || ms >= w.Now {
 			continue
 		}
 		types.RemoveElement(a, e, names[i])
-		w.Log(db.Index, how.command, k.Name, names[i])
+		w.Log(db.Index, kind.command, k.Name, names[i])
 		left--
 		n++
 		if (left > 0 || keep) && w.NeedsElementNames() {
-			absent = append(absent, names[i])
+			removed = append(removed, names[i])
 		}
 	}
 	if n == 0 {
@@ -150,12 +150,12 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep 
 	}
 	w.Stats.ExpiredElements += int64(n)
 	if left > 0 || n > 1 || keep {
-		w.NotifyElements(how.class, how.event, db, k.Name, absent)
+		w.NotifyElements(kind.class, kind.event, db, k.Name, removed)
 	}
 	return db.afterElementsExpired(w, k, e, keep)
 }
 
-// expireElementsOf removes some elements whose time has come.
+// expireElementsOf continues a pass over an element expiry index and returns the number of elements removed.
 func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
@@ -166,7 +166,7 @@ func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed in
 		for _, r := range refs {
 			removed += db.expireElementsRef(w, sh, r, maxElementsPerStep-removed)
 			if removed >= maxElementsPerStep {
-				d.pass.left++ // comes to this bucket once more
+				d.pass.left++ // revisit this bucket
 				return removed
 			}
 		}
@@ -174,7 +174,7 @@ func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed in
 	return removed
 }
 
-// expireElementsRef removes up to most elements of the value in the entry in block r.
+// expireElementsRef removes up to limit expired elements from the entry in block r.
 func (db *DB) expireElementsRef(w *Worker, sh *Shard, r arena.Ref, limit int) (removed int) {
 	e := entry.At(sh.a, r)
 	w.name = append(w.name[:0], e.Key()...)
@@ -184,10 +184,10 @@ func (db *DB) expireElementsRef(w *Worker, sh *Shard, r arena.Ref, limit int) (r
 		db.expire(w, k, e, p)
 		return 1
 	}
-	removed, there := db.ExpireElements(w, k, e, limit)
+	removed, exists := db.ExpireElements(w, k, e, limit)
 	w.Stats.ExpiredElementsActive += int64(removed)
-	if removed == 0 && there {
-		db.ScheduleElementExpiry(w, k) // it gets a nearer tag
+	if removed == 0 && exists {
+		db.ScheduleElementExpiry(w, k) // not due yet; assign a nearer tag
 	}
 	return removed
 }

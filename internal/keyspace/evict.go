@@ -13,34 +13,34 @@ import (
 
 const poolSize = 16
 
-// evictionPool holds the best candidates for eviction that a worker has met so far, worst first. Redis's approximation:
-// a few random keys are looked at each time, and good ones are remembered.
+// evictionPool holds the best eviction candidates that a worker has seen, in ascending order of score. It implements
+// Redis's approximated LRU and LFU: each round samples a few random keys, and good candidates are kept across rounds.
 type evictionPool struct {
 	n    int
 	best [poolSize]candidate
 
-	dbs    []*DB // that had keys when all were looked at; see Space.sample
-	rounds int   // before all are looked at again
+	dbs    []*DB // cached result of Space.nonEmptyDBs
+	rounds int   // rounds until dbs is refreshed
 
-	sawBlessed bool // a blessed key was met since the last victim
+	sawBlessed bool // a blessed key was sampled since the last victim
 }
 
-// With blessed keys among those that it meets, a search for a victim tries more often. If it finds none, memory may
-// exceed maxmemory by a part, so that writes do not fail at once.
+// If sampling finds only blessed keys, it is retried. If that fails too, memory use may exceed maxmemory by a margin,
+// so that writes do not fail immediately.
 const (
 	maxBlessedRetries       = 64
-	blessedOvershootDivisor = 4 // one part in so many
+	blessedOvershootDivisor = 4 // the margin is maxmemory divided by this
 )
 
 type candidate struct {
 	db    int
-	ref   arena.Ref // where its entry was
+	ref   arena.Ref // the entry's block when it was sampled
 	name  []byte
-	score uint64 // higher goes first
+	score uint64 // the highest score is evicted first
 }
 
-// Evict removes keys as maxmemory-policy says until over returns 0 or less. It says whether that was reached. The
-// worker is inside the gate and holds no shard.
+// Evict evicts keys according to maxmemory-policy until over returns 0 or less, and reports whether it got there. w
+// must be inside the gate and hold no shard locks.
 func (s *Space) Evict(w *Worker, over func() int64) bool {
 	policy := s.cfg.MaxmemoryPolicy
 	if policy == config.NoEviction {
@@ -56,8 +56,7 @@ func (s *Space) Evict(w *Worker, over func() int64) bool {
 	return true
 }
 
-// evict removes a victim, if it is still there and the policy still allows that: its shard was unlocked after it was
-// chosen.
+// evict deletes a victim if it still exists and is still eligible. Its shard has been unlocked since it was selected.
 func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.LockShard(db.shardOf(k).index)
 	defer w.Unlock()
@@ -71,7 +70,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	if lazy {
 		db.freeValue(w, k, e, true)
 	} else {
-		types.Free(db.arena(k), e) // all of it, or further keys would go for the same memory
+		types.Free(db.arena(k), e) // free it synchronously, or more keys would be evicted for the same memory
 	}
 	db.unlink(w, k, e, p)
 	db.logDeletion(w, lazy, k.Name)
@@ -79,7 +78,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	db.modified(w, k, false)
 }
 
-// selectVictim is a key to evict, or nil if the policy finds none.
+// selectVictim returns the key to evict next, or nil if there is none.
 func (s *Space) selectVictim(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
 	w.pool.sawBlessed = false
 	if policy == config.AllKeysRandom || policy == config.VolatileRandom {
@@ -106,8 +105,8 @@ func (p *partition) evictionTable(policy config.EvictionPolicy) *table.Table {
 	return &p.expires.Table
 }
 
-// nonEmptyDBs are the databases that have keys of the kind that the policy evicts. To find out takes long, because most
-// databases are empty: all are looked at only now and then, or if the caller wants it because these had none left.
+// nonEmptyDBs returns the databases that have keys eligible under the policy. Checking all databases is slow, so the
+// result is cached for some rounds, unless refresh is set.
 func (s *Space) nonEmptyDBs(w *Worker, policy config.EvictionPolicy, refresh bool) []*DB {
 	const rounds = 64
 	p := &w.pool
@@ -126,7 +125,7 @@ func (s *Space) nonEmptyDBs(w *Worker, policy config.EvictionPolicy, refresh boo
 	return p.dbs
 }
 
-// sample puts some random keys of each database into the worker's pool of candidates.
+// sample adds random keys of each database to the worker's eviction pool.
 func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 	for _, refresh := range []bool{false, true} {
 		found := false
@@ -139,8 +138,8 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 	}
 }
 
-// sample puts maxmemory-samples random keys of the database into the worker's pool of candidates, and says whether
-// there are any. Where parts have few keys, they are those of several parts.
+// sample adds up to maxmemory-samples random keys of the database to the worker's eviction pool, and reports whether it
+// found any. It takes them from several partitions if necessary.
 func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	start, left := w.Rng.IntN(len(db.partitions)), db.s.cfg.MaxmemorySamples
 	for n := 0; n < len(db.partitions) && left > 0; n++ {
@@ -164,8 +163,8 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	return left < db.s.cfg.MaxmemorySamples
 }
 
-// appendSample appends n entries of a table, or all if there are no more: neighbours from a random place on. Their
-// hashes are all that they have in common, and they cost fewer waits for memory than entries of n places.
+// appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Such entries are
+// related only by their hashes, and cost fewer cache misses than independent samples.
 func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *rand.Rand) []arena.Ref {
 	if t.Len() == 0 {
 		return refs
@@ -175,7 +174,7 @@ func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *
 		refs = t.Bucket(a, (first+i)%t.Buckets(), refs)
 	}
 	if found := refs[had:]; len(found) > n {
-		for i := range n { // each with the same chance
+		for i := range n { // partial Fisher-Yates shuffle
 			j := i + rng.IntN(len(found)-i)
 			found[i], found[j] = found[j], found[i]
 		}
@@ -187,7 +186,7 @@ func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *
 	return refs
 }
 
-// addCandidate puts the entry e, which lies at r, into the pool, if it is not worse than all there.
+// addCandidate inserts the entry e, in block r, into the pool, unless the pool is full of better candidates.
 func (w *Worker) addCandidate(db *DB, r arena.Ref, e entry.Entry, policy config.EvictionPolicy) {
 	var score uint64
 	switch {
@@ -217,7 +216,7 @@ func (w *Worker) addCandidate(db *DB, r arena.Ref, e entry.Entry, policy config.
 		at--
 		worst := p.best[0]
 		copy(p.best[:at], p.best[1:at+1])
-		p.best[at] = worst // its memory is used again
+		p.best[at] = worst // reuse its name buffer
 	} else {
 		spare := p.best[p.n]
 		copy(p.best[at+1:p.n+1], p.best[at:p.n])
@@ -237,7 +236,7 @@ func (s *Space) randomVictim(w *Worker, policy config.EvictionPolicy) (*DB, []by
 	return nil, nil
 }
 
-// randomKey is a random key that the policy may evict, or nil if none was met.
+// randomKey returns a random key that the policy may evict, or nil if it found none.
 func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte) {
 	for _, refresh := range []bool{false, true} {
 		dbs := s.nonEmptyDBs(w, policy, refresh)
@@ -251,7 +250,7 @@ func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte)
 	return nil, nil
 }
 
-// randomKey is the name of a random key of the database, or nil.
+// randomKey returns the name of a random evictable key of the database, or nil.
 func (db *DB) randomKey(w *Worker, policy config.EvictionPolicy) []byte {
 	start := w.Rng.IntN(len(db.partitions))
 	for n := range db.partitions {

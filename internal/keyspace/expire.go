@@ -9,48 +9,49 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// ExpiryMode says what becomes of a key whose time has come.
+// ExpiryMode determines how expired keys are treated.
 type ExpiryMode uint8
 
-// The modes of expiry.
+// The expiry modes.
 const (
-	ExpireDelete ExpiryMode = iota // a master removes it
-	ExpireHide                     // a replica hides it and waits for its master's DEL; so with import-mode
-	ExpireKeep                     // loading: it is there; the same for a Worker that Obeys
+	ExpireDelete ExpiryMode = iota // delete them, as a master does
+	// treat them as missing, as a replica does until its master sends DEL; also in import-mode
+	ExpireHide
+	ExpireKeep // treat them as live, as during loading; always so for a Worker with FromMaster set
 )
 
-// SetExpiryMode sets what becomes of expired keys; the gate must be closed.
+// SetExpiryMode sets the expiry mode. The gate must be held exclusively.
 func (s *Space) SetExpiryMode(m ExpiryMode) { s.expiry = m }
 
-// ExpiryMode is what SetExpiryMode set.
+// ExpiryMode returns the expiry mode.
 func (s *Space) ExpiryMode() ExpiryMode { return s.expiry }
 
-// SetActiveExpire switches the active search for expired keys.
+// SetActiveExpire enables or disables the active expire cycle.
 func (s *Space) SetActiveExpire(on bool) { s.noActive.Store(!on) }
 
-// expired says that an entry with an expiry has to be treated as gone.
+// expired reports whether e, which must have an expiry, has to be treated as missing.
 func (db *DB) expired(w *Worker, e entry.Entry) bool {
 	ms, _ := e.Expiry()
 	return w.Now > ms && w.s.expiry != ExpireKeep && !w.FromMaster && !w.ImportSource
 }
 
-// Expired says whether e is past its time, for commands that look at entries which a lookup did not return.
+// Expired reports whether e has expired. It is for entries that come from Peek or a scan.
 func (db *DB) Expired(w *Worker, e entry.Entry) bool { return e.HasExpiry() && db.expired(w, e) }
 
-// dropExpired removes an entry whose time has come, unless this server may only hide it.
+// dropExpired deletes an expired entry, unless this server only hides it.
 func (db *DB) dropExpired(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	if db.s.deletesExpired(k) {
 		db.expire(w, k, e, p)
 	}
 }
 
-// deletesExpired reports whether it is up to this server to delete k, or its elements, when they have expired.
+// deletesExpired reports whether this server is responsible for deleting k, or its elements, when they expire.
 func (s *Space) deletesExpired(k Key) bool {
 	return s.expiry == ExpireDelete && (s.Migrating == nil || !s.Migrating(s.SlotOf(k)))
 }
 
-// expire removes an entry whose time has come. Writers do so even where readers only hide it (a replica that takes
-// writes), as in Redis; otherwise the key would be there twice.
+// expire deletes an expired entry and propagates the deletion. As in Redis, writers do so even on a writable replica,
+// where readers only hide the key; otherwise the key would exist twice.
 func (db *DB) expire(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	w.Stats.Expired++
 	lazy := w.s.cfg.LazyfreeLazyExpire
@@ -60,8 +61,8 @@ func (db *DB) expire(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	db.modified(w, k, false)
 }
 
-// SetExpiry gives k, whose entry Write returned, an expiry in Unix milliseconds, and returns the entry, which may
-// have moved.
+// SetExpiry sets k's expiry to ms, in Unix milliseconds. e must come from Write. It returns the entry, which may have
+// moved.
 func (db *DB) SetExpiry(w *Worker, k Key, e entry.Entry, ms int64) entry.Entry {
 	if e.HasExpiry() {
 		e.SetExpiry(ms)
@@ -78,7 +79,7 @@ func (db *DB) SetExpiry(w *Worker, k Key, e entry.Entry, ms int64) entry.Entry {
 	return e
 }
 
-// Persist takes k's expiry away and returns the entry, which may have moved, and whether it had one.
+// Persist removes k's expiry. It returns the entry, which may have moved, and whether there was an expiry.
 func (db *DB) Persist(w *Worker, k Key, e entry.Entry) (entry.Entry, bool) {
 	if !e.HasExpiry() {
 		return e, false
@@ -89,11 +90,11 @@ func (db *DB) Persist(w *Worker, k Key, e entry.Entry) (entry.Entry, bool) {
 	return db.move(k, e, p, &s), true
 }
 
-// The index of expiries: see the package comment.
+// The parameters of the timing wheel; see the package comment.
 
 const (
-	nearShift = 8  // a near tag's unit is 256 ms
-	farShift  = 14 // a far tag's unit is 16 s, so that two of them are 128 near ones
+	nearShift = 8  // a near tag covers 256 ms
+	farShift  = 14 // a far tag covers 16 s, so two far intervals equal the 128 near ones
 	nearTags  = 128
 	farTags   = 127
 )
@@ -101,9 +102,9 @@ const (
 func nearTag(unit int64) uint8 { return uint8(uint64(unit)%nearTags) + 1 }
 func farTag(unit int64) uint8  { return uint8(uint64(unit)%farTags) + 1 + nearTags }
 
-// expiryTag is the tag of k's expiry ms when it is set at the time now; both are Unix ms. What is due in the present
-// far unit or the next one has a near tag. Any other entry has a far one: that of its time, or, since the tags go
-// round, of an earlier time at which it will get another one. The hash spreads these over all units.
+// expiryTag returns the tag for an expiry at ms that is set at the time now, both in Unix ms. An expiry in the current
+// or the next far interval gets a near tag, and a later one gets the far tag of its interval. An expiry beyond the
+// range of the wheel gets an earlier far tag, chosen by k's hash to spread the work, and is retagged at that time.
 func expiryTag(k Key, ms, now int64) uint8 {
 	unit, present := ms>>farShift, now>>farShift
 	if unit <= present+1 {
@@ -115,9 +116,9 @@ func expiryTag(k Key, ms, now int64) uint8 {
 	return farTag(unit)
 }
 
-// tagCount is how many entries of a shard have each tag, in all databases.
+// tagCount counts the entries of a shard by tag, over all databases.
 type tagCount struct {
-	present table.TagSet // tags that any entry has
+	present table.TagSet // the tags with a nonzero count
 	n       [256]uint32
 }
 
@@ -133,14 +134,14 @@ func (c *tagCount) drop(tag uint8) {
 	}
 }
 
-// expiryIndex is an index of entries by the time at which to look at them: see the package comment. Its methods need
-// the lock of the shard, sh, that it lives in.
+// expiryIndex is a hash table of entries, tagged by the time at which to visit them; see the package comment. Its
+// methods require the lock of its shard, sh.
 type expiryIndex struct {
 	table.Table
 	pass expiryPass
 }
 
-// add puts the entry in block r, whose key is k, into the index.
+// add inserts the entry in block r, whose key is k, with an expiry at ms.
 func (d *expiryIndex) add(w *Worker, sh *Shard, k Key, r arena.Ref, ms int64) {
 	tag := expiryTag(k, ms, w.Now)
 	d.Insert(sh.a, k.Hash, tag, r, w.s.hash)
@@ -148,7 +149,7 @@ func (d *expiryIndex) add(w *Worker, sh *Shard, k Key, r arena.Ref, ms int64) {
 	d.pass.extendLookback(min(ms, w.Now))
 }
 
-// find is the place of an entry that is in the index.
+// find returns the position of an entry that must be in the index.
 func (d *expiryIndex) find(a *arena.Arena, k Key, r arena.Ref) table.Probe {
 	p, ok := d.FindRef(a, k.Hash, r)
 	if !ok {
@@ -162,7 +163,7 @@ func (d *expiryIndex) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
 	p.Replace(r)
 }
 
-// retag gives an entry another time. extendLookback must follow if that may have come already.
+// retag changes an entry's time to ms. If that time may have passed, the caller must then call extendLookback.
 func (d *expiryIndex) retag(sh *Shard, k Key, r arena.Ref, ms, now int64) {
 	p, tag := d.find(sh.a, k, r), expiryTag(k, ms, now)
 	sh.tags.drop(p.Tag())
@@ -176,7 +177,7 @@ func (d *expiryIndex) remove(sh *Shard, k Key, r arena.Ref, hash table.Hash) {
 	d.Delete(sh.a, k.Hash, p, hash)
 }
 
-// empty drops all entries.
+// empty removes all entries.
 func (d *expiryIndex) empty(sh *Shard) {
 	d.EachTag(sh.a, sh.tags.drop)
 	d.Clear(sh.a)
@@ -204,23 +205,24 @@ func (db *DB) unindexExpiry(k Key, r arena.Ref) {
 	db.partition(k).expires.remove(db.shardOf(k), k, r, db.s.hash)
 }
 
-// expiryPass is where the search for expired entries stands in one index. A pass reads all buckets from the last to the
-// first; what has become due since the pass before began carries a tag between that time and now. The direction
-// matters: removing what is due shrinks the table, which moves entries from its end to lower buckets, and those the
-// pass has still to come to. Growth moves entries the other way, past the pass; so a pass looks back over two.
+// expiryPass is the state of the active expire cycle in one index. A pass scans the buckets from the last to the first,
+// looking for tags that have become due since earlier passes.
+//
+// The direction matters. Deleting entries shrinks the table, which moves entries from the end to lower buckets that the
+// pass has yet to visit. Growth moves entries the other way, so a pass can miss them; each pass therefore covers the
+// time since the start of the pass before the previous one.
 type expiryPass struct {
-	left   uint32 // buckets to go; 0 between passes
-	began  int64  // start of this pass, Unix ms; 0 if there was none yet, and no entry either
-	before int64  // start of the last one
-	since  int64  // start of the one before that
+	left   uint32 // buckets left to scan; 0 between passes
+	began  int64  // start of this pass in Unix ms; 0 if the index has been empty
+	before int64  // start of the previous pass
+	since  int64  // start of the pass before that
 }
 
-// start begins a pass over the index, which lives in sh, at the time now. It returns false if there is nothing to do:
-// no entry of the shard has a tag that the pass would look for.
+// start starts a pass at the time now. It returns false if no entry of the shard has a due tag.
 func (d *expiryIndex) start(sh *Shard, now int64) bool {
 	e := &d.pass
 	if d.Len() == 0 {
-		if e.began != 0 { // a node of a cluster has thousands of empty parts, which need not be written to
+		if e.began != 0 { // avoid dirtying the thousands of empty partitions of a cluster node
 			*e = expiryPass{}
 		}
 		return false
@@ -233,9 +235,8 @@ func (d *expiryIndex) start(sh *Shard, now int64) bool {
 	return true
 }
 
-// extendLookback makes the next passes find an entry that got its tag at the time ms, or was due then already. That may
-// have been before the last pass: a long script's clock stands still, a replica takes over what its master sent, and a
-// system's clock may go back.
+// extendLookback makes the next passes cover tags from the time ms on. That time can precede the last pass: the clock
+// is frozen during a long script, a replica applies its master's old expiry times, and the system clock can step back.
 func (e *expiryPass) extendLookback(ms int64) {
 	if e.began == 0 {
 		e.began, e.before = ms, ms
@@ -244,13 +245,14 @@ func (e *expiryPass) extendLookback(ms int64) {
 }
 
 const (
-	maxBucketsPerStep = 256 // buckets read, or parts passed over, under one lock
-	maxKeysPerStep    = 32  // keys removed under one lock
+	maxBucketsPerStep = 256 // buckets scanned, or empty indexes skipped, per lock acquisition
+	maxKeysPerStep    = 32  // keys deleted per lock acquisition
 )
 
-// ExpireCycle searches all databases for expired keys and removes them. It works for at most budget, and rests up to
-// pausesPerCycle times. It goes on where the last call stopped; so there may be one caller only. The worker must be
-// outside the gate. It returns the number of keys removed, how long it has worked and whether it got round.
+// ExpireCycle runs the active expire cycle: it deletes expired keys and elements in all databases. It works for at most
+// budget, with up to pausesPerCycle pauses. It continues where the previous call stopped, so only one goroutine may
+// call it. w must be outside the gate. It returns the number of deletions, the time worked, and whether it visited
+// every index.
 func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worked time.Duration, done bool) {
 	if s.noActive.Load() {
 		return 0, 0, true
@@ -269,7 +271,7 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 		}
 		pace.Step(budget / pausesPerCycle)
 	}
-	w.Enter() // statistics are read with the gate closed
+	w.Enter() // w.Stats is protected by the gate
 	defer w.Leave()
 	w.Stats.ActiveExpireNs += int64(worked)
 	w.Stats.ExpiredActive += int64(removed)
@@ -279,20 +281,21 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 	return removed, worked, done
 }
 
-// expiryIndexes is how many indexes of expiries there are.
+// expiryIndexes returns the total number of expiry indexes.
 func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.shards)) }
 
-// expireStep goes on with the pass over one index, at the time now in Unix ms. It returns how many indexes are
-// finished. Those of a shard come one after the other, database by database: first that of keys with elements that
-// expire, then those of its parts. Where nothing expires, as in most databases and in most parts of a cluster's node,
-// many are passed over under one lock.
+// expireStep continues the pass over the index numbered next, at the time now in Unix ms. It returns the number of
+// deletions and the number of indexes finished.
+//
+// Indexes are numbered by shard and then by database, with the element expiry index before those of the partitions.
+// That lets one lock acquisition skip many empty indexes, which are the majority.
 func (s *Space) expireStep(w *Worker, next int, now int64) (removed, passed int) {
 	w.Enter()
 	defer w.Leave()
 	if s.expiry != ExpireDelete {
 		return 0, s.expiryIndexes() - next
 	}
-	each := 1 + s.partitions/len(s.shards) // indexes of a shard in one database
+	each := 1 + s.partitions/len(s.shards) // indexes per shard and database
 	all := each * len(s.dbs)
 	i, n := next/all, next%all
 	w.LockShard(i)
@@ -320,7 +323,7 @@ func (s *Space) expireStep(w *Worker, next int, now int64) (removed, passed int)
 	return removed, passed
 }
 
-// expiryIndexAt is index number n of a shard in this database.
+// expiryIndexAt returns this database's nth expiry index in the given shard.
 func (db *DB) expiryIndexAt(shard, n int) *expiryIndex {
 	if n == 0 {
 		return &db.elements[shard]
@@ -328,7 +331,7 @@ func (db *DB) expiryIndexAt(shard, n int) *expiryIndex {
 	return &db.partitions[shard+(n-1)*len(db.s.shards)].expires
 }
 
-// next is the entries of the next bucket of a pass that are to be looked at; ok is false if there is none.
+// next returns the entries with a tag in set from the next bucket of the pass. ok is false at the end of the pass.
 func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs []arena.Ref, ok bool) {
 	d.pass.left = min(d.pass.left, uint32(d.Buckets()))
 	if d.pass.left == 0 {
@@ -339,7 +342,7 @@ func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs [
 	return w.refs, true
 }
 
-// expireKeysOf removes some keys whose time has come.
+// expireKeysOf continues a pass over a partition's expiry index and returns the number of keys deleted.
 func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
@@ -357,7 +360,7 @@ func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	return removed
 }
 
-// expireRef removes the entry in block r if its time has come, and returns how many it has removed.
+// expireRef deletes the entry in block r and returns 1 if it has expired. Otherwise it retags the entry and returns 0.
 func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	e := entry.At(a, r)
 	if !db.expired(w, e) {
@@ -370,7 +373,7 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	w.name = append(w.name[:0], e.Key()...)
 	k := db.s.Key(w.name)
 	if !db.s.deletesExpired(k) {
-		db.retagExpiry(w, k, r, w.Now) // the next pass looks again
+		db.retagExpiry(w, k, r, w.Now) // check again in the next pass
 		return 0
 	}
 	e, p := db.find(k)
@@ -378,8 +381,8 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	return 1
 }
 
-// dueTags is the set of tags of expiries in [from, to], with those of the far unit that comes next: its entries have to
-// get near tags in time.
+// dueTags returns the tags of expiries in [from, to]. It includes the following far interval, whose entries need near
+// tags before they are due.
 func dueTags(from, to int64) (set table.TagSet) {
 	from = min(from, to)
 	last := to >> nearShift

@@ -7,37 +7,37 @@ import (
 	"vermilion/internal/config"
 )
 
-// Hooks are the parts of a server that must hear of changes. They are called by the worker that made the change, under
-// the locks that made it, and may not wait. A nil hook costs one comparison. They are set while the gate is closed.
+// Hooks are the callbacks for propagation and keyspace events. The worker that made a change calls them under the locks
+// of that change, so they must not block. Any of them may be nil. They are set with the gate held exclusively.
 type Hooks struct {
-	// Log receives the deletions that no command asked for, as commands with the same effect, in order. The server
-	// itself appends the commands of clients. Worker.LogTo says whether they go to the file, to replicas or to both.
+	// Log receives the records of the propagation log in order: the commands of clients, and the deletions caused by
+	// expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.
 	Log func(w *Worker, db int, argv ...[]byte)
-	// Notify receives keyspace events (notify-keyspace-events), among them new for each key that comes to be.
+	// Notify receives keyspace events (notify-keyspace-events), including "new" for each created key.
 	Notify func(w *Worker, class config.NotifyFlags, event string, db int, key []byte)
-	// NotifyElements receives those keyspace events that are about elements of a value, with their names, which are not
-	// used after the call.
+	// NotifyElements receives the keyspace events that concern elements of a value, with the names of the elements. The
+	// names are valid only during the call.
 	NotifyElements func(w *Worker, class config.NotifyFlags, event string, db int, key []byte, names [][]byte)
 }
 
-// A Listener hears of every change of the data, whatever makes it, so that it can keep something that follows from the
-// data: what clients have in their caches, or an index. As with Hooks, it may not wait.
+// A Listener is notified of every change to the data, whatever its cause, so that it can maintain derived state such as
+// an index or the tracking table. Its methods must not block.
 type Listener interface {
-	// Changed says, under the lock of k's shard, that k was made, changed or removed: as a command asked for, or by
-	// expiry, eviction or the departure of its slot. A key that is renamed or moved counts as two keys.
+	// Changed is called, under the lock of k's shard, after k was created, changed or deleted. byCommand is false for
+	// expiry, eviction and the loss of a slot. Renaming or moving a key causes a call for each name.
 	Changed(w *Worker, db *DB, k Key, byCommand bool)
-	// Flushed says, with the gate closed, that all that some databases had is gone.
+	// Flushed is called, with the gate held exclusively, after the databases were emptied.
 	Flushed(w *Worker, dbs []*DB)
-	// Swapped says, with the gate closed, that a and b have exchanged what they have.
+	// Swapped is called, with the gate held exclusively, after a and b have exchanged their contents.
 	Swapped(w *Worker, a, b *DB)
-	// Loaded says, with the gate closed, that keys have come without a call of Changed: from a file or a master.
+	// Loaded is called, with the gate held exclusively, after keys were loaded from a file or a master without calls of
+	// Changed.
 	Loaded(w *Worker)
 }
 
-// Listen has l hear of changes from now on, or no longer. The gate must be closed. Without listeners a change costs one
-// comparison.
+// Listen registers l if on is set, and unregisters it otherwise. The gate must be held exclusively.
 //
-// A listener may call Listen from Emptied, Swapped or Loaded. The list is copied on write, so the notification in
+// A listener may call Listen from Flushed, Swapped or Loaded. The list is copied on write, so the notification in
 // progress still reaches every listener that was registered when it began.
 func (s *Space) Listen(l Listener, on bool) {
 	i := slices.Index(s.Listeners, l)
@@ -48,7 +48,7 @@ func (s *Space) Listen(l Listener, on bool) {
 	}
 }
 
-// Loaded tells the listeners that keys were loaded into the databases; the gate must be closed.
+// Loaded notifies the listeners that keys were loaded. The gate must be held exclusively.
 func (s *Space) Loaded(w *Worker) {
 	for _, l := range s.Listeners {
 		l.Loaded(w)
@@ -60,17 +60,17 @@ var (
 	unlinkCommand = []byte("UNLINK")
 )
 
-// Notify reports a keyspace event.
+// Notify publishes a keyspace event.
 func (w *Worker) Notify(class config.NotifyFlags, event string, db *DB, key []byte) {
 	if f := w.s.Hooks.Notify; f != nil && !w.NoEvents {
 		f(w, class, event, db.Index, key)
 	}
 }
 
-// NeedsElementNames says whether NotifyElements needs names; if not, none have to be gathered.
+// NeedsElementNames reports whether NotifyElements uses the element names. If not, the caller need not collect them.
 func (w *Worker) NeedsElementNames() bool { return w.s.Hooks.NotifyElements != nil && !w.NoEvents }
 
-// NotifyElements reports a keyspace event that is about elements of k's value.
+// NotifyElements publishes a keyspace event that concerns the named elements of a key.
 func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, key []byte, names [][]byte) {
 	w.Notify(class, event, db, key)
 	if len(names) > 0 && w.NeedsElementNames() {
@@ -78,11 +78,11 @@ func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, 
 	}
 }
 
-// Modified reports that k's value changed to the listeners and to the clients that watch the key or wait for it.
+// Modified notifies the listeners, watchers and waiters of k that its value has changed.
 func (db *DB) Modified(w *Worker, k Key) { db.modified(w, k, true) }
 
 func (db *DB) modified(w *Worker, k Key, byCommand bool) {
-	if invariants.Enabled && !byCommand { // expiry and eviction are not the command's doing
+	if invariants.Enabled && !byCommand { // expiry and eviction are outside the command's ACL scope
 		defer w.SetScope(nil)()
 	}
 	for _, l := range w.s.Listeners {
@@ -97,7 +97,7 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	}
 }
 
-// notifyFlushed says that some databases have lost what they had.
+// notifyFlushed notifies waiters and listeners that the databases were emptied.
 func (s *Space) notifyFlushed(w *Worker, dbs []*DB) {
 	if invariants.Enabled {
 		for _, db := range dbs {

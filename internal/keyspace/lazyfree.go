@@ -11,45 +11,46 @@ import (
 )
 
 const (
-	// values with at most this many blocks are freed at once, as in Redis
+	// values with at most this many blocks are always freed synchronously, as in Redis
 	lazyFreeThreshold = 64
-	// and so many if nobody has asked for the background: about half a millisecond
+	// values with more blocks, about 0.5 ms of work, are always freed in the background
 	forcedLazyFreeThreshold = 8192
-	lazyStep                = 512                  // blocks freed under one lock
-	lazyBurst               = time.Millisecond / 4 // see Pace; a million members take 150 ms then
+	lazyStep                = 512                  // blocks freed per lock acquisition
+	lazyBurst               = time.Millisecond / 4 // see Pacer; a million members then take 150 ms
 
-	// maxTrash is how many values may wait in a shard; what is discarded then is freed at once. Clients that keep a
-	// shard busy with making and unlinking large values would otherwise fill the memory: freeing has a turn only
-	// between their commands.
+	// maxTrash is the number of values that may be queued in a shard; further ones are freed synchronously. Otherwise
+	// clients that keep creating and unlinking large values could exhaust memory, because background freeing gets the
+	// lock only between their commands.
 	maxTrash = 16
 )
 
-// trash is a detached value, or a detached part of a flushed database, that waits for background freeing.
+// trash is a detached value, or the key table of a flushed partition, that is queued for background freeing.
 type trash struct {
 	value    types.Detached
-	implicit bool         // Redis would have freed the value at once: it is not counted as freed in the background
-	keys     *table.Table // a flushed part's keys, whose values and entries go with it; nil: it is a value
-	db       int          // of the keys when snapshot began
-	// snapshot was running when the keys were flushed, or is nil. It reads the same table, and is handed what it has
-	// not met before that is freed.
+	implicit bool // Redis would have freed the value synchronously, so it does not count as lazily freed
+	// the table of a flushed partition, to be freed with its entries and values; nil for a single value
+	keys *table.Table
+	db   int // the index that the keys' database had when snapshot began
+	// snapshot is the snapshot that was running at the time of the flush, or nil. It still reads the same table, so
+	// entries are captured before they are freed.
 	snapshot *Snapshot
 }
 
-// lazyFreer frees in the background what is too large to be freed while others wait. Values stay in their shard's
-// arena, so they are freed in small steps under the shard's lock.
+// lazyFreer is the state of background freeing. Values stay in their shard's arena, so they are freed in small steps
+// under the shard's lock.
 type lazyFreer struct {
-	pending atomic.Int64 // objects
+	pending atomic.Int64 // number of queued objects
 	wake    chan struct{}
 }
 
-// discard leaves a value to the background; under the shard's lock.
+// discard queues a value for background freeing. The shard must be locked.
 func (sh *Shard) discard(s *Space, t trash) {
 	sh.trash = append(sh.trash, t)
 	s.lazy.pending.Add(1)
 	signal(s.lazy.wake)
 }
 
-// signal wakes a goroutine that waits for wake, which holds one signal if there is none.
+// signal does a non-blocking send on wake, a channel of capacity 1.
 func signal(wake chan<- struct{}) {
 	select {
 	case wake <- struct{}{}:
@@ -57,10 +58,10 @@ func signal(wake chan<- struct{}) {
 	}
 }
 
-// LazyFreePending is the number of objects that wait to be freed in the background.
+// LazyFreePending returns the number of objects that are queued for background freeing.
 func (s *Space) LazyFreePending() int64 { return s.lazy.pending.Load() }
 
-// FreeInBackground frees what is discarded until stop is closed.
+// FreeInBackground frees discarded values until stop is closed.
 func (s *Space) FreeInBackground(stop <-chan struct{}) {
 	w := s.NewWorker()
 	for {
@@ -73,7 +74,7 @@ func (s *Space) FreeInBackground(stop <-chan struct{}) {
 	}
 }
 
-// freeTrash frees everything that was discarded, in small steps, unless stop is closed before.
+// freeTrash frees all discarded values in small steps. It returns early if stop is closed.
 func (s *Space) freeTrash(w *Worker, stop <-chan struct{}) {
 	pace := NewPacer()
 	for i := range s.shards {
@@ -96,7 +97,7 @@ func (s *Space) freeStep(w *Worker, i int) (more bool) {
 	return s.freeSome(w, s.shards[i])
 }
 
-// freeSome goes on with the shard's last piece of trash and says whether anything is left.
+// freeSome does one step of freeing the shard's newest trash, and reports whether any trash remains.
 func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
 	n := len(sh.trash)
 	if n == 0 {
@@ -125,10 +126,10 @@ func (s *Space) countFreed(w *Worker) {
 	w.Stats.LazyFreed++
 }
 
-// freeEntries frees some keys of a detached part. A large value becomes a piece of trash of its own.
+// freeEntries frees some keys of a flushed partition. Large values are queued separately.
 func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 	sn := t.snapshot
-	if sn != nil && !sn.isCurrent() { // it has ended
+	if sn != nil && !sn.isCurrent() { // the snapshot has ended
 		sn = nil
 	}
 	for blocks := 0; blocks < lazyStep && t.keys.Len() > 0; {
@@ -155,21 +156,21 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 	}
 }
 
-// FlushAll empties every database; the gate must be closed.
+// FlushAll empties all databases and returns the number of keys removed. The gate must be held exclusively.
 func (s *Space) FlushAll(w *Worker, lazy bool) (removed int64) {
 	return s.flush(w, s.dbs, lazy)
 }
 
-// Flush empties one database; the gate must be closed.
+// Flush empties one database and returns the number of keys removed. The gate must be held exclusively.
 func (s *Space) Flush(w *Worker, db *DB, lazy bool) (removed int64) {
 	return s.flush(w, []*DB{db}, lazy)
 }
 
-// minReplaceBytes is how much data goes key by key in less time than it takes to replace the arenas.
+// minReplaceBytes is the data size below which deleting key by key is faster than replacing the arenas.
 const minReplaceBytes = 1 << 20
 
-// flush empties some databases. If no other one has keys, it costs the same however much data there is: an empty twin
-// takes over. The keys go one by one if the address space has no room for a twin.
+// flush empties the given databases. If all other databases are empty, it takes constant time, by swapping in an empty
+// staging keyspace. It deletes key by key if there is no address space for that.
 func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	removed = s.countKeys(dbs)
 	s.publishUsed()
@@ -191,11 +192,11 @@ func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	return removed
 }
 
-// countKeys is the number of keys in some databases; the gate must be closed.
+// countKeys returns the number of keys in the given databases. The gate must be held exclusively.
 func (s *Space) countKeys(dbs []*DB) (n int64) {
 	for i, sh := range s.shards {
 		if sh.a.Used() == 0 {
-			continue // a node of a cluster has hundreds of parts in a shard
+			continue // in cluster mode, this skips hundreds of partitions
 		}
 		for _, db := range dbs {
 			for j := i; j < s.partitions; j += len(s.shards) {
@@ -206,7 +207,7 @@ func (s *Space) countKeys(dbs []*DB) (n int64) {
 	return n
 }
 
-// emptyDB empties a database key by key, in the background if lazy or if a snapshot has to be handed the keys.
+// emptyDB empties a database key by key. It frees the keys in the background if lazy is set or a snapshot is running.
 func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	db.touchAllWatched(w, nil)
 	for i, sh := range s.shards {
@@ -233,11 +234,11 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 		for s.freeSome(w, sh) {
 		}
 	}
-	w.Stats.LazyFreed = counted // nothing of this was lazy
+	w.Stats.LazyFreed = counted // these keys were not freed lazily
 	s.publishUsed()
 }
 
-// Swap exchanges the content of two databases; the gate must be closed.
+// Swap exchanges the contents of two databases. The gate must be held exclusively.
 func (s *Space) Swap(w *Worker, a, b *DB) {
 	if invariants.Enabled {
 		w.mustCoverDB(a)

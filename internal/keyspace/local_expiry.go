@@ -1,17 +1,18 @@
 package keyspace
 
-// A replica leaves it to its master to remove what has expired. If it takes writes of its own clients, the master does
-// not know the keys that they have made, so it remembers those to which they gave an expiry, and removes them itself.
+// A replica normally leaves the deletion of expired keys to its master. But the master does not know about the writes
+// of a writable replica's own clients. The replica therefore tracks the keys to which they give an expiry, and deletes
+// those itself.
 
-// localKey is a key that a client of a replica has given an expiry.
+// localKey is a key whose expiry was set by a client of a writable replica.
 type localKey struct {
 	db   *DB
 	name string
 }
 
-const localExpiryBatch = 256 // own keys looked at under one lock
+const localExpiryBatch = 256 // keys examined per lock acquisition
 
-// SetLocalExpiry says whether this server is a replica that takes writes; the gate must be closed.
+// SetLocalExpiry enables or disables that tracking. The gate must be held exclusively.
 func (s *Space) SetLocalExpiry(on bool) {
 	if s.localExpiry == on {
 		return
@@ -25,14 +26,14 @@ func (s *Space) SetLocalExpiry(on bool) {
 	}
 }
 
-// trackLocalExpiry remembers k, which has got an expiry, if only this server can know of it.
+// trackLocalExpiry records that k has been given an expiry, unless that came from the master or from a file.
 func (db *DB) trackLocalExpiry(w *Worker, k Key) {
 	if w.s.localExpiry && !w.FromMaster && !w.NoEvents {
 		db.shardOf(k).localExpiries[localKey{db, string(k.Name)}] = struct{}{}
 	}
 }
 
-// LocalExpiries is how many keys a replica has to remove itself; the gate must be closed.
+// LocalExpiries returns the number of tracked keys. The gate must be held exclusively.
 func (s *Space) LocalExpiries() (n int) {
 	for _, sh := range s.shards {
 		n += len(sh.localExpiries)
@@ -40,7 +41,8 @@ func (s *Space) LocalExpiries() (n int) {
 	return n
 }
 
-// ExpireLocal removes those keys whose time has come, or some of them. The worker must be outside the gate.
+// ExpireLocal examines a sample of the tracked keys in each shard and deletes the expired ones. w must be outside the
+// gate.
 func (s *Space) ExpireLocal(w *Worker) {
 	for i := range s.shards {
 		w.Enter()
@@ -58,7 +60,7 @@ func (s *Space) ExpireLocal(w *Worker) {
 
 func (s *Space) expireLocal(w *Worker, sh *Shard) {
 	left := localExpiryBatch
-	for id := range sh.localExpiries { // in another order each time
+	for id := range sh.localExpiries { // map iteration order makes this a random sample
 		left--
 		if left < 0 {
 			return

@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/types"
 )
 
-// MemoryUsage is the number of bytes that k takes: its entry, its value, of which about samples elements are measured,
-// and its share of the tables that name it. Expired keys count while they are there; ok is false if there is no key.
+// MemoryUsage returns the bytes used by k: its entry, its value, and its share of the tables that refer to it. The
+// value's size is estimated from about samples elements. ok is false if the key does not exist; an expired key still
+// counts.
 func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
 	if invariants.Enabled {
 		db.holderMustCoverKey(k)
@@ -18,10 +19,10 @@ func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
 	if e.IsNil() {
 		return 0, false
 	}
-	a, part := db.arena(k), db.partition(k)
-	bytes = a.Size(p.Ref()) + types.MemoryUsage(a, e, samples) + tableShare(a, &part.keys)
+	a, partition := db.arena(k), db.partition(k)
+	bytes = a.Size(p.Ref()) + types.MemoryUsage(a, e, samples) + tableShare(a, &partition.keys)
 	if e.HasExpiry() {
-		bytes += tableShare(a, &part.expires.Table)
+		bytes += tableShare(a, &partition.expires.Table)
 	}
 	if e.Type() != entry.String && e.Volatile() {
 		bytes += tableShare(a, &db.elementIndex(k).Table)
@@ -29,9 +30,9 @@ func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
 	return bytes, true
 }
 
-// tableShare is the part of a table's memory that falls to each of its entries. The few entries of a table that could
-// have many more do not answer for all of it.
+// tableShare returns a table's memory per entry. It is capped, so that the few entries of a sparse table are not
+// charged for all of it.
 func tableShare(a *arena.Arena, t *table.Table) int {
-	const halfEmpty = 16 // bytes for each entry then
+	const halfEmpty = 16 // bytes per entry of a half-full table
 	return min((t.Bytes(a)+t.Len()-1)/t.Len(), halfEmpty)
 }

@@ -490,8 +490,8 @@ func (m *model) expire(d *DB, k Key, want map[string]value) {
 
 func (m *model) delete(d *DB, k Key, want map[string]value) {
 	was := !m.gone(d.Index, string(k.Name))
-	if _, there := want[string(k.Name)]; m.s.expiry == ExpireHide {
-		was = there
+	if _, exists := want[string(k.Name)]; m.s.expiry == ExpireHide {
+		was = exists
 	}
 	if got := d.Delete(m.w, k, m.rng.IntN(2) == 0); got != was {
 		m.t.Fatalf("Delete says %v, want %v", got, was)

@@ -3,25 +3,25 @@ package keyspace
 import "time"
 
 const (
-	pauseDuration  = time.Millisecond // sleep between two bursts: the shortest that Go's timers keep to
-	pausesPerCycle = 50               // rests in a turn of the cron, which has 100 ms for it
+	pauseDuration  = time.Millisecond // sleep between bursts; Go's timers are not accurate below this
+	pausesPerCycle = 50               // so that a cron cycle fits in its 100 ms
 )
 
-// Pacer has a goroutine that works in the background rest between short bursts. One that always has something to do is
-// given its core for a whole slice of the kernel's, 3 to 4 ms, and an event loop that wakes up on that core waits until
-// it is over.
+// Pacer makes a background goroutine sleep between short bursts of work. A goroutine that never sleeps keeps its core
+// for a whole scheduler time slice of 3 to 4 ms, and an event loop that wakes up on that core has to wait.
 type Pacer struct {
-	began  time.Time // of this burst
+	began  time.Time // start of the current burst
 	worked time.Duration
 }
 
-// NewPacer begins a burst.
+// NewPacer returns a Pacer whose first burst starts now.
 func NewPacer() Pacer { return Pacer{began: time.Now()} }
 
-// Worked is the time spent in bursts until now.
+// Worked returns the total time spent in bursts.
 func (p *Pacer) Worked() time.Duration { return p.worked + time.Since(p.began) }
 
-// Step is called between two small steps of the work, with nothing locked. It sleeps if the burst has lasted that long.
+// Step sleeps if the current burst has lasted at least burst. It must be called without locks, between small steps of
+// work.
 func (p *Pacer) Step(burst time.Duration) {
 	if d := time.Since(p.began); d >= burst {
 		p.worked += d

@@ -8,27 +8,26 @@ import (
 	"vermilion/internal/types"
 )
 
-// The part in which a key lives follows from the hash of its name, so a renamed key most often belongs to another part,
-// and its value, which lies in its shard's arena, would have to be copied: with a million elements that would lock the
-// two shards for half a second. Instead a large value stays where it is, and the new name moves to its part.
+// A key's partition follows from the hash of its name, so RENAME usually changes the partition and the shard. The value
+// would have to be copied to the other arena, which for a million elements locks both shards for half a second. Instead
+// a large value stays in place, and the new name is mapped to the value's partition:
 //
-//	RENAME new live      before: Key("live") = part 3      new ──> part 9: a million elements
-//	                     after:  Key("live") = part 9     live ──> part 9: the same
+//	RENAME tmp live      before: Key("live") = partition 3      tmp  ──> partition 9: a million elements
+//	                     after:  Key("live") = partition 9      live ──> partition 9: the same value
 //
-// If further versions of live are made under the name new as well, live has to move only once. In a cluster the part is
-// the slot: there both names of a RENAME have the same one.
+// If later versions of live are also built under the name tmp, no further override is needed. Cluster mode has no
+// overrides, because both names of a RENAME must be in the same slot.
 
-// partitionOverride is the part of a name that does not live where its hash says.
+// partitionOverride maps a name to a partition other than the one its hash selects.
 type partitionOverride struct {
 	name      string
 	partition int
 }
 
-// overrideGCSample is how many homes are looked at when there is a new one, and given up if neither a key nor a client
-// needs them.
+// overrideGCSample is the number of overrides that are examined, and removed if unused, whenever one is added.
 const overrideGCSample = 4
 
-// applyOverride is the hash of a key whose name has the hash h.
+// applyOverride returns the effective hash for a name whose plain hash is h.
 func (s *Space) applyOverride(h uint64) uint64 {
 	if at, ok := s.overrides[h]; ok {
 		return h&^(s.mask<<partitionShift) | uint64(at.partition)<<partitionShift
@@ -36,10 +35,11 @@ func (s *Space) applyOverride(h uint64) uint64 {
 	return h
 }
 
-// OverrideEpoch counts the names that have moved to another part: a Key made before the last one may be wrong.
+// OverrideEpoch returns a counter that increases whenever an override changes. A Key computed in an earlier epoch must
+// be computed again.
 func (s *Space) OverrideEpoch() int64 { return s.overrideEpoch }
 
-// CostlyToMove says that k's value is so large that it should not be copied to make it that of the key to.
+// CostlyToMove reports whether moving k's value to the key to would copy a large value between shards.
 func (db *DB) CostlyToMove(k, to Key) bool {
 	e := db.Peek(k)
 	if e.IsNil() || db.arena(k) == db.arena(to) {
@@ -49,15 +49,15 @@ func (db *DB) CostlyToMove(k, to Key) bool {
 	return large
 }
 
-// OverridePartition has the name of to live in the part of k from now on, and returns its key. If a database has a key
-// of that name, it stays where it is. The gate must be closed.
+// OverridePartition maps the name of to to the partition of k and returns the rehashed key. It does nothing if any
+// database has a key with that name. The gate must be held exclusively.
 func (s *Space) OverridePartition(w *Worker, to, k Key) Key {
 	if s.existsInAnyDB(to) {
 		return to
 	}
 	s.moveName(w, to, s.partitionOf(k.Hash))
 	looked := 0
-	for _, at := range s.overrides { // in another order each time
+	for _, at := range s.overrides { // map iteration order makes this a random sample
 		looked++
 		if looked > overrideGCSample {
 			break
@@ -69,7 +69,7 @@ func (s *Space) OverridePartition(w *Worker, to, k Key) Key {
 	return s.Key(to.Name)
 }
 
-// existsInAnyDB says whether any database has a key of that name.
+// existsInAnyDB reports whether any database has a key with k's name.
 func (s *Space) existsInAnyDB(k Key) bool {
 	for _, db := range s.dbs {
 		if db.partitions[s.partitionOf(k.Hash)].keys.Len() == 0 {
@@ -83,7 +83,7 @@ func (s *Space) existsInAnyDB(k Key) bool {
 	return false
 }
 
-// isAwaitedOrWatched says whether a client waits for a key of that name or watches it.
+// isAwaitedOrWatched reports whether a client is blocked on or watches a key with k's name.
 func (s *Space) isAwaitedOrWatched(k Key) bool {
 	sh := s.shards[s.ShardOf(k)]
 	if sh.waiting[string(k.Name)] != nil {
@@ -94,16 +94,17 @@ func (s *Space) isAwaitedOrWatched(k Key) bool {
 	})
 }
 
-// moveName changes the part of a name, which no database has, and all that is noted of it under its old hash.
-func (s *Space) moveName(w *Worker, k Key, part int) {
+// moveName maps a name, which must not exist in any database, to another partition. It also updates the waiters,
+// watches and ready keys that refer to the name.
+func (s *Space) moveName(w *Worker, k Key, partition int) {
 	h := maphash.Bytes(s.seed, k.Name)
-	if s.partitionOf(h) == part {
+	if s.partitionOf(h) == partition {
 		delete(s.overrides, h)
 	} else {
 		if s.overrides == nil {
 			s.overrides = map[uint64]partitionOverride{}
 		}
-		s.overrides[h] = partitionOverride{string(k.Name), part}
+		s.overrides[h] = partitionOverride{string(k.Name), partition}
 	}
 	s.overrideEpoch++
 	now := s.Key(k.Name)
@@ -133,7 +134,7 @@ func (s *Space) moveName(w *Worker, k Key, part int) {
 		}
 	}
 	for _, sh := range s.shards {
-		if len(sh.waiting) == 0 { // quicker than to begin a walk through the map
+		if len(sh.waiting) == 0 { // cheaper than starting a map iteration
 			continue
 		}
 		for _, l := range sh.waiting {
@@ -151,13 +152,14 @@ func (s *Space) moveName(w *Worker, k Key, part int) {
 	}
 }
 
-// adoptOverrides has all names live where they do in t, a twin that is about to take over; the gate must be closed.
+// adoptOverrides makes the overrides of s equal to those of t, a staging keyspace that is about to replace its data.
+// The gate must be held exclusively.
 func (s *Space) adoptOverrides(w *Worker, t *Space) {
 	for _, overrides := range []map[uint64]partitionOverride{maps.Clone(s.overrides), t.overrides} {
 		for _, at := range overrides {
 			name := []byte(at.name)
-			if part := t.partitionOf(t.Key(name).Hash); part != s.partitionOf(s.Key(name).Hash) {
-				s.moveName(w, s.Key(name), part)
+			if partition := t.partitionOf(t.Key(name).Hash); partition != s.partitionOf(s.Key(name).Hash) {
+				s.moveName(w, s.Key(name), partition)
 			}
 		}
 	}

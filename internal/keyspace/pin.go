@@ -7,62 +7,63 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// PinnedBuffer is a string that can be read without the lock of its shard, and stays as it was when it was lent.
+// PinnedBuffer is a string in an arena that can be read without the shard's lock. It stays unchanged until it is
+// unpinned.
 type PinnedBuffer struct {
 	Bytes []byte
 
 	shard int
 	block *arena.Pin
-	sum   uint32 // of Bytes, with the tag invariants; 0: they may change
+	sum   uint32 // checksum of Bytes in the invariants build; 0 if they may change
 }
 
-// PinThreshold is the length in bytes beyond which it is worth while to lend a string instead of copying it.
+// PinThreshold is the length in bytes above which pinning a string is cheaper than copying it.
 const PinThreshold = 64 << 10
 
-// Pin lends p, a view of something in a shard that the worker has locked, so that it stays as it is until Unpin. It
-// says no if p is none, or can't be lent.
-func (w *Worker) Pin(p []byte) (l PinnedBuffer, ok bool) {
+// Pin pins p until Unpin is called. ok is false unless p points into a block that can be pinned, in a shard that the
+// worker has locked.
+func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 	for i, sh := range w.s.shards {
 		if !w.holds(sh) {
 			continue
 		}
 		if view, block := sh.a.Pin(p); block != nil {
-			l = PinnedBuffer{Bytes: view, shard: i, block: block}
+			pin = PinnedBuffer{Bytes: view, shard: i, block: block}
 			if invariants.Enabled {
-				l.sum = crc32.ChecksumIEEE(view)
+				pin.sum = crc32.ChecksumIEEE(view)
 			}
-			return l, true
+			return pin, true
 		}
 	}
-	return l, false
+	return pin, false
 }
 
-// PinForReceive lends room for front bytes and for size more, at the beginning of which a string for the key k is about
-// to arrive. DB.SetString does not copy a string that lies there. The worker must be inside the gate, and hold no
-// shard.
-func (w *Worker) PinForReceive(k Key, front, size int) (l PinnedBuffer, ok bool) {
-	l.shard = w.s.ShardOf(k)
-	w.LockShard(l.shard)
+// PinForReceive allocates and pins a buffer of front+size bytes in k's shard, for receiving a command whose value
+// starts at offset front. DB.SetString then stores the value without copying it. w must be inside the gate and hold no
+// shard locks.
+func (w *Worker) PinForReceive(k Key, front, size int) (pin PinnedBuffer, ok bool) {
+	pin.shard = w.s.ShardOf(k)
+	w.LockShard(pin.shard)
 	defer w.Unlock()
-	l.Bytes, l.block = w.s.shards[l.shard].a.Receive(front, size)
-	return l, l.block != nil
+	pin.Bytes, pin.block = w.s.shards[pin.shard].a.Receive(front, size)
+	return pin, pin.block != nil
 }
 
-// Unpin ends a loan. The worker must be inside the gate, and hold no shard.
-func (w *Worker) Unpin(l PinnedBuffer) {
-	if invariants.Enabled && l.sum != 0 && crc32.ChecksumIEEE(l.Bytes) != l.sum {
+// Unpin releases a pinned buffer. w must be inside the gate and hold no shard locks.
+func (w *Worker) Unpin(pin PinnedBuffer) {
+	if invariants.Enabled && pin.sum != 0 && crc32.ChecksumIEEE(pin.Bytes) != pin.sum {
 		panic("BUG: keyspace: a string was changed while it was lent")
 	}
-	w.LockShard(l.shard)
-	l.block.Unpin()
+	w.LockShard(pin.shard)
+	pin.block.Unpin()
 	w.Unlock()
 }
 
-// RetainedBytes is how many bytes the loan keeps in memory that the keyspace needs no more. Loans of the same string
-// share them.
-func (l *PinnedBuffer) RetainedBytes() int {
-	if n := l.block.Retainers(); n != 0 {
-		return len(l.Bytes) / n
+// RetainedBytes returns the memory that is kept only because of the pin, after the key was changed or deleted. Several
+// pins of the same string divide it evenly.
+func (pin *PinnedBuffer) RetainedBytes() int {
+	if n := pin.block.Retainers(); n != 0 {
+		return len(pin.Bytes) / n
 	}
 	return 0
 }

@@ -9,23 +9,23 @@ import (
 )
 
 const (
-	// CanPrefetch says whether Prefetch and PrefetchBucket may be used in this build.
+	// CanPrefetch reports whether Prefetch and PrefetchBucket may be used in this build.
 	CanPrefetch = arena.CanPeek
-	// MaxPrefetch is how many keys Prefetch takes at most.
+	// MaxPrefetch is the maximum number of keys for one call of Prefetch.
 	MaxPrefetch = table.MaxPrefetch
 )
 
-// Prefetch brings what commands will look at into the processor's cache: first the buckets of all keys, then their
-// entries, so that the waits for memory overlap. The worker must be inside the gate; it needs no lock.
+// Prefetch loads the buckets of the keys, and then their entries, into the CPU cache, so that the cache misses overlap.
+// The caller must be inside the gate, but needs no shard locks.
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]
 	for i, k := range keys {
-		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k))) // its lock may have been another core's last
+		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k))) // another core may have used the lock last
 		lines[i] = db.partition(k).keys.BucketLine(db.arena(k), k.Hash)
 	}
 	prefetch.Lines(lines)
-	var chained [MaxPrefetch]int // keys that are not in their bucket, but may be in its overflow bucket
+	var chained [MaxPrefetch]int // keys that are not in their bucket but may be in its overflow bucket
 	n, overflow := 0, false
 	for i, k := range keys {
 		lines[i], overflow = table.NextLine(db.arena(k), lines[i], k.Hash)
@@ -43,9 +43,9 @@ func (db *DB) Prefetch(keys []Key) {
 	prefetch.Lines(lines[:n])
 }
 
-// prefetchEnds brings the ends of entries into the cache. Most entries are shorter than a line, but many lie in two.
+// prefetchEnds prefetches the second cache line of entries that probably straddle two lines.
 func prefetchEnds(entries []unsafe.Pointer) {
-	const line, usual = 64, 48 // bytes of a line, and up to the end of a usual entry
+	const line, usual = 64, 48 // size of a cache line and of a typical entry, in bytes
 	var buf [MaxPrefetch]unsafe.Pointer
 	ends := buf[:0]
 	for _, e := range entries {
@@ -56,7 +56,7 @@ func prefetchEnds(entries []unsafe.Pointer) {
 	prefetch.Lines(ends)
 }
 
-// PrefetchBucket brings the place of k in its table into the cache.
+// PrefetchBucket loads k's bucket into the CPU cache.
 func (db *DB) PrefetchBucket(k Key) {
 	prefetch.Line(db.partition(k).keys.BucketLine(db.arena(k), k.Hash))
 }

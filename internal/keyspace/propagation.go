@@ -1,16 +1,15 @@
 package keyspace
 
-// A unit is what one command, or one transaction, puts into the log: its own records and those of keys that it found
-// expired. They must take effect together wherever the log is replayed, so a unit of several records stands between
-// MULTI and EXEC.
+// A unit is the group of records that one command or transaction propagates, including the deletions of keys that it
+// found expired. The records must be replayed atomically, so a unit of several records is wrapped in MULTI and EXEC.
 //
-// A single record goes to Hooks.Log as it is, without a copy. Only where another one may follow, because the unit is a
-// transaction or the record is a deletion that comes before the command's own, records are kept until the unit ends.
+// A single record is passed to Hooks.Log without copying. Records are buffered until the end of the unit only if
+// another one may follow.
 type unit struct {
 	open    bool
 	records []record
-	args    []int  // ends of the records' arguments in text
-	text    []byte // the arguments, one behind the other
+	args    []int  // end offsets of all arguments in text
+	text    []byte // the arguments, back to back
 	argv    [][]byte
 }
 
@@ -20,17 +19,17 @@ type record struct {
 	to   LogTarget
 }
 
-// LogTarget are the receivers of the log: the append-only file and the replicas.
+// LogTarget selects the receivers of a propagated record.
 type LogTarget uint8
 
-// The followers.
+// The targets.
 const (
 	ToAll      LogTarget = iota
-	ToAOF                // the append-only file
-	ToReplicas           // for what changes nothing here, for example
+	ToAOF                // only the AOF
+	ToReplicas           // only the replicas, for example for a command that changes no data
 )
 
-// maxRetainedUnitBytes is how much memory a worker keeps from one unit to the next, in bytes of arguments.
+// maxRetainedUnitBytes is the largest argument buffer that a worker keeps between units.
 const maxRetainedUnitBytes = 64 << 10
 
 var (
@@ -38,10 +37,10 @@ var (
 	execRecord  = [][]byte{[]byte("EXEC")}
 )
 
-// BeginUnit begins a unit. The worker holds, until EndUnit, the locks of everything that the unit's commands change.
+// BeginUnit starts a unit. Until EndUnit, the worker must hold the locks of everything that the unit changes.
 func (w *Worker) BeginUnit() { w.unit.open = true }
 
-// Log puts a record into the log: into the open unit, or else at once. argv is not used after the call.
+// Log propagates a record: as part of the open unit if there is one, and otherwise immediately. argv is not retained.
 func (w *Worker) Log(db int, argv ...[]byte) {
 	log := w.s.Hooks.Log
 	if log == nil {
@@ -59,7 +58,7 @@ func (w *Worker) Log(db int, argv ...[]byte) {
 	u.records = append(u.records, record{db, len(argv), w.LogTo})
 }
 
-// LogLast is Log for the last record of the unit, which EndUnit must follow: if it is also the first it needs no copy.
+// LogLast is Log for the last record of a unit; EndUnit must follow. It avoids the copy if that is the only record.
 func (w *Worker) LogLast(db int, argv ...[]byte) {
 	if len(w.unit.records) == 0 {
 		w.unit.open = false
@@ -67,7 +66,7 @@ func (w *Worker) LogLast(db int, argv ...[]byte) {
 	w.Log(db, argv...)
 }
 
-// EndUnit ends the unit and hands its records to Hooks.Log.
+// EndUnit ends the unit and passes its records to Hooks.Log.
 func (w *Worker) EndUnit() {
 	u := &w.unit
 	u.open = false
@@ -76,9 +75,9 @@ func (w *Worker) EndUnit() {
 	}
 }
 
-// SplitUnit hands over what there is of the open unit; the rest becomes another one. CONFIG SET appendonly in the
-// middle of a transaction needs that: an append-only file that ends there gets the changes so far, and one that begins
-// there has them in its base.
+// SplitUnit propagates the records of the open unit so far and starts a new unit. CONFIG SET appendonly inside a
+// transaction needs that: an AOF that ends there must get the earlier changes, and one that starts there already has
+// them in its base file.
 func (w *Worker) SplitUnit() {
 	if len(w.unit.records) != 0 {
 		w.flushUnit(&w.unit)
@@ -86,24 +85,24 @@ func (w *Worker) SplitUnit() {
 	}
 }
 
-// Record is a unit as it is put together for the log, in the form of the log.
+// Record is the buffer in which Hooks.Log serializes a unit.
 type Record struct {
-	Text            []byte // the commands, one behind the other
+	Text            []byte // the serialized commands, back to back
 	Commands        []RecordEntry
-	Open            bool  // its end is still to come
-	ReplicatedBytes int64 // bytes that the worker has given to replicas, in all units, not counting SELECT
+	Open            bool  // the unit's EXEC has not been added yet
+	ReplicatedBytes int64 // total bytes that the worker has propagated to replicas, excluding SELECT
 }
 
-// RecordEntry is a command of a Record.
+// RecordEntry describes one command in a Record.
 type RecordEntry struct {
-	End int // in Text, where the next one begins
-	DB  int // to be selected for it
+	End int // its end offset in Text
+	DB  int // the database in which it runs
 	To  LogTarget
 }
 
 func (w *Worker) flushUnit(u *unit) {
 	log := w.s.Hooks.Log
-	if log == nil { // the unit itself has ended the log: REPLICAOF in a transaction, for example
+	if log == nil { // the unit itself has disabled propagation, as REPLICAOF in a transaction can
 		u.reset()
 		return
 	}
@@ -129,7 +128,7 @@ func (w *Worker) flushUnit(u *unit) {
 	u.reset()
 }
 
-// reset drops the records.
+// reset discards the buffered records.
 func (u *unit) reset() {
 	if cap(u.text) > maxRetainedUnitBytes {
 		*u = unit{}
@@ -138,7 +137,7 @@ func (u *unit) reset() {
 	u.records, u.args, u.text = u.records[:0], u.args[:0], u.text[:0]
 }
 
-// CommandState is what a worker has begun for a command that it leaves in the middle.
+// CommandState is a worker's state for a command in progress, saved while a script is suspended.
 type CommandState struct {
 	now    int64
 	ready  []ReadyKey
@@ -146,14 +145,14 @@ type CommandState struct {
 	unit   unit
 }
 
-// SaveCommandState readies the worker for something else and returns what RestoreCommandState needs to go on.
+// SaveCommandState returns the state of the current command and clears it, so that the worker can run other commands.
 func (w *Worker) SaveCommandState() CommandState {
 	b := CommandState{w.Now, w.Ready, w.served, w.unit}
 	w.Ready, w.served, w.unit = nil, 0, unit{}
 	return b
 }
 
-// RestoreCommandState goes on with what was put aside.
+// RestoreCommandState restores a state returned by SaveCommandState.
 func (w *Worker) RestoreCommandState(b CommandState) {
 	w.Now, w.Ready, w.served, w.unit = b.now, b.ready, b.served, b.unit
 }

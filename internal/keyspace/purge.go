@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	purgeStep    = 1 << 20 // bytes given back under one lock; it takes the kernel some hundredths of a millisecond
-	purgeDivisor = 32      // of what a shard has free, a turn gives back one part in so many, but a step at least
+	purgeStep    = 1 << 20 // bytes released per lock acquisition, which takes the kernel tens of microseconds
+	purgeDivisor = 32      // one call releases 1/purgeDivisor of a shard's idle memory, but at least purgeStep
 )
 
-// Purge is a turn of giving memory back to the system that was free since the last turn. In turns a tenth of a second
-// apart most is given back after some seconds, and a load which frees and allocates by turns keeps what it needs. It
-// works for about as long as budget says, and rests as ExpireCycle does. The worker must be outside the gate.
+// Purge returns to the operating system some of the memory that has been free since the previous call. Called ten times
+// per second, it releases most of it within seconds, while a workload that keeps freeing and allocating retains its
+// memory. It works for about the time budget, with pauses as in ExpireCycle. w must be outside the gate.
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPacer()
 	for i := range s.shards {
@@ -33,13 +33,13 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 	}
 }
 
-// trimVectorSets is types.TrimVectorSets for shard i.
+// trimVectorSets calls types.TrimVectorSets for shard i.
 func (s *Space) trimVectorSets(w *Worker, i int) (more bool) {
 	s.withArena(w, i, func(a *arena.Arena) { more = types.TrimVectorSets(a) })
 	return more
 }
 
-// withArena calls f with the arena of shard i, under its lock.
+// withArena calls f with the arena of shard i, under its lock. w must be outside the gate.
 func (s *Space) withArena(w *Worker, i int, f func(a *arena.Arena)) {
 	w.Enter()
 	defer w.Leave()
@@ -48,7 +48,7 @@ func (s *Space) withArena(w *Worker, i int, f func(a *arena.Arena)) {
 	f(s.shards[i].a)
 }
 
-// PurgeAll gives back all memory that is free. The worker must be inside the gate or have closed it.
+// PurgeAll returns all free memory to the operating system. w must be inside the gate.
 func (s *Space) PurgeAll(w *Worker) {
 	for i, sh := range s.shards {
 		w.LockShard(i)

@@ -30,7 +30,7 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	const scenarios = 60
-	whole, cut, outlived := 0, 0, 0
+	complete, cut, outlived := 0, 0, 0
 	for seed := range campaign.Seeds(t, scenarios) {
 		r := &replacing{t: t, rng: rand.New(rand.NewPCG(seed, 62))}
 		if seed%4 == 3 {
@@ -46,11 +46,11 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 			r.snapshot(0)
 		}
 		r.end()
-		whole, cut, outlived = whole+r.whole, cut+r.cut, outlived+r.outlived
+		complete, cut, outlived = complete+r.whole, cut+r.cut, outlived+r.outlived
 	}
 	seeds := campaign.Size(t, scenarios)
-	if campaign.Representative(t) && (whole < seeds || cut < seeds/2 || outlived < seeds) {
-		t.Errorf("%d snapshots were whole, %d were cut, %d ended on data that had been replaced", whole, cut, outlived)
+	if campaign.Representative(t) && (complete < seeds || cut < seeds/2 || outlived < seeds) {
+		t.Errorf("%d snapshots were whole, %d were cut, %d ended on data that had been replaced", complete, cut, outlived)
 	}
 }
 
@@ -76,17 +76,17 @@ func (r *replacing) snapshot(others int) {
 		}
 		return steps != last && !r.t.Failed()
 	}
-	whole := got.snapshot.Walk(w)
-	if whole == (steps == last) {
-		r.t.Errorf("after step %d, where %d would have been the last one, Walk says %v", steps, last, whole)
+	complete := got.snapshot.Walk(w)
+	if complete == (steps == last) {
+		r.t.Errorf("after step %d, where %d would have been the last one, Walk says %v", steps, last, complete)
 	}
 	r.turn(others)
 	if !got.snapshot.isCurrent() {
 		r.outlived++
 	}
 	got.snapshot.End(w)
-	got.compare(want, whole)
-	if whole {
+	got.compare(want, complete)
+	if complete {
 		r.whole++
 	} else {
 		r.cut++

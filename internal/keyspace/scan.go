@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// Scan visits count entries from cursor on, fewer only at the end of the walk, and returns the cursor for the next
-// call: 0 if there are no more entries. count is at least 1. A cursor names a part and a place in its table:
+// Scan visits count entries from cursor on, or fewer at the end, and returns the next cursor, which is 0 at the end.
+// count must be at least 1. visit is called under the shard's lock and must not change anything.
 //
-//	place in the part's table << log2(parts) | part
+// As with SCAN in Redis, every key that exists from the first call to the last is visited. The cursor is
 //
-// so Redis's guarantee for SCAN holds: what is there from the first call to the last is returned. The cursor fits in
-// table.CursorBits unless a table's bucket numbers need more, which takes more keys than it does in Redis. For that, a
-// call visits more than count entries if the bits that are left cannot separate the last ones. visit is called under
-// the shard's lock and may not change anything.
+//	cursor within the partition's table << log2(partitions) | partition
+//
+// It fits in table.CursorBits unless the bucket numbers need more bits, which takes more keys than it does in Redis. To
+// stay within that size, a call visits more than count entries if the remaining bits cannot distinguish the last ones.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
 	partitionBits := db.s.partitionBits()
 	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}
@@ -44,12 +44,12 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 	}
 }
 
-// partitionBits is the number of bits that a part's number takes in a cursor.
+// partitionBits returns the number of cursor bits that hold the partition.
 func (s *Space) partitionBits() uint8 { return uint8(bits.Len64(s.mask)) }
 
-// ScanSlots is Scan for the slots of a cluster from one to the last, in their order. It begins at a place in the first
-// slot, 0 being its start, and returns where the next call goes on: behind last if there are no more entries. The
-// place leaves room for the slot's number in a cursor.
+// ScanSlots is Scan for the hash slots from slot to last, in ascending order. cursor is the position within the first
+// slot, with 0 for its start. It returns the slot and cursor at which to continue; at the end, the slot is greater than
+// last. The cursor leaves enough bits free for a slot number.
 func (db *DB) ScanSlots(w *Worker, slot, last int, cursor uint64, count int, visit func(e entry.Entry)) (int, uint64) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -73,10 +73,9 @@ func (db *DB) ScanSlots(w *Worker, slot, last int, cursor uint64, count int, vis
 	return slot, 0
 }
 
-// lockNextNonEmpty locks the shard of the first part from i on that has keys, and returns that part; len(db.parts) if
-// there is none, and then nothing is locked. The parts of a shard come one after the other, so those without keys,
-// which are most of a cluster node's, are passed over under one lock. The part that follows part i is i plus the number
-// of shards.
+// lockNextNonEmpty returns the first non-empty partition from i on and locks its shard. If there is none, it returns
+// len(db.partitions) and locks nothing. Partitions are ordered by shard, so the successor of i is i plus the number of
+// shards. That lets one lock acquisition skip the many empty partitions of a cluster node.
 func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -95,8 +94,8 @@ func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	return len(db.partitions)
 }
 
-// Each visits every entry, one bucket at a time under its shard's lock, and stops when visit returns false. Entries
-// that come or go meanwhile may be missed, the others are visited at least once.
+// Each visits all entries, one bucket per lock acquisition, until visit returns false. Entries that are added or
+// deleted meanwhile may be missed; all others are visited at least once.
 func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	for i, cursor := 0, uint64(0); ; {
 		had := i
@@ -122,8 +121,8 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	}
 }
 
-// RandomKey appends the name of a random key to dst; ok is false if there is none. Expired keys are passed over, and
-// removed where this server may.
+// RandomKey appends the name of a random key to dst. ok is false if there are no keys. Expired keys are skipped, and
+// deleted if this server may delete them.
 func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -149,15 +148,15 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 			db.dropExpired(w, k, e, p)
 		}
 		w.Unlock()
-		// A replica may not remove what has expired: when all keys are like that one of them is as good as any.
+		// A replica cannot delete expired keys. If all keys seem to be expired, return one anyway, as Redis does.
 		if !absent || db.s.expiry == ExpireHide && tries > 100 {
 			return name, true
 		}
 	}
 }
 
-// randomPartition is a part chosen with a chance proportional to its number of keys, and the number of keys of the
-// database, without those of hidden slots.
+// randomPartition selects a partition with a probability proportional to its size. It also returns the number of keys
+// in the database, excluding hidden slots.
 func (db *DB) randomPartition(w *Worker) (index, keys int) {
 	keys = db.VisibleLen(w)
 	if keys == 0 {
@@ -172,5 +171,5 @@ func (db *DB) randomPartition(w *Worker) (index, keys int) {
 		}
 		n -= have
 	}
-	return w.Rng.IntN(len(db.partitions)), keys // keys went meanwhile
+	return w.Rng.IntN(len(db.partitions)), keys // keys were deleted concurrently
 }

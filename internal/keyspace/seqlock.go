@@ -38,7 +38,7 @@ func (w *Worker) BeginWrite(l *SeqLock) {
 	}
 }
 
-// endWrites ends what BeginWrite has begun. The shards are still locked.
+// endWrites ends the writes started by BeginWrite. The shards are still locked.
 func (w *Worker) endWrites() {
 	for _, l := range w.writing {
 		l.ended.Add(1)
@@ -47,7 +47,7 @@ func (w *Worker) endWrites() {
 	w.writing, w.compound = w.writing[:0], false
 }
 
-// LockAll locks all shards, and so waits for every command that is changing keys. The worker must hold none.
+// LockAll locks all shards, and so waits for every command that is changing keys. The worker must hold no shard locks.
 func (w *Worker) LockAll() {
 	if w.closed {
 		return

@@ -8,19 +8,20 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// SlotSnapshot is a copy-on-write snapshot of one cluster slot at a time, in all databases. Each key that the slot had
-// at Begin goes to the sink exactly once, as it was then: when Step scans it, or before a command changes it.
+// SlotSnapshot is a copy-on-write snapshot of one hash slot at a time, across all databases. Each key that the slot had
+// at Begin is passed to the sink exactly once, with its value at that time: either when Step scans it, or before a
+// command changes it.
 //
 // Unlike a Snapshot it does not mark entries, so both can run at the same time. A key is done if the scan has passed
 // its hash. Keys that are changed or created ahead of the scan are remembered by name.
 type SlotSnapshot struct {
 	s    *Space
 	sink func(w *Worker, db *DB, k Key, e entry.Entry)
-	slot atomic.Int32 // -1: none. It changes under the lock of that slot
+	slot atomic.Int32 // the current slot, or -1; written under the lock of that slot
 
-	// Under the lock of the slot:
-	db     int    // that is being scanned
-	cursor uint64 // in that database
+	// These fields are protected by the lock of the slot.
+	db     int    // the database being scanned
+	cursor uint64 // the position in that database
 	ahead  map[dbKey]struct{}
 }
 
@@ -29,8 +30,9 @@ type dbKey struct {
 	name string
 }
 
-// NewSlotSnapshot starts a SlotSnapshot, of which there can be one. The sink is called by any worker, under the lock of
-// the key, and must not wait. The gate must be closed. A snapshot is invalid once a database is flushed or swapped.
+// NewSlotSnapshot starts a SlotSnapshot; only one can exist at a time. Any worker may call sink, under the lock of the
+// key, so sink must not block. The gate must be held exclusively. The snapshot becomes invalid if a database is flushed
+// or swapped.
 func (s *Space) NewSlotSnapshot(sink func(w *Worker, db *DB, k Key, e entry.Entry)) *SlotSnapshot {
 	if s.slotSnapshot != nil {
 		panic("BUG: keyspace: a slot snapshot begins while one is running")
@@ -40,10 +42,10 @@ func (s *Space) NewSlotSnapshot(sink func(w *Worker, db *DB, k Key, e entry.Entr
 	return s.slotSnapshot
 }
 
-// Close ends the snapshot. The gate must be closed.
+// Close ends the snapshot. The gate must be held exclusively.
 func (ss *SlotSnapshot) Close() { ss.s.slotSnapshot = nil }
 
-// Begin fixes the present state of a slot, which must be locked. The previous slot must be done.
+// Begin starts the snapshot of a slot, which must be locked. The previous slot must be done.
 func (ss *SlotSnapshot) Begin(slot int) {
 	ss.db, ss.cursor = 0, 0
 	clear(ss.ahead)
@@ -94,7 +96,7 @@ func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
 	}
 }
 
-// passed reports whether the scan has passed a key. It goes in the order of the reversed bits of the hashes.
+// passed reports whether the scan has passed k. The scan proceeds in the order of the bit-reversed hashes.
 func (ss *SlotSnapshot) passed(db *DB, k Key) bool {
 	if db.Index != ss.db {
 		return db.Index < ss.db

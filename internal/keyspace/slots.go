@@ -6,18 +6,19 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// In cluster mode a slot is a part of its own. Its shard must be locked by w for what follows, or the gate closed.
+// In cluster mode, each hash slot is one partition. Unless noted otherwise, the functions in this file require the lock
+// of the slot's shard, or the gate held exclusively.
 
-// SlotOf is the hash slot of a key, in cluster mode.
+// SlotOf returns the hash slot of a key. It is valid only in cluster mode and needs no lock.
 func (s *Space) SlotOf(k Key) int { return s.partitionOf(k.Hash) }
 
-// LockSlot locks the shard that a slot lives in; the worker must hold none.
+// LockSlot locks the shard of a slot. The worker must hold no shard locks.
 func (w *Worker) LockSlot(slot int) { w.LockShard(slot & (len(w.s.shards) - 1)) }
 
-// SlotLen is the number of keys in a slot.
+// SlotLen returns the number of keys in a slot.
 func (db *DB) SlotLen(slot int) int { return db.partitions[slot].keys.Len() }
 
-// SlotLen is the number of keys in a slot, in all databases.
+// SlotLen returns the number of keys in a slot, over all databases.
 func (s *Space) SlotLen(slot int) (n int) {
 	for _, db := range s.dbs {
 		n += db.SlotLen(slot)
@@ -25,10 +26,10 @@ func (s *Space) SlotLen(slot int) (n int) {
 	return n
 }
 
-// isHiddenSlot says whether a part is a hidden slot.
-func (s *Space) isHiddenSlot(part int) bool { return s.Hidden != nil && s.Hidden(part) }
+// isHiddenSlot reports whether a partition is a hidden slot; see Space.Hidden.
+func (s *Space) isHiddenSlot(partition int) bool { return s.Hidden != nil && s.Hidden(partition) }
 
-// VisibleSlotLen is SlotLen, but 0 if the slot is hidden.
+// VisibleSlotLen is like SlotLen, but returns 0 for a hidden slot.
 func (db *DB) VisibleSlotLen(slot int) int {
 	if db.s.isHiddenSlot(slot) {
 		return 0
@@ -36,12 +37,12 @@ func (db *DB) VisibleSlotLen(slot int) int {
 	return db.SlotLen(slot)
 }
 
-// IsHidden says whether an entry is of a hidden slot.
+// IsHidden reports whether an entry is in a hidden slot.
 func (s *Space) IsHidden(e entry.Entry) bool {
 	return s.Hidden != nil && s.Hidden(s.SlotOf(s.Key(e.Key())))
 }
 
-// VisibleLen is Len without the keys of hidden slots.
+// VisibleLen is like Len, but excludes hidden slots. It locks the shards itself.
 func (db *DB) VisibleLen(w *Worker) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -54,10 +55,10 @@ func (db *DB) VisibleLen(w *Worker) int {
 			w.Unlock()
 		}
 	}
-	return max(n, 0) // others write meanwhile
+	return max(n, 0) // the counts are not taken atomically
 }
 
-// EachInSlot visits up to most entries of a slot; visit may change nothing.
+// EachInSlot visits up to limit entries of a slot. visit must not change anything.
 func (db *DB) EachInSlot(w *Worker, slot, limit int, visit func(e entry.Entry)) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -72,22 +73,22 @@ func (db *DB) EachInSlot(w *Worker, slot, limit int, visit func(e entry.Entry)) 
 	}
 }
 
-// EmptySlot deletes all keys of a slot, in all databases, and logs the deletions. Keyspace events are sent only if gone
-// is set: the keys are deleted, not just moved to another node.
-func (s *Space) EmptySlot(w *Worker, slot int, absent bool) {
+// EmptySlot deletes all keys of a slot, in all databases, and propagates the deletions. It publishes keyspace events
+// only if notify is set, which is for keys that are lost rather than migrated.
+func (s *Space) EmptySlot(w *Worker, slot int, notify bool) {
 	for _, db := range s.dbs {
-		db.emptySlot(w, slot, absent)
+		db.emptySlot(w, slot, notify)
 	}
 }
 
-func (db *DB) emptySlot(w *Worker, slot int, absent bool) {
+func (db *DB) emptySlot(w *Worker, slot int, notify bool) {
 	names := make([][]byte, 0, db.SlotLen(slot))
 	db.EachInSlot(w, slot, cap(names), func(e entry.Entry) { names = append(names, append([]byte(nil), e.Key()...)) })
-	db.deleteKeys(w, names, absent)
+	db.deleteKeys(w, names, notify)
 }
 
-// EmptySlotStep is EmptySlot for about most keys of one database whose slot has moved, from a place on, 0 being its
-// start. It returns where the next step goes on, and whether there is one. The worker must hold no lock.
+// EmptySlotStep deletes about limit keys of a migrated slot from this database, starting at cursor (0 for the start).
+// It returns the next cursor and whether there are more keys. The worker must hold no shard locks.
 func (db *DB) EmptySlotStep(w *Worker, slot int, cursor uint64, limit int) (next uint64, more bool) {
 	var names [][]byte
 	at, next := db.ScanSlots(w, slot, slot, cursor, limit, func(e entry.Entry) {
@@ -99,14 +100,14 @@ func (db *DB) EmptySlotStep(w *Worker, slot int, cursor uint64, limit int) (next
 	return next, at == slot
 }
 
-// deleteKeys deletes keys of a slot.
-func (db *DB) deleteKeys(w *Worker, names [][]byte, absent bool) {
+// deleteKeys deletes the named keys of one slot and propagates the deletions.
+func (db *DB) deleteKeys(w *Worker, names [][]byte, notify bool) {
 	for _, name := range names {
 		k := db.s.Key(name)
 		if db.Delete(w, k, true) {
 			db.logDeletion(w, true, name)
 			db.modified(w, k, false)
-			if absent {
+			if notify {
 				w.Notify(config.NotifyGeneric, "del", db, name)
 			}
 			w.Dirty++

@@ -9,29 +9,29 @@ import (
 	"vermilion/internal/types"
 )
 
-// Snapshot is the state of all keys at one moment, which is handed over while others go on to change them. There is no
-// fork.
+// Snapshot is a point-in-time view of all keys that is streamed to a sink while commands keep changing them. It uses
+// copy-on-write per entry instead of fork.
 //
-// Every entry carries a bit; the meaning of the bit flips when a snapshot begins, so that all entries become "not met
-// yet" at once and for nothing. The walk meets entries bucket by bucket and sets their bit; a worker that is about to
-// change an entry that was not met hands it to the snapshot first; new entries count as met. So each key that existed
-// at the start is handed over exactly once, as it was then.
+// Every entry has a snapshot bit. Starting a snapshot flips the bit's meaning, which marks all entries as not captured
+// in constant time. Walk captures the entries bucket by bucket and updates their bits. A worker that is about to change
+// an uncaptured entry captures it first, and new entries count as captured. So every key that existed at the start is
+// captured exactly once, with its value at that time.
 //
-// A value that is too large to be handed over at once is frozen (types.Frozen) by the walk or the writer that meets it,
-// and queued. The walk reads what is in the queue in steps.
+// A value that is too large to capture at once is frozen (types.Frozen) and queued. Walk reads the queued values in
+// steps.
 //
-// The snapshot keeps the tables and arenas of its beginning. When all data is replaced (Space.ReplaceWith), the old
-// ones belong to the snapshot alone and live until it ends.
+// The snapshot keeps references to the tables and arenas. If Space.ReplaceWith replaces all data, the old ones live
+// until the snapshot ends.
 type Snapshot struct {
 	s          *Space
 	sink       SnapshotSink
-	bit        bool // the bit of entries that the snapshot has met, or need not meet
+	bit        bool // the snapshot bit of entries that are captured or new
 	partitions [][]partition
-	arenas     []*arena.Arena // by shard
-	aborted    bool           // it was cut short: nothing is handed over any more
-	complete   bool           // the walk met and read everything; its caller's
-	mu         sync.Mutex     // guards queue; nothing is locked under it
-	queue      []frozenKey    // in the order in which they were frozen
+	arenas     []*arena.Arena // indexed by shard
+	aborted    bool           // no more entries are passed to the sink
+	complete   bool           // Walk has read everything; owned by the goroutine that calls Walk
+	mu         sync.Mutex     // protects queue; no other lock is taken under it
+	queue      []frozenKey    // the frozen values, oldest first
 }
 
 // frozenKey is a key whose value is frozen.
@@ -40,32 +40,30 @@ type frozenKey struct {
 	db, shard int
 }
 
-// SnapshotSink receives a snapshot. Key may be called by any worker, by several at a time and between any two other
-// calls; all other methods are called by the goroutine that is in Snapshot.Walk:
-//
-//	Key Key Pace Key Pace Big Element Element Pace Element Key Element EndLarge Pace Key Pace ...
+// SnapshotSink receives the contents of a snapshot. Any worker may call Key, concurrently and at any time. All other
+// methods are called by the goroutine that runs Snapshot.Walk. A large value arrives as BeginLarge, its elements and
+// EndLarge, with calls of BetweenSteps and Key in between.
 type SnapshotSink interface {
-	// Key receives a key whose value is small enough to be read at once, which was in database db and is in arena a,
-	// under its shard's lock or with the gate closed.
+	// Key receives an entry with a small value, from database db and arena a. It is called under the shard's lock or
+	// with the gate held exclusively.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
-	// BeginLarge begins a key of database db with a large value. Its elements follow, f.Len in all, some under one lock
-	// of the shard. Big and EndLarge are called without any lock.
+	// BeginLarge starts a key of database db with a large value. Its f.Len elements follow, several per lock
+	// acquisition. BeginLarge and EndLarge are called without locks.
 	BeginLarge(db int, f *types.Frozen)
 	types.Visitor
-	// EndLarge ends what Big began, unless Pace ends the walk before.
+	// EndLarge ends the large value. It is not called if BetweenSteps aborts the walk.
 	EndLarge()
-	// BetweenSteps is called between two steps, outside the gate and all locks: here is time to write to a disk. It
-	// says whether to go on.
+	// BetweenSteps is called outside the gate and without locks, so it may do I/O. It returns false to abort the walk.
 	BetweenSteps() bool
 }
 
 const (
-	snapshotBytes    = 64 << 10 // weight of the keys met under one lock, about
-	snapshotElements = 256      // elements of a large value read under one lock
+	snapshotBytes    = 64 << 10 // approximate bytes captured per lock acquisition
+	snapshotElements = 256      // elements of a large value read per lock acquisition
 )
 
-// BeginSnapshot starts a snapshot of all keys that exist now; the gate must be closed. sink receives each of them once,
-// with the index that its database has now. One of the same data must have ended.
+// BeginSnapshot starts a snapshot. sink receives each existing key once, with the current index of its database. No
+// other snapshot of the same data may be running. The gate must be held exclusively.
 func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 	if s.snapshot != nil {
 		panic("BUG: keyspace: a snapshot begins while one is running")
@@ -80,14 +78,15 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 	return sn
 }
 
-// Walk meets what is left and reads all large values, in small steps, until that is done or the sink's Pace returns
-// false. It says which. The worker must be outside the gate. End must follow, called by the same goroutine.
-func (sn *Snapshot) Walk(w *Worker) (whole bool) {
+// Walk captures all remaining entries and reads all large values, in small steps. It reports whether it finished; the
+// sink can abort it. w must be outside the gate. The same goroutine must then call End.
+func (sn *Snapshot) Walk(w *Worker) (complete bool) {
 	sn.complete = sn.eachStep(w, func() bool { return sn.sink.BetweenSteps() && sn.readFrozen(w) })
 	return sn.complete
 }
 
-// eachStep meets what is left and calls between outside all locks, until it returns false.
+// eachStep captures all remaining entries and calls between, without locks, after each step. It stops and returns false
+// if between does.
 func (sn *Snapshot) eachStep(w *Worker, between func() bool) bool {
 	for db, parts := range sn.partitions {
 		for i := range parts {
@@ -102,8 +101,7 @@ func (sn *Snapshot) eachStep(w *Worker, between func() bool) bool {
 	return true
 }
 
-// step meets the entries at cursor in part i of a database, or some of them, and returns the cursor of the next step
-// and whether there is one.
+// step captures entries at cursor in partition i of a database. It returns the next cursor and whether there is more.
 func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more bool) {
 	w.Enter()
 	defer w.Leave()
@@ -113,12 +111,12 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 	a := sn.arenas[shard]
 	w.refs, next = sn.partitions[db][i].keys.Walk(a, cursor, w.refs[:0])
 	for _, r := range w.refs {
-		prefetch.ForWrite(a.Ptr(r)) // their misses overlap
+		prefetch.ForWrite(a.Ptr(r)) // overlap the cache misses
 	}
 	weight := 0
 	for _, r := range w.refs {
 		if weight > snapshotBytes {
-			return cursor, true // the next call skips the entries that were met
+			return cursor, true // the next call skips the captured entries
 		}
 		if e := entry.At(a, r); e.SnapshotBit() != sn.bit {
 			weight += sn.capture(w, shard, db, e)
@@ -127,7 +125,7 @@ func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more
 	return next, next != 0
 }
 
-// readFrozen reads all frozen values, those first that were frozen first.
+// readFrozen reads all frozen values, oldest first. It returns false if the sink aborts.
 func (sn *Snapshot) readFrozen(w *Worker) bool {
 	for {
 		k, ok := sn.nextFrozen()
@@ -148,7 +146,7 @@ func (sn *Snapshot) readFrozen(w *Worker) bool {
 	}
 }
 
-// step calls f under the lock of the frozen value and returns what it says.
+// step calls f under the lock of the frozen value's shard and returns its result.
 func (k frozenKey) step(w *Worker, f func() bool) bool {
 	w.Enter()
 	defer w.Leave()
@@ -157,7 +155,7 @@ func (k frozenKey) step(w *Worker, f func() bool) bool {
 	return f()
 }
 
-// nextFrozen is the first of the queue.
+// nextFrozen returns the head of the queue.
 func (sn *Snapshot) nextFrozen() (k frozenKey, ok bool) {
 	sn.mu.Lock()
 	defer sn.mu.Unlock()
@@ -174,7 +172,7 @@ func (sn *Snapshot) dropFirstFrozen() {
 	sn.queue = sn.queue[1:]
 }
 
-// End ends the snapshot. The worker must be outside the gate.
+// End ends the snapshot. w must be outside the gate.
 func (sn *Snapshot) End(w *Worker) {
 	if !sn.complete {
 		sn.abort(w)
@@ -192,8 +190,8 @@ func (sn *Snapshot) End(w *Worker) {
 	w.OpenAndLeave()
 }
 
-// abort ends a walk that was cut short: frozen values are let go, and entries that were not met are marked, so that the
-// next snapshot starts from one bit for all. Data that has been replaced needs none of that.
+// abort cleans up after an unfinished walk. It releases the frozen values and marks the remaining entries, so that all
+// entries have the same bit for the next snapshot. Neither is needed if the data has been replaced.
 func (sn *Snapshot) abort(w *Worker) {
 	w.CloseGate()
 	sn.aborted = true
@@ -213,11 +211,11 @@ func (sn *Snapshot) abort(w *Worker) {
 	}
 }
 
-// isCurrent says that the snapshot is one of the data that is in force, and not of what that has replaced. Inside the
+// isCurrent reports whether the snapshot is running and its data has not been replaced. The caller must be inside the
 // gate.
 func (sn *Snapshot) isCurrent() bool { return sn.s.snapshot == sn }
 
-// preserve hands an entry that is about to change to a running snapshot.
+// preserve lets any running snapshots capture an entry that is about to change.
 func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	if sn := db.s.snapshot; sn != nil && e.SnapshotBit() != sn.bit {
 		sn.capture(w, db.shardOf(k).index, db.origin, e)
@@ -227,7 +225,7 @@ func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	}
 }
 
-// capture takes an entry that was not met into the snapshot. It returns how much work that was, as types.Weight does.
+// capture adds an uncaptured entry to the snapshot. It returns the cost in the units of types.Weight.
 func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int) {
 	e.SetSnapshotBit(sn.bit)
 	if sn.aborted {
@@ -243,5 +241,5 @@ func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int
 	sn.mu.Lock()
 	sn.queue = append(sn.queue, frozenKey{f, db, shard})
 	sn.mu.Unlock()
-	return snapshotBytes / 8 // the listpacks of a list were noted, for example
+	return snapshotBytes / 8 // an estimate of the cost of freezing
 }

@@ -274,9 +274,9 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 			}
 			return round%4 != 1 || steps < cut
 		}
-		whole := got.snapshot.Walk(w)
+		complete := got.snapshot.Walk(w)
 		got.snapshot.End(w)
-		got.compare(want, whole)
+		got.compare(want, complete)
 		bigs += got.bigs
 		closed(w, func() {
 			for i := range s.Shards() {
@@ -377,11 +377,11 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 		}
 		return cut == 0 || steps < at+cut
 	}
-	whole := got.snapshot.Walk(w)
+	complete := got.snapshot.Walk(w)
 	got.snapshot.End(w)
-	got.compare(want, whole)
-	if whole == (cut != 0) || at == 0 {
-		t.Errorf("cut after %d of %d steps, Walk says %v", cut, steps, whole)
+	got.compare(want, complete)
+	if complete == (cut != 0) || at == 0 {
+		t.Errorf("cut after %d of %d steps, Walk says %v", cut, steps, complete)
 	}
 	s.FreeTrash(w)
 	closed(w, func() {

@@ -124,11 +124,11 @@ func begin(t *testing.T, s *Space, w *Worker) (want map[string]value, got *taken
 	return want, got
 }
 
-func (k *taken) compare(want map[string]value, whole bool) {
+func (k *taken) compare(want map[string]value, complete bool) {
 	k.t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if whole && len(k.state) != len(want) {
+	if complete && len(k.state) != len(want) {
 		k.t.Errorf("%d keys were handed over, %d were there", len(k.state), len(want))
 	}
 	for name, v := range k.state {
@@ -247,9 +247,9 @@ func TestSnapshotIsTheStart(t *testing.T) {
 			steps++
 			return round%3 != 1 || steps < cut
 		}
-		whole := got.snapshot.Walk(w)
+		complete := got.snapshot.Walk(w)
 		got.snapshot.End(w)
-		got.compare(want, whole)
+		got.compare(want, complete)
 		keys += len(want)
 		if t.Failed() {
 			t.Errorf("round %d", round)
@@ -284,12 +284,12 @@ func TestSnapshotAtRest(t *testing.T) {
 			steps++
 			return steps != cut
 		}
-		whole := got.snapshot.Walk(w)
-		if whole == (cut != 0) {
-			t.Errorf("cut after %d: Walk says %v", cut, whole)
+		complete := got.snapshot.Walk(w)
+		if complete == (cut != 0) {
+			t.Errorf("cut after %d: Walk says %v", cut, complete)
 		}
 		got.snapshot.End(w)
-		got.compare(want, whole)
+		got.compare(want, complete)
 	}
 }
 

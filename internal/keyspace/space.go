@@ -19,114 +19,117 @@ const (
 	// ClusterSlots is the number of hash slots in cluster mode.
 	ClusterSlots = crc.Slots
 
-	partitionShift = 40 // hash bits from here on choose the part; below are the table's bucket (0..31) and tag (32..39)
+	// hash bits from 40 on select the partition; bits 0-31 select the bucket, and bits 32-39 are the tag
+	partitionShift = 40
 )
 
-// Space is all databases of one server.
+// Space holds all databases of one server.
 type Space struct {
 	Hooks     Hooks
 	Listeners []Listener // see Listen
 
 	cfg        *config.Config
-	options    Options // as New has settled them
+	options    Options // with the final number and size of the shards
 	shards     []*Shard
 	dbs        []*DB
 	seed       maphash.Seed
-	mask       uint64 // parts - 1
+	mask       uint64 // partitions - 1
 	partitions int
 	cluster    bool
 
-	overrides     map[uint64]partitionOverride // by the hash of the name; written with the gate closed
+	// keyed by the plain hash of the name; written with the gate held exclusively
+	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
 	heldWords  int // words of Worker.held in use
 	gateMu     sync.Mutex
-	workers    []*Worker // under world
-	gateHolder *Worker   // the worker that has closed the gate
+	workers    []*Worker // protected by gateMu
+	gateHolder *Worker   // the worker that holds the gate exclusively, or nil
 
-	clockOffset  atomic.Int64 // see Now, ns
+	clockOffset  atomic.Int64 // in ns; see Now
 	expiry       ExpiryMode
 	localExpiry  bool          // see SetLocalExpiry
-	expireNext   int           // index that ExpireCycle comes to next; its caller's
+	expireNext   int           // the expiry index at which ExpireCycle continues; owned by its caller
 	noActive     atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
-	anyBlessed   atomic.Bool   // there are, or were, blessed keys
-	snapshot     *Snapshot     // of the data that is in force; nil: none runs
-	slotSnapshot *SlotSnapshot // nil: none runs. Written with the gate closed
-	snapshotBit  bool          // that all entries have, unless a snapshot runs that has not met them
-	copier       *Copier       // nil: none is at work. Written with the gate closed
+	anyBlessed   atomic.Bool   // a key has been blessed at some time
+	snapshot     *Snapshot     // the running snapshot of the current data, or nil
+	slotSnapshot *SlotSnapshot // may be nil; written with the gate held exclusively
+	snapshotBit  bool          // the bit of all entries, except those that a running snapshot has not captured
+	copier       *Copier       // may be nil; written with the gate held exclusively
 	lazy         lazyFreer
-	compaction   compaction // of the caller of Compact
+	compaction   compaction // owned by the caller of Compact
 	lfu          bool
-	lrm          bool       // reading leaves access clocks alone
-	hash         table.Hash // of an entry, for tables that split
+	lrm          bool       // the policy is "least recently modified", so reads do not update access clocks
+	hash         table.Hash // hashes an entry's key, for resizing tables
 
-	// Hidden are the slots whose keys are not this server's to show: copies that are still arriving, and what is left
-	// of slots that have gone. Commands that list or count keys pass over them. nil: none. Written with the gate
-	// closed.
+	// Hidden, if not nil, reports whether a slot's keys are invisible, because they are still being imported or are
+	// left over from a migration. Commands that list or count keys skip such slots. It is written with the gate held
+	// exclusively.
 	Hidden func(slot int) bool
 
-	// Migrating are the slots in which another node decides what has expired, or is about to. Expired keys and elements
-	// are not deleted there, only treated as absent. nil: none. Written with the gate closed.
+	// Migrating, if not nil, reports whether another node is, or is about to be, responsible for expiry in a slot.
+	// Expired keys and elements in such a slot are treated as missing but not deleted. It is written with the gate held
+	// exclusively.
 	Migrating func(slot int) bool
 
-	Flushes int64 // how often one or all databases were emptied; written with the gate closed
+	Flushes int64 // number of flushes of one or all databases; written with the gate held exclusively
 }
 
-// Shard is one lock with the arena of everything that lives under it.
+// Shard is a lock together with the arena and the other state that it protects.
 type Shard struct {
 	mu    sync.Mutex
 	a     *arena.Arena
 	index int
-	trash []trash // values waiting for background freeing
-	// waiting are the keys that blocked commands wait for.
+	trash []trash // values queued for background freeing
+	// waiting holds the queues of blocked commands, by key name.
 	waiting      map[string]*waitList
-	spareWaiting []*waitList // for further keys
-	// watched are the keys that transactions depend on; see Watcher.
+	spareWaiting []*waitList // empty lists for reuse
+	// watched holds the watches of each key; see Watcher.
 	watched       map[watchKey][]*watch
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
 	used          atomic.Int64
 	last          int64
-	tags          tagCount // of the indexes of expiries. It makes a shard so large that no two share a cache line
-	holder        *Worker  // of mu; only in the invariants build
+	tags          tagCount // counts for all expiry indexes; its size also keeps shards off each other's cache lines
+	holder        *Worker  // the holder of mu; only in the invariants build
 }
 
-// partition is one table of a database.
+// partition is one hash table of a database, with its expiry index.
 type partition struct {
 	keys    table.Table
 	expires expiryIndex
 	blessed map[string]struct{} // see Bless
 }
 
-// DB is one database, selected by its index.
+// DB is one logical database.
 type DB struct {
 	Index int
 
 	s          *Space
 	partitions []partition
-	elements   []expiryIndex // of keys with elements that expire, by shard
-	origin     int           // index when the running snapshot began
+	elements   []expiryIndex // the element expiry indexes, by shard
+	origin     int           // the index that its contents had when the running snapshot began
 }
 
-// Options are what a Space needs to know at start.
+// Options configure a new Space.
 type Options struct {
 	Databases int
-	Shards    int  // power of two up to 256
-	Cluster   bool // parts are hash slots
+	Shards    int  // a power of two, at most 256
+	Cluster   bool // use one partition per hash slot
 	Config    *config.Config
 
-	// NearFull is called, under a shard's lock, when little room is left there, so that HasCapacity may say no. Full is
-	// called when something must have room that is not there, and does not return. They may be nil.
+	// NearFull is called under a shard's lock when the shard becomes nearly full. Full is called when an allocation
+	// fails, and must not return. Both may be nil.
 	NearFull func()
 	Full     func(reason string)
 
 	shardSize int64 // in bytes
 }
 
-// minPreferredShardSize is the size in bytes below which fewer shards are better than smaller ones: a value lives in
-// one of them.
+// minPreferredShardSize is the size in bytes below which New prefers fewer shards to smaller ones, because every value
+// must fit in one shard.
 const minPreferredShardSize = 4 << 30
 
-// New makes an empty keyspace. It has fewer shards where the process may use little address space.
+// New returns an empty keyspace. It uses fewer shards than requested if the address space is limited.
 func New(o Options) (*Space, error) {
 	if o.Shards < 1 || o.Shards > maxShards || o.Shards&(o.Shards-1) != 0 {
 		return nil, fmt.Errorf("keyspace: %d shards: want a power of two up to %d", o.Shards, maxShards)
@@ -143,7 +146,7 @@ func New(o Options) (*Space, error) {
 	return open(o)
 }
 
-// open is New with the number of shards and their size settled.
+// open is New with a fixed number and size of shards.
 func open(o Options) (*Space, error) {
 	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), partitions: o.Shards, cluster: o.Cluster}
 	s.heldWords = (o.Shards + 63) / 64
@@ -169,9 +172,8 @@ func open(o Options) (*Space, error) {
 	return s, nil
 }
 
-// Release gives the memory back to the system when a process that goes on has no more use for the data: each shard
-// takes address space of which there is not enough for hundreds of spaces. The gate must be closed by w and has to stay
-// so: a worker that still tries to enter it waits for ever.
+// Release unmaps all arenas, for a process that keeps running; there is not enough address space for hundreds of
+// keyspaces. w must hold the gate exclusively and never release it, so any worker that tries to enter blocks forever.
 func (s *Space) Release(w *Worker) {
 	if !w.closed {
 		panic("keyspace: Release with the gate open")
@@ -181,38 +183,38 @@ func (s *Space) Release(w *Worker) {
 
 func (s *Space) releaseShards() {
 	for _, sh := range s.shards {
-		_ = sh.a.Release() // munmap of a range that we mapped: nothing to do about a failure
+		_ = sh.a.Release() // nothing can be done if munmap fails
 	}
 }
 
-// ConfigChanged takes over what the hot paths need of the configuration; the gate must be closed.
+// ConfigChanged caches the parameters that the hot paths need. The gate must be held exclusively.
 func (s *Space) ConfigChanged() {
 	s.lfu = s.cfg.MaxmemoryPolicy&config.EvictLFU != 0
 	s.lrm = s.cfg.MaxmemoryPolicy&config.EvictLRM != 0
 }
 
-// Databases is the number of databases.
+// Databases returns the number of databases.
 func (s *Space) Databases() int { return len(s.dbs) }
 
-// DB is database i, 0 <= i < Databases. The result is stable, its content may be swapped.
+// DB returns database i, for 0 <= i < Databases(). The pointer never changes; Swap exchanges only the contents.
 func (s *Space) DB(i int) *DB { return s.dbs[i] }
 
-// Shards is the number of shards.
+// Shards returns the number of shards.
 func (s *Space) Shards() int { return len(s.shards) }
 
-// Key is a key's name with its hash, computed once per command.
+// Key is a key name with its hash, which is computed once per command.
 type Key struct {
 	Name []byte
 	Hash uint64
 }
 
-// Clone is k with a name of its own.
+// Clone returns k with a copy of its name.
 func (k Key) Clone() Key { return Key{bytes.Clone(k.Name), k.Hash} }
 
-// ShardOf is the number of the shard in which k lives, in all databases.
+// ShardOf returns the index of k's shard, which is the same in all databases.
 func (s *Space) ShardOf(k Key) int { return s.partitionOf(k.Hash) & (len(s.shards) - 1) }
 
-// Key hashes a name.
+// Key hashes a key name.
 func (s *Space) Key(name []byte) Key {
 	h := maphash.Bytes(s.seed, name)
 	if s.cluster {
@@ -223,7 +225,7 @@ func (s *Space) Key(name []byte) Key {
 	return Key{name, h}
 }
 
-// Fingerprint is different for spaces in which places of Scan mean different keys.
+// Fingerprint identifies the hash seed. Scan cursors are valid only in keyspaces with the same fingerprint.
 func (s *Space) Fingerprint() uint32 { return uint32(maphash.String(s.seed, "place")) }
 
 func (s *Space) partitionOf(h uint64) int { return int(h >> partitionShift & s.mask) }
@@ -235,10 +237,10 @@ func (db *DB) shardOf(k Key) *Shard {
 func (s *Space) shard(p int) *Shard     { return s.shards[p&(len(s.shards)-1)] }
 func (db *DB) arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
-// Arena is the arena in which k's value lives.
+// Arena returns the arena that holds k's value.
 func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
-// publish makes the arena's use of memory visible to the other workers.
+// publish makes the arena's memory use visible to other workers.
 func (sh *Shard) publish() {
 	if u := sh.a.Used(); u != sh.last {
 		sh.last = u
@@ -252,7 +254,7 @@ func (s *Space) publishUsed() {
 	}
 }
 
-// UsedMemory is the number of bytes in all arenas: keys, values and their tables.
+// UsedMemory returns the number of bytes allocated in all arenas, for keys, values and tables.
 func (s *Space) UsedMemory() int64 {
 	n := int64(0)
 	for _, sh := range s.shards {
@@ -261,7 +263,8 @@ func (s *Space) UsedMemory() int64 {
 	return n
 }
 
-// MappedMemory is the number of bytes that the arenas hold of the system; the gate must be closed.
+// MappedMemory returns the number of bytes that the arenas have obtained from the operating system. The gate must be
+// held exclusively.
 func (s *Space) MappedMemory() int64 {
 	n := int64(0)
 	for _, sh := range s.shards {
@@ -277,7 +280,7 @@ func (s *Space) EachArena(f func(a *arena.Arena)) {
 	}
 }
 
-// Totals adds up the statistics of all workers; the gate must be closed.
+// Totals returns the sum of all workers' statistics. The gate must be held exclusively.
 func (s *Space) Totals() (t Stats) {
 	for _, w := range s.workers {
 		t.Add(&w.Stats)
@@ -285,7 +288,7 @@ func (s *Space) Totals() (t Stats) {
 	return t
 }
 
-// ResetStats clears the statistics of all workers; the gate must be closed.
+// ResetStats clears the statistics of all workers. The gate must be held exclusively.
 func (s *Space) ResetStats() {
 	for _, w := range s.workers {
 		w.Stats = Stats{}

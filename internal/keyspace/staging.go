@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// NewStaging returns an empty keyspace that can be filled while this one is in use, to take its place then; see
-// ReplaceWith. The gate must be closed.
+// NewStaging returns an empty staging keyspace, which can be filled while s is in use and then be passed to
+// ReplaceWith. The gate must be held exclusively.
 func (s *Space) NewStaging() (*Space, error) {
 	t, err := open(s.options)
 	if err != nil {
@@ -20,12 +20,12 @@ func (s *Space) NewStaging() (*Space, error) {
 	return t, nil
 }
 
-// ReplaceWith replaces all data by that of t, a twin, which is of no use afterwards; the gate must be closed. The old
-// data goes back to the system in the background. If a snapshot of it runs, that keeps it until its end.
+// ReplaceWith replaces all data with that of the staging keyspace t, which must not be used afterwards. The old data is
+// released in the background, after any running snapshot has ended. The gate must be held exclusively.
 func (s *Space) ReplaceWith(w *Worker, t *Space) { s.replaceWith(w, t, s.dbs) }
 
-// replaceWith is ReplaceWith when only the databases dbs have keys. Listeners are told of these only: an index of
-// another database must not be dropped.
+// replaceWith is ReplaceWith when only the databases dbs have keys. Listeners are notified only of those, so that they
+// keep their state for other databases.
 func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	for i, db := range s.dbs {
 		db.touchAllWatched(w, t.dbs[i])
@@ -54,7 +54,7 @@ func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	}
 }
 
-// Discard gives the memory of a twin back that is not needed after all.
+// Discard releases the memory of a staging keyspace that is no longer needed.
 func (s *Space) Discard() { go releaseArenas(s.arenas()) }
 
 // arenas returns the arenas of all shards.
@@ -65,20 +65,20 @@ func (s *Space) arenas() (all []*arena.Arena) {
 	return all
 }
 
-// releaseRetryInterval is the time between two looks at an arena that cannot be released yet.
+// releaseRetryInterval is the time between attempts to release an arena that is still in use.
 const releaseRetryInterval = 100 * time.Millisecond
 
-// releaseArenas gives arenas back to the system, in small steps.
+// releaseArenas returns arenas to the operating system in small steps.
 func releaseArenas(old []*arena.Arena) {
 	defer crash.Guard()
 	pace := NewPacer()
 	for _, a := range old {
-		for !types.Release(a) || a.PinCount() != 0 { // a slow client is still being sent a value
+		for !types.Release(a) || a.PinCount() != 0 { // for example, a pinned value is still being sent to a slow client
 			time.Sleep(releaseRetryInterval)
 		}
 		for a.DiscardStep(purgeStep) {
 			pace.Step(lazyBurst)
 		}
-		_ = a.Release() // munmap of a range that we mapped: nothing to do about a failure
+		_ = a.Release() // nothing can be done if munmap fails
 	}
 }

@@ -87,9 +87,9 @@ func TestOwnExpiry(t *testing.T) {
 	set("the master's", 1)
 	w.FromMaster = false
 	s.ExpireLocal(w)
-	for name, there := range map[string]bool{"own": false, "later": true, "for ever": true, "the master's": true} {
-		if db.Peek(s.Key([]byte(name))).IsNil() == there {
-			t.Errorf("%s is there: %v", name, !there)
+	for name, exists := range map[string]bool{"own": false, "later": true, "for ever": true, "the master's": true} {
+		if db.Peek(s.Key([]byte(name))).IsNil() == exists {
+			t.Errorf("%s is there: %v", name, !exists)
 		}
 	}
 	closed(w, func() {

@@ -9,16 +9,16 @@ import (
 	"vermilion/internal/types"
 )
 
-const embStrMax = 44 // Redis's longest string with encoding embstr
+const embStrMax = 44 // the longest string that Redis encodes as embstr
 
-// Expiries that SetString takes besides a Unix time in milliseconds.
+// Special values for the expiry argument of SetString.
 const (
 	NoExpiry   int64 = -1
 	KeepExpiry int64 = -2
 )
 
-// SetString makes k a string with a copy of val, whatever it was before, and gives it the encoding that Redis would:
-// int, embstr or raw. expiry is a Unix time in milliseconds, NoExpiry or KeepExpiry.
+// SetString sets k to the string val, overwriting any value, with the encoding that Redis would choose: int, embstr or
+// raw. expiry is a Unix time in milliseconds, NoExpiry or KeepExpiry.
 func (db *DB) SetString(w *Worker, k Key, val []byte, expiry int64) entry.Entry {
 	if len(val) <= 20 {
 		if n, ok := num.ParseInt(val); ok {
@@ -32,7 +32,7 @@ func (db *DB) SetString(w *Worker, k Key, val []byte, expiry int64) entry.Entry 
 	return db.SetRaw(w, k, val, enc, expiry)
 }
 
-// SetInteger makes k a string with encoding int.
+// SetInteger is SetString for an integer.
 func (db *DB) SetInteger(w *Worker, k Key, n int64, expiry int64) entry.Entry {
 	s := entry.Shape{Type: entry.String, Encoding: entry.Int, KeyLen: len(k.Name)}
 	e := db.overwrite(w, k, &s, expiry)
@@ -40,7 +40,7 @@ func (db *DB) SetInteger(w *Worker, k Key, n int64, expiry int64) entry.Entry {
 	return e
 }
 
-// SetRaw is SetString with a given encoding, raw or embstr.
+// SetRaw is SetString with a given encoding, which must be raw or embstr.
 func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry int64) entry.Entry {
 	s := entry.Shape{Type: entry.String, Encoding: enc, KeyLen: len(k.Name), StrLen: len(val)}
 	e := db.overwrite(w, k, &s, expiry)
@@ -52,7 +52,7 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 	return e
 }
 
-// overwrite makes k an entry of the given shape whose payload the caller writes; what was there is freed.
+// overwrite frees any old value of k and returns an entry of shape s. The caller must write the payload.
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -82,8 +82,8 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 	}
 	w.initMetadata(e)
 	if w.s.lfu {
-		e.SetClock(clock) // Redis keeps the frequency of a key that is overwritten,
-		w.touch(e)        // and writing counts as an access
+		e.SetClock(clock) // Redis keeps the LFU counter of an overwritten key
+		w.touch(e)        // and counts the write as an access
 	}
 	switch {
 	case expiry >= 0:
@@ -99,7 +99,8 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 	return e
 }
 
-// reshape frees the value of the entry e, on which p stands, and makes the entry one of shape s, in a block that fits.
+// reshape frees the value of e, the entry at p, and reinitializes the entry with shape s. It reallocates the entry if
+// necessary.
 func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.Shape) (entry.Entry, arena.Ref) {
 	had := e.HasExpiry()
 	if e.Type() != entry.String || e.OutOfLine() {
@@ -123,7 +124,7 @@ func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.S
 	return s.Init(a, r, k.Name), r
 }
 
-// String is the value of a string entry as bytes: a view, or the digits of an integer appended to scratch[:0].
+// String returns the value of a string entry. The result points into the arena or, for an integer, into scratch.
 func (db *DB) String(k Key, e entry.Entry, scratch []byte) []byte {
 	switch {
 	case e.Encoding() == entry.Int:
@@ -135,7 +136,7 @@ func (db *DB) String(k Key, e entry.Entry, scratch []byte) []byte {
 	}
 }
 
-// StringLen is the length of a string entry's value.
+// StringLen returns the length of a string entry's value.
 func StringLen(e entry.Entry) int {
 	if e.Encoding() == entry.Int {
 		var digits [20]byte
@@ -144,9 +145,9 @@ func StringLen(e entry.Entry) int {
 	return e.StringLen()
 }
 
-// PrepareStringWrite must come before bytes from to to-1 of the string in e, as far as it has them, are changed in
-// place: a snapshot may have to read them still, or a connection may be sending them. e is what Write returned for k,
-// or nil.
+// PrepareStringWrite must be called before the bytes [from, to) of a string are changed in place, because a snapshot or
+// a zero-copy reply may still need them. The range may extend beyond the string. e is the result of Write for k, and
+// may be nil.
 func (db *DB) PrepareStringWrite(k Key, e entry.Entry, from, to int) {
 	if e.IsNil() {
 		return
@@ -159,16 +160,15 @@ func (db *DB) PrepareStringWrite(k Key, e entry.Entry, from, to int) {
 	}
 }
 
-// copyIfPinned gives the string in e, which is outside of it, another block if its own is lent.
+// copyIfPinned moves e's out-of-line string to a new block if its block is pinned.
 func copyIfPinned(a *arena.Arena, e entry.Entry) {
 	if r := a.Unshare(e.Root()); r != e.Root() {
 		types.MoveRoot(a, e, r)
 	}
 }
 
-// Resize makes the string at k, which is created empty if it is missing, n bytes long with encoding raw, keeps its
-// expiry and returns a view for writing; see Changing. The old content is kept as far as it reaches, the rest is
-// zero. e is what Write returned for k.
+// Resize sets the length of the string at k to n and returns it for writing; see also PrepareStringWrite. It creates a
+// missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the result of Write for k.
 func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	a := db.arena(k)
 	switch {
@@ -206,14 +206,14 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	return b
 }
 
-// grownCapacity is the room that a growing string gets: as much again, at most 1 MiB more, and beyond that an eighth
-// more, so that appending byte by byte copies each byte a few times only.
+// grownCapacity returns the capacity for a string that has grown to n bytes. It doubles small strings, adds 1 MiB to
+// medium ones and an eighth to large ones, so that appending takes amortized constant time.
 func grownCapacity(n int) int {
 	return n + min(n, max(1<<20, n/8))
 }
 
-// SetZeros makes k a string of n zero bytes with encoding raw, whatever it was before, without an expiry, and returns a
-// view for writing.
+// SetZeros sets k to a raw string of n zero bytes, overwriting any value and expiry, and returns the string for
+// writing.
 func (db *DB) SetZeros(w *Worker, k Key, n int) []byte {
 	s := entry.Shape{Type: entry.String, Encoding: entry.Raw, KeyLen: len(k.Name), StrLen: n}
 	return db.zeros(k, db.overwrite(w, k, &s, NoExpiry), n)
@@ -224,7 +224,7 @@ func (db *DB) newString(w *Worker, k Key, n int) []byte {
 	return db.zeros(k, db.insert(w, k, &s), n)
 }
 
-// zeros fills a string entry whose value is still to be written.
+// zeros gives a new string entry a value of n zero bytes and returns it.
 func (db *DB) zeros(k Key, e entry.Entry, n int) []byte {
 	if !e.OutOfLine() {
 		b := e.Inline()
@@ -260,7 +260,7 @@ func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
 	return b
 }
 
-// moveOutOfLine moves an inline string into a block of its own.
+// moveOutOfLine moves an inline string into a separate block and extends it to n bytes.
 func (db *DB) moveOutOfLine(k Key, a *arena.Arena, e entry.Entry, n int) []byte {
 	r := a.Alloc(grownCapacity(n))
 	b := a.View(r, n)
@@ -274,7 +274,7 @@ func (db *DB) moveOutOfLine(k Key, a *arena.Arena, e entry.Entry, n int) []byte 
 	return b
 }
 
-// moveString is move for an inline string that gets more room.
+// moveString is move for an inline string that needs a larger block.
 func (db *DB) moveString(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	old := e.Inline()
 	a := db.arena(k)

@@ -7,50 +7,49 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// Waiter is a command that waits for one of several keys. It stands in the queue of each of them. A worker that changes
-// one of those keys serves it before any other worker can see the change.
+// Waiter is a blocked command, queued on each of the keys that it waits for. A worker that changes one of these keys
+// serves the waiter before any other worker can see the change.
 //
-// Serving a waiter takes it off the queues of all its keys and may change further keys, Also. So a worker that is about
-// to change a key with waiters locks those further keys, too: see LockServing.
+// Serving a waiter removes it from the queues of all its keys and may change ExtraKeys. A writer must therefore lock
+// those keys too; see LockServing.
 type Waiter struct {
 	Keys         []Key // in the order in which they are tried
-	ExtraKeys    []Key // keys that serving changes
+	ExtraKeys    []Key // further keys that serving changes
 	DB           *DB
-	Type         entry.Type // what the command can be served with
-	WakeOnDelete bool       // it is also to be served when there is nothing of that type any more
+	Type         entry.Type // the type of value that the command waits for
+	WakeOnDelete bool       // also serve the waiter when a key is deleted or changes its type
 
-	// Serve is called by the worker that changed k, under the locks of all keys of the waiter, when k has a value of
-	// the right type, or lost it and Lost is set. It says whether the waiter was served; then it is taken off all
-	// queues.
+	// Serve is called by the worker that changed k, under the locks of all the waiter's keys. It reports whether the
+	// waiter was served; if so, the waiter is removed from all queues.
 	Serve func(waiter *Waiter, w *Worker, k Key) bool
-	Owner any // for Serve, which so need not be a closure
+	Owner any // for use by Serve, so that it need not be a closure
 }
 
-// waitList is the queue of a key's waiters, in all databases, oldest first.
+// waitList is the FIFO queue of the waiters for one key name, across all databases.
 type waitList struct {
-	key           Key // with a name of its own: those of the waiters may be used again when they are served
+	key           Key // owns its name, because a waiter's memory may be reused once it is served
 	backing       []*Waiter
-	queue         []*Waiter // the used end of room
-	deleteWaiters int       // how many in the queue have Lost set
+	queue         []*Waiter // the live part of backing
+	deleteWaiters int       // number of waiters with WakeOnDelete
 
-	visited bool // is in Worker.following
+	visited bool // the list is in Worker.visitedLists
 }
 
-// The longest queue and the longest name whose memory is kept for another key, and how many of them in a shard.
+// Limits on the empty wait lists that a shard keeps for reuse.
 const (
 	maxSpareQueueCap  = 16
 	maxSpareNameCap   = 256
 	maxSpareWaitLists = 64
 )
 
-// ReadyKey is a key that has waiters and has changed.
+// ReadyKey is a key that has changed and has waiters.
 type ReadyKey struct {
 	DB  *DB
 	Key Key
 }
 
-// AddWaiter queues a waiter behind those that are already waiting for its keys, whose shards must be locked. The names
-// of its keys are its own.
+// AddWaiter appends a waiter to the queues of its keys, whose shards must be locked. The key names must stay valid
+// until the waiter is removed.
 func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 	for _, k := range waiter.Keys {
 		sh := waiter.DB.shardOf(k)
@@ -81,7 +80,7 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 	}
 }
 
-// addWaiting puts the queue of a key that has none on the shard's list.
+// addWaiting registers the wait list of a key that has none.
 func (sh *Shard) addWaiting(l *waitList) {
 	if sh.waiting == nil {
 		sh.waiting = map[string]*waitList{}
@@ -89,7 +88,7 @@ func (sh *Shard) addWaiting(l *waitList) {
 	sh.waiting[unsafe.String(unsafe.SliceData(l.key.Name), len(l.key.Name))] = l
 }
 
-// RemoveWaiter takes a waiter off the queues of all its keys, whose shards must be locked.
+// RemoveWaiter removes a waiter from the queues of its keys, whose shards must be locked.
 func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 	for _, k := range waiter.Keys {
 		sh := waiter.DB.shardOf(k)
@@ -105,7 +104,7 @@ func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 	}
 }
 
-// remove takes a waiter off the queue and says whether the queue is empty then. Most often it is the oldest.
+// remove removes a waiter, usually the oldest, and reports whether the queue is now empty.
 func (l *waitList) remove(waiter *Waiter) (empty bool) {
 	for i, other := range l.queue {
 		switch {
@@ -128,7 +127,7 @@ func (l *waitList) remove(waiter *Waiter) (empty bool) {
 	return len(l.queue) == 0
 }
 
-// hasWaiterFor says whether a waiter in the queue waits for a value of type t in db.
+// hasWaiterFor reports whether a waiter in the queue waits for a value of type t in db.
 func (l *waitList) hasWaiterFor(db *DB, t entry.Type) bool {
 	for _, waiter := range l.queue {
 		if waiter.DB == db && waiter.Type == t {
@@ -138,9 +137,8 @@ func (l *waitList) hasWaiterFor(db *DB, t entry.Type) bool {
 	return false
 }
 
-// signal notes that a key changed, if it has now what one of its waiters waits for. The worker serves the waiters when
-// its command is done, still under its locks. A key that is changed by serving its waiters, or by what follows from
-// that, is ready once more.
+// signal adds k to w.Ready if one of its waiters can now be served. The worker serves the waiters after its command,
+// while it still holds the locks. A key that changes again while waiters are served is added again.
 func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 	l := sh.waiting[string(k.Name)]
 	if l == nil {
@@ -156,16 +154,16 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 		}
 	}
 	ready := ReadyKey{db, l.key}
-	if e.IsNil() { // see ServeDeleted: others may serve its waiters before
+	if e.IsNil() { // other workers may serve the waiters and reuse l before ServeDeleted runs
 		ready.Key = k.Clone()
 	}
 	w.Ready = append(w.Ready, ready)
 }
 
-// Signal offers k to its waiters, as Modified does, though its value has not changed.
+// Signal marks k as ready for its waiters, as Modified does, although its value has not changed.
 func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.shardOf(k), k) }
 
-// signalAll is signal for all keys of some databases; the gate must be closed.
+// signalAll calls signal for all awaited keys of the given databases. The gate must be held exclusively.
 func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 	for _, sh := range s.shards {
 		for name := range sh.waiting {
@@ -176,8 +174,8 @@ func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 	}
 }
 
-// ServeReady offers every key that became ready to its waiters, oldest first, and the keys that become ready by that
-// after them. It runs under the locks of the command that changed the keys, taken by LockServing.
+// ServeReady serves the waiters of all keys in w.Ready, oldest first, including keys that become ready in the process.
+// The worker must still hold the locks that it took with LockServing.
 func (w *Worker) ServeReady() {
 	for w.served < len(w.Ready) {
 		r := w.Ready[w.served]
@@ -190,8 +188,8 @@ func (w *Worker) ServeReady() {
 	w.Ready, w.served = w.Ready[:0], 0
 }
 
-// ServeDeleted is ServeReady after keys have expired or were evicted under the lock of their shard alone. The worker
-// holds no shard.
+// ServeDeleted is ServeReady for keys that expired or were evicted while only their own shard was locked. The worker
+// must hold no shard locks.
 func (w *Worker) ServeDeleted() {
 	lost := w.Ready
 	w.Ready = nil
@@ -203,11 +201,11 @@ func (w *Worker) ServeDeleted() {
 	}
 }
 
-// serve offers a key to its waiters until it is gone, and then to those that have Lost set.
+// serve serves the waiters of one key. Once the key is gone, it serves only those with WakeOnDelete.
 func (w *Worker) serve(l *waitList, r ReadyKey) {
 	for i := 0; i < len(l.queue); {
 		e := r.DB.Peek(r.Key)
-		absent := e.IsNil() || r.DB.Expired(w, e) // it is deleted at the next access
+		absent := e.IsNil() || r.DB.Expired(w, e) // an expired key is deleted at the next access
 		if absent && l.deleteWaiters == 0 {
 			return
 		}
@@ -220,8 +218,8 @@ func (w *Worker) serve(l *waitList, r ReadyKey) {
 	}
 }
 
-// LockServing is Lock for a command that may change the keys: if one of them has waiters, it also locks the keys that
-// serving these would touch, and so on from there.
+// LockServing is Lock for a command that may change the keys. If a key has waiters, it also locks, transitively, all
+// keys that serving them would touch.
 func (w *Worker) LockServing(db *DB, keys []Key) {
 	w.Lock(db, keys)
 	if w.closed {
@@ -239,7 +237,7 @@ func (w *Worker) LockServing(db *DB, keys []Key) {
 		if set == w.held {
 			return
 		}
-		w.Unlock() // to lock in ascending order; meanwhile the queues may change
+		w.Unlock() // relock in ascending order; the queues may change meanwhile, hence the loop
 		w.lockSet(&set)
 		w.compound = len(keys) > 1
 	}
@@ -254,8 +252,8 @@ func (w *Worker) anyWaiting(db *DB, keys []Key) bool {
 	return false
 }
 
-// addServingShards adds to set the shards of all keys that serving k's waiters would touch, as far as the shards held
-// tell.
+// addServingShards adds to set the shards that serving k's waiters would touch. It can inspect only the queues in
+// shards that are already locked.
 func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	i := w.s.partitionOf(k.Hash) & (len(w.s.shards) - 1)
 	set[i/64] |= 1 << (i % 64)
@@ -272,7 +270,7 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	for _, waiter := range l.queue {
 		for _, other := range waiter.Keys {
 			i := w.s.partitionOf(other.Hash) & (len(w.s.shards) - 1)
-			set[i/64] |= 1 << (i % 64) // to take it off that queue
+			set[i/64] |= 1 << (i % 64) // needed to remove the waiter from that queue
 		}
 		for _, other := range waiter.ExtraKeys {
 			w.addServingShards(set, other)
@@ -280,8 +278,8 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	}
 }
 
-// CountAwaitedKeys counts the keys that clients wait for, those of them whose loss clients wait for as well, and the
-// keys that clients watch. The gate must be closed.
+// CountAwaitedKeys returns the numbers of keys that have waiters, that have waiters with WakeOnDelete, and that are
+// watched. The gate must be held exclusively.
 func (s *Space) CountAwaitedKeys() (awaited, awaitedLost, watched int) {
 	for i := range s.shards {
 		sh := s.shards[i]

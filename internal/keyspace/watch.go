@@ -7,31 +7,31 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Watcher is a client that wants to know whether any of some keys has changed (WATCH). It belongs to the client's event
-// loop, but a worker of any thread that changes one of the keys marks it, under that key's lock.
+// Watcher detects changes to a set of keys, for WATCH. It belongs to one event loop, but any worker that changes a
+// watched key marks it, under that key's lock.
 //
-// Expired keys are subtle. A key that was due when it was watched counts as missing, so its removal is no change; one
-// that becomes due later is a change even before it is removed, which Expired finds.
+// A key that had already expired when it was watched counts as missing, so its deletion is not a change. A key that
+// expires later counts as changed even before it is deleted; Expired checks for that.
 type Watcher struct {
 	changed atomic.Bool
 	watches []*watch
 }
 
-// watchKey is a key of one database.
+// watchKey identifies a key in one database.
 type watchKey struct {
 	db  *DB
 	key string
 }
 
-// watch is the interest of one Watcher in one key; it is found from both.
+// watch links one Watcher to one key. Both the Watcher and the key's shard refer to it.
 type watch struct {
 	client     *Watcher
 	db         *DB
 	key        Key
-	wasExpired bool // the key is there, but had expired when it was watched; under the key's lock
+	wasExpired bool // the key exists but had expired when it was watched; protected by the key's lock
 }
 
-// Watch makes wr hear of changes of k, whose shard must be locked.
+// Watch adds k, whose shard must be locked, to the watched keys.
 func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	sh := db.shardOf(k)
 	if invariants.Enabled {
@@ -50,7 +50,7 @@ func (wr *Watcher) Watch(w *Worker, db *DB, k Key) {
 	wr.watches = append(wr.watches, it)
 }
 
-// addWatched adds to the watches of a key.
+// addWatched appends watches to a key's list.
 func (sh *Shard) addWatched(id watchKey, list []*watch) {
 	if sh.watched == nil {
 		sh.watched = map[watchKey][]*watch{}
@@ -58,7 +58,7 @@ func (sh *Shard) addWatched(id watchKey, list []*watch) {
 	sh.watched[id] = append(sh.watched[id], list...)
 }
 
-// Unwatch forgets all keys and all changes. The shards of all keys must be locked, or the worker must hold none.
+// Unwatch removes all watches and clears the changed flag. w must hold the locks of all the keys, or no locks.
 func (wr *Watcher) Unwatch(w *Worker) {
 	for _, it := range wr.watches {
 		sh := it.db.shardOf(it.key)
@@ -75,7 +75,7 @@ func (wr *Watcher) Unwatch(w *Worker) {
 	wr.changed.Store(false)
 }
 
-// unwatch takes a watch off the list of its key; once the key has changed it is no longer there.
+// unwatch removes a watch from its key's list, unless a change of the key has already removed it.
 func (sh *Shard) unwatch(it *watch) {
 	id := watchKey{it.db, string(it.key.Name)}
 	list := sh.watched[id]
@@ -94,10 +94,10 @@ func (sh *Shard) unwatch(it *watch) {
 	}
 }
 
-// Changed says that a watched key has changed. The answer holds while the shards of all keys are locked.
+// Changed reports whether a watched key has changed. A false result is reliable only while all the keys are locked.
 func (wr *Watcher) Changed() bool { return wr.changed.Load() }
 
-// Expired says that a key which was there when it was watched has expired since; the shards of all keys must be locked.
+// Expired reports whether a watched key has expired since it was watched. All the keys must be locked.
 func (wr *Watcher) Expired(w *Worker) bool {
 	for _, it := range wr.watches {
 		if it.wasExpired {
@@ -118,15 +118,15 @@ func (wr *Watcher) AppendKeys(dst []Key) []Key {
 	return dst
 }
 
-// Len is the number of watched keys.
+// Len returns the number of watched keys.
 func (wr *Watcher) Len() int { return len(wr.watches) }
 
-// Bytes is the memory that the watched keys take, their names not counted.
+// Bytes returns the memory used by the watches, excluding key names.
 func (wr *Watcher) Bytes() int64 {
 	return int64(len(wr.watches)) * int64(unsafe.Sizeof(watch{})+unsafe.Sizeof(wr))
 }
 
-// touchWatched marks the clients that watch k, which has changed. Their watches leave the list, as one change is
+// touchWatched marks the watchers of k as changed. It removes their watches from k's list, because one change is
 // enough.
 func (db *DB) touchWatched(sh *Shard, k Key) {
 	list := sh.watched[watchKey{db, string(k.Name)}]
@@ -141,7 +141,7 @@ func (db *DB) touchWatched(sh *Shard, k Key) {
 		case !it.wasExpired:
 			it.client.changed.Store(true)
 		case absent:
-			it.wasExpired = false // what counted as missing is removed: no change
+			it.wasExpired = false // the key already counted as missing, so this is not a change
 			kept = append(kept, it)
 		default:
 			kept = append(kept, it)
@@ -159,9 +159,9 @@ func (sh *Shard) keepWatched(id watchKey, list, kept []*watch) {
 	sh.watched[id] = kept
 }
 
-// touchAllWatched marks the clients that watch a key of db whose content is about to be replaced by that of with, or,
-// with being nil, by nothing. What is missing, or as good as missing because it has expired, both before and after has
-// not changed. The gate must be closed.
+// touchAllWatched marks the watchers of db's keys before its contents are replaced by those of the database with, or
+// flushed if with is nil. A key that is missing or expired both before and after has not changed. The gate must be held
+// exclusively.
 func (db *DB) touchAllWatched(w *Worker, with *DB) {
 	for _, sh := range db.s.shards {
 		for id, list := range sh.watched {
@@ -175,19 +175,19 @@ func (db *DB) touchAllWatched(w *Worker, with *DB) {
 func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, with *DB) {
 	k := db.s.Key([]byte(id.key))
 	before, _ := db.find(k)
-	comes, stale := false, false
+	existsAfter, stale := false, false
 	if with != nil {
 		after, _ := with.find(k)
-		comes = !after.IsNil()
-		stale = comes && with.Expired(w, after)
+		existsAfter = !after.IsNil()
+		stale = existsAfter && with.Expired(w, after)
 	}
-	if before.IsNil() && !comes {
+	if before.IsNil() && !existsAfter {
 		return
 	}
 	kept := list[:0]
 	for _, it := range list {
 		switch {
-		case it.wasExpired && (!comes || stale), !it.wasExpired && before.IsNil() && stale:
+		case it.wasExpired && (!existsAfter || stale), !it.wasExpired && before.IsNil() && stale:
 			it.wasExpired = stale
 			kept = append(kept, it)
 		default:

@@ -11,33 +11,33 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Worker is one thread of execution that touches data. It is used by one goroutine at a time. Its plain fields may
-// be read by others only while they keep the gate closed.
+// Worker is the handle through which a thread accesses the keyspace. It must be used by one goroutine at a time, its
+// owner. Other goroutines may read its fields only with the gate held exclusively.
 type Worker struct {
-	Now          int64 // Unix time in milliseconds for the command being run; the owner sets it
-	Dirty        int64 // changes made since the owner last reset it (rdb_changes_since_last_save)
+	Now          int64 // the current command's Unix time in ms; set by the owner
+	Dirty        int64 // number of changes, for rdb_changes_since_last_save
 	Stats        Stats
 	Rng          *rand.Rand
-	NoEvents     bool              // what it does is no event: it loads data
-	FromMaster   bool              // it runs a master's commands, to which a key is there until the master deletes it
-	NoTouch      bool              // the access clocks of what it finds stay as they are
-	ImportSource bool              // it runs commands of an import (CLIENT IMPORT-SOURCE), which sees expired keys
-	Record       Record            // Hooks.Log's own
-	LogTo        LogTarget         // the receivers of what is logged
-	Ready        []ReadyKey        // keys with waiters that the command being run has changed
-	Debt         backpressure.Debt // work that it has added to overloaded background queues
+	NoEvents     bool              // publish no keyspace events, as during loading
+	FromMaster   bool              // the worker runs a master's commands, for which keys do not expire
+	NoTouch      bool              // do not update access clocks
+	ImportSource bool              // the client has set CLIENT IMPORT-SOURCE and can access expired keys
+	Record       Record            // for use by Hooks.Log
+	LogTo        LogTarget         // the receivers of the records being propagated
+	Ready        []ReadyKey        // keys with waiters that the current command has changed
+	Debt         backpressure.Debt // items that the worker has added to overloaded background queues
 
-	// Backpressure is set by a listener whose background work can't keep up with the worker's writes. The worker's
-	// owner should take it and pause the writer until it calls resume.
+	// Backpressure is set by a listener whose background work cannot keep up with the worker's writes. The owner should
+	// clear the field, call the function, and pause the writer until resume is called.
 	Backpressure func(resume func())
 
-	served int // how many of Ready ServeReady has taken up
+	served int // number of keys in Ready that ServeReady has handled
 	s      *Space
-	held   [maxShards / 64]uint64 // shards locked
+	held   [maxShards / 64]uint64 // bit set of the locked shards
 	inside bool
 	closed bool
-	refs   []arena.Ref // scratch for walks
-	name   []byte      // scratch for a copy of a key
+	refs   []arena.Ref // scratch for table scans
+	name   []byte      // scratch for a key name
 	pool   evictionPool
 	unit   unit
 	scope  *Scope // only in the invariants build
@@ -45,27 +45,27 @@ type Worker struct {
 	compound bool       // see MarkCompound
 	writing  []*SeqLock // see BeginWrite
 
-	visitedLists []*waitList // scratch of LockServing: the queues that it has been to
+	visitedLists []*waitList // scratch for LockServing
 
 	_    [64]byte
 	gate sync.Mutex
 	_    [64]byte
 }
 
-// Stats are one worker's counters; INFO adds up all workers'.
+// Stats holds one worker's counters. INFO reports their sum over all workers.
 type Stats struct {
 	Hits, Misses         int64
-	Expired              int64 // keys removed because their time had come
-	ExpiredActive        int64 // those of them that an expire cycle has found
-	ExpireTimeCapReached int64 // expire cycles that ended because their time was up
+	Expired              int64 // expired keys deleted
+	ExpiredActive        int64 // the part of Expired that the active expire cycle deleted
+	ExpireTimeCapReached int64 // expire cycles that ran out of time
 	Evicted              int64
 	LazyFreed            int64
 	ActiveExpireNs       int64
 
-	ExpiredElements       int64 // elements of values, such as fields, removed because their time had come
-	ExpiredElementsActive int64 // those of them that the search for what has expired has found
+	ExpiredElements       int64 // expired elements removed, such as hash fields
+	ExpiredElementsActive int64 // the part of ExpiredElements that the active expire cycle removed
 
-	ClusterIncompatible int64 // commands that a cluster would refuse, as far as they were checked for that
+	ClusterIncompatible int64 // sampled commands that a cluster would refuse
 }
 
 // Add adds o to s.
@@ -83,7 +83,7 @@ func (s *Stats) Add(o *Stats) {
 	s.ClusterIncompatible += o.ClusterIncompatible
 }
 
-// NewWorker registers a worker. It must be outside the gate and may be called at any time.
+// NewWorker registers and returns a new worker. The caller must be outside the gate.
 func (s *Space) NewWorker() *Worker {
 	w := &Worker{s: s, Rng: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
 	s.gateMu.Lock()
@@ -92,23 +92,23 @@ func (s *Space) NewWorker() *Worker {
 	return w
 }
 
-// Seed begins all workers' random numbers anew, from a number; the gate must be closed.
+// Seed reseeds the random number generators of all workers. The gate must be held exclusively.
 func (s *Space) Seed(n uint64) {
 	for i, other := range s.workers {
 		other.Rng = rand.New(rand.NewPCG(n, uint64(i)))
 	}
 }
 
-// Space is the keyspace that the worker works on.
+// Space returns the worker's keyspace.
 func (w *Worker) Space() *Space { return w.s }
 
-// Enter enters the gate, waiting while it is closed.
+// Enter enters the gate. It blocks while another worker holds the gate exclusively.
 func (w *Worker) Enter() {
 	w.gate.Lock()
 	w.inside = true
 }
 
-// Leave leaves the gate; no shard may be locked.
+// Leave leaves the gate. The worker must hold no shard locks.
 func (w *Worker) Leave() {
 	if invariants.Enabled {
 		w.mustHoldNone("leaves the gate")
@@ -117,10 +117,10 @@ func (w *Worker) Leave() {
 	w.gate.Unlock()
 }
 
-// CloseGate leaves the gate, if the worker is inside, and waits until every worker has left and none can enter.
-// Everything that is only touched inside the gate is the caller's until OpenGate.
+// CloseGate acquires the gate exclusively: it leaves the gate if the worker is inside, and then waits until all other
+// workers have left. Until OpenGate, the caller may access everything that the gate protects.
 func (w *Worker) CloseGate() {
-	if w.closed { // a crash report is better than a server that hangs without a word
+	if w.closed { // a crash report is better than a silent deadlock
 		panic("keyspace: the worker has closed the gate already")
 	}
 	if w.inside {
@@ -134,7 +134,7 @@ func (w *Worker) CloseGate() {
 	w.s.gateHolder = w
 }
 
-// OpenGate lets the others in again. The worker itself stays inside.
+// OpenGate gives up exclusive access. The worker stays inside the gate.
 func (w *Worker) OpenGate() {
 	w.closed = false
 	w.s.gateHolder = nil
@@ -146,13 +146,13 @@ func (w *Worker) OpenGate() {
 	w.s.gateMu.Unlock()
 }
 
-// OpenAndLeave lets the others in again, and leaves.
+// OpenAndLeave gives up exclusive access and leaves the gate.
 func (w *Worker) OpenAndLeave() {
 	w.OpenGate()
 	w.Leave()
 }
 
-// Exclusively runs f while w, which must be outside the gate, has it closed.
+// Exclusively updates w.Now and calls f with the gate held exclusively. w must be outside the gate.
 func (w *Worker) Exclusively(f func()) {
 	w.CloseGate()
 	defer w.OpenAndLeave()
@@ -160,13 +160,13 @@ func (w *Worker) Exclusively(f func()) {
 	f()
 }
 
-// GateHolder is the worker that keeps the gate closed. It may be called only while the gate is closed.
+// GateHolder returns the worker that holds the gate exclusively. It may be called only while a worker does.
 func (s *Space) GateHolder() *Worker { return s.gateHolder }
 
-// GateClosed says that this worker keeps the gate closed: it needs no shard locks.
+// GateClosed reports whether this worker holds the gate exclusively. If so, it needs no shard locks.
 func (w *Worker) GateClosed() bool { return w.closed }
 
-// Lock locks the shards of all keys of db, in ascending order.
+// Lock locks the shards of the given keys in ascending order.
 func (w *Worker) Lock(db *DB, keys []Key) {
 	if w.closed {
 		return
@@ -184,7 +184,7 @@ func (w *Worker) Lock(db *DB, keys []Key) {
 	w.lockSet(&set)
 }
 
-// LockShard locks one shard; the worker must hold none.
+// LockShard locks shard i. The worker must hold no shard locks.
 func (w *Worker) LockShard(i int) {
 	if w.closed {
 		return
@@ -221,7 +221,7 @@ func (w *Worker) lock(i int) {
 	}
 }
 
-// Unlock unlocks every shard the worker holds and publishes their use of memory.
+// Unlock unlocks all shards that the worker holds and publishes their memory use.
 func (w *Worker) Unlock() {
 	if w.closed {
 		w.s.publishUsed()
@@ -243,12 +243,12 @@ func (w *Worker) Unlock() {
 	}
 }
 
-// holds says whether the worker may touch the shard.
+// holds reports whether the worker may access the shard.
 func (w *Worker) holds(sh *Shard) bool {
 	return w.closed || w.held[sh.index/64]>>(sh.index%64)&1 != 0
 }
 
-// mustHold panics unless the worker may touch the shard; for the tag invariants.
+// mustHold panics unless the worker may access the shard. It is used in the invariants build.
 func (w *Worker) mustHold(sh *Shard) {
 	if !w.holds(sh) {
 		panic(fmt.Sprintf("BUG: keyspace: shard %d is used without its lock", sh.index))
