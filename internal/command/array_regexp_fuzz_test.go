@@ -2,7 +2,7 @@ package command
 
 import "testing"
 
-// FuzzArrayExpression compiles any bytes as an expression of ARGREP, and lets it search any others.
+// FuzzArrayExpression compiles arbitrary bytes as an ARGREP pattern and matches it against arbitrary text.
 func FuzzArrayExpression(f *testing.F) {
 	for _, pattern := range []string{"a*b|c", `^(x|[^a-c]){2,3}$`, "[[:alpha:]]+", `\x{41}\b`, "(?i:A)", "[]a]", "a{,3}", "\xff"} {
 		f.Add([]byte(pattern), []byte("Ab\xffc"), true)

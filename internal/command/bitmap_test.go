@@ -60,9 +60,9 @@ func TestBitfields(t *testing.T) {
 	)
 }
 
-// TestBitfieldPlaces stores and loads fields of every width at every alignment and compares all bits with a plain
-// array.
-func TestBitfieldPlaces(t *testing.T) {
+// TestBitfieldAlignments stores and loads fields of every width at every alignment and compares all bits with a
+// reference.
+func TestBitfieldAlignments(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	b := make([]byte, 24)
 	var bits [24 * 8]byte
@@ -115,7 +115,7 @@ func TestBitfieldOverflow(t *testing.T) {
 	}
 }
 
-// TestBitRanges compares BITCOUNT's and BITPOS's search with a walk over the bits.
+// TestBitRanges compares BITCOUNT and BITPOS with a bit-by-bit scan.
 func TestBitRanges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
 	for range 20_000 {
@@ -145,7 +145,7 @@ func TestBitRanges(t *testing.T) {
 	}
 }
 
-// TestBitopModel compares BITOP, destination among the sources or not, with a loop over bytes.
+// TestBitopModel compares BITOP with a byte-by-byte loop, including when the destination is also a source.
 func TestBitopModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+9, 10))
 	r := newRunner(t)

@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// blocks runs a command that may wait, and returns its reply.
+// blocks runs a command as a client that may block, and returns the reply.
 func (r *runner) blocks(line string) string {
 	r.c.SetMayBlock(true)
 	defer r.c.SetMayBlock(false)
 	return strings.ReplaceAll(r.do(strings.Fields(line)...), "\r\n", "|")
 }
 
-// What is there is taken at once, also by clients that may wait, and nothing is waited for.
-func TestBlockingCommandsTakeWhatIsThere(t *testing.T) {
+// A blocking command returns available data immediately.
+func TestBlockingCommandsReturnAvailableData(t *testing.T) {
 	for _, test := range []struct{ setup, line, want, log string }{
 		{"rpush l 1 2 3", "blpop none l 0", "*2|$1|l|$1|1|", "LPOP l"},
 		{"rpush l 1 2 3", "brpop l none 0", "*2|$1|l|$1|3|", "RPOP l"},
@@ -47,9 +47,8 @@ func TestBlockingCommandsTakeWhatIsThere(t *testing.T) {
 	}
 }
 
-// Where nothing is there, a client that must not wait gets the reply of one whose time is up, and one that may wait
-// none.
-func TestBlockingCommandsAskForAWait(t *testing.T) {
+// Without data, a client that may block is suspended, and any other client gets the timeout reply.
+func TestBlockingCommandsSuspend(t *testing.T) {
 	for _, test := range []struct {
 		line, null, keys, also string
 		t                      entry.Type
@@ -86,12 +85,12 @@ func names(keys []keyspace.Key) string {
 	return strings.Join(list, " ")
 }
 
-// Times are rounded up to milliseconds; those beyond the end of all time are refused.
+// Timeouts are rounded up to milliseconds, and timeouts that overflow are rejected.
 func TestBlockingTimeouts(t *testing.T) {
 	r := newRunner(t)
 	for _, test := range []struct {
 		timeout string
-		ms      int64 // 0: without end
+		ms      int64 // 0 means no timeout
 	}{
 		{"0", 0}, {"-0", 0}, {"-0.0001", 0}, {"0.0001", 1}, {"0.001", 1}, {"0.0011", 2}, {"1", 1000}, {"1.5", 1500}, {"1e2", 100_000},
 		{"0x10", 16_000}, {"9007199254740", 9_007_199_254_740_000},

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// smallRunner has the smallest memory budget, 32 MiB, and an output buffer limit of 1 MiB.
+// smallRunner returns a runner with the minimum memory budget, 32 MiB, and an output buffer limit of 1 MiB.
 func smallRunner(t *testing.T) *runner {
 	r := newRunner(t)
 	r.c.Cfg.Maxmemory = 1
@@ -19,7 +19,7 @@ func smallRunner(t *testing.T) *runner {
 	return r
 }
 
-// refuses checks that the whole reply to a command is an error of the budget, and that it has changed nothing.
+// refuses checks that a command replies only with the given budget error and modifies nothing.
 func (r *runner) refuses(want error, args ...string) {
 	r.t.Helper()
 	dirty := r.c.W.Dirty
@@ -35,12 +35,12 @@ func (r *runner) accepts(args ...string) {
 	}
 }
 
-// repeated is n times the same element, with commas between them, in brackets.
+// repeated returns a JSON array with n copies of element.
 func repeated(element string, n int) string {
 	return "[" + strings.Repeat(element+",", n-1) + element + "]"
 }
 
-// line is the words of a command with some of them repeated n times.
+// line returns the arguments of a command in which the words of each are repeated n times.
 func line(before, each string, n int, after string) []string {
 	return strings.Fields(before + strings.Repeat(" "+each, n) + " " + after)
 }
@@ -84,7 +84,8 @@ func TestJSONWriteBudget(t *testing.T) {
 		{"JSON.ARRAPPEND", "j", "$.a[*]", value}, {"JSON.ARRINSERT", "j", "$.a[*]", "0", value},
 		{"JSON.STRAPPEND", "j", "$.s[*]", value},
 		{"JSON.MSET", "other", "$", "1", "j", "$.n[*]", value},
-		{"JSON.MSET", "j", "$.one", repeated("1", 400), "j", "$.one[*]", value}, // the first part makes the matches
+		// the first assignment creates the matches
+		{"JSON.MSET", "j", "$.one", repeated("1", 400), "j", "$.one[*]", value},
 	}
 	for _, args := range writes {
 		r.refuses(budget.ErrMemory, args...)
@@ -101,7 +102,7 @@ func TestJSONWriteBudget(t *testing.T) {
 	r.want("JSON.STRLEN j .n[399]", ":100000|")
 }
 
-// TestLargeDocumentFitsBudget: work in proportion to the data is not refused, however small the limits are.
+// TestLargeDocumentFitsBudget checks that work proportional to the data is allowed even with the smallest limits.
 func TestLargeDocumentFitsBudget(t *testing.T) {
 	r := newRunner(t)
 	r.c.Cfg.Maxmemory = 1
@@ -128,7 +129,7 @@ func TestSketchBudget(t *testing.T) {
 	r.accepts("CMS.INITBYDIM", "c", "9000000", "1")
 }
 
-// sparseVectorSet is a payload of n elements without links, each of which may get 8192.
+// sparseVectorSet returns a DUMP payload of n unlinked elements that each reserve capacity for 8192 links.
 func sparseVectorSet(n uint64) string {
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	w.Type(rdb.TypeModule2)
@@ -173,7 +174,7 @@ func TestVectorSetBudget(t *testing.T) {
 	r.accepts("RESTORE", "large", "0", sparseVectorSet(1100))
 }
 
-// TestVectorFilterBudget: a filter is charged for the attributes that it reads, as they are now.
+// TestVectorFilterBudget checks that a filter is charged for the current size of the attributes that it reads.
 func TestVectorFilterBudget(t *testing.T) {
 	r := smallRunner(t)
 	large := `{"a":` + repeated("1", 100_000) + "}"

@@ -2,7 +2,7 @@ package command
 
 import "testing"
 
-// TestCountMinAnswers: a count-min sketch answers as Redis 8.0.6 with its module did when it was asked the same.
+// TestCountMinAnswers compares the replies with those recorded from Redis 8.0.6 and its module.
 func TestCountMinAnswers(t *testing.T) {
 	r := newRunner(t)
 	for _, test := range []struct{ line, want string }{
@@ -48,7 +48,7 @@ func TestCountMinAnswers(t *testing.T) {
 	}
 }
 
-// An overflow changes the sketch and is propagated, so a replica and the AOF loader must not take it for a failure.
+// An overflow modifies the sketch and is propagated, so replicas and the AOF loader must not treat it as a failure.
 func TestCountMinOverflowIsReplayedWithoutError(t *testing.T) {
 	for _, migrated := range []bool{false, true} {
 		r := newRunner(t)

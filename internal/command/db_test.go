@@ -9,7 +9,7 @@ func TestFlush(t *testing.T) {
 	r.want("FLUSHDB FOO", "-ERR syntax error|")
 	r.want("FLUSHALL SYNC ASYNC", "-ERR syntax error|")
 	r.wantLog("")
-	r.want("FLUSHDB", "+OK|") // logged although nothing is there
+	r.want("FLUSHDB", "+OK|") // propagated even though the database is empty
 	r.want("FLUSHALL async", "+OK|")
 	r.wantLog("FLUSHDB; FLUSHALL async")
 	for db := range 3 {

@@ -53,7 +53,7 @@ func TestExpireAndTTL(t *testing.T) {
 	r.sleep(2)
 	r.want("TTL k", ":5|")
 	r.sleep(5499)
-	r.want("PTTL k", ":0|") // not past its time yet
+	r.want("PTTL k", ":0|") // not expired yet
 	r.want("EXISTS k", ":1|")
 	r.sleep(1)
 	r.want("PTTL k", ":-2|")
@@ -118,7 +118,7 @@ func TestExpireLog(t *testing.T) {
 		dirty := r.c.W.Dirty
 		r.do(strings.Fields(test.line)...)
 		r.wantLog(test.log)
-		r.wantHeard(test.events)
+		r.wantEvents(test.events)
 		if changed := r.c.W.Dirty - dirty; changed != 0 != (test.log != "") || changed > 1 {
 			t.Errorf("%s: %d changes", test.line, changed)
 		}
@@ -130,7 +130,7 @@ func TestExpireLog(t *testing.T) {
 	r.wantLog("UNLINK k")
 }
 
-// TestExpireInThePast: a replica, and a server that loads a file, keep the key for the deletion that follows.
+// TestExpireInThePast checks that a replica or a loading server keeps the key until the propagated deletion arrives.
 func TestExpireInThePast(t *testing.T) {
 	for _, mode := range []keyspace.ExpiryMode{keyspace.ExpireHide, keyspace.ExpireKeep} {
 		r := newRunner(t).logged()

@@ -12,14 +12,14 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// keyCommands makes random commands on few keys of a few databases. No key expires during the test.
+// keyCommands generates random commands on a few keys in a few databases. No key expires during the test.
 type keyCommands struct{ *rand.Rand }
 
 func (g keyCommands) pick(from ...string) string { return from[g.IntN(len(from))] }
 
 func (g keyCommands) key() string { return g.pick("a", "b", "c", "d", "e", "another-key", "no") }
 
-// span is a time in seconds, by years different from others.
+// span returns a TTL in seconds. Different TTLs are years apart.
 func (g keyCommands) span() string {
 	if g.IntN(10) == 0 {
 		return g.pick("x", "0", "-1", "9223372036854775807", "-9223372036854775808", "9223372036854775")
@@ -97,8 +97,8 @@ func (g keyCommands) rare() []string {
 	}
 }
 
-// normalized is a reply without what two servers may differ in: the order of keys, the bytes that a key takes, and what
-// depends on their clocks.
+// normalized removes the details in which two servers may differ from a reply: key order, memory usage, and values that
+// depend on the clock.
 func normalized(line []string, reply string) string {
 	switch line[0] {
 	case "KEYS", "SCAN":
@@ -121,7 +121,8 @@ func normalized(line []string, reply string) string {
 	return reply
 }
 
-// withoutTimes is a log in which the times of PEXPIREAT and SET PXAT are left out, and what readAOF leaves out.
+// withoutTimes returns the log without the times of PEXPIREAT and SET PXAT, and without the commands that readAOF
+// omits.
 func withoutTimes(log []string) (out []string) {
 	for _, line := range log {
 		words := strings.Fields(line)
@@ -136,8 +137,8 @@ func withoutTimes(log []string) (out []string) {
 	return out
 }
 
-// TestKeysAgainstRedis sends random commands on keys of any type to Redis and to the handlers and compares replies,
-// dirty counts, expiries, and in the end what was logged and how many lookups hit.
+// TestKeysAgainstRedis sends random generic commands to Redis and to the handlers. It compares replies, dirty counts
+// and expiries, and finally the propagated commands and the keyspace hits.
 func TestKeysAgainstRedis(t *testing.T) {
 	dir := t.TempDir()
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no", "--dir", dir,
@@ -152,7 +153,8 @@ func TestKeysAgainstRedis(t *testing.T) {
 			line = []string{"MEMORY", "USAGE", line[1]}
 		}
 		if line[0] == "EXPIREAT" || line[0] == "PEXPIREAT" {
-			if n, err := strconv.Atoi(line[2]); err == nil && n > 0 && n < 1<<40 { // years after those of EXPIRE
+			// years later than the times used with EXPIRE
+			if n, err := strconv.Atoi(line[2]); err == nil && n > 0 && n < 1<<40 {
 				n += 10_000_000_000 + n/2
 				if line[0] == "PEXPIREAT" {
 					n *= 1000

@@ -9,21 +9,21 @@ import (
 	"vermilion/internal/config"
 )
 
-// heard returns the keyspace events since the last call, those for missing keys left out.
-func (r *runner) heard() string {
+// takeEvents returns the keyspace events since the last call, excluding keymiss events.
+func (r *runner) takeEvents() string {
 	events := slices.DeleteFunc(r.events, func(e string) bool { return strings.HasPrefix(e, "keymiss ") })
 	r.events = nil
 	return strings.Join(events, ", ")
 }
 
-func (r *runner) wantHeard(want string) {
+func (r *runner) wantEvents(want string) {
 	r.t.Helper()
-	if got := r.heard(); got != want {
+	if got := r.takeEvents(); got != want {
 		r.t.Errorf("events: %s, want %s", got, want)
 	}
 }
 
-// wantLog compares what was logged since the last call.
+// wantLog checks the commands propagated since the last call.
 func (r *runner) wantLog(want string) {
 	r.t.Helper()
 	if got := strings.Join(r.log, "; "); got != want {
@@ -34,10 +34,10 @@ func (r *runner) wantLog(want string) {
 
 func (r *runner) selectDB(i int) { r.c.DB = r.c.W.Space().DB(i) }
 
-// sleep moves the clock.
+// sleep advances the clock.
 func (r *runner) sleep(ms int64) { r.c.W.Now += ms }
 
-// fillBig makes a hash of n fields with encoding hashtable.
+// fillBig creates a hashtable-encoded hash with n fields.
 func (r *runner) fillBig(key string, n int) {
 	args := []string{"HSET", key}
 	for i := range n {
@@ -53,7 +53,7 @@ func TestDelete(t *testing.T) {
 	r.events, r.log = nil, nil
 	r.want("DEL a no a b", ":2|")
 	r.want("UNLINK big c no", ":2|")
-	r.wantHeard("del a, del b, del big, del c")
+	r.wantEvents("del a, del b, del big, del c")
 	r.want("DEL a b", ":0|")
 	r.wantLog("DEL a no a b; UNLINK big c no")
 	if n := r.c.W.Space().LazyFreePending(); n != 1 {
@@ -65,12 +65,12 @@ func TestDelete(t *testing.T) {
 	if n := r.c.W.Space().LazyFreePending(); n != 2 {
 		t.Errorf("%d values wait to be freed, want two", n)
 	}
-	r.heard()
+	r.takeEvents()
 	r.do("SET", "a", "1", "PX", "5")
 	r.log = nil
 	r.sleep(6)
 	r.want("DEL a", ":0|")
-	r.wantHeard("set a, expire a, expired a")
+	r.wantEvents("set a, expire a, expired a")
 	r.wantLog("DEL a")
 }
 
@@ -106,7 +106,7 @@ func TestRename(t *testing.T) {
 	r.want("RENAMENX a b", ":0|")
 	r.events, r.log = nil, nil
 	r.want("RENAME a b", "+OK|")
-	r.wantHeard("rename_from a, rename_to b")
+	r.wantEvents("rename_from a, rename_to b")
 	r.wantLog("RENAME a b")
 	r.want("GET b", "$1|1|")
 	r.want("RENAMENX b a", ":1|")
@@ -115,7 +115,7 @@ func TestRename(t *testing.T) {
 	r.sleep(6)
 	r.events, r.log = nil, nil
 	r.want("RENAMENX a b", ":1|")
-	r.wantHeard("expired b, rename_from a, rename_to b")
+	r.wantEvents("expired b, rename_from a, rename_to b")
 	r.wantLog("DEL b; RENAMENX a b")
 	r.want("PTTL b", ":-1|")
 	r.do("SET", "b", "new", "PX", "5")
@@ -127,7 +127,7 @@ func TestRename(t *testing.T) {
 	r.want("TTL a", ":100|")
 }
 
-// TestRenameValues renames values of every representation to names of other shards and back.
+// TestRenameValues renames values of every encoding to keys in other shards and back.
 func TestRenameValues(t *testing.T) {
 	r := newRunner(t)
 	long := strings.Repeat("x", 10_000)
@@ -171,7 +171,7 @@ func TestMove(t *testing.T) {
 	r.want("MOVE no 1", ":0|")
 	r.events, r.log = nil, nil
 	r.want("MOVE a 1", ":1|")
-	r.wantHeard("move_from a, move_to a")
+	r.wantEvents("move_from a, move_to a")
 	r.wantLog("MOVE a 1")
 	r.want("EXISTS a", ":0|")
 	r.do("SET", "a", "2")
@@ -214,7 +214,7 @@ func TestCopy(t *testing.T) {
 	r.want("COPY a b", ":1|")
 	r.want("COPY a b", ":0|")
 	r.want("COPY a b REPLACE", ":1|")
-	r.wantHeard("copy_to b, copy_to b")
+	r.wantEvents("copy_to b, copy_to b")
 	r.wantLog("COPY a b; COPY a b REPLACE")
 	r.want("TTL b", ":100|")
 	r.want("INCR b", ":2|")
@@ -228,7 +228,7 @@ func TestCopy(t *testing.T) {
 	r.want("COPY a b DB 0 REPLACE", ":1|")
 }
 
-// TestCopyIsDeep changes copies of values of every representation and looks at the originals.
+// TestCopyIsDeep modifies copies of values of every encoding and checks that the originals are unchanged.
 func TestCopyIsDeep(t *testing.T) {
 	r := newRunner(t)
 	long := strings.Repeat("x", 10_000)
@@ -277,7 +277,7 @@ func TestCopyStartsUnused(t *testing.T) {
 	}
 }
 
-// TestModifiedKeys checks which keys watchers hear of.
+// TestModifiedKeys checks which keys are reported as modified.
 func TestModifiedKeys(t *testing.T) {
 	r := newRunner(t)
 	r.do("MSET", "a", "1", "b", "2")

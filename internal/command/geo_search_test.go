@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestNearestOfMany: COUNT replies the first of what would be there without it, also where some are equally far.
+// TestNearestOfMany checks that COUNT returns a prefix of the unlimited result, including when distances tie.
 func TestNearestOfMany(t *testing.T) {
 	r := newRunner(t)
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))

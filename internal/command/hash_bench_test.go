@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// hashLines are the commands of hot paths, on a hash "h" that fillHash made.
+// hashLines holds hot-path commands on the hash "h" that fillHash creates.
 var hashLines = []string{
 	"HSET h field:00007 value:0123456789", "HSET h field:00007 1", "HGET h field:00007",
 	"HMGET h field:00001 field:00002 no", "HINCRBY h counter 1", "HGETALL h", "HSTRLEN h field:00003", "HEXISTS h no", "HSCAN h 0",
@@ -33,7 +33,7 @@ func TestHashCommandsAllocateNothing(t *testing.T) {
 		fillHash(r, fields)
 		for _, line := range append(hashLines, "HSET h new 1", "HDEL h new") {
 			args := argv(line)
-			r.run(args) // the reply's buffer grows
+			r.run(args) // grow the reply buffer
 			if n := testing.AllocsPerRun(50, func() { r.run(args) }); n != 0 {
 				t.Errorf("%s with %d fields: %v allocations", line, fields, n)
 			}
@@ -58,7 +58,7 @@ func BenchmarkHashCommands(b *testing.B) {
 	}
 }
 
-// A hash of ten fields, 8 bytes with a value of 16 each, and its key of 16: 395 bytes in Redis 7.0.
+// For comparison, Redis 7.0 needs 395 bytes for a 16-byte key with ten 8-byte fields and 16-byte values.
 func TestHashBytesPerKey(t *testing.T) {
 	r := newRunner(t)
 	before, keys := r.c.W.Space().UsedMemory(), 4000
@@ -69,7 +69,7 @@ func TestHashBytesPerKey(t *testing.T) {
 		}
 		r.do(args...)
 	}
-	for i := range keys / 2 { // grown field by field
+	for i := range keys / 2 { // built one field at a time
 		for f := range 10 {
 			r.do("HSET", fmt.Sprintf("grow:%011d", i), fmt.Sprintf("field-%02d", f), "value-0123456789")
 		}

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// asSent is a reply of the oracle as it came over the wire.
+// asSent returns the RESP encoding of an oracle reply.
 func asSent(r oracletest.Reply) string {
 	switch {
 	case r.Null:
@@ -30,8 +30,7 @@ func asSent(r oracletest.Reply) string {
 	}
 }
 
-// sorted is a reply without the order of its fields, for commands that reply a hashtable; pairs is 2 if each field is
-// followed by its value.
+// sorted normalizes the field order of a reply from a hashtable. pairs is 2 if each field is followed by its value.
 func sorted(reply string, pairs int) string {
 	list := words(reply)
 	for i := 0; i+1 < len(list) && pairs == 2; i++ {
@@ -41,7 +40,7 @@ func sorted(reply string, pairs int) string {
 	return strings.Join(list, " ")
 }
 
-// hashCommands makes random commands on few keys and fields, so that they meet.
+// hashCommands generates random commands on a few keys and fields, so that the commands interact.
 type hashCommands struct{ rng *rand.Rand }
 
 func (g hashCommands) pick(from ...string) string { return from[g.rng.IntN(len(from))] }
@@ -91,7 +90,7 @@ func (g hashCommands) next() []string {
 	case 14:
 		return []string{"HSCAN", key, g.pick("0", "0", "-0", "x", "1 "), g.pick("COUNT", "MATCH", "TYPE"),
 			g.pick("1000", "x*", "[", "0", "*", "?", "-5"), "count", "1000"}
-	default: // all fields, so that the hash starts anew as a listpack
+	default: // all fields, so that the hash is recreated as a listpack
 		args := append([]string{"HDEL", key}, someFields...)
 		for i := range 20 {
 			args = append(args, fmt.Sprint("x", i))

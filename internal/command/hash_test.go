@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// forHashEncodings runs f with hashes that stay listpacks and with hashes that are hashtables from the first field on.
+// forHashEncodings runs f once with listpack-encoded hashes and once with hashtable-encoded hashes.
 func forHashEncodings(t *testing.T, f func(r *runner)) {
 	for _, entries := range []int{512, 0} {
 		t.Run(fmt.Sprintf("hash-max-listpack-entries=%d", entries), func(t *testing.T) {
@@ -137,7 +137,7 @@ func TestHashEffects(t *testing.T) {
 			command string
 			dirty   int64
 			events  string
-			log     string // empty: the command as it is
+			log     string // empty if the command is propagated verbatim
 		}{
 			{"HSET h a 1 b 2", 2, "hset h", ""},
 			{"HSET h a 1 a 2", 2, "hset h", ""},
@@ -176,7 +176,7 @@ func TestHashEffects(t *testing.T) {
 	})
 }
 
-// A miss is told as keymiss by reading commands only.
+// Only read commands publish keymiss events.
 func TestHashMiss(t *testing.T) {
 	r := newRunner(t)
 	for _, c := range []struct{ command, events string }{
@@ -191,7 +191,7 @@ func TestHashMiss(t *testing.T) {
 	}
 }
 
-// words are the bulk strings of a reply of RESP2, its arrays flattened.
+// words returns the bulk strings of a RESP2 reply, with arrays flattened.
 func words(reply string) (list []string) {
 	lines := strings.Split(reply, "\r\n")
 	for i := 0; i+1 < len(lines); i++ {
@@ -300,7 +300,8 @@ func TestHrandfieldCounts(t *testing.T) {
 	})
 }
 
-// TestKeepExpiredTTL: a replica removes no field by itself, and would keep a time that is past.
+// TestKeepExpiredTTL checks KEEPTTL on an expired field. A replica never expires fields itself and would keep the past
+// expiry.
 func TestKeepExpiredTTL(t *testing.T) {
 	r := newRunner(t).logged()
 	r.want("HSETEX h PX 5 FIELDS 1 f v", ":1|")
@@ -312,8 +313,8 @@ func TestKeepExpiredTTL(t *testing.T) {
 	r.want("HTTL h FIELDS 1 f", "*1|:-1|")
 }
 
-// A Valkey has no latest time at which a field can expire: its replica takes the latest there is.
-func TestMasterNamesAnyExpiry(t *testing.T) {
+// Valkey has no upper limit for field expiries, so a replica of a Valkey master clamps them to the maximum.
+func TestFieldExpiryFromMasterIsClamped(t *testing.T) {
 	r := newRunner(t)
 	session(r, "HSET h a 1", ":1|", "HPEXPIREAT h 281474976710655 FIELDS 1 a", "-ERR invalid expire time in 'hpexpireat' command|")
 	r.c.MustObey = true

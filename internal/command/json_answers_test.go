@@ -2,7 +2,7 @@ package command
 
 import "testing"
 
-// jsonAnswers are commands and their replies in RESP2, from an empty keyspace on.
+// jsonAnswers holds a sequence of commands and their RESP2 replies, starting from an empty keyspace.
 var jsonAnswers = []struct{ line, want string }{
 	{`JSON.SET doc $.a 1`, `-ERR new objects must be created at the root|`},
 	{`JSON.SET doc $ {"a":1,"b":[1,2.5,"x",null,true],"c":{"d":"e"}}`, `+OK|`},

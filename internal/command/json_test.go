@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// TestJSONAnswers: documents are answered as by RedisJSON 8.8.
+// TestJSONAnswers compares the replies with those of RedisJSON 8.8.
 func TestJSONAnswers(t *testing.T) {
 	r := newRunner(t)
 	for _, test := range jsonAnswers {
@@ -26,7 +26,7 @@ func TestJSONArithmetic(t *testing.T) {
 	)
 	for _, test := range []struct {
 		doc, command, want string
-		replayed           string // the document after a replay, where a client gets an error
+		replayed           string // the document after replaying a command that fails for a client
 	}{
 		{maxInt, "NUMINCRBY k $ 1", overflow, minInt},
 		{minInt, "NUMINCRBY k $ -1", overflow, maxInt},
@@ -67,7 +67,7 @@ func TestJSONArithmetic(t *testing.T) {
 	}
 }
 
-// TestJSONExpressions: what Redis 8.10 can calculate of documents, and where it refuses to.
+// TestJSONExpressions checks the computed path expressions of Redis 8.10, and the commands that reject them.
 func TestJSONExpressions(t *testing.T) {
 	r := newRunner(t)
 	for _, test := range []struct{ line, want string }{
@@ -87,8 +87,8 @@ func TestJSONExpressions(t *testing.T) {
 	}
 }
 
-// TestJSONSameParts: a path that would find the parts of a deep document billions of times is refused.
-func TestJSONSameParts(t *testing.T) {
+// TestJSONExponentialMatches checks that a path with billions of duplicate matches in a deep document is rejected.
+func TestJSONExponentialMatches(t *testing.T) {
 	r := newRunner(t)
 	r.want("JSON.SET doc $ "+strings.Repeat("[", 100)+strings.Repeat("]", 100), `+OK|`)
 	refused := "-" + budget.ErrSteps.Error() + "|"
@@ -101,8 +101,8 @@ func TestJSONSameParts(t *testing.T) {
 	r.want("JSON.ARRLEN doc $", `*1|:1|`)
 }
 
-// TestJSONOld: a document as RedisJSON 1 has saved it, in a file that comes with RedisJSON's tests.
-func TestJSONOld(t *testing.T) {
+// TestJSONLegacyEncoding loads a document saved by RedisJSON 1, taken from RedisJSON's test files.
+func TestJSONLegacyEncoding(t *testing.T) {
 	value, err := hex.DecodeString("" +
 		"078145e25238df912c0002200204024080050161022002020240800501620240400202022002010240800501630220020202" +
 		"4080050164024040020202080201020205c0020240800501650201021005c001024080050161020205016102408005016202" +

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestLCSLength compares the length with that of a plain recursion and checks the text that LCS replies.
+// TestLCSLength compares the length with a naive recursive solution and validates the text that LCS returns.
 func TestLCSLength(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+11, 12))
 	word := func() []byte {

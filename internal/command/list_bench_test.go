@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// listLines are commands of hot paths, each line leaving the list "l" as long as it was.
+// listLines holds groups of hot-path commands. Each group leaves the length of the list "l" unchanged.
 var listLines = [][]string{
 	{"LPUSH l element-of-16-by", "LPOP l"}, {"RPUSH l element-of-16-by", "RPOP l"}, {"RPUSH l 12345", "LPOP l"},
 	{"RPUSH l a b c", "LPOP l 3"}, {"LMOVE l l LEFT RIGHT"}, {"RPOPLPUSH l l"}, {"LSET l 3 element-of-16-by"}, {"LINDEX l 7"}, {"LINDEX l -7"}, {"LRANGE l 0 99"},
@@ -40,7 +40,7 @@ func TestListCommandsAllocateNothing(t *testing.T) {
 		for _, lines := range append(listLines, []string{"LPUSH new a", "LPOP new"},
 			[]string{"RPUSH new a", "RPOPLPUSH new other", "RPOP other"}) {
 			run := runLines(r, lines)
-			run() // the reply's buffer grows
+			run() // grow the reply buffer
 			if n := testing.AllocsPerRun(50, run); n != 0 {
 				t.Errorf("%q with %d elements: %v allocations", lines, elements, n)
 			}
@@ -64,7 +64,7 @@ func BenchmarkListCommands(b *testing.B) {
 	}
 }
 
-// An element costs the same wherever in a large list it is.
+// The cost of accessing an element should not depend on its position in a large list.
 func BenchmarkListMiddle(b *testing.B) {
 	r := newRunner(b)
 	fillList(r, 1_000_000)

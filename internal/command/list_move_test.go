@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each case moves from 1 2 3 4 to a b, or within 1 2 3 4 if there is no destination.
+// Each case moves elements from [1 2 3 4] to [a b], or within [1 2 3 4] if there is no destination.
 func TestLmovem(t *testing.T) {
 	for _, c := range []struct{ options, reply, source, destination string }{
 		{"LEFT LEFT", "1", "2 3 4", "1 a b"},
@@ -62,7 +62,7 @@ func TestLmovemRefused(t *testing.T) {
 		"LMOVEM s d LEFT LEFT COUNT 0 OBO":      "-" + errPopCounts + "|",
 		"LMOVEM s d LEFT LEFT EXACTLY x BULK":   "-" + errPopCounts + "|",
 		"BLMOVEM s d LEFT LEFT -1":              "-ERR timeout is negative|",
-		"BLMOVEM s d LEFT LEFT 0 EXACTLY 3 OBO": "*-1|", // where waiting is impossible
+		"BLMOVEM s d LEFT LEFT 0 EXACTLY 3 OBO": "*-1|", // the client cannot block
 	} {
 		r.want(command, want)
 	}
@@ -70,7 +70,7 @@ func TestLmovemRefused(t *testing.T) {
 	r.want("EXISTS d", ":0|")
 }
 
-// Lists of many listpacks give and take any number of elements.
+// Any number of elements can be moved between lists of many listpacks.
 func TestLmovemMany(t *testing.T) {
 	r := newRunner(t)
 	r.c.Cfg.ListMaxListpackSize = 4

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// listCommands makes random commands on few keys with few elements, so that they meet.
+// listCommands generates random commands on a few keys and elements, so that the commands interact.
 type listCommands struct{ rng *rand.Rand }
 
 func (g listCommands) pick(from ...string) string { return from[g.rng.IntN(len(from))] }
@@ -47,7 +47,7 @@ func (g listCommands) next() []string {
 	case 7, 8, 9:
 		return []string{"LINSERT", key, g.pick("before", "AFTER", "AFTER", "at"), g.element(), g.element()}
 	case 10:
-		// Redis 8 treats larger ones otherwise.
+		// Redis 8 handles larger indexes differently.
 		return []string{"LSET", key, fmt.Sprint(g.rng.IntN(260) - 130), g.element()}
 	case 11:
 		return []string{"LREM", key, g.pick("0", "1", "-1", "3", "-3", "x"), g.element()}
@@ -68,14 +68,14 @@ func (g listCommands) next() []string {
 	}
 }
 
-// A push of several elements takes a short list two bytes beyond its limit.
+// In this sequence, a push of several elements grows a short list two bytes beyond its limit.
 func TestShortListBeyondItsLimit(t *testing.T) { campaign.Replay(t, 251867279, TestListAgainstRedis) }
 
-// isFullShortList reports whether a list has the encoding listpack and is so large that Redis 7.0 would have split it.
-// Later versions, which we follow, admit a push to such a list by the length of the elements alone, without their
-// overhead. From then on the blocks of the two servers differ.
+// isFullShortList reports whether a listpack-encoded list is so large that Redis 7.0 would have split it. Later
+// versions, which this server follows, ignore the per-element overhead when they admit a push. From then on the blocks
+// of the two servers differ.
 func isFullShortList(r *runner, key string, fill int) bool {
-	const overhead = 8 // that Redis 7.0 assumes for an element
+	const overhead = 8 // per element, as assumed by Redis 7.0
 	limit := 8 << 10
 	if fill < 0 {
 		limit = 4 << 10 << (-fill - 1)
@@ -127,7 +127,7 @@ func TestListAgainstRedis(t *testing.T) {
 	}
 }
 
-// blocksOf is all listpacks of a list, one after the other, with their lengths.
+// blocksOf returns the concatenated listpacks of a list, with their lengths.
 func blocksOf(r *runner, key string) string {
 	var b strings.Builder
 	k := r.c.W.Space().Key([]byte(key))
@@ -137,8 +137,8 @@ func blocksOf(r *runner, key string) string {
 	return b.String()
 }
 
-// dumpedBlocks is the same of the oracle's list, as DUMP shows it: a type, the number of nodes, and for each of them
-// how it is stored (2: as a listpack) and its bytes. The last ten bytes are version and checksum.
+// dumpedBlocks returns the oracle's list in the format of blocksOf. A DUMP payload holds the type, the number of nodes,
+// the container type and bytes of each node, and ten bytes of version and checksum.
 func dumpedBlocks(t *testing.T, oracle *oracletest.Server, key string) string {
 	dump := oracle.Do("DUMP", key)
 	if dump.Null {
@@ -163,7 +163,7 @@ func dumpedBlocks(t *testing.T, oracle *oracletest.Server, key string) string {
 	var b strings.Builder
 	data = data[1:]
 	for nodes := length(); nodes > 0; nodes-- {
-		length() // 1 for a long element alone, 2 for a listpack
+		length() // container type: 1 for a plain element, 2 for a listpack
 		n := length()
 		fmt.Fprintf(&b, "%d:%s,", n, data[:n])
 		data = data[n:]

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// forListFills runs f with lists of one listpack and with lists that are trees from the second element on.
+// forListFills runs f once with single-listpack lists and once with lists that become trees at the second element.
 func forListFills(t *testing.T, f func(r *runner)) {
 	for _, fill := range []int{-2, 1} {
 		t.Run(fmt.Sprintf("list-max-listpack-size=%d", fill), func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestListPushPop(t *testing.T) {
 	})
 }
 
-func TestListPlaces(t *testing.T) {
+func TestListByIndex(t *testing.T) {
 	forListFills(t, func(r *runner) {
 		r.want("RPUSH l a b c d e", ":5|")
 		r.want("LINDEX l 0", "$1|a|")
@@ -56,7 +56,7 @@ func TestListPlaces(t *testing.T) {
 		r.want("LSET l 5 x", "-ERR index out of range|")
 		r.want("LSET l -6 x", "-ERR index out of range|")
 		r.want("LSET no x y", "-ERR no such key|")
-		r.want("LSET l 4294967297 B", "+OK|") // its last 32 bits count
+		r.want("LSET l 4294967297 B", "+OK|") // only the low 32 bits of the index count
 		r.want("LRANGE l -100 100", "*5|$1|a|$1|B|$1|c|$1|d|$1|E|")
 		r.want("LRANGE l 1 2", "*2|$1|B|$1|c|")
 		r.want("LRANGE l 3 1", "*0|")

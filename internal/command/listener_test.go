@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// changedKeys is a listener that notes the keys that have changed, with their databases.
+// changedKeys is a keyspace listener that records the changed keys and their databases.
 type changedKeys struct{ names []string }
 
 func nameOf(db *keyspace.DB, k keyspace.Key) string { return fmt.Sprintf("%d:%s", db.Index, k.Name) }
@@ -21,12 +21,12 @@ func (l *changedKeys) Flushed(*keyspace.Worker, []*keyspace.DB)             {}
 func (l *changedKeys) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 func (l *changedKeys) Loaded(*keyspace.Worker)                              {}
 
-// mostWitnessed is the size in bytes up to which the runner looks whether a value has changed.
-const mostWitnessed = 4 << 10
+// maxCheckedSize is the size in bytes up to which the runner checks whether a value has changed.
+const maxCheckedSize = 4 << 10
 
-// witness runs a handler and fails the test if a key of the command has changed without the listeners of the keyspace
-// being told: what follows from the data, such as an index, would be wrong from then on.
-func (r *runner) witness(handler Handler) {
+// runAndCheckListeners runs a handler and fails the test if the handler modifies a key without notifying the keyspace
+// listeners. Derived data, such as an index, would otherwise become stale.
+func (r *runner) runAndCheckListeners(handler Handler) {
 	s := r.c.W.Space()
 	before, dirty := r.values(), r.c.W.Dirty
 	r.changed.names, s.Listeners = r.changed.names[:0], []keyspace.Listener{&r.changed}
@@ -38,7 +38,7 @@ func (r *runner) witness(handler Handler) {
 		delete(after, name)
 	}
 	if r.c.W.Dirty == dirty && r.c.Row.Name == "bitfield" {
-		return // as in Redis, an overflow that fails may leave zeros behind the string, and nobody is told
+		return // as in Redis, a failed overflow may extend the string with zeros without a notification
 	}
 	for name := range before {
 		if was, is := before[name], after[name]; was != is && was.encoding == is.encoding {
@@ -51,26 +51,26 @@ func (r *runner) witness(handler Handler) {
 	}
 }
 
-// witnessed is what a key has. Another encoding, such as SORT gives a sorted set, is no change.
-type witnessed struct {
+// keyState is the content of a key. A change of encoding, such as SORT causes in a sorted set, does not count.
+type keyState struct {
 	encoding entry.Encoding
 	expiry   int64
 	payload  string
 }
 
-// values are the values and expiries of the command's keys in all databases. Streams are left out: what their groups
-// have read changes without anyone being told, as in Redis.
-func (r *runner) values() map[string]witnessed {
-	all, s := map[string]witnessed{}, r.c.W.Space()
+// values returns the values and expiries of the command's keys in all databases. It omits streams, because consumer
+// groups change without a notification, as in Redis.
+func (r *runner) values() map[string]keyState {
+	all, s := map[string]keyState{}, r.c.W.Space()
 	for i := range s.Databases() {
 		db := s.DB(i)
 		for _, k := range r.c.Keys {
 			e := db.Peek(k)
-			if e.IsNil() || e.Type() == entry.Stream || types.MemoryUsage(db.Arena(k), e, 1) > mostWitnessed {
+			if e.IsNil() || e.Type() == entry.Stream || types.MemoryUsage(db.Arena(k), e, 1) > maxCheckedSize {
 				continue
 			}
 			ms, _ := e.Expiry()
-			all[nameOf(db, k)] = witnessed{e.Encoding(), ms, string(r.c.Payload(k, e))}
+			all[nameOf(db, k)] = keyState{e.Encoding(), ms, string(r.c.Payload(k, e))}
 		}
 	}
 	return all

@@ -80,8 +80,8 @@ func TestMemoryUsage(t *testing.T) {
 	} {
 		r.want("MEMORY USAGE "+line, want)
 	}
-	// Alone in a database, a key takes what the arenas have given out, but for what the tables of keys and of expiries
-	// have for others; without a value in many blocks this is exact.
+	// The only key of a database uses all allocated memory except the spare capacity of the key and expiry tables. The
+	// result is exact for single-block values.
 	const others = 56
 	for _, value := range []int{1, 40, 4000, 5000, 100_000, 300_000} {
 		r.do("FLUSHALL")
@@ -112,7 +112,7 @@ func TestMemoryUsage(t *testing.T) {
 	}
 	r.do("SET", "k", "v", "PX", "5")
 	r.sleep(6)
-	r.usage("k") // takes memory until a command meets it
+	r.usage("k") // an expired key uses memory until a command accesses it
 	r.want("EXISTS k", ":0|")
 	r.want("MEMORY USAGE k", "$-1|")
 }
@@ -138,7 +138,7 @@ func TestGenericCommandsAllocateNothing(t *testing.T) {
 	for _, line := range genericLines {
 		args := argv(line)
 		r.run(args)
-		if line == "RENAME b c" { // and back, so that there is something to rename
+		if line == "RENAME b c" { // rename back, so that the source exists again
 			back := argv("RENAME c b")
 			r.run(back)
 			if n := testing.AllocsPerRun(50, func() { r.run(args); r.run(back) }); n != 0 {

@@ -9,13 +9,13 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// runner runs commands on a keyspace of its own, as a server's loop does, with a clock that stands still.
+// runner executes commands on a private keyspace, as an event loop does, with a fixed clock.
 type runner struct {
 	t        testing.TB
 	c        Ctx
 	handlers []Handler
-	log      []string // what went to the log, if logging is on
-	events   []string // keyspace events, without new
+	log      []string // propagated commands, if logged was called
+	events   []string // keyspace events, except new, overwritten and type_changed
 	changed  changedKeys
 }
 
@@ -38,14 +38,14 @@ func newRunner(t testing.TB) *runner {
 	r.c.Proto = 2
 	s.Hooks.Notify = func(_ *keyspace.Worker, class config.NotifyFlags, event string, _ int, key []byte) {
 		if class&(config.NotifyNew|config.NotifyOverwritten|config.NotifyTypeChanged) != 0 {
-			return // so common that tests of it ask for it
+			return // too frequent; tests that need these events subscribe themselves
 		}
 		r.events = append(r.events, event+" "+string(key))
 	}
 	return r
 }
 
-// logged makes the runner keep a log.
+// logged makes the runner record propagated commands.
 func (r *runner) logged() *runner {
 	r.c.W.Space().Hooks.Log = func(_ *keyspace.Worker, _ int, argv ...[]byte) { r.note(argv) }
 	return r
@@ -59,7 +59,7 @@ func (r *runner) note(argv [][]byte) {
 	r.log = append(r.log, strings.Join(words, " "))
 }
 
-// do runs a command and returns its reply as sent.
+// do runs a command and returns its RESP-encoded reply.
 func (r *runner) do(args ...string) string {
 	argv := make([][]byte, len(args))
 	for i, a := range args {
@@ -99,7 +99,7 @@ func (r *runner) run(argv [][]byte) []byte {
 	}
 	dirty := c.W.Dirty
 	if c.W.Space().Hooks.Notify != nil {
-		r.witness(r.handlers[row.ID])
+		r.runAndCheckListeners(r.handlers[row.ID])
 	} else { // a benchmark, or a test that counts allocations
 		r.handlers[row.ID](c)
 	}
@@ -114,7 +114,7 @@ func (r *runner) run(argv [][]byte) []byte {
 	return c.Buf
 }
 
-// want runs a command line of words and compares the reply; | stands for a line end in want.
+// want runs a space-separated command line and checks the reply. In want, | stands for CRLF.
 func (r *runner) want(line, want string) {
 	r.t.Helper()
 	if got := strings.ReplaceAll(r.do(strings.Fields(line)...), "\r\n", "|"); got != want {

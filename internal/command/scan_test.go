@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// elements is the bulk strings of a reply, those of arrays inside it included.
+// elements returns the bulk strings of a reply, including those in nested arrays.
 func elements(reply string) (list []string) {
 	lines := strings.Split(reply, "\r\n")
 	for i, line := range lines {
@@ -21,7 +21,7 @@ func elements(reply string) (list []string) {
 	return list
 }
 
-// scanAll is the keys that a whole scan returns; between two calls meanwhile is called.
+// scanAll runs a complete SCAN and counts how often each key is returned. It calls meanwhile between SCAN calls.
 func (r *runner) scanAll(meanwhile func(), options ...string) map[string]int {
 	found, cursor := map[string]int{}, "0"
 	for {
@@ -104,7 +104,7 @@ func TestCursorsFitInt32(t *testing.T) {
 	}
 }
 
-// TestScanGuarantee changes the database during a scan so much that its tables grow or shrink by orders of magnitude.
+// TestScanGuarantee grows and shrinks the database by orders of magnitude during a scan.
 func TestScanGuarantee(t *testing.T) {
 	for name, change := range map[string]func(r *runner, key string){
 		"grow":   func(r *runner, key string) { r.do("SET", key, "v") },
@@ -137,7 +137,7 @@ func TestScanGuarantee(t *testing.T) {
 	}
 }
 
-// TestScanRemovesExpired: expired keys that match are removed, as in Redis; the others wait.
+// TestScanRemovesExpired checks that SCAN deletes only the expired keys that match the pattern, as Redis does.
 func TestScanRemovesExpired(t *testing.T) {
 	r := newRunner(t).logged()
 	r.do("SET", "stays", "v")

@@ -17,7 +17,7 @@ func TestArrayGrepBudget(t *testing.T) {
 	r.refuses(budget.ErrSteps, "ARGREP", "a", "-", "+", "GLOB", "*"+long[:10_000]+"b")
 	r.refuses(budget.ErrMemory, "ARGREP", "a", "-", "+", "RE", strings.Repeat("(a{100}){10}", 150))
 
-	// A long expression is no problem if it does little.
+	// A long pattern is allowed if it executes few instructions.
 	var words []string
 	for i := range 100 {
 		words = append(words, fmt.Sprintf("%c%dwordwordword", 'a'+i%26, i))
@@ -27,7 +27,7 @@ func TestArrayGrepBudget(t *testing.T) {
 		t.Errorf("100 words: %q", got)
 	}
 
-	// With quadratic time this takes minutes.
+	// A quadratic algorithm would take minutes here.
 	long = strings.Repeat("a", 1<<20)
 	r.accepts("ARSET", "b", "0", long+"B")
 	if got := r.do("ARGREP", "b", "-", "+", "MATCH", long[:1<<19]+"b", "NOCASE"); got != "*1\r\n:0\r\n" {
@@ -37,8 +37,8 @@ func TestArrayGrepBudget(t *testing.T) {
 
 func TestMatchCountingAgreesWithRegexp(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	join := func(most int, pieces ...string) (text []byte) {
-		for range r.IntN(most) {
+	join := func(worst int, pieces ...string) (text []byte) {
+		for range r.IntN(worst) {
 			text = append(text, pieces[r.IntN(len(pieces))]...)
 		}
 		return text

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// setLines are the commands of hot paths, on a set "s" that fillSet made and a set "other".
+// setLines holds hot-path commands on the set "s" that fillSet creates and on the set "other".
 var setLines = []string{
 	"SADD s 7", "SISMEMBER s 7", "SMISMEMBER s 7 8 no", "SCARD s", "SMEMBERS s", "SRANDMEMBER s", "SSCAN s 0",
 	"SINTER s other", "SINTERCARD 2 s other", "SUNION s other", "SDIFF s other", "SINTERSTORE d s other",
@@ -25,7 +25,7 @@ func TestSetCommandsAllocateNothing(t *testing.T) {
 		r.do("SADD", "other", "3", "m3", "4711")
 		for _, lines := range append([][]string{{"SADD s new", "SREM s new"}, {"SADD new 1 a", "SPOP new", "SPOP new"}}, setLines) {
 			for _, line := range lines {
-				r.run(argv(line)) // the reply's buffer grows
+				r.run(argv(line)) // grow the reply buffer
 			}
 			args := make([][][]byte, len(lines))
 			for i, line := range lines {

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// setCommands makes random commands on few keys and members, so that they meet.
+// setCommands generates random commands on a few keys and members, so that the commands interact.
 type setCommands struct{ rng *rand.Rand }
 
 func (g setCommands) pick(from ...string) string { return from[g.rng.IntN(len(from))] }
@@ -20,7 +20,7 @@ var setKeys = []string{"s1", "s2", "s3", "i1", "i2", "str", "no"}
 
 func (g setCommands) key() string { return setKeys[g.rng.IntN(len(setKeys)-g.rng.IntN(3))] }
 
-// member suits the key: those of i1 and i2 are integers most of the time.
+// member returns a member for key. Members of i1 and i2 are usually integers.
 func (g setCommands) member(key string) string {
 	if n := g.rng.IntN(20); key[0] == 'i' && n < 19 || n < 7 {
 		return fmt.Sprint(g.rng.IntN(14) - 2)
@@ -84,7 +84,7 @@ func (g setCommands) next() []string {
 	}
 }
 
-// In this sequence the union of intsets is too large to be one.
+// In this sequence, a union of intsets is too large to be an intset.
 func TestLargeUnionOfIntsets(t *testing.T) { campaign.Replay(t, 260982480, TestSetAgainstRedis) }
 
 // maxIntset is set-max-intset-entries in TestSetAgainstRedis.
@@ -103,7 +103,7 @@ func TestSetAgainstRedis(t *testing.T) {
 		oracle.Do("FLUSHALL")
 		g := setCommands{rand.New(rand.NewPCG(seed, 5))}
 		for i := range 600 {
-			if i%100 == 0 { // a store may have replaced it
+			if i%100 == 0 { // a STORE command may have replaced the key
 				r.want("SET str 1", "+OK|")
 				oracle.Do("SET", "str", "1")
 			}
@@ -116,16 +116,15 @@ func TestSetAgainstRedis(t *testing.T) {
 	}
 }
 
-// compareSets plays a command on both sides and compares the replies, the encodings of all keys and the number of
-// changes.
+// compareSets runs a command on both servers and compares the replies, the encodings of all keys and the dirty counts.
 func (r *runner) compareSets(oracle *oracletest.Server, args []string) {
 	dirty, were := r.c.W.Dirty, changes(oracle)
-	// The order in a listpack is that of the hashtable which its members may have come from.
+	// A listpack may have inherited its order from a hashtable, so the order is unspecified.
 	noIntset := func(key string) bool { return slices.Contains([]string{"hashtable", "listpack"}, r.encoding(key)) }
 	unordered := slices.ContainsFunc(setKeys, noIntset)
 	reply := oracle.Do(args...)
 	got, want := r.do(args...), asSent(reply)
-	if args[0] == "SUNION" && len(reply.Elems) > maxIntset { // Redis has collected it in a hashtable
+	if args[0] == "SUNION" && len(reply.Elems) > maxIntset { // Redis builds this union in a hashtable
 		unordered = true
 	}
 	if n := changes(oracle) - were; r.c.W.Dirty-dirty != n {
@@ -149,7 +148,7 @@ func (r *runner) compareSets(oracle *oracletest.Server, args []string) {
 	}
 }
 
-// changes is Redis's count of changes since the last save.
+// changes returns Redis's number of changes since the last save.
 func changes(oracle *oracletest.Server) (n int64) {
 	_, rest, _ := strings.Cut(oracle.Do("INFO", "persistence").Text, "rdb_changes_since_last_save:")
 	fmt.Sscan(rest, &n)

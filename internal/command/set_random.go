@@ -86,7 +86,7 @@ func spopCount(c *Ctx) {
 			popRandom(c, s)
 		}
 	} else {
-		popMost(c, s, left)
+		popAllBut(c, s, left)
 	}
 	c.setMembersRemoved(s, "spop", count)
 }
@@ -112,9 +112,9 @@ func spopAll(c *Ctx, size int) {
 	c.Rewrite(word, c.Args[1])
 }
 
-// popMost pops all but left random members. Because few members remain, it samples those and builds a new set from
+// popAllBut pops all but left random members. Because few members remain, it samples those and builds a new set from
 // them, which is an intset only if s is an intset. s must have no expiring members.
-func popMost(c *Ctx, s types.Set, left int) {
+func popAllBut(c *Ctx, s types.Set, left int) {
 	remaining := c.newTempSet(smallEncoding(s))
 	limits := c.setLimits()
 	s.Sample(c.W.Rng, left, func(member []byte) { remaining.Add(member, limits) })

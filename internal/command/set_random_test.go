@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// fillSet makes the set s of the integers below n, or of texts.
+// fillSet creates the set s from the integers below n, formatted with format.
 func fillSet(r *runner, n int, format string) (members []string) {
 	for i := range n {
 		members = append(members, fmt.Sprintf(format, i))
@@ -28,7 +28,7 @@ func TestSrandmember(t *testing.T) {
 	r.want("SRANDMEMBER no", "$-1|")
 	r.want("SRANDMEMBER no -3", "*0|")
 	r.c.Proto = 3
-	r.want("SRANDMEMBER one 1", "*1|$1|5|") // no set, even where members are different
+	r.want("SRANDMEMBER one 1", "*1|$1|5|") // an array, not a set, even though the members are distinct
 	r.want("SRANDMEMBER no", "_|")
 	r.want("SRANDMEMBER no 1", "*0|")
 	r.c.Proto = 2
@@ -76,7 +76,7 @@ func TestSpopForms(t *testing.T) {
 	}
 }
 
-// What is popped is what goes, and the log says the same.
+// The returned members, the removed members and the propagated members must be the same.
 func TestSpopCounts(t *testing.T) {
 	for _, format := range []string{"%d", "m%d"} {
 		for _, count := range []int{-1, 1, 10, 83, 84, 99, 100} { // without a count; few; most; all
@@ -111,7 +111,7 @@ func TestSpopCounts(t *testing.T) {
 	}
 }
 
-// The log has no command that is much longer than others.
+// A large SPOP is propagated as several SREM commands of bounded size.
 func TestSpopLog(t *testing.T) {
 	r := newRunner(t).logged()
 	fillSet(r, 3000, "%d")
@@ -122,7 +122,7 @@ func TestSpopLog(t *testing.T) {
 	}
 }
 
-// When most members go, the rest becomes a new set with the encoding of one; when few go, nothing changes.
+// If most members are popped, the rest is re-encoded as a new set. Otherwise the encoding is unchanged.
 func TestSpopEncoding(t *testing.T) {
 	for count, want := range map[string]string{"83": "hashtable", "84": "listpack"} {
 		r := newRunner(t)

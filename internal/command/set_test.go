@@ -9,8 +9,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// forSetEncodings runs f with sets of integers that stay intsets and with sets that are hashtables from the first
-// member on.
+// forSetEncodings runs f once with intset-encoded sets and once with hashtable-encoded sets.
 func forSetEncodings(t *testing.T, f func(r *runner)) {
 	for _, entries := range []int{512, 0} {
 		t.Run(fmt.Sprintf("set-max-intset-entries=%d", entries), func(t *testing.T) {
@@ -21,7 +20,7 @@ func forSetEncodings(t *testing.T, f func(r *runner)) {
 	}
 }
 
-// wantMembers compares a reply of bulk strings but for their order.
+// wantMembers checks a reply of bulk strings, ignoring their order.
 func (r *runner) wantMembers(line, want string) {
 	r.t.Helper()
 	if got := sorted(r.do(strings.Fields(line)...), 1); got != want {
@@ -118,13 +117,13 @@ func TestSetEncodings(t *testing.T) {
 		{"SADD b x 1", "b", "listpack"},
 		{"SADD c 1 x", "c", "listpack"},
 		{"SADD d 01", "d", "listpack"},
-		{"SUNIONSTORE e a", "e", "intset"}, // made anew
+		{"SUNIONSTORE e a", "e", "intset"}, // rebuilt
 		{"SUNIONSTORE e a c", "e", "listpack"},
 		{"SINTERSTORE e c b", "e", "listpack"},
 		{"SREM c x;SADD f 1 7;SINTERSTORE e c f", "e", "intset"},
-		// The first set is looked up in the others, ...
+		// The difference is computed by probing the other sets.
 		{"SADD g x 1;SADD h x y z;SDIFFSTORE e g h", "e", "intset"},
-		// ... or a copy of it has lost its last text.
+		// The difference is computed by removing the last string member from a copy.
 		{"SADD i x 1 2 3 4 5 6;SADD j x;SADD k x;SADD l x;SREM i 3 4 5;SDIFFSTORE e i j k l", "e", "listpack"},
 		{"SADD m 1 2;SMOVE b n 1", "n", "intset"},
 		{"SMOVE b n x", "n", "listpack"},
@@ -132,7 +131,7 @@ func TestSetEncodings(t *testing.T) {
 		{"SADD p 12345678901;SADD p x", "p", "hashtable"},
 		{"SADD q a b c d e f g h", "q", "listpack"},
 		{"SADD q i", "q", "hashtable"},
-		// What counts is the number of members that a command names.
+		// The encoding depends on the number of arguments, not of distinct members.
 		{"SADD r a a a a a a a a a", "r", "hashtable"},
 		{"SADD s 1 1 1 1", "s", "listpack"},
 		{"SADD t 1;SADD t 1 1 1 1", "t", "hashtable"},
@@ -154,7 +153,7 @@ func TestSetEffects(t *testing.T) {
 			command string
 			dirty   int64
 			events  string
-			log     string // empty: the command as it is
+			log     string // empty if the command is propagated verbatim
 		}{
 			{"SADD s 1 2 2", 2, "sadd s", ""},
 			{"SADD s 1", 0, "", "none"},
@@ -174,7 +173,7 @@ func TestSetEffects(t *testing.T) {
 			{"SDIFFSTORE d s s", 1, "del d", ""},
 			{"SDIFFSTORE d no s", 0, "keymiss no", "none"},
 			{"SUNIONSTORE d no", 0, "keymiss no", "none"},
-			{"SUNIONSTORE s s no", 1, "keymiss no,sunionstore s", ""}, // onto itself
+			{"SUNIONSTORE s s no", 1, "keymiss no,sunionstore s", ""}, // the destination is a source
 			{"SREM s 2", 1, "srem s", ""},
 			{"SPOP s 0", 0, "", "none"},
 			{"SPOP s", 1, "spop s,del s", "SREM s 1"},
@@ -210,7 +209,7 @@ func TestSetEffects(t *testing.T) {
 	})
 }
 
-// A miss is told as keymiss by reading commands only.
+// Only read commands publish keymiss events.
 func TestSetMiss(t *testing.T) {
 	r := newRunner(t)
 	r.want("SADD s a", ":1|")
@@ -236,7 +235,7 @@ func TestSetOperations(t *testing.T) {
 		for command, want := range map[string]string{
 			"SINTER a": "1 2 3 4", "SINTER a b": "3 4", "SINTER c b a": "4", "SINTER a a": "1 2 3 4", "SINTER a e": "", "SINTER a no": "",
 			"SUNION a": "1 2 3 4", "SUNION a b no": "1 2 3 4 5", "SUNION a b c a": "1 2 3 4 5 6 x", "SUNION no na": "", "SUNION no c": "4 5 6 x",
-			"SUNION a b c e a b c e a": "1 2 3 4 5 6 9 x", // more sets than are probed
+			"SUNION a b c e a b c e a": "1 2 3 4 5 6 9 x", // too many sets for probing
 			"SDIFF a":                  "1 2 3 4", "SDIFF a b": "1 2", "SDIFF c a": "5 6 x", "SDIFF a a": "", "SDIFF no a": "", "SDIFF a no b": "1 2",
 			"SDIFF a e e e": "1 2 3 4", "SDIFF a b b b b b": "1 2", "SDIFF c e no e e e": "4 5 6 x",
 		} {
@@ -254,7 +253,7 @@ func TestSetOperations(t *testing.T) {
 		} {
 			r.want(command, want)
 		}
-		// Into one of the sources.
+		// The destination is one of the sources.
 		r.want("SINTERSTORE b a b", ":2|")
 		r.wantMembers("SMEMBERS b", "3 4")
 		r.want("SUNIONSTORE b a b c", ":7|")
@@ -271,7 +270,7 @@ func TestSetOperations(t *testing.T) {
 	})
 }
 
-// What a store replaces loses its type and expiry, not its frequency.
+// A STORE command replaces the destination's type and expiry but keeps its LFU counter.
 func TestSetStoreReplaces(t *testing.T) {
 	r := newRunner(t)
 	r.do("SADD", "s", "a", "b")
@@ -289,12 +288,12 @@ func TestSetStoreReplaces(t *testing.T) {
 	r.c.W.Space().ConfigChanged()
 	r.want("SUNIONSTORE d s", ":2|")
 	e := r.c.DB.Peek(r.c.W.Space().Key([]byte("d")))
-	e.SetClock(e.Clock() | 0xFF) // the highest counter
+	e.SetClock(e.Clock() | 0xFF) // maximum counter
 	r.want("SUNIONSTORE d s", ":2|")
 	r.want("OBJECT FREQ d", ":255|")
 }
 
-// An expired source counts as missing and an expired destination as absent.
+// Expired sources and destinations count as missing.
 func TestSetStoreExpired(t *testing.T) {
 	r := newRunner(t).logged()
 	for _, command := range []string{"SADD s a", "SADD d b", "PEXPIRE d 10", "SADD old c", "PEXPIRE old 10"} {

@@ -12,12 +12,12 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// sortCommands makes random SORT commands.
+// sortCommands generates random SORT commands.
 type sortCommands struct{ rng *rand.Rand }
 
 func (g sortCommands) pick(from ...string) string { return from[g.rng.IntN(len(from))] }
 
-// prepare are commands that fill collections and what their elements lead to.
+// prepare returns commands that create the collections and the keys that BY and GET refer to.
 func (g sortCommands) prepare() (lines [][]string) {
 	numbers := []string{"1", "10", "-3", "2.5", "1e2", "inf", "-inf", "0", "-0", "007", "3", "-0.5",
 		"12345678901234567890"}
@@ -70,13 +70,13 @@ func (g sortCommands) next() []string {
 			args = append(args, g.pick("LIMIT", "GET", "STORE", "BY", "x", "LIMIT", "LIMIT 1", "LIMIT x 1"))
 		}
 	}
-	if ties { // there is no rule for the order of equal elements
+	if ties { // the order of equal elements is unspecified
 		args = slices.DeleteFunc(args, func(s string) bool { return strings.EqualFold(s, "alpha") })
 	}
 	return args
 }
 
-// unsorted says that a pattern of BY leads nowhere.
+// unsorted reports whether a BY pattern disables sorting.
 func unsorted(args []string) bool {
 	for i, arg := range args[:len(args)-1] {
 		if arg == "BY" && !strings.Contains(args[i+1], "*") {
@@ -86,15 +86,15 @@ func unsorted(args []string) bool {
 	return false
 }
 
-// sortBoth runs a command on both sides. Before it the oracle forgets that a number was out of range: the C library's
-// last error stays until a command clears it, and until then every SORT by numbers fails.
+// sortBoth runs a command on both servers. It first resets the oracle's errno, because a stale out-of-range error makes
+// every numeric SORT fail.
 func sortBoth(r *runner, oracle *oracletest.Server, args []string) (got, want string) {
 	oracle.Do("ZADD", "clears-errno", "1", "x")
 	return r.do(args...), asSent(oracle.Do(args...))
 }
 
-// emptyStringDecides reports whether args sorts by numbers, and the empty string is the only sort key that is not one.
-// The oracle, Redis 8.0, reads it as 0. Redis 8.8.0 refuses it, and so do we.
+// emptyStringDecides reports whether args is a numeric sort in which the empty string is the only non-numeric sort key.
+// The oracle, Redis 8.0, reads it as 0. Redis 8.8.0 and this server reject it.
 func emptyStringDecides(oracle *oracletest.Server, args []string) bool {
 	pattern := "#"
 	for i, arg := range args {
@@ -122,7 +122,7 @@ func emptyStringDecides(oracle *oracletest.Server, args []string) bool {
 // In this sequence a collection holds the empty string and otherwise only numbers.
 func TestSortEmptyString(t *testing.T) { campaign.Replay(t, 251867334, TestSortAgainstRedis) }
 
-// This sequence has SORT key STORE BY STORE dst, which wrote to the key BY.
+// This sequence contains SORT key STORE BY STORE dst, which used to write to the key BY.
 func TestSortStoresToOptionName(t *testing.T) { campaign.Replay(t, 260982451, TestSortAgainstRedis) }
 
 func TestSortAgainstRedis(t *testing.T) {
@@ -145,7 +145,7 @@ func TestSortAgainstRedis(t *testing.T) {
 				continue
 			}
 			got, want := sortBoth(r, oracle, args)
-			if args[1][0] == 's' && unsorted(args) { // a set without an order
+			if args[1][0] == 's' && unsorted(args) { // a set has no defined order
 				if limit := slices.Contains(args, "LIMIT"); limit || len(got) != len(want) {
 					got, want = got[:1], want[:1]
 				} else {

@@ -32,7 +32,7 @@ func TestSort(t *testing.T) {
 	r.want("EXISTS l", ":0|")
 	r.want("SADD s b a c", ":3|")
 	r.want("SORT s", "-"+errSortNumber+"|")
-	r.want("SORT s BY nosort STORE m", ":3|") // a set has no order that a replica would share
+	r.want("SORT s BY nosort STORE m", ":3|") // a set must be sorted, so that replicas get the same order
 	r.want("LRANGE m 0 -1", "*3|$1|a|$1|b|$1|c|")
 	r.want("ZADD z 3 a 1 b 2 c", ":3|")
 	r.want("SORT z ALPHA DESC", "*3|$1|c|$1|b|$1|a|")
@@ -64,9 +64,8 @@ func TestSortByOtherKeys(t *testing.T) {
 	r.want("SORT l BY w_*", "-"+errSortNumber+"|")
 }
 
-// A part of an order is what a full sort would have there, also where the numbers are made to mislead the choice of
-// pivots.
-func TestSortPart(t *testing.T) {
+// A partial sort must match the same range of a full sort, including on inputs that defeat the choice of pivots.
+func TestPartialSort(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for _, shape := range []string{"random", "ascending", "descending", "equal", "organ pipe"} {
 		for range 40 {

@@ -7,8 +7,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// The log gets commands that have the same effect whenever they are run: with the IDs that were given out, exact
-// trimming, and absolute times.
+// Stream commands are propagated in a deterministic form, with generated IDs, exact trimming and absolute times.
 func TestStreamsAreLoggedAsEffects(t *testing.T) {
 	r := newRunner(t).logged()
 	claim := func(who, id, more string) string {
@@ -55,7 +54,7 @@ func TestStreamsAreLoggedAsEffects(t *testing.T) {
 	}
 }
 
-// What comes from the log or a master is trimmed as it says, without limits.
+// Commands from the AOF or a master trim without a LIMIT.
 func TestLoggedTrimmingIsNotLimited(t *testing.T) {
 	r := newRunner(t)
 	for range 20 {
@@ -65,8 +64,8 @@ func TestLoggedTrimmingIsNotLimited(t *testing.T) {
 	r.want("XTRIM s MAXLEN = 5 LIMIT 3", ":15|")
 }
 
-// A command that waits is served with what came behind the IDs that it named or that "$" meant.
-func TestStreamWaits(t *testing.T) {
+// A blocked command is served the entries after its IDs, with "$" resolved when it blocked.
+func TestStreamBlockingReads(t *testing.T) {
 	r := newRunner(t)
 	r.do("XADD", "b", "5-1", "x", "y")
 	for line, first := range map[string]string{
@@ -107,7 +106,7 @@ func TestStreamWaits(t *testing.T) {
 	}
 }
 
-// MAXCOUNT and MAXSIZE hold for all streams of a command together, and what they hold back is not delivered.
+// MAXCOUNT and MAXSIZE apply to all streams together, and entries that they exclude are not delivered.
 func TestLimitsOfStreamReplies(t *testing.T) {
 	r := newRunner(t)
 	for _, key := range []string{"s", "t"} {
@@ -116,15 +115,15 @@ func TestLimitsOfStreamReplies(t *testing.T) {
 		}
 	}
 	r.do("XGROUP", "CREATE", "s", "g", "0")
-	for _, test := range []struct{ line, want string }{ // IDs that come, behind the name of each stream
+	for _, test := range []struct{ line, want string }{ // want lists each stream's name and returned IDs
 		{"XREAD MAXCOUNT 2 STREAMS s t 0 0", "s 1-0 2-0"},
 		{"XREAD COUNT 1 MAXCOUNT 2 STREAMS s t 0 0", "s 1-0 t 1-0"},
 		{"XREAD MAXCOUNT 4 STREAMS s t 0 0", "s 1-0 2-0 3-0 t 1-0"},
 		{"XREAD MAXSIZE 1 STREAMS s t 0 0", "s 1-0"},
-		{"XREAD MAXSIZE 42 STREAMS s 0", "s 1-0"}, // a stream begins with 11 bytes, and an entry has 31
+		{"XREAD MAXSIZE 42 STREAMS s 0", "s 1-0"}, // a stream's header takes 11 bytes, and an entry takes 31
 		{"XREAD MAXSIZE 43 STREAMS s 0", "s 1-0 2-0"},
 		{"XREAD COUNT 1 MAXSIZE 46 STREAMS s t 0 0", "s 1-0"},
-		{"XREAD COUNT 1 MAXSIZE 47 STREAMS s t 0 0", "s 1-0 t"}, // a stream that has begun may remain without entries
+		{"XREAD COUNT 1 MAXSIZE 47 STREAMS s t 0 0", "s 1-0 t"}, // a stream may be listed without entries
 		{"XREADGROUP GROUP g c MAXSIZE 1 STREAMS s >", "s 1-0"},
 		{"XREADGROUP GROUP g c MAXCOUNT 5 STREAMS s >", "s 2-0 3-0"},
 		{"XREADGROUP GROUP g c MAXSIZE 1 STREAMS s 0", "s 1-0"},

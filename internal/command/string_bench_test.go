@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// hotLines are the command lines that must not allocate, on the keys that prepareHot makes.
+// hotLines holds the commands that must not allocate. They use the keys that prepareHot creates.
 var hotLines = []struct{ name, line string }{
 	{"get", "GET str"},
 	{"get-int", "GET int"},
@@ -79,7 +79,7 @@ func BenchmarkStrings(b *testing.B) {
 	}
 }
 
-// BenchmarkLargeBitmaps works on bitmaps of 1 MiB; the rate is that of bytes read.
+// BenchmarkLargeBitmaps operates on 1 MiB bitmaps. The reported throughput counts bytes read.
 func BenchmarkLargeBitmaps(b *testing.B) {
 	const size = 1 << 20
 	r := newRunner(b)

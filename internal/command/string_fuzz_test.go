@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// FuzzStringCommands runs any words as commands on strings and bitmaps: each must reply exactly once. Lines are
-// commands, and spaces separate words, so that what was stored before is met by what comes after.
+// FuzzStringCommands runs arbitrary string and bitmap commands and checks that each replies exactly once. Each input
+// line is one space-separated command, so later commands see the effects of earlier commands.
 func FuzzStringCommands(f *testing.F) {
 	for _, hot := range hotLines {
 		f.Add([]byte("SET str x\nSET int 5\nSETBIT bits 300 1\n" + hot.line))

@@ -19,8 +19,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// TestStringsAgainstRedis sends random commands on strings and bitmaps, right and wrong ones, to Redis and to the
-// handlers and compares replies, dirty counts, encodings, expiries and in the end what was logged.
+// TestStringsAgainstRedis sends random valid and invalid string and bitmap commands to Redis and to the handlers. It
+// compares replies, dirty counts, encodings and expiries, and finally the propagated commands.
 func TestStringsAgainstRedis(t *testing.T) {
 	dir := t.TempDir()
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no", "--dir", dir,
@@ -30,7 +30,7 @@ func TestStringsAgainstRedis(t *testing.T) {
 	r.c.Cfg.ProtoMaxBulkLen = 1 << 20
 	seed := campaign.Seed(t)
 	g := lineGen{rand.New(rand.NewPCG(seed, 0))}
-	var dirty int64 // how many more the runner counts
+	var dirty int64 // difference between the dirty counts of the runner and Redis
 	for i := range 6000 {
 		if i%50 == 0 {
 			renewList(t, r, oracle)
@@ -38,12 +38,12 @@ func TestStringsAgainstRedis(t *testing.T) {
 		}
 		line := g.line()
 		if line[0] == "bitop" && line[2] != "list" {
-			// A destination that has expired is a deletion of BITOP's own for Redis, and an expiry here, if the
-			// result is empty. It is looked at before, so that it is an expiry for both.
+			// If the result is empty, Redis treats an expired destination as deleted by BITOP, and this server treats
+			// it as expired. Access the key first, so that it expires on both servers.
 			compareKey(t, r, oracle, line[2], "before BITOP")
 		}
 		if line[0] == "bitfield" {
-			compareKey(t, r, oracle, line[1], "before BITFIELD") // so that an expiry is logged before it
+			compareKey(t, r, oracle, line[1], "before BITFIELD") // propagate any expiration first
 		}
 		r.c.W.Now = time.Now().UnixMilli()
 		logged, changes := len(r.log), r.c.W.Dirty
@@ -52,7 +52,7 @@ func TestStringsAgainstRedis(t *testing.T) {
 			t.Fatalf("seed %d: %q: got %q, Redis %q", seed, line, got, want)
 		}
 		if line[0] == "bitfield" && r.c.W.Dirty == changes {
-			// One that made the string longer and then failed is logged here, so that replicas have the same bytes.
+			// This server propagates a BITFIELD that extends the string and then fails, so that replicas match.
 			r.log = r.log[:logged]
 		}
 		if got, want := r.c.W.Dirty, redisDirty(t, oracle)+dirty; got != want {
@@ -76,10 +76,10 @@ func TestStringsAgainstRedis(t *testing.T) {
 // In this sequence SET has an empty value and an expiry time.
 func TestEmptyValueWithExpiry(t *testing.T) { campaign.Replay(t, 57169193, TestStringsAgainstRedis) }
 
-// renewList makes a key that is no string, in both.
+// renewList recreates a non-string key on both servers.
 func renewList(t *testing.T, r *runner, oracle *oracletest.Server) {
 	t.Helper()
-	compareKey(t, r, oracle, "list", "before a new one") // so that an expiry is one for both
+	compareKey(t, r, oracle, "list", "before a new one") // expire the key on both servers first
 	oracle.Do("UNLINK", "list")
 	oracle.Do("RPUSH", "list", "x")
 	logged := len(r.log)
@@ -115,7 +115,7 @@ func redisDirty(t *testing.T, oracle *oracletest.Server) int64 {
 	return n
 }
 
-// wire is a reply as it was sent.
+// wire returns the RESP encoding of a reply.
 func wire(r oracletest.Reply) string {
 	switch {
 	case r.Null:
@@ -133,7 +133,7 @@ func wire(r oracletest.Reply) string {
 	}
 }
 
-// readAOF is the commands in the append-only file, without those that only frame others and renewList's.
+// readAOF returns the commands in the append-only file, except framing commands and those of renewList.
 func readAOF(t *testing.T, dir string) (log []string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "appendonlydir", "*.incr.aof"))
@@ -163,12 +163,12 @@ func readAOF(t *testing.T, dir string) (log []string) {
 	}
 }
 
-// untimed is a log in which times, which differ by the milliseconds between two calls, are left out.
+// untimed returns the log without timestamps, which differ slightly between the servers.
 func untimed(log []string) []string {
 	for i, line := range log {
 		words := strings.Split(line, " ") // a value may be empty
 		if len(words) > 4 && strings.EqualFold(words[0], "SET") && strings.Contains(strings.ToUpper(line), " PXAT ") {
-			words = []string{"SET", words[1], words[2], "PXAT", "0"} // Redis leaves other options in it
+			words = []string{"SET", words[1], words[2], "PXAT", "0"} // Redis keeps the other options
 		}
 		n := len(words) - 1
 		if n > 1 && (words[0] == "PEXPIREAT" || words[n-1] == "PXAT") && words[n] != "1" {
@@ -178,7 +178,7 @@ func untimed(log []string) []string {
 	return log
 }
 
-// lineGen makes command lines of few keys and of values that collide with each other and with the rules.
+// lineGen generates commands on a few keys, with values that tend to collide and to hit edge cases.
 type lineGen struct{ *rand.Rand }
 
 func (g lineGen) pick(words ...string) string { return words[g.IntN(len(words))] }
@@ -222,7 +222,7 @@ func (g lineGen) int() string {
 	return strconv.Itoa(g.IntN(200) - 50)
 }
 
-func (g lineGen) offset() string { // of a bit
+func (g lineGen) offset() string { // bit offset
 	switch g.IntN(20) {
 	case 0:
 		return g.int()
@@ -252,19 +252,20 @@ func (g lineGen) time() []string {
 	return []string{g.pick("ex", "px"), "1000000"}
 }
 
-func (g lineGen) many(f func() []string, most int) (words []string) {
-	for range g.IntN(most + 1) {
+func (g lineGen) many(f func() []string, limit int) (words []string) {
+	for range g.IntN(limit + 1) {
 		words = append(words, f()...)
 	}
 	return words
 }
 
-func (g lineGen) keys(most int) []string {
-	return append([]string{g.key()}, g.many(func() []string { return []string{g.key()} }, most-1)...)
+func (g lineGen) keys(limit int) []string {
+	return append([]string{g.key()}, g.many(func() []string { return []string{g.key()} }, limit-1)...)
 }
 
 func (g lineGen) setOption() []string {
-	if t := g.time(); g.IntN(2) == 0 && t[len(t)-1] != "1" { // a SET whose expiry is past deletes the key, in Redis 8.4
+	// since Redis 8.4, a SET with a past expiry deletes the key
+	if t := g.time(); g.IntN(2) == 0 && t[len(t)-1] != "1" {
 		return t
 	}
 	return []string{g.pick("nx", "XX", "get", "GET", "nx", "KEEPTTL")}
@@ -306,7 +307,7 @@ func (g lineGen) lcsOption() []string {
 	return []string{"idx"}
 }
 
-// bitRange is up to three words that BITCOUNT and BITPOS take for a range, rarely one more.
+// bitRange returns up to three range arguments for BITCOUNT and BITPOS, and rarely an extra argument.
 func (g lineGen) bitRange() []string {
 	n := g.IntN(4)
 	if g.rarely() {

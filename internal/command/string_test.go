@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// session runs pairs of a command line and its reply.
+// session runs alternating command lines and expected replies.
 func session(r *runner, pairs ...string) {
 	r.t.Helper()
 	for i := 0; i < len(pairs); i += 2 {
@@ -21,14 +21,14 @@ func session(r *runner, pairs ...string) {
 
 const nowMs = 1_700_000_000_000 // the runner's clock
 
-// forget deletes strings.
-func forget(r *runner, keys ...string) {
+// deleteStrings deletes string keys.
+func deleteStrings(r *runner, keys ...string) {
 	for _, k := range keys {
 		r.do("GETDEL", k)
 	}
 }
 
-// TestWritesCountAsAccess sets a key again and again under an LFU policy.
+// TestWritesCountAsAccess sets a key repeatedly under an LFU policy.
 func TestWritesCountAsAccess(t *testing.T) {
 	r := newRunner(t)
 	r.c.Cfg.MaxmemoryPolicy = config.AllKeysLFU
@@ -78,7 +78,7 @@ func TestSetOptions(t *testing.T) {
 	)
 }
 
-// TestExpiryOptions moves the clock: a key is there at its time and gone a millisecond later.
+// TestExpiryOptions checks that a key still exists at its expiry time and is gone one millisecond later.
 func TestExpiryOptions(t *testing.T) {
 	r := newRunner(t)
 	for line, ms := range map[string]int64{
@@ -92,7 +92,7 @@ func TestExpiryOptions(t *testing.T) {
 		"GETEX old PXAT " + "1700000000002": nowMs + 2,
 	} {
 		r.c.W.Now = nowMs
-		forget(r, "k")
+		deleteStrings(r, "k")
 		r.do("SET", "old", "v")
 		r.do(strings.Fields(line)...)
 		key := strings.Fields(line)[1]
@@ -147,7 +147,7 @@ func TestStringEffects(t *testing.T) {
 		{"BITFIELD a GET u8 0", "", ""},
 		{"BITFIELD a OVERFLOW FAIL INCRBY u2 0 4", "", ""},
 	} {
-		forget(r, "a", "b", "c")
+		deleteStrings(r, "a", "b", "c")
 		session(r, "SET a 5", "+OK|", "SET ttl 5 EX 100", "+OK|")
 		r.log, r.events = nil, nil
 		r.do(strings.Fields(test.line)...)
@@ -160,7 +160,7 @@ func TestStringEffects(t *testing.T) {
 	}
 }
 
-// GETDEL is logged as DEL in any case.
+// GETDEL is always propagated as DEL.
 func TestLazyDeletionsAreLoggedAsUnlink(t *testing.T) {
 	r := newRunner(t).logged()
 	r.c.Cfg.LazyfreeLazyUserDel, r.c.Cfg.LazyfreeLazyExpire = true, true
@@ -191,7 +191,7 @@ func TestStringEncodings(t *testing.T) {
 		{"SET a 1|BITFIELD a GET u8 0", "int"},
 		{"SET a 1|GETEX a EX 10", "int"},
 	} {
-		forget(r, "a")
+		deleteStrings(r, "a")
 		for _, line := range strings.Split(test.lines, "|") {
 			r.do(strings.Fields(line)...)
 		}
@@ -219,7 +219,7 @@ func TestNumbers(t *testing.T) {
 	)
 }
 
-// TestIncrexConditions is about the options that only Valkey has; the others are compared with Redis.
+// TestIncrexConditions covers the Valkey-only options. The other options are compared with Redis elsewhere.
 func TestIncrexConditions(t *testing.T) {
 	session(newRunner(t),
 		"INCREX n XX", "*2|:0|:0|", "EXISTS n", ":0|", "INCREX n NX BYINT 5", "*2|:5|:5|", "INCREX n NX", "*2|:5|:0|",
@@ -241,7 +241,7 @@ func TestStringSizeLimit(t *testing.T) {
 	session(r, "APPEND a 1", ":17|", "SETBIT a 135 1", ":1|", "SETRANGE a 16 xy", ":18|")
 }
 
-// TestGrowingStrings appends to and patches strings of every kind of storage and compares them with plain slices.
+// TestGrowingStrings appends to and overwrites strings of every encoding and compares them with reference slices.
 func TestGrowingStrings(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	r := newRunner(t)
@@ -266,7 +266,7 @@ func TestGrowingStrings(t *testing.T) {
 			}
 		}
 		r.c.W.Now += 1_000_001
-		r.want("GET k", "$-1|") // the expiry has survived
+		r.want("GET k", "$-1|") // the expiry was kept
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestSimilarOfLostKey checks that a resumed VSIM replies exactly once if its key was deleted, or changed its type, while
+// TestResumedVSIMAfterKeyChange checks that a resumed VSIM replies exactly once if its key was deleted, or changed its type, while
 // the command was suspended.
-func TestSimilarOfLostKey(t *testing.T) {
+func TestResumedVSIMAfterKeyChange(t *testing.T) {
 	r := newRunner(t)
 	vsim := []string{"VSIM", "k", "VALUES", "2", "1", "1", "COUNT", "1", "FILTER", ".a * 2 == 4"}
 	for change, want := range map[string]string{"DEL k": "*0\r\n", "SET k 1": "-" + ErrWrongType + "\r\n"} {
@@ -37,7 +37,7 @@ func TestSimilarOfLostKey(t *testing.T) {
 	}
 }
 
-// TestSimilarToHuge: a vector whose length is beyond float32 has no direction, and is as near to one as to the other.
+// TestSimilarToHuge checks that a vector whose norm overflows float32 is equally distant from all vectors.
 func TestSimilarToHuge(t *testing.T) {
 	r := newRunner(t)
 	r.want("VADD k VALUES 3 3e38 3e38 3e38 huge", ":1|")
@@ -45,9 +45,8 @@ func TestSimilarToHuge(t *testing.T) {
 	r.want("VSIM k ELE huge WITHSCORES", "*4|$4|huge|$3|0.5|$5|other|$3|0.5|")
 }
 
-// TestReduceAhead: what VADD has multiplied before its key was locked is not multiplied again under the lock. So the set
-// gets the vector as it was then.
-func TestReduceAhead(t *testing.T) {
+// TestProjectBeforeLock checks that VADD uses the projection computed before locking instead of recomputing it.
+func TestProjectBeforeLock(t *testing.T) {
 	r := newRunner(t)
 	add := strings.Fields("VADD k REDUCE 2 VALUES 3 1 2 3 e NOQUANT")
 	r.do(add...)

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// zsetLines are the commands of hot paths, on a sorted set "z" that fillZSet made. Lines of one group are run one after
-// the other, so that the sorted set is the same afterwards.
+// zsetLines holds groups of hot-path commands on the sorted set "z" that fillZSet creates. Each group leaves the sorted
+// set unchanged.
 var zsetLines = [][]string{
-	{"ZADD z 5.5 member:00007", "ZADD z 7 member:00007"},  // to another place and back
-	{"ZADD z 7.25 member:00007", "ZADD z 7 member:00007"}, // in place
+	{"ZADD z 5.5 member:00007", "ZADD z 7 member:00007"},  // changes the rank and restores it
+	{"ZADD z 7.25 member:00007", "ZADD z 7 member:00007"}, // keeps the rank
 	{"ZADD z 7 member:00007"},
 	{"ZADD z 3.5 new", "ZREM z new"},
 	{"ZADD z 3.5 new 4.5 newer 5.5 newest", "ZREM z new newer newest"},
@@ -47,7 +47,7 @@ func TestZSetCommandsAllocateNothing(t *testing.T) {
 			group := make([][][]byte, len(lines))
 			for i, line := range lines {
 				group[i] = argv(line)
-				r.run(group[i]) // the reply's buffer grows
+				r.run(group[i]) // grow the reply buffer
 			}
 			if n := testing.AllocsPerRun(50, func() {
 				for _, args := range group {
@@ -82,7 +82,7 @@ func BenchmarkZSetCommands(b *testing.B) {
 	}
 }
 
-// BenchmarkZUnionStore joins two sorted sets of half a million members each, half of which they share.
+// BenchmarkZUnionStore unites two sorted sets of 500,000 members each that share half of their members.
 func BenchmarkZUnionStore(b *testing.B) {
 	r := newRunner(b)
 	r.c.W.Space().Hooks.Notify = nil
@@ -103,7 +103,7 @@ func BenchmarkZUnionStore(b *testing.B) {
 	}
 }
 
-// A member of 16 in one big sorted set: 126 bytes in Redis 7.0.
+// For comparison, Redis 7.0 needs 126 bytes for a 16-byte member in a large sorted set.
 func TestZSetBytesPerMember(t *testing.T) {
 	r := newRunner(t)
 	before, members := r.c.W.Space().UsedMemory(), 60_000

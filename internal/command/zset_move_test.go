@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// members is a sorted set as a list of members and scores.
+// members returns the members and scores of a sorted set as text.
 func (r *runner) members(key string) string {
 	return strings.Join(words(r.do("ZRANGE", key, "0", "-1", "WITHSCORES")), " ")
 }
@@ -58,7 +58,7 @@ func TestZmovemember(t *testing.T) {
 	})
 }
 
-// The source loses its members before the destination gets them, which changes only by what it had not.
+// The source is modified before the destination, and the destination counts only actual changes.
 func TestZmoveEffects(t *testing.T) {
 	forZSetEncodings(t, func(r *runner) {
 		r.want("ZADD s 1 a 2 b 3 c", ":3|")

@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// zsetCommands makes random commands on few keys and members, so that they meet. Keys that begin with l hold members of
-// one score only, which is what ranges by member need.
+// zsetCommands generates random commands on a few keys and members, so that the commands interact. In keys that start
+// with l, all members have the same score, as lexicographic ranges require.
 type zsetCommands struct{ rng *rand.Rand }
 
 func (g zsetCommands) pick(from ...string) string { return from[g.rng.IntN(len(from))] }
@@ -50,7 +50,7 @@ func (g zsetCommands) limit() []string {
 	if g.rng.IntN(2) > 0 {
 		return nil
 	}
-	// Redis 8.0 takes elements from the wrong end for a negative offset; earlier and later ones have none there.
+	// For a negative offset, Redis 8.0 returns elements from the wrong end. Earlier and later versions return none.
 	return []string{"LIMIT", g.pick("0", "1", "5", "30"), g.pick("0", "1", "3", "100", "-1")}
 }
 
@@ -141,7 +141,7 @@ func (g zsetCommands) next() []string {
 			{"ZINTERCARD", "2", g.key(), g.pick("z1", "set", "ints"), "LIMIT", g.pick("0", "1", "5")},
 		}[g.rng.IntN(3)]
 	default:
-		// To start anew as a listpack.
+		// Empty the key so that it is recreated as a listpack.
 		return []string{"ZREMRANGEBYSCORE", g.pick("z1", "z2", "z3"), "-inf", g.pick("inf", "0")}
 	}
 }
@@ -174,7 +174,8 @@ func TestZSetAgainstRedis(t *testing.T) {
 func TestRangeWithNegativeZero(t *testing.T) { campaign.Replay(t, 251867355, TestZSetAgainstRedis) }
 
 // storesNegativeZero reports whether args is a ZRANGESTORE whose source has the score -0. Redis turns that score into 0
-// if it is copied before the result outgrows a listpack; we keep the sign whenever the final encoding can hold it.
+// if it copies the score before the result outgrows a listpack. This server keeps the sign whenever the final encoding
+// can represent it.
 func storesNegativeZero(oracle *oracletest.Server, args []string) bool {
 	if args[0] != "ZRANGESTORE" {
 		return false

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// forZSetEncodings runs f with sorted sets that stay listpacks and with sorted sets that are skiplists from the first
-// member on.
+// forZSetEncodings runs f once with listpack-encoded sorted sets and once with skiplist-encoded sorted sets.
 func forZSetEncodings(t *testing.T, f func(r *runner)) {
 	for _, entries := range []int{128, 0} {
 		t.Run(fmt.Sprintf("zset-max-listpack-entries=%d", entries), func(t *testing.T) {
@@ -71,10 +70,10 @@ func TestZAddErrors(t *testing.T) {
 	} {
 		r.want(line, want)
 	}
-	r.want("DBSIZE", ":1|") // no error has left a key behind
+	r.want("DBSIZE", ":1|") // no failed command has created a key
 }
 
-// What a key is, what it was and what others hear of it.
+// Checks the keyspace events of sorted set commands.
 func TestZSetEvents(t *testing.T) {
 	forZSetEncodings(t, func(r *runner) {
 		for _, c := range []struct {
@@ -127,7 +126,7 @@ func TestZSetLog(t *testing.T) {
 		r.do(strings.Fields(line)...)
 	}
 	r.do("ZADD", "z", "1", "a", "2", "b", "3", "c")
-	r.do("ZREMRANGEBYSCORE", "z", " 1", "(0x2") // a Valkey does not read these
+	r.do("ZREMRANGEBYSCORE", "z", " 1", "(0x2") // Valkey rejects these forms
 	r.do("ZRANGESTORE", "d", "z", "+inf", "\t2.5", "BYSCORE", "REV")
 	want := []string{"ZADD z 1 a 2 b 3 c", "ZINCRBY z 1 a", "ZPOPMIN z 1", "ZPOPMAX z 2", "ZADD z 1 a", "ZPOPMIN z",
 		"ZADD z 1 a 2 b 3 c", "ZREMRANGEBYSCORE z 1 (2", "ZRANGESTORE d z inf 2.5 BYSCORE REV"}
@@ -157,7 +156,7 @@ func TestZSetReplies(t *testing.T) {
 	})
 }
 
-// A destination may be one of the sources, lie in another shard, and have been something else.
+// A destination may be one of the sources, be in another shard, or hold another type.
 func TestZStoreDestinations(t *testing.T) {
 	forZSetEncodings(t, func(r *runner) {
 		for i := range 20 {
@@ -203,7 +202,7 @@ func TestZScan(t *testing.T) {
 	})
 }
 
-// XX tells a key that is not there from an empty range.
+// XX distinguishes a missing key from an empty range.
 func TestZrangeExists(t *testing.T) {
 	r := newRunner(t)
 	r.want("ZADD z 1 a", ":1|")

@@ -14,10 +14,10 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// smallSlices make arrays whose slices change their form often.
+// smallSlices holds limits under which slices often switch between dense and sparse.
 var smallSlices = ArrayLimits{Slice: 64, Sparse: 6, Dense: 4}
 
-// arrayModel is an array next to a map with the same values.
+// arrayModel pairs an array with a reference map.
 type arrayModel struct {
 	t     *rapid.T
 	x     Array
@@ -32,7 +32,7 @@ func (m *arrayModel) index(name string) uint64 {
 	).Draw(m.t, name)
 }
 
-// arrayValues are in each of the forms that a slot has, and next to where these end.
+// arrayValues generates values of every slot representation, including the boundary cases.
 var arrayValues = rapid.OneOf(
 	rapid.Map(rapid.Int64(), func(n int64) string { return fmt.Sprint(n) }),
 	rapid.Map(rapid.Float64(), func(f float64) string { return fmt.Sprint(f) }),
@@ -88,11 +88,11 @@ func (m *arrayModel) check() {
 	m.checkEach(order, from, to)
 	m.checkEach(order, 0, NoIndex)
 	m.checkEach(order, NoIndex, 0)
-	var room [32]byte
+	var buf [32]byte
 	for _, i := range []uint64{from, to} {
 		v := m.x.Get(i)
-		if want, ok := m.want[i]; v.IsNil() == ok || ok && string(v.Text(&room)) != want {
-			m.t.Fatalf("at %d is %q, not %q", i, v.Text(&room), want)
+		if want, ok := m.want[i]; v.IsNil() == ok || ok && string(v.Text(&buf)) != want {
+			m.t.Fatalf("at %d is %q, not %q", i, v.Text(&buf), want)
 		}
 	}
 }
@@ -108,8 +108,8 @@ func (m *arrayModel) checkEach(order []uint64, from, to uint64) {
 		slices.Reverse(want)
 	}
 	m.x.Each(from, to, func(i uint64, v ArrayValue) bool {
-		var room [32]byte
-		got = append(got, fmt.Sprintf("%d %.99q", i, v.Text(&room)))
+		var buf [32]byte
+		got = append(got, fmt.Sprintf("%d %.99q", i, v.Text(&buf)))
 		return true
 	})
 	if !slices.Equal(got, want) {
@@ -117,7 +117,7 @@ func (m *arrayModel) checkEach(order []uint64, from, to uint64) {
 	}
 }
 
-// TestArray: an array is like a map, whatever is done to it, a copy as well, and all memory comes back.
+// TestArray checks that an array and its copies behave like a map under random operations, and that no memory leaks.
 func TestArray(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -141,7 +141,7 @@ func TestArray(t *testing.T) {
 
 func (m *arrayModel) checkCopy(a *arena.Arena) {
 	if m.x.Count() == 0 {
-		return // no key has such an array
+		return // keys never hold empty arrays
 	}
 	shape := entry.Shape{Type: entry.Array, Encoding: entry.Native, KeyLen: 1}
 	r := a.Alloc(shape.Size())
@@ -160,7 +160,7 @@ func (m *arrayModel) checkCopy(a *arena.Arena) {
 	m.check()
 }
 
-// TestArraySize: values in a row cost their slots, and little more.
+// TestArraySize checks that consecutive values take little more memory than their slots.
 func TestArraySize(t *testing.T) {
 	a := pairsArena(t)
 	limits := ArrayLimits{Slice: 4096, Sparse: 10, Dense: 5}

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// TestCopying: a copy that was made in steps is like the value, and one that is given up leaves nothing.
-func TestCopying(t *testing.T) {
+// TestIncrementalCopy checks that a copy made in steps equals the source, and that an abandoned copy leaks nothing.
+func TestIncrementalCopy(t *testing.T) {
 	a, into := pairsArena(t), pairsArena(t)
 	empty := into.Used()
 	for _, typ := range []entry.Type{entry.Hash, entry.Set, entry.ZSet, entry.List, entry.Stream, entry.Array} {
@@ -54,7 +54,7 @@ func TestCopying(t *testing.T) {
 	}
 }
 
-func TestCopyingOfText(t *testing.T) {
+func TestIncrementalCopyOfString(t *testing.T) {
 	a := pairsArena(t)
 	shape := entry.Shape{Type: entry.String, StrLen: 100_000}
 	e, twin := shape.Init(a, a.Alloc(shape.Size()), nil), shape.Init(a, a.Alloc(shape.Size()), nil)
@@ -72,9 +72,9 @@ func TestCopyingOfText(t *testing.T) {
 	}
 }
 
-// TestCopyingStaysInItsRoom: a step takes no more memory than it has asked for, also where one bucket has several large
-// fields. An arena that is nearly full would end the process otherwise.
-func TestCopyingStaysInItsRoom(t *testing.T) {
+// TestCopyStepRespectsMemoryLimit checks that a step allocates no more than it announced, even if one bucket has
+// several large fields. Otherwise a nearly full arena would crash the process.
+func TestCopyStepRespectsMemoryLimit(t *testing.T) {
 	const fields, size, step = 20, 300_000, 50_000
 	a, into := pairsArena(t), pairsArena(t)
 	shape := entry.Shape{Type: entry.Hash, Encoding: entry.HashTable}

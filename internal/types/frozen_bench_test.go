@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// benchEntry is an entry with the given value in the arena a.
+// benchEntry returns an entry with the given value in arena a.
 func benchEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.Ref) entry.Entry {
 	s := entry.Shape{Type: t, Encoding: enc}
 	e := s.Init(a, a.Alloc(s.Size()), nil)
@@ -16,7 +16,7 @@ func benchEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.Ref
 	return e
 }
 
-// BenchmarkChange is what changing a large value costs while no snapshot knows it: a flag is all that is looked at.
+// BenchmarkChange measures writes to a large value that is not frozen, which should cost only a flag check.
 func BenchmarkChange(b *testing.B) {
 	const n = 10_000
 	names := make([][]byte, n)

@@ -16,12 +16,12 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// reader collects what a frozen value hands over.
+// reader is a Visitor that records what it receives.
 type reader struct {
 	content []string
 	text    []byte
 
-	group, consumer string // of a stream
+	group, consumer string // current group and consumer of a stream
 }
 
 func (r *reader) Element(member []byte, expiry int64) {
@@ -67,7 +67,7 @@ func (r *reader) StreamOwned(p Delivery) { r.note("%s/%s %v", r.group, r.consume
 func (r *reader) StreamIdempotency(i Idempotency) {
 	for _, p := range i.Producers {
 		for n := range p.Records {
-			p.Records[n].Deleted = false // what a snapshot says of this may be younger than the rest
+			p.Records[n].Deleted = false // a snapshot may report a newer state for this flag
 		}
 	}
 	r.note("idempotency %v", i)
@@ -79,11 +79,11 @@ func (r *reader) ObjectPart(func(object.Writer))             { r.note("part") }
 
 func (r *reader) ArrayLast(i uint64) { r.note("last %d", i) }
 func (r *reader) ArrayValue(i uint64, v ArrayValue) {
-	var room [32]byte
-	r.note("%d: %s", i, v.Text(&room))
+	var buf [32]byte
+	r.note("%d: %s", i, v.Text(&buf))
 }
 
-// subject is a value that is changed at random while it is read.
+// subject is a value that is modified randomly while it is being read.
 type subject struct {
 	t    *rapid.T
 	a    *arena.Arena
@@ -91,7 +91,7 @@ type subject struct {
 	fill ListFill
 }
 
-// newSubject makes a value of a type in the arena a, and an entry for it in block r.
+// newSubject creates a value of type typ in arena a, with its entry in block r.
 func newSubject(t *rapid.T, a *arena.Arena, typ entry.Type) (s *subject, r arena.Ref) {
 	enc := map[entry.Type]entry.Encoding{
 		entry.Hash: entry.HashTable, entry.Set: entry.HashTable, entry.ZSet: entry.SkipList, entry.List: entry.QuickList,
@@ -105,7 +105,7 @@ func newSubject(t *rapid.T, a *arena.Arena, typ entry.Type) (s *subject, r arena
 	return s, r
 }
 
-// fresh gives the entry, which has no value, a new one.
+// fresh gives the entry, which must have no value, a new value.
 func (s *subject) fresh() {
 	switch s.e.Type() {
 	case entry.Hash, entry.Set:
@@ -131,7 +131,7 @@ func (s *subject) fresh() {
 	}
 }
 
-// put adds an element, or changes it.
+// put adds or updates an element.
 func (s *subject) put(name, value string) {
 	switch s.e.Type() {
 	case entry.Hash:
@@ -152,7 +152,7 @@ func (s *subject) put(name, value string) {
 	}
 }
 
-// change does one thing to the value.
+// change applies one random operation to the value.
 func (s *subject) change() {
 	n := rapid.IntRange(0, 600).Draw(s.t, "n")
 	many := rapid.SampledFrom([]int{1, 1, 5, 100}).Draw(s.t, "many")
@@ -175,7 +175,7 @@ func (s *subject) changeTable(op, n, many int) {
 		switch {
 		case op < 4:
 			s.put(name, strings.Repeat("v", op*(n%60)))
-		case s.len() <= 1: // the last one goes with its key
+		case s.len() <= 1: // removing the last element deletes the key
 		case s.e.Type() == entry.Hash:
 			s.changeFields(op, name, many)
 		case s.e.Type() == entry.Set && op == 9 && many == 100:
@@ -230,7 +230,7 @@ func (s *subject) changeList(op, n, many int) {
 			l.Insert(pivot, val, ListEnd(n%2), s.fill)
 		case op == 3:
 			l.Set(at, val, s.fill)
-		case l.Len() <= 1: // the last one goes with its key
+		case l.Len() <= 1: // removing the last element deletes the key
 		case op < 7:
 			l.Drop(ListEnd(op % 2))
 		case op == 7:
@@ -320,7 +320,7 @@ func (s *subject) changeArray(op, n, many int) {
 	default:
 		x.DeleteRange(from, from+uint64(many*1000), smallSlices)
 	}
-	if x.Count() == 0 { // the last one goes with its key
+	if x.Count() == 0 { // removing the last element deletes the key
 		s.put("m1", "1")
 	}
 }
@@ -332,7 +332,7 @@ func (s *subject) len() int {
 	return rootTable(s.a, s.e.Root()).Len()
 }
 
-// content is the value in the form in which a reader collects it.
+// content returns the value in the format that reader records.
 func (s *subject) content() []string {
 	var r reader
 	switch s.e.Type() {
@@ -350,7 +350,7 @@ func (s *subject) content() []string {
 		ListOf(s.a, s.e).Blocks(r.Block)
 		return r.content
 	case entry.Stream:
-		visitAfresh(StreamOf(s.a, s.e), &r)
+		visitViaAccessors(StreamOf(s.a, s.e), &r)
 	case entry.Array:
 		Visit(s.a, s.e, &r)
 	}
@@ -358,14 +358,14 @@ func (s *subject) content() []string {
 	return r.content
 }
 
-// TestFrozen: whatever becomes of a frozen value, its reader gets what it was, each element once and those of a list in
-// order, and all memory comes back, also if the reading ends before its time.
+// TestFrozen checks that the reader of a frozen value sees its original state despite concurrent writes: each element
+// once, and list elements in order. It also checks for leaks, including when reading is canceled.
 func TestFrozen(t *testing.T) {
 	for _, typ := range []entry.Type{entry.Hash, entry.Set, entry.ZSet, entry.List, entry.Stream, entry.Array} {
 		t.Run(typ.String(), func(t *testing.T) {
 			a := pairsArena(t)
 			rapid.Check(t, func(t *rapid.T) {
-				a.Attached = nil // a check that failed leaves something behind
+				a.Attached = nil // a failed check leaves state behind
 				testFrozen(t, a, typ)
 			})
 		})
@@ -386,7 +386,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 		want, f := s.content(), Freeze(s.a, s.e)
 		elements := len(want)
 		if typ == entry.Array {
-			elements-- // what ArrayLast says
+			elements-- // do not count the ArrayLast call
 		}
 		if typ != entry.Stream && f.Len() != elements || f.Type() != typ || string(f.Key()) != "k" {
 			t.Fatalf("a %s of %d is frozen as the %s %q of %d", typ, len(want), f.Type(), f.Key(), f.Len())
@@ -418,7 +418,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 			t.Fatalf("%d values are frozen still", n)
 		}
 	}
-	s.change() // comes upon a flag that means nothing any more
+	s.change() // encounters a stale frozen flag
 	Free(s.a, s.e)
 	a.Free(r)
 	if a.Used() != before {
@@ -426,14 +426,14 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 	}
 }
 
-// TestFrozenNeighbour: an element that goes to the next listpack, because its own is full, changes that one.
-func TestFrozenNeighbour(t *testing.T) {
+// TestFrozenNeighbor checks that the neighboring listpack is preserved when an insertion overflows into it.
+func TestFrozenNeighbor(t *testing.T) {
 	m := newListModel(t, 3)
 	for i := range 5 {
 		m.push(Tail, fmt.Sprint("m", i))
 	}
 	f := Freeze(m.a, m.l.e)
-	m.insert("m2", "new", Tail) // behind the third and last of its listpack
+	m.insert("m2", "new", Tail) // after the third and last element of its listpack
 	var r reader
 	for !f.Step(1, &r) {
 	}

@@ -14,7 +14,7 @@ var benchHashes = []struct {
 	fields int
 }{{"listpack=10", 10}, {"listpack=500", 500}, {"hashtable=1000", 1000}, {"hashtable=1000000", 1_000_000}}
 
-// benchHash is a hash of fields of 12 bytes with values of 16, and the fields' names.
+// benchHash returns a hash with 12-byte fields and 16-byte values, and the field names.
 func benchHash(b testing.TB, fields int) (Hash, [][]byte) {
 	a, err := arena.New(arena.MaxSize)
 	if err != nil {
@@ -75,7 +75,7 @@ func BenchmarkHash(b *testing.B) {
 	}
 }
 
-// A field of 12 bytes with a value of 16 in a large hash: 88 bytes in Redis 7.0.
+// For comparison, Redis 7.0 needs 88 bytes for a 12-byte field with a 16-byte value in a large hash.
 func BenchmarkHashBytesPerField(b *testing.B) {
 	for b.Loop() {
 		const fields = 300_000
@@ -84,7 +84,7 @@ func BenchmarkHashBytesPerField(b *testing.B) {
 	}
 }
 
-// To free a field must cost the same however large the hash is.
+// The cost of freeing a field must not depend on the size of the hash.
 func BenchmarkHashFree(b *testing.B) {
 	for _, fields := range []int{10_000, 1_000_000} {
 		b.Run(fmt.Sprintf("fields=%d", fields), func(b *testing.B) {

@@ -18,13 +18,13 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// timedField is what a field of timedModel should be.
+// timedField is the expected state of a field in timedModel.
 type timedField struct {
 	value  string
 	expiry int64
 }
 
-// timedModel is a hash with fields that expire beside a map that should always be equal to it.
+// timedModel pairs a hash with expiring fields with a reference map.
 type timedModel struct {
 	t      *rapid.T
 	a      *arena.Arena
@@ -38,7 +38,7 @@ func (m *timedModel) hash() Hash { return HashOf(m.a, m.e).AsOf(m.now) }
 
 func (m *timedModel) live(f timedField) bool { return f.expiry == 0 || f.expiry >= m.now }
 
-// step does one thing to both.
+// step applies one random operation to the hash and the map.
 func (m *timedModel) step() {
 	name := fmt.Sprint("f", rapid.IntRange(0, 40).Draw(m.t, "field"))
 	value := strings.Repeat("v", rapid.SampledFrom([]int{0, 3, 4, 30, 300}).Draw(m.t, "length"))
@@ -82,12 +82,12 @@ func (m *timedModel) step() {
 	}
 }
 
-func (m *timedModel) expire(most int) {
+func (m *timedModel) expire(limit int) {
 	if !m.e.Encoding().Expiring() {
 		return
 	}
 	gone, last := 0, int64(0)
-	n := Expire(m.a, m.e, m.now, most, func(name []byte) {
+	n := Expire(m.a, m.e, m.now, limit, func(name []byte) {
 		f, ok := m.want[string(name)]
 		if !ok || m.live(f) || f.expiry < last {
 			m.t.Fatalf("%q goes, %v, after one of the time %d", name, f, last)
@@ -95,8 +95,8 @@ func (m *timedModel) expire(most int) {
 		delete(m.want, string(name))
 		gone, last = gone+1, f.expiry
 	})
-	if left := len(m.want) - m.liveFields(); n != gone || n < most && left != 0 {
-		m.t.Fatalf("%d of up to %d fields went, %d are left that have expired", n, most, left)
+	if left := len(m.want) - m.liveFields(); n != gone || n < limit && left != 0 {
+		m.t.Fatalf("%d of up to %d fields went, %d are left that have expired", n, limit, left)
 	}
 }
 
@@ -109,7 +109,7 @@ func (m *timedModel) liveFields() (n int) {
 	return n
 }
 
-// check compares everything that can be read with the model.
+// check compares the results of all read operations with the model.
 func (m *timedModel) check() {
 	h, live := m.hash(), m.liveFields()
 	if h.Len() != len(m.want) || h.LiveLen() != live {
@@ -197,8 +197,8 @@ func (m *timedModel) checkCopy() {
 	m.a.Free(r)
 }
 
-// TestTimedHash: a hash whose fields expire agrees with a simple model in all encodings, and no memory is lost.
-func TestTimedHash(t *testing.T) {
+// TestExpiringHash checks a hash with expiring fields against a model in all encodings, and checks for leaks.
+func TestExpiringHash(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		before := a.Used()
@@ -221,7 +221,7 @@ func TestTimedHash(t *testing.T) {
 	})
 }
 
-// TestLongNames: the lengths at which a name needs more bytes for its length, with an expiry and without.
+// TestLongNames checks the name lengths at which the length prefix grows, with and without an expiry.
 func TestLongNames(t *testing.T) {
 	a := pairsArena(t)
 	for _, n := range []int{0, 1, 253, 254, 255, 256, 70000} {

@@ -16,15 +16,15 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// hashModel is a hash beside a map that should always be equal to it.
+// hashModel pairs a hash with a reference map.
 type hashModel struct {
 	t      testing.TB
 	a      *arena.Arena
 	h      Hash
-	empty  int64 // bytes in use without the hash's value
+	empty  int64 // bytes in use without the hash
 	limits HashLimits
 	want   map[string]string
-	big    bool // has gone beyond the limits
+	big    bool // the hash has exceeded the listpack limits
 }
 
 func newHashModel(t testing.TB, l HashLimits) *hashModel {
@@ -54,7 +54,7 @@ func (m *hashModel) set(args ...string) {
 		}
 		m.want[args[i]] = args[i+1]
 		m.big = m.big || len(m.want) > m.limits.Entries
-		clear(raw[i]) // what is stored must be a copy
+		clear(raw[i]) // the hash must have stored a copy
 		clear(raw[i+1])
 	}
 }
@@ -67,7 +67,7 @@ func (m *hashModel) delete(field string) {
 	delete(m.want, field)
 }
 
-// check compares everything that can be read with the model, and the books of the memory.
+// check compares the results of all read operations with the model, and verifies the memory accounting.
 func (m *hashModel) check() {
 	m.t.Helper()
 	if err := m.a.Check(); err != nil {
@@ -117,7 +117,7 @@ func (m *hashModel) checkMemory() {
 	for field, value := range m.want {
 		used -= int64(arena.RoundUp(pairSize(len(field), len(value))))
 	}
-	// What is left is the table: its root, directory and buckets.
+	// The remainder is the table's root, directory and buckets.
 	if limit := int64(400 + 40*len(m.want)); used < 0 || used > limit {
 		m.t.Fatalf("%d bytes in use beside the pairs of %d fields", used, len(m.want))
 	}
@@ -131,8 +131,8 @@ func (m *hashModel) free() {
 	}
 }
 
-// run does what the bytes say: two for each operation. Fields and values include integers, empty ones, the longest that
-// a listpack takes, and lengths around which a pair's header grows.
+// run interprets ops as operations of two bytes each. The fields and values include integers, empty strings, the
+// maximum listpack length, and the lengths at which a pair's header grows.
 func (m *hashModel) run(ops []byte) {
 	value := func(b byte) string {
 		switch b % 8 {
@@ -193,7 +193,7 @@ func FuzzHash(f *testing.F) {
 	})
 }
 
-// A large hash grows and shrinks by thousands of fields without losing one, and never returns to a listpack.
+// A large hash grows and shrinks by thousands of fields without losing any, and never converts back to a listpack.
 func TestHashGrowsAndShrinks(t *testing.T) {
 	m := newHashModel(t, HashLimits{512, 64})
 	for i := range 3000 {
@@ -207,7 +207,7 @@ func TestHashGrowsAndShrinks(t *testing.T) {
 	m.free()
 }
 
-// A large hash can be freed in steps, and each step frees what it says.
+// A large hash can be freed incrementally, and each step frees about the requested amount.
 func TestHashFreeSteps(t *testing.T) {
 	m := newHashModel(t, HashLimits{512, 64})
 	for i := range 5000 {
@@ -258,7 +258,7 @@ func TestHashConversion(t *testing.T) {
 	}
 }
 
-// A listpack may not become larger than 1 GiB by one command, whatever its limits are.
+// A command must not grow a listpack beyond 1 GiB, regardless of the limits.
 func TestHashPackSafety(t *testing.T) {
 	m := newHashModel(t, HashLimits{1000, 1 << 30})
 	part := bytes.Repeat([]byte("x"), 1<<20)
@@ -272,8 +272,8 @@ func TestHashPackSafety(t *testing.T) {
 	}
 }
 
-// A walk from cursor to cursor meets every field that is there all the time, however the hash changes.
-func TestHashWalkGuarantee(t *testing.T) {
+// A cursor scan visits every field that exists for the entire scan, however the hash is modified.
+func TestHashScanGuarantee(t *testing.T) {
 	for seed := range campaign.Seeds(t, 100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		m := newHashModel(t, HashLimits{50, 64})
@@ -312,7 +312,7 @@ func TestHashWalkGuarantee(t *testing.T) {
 	}
 }
 
-// A chain that is longer than an iterator's room is visited whole.
+// A bucket chain that overflows the iterator's buffer is visited completely.
 func TestHashLongChain(t *testing.T) {
 	m := newHashModel(t, HashLimits{0, 64})
 	for i := range 100 {
@@ -334,7 +334,7 @@ func TestHashLongChain(t *testing.T) {
 	}
 }
 
-// forBothEncodings calls f with a hash of n fields f0, f1 ... as listpack and as hashtable.
+// forBothEncodings calls f with a hash of n fields f0, f1 ..., once as a listpack and once as a hashtable.
 func forBothEncodings(t *testing.T, n int, f func(t *testing.T, h Hash)) {
 	for _, l := range []HashLimits{{1 << 20, 64}, {0, 64}} {
 		m := newHashModel(t, l)
@@ -345,8 +345,8 @@ func forBothEncodings(t *testing.T, n int, f func(t *testing.T, h Hash)) {
 	}
 }
 
-// fair fails if the counts are further from their mean than chance explains: chi-square beyond 6 standard deviations.
-func fair(t *testing.T, what string, counts map[string]int, fields int) {
+// checkUniform fails if the counts are not uniformly distributed, by a chi-square test at 6 standard deviations.
+func checkUniform(t *testing.T, what string, counts map[string]int, fields int) {
 	t.Helper()
 	total := 0
 	for _, n := range counts {
@@ -376,14 +376,14 @@ func TestHashRandom(t *testing.T) {
 				t.Fatalf("field %q with value %q", f.Field(), f.Value())
 			}
 		}
-		fair(t, "Random", one, fields)
+		checkUniform(t, "Random", one, fields)
 		n := 0
 		h.SampleWithReplacement(rng, 200*fields, func(f *HashField) { drawn[string(f.Field())]++; n++ })
 		h.SampleWithReplacement(rng, 1, func(*HashField) { n++ })
 		if n != 200*fields+1 {
 			t.Errorf("Draw visited %d fields, want %d", n, 200*fields+1)
 		}
-		fair(t, "Draw", drawn, fields)
+		checkUniform(t, "Draw", drawn, fields)
 	})
 }
 
@@ -404,7 +404,7 @@ func TestHashSample(t *testing.T) {
 				}
 			}
 			if n > 0 {
-				fair(t, fmt.Sprintf("Sample of %d", n), counts, fields)
+				checkUniform(t, fmt.Sprintf("Sample of %d", n), counts, fields)
 			}
 		}
 	})

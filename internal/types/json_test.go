@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// TestFrozenDocument: a snapshot reads a document as it was while parts of it grow, shrink and go.
+// TestFrozenDocument checks that a snapshot sees a document's original state while nodes grow, shrink and are deleted.
 func TestFrozenDocument(t *testing.T) {
 	a := pairsArena(t)
 	before := a.Used()

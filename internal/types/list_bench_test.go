@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An element of 16 bytes: 18 bytes in Redis 7.0.
+// For comparison, Redis 7.0 needs 18 bytes for a 16-byte element.
 func TestListBytesPerElement(t *testing.T) {
 	for _, end := range []ListEnd{Head, Tail} {
 		m := newListModel(t, -2)
@@ -17,7 +17,7 @@ func TestListBytesPerElement(t *testing.T) {
 			t.Errorf("an element of 16 bytes pushed at end %d takes %.2f bytes, more than 18.5", end, got)
 		}
 	}
-	// Elements that were removed at random leave no more than a quarter of a block unused.
+	// Removing random elements leaves at most a quarter of a block unused.
 	m := newListModel(t, -2)
 	for i := range 20_000 {
 		m.push(Tail, fmt.Sprintf("element:%d:%06d", i%3, i))

@@ -15,12 +15,12 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// listModel is a list beside a slice that should always be equal to it.
+// listModel pairs a list with a reference slice.
 type listModel struct {
 	t     testing.TB
 	a     *arena.Arena
 	l     List
-	empty int64 // bytes in use without the list's value
+	empty int64 // bytes in use without the list
 	fill  ListFill
 	want  []string
 }
@@ -41,7 +41,7 @@ func newListModel(t testing.TB, fill ListFill) *listModel {
 func (m *listModel) push(end ListEnd, val string) {
 	raw := []byte(val)
 	m.l.Push(end, raw, m.fill)
-	clear(raw) // what is stored must be a copy
+	clear(raw) // the list must have stored a copy
 	if end == Head {
 		m.want = slices.Insert(m.want, 0, val)
 	} else {
@@ -124,7 +124,7 @@ func (m *listModel) find(end ListEnd, val string, limit int) {
 	}
 }
 
-// walk compares the elements from i toward an end.
+// walk compares the elements from index i toward one end with the model.
 func (m *listModel) walk(i int, toward ListEnd) {
 	at := i
 	for it := m.l.From(i, toward); it.Next(); {
@@ -138,7 +138,7 @@ func (m *listModel) walk(i int, toward ListEnd) {
 	}
 }
 
-// check compares everything that can be read with the model, and looks into the blocks.
+// check compares the results of all read operations with the model, and inspects the blocks.
 func (m *listModel) check() {
 	m.t.Helper()
 	if err := m.a.Check(); err != nil {
@@ -211,7 +211,7 @@ var someElements = []string{
 	strings.Repeat("x", 63), strings.Repeat("y", 64), strings.Repeat("z", 700), strings.Repeat("w", 4100), strings.Repeat("v", 9000),
 }
 
-// run does what the bytes say: four for each operation.
+// run interprets ops as operations of four bytes each.
 func (m *listModel) run(ops []byte) {
 	for ; len(ops) >= 4; ops = ops[4:] {
 		val := someElements[int(ops[1])%len(someElements)]
@@ -241,7 +241,7 @@ func (m *listModel) run(ops []byte) {
 		if n := m.l.Len(); n != len(m.want) {
 			m.t.Fatalf("Len() = %d, want %d", n, len(m.want))
 		}
-		if ops[3]%3 == 0 { // not each time: to look at a list is to bring its tree up to date
+		if ops[3]%3 == 0 { // only sometimes, because checking syncs the list's tree
 			m.check()
 		}
 	}
@@ -264,8 +264,7 @@ func TestListAgainstSlice(t *testing.T) {
 	}
 }
 
-// TestListEnds pushes and pops for a long time before it looks: meanwhile the first listpack is not at the start of its
-// block.
+// TestListEnds pushes and pops many times between checks, so that the first listpack has a gap before it.
 func TestListEnds(t *testing.T) {
 	for _, fill := range []ListFill{-2, -1, 5, 128, -5} {
 		t.Run(fmt.Sprint(fill), func(t *testing.T) {
@@ -298,14 +297,13 @@ func FuzzList(f *testing.F) {
 	})
 }
 
-// blockLens are the numbers of elements of the listpacks.
+// blockLens returns the element count of each listpack.
 func (m *listModel) blockLens() (lens []int) {
 	m.l.Blocks(func(pack []byte) { lens = append(lens, listpack.NumElements(pack)) })
 	return lens
 }
 
-// Listpacks are filled as Redis fills them. The numbers follow from its rules: an element counts for its length and 8
-// bytes.
+// Listpacks are filled as in Redis, which counts each element as its length plus 8 bytes.
 func TestListFill(t *testing.T) {
 	for _, c := range []struct {
 		fill ListFill
@@ -339,11 +337,11 @@ func TestListSplitAndMerge(t *testing.T) {
 		want  []int
 	}{
 		{"e5", Tail, []int{4, 2, 3, 4}},     // in the middle: e4 e5 | new e6 e7
-		{"e3", Tail, []int{4, 3, 3, 4}},     // at an edge: the neighbour has room
-		{"e4", Head, []int{4, 4, 3, 4}},     // it fits
+		{"e3", Tail, []int{4, 3, 3, 4}},     // at an edge, and the neighbor has capacity
+		{"e4", Head, []int{4, 4, 3, 4}},     // fits in place
 		{"e11", Tail, []int{4, 4, 3, 4, 1}}, // at the end
 		{"e0", Head, []int{1, 4, 4, 3, 4, 1}},
-		{"e1", Head, []int{3, 3, 4, 3, 4, 1}}, // split, and joined with the listpack before
+		{"e1", Head, []int{3, 3, 4, 3, 4, 1}}, // split, then merged with the preceding listpack
 	} {
 		m.insert(step.pivot, "new", step.side)
 		m.check()
@@ -353,7 +351,7 @@ func TestListSplitAndMerge(t *testing.T) {
 	}
 	m.deleteRange(1, m.l.Len()-2)
 	m.check()
-	m.set(1, strings.Repeat("long", 30_000)) // in place, however full the listpack gets
+	m.set(1, strings.Repeat("long", 30_000)) // replaced in place, even beyond the fill limit
 	m.check()
 }
 
@@ -409,8 +407,8 @@ func TestTempList(t *testing.T) {
 	m.free()
 }
 
-// A model that finds nothing wrong is worth nothing.
-func TestListModelSeesFaults(t *testing.T) {
+// The model must detect a deliberately introduced difference.
+func TestListModelDetectsFaults(t *testing.T) {
 	m := newListModel(t, -2)
 	for i := range 2000 {
 		m.push(Tail, fmt.Sprint("element", i))
@@ -427,7 +425,7 @@ func TestListModelSeesFaults(t *testing.T) {
 	m.check()
 }
 
-// panicOnFatal makes a failure something that a test can expect.
+// panicOnFatal turns test failures into panics, so that a test can expect them.
 type panicOnFatal struct{ testing.TB }
 
 func (panicOnFatal) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// objectReader puts the parts of a large object together.
+// objectReader reassembles the chunks of a large object.
 type objectReader struct {
 	reader
 	text []byte
@@ -15,7 +15,7 @@ type objectReader struct {
 
 func (r *objectReader) Text(chunk []byte) { r.text = append(r.text, chunk...) }
 
-// TestFrozenObject: a snapshot reads a large object as it was, whatever changes meanwhile, and all memory comes back.
+// TestFrozenObject checks that a snapshot sees a large object's original bytes despite writes, and that nothing leaks.
 func TestFrozenObject(t *testing.T) {
 	a := pairsArena(t)
 	before := a.Used()
@@ -34,7 +34,7 @@ func TestFrozenObject(t *testing.T) {
 	want, f := bytes.Clone(value), Freeze(a, temp.at)
 	got := &objectReader{}
 	for i := 0; !f.Step(1, got); i++ {
-		set(i*chunkSize, 'a') // was just read
+		set(i*chunkSize, 'a') // in the chunk that was just read
 		set(len(value)-1-i*chunkSize, 'b')
 	}
 	if !bytes.Equal(got.text, want) {

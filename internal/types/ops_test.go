@@ -7,8 +7,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A data type whose row lacks something would fail only when a value of it is large, or copied, or freed in the
-// background.
+// A missing function in a type's row would otherwise fail only when a value is large, copied or freed lazily.
 func TestEveryTypeHasItsRow(t *testing.T) {
 	for typ := range entry.NumTypes {
 		if objects[typ] != nil {
@@ -20,8 +19,8 @@ func TestEveryTypeHasItsRow(t *testing.T) {
 			if name == "features" {
 				continue
 			}
-			inBlocks := name != "visit" && name != "numItems" && name != "freeze"
-			if row.Field(i).IsNil() != (typ == entry.String && inBlocks) { // a string is one block
+			multiBlockOnly := name != "visit" && name != "numItems" && name != "freeze"
+			if row.Field(i).IsNil() != (typ == entry.String && multiBlockOnly) { // a string is a single block
 				t.Errorf("%s: %s", typ, name)
 			}
 		}

@@ -24,7 +24,7 @@ func pairsArena(t testing.TB) *arena.Arena {
 	return a
 }
 
-// TestPairLengths reads back pairs around the lengths at which their layout changes, and pins their size.
+// TestPairLengths round-trips pairs around the lengths at which their layout changes, and checks their sizes.
 func TestPairLengths(t *testing.T) {
 	a := pairsArena(t)
 	lengths := []int{0, 1, 253, 254, 255, 256, 4095, 4097, 65535, 65536, 1 << 20}
@@ -43,7 +43,7 @@ func TestPairLengths(t *testing.T) {
 			r := newPair(a, field, val)
 			block := a.Bytes(r, a.Size(r))
 			for i := range block[size:] {
-				block[size+i] = 0x5A // what lies behind a pair is no part of it
+				block[size+i] = 0x5A // bytes after the pair must be ignored
 			}
 			if p := pairAt(a, r); !bytes.Equal(p.field(), field) || !bytes.Equal(p.value(), val) {
 				t.Fatalf("a pair of %d and %d reads back as %d and %d", fl, vl, len(p.field()), len(p.value()))
@@ -84,7 +84,7 @@ func pairTable(a *arena.Arena, n int) arena.Ref {
 	return root
 }
 
-// TestFreeEntries: steps are about as large as was asked for, and all memory comes back.
+// TestFreeEntries checks that each step frees about the requested number of entries, and that nothing leaks.
 func TestFreeEntries(t *testing.T) {
 	for _, n := range []int{0, 1, 13, 500, 20_000} {
 		for _, step := range []int{1, 64, 512, 1 << 30} {

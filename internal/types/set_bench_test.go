@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// benchSet is a set of members of 16 bytes, numbered from first on, added in random order.
+// benchSet returns a set of 16-byte members, numbered from first and added in random order.
 func benchSet(b testing.TB, first, members int) (Set, [][]byte) {
 	a := newSetModel(b, packs).a
 	shape := entry.Shape{Type: entry.Set, Encoding: entry.IntSet, KeyLen: 16}
@@ -24,7 +24,7 @@ func benchSet(b testing.TB, first, members int) (Set, [][]byte) {
 	return s, names
 }
 
-// benchIntset is an intset of even numbers, and all numbers as text.
+// benchIntset returns an intset of even numbers, and the texts of all numbers in its range.
 func benchIntset(b testing.TB, members int) (Set, [][]byte) {
 	m := newSetModel(b, SetLimits{Ints: 1 << 20})
 	names := make([][]byte, 2*members)
@@ -78,7 +78,7 @@ func BenchmarkSet(b *testing.B) {
 	}
 }
 
-// Two sets of which each has half of the members of the other.
+// The two sets share half of their members.
 func BenchmarkSetFilter(b *testing.B) {
 	for _, members := range []int{1000, 1_000_000} {
 		x, _ := benchSet(b, 0, members)
@@ -103,7 +103,7 @@ func BenchmarkSetFilter(b *testing.B) {
 	}
 }
 
-// A member of 16 bytes in a large set: 72 bytes in Redis 7.0.
+// For comparison, Redis 7.0 needs 72 bytes for a 16-byte member in a large set.
 func TestSetBytesPerMember(t *testing.T) {
 	const members = 20_000
 	s, _ := benchSet(t, 0, members)

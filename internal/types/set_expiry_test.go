@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// TestTimedSet: a set whose members expire agrees with a map from members to times, and no memory is lost.
-func TestTimedSet(t *testing.T) {
+// TestExpiringSet checks a set with expiring members against a map from members to expiries, and checks for leaks.
+func TestExpiringSet(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		before := a.Used()
@@ -34,8 +34,8 @@ func TestTimedSet(t *testing.T) {
 	})
 }
 
-// stepTimedSet changes the set and the map in the same way, or has time pass. In a set that hides members nothing is
-// added, as in a server.
+// stepTimedSet applies one operation to the set and the map, or advances the time. As in a server, nothing is added to
+// a set that hides expired members.
 func stepTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) int64 {
 	member, ms := fmt.Sprint(rapid.IntRange(0, 30).Draw(t, "member")), rapid.Int64Range(0, 30).Draw(t, "time")
 	limits := SetLimits{Ints: 10, Entries: 12, Value: 64}

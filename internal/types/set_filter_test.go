@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// someSets are sets of random members from a small range, so that they meet, of both encodings and in several arenas.
+// someSets returns overlapping random sets in several encodings and arenas.
 func someSets(t *testing.T, arenas []*arena.Arena, rng *rand.Rand) (models []*setModel) {
 	for i := range 1 + rng.IntN(5) {
 		m := addSetModel(t, arenas[i%len(arenas)], []SetLimits{packs, {}, {20, 0, 0}, {0, 1000, 64}}[rng.IntN(4)])
@@ -69,7 +69,7 @@ func TestSetFilterAgainstMaps(t *testing.T) {
 			}
 		}
 		sets := setsOf(models)
-		for seed%2 == 0 && len(sets) > 1 && len(sets) < 2*inlineSets { // more than a filter has room for
+		for seed%2 == 0 && len(sets) > 1 && len(sets) < 2*inlineSets { // more sets than a filter stores inline
 			sets = append(sets, sets[1:]...)
 		}
 		if got := visited(t, sets[0].Difference(sets[1:])); !maps.Equal(got, inFirst) {

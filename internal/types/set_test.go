@@ -17,18 +17,18 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// setModel is a set beside a map that should always be equal to it.
+// setModel pairs a set with a reference map.
 type setModel struct {
 	t      testing.TB
 	a      *arena.Arena
 	s      Set
-	empty  int64 // bytes in use without the set's value
+	empty  int64 // bytes in use without the set
 	limits SetLimits
 	want   map[string]bool
-	enc    entry.Encoding // that the set should have
+	enc    entry.Encoding // expected encoding
 }
 
-// Limits under which sets of text are hashtables from the first member on, or listpacks.
+// Limits under which sets of strings are always hashtables, or stay listpacks.
 var (
 	noListpacks = SetLimits{Ints: 512}
 	packs       = SetLimits{Ints: 512, Entries: 128, Value: 64}
@@ -43,7 +43,7 @@ func newSetModel(t testing.TB, limits SetLimits) *setModel {
 	return addSetModel(t, a, limits)
 }
 
-// addSetModel makes another set in the arena of the first.
+// addSetModel creates an additional set in arena a.
 func addSetModel(t testing.TB, a *arena.Arena, limits SetLimits) *setModel {
 	shape := entry.Shape{Type: entry.Set, Encoding: entry.IntSet, KeyLen: 1}
 	e := shape.Init(a, a.Alloc(shape.Size()), []byte("k"))
@@ -60,14 +60,14 @@ func (m *setModel) add(member string) {
 	if added := m.s.Add(raw, m.limits); added == m.want[member] {
 		m.t.Fatalf("Add(%q) = %t, but the member was there: %t", member, added, m.want[member])
 	}
-	clear(raw) // what is stored must be a copy
+	clear(raw) // the set must have stored a copy
 	if !m.want[member] {
 		m.enc = m.encodingWith(member)
 		m.want[member] = true
 	}
 }
 
-// encodingWith is the encoding that the set should have after a new member has been added.
+// encodingWith returns the expected encoding after adding a new member.
 func (m *setModel) encodingWith(member string) entry.Encoding {
 	_, isInt := num.ParseInt([]byte(member))
 	fits := len(m.want) < m.limits.Entries && len(member) <= m.limits.Value
@@ -95,7 +95,7 @@ func (m *setModel) remove(member string) {
 	delete(m.want, member)
 }
 
-// check compares everything that can be read with the model, and the books of the memory.
+// check compares the results of all read operations with the model, and verifies the memory accounting.
 func (m *setModel) check() {
 	m.t.Helper()
 	if err := m.a.Check(); err != nil {
@@ -151,7 +151,7 @@ func (m *setModel) checkMemory() {
 	for member := range m.want {
 		used -= int64(arena.RoundUp(memberSize(len(member))))
 	}
-	// What is left is the table: its root, directory and buckets.
+	// The remainder is the table's root, directory and buckets.
 	if limit := int64(400 + 40*len(m.want)); used < 0 || used > limit {
 		m.t.Fatalf("%d bytes in use beside %d members", used, len(m.want))
 	}
@@ -165,8 +165,8 @@ func (m *setModel) free() {
 	}
 }
 
-// setMember is the member that a byte stands for: integers of all widths, what only looks like one, lengths around
-// which a member's header grows.
+// setMember maps a byte to a member. The members include integers of all widths, strings that resemble integers, and
+// the lengths at which a member's header grows.
 func setMember(b byte, strings []string) string {
 	if n := int(b) - 180; n >= 0 {
 		return strings[n%len(strings)]
@@ -179,7 +179,7 @@ var someMembers = []string{
 	strings.Repeat("m", 254), strings.Repeat("m", 255), strings.Repeat("m", 70000), "x", "y", "z", "1 ", "1.5",
 }
 
-// run does what the bytes say: two for each operation. With integers set to true there is nothing else.
+// run interprets ops as operations of two bytes each. If integers is true, all members are integers.
 func (m *setModel) run(ops []byte, integers bool) {
 	for i := 0; i+1 < len(ops); i += 2 {
 		b := ops[i+1]
@@ -220,7 +220,7 @@ func FuzzSet(f *testing.F) {
 	})
 }
 
-// A set begins as what its first member and the number of members ask for.
+// The initial encoding depends on the first member and on the number of members.
 func TestNewSet(t *testing.T) {
 	a := newSetModel(t, packs).a
 	for _, c := range []struct {
@@ -240,7 +240,7 @@ func TestNewSet(t *testing.T) {
 	}
 }
 
-// A large set grows and shrinks by thousands of members without losing one, and never returns to an intset.
+// A large set grows and shrinks by thousands of members without losing any, and never converts back to an intset.
 func TestSetGrowsAndShrinks(t *testing.T) {
 	m := newSetModel(t, noListpacks)
 	for i := range 3000 {
@@ -254,7 +254,7 @@ func TestSetGrowsAndShrinks(t *testing.T) {
 	m.free()
 }
 
-// A large set can be freed in steps, and each step frees what it says.
+// A large set can be freed incrementally, and each step frees about the requested amount.
 func TestSetFreeSteps(t *testing.T) {
 	m := newSetModel(t, noListpacks)
 	for i := range 5000 {
@@ -295,13 +295,13 @@ func TestSetCopy(t *testing.T) {
 	}
 }
 
-// A temporary set becomes a key's value, or goes without a trace.
+// A temporary set can become a key's value, or be freed without leaking.
 func TestTempSet(t *testing.T) {
 	m := newSetModel(t, noListpacks)
 	m.add("old")
 	for _, c := range []struct {
 		members []string
-		at      entry.Encoding // at first
+		at      entry.Encoding // initial encoding
 		want    entry.Encoding
 	}{
 		{[]string{"1", "2"}, entry.IntSet, entry.IntSet},
@@ -326,8 +326,8 @@ func TestTempSet(t *testing.T) {
 	m.free()
 }
 
-// A walk from cursor to cursor meets every member that is there all the time, however the set changes.
-func TestSetWalkGuarantee(t *testing.T) {
+// A cursor scan visits every member that exists for the entire scan, however the set is modified.
+func TestSetScanGuarantee(t *testing.T) {
 	for seed := range campaign.Seeds(t, 100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		m := newSetModel(t, noListpacks)
@@ -366,7 +366,7 @@ func TestSetWalkGuarantee(t *testing.T) {
 	}
 }
 
-// A chain that is longer than an iterator's room is visited whole.
+// A bucket chain that overflows the iterator's buffer is visited completely.
 func TestSetLongChain(t *testing.T) {
 	m := newSetModel(t, SetLimits{})
 	for i := range 100 {
@@ -408,7 +408,7 @@ func TestSetRandom(t *testing.T) {
 			m := s.Random(rng)
 			counts[string(m.Bytes())]++
 		}
-		fair(t, "Random", counts, members)
+		checkUniform(t, "Random", counts, members)
 	})
 }
 
@@ -429,7 +429,7 @@ func TestSetSample(t *testing.T) {
 				}
 			}
 			if n > 0 {
-				fair(t, fmt.Sprintf("Sample of %d", n), counts, members)
+				checkUniform(t, fmt.Sprintf("Sample of %d", n), counts, members)
 			}
 		}
 	})

@@ -8,9 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestQueueOfAGroup delivers, releases and acknowledges entries, and looks whether they can be claimed in the right
-// order.
-func TestQueueOfAGroup(t *testing.T) {
+// TestClaimQueueOrder delivers, releases and acknowledges entries, and checks the order of the claim queue.
+func TestClaimQueueOrder(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		before := a.Used()
@@ -19,7 +18,7 @@ func TestQueueOfAGroup(t *testing.T) {
 		consumers := []Consumer{g.NewConsumer([]byte("a"), 0), g.NewConsumer([]byte("b"), 0)}
 		type place struct {
 			owned bool
-			time  int64 // of the delivery; of a released entry its turn
+			time  int64 // delivery time, or release sequence number
 			id    uint64
 		}
 		places := map[uint64]place{}

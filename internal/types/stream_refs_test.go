@@ -9,16 +9,15 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// TestReferencesWhenEntriesGo trims streams that groups have read in part, and looks which entries are left, and which
-// of them are pending.
-func TestReferencesWhenEntriesGo(t *testing.T) {
+// TestTrimRefPolicies trims partially read streams and checks which entries remain and which of them are pending.
+func TestTrimRefPolicies(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		s, free := newStream(a)
 		defer free()
 		const entries = 30
 		byID, limits := rapid.Bool().Draw(t, "by ID"), StreamLimits{Entries: 4}
-		if !byID { // a length that is reached within a pack ends the trimming there, also if not all of it may go
+		if !byID { // trimming ends in the pack that reaches MAXLEN, even if some of its entries must be kept
 			limits.Entries = 1
 		}
 		for i := range entries {

@@ -22,8 +22,8 @@ func pairsOf(e *streampack.Entry) (text string) {
 	return text
 }
 
-// visitAfresh hands over a stream through its own methods, where Visit does so as a snapshot does.
-func visitAfresh(s Stream, r *reader) {
+// visitViaAccessors passes a stream to r using the stream's accessors, as a reference for Visit.
+func visitViaAccessors(s Stream, r *reader) {
 	for it := s.Range(StreamID{}, streampack.MaxID, false); it.Next(); {
 		r.note("%v %s", it.ID, pairsOf(&it.Entry))
 	}
@@ -49,7 +49,7 @@ func visitAfresh(s Stream, r *reader) {
 	r.StreamIdempotency(idempotencyOf(s.a, s.root()))
 }
 
-// streamModel is a stream beside the entries that it should have.
+// streamModel pairs a stream with its expected entries.
 type streamModel struct {
 	t     *rapid.T
 	s     Stream
@@ -82,7 +82,7 @@ func (m *streamModel) add() {
 	m.info.Added++
 }
 
-// anyID is the ID of an entry of the model, or one near it.
+// anyID returns the ID of an entry in the model, or a nearby ID.
 func (m *streamModel) anyID() StreamID {
 	return idOf(rapid.Uint64Range(0, m.info.Last.Ms+1).Draw(m.t, "ms"), rapid.Uint64Range(0, 12).Draw(m.t, "id"))
 }
@@ -119,7 +119,7 @@ func (m *streamModel) step() {
 	}
 }
 
-// trimmed trims the stream, by which so many entries should go, after having done so approximately.
+// trimmed trims the stream approximately and then exactly, and expects want entries to be removed in total.
 func (m *streamModel) trimmed(t StreamTrim, want int) {
 	t.Approx, t.Limit = true, rapid.Int64Range(0, 20).Draw(m.t, "limit")
 	n, _ := m.s.Trim(t)
@@ -164,14 +164,14 @@ func (m *streamModel) check() {
 	}
 }
 
-// newStream makes a stream in an entry of the arena, which free frees.
+// newStream creates a stream in arena a and returns a function that frees it.
 func newStream(a *arena.Arena) (s Stream, free func()) {
 	temp := NewTempStream(a)
 	return temp.Stream, temp.Free
 }
 
-// TestStreamIsItsEntries compares a stream with a slice of entries.
-func TestStreamIsItsEntries(t *testing.T) {
+// TestStreamAgainstSlice compares a stream with a slice of entries.
+func TestStreamAgainstSlice(t *testing.T) {
 	a := pairsArena(t)
 	rapid.Check(t, func(t *rapid.T) {
 		before := a.Used()
@@ -189,7 +189,7 @@ func TestStreamIsItsEntries(t *testing.T) {
 	})
 }
 
-// TestStreamCopies: a copy, and what is built of the parts that Visit hands over, are like the stream; all of it can be
+// TestStreamCopies checks that a copy of a stream, and a stream rebuilt from Visit, equal the original and can be
 // freed.
 func TestStreamCopies(t *testing.T) {
 	a := pairsArena(t)
@@ -226,7 +226,7 @@ func TestStreamCopies(t *testing.T) {
 	})
 }
 
-// streamBuilder makes a stream of what Visit hands over.
+// streamBuilder is a StreamVisitor that rebuilds the stream that it receives.
 type streamBuilder struct {
 	t  *rapid.T
 	to *TempStream
@@ -265,8 +265,8 @@ func (b *streamBuilder) StreamReleased(all []Delivery) {
 	}
 }
 
-// TestStreamPacksFromOutside: packs whose IDs or counts contradict each other are refused.
-func TestStreamPacksFromOutside(t *testing.T) {
+// TestMalformedStreamPacks checks that packs with inconsistent IDs or counts are rejected.
+func TestMalformedStreamPacks(t *testing.T) {
 	a := pairsArena(t)
 	pairs := [][]byte{[]byte("a"), []byte("b")}
 	one := streampack.New(nil, pairs)
@@ -275,7 +275,7 @@ func TestStreamPacksFromOutside(t *testing.T) {
 	before := streampack.Append(slices.Clone(one), idOf(5, 1), idOf(5, 0), pairs)
 	wraps := streampack.Append(slices.Clone(one), idOf(5, 1), idOf(4, math.MaxUint64), pairs)
 	uncounted := slices.Clone(one)
-	uncounted[6], uncounted[8] = 0, 1 // the entry is said to be deleted
+	uncounted[6], uncounted[8] = 0, 1 // the header counts the entry as deleted
 	for name, test := range map[string]struct {
 		master StreamID
 		pack   []byte

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// TestLoadVectorSetInBatches: a set that two goroutines load is as it was saved. Whichever of them finds an error, and
-// wherever, the other one ends, and all memory comes back.
+// TestLoadVectorSetInBatches checks that the two-goroutine loader reproduces the saved set. It also checks that an
+// error in either goroutine, at any position, stops the other goroutine and leaks nothing.
 func TestLoadVectorSetInBatches(t *testing.T) {
 	const dim, elements = batchBytes / 64, 2 * batches * 16
 	a := pairsArena(t)
@@ -27,7 +27,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	Visit(a, temp.at, saved)
 	temp.Free()
 	good := saved.parts.list
-	loaded, err := loadVectorSet(a, &partsReader{good}, anyRoom, nil)
+	loaded, err := loadVectorSet(a, &partsReader{good}, reserveAlways, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 			"too many numbers": with(3, "99999999"),
 			"another ID":       with(4, "99999"),
 		} {
-			if _, err := loadVectorSet(a, &partsReader{list}, anyRoom, nil); err == nil {
+			if _, err := loadVectorSet(a, &partsReader{list}, reserveAlways, nil); err == nil {
 				t.Errorf("element %d, %s: no error", i, fault)
 			}
 		}

@@ -20,14 +20,14 @@ import (
 
 const vectorDim = 4
 
-// parts are what a vector set writes into a file: numbers, and texts with a quote in front.
+// parts is an object.Writer that records fields as strings. Texts are prefixed with a quote.
 type parts struct{ list []string }
 
 func (p *parts) Uint(n uint64)   { p.list = append(p.list, fmt.Sprint(n)) }
 func (p *parts) Float(f float64) { p.list = append(p.list, fmt.Sprint(f)) }
 func (p *parts) Text(b []byte)   { p.list = append(p.list, `"`+string(b)) }
 
-// partsReader reads them back. It is an object.Reader.
+// partsReader is an object.Reader for the fields that parts has recorded.
 type partsReader struct{ list []string }
 
 var errParts = errors.New("another part was expected")
@@ -68,7 +68,7 @@ func (r *partsReader) Text() ([]byte, error) {
 func (r *partsReader) Int() (int64, error)     { return 0, errParts }
 func (r *partsReader) Float() (float64, error) { return 0, errParts }
 
-// partsVisitor receives a large vector set.
+// partsVisitor records a serialized vector set.
 type partsVisitor struct {
 	reader
 	parts parts
@@ -77,16 +77,16 @@ type partsVisitor struct {
 func (v *partsVisitor) ObjectPart(save func(to object.Writer))           { save(&v.parts) }
 func (v *partsVisitor) Object(_ entry.Type, save func(to object.Writer)) { save(&v.parts) }
 
-func anyRoom(int) error { return nil }
+func reserveAlways(int) error { return nil }
 
-// newTestVectors makes a vector set in the arena a, with an entry to be freed.
+// newTestVectors creates a vector set in arena a. The caller must free the returned entry.
 func newTestVectors(a *arena.Arena, projection *Projection) (tempEntry, VectorSet) {
 	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, projection)
 	t := newTempEntry(a, entry.VectorSet, entry.Native, root)
 	return t, VectorSetOf(a, t.at)
 }
 
-// textOf describes all elements, in order.
+// textOf returns a description of all elements, sorted by name.
 func textOf(s VectorSet) string {
 	var all []string
 	s.Names(0, func(name []byte) bool {
@@ -99,7 +99,7 @@ func textOf(s VectorSet) string {
 	return strings.Join(all, "\n")
 }
 
-// changeVectors adds, changes and removes some elements.
+// changeVectors applies n random additions, updates and removals.
 func changeVectors(s VectorSet, rng *rand.Rand, n int) {
 	for range n {
 		name := fmt.Appendf(nil, "e%d", rng.IntN(2000))
@@ -115,8 +115,8 @@ func changeVectors(s VectorSet, rng *rand.Rand, n int) {
 	}
 }
 
-// TestFrozenVectorSet: a snapshot reads a large vector set as it was, whatever changes meanwhile, what it has read can
-// be loaded, and all memory comes back.
+// TestFrozenVectorSet checks that a snapshot sees a large vector set's original state despite writes, that the output
+// can be loaded, and that nothing leaks.
 func TestFrozenVectorSet(t *testing.T) {
 	a, rng := pairsArena(t), rand.New(rand.NewPCG(1, 2))
 	before := a.Used()
@@ -134,7 +134,7 @@ func TestFrozenVectorSet(t *testing.T) {
 			changeVectors(s, rng, 200)
 		}
 	}
-	loaded, err := loadVectorSet(a, &partsReader{got.parts.list}, anyRoom, nil)
+	loaded, err := loadVectorSet(a, &partsReader{got.parts.list}, reserveAlways, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +147,7 @@ func TestFrozenVectorSet(t *testing.T) {
 	}
 }
 
-// TestMovedVectorSet: a set that goes to another shard is the same there, and its old shard has nothing of it.
+// TestMovedVectorSet checks that moving a set to another arena preserves it and leaves nothing in the old arena.
 func TestMovedVectorSet(t *testing.T) {
 	from, into := pairsArena(t), pairsArena(t)
 	temp, s := newTestVectors(from, nil)
@@ -169,12 +169,12 @@ func TestMovedVectorSet(t *testing.T) {
 	}
 }
 
-// TestVectorSearch: what a search may still read stays until its end, and no longer than that.
+// TestVectorSearch checks that blocks that a search may read are freed only after the search ends.
 func TestVectorSearch(t *testing.T) {
 	a := pairsArena(t)
 	temp, s := newTestVectors(a, nil)
 	add := func(attributes string) { s.Add([]byte("x"), []float32{1, 2, 3, 4}, []byte(attributes), 0) }
-	for range 100 { // the graph has grown as far as it will
+	for range 100 { // let the graph reach its final size
 		add("old")
 	}
 	n, _ := s.Node([]byte("x"))
@@ -190,7 +190,7 @@ func TestVectorSearch(t *testing.T) {
 	if same, unchanged := s.ValidateSearch(&first); !same || unchanged {
 		t.Error("the set is another one, or has not changed")
 	}
-	second := s.Search() // there is always one
+	second := s.Search() // keep at least one search running
 	first.End()
 	for range 100 {
 		third := s.Search()
@@ -206,7 +206,7 @@ func TestVectorSearch(t *testing.T) {
 	temp.Free()
 }
 
-// TestLoadBadVectorSet changes each part of a good one. None may be taken that can't be saved again.
+// TestLoadBadVectorSet corrupts each field of a valid vector set. Any set that still loads must be savable.
 func TestLoadBadVectorSet(t *testing.T) {
 	a := pairsArena(t)
 	temp, s := newTestVectors(a, &Projection{From: 5, To: vectorDim})
@@ -220,7 +220,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 		for _, wrong := range []string{"0", "1", "3", "65537", "4294967295", "18446744073709551615", `"`, `"a`} {
 			list := slices.Clone(good.parts.list)
 			list[i] = wrong
-			loaded, err := loadVectorSet(a, &partsReader{list}, anyRoom, nil)
+			loaded, err := loadVectorSet(a, &partsReader{list}, reserveAlways, nil)
 			if err == nil {
 				again := &partsVisitor{}
 				Visit(a, loaded.at, again)
@@ -228,7 +228,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 				loaded.Free()
 			}
 		}
-		if _, err := loadVectorSet(a, &partsReader{good.parts.list[:i]}, anyRoom, nil); err == nil {
+		if _, err := loadVectorSet(a, &partsReader{good.parts.list[:i]}, reserveAlways, nil); err == nil {
 			t.Errorf("the first %d of %d parts are a vector set", i, len(good.parts.list))
 		}
 	}
@@ -237,7 +237,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 	}
 }
 
-// packed are parts as bytes, for fuzzing: a number as a varint, a text behind its length.
+// packed encodes the fields as bytes for fuzzing: numbers as varints, and texts with a length prefix.
 func (p *parts) packed() (b []byte) {
 	for _, part := range p.list {
 		if text, ok := strings.CutPrefix(part, `"`); ok {
@@ -250,7 +250,7 @@ func (p *parts) packed() (b []byte) {
 	return b
 }
 
-// packedReader reads them back. It is an object.Reader.
+// packedReader is an object.Reader for the encoding of parts.packed.
 type packedReader struct {
 	partsReader
 	b []byte
@@ -274,7 +274,7 @@ func (r *packedReader) Text() (text []byte, err error) {
 	return text, nil
 }
 
-// FuzzLoadVectorSet: whatever a file has, a set that is taken can be searched, changed, saved and loaded again.
+// FuzzLoadVectorSet checks that any set that loads can be searched, modified, saved and loaded again.
 func FuzzLoadVectorSet(f *testing.F) {
 	a, err := arena.New(arena.MaxSize)
 	if err != nil {
@@ -289,7 +289,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 		f.Add(good.parts.packed())
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		loaded, err := loadVectorSet(a, &packedReader{b: b}, anyRoom, nil)
+		loaded, err := loadVectorSet(a, &packedReader{b: b}, reserveAlways, nil)
 		if err == nil {
 			s := VectorSetOf(a, loaded.at)
 			dim := s.Graph().Options().Dim
@@ -298,7 +298,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 			s.Link()
 			saved := &partsVisitor{}
 			Visit(a, loaded.at, saved)
-			again, err := loadVectorSet(a, &partsReader{saved.parts.list}, anyRoom, nil)
+			again, err := loadVectorSet(a, &partsReader{saved.parts.list}, reserveAlways, nil)
 			if err != nil {
 				t.Errorf("what was saved is refused: %v", err)
 			} else {
@@ -317,8 +317,8 @@ func FuzzLoadVectorSet(f *testing.F) {
 	})
 }
 
-// TestReduction: a vector is reduced as if the matrix of the file were applied to it.
-func TestReduction(t *testing.T) {
+// TestProjection checks that Apply gives the same result as multiplying by the saved matrix.
+func TestProjection(t *testing.T) {
 	for _, to := range []int{1, 3, 4, 9, 16} {
 		r := &Projection{From: 20, To: to}
 		v := make([]float32, r.From)
@@ -345,7 +345,8 @@ func TestReduction(t *testing.T) {
 	}
 }
 
-// TestVectorSetShrinks: a set releases the memory of removed elements, at once or when a snapshot has read them.
+// TestVectorSetShrinks checks that the memory of removed elements is released immediately, or after a snapshot has read
+// them.
 func TestVectorSetShrinks(t *testing.T) {
 	const elements = 3000
 	for _, snapshot := range []bool{false, true} {

@@ -27,7 +27,7 @@ func (m *zsetModel) members(from, to int) (all []string) {
 	return all
 }
 
-// inScoreRange is what a range of scores means.
+// inScoreRange is the reference definition of a score range.
 func inScoreRange(r ScoreRange, score float64) bool {
 	aboveMin := score > r.Min || !r.MinEx && score == r.Min
 	belowMax := score < r.Max || !r.MaxEx && score == r.Max
@@ -111,8 +111,8 @@ func TestZSetRange(t *testing.T) {
 	})
 }
 
-// A walk visits every member that is there all the time, whatever else comes and goes.
-func TestZSetWalk(t *testing.T) {
+// A cursor scan visits every member that exists for the entire scan, however the sorted set is modified.
+func TestZSetScan(t *testing.T) {
 	forZSetEncodings(t, func(t *testing.T, m *zsetModel) {
 		m.fill(rand.New(rand.NewPCG(1, 1)), 500)
 		seen, more := map[string]bool{}, 0
@@ -169,8 +169,8 @@ func TestZSetRandom(t *testing.T) {
 	})
 }
 
-// Among thousands of buckets there are some for which an iterator has no room.
-func TestZSetWalkOfLongChains(t *testing.T) {
+// Among thousands of buckets, some overflow the iterator's buffer.
+func TestZSetScanLongChains(t *testing.T) {
 	const members = 200_000
 	m := newZSetModel(t, ZSetLimits{})
 	for i := range members {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// take makes t the value of a model, which then has the members want.
+// take makes t the model's value and sets the expected members to want.
 func (m *zsetModel) take(t *TempZSet, want []scored) {
 	m.a.Free(m.z.e.Root())
 	enc, root := t.Take(m.limits)
@@ -137,7 +137,7 @@ func TestAggregate(t *testing.T) {
 	}
 }
 
-// A source finds its members in every encoding, and no others.
+// A ZSource finds exactly its own members, in every encoding.
 func TestZSource(t *testing.T) {
 	var none ZSource
 	sources := map[string]ZSource{"none": none}

@@ -15,15 +15,15 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// zsetModel is a sorted set beside a sorted slice that should always be equal to it.
+// zsetModel pairs a sorted set with a sorted reference slice.
 type zsetModel struct {
 	t      testing.TB
 	a      *arena.Arena
 	z      ZSet
-	empty  int64 // bytes in use without the sorted set's value
+	empty  int64 // bytes in use without the sorted set
 	limits ZSetLimits
 	want   []scored
-	big    bool // was too large for a listpack
+	big    bool // the sorted set has exceeded the listpack limits
 }
 
 type scored struct {
@@ -44,7 +44,7 @@ func newZSetModel(t testing.TB, l ZSetLimits) *zsetModel {
 	return addZSetModel(t, a, l)
 }
 
-// addZSetModel makes another sorted set in the arena of the first.
+// addZSetModel creates an additional sorted set in arena a.
 func addZSetModel(t testing.TB, a *arena.Arena, l ZSetLimits) *zsetModel {
 	shape := entry.Shape{Type: entry.ZSet, Encoding: entry.Listpack, KeyLen: 1}
 	e := shape.Init(a, a.Alloc(shape.Size()), []byte("k"))
@@ -64,7 +64,7 @@ func (m *zsetModel) add(member string, score float64, flags ZAddFlags) {
 	m.t.Helper()
 	raw := []byte(member)
 	now, result := m.z.Add(raw, score, flags, m.limits)
-	clear(raw) // what is stored must be a copy
+	clear(raw) // the sorted set must have stored a copy
 	want := m.expected(member, score, flags)
 	if result != want.result || result != ZAddNothing && result != ZAddNaN && now != want.now {
 		m.t.Fatalf("Add(%q, %g, %b) = %g, %d, want %g, %d", member, score, flags, now, result, want.now, want.result)
@@ -79,7 +79,7 @@ func (m *zsetModel) add(member string, score float64, flags ZAddFlags) {
 	}
 }
 
-// expected is what Add should do, said in the words of Redis's documentation.
+// expected returns the result that Add should have according to Redis's documentation.
 func (m *zsetModel) expected(member string, score float64, flags ZAddFlags) (want struct {
 	now    float64
 	result ZAddResult
@@ -134,7 +134,7 @@ func (m *zsetModel) visited(it ZSetIterator) (all []scored) {
 	return all
 }
 
-// check compares everything that can be read with the model, and the books of the memory.
+// check compares the results of all read operations with the model, and verifies the memory accounting.
 func (m *zsetModel) check() {
 	m.t.Helper()
 	if err := m.a.Check(); err != nil {
@@ -215,8 +215,8 @@ func (m *zsetModel) free() {
 	}
 }
 
-// zsetMember is the member that a byte stands for: integers, what only looks like one, lengths around which a block's
-// header grows.
+// zsetMember maps a byte to a member. The members include integers, strings that resemble integers, and the lengths at
+// which a block's header grows.
 func zsetMember(b byte) string {
 	if b < 120 {
 		return fmt.Sprint((int64(b) - 60) << (b % 50))
@@ -229,7 +229,7 @@ func zsetMember(b byte) string {
 	return fmt.Sprint("member:", b)
 }
 
-// zsetScore is the score that a byte stands for. Small ones come often, so that many members have the same.
+// zsetScore maps a byte to a score. Small scores are frequent, so that many members tie.
 func zsetScore(b byte) float64 {
 	special := []float64{math.Inf(1), math.Inf(-1), math.Copysign(0, -1), 0.1, -0.1, 1e20, -1e20, 1 << 53, 1<<62 + 1<<20,
 		5e-324, 17e-300, math.MaxFloat64, 3.0000000000000004, math.NaN()}
@@ -239,7 +239,7 @@ func zsetScore(b byte) float64 {
 	return float64(b%16) - 8
 }
 
-// run plays a sequence of operations, three bytes each.
+// run interprets ops as operations of three bytes each.
 func (m *zsetModel) run(ops []byte) {
 	for ; len(ops) >= 3; ops = ops[3:] {
 		member := zsetMember(ops[1])
@@ -265,7 +265,7 @@ func (m *zsetModel) run(ops []byte) {
 
 var zsetLimits = []ZSetLimits{{128, 64}, {0, 64}, {5, 64}, {1000, 300}, {1000, 2}}
 
-func TestZSetIsModel(t *testing.T) {
+func TestZSetAgainstSlice(t *testing.T) {
 	for _, l := range zsetLimits {
 		for seed := range campaign.Seeds(t, 100) {
 			rng := rand.New(rand.NewPCG(seed, 1))
@@ -280,7 +280,7 @@ func TestZSetIsModel(t *testing.T) {
 
 func FuzzZSet(f *testing.F) {
 	f.Add(uint8(0), []byte{0, 1, 2, 0, 121, 200, 170, 1, 3, 200, 1, 0, 250, 0, 4})
-	f.Add(uint8(0), []byte("0\x01\xfa0\x010")) // a long score becomes a short one
+	f.Add(uint8(0), []byte("0\x01\xfa0\x010")) // replaces a long score with a short score
 	f.Fuzz(func(t *testing.T, limits uint8, ops []byte) {
 		newZSetModel(t, zsetLimits[int(limits)%len(zsetLimits)]).run(ops)
 	})
@@ -293,7 +293,7 @@ func (m *zsetModel) fill(rng *rand.Rand, n int) {
 	}
 }
 
-// Large ones, where trees have inner nodes.
+// These sorted sets are large enough for their trees to have inner nodes.
 func TestLargeZSet(t *testing.T) {
 	m := newZSetModel(t, ZSetLimits{128, 64})
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
@@ -343,7 +343,7 @@ func TestZSetIsCopied(t *testing.T) {
 	}
 }
 
-// Scores and members in a listpack are spelled as in Redis, byte for byte: DUMP shows them.
+// Scores and members in a listpack must match Redis byte for byte, because DUMP exposes them.
 func TestPackedScores(t *testing.T) {
 	m := newZSetModel(t, ZSetLimits{128, 64})
 	for i, score := range []float64{3, math.Copysign(0, -1), 0.1, 1e17, 1e19, math.Inf(1), math.Inf(-1), 1 << 62, 1 << 63, -1.5} {
