@@ -60,7 +60,8 @@ func (c *Ctx) deadline(ms int64) (deadline int64, ok bool) {
 // blockOnKeys blocks the client on the first n of c.Keys. If the client cannot block, the command times out
 // immediately.
 func (c *Ctx) blockOnKeys(n int, t entry.Type, deadline int64, serve Handler) {
-	if !c.Suspend(Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}) {
+	s := Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}
+	if !c.Suspend(s) {
 		c.NullArray()
 	}
 }

@@ -346,7 +346,10 @@ func (k *elementKind) parseElementList(c *Ctx) (names [][]byte, ok bool) {
 // three are in ms.
 func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	var names [][]byte
-	e, ok := k.lookupAndParse(c, c.Read, func() (ok bool) { names, ok = k.parseElementList(c); return ok })
+	e, ok := k.lookupAndParse(c, c.Read, func() (ok bool) {
+		names, ok = k.parseElementList(c)
+		return ok
+	})
 	if !ok {
 		return
 	}
@@ -374,7 +377,10 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 // Otherwise a replica that still has those elements would make them persistent.
 func (k *elementKind) removeExpiry(c *Ctx) {
 	var names [][]byte
-	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) { names, ok = k.parseElementList(c); return ok })
+	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) {
+		names, ok = k.parseElementList(c)
+		return ok
+	})
 	if !ok {
 		return
 	}

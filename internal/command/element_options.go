@@ -62,7 +62,8 @@ func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o ele
 				c.Error("ERR missing expire time")
 				return o, false
 			}
-			if o.time, o.ms, ok = i, 0, true; !o.readExpiry(c) {
+			o.time = i
+			if !o.readExpiry(c) {
 				return o, false
 			}
 		}

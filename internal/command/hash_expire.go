@@ -47,7 +47,10 @@ func (c *Ctx) beginValuesReply(e entry.Entry, fields [][]byte) bool {
 // hgetex implements HGETEX key [EX s|PX ms|EXAT s|PXAT ms|PERSIST] FIELDS n field [field ...].
 func hgetex(c *Ctx) {
 	var o elementOptions
-	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) { o, ok = hashFields.parseOptions(c, 1, ttlKeep); return ok })
+	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) {
+		o, ok = hashFields.parseOptions(c, 1, ttlKeep)
+		return ok
+	})
 	if !ok {
 		return
 	}
@@ -82,7 +85,10 @@ func hgetex(c *Ctx) {
 // hgetdel implements HGETDEL key FIELDS n field [field ...].
 func hgetdel(c *Ctx) {
 	var fields [][]byte
-	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) { fields, ok = hashFields.parseElementList(c); return ok })
+	e, ok := hashFields.lookupAndParse(c, c.Write, func() (ok bool) {
+		fields, ok = hashFields.parseElementList(c)
+		return ok
+	})
 	if !ok {
 		return
 	}

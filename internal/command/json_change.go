@@ -125,7 +125,9 @@ func jsonStrAppend(c *Ctx) {
 
 // changeArrays runs a jsonChange on the arrays that the path in argument 2 matches.
 func (c *Ctx) changeArrays(event string, growth int, change func(ed *json.Editor, i int) (reply func())) {
-	(&jsonChange{kind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change}).run(c, 2)
+	(&jsonChange{
+		kind: isKind(json.Array), wrongKindError: "not an array", event: event, growth: growth, change: change,
+	}).run(c, 2)
 }
 
 // jsonArrAppend implements JSON.ARRAPPEND key path json [json ...].

@@ -83,7 +83,8 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, growth int) (_ 
 		return ed, ""
 	}
 	size := json.Value(memory).Size() + growth*len(ed.Matches())
-	switch size += size / 4; {
+	size += size / 4
+	switch {
 	case uint64(size) > json.MaxSize:
 		return nil, errJSONSize
 	case size > keyspace.PinThreshold && size > len(memory) && !c.DB.HasCapacity(c.Keys[i], size):

@@ -88,9 +88,15 @@ func newLCSPath(a, b []byte) lcsPath {
 	return lcsPath{make([]uint64, (len(a)*len(b)+63)/64), len(b)}
 }
 
-func (p *lcsPath) set(i, j int) { n := i*p.width + j; p.bits[n/64] |= 1 << (n % 64) }
+func (p *lcsPath) set(i, j int) {
+	n := i*p.width + j
+	p.bits[n/64] |= 1 << (n % 64)
+}
 
-func (p *lcsPath) dropA(i, j int) bool { n := i*p.width + j; return p.bits[n/64]>>(n%64)&1 != 0 }
+func (p *lcsPath) dropA(i, j int) bool {
+	n := i*p.width + j
+	return p.bits[n/64]>>(n%64)&1 != 0
+}
 
 // lcsLength returns the length of the longest common subsequence of a and b. It uses the standard dynamic programming
 // algorithm and keeps only one row. If path is not nil, it also records the traceback.

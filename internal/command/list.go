@@ -36,8 +36,8 @@ var listHandlers = Handlers{
 }
 
 const (
-	errRankZero = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to " +
-		"start from the end of the list"
+	errRankZero = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+		"or use negative to start from the end of the list"
 	errCountNegative  = "ERR COUNT can't be negative"
 	errMaxLenNegative = "ERR MAXLEN can't be negative"
 )

@@ -124,7 +124,8 @@ func sunion(c *Ctx) {
 	if !ok {
 		return
 	}
-	switch sets = withoutNil(sets); {
+	sets = withoutNil(sets)
+	switch {
 	case len(sets) == 0:
 		c.Set(0)
 	case len(sets) == 1:

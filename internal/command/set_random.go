@@ -163,7 +163,9 @@ func srandmemberCount(c *Ctx) {
 	}
 	if count < 0 {
 		c.Array(int(-count))
-		c.replyInChunks(int(-count), func(n int) { s.SampleWithReplacement(c.W.Rng, n, func(member []byte) { c.Bulk(member) }) })
+		c.replyInChunks(int(-count), func(n int) {
+			s.SampleWithReplacement(c.W.Rng, n, func(member []byte) { c.Bulk(member) })
+		})
 		return
 	}
 	n := int(min(count, int64(s.Len())))

@@ -321,7 +321,10 @@ func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types
 	if !o.claims {
 		return nil
 	}
-	for it := g.ClaimQueue(); o.canAddEntry(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent) && it.Next(); {
+	wantsMore := func() bool {
+		return o.canAddEntry(c, len(ids)) && (o.maxCount == 0 || int64(len(ids)) < o.maxCount-o.sent)
+	}
+	for it := g.ClaimQueue(); wantsMore() && it.Next(); {
 		idle := uint64(c.Now() - it.Delivered()) // a delivery time in the future wraps around and counts as idle
 		switch enough := idle >= uint64(o.idle); {
 		case enough && s.Has(it.ID()):
@@ -452,6 +455,7 @@ func (c *Ctx) propagateConsumer(i int, g types.Group, consumer types.Consumer) {
 // propagateGroupPosition propagates a group's last delivered ID and entries-read counter.
 func (c *Ctx) propagateGroupPosition(i int, g types.Group) {
 	if c.Propagating() {
-		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()), entriesreadWord, intText(g.EntriesRead()))
+		c.Rewrite(xgroupWord, setidWord, c.Keys[i].Name, g.Name(), idText(g.Last()),
+			entriesreadWord, intText(g.EntriesRead()))
 	}
 }

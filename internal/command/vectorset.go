@@ -410,7 +410,11 @@ func vemb(c *Ctx) {
 	}
 	quantization := g.Options().Type
 	raw, scale := g.Raw(nil, n)
-	c.Array(3 + int(quantization&hnsw.Q8))
+	if quantization == hnsw.Q8 {
+		c.Array(4)
+	} else {
+		c.Array(3)
+	}
 	c.Status(quantizationNames[quantization])
 	c.Writer.Bulk(raw)
 	c.Double(float64(g.Norm(n)))

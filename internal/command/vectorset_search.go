@@ -299,7 +299,8 @@ func (q *similarityQuery) refreshHits(s types.VectorSet, hits []hnsw.Hit) (curre
 	for _, h := range hits {
 		_, attributes, found := s.Element(h.Node)
 		if found && (q.filter == nil || q.matcher.Match(attributes)) {
-			current = append(current, hnsw.Hit{Node: h.Node, Distance: s.Graph().Distance(h.Node, hnsw.Float32Bytes(q.vector))})
+			distance := s.Graph().Distance(h.Node, hnsw.Float32Bytes(q.vector))
+			current = append(current, hnsw.Hit{Node: h.Node, Distance: distance})
 		}
 	}
 	slices.SortFunc(current, func(a, b hnsw.Hit) int { return cmp.Compare(a.Distance, b.Distance) })

@@ -301,7 +301,10 @@ func subtract(q *zcombination, into *types.TempZSet) {
 			others[i].Prefetch(items)
 		}
 		for i := range items {
-			has := func(o zoperand) bool { _, ok := o.Score(&items[i]); return ok }
+			has := func(o zoperand) bool {
+				_, ok := o.Score(&items[i])
+				return ok
+			}
 			if !slices.ContainsFunc(others, has) {
 				into.Append(items[i].Member, items[i].Score)
 			}

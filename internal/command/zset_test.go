@@ -73,7 +73,7 @@ func TestZAddErrors(t *testing.T) {
 	r.want("DBSIZE", ":1|") // no failed command has created a key
 }
 
-// Checks the keyspace events of sorted set commands.
+// TestZSetEvents checks the keyspace events of sorted set commands.
 func TestZSetEvents(t *testing.T) {
 	forZSetEncodings(t, func(r *runner) {
 		for _, c := range []struct {

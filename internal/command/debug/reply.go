@@ -65,8 +65,8 @@ func Protocol(c *command.Ctx) {
 	case c.Is(2, "verbatim"):
 		c.Verbatim("txt", []byte("This is a verbatim\nstring"))
 	default:
-		c.Error("ERR Wrong protocol type name. Please use one of the following: string|integer|double|bignum|null|array|" +
-			"set|map|attrib|push|verbatim|true|false")
+		c.Error("ERR Wrong protocol type name. Please use one of the following: " +
+			"string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false")
 	}
 }
 
