@@ -65,7 +65,8 @@ func (s *Space) beginCompacting(w *Worker) bool {
 		return false
 	}
 	s.withArena(w, c.shard, func(a *arena.Arena) {
-		if n := a.FragmentedBytes(); n > minFragmentedBytes && n > a.Used()/minFragmentedDivisor && !s.hasIncrementalReader() {
+		n := a.FragmentedBytes()
+		if n > minFragmentedBytes && n > a.Used()/minFragmentedDivisor && !s.hasIncrementalReader() {
 			c.begin(a)
 		}
 	})

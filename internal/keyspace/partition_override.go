@@ -62,7 +62,8 @@ func (s *Space) OverridePartition(w *Worker, to, k Key) Key {
 		if looked > overrideGCSample {
 			break
 		}
-		if old := s.Key([]byte(at.name)); at.name != string(to.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
+		old := s.Key([]byte(at.name))
+		if at.name != string(to.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
 			s.moveName(w, old, s.partitionOf(maphash.Bytes(s.seed, old.Name)))
 		}
 	}

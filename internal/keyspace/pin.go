@@ -52,7 +52,7 @@ func (w *Worker) PinForReceive(k Key, front, size int) (pin PinnedBuffer, ok boo
 // Unpin releases a pinned buffer. w must be inside the gate and hold no shard locks.
 func (w *Worker) Unpin(pin PinnedBuffer) {
 	if invariants.Enabled && pin.sum != 0 && crc32.ChecksumIEEE(pin.Bytes) != pin.sum {
-		panic("BUG: keyspace: a string was changed while it was lent")
+		panic("BUG: keyspace: a string was changed while it was pinned")
 	}
 	w.LockShard(pin.shard)
 	pin.block.Unpin()

@@ -19,7 +19,8 @@ import (
 // stay within that size, a call visits more than count entries if the remaining bits cannot distinguish the last ones.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
 	partitionBits := db.s.partitionBits()
-	i, page := int(cursor&db.s.mask), table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}
+	i := int(cursor & db.s.mask)
+	page := table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}
 	for {
 		had := i
 		i = db.lockNextNonEmpty(w, i)

@@ -164,7 +164,9 @@ func open(o Options) (*Space, error) {
 		s.shards = append(s.shards, &Shard{a: a, index: i})
 	}
 	for i := range o.Databases {
-		s.dbs = append(s.dbs, &DB{Index: i, s: s, partitions: make([]partition, s.partitions), elements: make([]expiryIndex, o.Shards)})
+		s.dbs = append(s.dbs, &DB{
+			Index: i, s: s, partitions: make([]partition, s.partitions), elements: make([]expiryIndex, o.Shards),
+		})
 	}
 	s.lazy.wake = make(chan struct{}, 1)
 	s.hash = func(a *arena.Arena, r arena.Ref) uint64 { return s.Key(entry.At(a, r).Key()).Hash }

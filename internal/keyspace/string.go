@@ -195,8 +195,7 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 		s := entry.ShapeOf(e)
 		s.StrLen, s.Wide = grownCapacity(n), true
 		s.StrLen = min(s.StrLen, entry.InlineMax)
-		bigger := db.moveString(k, e, p, &s)
-		e = bigger
+		e = db.moveString(k, e, p, &s)
 	}
 	e.SetStringLen(n)
 	b := e.Inline()

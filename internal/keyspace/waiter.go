@@ -97,7 +97,8 @@ func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 		}
 		if l := sh.waiting[string(k.Name)]; l != nil && l.remove(waiter) {
 			delete(sh.waiting, string(k.Name))
-			if cap(l.backing) <= maxSpareQueueCap && cap(l.key.Name) <= maxSpareNameCap && len(sh.spareWaiting) < maxSpareWaitLists {
+			small := cap(l.backing) <= maxSpareQueueCap && cap(l.key.Name) <= maxSpareNameCap
+			if small && len(sh.spareWaiting) < maxSpareWaitLists {
 				sh.spareWaiting = append(sh.spareWaiting, l)
 			}
 		}
@@ -210,7 +211,8 @@ func (w *Worker) serve(l *waitList, r ReadyKey) {
 			return
 		}
 		waiter := l.queue[i]
-		if waiter.DB != r.DB || !waiter.WakeOnDelete && (absent || waiter.Type != e.Type()) || !waiter.Serve(waiter, w, r.Key) {
+		eligible := waiter.DB == r.DB && (waiter.WakeOnDelete || !absent && waiter.Type == e.Type())
+		if !eligible || !waiter.Serve(waiter, w, r.Key) {
 			i++
 			continue
 		}

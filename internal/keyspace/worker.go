@@ -121,7 +121,7 @@ func (w *Worker) Leave() {
 // workers have left. Until OpenGate, the caller may access everything that the gate protects.
 func (w *Worker) CloseGate() {
 	if w.closed { // a crash report is better than a silent deadlock
-		panic("keyspace: the worker has closed the gate already")
+		panic("keyspace: the worker already holds the gate exclusively")
 	}
 	if w.inside {
 		w.Leave()

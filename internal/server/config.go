@@ -32,7 +32,8 @@ func (srv *Server) watchConfig() {
 		}
 		allowed := srv.AllowClients(cfg.Maxclients)
 		if allowed < cfg.Maxclients {
-			return config.Refusal("The operating system is not able to handle the specified number of clients, try with a lower number")
+			return config.Refusal("The operating system is not able to handle the specified number of clients, " +
+				"try with a lower number")
 		}
 		return nil
 	}, "maxclients")

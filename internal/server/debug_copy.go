@@ -107,11 +107,11 @@ func (d *copyDebugger) run() {
 			s.Push(fmt.Appendf(nil, "-ERR Can't copy the data to debug the script: %v\r\n", err))
 		})
 	} else {
-		srv.Log.Warningf("A copy of the data was made to debug a script")
+		srv.Log.Warningf("Script debugging session started on a copy of the data")
 		d.tunnel(clone)
 		clone.Stop()
 		clone.Release()
-		srv.Log.Warningf("The script has been debugged, and the copy of the data is gone")
+		srv.Log.Warningf("Script debugging session ended; the copy of the data was discarded")
 	}
 	srv.debugCopies.Add(-d.size)
 	d.post((*engine.Session).CloseAfterReply)

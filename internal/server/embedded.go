@@ -79,7 +79,8 @@ func (srv *Server) Read(f func(run func(db int, args ...string) (resp.Value, err
 		defer w.OpenGate()
 		w.Now = srv.Space.Now().UnixMilli()
 		f(func(db int, args ...string) (resp.Value, error) {
-			c := command.Ctx{W: w, Cfg: srv.Cfg, DB: srv.Space.DB(db), Shared: srv.Shared, Row: cmdtable.Lookup([]byte(args[0]))}
+			row := cmdtable.Lookup([]byte(args[0]))
+			c := command.Ctx{W: w, Cfg: srv.Cfg, DB: srv.Space.DB(db), Shared: srv.Shared, Row: row}
 			c.Proto = 2
 			for _, a := range args {
 				c.Args = append(c.Args, []byte(a))

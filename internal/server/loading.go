@@ -45,7 +45,7 @@ func (srv *Server) LoadData() error {
 	default:
 		err = srv.persist.LoadRDBAtStart(state, path)
 		if srv.persist.Loaded.Keys != 0 && useAOF {
-			srv.Log.Warningf("There is no append-only file yet. It begins with the data of the RDB file.")
+			srv.Log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
 		}
 	}
 	srv.persist.AOF.Owned = useAOF

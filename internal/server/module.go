@@ -42,7 +42,7 @@ func (srv *Server) loadModule(s *engine.Session, c *command.Ctx) {
 }
 
 func (srv *Server) refuseModule(path string) {
-	srv.Log.Warningf("Module %s failed to load: this server can't run modules, which are made for Redis's own process", path)
+	srv.Log.Warningf("Module %s failed to load: this server does not support Redis modules", path)
 }
 
 // LoadModules reports whether the server can start. If the configuration has a loadmodule directive, it logs an error
@@ -62,6 +62,7 @@ func moduleHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
 		"LIST", "List the modules that are loaded.",
 		"LOAD <path> [<arg> ...]", "Load a module from a file.",
-		"LOADEX <path> [CONFIG <name> <value> ...] [ARGS <arg> ...]", "Load a module from a file, with values for its parameters.",
-		"UNLOAD <name>", "Remove a module.")
+		"LOADEX <path> [CONFIG <name> <value> ...] [ARGS <arg> ...]",
+		"Load a module from a file, with configuration parameters.",
+		"UNLOAD <name>", "Unload a module.")
 }

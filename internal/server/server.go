@@ -77,7 +77,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
 	s.slotMigration = slotmigration.New(e, s.membership, s.replicas, s.scripts)
 	s.admin = admin.New(admin.Parts{
-		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
+		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
+		Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
 	s.observer = info.New(info.Subjects{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
@@ -134,7 +135,9 @@ func (srv *Server) startLoops() (err error) {
 		Multipath:    srv.Cfg.Mptcp,
 		Mark:         srv.Cfg.SocketMarkId,
 		Accept:       srv.Ports.Admit,
-		AcceptFailed: func(_ *netpoll.Listener, err error) { srv.Log.Warningf("Error accepting a client connection: %v", err) },
+		AcceptFailed: func(_ *netpoll.Listener, err error) {
+			srv.Log.Warningf("Error accepting a client connection: %v", err)
+		},
 	}
 	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.CloseAside(srv.Loops[l.Index]) }
 	if srv.Cfg.IoThreads == 0 { // automatic mode: connections move between loops as the load changes
@@ -183,16 +186,16 @@ func (srv *Server) Stop() {
 func (srv *Server) LoadUsers(declared []acl.Declaration) error {
 	path := srv.Cfg.Aclfile
 	if path != "" && len(declared) != 0 {
-		return acl.RuleError("Users or roles are declared both in the configuration file and in an ACL file (aclfile). " +
-			"Only one of the two may declare them: which of them counts would be a guess, " +
-			"and a wrong one lets somebody in.")
+		return acl.RuleError("Users or roles are declared both in the configuration file and in an ACL file " +
+			"(aclfile). Declare them in only one place: guessing which one applies could grant unintended access.")
 	}
 	disabled, err := srv.Users.Load(declared)
 	if err != nil {
 		return err
 	}
 	for _, name := range disabled {
-		srv.Log.Noticef("The user '%s' is disabled (there is no 'on' modifier in the user description). Make sure this is not a configuration error.", name)
+		srv.Log.Noticef("The user '%s' is disabled (there is no 'on' modifier in the user description). "+
+			"Make sure this is not a configuration error.", name)
 	}
 	if path != "" {
 		if err := srv.admin.ReadUsers(nil); err != nil {

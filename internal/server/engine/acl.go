@@ -52,8 +52,8 @@ func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 	case acl.DeniedDatabase:
 		reason = "no permission to access the database"
 	}
-	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed " +
-		"for the following reason: " + reason
+	return "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+		"This command is no longer allowed for the following reason: " + reason
 }
 
 // CheckACL checks a command against the rules of the session's user, and records a denial in the ACL log.

@@ -189,8 +189,9 @@ func (e *Engine) protectedCommand(s *Session, row *cmdtable.Row) string {
 	if name == "MODULE" {
 		option = "enable-module-command"
 	}
-	return "ERR " + name + " command not allowed. If the " + option + " option is set to \"local\", you can run it from a " +
-		"local connection, otherwise you need to set this option in the configuration file, and then restart the server."
+	return "ERR " + name + " command not allowed. If the " + option + " option is set to \"local\", " +
+		"you can run it from a local connection, otherwise you need to set this option in the configuration file, " +
+		"and then restart the server."
 }
 
 // mustRedirectToMaster reports whether a replica should answer the command with -REDIRECT. The client must support
@@ -227,7 +228,8 @@ func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
 // does so even if it is a replica.
 func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
-	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded && !s.Auth.Peer && s.Roles.Master == nil && !e.Loading()
+	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded &&
+		!s.Auth.Peer && s.Roles.Master == nil && !e.Loading()
 }
 
 // RefuseIfStale returns the MASTERDOWN error if this replica may not serve the command from stale data, or "".
@@ -235,7 +237,9 @@ func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 	e := s.Loop.Engine
 	discarded := e.Conditions.Any(DataDiscarded)
 	switch {
-	case !e.IsReplica() || e.Cfg.ReplicaServeStaleData && !discarded || !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
+	case !e.IsReplica() || e.Cfg.ReplicaServeStaleData && !discarded:
+		return ""
+	case !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
 		return ""
 	case discarded:
 		return ErrDataDiscarded
@@ -243,12 +247,14 @@ func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
 }
 
-const ErrDataDiscarded = "MASTERDOWN This replica has given up its old data, and has not got that of its MASTER."
+// ErrDataDiscarded is the reply to commands under the condition DataDiscarded.
+const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and has not yet received the MASTER's."
 
 // refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
 func (s *Session) refuseIfLoading(row *cmdtable.Row) string {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
-	if state == nil || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) || !state.Async && !s.lacksFlag(row, cmdtable.Loading) {
+	if state == nil || state.Async && !s.hasFlag(row, cmdtable.NoAsyncLoading) ||
+		!state.Async && !s.lacksFlag(row, cmdtable.Loading) {
 		return ""
 	}
 	if (row == memoryPurgeRow || row == mallocStatsRow) && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
@@ -263,6 +269,7 @@ var (
 	mallocStatsRow = cmdtable.Lookup([]byte("memory")).LookupSub([]byte("malloc-stats"))
 )
 
+// ErrLoading is the reply to commands that need data while it is being loaded.
 const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
 // loadingGracePeriod is how long after the start of loading commands are postponed instead of refused.
@@ -297,8 +304,8 @@ func (s *Session) refuseSubscribed(row *cmdtable.Row) string {
 	if s.Proto != 2 || row.Flags&cmdtable.AllowSubscribed != 0 {
 		return ""
 	}
-	return "ERR Can't execute '" + row.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed " +
-		"in this context"
+	return "ERR Can't execute '" + row.FullName() +
+		"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 }
 
 // refuseMonitor returns the error for a keyspace command from a MONITOR client or a replica, or "".

@@ -59,7 +59,8 @@ func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
 	l.badInput = nil
 	limit := maxBatch
 	authenticated := !s.needsAuth()
-	if !authenticated || s.Conn.HasReceiveBuffer() { // AUTH changes the limits for the next command; see also receiveInPlace
+	// AUTH changes the limits for the next command, and the buffer of receiveInPlace holds only one command.
+	if !authenticated || s.Conn.HasReceiveBuffer() {
 		limit = 1
 	}
 	limits := &l.Limits
@@ -175,7 +176,9 @@ func (l *Loop) rehash(others []keyspace.Key) {
 
 // masterLimits are the parser limits for a master, which are as wide as possible: the master has already accepted what
 // it sends.
-var masterLimits = resp.Limits{MaxBulkLen: entry.MaxLen, MaxInline: resp.DefaultLimits().MaxInline, MaxMultibulk: math.MaxInt32}
+var masterLimits = resp.Limits{
+	MaxBulkLen: entry.MaxLen, MaxInline: resp.DefaultLimits().MaxInline, MaxMultibulk: math.MaxInt32,
+}
 
 // errMasterInline is the error for an inline command from a master.
 var errMasterInline = &resp.ProtocolError{Text: "Master using the inline protocol. Desync?"}

@@ -87,7 +87,10 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 			keys = append(keys, keyspace.Key{Name: b.copyBytes(k.Name), Hash: k.Hash})
 		}
 	}
-	b.Waiter = keyspace.Waiter{Keys: keys[:n:n], ExtraKeys: keys[n:], DB: c.DB, Type: c.Suspension.Type, WakeOnDelete: c.Suspension.WakeOnDelete, Serve: serveWaiter}
+	b.Waiter = keyspace.Waiter{
+		Keys: keys[:n:n], ExtraKeys: keys[n:], DB: c.DB,
+		Type: c.Suspension.Type, WakeOnDelete: c.Suspension.WakeOnDelete, Serve: serveWaiter,
+	}
 	b.Owner = b
 	s.Loop.Worker.Space().AddWaiter(s.Loop.Worker, &b.Waiter)
 	s.Blocked = b

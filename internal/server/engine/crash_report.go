@@ -35,7 +35,7 @@ func (l *Loop) ReportPanic(s *Session) {
 const (
 	reportStart = "\n\n=== REDIS BUG REPORT START: Cut & paste starting from here ===\n"
 	reportEnd   = "\n=== REDIS BUG REPORT END. Make sure to include from START to END. ===\n\n" +
-		"       Please report this to the project, with what the server was doing.\n\n"
+		"       Please report this crash, and describe what the server was doing.\n\n"
 
 	reportArgs   = 32  // arguments shown in a report
 	reportArgLen = 128 // bytes shown of each argument
@@ -199,7 +199,7 @@ func (l *Loop) clientsAtCrash() string {
 	if l.Worker.GateClosed() {
 		return l.Engine.clientList(l.Engine.Clients(), l.Worker.Now)
 	}
-	return l.Engine.clientList(l.Sessions, l.Worker.Now) + "(those of other event loops are not available)\n"
+	return l.Engine.clientList(l.Sessions, l.Worker.Now) + "(the clients of other event loops are not available)\n"
 }
 
 func (e *Engine) clientList(clients []*Session, nowMs int64) string {

@@ -34,7 +34,10 @@ const (
 )
 
 func newCron(s *Engine) *cron {
-	return &cron{engine: s, Worker: s.Space.NewWorker(), wake: make(chan struct{}, 1), Calls: make(chan func()), Quit: make(chan struct{})}
+	return &cron{
+		engine: s, Worker: s.Space.NewWorker(),
+		wake: make(chan struct{}, 1), Calls: make(chan func()), Quit: make(chan struct{}),
+	}
 }
 
 // Start starts the cron and the other background goroutines.

@@ -199,9 +199,9 @@ func (e *Engine) Implements(row *cmdtable.Row) bool {
 
 func (l *Loop) rejectUnknown(s *Session, c *command.Ctx) {
 	if command.EqualFold(c.Args[0], "host:") || command.EqualFold(c.Args[0], "post") {
-		l.Engine.Log.Warningf("Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: commands " +
-			"to Redis. This is likely due to an attacker attempting to use Cross Protocol Scripting to compromise your " +
-			"Redis instance. Connection aborted.")
+		l.Engine.Log.Warningf("Possible SECURITY ATTACK detected. It looks like somebody is sending POST or Host: " +
+			"commands to Redis. This is likely due to an attacker attempting to use Cross Protocol Scripting to " +
+			"compromise your Redis instance. Connection aborted.")
 		s.Kill(ErrKilled)
 		return
 	}
@@ -247,7 +247,8 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		lock = cmdtable.LockKeys
 		l.hashKeys(c, row, p)
 	}
-	if l.Engine.Conditions.Any(IsCopying) && (lock == cmdtable.LockKeys || row == ExecRow) && s.postponeForCopy(c, row) {
+	if l.Engine.Conditions.Any(IsCopying) && (lock == cmdtable.LockKeys || row == ExecRow) &&
+		s.postponeForCopy(c, row) {
 		return
 	}
 	switch lock {

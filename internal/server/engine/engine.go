@@ -140,7 +140,8 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	var e *Engine
 	space, err := keyspace.New(keyspace.Options{
 		Databases: databases, Shards: shards, Cluster: cfg.ClusterEnabled, Config: cfg,
-		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) }, Full: func(reason string) { e.outOfMemory(reason) },
+		NearFull: func() { e.Conditions.Set(ShardNearlyFull, true) },
+		Full:     func(reason string) { e.outOfMemory(reason) },
 	})
 	if err != nil {
 		return nil, err

@@ -24,8 +24,8 @@ func (e *Engine) fastPathRows() []bool {
 // on the slow path, or by a goroutine that holds the gate exclusively.
 func (s *Session) mayUseFastPath() bool {
 	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Free() &&
-		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking && !s.monitoring &&
-		s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
+		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking &&
+		!s.monitoring && s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }
 
 // runFastPath runs a command on the fast path if it qualifies, and reports whether it did. mayUseFastPath must be true.

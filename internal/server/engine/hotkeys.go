@@ -58,8 +58,8 @@ func (e *Engine) ResetKeyUses(keep bool) {
 	}
 	e.Diagnostics.KeyUses = nil
 	if cfg.HotkeysTopK != 0 {
-		e.Diagnostics.KeyUses = hotkeys.NewUses(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage, cfg.HotkeysWindowSeconds,
-			now, e.Space.Flushes, before)
+		e.Diagnostics.KeyUses = hotkeys.NewUses(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage,
+			cfg.HotkeysWindowSeconds, now, e.Space.Flushes, before)
 	}
 	for _, l := range e.Loops {
 		l.uses = nil

@@ -330,7 +330,8 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.DrainMailbox()
 	l.EnforceClientLimits()
 	l.pushedBytes, l.slowRead = 0, false
-	s.Buffers.Unread, s.Buffers.InputCap, s.Buffers.Backlog = len(in), s.Conn.InputCap(), s.Conn.Unsent()-s.Conn.PinnedBytes()
+	s.Buffers.Unread, s.Buffers.InputCap = len(in), s.Conn.InputCap()
+	s.Buffers.Backlog = s.Conn.Unsent() - s.Conn.PinnedBytes()
 	if s.queryBuffer.size > 0 {
 		s.queryBuffer.record(len(in))
 	}

@@ -25,7 +25,8 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 // movable reports whether the session can change loops. It cannot if its loop has other references to it, or if mail
 // may be on its way to it.
 func (s *Session) movable() bool {
-	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring && s.Settings.ScriptDebug == ScriptDebugOff &&
+	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring &&
+		s.Settings.ScriptDebug == ScriptDebugOff &&
 		s.Roles.Replica == nil && s.Roles.Master == nil && s.Roles.Subscriber == nil && s.Roles.Tracking == nil
 }
 

@@ -36,7 +36,8 @@ func combiningRows() []bool {
 
 // needsCapacityCheck reports whether a command of size bytes needs the capacity check.
 func (l *Loop) needsCapacityCheck(row *cmdtable.Row, size int) bool {
-	return size >= largeRequestBytes || l.Engine.combining[row.ID] || row == ExecRow || l.Engine.Conditions.Any(ShardNearlyFull)
+	return size >= largeRequestBytes || l.Engine.combining[row.ID] || row == ExecRow ||
+		l.Engine.Conditions.Any(ShardNearlyFull)
 }
 
 // RefuseIfShardFull returns an error if the shards of the command's keys lack the capacity for it, or "". The keys must
@@ -75,8 +76,8 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 // outOfMemory exits the process. It is called when an allocation fails for data that cannot be refused, such as data
 // from the master or from a file.
 func (e *Engine) outOfMemory(reason string) {
-	e.Log.Warningf("Out of memory: %s. What is on disk stays as it is. "+
-		"More io-threads divide the data over more shards, and a larger shard-max-size gives each more room.", reason)
+	e.Log.Warningf("Out of memory: %s. The files on disk are unchanged. "+
+		"Raise io-threads to spread the data over more shards, or shard-max-size to make each shard larger.", reason)
 	if e.Process.OnCrash != nil {
 		e.Process.OnCrash()
 	}
@@ -97,7 +98,7 @@ func (c *cron) checkShardCapacity() {
 	}
 	if full && !c.wasNearlyFull {
 		e.Log.Warningf("WARNING: a shard is nearly full. Commands that need more memory there are refused with an OOM "+
-			"error. To have keys evicted instead, set maxmemory below %dmb. For more room in a shard, restart with a "+
+			"error. To evict keys instead, set maxmemory below %dmb. To make shards larger, restart with a "+
 			"larger shard-max-size.", e.UsedMemory()>>20*9/10)
 	}
 	c.wasNearlyFull = full

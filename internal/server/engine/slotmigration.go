@@ -18,7 +18,7 @@ type Importer interface {
 }
 
 const (
-	errNotImported   = "ERR The command is not about the slots that are being imported"
+	errNotImported   = "ERR The command does not belong to a slot that is being imported"
 	errSlotUncertain = "TRYAGAIN The outcome of the migration of this slot is not known yet"
 	errSlotPaused    = "TRYAGAIN The slot is about to move to another node"
 )

@@ -62,9 +62,12 @@ func (m *SlotMap) Update(s *cluster.State) {
 	self, master, former := m.Self, m.Master, m.endpoints
 	for _, n := range s.Nodes() {
 		end := Endpoint{
-			ID: n.ID,
-			IP: n.ClientIP(cluster.ClientTransport{}), IPv6: n.ClientIP(cluster.ClientTransport{IPv6: true}), Hostname: n.Hostname,
-			Port: s.ClientPort(n, cluster.ClientTransport{}), TLSPort: s.ClientPort(n, cluster.ClientTransport{TLS: true}),
+			ID:       n.ID,
+			IP:       n.ClientIP(cluster.ClientTransport{}),
+			IPv6:     n.ClientIP(cluster.ClientTransport{IPv6: true}),
+			Hostname: n.Hostname,
+			Port:     s.ClientPort(n, cluster.ClientTransport{}),
+			TLSPort:  s.ClientPort(n, cluster.ClientTransport{TLS: true}),
 		}
 		kept := former[n]
 		if kept == nil || *kept != end {

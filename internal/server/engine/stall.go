@@ -134,7 +134,7 @@ func (l *Loop) CloseWriters(why error) {
 	}
 }
 
-var errReplaced = errors.New("this node was replaced while it stood still")
+var errReplaced = errors.New("this node was replaced during a process stall")
 
 // LastStallEnd returns the time at which the last process stall ended, in Unix ms, or 0 if there was none. The caller
 // must be inside the gate.

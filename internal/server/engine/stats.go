@@ -107,8 +107,8 @@ func (l *Loop) CountError(text string, n int64) {
 		l.ErrorStats[strings.Clone(word)] = n
 	default:
 		log := l.Engine.Log
-		log.Warningf("Errorstats stopped adding new errors: there are too many kinds, perhaps of scripts that call " +
-			"error_reply. CONFIG RESETSTAT begins anew.")
+		log.Warningf("Errorstats stopped adding new errors: there are too many error codes, possibly from scripts " +
+			"that call error_reply. Use CONFIG RESETSTAT to start again.")
 		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.ErrorStats)), ", "))
 		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // as in Redis; here the garbage collector frees them
 		clear(l.ErrorStats)
@@ -307,6 +307,7 @@ func (e *Engine) UnexpectedError(from, to string, c *command.Ctx, row *cmdtable.
 		from, to, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
 	e.Counters.UnexpectedErrors.Add(1)
 	if fatal {
-		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'", from, to, name))
+		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'",
+			from, to, name))
 	}
 }

@@ -105,7 +105,8 @@ func (l *Loop) retryBlocked(b *Blocked) {
 
 // holdsWrites reports whether writes to k are currently paused.
 func (e *Engine) holdsWrites(k keyspace.Key) bool {
-	return e.Conditions.Any(isPaused|ScriptBusy) || e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
+	return e.Conditions.Any(isPaused|ScriptBusy) ||
+		e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
 }
 
 // HandleTimeouts replies to the blocked commands that have timed out, and retries those whose retry time has come.
