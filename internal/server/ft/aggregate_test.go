@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// fiveDocuments starts a server whose index i has the documents d0 to d4. n, s and v are the number in the key, and
-// g is its parity.
+// fiveDocuments starts a server whose index i has the documents d0 to d4. The fields n, s and v hold the number in the
+// key, and g holds its parity.
 func fiveDocuments(t *testing.T) *servertest.Client {
 	c := servertest.Start(t, 1).Dial()
 	want(t, c, "FT.CREATE i SCHEMA t TEXT n NUMERIC s NUMERIC SORTABLE g TAG "+
@@ -64,7 +64,7 @@ func TestCollectReply(t *testing.T) {
 	}
 }
 
-// doHybrid sends a command that ends with the arguments of FT.HYBRID, with the vector of d0 as $q.
+// doHybrid sends a command that ends with the arguments of FT.HYBRID, and passes the vector of d0 as $q.
 func doHybrid(c *servertest.Client, line string) resp.Value {
 	return c.Do(append(strings.Fields(line), "PARAMS", "2", "q", vector(0))...)
 }

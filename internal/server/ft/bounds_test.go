@@ -10,7 +10,7 @@ import (
 
 const hnswField = " v vector hnsw 8 type uint8 dim 2 distance_metric l2 "
 
-// startWithVectors returns a client of a server whose index i has 30 documents. Its vectors are texts of two bytes.
+// startWithVectors returns a client of a server whose index i has 30 documents. Each vector is a two-byte string.
 func startWithVectors(t *testing.T) *servertest.Client {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema t text n numeric sortable p geo"+hnswField+"m 4", "OK")
@@ -20,7 +20,7 @@ func startWithVectors(t *testing.T) *servertest.Client {
 	return c
 }
 
-// TestBoundsOfDefinitions: FT.CREATE and FT.ALTER refuse values that would make indexing fail.
+// FT.CREATE and FT.ALTER reject values that would make indexing fail.
 func TestBoundsOfDefinitions(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema n numeric", "OK")
@@ -38,7 +38,7 @@ func TestBoundsOfDefinitions(t *testing.T) {
 	c.Want("ft.alter i schema add"+hnswField+"m 1024", "OK")
 }
 
-// TestStopWordBeforeFilteredKNN: a stop word restricts nothing, with FILTER as without.
+// A stop word before KNN matches everything, with or without FILTER.
 func TestStopWordBeforeFilteredKNN(t *testing.T) {
 	c := startWithVectors(t)
 	const rest = " params 2 b 00 nocontent dialect 2"
@@ -47,7 +47,7 @@ func TestStopWordBeforeFilteredKNN(t *testing.T) {
 	c.Want(`ft.search i "(-the)=>[KNN 1 @v $b]" geofilter p 1 1 1 km`+rest, "*[:1 $d:0 ]")
 }
 
-// TestHugeKNN: any K up to the limit finds all documents that pass the filter.
+// Any K up to the limit finds all documents that pass the filter.
 func TestHugeKNN(t *testing.T) {
 	c := startWithVectors(t)
 	const line = `ft.search i "@n:[0 9]=>[KNN %s @v $b]" params 2 b 00 limit 0 0 dialect 2`
@@ -61,7 +61,7 @@ func TestHugeKNN(t *testing.T) {
 	}
 }
 
-// TestHugeTimeout: a timeout that overflows a time.Duration is not in the past.
+// A timeout that would overflow a time.Duration does not expire immediately.
 func TestHugeTimeout(t *testing.T) {
 	c := startWithVectors(t)
 	c.Want("ft.config set timeout 9223372036854775807", "OK")
@@ -69,7 +69,7 @@ func TestHugeTimeout(t *testing.T) {
 	c.Want("ft.spellcheck i red", "*[]")
 }
 
-// TestExtremeNumbers puts extreme values in place of each # of some commands. None may cause a panic.
+// TestExtremeNumbers substitutes extreme values for each # in a list of commands. No command may panic.
 func TestExtremeNumbers(t *testing.T) {
 	c := startWithVectors(t)
 	c.Want("ft.sugadd s fox 1", "1")
@@ -100,7 +100,8 @@ func TestExtremeNumbers(t *testing.T) {
 		for _, value := range strings.Fields(`0 1 -1 0.5 2147483647 2147483648 4294967295 4294967296 288230376151711744
 			4611686018427387904 9223372036854775807 -9223372036854775808 18446744073709551616 1e308 inf -inf nan`) {
 			line := strings.ReplaceAll(template, "#", value)
-			if got := servertest.Flat(c.Line(line)); strings.Contains(got, "defect") {
+			if got := servertest.Flat(c.Line(line)); strings.Contains(got, "internal error") ||
+				strings.Contains(got, "defect") {
 				t.Errorf("%s: %s", line, got)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// numbered is n times some words, with # replaced by a counter.
+// numbered repeats words n times, with # replaced by a counter.
 func numbered(n int, words string) string {
 	var b strings.Builder
 	for i := range n {
@@ -19,7 +19,7 @@ func numbered(n int, words string) string {
 	return b.String()
 }
 
-// TestSearchBudget: requests that multiply their input get an error, with 32 MiB of memory and 1 MiB of output.
+// Requests that amplify their input fail under limits of 32 MiB of memory and 1 MiB of output.
 func TestSearchBudget(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("FT.CREATE i PREFIX 1 h: SCHEMA t TEXT n NUMERIC SORTABLE", "OK")
@@ -67,7 +67,7 @@ func TestSearchBudget(t *testing.T) {
 			t.Errorf("%.70s: got %.100s, want %s", test.line, servertest.Flat(got), test.want)
 		}
 	}
-	// Memory of rows that have passed, or that SORTBY has dropped, is free again.
+	// The memory of rows that have been processed, or that SORTBY has discarded, is returned to the budget.
 	for _, rest := range []string{"SORTBY 1 @n MAX 1", "GROUPBY 0 REDUCE COUNT 0"} {
 		line := "FT.AGGREGATE i * APPLY '" + long + "' AS a" + numbered(5, "APPLY @a AS a#") + " " + rest
 		if got := c.Do(strings.Fields(line)...); got.Type == resp.TypeError {
@@ -76,7 +76,7 @@ func TestSearchBudget(t *testing.T) {
 	}
 }
 
-// TestIndexPathBudget: a document in which the path of a field takes too many steps is an indexing failure.
+// A document fails to index if a field's JSONPath takes too many steps.
 func TestIndexPathBudget(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("FT.CREATE j ON JSON SCHEMA $"+strings.Repeat("..*", 9)+".t AS t TEXT", "OK")

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// encodeCommands returns command lines, separated by |, as files have them.
+// encodeCommands returns the RESP encoding of command lines separated by "|".
 func encodeCommands(script string) string {
 	var text []byte
 	for line := range strings.SplitSeq(script, "|") {
@@ -21,7 +21,7 @@ func encodeCommands(script string) string {
 	return string(text)
 }
 
-// TestDefinitionsKeepTheirMeaning restarts from each kind of file, with another configuration.
+// TestDefinitionsKeepTheirMeaning restarts from each kind of file with a different configuration.
 func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 	const script = "ft.create plain schema t text|config set search-min-stem-len 9|" +
 		`ft.create i score_field "" schema t text|ft.create replaced schema n numeric|` +
@@ -64,7 +64,7 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-// TestOldDefinition: RDB files of earlier versions have aliases in FT.ALTER, and values that are refused now.
+// RDB files of earlier versions load, although they contain aliases in FT.ALTER and values that are now rejected.
 func TestOldDefinition(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	ts.Dial().Want("ft.create other schema t text", "OK")
@@ -85,7 +85,7 @@ func TestOldDefinition(t *testing.T) {
 	wantLogged(ts, `index "i": M 2147483647 is out of range, using 1024`)
 }
 
-// TestOldAppendOnlyFile: a definition that is refused now costs neither the start nor a key.
+// An AOF with a definition that is now rejected still loads, without losing keys.
 func TestOldAppendOnlyFile(t *testing.T) {
 	disk := faulty.New(1)
 	legacy := servertest.StartLogged(t, disk)

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// Words are found wherever they stand in a Chinese text, which has no blanks between them.
+// Words are found at any position in Chinese text, which has no spaces between words.
 func TestChineseWords(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create idx language chinese language_field in schema body text", "OK")

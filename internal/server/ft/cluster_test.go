@@ -20,7 +20,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// shard is a master of a cluster in this process, with a connection to it.
+// shard is an in-process cluster master with a client connection.
 type shard struct {
 	*servertest.Client
 	server *servertest.Server
@@ -57,9 +57,9 @@ func startShards(t *testing.T) []shard {
 
 func (n shard) port() string { return strconv.Itoa(n.server.Cfg.Port) }
 
-// The documents of these tests lie in the first slots of either shard. They differ only in their keys and vectors.
+// The documents of these tests are in the first slots of each shard. They differ only in their keys and vectors.
 const (
-	filledSlots  = 10 // of each shard
+	filledSlots  = 10 // per shard
 	docsPerSlot  = 6
 	allDocuments = 2 * filledSlots * docsPerSlot
 )
@@ -92,7 +92,7 @@ func (n shard) knn(line string) resp.Value {
 	return n.Do(append(servertest.Words(line), "PARAMS", "2", "v", point(0))...)
 }
 
-// wantAll checks that each kind of query finds each document once.
+// wantAll checks that every kind of query finds each document exactly once.
 func (n shard) wantAll(when string) {
 	n.T.Helper()
 	sum := "load 1 @m groupby 0 reduce sum 1 @m as sum"
@@ -127,7 +127,7 @@ func lastElement(v resp.Value) string {
 	return plainText(v)
 }
 
-// distinctKeys counts the keys of a reply without content, which must agree with its total.
+// distinctKeys counts the distinct keys in a NOCONTENT reply. The count must equal the reply's total.
 func distinctKeys(v resp.Value) string {
 	keys := map[string]bool{}
 	for _, key := range v.Elems[1:] {
@@ -139,7 +139,7 @@ func distinctKeys(v resp.Value) string {
 	return strconv.Itoa(len(keys))
 }
 
-// The tests share one cluster, which takes a while to form.
+// The subtests share one cluster, because forming a cluster is slow.
 func TestScatterGather(t *testing.T) {
 	shards := startShards(t)
 	fillShards(shards)
@@ -160,7 +160,7 @@ func TestScatterGather(t *testing.T) {
 	}
 }
 
-// Pages are the same on each coordinator, and together they are the whole result.
+// Pages are identical on every coordinator, and together they form the whole result.
 func testTies(t *testing.T, shards []shard) {
 	for _, line := range []string{
 		"ft.search i oak nocontent",
@@ -192,11 +192,11 @@ func testTies(t *testing.T, shards []shard) {
 	}
 }
 
-// Each shard looks for its share of K only, but for no less than K divided by the number of shards.
+// Each shard searches for only its share of K, but for at least K divided by the number of shards.
 func testShardRatio(t *testing.T, shards []shard) {
 	n := shards[0]
 	knn := keysOfSlot(100)
-	for _, key := range knn { // the nearest are all on one shard
+	for _, key := range knn { // the nearest documents are all on one shard
 		n.Do("HSET", key, "m", "2", "v", point(-100))
 	}
 	defer n.Do(append([]string{"DEL"}, knn...)...)
@@ -226,7 +226,7 @@ func testShardRatio(t *testing.T, shards []shard) {
 	}
 }
 
-// At the bus port only the secret opens a session, and that never becomes one of a client.
+// On the bus port, only the cluster secret opens a session, and that session never gains a client's privileges.
 func testInternalHandshake(t *testing.T, shards []shard) {
 	var secret string
 	var port int
@@ -257,7 +257,7 @@ func testInternalHandshake(t *testing.T, shards []shard) {
 	c.Conn.Close()
 }
 
-// Nodes that are full of searching clients answer each other, over a bounded number of connections.
+// Nodes that are saturated with searching clients still answer each other, over a bounded number of connections.
 func testInternalConnections(t *testing.T, shards []shard) {
 	const each = 60
 	var clients []*servertest.Client
@@ -269,7 +269,7 @@ func testInternalConnections(t *testing.T, shards []shard) {
 		}
 		n.Want(fmt.Sprint("config set maxclients ", each+1), "OK")
 		defer n.Want("config set maxclients 10000", "OK")
-		n.Line("client kill user (superuser)") // new connections have to get in
+		n.Line("client kill user (superuser)") // forces new peer connections to be opened
 	}
 	for _, line := range []string{"ft.aggregate i oak withcursor count 1", "ft.search i oak limit 0 0"} {
 		for _, c := range clients {
@@ -285,7 +285,7 @@ func testInternalConnections(t *testing.T, shards []shard) {
 		if got := n.InfoField("connected_clients"); got != strconv.Itoa(each+1) {
 			t.Errorf("connected_clients is %s with %d clients", got, each+1)
 		}
-		const limit = 2*(16+4) + 1 // for one index and for definitions, from either node; that of the last test
+		const limit = 2*(16+4) + 1 // queries and control commands from each node, plus one from the previous test
 		if got := strings.Count(n.Line("client list").Str, "user=(superuser)"); got > limit {
 			t.Errorf("%d internal connections", got)
 		}
@@ -315,7 +315,7 @@ func migrateKeyByKey(slot int, from, to shard, step func(after string)) {
 	do(from, "cluster setslot %d migrating %s", slot, to.id)
 	do(to, "cluster setslot %d importing %s", slot, from.id)
 	for _, key := range keysOfSlot(slot) {
-		do(from, "migrate 127.0.0.1 %s %s 0 60000 copy", to.port(), key) // as in the middle of a MIGRATE
+		do(from, "migrate 127.0.0.1 %s %s 0 60000 copy", to.port(), key) // the state in the middle of a MIGRATE
 		do(from, "migrate 127.0.0.1 %s %s 0 60000 replace", to.port(), key)
 	}
 	do(to, "cluster setslot %d node %s", slot, to.id)
@@ -351,7 +351,7 @@ func testResharding(t *testing.T, shards []shard) {
 	}
 }
 
-// The copies on the target do not count before the cutover, nor those on the source after it.
+// The copies on the target are ignored before the cutover, and the copies on the source after it.
 func testAtomicMigration(_ *testing.T, shards []shard) {
 	target, source := shards[0], shards[1]
 	source.Want("debug slotmigration prevent-pause 1", "OK")
@@ -368,7 +368,7 @@ func testAtomicMigration(_ *testing.T, shards []shard) {
 	source.wantAll("after the migration")
 }
 
-// The cursor of a node that has all slots reads its own keys, and must not pass over those that have left.
+// A cursor on a node that owned all slots reads local keys, so it must not silently skip keys that have migrated.
 func TestCursorAfterSlotsHaveLeft(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c := ts.Dial()

@@ -21,7 +21,7 @@ type parameter struct {
 	rangeError string // error for an out-of-range number or invalid keyword; "" for the generic error
 }
 
-// parameters lists the options that have their own name, help or error text. The texts are those of Redis, including
+// parameters lists the options that have their own name, help or error text. The texts match Redis, including
 // the typos. The name of any other option is derived from its CONFIG name.
 var parameters = map[string]parameter{
 	"DEFAULT_DIALECT": {

@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestDebug: _FT.DEBUG shows what an index has in memory, and has it give back the memory of what is dead.
+// _FT.DEBUG dumps the contents of an index, and expunges deleted documents.
 func TestDebug(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range [][2]string{

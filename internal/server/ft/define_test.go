@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// wantOK runs commands, separated by |, none of which may fail.
+// wantOK runs commands separated by "|", and checks that none fails.
 func wantOK(c *servertest.Client, script string) {
 	c.T.Helper()
 	for line := range strings.SplitSeq(script, "|") {
@@ -22,14 +22,14 @@ func wantOK(c *servertest.Client, script string) {
 	}
 }
 
-// DD deletes the documents that an index has not read yet, and no other keys. The log has the deletions.
+// DD also deletes the documents that the backfill has not reached, but no other keys. The deletions are propagated.
 func TestDropIncompleteIndexWithDocuments(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	c := ts.Dial()
 	wantOK(c, "ft.create i prefix 1 d: filter @n!=2 schema n numeric|hset d:1 n 1|hset d:filtered n 2|"+
 		"hset d:invalid n x|set d:string x|hset other n 1")
-	release := ft.HoldScans(ts.Engine)
+	release := ft.HoldBackfills(ts.Engine)
 	wantOK(c, "debug reload|ft.dropindex i dd")
 	release()
 	c.Want("exists d:1", "0")
@@ -62,13 +62,13 @@ func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 	}
 }
 
-// The documents of a permanent index stay if the temporary index that replaces it goes before it is filled.
+// The documents of a permanent index survive if its temporary replacement expires before the backfill ends.
 func TestTemporaryReplacementDeletesOnlyItsDocuments(t *testing.T) {
 	for _, end := range []string{"ft.dropindex i", "expiry"} {
 		ts := servertest.Start(t, 1)
 		c := ts.Dial()
 		wantOK(c, "ft.create i prefix 1 a: schema t text|hset a:1 t x|hset b:1 t x")
-		release := ft.HoldScans(ts.Engine)
+		release := ft.HoldBackfills(ts.Engine)
 		wantOK(c, "debug reload|ft.create i replace temporary 100000 prefix 1 b: schema t text")
 		if end == "expiry" {
 			ts.Space.SetClockOffset(200000 * time.Second)
@@ -82,7 +82,7 @@ func TestTemporaryReplacementDeletesOnlyItsDocuments(t *testing.T) {
 	}
 }
 
-// Keys that a temporary index has skipped outlive it, also if it was built again meanwhile.
+// Keys that a temporary index has skipped outlive the index, even if it was rebuilt in the meantime.
 func TestTemporaryIndexKeepsSkippedKeys(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
@@ -145,7 +145,7 @@ func TestConditionalDefinitions(t *testing.T) {
 	c.Want("ft.aliaslist j", "*[]")
 }
 
-// Redis 8.8 writes definitions into its append-only file, and sends them to replicas, under internal names.
+// Redis 8.8 propagates definitions to its AOF and replicas under internal command names.
 func TestInternalNamesInLog(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// flat is a reply as words: what its arrays have, one behind the other.
+// flat flattens a reply to space-separated words.
 func flat(v resp.Value) string {
 	if v.Type != resp.TypeArray {
 		text := servertest.Flat(v)
@@ -34,8 +34,8 @@ func want(t *testing.T, c *servertest.Client, line, reply string) {
 	}
 }
 
-// The cases are answers of RediSearch 8.0.
-func TestSpelling(t *testing.T) {
+// The expected replies come from RediSearch 8.0.
+func TestSpellcheck(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range [][2]string{
 		{"FT.DICTADD d", "-ERR wrong number of arguments for '_FT.DICTADD' command"},
@@ -61,8 +61,8 @@ func TestSpelling(t *testing.T) {
 	}
 }
 
-// TestKeptDictionaries: no restart takes a dictionary or suggestions.
-func TestKeptDictionaries(t *testing.T) {
+// Dictionaries and suggestions survive every kind of restart.
+func TestDictionariesSurviveRestart(t *testing.T) {
 	disk := faulty.New(1)
 	c := servertest.StartLogged(t, disk).Dial()
 	want(t, c, "FT.DICTADD d a b c", "3")

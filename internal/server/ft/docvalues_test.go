@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/search/expression"
 )
 
-func TestAsShown(t *testing.T) {
+func TestRoundAsReply(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	numbers := []float64{math.Copysign(0, -1), math.Inf(1), 1e300, 0.1, 1e-6, 99999999999.95, 999999999999.5}
 	for range 10_000 {

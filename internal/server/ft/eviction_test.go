@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// cacheKinds are the indexes of caches, with a function that makes the value of the field f.
+// cacheKinds lists indexes for a cache, each with a function that generates values for the field f.
 var cacheKinds = []struct {
 	name, field string
 	value       func(r *rand.Rand) string
@@ -47,18 +47,18 @@ func infoNumber(c *servertest.Client, name string) int64 {
 }
 
 // TestCacheReachesSteadyState writes five times maxmemory to an indexed cache, and then halves the limit. No write is
-// refused, and eviction takes about as many keys as it has to.
+// rejected, and eviction removes about as many keys as necessary.
 func TestCacheReachesSteadyState(t *testing.T) {
-	const room, batch = 1 << 20, 50 // bytes beside those of an empty server; writes
+	const capacity, batch = 1 << 20, 50 // bytes in addition to an empty server; writes per batch
 	for _, kind := range cacheKinds {
 		t.Run(kind.name, func(t *testing.T) {
 			c, r := servertest.Start(t, 1).Dial(), rand.New(rand.NewPCG(1, 1))
 			c.Want("FT.CREATE i SCHEMA f "+kind.field, "OK")
 			empty := infoNumber(c, "used_memory")
 			c.Want(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory-eviction-tenacity 100 maxmemory ",
-				empty+room), "OK")
-			var sizes []int64 // of the keyspace, from the first eviction on
-			for written, keys := 0, int64(0); written < 5*room; {
+				empty+capacity), "OK")
+			var sizes []int64 // numbers of keys since the first eviction
+			for written, keys := 0, int64(0); written < 5*capacity; {
 				var commands []byte
 				for range batch {
 					value := kind.value(r)
@@ -84,13 +84,13 @@ func TestCacheReachesSteadyState(t *testing.T) {
 			slices.Sort(sizes)
 			minArgs, steady := sizes[0], sizes[len(sizes)/2]
 			t.Logf("keys: least %d, median %d, most %d", minArgs, steady, sizes[len(sizes)-1])
-			if minArgs < steady/2 || steady < room/3000 {
+			if minArgs < steady/2 || steady < capacity/3000 {
 				t.Errorf("the cache has %d keys, and at times %d", steady, minArgs)
 			}
 
-			c.Want(fmt.Sprint("CONFIG SET maxmemory ", empty+room/2), "OK")
+			c.Want(fmt.Sprint("CONFIG SET maxmemory ", empty+capacity/2), "OK")
 			c.Want("SET x 1", "OK")
-			c.Await("the memory is released", func() bool { return infoNumber(c, "used_memory") < empty+room*6/10 })
+			c.Await("the memory is released", func() bool { return infoNumber(c, "used_memory") < empty+capacity*6/10 })
 			if size := c.Do("DBSIZE").Int; size < steady/5 {
 				t.Errorf("with half of the memory %d of %d keys are left", size, steady)
 			}
@@ -98,7 +98,7 @@ func TestCacheReachesSteadyState(t *testing.T) {
 	}
 }
 
-// TestBackfillOfFullCache: an index that is built at maxmemory evicts keys, also if no command comes to do that.
+// A backfill at maxmemory evicts keys, even if no command triggers eviction.
 func TestBackfillOfFullCache(t *testing.T) {
 	const keys = 2500
 	ts, r := servertest.Start(t, 1), rand.New(rand.NewPCG(1, 1))
@@ -108,21 +108,21 @@ func TestBackfillOfFullCache(t *testing.T) {
 	}
 	c.Want(fmt.Sprint("CONFIG SET maxmemory-policy allkeys-lru maxmemory ", infoNumber(c, "used_memory")+100_000), "OK")
 	c.Want("FT.CREATE i SCHEMA f "+cacheKinds[0].field, "OK")
-	c.Await("the backfill has ended", func() bool { return ft.FiguresOf(ts.Engine).Progress == 1 })
+	c.Await("the backfill has ended", func() bool { return ft.MetricsOf(ts.Engine).Progress == 1 })
 	c.Want("CONFIG SET maxmemory 0", "OK")
 	if got, want := len(strings.Fields(found(c, "i", "*"))), int(c.Do("DBSIZE").Int); got != want || want < keys/5 {
 		t.Errorf("%d of %d keys are indexed", got, want)
 	}
 }
 
-// A replica ignores maxmemory, also while it builds an index.
+// A replica ignores maxmemory during a backfill too.
 func TestBackfillOfReplicaIgnoresLimit(t *testing.T) {
 	const keys = 2500
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
 	wantOK(c, "ft.create other prefix 1 other: schema n numeric")
 	c.Do("EVAL", "for i = 1, ARGV[1] do redis.call('HSET', i, 'n', i) end", "0", fmt.Sprint(keys))
-	release := ft.HoldScans(ts.Engine)
+	release := ft.HoldBackfills(ts.Engine)
 	wantOK(c, "ft.create i schema n numeric|replicaof 127.0.0.1 1|config set maxmemory 1000000")
 	release()
 	if got := len(strings.Fields(found(c, "i", "*"))); got != keys {

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// partOf returns the part of a server that has at least one index.
-func partOf(e *engine.Engine) *Search {
+// searchOf returns the search subsystem of a server that has at least one index.
+func searchOf(e *engine.Engine) *Search {
 	for _, l := range e.Space.Listeners {
 		if r, ok := l.(*registry.Registry); ok {
 			return r.Owner.(*Search)
@@ -16,10 +16,10 @@ func partOf(e *engine.Engine) *Search {
 	return nil
 }
 
-// BreakReader makes reading a document panic, in an index on JSON.
+// BreakReader makes an index on JSON panic when it reads a document.
 func BreakReader(e *engine.Engine, index string) {
 	e.Space.NewWorker().Exclusively(func() {
-		g := partOf(e).Indexes.Lookup([]byte(index)).Current()
+		g := searchOf(e).Indexes.Lookup([]byte(index)).Current()
 		onHashes := *g.Schema
 		onHashes.JSON = false
 		g.Reader, _ = document.NewReader(&onHashes) // this reader has no JSON paths
@@ -27,10 +27,10 @@ func BreakReader(e *engine.Engine, index string) {
 	})
 }
 
-// BreakIndex makes the next insertion panic under the lock of an index that has two fields or more.
+// BreakIndex makes the next insertion panic while the index is locked. The index must have at least two fields.
 func BreakIndex(e *engine.Engine, index string) {
 	e.Space.NewWorker().Exclusively(func() {
-		gen := partOf(e).Indexes.Lookup([]byte(index)).Current()
+		gen := searchOf(e).Indexes.Lookup([]byte(index)).Current()
 		intact, shared := *gen.Schema, gen.Schema
 		gen.Schema = &intact
 		gen.Reader.SetSchema(&intact)
@@ -38,38 +38,38 @@ func BreakIndex(e *engine.Engine, index string) {
 	})
 }
 
-// FiguresOf returns the metrics of the first index.
-func FiguresOf(e *engine.Engine) (f registry.Metrics) {
-	e.Space.NewWorker().Exclusively(func() { f = partOf(e).Indexes.Metrics()[0] })
+// MetricsOf returns the metrics of the first index.
+func MetricsOf(e *engine.Engine) (f registry.Metrics) {
+	e.Space.NewWorker().Exclusively(func() { f = searchOf(e).Indexes.Metrics()[0] })
 	return f
 }
 
 // Restore restores a definition as if it came from an RDB file, on a server that has an index.
 func Restore(e *engine.Engine, text string) (err error) {
-	e.Space.NewWorker().Exclusively(func() { err = partOf(e).Indexes.Restore(text) })
+	e.Space.NewWorker().Exclusively(func() { err = searchOf(e).Indexes.Restore(text) })
 	return err
 }
 
-// Definitions returns what an RDB file would have, on a server that has an index.
+// Definitions returns the definitions that an RDB file would contain, on a server that has an index.
 func Definitions(e *engine.Engine) (texts []string) {
-	e.Space.NewWorker().Exclusively(func() { texts = partOf(e).Indexes.Definitions() })
+	e.Space.NewWorker().Exclusively(func() { texts = searchOf(e).Indexes.Definitions() })
 	return texts
 }
 
-// BreakCursors makes reading on panic for all cursors.
+// BreakCursors makes the next read of every cursor panic.
 func BreakCursors(e *engine.Engine) {
 	e.Space.NewWorker().Exclusively(func() {
-		partOf(e).cursors.closeIf(func(c *cursor) bool {
+		searchOf(e).cursors.closeIf(func(c *cursor) bool {
 			c.rows = nil
 			return false
 		})
 	})
 }
 
-// CountedMemory returns what indexes and cursors add to used_memory after the next turn of the cron.
+// CountedMemory returns the bytes that indexes and cursors add to used_memory after the next cron tick.
 func CountedMemory(e *engine.Engine) (bytes int64) {
 	e.Space.NewWorker().Exclusively(func() {
-		partOf(e).Indexes.MeasureMemory()
+		searchOf(e).Indexes.MeasureMemory()
 		for _, partial := range e.Hooks.Memory {
 			bytes += partial()
 		}
@@ -77,10 +77,10 @@ func CountedMemory(e *engine.Engine) (bytes int64) {
 	return bytes
 }
 
-// HoldScans keeps indexes from being filled until release is called, on a server that has an index.
-func HoldScans(e *engine.Engine) (release func()) {
+// HoldBackfills blocks all backfills until release is called, on a server that has an index.
+func HoldBackfills(e *engine.Engine) (release func()) {
 	var s *Search
-	e.Space.NewWorker().Exclusively(func() { s = partOf(e) })
+	e.Space.NewWorker().Exclusively(func() { s = searchOf(e) })
 	w := <-s.backfillWorker
 	return func() { s.backfillWorker <- w }
 }

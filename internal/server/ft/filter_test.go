@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// An empty text in FILTER or GEOFILTER is 0 in dialect 1, and an error in later ones.
+// An empty string in FILTER or GEOFILTER means 0 in dialect 1, and is an error in later dialects.
 func TestEmptyNumberInFilter(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema n numeric place geo", "OK")

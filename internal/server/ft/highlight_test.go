@@ -8,8 +8,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestExcerpts: HIGHLIGHT and SUMMARIZE.
-func TestExcerpts(t *testing.T) {
+func TestHighlightAndSummarize(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("FT.CREATE", "idx", "SCHEMA", "title", "TEXT", "body", "TEXT", "price", "NUMERIC")
 	c.Do("FT.CREATE", "plain", "NOHL", "SCHEMA", "title", "TEXT")
@@ -42,7 +41,7 @@ func TestExcerpts(t *testing.T) {
 	}
 }
 
-// TestSynonyms: documents that are there are found by new synonyms, and files keep these.
+// Existing documents are found by new synonyms, and synonyms are persisted.
 func TestSynonyms(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("FT.CREATE", "idx", "SCHEMA", "t", "TEXT")
@@ -71,7 +70,7 @@ func TestSynonyms(t *testing.T) {
 	}
 }
 
-func TestExcerptsOfAnEmptyText(t *testing.T) {
+func TestHighlightEmptyText(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("FT.CREATE", "idx", "SCHEMA", "t", "TEXT", "INDEXEMPTY")
 	c.Do("HSET", "d", "t", "")

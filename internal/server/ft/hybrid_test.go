@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// vector is one in the bytes of FLOAT32.
+// vector encodes numbers as a FLOAT32 vector.
 func vector(numbers ...float32) string {
 	var b []byte
 	for _, x := range numbers {
@@ -18,7 +18,7 @@ func vector(numbers ...float32) string {
 	return string(b)
 }
 
-// TestHybrid: documents come in the order of their scores, which are made of those of words and of vectors.
+// Documents are ordered by a score that combines the text score and the vector score.
 func TestHybrid(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	want(t, c, "FT.CREATE idx SCHEMA text TEXT kind TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2", "OK")
@@ -54,14 +54,14 @@ func TestHybrid(t *testing.T) {
 		}
 	}
 	want(t, c, "CONFIG SET search-on-timeout return", "OK")
-	long := strings.Repeat("red|", 100_000) + "red" // for one millisecond
+	long := strings.Repeat("red|", 100_000) + "red" // takes longer than one millisecond
 	timedOut := c.Do("FT.HYBRID", "idx", "SEARCH", long, "VSIM", "@v", "$q", "TIMEOUT", "1", "PARAMS", "2", "q", vector(1, 0))
 	if !strings.Contains(timedOut.String(), "Timeout limit was reached (SEARCH)") {
 		t.Errorf("a search that takes long: %s", timedOut)
 	}
 }
 
-// TestInfoOfVectors: clients make the schema of an index from what FT.INFO tells, also where it changes nothing here.
+// Clients reconstruct schemas from FT.INFO, so it also reports vector options that have no effect here.
 func TestInfoOfVectors(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	want(t, c, "FT.CREATE idx SCHEMA v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "+

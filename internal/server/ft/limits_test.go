@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestListingBudget: commands that list what an index or a dictionary has obey the limit of the reply.
+// Commands that list the contents of an index or dictionary obey the reply size limit.
 func TestListingBudget(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	long := strings.Repeat("x", 10_000)
@@ -43,7 +43,7 @@ func TestListingBudget(t *testing.T) {
 	}
 }
 
-// TestQueryMemoryBudget: what a query takes inside the index counts against the memory of the command.
+// Memory that a query allocates inside the index counts against the command's budget.
 func TestQueryMemoryBudget(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("FT.CREATE i SCHEMA t TEXT", "OK")
@@ -59,7 +59,7 @@ func TestQueryMemoryBudget(t *testing.T) {
 	}
 }
 
-// TestCostlyWatchEnds: a watch that would hold up a write ends, and the others go on.
+// A watch that would delay a write ends, and the other watches continue.
 func TestCostlyWatchEnds(t *testing.T) {
 	s := servertest.Start(t, 2)
 	c, costly, cheap := s.Dial(), s.Dial(), s.Dial()

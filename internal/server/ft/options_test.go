@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// TestRequestOutlivesItsCommandLine: a search beside the event loops must not read what the next client sends.
+// A background search must not read the command buffer, which the next client reuses.
 func TestRequestOutlivesItsCommandLine(t *testing.T) {
 	s, err := schema.Parse([][]byte{[]byte("SCHEMA"), []byte("t"), []byte("TEXT")})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// wantLogged checks that the log of a server contains some texts.
+// wantLogged checks that a server's log contains the given strings.
 func wantLogged(ts *servertest.Server, texts ...string) {
 	ts.T.Helper()
 	log, err := os.ReadFile(ts.LogFile)
@@ -24,7 +24,7 @@ func wantLogged(ts *servertest.Server, texts ...string) {
 	}
 }
 
-// wantIndexErrors checks that the section Index Errors of FT.INFO contains some texts.
+// wantIndexErrors checks that the Index Errors section of FT.INFO contains the given strings.
 func wantIndexErrors(c *servertest.Client, index string, texts ...string) {
 	c.T.Helper()
 	got := infoOf(c, index, "Index Errors")
@@ -35,7 +35,7 @@ func wantIndexErrors(c *servertest.Client, index string, texts ...string) {
 	}
 }
 
-// TestMixedVectorArray: an array that begins with a vector and goes on with something else is an invalid document.
+// A document is invalid if an array starts with a vector and continues with another type of value.
 func TestMixedVectorArray(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i on json schema $.v as v vector flat 6 type float32 dim 2 distance_metric l2", "OK")
@@ -48,8 +48,8 @@ func TestMixedVectorArray(t *testing.T) {
 	}
 }
 
-// TestPanicCostsOneDocument: the write succeeds, also with a watch, and the other documents are still found.
-func TestPanicCostsOneDocument(t *testing.T) {
+// After a panic on one document the write succeeds, even with a watch, and the other documents are still found.
+func TestPanicSkipsOneDocument(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	c.Want("ft.create i on json schema $.n as n numeric", "OK")
@@ -61,12 +61,12 @@ func TestPanicCostsOneDocument(t *testing.T) {
 	c.Want("ft.search i * nocontent", "*[:1 $a ]")
 	wantIndexErrors(c, "i", "failures :1", "internal error", "key $b", "status +OK")
 	wantLogged(ts, `index "i": key "b" is not indexed`, "readJSON")
-	if f := ft.FiguresOf(ts.Engine); f.Failed || f.Panics == 0 {
+	if f := ft.MetricsOf(ts.Engine); f.Failed || f.Panics == 0 {
 		t.Errorf("the metrics are %+v", f)
 	}
 }
 
-// TestPanicFailsOneIndex: a failed index refuses queries until it is rebuilt. Keys and other indexes are not affected.
+// A failed index rejects queries until it is rebuilt. Keys and other indexes are not affected.
 func TestPanicFailsOneIndex(t *testing.T) {
 	const create = " schema t text n numeric g tag"
 	const failed = "-ERR The index has failed because of a defect of the server and must be rebuilt. See FT.INFO"
@@ -91,7 +91,7 @@ func TestPanicFailsOneIndex(t *testing.T) {
 		c.Want("ft.search other one limit 0 0", "*[:4 ]")
 		wantIndexErrors(c, "i", "failures :1", "The index has failed", "key $c", "status +failed")
 		wantLogged(ts, `index "i": it has failed at key "c"`)
-		if f := ft.FiguresOf(ts.Engine); !f.Failed || f.Panics != 1 {
+		if f := ft.MetricsOf(ts.Engine); !f.Failed || f.Panics != 1 {
 			t.Errorf("the metrics are %+v", f)
 		}
 		if remedy == "restart" {
@@ -118,7 +118,7 @@ func TestPanicEndsCursor(t *testing.T) {
 	c.Want("hset b t one", "1")
 	cursor := c.Line("ft.aggregate i * withcursor count 1").Elems[1]
 	ft.BreakCursors(ts.Engine)
-	if got := c.Line("ft.cursor read i " + servertest.Flat(cursor)[1:]); !strings.Contains(got.Str, "defect") {
+	if got := c.Line("ft.cursor read i " + servertest.Flat(cursor)[1:]); !strings.Contains(got.Str, "internal error") {
 		t.Fatal(got)
 	}
 	if got := infoOf(c, "i", "cursor_stats"); !strings.Contains(got, "global_total :0") {
@@ -126,7 +126,7 @@ func TestPanicEndsCursor(t *testing.T) {
 	}
 }
 
-// TestFlushWithAnotherListener: the index stops listening while the keyspace goes through its listeners.
+// The registry unregisters itself while the keyspace is iterating over its listeners.
 func TestFlushWithAnotherListener(t *testing.T) {
 	for _, flush := range []string{"flushall", "flushdb"} {
 		ts := servertest.Start(t, 2)

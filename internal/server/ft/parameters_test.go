@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestParameters: what is configured counts for searches, and for indexes made from then on.
+// Configuration parameters apply to searches, and to indexes created afterwards.
 func TestParameters(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range []struct{ line, want string }{
@@ -44,8 +44,8 @@ func TestParameters(t *testing.T) {
 	}
 }
 
-// TestShortMemory: whether searches are answered while there is more data than there should be is for the configuration.
-func TestShortMemory(t *testing.T) {
+// search-on-oom determines whether searches are answered while memory use exceeds maxmemory.
+func TestOnOOMPolicy(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range []struct{ line, want string }{
 		{"FT.CREATE i SCHEMA n NUMERIC", "OK"},
@@ -73,7 +73,7 @@ func TestShortMemory(t *testing.T) {
 	}
 }
 
-// TestSortKeys: rows say what they were sorted by.
+// WITHSORTKEYS returns the sort key of each row.
 func TestSortKeys(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range []struct{ line, want string }{
@@ -88,8 +88,8 @@ func TestSortKeys(t *testing.T) {
 	}
 }
 
-// TestSearchFigures: INFO has the fields that programs know from Redis's search module.
-func TestSearchFigures(t *testing.T) {
+// INFO has the fields that clients expect from RediSearch.
+func TestInfoSections(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Line("FT.CREATE a SCHEMA t TEXT SORTABLE n NUMERIC g TAG CASESENSITIVE")
 	c.Line("FT.CREATE b SCHEMA n NUMERIC")
@@ -111,12 +111,12 @@ func TestSearchFigures(t *testing.T) {
 	}
 }
 
-// TestRepliesOfFields: a JSON array that a path finds is shown as such, and rows can say by which words they were found.
+// A JSON array matched by a path is returned as an array, and rows can report their matched terms.
 func TestRepliesOfFields(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("JSON.SET", "d", "$", `{"t":"one","g":["big"]}`)
 	want(t, c, "FT.CREATE j ON JSON SCHEMA $.t AS t TEXT", "OK")
-	found(c, "j", "*") // the index has the document
+	found(c, "j", "*") // waits until the document is indexed
 	for _, step := range []struct{ line, want string }{
 		{"FT.SEARCH j one RETURN 1 $.g DIALECT 2", `1 d $.g ["big"]`},
 		{"FT.SEARCH j one NOCONTENT WITHRAWIDS", "1 d 1"},
@@ -128,8 +128,8 @@ func TestRepliesOfFields(t *testing.T) {
 	}
 }
 
-// TestNamesWithLines: a name that would end the reply is shown with an escape.
-func TestNamesWithLines(t *testing.T) {
+// Line breaks in names are escaped in replies.
+func TestNamesWithLineBreaks(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("FT.CREATE", "a\r\nb", "SCHEMA", "t", "TEXT")
 	want(t, c, "FT._LIST", `a\r\nb`)
@@ -138,8 +138,8 @@ func TestNamesWithLines(t *testing.T) {
 	}
 }
 
-// TestSizes: FT.INFO says what the memory of an index is for.
-func TestSizes(t *testing.T) {
+// FT.INFO breaks down the memory of an index.
+func TestInfoMemorySizes(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Line("FT.CREATE i SCHEMA t TEXT SORTABLE")
 	c.Line("HSET a t one")
@@ -152,7 +152,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestEmptyVector: an empty array is no vector, and so its document can't be indexed.
+// An empty array is not a vector, so its document cannot be indexed.
 func TestEmptyVector(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	want(t, c, "FT.CREATE i ON JSON SCHEMA $.v AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2", "OK")
@@ -164,7 +164,7 @@ func TestEmptyVector(t *testing.T) {
 	}
 }
 
-// TestExpandedNumbers: FORMAT EXPAND has distances and calculated numbers as numbers.
+// FORMAT EXPAND returns distances and computed values as numbers.
 func TestExpandedNumbers(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Do("HELLO", "3")

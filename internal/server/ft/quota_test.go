@@ -8,10 +8,10 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// repeated is n times an item, with commas between and brackets around.
+// repeated returns a JSON array of n copies of item.
 func repeated(n int, item string) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
 
-// TestDocumentQuota: a document whose values a schema multiplies is an indexing failure, also after a reload.
+// A document fails to index if the schema extracts its values too often, also after a reload.
 func TestDocumentQuota(t *testing.T) {
 	const tooLarge = "SEARCH_LIMIT_OVER The document is too large for this index"
 	text := strings.Repeat("x", 20_000)
@@ -48,7 +48,7 @@ func TestDocumentQuota(t *testing.T) {
 	}
 }
 
-// TestQuotaGrowsWithDocument: eight fields may take the same value, however large it is.
+// Eight fields may extract the same value, whatever its size.
 func TestQuotaGrowsWithDocument(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	text := strings.Repeat("x", 2<<20)
@@ -61,7 +61,7 @@ func TestQuotaGrowsWithDocument(t *testing.T) {
 	}
 }
 
-// TestExpressionQuota: the FILTER of an index and the IF of FT.ADD copy each field that they name.
+// The quota also applies to the FILTER of an index and the IF of FT.ADD, which copy each field that they name.
 func TestExpressionQuota(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("FT.CREATE i SCHEMA"+numbered(100, "t AS f# TAG"), "OK")

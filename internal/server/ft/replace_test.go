@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// infoOf is a field of FT.INFO, or nothing.
+// infoOf returns a field of FT.INFO, or "" if the field is absent.
 func infoOf(c *servertest.Client, index, name string) string {
 	c.T.Helper()
 	info := c.Do("FT.INFO", index).Elems
@@ -24,13 +24,13 @@ func infoOf(c *servertest.Client, index, name string) string {
 	return strings.TrimLeft(servertest.Flat(info[at+1]), "+:$")
 }
 
-// awaitReplaced waits until a new index has taken the place of the old one.
+// awaitReplaced waits for the cutover to a replacement index.
 func awaitReplaced(c *servertest.Client, index string) {
 	c.T.Helper()
 	c.Await(index+" is replaced", func() bool { return infoOf(c, index, "replacing") == "" })
 }
 
-// fillKeys makes hashes d:0, d:1 ... with a number and a tag.
+// fillKeys creates the hashes d:0, d:1, ... with a number and a tag.
 func fillKeys(c *servertest.Client, n int) {
 	c.T.Helper()
 	for i := range n {
@@ -41,8 +41,8 @@ func fillKeys(c *servertest.Client, n int) {
 	}
 }
 
-// TestReplacedIndexAnswersAlways: while an index is replaced again and again, each search finds all documents.
-func TestReplacedIndexAnswersAlways(t *testing.T) {
+// Every search finds all documents while an index is replaced repeatedly.
+func TestSearchDuringReplace(t *testing.T) {
 	const keys = 2000
 	s := servertest.Start(t, 2)
 	c, other := s.Dial(), s.Dial()
@@ -65,7 +65,7 @@ func TestReplacedIndexAnswersAlways(t *testing.T) {
 	}
 }
 
-// TestCommandsWhileReplaced: what happens to an index that is to be replaced, most likely before the new one is filled.
+// TestCommandsWhileReplaced runs commands on an index, most likely before the backfill of its replacement has ended.
 func TestCommandsWhileReplaced(t *testing.T) {
 	for _, test := range []struct{ name, script, query, want string }{
 		{"again", "ft.create i replace schema n as o numeric", "@o:[7 7]", "d:7"},
@@ -102,16 +102,16 @@ func TestCommandsWhileReplaced(t *testing.T) {
 	}
 }
 
-// TestReplaceIsRefused: what FT.CREATE ... REPLACE says no to, and then changes nothing.
+// A rejected FT.CREATE ... REPLACE changes nothing.
 func TestReplaceIsRefused(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, test := range []struct{ line, want string }{
-		{"ft.create i replace schema n numeric", "OK"}, // as without REPLACE
+		{"ft.create i replace schema n numeric", "OK"}, // acts like FT.CREATE without REPLACE
 		{"ft.aliasadd a i", "OK"},
 		{"ft.create i schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
 		{"ft.create a replace schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
 		{"ft.create i replace skipinitialscan schema n numeric",
-			"-SEARCH_PARSE_ARGS REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the index empty"},
+			"-SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the index empty"},
 		{"ft.create i replace schema n", "-SEARCH_PARSE_ARGS Field `n` does not have a type"},
 		{"ft.create j on hash replace schema n numeric", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `replace`"},
 		{"acl setuser other on nopass ~e:* +@all", "OK"},
@@ -123,8 +123,8 @@ func TestReplaceIsRefused(t *testing.T) {
 	}
 }
 
-// TestReplacedIndexKeepsItsReaders: who may read the keys of the new index sees nothing of the old one.
-func TestReplacedIndexKeepsItsReaders(t *testing.T) {
+// A user with access only to the keys of the new index sees nothing of the old index.
+func TestReplacedIndexKeepsItsACL(t *testing.T) {
 	s := servertest.Start(t, 1)
 	c, other := s.Dial(), s.Dial()
 	fillKeys(c, 500)
@@ -144,7 +144,7 @@ func TestReplacedIndexKeepsItsReaders(t *testing.T) {
 		return r.Type != resp.TypeError
 	})
 	other.Want(fmt.Sprint("ft.cursor read i ", cursor), fmt.Sprint("-Cursor not found, id: ", cursor))
-	// Its owner reads it to the end, though the index is another one.
+	// The cursor's owner can read it to the end, although the index was replaced.
 	rows := 1
 	for id := cursor; id != 0; {
 		r := c.Do("FT.CURSOR", "READ", "i", strconv.FormatInt(id, 10), "COUNT", "100")
@@ -159,8 +159,8 @@ func TestReplacedIndexKeepsItsReaders(t *testing.T) {
 	}
 }
 
-// TestReplaceOutlivesTheProcess: a server that is killed while it fills the new index has that one afterwards.
-func TestReplaceOutlivesTheProcess(t *testing.T) {
+// A server that is killed during the backfill of a replacement restarts with the new index.
+func TestReplaceSurvivesCrash(t *testing.T) {
 	for _, before := range []string{"", "bgrewriteaof"} {
 		disk := faulty.New(1)
 		legacy := servertest.StartLogged(t, disk)
@@ -184,8 +184,8 @@ func TestReplaceOutlivesTheProcess(t *testing.T) {
 	}
 }
 
-// TestReplaceWithoutMemory: if there is no room for a second index, the first one goes on answering, and the memory of
-// the other one is given back.
+// If there is not enough memory for the replacement, the old index continues to serve queries and the replacement's
+// memory is freed.
 func TestReplaceWithoutMemory(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the data is in Go's heap then, and what tests before have left there counts")

@@ -18,7 +18,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// found are the keys that a query finds, in order, when the index has all keys.
+// found waits until the index is complete, and returns the sorted keys that a query finds.
 func found(c *servertest.Client, index, query string) string {
 	c.T.Helper()
 	c.Await(index+" has all keys", func() bool {
@@ -41,7 +41,7 @@ func found(c *servertest.Client, index, query string) string {
 	return strings.Join(keys, " ")
 }
 
-// TestIndexFollowsData: whatever happens to a key, an index knows it at once. It covers keys that begin with d:
+// An index immediately reflects every kind of change to a key. The index covers the prefix "d:".
 func TestIndexFollowsData(t *testing.T) {
 	c := servertest.Start(t, 2).Dial()
 	for _, test := range []struct{ script, query, want string }{
@@ -81,8 +81,8 @@ func TestIndexFollowsData(t *testing.T) {
 	c.Want("ft._list", "*[]")
 }
 
-// TestIndexesOutliveTheProcess: the files of a server that was killed make its indexes again, with all changes of them.
-func TestIndexesOutliveTheProcess(t *testing.T) {
+// A killed server restores its indexes from its files, including all changes to their definitions.
+func TestIndexesSurviveCrash(t *testing.T) {
 	for _, test := range []struct{ name, before string }{
 		{"commands", ""},
 		{"rewritten", "bgrewriteaof"},
@@ -118,9 +118,8 @@ func TestIndexesOutliveTheProcess(t *testing.T) {
 	}
 }
 
-// TestWhoMaySearch: an index is for those who may read all keys that it covers, and only who may delete these keys may
-// delete them with it.
-func TestWhoMaySearch(t *testing.T) {
+// Using an index requires read access to all keys that it covers. Deleting its documents also requires write access.
+func TestSearchACL(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for line := range strings.SplitSeq("acl setuser all on nopass ~d:* +@all|"+
 		"acl setuser reader on nopass %R~d:* +@all|acl setuser other on nopass ~e:* +@all|ft.create i prefix 1 d: schema t text|ft.create j schema t text", "|") {
@@ -141,7 +140,7 @@ func TestWhoMaySearch(t *testing.T) {
 	}
 }
 
-// TestSearchDiffers has examples of what docs/differences.md tells of searches.
+// TestSearchDiffers checks examples of the search differences listed in docs/differences.md.
 func TestSearchDiffers(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, test := range []struct{ line, want string }{
@@ -170,7 +169,7 @@ func TestSearchDiffers(t *testing.T) {
 	}
 }
 
-// Tags stand nowhere in a text. Scorers that divide by how far words lie apart once gave next to 0 for several of them.
+// Tags have no token positions. Scorers that divide by the distance between terms once scored several tags close to 0.
 func TestScoreOfWordAndTags(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema t text tag tag", "OK")
@@ -178,7 +177,7 @@ func TestScoreOfWordAndTags(t *testing.T) {
 	c.Want(`ft.search i "wind @tag:{big|blue}" nocontent withscores scorer TFIDF dialect 2`, "*[:1 $d $0.6 ]")
 }
 
-// TestWholeNumbersOfJSON: a single number is returned without ".0", and with all its digits.
+// A single whole number is returned with all its digits and without ".0".
 func TestWholeNumbersOfJSON(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i on json schema $.a as a numeric", "OK")
@@ -195,8 +194,8 @@ func TestFuzzyFindsEmptyTextsFromDialect2(t *testing.T) {
 	c.Want("ft.search i %s% nocontent dialect 2", "*[:1 $d ]")
 }
 
-// TestImpossibleCircles: a filter of no sensible radius or place is an error, and a huge one finds all.
-func TestImpossibleCircles(t *testing.T) {
+// A geo filter with an invalid radius or center is an error, and a huge radius matches everything.
+func TestInvalidGeoFilters(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema loc geo", "OK")
 	c.Want("hset a loc 1,2", "1")
@@ -210,7 +209,7 @@ func TestImpossibleCircles(t *testing.T) {
 	}
 }
 
-// TestFieldWithoutPath: an index of documents has no field that is nowhere.
+// Every field of an index on JSON needs a JSONPath.
 func TestFieldWithoutPath(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	r := c.Do("FT.CREATE", "i", "ON", "JSON", "SCHEMA", "", "AS", "t", "TEXT")
@@ -219,8 +218,8 @@ func TestFieldWithoutPath(t *testing.T) {
 	}
 }
 
-// TestAlterAtOnce: an index is altered before anybody has begun to fill it.
-func TestAlterAtOnce(t *testing.T) {
+// An index can be altered before its backfill has started.
+func TestAlterBeforeBackfill(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("hset a t x n 1", "2")
 	for range 50 {
@@ -235,7 +234,7 @@ func TestAlterAtOnce(t *testing.T) {
 	}
 }
 
-// TestProfile: FT.PROFILE replies what the search does, and what each part of the query has found.
+// FT.PROFILE returns the search result, and the matches of each query operator.
 func TestProfile(t *testing.T) {
 	const reads = "+Number of reading operations"
 	term := func(kind, text string, n int) string {
@@ -269,8 +268,8 @@ func TestProfile(t *testing.T) {
 	}
 }
 
-// TestSteps: FT.PROFILE tells what each step of FT.AGGREGATE has made, and how long that took.
-func TestSteps(t *testing.T) {
+// FT.PROFILE reports the row count and time of each FT.AGGREGATE step.
+func TestProfileAggregate(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, line := range []string{"FT.CREATE i SCHEMA n NUMERIC SORTABLE g TAG", "HSET 1 n 1 g x", "HSET 2 n 2 g x", "HSET 3 n 3 g y"} {
 		c.Line(line)
@@ -285,11 +284,11 @@ func TestSteps(t *testing.T) {
 		shard := reply.Elems[1].Elems[1].Elems[0].Elems
 		var steps []string
 		for _, step := range shard[len(shard)-1].Elems {
-			of := step.Elems // Type, its name, Time, that, Results processed, that
-			if took, err := strconv.ParseFloat(of[3].Str, 64); err != nil || took < 0 {
-				t.Errorf("%s: %s took %q", test.steps, of[1].Str, of[3].Str)
+			entries := step.Elems // Type, name, Time, time, Results processed, count
+			if took, err := strconv.ParseFloat(entries[3].Str, 64); err != nil || took < 0 {
+				t.Errorf("%s: %s took %q", test.steps, entries[1].Str, entries[3].Str)
 			}
-			steps = append(steps, fmt.Sprint(of[1].Str, " ", of[5].Int))
+			steps = append(steps, fmt.Sprint(entries[1].Str, " ", entries[5].Int))
 		}
 		if got := strings.Join(steps, ", "); got != test.want {
 			t.Errorf("%s: the steps are %s, want %s", test.steps, got, test.want)
@@ -297,7 +296,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// TestMemoryOfDroppedIndex: it counts no more when the reply comes, so that the next write can have it.
+// The memory of a dropped index is released before the reply, so that the next write can use it.
 func TestMemoryOfDroppedIndex(t *testing.T) {
 	const size = 4 << 20
 	c := servertest.Start(t, 1).Dial()
@@ -318,11 +317,11 @@ func TestMemoryOfDroppedIndex(t *testing.T) {
 	}
 }
 
-// startSmall starts a server whose used_memory does not include the garbage of the tests before. By a twentieth of that
-// an index could exceed maxmemory.
+// startSmall starts a server whose used_memory excludes the garbage of earlier tests. Otherwise an index could exceed
+// maxmemory by a twentieth of that garbage.
 func startSmall(t *testing.T) *servertest.Client {
 	runtime.GC()
-	runtime.GC() // for what pools have kept
+	runtime.GC() // a second collection empties sync.Pools
 	return servertest.Start(t, 1).Dial()
 }
 
@@ -342,7 +341,7 @@ func TestIntegerVectorInJSON(t *testing.T) {
 	}
 }
 
-// TestIndexWithoutMemory: the keys that are there are not all indexed if that takes more than maxmemory allows.
+// A backfill stops if indexing all keys would exceed maxmemory.
 func TestIndexWithoutMemory(t *testing.T) {
 	if race.Enabled {
 		t.Skip("the data is in Go's heap then, and what tests before have left there counts")
@@ -379,10 +378,10 @@ func TestIndexWithoutMemory(t *testing.T) {
 	}
 }
 
-// TestSearchesBesideWriters: whoever searches while others write sees documents that match, in the order that was asked
-// for. At the end the index knows what is there.
-func TestSearchesBesideWriters(t *testing.T) {
-	const keys, commands = 1500, 1200 // more keys than an event loop searches by itself
+// Searches that run concurrently with writes return matching documents in the requested order. At the end, the index
+// agrees with the keyspace.
+func TestSearchesWithConcurrentWriters(t *testing.T) {
+	const keys, commands = 1500, 1200 // enough keys for searches to run in the background
 	s := servertest.Start(t, 2)
 	c := s.Dial()
 	c.Want("ft.create i prefix 1 d: schema n numeric sortable", "OK")
@@ -421,7 +420,7 @@ func TestSearchesBesideWriters(t *testing.T) {
 	}
 }
 
-// checkRange searches for documents with a number between two others.
+// checkRange searches for the documents with a number between low and high, and checks the reply.
 func checkRange(c *servertest.Client, low, high int) {
 	query := fmt.Sprintf("@n:[%d %d]", low, high)
 	r := c.Do("FT.SEARCH", "i", query, "SORTBY", "n", "RETURN", "1", "n", "LIMIT", "0", "50")
@@ -436,9 +435,8 @@ func checkRange(c *servertest.Client, low, high int) {
 	}
 }
 
-// TestStrangeSlots: a node shows no documents whose slot is another one's: copies that came too early, or were left
-// behind.
-func TestStrangeSlots(t *testing.T) {
+// A node does not return documents from slots that another node owns, such as copies left by a migration.
+func TestForeignSlotsAreHidden(t *testing.T) {
 	port, err := oracletest.FreePort()
 	if err != nil {
 		t.Fatal(err)
@@ -458,7 +456,7 @@ func TestStrangeSlots(t *testing.T) {
 	want(t, c, "FT.AGGREGATE idx * LOAD 1 @n", "1 n 1")
 }
 
-// TestExpiredIsNotFound: what has expired is in no answer, even if nobody has removed it yet.
+// An expired key is not returned, even if it has not been deleted yet.
 func TestExpiredIsNotFound(t *testing.T) {
 	c := servertest.Start(t, 2).Dial()
 	for _, test := range []struct{ line, want string }{
@@ -483,7 +481,7 @@ func TestExpiredIsNotFound(t *testing.T) {
 	}
 }
 
-// TestManyExpireAtOnce: a search does not find what has expired, however much that is and wherever the search runs.
+// A search returns no expired keys, however many there are, and both on the event loop and in the background.
 func TestManyExpireAtOnce(t *testing.T) {
 	c := servertest.Start(t, 2).Dial()
 	c.Want("debug set-active-expire 0", "OK")
@@ -496,7 +494,7 @@ func TestManyExpireAtOnce(t *testing.T) {
 		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", "ft.search i word nocontent", "*[:1 $stays ]"},
 		{"'hpexpireat', i, ARGV[1], 'fields', 1, 't'", `eval "return redis.call('ft.search', 'i', 'word')[1]" 0`, "1"},
 	} {
-		// The time stands still for a script, so all 1500 are there when it ends.
+		// The clock is frozen during a script, so all 1500 keys still exist when it ends.
 		c.Want(fmt.Sprintf(`eval "local now = redis.call('time') ARGV[1] = now[1] * 1000 + math.floor(now[2] / 1000) + 1
 			for i = 1, 1500 do redis.call('hset', i, 't', 'word', 'g', 'b') redis.call(%s) end" 0`, test.expire), "null")
 		c.Want("debug sleep 0.01", "OK")
@@ -504,8 +502,8 @@ func TestManyExpireAtOnce(t *testing.T) {
 	}
 }
 
-// TestNearestAmongKeys: INKEYS is a part of the filter in front of KNN.
-func TestNearestAmongKeys(t *testing.T) {
+// INKEYS restricts the candidates of KNN.
+func TestKNNWithInKeys(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema t text v vector flat 6 type uint8 dim 1 distance_metric l2", "OK")
 	for _, name := range []string{"a", "b", "c"} {
@@ -514,8 +512,8 @@ func TestNearestAmongKeys(t *testing.T) {
 	c.Want(`ft.search i "word=>[knn 1 @v $v]" inkeys 2 b c params 2 v a nocontent dialect 2`, "*[:1 $b ]")
 }
 
-// TestLowerCase: letters are the same in upper and in lower case, also where that takes more bytes.
-func TestLowerCase(t *testing.T) {
+// Matching ignores case, even where case folding changes the length in bytes.
+func TestCaseFolding(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, test := range []struct{ line, want string }{
 		{"ft.create i stopwords 3 The ÜBER the schema t text g tag", "OK"},
@@ -536,8 +534,7 @@ func TestLowerCase(t *testing.T) {
 	}
 }
 
-// TestCursorOfChangedDocuments: a cursor that reads keys gives no documents that have ceased to match since they were
-// found.
+// A cursor that reads keys omits documents that no longer match.
 func TestCursorOfChangedDocuments(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema state tag", "OK")
@@ -557,7 +554,7 @@ func TestCursorOfChangedDocuments(t *testing.T) {
 	}
 }
 
-// TestCursorCount: COUNT of FT.CURSOR READ also counts for the reads behind it.
+// The COUNT of FT.CURSOR READ also applies to later reads.
 func TestCursorCount(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema n numeric", "OK")

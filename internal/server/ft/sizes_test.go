@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestDefinitionsAreCounted: each part of a definition counts in used_memory until its index is dropped.
+// Every element of a definition counts toward used_memory until the index is dropped.
 func TestDefinitionsAreCounted(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
@@ -34,7 +34,7 @@ func TestDefinitionsAreCounted(t *testing.T) {
 	}
 }
 
-// TestCursorsShareOneLimit: with 32 MiB there is room for three cursors of 10 MB, and for another when one has ended.
+// A limit of 32 MiB admits three cursors of 10 MB, and another one after a cursor is closed.
 func TestCursorsShareOneLimit(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
@@ -77,7 +77,7 @@ func TestCursorsShareOneLimit(t *testing.T) {
 	}
 }
 
-// TestCursorCountsItsHits: a cursor keeps all hits, even if no step keeps a row.
+// A cursor retains all hits, even if no step retains a row.
 func TestCursorCountsItsHits(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// createAccounts makes n documents with 100 in the field sum. Only a:0 has the mark.
+// createAccounts creates n documents whose field sum is 100. Only a:0 has the mark.
 func createAccounts(c *servertest.Client, n int) {
 	c.Want("ft.create i schema sum numeric mark tag note text v vector flat 6 type int8 dim 2 distance_metric l2", "OK")
 	for i := range n {
@@ -26,7 +26,8 @@ func createAccounts(c *servertest.Client, n int) {
 	c.Want("hset a:0 mark yes", "0")
 }
 
-// Writers move money and a mark between two documents, or a document between two keys. No search sees a state between.
+// Writers move an amount and a mark between two documents, or a document between two keys. No search sees an
+// intermediate state.
 func TestSearchesSeeWholeTransactions(t *testing.T) {
 	const script = `redis.call('hset', KEYS[1], 'mark', 'no') redis.call('hincrby', KEYS[1], 'sum', -7)
 		redis.call('hincrby', KEYS[2], 'sum', 7) redis.call('hset', KEYS[2], 'mark', 'yes')`
@@ -48,7 +49,7 @@ func TestSearchesSeeWholeTransactions(t *testing.T) {
 		},
 	}
 	for name, commands := range writers {
-		// With many documents, aggregations run beside the event loops.
+		// With many documents, aggregations run in the background.
 		for _, size := range []struct{ loops, documents int }{{2, 20}, {1, 1100}} {
 			t.Run(fmt.Sprint(name, size), func(t *testing.T) {
 				ts := servertest.Start(t, size.loops)
@@ -126,8 +127,8 @@ func TestCursorKeepsItsSnapshot(t *testing.T) {
 	}
 }
 
-// Doc values are spelled as the keys would be. Asking for a field outside the schema makes FT.SEARCH read the keys, and
-// FT.AGGREGATE take the path that formats and parses values.
+// Doc values are formatted exactly like values read from keys. Requesting a field outside the schema makes FT.SEARCH
+// read the keys, and makes FT.AGGREGATE format and parse the values.
 func TestDocValuesEqualKeys(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create h schema n numeric n as ns numeric sortable t tag t as ts tag sortable "+
@@ -164,13 +165,13 @@ func TestDocValuesEqualKeys(t *testing.T) {
 		}
 	}
 	compare()
-	for _, index := range []string{"h", "j"} { // a deletion and a collection have the segments packed
+	for _, index := range []string{"h", "j"} { // a deletion and a forced GC flush and merge the segments
 		c.Do("DEL", index+":1")
 		c.Want("_ft.debug gc_forceinvoke "+index, "DONE")
 	}
 	compare()
 
-	// Changes that leave the inverted index as it is.
+	// These changes do not affect the inverted index.
 	c.Want("json.set j:0 $.n 5.0", "OK")
 	c.Want("json.set k:0 $.t null", "OK")
 	compare()

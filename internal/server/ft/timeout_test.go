@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// TestTimeIsOver: what a search has found until then is an answer only if the configuration says so.
-func TestTimeIsOver(t *testing.T) {
+// A search that times out returns its partial result only if the configuration allows that.
+func TestTimeoutPolicy(t *testing.T) {
 	g := &registry.Generation{Core: index.New(&schema.Schema{Prefixes: []string{""}})}
 	defer g.Core.Close()
 	f := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// Options of vector fields and queries, and the order of returned fields, are those of Redis 8.8.
+// The options of vector fields and queries, and the order of returned fields, match Redis 8.8.
 func TestVectorOptions(t *testing.T) {
 	n := shard{Client: servertest.Start(t, 1).Dial()}
 	n.Want("ft.create i schema t text v vector hnsw 10 type float32 dim 1 distance_metric l2 "+

@@ -71,8 +71,8 @@ func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query
 		return nil, err
 	}
 	if query.HasKNN(f.root) {
-		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any document may change who is " +
-			"nearest. Use VECTOR_RANGE")
+		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any write may change the " +
+			"nearest neighbors. Use VECTOR_RANGE")
 	}
 	return &watch.Query{
 		Args: args, Dialect: r.Dialect, Root: f.root,

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// event is a message about a watch without the name of the watch.
+// event reads the next watch event, and returns it without the name of the watch.
 func event(c *servertest.Client) string {
 	c.T.Helper()
 	v := c.Receive()
@@ -23,7 +23,7 @@ func event(c *servertest.Client) string {
 	return v.Elems[0].Str + " " + v.Elems[2].Str
 }
 
-// eventsUntilEnd are those until the watch ends.
+// eventsUntilEnd reads events until the watch ends.
 func eventsUntilEnd(c *servertest.Client) (all []string) {
 	c.T.Helper()
 	for {
@@ -34,7 +34,7 @@ func eventsUntilEnd(c *servertest.Client) (all []string) {
 	}
 }
 
-// TestWatch: a client hears when a document begins and ceases to match, whatever makes it so, and nothing else.
+// A client receives an event exactly when a document starts or stops matching, whatever the cause.
 func TestWatch(t *testing.T) {
 	const dropped = "unwatch The index was dropped"
 	s := servertest.Start(t, 2)
@@ -83,8 +83,8 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// TestWatchByMeaning: a document is near enough to a vector, or not.
-func TestWatchByMeaning(t *testing.T) {
+// A watch can test whether documents are within a vector range.
+func TestWatchVectorRange(t *testing.T) {
 	s := servertest.Start(t, 1)
 	c, watcher := s.Dial(), s.Dial()
 	vector := func(x, y float32) string {
@@ -110,8 +110,8 @@ func TestWatchByMeaning(t *testing.T) {
 	}
 }
 
-// TestWatchersComeAndGo: who watches may do what a subscriber may, and ends that as one.
-func TestWatchersComeAndGo(t *testing.T) {
+// A watching client has the same restrictions as a Pub/Sub subscriber, and unsubscribes in the same ways.
+func TestWatchSubscriptionLifecycle(t *testing.T) {
 	s := servertest.Start(t, 2)
 	c, watcher := s.Dial(), s.Dial()
 	c.Want("ft.create i schema t text", "OK")
@@ -126,7 +126,7 @@ func TestWatchersComeAndGo(t *testing.T) {
 		{"ft.unwatch i:9 i:1", "1"}, {"ft.unwatch", "1"}, {"get x", "null"},
 		{"ft.watch i *", "i:1"}, {"reset", "RESET"}, {"get x", "null"},
 	} {
-		if test.want == "i:1" || test.want == "i:2" { // the cron may have removed the one before
+		if test.want == "i:1" || test.want == "i:2" { // the cron may have removed the previous watch
 			if r := watcher.Line(test.line); !strings.HasPrefix(r.Str, "i:") {
 				t.Errorf("%s: %s", test.line, r)
 			}
@@ -146,8 +146,8 @@ func TestWatchersComeAndGo(t *testing.T) {
 	}
 }
 
-// TestWhoMayWatch: nobody hears of keys that it may not read.
-func TestWhoMayWatch(t *testing.T) {
+// A client receives no events for keys that it may not read.
+func TestWatchACL(t *testing.T) {
 	s := servertest.Start(t, 2)
 	c, watcher := s.Dial(), s.Dial()
 	c.Want("ft.create i prefix 1 d: schema t text", "OK")
@@ -157,7 +157,7 @@ func TestWhoMayWatch(t *testing.T) {
 	watcher.Want("ft.watch i *", "-NOPERM User does not have the required permissions to query the index")
 	watcher.Want("auth u x", "OK")
 	watcher.Want("ft.watch i *", "i:1")
-	c.Want("acl setuser u %R~e:*", "OK") // it may still read d:*
+	c.Want("acl setuser u %R~e:*", "OK") // the user may still read d:*
 	c.Want("hset d:1 t fox", "1")
 	if got := event(watcher); got != "match d:1" {
 		t.Errorf("heard %s", got)
@@ -168,7 +168,7 @@ func TestWhoMayWatch(t *testing.T) {
 	}
 }
 
-// TestSlowWatcherIsDropped: what waits for a client that does not read is limited as for subscribers.
+// The output buffer limit of subscribers applies to a watching client that does not read.
 func TestSlowWatcherIsDropped(t *testing.T) {
 	s := servertest.Start(t, 2)
 	c, watcher := s.Dial(), s.Dial()
@@ -181,10 +181,10 @@ func TestSlowWatcherIsDropped(t *testing.T) {
 	}
 }
 
-// TestWatchBesideWriters: clients that begin to watch while others write hear of each document by turns that it matches
-// and that it does not, and at the end what they have heard last is true.
-func TestWatchBesideWriters(t *testing.T) {
-	const keys, changes = 1500, 600 // more keys than an event loop searches by itself
+// Clients that start to watch during concurrent writes receive alternating match and unmatch events for each document.
+// The last event for each document reflects its final state.
+func TestWatchWithConcurrentWriters(t *testing.T) {
+	const keys, changes = 1500, 600 // enough keys for the initial search to run in the background
 	s := servertest.Start(t, 3)
 	c := s.Dial()
 	c.Want("ft.create i prefix 1 d: schema n numeric", "OK")
@@ -203,7 +203,7 @@ func TestWatchBesideWriters(t *testing.T) {
 	for i := range last {
 		watcher := s.Dial()
 		watchers.Go(func() {
-			query := fmt.Sprintf("@n:[%d 9000]", 4000+i%2) // some share a watch
+			query := fmt.Sprintf("@n:[%d 9000]", 4000+i%2) // some clients share a watch
 			if r := watcher.Do("FT.WATCH", "i", query); r.Type == resp.TypeError {
 				t.Error(r.Str)
 				return
@@ -223,7 +223,7 @@ func TestWatchBesideWriters(t *testing.T) {
 	}
 	writers.Wait()
 	matching := found(c, "i", "@n:[4000 9000]") + " "
-	// Each watcher has begun when it can be told that the index is gone.
+	// Wait until every watch has started, so that each receives the event for the dropped index.
 	c.Await("all watch", func() bool {
 		return strings.Count(c.Do("CLIENT", "LIST", "TYPE", "pubsub").Str, "\n") == len(last)
 	})

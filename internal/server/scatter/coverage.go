@@ -85,8 +85,8 @@ func (c *coverage) evaluate(results []partialResult) {
 	}
 	for _, r := range results {
 		for slot, h := range c.handoffs {
-			queried := h.round < c.round && h.target == r.node
-			if queried && r.flags&reportMaster != 0 && !r.covered.Has(slot) {
+			requested := h.round < c.round && h.target == r.node
+			if requested && r.flags&reportMaster != 0 && !r.covered.Has(slot) {
 				h.unclaimed = true
 			}
 		}
@@ -132,13 +132,13 @@ func (c *coverage) accept(r partialResult) {
 // coordinator, so a stable merge breaks ties between nodes deterministically.
 func (c *coverage) payloads() []resp.Value {
 	first := make([]int, len(c.accepted))
-	atMostOnce := make([]int, len(c.accepted))
+	noResend := make([]int, len(c.accepted))
 	for i := range c.accepted {
-		first[i], atMostOnce[i] = firstSlot(&c.accepted[i].covered), i
+		first[i], noResend[i] = firstSlot(&c.accepted[i].covered), i
 	}
-	slices.SortStableFunc(atMostOnce, func(a, b int) int { return cmp.Compare(first[a], first[b]) })
-	payloads := make([]resp.Value, len(atMostOnce))
-	for i, at := range atMostOnce {
+	slices.SortStableFunc(noResend, func(a, b int) int { return cmp.Compare(first[a], first[b]) })
+	payloads := make([]resp.Value, len(noResend))
+	for i, at := range noResend {
 		payloads[i] = c.accepted[at].payload
 	}
 	return payloads

@@ -20,9 +20,9 @@ type modelNode struct {
 	keys map[string]bool
 }
 
-// answer is what the node replies to a query that all its keys match, by way of the wire formats.
-func (n *modelNode) answer(t *testing.T, queried *Scope) partialResult {
-	sc, ok := DecodeScope(queried.encode())
+// answer returns the node's reply to a query that matches all its keys. The scope goes through its wire format.
+func (n *modelNode) answer(t *testing.T, requested *Scope) partialResult {
+	sc, ok := DecodeScope(requested.encode())
 	if !ok {
 		t.Fatal("a scope cannot be decoded")
 	}
@@ -43,7 +43,7 @@ func modelKeys(slot int) (keys []string) {
 	return keys
 }
 
-// keyByKey returns the steps of a migration by MIGRATE. The source may be told first.
+// keyByKey returns the steps of a migration with MIGRATE. sourceFirst marks the slot on the source before the target.
 func keyByKey(slot int, from, to *modelNode, sourceFirst bool) []func() {
 	steps := []func(){func() { to.importing.Add(slot) }, func() { from.leaving[slot] = to.id }}
 	if sourceFirst {
@@ -58,7 +58,7 @@ func keyByKey(slot int, from, to *modelNode, sourceFirst bool) []func() {
 	)
 }
 
-// atomically returns the steps of an atomic migration. For a while the slot has two owners, or none.
+// atomically returns the steps of an atomic slot migration. For a while the slot has two owners, or none.
 func atomically(slot int, from, to *modelNode, sourceFirst bool) (steps []func()) {
 	for _, key := range modelKeys(slot) {
 		steps = append(steps, func() { to.keys[key] = true })
@@ -73,7 +73,7 @@ func atomically(slot int, from, to *modelNode, sourceFirst bool) (steps []func()
 	return steps
 }
 
-// Whenever each node answers, and wherever the migrations of some slots stand or stop, each key is in one result.
+// Each key is in exactly one result, however the nodes' replies interleave with the steps of migrations.
 func TestCoverageCountsEachKeyOnce(t *testing.T) {
 	for seed := range campaign.Seeds(t, 2000) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -147,7 +147,7 @@ func hasOwners(nodes []*modelNode) bool {
 	return owned == allSlots
 }
 
-// During a failover two nodes may claim the same slots. The one that has taken over counts.
+// During a failover two nodes may claim the same slots. The new owner wins.
 func TestCoveragePrefersTheNewerEpoch(t *testing.T) {
 	claim := func(node string, epoch int64) partialResult {
 		r := report{flags: reportMaster | reportAnswered, epoch: epoch, covered: allSlots}
@@ -160,7 +160,7 @@ func TestCoveragePrefersTheNewerEpoch(t *testing.T) {
 	}
 }
 
-// A result during which keys have left is not used, and its node is asked to hold them the next time.
+// A result is discarded if keys left while it was computed, and its node is asked to block MIGRATE in the next round.
 func TestCoverageRepeatsInvalidResults(t *testing.T) {
 	c := newCoverage()
 	r := report{flags: reportMaster | reportAnswered | reportInvalid, covered: allSlots}
@@ -170,7 +170,7 @@ func TestCoverageRepeatsInvalidResults(t *testing.T) {
 	}
 }
 
-func TestDecodeScopeRefusesDamage(t *testing.T) {
+func TestDecodeScopeRejectsCorruptInput(t *testing.T) {
 	whole := (&Scope{counted: []string{"key"}}).encode()
 	for _, b := range [][]byte{{0}, whole[:100], whole[:len(whole)-1], append(whole, 0xff)} {
 		if _, ok := DecodeScope(b); ok {

@@ -20,7 +20,7 @@ const (
 	maxRetryDelay    = 100 * time.Millisecond
 )
 
-var errSlotsNotCovered = errors.New("TRYAGAIN Not all slots could be searched while they change their owner")
+var errSlotsNotCovered = errors.New("TRYAGAIN Some slots could not be queried because their owner is changing")
 
 // ErrConflict is returned by Gather if a master has replied with Request.Conflict.
 var ErrConflict = errors.New("scatter: a node has rejected the request as conflicting")
@@ -118,5 +118,5 @@ func (p *Peers) fetchPartial(ctx context.Context, node *Node, argv [][]byte, con
 			return partialResult{node: node.ID, report: r, payload: reply.Elems[1]}, nil
 		}
 	}
-	return partialResult{}, errors.New("ERR The node " + node.ID + " of the cluster does not share its documents")
+	return partialResult{}, errors.New("ERR Node " + node.ID + " sent an invalid partial result")
 }

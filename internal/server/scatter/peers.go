@@ -70,7 +70,7 @@ func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 				!n.Is(cluster.Master) && (!withReplicas || n.Is(cluster.PFail)):
 				continue
 			case down:
-				err = fmt.Errorf("CLUSTERDOWN The node %s, which has a part of the documents, is down", n.ID)
+				err = fmt.Errorf("CLUSTERDOWN Node %s serves slots and is down", n.ID)
 				return
 			}
 			served += n.NumSlots
@@ -137,15 +137,15 @@ func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 
 // Send sends a command to a node and returns the reply, which may be an error reply.
 //
-// Normally the command is resent if a pooled connection turns out to be broken, so it may run twice. With atMostOnce it
+// Normally the command is resent if a pooled connection turns out to be broken, so it may run twice. With noResend it
 // is sent once, on a new connection.
-func (p *Peers) Send(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
+func (p *Peers) Send(node *Node, argv [][]byte, noResend bool) (resp.Value, error) {
 	release, err := p.acquire(p.ctx, limitKey{node: node.ID, limit: maxControlPerNode})
 	if err != nil {
 		return resp.Value{}, err
 	}
 	defer release()
-	return p.roundTrip(node, argv, atMostOnce)
+	return p.roundTrip(node, argv, noResend)
 }
 
 // sendQuery is like Send for the read-only commands of Gather, which have their own connection limits. It stops waiting
@@ -169,21 +169,21 @@ func (p *Peers) sendQuery(ctx context.Context, node *Node, argv [][]byte) (resp.
 func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err error) {
 	release, waited, err := p.limiter.acquire(ctx, l)
 	if err != nil {
-		return nil, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", l.node, err)
+		return nil, fmt.Errorf("CLUSTERDOWN Cannot connect to node %s: %w", l.node, err)
 	}
 	if waited && !p.isReachable(l.node) {
 		release()
-		return nil, fmt.Errorf("CLUSTERDOWN The node %s does not answer", l.node)
+		return nil, fmt.Errorf("CLUSTERDOWN Node %s does not respond", l.node)
 	}
 	return release, nil
 }
 
 // roundTrip sends a command and reads the reply. The caller must hold a token of the limiter. A connection is opened
 // only if none is idle, or to replace an idle one, so the tokens bound the number of connections.
-func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Value, error) {
+func (p *Peers) roundTrip(node *Node, argv [][]byte, noResend bool) (resp.Value, error) {
 	for {
 		l := p.idle.Take(node.address)
-		if l != nil && atMostOnce {
+		if l != nil && noResend {
 			l.Close()
 			l = nil
 		}
@@ -191,7 +191,7 @@ func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Valu
 		if !reused {
 			var err error
 			if l, err = p.Dial(context.Background(), node); err != nil {
-				return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s can't be asked: %w", node.ID, err)
+				return resp.Value{}, fmt.Errorf("CLUSTERDOWN Cannot connect to node %s: %w", node.ID, err)
 			}
 		}
 		reply, err := l.Ask(resp.AppendCommandArgs(nil, argv))
@@ -201,20 +201,20 @@ func (p *Peers) roundTrip(node *Node, argv [][]byte, atMostOnce bool) (resp.Valu
 		}
 		l.Close()
 		if !reused || listen.IsTimeout(err) {
-			return resp.Value{}, fmt.Errorf("CLUSTERDOWN The node %s does not answer: %w", node.ID, err)
+			return resp.Value{}, fmt.Errorf("CLUSTERDOWN Node %s does not respond: %w", node.ID, err)
 		}
 	}
 }
 
 // SendAll calls Send for several nodes concurrently and returns the replies in the order of nodes. If any node cannot
 // be reached, it returns the first such error.
-func (p *Peers) SendAll(nodes []Node, argv [][]byte, atMostOnce bool) ([]resp.Value, error) {
+func (p *Peers) SendAll(nodes []Node, argv [][]byte, noResend bool) ([]resp.Value, error) {
 	replies, failures := make([]resp.Value, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup
 	for i := range nodes {
 		wg.Go(func() {
 			defer crash.Guard()
-			replies[i], failures[i] = p.Send(&nodes[i], argv, atMostOnce)
+			replies[i], failures[i] = p.Send(&nodes[i], argv, noResend)
 		})
 	}
 	wg.Wait()

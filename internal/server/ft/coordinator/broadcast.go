@@ -136,7 +136,7 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 		return result, err
 	}
 	if err := co.repeatOnOthers(all, result.Elems, ch.argv); err != nil {
-		return resp.Value{}, fmt.Errorf("%w. The other nodes have run the command, and that one will follow", err)
+		return resp.Value{}, fmt.Errorf("%w. The other nodes have run the command; that node will catch up later", err)
 	}
 	return result.Elems[changeReply], nil
 }

@@ -21,7 +21,7 @@ const (
 	catalogCommand = "_FT.CATALOG"
 
 	errInternalCommand = "ERR This command is only for the nodes of a cluster"
-	errCatalogChanged  = "TRYAGAIN The definitions of the indexes have changed meanwhile"
+	errCatalogChanged  = "TRYAGAIN The index definitions were changed concurrently"
 )
 
 // Catalog handles _FT.CATALOG. The subcommands reply with:
@@ -152,7 +152,7 @@ func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 		}
 	case name == "RESET" && len(args) == 1:
 		if !slices.Contains(co.Slots.Owner[:], co.Slots.Self) {
-			co.Log.Noticef("Search: the definitions of the cluster replace those of this node")
+			co.Log.Noticef("Search: replacing this node's index definitions with those of the cluster")
 			co.indexes.ForgetDefinitions()
 			propagate(c, resp.Args(registry.ApplyCommand, "RESET"))
 		}

@@ -18,7 +18,7 @@ func (co *Coordinator) StartCutover() {
 		defer crash.Guard()
 		defer co.cutoverMu.Unlock()
 		if err := co.tryCutover(); err != nil {
-			co.Log.Debugf("Search: an index is not replaced yet: %v", err)
+			co.Log.Debugf("Search: postponing the cutover to a replacement index: %v", err)
 		}
 	}()
 }

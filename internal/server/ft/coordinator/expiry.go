@@ -24,7 +24,7 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 		defer co.expiryMu.Unlock()
 		for i, ix := range expired {
 			if err := co.dropIfIdle(ix, versions[i]); err != nil {
-				co.Log.Debugf("Search: the temporary index %q is not dropped yet: %v", ix.Name, err)
+				co.Log.Debugf("Search: postponing the drop of temporary index %q: %v", ix.Name, err)
 				return
 			}
 		}

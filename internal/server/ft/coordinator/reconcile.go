@@ -93,7 +93,7 @@ func (co *Coordinator) sendRepair(m *scatter.Node, r *catalog.Repair) error {
 			return err
 		}
 		if reply.IsError() {
-			return fmt.Errorf("TRYAGAIN The node %s of the cluster has not taken the indexes: %s", m.ID, reply.Str)
+			return fmt.Errorf("TRYAGAIN Node %s rejected the index definitions: %s", m.ID, reply.Str)
 		}
 	}
 	return nil
@@ -109,7 +109,7 @@ func (co *Coordinator) fetchCatalogs(targets []scatter.Node, args ...string) ([]
 	for i, reply := range replies {
 		nodes[i], err = parseCatalog(reply)
 		if err != nil {
-			return nil, fmt.Errorf("ERR The node %s of the cluster does not share its indexes: %w", targets[i].ID, err)
+			return nil, fmt.Errorf("ERR Cannot read the index definitions of node %s: %w", targets[i].ID, err)
 		}
 		nodes[i].HasSlots = targets[i].HasSlots
 	}
@@ -186,9 +186,9 @@ func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now
 		defer co.checkMu.Unlock()
 		err := co.compareCatalogs(all, own, changed || own.Flushed > own.Horizon)
 		if err != nil && changed {
-			co.Log.Warningf("Search: other nodes of the cluster may lack indexes: %v", err)
+			co.Log.Warningf("Search: cannot reconcile index definitions with the other masters: %v", err)
 		} else if err != nil {
-			co.Log.Debugf("Search: other nodes of the cluster may lack indexes: %v", err)
+			co.Log.Debugf("Search: cannot reconcile index definitions with the other masters: %v", err)
 		}
 	}()
 }

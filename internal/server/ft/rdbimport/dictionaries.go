@@ -39,7 +39,7 @@ func ReadDictionaries(next func() (value []byte, ok bool, err error)) (definitio
 	return definitions, r.err
 }
 
-var errTruncated = errors.New("search dictionaries: the data ends early")
+var errTruncated = errors.New("RediSearch dictionaries: truncated data")
 
 // valueReader reads the values of module data. After the first error, all reads return zero values.
 type valueReader struct {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestReadDictionaries reads what Redis saves of three dictionaries, of which one is empty.
+// TestReadDictionaries reads Redis's encoding of three dictionaries, one of which is empty.
 func TestReadDictionaries(t *testing.T) {
 	number := func(n uint64) string { return string(binary.LittleEndian.AppendUint64(nil, n)) }
 	one := number(0x3ff0000000000000)

@@ -32,7 +32,7 @@ const (
 // definition is a sequence of RESP-encoded commands: FT.CREATE, followed by any FT.SYNUPDATE and FT.ALIASADD.
 func ReadIndexes(in object.Reader, version int) (definitions []string, err error) {
 	if version < minVersion || version > maxVersion {
-		return nil, fmt.Errorf("search indexes: version %d of their definitions is unknown", version)
+		return nil, fmt.Errorf("RediSearch index definitions: unsupported encoding version %d", version)
 	}
 	r := indexReader{in: in, version: version}
 	for n := r.uint(); n > 0 && r.err == nil; n-- {
@@ -92,7 +92,7 @@ func (r *indexReader) strings() (all []string) {
 func (r *indexReader) enum(what string, words ...string) string {
 	n := r.uint()
 	if r.err == nil && n >= uint64(len(words)) {
-		r.err = fmt.Errorf("search indexes: a definition has the unknown %s %d", what, n)
+		r.err = fmt.Errorf("RediSearch index definitions: unknown %s %d", what, n)
 	}
 	if r.err != nil {
 		return ""
@@ -208,7 +208,7 @@ func (r *indexReader) field() (args []string) {
 	case 0x20:
 		args = append(args, "GEOSHAPE", r.enum("coordinates", "FLAT", "SPHERICAL"))
 	default:
-		r.err = fmt.Errorf("search indexes: the field %q has the unknown type %d", name, kind)
+		r.err = fmt.Errorf("RediSearch index definitions: field %q has unknown type %d", name, kind)
 	}
 	if kind == 0x01 || kind == 0x08 {
 		args = append(args, keywords(options, []flagOption{{0x100, true, "INDEXEMPTY"}})...)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// moduleData are the data of a module: numbers, doubles and texts.
+// moduleData is a sequence of module values: integers, doubles and strings.
 type moduleData []any
 
 func next[T any](p *moduleData) (value T, err error) {
@@ -35,7 +35,7 @@ func (p *moduleData) Text() ([]byte, error) {
 	return []byte(s), err
 }
 
-// twoIndexes is what Redis 8.0 saves of two indexes.
+// twoIndexes is Redis 8.0's encoding of two indexes.
 var twoIndexes = moduleData{
 	2,
 	"docs\x00", 0x1 | 0x2 | 0x8 | 0x10 | 0x40 | 0x100, 4,
@@ -56,7 +56,7 @@ var twoIndexes = moduleData{
 	60000, 0,
 }
 
-// lengthLine is a line of the protocol that says how long what follows is.
+// lengthLine matches the RESP header of an array or bulk string.
 var lengthLine = regexp.MustCompile(`^[*$]\d+$`)
 
 func TestReadIndexes(t *testing.T) {
@@ -89,7 +89,7 @@ func TestReadIndexes(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got[i], want[i])
 		}
 	}
-	for n := range twoIndexes { // data that ends early
+	for n := range twoIndexes { // truncated data
 		p := append(moduleData{}, twoIndexes[:n]...)
 		if _, err := ReadIndexes(&p, 24); err == nil {
 			t.Errorf("no error after %d parts", n)

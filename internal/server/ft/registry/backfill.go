@@ -149,7 +149,7 @@ func (r *Registry) runBackfill() {
 	}
 	w.Exclusively(func() {
 		if overMemory && cursor != 0 {
-			r.Log.Warningf("Search: maxmemory does not allow to index the other keys")
+			r.Log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
 			b.abort()
 		} else {
 			r.finishBackfill(b)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestFailureDuringBackfillIsCountedOnce: a key that was written while an index is filled, and that the scan finds again, fails once.
+// A key that fails on a write during a backfill is not counted again when the backfill reaches it.
 func TestFailureDuringBackfillIsCountedOnce(t *testing.T) {
 	g, err := &Generation{backfill: new(backfill)}, errors.New("no number")
 	var f failures

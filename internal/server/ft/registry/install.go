@@ -33,18 +33,18 @@ func (r *Registry) install(e *catalog.Entry) (err error) {
 	}
 	clear(r.touched)
 	if err != nil {
-		return fmt.Errorf("the definition of %.100q can't be installed: %w", e.Name, err)
+		return fmt.Errorf("cannot install the definition of %.100q: %w", e.Name, err)
 	}
 	r.restoreStamp(e.Key, e.Stamp)
 	return nil
 }
 
-var errDamagedDefinition = errors.New("damaged definition")
+var errCorruptDefinition = errors.New("corrupt definition")
 
 func (r *Registry) installDictionary(e *catalog.Entry) error {
 	commands, err := decodeCommands(e.Text)
 	if err != nil || !e.Dropped && len(commands) != 1 {
-		return errDamagedDefinition
+		return errCorruptDefinition
 	}
 	r.dictionaryBytes -= r.dictionaries.size(e.Name)
 	delete(r.dictionaries, e.Name)
@@ -143,17 +143,17 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 	for i, argv := range commands {
 		switch {
 		case len(argv) < 5 || string(argv[1]) != e.Name:
-			return nil, nil, errDamagedDefinition
+			return nil, nil, errCorruptDefinition
 		case i == 0 && command.EqualFold(argv[0], "ft.create"), i > 0 && command.EqualFold(argv[0], "ft.alter"):
 			definition = append(definition, argv)
 		case i > 0 && command.EqualFold(argv[0], "ft.synupdate"): // index group SKIPINITIALSCAN word ...
 			synonyms = synonyms.With(string(argv[2]), toStrings(argv[4:]))
 		default:
-			return nil, nil, errDamagedDefinition
+			return nil, nil, errCorruptDefinition
 		}
 	}
 	if len(definition) == 0 {
-		return nil, nil, errDamagedDefinition
+		return nil, nil, errCorruptDefinition
 	}
 	return definition, synonyms, nil
 }
@@ -185,6 +185,6 @@ func (r *Registry) Merge(words [][]byte) (record [][]byte, err error) {
 	if installed == 0 {
 		return nil, err
 	}
-	r.Log.Noticef("Search: took over %d newer definitions from other nodes of the cluster", installed)
+	r.Log.Noticef("Search: installed %d newer definitions from other cluster nodes", installed)
 	return record, err
 }

@@ -15,7 +15,7 @@ type sizedObserver struct {
 
 func (o sizedObserver) Bytes() int64 { return o.bytes }
 
-// TestMemoryOfAllGenerations: what is being filled, and what is still in use after that, counts as well. So do watches.
+// The memory of an index includes generations that are being backfilled or are retired, and its observer.
 func TestMemoryOfAllGenerations(t *testing.T) {
 	one := int64(0)
 	var generations []*Generation

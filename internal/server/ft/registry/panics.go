@@ -30,7 +30,7 @@ type panicLog struct {
 
 // write logs a panic with its consequence.
 func (l *panicLog) write(consequence string, p *crash.Panic) {
-	l.engine.Log.Warningf("Search: index %q: %s. Please report this defect: %v\n%s", l.index, consequence, p.Reason,
+	l.engine.Log.Warningf("Search: index %q: %s. Please report this bug: %v\n%s", l.index, consequence, p.Reason,
 		p.Stack)
 }
 
@@ -90,11 +90,12 @@ func (r *Registry) RecoverReply(to *resp.Writer, from int, index string) {
 	}
 }
 
-const errInternal = "ERR The search has failed because of a defect of the server. See its log"
+const errInternal = "ERR The search failed because of an internal error. See the server log"
 
 // logQueryPanic logs a recovered panic with its stack trace.
 func (r *Registry) logQueryPanic(index string, reason any) {
-	r.Log.Warningf("Search: please report this defect: %v (index %q)\n%s", reason, index, debug.Stack())
+	r.Log.Warningf("Search: recovered from a panic in a query; please report this bug: %v (index %q)\n%s",
+		reason, index, debug.Stack())
 }
 
 // CatchPanic calls f and returns its error. If f panics, CatchPanic logs the panic and returns an error for clients.

@@ -60,7 +60,7 @@ func decodeCommands(text string) (commands [][][]byte, err error) {
 	for rest := []byte(text); len(rest) != 0; {
 		argv, n, ok, err := p.Next(nil, rest, &limits, true)
 		if err != nil || !ok || len(argv) < 3 {
-			return commands, fmt.Errorf("search index: damaged definition %.100q", text)
+			return commands, fmt.Errorf("search index: corrupt definition %.100q", text)
 		}
 		commands, rest = append(commands, CloneCommand(string(argv[0]), argv)), rest[n:]
 	}
@@ -131,10 +131,10 @@ func (l *savedSegments) beginRestore(r *Registry) {
 	l.chunks = nil
 	if p, ok := errors.AsType[*crash.Panic](err); ok {
 		l.panics.count.Add(1)
-		l.panics.write("its persisted segments can't be restored, so it is rebuilt from the keys", p)
+		l.panics.write("cannot restore the persisted segments; rebuilding from the keys", p)
 		l.failures.recordIndex("The persisted segments were not restored: "+p.Error(), nil)
 	} else if err != nil {
-		r.Log.Warningf("Search: the file's lists of index '%s' are of no use, and are made anew: %v",
+		r.Log.Warningf("Search: the persisted segments of index '%s' are unusable; rebuilding it from the keys: %v",
 			l.panics.index, err)
 	}
 }
@@ -149,7 +149,7 @@ func (r *Registry) Restore(text string) error {
 	for _, argv := range commands {
 		if !command.EqualFold(argv[0], "ft.create") {
 			if err := r.restoreCommand(ix, argv); err != nil {
-				errs = append(errs, fmt.Errorf("search index: command %.100q of its definition: %w", argv, err))
+				errs = append(errs, fmt.Errorf("restoring a search index: command %.100q: %w", argv, err))
 			}
 			continue
 		}
@@ -157,7 +157,7 @@ func (r *Registry) Restore(text string) error {
 			return nil
 		}
 		if err := r.Create(r.ClampCreate(argv)); err != nil {
-			return fmt.Errorf("search index: command %.100q of its definition: %w", argv, err)
+			return fmt.Errorf("restoring a search index: command %.100q: %w", argv, err)
 		}
 		ix = r.Lookup(argv[1])
 	}
@@ -182,7 +182,7 @@ func (r *Registry) restoreCommand(ix *Index, argv [][]byte) error {
 	case name == ApplyCommand:
 		return r.Replay(argv[1:])
 	default:
-		return errors.New("it makes no index")
+		return errors.New("unexpected command")
 	}
 	return nil
 }

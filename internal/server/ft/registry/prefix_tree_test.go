@@ -54,7 +54,7 @@ func TestPrefixTree(t *testing.T) {
 	}
 }
 
-// The cron looks at a bounded number of idle indexes in a turn, yet at each of them in time.
+// The cron visits a bounded number of idle indexes per tick, but eventually visits all of them.
 func TestIdleIndexesLeaveTheActiveSet(t *testing.T) {
 	var active activeSet
 	all := make([]*Index, 1000)

@@ -19,7 +19,7 @@ func (r *Registry) rebuild(indexes []*Index) {
 	for _, ix := range indexes {
 		g, err := ix.newGeneration(ix.Newest().Schema)
 		if err != nil { // not expected, because the same schema was accepted before
-			r.Log.Warningf("Search: index '%s' can't be filled: %v", ix.Name, err)
+			r.Log.Warningf("Search: cannot rebuild index '%s': %v", ix.Name, err)
 			continue
 		}
 		g.failures, g.rebuildStart = ix.Newest().failures, time.Now()

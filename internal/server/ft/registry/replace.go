@@ -17,7 +17,7 @@ import (
 // replica may become a master. Each node detects this by itself, soon after the last node has finished. While only some
 // nodes have cut over, their checksums differ and queries are retried, so no reply mixes the two indexes.
 
-const errReplaceSkipScan = "SEARCH_PARSE_ARGS REPLACE needs the keys that are there: SKIPINITIALSCAN would leave the " +
+const errReplaceSkipScan = "SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the " +
 	"index empty"
 
 // isReplace reports whether an FT.CREATE has the keyword REPLACE after the index name.

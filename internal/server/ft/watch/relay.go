@@ -66,7 +66,7 @@ func (r *relay) run() {
 		case <-time.After(relayCheckPeriod):
 		}
 		if err := r.connect(); err != nil {
-			r.manager.Log.Debugf("Search: watch %s does not hear all masters: %v", r.watch.name, err)
+			r.manager.Log.Debugf("Search: watch %s is not connected to all masters: %v", r.watch.name, err)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (r *relay) subscribe(m *scatter.Node) error {
 	}
 	reply, err := l.Ask(r.command)
 	if err == nil && len(reply.Elems) == 0 { // the first element must be the name of the watch
-		err = errors.New("ERR The node " + m.ID + " of the cluster does not tell of its documents: " + reply.String())
+		err = errors.New("ERR Node " + m.ID + " rejected the watch: " + reply.String())
 	}
 	if err != nil {
 		l.Close()

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestSearchAfterLoading: while an index is filled anew, no search replies a part of its documents.
+// No search returns a partial result while an index is being rebuilt.
 func TestSearchAfterLoading(t *testing.T) {
 	c := servertest.Start(t, 2).Dial()
 	c.Want("config set search-timeout 0", "OK")

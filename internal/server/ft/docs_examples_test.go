@@ -8,15 +8,15 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestPage: the examples for redis-cli in the page about searches are true, one after the other.
-func TestPage(t *testing.T) {
+// TestDocsExamples runs the redis-cli examples of docs/search.md in order, and checks their output.
+func TestDocsExamples(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/search.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := servertest.Start(t, 1)
 	c, watcher := s.Dial(), s.Dial()
-	var told []string // what the watcher shall have heard at the end
+	var wantEvents []string // the events that the watcher must have received by the end
 	lines := strings.Split(string(page), "\n")
 	for i, line := range lines {
 		command, ok := strings.CutPrefix(line, "$ redis-cli ")
@@ -39,7 +39,7 @@ func TestPage(t *testing.T) {
 			}
 		}
 		if args[0] == "FT.WATCH" {
-			shown, told = shown[:1], shown[1:]
+			shown, wantEvents = shown[:1], shown[1:]
 			if got := flat(watcher.Do(args...)); got != shown[0] {
 				t.Errorf("%s\n%s\nwant %s", line, got, shown[0])
 			}
@@ -49,10 +49,10 @@ func TestPage(t *testing.T) {
 			t.Errorf("%s\n%s\nwant %s", line, got, strings.Join(shown, " "))
 		}
 	}
-	for len(told) >= 3 {
-		if got, want := flat(watcher.Receive()), strings.Join(told[:3], " "); got != want {
+	for len(wantEvents) >= 3 {
+		if got, want := flat(watcher.Receive()), strings.Join(wantEvents[:3], " "); got != want {
 			t.Errorf("the watcher hears %s, not %s", got, want)
 		}
-		told = told[3:]
+		wantEvents = wantEvents[3:]
 	}
 }

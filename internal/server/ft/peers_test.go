@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestColleague: with the cluster's secret a client is another node, which may ask about indexes and do nothing else.
-func TestColleague(t *testing.T) {
+// A client that presents the cluster secret is a peer, which may query indexes but do nothing else.
+func TestPeerConnection(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, secret := ts.Dial(), ""
 	ts.Hooks.ReadCluster(func(s *cluster.State) { secret = s.Secret })
@@ -34,7 +34,7 @@ func TestColleague(t *testing.T) {
 	c.Want("get k", "v")
 }
 
-// What a node has dropped must not count for slots that it gets later, nor in another cluster.
+// A node's earlier drops must not apply to slots that it acquires later, or to another cluster.
 func TestDropsDoNotFollowSlots(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c, colleague, secret := ts.Dial(), ts.Dial(), ""

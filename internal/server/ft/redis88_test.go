@@ -71,8 +71,8 @@ func TestFilterWithMissingField(t *testing.T) {
 	}
 }
 
-// TestConfigPatternsFindSearch checks that CONFIG GET * lists the search parameters as those of Redis 8.8, and that
-// CONFIG SET accepts each of them back.
+// TestConfigPatternsFindSearch checks that CONFIG GET * lists the search parameters as Redis 8.8 does, and that CONFIG
+// SET accepts each listed value.
 func TestConfigPatternsFindSearch(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	all := strings.Fields(flat(c.Line("CONFIG GET *")))
@@ -99,8 +99,8 @@ func TestInfoHasNoNegativeNaN(t *testing.T) {
 	}
 }
 
-// TestSearchOfVersion has smaller things that the search of Redis 8.8 does and that of 8.0 does not.
-func TestSearchOfVersion(t *testing.T) {
+// TestRedis88Behavior checks minor search behavior that changed between Redis 8.0 and 8.8.
+func TestRedis88Behavior(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range [][2]string{
 		{"FT.CREATE i PREFIX 1 d SCHEMA t TEXT", "OK"},
@@ -120,7 +120,7 @@ func TestSearchOfVersion(t *testing.T) {
 	}
 }
 
-// TestQueryErrorsAreCounted checks the counters of INFO. Without a cluster they are those of the coordinator.
+// TestQueryErrorsAreCounted checks the error counters of INFO. Outside a cluster, errors count as the coordinator's.
 func TestQueryErrorsAreCounted(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, line := range []string{

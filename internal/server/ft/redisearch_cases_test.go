@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestAnswersOfModule has what the tests of RediSearch itself have found out.
-func TestAnswersOfModule(t *testing.T) {
+// TestRediSearchCases checks behavior that RediSearch's own test suite expects.
+func TestRediSearchCases(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		steps [][2]string
@@ -112,7 +112,8 @@ func TestAnswersOfModule(t *testing.T) {
 			c := servertest.Start(t, 1).Dial()
 			for _, step := range test.steps {
 				got := ""
-				if words := strings.Split(step[0], "\t"); len(words) > 1 { // which may be empty, or have quotes
+				// tabs separate arguments that are empty or contain quotes
+				if words := strings.Split(step[0], "\t"); len(words) > 1 {
 					got = flat(c.Do(words...))
 				} else {
 					got = flat(c.Line(step[0]))
@@ -125,8 +126,8 @@ func TestAnswersOfModule(t *testing.T) {
 	}
 }
 
-// TestCutPrefix: a reply says if a prefix stands for more words than are looked for.
-func TestCutPrefix(t *testing.T) {
+// The reply has a warning if a prefix expands to more terms than the limit.
+func TestPrefixExpansionLimit(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, line := range []string{
 		"HELLO 3", "FT.CREATE i SCHEMA t TEXT", "HSET a t late", "HSET b t lane",
@@ -145,9 +146,8 @@ func TestCutPrefix(t *testing.T) {
 	}
 }
 
-// TestEarlyEnd: FT.AGGREGATE with a LIMIT need not look at all documents, and nevertheless has as many as it should if
-// the first ones have expired.
-func TestEarlyEnd(t *testing.T) {
+// FT.AGGREGATE with LIMIT may stop early, but still returns enough rows if the first documents have expired.
+func TestAggregateStopsEarly(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range [][2]string{
 		{"DEBUG SET-ACTIVE-EXPIRE 0", "OK"}, {"FT.CREATE i SCHEMA n NUMERIC", "OK"},

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// TestDefectCostsOneAnswer: after a panic in a search the client has an error in place of what was written.
-func TestDefectCostsOneAnswer(t *testing.T) {
+// After a panic in a query, an error replaces the partial reply.
+func TestPanicBecomesErrorReply(t *testing.T) {
 	e := &engine.Engine{Log: logfile.New()}
 	s, c := &Search{Engine: e, Indexes: registry.New(e, nil, nil)}, &command.Ctx{Row: &cmdtable.Row{}}
 	c.OK()

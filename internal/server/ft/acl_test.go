@@ -14,7 +14,7 @@ const (
 	noDatabasePermission = "-NOPERM No permissions to access database"
 )
 
-// secretIndex creates the index sec over the one document secret:1, and returns an administrator's connection.
+// secretIndex creates the index sec with the single document secret:1, and returns an administrator's connection.
 func secretIndex(ts *servertest.Server) *servertest.Client {
 	c := ts.Dial()
 	c.Want("ft.create sec prefix 1 secret: schema pw tag", "OK")
@@ -22,7 +22,7 @@ func secretIndex(ts *servertest.Server) *servertest.Client {
 	return c
 }
 
-// dialAs returns a connection of a user with the given rules.
+// dialAs returns a connection authenticated as a user with the given ACL rules.
 func dialAs(ts *servertest.Server, rules string) *servertest.Client {
 	c := ts.Dial()
 	c.Want("acl setuser u reset on nopass "+rules, "OK")
@@ -92,7 +92,7 @@ func TestWatchEndsWithDatabaseRule(t *testing.T) {
 	}
 }
 
-// The node that a client asks must decide, because the other nodes do not know the user.
+// The coordinator must check the ACL, because the other nodes do not know the user.
 func TestClusterChecksDefinitionsBeforeForwarding(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secretIndex(ts)
@@ -107,7 +107,8 @@ func TestClusterChecksDefinitionsBeforeForwarding(t *testing.T) {
 	c.Want("ft.dropindex unknown dd", "-SEARCH_INDEX_NOT_FOUND Index not found: unknown")
 }
 
-// FLUSHDB replaces all databases at once if it has much to free and the others are empty.
+// FLUSHDB replaces all databases at once if it has much to free and the others are empty. The indexes must survive
+// that.
 func TestFlushOfOtherDatabaseKeepsIndexes(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema t text", "OK")
@@ -117,7 +118,7 @@ func TestFlushOfOtherDatabaseKeepsIndexes(t *testing.T) {
 	c.Want("ft._list", "*[+i ]")
 }
 
-// The replies of these writes tell something about the value, so write access alone is not enough.
+// The replies of these writes reveal information about the value, so write access alone is not enough.
 func TestWriteOnlyUserCannotRead(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	admin := secretIndex(ts)
@@ -145,7 +146,7 @@ func TestWatchEndsWithItsUser(t *testing.T) {
 		c := dialAs(ts, "+@all ~*")
 		c.Line("hello 3")
 		c.Line("ft.watch sec *")
-		c.Want("auth u x", "OK") // neither the same user nor a failed login ends the watch
+		c.Want("auth u x", "OK") // neither authenticating again as the same user nor a failed login ends the watch
 		c.Line("auth nobody x")
 		admin.Want(fmt.Sprintf("hset secret:before%d pw x", i), "1")
 		if got := event(c); !strings.HasPrefix(got, "match ") {

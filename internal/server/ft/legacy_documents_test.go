@@ -7,9 +7,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestDocumentsThroughIndex: old programs write and read documents by the name of an index. What is said of a document as
-// a whole remains known after a restart.
-func TestDocumentsThroughIndex(t *testing.T) {
+// The legacy commands write and read documents through an index. Score, language and payload survive a restart.
+func TestLegacyDocumentCommands(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, step := range []struct{ line, want string }{
 		{"ft.create i schema t text n numeric", "+OK"},
@@ -28,7 +27,7 @@ func TestDocumentsThroughIndex(t *testing.T) {
 		{"ft.add i f 1 replace nocreate fields t one", `-"SEARCH_DOC_NOT_FOUND Document does not exist"`},
 		{"debug reload", "+OK"},
 		{"ft.search i one withpayloads return 1 t", `[:2 "d" $nil ["t" "one"] "e" "p" ["t" "one"]]`},
-		{"ft.add i e 1 replace if @n==4 fields n 5", "+NOADD"}, // it has no such field
+		{"ft.add i e 1 replace if @n==4 fields n 5", "+NOADD"}, // the document has no such field
 		{"ft.del i d", ":1"},
 		{"ft.del i d", ":0"},
 	} {

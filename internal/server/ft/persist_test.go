@@ -18,8 +18,13 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// someVectors is so many that searches follow links.
-var someVectors = map[bool]int{false: 2000, true: 1000}[race.Enabled]
+// numVectors is large enough for searches to traverse the HNSW graph.
+var numVectors = func() int {
+	if race.Enabled {
+		return 1000
+	}
+	return 2000
+}()
 
 func vectorText(r *rand.Rand) string {
 	v := make([]float32, 8)
@@ -29,7 +34,7 @@ func vectorText(r *rand.Rand) string {
 	return string(hnsw.Float32Bytes(v))
 }
 
-// putVectors gives the hashes from d:from up to d:to new vectors.
+// putVectors writes new vectors to the hashes from d:from up to d:to.
 func putVectors(c *servertest.Client, from, to int) {
 	c.T.Helper()
 	r := rand.New(rand.NewPCG(uint64(from), uint64(to)))
@@ -41,18 +46,19 @@ func putVectors(c *servertest.Client, from, to int) {
 	}
 }
 
-// makeVectors fills an index with vectors, all linked, beside one whose vectors are not linked.
+// makeVectors fills an HNSW index and waits until all vectors are in the graph. It also creates an index without a
+// graph.
 func makeVectors(c *servertest.Client) {
 	c.T.Helper()
-	others := hnsw.TotalPending() // in servers of earlier tests, which have ended
+	others := hnsw.TotalPending() // left over from the servers of earlier tests
 	const schema = " prefix 1 d: schema v vector "
 	c.Want("ft.create i"+schema+"hnsw 6 type float32 dim 8 distance_metric l2", "OK")
 	c.Want("ft.create flat"+schema+"flat 6 type float32 dim 8 distance_metric l2", "OK")
-	putVectors(c, 0, someVectors)
+	putVectors(c, 0, numVectors)
 	c.Await("all vectors are linked", func() bool { return hnsw.TotalPending() <= others })
 }
 
-// nearest are the keys found for some vectors.
+// nearest returns the keys found for several query vectors.
 func nearest(c *servertest.Client, index string) (keys []string) {
 	c.T.Helper()
 	found(c, index, "*")
@@ -63,13 +69,13 @@ func nearest(c *servertest.Client, index string) (keys []string) {
 		for _, e := range got.Elems[1:] {
 			keys = append(keys, e.Str)
 		}
-		slices.Sort(keys[from:]) // the order is that in which they were indexed
+		slices.Sort(keys[from:]) // the order of the reply depends on the indexing order
 	}
 	return keys
 }
 
-// linkedByFile is how many vectors have taken their links from a file since the server began.
-func linkedByFile(c *servertest.Client) int {
+// restoredVectors returns the number of vectors whose HNSW links were restored from a file since the server started.
+func restoredVectors(c *servertest.Client) int {
 	c.T.Helper()
 	n, err := strconv.Atoi(c.InfoField("search_vectors_linked_by_file"))
 	if err != nil {
@@ -78,7 +84,7 @@ func linkedByFile(c *servertest.Client) int {
 	return n
 }
 
-// missed is how many of the nearest keys are not among others, query by query.
+// missed counts the keys of want that are missing from got, query by query.
 func missed(want, got []string) (n int) {
 	for i, k := range want {
 		if !slices.Contains(got[i/5*5:i/5*5+5], k) {
@@ -88,8 +94,8 @@ func missed(want, got []string) (n int) {
 	return n
 }
 
-// TestLinksSurviveReload: after a restart an index finds the same, and no neighbour was searched for.
-func TestLinksSurviveReload(t *testing.T) {
+// After a reload, an index returns the same results without having rebuilt its HNSW graph.
+func TestGraphSurvivesReload(t *testing.T) {
 	c := servertest.Start(t, 2).Dial()
 	makeVectors(c)
 	before := nearest(c, "i")
@@ -98,14 +104,14 @@ func TestLinksSurviveReload(t *testing.T) {
 		if after := nearest(c, "i"); !slices.Equal(after, before) {
 			t.Errorf("reload %d: %d of %d nearest vectors are others", turn, missed(before, after), len(before))
 		}
-		if n := linkedByFile(c); n != turn*someVectors {
-			t.Errorf("reload %d: %d vectors have their links from the file, not %d", turn, n, turn*someVectors)
+		if n := restoredVectors(c); n != turn*numVectors {
+			t.Errorf("reload %d: %d vectors have their links from the file, not %d", turn, n, turn*numVectors)
 		}
 	}
 }
 
-// TestListsSurviveRestart: the words of documents come from the file, but for those that changed behind its beginning.
-func TestListsSurviveRestart(t *testing.T) {
+// Documents are restored from persisted segments, except those that changed later in the file.
+func TestSegmentsSurviveRestart(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	c := ts.Dial()
@@ -115,7 +121,7 @@ func TestListsSurviveRestart(t *testing.T) {
 	const put = `redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i)`
 	c.Want(`eval "for i = 1, 1000 do `+put+` end" 0`, "null")
 	c.Want("del 1000", "1")
-	c.Want("_ft.debug gc_forceinvoke i", "DONE") // packs the documents
+	c.Want("_ft.debug gc_forceinvoke i", "DONE") // flushes the write buffer to a segment
 	c.Line("bgrewriteaof")
 	c.AwaitField("aof_rewrite_in_progress", "0")
 	c.Want("hset 1 t other", "0")
@@ -130,15 +136,15 @@ func TestListsSurviveRestart(t *testing.T) {
 	}
 }
 
-// TestLinksOfChangedVectors restarts a server whose append-only file begins with links. While these were written, and
-// afterwards, vectors were replaced and deleted.
-func TestLinksOfChangedVectors(t *testing.T) {
+// TestGraphWithChangedVectors restarts a server whose AOF begins with an HNSW graph. Vectors were replaced and deleted
+// both while the graph was being written and afterwards.
+func TestGraphWithChangedVectors(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartLogged(t, disk)
 	c := ts.Dial()
 	makeVectors(c)
 	c.Line("bgrewriteaof")
-	third := someVectors / 3
+	third := numVectors / 3
 	putVectors(c, 0, third/2)
 	c.AwaitField("aof_rewrite_in_progress", "0")
 	putVectors(c, third/2, third)
@@ -152,16 +158,17 @@ func TestLinksOfChangedVectors(t *testing.T) {
 	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
 	}
-	// The rewrite may or may not have seen the links of the vectors that were replaced while it ran. It cannot have
-	// seen those that were replaced or deleted after its end.
+	// The rewrite may or may not include the links of vectors that were replaced while it ran. It cannot include those
+	// of vectors that were replaced or deleted after it ended.
 	changedLater := third - third/2 + deleted
-	if n := linkedByFile(c); n < third || n > someVectors-changedLater {
-		t.Errorf("%d of %d vectors have their links from the file", n, someVectors)
+	if n := restoredVectors(c); n < third || n > numVectors-changedLater {
+		t.Errorf("%d of %d vectors have their links from the file", n, numVectors)
 	}
 }
 
-// TestDamagedLinks changes the links in a file that has no checksum. The data is there, and every vector is found.
-func TestDamagedLinks(t *testing.T) {
+// TestCorruptGraph corrupts the HNSW graph in a file without a checksum. The data still loads, and every vector is
+// found.
+func TestCorruptGraph(t *testing.T) {
 	disk := faulty.New(1)
 	c := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Rdbchecksum, cfg.Rdbcompression = false, false }).Dial()
 	makeVectors(c)
@@ -191,10 +198,10 @@ func TestDamagedLinks(t *testing.T) {
 	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
 	}
-	if n := linkedByFile(c); n >= someVectors {
+	if n := restoredVectors(c); n >= numVectors {
 		t.Errorf("%d vectors have their links from a damaged file", n)
 	}
-	if n := len(strings.Fields(found(c, "i", "*"))); n != someVectors {
+	if n := len(strings.Fields(found(c, "i", "*"))); n != numVectors {
 		t.Errorf("%d documents are there", n)
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// A document that is written all the time, and matches all the time, is in every reply. One that matches now and then
-// is counted exactly when it is shown, and then with contents that match.
+// A document that is rewritten continuously but always matches appears in every reply. A document that matches
+// intermittently is counted exactly when it is returned, and is returned with matching contents.
 func TestHitsThatKeepChanging(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	c.Want("ft.create i schema t text n numeric", "OK")
-	for i := range 1100 { // so many that searches run beside the event loops
+	for i := range 1100 { // enough documents for searches to run in the background
 		c.Do("HSET", fmt.Sprint("other:", i), "t", "other")
 	}
 	c.Want("hset always t wanted n 0", "2")
