@@ -177,7 +177,7 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 
 // A partialParser parses the arguments after the index name on a master. It returns the query and the function that
 // writes the partial result.
-type partialParser func(ix *registry.Index, args [][]byte) (f *searchQuery, partial replyFunc, err error)
+type partialParser func(ix *registry.Index, args [][]byte) (q *searchQuery, partial replyFunc, err error)
 
 // replyPartial handles a query from a coordinator.
 func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse partialParser) {
@@ -185,23 +185,23 @@ func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse par
 	if ix == nil {
 		return
 	}
-	f, partial, err := parse(ix, c.Args[2:])
+	q, partial, err := parse(ix, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	s.runPartialQuery(session, c, f.gen, req, f, partial)
+	s.runPartialQuery(session, c, q.gen, req, q, partial)
 }
 
-// runPartialQuery is like runQuery for a query from a coordinator. f is the search that reply runs, which is then
-// restricted to the requested slots. f is nil if the reply describes the whole node.
+// runPartialQuery is like runQuery for a query from a coordinator. q is the search that reply runs, which is then
+// restricted to the requested slots. q is nil if the reply describes the whole node.
 func (s *Search) runPartialQuery(
-	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, f *searchQuery, reply replyFunc,
+	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, q *searchQuery, reply replyFunc,
 ) {
 	write := func(v *document.Viewer, to *resp.Writer) {
-		s.peers.WritePartial(v, to, req.scope, f == nil, func(filter *scatter.KeyFilter) {
+		s.peers.WritePartial(v, to, req.scope, q == nil, func(filter *scatter.KeyFilter) {
 			if filter != nil {
-				f.keyFilter = &exec.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
+				q.keyFilter = &exec.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
 			}
 			own := to.Proto
 			to.Proto = req.proto

@@ -38,17 +38,17 @@ func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	s.peers.BeginWholeNode(&c.Writer, req.scope)
-	f := ix.Info(ix.Newest())
+	info := ix.Info(ix.Newest())
 	numbers := []int64{
-		int64(f.Documents), int64(f.MaxID), int64(f.Terms), int64(f.Records), int64(f.Uses),
-		infotext.Flag(f.Backfilling), int64(math.Float64bits(f.Progress)),
-		f.Bytes, f.DocTable, f.Keys, f.SortKeys, f.Positions, f.Vectors, int64(f.IndexingTime),
+		int64(info.Documents), int64(info.MaxID), int64(info.Terms), int64(info.Records), int64(info.Uses),
+		infotext.Flag(info.Backfilling), int64(math.Float64bits(info.Progress)),
+		info.Bytes, info.DocTable, info.Keys, info.SortKeys, info.Positions, info.Vectors, int64(info.IndexingTime),
 	}
-	c.Array(len(numbers) + len(f.Failures))
+	c.Array(len(numbers) + len(info.Failures))
 	for _, n := range numbers {
 		c.Int(n)
 	}
-	for _, item := range f.Failures {
+	for _, item := range info.Failures {
 		c.Array(3)
 		c.Int(int64(item.Count))
 		c.BulkString(item.Message)
@@ -60,7 +60,7 @@ func (s *Search) infoPartial(_ *engine.Session, c *command.Ctx) {
 func decodeInfo(partial resp.Value) registry.Info {
 	number := func(i int) int { return int(partial.Elems[i].Int) }
 	size := func(i int) int64 { return partial.Elems[i].Int }
-	f := registry.Info{
+	info := registry.Info{
 		Stats: index.Stats{
 			Documents: number(0), MaxID: number(1), Terms: number(2), Records: number(3),
 			Memory: segment.Memory{
@@ -72,9 +72,9 @@ func decodeInfo(partial resp.Value) registry.Info {
 		IndexingTime: time.Duration(size(13)),
 	}
 	for _, item := range partial.Elems[14:] {
-		f.Failures = append(f.Failures, registry.Failure{
+		info.Failures = append(info.Failures, registry.Failure{
 			Count: int(item.Elems[0].Int), Message: item.Elems[1].Str, Key: item.Elems[2].Str,
 		})
 	}
-	return f
+	return info
 }

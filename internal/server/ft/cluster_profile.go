@@ -117,10 +117,10 @@ func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 		if err != nil {
 			return nil, nil, err
 		}
-		f, partial, err := s.parsePartialProfile(p, ix, args)
-		p.searchQuery, p.parseTime = f, time.Since(began)
+		q, partial, err := s.parsePartialProfile(p, ix, args)
+		p.searchQuery, p.parseTime = q, time.Since(began)
 		s.Hooks.ReadCluster(func(inner *cluster.State) { p.node = inner.Self.ID })
-		return f, func(v *document.Viewer, to *resp.Writer) {
+		return q, func(v *document.Viewer, to *resp.Writer) {
 			began := time.Now()
 			to.Array(2)
 			partial(v, to)

@@ -24,11 +24,11 @@ func (s *Search) searchCluster(session *engine.Session, c *command.Ctx) {
 
 // parseClusterSearch is the queryParser of FT.SEARCH.
 func (s *Search) parseClusterSearch(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
-	f, err := s.parseSearch(ix, args)
+	q, err := s.parseSearch(ix, args)
 	if err == nil {
-		err = f.checkFormat(proto)
+		err = q.checkFormat(proto)
 	}
-	return f, err
+	return q, err
 }
 
 // searchPartial handles FT.SEARCH from a coordinator.
@@ -39,23 +39,23 @@ func (s *Search) searchPartial(session *engine.Session, c *command.Ctx) {
 // parsePartialSearch is the partialParser of FT.SEARCH. Each master returns its top offset+limit hits, because all of
 // the global top hits may be on that master.
 func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQuery, replyFunc, error) {
-	f, err := s.parseSearch(ix, args)
+	q, err := s.parseSearch(ix, args)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.applyShardRatio(f.root)
-	client := *f
-	f.client = &client
-	if f.limit != 0 {
-		f.offset, f.limit = 0, f.offset+f.limit
-		knn, ok := f.root.(*query.KNN)
+	s.applyShardRatio(q.root)
+	client := *q
+	q.client = &client
+	if q.limit != 0 {
+		q.offset, q.limit = 0, q.offset+q.limit
+		knn, ok := q.root.(*query.KNN)
 		// If a KNN query is not sorted by ascending distance, return all K hits. Only the coordinator can determine
 		// which are the nearest.
-		if ok && (f.descending || f.order.distance != knn.DistanceField) {
-			f.limit = min(knn.K, config.MostRows)
+		if ok && (q.descending || q.order.distance != knn.DistanceField) {
+			q.limit = min(knn.K, config.MostRows)
 		}
 	}
-	return f, f.reply, nil
+	return q, q.reply, nil
 }
 
 // extraArgs implements distributedQuery.
@@ -95,16 +95,16 @@ func partialFlags(timedOut, truncated bool) (bits int64) {
 }
 
 // writePartialHit is like writeHit for a partial result.
-func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
+func (q *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	to.Array(5)
 	to.Bulk(h.Key)
 	to.Int(int64(math.Float64bits(h.Score)))
 	distance := 0.0
-	if knn, ok := f.root.(*query.KNN); ok {
+	if knn, ok := q.root.(*query.KNN); ok {
 		distance, _ = distanceOf(h, knn.DistanceField)
 	}
 	to.Int(int64(math.Float64bits(distance)))
-	switch key := f.sortKeyOf(v, k, h); {
+	switch key := q.sortKeyOf(v, k, h); {
 	case !key.present:
 		to.Null()
 	case key.text != nil:
@@ -113,7 +113,7 @@ func (f *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *re
 		to.Int(int64(math.Float64bits(key.number)))
 	}
 	mark := to.Mark()
-	f.client.writeHit(v, k, to, h)
+	q.client.writeHit(v, k, to, h)
 	to.SetBulk(mark)
 }
 
@@ -145,7 +145,7 @@ func decodeHit(v resp.Value) remoteHit {
 }
 
 // merge implements distributedQuery.
-func (f *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
+func (q *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
 	var found exec.Result
 	var hits []remoteHit
 	for _, partial := range partials {
@@ -156,28 +156,28 @@ func (f *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
 			hits = append(hits, decodeHit(hit))
 		}
 	}
-	if knn, ok := f.root.(*query.KNN); ok {
+	if knn, ok := q.root.(*query.KNN); ok {
 		found.Total = min(found.Total, knn.K)
 		slices.SortStableFunc(hits, func(a, b remoteHit) int { return cmp.Compare(a.distance, b.distance) })
 		hits = hits[:min(len(hits), knn.K)]
 	}
-	f.sortMerged(hits)
-	hits = hits[min(f.offset, len(hits)):]
-	hits = hits[:min(f.limit, len(hits))]
-	mark := f.writeHeader(to, &found)
+	q.sortMerged(hits)
+	hits = hits[min(q.offset, len(hits)):]
+	hits = hits[:min(q.limit, len(hits))]
+	mark := q.writeHeader(to, &found)
 	for i := range hits {
 		to.Buf = append(to.Buf, hits[i].encoded...)
 	}
-	f.writeFooter(to, &found, mark, len(hits))
+	q.writeFooter(to, &found, mark, len(hits))
 }
 
 // sortMerged sorts the hits of all masters. Ties keep the order of the partial results, and the order within each
 // partial result. Neither order depends on LIMIT or on the coordinator, so pages do not overlap.
-func (f *searchQuery) sortMerged(hits []remoteHit) {
+func (q *searchQuery) sortMerged(hits []remoteHit) {
 	switch {
-	case f.unranked:
-	case f.sortBy != "":
-		slices.SortStableFunc(hits, func(a, b remoteHit) int { return a.sortKey.compare(&b.sortKey, f.descending) })
+	case q.unranked:
+	case q.sortBy != "":
+		slices.SortStableFunc(hits, func(a, b remoteHit) int { return a.sortKey.compare(&b.sortKey, q.descending) })
 	default:
 		slices.SortStableFunc(hits, func(a, b remoteHit) int { return cmp.Compare(b.score, a.score) })
 	}

@@ -227,12 +227,12 @@ func (cs *cursors) replyStats(c *command.Ctx, ix *registry.Index, capacity int) 
 	idle, all := cs.counts()
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	f := newMapWriter(c)
-	f.int("global_idle", idle)
-	f.int("global_total", all)
-	f.int("index_capacity", capacity)
-	f.int("index_total", cs.count(ix))
-	f.end()
+	m := newMapWriter(c)
+	m.int("global_idle", idle)
+	m.int("global_total", all)
+	m.int("index_capacity", capacity)
+	m.int("index_total", cs.count(ix))
+	m.end()
 }
 
 // cursor handles FT.CURSOR READ index id [COUNT n], DEL index id, and GC index id. GC ignores the id.

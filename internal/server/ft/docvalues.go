@@ -19,33 +19,33 @@ import (
 // keys. The values must be formatted exactly as if they had been read from the key.
 
 // readsKeys reports whether the reply of FT.SEARCH needs any field that has no doc values.
-func (f *searchQuery) readsKeys() bool {
-	if i := f.order.field; i >= 0 && !f.schemaField(i).HasDocValues() {
+func (q *searchQuery) readsKeys() bool {
+	if i := q.order.field; i >= 0 && !q.schemaField(i).HasDocValues() {
 		return true
 	}
-	if f.noContent {
+	if q.noContent {
 		return false
 	}
-	if !f.returnsSet || f.highlights.enabled() {
+	if !q.returnsSet || q.highlights.enabled() {
 		return true
 	}
-	knn, isKNN := f.root.(*query.KNN)
-	for _, r := range f.returns {
+	knn, isKNN := q.root.(*query.KNN)
+	for _, r := range q.returns {
 		computed := r.name == "__key" || isKNN && knn.DistanceField != "" && r.name == knn.DistanceField
-		if !computed && f.gen.Reader.DocValueField(r.name) < 0 {
+		if !computed && q.gen.Reader.DocValueField(r.name) < 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// openHit returns the document of a hit for the reply of FT.SEARCH. If f.keysNeeded is set, the hit's key must be
+// openHit returns the document of a hit for the reply of FT.SEARCH. If q.keysNeeded is set, the hit's key must be
 // locked.
-func (f *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, dialect int) document.View {
-	if f.keysNeeded {
-		return f.gen.Reader.Open(v, k, dialect)
+func (q *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, dialect int) document.View {
+	if q.keysNeeded {
+		return q.gen.Reader.Open(v, k, dialect)
 	}
-	return f.gen.Reader.OpenDocValues(h, dialect)
+	return q.gen.Reader.OpenDocValues(h, dialect)
 }
 
 // Load implements aggregate.Documents. It reads the key only for fields that have no doc values.

@@ -20,14 +20,14 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	f, err := s.parseSearch(ix, c.Args[2:])
+	q, err := s.parseSearch(ix, c.Args[2:])
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	tree := query.Explain(f.root, f.Schema, f.expansions, f.budget.MaxReply())
-	if !f.budget.Reply(len(tree)) {
-		c.Error(f.budget.Err().Error())
+	tree := query.Explain(q.root, q.Schema, q.expansions, q.budget.MaxReply())
+	if !q.budget.Reply(len(tree)) {
+		c.Error(q.budget.Err().Error())
 		return
 	}
 	if c.Row.Name == "ft.explain" {
@@ -43,14 +43,14 @@ func (s *Search) explain(_ *engine.Session, c *command.Ctx) {
 
 // expansions returns the terms that query expansion adds to a term: its synonym groups, its phonetic code, its stem
 // marked with "+", and the plain stem.
-func (f *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
-	for _, group := range f.Schema.Synonyms.Groups([]byte(w.Text)) {
+func (q *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
+	for _, group := range q.Schema.Synonyms.Groups([]byte(w.Text)) {
 		all = append(all, query.Expansion{Text: "~" + group})
 	}
-	if w.Phonetic && f.Schema.HasPhonetic(w.Fields) {
+	if w.Phonetic && q.Schema.HasPhonetic(w.Fields) {
 		all = append(all, query.Expansion{Text: string(analysis.AppendPhonetic([]byte{'<'}, []byte(w.Text)))})
 	}
-	stem := analysis.Stem(f.queryLanguage(), []byte(w.Text))
+	stem := analysis.Stem(q.queryLanguage(), []byte(w.Text))
 	all = append(all, query.Expansion{Text: "+" + stem, Stem: true})
 	if stem != w.Text {
 		all = append(all, query.Expansion{Text: stem, Stem: true})
@@ -59,9 +59,9 @@ func (f *searchQuery) expansions(w *query.Term) (all []query.Expansion) {
 }
 
 // queryLanguage returns the LANGUAGE of the query, or else the default language of the index.
-func (f *searchQuery) queryLanguage() string {
-	if f.language != "" {
-		return f.language
+func (q *searchQuery) queryLanguage() string {
+	if q.language != "" {
+		return q.language
 	}
-	return f.Schema.Language
+	return q.Schema.Language
 }

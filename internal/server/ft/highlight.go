@@ -125,27 +125,27 @@ func (r *request) checkHighlights() error {
 const tokenizedBytesPerStep = 2
 
 // highlightField applies SUMMARIZE and HIGHLIGHT to the value of a field. It returns nil if the budget is exceeded.
-func (f *searchQuery) highlightField(d *document.View, h *exec.Hit, name string, value []byte) []byte {
-	style, named := f.highlights.fields[name]
-	if named || f.returnsSet || len(f.highlights.fields) == 0 {
-		style = mergeStyles(style, f.highlights.all)
+func (q *searchQuery) highlightField(d *document.View, h *exec.Hit, name string, value []byte) []byte {
+	style, named := q.highlights.fields[name]
+	if named || q.returnsSet || len(q.highlights.fields) == 0 {
+		style = mergeStyles(style, q.highlights.all)
 	}
 	if !style.Highlight && !style.Summarize {
 		return value
 	}
-	field := f.Schema.Lookup(name)
+	field := q.Schema.Lookup(name)
 	if field < 0 {
 		return style.Append(nil, value, nil)
 	}
-	if f.schemaField(field).Kind == schema.Numeric {
+	if q.schemaField(field).Kind == schema.Numeric {
 		return value
 	}
 	d.AllowSize(len(value))
-	if !f.budget.Step(len(value) / tokenizedBytesPerStep) {
+	if !q.budget.Step(len(value) / tokenizedBytesPerStep) {
 		return nil
 	}
-	found := f.gen.Core.Highlights(h.Terms, field, d.Language(), value)
-	if !f.budget.Reply(style.MaxGrowth(len(found))) {
+	found := q.gen.Core.Highlights(h.Terms, field, d.Language(), value)
+	if !q.budget.Reply(style.MaxGrowth(len(found))) {
 		return nil
 	}
 	return style.Append(nil, value, found)

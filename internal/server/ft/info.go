@@ -23,23 +23,23 @@ type mapWriter struct {
 
 func newMapWriter(c *command.Ctx) *mapWriter { return &mapWriter{c: c, mark: c.Mark()} }
 
-func (f *mapWriter) end() { f.c.SetMap(f.mark, f.n) }
+func (m *mapWriter) end() { m.c.SetMap(m.mark, m.n) }
 
 // name writes the name of an entry. The caller then writes the value.
-func (f *mapWriter) name(name string) *command.Ctx {
-	f.n++
-	f.c.Status(name)
-	return f.c
+func (m *mapWriter) name(name string) *command.Ctx {
+	m.n++
+	m.c.Status(name)
+	return m.c
 }
 
-func (f *mapWriter) text(name, value string) { f.name(name).Status(oneLine(value)) }
-func (f *mapWriter) int(name string, n int)  { f.name(name).Int(int64(n)) }
+func (m *mapWriter) text(name, value string) { m.name(name).Status(oneLine(value)) }
+func (m *mapWriter) int(name string, n int)  { m.name(name).Int(int64(n)) }
 
-func (f *mapWriter) double(name string, x float64) {
+func (m *mapWriter) double(name string, x float64) {
 	if math.IsNaN(x) { // 0/0 has the sign bit set on some processors, and RESP3 has no "-nan"
 		x = math.NaN()
 	}
-	f.name(name).HumanDouble(expression.AppendNumber(nil, x))
+	m.name(name).HumanDouble(expression.AppendNumber(nil, x))
 }
 
 // oneLine escapes line breaks, so that a user-supplied string can be sent as a RESP simple string.
@@ -64,20 +64,20 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
 	defer replyFits(&b, &c.Writer, c.Mark()) // checking at the end suffices, because the definition bounds the size
-	f := newMapWriter(c)
-	defer f.end()
-	f.text("index_name", ix.Name)
-	f.name("index_options")
+	m := newMapWriter(c)
+	defer m.end()
+	m.text("index_name", ix.Name)
+	m.name("index_options")
 	replyOptions(c, g.Schema)
-	f.name("index_definition")
+	m.name("index_definition")
 	replyDefinition(c, g.Schema)
-	f.name("attributes")
+	m.name("attributes")
 	c.Array(len(g.Schema.Fields))
 	for i := range g.Schema.Fields {
 		replyAttribute(c, &g.Schema.Fields[i])
 	}
-	s.replyStatistics(f, ix, g, &info)
-	f.name("Index Errors")
+	s.replyStatistics(m, ix, g, &info)
+	m.name("Index Errors")
 	status := "OK"
 	if g.Partial() {
 		status = "OOM failure"
@@ -86,7 +86,7 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 		status = "failed"
 	}
 	replyFailures(c, info.Failures[0], status)
-	f.name("field statistics")
+	m.name("field statistics")
 	c.Array(len(g.Schema.Fields))
 	for i := range g.Schema.Fields {
 		replyFieldStatistics(c, &g.Schema.Fields[i], info.Failures[1+i], info.Vectors)
@@ -111,31 +111,31 @@ func replyOptions(c *command.Ctx, s *schema.Schema) {
 }
 
 func replyDefinition(c *command.Ctx, s *schema.Schema) {
-	f := newMapWriter(c)
-	defer f.end()
+	m := newMapWriter(c)
+	defer m.end()
 	kind := "HASH"
 	if s.JSON {
 		kind = "JSON"
 	}
-	f.text("key_type", kind)
-	f.name("prefixes").Array(len(s.Prefixes))
+	m.text("key_type", kind)
+	m.name("prefixes").Array(len(s.Prefixes))
 	for _, p := range s.Prefixes {
 		c.Status(oneLine(p))
 	}
 	optional := func(name, value string) {
 		if value != "" {
-			f.text(name, value)
+			m.text(name, value)
 		}
 	}
 	optional("filter", s.Filter)
 	if s.Language != schema.DefaultLanguage {
-		f.text("default_language", s.Language)
+		m.text("default_language", s.Language)
 	}
 	optional("language_field", s.LanguageField)
-	f.double("default_score", s.Score)
+	m.double("default_score", s.Score)
 	optional("score_field", s.ScoreField)
 	optional("payload_field", s.PayloadField)
-	f.text("indexes_all", strconv.FormatBool(s.IndexAll))
+	m.text("indexes_all", strconv.FormatBool(s.IndexAll))
 }
 
 var kindNames = map[schema.Kind]string{
@@ -146,27 +146,27 @@ var kindNames = map[schema.Kind]string{
 // replyAttribute describes a field of the schema. Boolean options are listed as bare keywords: in RESP2 after the
 // name-value pairs, and in RESP3 in the entry "flags".
 func replyAttribute(c *command.Ctx, a *schema.Field) {
-	f := newMapWriter(c)
-	f.text("identifier", a.Identifier)
-	f.text("attribute", a.Name)
-	f.text("type", kindNames[a.Kind])
+	m := newMapWriter(c)
+	m.text("identifier", a.Identifier)
+	m.text("attribute", a.Name)
+	m.text("type", kindNames[a.Kind])
 	switch a.Kind {
 	case schema.Text:
-		f.double("WEIGHT", a.Weight)
+		m.double("WEIGHT", a.Weight)
 	case schema.Tag:
 		separator := ""
 		if a.Separator != 0 {
 			separator = string([]byte{a.Separator})
 		}
-		f.text("SEPARATOR", separator)
+		m.text("SEPARATOR", separator)
 	case schema.GeoShape:
 		system := "SPHERICAL"
 		if a.Flat {
 			system = "FLAT"
 		}
-		f.text("coord_system", system)
+		m.text("coord_system", system)
 	case schema.Vectors:
-		replyVector(f, a.Vector)
+		replyVector(m, a.Vector)
 	}
 	var flags []string
 	for _, flag := range []struct {
@@ -182,36 +182,36 @@ func replyAttribute(c *command.Ctx, a *schema.Field) {
 		}
 	}
 	if c.Proto == 3 {
-		f.name("flags").Array(len(flags))
+		m.name("flags").Array(len(flags))
 	}
 	for _, flag := range flags {
 		c.Status(flag)
 	}
 	if c.Proto == 3 {
-		f.end()
+		m.end()
 	} else {
-		c.SetArray(f.mark, 2*f.n+len(flags))
+		c.SetArray(m.mark, 2*m.n+len(flags))
 	}
 }
 
-func replyVector(f *mapWriter, v *schema.Vector) {
-	f.text("algorithm", v.Algorithm)
-	f.text("data_type", v.Type)
-	f.int("dim", v.Dim)
-	f.text("distance_metric", v.Metric)
+func replyVector(m *mapWriter, v *schema.Vector) {
+	m.text("algorithm", v.Algorithm)
+	m.text("data_type", v.Type)
+	m.int("dim", v.Dim)
+	m.text("distance_metric", v.Metric)
 	switch v.Algorithm {
 	case "HNSW":
-		f.int("M", withDefault(v.M, 16))
-		f.int("ef_construction", withDefault(v.EFConstruction, 200))
+		m.int("M", withDefault(v.M, 16))
+		m.int("ef_construction", withDefault(v.EFConstruction, 200))
 	case "SVS-VAMANA":
-		f.int("graph_max_degree", withDefault(v.M, 32))
-		f.int("construction_window_size", withDefault(v.EFConstruction, 200))
-		f.text("compression", cmp.Or(v.Compression, "NO_COMPRESSION"))
+		m.int("graph_max_degree", withDefault(v.M, 32))
+		m.int("construction_window_size", withDefault(v.EFConstruction, 200))
+		m.text("compression", cmp.Or(v.Compression, "NO_COMPRESSION"))
 		if v.Compression != "" {
-			f.int("training_threshold", withDefault(v.TrainingThreshold, 10*1024))
+			m.int("training_threshold", withDefault(v.TrainingThreshold, 10*1024))
 		}
 		if v.ReducedDim != 0 {
-			f.int("reduced_dim", v.ReducedDim)
+			m.int("reduced_dim", v.ReducedDim)
 		}
 	}
 }
@@ -225,57 +225,57 @@ func withDefault(n, fallback int) int {
 
 // replyStatistics writes the statistics of FT.INFO. Those that describe RediSearch's internal structures are reported
 // as zero.
-func (s *Search) replyStatistics(f *mapWriter, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
+func (s *Search) replyStatistics(m *mapWriter, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
 	const mega = 1 << 20
-	f.int("num_docs", stats.Documents)
-	f.int("max_doc_id", stats.MaxID)
-	f.int("num_terms", stats.Terms)
-	f.int("num_records", stats.Records)
-	f.double("inverted_sz_mb", float64(stats.Postings())/mega)
-	f.double("vector_index_sz_mb", float64(stats.Vectors)/mega)
-	f.int("total_inverted_index_blocks", 0)
-	f.double("offset_vectors_sz_mb", float64(stats.Positions)/mega)
-	f.double("doc_table_size_mb", float64(stats.DocTable)/mega)
-	f.double("sortable_values_size_mb", float64(stats.SortKeys)/mega)
-	f.double("key_table_size_mb", float64(stats.Keys)/mega)
-	f.double("tag_overhead_sz_mb", 0)
-	f.double("text_overhead_sz_mb", 0)
-	f.double("total_index_memory_sz_mb", float64(stats.Bytes)/mega)
-	f.double("geoshapes_sz_mb", 0)
-	f.double("records_per_doc_avg", ratio(stats.Records, stats.Documents))
-	f.double("bytes_per_record_avg", ratio(int(stats.Postings()), stats.Records))
-	f.double("offsets_per_term_avg", ratio(0, stats.Records))
-	f.double("offset_bits_per_record_avg", ratio(0, stats.Records))
-	f.int("hash_indexing_failures", stats.Failures[0].Count)
-	f.double("total_indexing_time", float64(stats.IndexingTime.Microseconds())/1000)
-	f.int("indexing", int(infotext.Flag(stats.Backfilling)))
-	f.double("percent_indexed", stats.Progress)
+	m.int("num_docs", stats.Documents)
+	m.int("max_doc_id", stats.MaxID)
+	m.int("num_terms", stats.Terms)
+	m.int("num_records", stats.Records)
+	m.double("inverted_sz_mb", float64(stats.Postings())/mega)
+	m.double("vector_index_sz_mb", float64(stats.Vectors)/mega)
+	m.int("total_inverted_index_blocks", 0)
+	m.double("offset_vectors_sz_mb", float64(stats.Positions)/mega)
+	m.double("doc_table_size_mb", float64(stats.DocTable)/mega)
+	m.double("sortable_values_size_mb", float64(stats.SortKeys)/mega)
+	m.double("key_table_size_mb", float64(stats.Keys)/mega)
+	m.double("tag_overhead_sz_mb", 0)
+	m.double("text_overhead_sz_mb", 0)
+	m.double("total_index_memory_sz_mb", float64(stats.Bytes)/mega)
+	m.double("geoshapes_sz_mb", 0)
+	m.double("records_per_doc_avg", ratio(stats.Records, stats.Documents))
+	m.double("bytes_per_record_avg", ratio(int(stats.Postings()), stats.Records))
+	m.double("offsets_per_term_avg", ratio(0, stats.Records))
+	m.double("offset_bits_per_record_avg", ratio(0, stats.Records))
+	m.int("hash_indexing_failures", stats.Failures[0].Count)
+	m.double("total_indexing_time", float64(stats.IndexingTime.Microseconds())/1000)
+	m.int("indexing", int(infotext.Flag(stats.Backfilling)))
+	m.double("percent_indexed", stats.Progress)
 	if g.Replacing() {
-		f.int("replacing", 1)
+		m.int("replacing", 1)
 	}
-	f.int("number_of_uses", stats.Uses)
-	f.int("cleaning", 0)
+	m.int("number_of_uses", stats.Uses)
+	m.int("cleaning", 0)
 	if !g.Schema.Temporary { // RediSearch omits gc_stats for temporary indexes
-		f.name("gc_stats")
-		gcStats := newMapWriter(f.c) // all zero, because there is no garbage collector
+		m.name("gc_stats")
+		gcStats := newMapWriter(m.c) // all zero, because there is no garbage collector
 		for _, name := range []string{"bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms",
 			"last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"} {
 			gcStats.double(name, 0)
 		}
 		gcStats.end()
 	}
-	f.name("cursor_stats")
-	s.cursors.replyStats(f.c, ix, s.Cfg.SearchIndexCursorLimit)
+	m.name("cursor_stats")
+	s.cursors.replyStats(m.c, ix, s.Cfg.SearchIndexCursorLimit)
 	if g.Schema.StopWords != nil {
-		f.name("stopwords_list").Array(len(g.Schema.StopWords))
+		m.name("stopwords_list").Array(len(g.Schema.StopWords))
 		for _, word := range g.Schema.StopWords {
-			f.c.BulkString(word)
+			m.c.BulkString(word)
 		}
 	}
-	f.name("dialect_stats").Map(latestDialect)
+	m.name("dialect_stats").Map(latestDialect)
 	for d := 1; d <= latestDialect; d++ {
-		f.c.Status("dialect_" + strconv.Itoa(d))
-		f.c.Int(infotext.Flag(ix.UsedDialect(d)))
+		m.c.Status("dialect_" + strconv.Itoa(d))
+		m.c.Int(infotext.Flag(ix.UsedDialect(d)))
 	}
 }
 
@@ -289,27 +289,27 @@ func replyFailures(c *command.Ctx, failure registry.Failure, status string) {
 	if failure.Count != 0 {
 		text, key = failure.Message, failure.Key
 	}
-	f := newMapWriter(c)
-	defer f.end()
-	f.int("indexing failures", failure.Count)
-	f.text("last indexing error", text)
-	f.name("last indexing error key").BulkString(key)
+	m := newMapWriter(c)
+	defer m.end()
+	m.int("indexing failures", failure.Count)
+	m.text("last indexing error", text)
+	m.name("last indexing error key").BulkString(key)
 	if status != "" {
-		f.text("background indexing status", status)
+		m.text("background indexing status", status)
 	}
 }
 
 func replyFieldStatistics(c *command.Ctx, a *schema.Field, failure registry.Failure, vectors int64) {
-	f := newMapWriter(c)
-	defer f.end()
-	f.text("identifier", a.Identifier)
-	f.text("attribute", a.Name)
-	f.name("Index Errors")
+	m := newMapWriter(c)
+	defer m.end()
+	m.text("identifier", a.Identifier)
+	m.text("attribute", a.Name)
+	m.name("Index Errors")
 	replyFailures(c, failure, "")
 	if a.Kind == schema.Vectors {
-		f.int("memory", int(vectors))
-		f.int("marked_deleted", 0)
-		f.int("direct_hnsw_insertions", 0)
-		f.int("flat_buffer_size", 0)
+		m.int("memory", int(vectors))
+		m.int("marked_deleted", 0)
+		m.int("direct_hnsw_insertions", 0)
+		m.int("flat_buffer_size", 0)
 	}
 }

@@ -30,25 +30,25 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	f, err := s.parseSearch(ix, c.Args[2:])
+	q, err := s.parseSearch(ix, c.Args[2:])
 	if err == nil {
-		err = f.checkFormat(c.Proto)
+		err = q.checkFormat(c.Proto)
 	}
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	s.countQuery(ix, f.Dialect)
+	s.countQuery(ix, q.Dialect)
 	v := s.newViewer(c.W)
-	if f.startInline(session, c, v) {
-		s.instrument(f.gen, f.reply)(v, &c.Writer)
+	if q.startInline(session, c, v) {
+		s.instrument(q.gen, q.reply)(v, &c.Writer)
 		return
 	}
-	if f.started != nil && canRunInBackground(c) { // it used up its time slice, even if the index is small
-		s.runInBackground(session, c, f.gen, s.instrument(f.gen, f.reply))
+	if q.started != nil && canRunInBackground(c) { // it used up its time slice, even if the index is small
+		s.runInBackground(session, c, q.gen, s.instrument(q.gen, q.reply))
 		return
 	}
-	s.runQuery(session, c, f.gen, f.reply)
+	s.runQuery(session, c, q.gen, q.reply)
 }
 
 // FT.SEARCH starts on the event loop, because a round trip to another thread takes up to 0.3 ms. It moves to the
@@ -60,25 +60,25 @@ const (
 
 // startInline runs the search on the event loop for one time slice, and reports whether it has finished. It does not
 // start a search whose reply is expensive.
-func (f *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
-	if i := f.order.field; i >= 0 && !f.schemaField(i).Sortable || f.limit > 100 || f.highlights.enabled() ||
-		f.onOOM != config.OnOOMIgnore || f.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
+func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
+	if i := q.order.field; i >= 0 && !q.schemaField(i).Sortable || q.limit > 100 || q.highlights.enabled() ||
+		q.onOOM != config.OnOOMIgnore || q.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
 		return false
 	}
-	timeSlice, began, o := inlineTimeIdle, time.Now(), f.hitOptions()
-	if session.WouldDelayOthers() && f.gen.Core.NumDocs() > smallIndexDocs {
+	timeSlice, began, o := inlineTimeIdle, time.Now(), q.hitOptions()
+	if session.WouldDelayOthers() && q.gen.Core.NumDocs() > smallIndexDocs {
 		timeSlice = inlineTimeContended
 	}
-	o.Snapshot = f.gen.Snapshot(v, o.Keys)
+	o.Snapshot = q.gen.Snapshot(v, o.Keys)
 	defer func() {
-		if f.started == nil { // after a panic
+		if q.started == nil { // after a panic
 			o.Snapshot.Release()
 		}
 	}()
-	running := exec.Begin(f.gen.Core, f.root)
+	running := exec.Begin(q.gen.Core, q.root)
 	done = running.RunWithin(timeSlice, &o)
-	f.started, f.startedOn = running, o.Snapshot
-	f.counters.queryTime.Add(int64(time.Since(began)))
+	q.started, q.startedOn = running, o.Snapshot
+	q.counters.queryTime.Add(int64(time.Since(began)))
 	return done
 }
 
@@ -117,11 +117,11 @@ type searchQuery struct {
 // A query that is invalid for the current generation is parsed again for the newest visible one. So while FT.ALTER
 // backfills, a query on a new field sees the documents indexed so far.
 func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, error) {
-	f, err := s.parseSearchFor(ix.Current(), args)
+	q, err := s.parseSearchFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
 		return s.parseSearchFor(newer, args)
 	}
-	return f, err
+	return q, err
 }
 
 // parseSearchFor is like parseSearch for one generation.
@@ -130,41 +130,41 @@ func (s *Search) parseSearchFor(g *registry.Generation, args [][]byte) (*searchQ
 	if err != nil {
 		return nil, err
 	}
-	f, err := s.newSearchQuery(g, r)
+	q, err := s.newSearchQuery(g, r)
 	if err == nil {
-		err = f.resolveOrder()
+		err = q.resolveOrder()
 	}
 	if err != nil {
 		return nil, err
 	}
-	f.keysNeeded = f.readsKeys()
-	return f, nil
+	q.keysNeeded = q.readsKeys()
+	return q, nil
 }
 
 // newSearchQuery parses the query text of a request.
-func (s *Search) newSearchQuery(g *registry.Generation, r *request) (f *searchQuery, err error) {
-	f = &searchQuery{request: r, gen: g, order: sortOrder{field: -1}, counters: &s.counters}
-	f.incomplete = g.Partial()
+func (s *Search) newSearchQuery(g *registry.Generation, r *request) (q *searchQuery, err error) {
+	q = &searchQuery{request: r, gen: g, order: sortOrder{field: -1}, counters: &s.counters}
+	q.incomplete = g.Partial()
 	if !r.budget.Parse(len(r.text)) {
 		return nil, r.budget.Err()
 	}
-	if f.root, err = query.Parse(r.text, r.Options); err != nil {
+	if q.root, err = query.Parse(r.text, r.Options); err != nil {
 		return nil, err
 	}
-	if f.root, err = r.applyFilters(f.root); err != nil {
+	if q.root, err = r.applyFilters(q.root); err != nil {
 		return nil, err
 	}
 	if !r.countSet {
 		r.withCount = r.Dialect < 4
 	}
-	f.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(f.root) && len(query.DistanceFields(f.root)) == 0
+	q.unranked = !r.withCount && r.sortBy == "" && !query.HasTextTerms(q.root) && len(query.DistanceFields(q.root)) == 0
 	if s.Cfg.Maxmemory > 0 && s.Cfg.SearchOnOom != config.OnOOMIgnore && s.MemoryOverLimit() >= 0 {
-		f.onOOM = s.Cfg.SearchOnOom
+		q.onOOM = s.Cfg.SearchOnOom
 		if r.inCluster { // an empty partial result would silently make the merged result incomplete
-			f.onOOM = config.OnOOMFail
+			q.onOOM = config.OnOOMFail
 		}
 	}
-	return f, nil
+	return q, nil
 }
 
 // maxAttempts limits how often a search runs if its hits change before they are read.
@@ -178,40 +178,40 @@ const (
 )
 
 // reply runs the search and writes its reply, and retries if a hit changes in between.
-func (f *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
+func (q *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
 	var cost time.Duration
 	for range maxAttempts - 1 {
 		var done bool
-		cost, done = f.attempt(v, to, false)
+		cost, done = q.attempt(v, to, false)
 		if done {
 			return
 		}
 	}
-	if cost > maxLockedTime || f.highlights.enabled() {
-		f.attempt(v, to, true)
+	if cost > maxLockedTime || q.highlights.enabled() {
+		q.attempt(v, to, true)
 		return
 	}
 	v.WithGate(func() {
-		v.WithAllKeys(func() { f.attempt(v, to, true) })
+		v.WithAllKeys(func() { q.attempt(v, to, true) })
 	})
 }
 
 // attempt runs the search once and writes the reply. If a hit has changed before its key is read and this is not the
 // last attempt, it discards the reply and returns the estimated cost of another attempt.
-func (f *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
+func (q *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
 	began := time.Now()
-	found, err := f.findHits(v)
+	found, err := q.findHits(v)
 	if err != nil {
 		to.Error(err.Error())
 		return 0, true
 	}
-	f.timedOut, f.truncated, f.searchTime = found.TimedOut, found.Truncated, time.Since(began)
+	q.timedOut, q.truncated, q.searchTime = found.TimedOut, found.Truncated, time.Since(began)
 	from := to.Mark()
-	if f.write(v, to, &found, last) {
+	if q.write(v, to, &found, last) {
 		return 0, true
 	}
 	keys := len(found.Hits)
-	if f.sortsAfterSearch() {
+	if q.sortsAfterSearch() {
 		keys += found.Total
 	}
 	cost = found.Cost + time.Duration(keys)*costPerKey + time.Duration(len(to.Buf)-from)*costPerByte
@@ -221,28 +221,28 @@ func (f *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (c
 
 // stillMatches reports whether a document that has changed since the search still matches the query. The key must be
 // locked. For a KNN query only the filter is checked, because the ranking depends on all other documents.
-func (f *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
-	root := f.root
+func (q *searchQuery) stillMatches(v *document.Viewer, k keyspace.Key) (matches bool) {
+	root := q.root
 	if knn, ok := root.(*query.KNN); ok {
 		root = knn.Child
 	}
-	f.gen.WithMatcher(v.Worker, v.DB(), k, func(m *exec.Matcher) {
-		o := f.options()
+	q.gen.WithMatcher(v.Worker, v.DB(), k, func(m *exec.Matcher) {
+		o := q.options()
 		matches = m != nil && (root == nil || m.Matches(root, &o))
 	})
 	return matches
 }
 
 // options returns the search options that all commands share. The timeout starts at the call.
-func (f *searchQuery) options() exec.Options {
+func (q *searchQuery) options() exec.Options {
 	o := exec.Options{
-		SortBy: exec.ByScore, Descending: f.descending, Scorer: f.scorer, Language: f.language, Payload: f.payload,
-		Explain: f.explain, WithTerms: f.highlights.enabled(), Keys: f.inKeys, MinPrefix: f.minPrefix,
-		MaxExpansions: f.maxExpansions, TanhFactor: float64(f.tanhFactor), Budget: &f.budget,
+		SortBy: exec.ByScore, Descending: q.descending, Scorer: q.scorer, Language: q.language, Payload: q.payload,
+		Explain: q.explain, WithTerms: q.highlights.enabled(), Keys: q.inKeys, MinPrefix: q.minPrefix,
+		MaxExpansions: q.maxExpansions, TanhFactor: float64(q.tanhFactor), Budget: &q.budget,
 	}
-	o.Filter = f.keyFilter
-	if f.timeout != 0 {
-		o.Deadline = time.Now().Add(time.Duration(f.timeout) * time.Millisecond)
+	o.Filter = q.keyFilter
+	if q.timeout != 0 {
+		o.Deadline = time.Now().Add(time.Duration(q.timeout) * time.Millisecond)
 	}
 	return o
 }
@@ -254,70 +254,70 @@ const (
 
 // runSearch runs a search on the index, or finishes the one that startInline began. It applies the policies for
 // timeouts and memory shortage.
-func (f *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, error) {
-	switch f.onOOM {
+func (q *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, error) {
+	switch q.onOOM {
 	case config.OnOOMFail:
-		f.counters.oomErrors.Add(1)
+		q.counters.oomErrors.Add(1)
 		return exec.Result{}, errMemory
 	case config.OnOOMReturn:
-		f.counters.oomWarnings.Add(1)
+		q.counters.oomWarnings.Add(1)
 		return exec.Result{}, nil
 	}
-	running := f.started
-	f.started = nil
+	running := q.started
+	q.started = nil
 	if running == nil {
-		running = exec.Begin(f.gen.Core, root)
+		running = exec.Begin(q.gen.Core, root)
 	}
 	found, err := running.Finish(o)
 	if found.Truncated {
-		f.counters.expansionWarnings.Add(1)
+		q.counters.expansionWarnings.Add(1)
 	}
 	switch {
 	case err != nil || !found.TimedOut:
 		return found, err
-	case f.failOnTimeout:
-		f.counters.timeoutErrors.Add(1)
+	case q.failOnTimeout:
+		q.counters.timeoutErrors.Add(1)
 		return found, errTimeout
 	}
-	f.counters.timeoutWarnings.Add(1)
+	q.counters.timeoutWarnings.Add(1)
 	return found, nil
 }
 
 // hitOptions returns the search options for the page of hits that FT.SEARCH requests.
-func (f *searchQuery) hitOptions() exec.Options {
-	o := f.options()
-	o.Offset, o.Limit = f.offset, f.limit
+func (q *searchQuery) hitOptions() exec.Options {
+	o := q.options()
+	o.Offset, o.Limit = q.offset, q.limit
 	switch {
-	case f.unranked:
+	case q.unranked:
 		o.SortBy = exec.ByDocID
-	case f.sortsAfterSearch():
+	case q.sortsAfterSearch():
 		o.Offset, o.Limit, o.Descending = 0, math.MaxInt32, false
-	case f.sortBy != "" && f.limit != 0:
-		o.SortBy = f.order.field
+	case q.sortBy != "" && q.limit != 0:
+		o.SortBy = q.order.field
 	}
 	return o
 }
 
 // findHits returns the requested page of hits, in the order of the reply.
-func (f *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
-	o := f.hitOptions()
-	o.Pause, o.Snapshot = v.Yield, f.startedOn
-	f.startedOn = nil
+func (q *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
+	o := q.hitOptions()
+	o.Pause, o.Snapshot = v.Yield, q.startedOn
+	q.startedOn = nil
 	if o.Snapshot == nil {
-		o.Snapshot = f.gen.Snapshot(v, o.Keys)
+		o.Snapshot = q.gen.Snapshot(v, o.Keys)
 	}
 	defer o.Snapshot.Release()
-	found, err := f.runSearch(f.root, &o)
-	if f.unranked {
+	found, err := q.runSearch(q.root, &o)
+	if q.unranked {
 		found.Total = len(found.Hits)
 	}
-	if err != nil || !f.sortsAfterSearch() {
+	if err != nil || !q.sortsAfterSearch() {
 		return found, err
 	}
-	f.sort(v, found.Hits)
-	from := min(f.offset, len(found.Hits))
-	found.Hits = found.Hits[from:min(from+f.limit, len(found.Hits))]
+	q.sort(v, found.Hits)
+	from := min(q.offset, len(found.Hits))
+	found.Hits = found.Hits[from:min(from+q.limit, len(found.Hits))]
 	return found, nil
 }
 
-func (f *searchQuery) schemaField(i int) *schema.Field { return &f.gen.Schema.Fields[i] }
+func (q *searchQuery) schemaField(i int) *schema.Field { return &q.gen.Schema.Fields[i] }

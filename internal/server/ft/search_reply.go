@@ -21,12 +21,12 @@ const hitsPerLock = 100
 //
 // On the last attempt, a changed hit keeps its rank and shows its current contents, or is omitted if it no longer
 // matches. A reply that needs only doc values shows the snapshot and ignores later changes.
-func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Result, last bool) (consistent bool) {
+func (q *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Result, last bool) (consistent bool) {
 	consistent = true
 	from := to.Mark()
-	mark, written, missing, outdated := f.writeHeader(to, found), 0, 0, 0
+	mark, written, missing, outdated := q.writeHeader(to, found), 0, 0, 0
 	batchSize := hitsPerLock
-	if f.highlights.enabled() { // highlighting long texts is slow, so hold the locks briefly
+	if q.highlights.enabled() { // highlighting long texts is slow, so hold the locks briefly
 		batchSize = 1
 	}
 	for batch := range slices.Chunk(found.Hits, batchSize) {
@@ -34,24 +34,24 @@ func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 		for i := range batch {
 			keys[i] = v.Space().Key(batch[i].Key)
 		}
-		f.withKeys(v, keys, func() {
+		q.withKeys(v, keys, func() {
 			for i := range batch {
-				switch changed := f.keysNeeded && !f.gen.IsLive(&batch[i]); {
+				switch changed := q.keysNeeded && !q.gen.IsLive(&batch[i]); {
 				case changed && !last:
 					consistent = false
-				case changed && !f.stillMatches(v, keys[i]): // the total remains that of the snapshot
+				case changed && !q.stillMatches(v, keys[i]): // the total remains that of the snapshot
 					batch[i].Key = nil
 					outdated++
-				case !v.ServesKey(keys[i]) || f.keysNeeded && v.IsExpired(keys[i]):
+				case !v.ServesKey(keys[i]) || q.keysNeeded && v.IsExpired(keys[i]):
 					batch[i].Key = nil
 					missing++
-				case f.budget.Reply(len(to.Buf) - from):
-					f.writeHit(v, keys[i], to, &batch[i])
+				case q.budget.Reply(len(to.Buf) - from):
+					q.writeHit(v, keys[i], to, &batch[i])
 					written++
 				}
 			}
 		})
-		if !f.fits(to, from) {
+		if !q.fits(to, from) {
 			return true
 		}
 	}
@@ -59,15 +59,15 @@ func (f *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 		found.Hits = slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return h.Key == nil })
 		found.Total -= missing
 		to.Buf = to.Buf[:from]
-		return f.write(v, to, found, last)
+		return q.write(v, to, found, last)
 	}
-	f.writeFooter(to, found, mark, written)
+	q.writeFooter(to, found, mark, written)
 	return consistent
 }
 
 // withKeys calls write with the gate held, and with the keys locked if the reply reads them.
-func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
-	if f.keysNeeded {
+func (q *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
+	if q.keysNeeded {
 		v.WithKeys(keys, write)
 	} else {
 		v.WithGate(write)
@@ -78,14 +78,14 @@ func (f *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write fu
 func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
 
 // writeHeader writes the part of the reply before the hits, and returns the mark for writeFooter.
-func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int) {
-	if f.client != nil {
+func (q *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int) {
+	if q.client != nil {
 		return writePartialHeader(to, found)
 	}
 	if to.Proto != 3 {
 		mark = to.Mark()
 		total := found.Total
-		if f.unranked { // Redis writes the total when it has found only the first hit
+		if q.unranked { // Redis writes the total when it has found only the first hit
 			total = min(total, 1)
 		}
 		to.Int(int64(total))
@@ -95,25 +95,25 @@ func (f *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int
 	to.Status("attributes")
 	to.Array(0)
 	to.Status("format")
-	to.Status(strings.ToUpper(f.format))
+	to.Status(strings.ToUpper(q.format))
 	to.Status("results")
 	return to.Mark()
 }
 
 // writeFooter completes the reply after the hits.
-func (f *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, written int) {
-	if f.client != nil {
+func (q *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, written int) {
+	if q.client != nil {
 		to.SetArray(mark, 2+written)
 		return
 	}
 	if to.Proto != 3 {
 		each := 2
-		for _, on := range []bool{f.scores, f.rawIDs, f.payloads, f.sortKeys} {
+		for _, on := range []bool{q.scores, q.rawIDs, q.payloads, q.sortKeys} {
 			if on {
 				each++
 			}
 		}
-		if f.noContent {
+		if q.noContent {
 			each--
 		}
 		to.SetArray(mark, 1+each*written)
@@ -122,18 +122,18 @@ func (f *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, wri
 	to.SetArray(mark, written)
 	to.Status("total_results")
 	to.Int(int64(found.Total))
-	writeWarnings(to, "warning", f.warningFor(found.TimedOut, found.Truncated))
+	writeWarnings(to, "warning", q.warningFor(found.TimedOut, found.Truncated))
 }
 
 // timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
 const timeoutWarning = "Timeout limit was reached"
 
 // warningFor returns the RESP3 warning that explains an incomplete result, or "" if the result is complete.
-func (f *searchQuery) warningFor(timedOut, truncated bool) string {
+func (q *searchQuery) warningFor(timedOut, truncated bool) string {
 	switch {
-	case f.onOOM == config.OnOOMReturn:
+	case q.onOOM == config.OnOOMReturn:
 		return "Coordinator failed to execute the query due to insufficient memory"
-	case f.incomplete:
+	case q.incomplete:
 		return "Index contains partial data due to an indexing failure caused by insufficient memory"
 	case timedOut:
 		return timeoutWarning
@@ -154,9 +154,9 @@ func writeWarnings(to *resp.Writer, name, warning string) {
 }
 
 // writeHit writes one hit. It must be called within withKeys.
-func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
-	if f.client != nil {
-		f.writePartialHit(v, k, to, h)
+func (q *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
+	if q.client != nil {
+		q.writePartialHit(v, k, to, h)
 		return
 	}
 	names := to.Proto == 3
@@ -171,31 +171,31 @@ func (f *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writ
 		to.Status("id")
 	}
 	to.Bulk(h.Key)
-	if f.scores {
+	if q.scores {
 		name("score")
-		if f.explain && h.Explanation != nil {
+		if q.explain && h.Explanation != nil {
 			to.Array(2)
 		}
 		to.Double(h.Score)
-		if f.explain && h.Explanation != nil {
+		if q.explain && h.Explanation != nil {
 			writeExplanation(to, h.Explanation)
 		}
 	}
-	if f.rawIDs {
+	if q.rawIDs {
 		name("raw_id")
 		to.Int(int64(h.ID))
 	}
-	if f.payloads {
+	if q.payloads {
 		name("payload")
 		writeText(to, h.Payload)
 	}
-	if f.sortKeys {
+	if q.sortKeys {
 		name("sortkey")
-		writeSortKey(to, f.sortValueOf(v, k, h))
+		writeSortKey(to, q.sortValueOf(v, k, h))
 	}
-	if !f.noContent {
+	if !q.noContent {
 		name("extra_attributes")
-		f.writeFields(v, k, to, h)
+		q.writeFields(v, k, to, h)
 	}
 	if names {
 		to.Status("values")
@@ -219,47 +219,47 @@ func writeExplanation(to *resp.Writer, explanation *exec.Explanation) {
 }
 
 // writeFields writes the requested fields of a hit.
-func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
+func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
 	mark, n := to.Mark(), 0
-	d := f.openHit(v, k, h, f.replyDialect())
-	d.ChargeTo(&f.budget)
+	d := q.openHit(v, k, h, q.replyDialect())
+	d.ChargeTo(&q.budget)
 	add := func(name string, value []byte) {
-		if !f.budget.Reply(len(to.Buf) - mark) {
+		if !q.budget.Reply(len(to.Buf) - mark) {
 			return
 		}
-		if f.highlights.enabled() {
-			value = f.highlightField(&d, h, name, value)
+		if q.highlights.enabled() {
+			value = q.highlightField(&d, h, name, value)
 			if value == nil { // an empty string, not null
 				value = []byte{}
 			}
 		}
 		to.BulkString(name)
-		f.writeValue(to, value)
+		q.writeValue(to, value)
 		n++
 	}
 	addDistance := func(name string, distance float64) {
-		if !f.expanded() {
-			add(name, expression.AppendNumber(f.digits[:0], distance))
+		if !q.expanded() {
+			add(name, expression.AppendNumber(q.digits[:0], distance))
 			return
 		}
 		to.BulkString(name)
 		writeNumber(to, distance)
 		n++
 	}
-	if !f.returnsSet {
+	if !q.returnsSet {
 		for _, distance := range h.Distances {
 			addDistance(distance.Name, distance.Value)
 		}
-		f.visitAllFields(&d, add)
+		q.visitAllFields(&d, add)
 	}
 	for _, distance := range h.Distances { // as in Redis, distances come first regardless of the order in RETURN
-		for _, r := range f.returns {
+		for _, r := range q.returns {
 			if r.name == distance.Name {
 				addDistance(r.as, distance.Value)
 			}
 		}
 	}
-	for _, r := range f.returns {
+	for _, r := range q.returns {
 		if _, isDistance := distanceOf(h, r.name); isDistance {
 			continue
 		}
@@ -267,8 +267,8 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 			add(r.as, h.Key)
 		} else if value, ok := d.Value(r.name); ok {
 			add(r.as, value)
-		} else if r.as == f.sortBy && f.order.field >= 0 { // the alias refers to the sort field
-			if value, ok := d.Value(f.sortBy); ok {
+		} else if r.as == q.sortBy && q.order.field >= 0 { // the alias refers to the sort field
+			if value, ok := d.Value(q.sortBy); ok {
 				add(r.as, value)
 			}
 		}
@@ -278,26 +278,26 @@ func (f *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 
 // visitAllFields calls add for every field of a document, starting with the sort field. The sort field appears twice if
 // it has an alias in the schema or is part of a JSON document.
-func (f *searchQuery) visitAllFields(d *document.View, add func(name string, value []byte)) {
-	if f.order.field < 0 || !d.Exists() {
+func (q *searchQuery) visitAllFields(d *document.View, add func(name string, value []byte)) {
+	if q.order.field < 0 || !d.Exists() {
 		d.VisitFields(add)
 		return
 	}
-	if f.Schema.JSON || f.sortBy != f.schemaField(f.order.field).Identifier {
-		if value, ok := d.Value(f.sortBy); ok {
-			if field := f.schemaField(f.order.field); field.Sortable && !field.Unnormalized {
+	if q.Schema.JSON || q.sortBy != q.schemaField(q.order.field).Identifier {
+		if value, ok := d.Value(q.sortBy); ok {
+			if field := q.schemaField(q.order.field); field.Sortable && !field.Unnormalized {
 				value = normalized(value)
 			}
-			add(f.sortBy, value)
+			add(q.sortBy, value)
 		}
 		d.VisitFields(add)
 		return
 	}
-	if first, ok := d.HashField(f.sortBy); ok {
-		add(f.sortBy, first.Value())
+	if first, ok := d.HashField(q.sortBy); ok {
+		add(q.sortBy, first.Value())
 	}
 	d.VisitFields(func(name string, value []byte) {
-		if name != f.sortBy {
+		if name != q.sortBy {
 			add(name, value)
 		}
 	})

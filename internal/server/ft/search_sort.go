@@ -24,48 +24,48 @@ type sortOrder struct {
 }
 
 // resolveOrder resolves the name in SORTBY to a field or a vector distance.
-func (f *searchQuery) resolveOrder() error {
-	g, r := f.gen, f.request
+func (q *searchQuery) resolveOrder() error {
+	g, r := q.gen, q.request
 	if r.sortBy == "" || r.limit == 0 { // a query that only counts needs no order
 		return nil
 	}
-	f.order.field = g.Schema.Lookup(r.sortBy)
-	if f.order.field < 0 {
-		if !slices.Contains(query.DistanceFields(f.root), r.sortBy) {
+	q.order.field = g.Schema.Lookup(r.sortBy)
+	if q.order.field < 0 {
+		if !slices.Contains(query.DistanceFields(q.root), r.sortBy) {
 			return query.Error("SEARCH_PROP_NOT_FOUND Property `" + r.sortBy + "` not loaded nor in schema")
 		}
-		f.order.distance = r.sortBy
+		q.order.distance = r.sortBy
 	}
 	return nil
 }
 
 // sortsAfterSearch reports whether the hits must be sorted here, because the index cannot sort by the requested key.
-func (f *searchQuery) sortsAfterSearch() bool {
-	i := f.order.field
-	return f.sortBy != "" && f.limit != 0 && (i < 0 || !f.schemaField(i).Sortable)
+func (q *searchQuery) sortsAfterSearch() bool {
+	i := q.order.field
+	return q.sortBy != "" && q.limit != 0 && (i < 0 || !q.schemaField(i).Sortable)
 }
 
 // sort sorts hits by a vector distance or by a field that is not SORTABLE. If the field has no doc values, it reads
 // each key.
-func (f *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
+func (q *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 	keys := make([]sortKey, len(hits))
 	for i := range hits {
 		keys[i].hit = hits[i]
-		switch field := f.order.field; {
+		switch field := q.order.field; {
 		case field < 0:
-			keys[i].number, keys[i].present = distanceOf(&hits[i], f.order.distance)
-		case f.schemaField(field).HasDocValues():
-			d := f.gen.Reader.OpenDocValues(&hits[i], 1)
+			keys[i].number, keys[i].present = distanceOf(&hits[i], q.order.distance)
+		case q.schemaField(field).HasDocValues():
+			d := q.gen.Reader.OpenDocValues(&hits[i], 1)
 			readSortKey(&d, field, &keys[i])
 		default:
 			k := v.Space().Key(hits[i].Key)
 			v.WithKeys([]keyspace.Key{k}, func() {
-				d := f.gen.Reader.Open(v, k, 1)
+				d := q.gen.Reader.Open(v, k, 1)
 				readSortKey(&d, field, &keys[i])
 			})
 		}
 	}
-	slices.SortStableFunc(keys, func(a, b sortKey) int { return a.compare(&b, f.descending) })
+	slices.SortStableFunc(keys, func(a, b sortKey) int { return a.compare(&b, q.descending) })
 	for i := range keys {
 		hits[i] = keys[i].hit
 	}
@@ -107,24 +107,24 @@ func (k *sortKey) compare(other *sortKey, descending bool) int {
 }
 
 // sortKeyOf returns the sort key of a hit.
-func (f *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) (key sortKey) {
+func (q *searchQuery) sortKeyOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) (key sortKey) {
 	switch {
-	case f.order.field >= 0:
-		d := f.openHit(v, k, h, 1)
-		readSortKey(&d, f.order.field, &key)
-	case f.order.distance != "":
-		key.number, key.present = distanceOf(h, f.order.distance)
+	case q.order.field >= 0:
+		d := q.openHit(v, k, h, 1)
+		readSortKey(&d, q.order.field, &key)
+	case q.order.distance != "":
+		key.number, key.present = distanceOf(h, q.order.distance)
 	}
 	return key
 }
 
 // sortValueOf returns the sort key of a hit as an expression value.
-func (f *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) expression.Value {
-	key := f.sortKeyOf(v, k, h)
+func (q *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hit) expression.Value {
+	key := q.sortKeyOf(v, k, h)
 	switch {
 	case !key.present:
 		return expression.Value{}
-	case f.order.field >= 0 && f.schemaField(f.order.field).Kind != schema.Numeric:
+	case q.order.field >= 0 && q.schemaField(q.order.field).Kind != schema.Numeric:
 		return expression.TextValue(string(key.text))
 	}
 	return expression.NumberValue(key.number)

@@ -16,16 +16,16 @@ import (
 func TestTimeoutPolicy(t *testing.T) {
 	g := &registry.Generation{Core: index.New(&schema.Schema{Prefixes: []string{""}})}
 	defer g.Core.Close()
-	f := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}
+	q := &searchQuery{request: &request{failOnTimeout: true}, gen: g, counters: new(counters)}
 	all := &query.All{Attributes: defaultAttributes()}
-	if _, err := f.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
+	if _, err := q.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != errTimeout {
 		t.Errorf("the error is %v", err)
 	}
-	f.failOnTimeout = false
-	if found, err := f.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
+	q.failOnTimeout = false
+	if found, err := q.runSearch(all, &exec.Options{Deadline: time.Now().Add(-time.Hour)}); err != nil || !found.TimedOut {
 		t.Errorf("found %v, error %v", found, err)
 	}
-	if f.counters.timeoutErrors.Load() != 1 || f.counters.timeoutWarnings.Load() != 1 {
+	if q.counters.timeoutErrors.Load() != 1 || q.counters.timeoutWarnings.Load() != 1 {
 		t.Error("both are to be counted")
 	}
 }

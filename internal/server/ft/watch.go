@@ -66,16 +66,16 @@ func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query
 			return nil, err
 		}
 	}
-	f, err := s.newSearchQuery(g, r)
+	q, err := s.newSearchQuery(g, r)
 	if err != nil {
 		return nil, err
 	}
-	if query.HasKNN(f.root) {
+	if query.HasKNN(q.root) {
 		return nil, query.Error("SEARCH_VECTOR_NOT_ALLOWED KNN can't be watched: any write may change the " +
 			"nearest neighbors. Use VECTOR_RANGE")
 	}
 	return &watch.Query{
-		Args: args, Dialect: r.Dialect, Root: f.root,
+		Args: args, Dialect: r.Dialect, Root: q.root,
 		Options: exec.Options{SortBy: exec.ByDocID, MinPrefix: r.minPrefix, MaxExpansions: r.maxExpansions},
 	}, nil
 }

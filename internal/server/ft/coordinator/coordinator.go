@@ -35,4 +35,6 @@ func New(
 	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
 }
 
+// ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from the sender's. Nodes
+// recognize it by its text.
 const ErrDefinitionMismatch = "TRYAGAIN The nodes of the cluster know this index in different ways"

@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/search/schema"
 )
 
+// ErrNoPermission is the error reply for a user without access to the keys of an index.
 const ErrNoPermission = "NOPERM User does not have the required permissions to query the index"
 
 // Prefixes returns the key prefixes of all generations of the index.

@@ -22,8 +22,8 @@ import (
 // Plain fields are read with the gate held and written with the gate held exclusively.
 type Generation struct {
 	Schema       *schema.Schema
-	Core         *index.Index
-	Reader       *document.Reader
+	Core         *index.Index     // the inverted index, with its doc values and vectors
+	Reader       *document.Reader // extracts the fields of Schema from keys
 	failures     *failures
 	vectors      *background.Workers
 	matchers     matcherPool

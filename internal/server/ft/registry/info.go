@@ -21,36 +21,36 @@ type Info struct {
 // Info returns the statistics of generation g, with the memory of the whole index. The caller must hold the gate.
 func (ix *Index) Info(g *Generation) Info {
 	ix.reportFailures()
-	f := Info{
+	info := Info{
 		Stats: g.Core.Stats(), Uses: int(ix.uses.Load()),
 		Progress: cmp.Or(g.partialProgress, 1), Backfilling: g.backfill != nil,
 	}
-	f.Memory, f.IndexingTime = ix.Memory(), time.Duration(g.indexingTime.Load())
-	if f.Backfilling {
-		f.Progress = g.backfill.progress()
+	info.Memory, info.IndexingTime = ix.Memory(), time.Duration(g.indexingTime.Load())
+	if info.Backfilling {
+		info.Progress = g.backfill.progress()
 	}
-	f.Failures = append(f.Failures, g.failures.get(""))
+	info.Failures = append(info.Failures, g.failures.get(""))
 	for i := range g.Schema.Fields {
-		f.Failures = append(f.Failures, g.failures.get(g.Schema.Fields[i].Name))
+		info.Failures = append(info.Failures, g.failures.get(g.Schema.Fields[i].Name))
 	}
-	return f
+	return info
 }
 
 // Merge adds the statistics of another cluster node. As in Redis, a term that occurs on several nodes is counted once
 // per node.
-func (f *Info) Merge(other Info) {
-	f.Documents += other.Documents
-	f.MaxID += other.MaxID
-	f.Terms += other.Terms
-	f.Records += other.Records
-	f.IndexingTime += other.IndexingTime
-	f.Memory.Add(other.Memory)
-	f.Uses = max(f.Uses, other.Uses)
-	f.Backfilling = f.Backfilling || other.Backfilling
-	f.Progress = min(f.Progress, other.Progress)
+func (info *Info) Merge(other Info) {
+	info.Documents += other.Documents
+	info.MaxID += other.MaxID
+	info.Terms += other.Terms
+	info.Records += other.Records
+	info.IndexingTime += other.IndexingTime
+	info.Memory.Add(other.Memory)
+	info.Uses = max(info.Uses, other.Uses)
+	info.Backfilling = info.Backfilling || other.Backfilling
+	info.Progress = min(info.Progress, other.Progress)
 	for i, failure := range other.Failures {
 		if failure.Count != 0 {
-			f.Failures[i] = Failure{f.Failures[i].Count + failure.Count, failure.Message, failure.Key}
+			info.Failures[i] = Failure{info.Failures[i].Count + failure.Count, failure.Message, failure.Key}
 		}
 	}
 }
