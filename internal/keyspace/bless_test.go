@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// TestBlessedKeysStay evicts all that may go from a database in which most keys are blessed.
+// TestBlessedKeysStay evicts every eligible key from a database in which most keys are blessed.
 func TestBlessedKeysStay(t *testing.T) {
 	const n = 400
 	for _, policy := range []config.EvictionPolicy{config.AllKeysLRU, config.AllKeysRandom, config.VolatileTTL} {

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// TestCompact: when most values are deleted, the memory between the other ones is given back, and these are unchanged.
+// TestCompact deletes most values, and checks that compaction frees the gaps and leaves the other values intact.
 func TestCompact(t *testing.T) {
 	s, w := newSpace(t, 2, 2)
 	want := map[string]value{}

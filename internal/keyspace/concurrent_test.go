@@ -13,14 +13,14 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// TestGateExcludes: while one worker keeps the gate closed no other is inside, and in the end every worker has had its
-// turn.
+// TestGateExcludes checks that no worker is inside while another holds the gate exclusively, and that every worker gets
+// its turn.
 func TestGateExcludes(t *testing.T) {
 	s, _ := newSpace(t, 1, 1)
 	const workers, turns = 8, 300
 	var inside atomic.Int32
 	var all sync.WaitGroup
-	plain := 0 // touched only while the gate is closed: the race detector watches
+	plain := 0 // accessed only with the gate held exclusively, which the race detector verifies
 	for i := range workers {
 		all.Go(func() {
 			w := s.NewWorker()
@@ -48,7 +48,7 @@ func TestGateExcludes(t *testing.T) {
 	}
 }
 
-// TestLocksConserve: workers move amounts between keys of several shards; the sum never changes.
+// TestLocksConserve moves amounts between keys of several shards. The sum must never change.
 func TestLocksConserve(t *testing.T) {
 	s, w := newSpace(t, 8, 1)
 	db := s.DB(0)
@@ -71,7 +71,7 @@ func TestLocksConserve(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(i), 40))
 			for turn := range turns {
 				if turn%200 == 0 {
-					closed(w, func() {
+					exclusively(w, func() {
 						if n := sum(); n != accounts*each {
 							t.Errorf("the sum is %d, want %d", n, accounts*each)
 						}
@@ -93,8 +93,8 @@ func TestLocksConserve(t *testing.T) {
 	}
 }
 
-// TestScanGuarantee: a scan during which other workers add and delete keys returns every key that is there all the
-// time.
+// TestScanGuarantee checks that a scan returns every key that exists throughout, while other workers add and delete
+// keys.
 func TestScanGuarantee(t *testing.T) {
 	for name, cluster := range map[string]bool{"standalone": false, "cluster": true} {
 		t.Run(name, func(t *testing.T) { testScanGuarantee(t, cluster) })
@@ -160,8 +160,8 @@ func testScanGuarantee(t *testing.T, cluster bool) {
 	}
 }
 
-// TestScanCursors: any number is a cursor, a page has as many keys as were asked for unless it is the last, and that
-// one is not empty. So a cluster node's slots without keys cost nothing of COUNT.
+// TestScanCursors checks that any number is a valid cursor, that every page but the last is full, and that the last is
+// not empty. Empty slots therefore do not count toward COUNT.
 func TestScanCursors(t *testing.T) {
 	for _, cluster := range []bool{false, true} {
 		s, err := New(Options{Databases: 1, Shards: 4, Cluster: cluster, Config: config.Defaults()})

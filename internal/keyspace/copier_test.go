@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// TestCopier: whatever happens while a large value is copied in steps, COPY gives the value that is there in the end,
-// and no memory is lost.
+// TestCopier changes a large value in various ways during an incremental copy. COPY must produce the final value, and
+// no memory may leak.
 func TestCopier(t *testing.T) {
 	const fields = 20_000
 	between := map[string]func(s *Space, w *Worker, db *DB, k Key){
@@ -30,19 +30,19 @@ func TestCopier(t *testing.T) {
 		},
 		"the name moves": func(s *Space, w *Worker, db *DB, k Key) {
 			on(w, db, func() { db.Delete(w, k, false); db.Modified(w, k) }, k)
-			closed(w, func() { s.OverridePartition(w, k, elsewhere(s, k)) })
+			exclusively(w, func() { s.OverridePartition(w, k, keyInOtherShard(s, k)) })
 			bigHash(s, w, db, s.Key(k.Name), fields)
 		},
 		"a flush": func(s *Space, w *Worker, db *DB, _ Key) {
-			closed(w, func() { withMuchData(s, func() { s.FlushAll(w, true) }) })
+			exclusively(w, func() { withMuchData(s, func() { s.FlushAll(w, true) }) })
 		},
 		"a flush of one database": func(s *Space, w *Worker, db *DB, k Key) {
 			bigHash(s, w, s.DB(1), k, 10)
-			closed(w, func() { s.Flush(w, db, true) })
+			exclusively(w, func() { s.Flush(w, db, true) })
 		},
 		"a swap": func(s *Space, w *Worker, db *DB, k Key) {
 			bigHash(s, w, s.DB(1), k, fields/2)
-			closed(w, func() { s.Swap(w, db, s.DB(1)) })
+			exclusively(w, func() { s.Swap(w, db, s.DB(1)) })
 		},
 		"a snapshot": func(s *Space, w *Worker, db *DB, k Key) {
 			_, got := begin(t, s, w)
@@ -51,11 +51,11 @@ func TestCopier(t *testing.T) {
 		},
 	}
 	for name, change := range between {
-		for _, when := range []int{3, 1 << 30} { // in the middle, and before COPY
+		for _, when := range []int{3, 1 << 30} { // during the copy, and just before COPY
 			t.Run(name, func(t *testing.T) {
 				s, w := newSpace(t, 4, 2)
 				db, k := s.DB(0), s.Key([]byte("live"))
-				to := elsewhere(s, k)
+				to := keyInOtherShard(s, k)
 				bigHash(s, w, db, k, fields)
 				var c *Copier
 				on(w, db, func() {
@@ -63,7 +63,7 @@ func TestCopier(t *testing.T) {
 						t.Error("the value is not to be copied in steps")
 					}
 				}, k, to)
-				closed(w, func() { c = db.BeginCopier(k, to) })
+				exclusively(w, func() { c = db.BeginCopier(k, to) })
 				steps := 0
 				c.Run(w, func() bool { steps++; return steps <= when })
 				change(s, w, db, k)
@@ -83,7 +83,7 @@ func TestCopier(t *testing.T) {
 						}
 					}
 				}, k, to)
-				closed(w, func() { c.End(w) })
+				exclusively(w, func() { c.End(w) })
 				s.FreeTrash(w)
 				if err := audit(s); err != nil {
 					t.Error(err)

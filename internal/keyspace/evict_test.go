@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// ranked makes n keys, 0 the first that a policy should evict, n-1 the last. Every second one has an expiry; its name
-// begins with v.
+// ranked creates n keys, which a policy should evict in the order 0 to n-1. Every second key has an expiry, and a name
+// that begins with v.
 func ranked(s *Space, w *Worker, db *DB, n int) {
 	for i := range n {
 		name, expiry := "k:"+strconv.Itoa(i), NoExpiry
@@ -78,7 +78,7 @@ func TestEviction(t *testing.T) {
 			for _, r := range ranks {
 				mean += float64(r) / float64(len(ranks)) / n
 			}
-			// The best choice has the mean 0.05, or 0.1 among the volatile; a random one 0.5.
+			// The mean rank is 0.05 for a perfect choice, 0.1 among volatile keys only, and 0.5 for a random choice.
 			switch random := policy == config.AllKeysRandom || policy == config.VolatileRandom; {
 			case random && (mean < 0.4 || mean > 0.6), !random && mean > 0.25:
 				t.Errorf("the victims' mean rank is %.2f", mean)
@@ -86,7 +86,7 @@ func TestEviction(t *testing.T) {
 			if err := audit(s); err != nil {
 				t.Fatal(err)
 			}
-			// All that may go goes, and no more; then there is no victim.
+			// All eligible keys are evicted, and no others. After that there is no victim.
 			left, _ := evict(t, s, s.NewWorker(), n)
 			if policy&config.EvictAllKeys != 0 && len(left) != n-n/10 || policy&config.EvictAllKeys == 0 && len(left) != n/2-n/10 {
 				t.Errorf("%d keys went in the end", len(left))
@@ -95,7 +95,7 @@ func TestEviction(t *testing.T) {
 	}
 }
 
-// TestEvictionOfFewKeys: with samples for all keys, however they are spread, the choice is the best.
+// TestEvictionOfFewKeys checks that the choice is perfect if the sample covers all keys, however they are distributed.
 func TestEvictionOfFewKeys(t *testing.T) {
 	const n = 50
 	s, w := newSpace(t, 4, 2)
@@ -122,7 +122,7 @@ func TestNoEviction(t *testing.T) {
 	}
 }
 
-// entryOf makes a key and returns its entry, to look at its clock.
+// entryOf creates a key and returns its entry.
 func entryOf(s *Space, w *Worker) entry.Entry {
 	k := s.Key([]byte("k"))
 	on(w, s.DB(0), func() { s.DB(0).SetInteger(w, k, 1, NoExpiry) }, k)
@@ -182,14 +182,14 @@ func TestLFUClock(t *testing.T) {
 	if f := w.Frequency(e); f != lfuInitial {
 		t.Fatalf("a new key has frequency %d", f)
 	}
-	w.Rng = rand.New(rand.NewPCG(1, 2)) // or one of some hundred runs would be outside the limits
-	// With a factor of 10 Redis documents 10 after 100 hits, 18 after 1000, 142 after 100000 (from its own tables).
-	for _, c := range []struct{ hits, least, most int }{{100, 6, 15}, {1000, 13, 26}, {100_000, 120, 165}} {
+	w.Rng = rand.New(rand.NewPCG(1, 2)) // without a fixed seed, one run in a few hundred would be outside the limits
+	// With a factor of 10, Redis documents a counter of 10 after 100 hits, 18 after 1000, and 142 after 100000.
+	for _, c := range []struct{ hits, lower, upper int }{{100, 6, 15}, {1000, 13, 26}, {100_000, 120, 165}} {
 		for w.SetFrequency(e, lfuInitial); c.hits > 0; c.hits-- {
 			w.touch(e)
 		}
-		if f := w.Frequency(e); f < c.least || f > c.most {
-			t.Errorf("frequency %d, want %d to %d", f, c.least, c.most)
+		if f := w.Frequency(e); f < c.lower || f > c.upper {
+			t.Errorf("frequency %d, want %d to %d", f, c.lower, c.upper)
 		}
 	}
 	w.SetFrequency(e, 255)
@@ -214,8 +214,8 @@ func TestLFUClock(t *testing.T) {
 	}
 }
 
-// TestVictimThatIsSpared: between the moments in which a key is chosen and removed others may persist or bless it.
-func TestVictimThatIsSpared(t *testing.T) {
+// TestVictimBecomesIneligible persists or blesses a key between its selection and its eviction.
+func TestVictimBecomesIneligible(t *testing.T) {
 	for what, spare := range map[string]func(db *DB, w *Worker, k Key){
 		"PERSIST": func(db *DB, w *Worker, k Key) { db.Persist(w, k, db.Write(w, k)) },
 		"BLESS":   func(db *DB, w *Worker, k Key) { db.Bless(w, k, true) },

@@ -12,15 +12,15 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// many is the size of the large data sets of these tests; builds that check themselves make do with less.
+// many returns the size of the large data sets. It is smaller in instrumented builds.
 func many() int {
-	if arena.CanPeek { // neither the race detector nor the tag invariants
+	if arena.CanPeek { // neither the race detector nor the invariants build
 		return 1_000_000
 	}
 	return 50_000
 }
 
-// fillVolatile makes n keys called prefix0, prefix1 ... with the expiries that at gives.
+// fillVolatile creates n keys named prefix0, prefix1 and so on, with the expiries that at returns.
 func fillVolatile(s *Space, w *Worker, prefix string, n int, at func(i int) int64) {
 	db := s.DB(0)
 	var name []byte
@@ -31,12 +31,12 @@ func fillVolatile(s *Space, w *Worker, prefix string, n int, at func(i int) int6
 	}
 }
 
-// tagged is the number of entries that a pass would look at, and the number of buckets it reads for that.
+// tagged returns the numbers of entries and buckets that a pass would read.
 func tagged(s *Space, now int64) (entries, buckets int) {
 	for _, db := range s.dbs {
 		for i := range db.partitions {
 			p := &db.partitions[i]
-			set := dueTags(p.expires.pass.before, now) // before is since when the next pass begins
+			set := dueTags(p.expires.pass.before, now) // the next pass covers the time since pass.before
 			for b := range p.expires.Buckets() {
 				entries += len(p.expires.Tagged(s.shard(i).a, b, &set, nil))
 			}
@@ -46,14 +46,14 @@ func tagged(s *Space, now int64) (entries, buckets int) {
 	return entries, buckets
 }
 
-// TestExpiryIsPrompt: one key that is due among a million that are not goes with the next pass, which reads buckets and
-// looks at few other entries.
+// TestExpiryIsPrompt checks that one expired key among a million is deleted by the next pass, which reads few other
+// entries.
 func TestExpiryIsPrompt(t *testing.T) {
 	s, w := newSpace(t, 16, 1)
 	rng := rand.New(rand.NewPCG(1, 30))
 	start, n := w.Now, many()
 	fillVolatile(s, w, "later:", n, func(int) int64 { return start + 3_600_000 + rng.Int64N(3_600_000) })
-	for range 3 { // the first passes of all look at everything, because they do not know since when
+	for range 3 { // the first passes have no lower time bound, so they read everything
 		if removed, _ := pass(s, w, w.Now); removed != 0 {
 			t.Fatalf("%d keys removed before their time", removed)
 		}
@@ -76,8 +76,8 @@ func TestExpiryIsPrompt(t *testing.T) {
 	}
 }
 
-// TestMassExpiry: when everything is due at once a single pass removes all of it, although the table shrinks under it,
-// and holds no lock for long.
+// TestMassExpiry checks that one pass deletes all keys if they expire together, although the table shrinks, and that it
+// holds no lock for long.
 func TestMassExpiry(t *testing.T) {
 	for _, n := range []int{1, 13, 500, many() / 5} {
 		s, w := newSpace(t, 4, 1)
@@ -101,8 +101,8 @@ func TestMassExpiry(t *testing.T) {
 	}
 }
 
-// TestExpiryWhileTheTableChanges: keys come and go between the steps of a pass; what was due when a pass began is gone
-// after the pass that follows it.
+// TestExpiryWhileTheTableChanges adds and deletes keys between the steps of a pass. A key that was due at the start of
+// a pass must be gone after the next one.
 func TestExpiryWhileTheTableChanges(t *testing.T) {
 	for seed := range campaign.Seeds(t, 15) {
 		rng := rand.New(rand.NewPCG(seed, 31))
@@ -149,7 +149,7 @@ func TestExpiryWhileTheTableChanges(t *testing.T) {
 	}
 }
 
-// TestExpiryInThePast: a key may get an expiry that was over already before the pass before.
+// TestExpiryInThePast sets an expiry that is earlier than the last two passes.
 func TestExpiryInThePast(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	db := s.DB(0)
@@ -158,7 +158,7 @@ func TestExpiryInThePast(t *testing.T) {
 		pass(s, w, w.Now)
 		w.Now += 2000
 	}
-	w.Now -= 15_000 // as for a script that has been running since then
+	w.Now -= 15_000 // as in a script that has been running for that long
 	k := s.Key([]byte("k"))
 	fillVolatile(s, w, "new:", 1, func(int) int64 { return w.Now - 5000 })
 	on(w, db, func() {
@@ -170,7 +170,7 @@ func TestExpiryInThePast(t *testing.T) {
 	}
 }
 
-// TestExpiryAfterTheClockWentBack: a key that gets its expiry then, or as the first one of all, goes at its time.
+// TestExpiryAfterTheClockWentBack checks that keys expire on time after a backward clock step, also in an empty index.
 func TestExpiryAfterTheClockWentBack(t *testing.T) {
 	const minute, year = 60_000, 365 * 86_400_000
 	s, w := newSpace(t, 1, 1)
@@ -187,10 +187,10 @@ func TestExpiryAfterTheClockWentBack(t *testing.T) {
 	}
 }
 
-// TestExpireCycleGoesOn: however small the budget, the cycle comes to every part.
-func TestExpireCycleGoesOn(t *testing.T) {
+// TestExpireCycleResumes checks that the cycle reaches every partition, however small its budget.
+func TestExpireCycleResumes(t *testing.T) {
 	s, w := newSpace(t, 8, 3)
-	w.Now = 1_000_000 // long ago for the clock of ExpireCycle
+	w.Now = 1_000_000 // far in the past for ExpireCycle
 	for i := range s.dbs {
 		for j := range 200 {
 			k := s.Key([]byte(strconv.Itoa(j)))
@@ -223,7 +223,7 @@ func TestExpireCycleGoesOn(t *testing.T) {
 	}
 }
 
-// TestDueTags: the first pass after an entry is due looks at it, whenever it got its expiry, and few do before.
+// TestDueTags checks that the first pass after an entry is due reads it, and that few earlier passes do.
 func TestDueTags(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	for range 500 {
@@ -261,11 +261,11 @@ func TestDueTags(t *testing.T) {
 	}
 }
 
-// TestExpiryModes: what reads, writes and deletions find of an expired key in each mode.
+// TestExpiryModes checks how reads, writes and deletions treat an expired key in each mode.
 func TestExpiryModes(t *testing.T) {
 	for mode, want := range map[ExpiryMode]struct {
 		read, write, deleted bool
-		left                 int // keys after it was read
+		left                 int // keys left after the read
 	}{
 		ExpireDelete: {false, false, false, 0},
 		ExpireHide:   {false, false, true, 1},
@@ -293,7 +293,7 @@ func TestExpiryModes(t *testing.T) {
 			}
 		}, k)
 		set()
-		set() // over itself
+		set() // overwrite the key
 		if err := audit(s); err != nil {
 			t.Errorf("mode %d: %v", mode, err)
 		}

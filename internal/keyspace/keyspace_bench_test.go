@@ -54,7 +54,7 @@ func BenchmarkSet(b *testing.B) {
 	}
 }
 
-// TestNothingIsAllocated: commands on strings leave Go's heap alone.
+// TestNothingIsAllocated checks that string operations do not allocate on the Go heap.
 func TestNothingIsAllocated(t *testing.T) {
 	s, w, names := benchSpace(t, 1000)
 	db, val := s.DB(0), make([]byte, 32)

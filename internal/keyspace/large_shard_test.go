@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// TestLargeShard: with shard-max-size a shard has room beyond 32 GiB, and values of all types can lie there.
+// TestLargeShard checks that with shard-max-size, values of all types can be stored beyond the first 32 GiB of a shard.
 func TestLargeShard(t *testing.T) {
 	if invariants.Enabled {
 		t.Skip("this build fills all memory that it allocates")
@@ -20,7 +20,8 @@ func TestLargeShard(t *testing.T) {
 	cfg := config.Defaults()
 	cfg.ShardMaxSize = 64 << 30
 	s, err := New(Options{Databases: 1, Shards: 1, Config: cfg})
-	for end := time.Now().Add(time.Minute); err != nil; time.Sleep(time.Millisecond) { // others are still being released
+	// the arenas of earlier tests may still be mapped
+	for end := time.Now().Add(time.Minute); err != nil; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// bigHash makes k a hash of n fields.
+// bigHash sets k to a hash of n fields.
 func bigHash(s *Space, w *Worker, db *DB, k Key, n int) {
 	on(w, db, func() {
 		a := db.Arena(k)
@@ -23,7 +23,7 @@ func bigHash(s *Space, w *Worker, db *DB, k Key, n int) {
 // FreeTrash frees everything that was discarded.
 func (s *Space) FreeTrash(w *Worker) { s.freeTrash(w, nil) }
 
-// TestLazyFree: large values and flushed databases go in small steps, and everything comes back.
+// TestLazyFree checks that large values and flushed databases are freed in small steps, and completely.
 func TestLazyFree(t *testing.T) {
 	for name, drop := range map[string]func(s *Space, w *Worker){
 		"delete": func(s *Space, w *Worker) {
@@ -33,7 +33,7 @@ func TestLazyFree(t *testing.T) {
 			}
 		},
 		"flush": func(s *Space, w *Worker) {
-			closed(w, func() {
+			exclusively(w, func() {
 				if n := s.Flush(w, s.DB(0), true); n != 3003 {
 					t.Errorf("Flush: %d keys", n)
 				}
@@ -83,8 +83,8 @@ func TestLazyFree(t *testing.T) {
 	}
 }
 
-// TestDeletionOfHugeValue: nobody waits until a huge value is freed, though the background was not asked for. It goes
-// at once where the memory is needed.
+// TestDeletionOfHugeValue checks that a huge value is freed in the background even without the lazy option, except when
+// it is evicted.
 func TestDeletionOfHugeValue(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	db, k := s.DB(0), s.Key([]byte("k"))
@@ -106,9 +106,9 @@ func TestDeletionOfHugeValue(t *testing.T) {
 	}
 }
 
-// TestMuchTrash: when the background does not get at a shard, values that are discarded there do not pile up without
-// end.
-func TestMuchTrash(t *testing.T) {
+// TestTrashIsBounded checks that discarded values do not accumulate without limit if background freeing cannot get the
+// shard's lock.
+func TestTrashIsBounded(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	k := s.Key([]byte("k"))
 	for range 3 * maxTrash {
@@ -124,7 +124,7 @@ func TestMuchTrash(t *testing.T) {
 	}
 }
 
-// TestFreeInBackground wakes by itself when something is discarded.
+// TestFreeInBackground checks that discarding a value wakes the background goroutine.
 func TestFreeInBackground(t *testing.T) {
 	s, w := newSpace(t, 4, 1)
 	stop, done := make(chan struct{}), make(chan struct{})
@@ -146,8 +146,8 @@ func TestFreeInBackground(t *testing.T) {
 	}
 }
 
-// TestFlushKeepsArenas: little data is freed where it is, much goes with the arenas, unless another database has keys
-// or there is no address space for other arenas.
+// TestFlushKeepsArenas checks that a flush replaces the arenas only if there is much data, no other database has keys,
+// and there is enough address space.
 func TestFlushKeepsArenas(t *testing.T) {
 	for _, c := range []struct {
 		much, others, cramped, kept bool
@@ -166,7 +166,7 @@ func TestFlushKeepsArenas(t *testing.T) {
 			}
 		}
 		before := s.shards[0].a
-		closed(w, func() {
+		exclusively(w, func() {
 			if c.much {
 				withMuchData(s, flush)
 			} else {

@@ -42,7 +42,7 @@ func release(t testing.TB, s *Space) {
 	}
 }
 
-// on runs f inside the gate with the shards of the keys locked, as a command would be.
+// on calls f inside the gate with the keys locked, as for a command.
 func on(w *Worker, db *DB, f func(), keys ...Key) {
 	w.Enter()
 	w.Lock(db, keys)
@@ -51,20 +51,20 @@ func on(w *Worker, db *DB, f func(), keys ...Key) {
 	w.Leave()
 }
 
-// closed runs f while the gate is closed.
-func closed(w *Worker, f func()) {
+// exclusively calls f with the gate held exclusively.
+func exclusively(w *Worker, f func()) {
 	w.CloseGate()
 	f()
 	w.OpenAndLeave()
 }
 
-// audit walks everything: each key in its part and reachable, the index of expiries complete and exact, the counts, and
-// every byte of every arena accounted for. It may be called while the gate is closed or no other worker is active.
+// audit checks all invariants: every key is reachable in its partition, the expiry indexes and counts are exact, and
+// every byte of every arena is accounted for. The gate must be held exclusively, or no other worker may be active.
 func audit(s *Space) error {
 	used := make([]int64, len(s.shards))
 	for _, db := range s.dbs {
 		for i := range db.partitions {
-			n, err := db.auditPart(i)
+			n, err := db.auditPartition(i)
 			if err != nil {
 				return fmt.Errorf("database %d part %d: %w", db.Index, i, err)
 			}
@@ -94,7 +94,7 @@ func audit(s *Space) error {
 	return nil
 }
 
-// auditTags checks the count of tags in a shard.
+// auditTags checks a shard's tag counts.
 func (s *Space) auditTags(shard int) error {
 	var want tagCount
 	for _, db := range s.dbs {
@@ -109,7 +109,7 @@ func (s *Space) auditTags(shard int) error {
 	return nil
 }
 
-// auditElements checks the index of keys with elements that expire.
+// auditElements checks a shard's element expiry index.
 func (db *DB) auditElements(shard int) error {
 	d, a, n := &db.elements[shard], db.s.shards[shard].a, 0
 	for i := shard; i < len(db.partitions); i += len(db.s.shards) {
@@ -137,7 +137,7 @@ func (db *DB) auditElements(shard int) error {
 	return nil
 }
 
-func (db *DB) auditPart(i int) (bytes int64, err error) {
+func (db *DB) auditPartition(i int) (bytes int64, err error) {
 	p, a := &db.partitions[i], db.s.shard(i).a
 	bytes = int64(p.keys.Bytes(a) + p.expires.Bytes(a))
 	volatile := map[arena.Ref]int64{}
@@ -179,7 +179,7 @@ func trashBytes(a *arena.Arena, t trash) (n int64) {
 		n += int64(t.keys.Bytes(a))
 	}
 	if v := t.value; v.Root != 0 {
-		// Measured through an entry that has the value for this moment.
+		// Measure the value through a temporary entry.
 		s := entry.Shape{Type: v.Type, Encoding: v.Encoding, StrLen: entry.InlineMax + 1}
 		before := a.Used()
 		r := a.Alloc(s.Size())
@@ -200,7 +200,7 @@ type value struct {
 	str      []byte
 	list     []string
 	elements map[string]string // fields with values, members, or members with scores
-	expiry   int64             // -1: none
+	expiry   int64             // -1 for none
 }
 
 func (v value) String() string {
@@ -212,7 +212,7 @@ func (v value) clone() value {
 	return v
 }
 
-// valueOf reads an entry as a value.
+// valueOf converts an entry to a model value.
 func valueOf(db *DB, k Key, e entry.Entry) value {
 	v := valueIn(db.arena(k), e)
 	if e.Type() == entry.String {
@@ -221,7 +221,7 @@ func valueOf(db *DB, k Key, e entry.Entry) value {
 	return v
 }
 
-// valueIn is the value of an entry in an arena, which may be no shard's any more.
+// valueIn is valueOf for an entry in the given arena, which may no longer belong to a shard.
 func valueIn(a *arena.Arena, e entry.Entry) value {
 	v := value{expiry: -1, kind: e.Type(), elements: map[string]string{}}
 	if ms, ok := e.Expiry(); ok {
@@ -253,14 +253,14 @@ func valueIn(a *arena.Arena, e entry.Entry) value {
 		types.StreamOf(a, e).Visit(&streamReader{v: &v})
 	default:
 		for it := types.HashOf(a, e).Fields(); it.Next(); {
-			v.elements[string(it.Field())] = until(string(it.Value()), it.Expiry())
+			v.elements[string(it.Field())] = withExpiry(string(it.Value()), it.Expiry())
 		}
 	}
 	return v
 }
 
-// until is a field's value with its expiry, as the model has it.
-func until(value string, ms int64) string {
+// withExpiry returns the model's encoding of a field value with an expiry.
+func withExpiry(value string, ms int64) string {
 	if ms == 0 {
 		return value
 	}
@@ -272,15 +272,15 @@ func sameValue(a, b value) bool {
 		slices.Equal(a.list, b.list)
 }
 
-// model runs random operations on a keyspace and on Go maps. A key that has expired stays in its map until the keyspace
-// may have removed it, so that counts agree.
+// model runs random operations on both a keyspace and Go maps. An expired key stays in its map until the keyspace may
+// have deleted it, so that the counts agree.
 type model struct {
 	t    *testing.T
 	s    *Space
 	w    *Worker
 	rng  *rand.Rand
 	dbs  []map[string]value
-	keys int // names in use
+	keys int // number of names in use
 }
 
 var limits = types.HashLimits{Entries: 8, Value: 64}
@@ -297,19 +297,19 @@ func newModel(t *testing.T, seed uint64, shards, databases int) *model {
 
 func (m *model) name() string {
 	n := m.rng.IntN(m.keys)
-	if n%10 == 0 { // some long ones
+	if n%10 == 0 { // some long names
 		return fmt.Sprintf("%0*d", 200+n*10, n)
 	}
 	return "key:" + strconv.Itoa(n)
 }
 
-// gone says that the model's key is expired; what looks at it removes it.
-func (m *model) gone(db int, name string) bool {
+// isExpired reports whether the model's key has expired, so that the next access deletes it.
+func (m *model) isExpired(db int, name string) bool {
 	v, ok := m.dbs[db][name]
 	return !ok || v.expiry >= 0 && m.w.Now > v.expiry
 }
 
-// bytes are a string's content: short, long, or a number.
+// bytes returns a random string value: short, long or numeric.
 func (m *model) bytes() []byte {
 	lengths := []int{0, 1, 20, 44, 45, 255, 256, 4095, 4096, 4097, 20_000, 70_000}
 	n := lengths[m.rng.IntN(len(lengths))]
@@ -356,11 +356,11 @@ func (m *model) step() {
 	case op < 99:
 		m.compact()
 	default:
-		m.wide(db)
+		m.exclusiveStep(db)
 	}
 }
 
-// compact goes on with a walk that moves values together, or begins one.
+// compact starts or continues a compaction scan.
 func (m *model) compact() {
 	c := &m.s.compaction
 	begins := !c.running
@@ -379,7 +379,7 @@ func (m *model) compact() {
 
 func (m *model) set(d *DB, k Key, want map[string]value) {
 	name := string(k.Name)
-	had := !m.gone(d.Index, name)
+	had := !m.isExpired(d.Index, name)
 	v := value{str: m.bytes(), expiry: -1}
 	expiry := NoExpiry
 	switch m.rng.IntN(3) {
@@ -402,7 +402,7 @@ func (m *model) set(d *DB, k Key, want map[string]value) {
 func (m *model) resize(d *DB, k Key, want map[string]value) {
 	name := string(k.Name)
 	e := d.Write(m.w, k)
-	if e.IsNil() != m.gone(d.Index, name) {
+	if e.IsNil() != m.isExpired(d.Index, name) {
 		m.t.Fatalf("Write(%s) finds %v, want %v", name, !e.IsNil(), want[name])
 	}
 	if e.IsNil() {
@@ -458,7 +458,7 @@ func (m *model) hset(d *DB, k Key, want map[string]value) {
 			ms = m.expiry()
 		}
 		h.SetWithExpiry([]byte(field), []byte(val), ms, limits)
-		want[name].elements[field] = until(val, ms)
+		want[name].elements[field] = withExpiry(val, ms)
 	}
 	d.ScheduleElementExpiry(m.w, k)
 }
@@ -489,7 +489,7 @@ func (m *model) expire(d *DB, k Key, want map[string]value) {
 }
 
 func (m *model) delete(d *DB, k Key, want map[string]value) {
-	was := !m.gone(d.Index, string(k.Name))
+	was := !m.isExpired(d.Index, string(k.Name))
 	if _, exists := want[string(k.Name)]; m.s.expiry == ExpireHide {
 		was = exists
 	}
@@ -510,7 +510,7 @@ func (m *model) transfer(db int, k Key) {
 	settles := m.rng.IntN(3) == 0
 	lock := func(f func()) { on(m.w, d, f, k, k2) }
 	if settles {
-		lock = func(f func()) { closed(m.w, f) }
+		lock = func(f func()) { exclusively(m.w, f) }
 	}
 	lock(func() {
 		v := m.dbs[db][string(k.Name)]
@@ -537,7 +537,7 @@ func (m *model) transfer(db int, k Key) {
 
 func (m *model) read(d *DB, k Key, want map[string]value) {
 	e, name := d.Read(m.w, k), string(k.Name)
-	if e.IsNil() != m.gone(d.Index, name) {
+	if e.IsNil() != m.isExpired(d.Index, name) {
 		m.t.Fatalf("Read(%s) finds %v, want %v", name, !e.IsNil(), want[name])
 	}
 	if e.IsNil() {
@@ -549,7 +549,7 @@ func (m *model) read(d *DB, k Key, want map[string]value) {
 	}
 }
 
-// pass makes one pass of the search for expired keys over everything.
+// pass runs one pass of the active expire cycle over all indexes.
 func pass(s *Space, w *Worker, now int64) (removed, steps int) {
 	for next := 0; next < s.expiryIndexes(); steps++ {
 		n, passed := s.expireStep(w, next, now)
@@ -566,7 +566,7 @@ func (m *model) activeExpiry() {
 			if m.s.expiry != ExpireDelete {
 				continue
 			}
-			if m.gone(db, name) {
+			if m.isExpired(db, name) {
 				due++
 				delete(keys, name)
 				continue
@@ -588,11 +588,11 @@ func (m *model) activeExpiry() {
 	}
 }
 
-// wide are the operations that need the whole world.
-func (m *model) wide(db int) {
+// exclusiveStep runs a random operation that needs the gate exclusively.
+func (m *model) exclusiveStep(db int) {
 	other := m.rng.IntN(len(m.dbs))
 	lazy := m.rng.IntN(2) == 0
-	closed(m.w, func() {
+	exclusively(m.w, func() {
 		switch m.rng.IntN(8) {
 		case 0:
 			removed := m.flush(func() int64 { return m.s.FlushAll(m.w, lazy) })
@@ -615,7 +615,7 @@ func (m *model) wide(db int) {
 	})
 }
 
-// flush empties databases, now with little data, then with much: that goes another way.
+// flush empties databases, sometimes with little data and sometimes with much, to cover both code paths.
 func (m *model) flush(do func() int64) (removed int64) {
 	if m.rng.IntN(2) == 0 {
 		return do()
@@ -624,7 +624,7 @@ func (m *model) flush(do func() int64) (removed int64) {
 	return removed
 }
 
-// withMuchData runs f, which empties databases, with so much memory in use that the arenas are replaced if no other
+// withMuchData calls f, which empties databases, with enough memory in use for the arenas to be replaced if no other
 // database has keys.
 func withMuchData(s *Space, f func()) {
 	a := s.shards[0].a
@@ -643,7 +643,7 @@ func (m *model) count() (n int) {
 	return n
 }
 
-// check compares everything with the maps.
+// check compares the whole keyspace with the maps.
 func (m *model) check() {
 	m.t.Helper()
 	if err := audit(m.s); err != nil {
@@ -672,7 +672,7 @@ func (m *model) check() {
 	}
 }
 
-// finish deletes everything and expects all memory back.
+// finish deletes everything and checks that all memory is freed.
 func (m *model) finish() {
 	for i, keys := range m.dbs {
 		for name := range keys {
@@ -690,7 +690,7 @@ func (m *model) finish() {
 
 func TestAgainstModel(t *testing.T) {
 	steps := 1200
-	if !arena.CanPeek { // a build that checks itself
+	if !arena.CanPeek { // an instrumented build
 		steps = 250
 	}
 	for seed := range campaign.Seeds(t, 15) {
@@ -708,7 +708,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-// TestAuditSeesDamage: the self-check is worth something.
+// TestAuditSeesDamage checks that audit detects corruption.
 func TestAuditSeesDamage(t *testing.T) {
 	for name, damage := range map[string]func(db *DB, p *partition, a *arena.Arena){
 		"leak": func(_ *DB, _ *partition, a *arena.Arena) { a.Alloc(8) },

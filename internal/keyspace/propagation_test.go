@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// recordLog makes s write its log into the result, a line per record.
+// recordLog collects the records that s propagates, one line each.
 func recordLog(s *Space) *[]string {
 	var log []string
 	s.Hooks.Log = func(_ *Worker, db int, argv ...[]byte) {
@@ -90,7 +90,8 @@ func TestWithoutLogNothingIsKept(t *testing.T) {
 	w.EndUnit()
 }
 
-// TestExpiryIsPartOfTheUnit: the deletion of a key that a command finds expired comes before what the command did.
+// TestExpiryIsPartOfTheUnit checks that the deletion of a key that a command finds expired is propagated before the
+// command.
 func TestExpiryIsPartOfTheUnit(t *testing.T) {
 	s, w := newSpace(t, 1, 2)
 	log := recordLog(s)

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// TestPurge: what was deleted keeps its memory until it is given back, by a worker outside the gate, inside it, or
-// alone.
+// TestPurge checks that freed memory stays mapped until it is purged, by a worker outside the gate, inside it, or
+// holding it exclusively.
 func TestPurge(t *testing.T) {
 	for name, purge := range map[string]func(s *Space, w *Worker){
-		"in turns": func(s *Space, w *Worker) { turns(s, w, time.Hour) },
-		"no time":  func(s *Space, w *Worker) { turns(s, w, 0) },
+		"in turns": func(s *Space, w *Worker) { purgeUntilDone(s, w, time.Hour) },
+		"no time":  func(s *Space, w *Worker) { purgeUntilDone(s, w, 0) },
 		"inside":   func(s *Space, w *Worker) { w.Enter(); s.PurgeAll(w); w.Leave() },
-		"closed":   func(s *Space, w *Worker) { closed(w, func() { s.PurgeAll(w) }) },
+		"closed":   func(s *Space, w *Worker) { exclusively(w, func() { s.PurgeAll(w) }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, w := newSpace(t, 4, 1)
@@ -32,8 +32,8 @@ func TestPurge(t *testing.T) {
 	}
 }
 
-// turns purges until nothing is left. The first turn only sees what is free.
-func turns(s *Space, w *Worker, budget time.Duration) {
+// purgeUntilDone calls Purge until nothing is left. The first call only measures the free memory.
+func purgeUntilDone(s *Space, w *Worker, budget time.Duration) {
 	s.Purge(w, budget)
 	for before, now := int64(-1), s.mappedNow(w); before != now; before, now = now, s.mappedNow(w) {
 		s.Purge(w, budget)
@@ -41,6 +41,6 @@ func turns(s *Space, w *Worker, budget time.Duration) {
 }
 
 func (s *Space) mappedNow(w *Worker) (n int64) {
-	closed(w, func() { n = s.MappedMemory() })
+	exclusively(w, func() { n = s.MappedMemory() })
 	return n
 }

@@ -10,21 +10,20 @@ import (
 	"vermilion/internal/types"
 )
 
-// replacing is a keyspace whose data is changed, moved and replaced as a whole, by chance, while snapshots of it begin,
-// walk and are cut. One goroutine does all of it: between any two steps of a snapshot the others have their turns. So a
-// seed repeats an order.
+// replacing randomly changes, moves and replaces the data of a keyspace while snapshots start, run and are aborted. One
+// goroutine interleaves all of these, so a seed reproduces the order.
 type replacing struct {
-	t     *testing.T
-	s     *Space
-	w     *Worker // makes the changes during snapshots
-	rng   *rand.Rand
-	twins []*Space // being filled
+	t        *testing.T
+	s        *Space
+	w        *Worker // makes the changes during snapshots
+	rng      *rand.Rand
+	stagings []*Space // the staging keyspaces being filled
 
-	whole, cut, outlived int // snapshots, and how many of them ended on data that had been replaced
+	whole, cut, outlived int // snapshots that finished, were aborted, and ended on replaced data
 }
 
-// TestReplacedUnderSnapshots: a snapshot hands over the data as it was when that began, or is cut, whatever takes the
-// place of that data, and when. Others may begin on what has taken its place.
+// TestReplacedUnderSnapshots checks that a snapshot delivers the data as of its start, or is aborted, however and
+// whenever the data is replaced. Other snapshots may start on the new data.
 func TestReplacedUnderSnapshots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -54,12 +53,12 @@ func TestReplacedUnderSnapshots(t *testing.T) {
 	}
 }
 
-// newCluster is newSpace for a node of a cluster, whose slots can leave.
+// newCluster is newSpace for cluster mode.
 func newCluster(t *testing.T) (*Space, *Worker) {
 	return openSpace(t, Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
 }
 
-// snapshot is one from its beginning to its end. So many others run that have begun before.
+// snapshot runs one snapshot from start to end. others is the number of earlier snapshots that are still running.
 func (r *replacing) snapshot(others int) {
 	w := r.s.NewWorker()
 	w.Now = r.w.Now
@@ -68,7 +67,7 @@ func (r *replacing) snapshot(others int) {
 	if r.rng.IntN(3) == 0 {
 		last = 1 + r.rng.IntN(40)
 	}
-	calm := 4 + len(r.s.dbs[0].partitions)/50 // steps between two turns: there is one for each slot of a cluster
+	calm := 4 + len(r.s.dbs[0].partitions)/50 // steps between two turns; cluster mode needs one step per slot
 	got.pace = func() bool {
 		steps++
 		if r.rng.IntN(calm) == 0 {
@@ -93,28 +92,28 @@ func (r *replacing) snapshot(others int) {
 	}
 }
 
-// turn is what happens between two steps of a snapshot.
+// turn makes random changes between two steps of a snapshot.
 func (r *replacing) turn(others int) {
 	s, w, db := r.s, r.w, r.s.DB(r.rng.IntN(len(r.s.dbs)))
 	lazy := r.rng.IntN(2) == 0
 	switch r.rng.IntN(30) {
 	case 0:
-		closed(w, func() { withMuchData(s, func() { s.FlushAll(w, lazy) }) })
+		exclusively(w, func() { withMuchData(s, func() { s.FlushAll(w, lazy) }) })
 	case 1:
-		closed(w, func() { s.FlushAll(w, lazy) })
+		exclusively(w, func() { s.FlushAll(w, lazy) })
 	case 2:
-		closed(w, func() { s.Flush(w, db, lazy) })
+		exclusively(w, func() { s.Flush(w, db, lazy) })
 	case 3, 4:
-		closed(w, func() { s.Swap(w, db, s.DB(r.rng.IntN(len(s.dbs)))) })
+		exclusively(w, func() { s.Swap(w, db, s.DB(r.rng.IntN(len(s.dbs)))) })
 	case 5, 6:
-		r.beginTwin()
+		r.beginStaging()
 	case 7:
-		if twin := r.takeTwin(); twin != nil {
-			closed(w, func() { s.ReplaceWith(w, twin) })
+		if staging := r.takeStaging(); staging != nil {
+			exclusively(w, func() { s.ReplaceWith(w, staging) })
 		}
 	case 8:
-		if twin := r.takeTwin(); twin != nil {
-			twin.Discard()
+		if staging := r.takeStaging(); staging != nil {
+			staging.Discard()
 		}
 	case 9:
 		s.FreeTrash(w)
@@ -124,7 +123,7 @@ func (r *replacing) turn(others int) {
 		}
 	case 12:
 		if s.cluster {
-			closed(w, func() { s.EmptySlot(w, s.SlotOf(s.Key([]byte("k"+strconv.Itoa(r.rng.IntN(200))))), true) })
+			exclusively(w, func() { s.EmptySlot(w, s.SlotOf(s.Key([]byte("k"+strconv.Itoa(r.rng.IntN(200))))), true) })
 		}
 	default:
 		for range 5 {
@@ -133,7 +132,7 @@ func (r *replacing) turn(others int) {
 	}
 }
 
-// change does something to one or two keys.
+// change applies a random operation to one or two keys.
 func (r *replacing) change(s *Space, w *Worker) {
 	if r.rng.IntN(20) == 0 {
 		disturbBig(w, r.rng, s)
@@ -145,37 +144,37 @@ func (r *replacing) change(s *Space, w *Worker) {
 	on(w, db, func() { change(w, r.rng, db, k, dst, to) }, k, to)
 }
 
-// beginTwin begins to load other data.
-func (r *replacing) beginTwin() {
-	var twin *Space
-	closed(r.w, func() {
+// beginStaging starts filling a staging keyspace.
+func (r *replacing) beginStaging() {
+	var staging *Space
+	exclusively(r.w, func() {
 		var err error
-		if twin, err = r.s.NewStaging(); err != nil {
+		if staging, err = r.s.NewStaging(); err != nil {
 			r.t.Fatal(err)
 		}
 	})
-	w := twin.NewWorker()
+	w := staging.NewWorker()
 	w.Now, w.Rng = r.w.Now, r.rng
 	for range r.rng.IntN(300) {
-		r.change(twin, w)
+		r.change(staging, w)
 	}
-	r.twins = append(r.twins, twin)
+	r.stagings = append(r.stagings, staging)
 }
 
-// takeTwin is one of the twins; nil if there is none.
-func (r *replacing) takeTwin() (twin *Space) {
-	if len(r.twins) != 0 {
-		twin, r.twins = r.twins[0], r.twins[1:]
+// takeStaging removes and returns one of the staging keyspaces, or nil.
+func (r *replacing) takeStaging() (staging *Space) {
+	if len(r.stagings) != 0 {
+		staging, r.stagings = r.stagings[0], r.stagings[1:]
 	}
-	return twin
+	return staging
 }
 
-// end looks whether everything is in order when no snapshot runs.
+// end checks the invariants once no snapshot is running.
 func (r *replacing) end() {
-	for _, twin := range r.twins {
-		twin.Discard()
+	for _, staging := range r.stagings {
+		staging.Discard()
 	}
-	closed(r.w, func() {
+	exclusively(r.w, func() {
 		for i, sh := range r.s.shards {
 			if n := types.FrozenValues(sh.a); n != 0 {
 				r.t.Errorf("%d values of shard %d are frozen after the snapshots", n, i)

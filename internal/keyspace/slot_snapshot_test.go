@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// Whatever is written between its steps, a slot snapshot delivers each key once, as it was at the beginning.
+// A slot snapshot delivers each key once, with its initial value, whatever is written between its steps.
 func TestSlotSnapshot(t *testing.T) {
 	s, err := New(Options{Databases: 2, Shards: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {

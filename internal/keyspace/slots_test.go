@@ -59,7 +59,7 @@ func TestSlots(t *testing.T) {
 	w.Leave()
 }
 
-// A pass over a cluster node's keys costs what there is to look at, not a lock for each of 16384 slots.
+// The expire cycle of a cluster node does not lock a shard for each of the 16384 slots.
 func TestExpiryPassesOverEmptySlots(t *testing.T) {
 	s, err := New(Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})
 	if err != nil {
@@ -82,7 +82,7 @@ func TestExpiryPassesOverEmptySlots(t *testing.T) {
 	}
 }
 
-// Keys of hidden slots are neither drawn nor evicted, however many of them there are.
+// Keys in hidden slots are never returned by RandomKey or evicted, however many there are.
 func TestHiddenSlots(t *testing.T) {
 	for _, policy := range []config.EvictionPolicy{config.AllKeysRandom, config.VolatileTTL} {
 		s, w := openSpace(t, Options{Databases: 1, Shards: 4, Cluster: true, Config: config.Defaults()})

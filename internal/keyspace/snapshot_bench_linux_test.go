@@ -17,8 +17,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// threadTime is the processor time that the calling thread has used. On a machine that others use as well, the clock on
-// the wall says more about them than about us.
+// threadTime returns the CPU time of the calling thread. On a shared machine, wall time would mostly measure other
+// processes.
 func threadTime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t); err != nil {
@@ -27,10 +27,10 @@ func threadTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// stopwatch is a sink that copies what it gets, as a writer of files does, and notes how long the steps take.
+// stopwatch is a sink that copies its input, as a file writer does, and records the duration of each step.
 type stopwatch struct {
-	types.StreamVisitor // there are none
-	types.ArrayVisitor  // nor of these
+	types.StreamVisitor // unused
+	types.ArrayVisitor  // unused
 	buf                 []byte
 	last                time.Duration
 	steps               []time.Duration
@@ -56,7 +56,7 @@ func (k *stopwatch) BetweenSteps() bool {
 	return true
 }
 
-// largeValue makes k a value of ten million elements, or of 512 MiB.
+// largeValue sets k to a value of ten million elements, or of 512 MiB.
 func largeValue(w *Worker, db *DB, k Key, kind entry.Type) {
 	const n = 10_000_000
 	a := db.Arena(k)
@@ -93,8 +93,8 @@ func largeValue(w *Worker, db *DB, k Key, kind entry.Type) {
 	}
 }
 
-// BenchmarkPause is how much work is done under one lock while a value of ten million elements is in a snapshot and
-// written to: the steps of the walk, and the writes that go on meanwhile, in processor time.
+// BenchmarkPause measures the CPU time per lock acquisition, for both the snapshot's steps and concurrent writes, on a
+// value of ten million elements.
 func BenchmarkPause(b *testing.B) {
 	for _, kind := range []entry.Type{entry.Set, entry.Hash, entry.ZSet, entry.List, entry.String} {
 		b.Run(kind.String(), func(b *testing.B) {
@@ -134,7 +134,7 @@ func BenchmarkPause(b *testing.B) {
 				}()
 				sink := &stopwatch{}
 				var snapshot *Snapshot
-				closed(w, func() { snapshot = s.BeginSnapshot(sink) })
+				exclusively(w, func() { snapshot = s.BeginSnapshot(sink) })
 				sink.last = threadTime()
 				snapshot.Walk(w)
 				stop.Store(true)

@@ -15,12 +15,12 @@ import (
 	"vermilion/internal/types"
 )
 
-const bigNames = 15 // names of keys with large values
+const bigNames = 15 // number of keys with large values
 
-// bigKinds are the types of large values, in the order of a key's number.
+// bigKinds are the types of the large values, indexed by key number.
 var bigKinds = [...]entry.Type{entry.Set, entry.Hash, entry.ZSet, entry.List, entry.String, entry.Stream}
 
-// makeBig makes k, which must not exist, a value that is too large to be handed over at once.
+// makeBig creates k, which must not exist, with a value that a snapshot has to freeze.
 func makeBig(w *Worker, db *DB, k Key, kind entry.Type, rng *rand.Rand) {
 	n := 1200 + rng.IntN(2000)
 	a := db.Arena(k)
@@ -150,7 +150,7 @@ func changeStream(s types.Stream, rng *rand.Rand) {
 	}
 }
 
-// streamReader notes in v what a stream hands over.
+// streamReader records the contents of a stream in v.
 type streamReader struct {
 	v               *value
 	group, consumer string
@@ -188,7 +188,7 @@ func (r *streamReader) StreamIdempotency(i types.Idempotency) {
 	r.v.elements["idempotency"] = fmt.Sprint(i)
 }
 
-// disturbBig does to keys with large values whatever can be done to them.
+// disturbBig applies a random operation to the keys with large values.
 func disturbBig(w *Worker, rng *rand.Rand, s *Space) {
 	db, dst := s.DB(rng.IntN(len(s.dbs))), s.DB(rng.IntN(len(s.dbs)))
 	n := rng.IntN(bigNames)
@@ -227,8 +227,8 @@ func disturbBig(w *Worker, rng *rand.Rand, s *Space) {
 	}, k, to)
 }
 
-// TestBigSnapshotIsTheStart: large values are read in steps while others change, remove and move them.
-func TestBigSnapshotIsTheStart(t *testing.T) {
+// TestBigSnapshotIsPointInTime reads large values in steps while other workers change, delete and move them.
+func TestBigSnapshotIsPointInTime(t *testing.T) {
 	s, w := newSpace(t, 4, 2)
 	var stop atomic.Bool
 	var turns atomic.Int64
@@ -242,7 +242,7 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 			for turn := 1; !stop.Load(); turn++ {
 				turns.Add(1)
 				if turn%400 == 0 {
-					closed(w, func() {
+					exclusively(w, func() {
 						switch rng.IntN(6) {
 						case 0:
 							s.FlushAll(w, true)
@@ -257,7 +257,7 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 			}
 		})
 	}
-	others := func(n int64) { // lets them have n turns
+	others := func(n int64) { // waits until the other workers have made n changes
 		for until := turns.Load() + n; turns.Load() < until; {
 			runtime.Gosched()
 		}
@@ -278,7 +278,7 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 		got.snapshot.End(w)
 		got.compare(want, complete)
 		bigs += got.bigs
-		closed(w, func() {
+		exclusively(w, func() {
 			for i := range s.Shards() {
 				if n := types.FrozenValues(s.shards[i].a); n != 0 {
 					t.Errorf("%d values are frozen after the snapshot", n)
@@ -300,8 +300,8 @@ func TestBigSnapshotIsTheStart(t *testing.T) {
 	}
 }
 
-// TestBigIsDisturbed does each thing that can befall a large value to one of each type, when the snapshot has read the
-// first elements of the first of them.
+// TestBigIsDisturbed applies each possible operation to a large value of each type, after the snapshot has started to
+// read the first of them.
 func TestBigIsDisturbed(t *testing.T) {
 	each := func(f func(s *Space, w *Worker, db *DB, k Key)) func(s *Space, w *Worker) {
 		return func(s *Space, w *Worker) {
@@ -340,14 +340,14 @@ func TestBigIsDisturbed(t *testing.T) {
 			}
 		}),
 		"flush in the background": func(s *Space, w *Worker) {
-			closed(w, func() { s.Flush(w, s.DB(0), true) })
+			exclusively(w, func() { s.Flush(w, s.DB(0), true) })
 			s.FreeTrash(w)
 		},
-		"flush":     func(s *Space, w *Worker) { closed(w, func() { s.Flush(w, s.DB(0), false) }) },
-		"flush all": func(s *Space, w *Worker) { closed(w, func() { s.FlushAll(w, true) }) },
+		"flush":     func(s *Space, w *Worker) { exclusively(w, func() { s.Flush(w, s.DB(0), false) }) },
+		"flush all": func(s *Space, w *Worker) { exclusively(w, func() { s.FlushAll(w, true) }) },
 		"flush in the background, then all": func(s *Space, w *Worker) {
-			closed(w, func() { s.Flush(w, s.DB(0), true) })
-			closed(w, func() { s.FlushAll(w, true) })
+			exclusively(w, func() { s.Flush(w, s.DB(0), true) })
+			exclusively(w, func() { s.FlushAll(w, true) })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -358,7 +358,7 @@ func TestBigIsDisturbed(t *testing.T) {
 	}
 }
 
-// testDisturbed ends the snapshot after cut steps, unless that is 0.
+// testDisturbed aborts the snapshot after cut steps, unless cut is 0.
 func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 	s, w := newSpace(t, 2, 2)
 	w.Rng = rand.New(rand.NewPCG(5, 5))
@@ -384,7 +384,7 @@ func testDisturbed(t *testing.T, disturb func(s *Space, w *Worker), cut int) {
 		t.Errorf("cut after %d of %d steps, Walk says %v", cut, steps, complete)
 	}
 	s.FreeTrash(w)
-	closed(w, func() {
+	exclusively(w, func() {
 		if err := audit(s); err != nil {
 			t.Error(err)
 		}

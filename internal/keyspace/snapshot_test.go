@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// dump is the whole state, by database and key; the gate must be closed or no other worker active.
+// dump returns all data, by database and key. The gate must be held exclusively, or no other worker may be active.
 func dump(s *Space) map[string]value {
 	all := map[string]value{}
 	for _, db := range s.dbs {
@@ -35,30 +35,30 @@ func dump(s *Space) map[string]value {
 	return all
 }
 
-// taken is what a snapshot handed over.
-type taken struct {
-	streamReader       // of the large stream that is coming
-	types.ArrayVisitor // there are none
+// recordingSink records what a snapshot delivers.
+type recordingSink struct {
+	streamReader       // for the current large stream
+	types.ArrayVisitor // unused
 
 	mu    sync.Mutex
 	t     *testing.T
 	s     *Space
 	state map[string]value
-	pace  func() bool // called between steps; nil goes on
+	pace  func() bool // called between steps, if not nil
 
 	snapshot *Snapshot
 
-	name string        // of the large value that is coming
-	big  value         // what has come of it
-	f    *types.Frozen // nil if there is none
-	bigs int           // large values that came
+	name string        // key of the current large value
+	big  value         // its contents so far
+	f    *types.Frozen // nil between large values
+	bigs int           // number of large values received
 }
 
-func (k *taken) Key(_ *Worker, db int, a *arena.Arena, e entry.Entry) {
+func (k *recordingSink) Key(_ *Worker, db int, a *arena.Arena, e entry.Entry) {
 	k.add(fmt.Sprint(db, " ", string(e.Key())), valueIn(a, e))
 }
 
-func (k *taken) add(name string, v value) {
+func (k *recordingSink) add(name string, v value) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if _, twice := k.state[name]; twice {
@@ -67,9 +67,9 @@ func (k *taken) add(name string, v value) {
 	k.state[name] = v
 }
 
-func (k *taken) BetweenSteps() bool { return k.pace == nil || k.pace() }
+func (k *recordingSink) BetweenSteps() bool { return k.pace == nil || k.pace() }
 
-func (k *taken) BeginLarge(db int, f *types.Frozen) {
+func (k *recordingSink) BeginLarge(db int, f *types.Frozen) {
 	if k.f != nil {
 		k.t.Errorf("%q begins within %q", f.Key(), k.name)
 	}
@@ -81,31 +81,31 @@ func (k *taken) BeginLarge(db int, f *types.Frozen) {
 	}
 }
 
-func (k *taken) element(name, value string) {
+func (k *recordingSink) element(name, value string) {
 	if _, twice := k.big.elements[name]; twice {
 		k.t.Errorf("element %q of %q was handed over twice", name, k.name)
 	}
 	k.big.elements[name] = value
 }
 
-func (k *taken) Element(member []byte, _ int64)    { k.element(string(member), "") }
-func (k *taken) Field(name, value []byte, _ int64) { k.element(string(name), string(value)) }
-func (k *taken) Member(m []byte, s float64)        { k.element(string(m), fmt.Sprint(s)) }
-func (k *taken) Text(chunk []byte)                 { k.big.str = append(k.big.str, chunk...) }
-func (k *taken) Object(entry.Type, func(object.Writer)) {
+func (k *recordingSink) Element(member []byte, _ int64)    { k.element(string(member), "") }
+func (k *recordingSink) Field(name, value []byte, _ int64) { k.element(string(name), string(value)) }
+func (k *recordingSink) Member(m []byte, s float64)        { k.element(string(m), fmt.Sprint(s)) }
+func (k *recordingSink) Text(chunk []byte)                 { k.big.str = append(k.big.str, chunk...) }
+func (k *recordingSink) Object(entry.Type, func(object.Writer)) {
 	k.t.Error("an object, which no step has made")
 }
-func (k *taken) ObjectPart(func(object.Writer)) {
+func (k *recordingSink) ObjectPart(func(object.Writer)) {
 	k.t.Error("a part of an object, which no step has made")
 }
 
-func (k *taken) Block(pack []byte) {
+func (k *recordingSink) Block(pack []byte) {
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
 		k.big.list = append(k.big.list, string(listpack.GetBytes(pack, pos, make([]byte, 20))))
 	}
 }
 
-func (k *taken) EndLarge() {
+func (k *recordingSink) EndLarge() {
 	if n := len(k.big.elements) + len(k.big.str) + len(k.big.list); n != k.f.Len() && k.f.Type() != entry.Stream {
 		k.t.Errorf("%q has %d elements, %d came", k.name, k.f.Len(), n)
 	}
@@ -114,17 +114,17 @@ func (k *taken) EndLarge() {
 	k.bigs++
 }
 
-// begin starts a snapshot and returns what it has to hand over, and what it does hand over.
-func begin(t *testing.T, s *Space, w *Worker) (want map[string]value, got *taken) {
-	got = &taken{t: t, s: s, state: map[string]value{}}
-	closed(w, func() {
+// begin starts a snapshot, and returns the expected contents and the sink.
+func begin(t *testing.T, s *Space, w *Worker) (want map[string]value, got *recordingSink) {
+	got = &recordingSink{t: t, s: s, state: map[string]value{}}
+	exclusively(w, func() {
 		want = dump(s)
 		got.snapshot = s.BeginSnapshot(got)
 	})
 	return want, got
 }
 
-func (k *taken) compare(want map[string]value, complete bool) {
+func (k *recordingSink) compare(want map[string]value, complete bool) {
 	k.t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -138,7 +138,7 @@ func (k *taken) compare(want map[string]value, complete bool) {
 	}
 }
 
-// disturb changes keys in every way there is until stop, and counts its turns.
+// disturb applies random changes until stop is set, and counts them in turns.
 func disturb(s *Space, seed uint64, turns *atomic.Int64, stop *atomic.Bool) {
 	w := s.NewWorker()
 	w.Now = 1_700_000_000_000
@@ -150,16 +150,16 @@ func disturb(s *Space, seed uint64, turns *atomic.Int64, stop *atomic.Bool) {
 		k := s.Key([]byte("k" + strconv.Itoa(rng.IntN(800))))
 		to := s.Key([]byte("k" + strconv.Itoa(rng.IntN(800))))
 		if turn%3000 == 0 {
-			closed(w, func() {
+			exclusively(w, func() {
 				switch rng.IntN(6) {
 				case 0:
 					withMuchData(s, func() { s.FlushAll(w, true) })
 				case 1:
 					s.Flush(w, db, rng.IntN(2) == 0)
 				case 2:
-					if twin, err := s.NewStaging(); err == nil {
-						fillVolatile(twin, twin.NewWorker(), "k", 300, func(i int) int64 { return w.Now + int64(i) })
-						s.ReplaceWith(w, twin)
+					if staging, err := s.NewStaging(); err == nil {
+						fillVolatile(staging, staging.NewWorker(), "k", 300, func(i int) int64 { return w.Now + int64(i) })
+						s.ReplaceWith(w, staging)
 					}
 				default:
 					s.Swap(w, db, dst)
@@ -218,9 +218,9 @@ func change(w *Worker, rng *rand.Rand, db *DB, k Key, dst *DB, to Key) {
 	}
 }
 
-// TestSnapshotIsTheStart: whatever others do meanwhile, a snapshot hands over every key once, as it was when it began;
-// also after snapshots that were cut short.
-func TestSnapshotIsTheStart(t *testing.T) {
+// TestSnapshotIsPointInTime checks that a snapshot delivers every key once, with its initial value, under concurrent
+// changes and after aborted snapshots.
+func TestSnapshotIsPointInTime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -232,7 +232,7 @@ func TestSnapshotIsTheStart(t *testing.T) {
 	for i := range 3 {
 		all.Go(func() { disturb(s, seed+uint64(i), &turns, &stop) })
 	}
-	others := func(n int64) { // lets them have n turns
+	others := func(n int64) { // waits until the other workers have made n changes
 		for until := turns.Load() + n; turns.Load() < until; {
 			runtime.Gosched()
 		}
@@ -266,8 +266,8 @@ func TestSnapshotIsTheStart(t *testing.T) {
 	}
 }
 
-// TestSnapshotAtRest: the walk alone meets everything; steps are small.
-func TestSnapshotAtRest(t *testing.T) {
+// TestSnapshotWithoutWrites checks that the walk alone captures everything, in small steps.
+func TestSnapshotWithoutWrites(t *testing.T) {
 	s, w := newSpace(t, 2, 2)
 	fillVolatile(s, w, "k", 5000, func(i int) int64 { return int64(i%2)*(w.Now+1000) - int64(1-i%2) })
 	for _, cut := range []int{0, 1, 100, 0, 0, 7, 8, 0} {
@@ -293,8 +293,8 @@ func TestSnapshotAtRest(t *testing.T) {
 	}
 }
 
-// TestFlushPreserves: what is flushed, swapped and made anew during a snapshot does not disturb it, and is not copied
-// while the gate is closed.
+// TestFlushPreserves checks that flushing, swapping and recreating keys does not affect a running snapshot, and copies
+// no data while the gate is held exclusively.
 func TestFlushPreserves(t *testing.T) {
 	for name, disturb := range map[string]func(s *Space, w *Worker){
 		"flush":    func(s *Space, w *Worker) { s.Flush(w, s.DB(0), true) },
@@ -321,7 +321,7 @@ func TestFlushPreserves(t *testing.T) {
 		got.pace = func() bool {
 			switch steps++; steps {
 			case 20:
-				closed(w, func() {
+				exclusively(w, func() {
 					before := len(got.state)
 					disturb(s, w)
 					if len(got.state) != before {
@@ -352,5 +352,5 @@ func TestSecondSnapshotPanics(t *testing.T) {
 			t.Error("two snapshots run at once")
 		}
 	}()
-	s.BeginSnapshot(&taken{})
+	s.BeginSnapshot(&recordingSink{})
 }

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestTwin fills a second keyspace and lets it take the place of the first, or not.
-func TestTwin(t *testing.T) {
+// TestStaging fills a staging keyspace and then either swaps it in or discards it.
+func TestStaging(t *testing.T) {
 	s, w := newSpace(t, 4, 2)
 	fill := func(s *Space, w *Worker, from, to int) {
 		for i := from; i < to; i++ {
@@ -16,27 +16,27 @@ func TestTwin(t *testing.T) {
 	}
 	fill(s, w, 0, 1000)
 	for _, takes := range []bool{false, true} {
-		var twin *Space
-		closed(w, func() {
+		var staging *Space
+		exclusively(w, func() {
 			var err error
-			if twin, err = s.NewStaging(); err != nil {
+			if staging, err = s.NewStaging(); err != nil {
 				t.Fatal(err)
 			}
 		})
-		fill(twin, twin.NewWorker(), 500, 3000)
+		fill(staging, staging.NewWorker(), 500, 3000)
 		want := 1000
 		if takes {
 			want = 2500
-			closed(w, func() { s.ReplaceWith(w, twin) })
+			exclusively(w, func() { s.ReplaceWith(w, staging) })
 		} else {
-			twin.Discard()
+			staging.Discard()
 		}
 		w.Enter()
 		if n, m := s.DB(1).Len(w), s.DB(1).Volatile(w); n != want || m != want {
 			t.Errorf("%d keys, %d of them with an expiry, want %d", n, m, want)
 		}
 		w.Leave()
-		closed(w, func() {
+		exclusively(w, func() {
 			if err := audit(s); err != nil {
 				t.Error(err)
 			}
@@ -45,20 +45,20 @@ func TestTwin(t *testing.T) {
 	fill(s, w, 0, 4000)
 }
 
-// TestTwinWithTrash: what waits to be freed in a twin that takes over is freed afterwards.
-func TestTwinWithTrash(t *testing.T) {
+// TestStagingWithTrash checks that values queued for freeing in a staging keyspace are freed after the replacement.
+func TestStagingWithTrash(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
-	var twin *Space
-	closed(w, func() {
+	var staging *Space
+	exclusively(w, func() {
 		var err error
-		if twin, err = s.NewStaging(); err != nil {
+		if staging, err = s.NewStaging(); err != nil {
 			t.Fatal(err)
 		}
 	})
-	k, filler := twin.Key([]byte("large")), twin.NewWorker()
-	bigHash(twin, filler, twin.DB(0), k, 1000)
-	on(filler, twin.DB(0), func() { twin.DB(0).Delete(filler, k, true) }, k)
-	closed(w, func() { s.ReplaceWith(w, twin) })
+	k, filler := staging.Key([]byte("large")), staging.NewWorker()
+	bigHash(staging, filler, staging.DB(0), k, 1000)
+	on(filler, staging.DB(0), func() { staging.DB(0).Delete(filler, k, true) }, k)
+	exclusively(w, func() { s.ReplaceWith(w, staging) })
 	if n := s.LazyFreePending(); n != 1 {
 		t.Errorf("%d values wait to be freed, want 1", n)
 	}
@@ -68,10 +68,10 @@ func TestTwinWithTrash(t *testing.T) {
 	}
 }
 
-// TestOwnExpiry: a replica removes those keys that its own clients let expire, and no others.
-func TestOwnExpiry(t *testing.T) {
+// TestLocalExpiry checks that a writable replica deletes only the keys whose expiry its own clients have set.
+func TestLocalExpiry(t *testing.T) {
 	s, w := newSpace(t, 2, 1)
-	closed(w, func() {
+	exclusively(w, func() {
 		s.SetExpiryMode(ExpireHide)
 		s.SetLocalExpiry(true)
 	})
@@ -92,7 +92,7 @@ func TestOwnExpiry(t *testing.T) {
 			t.Errorf("%s is there: %v", name, !exists)
 		}
 	}
-	closed(w, func() {
+	exclusively(w, func() {
 		if n := s.LocalExpiries(); n != 1 {
 			t.Errorf("%d keys are remembered, want 1", n)
 		}

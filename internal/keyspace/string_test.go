@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// TestResizeShrinks: a string that was long and is made short is like one that was never long, in all that follows.
+// TestResizeShrinks checks that a long string that is truncated behaves like a string that was always short.
 func TestResizeShrinks(t *testing.T) {
 	long := bytes.Repeat([]byte("0123456789"), 1000)
 	for _, n := range []int{0, 1, 255, 256, 4095, 4096, 4097, 9999} {

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// addVectors makes a vector set with n elements, whose vectors wait to be linked, the value of k.
+// addVectors sets k to a vector set of n unlinked elements and returns its graph.
 func addVectors(w *Worker, db *DB, k Key, n int) (g *hnsw.Graph) {
 	on(w, db, func() {
 		a := db.Arena(k)
@@ -25,8 +25,7 @@ func addVectors(w *Worker, db *DB, k Key, n int) (g *hnsw.Graph) {
 	return g
 }
 
-// TestLinkMoved: vectors are linked although their set has got another name, and has gone to another shard and another
-// database, before it was their turn.
+// TestLinkMoved checks that queued vectors are linked even if their set has moved to another name, shard and database.
 func TestLinkMoved(t *testing.T) {
 	s, w := newSpace(t, 16, 2)
 	from, db := s.DB(0), s.DB(1)
@@ -34,7 +33,7 @@ func TestLinkMoved(t *testing.T) {
 	for i := range 8 {
 		k, to := s.Key([]byte(strconv.Itoa(i))), s.Key([]byte("new"+strconv.Itoa(i)))
 		workers.Link(addVectors(w, from, k, 100), &w.Debt)
-		closed(w, func() { from.Transfer(w, k, db, to) })
+		exclusively(w, func() { from.Transfer(w, k, db, to) })
 	}
 	stop := make(chan struct{})
 	defer close(stop)
@@ -49,25 +48,26 @@ func TestLinkMoved(t *testing.T) {
 	}
 }
 
-// cutSink receives a snapshot that ends before large values were read.
-type cutSink struct{ taken }
+// abortingSink aborts a snapshot before any large value is read.
+type abortingSink struct{ recordingSink }
 
-func (*cutSink) BetweenSteps() bool { return false }
+func (*abortingSink) BetweenSteps() bool { return false }
 
-// TestFrozenVectorsOfOldData: a snapshot that was reading a vector set when all data was replaced gives its graph back.
+// TestFrozenVectorsOfOldData checks that a snapshot frees the graph of a vector set that it was reading when all data
+// was replaced.
 func TestFrozenVectorsOfOldData(t *testing.T) {
 	s, w := newSpace(t, 1, 1)
 	k := s.Key([]byte("k"))
 	g := addVectors(w, s.DB(0), k, 2000)
 	var sn *Snapshot
-	closed(w, func() { sn = s.BeginSnapshot(&cutSink{}) })
+	exclusively(w, func() { sn = s.BeginSnapshot(&abortingSink{}) })
 	sn.Walk(w)
-	closed(w, func() {
-		twin, err := s.NewStaging()
+	exclusively(w, func() {
+		staging, err := s.NewStaging()
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.ReplaceWith(w, twin)
+		s.ReplaceWith(w, staging)
 	})
 	sn.End(w)
 	for deadline := time.Now().Add(time.Minute); g.Bytes() != 0; time.Sleep(time.Millisecond) {
@@ -77,15 +77,15 @@ func TestFrozenVectorsOfOldData(t *testing.T) {
 	}
 }
 
-// TestCopierMeetsVectors: a Copier does not touch a vector set, which may be there in place of the value that COPY saw.
-func TestCopierMeetsVectors(t *testing.T) {
+// TestCopierSkipsVectorSets checks that a Copier ignores a vector set that has replaced the value that COPY saw.
+func TestCopierSkipsVectorSets(t *testing.T) {
 	s, w := newSpace(t, 4, 1)
 	db, k := s.DB(0), s.Key([]byte("k"))
 	addVectors(w, db, k, 2*slowCopyBlocks)
 	var c *Copier
-	closed(w, func() { c = db.BeginCopier(k, s.Key([]byte("copy"))) })
+	exclusively(w, func() { c = db.BeginCopier(k, s.Key([]byte("copy"))) })
 	c.Run(w, func() bool { return true })
-	closed(w, func() { c.End(w) })
+	exclusively(w, func() { c.End(w) })
 	on(w, db, func() {
 		set := types.VectorSetOf(db.Arena(k), db.Peek(k))
 		set.Add([]byte("new"), []float32{1, 2}, nil, 0)

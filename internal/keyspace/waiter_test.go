@@ -10,18 +10,18 @@ import (
 	"vermilion/internal/types"
 )
 
-// waiters is a keyspace in which named waiters wait, and the order in which they are served.
+// waiters is a keyspace with named waiters. It records the order in which they are served.
 type waiters struct {
-	s      *Space
-	w      *Worker
-	db     *DB
-	served []string
-	room   int // that many are served, the others find nothing
+	s         *Space
+	w         *Worker
+	db        *DB
+	served    []string
+	available int // number of waiters that can be served; the others find nothing
 }
 
 func newWaiters(t *testing.T) *waiters {
 	s, w := newSpace(t, 4, 2)
-	return &waiters{s: s, w: w, db: s.DB(0), room: 1 << 30}
+	return &waiters{s: s, w: w, db: s.DB(0), available: 1 << 30}
 }
 
 func (x *waiters) keys(names string) (keys []Key) {
@@ -31,14 +31,14 @@ func (x *waiters) keys(names string) (keys []Key) {
 	return keys
 }
 
-// wait lets a waiter wait for keys. Serving it also makes the keys in also ready.
+// wait adds a waiter for keys. Serving it makes the keys in also ready.
 func (x *waiters) wait(name, keys, also string) *Waiter {
 	waiter := &Waiter{Keys: x.keys(keys), ExtraKeys: x.keys(also), DB: x.db, Type: entry.List}
 	waiter.Serve = func(_ *Waiter, w *Worker, k Key) bool {
-		if x.room == 0 {
+		if x.available == 0 {
 			return false
 		}
-		x.room--
+		x.available--
 		x.served = append(x.served, name+"<"+string(k.Name))
 		for _, k := range waiter.ExtraKeys {
 			x.make(k)
@@ -49,7 +49,7 @@ func (x *waiters) wait(name, keys, also string) *Waiter {
 	return waiter
 }
 
-// make gives k a list, if it has nothing, and reports a change.
+// make creates a list at k if the key does not exist, and reports a change.
 func (x *waiters) make(k Key) {
 	if x.db.Peek(k).IsNil() {
 		x.db.Add(x.w, k, entry.List, entry.QuickList, types.NewList(x.db.Arena(k)))
@@ -79,7 +79,7 @@ func (x *waiters) expect(t *testing.T, got, want string) {
 	}
 }
 
-func (x *waiters) nobodyWaits(t *testing.T) {
+func (x *waiters) expectNoWaiters(t *testing.T) {
 	t.Helper()
 	for _, sh := range x.s.shards {
 		if len(sh.waiting) != 0 {
@@ -93,39 +93,39 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 	x.wait("1", "a", "")
 	x.wait("2", "b a", "")
 	absent := x.wait("3", "a c", "")
-	x.wait("4", "a a", "") // twice the same key: one place in the queue
+	x.wait("4", "a a", "") // a repeated key is queued only once
 	x.wait("5", "c", "")
 	on(x.w, x.db, func() { x.s.RemoveWaiter(x.w, absent) }, absent.Keys...)
-	x.room = 2
+	x.available = 2
 	x.expect(t, x.change("z"), "")
-	x.expect(t, x.change("a a"), "1<a 2<a") // ready once, however often it changed
-	x.room = 0
+	x.expect(t, x.change("a a"), "1<a 2<a") // a key is ready once, however often it changed
+	x.available = 0
 	x.expect(t, x.change("a"), "")
-	x.room = 9
+	x.available = 9
 	x.expect(t, x.change("b"), "")
 	x.expect(t, x.change("c a"), "5<c 4<a")
 	x.expect(t, x.change("a b c"), "")
-	x.nobodyWaits(t)
+	x.expectNoWaiters(t)
 }
 
-// The memory in which a waiter has the names of its keys may be used again once it has been served; others wait on.
+// A served waiter's key names may be overwritten without affecting the remaining waiters.
 func TestServedWaiterLeavesNoName(t *testing.T) {
 	x := newWaiters(t)
 	first := x.wait("1", "a b", "")
 	x.wait("2", "b a", "")
 	x.wait("3", "a", "")
-	x.room = 1
+	x.available = 1
 	x.expect(t, x.change("a"), "1<a")
 	for _, k := range first.Keys {
 		copy(k.Name, "z")
 	}
-	x.room = 9
+	x.available = 9
 	x.expect(t, x.change("b"), "2<b")
 	x.expect(t, x.change("a"), "3<a")
-	x.nobodyWaits(t)
+	x.expectNoWaiters(t)
 }
 
-// A key of another type, of another database, or that is gone again when the command ends, is not ready.
+// A key is not ready if it has another type, is in another database, or no longer exists when the command ends.
 func TestKeyIsReadyWithItsType(t *testing.T) {
 	x := newWaiters(t)
 	x.wait("1", "a", "")
@@ -149,12 +149,12 @@ func TestKeyIsReadyWithItsType(t *testing.T) {
 		other.Modified(x.w, k)
 	})
 	x.served = nil
-	closed(x.w, func() { x.s.Swap(x.w, x.db, other); x.w.ServeReady() })
+	exclusively(x.w, func() { x.s.Swap(x.w, x.db, other); x.w.ServeReady() })
 	x.expect(t, strings.Join(x.served, " "), "1<a")
-	x.nobodyWaits(t)
+	x.expectNoWaiters(t)
 }
 
-// What has expired when it would be offered to a waiter is left to the next command that asks for it.
+// A key that has expired by the time it would be served is left for the next access to delete.
 func TestExpiredKeyIsNotServed(t *testing.T) {
 	x := newWaiters(t)
 	log := recordLog(x.s)
@@ -171,11 +171,11 @@ func TestExpiredKeyIsNotServed(t *testing.T) {
 	on(x.w, x.db, func() { x.db.Write(x.w, k) }, k)
 	x.expect(t, strings.Join(*log, "|"), "0: RPUSH|0: DEL a")
 	x.expect(t, x.change("a"), "1<a")
-	x.nobodyWaits(t)
+	x.expectNoWaiters(t)
 }
 
-// TestServedWaiterMakesKeysReady: serving one waiter may change a key that another waits for. All shards that such a
-// chain may touch are locked, or the tag invariants panics.
+// TestServedWaiterMakesKeysReady checks that serving one waiter can make another's key ready. The invariants build
+// panics unless all shards of the chain are locked.
 func TestServedWaiterMakesKeysReady(t *testing.T) {
 	x := newWaiters(t)
 	var chain []string
@@ -186,10 +186,10 @@ func TestServedWaiterMakesKeysReady(t *testing.T) {
 	x.wait("loop", "k40", "k0 k40")
 	chain = append(chain, "loop<k40")
 	x.expect(t, x.change("k0"), strings.Join(chain, " "))
-	x.nobodyWaits(t)
+	x.expectNoWaiters(t)
 }
 
-// TestLockServingLocksNoMore: a waiter for another key of the same shard makes no difference.
+// TestLockServingLocksNoMore checks that a waiter for another key in the same shard causes no extra locks.
 func TestLockServingLocksNoMore(t *testing.T) {
 	x := newWaiters(t)
 	x.wait("1", "a b c d e f g h i j", "")
@@ -206,14 +206,14 @@ func TestLockServingLocksNoMore(t *testing.T) {
 	x.w.Leave()
 }
 
-// A waiter with Lost set is served when its key is lost, in whatever way; the others go on waiting.
-func TestLostKeyServesWhoMinds(t *testing.T) {
+// A waiter with WakeOnDelete is served however its key is removed. The other waiters keep waiting.
+func TestWakeOnDelete(t *testing.T) {
 	x := newWaiters(t)
 	k := x.s.Key([]byte("a"))
 	for name, lose := range map[string]func(){
 		"deleted":   func() { on(x.w, x.db, func() { x.db.Delete(x.w, k, false); x.db.Modified(x.w, k) }, k) },
-		"flushed":   func() { closed(x.w, func() { x.s.Flush(x.w, x.db, false) }) },
-		"flushed 2": func() { closed(x.w, func() { x.s.FlushAll(x.w, true) }) },
+		"flushed":   func() { exclusively(x.w, func() { x.s.Flush(x.w, x.db, false) }) },
+		"flushed 2": func() { exclusively(x.w, func() { x.s.FlushAll(x.w, true) }) },
 		"expired": func() {
 			on(x.w, x.db, func() { x.db.SetExpiry(x.w, k, x.db.Write(x.w, k), x.w.Now-1); x.db.Read(x.w, k) }, k)
 		},
@@ -238,6 +238,6 @@ func TestLostKeyServesWhoMinds(t *testing.T) {
 			t.Errorf("%s: served %q", name, got)
 		}
 		on(x.w, x.db, func() { x.s.RemoveWaiter(x.w, waits) }, waits.Keys...)
-		x.nobodyWaits(t)
+		x.expectNoWaiters(t)
 	}
 }

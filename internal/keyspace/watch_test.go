@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// watchModel is what watching means, said simply: each name in each database has a version, 0 if there is no key or it
-// has expired, and a watcher fails if the version of one of its keys ever changed.
+// watchModel is a simple model of WATCH. Each name in each database has a version, which is 0 if the key is missing or
+// expired. A watcher fails if the version of one of its keys has ever changed.
 type watchModel struct {
 	t   *testing.T
 	rng *rand.Rand
@@ -19,7 +19,7 @@ type watchModel struct {
 
 	next     int
 	versions [2][3]int
-	expiry   [2][3]int64 // 0: none
+	expiry   [2][3]int64 // 0 for none
 	watchers [3]*watchedModel
 }
 
@@ -56,7 +56,7 @@ func (m *watchModel) put(db, key, version int, expiry int64) {
 	m.observe()
 }
 
-// pass lets time pass.
+// pass advances the time.
 func (m *watchModel) pass() {
 	m.w.Now += 2
 	for db := range 2 {
@@ -99,7 +99,7 @@ func (m *watchModel) step() string {
 		m.pass()
 		return "time passes"
 	case 7:
-		closed(m.w, func() { m.s.Swap(m.w, m.s.DB(0), m.s.DB(1)) })
+		exclusively(m.w, func() { m.s.Swap(m.w, m.s.DB(0), m.s.DB(1)) })
 		m.swapped()
 		return "swap"
 	case 8:
@@ -120,7 +120,7 @@ func (m *watchModel) step() string {
 }
 
 func (m *watchModel) flush(db int, all bool) {
-	closed(m.w, func() {
+	exclusively(m.w, func() {
 		if all {
 			m.s.FlushAll(m.w, true)
 			return
@@ -162,7 +162,7 @@ func TestWatchersAgainstModel(t *testing.T) {
 			}
 		}
 		for _, wr := range m.watchers {
-			m.w.Enter() // and no shard locked
+			m.w.Enter() // without shard locks
 			wr.Unwatch(m.w)
 			m.w.Leave()
 		}
@@ -191,7 +191,7 @@ func TestWatcherKeys(t *testing.T) {
 		wr.Watch(w, s.DB(0), a)
 		wr.Watch(w, s.DB(1), a)
 	}, a)
-	name[0] = 'x' // it was a slice of a client's buffer
+	name[0] = 'x' // simulates the reuse of a client's buffer
 	keys := wr.AppendKeys(nil)
 	if len(keys) != 2 || string(keys[0].Name) != "a" || keys[0].Hash != a.Hash || string(keys[1].Name) != "a" {
 		t.Errorf("watched keys: %v", keys)
@@ -201,7 +201,7 @@ func TestWatcherKeys(t *testing.T) {
 	}
 }
 
-// listener notes what it hears.
+// listener records its notifications.
 type listener struct {
 	t     *testing.T
 	heard []string
@@ -225,14 +225,14 @@ func (l *listener) closed(w *Worker, what string, dbs ...*DB) {
 	l.heard = append(l.heard, what)
 }
 
-// TestListener: each change is heard of once, with what has made it, as long as the listener wants that.
+// TestListener checks that a registered listener is notified once of each change, with its cause.
 func TestListener(t *testing.T) {
 	s, w := newSpace(t, 4, 3)
 	l := &listener{t: t}
-	listen := func(on bool) func() { return func() { closed(w, func() { s.Listen(l, on) }) } }
+	listen := func(on bool) func() { return func() { exclusively(w, func() { s.Listen(l, on) }) } }
 	listen(true)()
 	fill := func(s *Space, w *Worker) {
-		for i := range 40_000 { // more than what goes key by key
+		for i := range 40_000 { // enough data for the flush to replace the arenas
 			other := s.Key(strconv.AppendInt(nil, int64(i), 10))
 			on(w, s.DB(0), func() { s.DB(0).SetString(w, other, []byte("some words of text"), NoExpiry) }, other)
 		}
@@ -249,20 +249,20 @@ func TestListener(t *testing.T) {
 		{"one of two databases", func() {
 			other := s.Key([]byte("o"))
 			on(w, s.DB(0), func() { s.DB(0).SetInteger(w, other, 1, NoExpiry) }, other)
-			closed(w, func() { s.Flush(w, db, true) })
+			exclusively(w, func() { s.Flush(w, db, true) })
 		}, "[emptied 1]"},
-		{"all", func() { closed(w, func() { s.FlushAll(w, false) }) }, "[emptied 0 1 2]"},
-		{"the only one", func() { closed(w, func() { s.Flush(w, db, false) }) }, "[emptied 1]"},
-		{"all that is much", func() { fill(s, w); closed(w, func() { s.FlushAll(w, false) }) }, "[emptied 0 1 2]"},
+		{"all", func() { exclusively(w, func() { s.FlushAll(w, false) }) }, "[emptied 0 1 2]"},
+		{"the only one", func() { exclusively(w, func() { s.Flush(w, db, false) }) }, "[emptied 1]"},
+		{"all that is much", func() { fill(s, w); exclusively(w, func() { s.FlushAll(w, false) }) }, "[emptied 0 1 2]"},
 		{"a master's data", func() {
-			var twin *Space
-			closed(w, func() { twin, _ = s.NewStaging() })
-			fill(twin, twin.NewWorker())
-			closed(w, func() { s.ReplaceWith(w, twin) })
+			var staging *Space
+			exclusively(w, func() { staging, _ = s.NewStaging() })
+			fill(staging, staging.NewWorker())
+			exclusively(w, func() { s.ReplaceWith(w, staging) })
 		}, "[emptied 0 1 2 loaded]"},
-		{"swap", func() { closed(w, func() { s.Swap(w, db, s.DB(0)) }) }, "[swapped 1 0]"},
+		{"swap", func() { exclusively(w, func() { s.Swap(w, db, s.DB(0)) }) }, "[swapped 1 0]"},
 		{"a listener that is one already", func() { listen(true)(); set(w.Now - 1); on(w, db, func() { db.Read(w, k) }, k) }, "[1:k false]"},
-		{"a listener that has gone", func() { listen(false)(); closed(w, func() { s.FlushAll(w, false) }) }, "[]"},
+		{"a listener that has gone", func() { listen(false)(); exclusively(w, func() { s.FlushAll(w, false) }) }, "[]"},
 	} {
 		set(NoExpiry)
 		l.heard = nil

@@ -10,12 +10,13 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// A program that embeds servers has none of their goroutines left when they have ended, whatever they were doing.
+// A released embedded server leaves no goroutines behind, whatever it was doing.
 func TestReleaseLeavesNothing(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for _, appendonly := range []bool{false, true} {
 		for _, order := range []string{"ping", "backup start"} {
-			t.Run(fmt.Sprint(order, appendonly), func(t *testing.T) { // at whose end the server is released
+			// the server is released at the end of the subtest
+			t.Run(fmt.Sprint(order, appendonly), func(t *testing.T) {
 				c := servertest.StartConfigured(t, 2, func(c *config.Config) { c.Appendonly = appendonly }).Dial()
 				c.Want("set k v", "OK")
 				c.Line(order)
@@ -29,7 +30,7 @@ func TestReleaseLeavesNothing(t *testing.T) {
 	}
 }
 
-// A program may release a server at several places, as this test does at its end.
+// Release may be called more than once; the test's cleanup calls it again.
 func TestReleaseTwice(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	ts.Stop()

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestBuiltInModules: clients that look for a module of Redis find it if its commands are there.
+// TestBuiltInModules checks that MODULE LIST names the Redis modules whose commands are built in.
 func TestBuiltInModules(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	var names []string

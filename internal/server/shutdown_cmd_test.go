@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// A shutdown that a signal asks for can be taken back before it has begun.
+// A shutdown requested by a signal can be aborted before it starts.
 func TestShutdownAborted(t *testing.T) {
 	ts := servertest.Start(t, 1, inDir(t.TempDir()), func(s *server.Server) { s.Exit = func() { t.Error("it has ended") } })
 	c := ts.Dial()
@@ -29,7 +29,7 @@ func TestShutdownAborted(t *testing.T) {
 	}
 }
 
-// inDir has the server's files in a directory of their own.
+// inDir sets the server's data directory.
 func inDir(dir string) func(*server.Server) {
 	return func(s *server.Server) { s.Cfg.Host.Getwd = func() (string, error) { return dir, nil } }
 }
@@ -88,26 +88,25 @@ func TestShutdownRefused(t *testing.T) {
 	}
 }
 
-// SHUTDOWN replies an error while the initial append-only file is missing, also when the wait for a replica comes
-// first.
-func TestShutdownBeforeFirstLog(t *testing.T) {
+// SHUTDOWN fails while the initial AOF is missing, even if it first waits for a replica.
+func TestShutdownBeforeInitialAOF(t *testing.T) {
 	ts := servertest.Start(t, 1, func(s *server.Server) { s.Exit = func() { t.Error("shutdown was accepted") } }, inDir(t.TempDir()))
-	c, follower, client := ts.Dial(), ts.Dial(), ts.Dial()
-	follower.Line("psync ? -1")
+	c, replicaConn, client := ts.Dial(), ts.Dial(), ts.Dial()
+	replicaConn.Line("psync ? -1")
 	c.Want("config set shutdown-timeout 600 rdb-key-save-delay 100000000", "OK")
 	c.Want("set k v", "OK")
 	client.Send("SHUTDOWN")
 	c.Await("the wait for the replica", func() bool { return ts.Lifecycle.ShutdownDeadline.Load() != 0 })
 	c.Want("config set appendonly yes", "OK")
-	follower.Conn.Close() // ends the wait for the replica
+	replicaConn.Conn.Close() // ends the wait for the replica
 	if v := client.Receive(); v.Str != "ERR Errors trying to SHUTDOWN. Check logs." {
 		t.Errorf("reply %q", v.Str)
 	}
 	c.Want("config set rdb-key-save-delay 0", "OK")
 }
 
-// Outside of a cluster no replica can take over: the server ends all the same.
-func TestSignalAsksForFailover(t *testing.T) {
+// Outside cluster mode there can be no failover, but the server still shuts down.
+func TestSignalRequestsFailover(t *testing.T) {
 	ended := make(chan struct{}, 1)
 	ts := servertest.Start(t, 1, func(s *server.Server) {
 		s.Exit = func() { ended <- struct{}{} }
@@ -117,7 +116,7 @@ func TestSignalAsksForFailover(t *testing.T) {
 	servertest.Await(t, "the end", ended)
 }
 
-// SHUTDOWN SAFE ends no master that a cluster needs, unless it is forced.
+// SHUTDOWN SAFE refuses to stop a master that owns slots, unless FORCE is given.
 func TestSafeShutdownInCluster(t *testing.T) {
 	ended := make(chan struct{}, 1)
 	c := servertest.StartNode(t, 1, func(s *server.Server) { s.Exit = func() { ended <- struct{}{} } }).Dial()

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestVectorSetBesideOthers: searches, which let go of the key's lock, run beside everything that changes or deletes
-// the set. Each reply is true of the elements that it has.
-func TestVectorSetBesideOthers(t *testing.T) {
+// TestVectorSetWithConcurrentWrites runs unlocked searches concurrently with every operation that changes or deletes
+// the set. Each reply must be correct for the elements that it contains.
+func TestVectorSetWithConcurrentWrites(t *testing.T) {
 	const loops, commands, elements = 4, 1500, 600
 	s := servertest.Start(t, loops)
 	var all sync.WaitGroup
@@ -50,14 +50,14 @@ func TestVectorSetBesideOthers(t *testing.T) {
 	}
 }
 
-// TestRecallOfVectorSet: VINFO tells what searches have found, as soon as one was repeated, and RECALL takes the place
-// of EF.
+// TestRecallOfVectorSet checks that VINFO reports the recall once a search has been sampled, and that RECALL can
+// replace EF.
 func TestRecallOfVectorSet(t *testing.T) {
 	c, rng := servertest.Start(t, 1).Dial(), rand.New(rand.NewPCG(1, 5))
 	vector := func() string {
 		return fmt.Sprintf("VALUES 4 %g %g %g %g", rng.Float64(), rng.Float64(), rng.Float64(), rng.Float64())
 	}
-	for i := range 4000 { // from so many on links are followed
+	for i := range 4000 { // enough elements for searches to use the graph
 		c.Line(fmt.Sprint("VADD v ", vector(), " ", i))
 	}
 	for info := ""; !strings.Contains(info, "recall-searches"); info = c.Line("VINFO v").String() {
@@ -77,7 +77,7 @@ func TestRecallOfVectorSet(t *testing.T) {
 	}
 }
 
-// TestLinksOfNewElements: VLINKS shows the elements that VADD has acknowledged, however soon it follows.
+// TestLinksOfNewElements checks that VLINKS works immediately for an element that VADD has acknowledged.
 func TestLinksOfNewElements(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	neighbours := func(name string, commands ...string) (names []string) {

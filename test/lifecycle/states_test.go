@@ -36,7 +36,7 @@ var states = []state{
 			if err := os.RemoveAll(filepath.Join(c.dir, "appendonlydir")); err != nil {
 				c.t.Fatal(err)
 			}
-		}, "rdb-key-save-delay", func() bool { return strings.Contains(c.srv.Log.String(), "It begins with the data of the RDB file") })
+		}, "rdb-key-save-delay", func() bool { return strings.Contains(c.srv.Log.String(), "Creating one from the data in the RDB file") })
 	}},
 	{"saving", func(c *cell) func() { return c.slowly("rdb-key-save-delay", "rdb_bgsave_in_progress", "BGSAVE") }},
 	{"rewriting", func(c *cell) func() { return c.slowly("rdb-key-save-delay", "aof_rewrite_in_progress", "BGREWRITEAOF") }},

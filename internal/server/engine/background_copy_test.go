@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-const largeSet = 100_000 // members: copying them takes many steps
+const largeSet = 100_000 // enough members for a copy to take many steps
 
-// startLarge starts a server with a large set, named live, and a client that has sent COPY live old. The copying has
-// begun, unless it has ended.
+// startLarge starts a server with a large set named live, and a client that has sent COPY live old. On return, the copy
+// has started or finished.
 func startLarge(t *testing.T) (ts *servertest.Server, copier, c *servertest.Client) {
 	ts = servertest.Start(t, 2)
 	copier, c = ts.Dial(), ts.Dial()
@@ -26,7 +26,7 @@ func startLarge(t *testing.T) (ts *servertest.Server, copier, c *servertest.Clie
 	return ts, copier, c
 }
 
-// addMembers adds the members of a large set.
+// addMembers adds largeSet members to a set.
 func addMembers(c *servertest.Client, key string, from int) {
 	const each = 10_000
 	for i := from; i < from+largeSet; i += each {
@@ -38,8 +38,8 @@ func addMembers(c *servertest.Client, key string, from int) {
 	}
 }
 
-// TestCopyOfLargeValue: others see all of the copy or none of it while a large value is copied. What would change the
-// value comes after.
+// TestCopyOfLargeValue checks that a background copy is atomic for other clients, and that writes to the source wait
+// for it.
 func TestCopyOfLargeValue(t *testing.T) {
 	for _, change := range []string{
 		"sadd live new", `eval "return redis.call('sadd',KEYS[1],1)" 1 live`,
@@ -61,7 +61,7 @@ func TestCopyOfLargeValue(t *testing.T) {
 	}
 }
 
-// TestCopyIsOvertaken: what does not wait until a large value is copied comes before COPY.
+// TestCopyIsOvertaken checks that changes that do not wait for a background copy take effect before COPY.
 func TestCopyIsOvertaken(t *testing.T) {
 	for change, want := range map[string]string{
 		"flushall": "none", "flushdb async": "none", "swapdb 0 1": "none", "set old 1": "string", "debug reload": "set",
@@ -78,13 +78,13 @@ func TestCopyIsOvertaken(t *testing.T) {
 	}
 }
 
-// TestCopyWithoutClient: COPY runs though its client has hung up, and so does what the client has sent behind. The
-// command of a client that is killed may not run, and does not stand in the way of others.
+// TestCopyWithoutClient checks that COPY and the commands after it still run if the client disconnects. The COPY of a
+// killed client need not run, but must not block other clients.
 func TestCopyWithoutClient(t *testing.T) {
 	ts, copier, c := startLarge(t)
 	copier.Receive()
 	c.Want("del old", "1")
-	// One write: what comes after a reply that the closed connection refuses would be thrown away by the system.
+	// Use one write. Once a reply hits the closed connection, the kernel discards any later input.
 	both := resp.AppendCommand(resp.AppendCommand(nil, "COPY", "live", "old"), "SET", "behind", "1")
 	if _, err := copier.Conn.Write(both); err != nil {
 		t.Fatal(err)
@@ -101,8 +101,8 @@ func TestCopyWithoutClient(t *testing.T) {
 	c.Want("scard old", strconv.Itoa(largeSet))
 }
 
-// TestCopiesAtOnce: several clients copy large values from and to the same keys.
-func TestCopiesAtOnce(t *testing.T) {
+// TestConcurrentCopies has several clients copy large values from and to the same keys.
+func TestConcurrentCopies(t *testing.T) {
 	ts, copier, c := startLarge(t)
 	addMembers(c, "live", largeSet)
 	copier.Receive()
@@ -122,14 +122,14 @@ func TestCopiesAtOnce(t *testing.T) {
 	}
 }
 
-// TestMonitorSeesCopyOnce: a command that runs a second time when it is prepared is shown once.
+// TestMonitorSeesCopyOnce checks that MONITOR shows a suspended and resumed command only once.
 func TestMonitorSeesCopyOnce(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	watch, c := ts.Dial(), ts.Dial()
 	addMembers(c, "live", 0)
 	watch.Want("monitor", "OK")
 	c.Want("copy live old", "1")
-	for i := range 20 { // most of the names live in other shards
+	for i := range 20 { // most of these names are in other shards
 		c.Want("rename live live"+strconv.Itoa(i), "OK")
 		c.Want("rename live"+strconv.Itoa(i)+" live", "OK")
 	}

@@ -10,10 +10,10 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// TestManyVectorsAtOnce: a client that adds vectors faster than they are linked has to wait, so that searches look at
-// few that are not.
-func TestManyVectorsAtOnce(t *testing.T) {
-	const vectors, most = 1500, 600
+// TestVectorBackpressure checks that a client that adds vectors faster than they are linked is slowed down, so that the
+// backlog stays short.
+func TestVectorBackpressure(t *testing.T) {
+	const vectors, limit = 1500, 600
 	for name, add := range map[string]func(i int) []string{
 		"vector set": func(i int) []string {
 			return []string{"VADD", "set", "VALUES", "2", strconv.Itoa(i % 57), strconv.Itoa(i%43 + 1), strconv.Itoa(i)}
@@ -24,7 +24,7 @@ func TestManyVectorsAtOnce(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			others := hnsw.TotalPending() // in servers of earlier tests, which have ended
+			others := hnsw.TotalPending() // left by the servers of earlier tests
 			ts := servertest.Start(t, 2)
 			c, writer := ts.Dial(), ts.Dial()
 			c.Want("ft.create idx schema v vector hnsw 6 type float32 dim 2 distance_metric l2", "OK")
@@ -38,7 +38,7 @@ func TestManyVectorsAtOnce(t *testing.T) {
 			// Linking has a low priority and is slow on a busy machine, so each wait is only for some progress.
 			for want := int64(50); want <= vectors; want += 50 {
 				c.Await("more vectors are there", func() bool {
-					if n := hnsw.TotalPending() - others; n > most {
+					if n := hnsw.TotalPending() - others; n > limit {
 						t.Fatalf("%d vectors wait to be linked", n)
 					}
 					return c.Do("DBSIZE").Int >= want || c.Do("VCARD", "set").Int >= want

@@ -17,12 +17,12 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// statRows are the commands whose statistics are compared at the end of a scene.
+// statRows are the commands whose statistics are compared at the end of a scenario.
 var statRows = []string{"blpop", "brpop", "blmove", "brpoplpush", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "rpush", "lmove",
 	"xreadgroup", "wait", "shutdown", "client|unblock", "replicaof"}
 
-// TestBlockedScenesAgainstRedis plays the scenes of testdata/blocked.txt to Redis and to us, and compares the replies,
-// what is in the logs, the keyspace events and the statistics.
+// TestBlockedScenesAgainstRedis runs the scenarios in testdata/blocked.txt against Redis and this server, and compares
+// the replies, the propagated commands, the keyspace events and the statistics.
 func TestBlockedScenesAgainstRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -42,16 +42,16 @@ func TestBlockedScenesAgainstRedis(t *testing.T) {
 	}
 }
 
-// playToRedis plays a scene to Redis. While an fsync is under way, everysec would keep what is written out of its AOF.
+// playToRedis runs a scenario against Redis. It avoids appendfsync everysec, which delays AOF writes during an fsync.
 func playToRedis(t *testing.T, script string) []string {
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--enable-debug-command", "yes",
 		"--notify-keyspace-events", "AKE")
-	st := newStage(t, func() *servertest.Client { return servertest.DialOracle(t, oracle) })
+	st := newScenario(t, func() *servertest.Client { return servertest.DialOracle(t, oracle) })
 	lines := st.play(script)
 	return append(append(lines, "log:"), readAOF(t, oracle.Do("CONFIG", "GET", "dir").Elems[1].Text)...)
 }
 
-// playToUs plays a scene to a server among whose loops the clients are spread.
+// playToUs runs a scenario against this server, with the clients spread over its loops.
 func playToUs(t *testing.T, script string) []string {
 	var mu sync.Mutex
 	var log []string
@@ -64,45 +64,45 @@ func playToUs(t *testing.T, script string) []string {
 	})
 	defer ts.Stop()
 	ts.Dial().Want("config set notify-keyspace-events AKE", "OK")
-	st := newStage(t, ts.Dial)
+	st := newScenario(t, ts.Dial)
 	lines := st.play(script)
 	mu.Lock()
 	defer mu.Unlock()
 	return append(append(lines, "log:"), log...)
 }
 
-// stage is a scene being played to one server.
-type stage struct {
+// scenario is a scenario that is running against one server.
+type scenario struct {
 	t       *testing.T
 	dial    func() *servertest.Client
 	admin   *servertest.Client
 	events  *servertest.Client
-	clients map[string]*actor
+	clients map[string]*scenarioClient
 }
 
-type actor struct {
+type scenarioClient struct {
 	*servertest.Client
 	id string
 }
 
-func newStage(t *testing.T, dial func() *servertest.Client) *stage {
-	st := &stage{t: t, dial: dial, admin: dial(), events: dial(), clients: map[string]*actor{}}
+func newScenario(t *testing.T, dial func() *servertest.Client) *scenario {
+	st := &scenario{t: t, dial: dial, admin: dial(), events: dial(), clients: map[string]*scenarioClient{}}
 	st.events.Line("psubscribe __key*__:*")
 	return st
 }
 
-func (st *stage) actor(name string) *actor {
+func (st *scenario) actor(name string) *scenarioClient {
 	a := st.clients[name]
 	if a == nil {
-		a = &actor{Client: st.dial()}
+		a = &scenarioClient{Client: st.dial()}
 		a.id = strconv.FormatInt(a.Line("client id").Int, 10)
 		st.clients[name] = a
 	}
 	return a
 }
 
-// until asks again and again until ok.
-func (st *stage) until(line string, ok func() bool) {
+// until repeats a check until ok returns true.
+func (st *scenario) until(line string, ok func() bool) {
 	st.t.Helper()
 	for end := time.Now().Add(servertest.Patience); !ok(); {
 		if time.Now().After(end) {
@@ -111,19 +111,19 @@ func (st *stage) until(line string, ok func() bool) {
 	}
 }
 
-// blocked says whether the client is blocked, and whether it is there at all.
-func (st *stage) blocked(a *actor) (blocked, there bool) {
+// blocked reports whether the client is blocked, and whether it is still connected.
+func (st *scenario) blocked(a *scenarioClient) (blocked, there bool) {
 	list := st.admin.Do("client", "list", "id", a.id).Str
 	_, flags, there := strings.Cut(list, " flags=")
 	flags, _, _ = strings.Cut(flags, " ")
 	return strings.Contains(flags, "b"), there
 }
 
-// play plays a scene and returns everything that was to be seen.
-func (st *stage) play(script string) (lines []string) {
+// play runs a scenario and returns all observations.
+func (st *scenario) play(script string) (lines []string) {
 	st.t.Helper()
 	for _, name := range []string{"A", "B", "C", "D", "E", "F"} {
-		st.actor(name) // in this order, so that they are spread over the loops
+		st.actor(name) // connect in this order, to spread the clients over the loops
 	}
 	for line := range strings.Lines(strings.TrimSpace(script)) {
 		line = strings.TrimSpace(line)
@@ -151,7 +151,7 @@ func (st *stage) play(script string) (lines []string) {
 	return lines
 }
 
-// callsOf leaves the times out of a line of INFO commandstats.
+// callsOf removes the times from a line of INFO commandstats.
 func callsOf(stat string) string {
 	var kept []string
 	for field := range strings.SplitSeq(stat, ",") {
@@ -162,7 +162,7 @@ func callsOf(stat string) string {
 	return strings.Join(kept, " ")
 }
 
-func (st *stage) step(line string) string {
+func (st *scenario) step(line string) string {
 	st.t.Helper()
 	name, rest, _ := strings.Cut(line, " ")
 	a := st.actor(name)
@@ -220,10 +220,10 @@ func (st *stage) step(line string) string {
 	return a.Line(rest).String()
 }
 
-// What a transaction pushes and lets expire before it ends is not handed out. It is no scene because the log has the
-// time of expiry.
+// A key that a transaction pushes to, and that expires before the transaction ends, serves no waiter. This cannot be a
+// scenario, because the propagated commands contain the expiry time.
 func TestExpiredMeanwhileIsNotServed(t *testing.T) {
-	st := newStage(t, servertest.Start(t, 2).Dial)
+	st := newScenario(t, servertest.Start(t, 2).Dial)
 	st.play(`
 A > blpop a 0
 F multi
@@ -238,8 +238,7 @@ F rpush a 2`)
 	}
 }
 
-// TestTimeoutIsNeverEarly: a wait takes at least as long as the client said, to the millisecond, however the clock
-// stood when it began.
+// TestTimeoutIsNeverEarly checks that a blocking command waits for at least its timeout, to the millisecond.
 func TestTimeoutIsNeverEarly(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	var clients sync.WaitGroup
@@ -259,8 +258,9 @@ func TestTimeoutIsNeverEarly(t *testing.T) {
 	clients.Wait()
 }
 
-// TestHandOverLosesNothing: an element goes to a client that waits, or stays, while clients hang up and are unblocked.
-func TestHandOverLosesNothing(t *testing.T) {
+// TestServingLosesNoElement checks that every element is either delivered or stays in the list, while clients
+// disconnect and are unblocked.
+func TestServingLosesNoElement(t *testing.T) {
 	ts := servertest.Start(t, 4)
 	const pushed = 2000
 	var got sync.Map
@@ -289,7 +289,7 @@ func TestHandOverLosesNothing(t *testing.T) {
 			}
 		})
 	}
-	idle := ts.Dial() // its clients wait for keys of the same queues and are unblocked
+	idle := ts.Dial() // for clients that block on the same keys and are unblocked
 	idleID := strconv.FormatInt(idle.Line("client id").Int, 10)
 	clients.Go(func() {
 		for {

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestReplyRoomFollowsThePeak(t *testing.T) {
+func TestReplyBufferFollowsThePeak(t *testing.T) {
 	l := &Loop{Engine: &Engine{}}
 	l.Engine.Debug.PeakResetMs = 100
 	r := newReplyBuffer(0)
@@ -39,7 +39,7 @@ func TestReplyRoomFollowsThePeak(t *testing.T) {
 	}
 }
 
-func TestQueryRoom(t *testing.T) {
+func TestQueryBuffer(t *testing.T) {
 	var r queryBuffer
 	for i, step := range []struct {
 		record, idle, unread, want int
@@ -47,13 +47,13 @@ func TestQueryRoom(t *testing.T) {
 	}{
 		{record: 30, size: minQueryBuffer},
 		{record: 400_000, size: 400_000},
-		{record: 400_000, size: 400_000}, // the peak is of the time since the last look
+		{record: 400_000, size: 400_000}, // the peak covers the time since the last resize
 		{record: 100, size: 100},
 		{record: 200, size: minQueryBuffer},
 		{record: 200, unread: 10, want: 90_000, size: minQueryBuffer},
 		{record: 90_000, idle: 1000, size: 90_000},
 		{idle: queryIdleMs + 1, unread: 17, size: 17},
-		{idle: queryIdleMs + 1, unread: 17, size: 17}, // nothing to give up
+		{idle: queryIdleMs + 1, unread: 17, size: 17}, // nothing to reclaim
 	} {
 		if step.record > 0 {
 			r.record(step.record)

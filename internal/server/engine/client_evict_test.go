@@ -12,13 +12,13 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// clientLines are the lines of CLIENT LIST.
+// clientLines returns the lines of CLIENT LIST.
 func clientLines(c *servertest.Client) []string {
 	return strings.Split(strings.TrimSuffix(c.Do("CLIENT", "LIST").Str, "\n"), "\n")
 }
 
-// half sends the beginning of a command with an argument of size bytes and waits until the server has it.
-func half(ts *servertest.Server, admin *servertest.Client, size int) (c *servertest.Client, id string) {
+// sendPartial sends the start of a command with an argument of size bytes, and waits until the server has read it.
+func sendPartial(ts *servertest.Server, admin *servertest.Client, size int) (c *servertest.Client, id string) {
 	ts.T.Helper()
 	c = ts.Dial()
 	id = strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10)
@@ -37,11 +37,11 @@ func TestLargestClientsAreEvicted(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin := ts.Dial()
 	admin.Want("client no-evict on", "OK")
-	small, _ := half(ts, admin, 200<<10)
-	large, _ := half(ts, admin, 2<<20)
+	small, _ := sendPartial(ts, admin, 200<<10)
+	large, _ := sendPartial(ts, admin, 2<<20)
 	exempt := ts.Dial()
 	exempt.Want("client no-evict on", "OK")
-	exempt.Want("setrange big 4000000 x", "4000001") // its buffer is free again
+	exempt.Want("setrange big 4000000 x", "4000001") // its buffer has been freed
 	admin.Want("config set maxmemory-clients 1mb", "OK")
 	if !large.Closed() {
 		t.Error("the largest client got a reply")
@@ -52,7 +52,7 @@ func TestLargestClientsAreEvicted(t *testing.T) {
 	if _, err := small.Conn.Write([]byte("\r\n")); err != nil || !small.Receive().Null {
 		t.Errorf("the small client: %v", err)
 	}
-	// From now on no client can take that much.
+	// From now on, no client can use that much memory.
 	c := ts.Dial()
 	c.Want("multi", "OK")
 	for queued := 0; queued < 4; queued++ {
@@ -70,7 +70,7 @@ func TestLargestClientsAreEvicted(t *testing.T) {
 	}
 }
 
-// A client that messages bring over the limit goes before the next command, though it sends none itself.
+// A client that pushed messages take over the limit is evicted before the next command, even if it sends none itself.
 func TestMessagesEvict(t *testing.T) {
 	const limit = 1 << 20
 	ts := servertest.Start(t, 1)
@@ -93,7 +93,7 @@ func TestMessagesEvict(t *testing.T) {
 	}
 }
 
-// What is counted for clients is what CLIENT LIST shows, and nothing is left of it when they have gone.
+// The client memory total matches CLIENT LIST, and returns to zero when the clients disconnect.
 func TestClientMemoryAddsUp(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin := ts.Dial()
@@ -117,8 +117,8 @@ func TestClientMemoryAddsUp(t *testing.T) {
 			t.Errorf("%s: sessions take %d (%d spared), counted are %d (%d)", when, a, b, c, d)
 		}
 	}
-	one, _ := half(ts, admin, 300<<10)
-	two, _ := half(ts, admin, 100<<10)
+	one, _ := sendPartial(ts, admin, 300<<10)
+	two, _ := sendPartial(ts, admin, 100<<10)
 	three := ts.Dial()
 	three.Want("client no-evict on", "OK")
 	three.Want("watch a b c", "OK")
@@ -135,7 +135,7 @@ func TestClientMemoryAddsUp(t *testing.T) {
 	check("when they have gone")
 }
 
-// A command with a huge reply stops when its client cannot get the reply anyway.
+// A command with a huge reply stops early once the reply exceeds the output limit.
 func TestHugeRepliesStop(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	admin := ts.Dial()
@@ -152,11 +152,11 @@ func TestHugeRepliesStop(t *testing.T) {
 	}
 }
 
-// TestOutputLimitsAgainstRedis compares for which limits and sizes of replies a client still gets its reply.
+// TestOutputLimitsAgainstRedis compares the limits and reply sizes at which a client still gets its reply.
 func TestOutputLimitsAgainstRedis(t *testing.T) {
 	served := func(dial func() *servertest.Client) (seen []string) {
 		for _, limit := range []string{"normal 3 2 1", "normal 20000 0 0", "normal 100000 0 0", "normal 0 3 100", "normal 0 0 0"} {
-			setter := dial() // a new client each time, which can still change the limit
+			setter := dial() // a new client each time, so that it can still change the limit
 			setter.Want(`config set client-output-buffer-limit "`+limit+`"`, "OK")
 			for _, size := range []int{1, 1000, 15000, 17000, 30000, 90000, 200000} {
 				c := dial()

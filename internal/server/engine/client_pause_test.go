@@ -18,7 +18,7 @@ func TestPauseWriteHoldsWritesBack(t *testing.T) {
 	for i := range 4 { // on both loops
 		w := ts.Dial()
 		key := "k" + strconv.Itoa(i)
-		// What follows the command that waits comes later, too, a command that is not complete included.
+		// The input after the postponed command waits too, including an incomplete command.
 		pipeline := resp.AppendCommand(nil, "GET", key)
 		pipeline = resp.AppendCommand(pipeline, "SET", key, "v")
 		pipeline = resp.AppendCommand(pipeline, "GET", key)
@@ -103,8 +103,8 @@ func TestPauseTransaction(t *testing.T) {
 	}
 }
 
-// A client that waits may go, or be made to go.
-func TestPausedClientGoes(t *testing.T) {
+// A paused client can disconnect or be killed.
+func TestPausedClientDisconnects(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin, gone, killed := ts.Dial(), ts.Dial(), ts.Dial()
 	id := strconv.FormatInt(killed.Do("CLIENT", "ID").Int, 10)
@@ -122,8 +122,7 @@ func TestPausedClientGoes(t *testing.T) {
 	admin.Want("exists k", "0")
 }
 
-// Commands that need the server for themselves wait until others have left it. A pause that begins meanwhile holds them
-// back as well.
+// A pause that starts while a command waits for exclusive access to the gate also postpones that command.
 func TestNothingIsWrittenAfterPause(t *testing.T) {
 	ts := servertest.Start(t, 4)
 	admin := ts.Dial()

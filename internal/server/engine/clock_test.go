@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/observe/latency"
 )
 
-// A group of commands that share a look at the clock is recorded as what it is.
+// The slow log marks a group of commands that were timed together.
 func TestSlowGroup(t *testing.T) {
 	cfg := config.Defaults()
 	cfg.IoThreads, cfg.SlowlogLogSlowerThan, cfg.LatencyMonitorThreshold = 1, 20000, 30

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestCrashReportOfGoroutine runs itself as another process, in which a goroutine panics with the gate closed.
+// TestCrashReportOfGoroutine runs itself in a subprocess, in which a goroutine panics with the gate held exclusively.
 func TestCrashReportOfGoroutine(t *testing.T) {
 	if what := os.Getenv(crashVariable); what != "" {
 		ts := servertest.Start(t, 1)

@@ -14,7 +14,7 @@ import (
 
 const crashVariable = "VERMILION_TEST_CRASH"
 
-// TestCrashReport runs itself as another process, which crashes.
+// TestCrashReport runs itself in a subprocess that crashes.
 func TestCrashReport(t *testing.T) {
 	if what := os.Getenv(crashVariable); what != "" {
 		crashHere(t, what)

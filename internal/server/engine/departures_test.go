@@ -22,7 +22,7 @@ func TestDeparturesSince(t *testing.T) {
 	}
 }
 
-// Readers and migrations take turns, whichever of them keep coming.
+// Readers and migrations take turns, even if either kind keeps arriving.
 func TestDeparturesTakeTurns(t *testing.T) {
 	var d Departures
 	resumed := 0

@@ -7,9 +7,9 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestEvictionGoesOn: a command that may not evict for long is served although memory is far over the limit, and the
-// rest goes beside it.
-func TestEvictionGoesOn(t *testing.T) {
+// TestEvictionContinuesInBackground checks that a command with a short eviction limit runs although memory is far over
+// maxmemory, and that the cron evicts the rest.
+func TestEvictionContinuesInBackground(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	used := func() int {

@@ -2,7 +2,7 @@ package engine
 
 import "time"
 
-// HoldSearches keeps searches that are to run beside the loops from beginning, until release is called.
+// HoldSearches keeps offloaded tasks from starting until release is called.
 func (e *Engine) HoldSearches() (release func()) {
 	over := make(chan struct{})
 	for range MaxBackgroundReaders {

@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// largeReplies are commands that refer to large strings, and others that change or free these. VALUE is the string, and
-// in a reply the string as it is sent.
+// largeReplies lists commands that reply with large strings, and commands that change or free those strings. VALUE
+// stands for the string, or in a reply for its RESP encoding.
 var largeReplies = []struct{ put, ask, reply, changes string }{
 	{"set k VALUE", "get k", "VALUE",
 		"set k other, set k LATER, setrange k 100 xyz, append k more, setbit k 77 1, del k, unlink k, flushall, " +
@@ -21,7 +21,7 @@ var largeReplies = []struct{ put, ask, reply, changes string }{
 	{"set k VALUE", "mget k none k", "*3\r\nVALUE$-1\r\nVALUE", "set k LATER, unlink k"},
 	{"set k VALUE", "multi\r\nget k\r\ninfo nothing\r\nget k\r\nexec",
 		"+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\nVALUE$0\r\n\r\nVALUE", "set k LATER, setrange k 100 xyz"},
-	{"set k VALUE", "multi\r\nget k\r\nconfig set appendonly no\r\nexec", // EXEC's reply comes later
+	{"set k VALUE", "multi\r\nget k\r\nconfig set appendonly no\r\nexec", // the reply to EXEC is deferred
 		"+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\nVALUE+OK\r\n", "config set appendonly yes, set k LATER"},
 	{"set k VALUE", "multi\r\nget k\r\nclient reply off\r\nget k\r\nexec\r\nget k\r\nclient reply on",
 		"+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\nVALUE+OK\r\n", "set k LATER"},
@@ -43,9 +43,9 @@ var largeReplies = []struct{ put, ask, reply, changes string }{
 		"zadd k 2 VALUE, zrem k VALUE, zadd k 1 LATER, zadd k 0 short"},
 }
 
-// TestLargeRepliesStayAsTheyWere: large strings are sent from where they lie, and a client that reads late gets each
-// one as it was when it asked, whatever has become of the key since.
-func TestLargeRepliesStayAsTheyWere(t *testing.T) {
+// TestZeroCopyRepliesAreStable checks that a client that reads late gets each large string as it was when the command
+// ran, whatever has happened to the key since.
+func TestZeroCopyRepliesAreStable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -58,9 +58,9 @@ func TestLargeRepliesStayAsTheyWere(t *testing.T) {
 			if !strings.ContainsAny(r.put[:1], "hz") && !strings.HasPrefix(r.put, "sadd") {
 				return
 			}
-			const most = "1000000" // bytes of an element that may share its block with others
-			ts.Dial().Do("CONFIG", "SET", "hash-max-listpack-value", most, "set-max-listpack-value", most,
-				"zset-max-listpack-value", most)
+			const limit = "1000000" // the largest element, in bytes, that may share a block with others
+			ts.Dial().Do("CONFIG", "SET", "hash-max-listpack-value", limit, "set-max-listpack-value", limit,
+				"zset-max-listpack-value", limit)
 			for _, change := range strings.Split(r.changes, ", ") {
 				readLate(t, ts, r.put, r.ask, r.reply, change)
 			}
@@ -68,7 +68,8 @@ func TestLargeRepliesStayAsTheyWere(t *testing.T) {
 	}
 }
 
-// readLate has a client ask for a large string again and again while another one changes it, and read the replies then.
+// readLate makes one client request a large string repeatedly while another changes it, and only then reads the
+// replies.
 func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change string) {
 	const size = 300_000
 	other, reader := ts.Dial(), ts.Dial()
@@ -89,10 +90,10 @@ func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change strin
 			t.Fatal(err)
 		}
 		want = append(want, strings.ReplaceAll(reply, "VALUE", fmt.Sprintf("$%d\r\n%s\r\n", size, value))+"+OK\r\n"...)
-		for other.Do("EXISTS", "asked").Int == 0 { // the server has come to it
+		for other.Do("EXISTS", "asked").Int == 0 { // until the server has run the command
 		}
 		run(change, value, later)
-		other.Do("SET", "filler", strings.Repeat("z", size)) // would take the place of what was freed
+		other.Do("SET", "filler", strings.Repeat("z", size)) // would overwrite the freed memory
 	}
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(reader.Conn, got); err != nil {
@@ -106,8 +107,8 @@ func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change strin
 	}
 }
 
-// TestSlowReadersHoldNoCopies: what clients are sent from the keyspace is told apart from their own memory, until the
-// keys have gone; then it is theirs, and it returns with them.
+// TestSlowReadersHoldNoCopies checks that pinned values do not count as client memory until their keys are deleted, and
+// that they are freed when the clients disconnect.
 func TestSlowReadersHoldNoCopies(t *testing.T) {
 	const size, clients = 1 << 20, 10
 	ts := servertest.Start(t, 2)

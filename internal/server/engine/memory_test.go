@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// TestHeapWithoutArenas reserves an arena, which lies in Go's heap on some systems and with the race detector.
+// TestHeapWithoutArenas checks that ReadHeap excludes arenas, which are in the Go heap on some systems and under the
+// race detector.
 func TestHeapWithoutArenas(t *testing.T) {
 	before := ReadHeap()
 	a, err := arena.New(arena.MaxSize)

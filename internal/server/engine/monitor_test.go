@@ -13,18 +13,17 @@ import (
 
 var monitorHead = regexp.MustCompile(`^\d+\.\d{6} \[(\d+) unix:[^ ]+\]`)
 
-// monitored is a line of MONITOR without the time and the socket's path.
+// monitored returns a MONITOR line without the time and the socket path.
 func monitored(line string) string { return monitorHead.ReplaceAllString(line, "[$1]") }
 
-// monitoredCommands are run while another client monitors. Each is followed by the next, so its line has come before
-// theirs.
+// monitoredCommands are run one at a time while another client monitors, so their lines arrive in order.
 var monitoredCommands = []string{
 	`ping`, `select 3`, `set k "a b"`, "set k \"\\\x00\xff\n\r\t\a\b\x7f~\"", `get k`, `nosuch`, `get`, `auth x y`, `auth x`,
 	`hello 3 auth u p setname n`, `hello 2 setname n`, `config get x`, `client info`, `info server`, `incr k`, `multi`, `set x 1`,
 	`get x`, `exec`, `exec`, `client reply on`, `echo ""`, `reset`, `get k`, `subscribe a`, `unsubscribe`, `publish a b`, `spublish a b`,
 }
 
-// shownByMonitor runs the commands on one connection and returns what another one, that monitors, sees.
+// shownByMonitor runs the commands on one connection and returns the lines that a MONITOR connection receives.
 func shownByMonitor(t *testing.T, dial func() *servertest.Client) (lines []string) {
 	watch, c := dial(), dial()
 	watch.Want("monitor", "OK")
@@ -65,7 +64,7 @@ func TestMonitorOnAllLoops(t *testing.T) {
 			t.Errorf("flags %s", f["flags"])
 		}
 	}
-	// Each sees what those after it asked; its own question too, behind the reply.
+	// Each client sees the commands of the later ones, and its own command after the reply.
 	for i, c := range clients[:3] {
 		for range 3 - i {
 			if line := monitored(c.Receive().Str); line != `[0] "CLIENT" "INFO"` {

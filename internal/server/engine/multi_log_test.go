@@ -21,8 +21,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// logScript is commands whose traces in the log are compared with those in the AOF of Redis. An expired key is there
-// until a command accesses it.
+// logScript lists commands whose propagated form is compared with the AOF of Redis. An expired key stays until a
+// command accesses it.
 const logScript = `
 multi
 set a 1
@@ -132,8 +132,8 @@ set d 1
 exec
 `
 
-// TestLogAgainstRedis compares our log with the real server's AOF: the same records in the same order, between the same
-// MULTI and EXEC.
+// TestLogAgainstRedis compares the propagation log with the AOF of Redis. They must have the same records in the same
+// order, with the same MULTI and EXEC around them.
 func TestLogAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t, "--appendonly", "yes", "--appendfsync", "no", "--enable-debug-command", "yes")
 	var mu sync.Mutex
@@ -162,18 +162,18 @@ func TestLogAgainstRedis(t *testing.T) {
 	}
 }
 
-// expiryTime is in the log as the moment of the expiry, which is another one for each server.
+// expiryTime matches absolute expiry times, which differ between the servers.
 var expiryTime = regexp.MustCompile(` pxat \d+$`)
 
 func logLine(db int, argv [][]byte) string {
 	line := strings.ToLower(string(bytes.Join(argv, []byte(" "))))
-	if line == "multi" { // the database is selected behind it
+	if line == "multi" { // the SELECT comes after it
 		return line
 	}
 	return fmt.Sprintf("%d: %s", db, expiryTime.ReplaceAllString(line, " pxat time"))
 }
 
-// readAOF is the records that a real server has written since its start.
+// readAOF returns the records that a Redis server has written since it started.
 func readAOF(t *testing.T, dir string) (lines []string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(dir, "appendonlydir", "appendonly.aof.1.incr.aof"))

@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// TestLoggingDoesNotAllocate: neither single commands nor transactions pay for the log with garbage.
+// TestLoggingDoesNotAllocate checks that propagation does not allocate, for single commands or for transactions.
 func TestLoggingDoesNotAllocate(t *testing.T) {
 	d := newDirect(t)
 	records := 0
@@ -39,7 +39,7 @@ func TestLoggingDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// direct runs commands of one session on a loop without any connection.
+// direct runs the commands of one session on a loop, without a connection.
 type direct struct {
 	l *Loop
 	s *Session
@@ -47,12 +47,12 @@ type direct struct {
 
 func newDirect(t testing.TB) *direct {
 	cfg := config.Defaults()
-	cfg.IoThreads, cfg.SlowlogLogSlowerThan = 1, -1 // an entry would need a connection
+	cfg.IoThreads, cfg.SlowlogLogSlowerThan = 1, -1 // a slow log entry would need a connection
 	e, err := New(cfg, logfile.New())
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"ping", "select"} { // they belong to a part above the engine
+	for _, name := range []string{"ping", "select"} { // their real handlers are in a subsystem
 		e.Override(name, (*command.Ctx).OK)
 	}
 	l := e.Loops[0]
@@ -65,7 +65,7 @@ func newDirect(t testing.TB) *direct {
 	return &direct{l, &Session{Loop: l, DB: l.Ctx.DB, Proto: 2, User: e.Users.Default(), Auth: Auth{Authenticated: true}}}
 }
 
-// parse makes the loop's batch of command lines that run runs.
+// parse sets the loop's batch to the given command lines, for run.
 func (d *direct) parse(lines ...string) {
 	d.l.batch, d.l.Argv = d.l.batch[:0], d.l.Argv[:0]
 	for _, line := range lines {
@@ -86,7 +86,7 @@ func (d *direct) run() []byte {
 	return d.l.Ctx.Buf
 }
 
-// TestTransactionsDoNotAllocate: neither the transaction nor its commands, once a loop has had one like it.
+// TestTransactionsDoNotAllocate checks that a transaction does not allocate once the loop has run a similar one.
 func TestTransactionsDoNotAllocate(t *testing.T) {
 	d := newDirect(t)
 	d.parse("MULTI", "SET key value", "GET key", "MGET key other key", "EXEC", "MULTI", "PING", "DISCARD")
@@ -106,7 +106,7 @@ func TestTransactionsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// TestQueuedArgumentsAreCopied spoils the client's buffer behind MULTI.
+// TestQueuedArgumentsAreCopied overwrites the input buffer after the commands were queued.
 func TestQueuedArgumentsAreCopied(t *testing.T) {
 	d := newDirect(t)
 	for i := range 100 {
@@ -122,7 +122,7 @@ func TestQueuedArgumentsAreCopied(t *testing.T) {
 	}
 }
 
-// TestTransactionMemory: a queue counts as memory of its client, and a large one is given back.
+// TestTransactionMemory checks that queued commands count as client memory, and that a large queue is freed.
 func TestTransactionMemory(t *testing.T) {
 	d := newDirect(t)
 	d.parse("MULTI", "SET k "+strings.Repeat("x", 3*maxSpareText))
@@ -148,7 +148,7 @@ func TestTransactionMemory(t *testing.T) {
 	}
 }
 
-// TestExecLocks: only what needs the world stops it.
+// TestExecLocks checks that EXEC takes the gate exclusively only if a queued command needs that.
 func TestExecLocks(t *testing.T) {
 	d := newDirect(t)
 	for lines, want := range map[string]cmdtable.LockClass{

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// releaseAtEnd gives an engine's memory back when the test has ended. With the race detector it is a part of Go's heap,
-// and what is left there makes later tests see less memory in use than there is.
+// releaseAtEnd frees an engine's memory at the end of the test. Under the race detector that memory is in the Go heap,
+// where it would distort the measurements of later tests.
 func releaseAtEnd(t *testing.T, e *Engine) {
 	t.Cleanup(func() {
 		w := e.Space.NewWorker()
@@ -17,7 +17,7 @@ func releaseAtEnd(t *testing.T, e *Engine) {
 	})
 }
 
-// A later pause makes one that is in force longer and stricter, never shorter or laxer.
+// A later pause can extend and tighten the current one, but never shorten or relax it.
 func TestPauseGrows(t *testing.T) {
 	srv, err := New(config.Defaults(), logfile.New())
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// TestStatesWithinPipelines sends random pipelines in one piece, in which commands about one key come behind others
-// that change what becomes of them: they are run without looking at what cannot have changed.
+// TestStatesWithinPipelines sends random pipelines in which single-key commands follow commands that change the
+// session's state. The fast path must notice each change.
 func TestStatesWithinPipelines(t *testing.T) {
 	oracle, ts := oracletest.StartReal(t, oracletest.Redis8), servertest.Start(t, 1)
 	servertest.DialOracle(t, oracle).Do("SET", "k", "1")
@@ -55,8 +55,8 @@ func TestStatesWithinPipelines(t *testing.T) {
 	}
 }
 
-// TestRenameWithinPipelines renames small and large values, whose names move then, in the middle of pipelines and
-// transactions about the same names.
+// TestRenameWithinPipelines renames small and large values, which overrides partitions, in the middle of pipelines and
+// transactions that use the same names.
 func TestRenameWithinPipelines(t *testing.T) {
 	oracle, ts := oracletest.StartReal(t, oracletest.Redis8), servertest.Start(t, 2)
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
@@ -98,8 +98,8 @@ func TestRenameWithinPipelines(t *testing.T) {
 	}
 }
 
-// What the parser needs for a command with very many arguments, which arrives in pieces, is not kept for a client that
-// goes on with small commands.
+// The parser's memory for a fragmented command with very many arguments is freed when the client continues with small
+// commands.
 func TestLargeCommandLeavesNoMemory(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
@@ -121,6 +121,6 @@ func TestLargeCommandLeavesNoMemory(t *testing.T) {
 	}
 	c.Await("the memory of a large command to be free", func() bool {
 		c.Want("ping", "PONG")
-		return heap() < before+4*words // it took 16 bytes for each argument
+		return heap() < before+4*words // the parser needed 16 bytes per argument
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// largeValue has no two pages alike.
+// largeValue returns a value in which no two pages are equal.
 func largeValue(size, seed int) string {
 	var b []byte
 	for i := 0; len(b) < size; i++ {
@@ -21,7 +21,8 @@ func largeValue(size, seed int) string {
 	return string(b[:size])
 }
 
-// sendHalf sends the first half of some commands, waits until the server has it, and returns what sends the rest.
+// sendHalf sends the first half of the commands, waits until the server has read it, and returns a function that sends
+// the rest.
 func sendHalf(c, other *servertest.Client, commands []byte) (finish func()) {
 	c.T.Helper()
 	send := func(part []byte) {
@@ -39,8 +40,8 @@ func sendHalf(c, other *servertest.Client, commands []byte) (finish func()) {
 	return func() { send(commands[half:]) }
 }
 
-// TestLargeSetArrivesWhateverHappensMeanwhile: the value is read into its shard before the command is complete.
-func TestLargeSetArrivesWhateverHappensMeanwhile(t *testing.T) {
+// TestLargeSetWithConcurrentChanges runs other commands while the value of a large SET is being read into its shard.
+func TestLargeSetWithConcurrentChanges(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c, other := ts.Dial(), ts.Dial()
 	for i, meanwhile := range []string{
@@ -61,8 +62,8 @@ func TestLargeSetArrivesWhateverHappensMeanwhile(t *testing.T) {
 	}
 }
 
-// TestLargeSetBesideBusyScript: the shard is wanted when the connection ends, and the script has it.
-func TestLargeSetBesideBusyScript(t *testing.T) {
+// TestLargeSetDuringBusyScript closes the connection, which needs the shard's lock, while a script holds the gate.
+func TestLargeSetDuringBusyScript(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c, ending, script, other := ts.Dial(), ts.Dial(), ts.Dial(), ts.Dial()
 	other.Want("config set busy-reply-threshold 10", "OK")
@@ -81,7 +82,7 @@ func TestLargeSetBesideBusyScript(t *testing.T) {
 	other.Want("exists k", "0")
 }
 
-// TestLargeSetsOfAllForms, with options and names that are too long for the room beside the value.
+// TestLargeSetsOfAllForms includes options and key names that do not fit in the space reserved around the value.
 func TestLargeSetsOfAllForms(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	old := largeValue(100_000, 0)
@@ -103,8 +104,9 @@ func TestLargeSetsOfAllForms(t *testing.T) {
 	}
 }
 
-// TestAppendBesideLargeSet: what comes behind a value lies in its block, where APPEND of another client would write.
-func TestAppendBesideLargeSet(t *testing.T) {
+// TestAppendDuringLargeSet covers the input that follows a value. It is in the value's block, where another client's
+// APPEND would write.
+func TestAppendDuringLargeSet(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c, other := ts.Dial(), ts.Dial()
 	const rounds = 100
@@ -117,7 +119,7 @@ func TestAppendBesideLargeSet(t *testing.T) {
 				return
 			}
 			for range 20 {
-				_, _ = other.Reader.Read() // the test's own client finds out if the server has ended
+				_, _ = other.Reader.Read() // the main client detects a crashed server
 			}
 		}
 	})

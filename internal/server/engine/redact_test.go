@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// With hide-user-data-from-log the log has no names of clients and users, and nothing that was sent. For the report of
-// a crash see TestCrashReport.
+// With hide-user-data-from-log, the log contains no client names, user names or client input. For crash reports, see
+// TestCrashReport.
 func TestHideUserDataFromLog(t *testing.T) {
 	for _, redact := range []string{"no", "yes"} {
 		ts := servertest.Start(t, 1)

@@ -12,7 +12,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// requests are what applications send, each line about as often as it stands here. N becomes a number below 100,000.
+// requests is a typical mix of application commands; repeated lines have more weight. N stands for a random number
+// below 100,000.
 const requests = `
 GET s:N
 GET s:N
@@ -61,8 +62,8 @@ MULTI|INCR n:N|EXPIRE n:N 1000|EXEC
 EVAL local\ n=redis.call('INCR',KEYS[1])\ if\ n>9\ then\ redis.call('DEL',KEYS[1])\ end\ return\ n 1 n:N
 `
 
-// BenchmarkRequests serves a mixture of requests, some by one and some many at once. Its processor profile tells the
-// compiler which paths of redis-server are travelled most: see cmd/redis-server.
+// BenchmarkRequests serves a mix of single and pipelined requests. Its CPU profile is the input for profile-guided
+// optimization; see cmd/redis-server.
 func BenchmarkRequests(b *testing.B) {
 	lines := strings.Split(strings.TrimSpace(requests), "\n")
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -97,7 +98,7 @@ func BenchmarkRequests(b *testing.B) {
 	}
 }
 
-// fillCollections makes the collections that the longer commands of requests read.
+// fillCollections creates the collections that the commands in requests read.
 func fillCollections(c *servertest.Client, rng *rand.Rand) {
 	for i := range 300 {
 		c.Do("SADD", "t:a", "member:"+strconv.Itoa(i))
@@ -110,7 +111,7 @@ func fillCollections(c *servertest.Client, rng *rand.Rand) {
 	}
 }
 
-// appendRequest appends a command of requests as a client sends it.
+// appendRequest appends a line of requests in RESP.
 func appendRequest(dst []byte, line string, rng *rand.Rand) []byte {
 	args := strings.Split(strings.ReplaceAll(line, `\ `, "\x00"), " ")
 	for i, arg := range args {

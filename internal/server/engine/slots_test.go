@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// give makes another node the owner of a key's slot.
-func give(m *engine.SlotMap, key string, to *engine.Endpoint) {
+// assignSlot assigns a key's slot to another node.
+func assignSlot(m *engine.SlotMap, key string, to *engine.Endpoint) {
 	slot := crc.Slot([]byte(key))
 	m.Served[slot], m.Owner[slot] = false, to
 }
@@ -22,7 +22,7 @@ func TestRedirections(t *testing.T) {
 	c := ts.Dial()
 	c.Want("mset {a}1 1 {a}2 2", "OK")
 	c.Want("mset a 1 b 2", "-CROSSSLOT Keys in request don't hash to the same slot")
-	ts.Arrange(func(m *engine.SlotMap) { give(m, "b", other); give(m, "c", nil) })
+	ts.Arrange(func(m *engine.SlotMap) { assignSlot(m, "b", other); assignSlot(m, "c", nil) })
 	c.Want("get b", "-MOVED 3300 10.0.0.2:2")
 	c.Want("get c", "-CLUSTERDOWN Hash slot not served")
 	c.Want("get a", "null")
@@ -34,7 +34,7 @@ func TestRedirections(t *testing.T) {
 	c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
 	c.Want("multi", "OK")
 	c.Want("set a 1", "QUEUED")
-	ts.Arrange(func(m *engine.SlotMap) { give(m, "a", other) })
+	ts.Arrange(func(m *engine.SlotMap) { assignSlot(m, "a", other) })
 	c.Want("exec", "-MOVED 15495 10.0.0.2:2")
 	c.Want("exec", "-ERR EXEC without MULTI")
 	c.Want("multi", "OK")
@@ -50,7 +50,7 @@ func TestRedirections(t *testing.T) {
 func TestReadOnlyClients(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c := ts.Dial()
-	ts.Arrange(func(m *engine.SlotMap) { m.Master = other; give(m, "b", other) })
+	ts.Arrange(func(m *engine.SlotMap) { m.Master = other; assignSlot(m, "b", other) })
 	c.Want("get b", "-MOVED 3300 10.0.0.2:2")
 	c.Want("readonly", "OK")
 	c.Want("get b", "null")
@@ -59,7 +59,7 @@ func TestReadOnlyClients(t *testing.T) {
 	c.Want("get b", "-MOVED 3300 10.0.0.2:2")
 }
 
-func TestSlotOnTheMove(t *testing.T) {
+func TestMigratingSlot(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c := ts.Dial()
 	c.Want("set {b}here 1", "OK")
@@ -70,7 +70,7 @@ func TestSlotOnTheMove(t *testing.T) {
 	c.Want("set {b}gone 1", "-ASK 3300 10.0.0.2:2")
 	c.Want("mget {b}here {b}gone", "-TRYAGAIN Multiple keys request during rehashing of slot")
 
-	ts.Arrange(func(m *engine.SlotMap) { give(m, "b", other); m.Moves = map[int]engine.SlotMove{slot: {}} })
+	ts.Arrange(func(m *engine.SlotMap) { assignSlot(m, "b", other); m.Moves = map[int]engine.SlotMove{slot: {}} })
 	c.Want("get {b}here", "-MOVED 3300 10.0.0.2:2")
 	c.Want("asking", "OK")
 	c.Want("get {b}here", "1")
@@ -91,7 +91,7 @@ func TestClientsOfLostSlots(t *testing.T) {
 	waiting.Send("BLPOP", "b", "0")
 	subscriber.Do("SSUBSCRIBE", "b")
 	ts.Dial().AwaitField("blocked_clients", "1")
-	ts.Arrange(func(m *engine.SlotMap) { give(m, "b", other) })
+	ts.Arrange(func(m *engine.SlotMap) { assignSlot(m, "b", other) })
 	if v := waiting.Receive(); v.Str != "MOVED 3300 10.0.0.2:2" {
 		t.Errorf("BLPOP: %s", v)
 	}
@@ -100,7 +100,7 @@ func TestClientsOfLostSlots(t *testing.T) {
 	}
 }
 
-// Databases of a cluster share the slots.
+// All databases of a cluster share the same slots.
 func TestClusterDatabases(t *testing.T) {
 	slot := strconv.Itoa(int(crc.Slot([]byte("k"))))
 	c := servertest.StartNodeOf(t, 2, 4).Dial()
@@ -131,8 +131,8 @@ func TestClusterDatabases(t *testing.T) {
 	one.Want("copy k {k}2 db 1", "-ERR DB index is out of range")
 }
 
-// Whether a key has gone with its slot is asked of the database that the command uses.
-func TestDatabasesOnTheMove(t *testing.T) {
+// During a migration, a key's existence is checked in the database that the command uses.
+func TestDatabasesOfMigratingSlot(t *testing.T) {
 	ts := servertest.StartNodeOf(t, 2, 4)
 	c := ts.Dial()
 	c.Want("select 2", "OK")

@@ -10,14 +10,15 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The parts are told once of a jump, whichever thread notices it first, and no thread goes on before that.
-func TestJumpsAreNoticed(t *testing.T) {
+// The subsystems are notified once of each stall or clock step, by whichever thread detects it, before any thread
+// continues.
+func TestStallsAndClockStepsAreDetected(t *testing.T) {
 	for _, tt := range []struct{ still, set, wantStill, wantSet time.Duration }{
 		{0, 0, 0, 0},
 		{stallThreshold / 2, clockStepThreshold / 2, 0, 0},
 		{time.Hour, 0, time.Hour, 0},
 		{0, -time.Hour, 0, -time.Hour},
-		{0, time.Minute, time.Minute, time.Minute}, // the machine was suspended, and so was the monotonic clock
+		{0, time.Minute, time.Minute, time.Minute}, // a suspended machine, whose monotonic clock stopped too
 	} {
 		e, err := New(config.Defaults(), logfile.New())
 		if err != nil {
@@ -47,8 +48,8 @@ func TestJumpsAreNoticed(t *testing.T) {
 	}
 }
 
-// A slot migration may be the first to notice a process pause, and it checks with the gate closed.
-func TestPauseIsNoticedWithGateClosed(t *testing.T) {
+// A slot migration may be the first to detect a stall, and it checks with the gate held exclusively.
+func TestStallIsDetectedWithGateClosed(t *testing.T) {
 	e, err := New(config.Defaults(), logfile.New())
 	if err != nil {
 		t.Fatal(err)

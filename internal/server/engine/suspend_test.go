@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// longSearch finds the elements 0 and 1 of what addCircle adds.
+// longSearch finds the elements 0 and 1 of the set that addCircle creates.
 const longSearch = "VSIM v VALUES 2 1 0 COUNT 2 EF 1000"
 
-// addCircle adds elements that are the farther from (1, 0) the higher their numbers are.
+// addCircle adds elements whose distance from (1, 0) grows with their number.
 func addCircle(c *servertest.Client) {
 	const n = 1000
 	for i := range n {
@@ -22,12 +22,12 @@ func addCircle(c *servertest.Client) {
 	for range n {
 		c.Receive()
 	}
-	c.Line("PING") // behind its last reply the client may still wait for links, and count as blocked
+	c.Line("PING") // after its last reply, backpressure may still make the client count as blocked
 }
 
-// While a search runs beside the only loop, that serves others. The reply is true of what they have done, and what the
-// client has sent behind the search comes behind it.
-func TestSearchBesideLoop(t *testing.T) {
+// While a search is offloaded, the only loop serves other clients. The reply reflects their changes, and the client's
+// later commands run after the search.
+func TestOffloadedSearch(t *testing.T) {
 	for _, c := range []struct{ search, meanwhile, want string }{
 		{longSearch, "PING", "*[$0 $1 ]"},
 		{longSearch, "VREM v 0", "*[$1 $2 ]"},
@@ -61,13 +61,13 @@ func TestSearchBesideLoop(t *testing.T) {
 			other.Line("ACL SETUSER default +vsim")
 			other.Line("DEL v")
 			other.Line("VADD v VALUES 2 1 1 last")
-			searcher.Want(longSearch, "*[$last ]") // nothing is left of the search before
+			searcher.Want(longSearch, "*[$last ]") // no state is left from the previous search
 		})
 	}
 }
 
-// A search that runs once more counts once. One whose client is killed does not keep the set from being freed.
-func TestSearchBesideLoopCounts(t *testing.T) {
+// A resumed search is counted once. If its client is killed, the set can still be freed.
+func TestOffloadedSearchCountsOnce(t *testing.T) {
 	s := servertest.Start(t, 1)
 	searcher, other := s.Dial(), s.Dial()
 	addCircle(searcher)
@@ -85,13 +85,13 @@ func TestSearchBesideLoopCounts(t *testing.T) {
 	other.Want("FLUSHALL SYNC", "OK")
 }
 
-// These are answered although no search can begin beside the loop.
+// These searches run on the loop, so they finish even while the thread pool is occupied.
 func TestSearchOnLoop(t *testing.T) {
 	s := servertest.Start(t, 1)
 	c := s.Dial()
 	addCircle(c)
 	defer s.HoldSearches()()
-	c.Want("VSIM v VALUES 2 1 0 COUNT 2", "*[$0 $1 ]") // short, and nobody would wait
+	c.Want("VSIM v VALUES 2 1 0 COUNT 2", "*[$0 $1 ]") // short, and no other client is active
 	c.Want(longSearch+" NOTHREAD", "*[$0 $1 ]")
 	c.Line("MULTI")
 	c.Line(longSearch)

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// TestTimeoutsAreInOrder: the waits of one loop end in the order of their ends, whatever the order in which they began,
-// and those of clients that are served or gone meanwhile do no harm.
+// TestTimeoutsAreInOrder checks that timeouts fire in the order of their deadlines, and that the timeouts of served or
+// closed clients are harmless.
 func TestTimeoutsAreInOrder(t *testing.T) {
 	var l timeouts
 	lp := &Loop{Engine: &Engine{Space: &keyspace.Space{}}, timeouts: l}
@@ -20,7 +20,7 @@ func TestTimeoutsAreInOrder(t *testing.T) {
 		all = append(all, b)
 		lp.addTimeout(b)
 	}
-	lp.addTimeout(&Blocked{heapIndex: -1}) // without end
+	lp.addTimeout(&Blocked{heapIndex: -1}) // no timeout
 	for i, b := range all {
 		if i%3 == 0 {
 			lp.removeTimeout(b)

@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// raw sends bytes and returns everything that comes back until the server closes the connection.
+// raw sends bytes and returns all output until the server closes the connection.
 func raw(c *servertest.Client, request []byte) string {
 	c.T.Helper()
 	if _, err := c.Conn.Write(request); err != nil {
@@ -25,7 +25,7 @@ func raw(c *servertest.Client, request []byte) string {
 	return string(all)
 }
 
-// multiLines are commands whose replies, one by one, must be those of Redis. Nothing else is connected meanwhile.
+// multiLines lists commands whose replies must each match those of Redis. No other client is connected.
 const multiLines = `
 exec
 multi
@@ -116,8 +116,8 @@ client getname
 keys *
 `
 
-// TestTransactionsAgainstRedis runs the lines on both servers. In the part that is about memory, maxmemory is set by
-// the same connection, because a queued CONFIG SET takes effect too late.
+// TestTransactionsAgainstRedis runs multiLines on both servers. The memory cases set maxmemory from the same
+// connection, because a queued CONFIG SET would take effect too late.
 func TestTransactionsAgainstRedis(t *testing.T) {
 	oracle := oracletest.Start(t)
 	ts := servertest.Start(t, 2)
@@ -131,7 +131,7 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 	}
 }
 
-// Commands that have an option of Valkey's reject other extra arguments before they run or are queued, as in Redis.
+// Commands with a Valkey-only option reject other extra arguments before they run or are queued, as in Redis.
 func TestExtraArguments(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("exec x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
@@ -143,7 +143,7 @@ func TestExtraArguments(t *testing.T) {
 	c.Want("sismember s m xx", "-1")
 }
 
-// TestExecConditions: EXEC runs nothing unless all its conditions hold.
+// TestExecConditions checks that EXEC runs nothing unless all its conditions hold.
 func TestExecConditions(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	c.Want("set a 1", "OK")
@@ -175,7 +175,7 @@ func TestExecConditions(t *testing.T) {
 	c.Want("exec xx a", "-EXECABORT Transaction discarded because of: NOPERM No permissions to access a key")
 }
 
-// TestClientFieldsOfTransactions compares what CLIENT INFO says about a transaction, before EXEC and from inside of it.
+// TestClientFieldsOfTransactions compares the transaction fields of CLIENT INFO, before and during EXEC.
 func TestClientFieldsOfTransactions(t *testing.T) {
 	oracle := oracletest.Start(t)
 	ts := servertest.Start(t, 2)
@@ -217,7 +217,7 @@ func TestClientFieldsOfTransactions(t *testing.T) {
 	}
 }
 
-// TestStatisticsOfTransactions compares the counters that transactions move.
+// TestStatisticsOfTransactions compares the counters that transactions change.
 func TestStatisticsOfTransactions(t *testing.T) {
 	oracle := oracletest.Start(t)
 	ours := servertest.Start(t, 2).Dial()
@@ -263,8 +263,8 @@ func asSet(lines []string) map[string]bool {
 	return set
 }
 
-// TestReplyModesInTransactions: CLIENT REPLY inside of a transaction takes effect at once, in the middle of EXEC's
-// array.
+// TestReplyModesInTransactions checks that CLIENT REPLY in a transaction takes effect immediately, in the middle of
+// EXEC's reply.
 func TestReplyModesInTransactions(t *testing.T) {
 	oracle, ts := oracletest.Start(t), servertest.Start(t, 1)
 	for name, pipeline := range map[string]string{
@@ -291,8 +291,8 @@ func TestReplyModesInTransactions(t *testing.T) {
 	}
 }
 
-// TestTimeStandsStillInTransactions: all commands of a transaction see the same time.
-func TestTimeStandsStillInTransactions(t *testing.T) {
+// TestTimeIsFrozenInTransactions checks that all commands of a transaction see the same time.
+func TestTimeIsFrozenInTransactions(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, line := range []string{"multi", "set k v px 10", "debug sleep 0.02", "pttl k", "get k"} {
 		c.Line(line)
@@ -303,7 +303,7 @@ func TestTimeStandsStillInTransactions(t *testing.T) {
 	c.Want("exists k", "0")
 }
 
-// What waits for EXEC counts for client-query-buffer-limit, or a client could fill the memory with it.
+// Queued commands count toward client-query-buffer-limit; otherwise a client could exhaust memory with them.
 func TestQueueCountsAsUnread(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()

@@ -17,15 +17,15 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// connect is a client with a pool of connections, which the server spreads over its loops.
+// connect returns a client with a pool of connections, which the server spreads over its loops.
 func connect(ts *servertest.Server, connections int) *redis.Client {
 	client := redis.NewClient(&redis.Options{Network: "unix", Addr: ts.Socket, PoolSize: connections, DisableIdentity: true})
 	ts.T.Cleanup(func() { client.Close() })
 	return client
 }
 
-// TestOptimisticLocking counts up with WATCH, GET, MULTI, SET, EXEC from twenty connections at once: no step may be
-// lost.
+// TestOptimisticLocking increments a counter with WATCH, GET, MULTI, SET and EXEC from twenty connections. No increment
+// may be lost.
 func TestOptimisticLocking(t *testing.T) {
 	const clients, steps = 20, 40
 	ts := servertest.Start(t, 4)
@@ -44,7 +44,7 @@ func TestOptimisticLocking(t *testing.T) {
 						p.Set(ctx, "counter", have+1, 0)
 						p.Incr(ctx, "client"+strconv.Itoa(n))
 						if i%8 == 0 {
-							p.DBSize(ctx) // needs the world
+							p.DBSize(ctx) // needs the gate exclusively
 						}
 						return nil
 					})
@@ -63,7 +63,7 @@ func TestOptimisticLocking(t *testing.T) {
 		})
 	}
 	disturb := ts.Dial()
-	for range 50 { // nothing of this changes a watched key
+	for range 50 { // none of these commands changes a watched key
 		disturb.Do("CLIENT", "LIST")
 		disturb.Do("TOUCH", "counter")
 		disturb.Do("SWAPDB", "5", "6")
@@ -138,7 +138,7 @@ func TestTransactionsAreAtomic(t *testing.T) {
 	readers.Wait()
 }
 
-// TestWatchersOfOneKey: a change on one loop reaches the watchers on all others.
+// TestWatchersOfOneKey checks that a change on one loop reaches the watchers on all others.
 func TestWatchersOfOneKey(t *testing.T) {
 	ts := servertest.Start(t, 4)
 	caller := ts.Dial()
@@ -167,8 +167,8 @@ func TestWatchersOfOneKey(t *testing.T) {
 	}
 }
 
-// TestWatchIsForgotten: after each of these, a change does not matter any more.
-func TestWatchIsForgotten(t *testing.T) {
+// TestUnwatchingCommands checks that each of these commands ends the watch.
+func TestUnwatchingCommands(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	caller, c := ts.Dial(), ts.Dial()
 	for _, how := range []string{"unwatch", "reset", "multi|discard", "multi|ping|exec", "multi|nosuch|exec", "multi|exec x", "set k 1|multi|exec",
@@ -186,9 +186,9 @@ func TestWatchIsForgotten(t *testing.T) {
 	}
 }
 
-// TestDisconnectedWatchersAreForgotten: nothing holds on to a client that has gone, however it went.
-func TestDisconnectedWatchersAreForgotten(t *testing.T) {
-	ts := servertest.Start(t, 1) // whose clock forgets a session when it has served another one
+// TestDisconnectedWatchersAreFreed checks that no reference to a closed session remains, however it was closed.
+func TestDisconnectedWatchersAreFreed(t *testing.T) {
+	ts := servertest.Start(t, 1) // one loop, whose clock drops its reference to a session when it serves another
 	caller := ts.Dial()
 	for name, leave := range map[string]func(c *servertest.Client){
 		"closed": func(c *servertest.Client) { c.Conn.Close() },
@@ -226,7 +226,7 @@ func TestDisconnectedWatchersAreForgotten(t *testing.T) {
 	}
 }
 
-// TestWatchInMixedDatabases: a key belongs to the database that was selected when it was watched, whatever is swapped.
+// TestWatchInMixedDatabases checks that a watch stays with the database that was selected at WATCH, even across SWAPDB.
 func TestWatchInMixedDatabases(t *testing.T) {
 	ts := servertest.Start(t, 3)
 	caller, c := ts.Dial(), ts.Dial()

@@ -11,15 +11,15 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// When the system's clock is set, no client waits longer or shorter, and none looks idle.
-func TestClockIsSet(t *testing.T) {
+// A step of the system clock neither lengthens nor shortens a wait, and makes no client appear idle.
+func TestClockStep(t *testing.T) {
 	for _, by := range []time.Duration{time.Hour, -time.Hour} {
 		ts := servertest.Start(t, 1)
 		idle, first, second, paused := ts.Dial(), ts.Dial(), ts.Dial(), ts.Dial()
 		idle.Want("config set timeout 1000", "OK")
 		began := time.Now()
 		for c, seconds := range map[*servertest.Client]string{first: "0.1", second: "0.5"} {
-			// One write: when the first reply is there, the second command has begun to wait.
+			// Use one write, so that the second command is blocked by the time the first reply arrives.
 			both := resp.AppendCommand(resp.AppendCommand(nil, "PING"), "BLPOP", "list", seconds)
 			if _, err := c.Conn.Write(both); err != nil {
 				t.Fatal(err)
@@ -42,9 +42,9 @@ func TestClockIsSet(t *testing.T) {
 	}
 }
 
-// A node of a cluster that stands still between a write and its reply, and is replaced meanwhile, does not say that it
-// has written: its successor may know nothing of that.
-func TestReplyAfterStandstill(t *testing.T) {
+// A cluster node that stalls between a write and its reply, and is replaced meanwhile, must not acknowledge the write,
+// because its successor may not have it.
+func TestReplyAfterStall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -55,10 +55,10 @@ func TestReplyAfterStandstill(t *testing.T) {
 			})
 		})
 		c := ts.Dial()
-		c.Want("config set appendonly yes", "OK") // changes are counted while there is a log
+		c.Want("config set appendonly yes", "OK") // offsets advance only while there is a propagation log
 		c.Want("set k 0", "OK")
 		turn := resp.AppendCommand(nil, "SET", "k", "1")
-		turn = resp.AppendCommand(turn, "DEBUG", "SLEEP", "1.2") // nothing else runs
+		turn = resp.AppendCommand(turn, "DEBUG", "SLEEP", "1.2") // simulates a stall
 		if _, err := c.Conn.Write(turn); err != nil {
 			t.Fatal(err)
 		}
