@@ -11,7 +11,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// What a command leaves on its connection does not reach the next one, and what has no reply does not hang.
+// Connection state must not leak from one request to the next, and commands without a reply must not hang.
 func TestConnections(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -31,17 +31,17 @@ func TestConnections(t *testing.T) {
 		{`{"commands":[["client","reply","off"]]}`, "no single reply", 400},
 		{`{"commands":[["GET"]]}`, `{"replies":[{"error":"ERR wrong number of arguments for 'get' command"}]}`, 200},
 		{`{"commands":[["ECHO",{"bytes":""}]]}`, `{"replies":[""]}`, 200},
-		{`{"commands":[["ECHO",{"text":""}]]}`, "is no argument", 400},
-		{`{"commands":`, "cannot be understood", 400},
+		{`{"commands":[["ECHO",{"text":""}]]}`, "invalid command argument", 400},
+		{`{"commands":`, "malformed request", 400},
 		{`{"db":99,"commands":[["GET","k"]]}`, "out of range", 502},
 	} {
-		status, answer := v.ask("api/command", step.body)
-		if status != step.status || !strings.Contains(answer, step.want) {
-			t.Errorf("%s: %d %s, want %d %s", step.body, status, answer, step.status, step.want)
+		status, response := v.send("api/command", step.body)
+		if status != step.status || !strings.Contains(response, step.want) {
+			t.Errorf("%s: %d %s, want %d %s", step.body, status, response, step.status, step.want)
 		}
 	}
 
-	// A visitor who leaves while a command blocks frees its connection.
+	// Canceling a request that is blocked in a command frees its connection.
 	ctx, leave := context.WithCancel(t.Context())
 	for range 20 {
 		go func() {
@@ -54,8 +54,8 @@ func TestConnections(t *testing.T) {
 	oracle.Eventually(t, "that clients are blocked", func() bool { return c.Info(t, "blocked_clients") == "8" })
 	leave()
 	oracle.Eventually(t, "that no client is blocked", func() bool { return c.Info(t, "blocked_clients") == "0" })
-	if status, answer := v.ask("api/command", `{"commands":[["GET","k"]]}`); status != http.StatusOK {
-		t.Errorf("after them: %d %s", status, answer)
+	if status, response := v.send("api/command", `{"commands":[["GET","k"]]}`); status != http.StatusOK {
+		t.Errorf("after them: %d %s", status, response)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestStream(t *testing.T) {
 	next(`{"push":["subscribe","news",1]}`)
 	c.Must(t, "PUBLISH", "news", "it rains")
 	next(`{"push":["message","news","it rains"]}`)
-	v.ask("api/logout", "{}")
+	v.send("api/logout", "{}")
 	if lines.Scan() {
 		t.Errorf("after the logout: %s", lines.Text())
 	}
@@ -90,36 +90,36 @@ func TestStream(t *testing.T) {
 	})
 }
 
-// Keys of a cluster are found, whichever node the console was started with.
+// Keys of a cluster are reachable from whichever node the console was started with.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2)
 	v := login(t, start(t, nodes[0].Addr), "", "")
 	const body = `{"commands":[["SET","a","1"],["SET","b","2"],["GET","a"],["GET","b"]]}`
-	if _, answer := v.ask("api/command", body); answer != `{"replies":[{"status":"OK"},{"status":"OK"},"1","2"]}` {
-		t.Error(answer)
+	if _, response := v.send("api/command", body); response != `{"replies":[{"status":"OK"},{"status":"OK"},"1","2"]}` {
+		t.Error(response)
 	}
 	for _, s := range nodes {
 		s.Client(t).Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read")
 	}
 	reader := login(t, v.address, "reader", "pass")
-	if _, answer := reader.ask("api/command", `{"commands":[["GET","a"],["GET","b"]]}`); answer != `{"replies":["1","2"]}` {
-		t.Errorf("who may only read gets %s", answer)
+	if _, response := reader.send("api/command", `{"commands":[["GET","a"],["GET","b"]]}`); response != `{"replies":["1","2"]}` {
+		t.Errorf("a read-only user gets %s", response)
 	}
-	_, answer := v.ask("api/line", `{"id":"1","line":"MGET a"}`)
-	_, more := v.ask("api/line", `{"id":"1","line":"MGET b"}`)
-	answer += more
-	if strings.Contains(answer, "MOVED") || strings.Count(answer, "Redirected to "+nodes[1].Addr) != 1 ||
-		!strings.Contains(answer, `1) \"2\"`) {
-		t.Errorf("a command line replies %s", answer)
+	_, response := v.send("api/line", `{"id":"1","line":"MGET a"}`)
+	_, more := v.send("api/line", `{"id":"1","line":"MGET b"}`)
+	response += more
+	if strings.Contains(response, "MOVED") || strings.Count(response, "Redirected to "+nodes[1].Addr) != 1 ||
+		!strings.Contains(response, `1) \"2\"`) {
+		t.Errorf("a command line replies %s", response)
 	}
 }
 
-// While a slot moves, some of its keys are at its old node and some at the new one already.
+// During a slot migration, the console finds keys on both the source and the target node.
 func TestMovingSlot(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2)
-	from, to := nodes[0].Client(t), nodes[1].Client(t) // the slot of b
+	from, to := nodes[0].Client(t), nodes[1].Client(t) // from owns the slot of b
 	from.Must(t, "MSET", "b", "1", "{b}stays", "2")
 	slot := string(from.Must(t, "CLUSTER", "KEYSLOT", "b").Text)
 	fromID, toID := string(from.Must(t, "CLUSTER", "MYID").Text), string(to.Must(t, "CLUSTER", "MYID").Text)
@@ -137,8 +137,8 @@ func TestMovingSlot(t *testing.T) {
 			{"api/line", `{"id":"1","line":"STRLEN b"}`, `(integer) 1`},
 			{"api/line", `{"id":"1","line":"GET {b}stays"}`, `\"2\"`},
 		} {
-			if _, answer := v.ask(step.path, step.body); !strings.Contains(answer, step.want) {
-				t.Errorf("at node %d, %s: %s, want %s", i, step.body, answer, step.want)
+			if _, response := v.send(step.path, step.body); !strings.Contains(response, step.want) {
+				t.Errorf("at node %d, %s: %s, want %s", i, step.body, response, step.want)
 			}
 		}
 	}

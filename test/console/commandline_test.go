@@ -35,7 +35,7 @@ func TestCommandLine(t *testing.T) {
 	line("EXEC")
 	p.sees("1) (integer) 1")
 	line("FLUSHALL")
-	p.sees("deletes all keys of all databases")
+	p.sees("deletes all keys in all databases")
 	p.press("dialog button[type=button]")
 	line("GET n")
 	p.sees(`"1"`)
@@ -44,7 +44,7 @@ func TestCommandLine(t *testing.T) {
 	p.fill("#line", "CONFIG RE")
 	p.do("Tab", chromedp.KeyEvent(kb.Tab))
 	p.sees("CONFIG RESETSTAT")
-	p.looks("cli")
+	p.checkViewports("cli")
 
 	line("SUBSCRIBE news")
 	oracle.Eventually(t, "that somebody is subscribed", func() bool {

@@ -1,27 +1,26 @@
-// Package console tests redis-console as a visitor sees it: a real server, the console's process, and Chromium.
+// Package console has the end-to-end tests of redis-console. They use a real server, a console process and Chromium.
 //
 //	test ──▶ page (chromedp) ──▶ Chromium ──▶ redis-console ──▶ redis-server
 //
-// # How to add the test of a view
+// # Testing a view
 //
-// A view has a function Test<View> in <view>_test.go. It fills the server, opens the view, and says what is to be seen
-// and done there:
+// Each view has a function Test<View>, which writes data to the server, opens the view and interacts with it:
 //
 //	func TestSlowlog(t *testing.T) {
 //		s := serve(t)
 //		s.Client(t).Must(t, "SET", "greeting", "hello")
 //		p := open(t, s, "#/slowlog")
-//		p.sees("greeting")  // waits for a text
-//		p.click("Reset")    // waits for a button, a link or a row of a tree; press takes a selector
-//		p.looks("slowlog")  // the rules of accessibility in light, in dark and on a phone, and pictures
+//		p.sees("greeting")           // waits for a text
+//		p.click("Reset")             // clicks a button, link or tree row by label; press takes a selector
+//		p.checkViewports("slowlog")  // checks accessibility in the light, dark and phone viewports
 //	}
 //
-// A page that logs an error, or breaks its own content security policy, fails the test.
+// A test fails if its page logs an error or violates the content security policy.
 //
-// Pictures of all views, in light, in dark and as on a phone, go into a folder:
+// The flag -pictures saves a screenshot for each call of checkViewports and each viewport:
 //
-//	go test ./test/console -run 'TestOverview|TestKeys' -args -pictures /tmp/pictures
+//	go test ./test/console -run 'TestOverview|TestKeys' -args -pictures screenshots
 //
-// Chromium is Debian's package; axe-core, which knows the rules of accessibility, is installed by npm. CHROMIUM is the
-// path of another browser.
+// The tests use Debian's chromium, or the browser at the path in $CHROMIUM. They install the accessibility checker
+// axe-core with npm.
 package console

@@ -12,7 +12,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// What is exported at one server is the same after it was imported at another, whatever the types.
+// Keys of every type are identical after an export from one server and an import into another.
 func TestExportImport(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
@@ -31,20 +31,20 @@ func TestExportImport(t *testing.T) {
 		c.Must(t, "XADD", "read", "*", "field", "value")
 		c.Must(t, "XGROUP", "CREATE", "read", "readers", "0")
 		out := login(t, start(t, from.Addr), "", "")
-		status, file := out.ask("api/export", `{"keys":["text",{"bytes":"/yBieXRlcw=="},"","list","hash","set","zset","stream","read","gone"]}`)
+		status, file := out.send("api/export", `{"keys":["text",{"bytes":"/yBieXRlcw=="},"","list","hash","set","zset","stream","read","gone"]}`)
 		if status != 200 || !strings.Contains(file, `SET text "two\nlines and \"quotes\""`+"\n") {
 			t.Fatalf("%d %.1000s", status, file)
 		}
 		into := login(t, start(t, to.Addr), "", "")
 		to.Client(t).Must(t, "SET", "text", "other")
-		if _, answer := into.ask("api/import?db=0", file); answer != `{"keys":8,"skipped":1,"errors":[]}`+"\n" {
-			t.Error(answer)
+		if _, response := into.send("api/import?db=0", file); response != `{"keys":8,"skipped":1,"errors":[]}`+"\n" {
+			t.Error(response)
 		}
 		if got := string(to.Client(t).Must(t, "GET", "text").Text); got != "other" {
 			t.Errorf("a key that existed is %q", got)
 		}
-		if _, answer := into.ask("api/import?db=0&replace=1", file); answer != `{"keys":9,"skipped":0,"errors":[]}`+"\n" {
-			t.Error(answer)
+		if _, response := into.send("api/import?db=0&replace=1", file); response != `{"keys":9,"skipped":0,"errors":[]}`+"\n" {
+			t.Error(response)
 		}
 		if was, is := digest(t, from), digest(t, to); was != is {
 			t.Errorf("the data have another digest:\n%s\n%s", was, is)
@@ -52,9 +52,9 @@ func TestExportImport(t *testing.T) {
 		if ttl, _ := to.Client(t).Must(t, "TTL", "text").Int(); ttl < 900 {
 			t.Errorf("the time to live is %d", ttl)
 		}
-		if _, answer := into.ask("api/import?db=0", "FLUSHALL ASYNC x\nSET \"a\n"); !strings.Contains(answer, "no command of an export") ||
-			!strings.Contains(answer, "line 2: the quotes") || string(to.Client(t).Must(t, "EXISTS", "list").Text) != "1" {
-			t.Error(answer)
+		if _, response := into.send("api/import?db=0", "FLUSHALL ASYNC x\nSET \"a\n"); !strings.Contains(response, "not allowed in an import") ||
+			!strings.Contains(response, "line 2: unbalanced quotes") || string(to.Client(t).Must(t, "EXISTS", "list").Text) != "1" {
+			t.Error(response)
 		}
 	})
 }
@@ -64,7 +64,7 @@ func digest(t *testing.T, s *oracle.Server) string {
 	return string(s.Client(t).Must(t, "DEBUG", "DIGEST").Text)
 }
 
-// A visitor exports what a pattern matches, imports the file, and sees one key as commands.
+// A user views one key as commands, exports the keys that match a pattern, and imports a file.
 func TestImportFile(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -74,13 +74,13 @@ func TestImportFile(t *testing.T) {
 	p := open(t, s, "#/keys/user%3A2")
 	p.click("As commands")
 	p.sees("HSET user:2 name Grace")
-	p.looks("commands")
+	p.checkViewports("commands")
 	p.click("Cancel")
-	p.click("Many keys")
+	p.click("Bulk actions")
 	p.fill("input[name=keys]", "user:*\r")
 	p.click("Export 2 keys")
 	p.sees("2 keys exported")
-	p.looks("many")
+	p.checkViewports("many")
 	c.Must(t, "DEL", "user:2")
 	file := filepath.Join(t.TempDir(), "keys.redis")
 	if err := os.WriteFile(file, []byte("SET user:1 Alan\nHSET user:2 name Grace\n"), 0o600); err != nil {
@@ -88,14 +88,14 @@ func TestImportFile(t *testing.T) {
 	}
 	p.do("choose a file", chromedp.SetUploadFiles("input[type=file]", []string{file}))
 	p.press(".import button")
-	p.sees("1 key imported. Of those that existed 1 stayed as they were.")
+	p.sees("1 key imported. 1 existing key skipped.")
 	if got := string(c.Must(t, "GET", "user:1").Text); got != "Ada" {
 		t.Errorf("the key that existed is %s", got)
 	}
 }
 
-// Keys are sorted by what they take and by when they go.
-func TestOrder(t *testing.T) {
+// Keys can be sorted by size and by TTL.
+func TestKeyOrder(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -108,7 +108,7 @@ func TestOrder(t *testing.T) {
 	} {
 		p.choose("select[name=order]", order)
 		oracle.Eventually(t, order, func() bool {
-			return p.ask(`[...document.querySelectorAll('.row .name')].map((el) => el.textContent).join()`) == want
+			return p.eval(`[...document.querySelectorAll('.row .name')].map((el) => el.textContent).join()`) == want
 		})
 	}
 }

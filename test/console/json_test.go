@@ -10,11 +10,11 @@ import (
 	"vermilion/test/oracle"
 )
 
-// document is what TestJSON begins with.
+// document is the initial value in TestJSON.
 const document = `{"user":{"name":"Ada"},"age":36,"id":12345678901234567891,"sum":1.10}`
 
-// recorded is what Valkey 9.1 with valkey-json replies to changes of a part of a document, as a script for a server
-// whose strings are the documents. RedisJSON replies null where a path leads to nothing that could be set.
+// recorded holds the replies of Valkey 9.1 with valkey-json to path updates, as Lua scripts for a server that stores
+// the document as a string. RedisJSON instead replies null if a path cannot be set.
 var recorded = map[string]string{
 	`JSON.SET doc $.no.where 1`:     `return redis.error_reply('NONEXISTENT JSON path does not exist')`,
 	`JSON.SET doc $.neither.here 1`: `return false`,
@@ -23,7 +23,7 @@ var recorded = map[string]string{
 	`JSON.DEL doc $.user`:           `redis.call('SET', 'doc', '{"age":37}') return 1`,
 }
 
-// serveJSON returns the address of a server that has JSON: it is s, whose strings look like documents.
+// serveJSON starts a proxy that presents the strings of s as JSON documents, and returns its address.
 func serveJSON(t *testing.T, s *oracle.Server) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -43,7 +43,7 @@ func serveJSON(t *testing.T, s *oracle.Server) (address string) {
 	return l.Addr().String()
 }
 
-// relayJSON serves a connection until it ends.
+// relayJSON proxies one connection until it closes.
 func relayJSON(client *oracle.Client, s *oracle.Server) {
 	defer client.Close()
 	server, err := s.Dial()
@@ -51,7 +51,7 @@ func relayJSON(client *oracle.Client, s *oracle.Server) {
 		return
 	}
 	defer server.Close()
-	client.Timeout = time.Hour // it may be idle
+	client.Timeout = time.Hour // the connection may be idle
 	for {
 		request, err := client.Read()
 		if err != nil {
@@ -69,7 +69,7 @@ func relayJSON(client *oracle.Client, s *oracle.Server) {
 			words[0] = "GET"
 		case len(words) > 3 && words[0] == "JSON.SET" && words[2] == "$":
 			words = append([]string{"SET", words[1]}, words[3:]...)
-		case strings.HasPrefix(words[0], "JSON."): // to find out whether the visitor may
+		case strings.HasPrefix(words[0], "JSON."): // permission checks
 			words = []string{"PING"}
 		}
 		reply, err := server.Do(words...)
@@ -82,7 +82,7 @@ func relayJSON(client *oracle.Client, s *oracle.Server) {
 	}
 }
 
-// Documents of the servers that have JSON are shown and changed part by part.
+// JSON documents are displayed and can be edited by path.
 func TestJSON(t *testing.T) {
 	t.Parallel()
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
@@ -91,11 +91,11 @@ func TestJSON(t *testing.T) {
 	p := visit(t, start(t, serveJSON(t, s))+"#/keys/doc")
 	p.sees("12345678901234567891")
 	p.sees("sum: 1.10")
-	p.looks("json-document")
+	p.checkViewports("json-document")
 
 	set := func(path, value string) {
 		t.Helper()
-		p.click("Set a part")
+		p.click("Set path")
 		p.fill("dialog input", path)
 		p.fill("dialog textarea", value)
 		p.press("dialog .primary")
@@ -103,17 +103,17 @@ func TestJSON(t *testing.T) {
 	set("$.no.where", "1")
 	p.sees("JSON path does not exist")
 	set("$.neither.here", "1")
-	p.sees("Nothing is at $.neither.here.")
+	p.sees("No value at $.neither.here.")
 	set("$.age", "37")
 	p.sees("age: 37")
 	remove := func(path string) {
 		t.Helper()
-		p.click("Delete a part")
+		p.click("Delete path")
 		p.fill("dialog input", path)
 		p.press("dialog .primary")
 	}
 	remove("$.nothing")
-	p.sees("Nothing is at $.nothing.")
+	p.sees("No value at $.nothing.")
 	remove("$.user")
 	p.sees("{1 field}")
 
@@ -127,8 +127,8 @@ func TestJSON(t *testing.T) {
 	p.sees("null")
 }
 
-// Another client changes a document while a visitor does.
-func TestJSONMeanwhile(t *testing.T) {
+// Another client changes a document while the user edits it.
+func TestJSONConcurrentChange(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -137,14 +137,14 @@ func TestJSONMeanwhile(t *testing.T) {
 	p.sees("{2 fields}")
 	p.press("details details summary")
 	p.sees(`"Ada"`)
-	p.looks("json-type")
-	p.click("Set a part")
+	p.checkViewports("json-type")
+	p.click("Set path")
 	p.fill("dialog textarea", `{"age":37}`)
 	c.Must(t, "SET", "doc", `{"age":99}`)
 	p.press("dialog button.primary")
-	p.sees("Something else is there by now")
+	p.sees("The value has changed")
 	p.sees(`{"age":99}`)
-	p.click("Change it anyway")
+	p.click("Apply anyway")
 	p.sees("age: 37")
 	if got := string(c.Must(t, "GET", "doc").Text); got != `{"age":37}` {
 		t.Error(got)

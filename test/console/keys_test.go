@@ -25,7 +25,7 @@ func TestKeys(t *testing.T) {
 	p.click("profile")
 	p.sees("ada@example.com")
 	p.sees(`\xff\x00`)
-	p.looks("hash")
+	p.checkViewports("hash")
 	p.press(`[aria-label="Edit name"]`)
 	p.fill("dialog textarea", "Grace")
 	p.press("dialog button.primary")
@@ -38,7 +38,7 @@ func TestKeys(t *testing.T) {
 	p.click("session:")
 	p.click("44")
 	p.sees(`"roles"`)
-	p.looks("string")
+	p.checkViewports("string")
 	p.click("Format JSON")
 	p.click("Save")
 	p.sees("Saved.")
@@ -51,7 +51,7 @@ func TestKeys(t *testing.T) {
 
 	p.fill("input[type=search]", "\r")
 	p.sees("51 keys")
-	p.click("session:") // closed, so that what is below can be seen
+	p.click("session:") // collapse the folder to reveal the rows below
 	p.click(`\xff\x01`)
 	p.sees("binary key")
 	p.click("Rename")
@@ -61,8 +61,8 @@ func TestKeys(t *testing.T) {
 	})
 }
 
-// A field of one line takes a key whose name has several, and what is not changed stays as it is.
-func TestRenameLines(t *testing.T) {
+// A key name with newlines can be edited in a single-line field, and is preserved if left unchanged.
+func TestRenameMultilineKey(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -78,7 +78,7 @@ func TestRenameLines(t *testing.T) {
 	})
 }
 
-// Formatting changes only space: no digit of a large number, no order, nothing within strings.
+// Formatting JSON changes only whitespace. It preserves large numbers, field order and string contents.
 func TestFormatJSON(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -107,8 +107,8 @@ func TestFormatJSON(t *testing.T) {
 	}
 }
 
-// TestAddressNamesDatabase: an address leads to the database that the visitor has chosen, also after a reload.
-func TestAddressNamesDatabase(t *testing.T) {
+// The URL records the selected database, which therefore survives a reload.
+func TestDatabaseInURL(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -119,12 +119,12 @@ func TestAddressNamesDatabase(t *testing.T) {
 	p.sees("hello")
 	p.choose(`header select[aria-label="Database"]`, "db 3 · 1 key")
 	p.sees("good evening")
-	if at := p.ask("location.hash"); at != "#/3/keys/greeting" {
+	if at := p.eval("location.hash"); at != "#/3/keys/greeting" {
 		t.Errorf("the address ends with %s", at)
 	}
-	p.ask(`location.reload(); ''`)
+	p.eval(`location.reload(); ''`)
 	p.sees("good evening")
-	p.ask(`location.hash = '#/keys/greeting'; ''`)
+	p.eval(`location.hash = '#/keys/greeting'; ''`)
 	p.sees("hello")
 	p.sees("db 0 · 1 key")
 }

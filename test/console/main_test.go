@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(toolEnv) != "" {
 		os.Exit(console.Main(os.Args[1:], os.Stdout, os.Stderr))
 	}
-	// Pages look at their servers now and then, and most of the time a test waits for that.
+	// Tests mostly wait for the page's next poll, so run more of them than there are cores.
 	flag.Set("test.parallel", fmt.Sprint(2*runtime.GOMAXPROCS(0)))
 	code := oracle.Main(m)
 	closeChromium()
@@ -39,7 +39,7 @@ func serve(t testing.TB, args ...string) *oracle.Server {
 	return oracle.Start(t, oracle.Real(t), oracle.Options{TCP: true, Args: args})
 }
 
-// everyServer runs a test with each kind of server that people have.
+// everyServer runs a subtest against Vermilion, Redis 7, Redis 8 and Valkey 9.
 func everyServer(t *testing.T, test func(t *testing.T, bin oracle.Binary)) {
 	t.Helper()
 	for name, bin := range map[string]oracle.Binary{
@@ -53,7 +53,7 @@ func everyServer(t *testing.T, test func(t *testing.T, bin oracle.Binary)) {
 	}
 }
 
-// cluster starts masters that share the slots. Like members and Sentinels they are our own server.
+// cluster starts Vermilion masters that share the slots evenly.
 func cluster(t *testing.T, masters int) (nodes []*oracle.Server) {
 	t.Helper()
 	return clusterOf(t, oracle.Ours(t), masters)
@@ -62,7 +62,7 @@ func cluster(t *testing.T, masters int) (nodes []*oracle.Server) {
 func clusterOf(t *testing.T, bin oracle.Binary, masters int) (nodes []*oracle.Server) {
 	t.Helper()
 	for i := range masters {
-		s := memberOf(t, bin)
+		s := clusterNodeOf(t, bin)
 		c := s.Client(t)
 		c.Must(t, "CLUSTER", "ADDSLOTSRANGE", fmt.Sprint(i*crc.Slots/masters), fmt.Sprint((i+1)*crc.Slots/masters-1))
 		c.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))
@@ -72,13 +72,13 @@ func clusterOf(t *testing.T, bin oracle.Binary, masters int) (nodes []*oracle.Se
 		}
 	}
 	for _, s := range nodes {
-		complete(t, s, masters)
+		awaitCluster(t, s, masters)
 	}
 	return nodes
 }
 
-// complete waits until a node knows the owners of all slots, which are so many masters.
-func complete(t *testing.T, s *oracle.Server, masters int) {
+// awaitCluster waits until a node reports a healthy cluster with the given number of masters.
+func awaitCluster(t *testing.T, s *oracle.Server, masters int) {
 	t.Helper()
 	c := s.Client(t)
 	oracle.Eventually(t, "that "+s.Addr+" knows the whole cluster", func() bool {
@@ -88,24 +88,24 @@ func complete(t *testing.T, s *oracle.Server, masters int) {
 	})
 }
 
-// member starts a node that belongs to no cluster yet.
-func member(t *testing.T, args ...string) *oracle.Server {
+// clusterNode starts a cluster node that has not joined a cluster yet.
+func clusterNode(t *testing.T, args ...string) *oracle.Server {
 	t.Helper()
-	return memberOf(t, oracle.Ours(t), args...)
+	return clusterNodeOf(t, oracle.Ours(t), args...)
 }
 
-func memberOf(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
+func clusterNodeOf(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
 	t.Helper()
 	bus, err := oracletest.FreePort()
 	if err != nil {
 		t.Fatal(err)
 	}
 	args = append(args, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus),
-		"--cluster-node-timeout", "30000") // a busy machine is no failed node
-	return mortal(t, bin, oracle.Options{TCP: true, Args: args})
+		"--cluster-node-timeout", "30000") // a slow machine must not cause a failover
+	return startKillable(t, bin, oracle.Options{TCP: true, Args: args})
 }
 
-// meet tells a node to join the cluster of another one, which takes a moment: see complete.
+// meet makes s join the cluster of known. Joining is asynchronous; see awaitCluster.
 func meet(t *testing.T, known, s *oracle.Server) {
 	t.Helper()
 	host, port, _ := strings.Cut(s.Addr, ":")
@@ -116,11 +116,11 @@ func meet(t *testing.T, known, s *oracle.Server) {
 // sentinel starts a Sentinel.
 func sentinel(t *testing.T, config string) *oracle.Server {
 	t.Helper()
-	return mortal(t, oracle.Ours(t), oracle.Options{TCP: true, ConfigFile: config, Args: []string{"--sentinel"}})
+	return startKillable(t, oracle.Ours(t), oracle.Options{TCP: true, ConfigFile: config, Args: []string{"--sentinel"}})
 }
 
-// mortal starts a server that the test may kill, or that does not end as others do.
-func mortal(t *testing.T, bin oracle.Binary, options oracle.Options) *oracle.Server {
+// startKillable starts a server that the test may kill. Cleanup kills it instead of checking for a clean exit.
+func startKillable(t *testing.T, bin oracle.Binary, options oracle.Options) *oracle.Server {
 	t.Helper()
 	s, err := oracle.Begin(bin, t.TempDir(), options)
 	if err != nil {
@@ -137,14 +137,14 @@ func mortal(t *testing.T, bin oracle.Binary, options oracle.Options) *oracle.Ser
 	return s
 }
 
-// start starts redis-console and returns the address that it prints. It ends with the test.
+// start starts redis-console and returns its URL. The process is stopped when the test ends.
 func start(t testing.TB, args ...string) (address string) {
 	t.Helper()
 	address, _ = launch(t, args...)
 	return address
 }
 
-// launch is start for a console that the test stops, as an operator would.
+// launch is like start, but also returns a function that stops the console with SIGTERM.
 func launch(t testing.TB, args ...string) (address string, stop func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], append([]string{"--listen", "127.0.0.1:0"}, args...)...)
@@ -166,7 +166,7 @@ func launch(t testing.TB, args ...string) (address string, stop func()) {
 	t.Cleanup(stop)
 	lines := bufio.NewReader(out)
 	line, err := lines.ReadString('\n')
-	go io.Copy(io.Discard, lines) // there is a line for each server
+	go io.Copy(io.Discard, lines) // the console prints one line per server
 	address = regexp.MustCompile(`https?://\S+`).FindString(line)
 	if err != nil || address == "" {
 		t.Fatalf("redis-console printed %q: %v", line, err)

@@ -24,13 +24,13 @@ func TestMemory(t *testing.T) {
 	p.press("summary")
 	p.sees("user:*:name")
 	p.sees("Frequency")
-	p.click("Watch for")
-	p.sees("watching")
+	p.click("Sample for")
+	p.sees("Sampling key accesses")
 	for range 100 {
 		c.Must(t, "GET", "report")
 	}
 	p.sees(" %")
-	p.looks("memory")
+	p.checkViewports("memory")
 	p.click("report")
 	p.sees("2.0 MB")
 }

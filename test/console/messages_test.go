@@ -19,9 +19,9 @@ func TestMessages(t *testing.T) {
 	oracle.Eventually(t, "that the page listens", func() bool { return string(c.Must(t, "PUBSUB", "NUMPAT").Text) == "1" })
 	p.fill("input[name=channel]", "news")
 	p.fill("input[name=message]", "hello\r")
-	p.sees("2 clients received it.")
+	p.sees("2 clients received the message.")
 	p.sees("1 message.")
-	p.looks("messages")
+	p.checkViewports("messages")
 
 	p.choose("[name=source]", "Stream")
 	p.fill("input[name=name]", "orders\r")

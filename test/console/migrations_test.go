@@ -5,22 +5,22 @@ import (
 	"testing"
 )
 
-// The topology shows an atomic slot migration that somebody else has started.
+// The topology view shows an atomic slot migration that another client started.
 func TestMigrations(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2)
-	source, target := id(t, nodes[0]), id(t, nodes[1])
+	source, target := nodeID(t, nodes[0]), nodeID(t, nodes[1])
 	p := open(t, nodes[0], "#/topology")
 	p.sees("have no replica")
 	p.await(`document.querySelector('.migrations[hidden]')`, "")
-	halt(t, nodes[1]) // so that the migration does not end
+	halt(t, nodes[1]) // keeps the migration from finishing
 	nodes[0].Client(t).Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "100", "199", "NODE", target)
 	p.sees("100-199")
 	p.sees(nodes[0].Addr + "\t" + nodes[1].Addr)
 	resume(t, nodes[1])
 
-	// A real migration is too fast to be seen at a given point, so the page gets prepared replies from both masters.
-	p.ask(fmt.Sprintf(`{
+	// A real migration is too fast to observe in a given state, so the page gets canned replies from both masters.
+	p.eval(fmt.Sprintf(`{
 		const job = (name, slots, age, ...more) => ['name', name, 'slot_ranges', slots, 'source_node', %q,
 			'target_node', %q, 'last_update_time', Math.floor(Date.now() / 1000) - age, ...more];
 		const replies = [[
@@ -39,8 +39,8 @@ func TestMigrations(t *testing.T) {
 	p.sees("snapshotting\t1,000 of 4,000\t3.0 MB\t1 min 2 s")
 	p.sees("failed: no replica has the data")
 	p.sees("x\ty\tfailed: as in Redis")
-	if rows := p.ask(`String(document.querySelectorAll('.migrations tbody tr').length)`); rows != "3" {
+	if rows := p.eval(`String(document.querySelectorAll('.migrations tbody tr').length)`); rows != "3" {
 		t.Errorf("%s migrations are shown, want 3:\n%s", rows, p.text())
 	}
-	p.looks("topology-migrations")
+	p.checkViewports("topology-migrations")
 }

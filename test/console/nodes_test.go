@@ -7,7 +7,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The page shows the clients, the slow log and the latency of all nodes, and sends each change to the right node.
+// The page shows the clients, slow log and latency of all nodes, and sends each change to the right node.
 func TestAllNodes(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 3)
@@ -25,10 +25,10 @@ func TestAllNodes(t *testing.T) {
 		p.sees(name)
 		p.sees(nodes[i].Addr)
 	}
-	p.looks("clients-nodes")
+	p.checkViewports("clients-nodes")
 	p.press(`[aria-label="Disconnect shipping"]`)
 	p.press("dialog button.danger")
-	p.sees("shipping is disconnected.")
+	p.sees("shipping was disconnected.")
 	if _, err := clients[1].Do("PING"); err == nil {
 		t.Error("the client is still connected")
 	}
@@ -37,52 +37,52 @@ func TestAllNodes(t *testing.T) {
 	for _, s := range nodes {
 		p.sees("from " + s.Addr)
 	}
-	p.sees("Kept from 10 ms on.")
-	p.looks("slowlog-nodes")
+	p.sees("Threshold: 10 ms.")
+	p.checkViewports("slowlog-nodes")
 	p.choose(`[aria-label="Node"]`, nodes[2].Addr)
 	oracle.Eventually(t, "that one node is shown", func() bool {
-		return !strings.Contains(p.ask(`document.querySelector('tbody').textContent`), "from "+nodes[0].Addr)
+		return !strings.Contains(p.eval(`document.querySelector('tbody').textContent`), "from "+nodes[0].Addr)
 	})
 	p.sees("from " + nodes[2].Addr)
-	p.click("Change limit")
+	p.click("Change threshold")
 	p.fill("dialog input", "40000")
 	nodes[2].Client(t).Must(t, "CONFIG", "SET", "slowlog-log-slower-than", "30000")
 	p.press("dialog button.primary")
-	p.sees("Something else is there by now")
+	p.sees("The value has changed")
 	p.click("Cancel")
-	p.sees("Kept from 30 ms on.")
-	if text := p.text(); strings.Contains(text, "Changed until") {
+	p.sees("Threshold: 30 ms.")
+	if text := p.text(); strings.Contains(text, "Threshold changed") {
 		t.Errorf("the page says that the limit was changed:\n%s", text)
 	}
-	p.click("Change limit")
+	p.click("Change threshold")
 	p.fill("dialog input", "20000")
 	p.press("dialog button.primary")
-	p.sees("Kept from 20 ms on.")
+	p.sees("Threshold: 20 ms.")
 	p.choose(`[aria-label="Node"]`, "All 3 nodes")
-	p.sees("The nodes have different limits.")
+	p.sees("The nodes have different thresholds.")
 
 	for _, s := range nodes {
-		s.Client(t).Must(t, "CONFIG", "RESETSTAT") // a table of a hundred rows takes axe-core long
+		s.Client(t).Must(t, "CONFIG", "RESETSTAT") // axe-core is slow on a table of a hundred rows
 	}
 	p.click("Latency")
 	for _, s := range nodes {
 		p.sees("command, " + s.Addr)
 	}
-	p.looks("latency-nodes")
+	p.checkViewports("latency-nodes")
 
-	p.allowed = append(p.allowed, "502") // the view that is left may still ask the node
+	p.allowed = append(p.allowed, "502") // the previous view may still query the node
 	nodes[1].Kill()
 	p.click("Clients")
-	p.sees(nodes[1].Addr + " does not answer.")
+	p.sees(nodes[1].Addr + " is not responding.")
 	p.sees("mailing")
-	p.looks("clients-missing")
+	p.checkViewports("clients-missing")
 }
 
-// A master and its replicas belong together, too, whichever of them the console was started with.
+// A master and its replicas are shown together, whichever of them the console was started with.
 func TestReplicaClients(t *testing.T) {
 	t.Parallel()
 	master := serve(t, "--repl-diskless-sync-delay", "0")
-	replica := follower(t, master)
+	replica := startReplica(t, master)
 	master.Client(t).Must(t, "CLIENT", "SETNAME", "writer")
 	replica.Client(t).Must(t, "CLIENT", "SETNAME", "reader")
 	p := open(t, replica, "#/clients")

@@ -22,25 +22,25 @@ import (
 	"vermilion/test/oracle"
 )
 
-var pictures = flag.String("pictures", "", "`folder` for pictures of the views")
+var pictures = flag.String("pictures", "", "`folder` for screenshots of the views")
 
-// patience ends a test whose page does not show what it has to.
-const patience = time.Minute
+// waitTimeout limits every wait for the page.
+const waitTimeout = time.Minute
 
-// page is a window of a browser.
+// page is a browser window.
 type page struct {
 	t       *testing.T
 	ctx     context.Context
-	allowed []string // parts of errors that the page may log, besides those of watch
+	allowed []string // substrings of logged errors that do not fail the test
 }
 
-// open shows a view, such as "#/keys", of the console of a server.
+// open starts a console for s and opens a view, such as "#/keys".
 func open(t *testing.T, s *oracle.Server, view string) *page {
 	t.Helper()
 	return visit(t, start(t, s.Addr)+view)
 }
 
-// chromium is started once. Each test has a window with cookies of its own.
+// chromium is the browser that all tests share. Each test has a window with separate cookies.
 var chromium = sync.OnceValues(func() (context.Context, error) {
 	ctx, end, err := startChromium()
 	if err == nil {
@@ -49,7 +49,7 @@ var chromium = sync.OnceValues(func() (context.Context, error) {
 	return ctx, err
 })
 
-// startChromium starts a browser, in whose context windows are opened.
+// startChromium starts a browser and returns the context for opening its windows.
 func startChromium() (_ context.Context, end func(), err error) {
 	name := os.Getenv("CHROMIUM")
 	if name == "" {
@@ -59,17 +59,18 @@ func startChromium() (_ context.Context, end func(), err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	// Chromium's own sandbox needs rights that containers do not give; the only pages are ours.
+	// Chromium's sandbox needs privileges that containers lack, and the tests load only trusted pages.
 	ctx, _ := chromedp.NewExecAllocator(context.Background(),
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.Headless, chromedp.WindowSize(1280, 800))
 	ctx, _ = chromedp.NewContext(ctx)
-	return ctx, func() { chromedp.Cancel(ctx) }, chromedp.Do(ctx) // a time limit here would be one for its life
+	// no timeout, because it would limit the browser's lifetime
+	return ctx, func() { chromedp.Cancel(ctx) }, chromedp.Do(ctx)
 }
 
-// closeChromium ends it after the last test.
+// closeChromium stops the shared browser after the last test.
 var closeChromium = func() {}
 
-// visit opens an address in a new window.
+// visit opens a URL in a new window.
 func visit(t *testing.T, address string) *page {
 	t.Helper()
 	p := window(t)
@@ -77,7 +78,7 @@ func visit(t *testing.T, address string) *page {
 	return p
 }
 
-// window opens one. Errors that its page logs fail the test.
+// window opens an empty window. Errors that its page logs fail the test.
 func window(t *testing.T) *page {
 	t.Helper()
 	browser, err := chromium()
@@ -90,12 +91,12 @@ func window(t *testing.T) *page {
 		t.Fatal(err)
 	}
 	p := &page{t: t, ctx: ctx}
-	p.watch()
+	p.failOnErrors()
 	return p
 }
 
-// watch reports what the page logs as errors.
-func (p *page) watch() {
+// failOnErrors collects the page's logged errors and reports them when the test ends.
+func (p *page) failOnErrors() {
 	var mu sync.Mutex
 	var errors []string
 	err := chromedp.Listen(p.ctx, func(event any) {
@@ -109,7 +110,7 @@ func (p *page) watch() {
 			}
 			errors = append(errors, text)
 		case *log.EventEntryAdded:
-			// A request that may be refused finds out whether the visitor is logged in.
+			// The page expects a 401 when it tests whether the user is logged in.
 			if e.Entry.Level == log.EntryLevelError && !strings.Contains(e.Entry.Text, "401") {
 				errors = append(errors, e.Entry.Text+" "+e.Entry.URL)
 			}
@@ -129,21 +130,21 @@ func (p *page) watch() {
 	})
 }
 
-// do runs steps of the browser.
+// do runs browser actions.
 func (p *page) do(what string, steps ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, waitTimeout)
 	defer cancel()
 	if err := chromedp.Do(ctx, steps...); err != nil {
 		p.t.Fatalf("%s: %v", what, err)
 	}
 }
 
-// ask runs JavaScript, waits if it returns a promise, and returns its value as text. If the page just gives way to
-// another one, that is asked.
-func (p *page) ask(script string) string {
+// eval evaluates JavaScript, awaits a promise, and returns the result, which must be a string. It retries if the page
+// navigates meanwhile.
+func (p *page) eval(script string) string {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, waitTimeout)
 	defer cancel()
 	for {
 		text, err := chromedp.Run(ctx, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
@@ -156,61 +157,61 @@ func (p *page) ask(script string) string {
 	}
 }
 
-// text is all that can be read on the page, with what is in its fields.
+// text returns the visible text of the page and the values of its input fields.
 func (p *page) text() string {
 	p.t.Helper()
-	return p.ask(`[document.body?.innerText,
+	return p.eval(`[document.body?.innerText,
 		...Array.from(document.querySelectorAll('input, textarea'), (el) => el.value)].join('\n')`)
 }
 
-// sees waits until the page shows a text.
+// sees waits until the page shows text.
 func (p *page) sees(text string) {
 	p.t.Helper()
-	for end := time.Now().Add(patience); !strings.Contains(p.text(), text); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); !strings.Contains(p.text(), text); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			p.t.Fatalf("%q is not to be seen:\n%s", text, p.text())
+			p.t.Fatalf("the page does not show %q:\n%s", text, p.text())
 		}
 	}
 }
 
-// click waits for a button, a link or a row of a tree that begins with a text, and clicks on it.
+// click waits for a button, link or tree row whose label begins with text, and clicks it.
 func (p *page) click(text string) {
 	p.t.Helper()
 	p.await(fmt.Sprintf(`[...document.querySelectorAll('button, a, [role=treeitem]')].find((el) =>
 		el.checkVisibility() && el.textContent.startsWith(%q))`, text), "el.click()")
 }
 
-// press waits for the element of a selector and clicks on it.
+// press waits for the element that matches selector and clicks it.
 func (p *page) press(selector string) {
 	p.t.Helper()
 	p.await(visible(selector), "el.click()")
 }
 
-// visible is JavaScript that finds the first element of a selector which can be seen. A closed dialog is in the document
-// until its event has run: its fields must not be taken for those of the next one.
+// visible returns JavaScript that finds the first visible element matching selector. Visibility matters because a
+// closed dialog stays in the document until its close event has run.
 func visible(selector string) string {
 	return fmt.Sprintf(`[...document.querySelectorAll(%q)].find((el) => el.checkVisibility())`, selector)
 }
 
-// await waits until JavaScript finds an element and does something with it, as el.
+// await waits until the expression find yields an element, and then runs action with that element as el.
 func (p *page) await(find, action string) {
 	p.t.Helper()
 	script := fmt.Sprintf(`(() => { const el = %s; if (!el) return ''; %s; return 'done'; })()`, find, action)
-	for end := time.Now().Add(patience); p.ask(script) == ""; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(waitTimeout); p.eval(script) == ""; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			p.t.Fatalf("%s finds nothing:\n%s", find, p.text())
 		}
 	}
 }
 
-// fill types a text into a field instead of what is there; "\r" is the enter key.
+// fill replaces the content of a field by typing text. "\r" is the Enter key.
 func (p *page) fill(selector, text string) {
 	p.t.Helper()
 	p.await(visible(selector), "el.focus(); el.value = ''")
 	p.do("type "+text, chromedp.KeyEvent(text))
 }
 
-// choose takes an option of the list of a selector, by its text or its value.
+// choose selects an option of a drop-down list by its text or value.
 func (p *page) choose(selector, option string) {
 	p.t.Helper()
 	p.await(fmt.Sprintf(`[...%s?.options ?? []].find((el) => [el.text, el.value].includes(%q))`,
@@ -218,25 +219,26 @@ func (p *page) choose(selector, option string) {
 		`el.selected = true; el.parentElement.dispatchEvent(new Event('change', { bubbles: true }))`)
 }
 
-// look is how a visitor may see the page.
-type look struct {
+// viewport is a screen size and color scheme.
+type viewport struct {
 	name          string
 	scheme        string
 	width, height int64
 	phone         bool
 }
 
-var looks = []look{
+var viewports = []viewport{
 	{"light", "light", 1280, 800, false},
 	{"dark", "dark", 1280, 800, false},
 	{"phone", "light", 390, 844, true},
 }
 
-// looks checks the rules of accessibility in light, in dark and on a phone, and takes pictures if they are wanted.
-func (p *page) looks(name string) {
+// checkViewports runs the accessibility and overflow checks in every viewport, and saves screenshots if -pictures is
+// set.
+func (p *page) checkViewports(name string) {
 	p.t.Helper()
-	p.ask(axeCore(p.t) + `;''`)
-	for _, l := range looks {
+	p.eval(axeCore(p.t) + `;''`)
+	for _, l := range viewports {
 		p.emulate(l)
 		if *pictures != "" {
 			png, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
@@ -250,20 +252,20 @@ func (p *page) looks(name string) {
 				p.t.Fatal(err)
 			}
 		}
-		problems := p.ask(`axe.run().then(({ violations }) => violations.map((v) => v.id + ': ' + v.help + ': ' +
+		problems := p.eval(`axe.run().then(({ violations }) => violations.map((v) => v.id + ': ' + v.help + ': ' +
 			v.nodes.map((n) => n.html + ' ' + n.failureSummary).join('; ')).join('\n'))`)
 		if problems != "" {
 			p.t.Errorf("%s, %s: %s", name, l.name, problems)
 		}
-		if p.ask(`String(document.documentElement.scrollWidth > innerWidth)`) == "true" {
+		if p.eval(`String(document.documentElement.scrollWidth > innerWidth)`) == "true" {
 			p.t.Errorf("%s, %s: the page is wider than the window", name, l.name)
 		}
 	}
-	p.emulate(looks[0])
+	p.emulate(viewports[0])
 }
 
-// emulate lets the page be seen in another way.
-func (p *page) emulate(l look) {
+// emulate switches the page to a viewport.
+func (p *page) emulate(l viewport) {
 	p.t.Helper()
 	features := []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: l.scheme}}
 	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features})
@@ -276,10 +278,11 @@ func (p *page) emulate(l look) {
 	if _, err := chromedp.Call(p.ctx, emulation.SetDeviceMetricsOverride, size); err != nil {
 		p.t.Fatal(err)
 	}
-	p.ask(`new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(''))))`) // drawn
+	// wait for the next paint
+	p.eval(`new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(''))))`)
 }
 
-// axeCore is the source of axe-core, installed once.
+// axeCore returns the source of axe-core, which is installed on first use.
 func axeCore(t *testing.T) string {
 	t.Helper()
 	text, err := installAxe()

@@ -16,15 +16,15 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// What is seen first needs one request: no second one for styles or scripts, and none to the Redis server. Then the
-// frame needs two: all modules, and all about the session.
+// The first paint needs only index.html: no styles, scripts or Redis commands. index.html then preloads every module,
+// so there is no waterfall of imports.
 func TestFirstPaint(t *testing.T) {
 	t.Parallel()
 	console, err := url.Parse(start(t, serve(t).Addr))
 	if err != nil {
 		t.Fatal(err)
 	}
-	rest, letGo := context.WithCancel(t.Context())
+	rest, unblock := context.WithCancel(t.Context())
 	forward := httputil.NewSingleHostReverseProxy(console)
 	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/" {
@@ -33,31 +33,32 @@ func TestFirstPaint(t *testing.T) {
 		forward.ServeHTTP(w, r)
 	}))
 	defer slow.Close()
-	defer letGo()
+	defer unblock()
 	p := window(t)
 	if _, err := chromedp.Call(p.ctx, browser.Navigate, browser.NavigateParams{URL: slow.URL}); err != nil {
 		t.Fatal(err)
 	}
 	p.sees("redis-console")
-	p.ask(`new Promise((done) => new PerformanceObserver((list) =>
+	p.eval(`new Promise((done) => new PerformanceObserver((list) =>
 		list.getEntriesByName('first-contentful-paint').length && done(''))
 		.observe({ type: 'paint', buffered: true }))`)
-	if display := p.ask(`getComputedStyle(document.querySelector('header')).display`); display != "flex" {
-		t.Error("the styles come later")
+	if display := p.eval(`getComputedStyle(document.querySelector('header')).display`); display != "flex" {
+		t.Error("the styles are not applied at the first paint")
 	}
-	p.looks("first-paint")
-	letGo()
-	p.sees("All is well.")
-	chain := p.ask(`performance.getEntriesByType('resource').map((e) => new URL(e.name).pathname)
-		.filter((path) => path !== '/icon.svg').slice(0, 2).join(' ')`)
-	if chain != "/app.js /api/session" {
-		t.Errorf("before the frame the page asks for %s", chain)
+	p.checkViewports("first-paint")
+	unblock()
+	p.sees("Healthy")
+	late := p.eval(`performance.getEntriesByType('resource').map((e) => new URL(e.name).pathname)
+		.filter((path) => path.endsWith('.js') && !document.head.querySelector('[href="' + path + '"], [src="' + path + '"]'))
+		.join(' ')`)
+	if late != "" {
+		t.Errorf("index.html does not preload %s", late)
 	}
 }
 
-// BenchmarkFirstPaint measures a browser that has just been started, beside a page of one word, and reports medians in
-// milliseconds since the browser was told to open the page: Chromium's own times of painting, the end of each request,
-// and how long it took. On a busy machine they say little.
+// BenchmarkFirstPaint loads the console, and a one-word page as a baseline, in a newly started browser. It reports
+// medians in milliseconds from the start of navigation: Chromium's paint times, and the end time and duration of each
+// request. Results from a busy machine are unreliable.
 //
 //	go test ./test/console -run '^$' -bench FirstPaint -benchtime 11x
 func BenchmarkFirstPaint(b *testing.B) {
@@ -71,7 +72,7 @@ func BenchmarkFirstPaint(b *testing.B) {
 	b.Run("page", func(b *testing.B) { measurePaint(b, "nav a", func() string { return start(b, s.Addr) }) })
 }
 
-// readPaint waits for an element, and returns when things happened.
+// readPaint is JavaScript that waits for ELEMENT and returns the page's timings.
 const readPaint = `(async () => {
 	const paints = () => performance.getEntriesByType('paint');
 	while (paints().length < 2 || !document.querySelector('ELEMENT')) {
@@ -82,14 +83,14 @@ const readPaint = `(async () => {
 		times[name] = startTime;
 	}
 	for (const { name, requestStart, responseEnd } of performance.getEntries().filter((e) => e.responseEnd)) {
-		const path = new URL(name).pathname;
+		const path = new URL(name).pathname.replace(/^.js-.*/, '/modules'); // reports the module requested last
 		times[path] = responseEnd;
 		times[path + '-took'] = responseEnd - requestStart;
 	}
 	return JSON.stringify(times);
 })()`
 
-// measurePaint opens an address until an element is there, each time in a new browser.
+// measurePaint loads a URL in a new browser for each iteration and waits for element.
 func measurePaint(b *testing.B, element string, address func() string) {
 	all := map[string][]float64{}
 	for range b.N {
@@ -102,7 +103,7 @@ func measurePaint(b *testing.B, element string, address func() string) {
 			b.Fatal(err)
 		}
 		where := address()
-		time.Sleep(2 * time.Second) // a browser that starts is busy with itself
+		time.Sleep(2 * time.Second) // let the browser finish starting
 		if err := chromedp.Do(window, chromedp.Navigate(where)); err != nil {
 			b.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Every view knows what every server replies.
+// Every view works with the replies of every supported server.
 func TestServers(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
@@ -21,7 +21,7 @@ func TestServers(t *testing.T) {
 		p := open(t, s, "#/overview")
 		for _, view := range []struct{ address, shows string }{
 			{"overview", "Commands per second"},
-			{"topology", "runs"},
+			{"topology", "online"},
 			{"keys/greeting", "good morning"},
 			{"keys/user%3A7", "Ada"},
 			{"keys/orders", "tea"},
@@ -30,13 +30,13 @@ func TestServers(t *testing.T) {
 			{"slowlog", `SET greeting "good morning"`},
 			{"latency", "PUBLISH"},
 			{"clients", "CLIENT LIST"},
-			{"config", "most memory for data"},
+			{"config", maxmemoryDescription},
 			{"users", "+@all"},
 			{"cli", s.Addr + "> "},
 		} {
-			p.ask(`location.hash = '#/` + view.address + `'; ''`)
+			p.eval(`location.hash = '#/` + view.address + `'; ''`)
 			p.sees(view.shows)
-			if wrong := p.ask(`document.querySelector('.notice.bad')?.textContent ?? ''`); wrong != "" {
+			if wrong := p.eval(`document.querySelector('.notice.bad')?.textContent ?? ''`); wrong != "" {
 				t.Errorf("%s: %s", view.address, wrong)
 			}
 		}

@@ -8,35 +8,35 @@ import (
 	"vermilion/test/oracle"
 )
 
-// leader starts a master whose replicas need not wait for each other.
-func leader(t *testing.T) *oracle.Server {
+// startMaster starts a master that begins a full sync without delay.
+func startMaster(t *testing.T) *oracle.Server {
 	t.Helper()
 	args := []string{"--repl-diskless-sync-delay", "0"}
-	return mortal(t, oracle.Ours(t), oracle.Options{TCP: true, Args: args})
+	return startKillable(t, oracle.Ours(t), oracle.Options{TCP: true, Args: args})
 }
 
-func follower(t *testing.T, master *oracle.Server) *oracle.Server {
+func startReplica(t *testing.T, master *oracle.Server) *oracle.Server {
 	t.Helper()
 	args := []string{"--replicaof", master.HostPort(), "--repl-diskless-sync-delay", "0"}
-	s := mortal(t, oracle.Ours(t), oracle.Options{TCP: true, Args: args})
+	s := startKillable(t, oracle.Ours(t), oracle.Options{TCP: true, Args: args})
 	c := s.Client(t)
 	oracle.Eventually(t, "a replica", func() bool { return c.Info(t, "master_link_status") == "up" })
 	return s
 }
 
-// A master with two replicas, one of which has another.
+// Failover and promotion in a group of a master, two replicas and a chained replica.
 func TestReplicas(t *testing.T) {
 	t.Parallel()
-	master := leader(t)
-	first, second := follower(t, master), follower(t, master)
-	last := follower(t, first)
+	master := startMaster(t)
+	first, second := startReplica(t, master), startReplica(t, master)
+	last := startReplica(t, first)
 	p := open(t, last, "#/topology")
 	p.sees("replica of " + first.Addr)
-	p.sees("All is well.")
-	p.looks("topology")
+	p.sees("Healthy")
+	p.checkViewports("topology")
 
 	p.click("Fail over")
-	p.sees("becomes the master, and " + master.Addr + " follows it.")
+	p.sees("becomes the master, and " + master.Addr + " becomes its replica.")
 	p.choose("dialog select", second.Addr)
 	p.press("dialog .primary")
 	p.sees("Done: " + second.Addr + " is the master.")
@@ -46,33 +46,33 @@ func TestReplicas(t *testing.T) {
 	}
 	p.click("Close")
 
-	p.click("Change who follows whom")
+	p.click("Change master")
 	p.choose("dialog select[name=server]", last.Addr)
-	p.sees("from now on there are two masters")
+	p.sees("there will be two masters")
 	p.press("dialog .danger")
 	p.sees("Done.")
 	if role := last.Client(t).Info(t, "role"); role != "master" {
-		t.Errorf("the server that follows nobody is a %s", role)
+		t.Errorf("the promoted server is a %s", role)
 	}
 }
 
-// A master dies while it hands over to its replica, which the visitor then makes the master.
-func TestFailoverBreaksOff(t *testing.T) {
+// The master dies during a failover, and the user then promotes the replica.
+func TestInterruptedFailover(t *testing.T) {
 	t.Parallel()
-	master := leader(t)
-	replica := follower(t, master)
+	master := startMaster(t)
+	replica := startReplica(t, master)
 	p := open(t, replica, "#/topology")
 	p.click("Fail over")
-	p.sees("becomes the master, and " + master.Addr + " follows it.")
+	p.sees("becomes the master, and " + master.Addr + " becomes its replica.")
 	halt(t, replica)
-	master.Client(t).Must(t, "SET", "greeting", "hello") // which the replica lacks
+	master.Client(t).Must(t, "SET", "greeting", "hello") // the replica is now behind
 	p.press("dialog .primary")
-	p.sees("Writes wait until the replica has everything.")
+	p.sees("Writes are paused until the replica has caught up.")
 	master.Kill()
 	resume(t, replica)
-	p.sees(master.Addr + " does not answer any more.")
+	p.sees(master.Addr + " stopped responding.")
 	p.click("Close")
-	p.click("Change who follows whom")
+	p.click("Change master")
 	p.choose("dialog select[name=server]", replica.Addr)
 	p.press("dialog .danger")
 	p.sees("Done.")
@@ -81,7 +81,7 @@ func TestFailoverBreaksOff(t *testing.T) {
 	}
 }
 
-// halt lets a server hang until resume.
+// halt freezes a server with SIGSTOP until resume is called.
 func halt(t *testing.T, s *oracle.Server) {
 	t.Helper()
 	if err := syscall.Kill(s.PID(), syscall.SIGSTOP); err != nil {
@@ -97,11 +97,12 @@ func resume(t *testing.T, s *oracle.Server) {
 	}
 }
 
-// Sentinels replace a master when the visitor wants that, unless no replica is ready, and when it dies.
+// A manual Sentinel failover fails while the replica is frozen and succeeds afterwards. An automatic failover follows
+// when the new master dies.
 func TestSentinelTopology(t *testing.T) {
 	t.Parallel()
-	master := leader(t)
-	replica := follower(t, master)
+	master := startMaster(t)
+	replica := startReplica(t, master)
 	config := "sentinel monitor main " + master.HostPort() + " 2\n" +
 		"sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 2000\n"
 	var sentinels []string
@@ -115,18 +116,18 @@ func TestSentinelTopology(t *testing.T) {
 		})
 	}
 	p := visit(t, start(t, "sentinel://"+strings.Join(sentinels, ",")+"/main")+"#/topology")
-	p.sees("2 of 2 must agree")
-	p.sees("All is well.")
-	p.looks("topology-sentinels")
+	p.sees("2 of 2 Sentinels must agree")
+	p.sees("Healthy")
+	p.checkViewports("topology-sentinels")
 
 	p.click("Fail over")
-	p.sees("The Sentinels choose the replica")
+	p.sees("The Sentinels choose the most up-to-date replica")
 	halt(t, replica)
 	p.press("dialog .primary")
 	p.sees(master.Addr + " is still the master")
 	p.click("Close")
 	resume(t, replica)
-	p.sees("All is well.")
+	p.sees("Healthy")
 	p.click("Fail over")
 	p.press("dialog .primary")
 	p.sees("Done: " + replica.Addr + " is the master.")
@@ -134,18 +135,18 @@ func TestSentinelTopology(t *testing.T) {
 		t.Error("the old master was not asked to hand over, and writes may be lost")
 	}
 	p.click("Close")
-	p.sees("All is well.")
+	p.sees("Healthy")
 
 	replica.Kill()
-	p.sees(replica.Addr + " does not answer.")
-	p.sees(master.Addr + " runs")
+	p.sees(replica.Addr + " is not responding.")
+	p.sees(master.Addr + " is online")
 	if role := master.Client(t).Info(t, "role"); role != "master" {
 		t.Errorf("the replica is a %s", role)
 	}
 }
 
-// A visitor who may only read sees the picture, and no button that changes it.
-func TestReadersTopology(t *testing.T) {
+// A read-only user sees the diagram but no operations.
+func TestReadOnlyTopology(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -154,8 +155,8 @@ func TestReadersTopology(t *testing.T) {
 	p := open(t, s, "#/topology")
 	p.fill("input[name=user]", "reader")
 	p.fill("input[name=password]", "pass\r")
-	p.sees("All is well.")
-	if buttons := p.ask(`document.querySelector('.tools').textContent`); buttons != "" {
+	p.sees("Healthy")
+	if buttons := p.eval(`document.querySelector('.tools').textContent`); buttons != "" {
 		t.Errorf("a reader is offered %s", buttons)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Every type is shown and changed as what it is.
+// Every data type can be displayed and edited.
 func TestValues(t *testing.T) {
 	t.Parallel()
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
@@ -44,13 +44,13 @@ func TestValues(t *testing.T) {
 	p.press("dialog button.primary")
 	text("Grace", "HGET", "hash", "name")
 	p.sees("Grace")
-	p.sees("5 d 18 h") // is kept
+	p.sees("5 d 18 h") // the field keeps its TTL
 	p.press(`[aria-label="Edit code"]`)
 	p.sees(`a\x0d\x0ab`)
 	p.press("dialog button.primary")
 	p.sees("2 fields")
 	text("a\r\nb", "HGET", "hash", "code")
-	p.looks("hash")
+	p.checkViewports("hash")
 	p.press(`[aria-label="Expire name"]`)
 	p.await(`document.querySelector("dialog input")`, "el.value = ''")
 	p.press("dialog button.primary")
@@ -60,7 +60,7 @@ func TestValues(t *testing.T) {
 
 	p.click("list")
 	p.sees("200 of 450 elements")
-	p.click("Read more")
+	p.click("Load more")
 	p.sees("job 399")
 	p.press(`[aria-label="Edit 1"]`)
 	p.fill("dialog textarea", "changed")
@@ -81,26 +81,27 @@ func TestValues(t *testing.T) {
 	p.click("zset")
 	p.sees("two and a half")
 	p.press(`[aria-label="Edit one"]`)
-	p.fill("dialog input", "7.0325e2") // the server writes it in another way, which the dialog does not show
+	// the server's format differs from the input, so the next check cannot match the dialog
+	p.fill("dialog input", "7.0325e2")
 	p.press("dialog button.primary")
 	p.sees("703.25")
 	p.fill(".filter input", "5\r")
 	p.sees("2 members")
-	p.looks("zset")
+	p.checkViewports("zset")
 
 	p.click("places")
 	p.sees("Palermo")
-	p.choose("[name=as]", "Places")
+	p.choose("[name=as]", "Coordinates")
 	p.sees("13.361389, 38.115556")
 
 	p.click("stream")
 	p.sees("1700000000002-0")
 	p.click("workers")
 	p.sees("Pending message")
-	p.looks("stream")
+	p.checkViewports("stream")
 	p.press(`[aria-label="Acknowledge 1700000000000-0"]`)
 	p.sees("1 message")
-	p.press(`[aria-label="Give to 1700000000001-0"]`)
+	p.press(`[aria-label="Reassign 1700000000001-0"]`)
 	p.fill("dialog input", "second")
 	p.press("dialog button.primary")
 	p.sees("second")
@@ -113,16 +114,16 @@ func TestValues(t *testing.T) {
 	text("half a dozen", "ARGET", "array", "6")
 
 	p.click("visitors")
-	p.sees("3 different elements")
+	p.sees("3 distinct elements")
 
 	p.click("json")
 	p.choose("[name=as]", "JSON")
 	p.press("details details summary")
 	p.sees(`"Ada"`)
-	p.looks("json")
+	p.checkViewports("json")
 	p.choose("[name=as]", "Bytes")
 	p.sees("7b 22 75 73")
-	p.looks("bytes")
+	p.checkViewports("bytes")
 
 	p.click("bits")
 	p.sees(`\x01`)
@@ -130,10 +131,10 @@ func TestValues(t *testing.T) {
 	p.press(`[title="bit 0"]`)
 	text("2", "BITCOUNT", "bits")
 	p.sees("2 bits set")
-	p.looks("bits")
+	p.checkViewports("bits")
 }
 
-// Vector sets are a type of Redis 8.
+// Vector sets are tested against Redis 8.
 func TestVectorSets(t *testing.T) {
 	t.Parallel()
 	s := oracle.Start(t, oracle.Newer(t, "redis8"), oracle.Options{TCP: true})
@@ -144,19 +145,19 @@ func TestVectorSets(t *testing.T) {
 	p := open(t, s, "#/keys/words")
 	p.sees("3 dimensions")
 	p.press(`[aria-label="Similar king"]`)
-	p.sees("Those most like king")
+	p.sees("Most similar to king")
 	p.sees("0.99")
-	p.press(".picture summary")
+	p.press(".projection summary")
 	p.await(visible(`[aria-label="Similar to stone"]`), "el.dispatchEvent(new MouseEvent('click'))")
-	p.sees("Those most like stone")
-	p.looks("vectorset")
+	p.sees("Most similar to stone")
+	p.checkViewports("vectorset")
 	p.press(`[aria-label="Delete stone"]`)
 	p.press("dialog button.danger")
 	p.sees("2 elements")
 }
 
-// Keys are made of any type, and many are deleted after a look at what that would be.
-func TestManyKeys(t *testing.T) {
+// A key is created with a chosen type, and matching keys are deleted in bulk after a preview.
+func TestBulkDelete(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -175,10 +176,10 @@ func TestManyKeys(t *testing.T) {
 
 	p.fill("input[type=search]", "session:1*\r")
 	p.sees("1,111 keys")
-	p.click("Many keys")
+	p.click("Bulk actions")
 	p.click("Count")
-	p.sees("with about")
-	p.looks("delete")
+	p.sees("using about")
+	p.checkViewports("delete")
 	p.click("Delete 1,111 keys")
 	p.sees("1,111 keys deleted.")
 	if n, _ := c.Must(t, "DBSIZE").Int(); n != 1390 {

@@ -18,34 +18,34 @@ import (
 )
 
 const (
-	requestMax  = 64 << 20         // bytes of a request
-	loginMax    = 64 << 10         // of one without a session
-	patience    = 30 * time.Second // for the replies to a request, so that a command may block for less
-	tokenHeader = "X-Console-Token"
+	maxRequestBytes = 64 << 20         // size limit of a request body
+	maxLoginBytes   = 64 << 10         // size limit of a request that needs no session
+	commandTimeout  = 30 * time.Second // time limit for the replies to one request, including blocking commands
+	tokenHeader     = "X-Console-Token"
 )
 
-// api answers what the page asks; see the package's documentation.
+// api serves the JSON API for one server. The package documentation describes the endpoints.
 type api struct {
 	sessions *sessions
-	targets  []*target // all servers of the console
-	path     string    // of this server's page
-	cookie   string    // its name
-	secure   bool      // the page is served with TLS
+	targets  []*target // all servers that the console shows
+	path     string    // URL path of this server's page
+	cookie   string    // name of the session cookie
+	secure   bool      // the page is served over TLS
 }
 
 func (a *api) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /api/servers", a.servers)
 	mux.HandleFunc("POST /api/session", a.session)
-	mux.HandleFunc("POST /api/reading", a.authorized(a.reading))
+	mux.HandleFunc("POST /api/reading", a.authorized(a.setReadOnly))
 	mux.HandleFunc("POST /api/login", a.login)
 	mux.HandleFunc("POST /api/logout", a.authorized(a.logout))
-	mux.HandleFunc("POST /api/rights", a.authorized(a.rights))
+	mux.HandleFunc("POST /api/rights", a.authorized(a.permissions))
 	mux.HandleFunc("POST /api/command", a.authorized(a.command))
 	mux.HandleFunc("POST /api/each", a.authorized(a.each))
 	mux.HandleFunc("POST /api/scan", a.authorized(a.scan))
 	mux.HandleFunc("POST /api/export", a.authorized(a.export))
-	mux.HandleFunc("POST /api/import", a.authorized(a.load))
-	mux.HandleFunc("POST /api/decode", a.authorized(a.unpack))
+	mux.HandleFunc("POST /api/import", a.authorized(a.importFile))
+	mux.HandleFunc("POST /api/decode", a.authorized(a.decodeValue))
 	mux.HandleFunc("POST /api/stream", a.authorized(a.stream))
 	mux.HandleFunc("POST /api/line", a.authorized(a.line))
 	mux.HandleFunc("POST /api/complete", a.authorized(a.complete))
@@ -53,27 +53,27 @@ func (a *api) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /api/cluster", a.authorized(a.cluster))
 }
 
-// fail answers with what went wrong.
-func fail(w http.ResponseWriter, status int, text string) {
-	answer(w, status, map[string]string{"error": text})
+// writeError sends an error response.
+func writeError(w http.ResponseWriter, status int, text string) {
+	writeJSON(w, status, map[string]string{"error": text})
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	json.NewEncoder(w).Encode(v)
 }
 
-// read reads a request; if it cannot be understood, that was answered.
-func read(w http.ResponseWriter, r *http.Request, into any) bool {
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestMax)).Decode(into); err != nil {
-		fail(w, http.StatusBadRequest, "the request cannot be understood: "+err.Error())
+// readJSON decodes the request body and reports whether it succeeded. On failure it sends an error response.
+func readJSON(w http.ResponseWriter, r *http.Request, into any) bool {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(into); err != nil {
+		writeError(w, http.StatusBadRequest, "malformed request: "+err.Error())
 		return false
 	}
 	return true
 }
 
-// find returns the visitor's session, nil if there is none.
+// find returns the session that the request's cookie identifies, or nil.
 func (a *api) find(r *http.Request) *session {
 	c, err := r.Cookie(a.cookie)
 	if err != nil {
@@ -82,129 +82,131 @@ func (a *api) find(r *http.Request) *session {
 	return a.sessions.find(c.Value)
 }
 
-// authorized refuses requests without a session and its token.
+// authorized wraps next so that requests without a valid session cookie and CSRF token are rejected.
 func (a *api) authorized(next func(http.ResponseWriter, *http.Request, *session)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v := a.find(r)
 		switch {
 		case v == nil:
-			fail(w, http.StatusUnauthorized, "not logged in")
+			writeError(w, http.StatusUnauthorized, "not logged in")
 		case r.Header.Get(tokenHeader) != v.token:
-			fail(w, http.StatusUnauthorized, "the request lacks the session's token")
+			writeError(w, http.StatusUnauthorized, "missing or invalid session token")
 		default:
 			next(w, r, v)
 		}
 	}
 }
 
-// visit is how a visitor comes in.
-type visit struct {
+// loginRequest is the body of /api/login and /api/session.
+type loginRequest struct {
 	User, Password string
-	Commands       []string // of which the visitor wants to know whether they may be run
-	Begin          bool     // without a session: begin one, if the server wants no password
+	Commands       []string // commands for which the page needs the user's permissions
+	Begin          bool     // if there is no session, try to log in without a password
 }
 
-// session answers all at once that the page has to know before it can show its frame.
+// session returns, in one response, everything that the page needs to render its header and navigation.
 func (a *api) session(w http.ResponseWriter, r *http.Request) {
-	var who visit
-	r.Body = http.MaxBytesReader(w, r.Body, loginMax)
-	if !read(w, r, &who) {
+	var request loginRequest
+	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
+	if !readJSON(w, r, &request) {
 		return
 	}
 	switch v := a.find(r); {
 	case v != nil:
-		welcome(w, r, v, who.Commands)
-	case who.Begin:
-		a.begin(w, r, visit{Commands: who.Commands})
+		writeSession(w, r, v, request.Commands)
+	case request.Begin:
+		a.authenticate(w, r, loginRequest{Commands: request.Commands})
 	default:
-		fail(w, http.StatusUnauthorized, "not logged in")
+		writeError(w, http.StatusUnauthorized, "not logged in")
 	}
 }
 
-func welcome(w http.ResponseWriter, r *http.Request, v *session, commands []string) {
-	ctx, cancel := context.WithTimeoutCause(r.Context(), patience, errImpatient)
+func writeSession(w http.ResponseWriter, r *http.Request, v *session, commands []string) {
+	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
-	may, err := v.may(ctx, "", commands, nil)
+	permitted, err := v.checkPermissions(ctx, "", commands, nil)
 	if err != nil {
-		fail(w, http.StatusBadGateway, cmp.Or(context.Cause(ctx), err).Error())
+		writeError(w, http.StatusBadGateway, cmp.Or(context.Cause(ctx), err).Error())
 		return
 	}
-	about := map[string]any{
-		"token": v.token, "user": v.user, "server": v.server.String(), "db": v.server.DB, "may": may,
+	response := map[string]any{
+		"token": v.token, "user": v.user, "server": v.server.String(), "db": v.server.DB, "may": permitted,
 		"open": v.server.User+v.server.Password == "", "reading": v.readOnly.Load(), "fixed": v.target.readOnly}
 	if v.server.Master != "" {
-		about["master"], about["sentinels"] = v.server.Master, v.server.Hosts
+		response["master"], response["sentinels"] = v.server.Master, v.server.Hosts
 	}
-	answer(w, http.StatusOK, about)
+	writeJSON(w, http.StatusOK, response)
 }
 
-// rights answers which commands the visitor may run on a key.
-func (a *api) rights(w http.ResponseWriter, r *http.Request, v *session) {
+// permissions reports which commands the user may run on a key.
+func (a *api) permissions(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		Commands []string
 		Key      any
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
 	key, err := parseCommand([]any{q.Key})
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(r.Context(), patience, errImpatient)
+	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
-	may, err := v.may(ctx, "", q.Commands, &key[0])
+	permitted, err := v.checkPermissions(ctx, "", q.Commands, &key[0])
 	if err != nil {
-		fail(w, http.StatusBadGateway, cmp.Or(context.Cause(ctx), err).Error())
+		writeError(w, http.StatusBadGateway, cmp.Or(context.Cause(ctx), err).Error())
 		return
 	}
-	answer(w, http.StatusOK, map[string]any{"may": may})
+	writeJSON(w, http.StatusOK, map[string]any{"may": permitted})
 }
 
 func (a *api) login(w http.ResponseWriter, r *http.Request) {
-	var who visit
-	r.Body = http.MaxBytesReader(w, r.Body, loginMax)
-	if read(w, r, &who) {
-		a.begin(w, r, who)
+	var request loginRequest
+	r.Body = http.MaxBytesReader(w, r.Body, maxLoginBytes)
+	if readJSON(w, r, &request) {
+		a.authenticate(w, r, request)
 	}
 }
 
-// begin logs a visitor in.
-func (a *api) begin(w http.ResponseWriter, r *http.Request, who visit) {
-	attempts := &a.sessions.attempts
-	from := attempts.origin(r)
-	if wait := attempts.begin(from, time.Now()); wait > 0 {
-		fail(w, http.StatusTooManyRequests, fmt.Sprintf(
-			"There were too many attempts to log in from your address. Try again in %.0f s.",
+// authenticate logs a user in, subject to the login rate limit.
+func (a *api) authenticate(w http.ResponseWriter, r *http.Request, request loginRequest) {
+	limiter := &a.sessions.limiter
+	from := limiter.clientNetwork(r)
+	if wait := limiter.acquire(from, time.Now()); wait > 0 {
+		writeError(w, http.StatusTooManyRequests, fmt.Sprintf(
+			"Too many login attempts from your address. Try again in %.0f s.",
 			math.Ceil(wait.Seconds())))
 		return
 	}
-	cookie, v, err := a.sessions.login(who.User, who.Password)
-	var refused remote.ReplyError
-	isRefused := errors.As(err, &refused)
-	// The page sends neither user nor password to find out whether one is needed. A server that is full reads none.
-	isFull := strings.HasPrefix(string(refused), "ERR max number of clients")
-	if !isRefused || isFull || who.User+who.Password == "" {
-		attempts.forgive(from)
+	cookie, v, err := a.sessions.login(request.User, request.Password)
+	var replyErr remote.ReplyError
+	isRefused := errors.As(err, &replyErr)
+	// Only rejected credentials count as a failed attempt. The page sends empty credentials to test whether a login is
+	// required, and a server at maxclients rejects the connection without checking them.
+	isFull := strings.HasPrefix(string(replyErr), "ERR max number of clients")
+	if !isRefused || isFull || request.User+request.Password == "" {
+		limiter.refund(from)
 	}
 	switch {
 	case isRefused:
-		fail(w, http.StatusUnauthorized, string(refused))
+		writeError(w, http.StatusUnauthorized, string(replyErr))
 	case err != nil:
-		fail(w, http.StatusBadGateway, fmt.Sprintf("%s cannot be reached: %v", a.sessions.server, err))
+		writeError(w, http.StatusBadGateway, fmt.Sprintf("cannot connect to %s: %v", a.sessions.server, err))
 	default:
 		a.setCookie(w, cookie, 0)
-		welcome(w, r, v, who.Commands)
+		writeSession(w, r, v, request.Commands)
 	}
 }
 
-// reading is the visitor's switch that keeps everything as it is.
-func (a *api) reading(w http.ResponseWriter, r *http.Request, v *session) {
+// setReadOnly switches the session's read-only mode on or off. It stays on for a server that is configured as
+// read-only.
+func (a *api) setReadOnly(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct{ On bool }
-	if read(w, r, &q) {
+	if readJSON(w, r, &q) {
 		v.readOnly.Store(q.On || v.target.readOnly)
-		answer(w, http.StatusOK, struct{}{})
+		writeJSON(w, http.StatusOK, struct{}{})
 	}
 }
 
@@ -213,17 +215,17 @@ func (a *api) logout(w http.ResponseWriter, r *http.Request, _ *session) {
 		a.sessions.logout(c.Value)
 	}
 	a.setCookie(w, "", -1)
-	answer(w, http.StatusOK, struct{}{})
+	writeJSON(w, http.StatusOK, struct{}{})
 }
 
-// setCookie gives the browser a cookie until it ends, or with an age of -1 takes it away.
+// setCookie sets the session cookie. With an age of 0 the cookie lasts until the browser closes; -1 deletes it.
 func (a *api) setCookie(w http.ResponseWriter, value string, age int) {
-	path := (&url.URL{Path: a.path}).EscapedPath() // as browsers write it
+	path := (&url.URL{Path: a.path}).EscapedPath() // browsers match cookies against the escaped path
 	http.SetCookie(w, &http.Cookie{Name: a.cookie, Value: value, Path: path, MaxAge: age,
 		HttpOnly: true, Secure: a.secure, SameSite: http.SameSiteStrictMode})
 }
 
-var errImpatient = fmt.Errorf("the server has not replied within %v", patience)
+var errCommandTimeout = fmt.Errorf("the server did not reply within %v", commandTimeout)
 
 func (a *api) command(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
@@ -231,79 +233,80 @@ func (a *api) command(w http.ResponseWriter, r *http.Request, v *session) {
 		Node     string
 		Commands [][]any
 		If       *condition
-		Keep     int64 // bytes of each string in the replies, 0: all
-		Sure     bool  // the visitor was asked, see allow
+		Keep     int64 // truncate each string in the replies to this many bytes; 0 for no limit
+		Sure     bool  // the user has confirmed the change; see checkWrite
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
 	commands, err := parseCommands(q.Commands)
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	looks, err := q.If.looks()
+	checks, err := q.If.checks()
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	if !v.ask(w, slices.Concat(commands, looks), q.Sure) {
+	if !v.allowWrite(w, slices.Concat(commands, checks), q.Sure) {
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(r.Context(), patience, errImpatient)
+	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
-	ctx = context.WithValue(ctx, keepKey{}, q.Keep)
-	if err := v.reach(ctx, q.Node); err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+	ctx = context.WithValue(ctx, truncateKey{}, q.Keep)
+	if err := v.checkHost(ctx, q.Node); err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	var result []byte
 	if q.If != nil {
-		result, err = v.runIf(ctx, q.Node, q.DB, q.If, looks, commands)
+		result, err = v.runIf(ctx, q.Node, q.DB, q.If, checks, commands)
 	} else {
 		var replies []resp.Value
 		replies, err = v.run(ctx, q.Node, q.DB, commands)
-		if err == nil && !leavesTraces(commands) {
-			err = v.follow(ctx, q.Node, commands, replies)
+		if err == nil && !changesConnState(commands) {
+			err = v.followRedirects(ctx, q.Node, commands, replies)
 		}
 		result = appendNamed(nil, "replies", replies)
 	}
 	if err != nil {
-		fail(w, http.StatusBadGateway, err.Error())
+		writeError(w, http.StatusBadGateway, err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Write(result)
 }
 
-// stream sends a line for each message of a command that has no end, and empty ones while there are none.
+// stream runs MONITOR or a SUBSCRIBE command and sends each message as a line of JSON. Empty lines serve as
+// keep-alives.
 func (a *api) stream(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB      int
 		Node    string
 		Command []any
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
 	command, err := parseCommand(q.Command)
-	if err == nil && !command.is(streaming) {
-		err = fmt.Errorf("%q is not followed by messages", command)
+	if err == nil && !command.is(streamingCommands) {
+		err = fmt.Errorf("%q is not a streaming command", command)
 	}
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	if err := v.reach(r.Context(), q.Node); err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+	if err := v.checkHost(r.Context(), q.Node); err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	c, free, err := v.take(r.Context(), q.Node, q.DB)
+	c, release, err := v.acquire(r.Context(), q.Node, q.DB)
 	if err != nil {
-		fail(w, http.StatusBadGateway, err.Error())
+		writeError(w, http.StatusBadGateway, err.Error())
 		return
 	}
-	defer free()
+	defer release()
 	defer c.Close()
 	defer context.AfterFunc(r.Context(), func() { c.Close() })()
 	defer context.AfterFunc(v.ctx, func() { c.Close() })()
@@ -319,7 +322,7 @@ func (a *api) stream(w http.ResponseWriter, r *http.Request, v *session) {
 				return
 			}
 			if !box.put(appendReply(nil, m)) {
-				last = appendTyped(nil, "error", errSlow)
+				last = appendTyped(nil, "error", overflowText)
 				return
 			}
 		}

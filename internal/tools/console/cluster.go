@@ -20,50 +20,51 @@ import (
 )
 
 const (
-	reviewMax = 10 * time.Minute // for the visitor to look at a plan, which becomes outdated
-	finishMax = 30 * time.Second // for a slot that is moving when the console ends
-	toldMax   = 50               // messages of a run that are kept
+	reviewTimeout      = 10 * time.Minute // time after which an unaccepted plan expires
+	jobShutdownTimeout = 30 * time.Second // time that shutdown waits for the slot in migration
+	maxJobMessages     = 50               // messages kept per job
 )
 
-// clusterWork is the last run of the cluster manager. There is one at a time, which visitors share.
-type clusterWork struct {
+// clusterJobs holds the current or most recent cluster manager job. Only one job runs at a time, and all users share
+// it.
+type clusterJobs struct {
 	mu  sync.Mutex
-	run *clusterRun // nil: none, or its result was seen
+	job *clusterJob // nil if there is no job or its result was dismissed
 }
 
-// clusterRun is redis-cli --cluster with the visitor's rights and with the page instead of a terminal. It goes on when
-// the browser is closed.
-type clusterRun struct {
+// clusterJob is one run of the cluster manager (redis-cli --cluster) with the user's credentials. It reports to the
+// page instead of a terminal, and continues when the browser is closed.
+type clusterJob struct {
 	action, user string
-	answer       chan struct{} // the visitor agrees to the plan
-	stopping     chan struct{} // closed: no further slot is to move
+	accepted     chan struct{} // signals that the user has accepted the plan
+	stopping     chan struct{} // closed to stop the job before the next slot
 	ended        chan struct{}
 
-	mu    sync.Mutex
-	state runState
-	began time.Time // when the visitor accepted the present plan
-	conns []clustermanager.Conn
+	mu        sync.Mutex
+	state     jobState
+	startedAt time.Time // time at which the user accepted the current plan
+	conns     []clustermanager.Conn
 }
 
-// runState is what the page sees of a run.
-type runState struct {
-	Phase    string   `json:"phase"`  // "" if there is no run
-	Slots    int      `json:"slots"`  // slots that have moved since the plan was shown
-	Keys     int      `json:"keys"`   // keys that have moved with them
-	LeftMs   int64    `json:"leftMs"` // estimated time until the plan is done; 0: unknown
+// jobState is the state of a job as it is sent to the page.
+type jobState struct {
+	Phase    string   `json:"phase"`  // empty if there is no job
+	Slots    int      `json:"slots"`  // slots moved since the plan was shown
+	Keys     int      `json:"keys"`   // keys moved with those slots
+	LeftMs   int64    `json:"leftMs"` // estimated time until the plan is complete; 0 if unknown
 	Action   string   `json:"action"`
-	User     string   `json:"user"` // the user that has begun the run
+	User     string   `json:"user"` // user who started the job
 	Stopping bool     `json:"stopping"`
-	Plan     string   `json:"plan"`    // names the plan that was shown last
-	Begun    bool     `json:"begun"`   // the visitor has agreed to one, so something may have changed
-	Changes  []change `json:"changes"` // the parts of the plan
-	Told     []string `json:"told"`    // what went wrong, or why nothing was to be done
+	Plan     string   `json:"plan"`    // random ID of the most recent plan
+	Begun    bool     `json:"begun"`   // a plan was accepted, so the cluster may have changed
+	Changes  []change `json:"changes"` // steps of the plan
+	Messages []string `json:"told"`    // errors, or the reason why there was nothing to do
 }
 
-// timeLeft extrapolates how long the rest of the plan takes, from the time that its beginning took. It returns 0 if it
-// is too early to tell.
-func (s *runState) timeLeft(elapsed time.Duration) time.Duration {
-	// A slot takes about six round trips, and each ten keys take two.
+// timeLeft estimates the remaining time of the plan from the progress made in elapsed. It returns 0 if there is not
+// enough data for an estimate.
+func (s *jobState) timeLeft(elapsed time.Duration) time.Duration {
+	// A slot takes about six round trips, and every ten keys take two more.
 	const keysPerSlot = 30
 	total := 0
 	for _, c := range s.Changes {
@@ -78,200 +79,208 @@ func (s *runState) timeLeft(elapsed time.Duration) time.Duration {
 	return time.Duration(float64(elapsed) * float64(total-finished) / float64(finished))
 }
 
-// The phases of a run. After "running" another part of a plan may have to be looked at.
+// The phases of a job. A job with several plans goes from "running" back to "review".
 const (
 	planning = "planning"
-	review   = "review" // waits for the visitor
+	review   = "review" // waiting for the user to accept the plan
 	running  = "running"
 	done     = "done"
 	stopped  = "stopped"
 	failed   = "failed"
 )
 
-// change is clustermanager.Change for the page.
+// change is the JSON form of a step of the cluster manager's plan.
 type change struct {
 	Text    string `json:"text"`
 	From    string `json:"from"`
 	To      string `json:"to"`
 	Slots   string `json:"slots"`
-	Count   int    `json:"count"` // of the slots
+	Count   int    `json:"count"` // number of slots
 	Moves   bool   `json:"moves"`
 	Counted bool   `json:"counted"`
 	Keys    int    `json:"keys"`
 }
 
-// moving are the commands by which slots change their owner.
-var moving = []string{"CLUSTER SETSLOT", "CLUSTER GETKEYSINSLOT", "CLUSTER COUNTKEYSINSLOT", "MIGRATE", "RESTORE"}
+// migrationCommands are the commands needed to move slots between nodes.
+var migrationCommands = []string{"CLUSTER SETSLOT", "CLUSTER GETKEYSINSLOT", "CLUSTER COUNTKEYSINSLOT", "MIGRATE",
+	"RESTORE"}
 
-// clusterActions are the cluster manager's commands that the page offers, with what visitors need for them.
+// clusterActions lists the cluster manager actions that the page offers and the commands that a user needs for each.
 var clusterActions = []struct {
 	name  string
 	needs []string
 }{
-	{"rebalance", moving},
-	{"reshard", moving},
-	{"fix", append([]string{"CLUSTER ADDSLOTS", "CLUSTER DELSLOTS", "CLUSTER BUMPEPOCH"}, moving...)},
+	{"rebalance", migrationCommands},
+	{"reshard", migrationCommands},
+	{"fix", append([]string{"CLUSTER ADDSLOTS", "CLUSTER DELSLOTS", "CLUSTER BUMPEPOCH"}, migrationCommands...)},
 	{"add-node", []string{"CLUSTER MEET", "CLUSTER REPLICATE", "FUNCTION DUMP", "FUNCTION RESTORE"}},
 	{"del-node", []string{"CLUSTER FORGET", "CLUSTER REPLICATE", "CLUSTER RESET"}},
 }
 
-// clusterRequest is what the page wants. Action is one of clusterActions, which begins a run; "accept" or "stop" for
-// the present one; "close" if its result was seen; "offers" to learn what the visitor may begin; or "" to look.
+// clusterRequest is the body of /api/cluster. Action is one of:
+//   - a name in clusterActions, to start a job
+//   - "accept" or "stop", to control the current job
+//   - "close", to dismiss the result of a finished job
+//   - "offers", to list the actions that the user may start
+//   - "", to poll the state
 type clusterRequest struct {
 	Action  string
-	Member  string   // host:port of a node that lives, to begin with; "": the one that the console was started with
-	Plan    string   // accept: the one that the visitor has seen
-	Node    string   // add-node: host:port; del-node: ID
-	Master  string   // add-node: ID of the master to follow, "" for a new master
-	From    []string // reshard: IDs
-	To      string   // reshard: ID
-	Slots   int      // reshard
+	Member  string   // host:port of a live node to connect to; empty for the configured server
+	Plan    string   // accept: ID of the plan that the user reviewed
+	Node    string   // add-node: host:port; del-node: node ID
+	Master  string   // add-node: ID of the master to replicate; empty to add a master
+	From    []string // reshard: IDs of the source nodes
+	To      string   // reshard: ID of the target node
+	Slots   int      // reshard: number of slots
 	Weights []string // rebalance: ID=weight
-	Lost    bool     // fix: give slots away whose masters cannot be reached
-	Sure    bool     // accept: the visitor was asked once more, see allow
+	Lost    bool     // fix: also reassign the slots of unreachable masters
+	Sure    bool     // accept: the user has confirmed the change; see checkWrite
 }
 
 func (a *api) cluster(w http.ResponseWriter, r *http.Request, v *session) {
 	var q clusterRequest
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
-	work := &a.sessions.work
-	// What begins shows a plan first, and changes nothing until that is accepted.
-	isHarmless := slices.Contains([]string{"", "offers", "stop", "close"}, q.Action)
-	if !isHarmless && !v.ask(w, []command{{"CLUSTER", q.Action}}, q.Sure || q.Action != "accept") {
+	jobs := &a.sessions.jobs
+	// Starting a job only produces a plan, so production servers need a confirmation only for "accept".
+	isReadOnly := slices.Contains([]string{"", "offers", "stop", "close"}, q.Action)
+	if !isReadOnly && !v.allowWrite(w, []command{{"CLUSTER", q.Action}}, q.Sure || q.Action != "accept") {
 		return
 	}
 	var err error
 	switch q.Action {
 	case "":
 	case "offers":
-		offers, err := v.offers(r.Context(), q.Member)
+		allowed, err := v.allowedActions(r.Context(), q.Member)
 		if err != nil {
-			fail(w, http.StatusBadGateway, err.Error())
+			writeError(w, http.StatusBadGateway, err.Error())
 			return
 		}
-		answer(w, http.StatusOK, map[string]any{"offers": offers})
+		writeJSON(w, http.StatusOK, map[string]any{"offers": allowed})
 		return
 	case "accept", "stop", "close":
-		err = work.steer(r.Context(), v, q)
+		err = jobs.control(r.Context(), v, q)
 	default:
-		err = work.begin(r.Context(), v, q)
+		err = jobs.start(r.Context(), v, q)
 	}
 	if err != nil {
-		fail(w, http.StatusConflict, err.Error())
+		writeError(w, http.StatusConflict, err.Error())
 		return
 	}
-	answer(w, http.StatusOK, work.look(v.user))
+	writeJSON(w, http.StatusOK, jobs.status(v.user))
 }
 
-// offers returns the actions whose commands the visitor may run, in the eyes of a node.
-func (v *session) offers(ctx context.Context, member string) (names []string, err error) {
-	if err := v.reach(ctx, member); err != nil {
+// allowedActions returns the cluster actions whose commands the user may run on the node member.
+func (v *session) allowedActions(ctx context.Context, member string) (names []string, err error) {
+	if err := v.checkHost(ctx, member); err != nil {
 		return nil, err
 	}
 	var all []string
 	for _, action := range clusterActions {
 		all = append(all, action.needs...)
 	}
-	may, err := v.may(ctx, member, all, nil) // none if the server can't be asked: "add-node" would connect to any host
+	// If the check fails, allow nothing, because "add-node" can connect to any host.
+	permitted, err := v.checkPermissions(ctx, member, all, nil)
 	names = []string{}
 	for _, action := range clusterActions {
-		if err == nil && !slices.Contains(may[:len(action.needs)], false) {
+		if err == nil && !slices.Contains(permitted[:len(action.needs)], false) {
 			names = append(names, action.name)
 		}
-		may = may[min(len(may), len(action.needs)):]
+		permitted = permitted[min(len(permitted), len(action.needs)):]
 	}
 	return names, err
 }
 
-func (c *clusterWork) current() *clusterRun {
+func (c *clusterJobs) current() *clusterJob {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.run
+	return c.job
 }
 
-// look tells how the run is. Messages may have names of keys, so only the user that has begun it sees them.
-func (c *clusterWork) look(user string) runState {
-	run := c.current()
-	if run == nil {
-		return runState{}
+// status returns the state of the current job. Messages may contain key names, so only the user who started the job
+// receives them.
+func (c *clusterJobs) status(user string) jobState {
+	job := c.current()
+	if job == nil {
+		return jobState{}
 	}
-	run.mu.Lock()
-	defer run.mu.Unlock()
-	state := run.state
-	state.Action, state.User, state.Stopping = run.action, run.user, isClosed(run.stopping)
+	job.mu.Lock()
+	defer job.mu.Unlock()
+	state := job.state
+	state.Action, state.User, state.Stopping = job.action, job.user, isClosed(job.stopping)
 	if state.Phase == running {
-		state.LeftMs = state.timeLeft(time.Since(run.began)).Milliseconds()
+		state.LeftMs = state.timeLeft(time.Since(job.startedAt)).Milliseconds()
 	}
-	state.Told = []string{}
-	if user == run.user {
-		state.Told = append(state.Told, run.state.Told...)
+	state.Messages = []string{}
+	if user == job.user {
+		state.Messages = append(state.Messages, job.state.Messages...)
 	}
 	return state
 }
 
-// begin starts a run unless there is one.
-func (c *clusterWork) begin(ctx context.Context, v *session, q clusterRequest) error {
-	offers, err := v.offers(ctx, q.Member)
+// start starts a job, unless one is already running.
+func (c *clusterJobs) start(ctx context.Context, v *session, q clusterRequest) error {
+	allowed, err := v.allowedActions(ctx, q.Member)
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(offers, q.Action) {
-		return fmt.Errorf("this user lacks a command that %q needs", q.Action)
+	if !slices.Contains(allowed, q.Action) {
+		return fmt.Errorf("this user may not run all commands that %q requires", q.Action)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.run != nil && !isClosed(c.run.ended) {
-		return fmt.Errorf("%s is changing the cluster: wait until that has ended", c.run.user)
+	if c.job != nil && !isClosed(c.job.ended) {
+		return fmt.Errorf("%s is already running a cluster operation; wait until it has finished", c.job.user)
 	}
-	c.run = &clusterRun{action: q.Action, user: v.user, state: runState{Phase: planning, Changes: []change{}},
-		answer: make(chan struct{}, 1), stopping: make(chan struct{}), ended: make(chan struct{})}
-	go c.run.work(v, q.options(cmp.Or(q.Member, v.server.Hosts[0])))
+	c.job = &clusterJob{action: q.Action, user: v.user, state: jobState{Phase: planning, Changes: []change{}},
+		accepted: make(chan struct{}, 1), stopping: make(chan struct{}), ended: make(chan struct{})}
+	go c.job.run(v, q.options(cmp.Or(q.Member, v.server.Hosts[0])))
 	return nil
 }
 
-// steer lets a visitor decide how the run goes on, if that visitor could have begun it. The rights of the user that has
-// begun it are not checked again: that user must be able to end the run even if the servers no longer answer.
-func (c *clusterWork) steer(ctx context.Context, v *session, q clusterRequest) error {
-	run := c.current()
-	if run != nil && run.user != v.user {
-		if offers, err := v.offers(ctx, q.Member); err != nil {
+// control accepts, stops or dismisses the current job if the user has the permissions to start such a job. The
+// permissions of the user who started the job are not checked again, so that this user can stop it even when the
+// servers do not respond.
+func (c *clusterJobs) control(ctx context.Context, v *session, q clusterRequest) error {
+	job := c.current()
+	if job != nil && job.user != v.user {
+		if allowed, err := v.allowedActions(ctx, q.Member); err != nil {
 			return err
-		} else if !slices.Contains(offers, run.action) {
-			run = nil
+		} else if !slices.Contains(allowed, job.action) {
+			job = nil
 		}
 	}
-	if run == nil {
-		return errors.New("there is nothing that you may steer")
+	if job == nil {
+		return errors.New("there is no cluster operation that you may control")
 	}
 	switch q.Action {
 	case "accept":
-		return run.accept(q.Plan)
+		return job.accept(q.Plan)
 	case "stop":
-		run.stop()
+		job.stop()
 	case "close":
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.run == run && isClosed(run.ended) {
-			c.run = nil
+		if c.job == job && isClosed(job.ended) {
+			c.job = nil
 		}
 	}
 	return nil
 }
 
-// finish stops the run before its next slot.
-func (c *clusterWork) finish() {
-	if run := c.current(); run != nil && !isClosed(run.ended) {
-		run.stop()
+// shutdown stops the current job before its next slot and waits for it, for at most jobShutdownTimeout.
+func (c *clusterJobs) shutdown() {
+	if job := c.current(); job != nil && !isClosed(job.ended) {
+		job.stop()
 		select {
-		case <-run.ended:
-		case <-time.After(finishMax):
+		case <-job.ended:
+		case <-time.After(jobShutdownTimeout):
 		}
 	}
 }
 
-// options turns the request into options of redis-cli --cluster.
+// options converts the request to the options of redis-cli --cluster.
 func (q *clusterRequest) options(member string) clustermanager.Options {
 	o := clustermanager.Defaults
 	o.OneByOne = true
@@ -292,7 +301,7 @@ func (q *clusterRequest) options(member string) clustermanager.Options {
 	return o
 }
 
-func (r *clusterRun) work(v *session, o clustermanager.Options) {
+func (r *clusterJob) run(v *session, o clustermanager.Options) {
 	m := clustermanager.Manager{
 		Options: o, In: bufio.NewReader(strings.NewReader("")), Out: bufio.NewWriter(io.Discard), Err: io.Discard,
 		User: v.server.User, Pass: v.server.Password, Watcher: r,
@@ -322,26 +331,26 @@ func (r *clusterRun) work(v *session, o clustermanager.Options) {
 	close(r.ended)
 }
 
-// accept lets a plan be carried out, unless another one has taken its place before the visitor saw that.
-func (r *clusterRun) accept(plan string) error {
+// accept starts executing the plan with the given ID. It fails if a newer plan has replaced that plan.
+func (r *clusterJob) accept(plan string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case r.state.Plan != plan || r.state.Phase != review && r.state.Phase != running:
-		return errors.New("this plan is no longer the present one: look again")
-	case r.state.Phase == running: // a double click
+		return errors.New("this plan is out of date; review the current plan")
+	case r.state.Phase == running: // repeated request, such as a double click
 		return nil
 	}
 	select {
-	case r.answer <- struct{}{}:
+	case r.accepted <- struct{}{}:
 	default:
 	}
 	return nil
 }
 
-// stop ends the run before the next slot. A second one does not wait for a node that has stopped answering: the slot
-// that is moving is left open, for "fix" to close.
-func (r *clusterRun) stop() {
+// stop ends the job before the next slot. A second call closes the connections, so that the job does not wait for an
+// unresponsive node. The slot in migration then stays open until "fix" closes it.
+func (r *clusterJob) stop() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !isClosed(r.stopping) {
@@ -353,57 +362,59 @@ func (r *clusterRun) stop() {
 	}
 }
 
-// Review waits until the visitor agrees to changes.
-func (r *clusterRun) Review(changes []clustermanager.Change) bool {
+// Review publishes a plan and reports whether the user accepted it. It blocks until the user decides or the plan
+// expires.
+func (r *clusterJob) Review(changes []clustermanager.Change) bool {
 	r.mu.Lock()
 	before := r.state
-	r.state = runState{Phase: review, Plan: rand.Text(), Begun: before.Begun, Changes: []change{}, Told: before.Told}
+	r.state = jobState{Phase: review, Plan: rand.Text(), Begun: before.Begun, Changes: []change{},
+		Messages: before.Messages}
 	for _, c := range changes {
 		r.state.Changes = append(r.state.Changes,
 			change{c.Text, c.From, c.To, c.Slots.String(), c.Slots.Len(), c.Moves, c.Counted, c.Keys})
 	}
 	select {
-	case <-r.answer: // to an earlier part
+	case <-r.accepted: // discard a late acceptance of the previous plan
 	default:
 	}
 	r.mu.Unlock()
 	select {
-	case <-r.answer:
+	case <-r.accepted:
 	case <-r.stopping:
 		return false
-	case <-time.After(reviewMax):
-		r.Tell("The plan has become outdated: nothing was changed.")
+	case <-time.After(reviewTimeout):
+		r.Tell("The plan expired before it was accepted. Nothing was changed.")
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Phase, r.state.Begun = running, true
-	r.began = time.Now()
+	r.startedAt = time.Now()
 	return true
 }
 
-// Next ends the run if the visitor wants that.
-func (r *clusterRun) Next() error {
+// Next returns an error if the user has stopped the job.
+func (r *clusterJob) Next() error {
 	if isClosed(r.stopping) {
-		return errors.New("stopped: what was done before stays as it is")
+		return errors.New("stopped; completed steps are not rolled back")
 	}
 	return nil
 }
 
-// Moved counts.
-func (r *clusterRun) Moved(slots, keys int) {
+// Moved adds to the progress counters.
+func (r *clusterJob) Moved(slots, keys int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Slots += slots
 	r.state.Keys += keys
 }
 
-// Tell keeps a message for the page.
-func (r *clusterRun) Tell(text string) {
+// Tell records a message for the page.
+func (r *clusterJob) Tell(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.state.Told = append(r.state.Told, strings.TrimSpace(text))
-	r.state.Told = r.state.Told[max(0, len(r.state.Told)-toldMax):]
+	r.state.Messages = append(r.state.Messages, strings.TrimSpace(text))
+	r.state.Messages = r.state.Messages[max(0, len(r.state.Messages)-maxJobMessages):]
 }
 
 func isClosed(c chan struct{}) bool {

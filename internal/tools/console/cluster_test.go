@@ -15,23 +15,23 @@ func TestTimeLeft(t *testing.T) {
 		{0, 0, time.Minute, 0},
 		{50, 1500, time.Millisecond, 0},
 		{25, 750, time.Minute, 3 * time.Minute},
-		{100, 0, time.Minute, time.Minute}, // the keys are as much work as the slots
+		{100, 0, time.Minute, time.Minute}, // keys and slots are equal shares of the work
 		{100, 4000, time.Minute, 0},        // clients have added keys
 	} {
-		state := runState{Slots: c.slots, Keys: c.keys, Changes: changes}
+		state := jobState{Slots: c.slots, Keys: c.keys, Changes: changes}
 		if got := state.timeLeft(c.elapsed); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }
 
-// The topology polls the status of migrations, which must work where only reading is allowed.
-func TestMigrationStatusChangesNothing(t *testing.T) {
+// The topology view polls the status of migrations, which must work in read-only mode.
+func TestMigrationStatusIsNotAWrite(t *testing.T) {
 	for text, want := range map[string]bool{
 		"CLUSTER GETSLOTMIGRATIONS": false, "cluster migration status all": false,
 		"CLUSTER MIGRATION IMPORT 1 2": true, "CLUSTER MIGRATION CANCEL ALL": true, "CLUSTER MIGRATION": true,
 	} {
-		if got := command(strings.Fields(text)).changes(); got != want {
+		if got := command(strings.Fields(text)).isWrite(); got != want {
 			t.Errorf("%s: changes is %t", text, got)
 		}
 	}

@@ -19,41 +19,41 @@ import (
 )
 
 const (
-	commandLinesMax = 8                      // of a session; the one that was not used longest gives way
-	shownMax        = 1 << 20                // bytes of a reply that are shown
-	redirectsMax    = 5                      // within a cluster, for one command
-	fewKeys         = 10_000                 // that a server lists in no time
-	tookLong        = 500 * time.Millisecond // from there on it is said how long
+	maxCommandLines   = 8                      // per session; the least recently used is closed first
+	maxShownBytes     = 1 << 20                // longer replies are truncated
+	maxRedirects      = 5                      // cluster redirections followed per command
+	smallDatabaseKeys = 10_000                 // KEYS needs no confirmation in a database with fewer keys
+	slowCommand       = 500 * time.Millisecond // the duration of slower commands is printed
 )
 
-// commandLines are the visitor's command lines, and what they know about commands.
+// commandLines holds a session's command lines and their shared command help.
 type commandLines struct {
-	learn sync.Once
-	help  shell.Help
+	helpOnce sync.Once
+	help     shell.Help
 
 	mu  sync.Mutex
-	all []*commandLine // the last one was used last
+	all []*commandLine // most recently used last
 }
 
-// commandLine is a command line of the page. Its connection is its own, so that MULTI, WATCH, SELECT and HELLO last
-// from one line to the next.
+// commandLine is the state of one command line in the page. It has a dedicated connection, so the effects of MULTI,
+// WATCH, SELECT and HELLO persist between lines.
 type commandLine struct {
 	id      string // chosen by the page
 	session *session
-	ctx     context.Context // ends with the session, or when the command line gives way to another
+	ctx     context.Context // canceled when the session ends or the command line is evicted
 	end     context.CancelFunc
 
-	busy sync.Mutex   // held while a line runs; it guards what follows
-	conn *remote.Conn // nil: not connected
-	stop func() bool  // lets conn outlive ctx
-	host string       // of conn, "" for the server itself
+	busy sync.Mutex   // held while a line runs; protects the fields below
+	conn *remote.Conn // nil if not connected
+	stop func() bool  // unregisters the callback that closes conn when ctx is canceled
+	host string       // host of conn; empty for the configured server
 	db   int
-	// inMulti says that a transaction is open, which began in multiDB.
+	// inMulti is set while a transaction is open. multiDB is the database that was selected when it began.
 	inMulti bool
 	multiDB int
 }
 
-// commandLine returns the command line with an id; a new one begins in db.
+// commandLine returns the command line with the given ID. If there is none, it creates one that starts in database db.
 func (v *session) commandLine(id string, db int) *commandLine {
 	all := &v.lines
 	all.mu.Lock()
@@ -62,7 +62,7 @@ func (v *session) commandLine(id string, db int) *commandLine {
 	if at < 0 {
 		l := &commandLine{id: id, session: v, db: db}
 		l.ctx, l.end = context.WithCancel(v.ctx)
-		if len(all.all) == commandLinesMax {
+		if len(all.all) == maxCommandLines {
 			all.all[0].end()
 			all.all = all.all[1:]
 		}
@@ -74,10 +74,10 @@ func (v *session) commandLine(id string, db int) *commandLine {
 	return l
 }
 
-// knowledge is what is known about the server's commands, or, if it does not tell, about ours.
-func (v *session) knowledge() shell.Help {
-	v.lines.learn.Do(func() {
-		ctx, cancel := context.WithTimeout(v.ctx, patience)
+// commandHelp returns the help built from the server's COMMAND DOCS, or the built-in help if that command fails.
+func (v *session) commandHelp() shell.Help {
+	v.lines.helpOnce.Do(func() {
+		ctx, cancel := context.WithTimeout(v.ctx, commandTimeout)
 		defer cancel()
 		docs, err := v.run(ctx, "", 0, []command{{"COMMAND", "DOCS"}})
 		if err != nil || docs[0].IsError() {
@@ -89,28 +89,28 @@ func (v *session) knowledge() shell.Help {
 	return v.lines.help
 }
 
-// complete tells what may follow a line, and with tab also which lines may be meant.
+// complete returns the argument hint for a partial line and, if Tab is set, the completions.
 func (a *api) complete(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB   int
 		Line string
 		Tab  bool
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
-	help := v.knowledge()
+	help := v.commandHelp()
 	args, _ := words.Strings(q.Line)
-	about := struct {
+	response := struct {
 		Hint    string   `json:"hint"`
 		Summary string   `json:"summary"`
 		Lines   []string `json:"lines"`
 	}{Hint: help.Hint(q.Line, args)}
 	if e := help.Command(args); e != nil {
-		about.Summary = e.Summary
+		response.Summary = e.Summary
 	}
 	if q.Tab {
-		about.Lines = help.Completions(q.Line, args, func(args ...string) (resp.Value, error) {
+		response.Lines = help.Completions(q.Line, args, func(args ...string) (resp.Value, error) {
 			replies, err := v.run(r.Context(), "", q.DB, []command{args})
 			if err != nil {
 				return resp.Value{}, err
@@ -118,18 +118,19 @@ func (a *api) complete(w http.ResponseWriter, r *http.Request, v *session) {
 			return replies[0], nil
 		})
 	}
-	answer(w, http.StatusOK, about)
+	writeJSON(w, http.StatusOK, response)
 }
 
-// output is a part of what a line leads to. The last one has the prompt.
+// output is one message in the response to /api/line. The last message carries the prompt.
 type output struct {
-	Text   string `json:"text,omitempty"`   // to be shown
-	Ask    string `json:"ask,omitempty"`    // what harm the line does; it runs only if it comes again and is sure
-	Prompt string `json:"prompt,omitempty"` // for the next line
-	DB     int    `json:"db"`               // the database that the prompt shows
+	Text   string `json:"text,omitempty"`   // text to display
+	Ask    string `json:"ask,omitempty"`    // warning; the line runs only if it is sent again with "sure"
+	Prompt string `json:"prompt,omitempty"` // prompt for the next line
+	DB     int    `json:"db"`               // currently selected database
 }
 
-// line runs a line and sends a line of JSON, an output, for each reply. It ends with the request.
+// line runs a command line and streams each reply as an output, one line of JSON each. Canceling the request aborts the
+// command.
 func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		ID   string
@@ -137,17 +138,17 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 		Line string
 		Sure bool
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	box := newOutbox()
-	slow := "" // why it ends before its end
-	tell := func(o output) {
+	overflow := "" // error text, set if the page did not keep up
+	emit := func(o output) {
 		text, _ := json.Marshal(o) // cannot fail for this type
 		if !box.put(text) {
-			slow = errSlow + "\n"
+			overflow = overflowText + "\n"
 			cancel()
 		}
 	}
@@ -156,37 +157,37 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 		l.busy.Lock()
 		defer l.busy.Unlock()
 		args, ok := words.Strings(q.Line)
-		harm := v.harmOf(ctx, args, l.db)
+		warning := v.warningFor(ctx, args, l.db)
 		var err error
 		if ok && len(args) > 0 {
 			var question string
-			question, err = v.allow([]command{args}, q.Sure)
-			harm = strings.TrimSpace(question + "\n" + harm)
+			question, err = v.checkWrite([]command{args}, q.Sure)
+			warning = strings.TrimSpace(question + "\n" + warning)
 		}
 		switch {
-		case ctx.Err() != nil: // the visitor did not want to wait for the line before
+		case ctx.Err() != nil: // canceled while waiting for the previous line
 		case !ok:
-			tell(output{Text: "Invalid argument(s)\n"})
+			emit(output{Text: "Invalid argument(s)\n"})
 		case len(args) == 0:
 		case err != nil:
-			tell(output{Text: "(error) " + err.Error() + "\n"})
-		case harm != "" && !q.Sure:
-			tell(output{Ask: harm})
+			emit(output{Text: "(error) " + err.Error() + "\n"})
+		case warning != "" && !q.Sure:
+			emit(output{Ask: warning})
 		case strings.EqualFold(args[0], "help"):
-			tell(output{Text: explain(v.knowledge(), args[1:])})
+			emit(output{Text: helpText(v.commandHelp(), args[1:])})
 		default:
-			l.run(ctx, args, func(text string) { tell(output{Text: text}) })
+			l.run(ctx, args, func(text string) { emit(output{Text: text}) })
 		}
-		last, _ := json.Marshal(output{Text: slow, Prompt: l.prompt(), DB: l.db})
+		last, _ := json.Marshal(output{Text: overflow, Prompt: l.prompt(), DB: l.db})
 		box.end(last)
 	}()
 	relay(w, box, v)
 }
 
-// explain is the reply to HELP.
-func explain(help shell.Help, topic []string) string {
+// helpText returns the reply to HELP.
+func helpText(help shell.Help, topic []string) string {
 	if len(topic) == 0 {
-		return "HELP and a command tells what it does. Tab completes commands, options and keys.\n"
+		return "Type HELP <command> for help on a command. Tab completes commands, options and keys.\n"
 	}
 	var text strings.Builder
 	for _, e := range help.Topic(topic) {
@@ -210,19 +211,19 @@ func (l *commandLine) prompt() string {
 	return text + "> "
 }
 
-// run runs a command and shows the replies. When ctx ends the connection is closed: that is the only way to end what
-// has no end.
+// run runs a command and passes its formatted replies to show. Canceling ctx closes the connection, which is the only
+// way to stop MONITOR or a blocking command.
 func (l *commandLine) run(ctx context.Context, args command, show func(string)) {
-	if args.is(refused) && !strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
-		show(fmt.Sprintf("(error) %s has no use here\n", strings.ToUpper(args[0])))
+	if args.is(unsupportedCommands) && !strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
+		show(fmt.Sprintf("(error) %s is not supported in the console\n", strings.ToUpper(args[0])))
 		return
 	}
 	start := time.Now()
 	var to redirection
-	for range redirectsMax {
+	for range maxRedirects {
 		if err := l.connect(); err != nil {
 			show(fmt.Sprintf("Could not connect: %v\n", err))
-			l.host = "" // a node that a cluster had may be gone
+			l.host = "" // the cluster node may be gone; fall back to the configured server
 			return
 		}
 		c := l.conn
@@ -238,16 +239,16 @@ func (l *commandLine) run(ctx context.Context, args command, show func(string)) 
 		if !stop() || err != nil {
 			l.disconnect()
 			if ctx.Err() == nil {
-				show(fmt.Sprintf("Error: the connection is lost: %v\n", err))
+				show(fmt.Sprintf("Error: connection lost: %v\n", err))
 			}
 			return
 		}
-		l.follow(args, last)
-		to = redirected(last, l.address())
+		l.trackState(args, last)
+		to = parseRedirection(last, l.address())
 		if to.host == "" || l.inMulti {
 			break
 		}
-		if err := l.session.reach(ctx, to.host); err != nil {
+		if err := l.session.checkHost(ctx, to.host); err != nil {
 			show(err.Error() + "\n")
 			return
 		}
@@ -255,7 +256,7 @@ func (l *commandLine) run(ctx context.Context, args command, show func(string)) 
 		l.host = to.host
 		show("-> Redirected to " + to.host + "\n")
 	}
-	if took := time.Since(start); took >= tookLong {
+	if took := time.Since(start); took >= slowCommand {
 		show(fmt.Sprintf("(%.2fs)\n", took.Seconds()))
 	}
 }
@@ -267,7 +268,7 @@ func (l *commandLine) address() string {
 	return l.session.server.Hosts[0]
 }
 
-// connect makes sure that there is a connection. Like redis-cli's, it speaks RESP2 until a HELLO.
+// connect opens the connection if necessary. As in redis-cli, the connection uses RESP2 until the user sends HELLO.
 func (l *commandLine) connect() error {
 	if l.conn != nil {
 		return nil
@@ -276,8 +277,8 @@ func (l *commandLine) connect() error {
 	if err != nil {
 		return err
 	}
-	var refused remote.ReplyError
-	if _, err := c.Do("HELLO", "2"); err != nil && !errors.As(err, &refused) {
+	var replyErr remote.ReplyError
+	if _, err := c.Do("HELLO", "2"); err != nil && !errors.As(err, &replyErr) {
 		c.Close()
 		return err
 	}
@@ -298,9 +299,9 @@ func (l *commandLine) disconnect() {
 	l.conn, l.inMulti = nil, false
 }
 
-// exchange sends a command and shows its reply, or replies, as long as some come. It returns the last one.
+// exchange sends a command, shows every reply to it, and returns the last reply.
 func (l *commandLine) exchange(args command, show func(string)) (r resp.Value, err error) {
-	endless := args.is(streaming) && !l.inMulti
+	isStream := args.is(streamingCommands) && !l.inMulti
 	confirmations := 1
 	if strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
 		confirmations = max(1, len(args)-1)
@@ -311,26 +312,26 @@ func (l *commandLine) exchange(args command, show func(string)) (r resp.Value, e
 		if r, err = l.conn.Reply(); err != nil {
 			return r, err
 		}
-		if !l.inMulti && redirected(r, "").host != "" {
-			return r, nil // run goes there
+		if !l.inMulti && parseRedirection(r, "").host != "" {
+			return r, nil // the caller follows the redirection
 		}
 		text := []byte(r.Str)
 		if !verbatim || r.IsError() {
 			text = shell.AppendReply(nil, &r)
 		}
-		if more := len(text) - shownMax; more > 0 {
-			text = fmt.Appendf(text[:shownMax], "\n... and %d bytes more\n", more)
+		if more := len(text) - maxShownBytes; more > 0 {
+			text = fmt.Appendf(text[:maxShownBytes], "\n... and %d more bytes\n", more)
 		}
 		show(string(text))
-		if r.IsError() || !endless && (r.Type != resp.TypePush || shell.IsMessage(r)) {
+		if r.IsError() || !isStream && (r.Type != resp.TypePush || shell.IsMessage(r)) {
 			confirmations--
 		}
 	}
 	return r, nil
 }
 
-// follow keeps up with what a command that was answered did to the connection.
-func (l *commandLine) follow(args command, r resp.Value) {
+// trackState updates the selected database and the transaction state after the reply r to a command.
+func (l *commandLine) trackState(args command, r resp.Value) {
 	failed := r.IsError()
 	switch name := strings.ToUpper(args[0]); {
 	case name == "SELECT" && !failed && len(args) == 2:
@@ -351,38 +352,38 @@ func (l *commandLine) follow(args command, r resp.Value) {
 	}
 }
 
-// harms are commands that can do harm, and what they do.
-var harms = map[string]string{
-	"FLUSHALL":       "deletes all keys of all databases",
-	"FLUSHDB":        "deletes all keys of this database",
+// dangerousCommands maps the commands that need confirmation to a description of their effect.
+var dangerousCommands = map[string]string{
+	"FLUSHALL":       "deletes all keys in all databases",
+	"FLUSHDB":        "deletes all keys in this database",
 	"SHUTDOWN":       "stops the server",
-	"DEBUG":          "is made for developers, and can stop or damage the server",
-	"KEYS":           "stops the server while it lists all keys; SCAN does not",
-	"SWAPDB":         "exchanges the keys of two databases for everybody",
-	"REPLICAOF":      "makes this server a copy of another one, without its own keys, or ends that",
-	"SLAVEOF":        "makes this server a copy of another one, without its own keys, or ends that",
-	"FAILOVER":       "makes a replica the master",
-	"CLUSTER RESET":  "takes this node out of its cluster",
+	"DEBUG":          "is meant for developers and can crash the server or corrupt its data",
+	"KEYS":           "blocks the server while it lists all keys; use SCAN instead",
+	"SWAPDB":         "swaps two databases for all clients",
+	"REPLICAOF":      "starts or stops replication; starting it discards this server's keys",
+	"SLAVEOF":        "starts or stops replication; starting it discards this server's keys",
+	"FAILOVER":       "promotes a replica to master",
+	"CLUSTER RESET":  "removes this node from its cluster",
 	"FUNCTION FLUSH": "deletes all functions",
 }
 
-// harmOf tells what harm a command may do in a database, "" for most.
-func (v *session) harmOf(ctx context.Context, args command, db int) string {
+// warningFor returns the warning to confirm before running a command in database db, or "" if none is needed.
+func (v *session) warningFor(ctx context.Context, args command, db int) string {
 	if len(args) == 0 {
 		return ""
 	}
 	name := strings.ToUpper(args[0])
 	if name == "KEYS" {
 		size, err := v.run(ctx, "", db, []command{{"DBSIZE"}})
-		if err == nil && !size[0].IsError() && size[0].Int < fewKeys {
+		if err == nil && !size[0].IsError() && size[0].Int < smallDatabaseKeys {
 			return ""
 		}
 	}
-	if len(args) > 1 && harms[name] == "" {
+	if len(args) > 1 && dangerousCommands[name] == "" {
 		name += " " + strings.ToUpper(args[1])
 	}
-	if harms[name] == "" {
+	if dangerousCommands[name] == "" {
 		return ""
 	}
-	return name + " " + harms[name] + "."
+	return name + " " + dangerousCommands[name] + "."
 }

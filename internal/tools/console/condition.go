@@ -11,52 +11,53 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// condition is what a visitor has seen before changing it. Another client may have changed it since.
+// condition is the precondition of a compare-and-set: read commands, and the replies that the user saw before making a
+// change.
 type condition struct {
-	Key  any // nil: what was seen belongs to no key, such as the configuration, which cannot be watched
+	Key  any // key to WATCH; nil for state that cannot be watched, such as the configuration
 	Seen []struct {
 		Command []any
-		Reply   []any // its strings, numbers and nulls in their order, without arrays and maps around them
+		Reply   []any // the reply, flattened to its strings, numbers and nulls
 	}
 }
 
-// runIf runs commands if the condition holds, and returns the answer to the request.
-func (v *session) runIf(ctx context.Context, host string, db int, cond *condition, looks, changes []command) (
+// runIf runs changes if the condition still holds, following cluster redirections. It returns the JSON response.
+func (v *session) runIf(ctx context.Context, host string, db int, cond *condition, checks, changes []command) (
 	[]byte, error) {
 	at := redirection{host: host}
-	for range redirectsMax {
-		answer, to, err := v.runIfAt(ctx, at, db, cond, looks, changes)
+	for range maxRedirects {
+		result, to, err := v.runIfAt(ctx, at, db, cond, checks, changes)
 		if to.host == "" {
-			return answer, v.reason(ctx, err)
+			return result, v.cause(ctx, err)
 		}
 		at, db = to, 0
 	}
-	return nil, fmt.Errorf("the nodes of the cluster do not agree where the key is, say %s", at.host)
+	return nil, fmt.Errorf("too many cluster redirections; the last one was to %s", at.host)
 }
 
-// runIfAt does that at one node, which may point to another. A transaction makes sure that the key does not change
-// between the look at it and the changes.
-func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *condition, looks, changes []command) (
-	answer []byte, to redirection, err error) {
-	c, free, err := v.take(ctx, at.host, db)
+// runIfAt is one attempt of runIf at a single node, which may return a redirection. WATCH and MULTI ensure that the key
+// does not change between the check and the write.
+func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *condition, checks, changes []command) (
+	result []byte, to redirection, err error) {
+	c, release, err := v.acquire(ctx, at.host, db)
 	if err != nil {
 		return nil, to, err
 	}
-	defer free()
-	defer c.Close() // a transaction that was begun ends with it
+	defer release()
+	defer c.Close() // also aborts an open transaction
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	defer context.AfterFunc(v.ctx, func() { c.Close() })()
 	for {
-		now, err := converse(c, at.prepare(looks)) // an ASKING before MULTI is for the whole transaction
+		now, err := pipeline(c, at.prepare(checks)) // ASKING before MULTI applies to the whole transaction
 		if err != nil {
 			return nil, to, err
 		}
 		now = at.strip(now)
-		if i := slices.IndexFunc(now, isRefused); i >= 0 {
+		if i := slices.IndexFunc(now, isDenied); i >= 0 {
 			return appendTyped(nil, "unsure", now[i].Str), to, nil
 		}
 		if cond.Key != nil {
-			to = redirected(now[0], cmp.Or(at.host, v.server.Hosts[0]))
+			to = parseRedirection(now[0], cmp.Or(at.host, v.server.Hosts[0]))
 			if to.host != "" {
 				return nil, to, nil
 			}
@@ -69,18 +70,18 @@ func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *con
 			return appendNamed(nil, "now", now), to, nil
 		}
 		if cond.Key == nil {
-			replies, err := converse(c, changes)
+			replies, err := pipeline(c, changes)
 			return appendNamed(nil, "replies", replies), to, err
 		}
-		replies, err := converse(c, append(slices.Clip(changes), command{"EXEC"}))
+		replies, err := pipeline(c, append(slices.Clip(changes), command{"EXEC"}))
 		if err != nil {
 			return nil, to, err
 		}
 		done := replies[len(changes)]
 		switch {
 		case done.Null:
-			continue // the key was changed after the look, but perhaps not what the visitor has seen of it
-		case isRefused(done):
+			continue // the key changed after the check, but the condition may still hold
+		case isDenied(done):
 			return appendTyped(nil, "unsure", done.Str), to, nil
 		case !done.IsError():
 			replies = done.Elems
@@ -89,9 +90,9 @@ func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *con
 	}
 }
 
-// looks are the commands that find out whether the condition holds. With a key they stand between WATCH and MULTI.
-// Without a condition there are none.
-func (cond *condition) looks() ([]command, error) {
+// checks returns the commands that evaluate the condition, between WATCH and MULTI if the condition has a key. It
+// returns nil for a nil condition.
+func (cond *condition) checks() ([]command, error) {
 	if cond == nil {
 		return nil, nil
 	}
@@ -108,32 +109,33 @@ func (cond *condition) looks() ([]command, error) {
 	return parseCommands(all)
 }
 
-func isRefused(r resp.Value) bool { return r.IsError() && refuses(r.Str, false) }
+func isDenied(r resp.Value) bool { return r.IsError() && isDenial(r.Str, false) }
 
-// holds says whether the replies are still those that were seen.
+// holds reports whether the current replies equal the replies that the user saw.
 func (cond *condition) holds(now []resp.Value) bool {
 	for i, s := range cond.Seen {
-		if !slices.EqualFunc(leaves(now[i]), s.Reply, equals) {
+		if !slices.EqualFunc(flatten(now[i]), s.Reply, equals) {
 			return false
 		}
 	}
 	return true
 }
 
-// leaves are the values within arrays and maps.
-func leaves(r resp.Value) (all []resp.Value) {
+// flatten returns the scalar values of a reply in order, descending into arrays, maps and sets.
+func flatten(r resp.Value) (all []resp.Value) {
 	switch {
 	case r.Null:
 	case r.Type == resp.TypeArray, r.Type == resp.TypeMap, r.Type == resp.TypeSet:
 		for _, inner := range r.Elems {
-			all = append(all, leaves(inner)...)
+			all = append(all, flatten(inner)...)
 		}
 		return all
 	}
 	return []resp.Value{r}
 }
 
-// equals compares a value with one of JavaScript, which writes some numbers in another way.
+// equals compares a reply with a value sent by the page. Doubles are compared numerically, because JavaScript formats
+// them differently.
 func equals(r resp.Value, seen any) bool {
 	if r.Null || seen == nil {
 		return r.Null && seen == nil

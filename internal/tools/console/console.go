@@ -22,15 +22,15 @@ import (
 
 const usage = `Usage: redis-console [options] [SERVER ...]
 
-Shows a Redis, Valkey, cluster or what Sentinels watch in the browser. Visitors log in with the
-user and password that they have there.
+Serves a web UI for Vermilion, Redis and Valkey: standalone, in a cluster or with Sentinel.
+Users log in with their user name and password for the server.
 
-SERVER is
+SERVER is one of:
   host[:port]                       a server, or any node of a cluster (default: 127.0.0.1:6379)
   /path/of/redis.sock               a server's unix socket
   redis://host[:port][/db]          the same; rediss:// with TLS
   sentinel://host:port[,...]/master
-and behind it, with several servers, what tells them apart:
+Options for a server follow its address:
   ?name=orders&group=Shop&color=red&production&readonly
 
 Options:
@@ -42,23 +42,24 @@ const (
 	exitUsage = 2
 )
 
-// requestTime is what a request, and then its answer, may take to cross the network. Streams have limits of their own.
-const requestTime = 3 * time.Minute
+// transferTimeout limits the time to read a request and the time to write its response. Streaming responses set their
+// own deadlines.
+const transferTimeout = 3 * time.Minute
 
-// options are what the command line says.
+// options holds the parsed command line.
 type options struct {
-	targets    []*target
-	listen     string
-	cert, key  string // files of the page's own certificate; "": no TLS
-	plain      bool   // other machines may come without TLS
-	proxy      netip.Addr
-	names      []string // by which the page may be called, besides localhost and addresses
-	sessionEnd time.Duration
+	targets        []*target
+	listen         string
+	cert, key      string // certificate and key files for HTTPS; empty for HTTP
+	plain          bool   // allow plain HTTP on a non-loopback address
+	proxy          netip.Addr
+	names          []string // accepted host names, in addition to localhost and IP addresses
+	sessionTimeout time.Duration
 }
 
-// Main runs the console with the arguments after its name until it is stopped, and returns the exit code.
+// Main runs redis-console until SIGINT or SIGTERM and returns the exit code. args excludes the program name.
 func Main(args []string, stdout, stderr io.Writer) int {
-	o, err := parse(args, stderr)
+	o, err := parseOptions(args, stderr)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -75,7 +76,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-func parse(args []string, stderr io.Writer) (*options, error) {
+func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	o := &options{}
 	f := flag.NewFlagSet("redis-console", flag.ContinueOnError)
 	f.SetOutput(stderr)
@@ -83,25 +84,25 @@ func parse(args []string, stderr io.Writer) (*options, error) {
 		io.WriteString(stderr, usage)
 		f.PrintDefaults()
 	}
-	f.StringVar(&o.listen, "listen", "127.0.0.1:8001", "`address` of the page; port 0 is any free one")
-	f.StringVar(&o.cert, "page-cert", "", "`file` of the page's certificate, for https")
-	f.StringVar(&o.key, "page-key", "", "`file` of its private key")
-	f.BoolVar(&o.plain, "plain", false, "let other machines come without https, say behind a proxy that has it")
+	f.StringVar(&o.listen, "listen", "127.0.0.1:8001", "`address` to listen on; port 0 picks a free port")
+	f.StringVar(&o.cert, "page-cert", "", "certificate `file` for serving HTTPS")
+	f.StringVar(&o.key, "page-key", "", "private key `file` for --page-cert")
+	f.BoolVar(&o.plain, "plain", false, "allow remote access over plain HTTP, for use behind an HTTPS proxy")
 	f.TextVar(&o.proxy, "proxy", netip.Addr{},
-		"`address` of a proxy before the page, whose X-Forwarded-For tells the visitors apart")
-	f.Func("name", "host `name` of the page, besides localhost; may be repeated", func(name string) error {
+		"IP `address` of a reverse proxy whose X-Forwarded-For header is trusted")
+	f.Func("name", "host `name` to accept in addition to localhost; may be repeated", func(name string) error {
 		o.names = append(o.names, strings.ToLower(name))
 		return nil
 	})
-	f.DurationVar(&o.sessionEnd, "session", 30*time.Minute, "`time` without a request after which a session ends")
-	list := f.String("servers", "", "`file` with a SERVER in each line")
-	var encryption tlsconf.Client
-	f.StringVar(&encryption.CACert, "cacert", "",
-		"`file` of authorities for the server's certificate (default: the system's)")
-	f.StringVar(&encryption.CACertDir, "cacertdir", "", "`directory` of such files")
-	f.StringVar(&encryption.Cert, "cert", "", "`file` of the certificate to show to a server that wants one")
-	f.StringVar(&encryption.Key, "key", "", "`file` of its private key")
-	f.BoolVar(&encryption.Insecure, "insecure", false, "do not verify the server's certificate")
+	f.DurationVar(&o.sessionTimeout, "session", 30*time.Minute, "idle `time` after which a session expires")
+	list := f.String("servers", "", "`file` with one SERVER per line")
+	var tlsOptions tlsconf.Client
+	f.StringVar(&tlsOptions.CACert, "cacert", "",
+		"CA certificate `file` for verifying the server (default: the system's CAs)")
+	f.StringVar(&tlsOptions.CACertDir, "cacertdir", "", "`directory` of CA certificates")
+	f.StringVar(&tlsOptions.Cert, "cert", "", "client certificate `file` for mutual TLS with the server")
+	f.StringVar(&tlsOptions.Key, "key", "", "private key `file` for --cert")
+	f.BoolVar(&tlsOptions.Insecure, "insecure", false, "do not verify the server's certificate")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
@@ -119,18 +120,18 @@ func parse(args []string, stderr io.Writer) (*options, error) {
 	}
 	for _, t := range o.targets {
 		if t.server.TLS {
-			if t.server.TLSConfig, err = encryption.Config(); err != nil {
+			if t.server.TLSConfig, err = tlsOptions.Config(); err != nil {
 				return nil, err
 			}
 		}
 	}
 	if (o.cert == "") != (o.key == "") {
-		return nil, errors.New("--page-cert and --page-key belong together")
+		return nil, errors.New("--page-cert and --page-key must be used together")
 	}
 	return o, nil
 }
 
-// serve shows the page until ctx ends.
+// serve runs the HTTP server until ctx is canceled.
 func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 	l, err := net.Listen("tcp", o.listen)
 	if err != nil {
@@ -139,14 +140,14 @@ func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 	defer l.Close()
 	address := l.Addr().(*net.TCPAddr)
 	if !address.IP.IsLoopback() && o.cert == "" && !o.plain {
-		return fmt.Errorf("passwords and data would cross the network readable by others: "+
-			"give --page-cert and --page-key for https, or --plain if a proxy before %s has it", address)
+		return fmt.Errorf("refusing to send passwords and data over the network unencrypted: "+
+			"use --page-cert and --page-key for HTTPS, or --plain if %s is behind an HTTPS proxy", address)
 	}
 	scheme := "http"
 	if o.cert != "" {
 		pair, err := tls.LoadX509KeyPair(o.cert, o.key)
 		if err != nil {
-			return fmt.Errorf("the page's certificate: %w", err)
+			return fmt.Errorf("loading the HTTPS certificate: %w", err)
 		}
 		config := &tls.Config{Certificates: []tls.Certificate{pair}, NextProtos: []string{"h2", "http/1.1"}}
 		l = tls.NewListener(l, config)
@@ -154,19 +155,19 @@ func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 	}
 	var all []*sessions
 	for _, t := range o.targets {
-		s := newSessions(t, o.sessionEnd)
-		s.attempts.proxy = o.proxy.Unmap()
+		s := newSessions(t, o.sessionTimeout)
+		s.limiter.proxy = o.proxy.Unmap()
 		defer s.endAll()
-		defer s.work.finish()
-		go s.watch(ctx)
+		defer s.jobs.shutdown()
+		go s.expireLoop(ctx)
 		all = append(all, s)
 	}
 	cookie := fmt.Sprintf("redis-console-%d", address.Port)
 	server := &http.Server{
 		Handler:           newHandler(all, o.names, cookie, scheme == "https"),
 		ReadHeaderTimeout: 10 * time.Second,
-		ReadTimeout:       requestTime,
-		WriteTimeout:      2 * requestTime, // from the same moment on
+		ReadTimeout:       transferTimeout,
+		WriteTimeout:      2 * transferTimeout, // includes the time to read the request
 		IdleTimeout:       2 * time.Minute,
 		ErrorLog:          log.New(stderr, "redis-console: ", 0),
 	}

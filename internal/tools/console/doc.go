@@ -1,108 +1,107 @@
-// Package console is redis-console: one page in the browser that shows a Redis and steers it. It is a client like any
-// other, of any Redis, Valkey, Sentinel or cluster; the server needs nothing for it.
+// Package console implements redis-console, a web UI for monitoring and managing Redis-compatible servers. It is an
+// ordinary client of a standalone server, a Sentinel deployment or a cluster, and needs no support from the server.
 //
-//	 browser                            redis-console                                   server
-//	page/app.js   ── GET / ──▶          page (embedded)
-//	  views/*.js  ── POST /api/... ──▶  guard ──▶ session ──▶ pool of connections ──▶  as the visitor's user
-//	  ctx.run()   ◀── JSON of replies ── reply.go ◀── resp.Value ◀──
+//	 browser                            redis-console                                 server
+//	page/app.js   ── GET / ──▶          embedded static files
+//	  views/*.js  ── POST /api/... ──▶  guard ──▶ session ──▶ connection pool ──▶  commands run as the user
+//	  ctx.run()   ◀── replies as JSON ── reply.go ◀── resp.Value ◀──
 //
-// The server decides what a visitor may do: a session is logged in with the visitor's own name and password, and every
-// command of a view runs as that user. Views are JavaScript over commands; Go is needed only for what commands cannot
-// do.
+// The page is a single-page application of plain ES modules, without a framework or a build step. Views send Redis
+// commands and render the replies; Go code exists only for what commands cannot do. Authorization is left to the
+// server's ACL: each session logs in with the user's own credentials, and every command runs as that user.
 //
-// # Requests
+// # HTTP API
 //
-// They are POSTs of JSON, all but the first three with the session's token in the header X-Console-Token. If there are
-// several servers each has them below a path of its own, such as /orders/api/command, with sessions of its own.
+// All requests are POSTs with a JSON body. All but the first three need the session's CSRF token in the header
+// X-Console-Token. With several servers, each has its own sessions and its own path, such as /orders/api/command.
 //
-//	POST /api/servers   -> the servers that the console shows, see target
-//	POST /api/session   {commands: ["DEL", "CONFIG SET", ...], begin} -> the session: {token, user, server, db,
-//	                    may: [true, false, ...], open: no password was needed}, with Sentinels also
-//	                    {master, sentinels}. 401 without one; with begin only if the server wants a password
-//	POST /api/login     {user, password, commands} -> the same
-//	POST /api/logout    ends the session, its connections and streams
-//	POST /api/reading   {on}: lets the session change nothing any more, or again
-//	POST /api/command   {db, node, commands: [["GET", "k"], ...], keep, if} -> {replies: [...]}; see below
-//	POST /api/scan      {db, node, cursor, pattern, type, sizes, most} -> {cursor, looked, keys, sizes}: some more of
-//	                    the keys of one server
-//	POST /api/each      {db, nodes: [...], commands} -> {nodes: [{replies: [...]} or {error: "..."}, ...]}
-//	POST /api/export    {db, node, keys} -> text: the commands that make the keys again
-//	POST /api/import    such a text, with ?db=0&replace=1 in the address -> {keys, skipped, errors}
-//	POST /api/decode    {value} -> {steps: ["gzip", "msgpack"], text}: what a program has packed, see package decode
-//	POST /api/stream    {db, node, command: ["MONITOR"]} -> a line of JSON per message, until the request ends
-//	POST /api/line      {id, db, line, sure} -> what a command line shows, see output; id is any name for it
-//	POST /api/complete  {db, line, tab} -> {hint, summary, lines}: what may follow a line, and with tab whole lines
-//	POST /api/parameters -> what is known about the parameters of redis.conf
+//	/api/servers     -> the list of servers; see target
+//	/api/session     {commands: ["DEL", "CONFIG SET", ...], begin} -> {token, user, server, db, may: [true, false, ...],
+//	                 open, reading, fixed}, plus {master, sentinels} with Sentinels. may holds the permission for each
+//	                 command, open is true if no password was needed, reading is the read-only mode, and fixed is true
+//	                 if that mode cannot be turned off. Without a session the status is 401, unless begin is set and the
+//	                 server needs no password.
+//	/api/login       {user, password, commands} -> as /api/session
+//	/api/logout      ends the session and closes its connections and streams
+//	/api/reading     {on} turns read-only mode on or off
+//	/api/rights      {commands, key} -> {may}: the permissions for one key
+//	/api/command     {db, node, commands: [["GET", "k"], ...], keep, if} -> {replies: [...]}
+//	/api/each        {db, nodes: [...], commands} -> {nodes: [{replies: [...]} or {error: "..."}, ...]}
+//	/api/scan        {db, node, cursor, pattern, type, sizes, most} -> {cursor, looked, keys, sizes}: the next keys
+//	/api/export      {db, node, keys} -> the commands that recreate the keys, as plain text
+//	/api/import      an exported file as the body, with ?db=0&replace=1 -> {keys, skipped, errors}
+//	/api/decode      {value} -> {steps: ["gzip", "msgpack"], text}; see package decode
+//	/api/stream      {db, node, command: ["MONITOR"]} -> one line of JSON per message, until the request is canceled
+//	/api/line        {id, db, line, sure} -> the output of a command line; see output. The page chooses id.
+//	/api/complete    {db, line, tab} -> {hint, summary, lines}: argument hint and completions
+//	/api/parameters  -> descriptions of the parameters of redis.conf
+//	/api/cluster     {action, ...} runs redis-cli --cluster as the user; see clusterRequest
 //
-//	POST /api/cluster   {action, ...}: redis-cli --cluster as the visitor, see clusterRequest
+// node is the host:port of another node in the same cluster or replication group, or "" for the configured server.
+// A failed request returns {error: "..."} with a status of 400 or above; an error reply to a command is an ordinary
+// reply. A write to a production server returns {ask: "..."}, and runs only when it is repeated with {sure: true}.
 //
-// node is host:port of another server of the group, "" for the one that the console was started with. What goes wrong
-// is told as {error: "..."} with a status of 400 and more; an error that the server replies to one of several commands
-// is a reply. A change of a server that is marked as production is answered with {ask: "..."}, and happens if the
-// request comes again with {sure: true}.
+// # Conditional writes
 //
-// # Changing what was seen
-//
-// A visitor who saves a value must not undo what another client has written since it was shown. Commands with a
-// condition run only if other commands still have the replies that the visitor has seen:
+// Saving a value must not overwrite a change that another client made after the value was displayed. A request can
+// therefore carry a condition, which lists read commands and their expected replies (optimistic locking with WATCH):
 //
 //	{commands: [["HSET", "k", "field", "new"]],
 //	 if: {key: "k", seen: [{command: ["HGET", "k", "field"], reply: ["old"]}]}}
 //
-// The answer is {replies: [...]} if they were run, {now: [...]} with the present replies if these are others, and
-// {unsure: "NOPERM ..."} if that cannot be found out, since the server or the visitor lacks WATCH, MULTI or EXEC.
-// Without a key there is no transaction: a parameter of the configuration is looked at just before it is set. In the
-// page that is change.js.
+// The response is {replies: [...]} if the commands ran, or {now: [...]} with the current replies if they differ. It is
+// {unsure: "NOPERM ..."} if the condition cannot be checked because WATCH, MULTI or EXEC is unavailable to the user.
+// A condition without a key, as for a configuration parameter, is checked just before the write and is not atomic.
+// page/checked-write.js is the client side.
 //
 // # Replies as JSON
 //
-// Arguments are strings, or {"bytes": "base64"} if they are not UTF-8. Replies keep their types:
+// Arguments are strings, or {"bytes": "base64"} if they are not valid UTF-8. Replies keep their RESP types:
 //
-//	bulk string    "text", or {"bytes": "base64"} if it is not UTF-8; {"cut": [one of these, 12345]} if it has that
-//	               many bytes, and the request wanted to keep less
-//	integer        12, or {"integer": "9007199254740993"} where JavaScript's numbers are not exact
+//	bulk string    "text", or {"bytes": "base64"}; {"cut": [prefix, total length]} if it is longer than keep
+//	integer        12, or {"integer": "9007199254740993"} outside JavaScript's safe range
 //	null, bool     null, true, false
 //	array          [...]
 //	all others     {"status": "OK"} {"error": "ERR ..."} {"double": "1.5"} {"number": "123"} {"verbatim": "..."}
 //	               {"map": [key, value, ...]} {"set": [...]} {"push": [...]}
 //
-// # How to add a view
+// # Cluster operations
 //
-// Write page/views/NAME.js, and name it in page/views/index.js: that line is all that the rest of the page needs. The
-// view appears in the navigation if the visitor may run the commands that it needs.
+// Package clustermanager performs the operations, and reports to the console instead of a terminal:
+//
+//	page ── rebalance ──▶ clusterJobs ──▶ plan ──▶ wait for "accept" ──▶ move one slot at a time, until "stop"
+//	     ◀─ phase, plan, progress ─┘
+//
+// A job belongs to the console process, so it continues when the browser is closed. When the console shuts down, the
+// job stops before the next slot. The "fix" action repairs a slot whose migration was interrupted.
+//
+// # Adding a view
+//
+// Write page/views/NAME.js and list it in page/views/index.js. The view appears in the navigation if the user may run
+// the commands in needs.
 //
 //	import { h } from '../ui.js';
 //
 //	export default {
 //		name: 'slowlog', title: 'Slow log', icon: 'clock',
-//		needs: ['SLOWLOG GET'],    // without them the view is not shown
-//		uses: ['SLOWLOG RESET'],   // ctx.may('SLOWLOG RESET') tells whether to offer that
+//		needs: ['SLOWLOG GET'],    // required commands
+//		uses: ['SLOWLOG RESET'],   // optional commands; test them with ctx.may('SLOWLOG RESET')
 //		mount(el, ctx) {
 //			ctx.every(2000, async () => el.replaceChildren(h('pre', String(await ctx.run('SLOWLOG', 'GET')))));
 //		},
 //	};
 //
-// There is no unmount: ctx.signal is aborted when the view is left, and what was begun through ctx ends by itself. For
-// listeners on document or window hand ctx.signal on. page/context.js tells what ctx has, page/ui.js which parts there
-// are (tables, dialogs, buttons, numbers), and page/chart.js draws. Styles that only one view needs stand in
-// page/views/NAME.css, within .view.NAME { }. Everything that comes from the server goes into the page as text, through
-// h. Browsers get all styles within index.html, and all modules as one file: bundle tells which forms of import and
-// export it knows.
+// There is no unmount hook. Leaving the view aborts ctx.signal, which cancels everything started through ctx; pass the
+// signal to any listener on document or window. page/context.js documents ctx, page/ui.js has the tables, dialogs and
+// number formats, and page/chart.js has the charts. Styles for one view go in page/views/NAME.css, inside
+// .view.NAME { }. To prevent cross-site scripting, insert data from the server only as text, through h.
 //
-// The panel of a type of value is page/views/values/TYPE.js, named in the index.js there.
+// The editor for a data type is page/views/values/TYPE.js, listed in the index.js of that folder.
 //
-// What commands alone cannot do is a handler in api.register, which runs as the visitor, too: session.run for commands,
-// session.dial for a connection of one's own.
+// A feature that commands alone cannot provide gets a handler in api.register. Handlers also run as the user: call
+// session.run for commands, or session.dial for a dedicated connection.
 //
-// # Changes of a cluster
+// Add a test for the view in test/console, and format the files with
 //
-// Package clustermanager makes them, with the console where redis-cli has its terminal:
-//
-//	page ── rebalance ──▶ clusterWork ──▶ Manager.Run ──▶ Review: waits for "accept" ──▶ moves slot by slot
-//	     ◀─ phase, plan, how far ─┘                                         Next: "stop"? ◀──┘
-//
-// A run belongs to the console, not to the page: it goes on when the browser is closed, and ends before the next slot
-// when the console does. What is broken off within a slot is mended by "fix".
-//
-// Then add the view's test: see test/console. The files are formatted by: npx prettier@3 --write internal/tools/console/page
+//	npx prettier@3 --write internal/tools/console/page
 package console

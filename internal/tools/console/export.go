@@ -13,9 +13,9 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-const pieceElements = 500 // of a key, that are read at a time, and made again by one command
+const exportBatch = 500 // elements read per command and written per line
 
-// exporter writes the commands that make keys again, a line for each, as redis-cli reads them.
+// exporter writes the commands that recreate keys, one per line, in the syntax of redis-cli.
 type exporter struct {
 	v    *session
 	ctx  context.Context
@@ -24,28 +24,28 @@ type exporter struct {
 	out  bytes.Buffer
 }
 
-// export answers with the commands that make some keys.
+// export responds with the commands that recreate the requested keys.
 func (a *api) export(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB   int
 		Node string
 		Keys []any
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
 	keys, err := parseCommand(append([]any{"EXISTS"}, q.Keys...))
 	if err == nil {
-		err = v.reach(r.Context(), q.Node)
+		err = v.checkHost(r.Context(), q.Node)
 	}
 	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	e := &exporter{v: v, ctx: r.Context(), host: q.Node, db: q.DB}
 	for _, key := range keys[1:] {
 		if err := e.key(key); err != nil {
-			fail(w, http.StatusBadGateway, string(words.AppendQuoted(nil, key))+": "+err.Error())
+			writeError(w, http.StatusBadGateway, string(words.AppendQuoted(nil, key))+": "+err.Error())
 			return
 		}
 	}
@@ -53,14 +53,14 @@ func (a *api) export(w http.ResponseWriter, r *http.Request, v *session) {
 	w.Write(e.out.Bytes())
 }
 
-// ask runs a command, wherever in a cluster its key is. An error reply is an error.
-func (e *exporter) ask(args ...string) (resp.Value, error) {
-	ctx, cancel := context.WithTimeoutCause(e.ctx, patience, errImpatient)
+// do runs a command, following cluster redirections. It returns an error reply as an error.
+func (e *exporter) do(args ...string) (resp.Value, error) {
+	ctx, cancel := context.WithTimeoutCause(e.ctx, commandTimeout, errCommandTimeout)
 	defer cancel()
 	commands := []command{args}
 	replies, err := e.v.run(ctx, e.host, e.db, commands)
 	if err == nil {
-		err = e.v.follow(ctx, e.host, commands, replies)
+		err = e.v.followRedirects(ctx, e.host, commands, replies)
 	}
 	if err == nil && replies[0].IsError() {
 		err = errors.New(replies[0].Str)
@@ -87,13 +87,13 @@ func (e *exporter) write(args ...string) {
 	e.out.WriteByte('\n')
 }
 
-// key writes the commands for one key; none if there is no such key.
+// key writes the commands for one key, or nothing if the key does not exist.
 func (e *exporter) key(key string) error {
-	kind, err := e.ask("TYPE", key)
+	kind, err := e.do("TYPE", key)
 	if err != nil {
 		return err
 	}
-	left, err := e.ask("PTTL", key)
+	ttl, err := e.do("PTTL", key)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (e *exporter) key(key string) error {
 	case "none":
 		return nil
 	case "string":
-		err = e.whole(key, "SET", "GET", key)
+		err = e.singleValue(key, "SET", "GET", key)
 	case "list":
 		err = e.list(key)
 	case "hash":
@@ -122,33 +122,34 @@ func (e *exporter) key(key string) error {
 	case "stream":
 		err = e.stream(key)
 	case "ReJSON-RL":
-		err = e.whole(key, "JSON.SET", "JSON.GET", key)
+		err = e.singleValue(key, "JSON.SET", "JSON.GET", key)
 	default:
 		err = e.dump(key)
 	}
-	if err == nil && left.Int > 0 {
-		e.write("PEXPIREAT", key, strconv.FormatInt(time.Now().UnixMilli()+left.Int, 10))
+	if err == nil && ttl.Int > 0 {
+		e.write("PEXPIREAT", key, strconv.FormatInt(time.Now().UnixMilli()+ttl.Int, 10))
 	}
 	return err
 }
 
-// whole writes a value that one reply has.
-func (e *exporter) whole(key, maker string, look ...string) error {
-	value, err := e.ask(look...)
-	if err != nil || value.Null { // it may have gone meanwhile
+// singleValue exports a value that the command readCommand returns in one reply.
+func (e *exporter) singleValue(key, writeCommand string, readCommand ...string) error {
+	value, err := e.do(readCommand...)
+	if err != nil || value.Null { // the key may have been deleted in the meantime
 		return err
 	}
-	if maker == "JSON.SET" {
-		e.write(maker, key, "$", value.Str)
+	if writeCommand == "JSON.SET" {
+		e.write(writeCommand, key, "$", value.Str)
 	} else {
-		e.write(maker, key, value.Str)
+		e.write(writeCommand, key, value.Str)
 	}
 	return nil
 }
 
-// dump is for what no command makes again as it is. Only servers with the same type and format read it.
+// dump exports a key as a RESTORE command, for values that other commands cannot recreate exactly. Only servers that
+// support the same type and RDB version can import it.
 func (e *exporter) dump(key string) error {
-	value, err := e.ask("DUMP", key)
+	value, err := e.do("DUMP", key)
 	if err == nil && !value.Null {
 		e.write("RESTORE", key, "0", value.Str)
 	}
@@ -156,24 +157,24 @@ func (e *exporter) dump(key string) error {
 }
 
 func (e *exporter) list(key string) error {
-	for begin := 0; ; begin += pieceElements {
-		piece, err := e.ask("LRANGE", key, strconv.Itoa(begin), strconv.Itoa(begin+pieceElements-1))
-		if err != nil || len(piece.Elems) == 0 {
+	for begin := 0; ; begin += exportBatch {
+		batch, err := e.do("LRANGE", key, strconv.Itoa(begin), strconv.Itoa(begin+exportBatch-1))
+		if err != nil || len(batch.Elems) == 0 {
 			return err
 		}
-		e.write(append([]string{"RPUSH", key}, texts(piece.Elems)...)...)
+		e.write(append([]string{"RPUSH", key}, texts(batch.Elems)...)...)
 	}
 }
 
-// scan hands the elements on in pieces, which may have some twice.
-func (e *exporter) scan(key, command string, write func(key string, piece []string) error) error {
+// scan passes the elements of a key to write in batches. As with any SCAN command, elements may repeat.
+func (e *exporter) scan(key, command string, write func(key string, batch []string) error) error {
 	for cursor := "0"; ; {
-		reply, err := e.ask(command, key, cursor, "COUNT", strconv.Itoa(pieceElements))
+		reply, err := e.do(command, key, cursor, "COUNT", strconv.Itoa(exportBatch))
 		if err != nil || len(reply.Elems) != 2 {
 			return err
 		}
-		if piece := texts(reply.Elems[1].Elems); len(piece) > 0 {
-			if err := write(key, piece); err != nil {
+		if batch := texts(reply.Elems[1].Elems); len(batch) > 0 {
+			if err := write(key, batch); err != nil {
 				return err
 			}
 		}
@@ -184,16 +185,16 @@ func (e *exporter) scan(key, command string, write func(key string, piece []stri
 	}
 }
 
-// fields writes fields of a hash, and when those expire that do.
+// fields writes a batch of hash fields and their expiration times.
 func (e *exporter) fields(key string, pairs []string) error {
 	e.write(append([]string{"HSET", key}, pairs...)...)
-	look := []string{"HPEXPIRETIME", key, "FIELDS", strconv.Itoa(len(pairs) / 2)}
+	readCommand := []string{"HPEXPIRETIME", key, "FIELDS", strconv.Itoa(len(pairs) / 2)}
 	for i := 0; i < len(pairs); i += 2 {
-		look = append(look, pairs[i])
+		readCommand = append(readCommand, pairs[i])
 	}
-	times, err := e.ask(look...)
+	times, err := e.do(readCommand...)
 	if err != nil {
-		return nil // servers before Redis 7.4 have no such times
+		return nil // servers older than Redis 7.4 have no field expiration
 	}
 	for i, at := range times.Elems {
 		if at.Int > 0 {
@@ -203,24 +204,24 @@ func (e *exporter) fields(key string, pairs []string) error {
 	return nil
 }
 
-// stream writes an entry in each line. A stream with groups, or without entries, is dumped.
+// stream writes one XADD per entry. A stream that is empty or has consumer groups is exported with DUMP.
 func (e *exporter) stream(key string) error {
-	groups, err := e.ask("XINFO", "GROUPS", key)
+	groups, err := e.do("XINFO", "GROUPS", key)
 	if err != nil {
 		return err
 	}
 	for from := "-"; len(groups.Elems) == 0; {
-		piece, err := e.ask("XRANGE", key, from, "+", "COUNT", strconv.Itoa(pieceElements))
+		batch, err := e.do("XRANGE", key, from, "+", "COUNT", strconv.Itoa(exportBatch))
 		if err != nil {
 			return err
 		}
-		if len(piece.Elems) == 0 {
+		if len(batch.Elems) == 0 {
 			if from == "-" {
 				break
 			}
 			return nil
 		}
-		for _, entry := range piece.Elems {
+		for _, entry := range batch.Elems {
 			from = "(" + entry.Elems[0].Str
 			e.write(append([]string{"XADD", key, entry.Elems[0].Str}, texts(entry.Elems[1].Elems)...)...)
 		}

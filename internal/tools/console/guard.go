@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// newHandler serves the pages of all servers and their requests. names are the host's names besides localhost, cookie
-// is the name of the sessions' cookies, which browsers share between ports. Each server has sessions and a path of its
-// own: a cookie goes only to the server that has given it.
+// newHandler returns the handler for the pages and APIs of all servers. names lists the accepted host names other than
+// localhost. cookie is the name of the session cookie, which must differ between consoles because browsers share
+// cookies across ports. Each server has its own path and sessions, so the browser sends a cookie only to the path that
+// set it.
 func newHandler(all []*sessions, names []string, cookie string, secure bool) http.Handler {
-	files := newFiles()
+	files := newStaticFiles()
 	mux := http.NewServeMux()
 	var targets []*target
 	for _, s := range all {
@@ -20,21 +21,21 @@ func newHandler(all []*sessions, names []string, cookie string, secure bool) htt
 	for _, s := range all {
 		path := s.target.Path
 		a := &api{sessions: s, targets: targets, path: path, cookie: cookie, secure: secure}
-		own := http.NewServeMux()
-		a.register(own)
-		own.HandleFunc("GET /", files.serve)
-		mux.Handle(path, http.StripPrefix(strings.TrimSuffix(path, "/"), own))
+		serverMux := http.NewServeMux()
+		a.register(serverMux)
+		serverMux.HandleFunc("GET /", files.serve)
+		mux.Handle(path, http.StripPrefix(strings.TrimSuffix(path, "/"), serverMux))
 	}
 	if len(all) > 1 {
 		mux.HandleFunc("/", files.serve)
 		mux.Handle("/{$}", http.RedirectHandler(targets[0].Path, http.StatusFound))
 	}
-	foreign := http.NewCrossOriginProtection()
-	return guard(names, files.policy, foreign.Handler(mux))
+	csrf := http.NewCrossOriginProtection()
+	return guard(names, files.policy, csrf.Handler(mux))
 }
 
-// guard refuses hosts that are not ours and sets what browsers have to keep. An address cannot be rebound to another
-// machine, so only names are compared.
+// guard sets the security headers and rejects unknown Host headers to prevent DNS rebinding. IP addresses cannot be
+// rebound and are always accepted.
 func guard(names []string, policy string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -42,8 +43,9 @@ func guard(names []string, policy string, next http.Handler) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Referrer-Policy", "no-referrer")
-		// A page that has opened this one must not hold on to it. Browsers start another process for that, which takes
-		// them a tenth of a second: if the visitor has typed the address or reloaded the page, that is not needed.
+		// Cross-Origin-Opener-Policy keeps a page that opened the console from holding a reference to its window. The
+		// header makes the browser start a new process, which takes about 100 ms, so it is omitted when the user typed
+		// the URL or reloaded the page.
 		if from := r.Header.Get("Sec-Fetch-Site"); from != "none" && from != "same-origin" {
 			h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		}
@@ -55,7 +57,7 @@ func guard(names []string, policy string, next http.Handler) http.Handler {
 		}
 		host = strings.ToLower(strings.Trim(host, "[]"))
 		if host != "localhost" && net.ParseIP(host) == nil && !slices.Contains(names, host) {
-			fail(w, http.StatusMisdirectedRequest, "this host name needs the option --name "+host)
+			writeError(w, http.StatusMisdirectedRequest, "unknown host name; allow it with the option --name "+host)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Only a visitor who types the address or reloads the page is spared the process that keeps other pages away from it.
-func TestOpener(t *testing.T) {
+// Cross-Origin-Opener-Policy is omitted only when the user typed the URL or reloaded the page.
+func TestOpenerPolicy(t *testing.T) {
 	t.Parallel()
 	h := guard(nil, "", http.NotFoundHandler())
 	for from, want := range map[string]string{

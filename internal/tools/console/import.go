@@ -16,50 +16,51 @@ import (
 )
 
 const (
-	importBatch  = 200 // commands that are sent in one go
-	importErrors = 10  // after which an import gives up
-	lineMax      = 4 * replyMax
+	importBatch     = 200 // commands per pipeline
+	maxImportErrors = 10  // the import stops after this many errors
+	maxImportLine   = 4 * maxReplyBytes
 )
 
-// importable are the commands of an export. Others are refused: a file from somewhere must not do anything else.
+// importable lists the commands that an export can contain. All others are rejected, so that an untrusted file can only
+// write keys.
 var importable = []string{"SET", "RPUSH", "HSET", "HPEXPIREAT", "SADD", "ZADD", "XADD", "JSON.SET", "RESTORE",
 	"PEXPIREAT"}
 
-// importer runs the commands of an export. Those of a key stand together.
+// importer runs the commands of an export file. The commands for one key must be consecutive.
 type importer struct {
 	v       *session
 	ctx     context.Context
 	db      int
-	replace bool // keys that exist; else they stay as they are
+	replace bool // overwrite existing keys instead of skipping them
 
-	key     string // of the last line
-	begun   bool   // there was one
-	skip    bool   // the key exists
-	waiting []command
+	key     string // key of the previous line
+	hasKey  bool   // key is valid
+	skip    bool   // skip the remaining commands for key
+	pending []command
 
-	Keys    int      `json:"keys"`    // that were made
-	Skipped int      `json:"skipped"` // that exist
+	Keys    int      `json:"keys"`    // keys written
+	Skipped int      `json:"skipped"` // existing keys that were left unchanged
 	Errors  []string `json:"errors"`
 }
 
-// load reads a file with an export: it is the body of the request, and what to do with it stands in the address.
-func (a *api) load(w http.ResponseWriter, r *http.Request, v *session) {
+// importFile imports the export file in the request body. The options are in the URL's query.
+func (a *api) importFile(w http.ResponseWriter, r *http.Request, v *session) {
 	query := r.URL.Query()
 	db, err := strconv.Atoi(query.Get("db"))
 	if err != nil {
-		fail(w, http.StatusBadRequest, "db: "+err.Error())
+		writeError(w, http.StatusBadRequest, "db: "+err.Error())
 		return
 	}
-	if !v.ask(w, []command{{"IMPORT", "of a file"}}, query.Get("sure") != "") {
+	if !v.allowWrite(w, []command{{"IMPORT", "of a file"}}, query.Get("sure") != "") {
 		return
 	}
 	i := &importer{v: v, ctx: r.Context(), db: db, replace: query.Get("replace") != "", Errors: []string{}}
 	lines := bufio.NewScanner(r.Body)
-	lines.Buffer(nil, lineMax)
+	lines.Buffer(nil, maxImportLine)
 	connection := http.NewResponseController(w)
-	for number := 1; lines.Scan() && len(i.Errors) < importErrors; number++ {
-		connection.SetReadDeadline(time.Now().Add(requestTime)) // for the next part of a file of any size
-		connection.SetWriteDeadline(time.Now().Add(2 * requestTime))
+	for number := 1; lines.Scan() && len(i.Errors) < maxImportErrors; number++ {
+		connection.SetReadDeadline(time.Now().Add(transferTimeout)) // renewed per line, so the file may have any size
+		connection.SetWriteDeadline(time.Now().Add(2 * transferTimeout))
 		if err := i.line(lines.Text()); err != nil {
 			i.Errors = append(i.Errors, fmt.Sprintf("line %d: %v", number, err))
 		}
@@ -67,7 +68,7 @@ func (a *api) load(w http.ResponseWriter, r *http.Request, v *session) {
 	if err := errors.Join(lines.Err(), i.flush()); err != nil {
 		i.Errors = append(i.Errors, err.Error())
 	}
-	answer(w, http.StatusOK, i)
+	writeJSON(w, http.StatusOK, i)
 }
 
 func (i *importer) line(text string) error {
@@ -76,33 +77,33 @@ func (i *importer) line(text string) error {
 	case strings.HasPrefix(text, "#"):
 		return nil
 	case !ok:
-		return errors.New("the quotes are not balanced")
+		return errors.New("unbalanced quotes")
 	case len(args) == 0:
 		return nil
 	case len(args) < 3 || !slices.Contains(importable, strings.ToUpper(args[0])):
-		return fmt.Errorf("%.50q is no command of an export", args[0])
+		return fmt.Errorf("command %.50q is not allowed in an import", args[0])
 	}
-	if !i.begun || args[1] != i.key {
-		if err := i.next(args[1]); err != nil {
+	if !i.hasKey || args[1] != i.key {
+		if err := i.startKey(args[1]); err != nil {
 			return err
 		}
 	}
 	if i.skip {
 		return nil
 	}
-	i.waiting = append(i.waiting, args)
-	if len(i.waiting) < importBatch {
+	i.pending = append(i.pending, args)
+	if len(i.pending) < importBatch {
 		return nil
 	}
 	return i.flush()
 }
 
-// next begins another key.
-func (i *importer) next(key string) error {
+// startKey flushes the commands of the previous key and decides whether to skip or replace key.
+func (i *importer) startKey(key string) error {
 	if err := i.flush(); err != nil {
 		return err
 	}
-	i.key, i.begun, i.skip = key, true, true
+	i.key, i.hasKey, i.skip = key, true, true
 	found, err := i.run([]command{{"EXISTS", key}})
 	if err != nil {
 		return err
@@ -113,29 +114,29 @@ func (i *importer) next(key string) error {
 		i.Skipped++
 		return nil
 	case found[0].Int > 0:
-		i.waiting = append(i.waiting, command{"UNLINK", key})
+		i.pending = append(i.pending, command{"UNLINK", key})
 	}
 	i.Keys++
 	return nil
 }
 
 func (i *importer) flush() error {
-	if len(i.waiting) == 0 {
+	if len(i.pending) == 0 {
 		return nil
 	}
-	commands := i.waiting
-	i.waiting = nil
+	commands := i.pending
+	i.pending = nil
 	_, err := i.run(commands)
 	return err
 }
 
-// run returns the replies, or the first of them that is an error.
+// run runs commands and returns their replies. It returns the first error reply as an error.
 func (i *importer) run(commands []command) ([]resp.Value, error) {
-	ctx, cancel := context.WithTimeoutCause(i.ctx, patience, errImpatient)
+	ctx, cancel := context.WithTimeoutCause(i.ctx, commandTimeout, errCommandTimeout)
 	defer cancel()
 	replies, err := i.v.run(ctx, "", i.db, commands)
 	if err == nil {
-		err = i.v.follow(ctx, "", commands, replies)
+		err = i.v.followRedirects(ctx, "", commands, replies)
 	}
 	for n, r := range replies {
 		if err == nil && r.IsError() {

@@ -13,20 +13,22 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// reach refuses requests to nodes that a visitor has no business with. A visitor may reach the servers that the first
-// one names, which are its cluster, master and replicas, and the servers that these name in turn. Sentinels often have
-// no users of their own: only a visitor with the right to run REPLICAOF may steer them, because Sentinels run it. The
-// console must not open doors into the network around it.
-func (v *session) reach(ctx context.Context, name string) error {
-	if name == "" || v.knows(name) {
+// checkHost returns an error unless the user may connect to the node name. This keeps the console from being used as a
+// proxy into its network (server-side request forgery).
+//
+// Allowed nodes are those that the configured server reports as its cluster peers, master or replicas, and transitively
+// the nodes that those report. Sentinels often have no users of their own, so they are allowed only for a user who may
+// run REPLICAOF, the command that Sentinels issue.
+func (v *session) checkHost(ctx context.Context, name string) error {
+	if name == "" || v.isKnownHost(name) {
 		return nil
 	}
 	if v.server.Master != "" && slices.Contains(v.server.Hosts, name) {
-		may, err := v.may(ctx, "", []string{"REPLICAOF"}, nil)
-		if err == nil && !may[0] {
-			err = errors.New("only who may run REPLICAOF may talk to the Sentinels")
+		permitted, err := v.checkPermissions(ctx, "", []string{"REPLICAOF"}, nil)
+		if err == nil && !permitted[0] {
+			err = errors.New("access to the Sentinels requires permission to run REPLICAOF")
 		}
-		if err == nil { // asked once: when the master is down it could not answer, and Sentinels matter most
+		if err == nil { // cache the result: the check fails while the master is down, when Sentinels matter most
 			v.mu.Lock()
 			v.nodes[name] = true
 			v.mu.Unlock()
@@ -34,16 +36,16 @@ func (v *session) reach(ctx context.Context, name string) error {
 		return err
 	}
 	v.mu.Lock()
-	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...) // the first one may be down
+	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...) // the configured server may be down
 	v.mu.Unlock()
-	asked := map[string]bool{}
-	failed := fmt.Errorf("%s is no server of this group", name)
+	visited := map[string]bool{}
+	failed := fmt.Errorf("%s is not a node of this cluster or replication group", name)
 	for ; len(next) > 0; next = next[1:] {
 		host := next[0]
-		if asked[host] {
+		if visited[host] {
 			continue
 		}
-		asked[host] = true
+		visited[host] = true
 		replies, err := v.run(ctx, host, 0, []command{{"ROLE"}, {"CLUSTER", "NODES"}})
 		if err != nil {
 			if ctx.Err() != nil {
@@ -60,7 +62,7 @@ func (v *session) reach(ctx context.Context, name string) error {
 			v.nodes[host] = true
 		}
 		v.mu.Unlock()
-		if v.knows(name) {
+		if v.isKnownHost(name) {
 			return nil
 		}
 		next = append(next, hosts...)
@@ -68,13 +70,13 @@ func (v *session) reach(ctx context.Context, name string) error {
 	return failed
 }
 
-func (v *session) knows(host string) bool {
+func (v *session) isKnownHost(host string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.nodes[host]
 }
 
-// roleHosts reads the reply to ROLE: a replica names its master, a master its replicas.
+// roleHosts returns the addresses in a reply to ROLE: the master of a replica, or the replicas of a master.
 func roleHosts(role resp.Value) (hosts []string) {
 	if len(role.Elems) < 3 {
 		return nil
@@ -90,8 +92,9 @@ func roleHosts(role resp.Value) (hosts []string) {
 	return hosts
 }
 
-// clusterHosts reads the reply to CLUSTER NODES, whose second column is host:port@busport,name,more=... Nodes may point
-// to each other by address or by name.
+// clusterHosts returns the addresses in a reply to CLUSTER NODES, whose second column is
+// ip:port@busport,hostname,key=value... It returns both the IP address and the host name, because redirections may use
+// either.
 func clusterHosts(nodes string) (hosts []string) {
 	for line := range strings.Lines(nodes) {
 		fields := strings.Fields(line)
@@ -104,24 +107,25 @@ func clusterHosts(nodes string) (hosts []string) {
 			continue
 		}
 		port := host[at+1:]
-		if at > 0 { // IPv6 comes without brackets
+		if at > 0 { // IPv6 addresses have no brackets here
 			hosts = append(hosts, net.JoinHostPort(strings.Trim(host[:at], "[]"), port))
 		}
-		if about := strings.Split(rest, ","); len(about) > 1 && about[1] != "" && !strings.Contains(about[1], "=") {
-			hosts = append(hosts, net.JoinHostPort(about[1], port))
+		if extras := strings.Split(rest, ","); len(extras) > 1 && extras[1] != "" && !strings.Contains(extras[1], "=") {
+			hosts = append(hosts, net.JoinHostPort(extras[1], port))
 		}
 	}
 	return hosts
 }
 
-// redirection is where a node of a cluster has pointed instead of replying.
+// redirection is the target of a MOVED or ASK reply.
 type redirection struct {
-	host   string // "": it has replied
-	asking bool   // the key has gone there, but its slot has not yet: ASKING must stand before the command
+	host   string // empty if the reply is not a redirection
+	asking bool   // ASK: the slot is being migrated, so ASKING must precede the command
 }
 
-// redirected tells whether a reply is a redirection. from is the host that it comes from.
-func redirected(r resp.Value, from string) redirection {
+// parseRedirection parses a MOVED or ASK reply that was sent by the node at from. It returns the zero value for other
+// replies.
+func parseRedirection(r resp.Value, from string) redirection {
 	fields := strings.Fields(r.Str)
 	if !r.IsError() || len(fields) != 3 || fields[0] != "MOVED" && fields[0] != "ASK" {
 		return redirection{}
@@ -130,48 +134,50 @@ func redirected(r resp.Value, from string) redirection {
 	if err != nil {
 		return redirection{}
 	}
-	if host == "" { // a node that does not know its address
+	if host == "" { // the node's address is unknown; use the sender's host
 		host, _, _ = net.SplitHostPort(from)
 	}
 	return redirection{net.JoinHostPort(host, port), fields[0] == "ASK"}
 }
 
-// follow runs commands again to whose keys a node of a cluster has pointed, each at the node that has them.
-func (v *session) follow(ctx context.Context, from string, commands []command, replies []resp.Value) error {
-	return v.followOn(ctx, cmp.Or(from, v.server.Hosts[0]), commands, replies, redirectsMax)
+// followRedirects reruns each redirected command on the node that its reply names, and updates replies in place.
+func (v *session) followRedirects(ctx context.Context, from string, commands []command, replies []resp.Value) error {
+	return v.followRedirectsN(ctx, cmp.Or(from, v.server.Hosts[0]), commands, replies, maxRedirects)
 }
 
-// followOn is follow for so many redirections of a command at most: nodes that disagree may point to each other.
-func (v *session) followOn(ctx context.Context, from string, commands []command, replies []resp.Value, most int) error {
-	elsewhere := map[redirection][]int{} // numbers of commands
+// followRedirectsN follows at most limit redirections per command, because nodes with different views of the cluster
+// may redirect in a cycle.
+func (v *session) followRedirectsN(ctx context.Context, from string, commands []command, replies []resp.Value,
+	limit int) error {
+	byTarget := map[redirection][]int{} // indexes into commands
 	for i, r := range replies {
-		to := redirected(r, from)
-		if to.host == "" || most == 0 || commands[i].mayForge() && v.reach(ctx, to.host) != nil {
+		to := parseRedirection(r, from)
+		if to.host == "" || limit == 0 || commands[i].mayForge() && v.checkHost(ctx, to.host) != nil {
 			continue
 		}
-		elsewhere[to] = append(elsewhere[to], i)
+		byTarget[to] = append(byTarget[to], i)
 	}
-	for to, numbers := range elsewhere {
-		var again []command
-		for _, i := range numbers {
-			again = append(again, commands[i])
+	for to, indexes := range byTarget {
+		var retries []command
+		for _, i := range indexes {
+			retries = append(retries, commands[i])
 		}
-		moved, err := v.run(ctx, to.host, 0, to.prepare(again))
+		moved, err := v.run(ctx, to.host, 0, to.prepare(retries))
 		if err != nil {
 			return err
 		}
 		moved = to.strip(moved)
-		if err := v.followOn(ctx, to.host, again, moved, most-1); err != nil {
+		if err := v.followRedirectsN(ctx, to.host, retries, moved, limit-1); err != nil {
 			return err
 		}
-		for n, i := range numbers {
+		for n, i := range indexes {
 			replies[i] = moved[n]
 		}
 	}
 	return nil
 }
 
-// prepare returns the commands as the other node wants them.
+// prepare inserts ASKING before each command if the redirection requires it.
 func (to redirection) prepare(commands []command) (all []command) {
 	if !to.asking {
 		return commands
@@ -182,7 +188,7 @@ func (to redirection) prepare(commands []command) (all []command) {
 	return all
 }
 
-// strip returns the replies to the commands that prepare was given.
+// strip removes the replies to the ASKING commands that prepare inserted.
 func (to redirection) strip(replies []resp.Value) (stripped []resp.Value) {
 	if !to.asking {
 		return replies

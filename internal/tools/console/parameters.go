@@ -10,15 +10,15 @@ import (
 	"vermilion/internal/config"
 )
 
-// parameter is what is known about a parameter of redis.conf.
+// parameter describes a parameter of redis.conf for the configuration view.
 type parameter struct {
 	Names   []string `json:"names"`
-	Default string   `json:"default"` // as CONFIG GET shows it
-	Values  string   `json:"values"`  // which it takes, in words
+	Default string   `json:"default"` // in the format of CONFIG GET
+	Values  string   `json:"values"`  // description of the accepted values
 	Meaning string   `json:"meaning"`
 	Group   string   `json:"group"`
-	Fixed   bool     `json:"fixed"`  // only a start sets it
-	Secret  bool     `json:"secret"` // like a password
+	Fixed   bool     `json:"fixed"`  // can be set only at startup
+	Secret  bool     `json:"secret"` // sensitive, such as a password
 }
 
 var (
@@ -26,7 +26,7 @@ var (
 	link         = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
 )
 
-// parameters are the declarations, with what the documentation says about them.
+// parameters joins the parameter declarations with their descriptions in docs/configuration.md.
 var parameters = sync.OnceValue(func() (list []parameter) {
 	var group string
 	for line := range strings.Lines(docs.Configuration) {
@@ -40,21 +40,21 @@ var parameters = sync.OnceValue(func() (list []parameter) {
 		}
 		p := config.Lookup(row[1])
 		if p == nil {
-			continue // the page has other tables
+			continue // a row of another table in the document
 		}
-		about := parameter{Names: []string{p.Name}, Default: p.Default, Values: row[2], Group: group,
+		param := parameter{Names: []string{p.Name}, Default: p.Default, Values: row[2], Group: group,
 			Meaning: link.ReplaceAllString(row[3], "$1"),
 			Fixed:   p.Flags.Has(config.Immutable), Secret: p.Flags.Has(config.Sensitive)}
 		for _, name := range []string{p.Alias, p.Valkey} {
 			if name != "" {
-				about.Names = append(about.Names, name)
+				param.Names = append(param.Names, name)
 			}
 		}
-		list = append(list, about)
+		list = append(list, param)
 	}
 	return list
 })
 
 func (a *api) parameters(w http.ResponseWriter, _ *http.Request, _ *session) {
-	answer(w, http.StatusOK, parameters())
+	writeJSON(w, http.StatusOK, parameters())
 }

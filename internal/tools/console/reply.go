@@ -11,10 +11,10 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// exactMax is the greatest number up to which JavaScript's numbers are exact.
-const exactMax = 1<<53 - 1
+// maxSafeInteger is JavaScript's Number.MAX_SAFE_INTEGER.
+const maxSafeInteger = 1<<53 - 1
 
-// appendReply appends a reply as JSON; the package's documentation has the forms.
+// appendReply appends a reply as JSON, in the forms listed in the package documentation.
 func appendReply(dst []byte, v resp.Value) []byte {
 	if v.Null {
 		return append(dst, "null"...)
@@ -22,11 +22,11 @@ func appendReply(dst []byte, v resp.Value) []byte {
 	switch v.Type {
 	case resp.TypeBulk:
 		if v.Int > 0 {
-			return appendCut(dst, v)
+			return appendTruncated(dst, v)
 		}
 		return appendString(dst, v.Str)
 	case resp.TypeInt:
-		if v.Int < -exactMax || v.Int > exactMax {
+		if v.Int < -maxSafeInteger || v.Int > maxSafeInteger {
 			return appendTyped(dst, "integer", strconv.FormatInt(v.Int, 10))
 		}
 		return strconv.AppendInt(dst, v.Int, 10)
@@ -52,8 +52,8 @@ func appendReply(dst []byte, v resp.Value) []byte {
 	return appendTyped(dst, "status", v.Str)
 }
 
-// appendCut appends a string of which only the beginning was kept, without a character that is broken at its end.
-func appendCut(dst []byte, v resp.Value) []byte {
+// appendTruncated appends a truncated string and its full length. It drops an incomplete UTF-8 sequence at the end.
+func appendTruncated(dst []byte, v resp.Value) []byte {
 	begin := v.Str
 	for i := 1; i < utf8.UTFMax && !utf8.ValidString(begin) && i < len(v.Str); i++ {
 		begin = v.Str[:len(v.Str)-i]
@@ -76,7 +76,7 @@ func appendReplies(dst []byte, values []resp.Value) []byte {
 	return append(dst, ']')
 }
 
-// appendNamed appends an object with replies under one name.
+// appendNamed appends an object whose only field, name, is an array of replies.
 func appendNamed(dst []byte, name string, values []resp.Value) []byte {
 	return append(appendReplies(append(dst, `{"`+name+`":`...), values), '}')
 }
@@ -88,21 +88,21 @@ func appendTyped(dst []byte, kind, text string) []byte {
 func appendString(dst []byte, s string) []byte {
 	var v any = s
 	if !utf8.ValidString(s) {
-		v = argument{Bytes: []byte(s)}
+		v = binaryString{Bytes: []byte(s)}
 	}
 	text, _ := json.Marshal(v) // cannot fail for these types
 	return append(dst, text...)
 }
 
-// argument is one that is not UTF-8.
-type argument struct {
+// binaryString is the JSON form of a string that is not valid UTF-8.
+type binaryString struct {
 	Bytes []byte `json:"bytes"`
 }
 
-// command is a command with its arguments.
+// command is a command name followed by its arguments.
 type command []string
 
-// parseCommand reads one of a request: strings, or arguments that are not UTF-8 in the form of argument.
+// parseCommand converts a decoded JSON array to a command. Each element is a string or a binaryString object.
 func parseCommand(args []any) (c command, err error) {
 	for _, a := range args {
 		text, ok := a.(string)
@@ -114,12 +114,12 @@ func parseCommand(args []any) (c command, err error) {
 			text, ok = string(bytes), ok && err == nil
 		}
 		if !ok {
-			return nil, fmt.Errorf("%v is no argument of a command", a)
+			return nil, fmt.Errorf("invalid command argument %v", a)
 		}
 		c = append(c, text)
 	}
 	if len(c) == 0 {
-		return nil, errors.New("a command needs a name")
+		return nil, errors.New("empty command")
 	}
 	return c, nil
 }

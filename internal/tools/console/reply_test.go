@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-func TestReplies(t *testing.T) {
+func TestAppendReply(t *testing.T) {
 	for wire, want := range map[string]string{
 		"+OK\r\n":                      `{"status":"OK"}`,
 		"-ERR no\r\n":                  `{"error":"ERR no"}`,
@@ -42,7 +42,7 @@ func TestReplies(t *testing.T) {
 	}
 }
 
-func TestCommands(t *testing.T) {
+func TestParseCommand(t *testing.T) {
 	for text, want := range map[string]command{
 		`["SET","k",""]`:             {"SET", "k", ""},
 		`["GET",{"bytes":"/wA="}]`:   {"GET", "\xff\x00"},
@@ -64,20 +64,20 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-func TestExamples(t *testing.T) {
+func TestWithPlaceholders(t *testing.T) {
 	for name, want := range map[string]string{
 		"GET":          "GET 1",
 		"memory usage": "memory usage 1",
 		"CONFIG SET":   "CONFIG SET 1 1",
 		"NEW.COMMAND":  "NEW.COMMAND",
 	} {
-		if got := strings.Join(example(name), " "); got != want {
+		if got := strings.Join(withPlaceholders(name), " "); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
 	}
 }
 
-func TestHostsOfACluster(t *testing.T) {
+func TestClusterHosts(t *testing.T) {
 	got := clusterHosts("07c3 10.0.0.1:7000@17000,name myself,master - 0 0 1 connected 0-5460\n" +
 		"a1b2 2001:db8::1:7001@17001 slave 07c3 0 0 1 connected\n" +
 		"c3d4 :0@0 master,noaddr - 0 0 1 disconnected\n")
@@ -85,7 +85,7 @@ func TestHostsOfACluster(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	moved := resp.Value{Type: resp.TypeError, Str: "MOVED 5 :7001"}
-	if got := redirected(moved, "10.0.0.1:7000"); got.host != "10.0.0.1:7001" {
+	if got := parseRedirection(moved, "10.0.0.1:7000"); got.host != "10.0.0.1:7001" {
 		t.Errorf("a node without an address points to %q", got.host)
 	}
 }

@@ -11,81 +11,81 @@ import (
 )
 
 const (
-	scanStep    = 1000                   // keys that the server looks at in one SCAN
-	scanTime    = 200 * time.Millisecond // for a request, which then tells the page how far it is
-	scanRest    = time.Millisecond       // after a step with sizes, which takes the server about as long
-	samplesMost = 20_000                 // elements of a key that are measured: the rest is taken to be like them
+	scanCount     = 1000                   // COUNT of each SCAN
+	scanBudget    = 200 * time.Millisecond // per request, after which the page receives a progress update
+	scanPause     = time.Millisecond       // pause after a step that measures keys; about as long as the step
+	memorySamples = 20_000                 // SAMPLES of MEMORY USAGE; the size of larger keys is extrapolated
 )
 
-// scan looks at a part of the keys of one server: for a pattern without a match a round trip to the browser for each
-// step would take longer than the server does. Others are served between the steps, and while keys are measured, which
-// takes longer, there are rests for them.
+// scan runs SCAN steps on one server until it has enough keys or its time is up. The loop runs here because a round
+// trip to the browser per step would dominate the time when few keys match. Measuring keys is expensive, so in that
+// mode scan pauses between steps to leave time for other clients.
 func (a *api) scan(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB                          int
 		Node, Cursor, Pattern, Type string
-		Sizes                       bool // measure each key
-		Most                        int  // keys, after which it ends early
+		Sizes                       bool // also return the memory usage of each key
+		Limit                       int  `json:"most"` // stop after finding this many keys
 	}
-	if !read(w, r, &q) {
+	if !readJSON(w, r, &q) {
 		return
 	}
-	ctx, cancel := context.WithTimeoutCause(r.Context(), patience, errImpatient)
+	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
-	if err := v.reach(ctx, q.Node); err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
+	if err := v.checkHost(ctx, q.Node); err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	step := command{"SCAN", q.Cursor, "MATCH", q.Pattern, "COUNT", strconv.Itoa(scanStep)}
+	step := command{"SCAN", q.Cursor, "MATCH", q.Pattern, "COUNT", strconv.Itoa(scanCount)}
 	if q.Type != "" {
 		step = append(step, "TYPE", q.Type)
 	}
 	var keys, sizes []resp.Value
-	looked := 0
-	for end := time.Now().Add(scanTime); ; {
+	scanned := 0
+	for end := time.Now().Add(scanBudget); ; {
 		replies, err := v.run(ctx, q.Node, q.DB, []command{step})
 		if err == nil && (replies[0].IsError() || len(replies[0].Elems) != 2) {
 			err = fmt.Errorf("%s", replies[0].Str)
 		}
 		if err != nil {
-			fail(w, http.StatusBadGateway, err.Error())
+			writeError(w, http.StatusBadGateway, err.Error())
 			return
 		}
 		found := replies[0].Elems[1].Elems
 		if q.Sizes && len(found) > 0 {
 			measured, err := v.measure(ctx, q.Node, q.DB, found)
 			if err != nil {
-				fail(w, http.StatusBadGateway, err.Error())
+				writeError(w, http.StatusBadGateway, err.Error())
 				return
 			}
 			sizes = append(sizes, measured...)
 		}
 		keys = append(keys, found...)
-		looked += scanStep
+		scanned += scanCount
 		step[1] = replies[0].Elems[0].Str
-		if step[1] == "0" || len(keys) >= q.Most || time.Now().After(end) {
+		if step[1] == "0" || len(keys) >= q.Limit || time.Now().After(end) {
 			break
 		}
 		if q.Sizes {
-			time.Sleep(scanRest)
+			time.Sleep(scanPause)
 		}
 	}
 	w.Header().Set("Content-Type", "application/json")
-	w.Write(appendScanned(step[1], looked, keys, sizes))
+	w.Write(appendScanned(step[1], scanned, keys, sizes))
 }
 
-// measure returns the size of each key: an integer, null if the key is gone, or an error.
+// measure returns the reply to MEMORY USAGE for each key: an integer, null if the key no longer exists, or an error.
 func (v *session) measure(ctx context.Context, host string, db int, keys []resp.Value) ([]resp.Value, error) {
 	commands := make([]command, len(keys))
 	for i, key := range keys {
-		commands[i] = command{"MEMORY", "USAGE", key.Str, "SAMPLES", strconv.Itoa(samplesMost)}
+		commands[i] = command{"MEMORY", "USAGE", key.Str, "SAMPLES", strconv.Itoa(memorySamples)}
 	}
 	return v.run(ctx, host, db, commands)
 }
 
-func appendScanned(cursor string, looked int, keys, sizes []resp.Value) []byte {
+func appendScanned(cursor string, scanned int, keys, sizes []resp.Value) []byte {
 	dst := appendString([]byte(`{"cursor":`), cursor)
-	dst = strconv.AppendInt(append(dst, `,"looked":`...), int64(looked), 10)
+	dst = strconv.AppendInt(append(dst, `,"looked":`...), int64(scanned), 10)
 	dst = appendReplies(append(dst, `,"keys":`...), keys)
 	return append(appendReplies(append(dst, `,"sizes":`...), sizes), '}')
 }

@@ -18,66 +18,66 @@ import (
 )
 
 const (
-	sessionsMax = 200              // then one gives way, see endOldest
-	connsMax    = 8                // of one session to one host; further requests wait
-	connTrusted = time.Second      // so long an idle connection is taken to be alive without asking
-	pingMax     = 2 * time.Second  // for the answer to that question
-	replyMax    = 64 << 20         // bytes of a reply: a browser has to hold it
-	valuesMax   = 2_000_000        // values in a reply
-	watchEvery  = 15 * time.Second // how exactly sessions end
+	maxSessions    = 200              // beyond this, evict ends a session
+	maxConns       = 8                // per session and host; further requests wait
+	pingAfterIdle  = time.Second      // a connection that was idle for longer is checked with PING
+	pingTimeout    = 2 * time.Second  // time limit of that PING
+	maxReplyBytes  = 64 << 20         // limited because the browser must hold the reply in memory
+	maxReplyValues = 2_000_000        // elements per reply
+	expiryInterval = 15 * time.Second // interval between checks for idle sessions
 )
 
-// sessions are the sessions of visitors that are logged in.
+// sessions holds the login sessions of one server.
 type sessions struct {
-	server   *remote.Server
-	target   *target
-	idle     time.Duration // after which a session ends
-	work     clusterWork   // outlives the visitor who has begun it
-	attempts attempts
+	server  *remote.Server
+	target  *target
+	idle    time.Duration // idle time after which a session expires
+	jobs    clusterJobs   // a job outlives the session that started it
+	limiter loginLimiter
 
 	mu  sync.Mutex
-	all map[string]*session // by the value of the cookie
+	all map[string]*session // by cookie value
 }
 
-// session is a visitor who is logged in, with connections of that user.
+// session is a logged-in user, with a pool of connections authenticated as that user.
 type session struct {
 	token  string
 	user   string
-	server *remote.Server // with the user's name and password
+	server *remote.Server // includes the user's credentials
 	target *target
 	ctx    context.Context
 	end    context.CancelFunc
 	lines  commandLines
 
-	readOnly atomic.Bool // the visitor wants to change nothing, or the console's operator that nobody does
+	readOnly atomic.Bool // set by the user, or by the server's readonly option
 
-	mu    sync.Mutex
-	slots map[string]chan struct{} // by host, with an element for each connection in use
-	used  time.Time                // the last request
-	conns map[string][]conn        // idle ones by host, which is "" for the server itself, wherever it is
-	nodes map[string]bool          // hosts that belong to the server, see reach
-	late  map[string]bool          // nodes that have let a request wait for too long, which still does
+	mu      sync.Mutex
+	slots   map[string]chan struct{} // semaphores by host that limit the connections in use
+	used    time.Time                // time of the last request
+	conns   map[string][]idleConn    // idle connections by host; "" is the configured server or its current master
+	nodes   map[string]bool          // hosts that the user may connect to; see checkHost
+	stalled map[string]bool          // nodes with a timed-out request that is still pending
 }
 
-// conn is an idle connection.
-type conn struct {
+// idleConn is a pooled connection.
+type idleConn struct {
 	*remote.Conn
 	since time.Time
 }
 
 func newSessions(t *target, idle time.Duration) *sessions {
-	return &sessions{server: t.server, target: t, idle: idle, attempts: attempts{free: map[netip.Prefix]time.Time{}},
-		all: map[string]*session{}}
+	return &sessions{server: t.server, target: t, idle: idle,
+		limiter: loginLimiter{fullAt: map[netip.Prefix]time.Time{}}, all: map[string]*session{}}
 }
 
-// login begins a session and returns the value of its cookie. If the server refuses the visitor the error is a
+// login creates a session and returns its cookie value. If the server rejects the credentials, the error wraps a
 // remote.ReplyError.
 func (s *sessions) login(user, password string) (cookie string, _ *session, err error) {
-	as := *s.server
-	as.User, as.Password = user, password
-	v := &session{token: rand.Text(), user: user, server: &as, target: s.target, used: time.Now(),
-		slots: map[string]chan struct{}{}, conns: map[string][]conn{},
-		nodes: map[string]bool{}, late: map[string]bool{}}
+	server := *s.server
+	server.User, server.Password = user, password
+	v := &session{token: rand.Text(), user: user, server: &server, target: s.target, used: time.Now(),
+		slots: map[string]chan struct{}{}, conns: map[string][]idleConn{},
+		nodes: map[string]bool{}, stalled: map[string]bool{}}
 	v.readOnly.Store(s.target.readOnly)
 	first, err := v.dial("")
 	if err != nil {
@@ -86,38 +86,38 @@ func (s *sessions) login(user, password string) (cookie string, _ *session, err 
 	if user == "" {
 		v.user = "default"
 	}
-	if as.Master == "" {
-		v.nodes[as.Hosts[0]] = true
+	if server.Master == "" {
+		v.nodes[server.Hosts[0]] = true
 	}
 	v.ctx, v.end = context.WithCancel(context.Background())
 	context.AfterFunc(v.ctx, v.closeIdle)
-	v.give("", first)
+	v.putIdle("", first)
 	return s.add(v), v, nil
 }
 
-// add makes room for a session and returns the value of its cookie.
+// add registers a session, evicting another session if necessary, and returns its cookie value.
 func (s *sessions) add(v *session) (cookie string) {
 	cookie = rand.Text()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.all) >= sessionsMax {
-		s.endOldest()
+	if len(s.all) >= maxSessions {
+		s.evict()
 	}
 	s.all[cookie] = v
 	return cookie
 }
 
-// endOldest ends the session that was idle longest, of the user with most sessions: so a user who logs in again and
-// again can't end the sessions of others. s.mu is locked.
-func (s *sessions) endOldest() {
-	sizes, most := map[string]int{}, 0
+// evict ends the least recently used session of the user with the most sessions, so that repeated logins by one user
+// cannot evict other users. s.mu must be held.
+func (s *sessions) evict() {
+	sizes, limit := map[string]int{}, 0
 	for _, v := range s.all {
 		sizes[v.user]++
-		most = max(most, sizes[v.user])
+		limit = max(limit, sizes[v.user])
 	}
 	var oldest string
 	for cookie, v := range s.all {
-		if sizes[v.user] == most && (oldest == "" || v.lastUse().Before(s.all[oldest].lastUse())) {
+		if sizes[v.user] == limit && (oldest == "" || v.lastUse().Before(s.all[oldest].lastUse())) {
 			oldest = cookie
 		}
 	}
@@ -125,7 +125,7 @@ func (s *sessions) endOldest() {
 	delete(s.all, oldest)
 }
 
-// find returns the session of a cookie, nil if there is none.
+// find returns the session for a cookie value and marks it as used. It returns nil if there is none.
 func (s *sessions) find(cookie string) *session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,9 +145,9 @@ func (s *sessions) logout(cookie string) {
 	}
 }
 
-// watch ends sessions that were idle too long, until ctx ends.
-func (s *sessions) watch(ctx context.Context) {
-	for tick := time.Tick(min(watchEvery, s.idle)); ; {
+// expireLoop ends idle sessions periodically until ctx is canceled.
+func (s *sessions) expireLoop(ctx context.Context) {
+	for tick := time.Tick(min(expiryInterval, s.idle)); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -182,12 +182,13 @@ func (v *session) lastUse() time.Time {
 	return v.used
 }
 
-// take returns a connection to a host, for one goroutine, which gives it back or closes it; then it calls free.
-func (v *session) take(ctx context.Context, host string, db int) (c *remote.Conn, free func(), err error) {
+// acquire returns a connection to host for exclusive use, with database db selected. The caller must close the
+// connection or pass it to putIdle, and then call release.
+func (v *session) acquire(ctx context.Context, host string, db int) (c *remote.Conn, release func(), err error) {
 	v.mu.Lock()
-	slots := v.slots[host] // of its own: hosts that do not answer keep no request for others waiting
+	slots := v.slots[host] // per host, so that an unresponsive host does not block requests to others
 	if slots == nil {
-		slots = make(chan struct{}, connsMax)
+		slots = make(chan struct{}, maxConns)
 		v.slots[host] = slots
 	}
 	v.mu.Unlock()
@@ -198,24 +199,24 @@ func (v *session) take(ctx context.Context, host string, db int) (c *remote.Conn
 	case <-v.ctx.Done():
 		return nil, nil, errEnded
 	}
-	free = func() { <-slots }
+	release = func() { <-slots }
 	c = v.takeIdle(ctx, host)
 	if c == nil {
 		if c, err = v.dial(host); err != nil {
-			free()
+			release()
 			return nil, nil, err
 		}
 	}
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if err := c.Select(db); err != nil {
 		c.Close()
-		free()
+		release()
 		return nil, nil, err
 	}
-	return c, free, nil
+	return c, release, nil
 }
 
-// dial opens a connection to a host, or to the server itself: with Sentinels that is another one after a failover.
+// dial opens a connection to host. An empty host means the configured server or, with Sentinels, the current master.
 func (v *session) dial(host string) (c *remote.Conn, err error) {
 	switch {
 	case host == "":
@@ -228,15 +229,15 @@ func (v *session) dial(host string) (c *remote.Conn, err error) {
 		c, err = v.server.Dial(host)
 	}
 	if err == nil {
-		c.Limits.MaxBulkLen, c.Limits.MaxBytes, c.Limits.MaxValues = replyMax, replyMax, valuesMax
-		c.Limits.MaxLine = replyMax // MONITOR has a line for a command with its values
+		c.Limits.MaxBulkLen, c.Limits.MaxBytes, c.Limits.MaxValues = maxReplyBytes, maxReplyBytes, maxReplyValues
+		c.Limits.MaxLine = maxReplyBytes // a line of MONITOR contains a whole command with its values
 	}
 	return c, err
 }
 
 var errEnded = errors.New("the session has ended")
 
-// takeIdle returns an idle connection that is alive, nil if there is none.
+// takeIdle returns a live connection from the pool, or nil if there is none.
 func (v *session) takeIdle(ctx context.Context, host string) *remote.Conn {
 	for {
 		v.mu.Lock()
@@ -248,35 +249,35 @@ func (v *session) takeIdle(ctx context.Context, host string) *remote.Conn {
 		c := idle[len(idle)-1]
 		v.conns[host] = idle[:len(idle)-1]
 		v.mu.Unlock()
-		if time.Since(c.since) < connTrusted {
+		if time.Since(c.since) < pingAfterIdle {
 			return c.Conn
 		}
-		// A command must not be sent twice, so whether the server has closed the connection is found out before. One
-		// that is gone without a word never answers.
-		soon, cancel := context.WithTimeout(ctx, pingMax)
-		stop := context.AfterFunc(soon, func() { c.Close() })
+		// A command cannot be retried safely, so check the connection before using it. The check needs a timeout,
+		// because a silently dropped connection never replies.
+		pingCtx, cancel := context.WithTimeout(ctx, pingTimeout)
+		stop := context.AfterFunc(pingCtx, func() { c.Close() })
 		_, err := c.Do("PING")
 		if !stop() {
-			err = soon.Err()
+			err = pingCtx.Err()
 		}
 		cancel()
-		var refused remote.ReplyError
-		if err == nil || errors.As(err, &refused) {
+		var replyErr remote.ReplyError
+		if err == nil || errors.As(err, &replyErr) {
 			return c.Conn
 		}
 		c.Close()
 	}
 }
 
-// give takes a connection back that is as it was.
-func (v *session) give(host string, c *remote.Conn) {
+// putIdle returns a connection to the pool. Apart from the selected database, its state must be unchanged.
+func (v *session) putIdle(host string, c *remote.Conn) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ctx.Err() != nil {
 		c.Close()
 		return
 	}
-	v.conns[host] = append(v.conns[host], conn{c, time.Now()})
+	v.conns[host] = append(v.conns[host], idleConn{c, time.Now()})
 }
 
 func (v *session) closeIdle() {
@@ -290,41 +291,41 @@ func (v *session) closeIdle() {
 	clear(v.conns)
 }
 
-// run sends commands in one go and returns their replies. When ctx ends, whatever the server is doing for it, the
-// connection is closed.
+// run pipelines commands and returns their replies. Canceling ctx closes the connection, even while a command blocks.
 func (v *session) run(ctx context.Context, host string, db int, commands []command) ([]resp.Value, error) {
-	c, free, err := v.take(ctx, host, db)
+	c, release, err := v.acquire(ctx, host, db)
 	if err != nil {
-		return nil, v.reason(ctx, err)
+		return nil, v.cause(ctx, err)
 	}
-	defer free()
+	defer release()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	stopEnd := context.AfterFunc(v.ctx, func() { c.Close() })
-	c.Limits.KeepBulk = keptBytes(ctx)
-	replies, err := converse(c, commands)
+	c.Limits.KeepBulk = truncateLimit(ctx)
+	replies, err := pipeline(c, commands)
 	c.Limits.KeepBulk = 0
 	alive := stop()
 	alive = stopEnd() && alive
-	if !alive || err != nil || leavesTraces(commands) {
+	if !alive || err != nil || changesConnState(commands) {
 		c.Close()
 	} else {
-		v.give(host, c)
+		v.putIdle(host, c)
 	}
-	return replies, v.reason(ctx, err)
+	return replies, v.cause(ctx, err)
 }
 
-// keepKey is the key under which a request's context has how many bytes of each string the page wants to have. It
-// goes with the request to each node that a cluster points to.
-type keepKey struct{}
+// truncateKey is the context key for the number of bytes to keep of each string in a reply. Storing the limit in the
+// context carries it across cluster redirections.
+type truncateKey struct{}
 
-// keptBytes is that number, 0 if all bytes are wanted.
-func keptBytes(ctx context.Context) int64 {
-	n, _ := ctx.Value(keepKey{}).(int64)
+// truncateLimit returns the limit stored under truncateKey, or 0 for no limit.
+func truncateLimit(ctx context.Context) int64 {
+	n, _ := ctx.Value(truncateKey{}).(int64)
 	return n
 }
 
-// reason tells why commands have failed: a connection that was closed since there was no more time does not know.
-func (v *session) reason(ctx context.Context, err error) error {
+// cause returns the real reason for err. A connection that was closed by a timeout or a logout only reports that it is
+// closed.
+func (v *session) cause(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -336,7 +337,8 @@ func (v *session) reason(ctx context.Context, err error) error {
 	return err
 }
 
-func converse(c *remote.Conn, commands []command) ([]resp.Value, error) {
+// pipeline sends commands in one batch and returns their replies, skipping push messages.
+func pipeline(c *remote.Conn, commands []command) ([]resp.Value, error) {
 	for _, args := range commands {
 		c.Send(args...)
 	}
@@ -344,8 +346,8 @@ func converse(c *remote.Conn, commands []command) ([]resp.Value, error) {
 	for len(replies) < len(commands) {
 		r, err := c.Reply()
 		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
-			err = fmt.Errorf("the server has closed the connection without a reply: whether it has run the command is "+
-				"not known (%w)", err)
+			err = fmt.Errorf("the server closed the connection without a reply; "+
+				"the command may or may not have run (%w)", err)
 		}
 		if err != nil {
 			return nil, err

@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// A connection that a firewall has forgotten, or whose host has died, never answers. The next request needs another.
+// A connection that a firewall dropped, or whose host died, never replies. The next request must use a new connection.
 func TestSilentConnection(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -20,13 +20,13 @@ func TestSilentConnection(t *testing.T) {
 	}
 	defer l.Close()
 	go func() {
-		for answers := 3; ; answers = 100 { // to PING, HELLO and the first command
+		for n := 3; ; n = 100 { // PING, HELLO and the first command
 			c, err := l.Accept()
 			if err != nil {
 				return
 			}
 			defer c.Close()
-			go reply(c, answers)
+			go replyOK(c, n)
 		}
 	}()
 	s := newSessions(&target{server: &remote.Server{Hosts: []string{l.Addr().String()}}}, time.Minute)
@@ -41,22 +41,22 @@ func TestSilentConnection(t *testing.T) {
 		if _, err := v.run(ctx, "", 0, []command{{"TIME"}}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(connTrusted + time.Millisecond)
+		time.Sleep(pingAfterIdle + time.Millisecond)
 	}
 }
 
-// reply says OK to so many commands, and then nothing.
-func reply(c net.Conn, answers int) {
-	for lines := bufio.NewScanner(c); answers > 0 && lines.Scan(); {
+// replyOK replies OK to the first n commands and then stays silent.
+func replyOK(c net.Conn, n int) {
+	for lines := bufio.NewScanner(c); n > 0 && lines.Scan(); {
 		if strings.HasPrefix(lines.Text(), "*") {
 			c.Write([]byte("+OK\r\n"))
-			answers--
+			n--
 		}
 	}
 }
 
-// Requests to a node that does not answer do not keep those to others waiting.
-func TestNodeThatHangs(t *testing.T) {
+// Requests to an unresponsive node must not block requests to other nodes.
+func TestUnresponsiveNode(t *testing.T) {
 	t.Parallel()
 	var listeners [2]net.Listener
 	for i := range listeners {
@@ -71,7 +71,7 @@ func TestNodeThatHangs(t *testing.T) {
 	go func() {
 		for c, err := alive.Accept(); err == nil; c, err = alive.Accept() {
 			defer c.Close()
-			go reply(c, 100)
+			go replyOK(c, 100)
 		}
 	}()
 	s := newSessions(&target{server: &remote.Server{Hosts: []string{alive.Addr().String()}}}, time.Minute)
@@ -80,7 +80,7 @@ func TestNodeThatHangs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range connsMax {
+	for range maxConns {
 		go v.run(t.Context(), hangs.Addr().String(), 0, []command{{"TIME"}})
 		c, err := hangs.Accept()
 		if err != nil {
@@ -88,12 +88,12 @@ func TestNodeThatHangs(t *testing.T) {
 		}
 		defer c.Close()
 	}
-	if _, err := v.runSoon(t.Context(), "", 0, []command{{"TIME"}}); err != nil {
+	if _, err := v.runOnNode(t.Context(), "", 0, []command{{"TIME"}}); err != nil {
 		t.Error(err)
 	}
 }
 
-// A user who logs in again and again ends only sessions of the same user.
+// Repeated logins by one user evict only that user's sessions.
 func TestTooManySessions(t *testing.T) {
 	t.Parallel()
 	s := newSessions(&target{server: &remote.Server{}}, time.Minute)
@@ -104,16 +104,16 @@ func TestTooManySessions(t *testing.T) {
 		return s.add(v)
 	}
 	admin := add("admin")
-	for range 2 * sessionsMax {
+	for range 2 * maxSessions {
 		add("reader")
 	}
-	if s.find(admin) == nil || len(s.all) != sessionsMax {
+	if s.find(admin) == nil || len(s.all) != maxSessions {
 		t.Errorf("of %d sessions none is the admin's", len(s.all))
 	}
 }
 
-// A connection on which a node was asked for rights serves that node again, and no other.
-func TestRightsKeepConnectionsApart(t *testing.T) {
+// A connection used for a permission check returns to the pool of the node that it belongs to.
+func TestPermissionCheckPoolsByHost(t *testing.T) {
 	t.Parallel()
 	var hosts []string
 	for range 2 {
@@ -126,7 +126,7 @@ func TestRightsKeepConnectionsApart(t *testing.T) {
 		go func() {
 			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 				defer c.Close()
-				go reply(c, 100)
+				go replyOK(c, 100)
 			}
 		}()
 	}
@@ -136,7 +136,7 @@ func TestRightsKeepConnectionsApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := v.may(t.Context(), hosts[1], []string{"TIME"}, nil); err != nil {
+	if _, err := v.checkPermissions(t.Context(), hosts[1], []string{"TIME"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if own, other := len(v.conns[""]), len(v.conns[hosts[1]]); own != 1 || other != 1 {

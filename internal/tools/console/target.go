@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// target is one of the servers that the console shows, as its operator has described it:
+// target is a server that the console shows, with the options from its URI:
 //
 //	redis://10.0.0.5?name=orders&group=Shop&color=red&production
 type target struct {
@@ -21,26 +21,26 @@ type target struct {
 	Name       string `json:"name"`
 	Group      string `json:"group"`
 	Color      string `json:"color"`
-	Production bool   `json:"production"` // each change is asked about once more
-	Path       string `json:"path"`       // of its page, such as /orders/
-	readOnly   bool   // nobody changes anything here
+	Production bool   `json:"production"` // every write needs a confirmation
+	Path       string `json:"path"`       // URL path of the server's page, such as /orders/
+	readOnly   bool   // the console rejects all writes
 }
 
 var (
-	targetName  = regexp.MustCompile(`^[\pL\pN._:@-]+$`) // a part of an address
+	targetName  = regexp.MustCompile(`^[\pL\pN._:@-]+$`) // must be usable as a URL path segment
 	targetColor = regexp.MustCompile(`^[a-z]*$`)
 )
 
 func parseTarget(text string) (*target, error) {
-	where, about, _ := strings.Cut(text, "?")
-	server, err := remote.Parse(where)
+	uri, query, _ := strings.Cut(text, "?")
+	server, err := remote.Parse(uri)
 	if err != nil {
 		return nil, err
 	}
 	if server.User != "" || server.Password != "" {
-		return nil, errors.New("visitors log in on the page: leave user and password out of the address")
+		return nil, errors.New("the server URI must not contain credentials; users log in on the page")
 	}
-	values, err := url.ParseQuery(about)
+	values, err := url.ParseQuery(query)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", text, err)
 	}
@@ -58,16 +58,16 @@ func parseTarget(text string) (*target, error) {
 		case "readonly":
 			t.readOnly = true
 		default:
-			return nil, fmt.Errorf("%s: %q is not known: name, group, color, production or readonly", text, name)
+			return nil, fmt.Errorf("%s: unknown option %q; use name, group, color, production or readonly", text, name)
 		}
 	}
 	if !targetColor.MatchString(t.Color) {
-		return nil, fmt.Errorf("%s: a color is a word, such as red", text)
+		return nil, fmt.Errorf("%s: color must be a CSS color name, such as red", text)
 	}
 	return t, nil
 }
 
-// parseTargets reads all of them. Several have addresses of their own, by their names.
+// parseTargets parses the server URIs. If there are several, each server gets a URL path made from its name.
 func parseTargets(texts []string) (all []*target, err error) {
 	if len(texts) == 0 {
 		texts = []string{"127.0.0.1"}
@@ -82,9 +82,9 @@ func parseTargets(texts []string) (all []*target, err error) {
 			t.Path = "/" + t.Name + "/"
 			switch {
 			case !targetName.MatchString(t.Name):
-				return nil, fmt.Errorf("%q cannot be a part of an address: give it a ?name= of letters", t.Name)
+				return nil, fmt.Errorf("%q cannot be used in a URL path; set a simpler name with ?name=", t.Name)
 			case taken[t.Name]:
-				return nil, fmt.Errorf("two servers are called %s: tell them apart by ?name=", t.Name)
+				return nil, fmt.Errorf("two servers are named %s; set distinct names with ?name=", t.Name)
 			}
 		}
 		taken[t.Name] = true
@@ -93,7 +93,7 @@ func parseTargets(texts []string) (all []*target, err error) {
 	return all, nil
 }
 
-// readTargets reads a file with a server in each line. Lines that begin with # are remarks.
+// readTargets reads a file with one server URI per line. Lines that begin with # are comments.
 func readTargets(name string) (texts []string, err error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -109,43 +109,45 @@ func readTargets(name string) (texts []string, err error) {
 	return texts, lines.Err()
 }
 
-// servers answers which servers there are, without their addresses. Visitors need that before they log in to one.
+// servers lists the servers without their addresses. It needs no session, because users choose a server before they log
+// in.
 func (a *api) servers(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, a.targets)
+	writeJSON(w, http.StatusOK, a.targets)
 }
 
-// errReadOnly is what a visitor hears who may only read here.
-var errReadOnly = errors.New("only reading is allowed here: nothing was changed")
+// errReadOnly is the error for a write in read-only mode.
+var errReadOnly = errors.New("the console is in read-only mode; nothing was changed")
 
-// allow says whether a visitor may send commands to the server, as far as the console has a say in it. If question is
-// not empty the visitor has to be asked first.
-func (v *session) allow(commands []command, sure bool) (question string, err error) {
+// checkWrite applies the console's own write policy to commands. In read-only mode, a write yields errReadOnly. On a
+// production server, an unconfirmed write yields a question that the user must confirm first.
+func (v *session) checkWrite(commands []command, confirmed bool) (question string, err error) {
 	for _, c := range commands {
 		switch {
-		case !c.changes():
+		case !c.isWrite():
 		case v.readOnly.Load():
 			return "", errReadOnly
-		case v.target.Production && !sure:
+		case v.target.Production && !confirmed:
 			text := strings.ToValidUTF8(strings.Join(c, " "), "?")
-			if more := len([]rune(text)) - questionMax; more > 0 {
-				text = string([]rune(text)[:questionMax]) + " ..."
+			if more := len([]rune(text)) - maxQuestionChars; more > 0 {
+				text = string([]rune(text)[:maxQuestionChars]) + " ..."
 			}
-			return fmt.Sprintf("%s is production. This changes it:\n%s", v.target.Name, text), nil
+			return fmt.Sprintf("%s is a production server. This command modifies it:\n%s", v.target.Name, text), nil
 		}
 	}
 	return "", nil
 }
 
-const questionMax = 300 // characters of a command
+const maxQuestionChars = 300 // characters of the command shown in the question
 
-// ask passes on what allow has found out. It reports whether the request may go on.
-func (v *session) ask(w http.ResponseWriter, commands []command, sure bool) bool {
-	question, err := v.allow(commands, sure)
+// allowWrite calls checkWrite and reports whether the request may proceed. If not, it sends the error or the question
+// as the response.
+func (v *session) allowWrite(w http.ResponseWriter, commands []command, confirmed bool) bool {
+	question, err := v.checkWrite(commands, confirmed)
 	switch {
 	case err != nil:
-		fail(w, http.StatusForbidden, err.Error())
+		writeError(w, http.StatusForbidden, err.Error())
 	case question != "":
-		answer(w, http.StatusOK, map[string]string{"ask": question})
+		writeJSON(w, http.StatusOK, map[string]string{"ask": question})
 	default:
 		return true
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Errors of ParseURI and URI.Credentials. Their texts are those of redis-cli and redis-benchmark.
+// Errors of ParseURI and URI.Credentials. redis-cli and redis-benchmark print these exact texts.
 var (
 	ErrScheme           = errors.New("Invalid URI scheme")
 	ErrIncompleteEscape = errors.New("Incomplete URI encoding")

@@ -1,11 +1,13 @@
-// Package decode makes text of values that programs have packed: compressed ones, and those of MessagePack, PHP,
-// Python's pickle, Java and Protocol Buffers.
+// Package decode detects the format of a binary value and converts it to readable text. It decompresses gzip, zlib,
+// zstd and lz4, and deserializes MessagePack, PHP's serialize format, Python pickle, Java object streams and Protocol
+// Buffers.
 //
 //	bytes ──▶ gzip, zlib, zstd, lz4 ──▶ msgpack, php, pickle, java, protobuf ──▶ JSON
 //
-// Values come from whoever may write to the server. So nothing of them is run, a length that they claim gets no memory
-// before its bytes were seen, and depth and output are bounded. That is why the formats are read here: libraries for
-// pickle either allocate what the input claims, or know no objects, and none keeps the order of fields.
+// The input is untrusted, because any client that can write to the server controls it. The decoders therefore execute
+// no code, allocate memory only for bytes that are present, and limit the nesting depth and the output size. They are
+// written here because the existing pickle libraries either allocate whatever length the input claims or do not support
+// objects, and none preserves the order of fields.
 package decode
 
 import (
@@ -23,19 +25,19 @@ import (
 )
 
 const (
-	plainMax  = 4 << 20 // bytes of a value that was compressed
-	layersMax = 3       // of compression
-	depthMax  = 100     // levels of a value
-	outputMax = 1 << 20 // bytes of the text, roughly
+	maxDecompressed = 4 << 20 // in bytes
+	maxLayers       = 3       // nested layers of compression
+	maxDepth        = 100     // nesting depth of a value
+	maxOutput       = 1 << 20 // approximate limit of the text, in bytes
 )
 
-// Result is what a value turned out to be.
+// Result is a decoded value.
 type Result struct {
-	Steps []string `json:"steps"` // such as gzip, msgpack; none if the value is text
-	Text  string   `json:"text"`  // JSON if the last step is a format of objects, else as it is, or a dump of the bytes
+	Steps []string `json:"steps"` // formats from the outside in, such as gzip, msgpack; empty for plain text
+	Text  string   `json:"text"`  // JSON for a serialization format, otherwise the plain text or a hex dump
 }
 
-// compressions are known by how they begin.
+// compressions lists the compression formats and their magic numbers.
 var compressions = []struct {
 	name  string
 	magic string
@@ -51,7 +53,8 @@ var compressions = []struct {
 
 func openZlib(r io.Reader) (io.Reader, error) { return zlib.NewReader(r) }
 
-// formats are tried in this order: those that are easily recognised first. Almost any bytes are a Protocol Buffer.
+// formats lists the serialization formats in the order in which they are tried. Protocol Buffers come last, because
+// almost any byte string parses as a message.
 var formats = []struct {
 	name string
 	read func(*input) any
@@ -60,11 +63,11 @@ var formats = []struct {
 	{"protobuf", (*input).protobuf},
 }
 
-// Decode finds out what a value is.
+// Decode detects the format of data and decodes it. Binary data in an unknown format yields a hex dump.
 func Decode(data []byte) Result {
 	r := Result{Steps: []string{}}
-	for range layersMax {
-		name, plain := unpack(data)
+	for range maxLayers {
+		name, plain := decompress(data)
 		if name == "" {
 			break
 		}
@@ -72,7 +75,7 @@ func Decode(data []byte) Result {
 	}
 	for _, f := range formats {
 		if f.name == "msgpack" && utf8.Valid(data) {
-			break // it is text
+			break // plain text; skip the formats that have no signature
 		}
 		in := &input{rest: data}
 		value := f.read(in)
@@ -91,12 +94,12 @@ func Decode(data []byte) Result {
 		return r
 	}
 	r.Steps = append(r.Steps, "hex")
-	r.Text = hex.Dump(data[:min(len(data), outputMax/4)])
+	r.Text = hex.Dump(data[:min(len(data), maxOutput/4)])
 	return r
 }
 
-// unpack returns what was compressed, and the name of the way; "" if it was not.
-func unpack(data []byte) (name string, plain []byte) {
+// decompress removes one layer of compression and returns the format's name, or "" if data is not compressed.
+func decompress(data []byte) (name string, plain []byte) {
 	for _, c := range compressions {
 		if !bytes.HasPrefix(data, []byte(c.magic)) {
 			continue
@@ -105,7 +108,7 @@ func unpack(data []byte) (name string, plain []byte) {
 		if err != nil {
 			return "", nil
 		}
-		plain, err := io.ReadAll(io.LimitReader(r, plainMax))
+		plain, err := io.ReadAll(io.LimitReader(r, maxDecompressed))
 		if z, ok := r.(*zstd.Decoder); ok {
 			z.Close()
 		}
@@ -118,7 +121,7 @@ func unpack(data []byte) (name string, plain []byte) {
 
 var errMalformed = errors.New("malformed")
 
-// input is what is left of a value. After an error everything that is read is zero.
+// input is the unread remainder of a value. Errors are sticky: after the first, all reads return zero values.
 type input struct {
 	rest  []byte
 	err   error
@@ -136,42 +139,42 @@ func (in *input) take(n int) []byte {
 		in.fail()
 		return nil
 	}
-	part := in.rest[:n]
+	data := in.rest[:n]
 	in.rest = in.rest[n:]
-	return part
+	return data
 }
 
-// number reads an unsigned number of so many bytes, the most significant first.
-func (in *input) number(size int) (n uint64) {
+// bigEndian reads a big-endian unsigned integer of size bytes.
+func (in *input) bigEndian(size int) (n uint64) {
 	for _, b := range in.take(size) {
 		n = n<<8 | uint64(b)
 	}
 	return n
 }
 
-// below reads a value within another one.
-func (in *input) below(read func() any) any {
+// nested calls read one nesting level deeper, enforcing maxDepth.
+func (in *input) nested(read func() any) any {
 	in.depth++
-	if in.depth > depthMax {
+	if in.depth > maxDepth {
 		return in.fail()
 	}
 	defer func() { in.depth-- }()
 	return read()
 }
 
-// many reads elements; each has a byte at least.
-func (in *input) many(n int, read func() any) []any {
+// elements reads n elements. Each element takes at least one byte, which bounds n.
+func (in *input) elements(n int, read func() any) []any {
 	if n < 0 || n > len(in.rest) {
 		in.fail()
 	}
-	all := []any{} // grows with what is there
+	all := []any{} // not preallocated, because n is untrusted
 	for i := 0; i < n && in.err == nil; i++ {
-		all = append(all, in.below(read))
+		all = append(all, in.nested(read))
 	}
 	return all
 }
 
-// object has its fields in their order.
+// object is an ordered list of fields.
 type object []field
 
 type field struct {
@@ -179,27 +182,28 @@ type field struct {
 	value any
 }
 
-// fields reads names and values in turn.
+// fields reads n pairs of a name and a value.
 func (in *input) fields(n int, read func() any) object {
 	if n < 0 || n > len(in.rest)/2 {
 		in.fail()
 	}
 	all := object{}
 	for i := 0; i < n && in.err == nil; i++ {
-		name := in.below(read)
-		all = append(all, field{name, in.below(read)})
+		name := in.nested(read)
+		all = append(all, field{name, in.nested(read)})
 	}
 	return all
 }
 
-// output is JSON. A value may have one part many times, or itself.
+// output accumulates JSON. Its depth and size are limited, because a decoded value may contain shared or cyclic
+// references.
 type output struct {
 	bytes.Buffer
 	err error
 }
 
 func (out *output) add(value any, depth int) {
-	if depth > depthMax || out.Len() > outputMax {
+	if depth > maxDepth || out.Len() > maxOutput {
 		out.err = errMalformed
 	}
 	if out.err != nil {
@@ -232,18 +236,18 @@ func (out *output) add(value any, depth int) {
 		} else {
 			out.add("hex "+hex.EncodeToString(v), depth)
 		}
-	case interface{ shown() any }:
-		out.add(v.shown(), depth+1)
+	case interface{ jsonValue() any }:
+		out.add(v.jsonValue(), depth+1)
 	default:
 		text, err := json.Marshal(v)
-		if err != nil { // numbers that JSON lacks
-			text, _ = json.Marshal(errorText(v))
+		if err != nil { // NaN or infinity
+			text, _ = json.Marshal(nonFiniteText(v))
 		}
 		out.Write(text)
 	}
 }
 
-// name writes the name of a field, which is text in JSON.
+// name writes a field name. JSON requires a string, so other types are converted.
 func (out *output) name(name any, depth int) {
 	if text, ok := name.(string); ok {
 		out.add(text, depth)

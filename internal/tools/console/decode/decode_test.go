@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-func packed(t testing.TB, data []byte, open func(io.Writer) io.WriteCloser) []byte {
+func compress(t testing.TB, data []byte, open func(io.Writer) io.WriteCloser) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	w := open(&b)
@@ -29,7 +29,7 @@ func packed(t testing.TB, data []byte, open func(io.Writer) io.WriteCloser) []by
 	return b.Bytes()
 }
 
-func unbase(t testing.TB, text string) []byte {
+func fromBase64(t testing.TB, text string) []byte {
 	t.Helper()
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
@@ -38,7 +38,7 @@ func unbase(t testing.TB, text string) []byte {
 	return data
 }
 
-// What Python 3.11 and Java 21 have written: a dictionary with an object of a class and values of all kinds.
+// Output of Python 3.11 and Java 21: a dictionary with an object and values of every type.
 const (
 	pickle2 = "" +
 		"gAJ9cQAoWAQAAAB1c2VycQFjc2hvcApVc2VyCnECKYFxA31xBChYBAAAAG5hbWVxBVgDAAAAQWRhcQZYBAAAAHRhZ3NxB2NfX2J1" +
@@ -77,10 +77,10 @@ func TestDecode(t *testing.T) {
 		steps, text string
 	}{
 		"text": {[]byte("good morning"), "", "good morning"},
-		"gzip": {packed(t, []byte(plain), func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }), "gzip", plain},
-		"zlib": {packed(t, []byte(plain), func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }), "zlib", plain},
-		"lz4":  {packed(t, []byte(plain), func(w io.Writer) io.WriteCloser { return lz4.NewWriter(w) }), "lz4", plain},
-		"zstd": {packed(t, msgpack, func(w io.Writer) io.WriteCloser {
+		"gzip": {compress(t, []byte(plain), func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }), "gzip", plain},
+		"zlib": {compress(t, []byte(plain), func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }), "zlib", plain},
+		"lz4":  {compress(t, []byte(plain), func(w io.Writer) io.WriteCloser { return lz4.NewWriter(w) }), "lz4", plain},
+		"zstd": {compress(t, msgpack, func(w io.Writer) io.WriteCloser {
 			z, err := zstd.NewWriter(w)
 			if err != nil {
 				t.Fatal(err)
@@ -90,16 +90,16 @@ func TestDecode(t *testing.T) {
 		"php": {[]byte("a:2:{i:0;s:3:\"a\"b\";i:1;O:4:\"User\":2:{s:10:\"\x00User\x00name\";s:3:\"Ada\";s:3:\"age\";d:36.5;}}"),
 			"php", `["a\"b",{"class":"User","name":"Ada","age":36.5}]`},
 		"protobuf": {outer, "protobuf", `{"3":{"1":"Ada","2":150}}`},
-		"pickle2": {unbase(t, pickle2), "pickle", `{"user":{"class":"shop.User","name":"Ada","tags":{"class":"__builtin__.set","arguments":[["x"]]},` +
+		"pickle2": {fromBase64(t, pickle2), "pickle", `{"user":{"class":"shop.User","name":"Ada","tags":{"class":"__builtin__.set","arguments":[["x"]]},` +
 			`"born":{"class":"datetime.date","arguments":[{"class":"_codecs.encode",` +
 			`"arguments":["\u0007\u0017\f\n","latin1"]}]}},"list":[1,-2,1180591620717411303424,1.5,null,true,"ü",` +
 			`{"class":"_codecs.encode","arguments":["ÿ","latin1"]},[1]],"t":[1,2],` +
 			`"od":{"class":"collections.OrderedDict","a":1}}`},
-		"pickle5": {unbase(t, pickle5), "pickle", `{"user":{"class":"shop.User","name":"Ada","tags":["x"],` +
+		"pickle5": {fromBase64(t, pickle5), "pickle", `{"user":{"class":"shop.User","name":"Ada","tags":["x"],` +
 			`"born":{"class":"datetime.date","arguments":["\u0007\u0017\f\n"]}},` +
 			`"list":[1,-2,1180591620717411303424,1.5,null,true,"ü","hex ff",[1]],"t":[1,2],` +
 			`"od":{"class":"collections.OrderedDict","a":1}}`},
-		"java": {unbase(t, javaMap), "java", `{"class":"java.util.LinkedHashMap","loadFactor":0.75,"threshold":12,"elements":["user",` +
+		"java": {fromBase64(t, javaMap), "java", `{"class":"java.util.LinkedHashMap","loadFactor":0.75,"threshold":12,"elements":["user",` +
 			`{"class":"M$User","admin":true,"age":36,"height":1.65,"color":"BLUE","friend":` +
 			`{"class":"M$User","admin":true,"age":36,"height":1.65,"color":"BLUE","friend":null,` +
 			`"name":"Grace","scores":[1,-2],"self":"Ada"},"name":"Ada","scores":[1,-2],"self":"Ada"},` +
@@ -113,7 +113,7 @@ func TestDecode(t *testing.T) {
 	}
 }
 
-// Values that claim to be large, refer to themselves or are nested without end cost neither memory nor the process.
+// Values with huge claimed lengths, cyclic references or unbounded nesting must not exhaust memory or crash.
 func TestDecodeBombs(t *testing.T) {
 	t.Parallel()
 	bombs := map[string][]byte{
@@ -124,7 +124,7 @@ func TestDecodeBombs(t *testing.T) {
 		"pickle, long":     []byte("\x80\x05\x8e\xff\xff\xff\xff\xff\xff\xff\x7f."),
 		"pickle, itself":   []byte("\x80\x05]\x94h\x00a."),
 		"pickle, doubling": []byte("\x80\x05]\x94" + strings.Repeat("]\x94(j\x00\x00\x00\x00h\x00h\x00e0h\x00", 50) + "."),
-		"gzip":             bytes.Repeat(packed(t, make([]byte, 1<<20), func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }), 1000),
+		"gzip":             bytes.Repeat(compress(t, make([]byte, 1<<20), func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }), 1000),
 	}
 	for name, data := range bombs {
 		var before, after runtime.MemStats
@@ -139,7 +139,7 @@ func TestDecodeBombs(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	for _, text := range []string{pickle2, pickle5, javaMap} {
-		f.Add(unbase(f, text))
+		f.Add(fromBase64(f, text))
 	}
 	f.Add([]byte("\x82\xa1a\x01\xa1b\x93\x01\x02\x03"))
 	f.Add([]byte(`a:1:{i:0;O:1:"A":1:{s:1:"b";N;}}`))

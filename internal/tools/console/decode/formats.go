@@ -10,25 +10,26 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// errorText is a number that JSON cannot have: infinity, or none.
-func errorText(v any) string { return fmt.Sprint(v) }
+// nonFiniteText formats NaN or infinity, which JSON cannot represent as numbers.
+func nonFiniteText(v any) string { return fmt.Sprint(v) }
 
-// msgpack reads MessagePack. Single numbers and texts look like anything, so only maps and arrays count.
+// msgpack reads MessagePack. Only a map or an array is accepted at the top level, because scalars would match too many
+// inputs.
 func (in *input) msgpack() any {
 	if len(in.rest) == 0 || in.rest[0]&0xe0 != 0x80 && (in.rest[0] < 0xdc || in.rest[0] > 0xdf) {
 		return in.fail()
 	}
-	return in.packed()
+	return in.msgpackValue()
 }
 
-func (in *input) packed() any {
-	switch b := byte(in.number(1)); {
+func (in *input) msgpackValue() any {
+	switch b := byte(in.bigEndian(1)); {
 	case b < 0x80:
 		return b
 	case b < 0x90:
-		return in.fields(int(b&15), in.packed)
+		return in.fields(int(b&15), in.msgpackValue)
 	case b < 0xa0:
-		return in.many(int(b&15), in.packed)
+		return in.elements(int(b&15), in.msgpackValue)
 	case b < 0xc0:
 		return in.take(int(b & 31))
 	case b >= 0xe0:
@@ -37,33 +38,33 @@ func (in *input) packed() any {
 		return nil
 	case b == 0xc2 || b == 0xc3:
 		return b == 0xc3
-	case b >= 0xc4 && b <= 0xc6: // bytes
-		return in.take(int(in.number(1 << (b - 0xc4))))
-	case b >= 0xc7 && b <= 0xc9: // a type of the program's own
-		size := int(in.number(1 << (b - 0xc7)))
-		return object{{"type", int8(in.number(1))}, {"data", in.take(size)}}
+	case b >= 0xc4 && b <= 0xc6: // bin
+		return in.take(int(in.bigEndian(1 << (b - 0xc4))))
+	case b >= 0xc7 && b <= 0xc9: // ext: an application-defined type
+		size := int(in.bigEndian(1 << (b - 0xc7)))
+		return object{{"type", int8(in.bigEndian(1))}, {"data", in.take(size)}}
 	case b == 0xca:
-		return math.Float32frombits(uint32(in.number(4)))
+		return math.Float32frombits(uint32(in.bigEndian(4)))
 	case b == 0xcb:
-		return math.Float64frombits(in.number(8))
+		return math.Float64frombits(in.bigEndian(8))
 	case b >= 0xcc && b <= 0xcf:
-		return in.number(1 << (b - 0xcc))
+		return in.bigEndian(1 << (b - 0xcc))
 	case b >= 0xd0 && b <= 0xd3:
 		bits := 8 << (b - 0xd0)
-		return int64(in.number(bits/8)<<(64-bits)) >> (64 - bits)
+		return int64(in.bigEndian(bits/8)<<(64-bits)) >> (64 - bits)
 	case b >= 0xd4 && b <= 0xd8:
-		return object{{"type", int8(in.number(1))}, {"data", in.take(1 << (b - 0xd4))}}
+		return object{{"type", int8(in.bigEndian(1))}, {"data", in.take(1 << (b - 0xd4))}}
 	case b >= 0xd9 && b <= 0xdb:
-		return in.take(int(in.number(1 << (b - 0xd9))))
+		return in.take(int(in.bigEndian(1 << (b - 0xd9))))
 	case b == 0xdc || b == 0xdd:
-		return in.many(int(in.number(2<<(b-0xdc))), in.packed)
+		return in.elements(int(in.bigEndian(2<<(b-0xdc))), in.msgpackValue)
 	case b == 0xde || b == 0xdf:
-		return in.fields(int(in.number(2<<(b-0xde))), in.packed)
+		return in.fields(int(in.bigEndian(2<<(b-0xde))), in.msgpackValue)
 	}
 	return in.fail()
 }
 
-// until reads a text up to a byte.
+// until reads up to and including the byte end, and returns the text before it.
 func (in *input) until(end byte) string {
 	i := strings.IndexByte(string(in.rest[:min(len(in.rest), 1000)]), end)
 	text := string(in.take(i))
@@ -79,7 +80,7 @@ func (in *input) decimal(end byte) int {
 	return n
 }
 
-// php reads what serialize of PHP has written, such as a:1:{s:4:"name";s:3:"Ada";}.
+// php reads the output of PHP's serialize, such as a:1:{s:4:"name";s:3:"Ada";}.
 func (in *input) php() any {
 	kind := string(in.take(2))
 	switch kind {
@@ -113,7 +114,7 @@ func (in *input) php() any {
 		in.expect("{")
 		all := in.fields(n, in.php)
 		in.expect("}")
-		for i, f := range all { // those that are private begin with \0Class\0
+		for i, f := range all { // the names of private fields begin with \0Class\0
 			if name, ok := f.name.([]byte); ok {
 				all[i].name = string(name[strings.LastIndexByte(string(name), 0)+1:])
 			}
@@ -129,7 +130,7 @@ func (in *input) php() any {
 	return in.fail()
 }
 
-// quoted reads 5:"hello".
+// quoted reads a length-prefixed string such as 5:"hello".
 func (in *input) quoted() []byte {
 	n := in.decimal(':')
 	in.expect(`"`)
@@ -144,7 +145,7 @@ func (in *input) expect(text string) {
 	}
 }
 
-// asList returns an array whose keys count from 0 as one without keys.
+// asList converts a PHP array whose keys are 0, 1, 2 ... to a list. It returns other arrays unchanged.
 func asList(all object) any {
 	list := make([]any, 0, len(all))
 	for i, f := range all {
@@ -156,7 +157,7 @@ func asList(all object) any {
 	return list
 }
 
-// protobuf reads a message without its description: fields have numbers, and what a number means is not known.
+// protobuf reads a Protocol Buffers message without its schema. Fields are named by their numbers.
 func (in *input) protobuf() any {
 	if len(in.rest) == 0 {
 		return in.fail()
@@ -182,8 +183,8 @@ func (in *input) protobuf() any {
 		case protowire.BytesType:
 			v, n := protowire.ConsumeBytes(in.rest)
 			in.take(n)
-			value = inner(v, in.depth+1)
-		default: // groups have been out of use since 2008
+			value = lengthDelimited(v, in.depth+1)
+		default: // groups are deprecated
 			return in.fail()
 		}
 		all = append(all, field{strconv.Itoa(int(number)), value})
@@ -191,13 +192,13 @@ func (in *input) protobuf() any {
 	return all
 }
 
-// inner is a text, a message or bytes.
-func inner(data []byte, depth int) any {
+// lengthDelimited interprets a length-delimited field as text, as a nested message, or else as bytes.
+func lengthDelimited(data []byte, depth int) any {
 	if utf8.Valid(data) && !strings.ContainsFunc(string(data), func(r rune) bool { return r < ' ' && r != '\n' }) {
 		return string(data)
 	}
 	in := &input{rest: data, depth: depth}
-	if message := in.below(in.protobuf); in.err == nil {
+	if message := in.nested(in.protobuf); in.err == nil {
 		return message
 	}
 	return data

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The parts of a stream that Java's ObjectOutputStream has written.
+// Type codes (TC_*) from the Java Object Serialization Specification, chapter 6.
 const (
 	javaNull = iota + 0x70
 	javaReference
@@ -24,33 +24,33 @@ const (
 	javaEnum
 )
 
-// javaClassOf describes the objects of a class.
-type javaClassOf struct {
+// javaDescriptor is a class descriptor.
+type javaDescriptor struct {
 	name   string
 	flags  byte
 	fields []javaField
-	super  *javaClassOf
+	super  *javaDescriptor
 }
 
-func (c *javaClassOf) shown() any { return c.name }
+func (c *javaDescriptor) jsonValue() any { return c.name }
 
 type javaField struct {
-	kind byte // as in names of types: I, J, L ...
+	kind byte // JVM type code: I, J, L ...
 	name string
 }
 
-// javaThing is an object while it is read: others may already refer to it.
-type javaThing struct{ value any }
+// javaRef is a placeholder for an object, so that back references can point to it while it is still being read.
+type javaRef struct{ value any }
 
-func (t *javaThing) shown() any { return t.value }
+func (t *javaRef) jsonValue() any { return t.value }
 
-// javaReader keeps what the stream may refer to.
+// javaReader reads a stream and keeps the table of handles for back references.
 type javaReader struct {
 	*input
 	handles []any
 }
 
-// java reads such a stream. No class is loaded and no code is run.
+// java reads a stream written by ObjectOutputStream, without loading classes or running code.
 func (in *input) java() any {
 	if len(in.rest) < 5 || string(in.take(4)) != "\xac\xed\x00\x05" {
 		return in.fail()
@@ -59,21 +59,21 @@ func (in *input) java() any {
 	return r.content()
 }
 
-func (r *javaReader) utf() string { return string(r.take(int(r.number(2)))) }
+func (r *javaReader) utf() string { return string(r.take(int(r.bigEndian(2)))) }
 
-func (r *javaReader) keep(v any) any {
+func (r *javaReader) addHandle(v any) any {
 	r.handles = append(r.handles, v)
 	return v
 }
 
-func (r *javaReader) content() any { return r.below(r.part) }
+func (r *javaReader) content() any { return r.nested(r.item) }
 
-func (r *javaReader) part() any {
-	switch kind := byte(r.number(1)); kind {
+func (r *javaReader) item() any {
+	switch kind := byte(r.bigEndian(1)); kind {
 	case javaNull:
 		return nil
 	case javaReference:
-		at := int(r.number(4)) - 0x7e0000
+		at := int(r.bigEndian(4)) - 0x7e0000
 		if at < 0 || at >= len(r.handles) {
 			return r.fail()
 		}
@@ -81,50 +81,50 @@ func (r *javaReader) part() any {
 	case javaClassDesc:
 		return r.classDesc()
 	case javaString:
-		return r.keep(r.utf())
+		return r.addHandle(r.utf())
 	case javaLongString:
-		return r.keep(string(r.take(int(r.number(8)))))
+		return r.addHandle(string(r.take(int(r.bigEndian(8)))))
 	case javaBlock:
-		return r.take(int(r.number(1)))
+		return r.take(int(r.bigEndian(1)))
 	case javaLongBlock:
-		return r.take(int(r.number(4)))
+		return r.take(int(r.bigEndian(4)))
 	case javaClass:
-		return r.keep(r.class())
+		return r.addHandle(r.class())
 	case javaObject, javaArray, javaEnum:
 		class := r.class()
 		if class == nil {
 			return r.fail()
 		}
-		thing := &javaThing{}
-		r.keep(thing)
+		ref := &javaRef{}
+		r.addHandle(ref)
 		switch kind {
 		case javaObject:
-			thing.value = r.object(class)
+			ref.value = r.object(class)
 		case javaArray:
-			thing.value = r.array(class)
+			ref.value = r.array(class)
 		default:
-			thing.value = r.content()
+			ref.value = r.content()
 		}
-		return thing
+		return ref
 	}
 	return r.fail()
 }
 
-// class reads a description, or a reference to one.
-func (r *javaReader) class() *javaClassOf {
-	class, _ := r.content().(*javaClassOf)
+// class reads a class descriptor or a back reference to one.
+func (r *javaReader) class() *javaDescriptor {
+	class, _ := r.content().(*javaDescriptor)
 	return class
 }
 
 func (r *javaReader) classDesc() any {
-	class := &javaClassOf{name: r.utf()}
-	r.take(8) // the version
-	r.keep(class)
-	class.flags = byte(r.number(1))
-	for range r.number(2) {
-		f := javaField{kind: byte(r.number(1)), name: r.utf()}
+	class := &javaDescriptor{name: r.utf()}
+	r.take(8) // serialVersionUID
+	r.addHandle(class)
+	class.flags = byte(r.bigEndian(1))
+	for range r.bigEndian(2) {
+		f := javaField{kind: byte(r.bigEndian(1)), name: r.utf()}
 		if f.kind == 'L' || f.kind == '[' {
-			r.content() // the name of its type
+			r.content() // class name of the field
 		}
 		if r.err != nil {
 			return nil
@@ -136,7 +136,7 @@ func (r *javaReader) classDesc() any {
 	return class
 }
 
-// annotations are what a class has written in its own way.
+// annotations reads the custom data that a class wrote, up to the end-of-block marker.
 func (r *javaReader) annotations() (all []any) {
 	for r.err == nil {
 		if len(r.rest) > 0 && r.rest[0] == javaEndBlock {
@@ -149,18 +149,19 @@ func (r *javaReader) annotations() (all []any) {
 }
 
 const (
-	javaWrites       = 1 // the class has a method of its own for writing
+	javaWriteMethod  = 1 // SC_WRITE_METHOD: the class has a writeObject method
 	javaSerializable = 2
 )
 
-// object reads the fields of all classes, the most general first.
-func (r *javaReader) object(class *javaClassOf) any {
-	var all []*javaClassOf
-	for c := class; c != nil && len(all) < depthMax; c = c.super { // a class that is its own parent has no end
-		all = append([]*javaClassOf{c}, all...)
+// object reads the fields of an object, starting with those of its topmost superclass.
+func (r *javaReader) object(class *javaDescriptor) any {
+	var all []*javaDescriptor
+	// bounded, because the chain of superclasses may be cyclic
+	for c := class; c != nil && len(all) < maxDepth; c = c.super {
+		all = append([]*javaDescriptor{c}, all...)
 	}
 	found := object{{"class", class.name}}
-	if strings.HasPrefix(class.name, "java.lang.") && len(class.fields) == 1 { // a number as an object
+	if strings.HasPrefix(class.name, "java.lang.") && len(class.fields) == 1 { // boxed primitive
 		return r.value(class.fields[0].kind)
 	}
 	for _, c := range all {
@@ -172,11 +173,11 @@ func (r *javaReader) object(class *javaClassOf) any {
 				found = append(found, field{f.name, r.value(f.kind)})
 			}
 		}
-		if c.flags&javaSerializable == 0 || c.flags&javaWrites != 0 {
+		if c.flags&javaSerializable == 0 || c.flags&javaWriteMethod != 0 {
 			var own []any
-			for _, part := range r.annotations() {
-				if _, isBlock := part.([]byte); !isBlock { // sizes, mostly
-					own = append(own, part)
+			for _, item := range r.annotations() {
+				if _, isBlock := item.([]byte); !isBlock { // block data mostly holds sizes
+					own = append(own, item)
 				}
 			}
 			if len(own) > 0 {
@@ -187,35 +188,35 @@ func (r *javaReader) object(class *javaClassOf) any {
 	return found
 }
 
-func (r *javaReader) array(class *javaClassOf) any {
+func (r *javaReader) array(class *javaDescriptor) any {
 	if len(class.name) < 2 {
 		return r.fail()
 	}
-	kind, n := class.name[1], int(r.number(4))
+	kind, n := class.name[1], int(r.bigEndian(4))
 	if kind == 'B' {
 		return r.take(n)
 	}
-	return r.many(n, func() any { return r.value(kind) })
+	return r.elements(n, func() any { return r.value(kind) })
 }
 
 func (r *javaReader) value(kind byte) any {
 	switch kind {
 	case 'B':
-		return int8(r.number(1))
+		return int8(r.bigEndian(1))
 	case 'C':
-		return string(rune(r.number(2)))
+		return string(rune(r.bigEndian(2)))
 	case 'D':
-		return math.Float64frombits(r.number(8))
+		return math.Float64frombits(r.bigEndian(8))
 	case 'F':
-		return math.Float32frombits(uint32(r.number(4)))
+		return math.Float32frombits(uint32(r.bigEndian(4)))
 	case 'I':
-		return int32(r.number(4))
+		return int32(r.bigEndian(4))
 	case 'J':
-		return int64(r.number(8))
+		return int64(r.bigEndian(8))
 	case 'S':
-		return int16(r.number(2))
+		return int16(r.bigEndian(2))
 	case 'Z':
-		return r.number(1) != 0
+		return r.bigEndian(1) != 0
 	case 'L', '[':
 		return r.content()
 	}

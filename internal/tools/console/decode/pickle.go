@@ -7,16 +7,16 @@ import (
 	"slices"
 )
 
-// pickled is a list, a dictionary or an object while it is made: other parts may already refer to it.
+// pickled is a list, dictionary or object under construction. The memo may refer to it before it is complete.
 type pickled struct {
 	list  []any
 	dict  object
-	class string // of an object; "": a list or dictionary
+	class string // empty for a list or dictionary
 	isMap bool
-	state any // of an object
+	state any // object state, set by BUILD
 }
 
-func (p *pickled) shown() any {
+func (p *pickled) jsonValue() any {
 	switch {
 	case p.class != "":
 		all := object{{"class", p.class}}
@@ -36,38 +36,39 @@ func (p *pickled) shown() any {
 	return p.list
 }
 
-// mark separates the elements of what is being made from what is below them.
+// mark is the stack entry that the MARK opcode pushes.
 type mark struct{}
 
-// pickler is the stack machine that a pickle is a program for. Where Python would call a function, it notes its name.
-type pickler struct {
+// unpickler is the stack machine that executes a pickle; see Python's pickletools module for the opcodes. Where Python
+// would call a function, unpickler only records its name.
+type unpickler struct {
 	*input
 	stack []any
 	memo  map[uint64]any
 }
 
-// pickle reads pickles from protocol 2 on, which Python has written since version 2.3.
+// pickle reads pickle protocols 2 (Python 2.3) to 5.
 func (in *input) pickle() any {
 	if len(in.rest) < 3 || in.rest[0] != 0x80 || in.rest[1] > 5 || in.rest[len(in.rest)-1] != '.' {
 		return in.fail()
 	}
 	in.take(2)
-	p := &pickler{input: in, memo: map[uint64]any{}}
+	p := &unpickler{input: in, memo: map[uint64]any{}}
 	for in.err == nil {
 		op := in.take(1)
 		if len(op) == 1 && op[0] == '.' {
 			return p.pop()
 		}
-		if len(op) == 1 && !p.constant(op[0]) && !p.collect(op[0]) {
+		if len(op) == 1 && !p.execScalar(op[0]) && !p.execContainer(op[0]) {
 			return in.fail()
 		}
 	}
 	return nil
 }
 
-func (p *pickler) push(v any) { p.stack = append(p.stack, v) }
+func (p *unpickler) push(v any) { p.stack = append(p.stack, v) }
 
-func (p *pickler) pop() any {
+func (p *unpickler) pop() any {
 	if len(p.stack) == 0 {
 		return p.fail()
 	}
@@ -76,8 +77,8 @@ func (p *pickler) pop() any {
 	return v
 }
 
-// marked returns what was pushed since the last mark.
-func (p *pickler) marked() []any {
+// popMark pops and returns the values above the topmost mark, and removes the mark.
+func (p *unpickler) popMark() []any {
 	for i := len(p.stack) - 1; i >= 0; i-- {
 		if p.stack[i] == (mark{}) {
 			all := slices.Clone(p.stack[i+1:])
@@ -89,8 +90,8 @@ func (p *pickler) marked() []any {
 	return nil
 }
 
-// top is the list, dictionary or object that the next elements belong to.
-func (p *pickler) top() *pickled {
+// top returns the list, dictionary or object on top of the stack.
+func (p *unpickler) top() *pickled {
 	if len(p.stack) > 0 {
 		if v, ok := p.stack[len(p.stack)-1].(*pickled); ok {
 			return v
@@ -100,14 +101,14 @@ func (p *pickler) top() *pickled {
 	return &pickled{}
 }
 
-// little reads an unsigned number of so many bytes, the least significant first.
-func (p *pickler) little(size int) uint64 {
+// littleEndian reads a little-endian unsigned integer of size bytes.
+func (p *unpickler) littleEndian(size int) uint64 {
 	var all [8]byte
 	copy(all[:], p.take(size))
 	return binary.LittleEndian.Uint64(all[:])
 }
 
-func (p *pickler) remember(at uint64) {
+func (p *unpickler) memoPut(at uint64) {
 	if len(p.stack) == 0 {
 		p.fail()
 		return
@@ -115,7 +116,7 @@ func (p *pickler) remember(at uint64) {
 	p.memo[at] = p.stack[len(p.stack)-1]
 }
 
-func (p *pickler) recall(at uint64) {
+func (p *unpickler) memoGet(at uint64) {
 	v, ok := p.memo[at]
 	if !ok {
 		p.fail()
@@ -123,42 +124,42 @@ func (p *pickler) recall(at uint64) {
 	p.push(v)
 }
 
-// constant runs an operation that pushes a value, or that reads or writes the memo.
-func (p *pickler) constant(op byte) bool {
+// execScalar executes an opcode that pushes a constant or accesses the memo. It returns false for other opcodes.
+func (p *unpickler) execScalar(op byte) bool {
 	switch op {
 	case 'N':
 		p.push(nil)
 	case 0x88, 0x89:
 		p.push(op == 0x88)
 	case 'K':
-		p.push(p.little(1))
+		p.push(p.littleEndian(1))
 	case 'M':
-		p.push(p.little(2))
+		p.push(p.littleEndian(2))
 	case 'J':
-		p.push(int32(p.little(4)))
+		p.push(int32(p.littleEndian(4)))
 	case 0x8a:
-		p.push(p.long(int(p.little(1))))
+		p.push(p.long(int(p.littleEndian(1))))
 	case 0x8b:
-		p.push(p.long(int(p.little(4))))
+		p.push(p.long(int(p.littleEndian(4))))
 	case 'G':
-		p.push(math.Float64frombits(p.number(8)))
-	case 'U', 'C', 0x8c: // a text or bytes with a length of one byte
-		p.push(p.take(int(p.little(1))))
+		p.push(math.Float64frombits(p.bigEndian(8)))
+	case 'U', 'C', 0x8c: // string or bytes with a one-byte length
+		p.push(p.take(int(p.littleEndian(1))))
 	case 'T', 'B', 'X':
-		p.push(p.take(int(p.little(4))))
+		p.push(p.take(int(p.littleEndian(4))))
 	case 0x8d, 0x8e, 0x96:
-		p.push(p.take(int(p.little(8))))
+		p.push(p.take(int(p.littleEndian(8))))
 	case 'q':
-		p.remember(p.little(1))
+		p.memoPut(p.littleEndian(1))
 	case 'r':
-		p.remember(p.little(4))
+		p.memoPut(p.littleEndian(4))
 	case 0x94:
-		p.remember(uint64(len(p.memo)))
+		p.memoPut(uint64(len(p.memo)))
 	case 'h':
-		p.recall(p.little(1))
+		p.memoGet(p.littleEndian(1))
 	case 'j':
-		p.recall(p.little(4))
-	case 0x95: // a frame, which says how much to read at once
+		p.memoGet(p.littleEndian(4))
+	case 0x95: // FRAME: the length is only a hint for buffering
 		p.take(8)
 	default:
 		return false
@@ -166,8 +167,8 @@ func (p *pickler) constant(op byte) bool {
 	return true
 }
 
-// long is an integer of any length, in the complement of two.
-func (p *pickler) long(size int) any {
+// long reads a little-endian two's complement integer of size bytes.
+func (p *unpickler) long(size int) any {
 	data := slices.Clone(p.take(size))
 	slices.Reverse(data)
 	n := new(big.Int).SetBytes(data)
@@ -177,8 +178,9 @@ func (p *pickler) long(size int) any {
 	return n
 }
 
-// collect runs an operation that makes something of values on the stack.
-func (p *pickler) collect(op byte) bool {
+// execContainer executes an opcode that builds a container or an object from the stack. It returns false for other
+// opcodes.
+func (p *unpickler) execContainer(op byte) bool {
 	switch op {
 	case '(':
 		p.push(mark{})
@@ -187,8 +189,8 @@ func (p *pickler) collect(op byte) bool {
 	case '}':
 		p.push(&pickled{isMap: true, dict: object{}})
 	case 'l', 't', 0x91:
-		p.push(&pickled{list: p.marked()})
-	case 0x85, 0x86, 0x87: // a tuple of one to three
+		p.push(&pickled{list: p.popMark()})
+	case 0x85, 0x86, 0x87: // TUPLE1 to TUPLE3
 		all := make([]any, op-0x84)
 		for i := range all {
 			all[len(all)-1-i] = p.pop()
@@ -198,12 +200,12 @@ func (p *pickler) collect(op byte) bool {
 		v := p.pop()
 		p.extend([]any{v})
 	case 'e', 0x90:
-		p.extend(p.marked())
+		p.extend(p.popMark())
 	case 's':
 		value := p.pop()
 		p.set([]any{p.pop(), value})
 	case 'u':
-		p.set(p.marked())
+		p.set(p.popMark())
 	case '0':
 		p.pop()
 	case 'c':
@@ -211,7 +213,7 @@ func (p *pickler) collect(op byte) bool {
 	case 0x93:
 		name := p.pop()
 		p.push(textOf(p.pop()) + "." + textOf(name))
-	case 'R', 0x81: // a call of a function or class
+	case 'R', 0x81: // REDUCE, NEWOBJ
 		args, _ := p.pop().(*pickled)
 		class := textOf(p.pop())
 		if args == nil || class == "" {
@@ -219,10 +221,10 @@ func (p *pickler) collect(op byte) bool {
 		}
 		p.push(&pickled{class: class, list: args.list})
 	case 0x92:
-		p.pop() // named arguments
-		return p.collect(0x81)
+		p.pop() // NEWOBJ_EX: drop the keyword arguments
+		return p.execContainer(0x81)
 	case 'b':
-		state := p.pop() // most have a dictionary of their attributes
+		state := p.pop() // BUILD: the state is usually a dictionary of attributes
 		p.top().state = state
 	default:
 		return false
@@ -230,19 +232,19 @@ func (p *pickler) collect(op byte) bool {
 	return true
 }
 
-func (p *pickler) extend(all []any) {
+func (p *unpickler) extend(all []any) {
 	top := p.top()
 	top.list = append(top.list, all...)
 }
 
-func (p *pickler) set(pairs []any) {
+func (p *unpickler) set(pairs []any) {
 	top := p.top()
 	for i := 0; i+1 < len(pairs); i += 2 {
 		top.dict = append(top.dict, field{pairs[i], pairs[i+1]})
 	}
 }
 
-func (p *pickler) line() string { return p.until('\n') }
+func (p *unpickler) line() string { return p.until('\n') }
 
 func textOf(v any) string {
 	switch v := v.(type) {

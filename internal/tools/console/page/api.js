@@ -1,17 +1,17 @@
-// Requests to redis-console, and replies of the server as values of JavaScript. internal/tools/console/doc.go has the
-// protocol.
+// Client of the console's HTTP API, and conversion of server replies to JavaScript values. The protocol is documented
+// in internal/tools/console/doc.go.
 
 import { dialog, h } from './ui.js';
 
 let token = '';
 
-// Bytes is a string of the server that is not UTF-8. Commands take it as an argument.
+// Bytes is a Redis string that is not valid UTF-8. It can be passed as a command argument.
 export class Bytes {
 	constructor(data) {
 		this.data = data;
 	}
 
-	// toString escapes what cannot be shown, as redis-cli does.
+	// toString escapes unprintable bytes as redis-cli does.
 	toString() {
 		let text = '';
 		for (const byte of this.data) {
@@ -21,9 +21,9 @@ export class Bytes {
 		return text;
 	}
 
-	// parse reads what toString has written.
+	// parse is the inverse of toString.
 	static parse(text) {
-		const parts = text.split(/\\x([0-9a-f]{2})/i); // every second one is a byte
+		const parts = text.split(/\\x([0-9a-f]{2})/i); // odd elements are escaped bytes
 		const encoder = new TextEncoder();
 		return new Bytes(
 			Uint8Array.from(parts.flatMap((part, i) => (i % 2 ? parseInt(part, 16) : [...encoder.encode(part)]))),
@@ -39,24 +39,24 @@ export class Bytes {
 	}
 }
 
-// Cut is a string of which only the beginning was read, since it is long. No command takes it as an argument.
-export class Cut {
-	constructor(begin, length) {
-		this.begin = begin;
-		this.length = length; // in bytes, of the whole
+// Truncated is the prefix of a long string. It cannot be passed as a command argument.
+export class Truncated {
+	constructor(prefix, length) {
+		this.prefix = prefix;
+		this.length = length; // of the full string, in bytes
 	}
 
 	toString() {
-		return this.begin + '…';
+		return this.prefix + '…';
 	}
 }
 
-// What cannot be seen in a text, or takes the place of something else: control characters, spaces of all kinds but the
-// usual one, marks of direction, and what has no width. A backslash counts only where it would look like an escape.
+// Characters that are invisible or ambiguous: control characters, unusual, leading, trailing or repeated spaces,
+// direction marks and zero-width characters. A backslash matches only where it would look like an escape.
 const invisible = /[\p{C}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800]|(?! )\p{Zs}|\\(?=[xu])|^ | $|(?<= ) /gu;
 
-// nameOf is the name of a key as the page shows it: different names never look the same.
-export const nameOf = (key) =>
+// displayName escapes a key name so that different names never look the same.
+export const displayName = (key) =>
 	typeof key === 'string'
 		? key.replace(invisible, (char) => {
 				const hex = char.codePointAt(0).toString(16);
@@ -64,14 +64,14 @@ export const nameOf = (key) =>
 			})
 		: String(key);
 
-// ReplyError is an error that the server replied.
+// ReplyError is an error reply from the server.
 export class ReplyError extends Error {
 	get code() {
 		return this.message.split(' ', 1)[0];
 	}
 }
 
-// RequestError says that a request was refused, or that the console or the server could not be reached.
+// RequestError reports a rejected request, or that the console or the server is unreachable.
 export class RequestError extends Error {
 	constructor(message, status) {
 		super(message);
@@ -79,8 +79,8 @@ export class RequestError extends Error {
 	}
 }
 
-// decode turns a reply into a value: a map into a Map, a set into an array, a double into a number, an error into a
-// ReplyError, and texts of all kinds into strings.
+// decode converts a JSON reply: a map to a Map, a set to an array, a double to a number, an error to a ReplyError, and
+// every kind of text to a string.
 export function decode(reply) {
 	if (reply === null || typeof reply !== 'object') {
 		return reply;
@@ -93,7 +93,7 @@ export function decode(reply) {
 		case 'bytes':
 			return new Bytes(Uint8Array.from(atob(value), (c) => c.charCodeAt(0)));
 		case 'cut':
-			return new Cut(decode(value[0]), value[1]);
+			return new Truncated(decode(value[0]), value[1]);
 		case 'error':
 			return new ReplyError(value);
 		case 'integer':
@@ -115,7 +115,7 @@ export function decode(reply) {
 	return value;
 }
 
-// pairs are the keys and values of a reply that is a map, or an array of pairs, or, as before Redis 6, of both in turn.
+// pairs returns [key, value] pairs from a Map, an array of pairs, or a flat RESP2 array.
 export function pairs(reply) {
 	if (reply instanceof Map) {
 		return [...reply];
@@ -141,7 +141,7 @@ async function request(path, body, signal) {
 			signal,
 		});
 	} catch (error) {
-		throw error.name === 'AbortError' ? error : new RequestError('redis-console cannot be reached.', 0);
+		throw error.name === 'AbortError' ? error : new RequestError('Cannot connect to redis-console.', 0);
 	}
 	if (!response.ok) {
 		const { error } = await response.json().catch(() => ({ error: response.statusText }));
@@ -153,15 +153,15 @@ async function request(path, body, signal) {
 	return response;
 }
 
-// confirmed runs what may change something: of a server that is marked as production the console wants to know whether
-// the visitor is sure. consent is an object that remembers the answer for all that is done with it.
-async function confirmed(run, consent = {}) {
+// withConfirmation runs a request that may write. If the server is marked as production, it asks the user and repeats
+// the request. Requests that share a consent object ask only once.
+async function withConfirmation(run, consent = {}) {
 	const answer = await run(consent.given);
 	if (!answer.ask) {
 		return answer;
 	}
 	const question = h('pre', { tabindex: 0 }, answer.ask);
-	consent.given = Boolean(await dialog('Change production?', question, { action: 'Change it', danger: true }));
+	consent.given = Boolean(await dialog('Modify a production server?', question, { action: 'Confirm', danger: true }));
 	if (!consent.given) {
 		throw new Error('Nothing was changed.');
 	}
@@ -169,92 +169,91 @@ async function confirmed(run, consent = {}) {
 }
 
 const send = (path, body, signal, consent) =>
-	confirmed(async (sure) => (await request(path, { ...body, sure }, signal)).json(), consent);
+	withConfirmation(async (sure) => (await request(path, { ...body, sure }, signal)).json(), consent);
 
-// servers are those that the console shows: {name, group, color, production, path}.
+// servers returns the configured servers: {name, group, color, production, path}.
 export const servers = async () => (await request('servers', {})).json();
 
-// setReading lets the session change nothing any more, or again.
-export const setReading = (on) => request('reading', { on });
+// setReadOnly turns the session's read-only mode on or off.
+export const setReadOnly = (on) => request('reading', { on });
 
-// enter returns who is logged in: {user, server, db, rights}. rights says which of the commands that visitor may run.
-async function enter(path, commands, who) {
-	const session = await (await request(path, { commands, ...who })).json();
+// openSession returns the session: {user, server, db, permissions}. permissions maps each of commands to a boolean.
+async function openSession(path, commands, credentials) {
+	const session = await (await request(path, { commands, ...credentials })).json();
 	token = session.token;
-	return { ...session, rights: named(commands, session) };
+	return { ...session, permissions: byCommand(commands, session) };
 }
 
-const named = (commands, { may }) => Object.fromEntries(commands.map((name, i) => [name, may[i]]));
+const byCommand = (commands, { may }) => Object.fromEntries(commands.map((name, i) => [name, may[i]]));
 
-// rightsOn says which of some commands the visitor may run on a key.
-export const rightsOn = async (key, commands, signal) =>
-	named(commands, await (await request('rights', { commands, key: args([key])[0] }, signal)).json());
+// permissionsForKey returns which of commands the user may run on a key.
+export const permissionsForKey = async (key, commands, signal) =>
+	byCommand(commands, await (await request('rights', { commands, key: encodeArgs([key])[0] }, signal)).json());
 
-// session goes on with the session that there is. Without one it begins one if the server wants no password; that is a
-// RequestError of status 401 if it does, or if begin is false.
-export const session = (commands, begin) => enter('session', commands, { begin });
+// session resumes the current session. If there is none and begin is true, it tries to log in without a password. It
+// throws a RequestError with status 401 if a login is required.
+export const session = (commands, begin) => openSession('session', commands, { begin });
 
-export const login = (commands, user, password) => enter('login', commands, { user, password });
+export const login = (commands, user, password) => openSession('login', commands, { user, password });
 
 export const logout = () => request('logout', {});
 
-// args are the arguments of a command as a request has them.
-const args = (command) =>
+// encodeArgs converts the arguments of a command to their JSON form.
+const encodeArgs = (command) =>
 	command.map((arg) => {
-		if (arg instanceof Cut) {
-			throw new Error(
-				`Only the beginning was read: with ${arg.length.toLocaleString('en')} bytes it is too long here.`,
-			);
+		if (arg instanceof Truncated) {
+			throw new Error(`This value is too long for the console (${arg.length.toLocaleString('en')} bytes).`);
 		}
 		return arg instanceof Bytes ? arg : String(arg);
 	});
 
-// replies runs commands in one go and returns their replies as they came, for decode or to show their types. keep is how
-// many bytes of each string are wanted, 0 for all.
-export async function replies(commands, { db = 0, node = '', keep = 0, signal, consent } = {}) {
-	return (await send('command', { db, node, keep, commands: commands.map(args) }, signal, consent)).replies;
+// pipeline runs commands and returns their replies, not yet decoded. Strings longer than keep bytes are truncated,
+// unless keep is 0.
+export async function pipeline(commands, { db = 0, node = '', keep = 0, signal, consent } = {}) {
+	return (await send('command', { db, node, keep, commands: commands.map(encodeArgs) }, signal, consent)).replies;
 }
 
-// scan looks at some of a server's keys: see internal/tools/console/scan.go.
-export const scan = async (asked, signal) => (await request('scan', asked, signal)).json();
+// scan returns the next batch of a server's keys; see internal/tools/console/scan.go.
+export const scan = async (params, signal) => (await request('scan', params, signal)).json();
 
-// decoded is what a value is that a program has packed: {steps: ['gzip', 'msgpack'], text}.
-export const decoded = async (value, signal) => (await request('decode', { value: args([value])[0] }, signal)).json();
+// decodeValue decompresses and deserializes a value: {steps: ['gzip', 'msgpack'], text}.
+export const decodeValue = async (value, signal) =>
+	(await request('decode', { value: encodeArgs([value])[0] }, signal)).json();
 
-// exported are the commands that make keys again, a line for each.
-export const exported = async (keys, { db, node, signal }) =>
-	(await request('export', { db, node, keys: args(keys) }, signal)).text();
+// exportKeys returns the commands that recreate keys, one per line.
+export const exportKeys = async (keys, { db, node, signal }) =>
+	(await request('export', { db, node, keys: encodeArgs(keys) }, signal)).text();
 
-// load runs the commands of a file that was exported. It returns {keys, skipped, errors}.
-export const load = (file, replace, { db, signal }) =>
-	confirmed(async (sure) => {
-		const how = new URLSearchParams({ db, replace: replace ? 1 : '', sure: sure ? 1 : '' });
-		return (await request('import?' + how, file, signal)).json();
+// importFile imports an exported file and returns {keys, skipped, errors}.
+export const importFile = (file, replace, { db, signal }) =>
+	withConfirmation(async (sure) => {
+		const query = new URLSearchParams({ db, replace: replace ? 1 : '', sure: sure ? 1 : '' });
+		return (await request('import?' + query, file, signal)).json();
 	});
 
-// runIf runs commands if others still have the replies that were seen: [[command, reply], ...]. It returns {replies},
-// or {now} with what those reply by now, or {unsure} with the reason why that cannot be found out.
+// runIf runs commands if each read command in seen, [[command, reply], ...], still has the same reply. It returns
+// {replies} on success, {now} with the current replies on a conflict, or {unsure} with the reason why it cannot check.
 export async function runIf(commands, { key, seen }, { db, node, signal }) {
-	const looks = seen.map(([command, reply]) => ({
-		command: args(command),
-		reply: [reply].flat(Infinity).map((value) => (value === null ? null : args([value])[0])),
+	const checks = seen.map(([command, reply]) => ({
+		command: encodeArgs(command),
+		reply: [reply].flat(Infinity).map((value) => (value === null ? null : encodeArgs([value])[0])),
 	}));
-	const body = { db, node, commands: commands.map(args), if: { key, seen: looks } };
+	const body = { db, node, commands: commands.map(encodeArgs), if: { key, seen: checks } };
 	const { replies, now, unsure } = await send('command', body, signal);
 	return { replies: replies?.map(decode), now: now?.map(decode), unsure };
 }
 
-// each runs commands on several nodes at once. A node is its replies, or a RequestError if it does not answer.
+// each runs commands on several nodes concurrently. It returns, for each node, its replies or a RequestError.
 export async function each(commands, nodes, { db = 0, signal } = {}) {
-	const answer = await send('each', { db, nodes, commands: commands.map(args) }, signal);
+	const answer = await send('each', { db, nodes, commands: commands.map(encodeArgs) }, signal);
 	return answer.nodes.map(({ replies, error }) => (replies ? replies.map(decode) : new RequestError(error, 502)));
 }
 
-// cluster asks for the work on the cluster, or changes it: see clusterRequest in internal/tools/console/cluster.go.
-export const cluster = (asked = {}, signal) => send('cluster', asked, signal);
+// cluster polls or controls the cluster job; see clusterRequest in internal/tools/console/cluster.go.
+export const cluster = (params = {}, signal) => send('cluster', params, signal);
 
-// lines calls take with each line of JSON that answers a request, until it ends or signal is aborted.
-async function lines(path, body, take, signal) {
+// readLines calls onMessage for each line of JSON in the response, until the response ends or signal is aborted.
+async function readLines(path, body, onMessage, signal) {
 	const response = await request(path, body, signal);
 	const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
 	let rest = '';
@@ -267,21 +266,21 @@ async function lines(path, body, take, signal) {
 		rest = lines.pop();
 		for (const line of lines) {
 			if (line) {
-				take(JSON.parse(line));
+				onMessage(JSON.parse(line));
 			}
 		}
 	}
 }
 
-// stream calls take with each message of MONITOR or a SUBSCRIBE, until signal is aborted or the server ends it.
-export const stream = (command, take, { db = 0, node = '', signal } = {}) =>
-	lines('stream', { db, node, command }, (message) => take(decode(message)), signal);
+// stream calls onMessage for each message of MONITOR or SUBSCRIBE, until signal is aborted or the connection closes.
+export const stream = (command, onMessage, { db = 0, node = '', signal } = {}) =>
+	readLines('stream', { db, node, command }, (message) => onMessage(decode(message)), signal);
 
-// runLine runs {id, db, line, sure} in a command line and calls take with each output.
-export const runLine = (line, take, signal) => lines('line', line, take, signal);
+// runLine runs {id, db, line, sure} on a command line and calls onMessage for each output.
+export const runLine = (line, onMessage, signal) => readLines('line', line, onMessage, signal);
 
-// complete tells what may follow {db, line, tab}.
+// complete returns the hint and completions for {db, line, tab}.
 export const complete = async (line, signal) => (await request('complete', line, signal)).json();
 
-// parameters are those of redis.conf that are known: {names, default, values, meaning, group, fixed, secret}.
+// parameters returns the documented parameters of redis.conf: {names, default, values, meaning, group, fixed, secret}.
 export const parameters = async () => (await request('parameters', {})).json();

@@ -1,5 +1,5 @@
-// The frame of the page: login, navigation, and the view that the address names: #/VIEW/PATH, or #/DB/VIEW/PATH in
-// another database than the one in which a session begins.
+// The application shell: login, header, navigation and routing. The URL fragment is #/VIEW/PATH, or #/DB/VIEW/PATH for
+// a database other than the session's default.
 
 import * as api from './api.js';
 import { Context } from './context.js';
@@ -7,30 +7,31 @@ import { parseInfo, numbered } from './info.js';
 import { field, h, icon, notice, plural } from './ui.js';
 import { views } from './views/index.js';
 
-// app is what all views share.
+// app is the state that all views share.
 const app = {
 	session: null, // {user, server, db}
 	db: 0,
-	rights: {}, // what the visitor may do, by the names of commands
+	permissions: {}, // by command name
 	go(view, ...path) {
-		location.hash = place(view, ...path);
+		location.hash = hashFor(view, ...path);
 	},
 };
 
-let servers = []; // that the console shows
+let servers = []; // all configured servers
 
-let shown = null; // {view, context, leave: AbortController}
+let current = null; // {view, context, leave: AbortController}
 
-const place = (view, ...path) =>
-	'#/' + [...(app.db === app.session.db ? [] : [app.db]), view, ...path.map(encodePart)].join('/');
+const hashFor = (view, ...path) =>
+	'#/' + [...(app.db === app.session.db ? [] : [app.db]), view, ...path.map(encodeSegment)].join('/');
 
-// A part of an address is a string or Bytes: of these each byte is escaped, which is no valid UTF-8 for decodePart.
-const encodePart = (part) =>
+// A path segment is a string or Bytes. Bytes are percent-encoded one by one; decodeSegment recognizes them because they
+// are not valid UTF-8.
+const encodeSegment = (part) =>
 	part instanceof api.Bytes
 		? [...part.data].map((byte) => '%' + byte.toString(16).padStart(2, '0')).join('')
 		: encodeURIComponent(part);
 
-function decodePart(text) {
+function decodeSegment(text) {
 	try {
 		return decodeURIComponent(text);
 	} catch {
@@ -38,7 +39,7 @@ function decodePart(text) {
 	}
 }
 
-// Commands that the page needs, or offers to those who may run them.
+// The commands whose permissions are checked at login.
 const commands = [
 	...new Set(['INFO', 'SELECT', ...views.flatMap((view) => [...(view.needs ?? []), ...(view.uses ?? [])])]),
 ];
@@ -46,56 +47,56 @@ const commands = [
 async function start() {
 	try {
 		const session = api.session(commands, true);
-		session.catch(() => {}); // it is waited for below
+		session.catch(() => {}); // awaited below
 		servers = await api.servers();
-		enter(await session);
+		startSession(await session);
 	} catch (error) {
 		showLogin(error.message.startsWith('NOAUTH') ? '' : error.message);
 	}
 }
 
-function enter(session) {
-	leaveView(); // it belongs to another session
+function startSession(session) {
+	leaveView(); // the view belongs to the previous session
 	app.session = session;
 	app.db = session.db;
-	app.rights = session.rights;
+	app.permissions = session.permissions;
 	showFrame();
 	route();
 }
 
 function leaveView() {
-	shown?.leave.abort();
-	shown = null;
+	current?.controller.abort();
+	current = null;
 }
 
 function showLogin(message) {
 	leaveView();
-	const told = h('p.error', { role: 'alert' }, message);
+	const errorText = h('p.error', { role: 'alert' }, message);
 	const button = h('button.primary', 'Log in');
 	const submit = async (event) => {
 		event.preventDefault();
-		const who = new FormData(event.target);
+		const form = new FormData(event.target);
 		button.disabled = true;
-		told.textContent = '';
+		errorText.textContent = '';
 		try {
-			enter(await api.login(commands, who.get('user'), who.get('password')));
+			startSession(await api.login(commands, form.get('user'), form.get('password')));
 		} catch (error) {
-			told.textContent = error.message.startsWith('WRONGPASS')
-				? 'This user and password are not known to the server.'
+			errorText.textContent = error.message.startsWith('WRONGPASS')
+				? 'Invalid user name or password.'
 				: error.message;
 		}
 		button.disabled = false;
 	};
 	document.title = 'Log in – redis-console';
 	document.body.replaceChildren(
-		servers.length > 1 ? h('header', chooser()) : '',
+		servers.length > 1 ? h('header', serverSelector()) : '',
 		h(
 			'main.login',
 			h(
 				'form.card',
 				{ onsubmit: submit },
 				h('h1', icon('logo'), 'redis-console'),
-				h('p.muted', 'Log in with a user of the server.'),
+				h('p.muted', 'Log in with your credentials for the server.'),
 				field('User', {
 					name: 'user',
 					value: 'default',
@@ -104,7 +105,7 @@ function showLogin(message) {
 					spellcheck: 'false',
 				}),
 				field('Password', { name: 'password', type: 'password', autocomplete: 'current-password' }),
-				told,
+				errorText,
 				button,
 			),
 		),
@@ -112,14 +113,14 @@ function showLogin(message) {
 	document.querySelector('input[type=password]').focus();
 }
 
-const possible = () => views.filter((view) => (view.needs ?? []).every((name) => app.rights[name]));
+const availableViews = () => views.filter((view) => (view.needs ?? []).every((name) => app.permissions[name]));
 
-// chooser names the server, and leads to the others: each has a page and a session of its own.
-function chooser() {
-	const here = servers.find(({ path }) => path === decodeURI(location.pathname)) ?? servers[0];
+// serverSelector shows the current server and links to the others, each of which has its own page and session.
+function serverSelector() {
+	const thisServer = servers.find(({ path }) => path === decodeURI(location.pathname)) ?? servers[0];
 	const groups = Map.groupBy(servers, ({ group }) => group);
-	const option = ({ name, path }) => h('option', { value: path, selected: path === here.path }, name);
-	const go = () => location.assign(choice.value + (shown ? '#/' + shown.view.name : ''));
+	const option = ({ name, path }) => h('option', { value: path, selected: path === thisServer.path }, name);
+	const go = () => location.assign(choice.value + (current ? '#/' + current.view.name : ''));
 	const choice = h(
 		'select',
 		{ 'aria-label': 'Server', onchange: go },
@@ -127,30 +128,30 @@ function chooser() {
 	);
 	const el = h(
 		'div.server',
-		servers.length > 1 ? choice : h('strong', here.name),
-		here.production && h('span.production', 'production'),
+		servers.length > 1 ? choice : h('strong', thisServer.name),
+		thisServer.production && h('span.production', 'production'),
 		app.session && h('span.muted', app.session.user),
 	);
-	el.style.setProperty('--mark', here.color || (here.production ? 'var(--bad)' : 'transparent'));
+	el.style.setProperty('--mark', thisServer.color || (thisServer.production ? 'var(--bad)' : 'transparent'));
 	return el;
 }
 
 function showFrame() {
 	leaveView();
-	const links = possible().map((view, i) =>
-		h(
-			'a',
-			{ 'data-view': view.name, title: `Alt+${i + 1}` },
-			icon(view.icon),
-			h('span', view.title),
-		),
+	const links = availableViews().map((view, i) =>
+		h('a', { 'data-view': view.name, title: `Alt+${i + 1}` }, icon(view.icon), h('span', view.title)),
 	);
-	const isReading = h('input', { type: 'checkbox', checked: app.session.reading, disabled: app.session.fixed });
-	const reading = h('label.reading', { title: 'Nothing can be changed' }, isReading, ' Read only');
-	isReading.addEventListener('change', async () => {
+	const readOnlyBox = h('input', { type: 'checkbox', checked: app.session.reading, disabled: app.session.fixed });
+	const readOnlyLabel = h(
+		'label.read-only',
+		{ title: 'Block all writes in this session' },
+		readOnlyBox,
+		' Read only',
+	);
+	readOnlyBox.addEventListener('change', async () => {
 		try {
-			await api.setReading(isReading.checked);
-			enter(await api.session(commands, false));
+			await api.setReadOnly(readOnlyBox.checked);
+			startSession(await api.session(commands, false));
 		} catch (error) {
 			notice(error.message, 'bad');
 		}
@@ -160,16 +161,16 @@ function showFrame() {
 		h(
 			'a.skip',
 			{ href: '#content', onclick: (event) => (event.preventDefault(), document.querySelector('main').focus()) },
-			'To the content',
+			'Skip to content',
 		),
 		h(
 			'header',
-			chooser(),
-			reading,
+			serverSelector(),
+			readOnlyLabel,
 			databases,
 			h(
 				'button.plain',
-				{ type: 'button', title: 'Log out', 'aria-label': 'Log out', onclick: leave },
+				{ type: 'button', title: 'Log out', 'aria-label': 'Log out', onclick: logOut },
 				icon('leave'),
 			),
 		),
@@ -179,30 +180,29 @@ function showFrame() {
 	fillDatabases(databases);
 }
 
-// fillDatabases lists the databases that have keys, the one in use, and the first sixteen; a cluster has hardly ever more
-// than one.
+// fillDatabases lists the current database, all databases with keys and, except in a cluster, the first sixteen.
 async function fillDatabases(select) {
-	const filled = new Map([[app.db, 0]]);
-	let most = app.rights.SELECT ? 16 : 0;
-	if (app.rights.INFO) {
+	const keyCounts = new Map([[app.db, 0]]);
+	let minListed = app.permissions.SELECT ? 16 : 0;
+	if (app.permissions.INFO) {
 		const [keyspace, cluster] = (
-			await api.replies([
+			await api.pipeline([
 				['INFO', 'keyspace'],
 				['INFO', 'cluster'],
 			])
 		).map((text) => parseInfo(api.decode(text)));
 		for (const [number, { keys }] of numbered(keyspace, 'db')) {
-			filled.set(number, keys);
+			keyCounts.set(number, keys);
 		}
 		if (cluster.cluster_enabled) {
-			filled.set(app.db, await new Context(app, [], new AbortController().signal).size());
-			most = 0;
+			keyCounts.set(app.db, await new Context(app, [], new AbortController().signal).keyCount());
+			minListed = 0;
 		}
 	}
-	for (let i = 0; i < most; i++) {
-		filled.set(i, filled.get(i) ?? 0);
+	for (let i = 0; i < minListed; i++) {
+		keyCounts.set(i, keyCounts.get(i) ?? 0);
 	}
-	const sorted = [...filled].sort(([a], [b]) => a - b);
+	const sorted = [...keyCounts].sort(([a], [b]) => a - b);
 	select.replaceChildren(
 		...sorted.map(([number, keys]) =>
 			h(
@@ -215,20 +215,20 @@ async function fillDatabases(select) {
 }
 
 function chooseDB(db) {
-	if (shown) {
-		const { view, context } = shown;
+	if (current) {
+		const { view, context } = current;
 		leaveView();
 		app.db = db;
 		app.go(view.name, ...context.path);
 	}
 }
 
-async function leave() {
+async function logOut() {
 	await api.logout().catch((error) => notice(error.message, 'bad'));
 	showLogin('');
 }
 
-// route shows the view that the address names, or tells the one that is shown of its new path.
+// route mounts the view that the URL names, or passes the new path to the view if it is already mounted.
 function route() {
 	if (!app.session) {
 		return;
@@ -244,46 +244,46 @@ function route() {
 		app.db = db;
 		fillDatabases(document.querySelector('header select[aria-label=Database]'));
 	}
-	const view = views.find((v) => v.name === name) ?? possible()[0];
+	const view = views.find((v) => v.name === name) ?? availableViews()[0];
 	const main = document.querySelector('main');
-	const lacking = view?.needs?.find((command) => !app.rights[command]);
-	if (!view || !main || lacking) {
+	const deniedCommand = view?.needs?.find((command) => !app.permissions[command]);
+	if (!view || !main || deniedCommand) {
 		leaveView();
-		const why = lacking
-			? `${view.title} needs ${lacking}: this server does not have it, or ${app.session.user} may not run it.`
-			: 'This user may not run any command that a view needs.';
-		main?.replaceChildren(h('p.empty', why));
+		const reason = deniedCommand
+			? `${view.title} requires ${deniedCommand}. The server does not support it, or ${app.session.user} may not run it.`
+			: 'This user does not have the permissions for any view.';
+		main?.replaceChildren(h('p.empty', reason));
 		return;
 	}
-	const path = parts.map(decodePart);
-	if (shown?.view === view && shown.context.onpath) {
-		shown.context.path = path;
-		shown.context.onpath(path);
+	const path = parts.map(decodeSegment);
+	if (current?.view === view && current.context.onpath) {
+		current.context.path = path;
+		current.context.onpath(path);
 		return;
 	}
-	shown?.leave.abort();
+	current?.controller.abort();
 	const controller = new AbortController();
-	shown = { view, context: new Context(app, path, controller.signal), leave: controller };
+	current = { view, context: new Context(app, path, controller.signal), controller };
 	for (const link of document.querySelectorAll('nav a')) {
-		link.href = place(link.dataset.view);
+		link.href = hashFor(link.dataset.view);
 		link.toggleAttribute('aria-current', link.dataset.view === view.name);
 	}
 	document.title = `${view.title} – ${document.querySelector('.server :is(strong, :checked)').textContent}`;
 	const el = h('div.view.' + view.name, h('h1', view.title));
 	main.replaceChildren(el);
-	view.mount(el, shown.context);
+	view.mount(el, current.context);
 }
 
 addEventListener('hashchange', route);
-// Another window of this browser may have begun a session, which is for all of them.
+// Windows of one browser share the session cookie, so another window may have logged in again.
 addEventListener('sessionend', () =>
 	api
 		.session(commands, false)
-		.then(enter)
-		.catch(() => showLogin('The session has ended. Log in again.')),
+		.then(startSession)
+		.catch(() => showLogin('Your session has ended. Please log in again.')),
 );
 addEventListener('keydown', (event) => {
-	const view = event.altKey && possible()[Number(event.code.replace('Digit', '')) - 1];
+	const view = event.altKey && availableViews()[Number(event.code.replace('Digit', '')) - 1];
 	if (view && app.session) {
 		event.preventDefault();
 		app.go(view.name);

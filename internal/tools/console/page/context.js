@@ -1,32 +1,32 @@
-// What a view gets to work with. Everything that is begun here ends when the view is left.
+// Context is a view's access to the server. Everything started through it is canceled when the user leaves the view.
 
 import * as api from './api.js';
 import { notice } from './ui.js';
 
 export class Context {
-	// app has {session, db, rights, go}; path is what follows the view's name in the address.
+	// app is {session, db, permissions, go}. path holds the URL segments after the view's name.
 	constructor(app, path, signal) {
 		this.app = app;
 		this.path = path;
-		this.signal = signal; // aborted when the view is left
-		this.onpath = null; // a function that shows another path without mounting the view anew
-		this.view = this; // the context of the whole view, see within
-		this.node = ''; // the server that runs the commands, see at
-		this.consent = undefined; // see asking
-		this.keep = 0; // bytes of each string in replies, see keeping
-		this.rights = app.rights; // see on
+		this.signal = signal; // aborted when the user leaves the view
+		this.onpath = null; // set by a view that handles path changes without being mounted again
+		this.view = this; // the root context of the view; see withSignal
+		this.node = ''; // the node that runs commands; see forNode
+		this.consent = undefined; // see withConsent
+		this.keep = 0; // see withTruncation
+		this.permissions = app.permissions; // see forKey
 	}
 
 	get db() {
 		return this.app.db;
 	}
 
-	// may says whether the visitor may run a command, of those that the view names in needs and uses.
+	// may reports whether the user may run a command that the view lists in needs or uses.
 	may(name) {
-		return this.rights[name] === true;
+		return this.permissions[name] === true;
 	}
 
-	// run returns the reply to one command, and throws if it is an error.
+	// run returns the reply to one command. It throws an error reply.
 	async run(...args) {
 		const [reply] = await this.runAll([args]);
 		if (reply instanceof api.ReplyError) {
@@ -35,23 +35,23 @@ export class Context {
 		return reply;
 	}
 
-	// runAll runs commands in one go, on another server of the group if node is given. Errors are among the replies.
+	// runAll pipelines commands, on node if given. Error replies are returned, not thrown.
 	async runAll(commands, { node = this.node } = {}) {
 		const { db, keep, signal, consent } = this;
-		return (await api.replies(commands, { db, node, keep, signal, consent })).map(api.decode);
+		return (await api.pipeline(commands, { db, node, keep, signal, consent })).map(api.decode);
 	}
 
-	// runEach runs commands on several nodes, and returns for each its replies, or an error if it does not answer.
+	// runEach runs commands on several nodes and returns, for each node, its replies or an error.
 	runEach(commands, nodes) {
 		return api.each(commands, nodes, { db: this.db, signal: this.signal });
 	}
 
-	// stream calls take with each message of MONITOR or a SUBSCRIBE.
-	stream(command, take, { node } = {}) {
-		return api.stream(command, take, { db: this.db, node, signal: this.signal });
+	// stream calls onMessage for each message of MONITOR or SUBSCRIBE.
+	stream(command, onMessage, { node } = {}) {
+		return api.stream(command, onMessage, { db: this.db, node, signal: this.signal });
 	}
 
-	// try runs a function that may fail and tells the visitor if it did. It returns whether all went well.
+	// try runs action, shows any error as a notice, and reports whether action succeeded.
 	async try(action) {
 		try {
 			await action();
@@ -64,7 +64,7 @@ export class Context {
 		}
 	}
 
-	// every runs a function now and then again each so many milliseconds, but not while nobody sees the page.
+	// every runs action now and then every period milliseconds. It skips runs while the page is hidden.
 	async every(period, action) {
 		let failed = false;
 		while (!this.signal.aborted) {
@@ -79,69 +79,69 @@ export class Context {
 					failed = true;
 				}
 			}
-			await this.pause(period);
+			await this.sleep(period);
 		}
 	}
 
-	// pause waits, or ends at once when the view is left.
-	pause(milliseconds) {
+	// sleep waits, but returns early when the context is canceled.
+	sleep(milliseconds) {
 		return new Promise((resolve) => {
 			const timer = setTimeout(resolve, milliseconds);
 			this.signal.addEventListener('abort', () => (clearTimeout(timer), resolve()), { once: true });
 		});
 	}
 
-	// within is a context for a part of the view, which ends when signal is aborted, or with the view.
-	within(signal) {
-		const part = new Context(this.app, this.path, AbortSignal.any([this.signal, signal]));
-		part.view = this.view;
-		part.rights = this.rights;
-		return part;
+	// withSignal returns a child context that is also canceled by signal.
+	withSignal(signal) {
+		const child = new Context(this.app, this.path, AbortSignal.any([this.signal, signal]));
+		child.view = this.view;
+		child.permissions = this.permissions;
+		return child;
 	}
 
-	// at is a context whose commands another server of the group runs.
-	at(node) {
-		const there = this.within(this.signal);
-		there.node = node;
-		return there;
+	// forNode returns a context that runs its commands on another node.
+	forNode(node) {
+		const child = this.withSignal(this.signal);
+		child.node = node;
+		return child;
 	}
 
-	// on is a context for one key: may says what the visitor may do with it.
-	async on(key) {
-		const { rights } = this.app;
-		const possible = Object.keys(rights).filter((name) => rights[name]);
-		const part = this.within(this.signal);
-		part.rights = await api.rightsOn(key, possible, this.signal);
-		return part;
+	// forKey returns a context whose may method reports the permissions for one key.
+	async forKey(key) {
+		const { permissions } = this.app;
+		const allowed = Object.keys(permissions).filter((name) => permissions[name]);
+		const child = this.withSignal(this.signal);
+		child.permissions = await api.permissionsForKey(key, allowed, this.signal);
+		return child;
 	}
 
-	// asking is a context for one change that takes many commands: the visitor is asked about production once.
-	asking() {
-		const part = this.within(this.signal);
-		part.consent = {};
-		return part;
+	// withConsent returns a context for a change of many commands, which asks for production confirmation only once.
+	withConsent() {
+		const child = this.withSignal(this.signal);
+		child.consent = {};
+		return child;
 	}
 
-	// keeping is a context that gets a Cut for each string that is longer than so many bytes.
-	keeping(bytes) {
-		const part = this.within(this.signal);
-		part.keep = bytes;
-		return part;
+	// withTruncation returns a context that receives strings longer than the given size as Truncated.
+	withTruncation(bytes) {
+		const child = this.withSignal(this.signal);
+		child.keep = bytes;
+		return child;
 	}
 
-	// go shows another place: go('keys', name).
+	// go navigates to a view: go('keys', name).
 	go(view, ...path) {
 		this.app.go(view, ...path);
 	}
 
-	// size is how many keys the database has, on all masters together; null if the visitor may not know that.
-	async size() {
+	// keyCount returns the number of keys in the database across all masters, or null if DBSIZE is denied.
+	async keyCount() {
 		const sizes = (await this.masters()).map((node) => this.runAll([['DBSIZE']], { node }));
 		const known = (await Promise.all(sizes)).flat().filter((n) => typeof n === 'number');
 		return known.length > 0 ? known.reduce((sum, n) => sum + n, 0) : null;
 	}
 
-	// masters are the nodes that have the keys: several in a cluster, else one, which is undefined.
+	// masters returns the addresses of a cluster's masters, or [undefined] for the configured server alone.
 	async masters() {
 		const [nodes] = await this.runAll([['CLUSTER', 'NODES']]);
 		if (typeof nodes !== 'string') {

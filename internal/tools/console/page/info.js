@@ -1,7 +1,7 @@
-// INFO as an object.
+// Parsing of INFO.
 
-// parseInfo reads the reply to INFO: {redis_version: '7.2.0', used_memory: 1234, db0: {keys: 5, expires: 0}, ...}.
-// Numbers are numbers, and lists of name=value are objects.
+// parseInfo converts a reply to INFO to an object: {redis_version: '7.2.0', used_memory: 1234, db0: {keys: 5}, ...}.
+// Numeric values become numbers, and name=value lists become objects.
 export function parseInfo(text) {
 	const info = {};
 	for (const line of text.split('\r\n')) {
@@ -13,8 +13,14 @@ export function parseInfo(text) {
 	return info;
 }
 
-// isVermilion says whether a server is ours: some advice is true for it alone, and some for all others.
-export const isVermilion = (info) => info.monotonic_clock === 'Go runtime';
+// isVermilion reports whether the server is Vermilion. Some advice differs between products.
+export const isVermilion = (info) => info.vermilion_version !== undefined;
+
+// productVersion returns the server's name and version. For Vermilion it adds the product that Vermilion emulates.
+export function productVersion(info) {
+	const product = info.valkey_version ? 'Valkey ' + info.valkey_version : 'Redis ' + info.redis_version;
+	return isVermilion(info) ? `Vermilion ${info.vermilion_version} (compatible with ${product})` : product;
+}
 
 function parseValue(text) {
 	if (/^-?\d+(\.\d+)?$/.test(text)) {
@@ -31,7 +37,7 @@ function parseValue(text) {
 	return text;
 }
 
-// numbered returns the fields name0, name1 ... with their numbers: the databases, the replicas.
+// numbered returns [n, value] for the fields name0, name1 ..., such as the databases or the replicas.
 export function numbered(info, name) {
 	const fields = Object.entries(info).filter(([field]) => new RegExp(`^${name}\\d+$`).test(field));
 	return fields.map(([field, value]) => [Number(field.slice(name.length)), value]);

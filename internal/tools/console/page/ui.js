@@ -1,12 +1,12 @@
-// The parts that views are made of. Texts become text nodes: nothing here or elsewhere makes HTML out of strings.
+// UI components and number formats. Strings always become text nodes; no code in the page parses strings as HTML.
 
-// h makes an element: h('div.card', { id: 'a', onclick: f }, 'text', child, [more], null). Names behind dots are
-// classes; attributes that begin with "on" are listeners; true and false set and leave out an attribute.
+// h creates an element: h('div.card', { id: 'a', onclick: f }, 'text', child, [more], null). Names after dots are
+// classes. Attributes that begin with "on" are listeners; true sets a boolean attribute and false omits it.
 export function h(tag, ...parts) {
 	return build(document.createElement(tag.split('.', 1)[0]), tag, parts);
 }
 
-// svg is h for the elements of pictures.
+// svg is like h for SVG elements.
 export function svg(tag, ...parts) {
 	return build(document.createElementNS('http://www.w3.org/2000/svg', tag.split('.', 1)[0]), tag, parts);
 }
@@ -55,7 +55,7 @@ const icons = {
 	leave: 'M10 4H5v16h5M10 12h10M16 8l4 4-4 4',
 };
 
-// icon is a small picture beside a word, which it does not replace.
+// icon returns a decorative icon, which is hidden from screen readers.
 export function icon(name) {
 	return svg(
 		'svg.icon',
@@ -66,13 +66,13 @@ export function icon(name) {
 
 export const count = (n) => Math.round(Number(n)).toLocaleString('en');
 
-// plural is a number with its noun: 1 key, 2 keys.
-export const plural = (n, noun) => `${count(n)} ${Number(n) === 1 ? noun : nouns(noun)}`;
+// plural formats a number with its noun: 1 key, 2 keys.
+export const plural = (n, noun) => `${count(n)} ${Number(n) === 1 ? noun : pluralize(noun)}`;
 
-export const nouns = (noun) => noun.replace(/([^aeo])y$/, '$1ie') + 's';
+export const pluralize = (noun) => noun.replace(/([^aeo])y$/, '$1ie') + 's';
 
-// short is a number with at most three digits: 12.3k.
-export function short(n) {
+// abbreviate formats a number with at most three digits: 12.3k.
+export function abbreviate(n) {
 	for (const [unit, size] of [
 		['G', 1e9],
 		['M', 1e6],
@@ -109,39 +109,42 @@ export function duration(seconds) {
 	return Math.floor(seconds / size) + ' ' + unit + (rest ? ' ' + rest + ' ' + parts[first + 1][0] : '');
 }
 
-// micros is a time that is measured in microseconds.
+// micros formats a duration given in microseconds.
 export function micros(n) {
 	if (n > 0 && n < 0.1) {
-		return '< 1 µs'; // the server does not know it better
+		return '< 1 µs'; // below the server's resolution
 	}
 	const [unit, size] = n >= 1e6 ? ['s', 1e6] : n >= 1000 ? ['ms', 1000] : ['µs', 1];
 	return Number((n / size).toPrecision(3)) + ' ' + unit;
 }
 
-// table shows rows of any kind: columns are {title, cell: (row) => text or element, number: aligned to the right,
-// order: (row) => what to sort by, hidden: () => whether it is}; one of buttons has the title ''. A click on a title
-// sorts. show may be called again and again. most is how many rows are shown at most.
+// table returns a sortable table, {el, show}. show(rows) replaces the content with at most maxRows rows. A column is
 //
-//	const list = table([{ title: 'Name', cell: (c) => c.name, order: (c) => c.name }], { label: 'Clients' });
-//	el.append(list.el); list.show(clients);
-export function table(columns, { label, empty = 'Nothing here.', most = Infinity } = {}) {
+//	title    header; '' for a column of buttons
+//	cell     (row) => text or element
+//	number   true to align right
+//	sortBy   (row) => sort key; clicking the header sorts
+//	hidden   () => whether to hide the column
+//
+//	const list = table([{ title: 'Name', cell: (c) => c.name, sortBy: (c) => c.name }], { label: 'Clients' });
+export function table(columns, { label, empty = 'No entries.', maxRows = Infinity } = {}) {
 	let rows = [];
-	let by = -1;
-	let down = false;
+	let sortColumn = -1;
+	let descending = false;
 	const body = h('tbody');
 	const heads = columns.map((column, i) => {
-		const title = column.order
+		const title = column.sortBy
 			? h('button.plain', { type: 'button', onclick: () => sort(i) }, column.title)
 			: column.title;
 		return column.title ? h(column.number ? 'th.number' : 'th', { scope: 'col' }, title) : h('td');
 	});
 
 	function sort(i) {
-		down = by === i ? !down : Boolean(columns[i].number);
-		by = i;
+		descending = sortColumn === i ? !descending : Boolean(columns[i].number);
+		sortColumn = i;
 		heads.forEach((head, n) =>
 			n === i
-				? head.setAttribute('aria-sort', down ? 'descending' : 'ascending')
+				? head.setAttribute('aria-sort', descending ? 'descending' : 'ascending')
 				: head.removeAttribute('aria-sort'),
 		);
 		show(rows);
@@ -150,16 +153,16 @@ export function table(columns, { label, empty = 'Nothing here.', most = Infinity
 	function show(next) {
 		rows = next;
 		let sorted = rows;
-		if (by >= 0) {
-			const { order } = columns[by];
-			const sign = down ? -1 : 1;
-			sorted = rows.toSorted((a, b) => (order(a) < order(b) ? -sign : order(a) > order(b) ? sign : 0));
+		if (sortColumn >= 0) {
+			const { sortBy } = columns[sortColumn];
+			const sign = descending ? -1 : 1;
+			sorted = rows.toSorted((a, b) => (sortBy(a) < sortBy(b) ? -sign : sortBy(a) > sortBy(b) ? sign : 0));
 		}
 		heads.forEach((head, i) => (head.hidden = columns[i].hidden?.()));
 		const visible = columns.filter(({ hidden }) => !hidden?.());
-		grid.classList.toggle('wide', visible.length > 4); // which a phone shows in another way
+		grid.classList.toggle('wide', visible.length > 4); // has a different layout on phones
 		body.replaceChildren(
-			...sorted.slice(0, most).map((row) =>
+			...sorted.slice(0, maxRows).map((row) =>
 				h(
 					'tr',
 					visible.map((column) =>
@@ -178,11 +181,11 @@ export function table(columns, { label, empty = 'Nothing here.', most = Infinity
 	return { el, show };
 }
 
-// inUse says whether the visitor has something of a table in hand, which new rows would take away.
-export const inUse = () => Boolean(document.activeElement.closest('td')) || !getSelection().isCollapsed;
+// isInteracting reports whether a table cell has the focus or text is selected. A refresh would discard either.
+export const isInteracting = () => Boolean(document.activeElement.closest('td')) || !getSelection().isCollapsed;
 
-// dialog asks for something. It resolves to what the visitor has entered by the names of the fields, or to null; other
-// is the text of one more button, for which it resolves to 'other'. Without an action it only shows something.
+// dialog shows a modal dialog. It resolves to the form's values by field name, or to null if canceled. other labels an
+// extra button, which resolves to 'other'. With an empty action, the dialog has only a Close button.
 //
 //	const answer = await dialog('Rename', [field('New name', { name: 'to', required: true })], { action: 'Rename' });
 export function dialog(title, body, { action = 'OK', danger = false, other } = {}) {
@@ -209,12 +212,12 @@ export function dialog(title, body, { action = 'OK', danger = false, other } = {
 	});
 }
 
-// field is an input, or what control is, with its name above it.
+// field returns a labeled control, by default a text input.
 export function field(label, attributes, control = h('input', { type: 'text', autocomplete: 'off', ...attributes })) {
 	return h('label.field', h('span', label), control);
 }
 
-// notice tells something for some seconds. kind is 'good' or 'bad'.
+// notice shows a message for a few seconds. kind is 'good' or 'bad'.
 export function notice(text, kind = 'good') {
 	let all = document.querySelector('.notices');
 	if (!all) {

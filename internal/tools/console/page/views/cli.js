@@ -1,17 +1,17 @@
-// A command line as redis-cli has it.
+// The command line view, modeled on redis-cli.
 
 import * as api from '../api.js';
 import { dialog, h } from '../ui.js';
 
-const kept = 2000; // pieces of output
+const maxOutputNodes = 2000; // scrollback, in pieces of output
 
-// What outlives the view, so that everything is there when the visitor comes back.
+// This state outlives the view, so that it is restored when the user returns.
 const output = h('pre', { role: 'log', tabindex: 0, 'aria-label': 'Output' });
 const history = [];
-let session = null; // whose they are
-let id = ''; // of the command line
-let db = 0; // in which it is
-let chosenDB = -1; // in which the page was when it began
+let session = null; // the session that output and history belong to
+let id = ''; // identifies the command line in requests
+let db = 0; // database selected on the command line
+let initialDB = -1; // database selected in the header when the command line was created
 let prompt = '';
 
 export default {
@@ -24,13 +24,13 @@ export default {
 			({ session } = ctx.app);
 			output.replaceChildren();
 			history.length = 0;
-			chosenDB = -1;
+			initialDB = -1;
 		}
-		if (chosenDB !== ctx.db) {
+		if (initialDB !== ctx.db) {
 			id = String(Math.random());
-			chosenDB = db = ctx.db;
+			initialDB = db = ctx.db;
 		}
-		const before = h('label', { for: 'line' });
+		const promptLabel = h('label', { for: 'line' });
 		const input = h('input', {
 			id: 'line',
 			type: 'text',
@@ -39,36 +39,43 @@ export default {
 			autocapitalize: 'none',
 			spellcheck: 'false',
 			'aria-expanded': 'false',
-			'aria-controls': 'offers',
-			onkeydown: press,
-			oninput: () => (close(), about()),
+			'aria-controls': 'completions',
+			onkeydown: onKeyDown,
+			oninput: () => (close(), showHint()),
 		});
 		const ghost = h('span.ghost', { 'aria-hidden': 'true' });
 		const summary = h('p.muted');
-		const offers = h('ul', { id: 'offers', role: 'listbox', 'aria-label': 'Completions', hidden: true });
+		const completionList = h('ul', {
+			id: 'completions',
+			role: 'listbox',
+			'aria-label': 'Completions',
+			hidden: true,
+		});
 		const stop = h('button', { type: 'button', hidden: true, onclick: () => running?.abort() }, 'Stop (Ctrl+C)');
-		const form = h('form', { onsubmit: submit }, before, h('div.typing', ghost, input), stop);
-		el.append(h('section.card', output, form, offers, summary));
+		const form = h('form', { onsubmit: submit }, promptLabel, h('div.typing', ghost, input), stop);
+		el.append(h('section.card', output, form, completionList, summary));
 
-		let running = null; // the line that runs: an AbortController
-		let at = history.length; // of the history
-		let draft = ''; // what was typed before the visitor went into the history
-		let lines = []; // that Tab offers, what was typed last
-		let offer = 0;
-		let leaving = false; // the next Tab leaves the line, as Escape was before it
+		let running = null; // AbortController of the running line
+		let historyIndex = history.length; // position in history
+		let draft = ''; // the input before the user started to browse the history
+		let lines = []; // completions, followed by the original input
+		let selected = 0;
+		let afterEscape = false; // after Escape, Tab moves the focus instead of completing
 
-		// Messages may come faster than they can be drawn.
-		let waiting = [];
+		// Output is batched, because messages may arrive faster than they can be rendered.
+		let pendingOutput = [];
 		function print(text, kind = '') {
-			if (waiting.push([text, kind]) === 1) {
+			if (pendingOutput.push([text, kind]) === 1) {
 				setTimeout(draw, 20);
 			}
 		}
 
 		function draw() {
-			output.append(...waiting.slice(-kept).map(([text, kind]) => (kind ? h('span.' + kind, text) : text)));
-			waiting = [];
-			while (output.childNodes.length > kept) {
+			output.append(
+				...pendingOutput.slice(-maxOutputNodes).map(([text, kind]) => (kind ? h('span.' + kind, text) : text)),
+			);
+			pendingOutput = [];
+			while (output.childNodes.length > maxOutputNodes) {
 				output.firstChild.remove();
 			}
 			output.scrollTop = output.scrollHeight;
@@ -79,12 +86,12 @@ export default {
 			const line = input.value;
 			close();
 			input.value = '';
-			about();
+			showHint();
 			if (line.trim() && history.at(-1) !== line) {
 				history.push(line);
 			}
-			at = history.length;
-			turn = turn.then(() => ctx.signal.aborted || execute(line));
+			historyIndex = history.length;
+			queue = queue.then(() => ctx.signal.aborted || execute(line));
 		}
 
 		async function execute(line) {
@@ -93,64 +100,68 @@ export default {
 				return;
 			}
 			print(prompt + line + '\n', 'typed');
-			const harm = await run(line, false);
-			if (harm) {
-				const sure = await dialog('Run this command?', h('p', harm), { action: 'Run', danger: true });
-				await (sure ? run(line, true) : print('(not run)\n'));
+			const warning = await run(line, false);
+			if (warning) {
+				const confirmed = await dialog('Run this command?', h('p', warning), { action: 'Run', danger: true });
+				await (confirmed ? run(line, true) : print('(not run)\n'));
 			}
 		}
 
-		// run resolves to the harm that the line would do, if it has to be asked about.
-		async function run(line, sure) {
-			let harm = '';
+		// run runs a line. It resolves to a warning if the line needs confirmation first.
+		async function run(line, confirmed) {
+			let warning = '';
 			running = new AbortController();
-			const mine = running;
-			const slow = setTimeout(() => (stop.hidden = false), 300);
-			const take = (part) => {
-				harm = part.ask ?? harm;
+			const controller = running;
+			const stopTimer = setTimeout(() => (stop.hidden = false), 300);
+			const onMessage = (part) => {
+				warning = part.ask ?? warning;
 				if (part.text) {
 					print(part.text, part.text.startsWith('(error)') ? 'failed' : '');
 				}
 				if (part.prompt) {
 					({ prompt, db } = part);
-					before.textContent = prompt;
+					promptLabel.textContent = prompt;
 				}
 			};
 			try {
-				await api.runLine({ id, db, line, sure }, take, AbortSignal.any([ctx.signal, mine.signal]));
+				await api.runLine(
+					{ id, db, line, sure: confirmed },
+					onMessage,
+					AbortSignal.any([ctx.signal, controller.signal]),
+				);
 			} catch (error) {
 				if (!ctx.signal.aborted) {
-					print(mine.signal.aborted ? '^C\n' : error.message + '\n', 'failed');
+					print(controller.signal.aborted ? '^C\n' : error.message + '\n', 'failed');
 				}
 			}
-			clearTimeout(slow);
+			clearTimeout(stopTimer);
 			stop.hidden = true;
 			running = null;
-			if (mine.signal.aborted && !ctx.signal.aborted) {
-				await run('', false); // a new connection has another prompt
+			if (controller.signal.aborted && !ctx.signal.aborted) {
+				await run('', false); // the connection was reset, so fetch the new prompt
 			}
-			return harm;
+			return warning;
 		}
 
-		// about shows what may follow, and what the command does.
-		async function about() {
+		// showHint shows the argument hint and the summary of the command being typed.
+		async function showHint() {
 			const line = input.value;
 			ghost.replaceChildren();
 			if (!line.trim()) {
-				summary.textContent = 'Tab completes, ↑ brings back what was typed, HELP and a command explains it.';
+				summary.textContent = 'Press Tab to complete and ↑ for history. Type HELP <command> for help.';
 				return;
 			}
 			const found = await api.complete({ db, line }, ctx.signal).catch(() => null);
 			if (found && line === input.value) {
-				const room = input.scrollWidth <= input.clientWidth;
-				ghost.replaceChildren(h('span', line), room ? found.hint : '');
+				const fits = input.scrollWidth <= input.clientWidth;
+				ghost.replaceChildren(h('span', line), fits ? found.hint : '');
 				summary.textContent = found.summary || '\u00a0';
 			}
 		}
 
 		function close() {
 			lines = [];
-			offers.hidden = true;
+			completionList.hidden = true;
 			input.setAttribute('aria-expanded', 'false');
 			input.removeAttribute('aria-activedescendant');
 		}
@@ -163,51 +174,56 @@ export default {
 					return;
 				}
 				lines = [...found.lines, line];
-				offer = -1;
+				selected = -1;
 			}
-			choose((offer + step + lines.length) % lines.length);
+			choose((selected + step + lines.length) % lines.length);
 		}
 
 		function choose(next) {
-			offer = next;
-			input.value = lines[offer];
-			about();
+			selected = next;
+			input.value = lines[selected];
+			showHint();
 			if (lines.length === 2) {
-				close(); // there is nothing to choose from
+				close(); // only one completion
 				return;
 			}
-			offers.replaceChildren(
+			completionList.replaceChildren(
 				...lines.slice(0, -1).map((text, i) => {
 					const pick = () => (choose(i), close(), input.focus());
 					return h(
 						'li',
-						{ role: 'option', id: 'offer' + i, 'aria-selected': String(i === offer), onclick: pick },
+						{
+							role: 'option',
+							id: 'completion' + i,
+							'aria-selected': String(i === selected),
+							onclick: pick,
+						},
 						text,
 					);
 				}),
 			);
-			offers.hidden = false;
+			completionList.hidden = false;
 			input.setAttribute('aria-expanded', 'true');
-			input.setAttribute('aria-activedescendant', 'offer' + offer);
-			offers.children[offer]?.scrollIntoView({ block: 'nearest' });
+			input.setAttribute('aria-activedescendant', 'completion' + selected);
+			completionList.children[selected]?.scrollIntoView({ block: 'nearest' });
 		}
 
 		function recall(step) {
-			if (at === history.length) {
+			if (historyIndex === history.length) {
 				draft = input.value;
 			}
-			at = Math.max(0, Math.min(history.length, at + step));
-			input.value = history[at] ?? draft;
+			historyIndex = Math.max(0, Math.min(history.length, historyIndex + step));
+			input.value = history[historyIndex] ?? draft;
 			close();
-			about();
+			showHint();
 		}
 
-		function press(event) {
+		function onKeyDown(event) {
 			const selected = input.selectionStart !== input.selectionEnd || String(getSelection());
 			const key = (event.ctrlKey ? 'Ctrl+' : '') + event.key;
-			const leaves = leaving;
-			leaving = key === 'Escape';
-			if (key === 'Tab' && input.value && !leaves) {
+			const tabLeaves = afterEscape;
+			afterEscape = key === 'Escape';
+			if (key === 'Tab' && input.value && !tabLeaves) {
 				complete(event.shiftKey ? -1 : 1);
 			} else if (key === 'ArrowUp' || key === 'ArrowDown') {
 				recall(key === 'ArrowUp' ? -1 : 1);
@@ -215,7 +231,7 @@ export default {
 				running.abort();
 			} else if (key === 'Ctrl+c' && !selected) {
 				input.value = '';
-				about();
+				showHint();
 			} else if (key === 'Ctrl+l') {
 				output.replaceChildren();
 			} else if (key === 'Escape') {
@@ -227,8 +243,8 @@ export default {
 			event.preventDefault();
 		}
 
-		let turn = run('', false); // which only brings the prompt; lines that are entered meanwhile wait
-		about();
+		let queue = run('', false); // fetches the prompt; entered lines wait for this promise
+		showHint();
 		draw();
 		input.focus();
 	},

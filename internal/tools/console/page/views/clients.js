@@ -1,26 +1,26 @@
-// Who is connected, and what each does.
+// The clients view: connected clients and their last commands.
 
-import { bytes, count, dialog, duration, h, inUse, notice, table } from '../ui.js';
+import { bytes, count, dialog, duration, h, isInteracting, notice, table } from '../ui.js';
 import { Nodes } from './nodes.js';
 
 const period = 3000;
-const most = 500; // rows
+const maxRows = 500;
 
-// Letters among the flags, and what a client with them does.
+// Descriptions of the flags in CLIENT LIST.
 const states = {
-	b: 'waits in a blocking command',
+	b: 'blocked',
 	x: 'in a transaction',
 	P: 'subscribed',
-	O: 'monitors',
+	O: 'monitoring',
 	S: 'replica',
 	M: 'master',
-	t: 'caches keys',
+	t: 'client-side caching',
 };
 
-// parse reads a line of CLIENT LIST: {id: '3', addr: '127.0.0.1:5123', ...}.
+// parse parses a line of CLIENT LIST: {id: '3', addr: '127.0.0.1:5123', ...}.
 const parse = (line) => Object.fromEntries(line.split(' ').map((pair) => pair.split(/=(.*)/s, 2)));
 
-const doing = (client) =>
+const flagsText = (client) =>
 	[...client.flags]
 		.map((flag) => states[flag])
 		.filter(Boolean)
@@ -36,46 +36,46 @@ export default {
 	uses: ['CLIENT KILL'],
 
 	mount(el, ctx) {
-		let clients = []; // with the node of each
+		let clients = []; // parsed lines, each with its node
 		const nodes = new Nodes(ctx, () => ctx.try(load));
 		const number = (title, name, format) => ({
 			title,
 			number: true,
 			cell: (client) => format(Number(client[name] ?? 0)),
-			order: (client) => Number(client[name] ?? 0),
+			sortBy: (client) => Number(client[name] ?? 0),
 		});
 		const list = table(
 			[
 				{
 					title: 'Client',
 					cell: (client) => [client.name && h('div', client.name), h('span.muted', client.addr)],
-					order: (client) => client.name || client.addr,
+					sortBy: (client) => client.name || client.addr,
 				},
-				{ title: 'User', cell: (client) => client.user ?? '–', order: (client) => client.user },
+				{ title: 'User', cell: (client) => client.user ?? '–', sortBy: (client) => client.user },
 				{
 					title: 'Last command',
-					cell: (client) => [h('code', command(client)), h('div.muted', doing(client))],
-					order: command,
+					cell: (client) => [h('code', command(client)), h('div.muted', flagsText(client))],
+					sortBy: command,
 				},
 				nodes.column,
 				number('Database', 'db', String),
 				number('Idle', 'idle', duration),
 				number('Connected', 'age', duration),
 				number('Memory', 'tot-mem', bytes),
-				...(ctx.may('CLIENT KILL') ? [{ title: '', cell: killer }] : []),
+				...(ctx.may('CLIENT KILL') ? [{ title: '', cell: killButton }] : []),
 			],
-			{ label: 'Clients', empty: 'No client is like that.', most },
+			{ label: 'Clients', empty: 'No matching clients.', maxRows },
 		);
 		const search = h('input', {
 			type: 'search',
-			placeholder: 'Find: name, address, user, command',
+			placeholder: 'Filter by name, address, user or command',
 			'aria-label': 'Find',
 			oninput: show,
 		});
 		const state = h('span.muted', { role: 'status' });
-		el.append(h('div.tools', search, nodes.choice, state), nodes.missing, h('section.card', list.el));
+		el.append(h('div.tools', search, nodes.selector, state), nodes.errors, h('section.card', list.el));
 
-		function killer(client) {
+		function killButton(client) {
 			const name = client.name || client.addr;
 			const attributes = {
 				type: 'button',
@@ -89,13 +89,13 @@ export default {
 			const question = h(
 				'p',
 				h('code', name),
-				' loses its connection, and what it is doing. It may connect again.',
+				' will be disconnected and its current command aborted. It may reconnect.',
 			);
 			if (
 				(await dialog('Disconnect this client?', question, { action: 'Disconnect', danger: true })) &&
-				(await ctx.try(() => ctx.at(client.node.at).run('CLIENT', 'KILL', 'ID', client.id)))
+				(await ctx.try(() => ctx.forNode(client.node.host).run('CLIENT', 'KILL', 'ID', client.id)))
 			) {
-				notice(name + ' is disconnected.');
+				notice(name + ' was disconnected.');
 				ctx.try(load);
 			}
 		}
@@ -109,14 +109,14 @@ export default {
 					client.addr,
 					client.user,
 					command(client),
-					doing(client),
+					flagsText(client),
 					client['lib-name'],
 				]
 					.join(' ')
 					.toLowerCase()
 					.includes(text),
 			);
-			const shown = found.length > most ? `, ${most} shown` : '';
+			const shown = found.length > maxRows ? `, ${maxRows} shown` : '';
 			state.textContent = `${count(found.length)} of ${count(clients.length)}` + shown;
 			list.show(found);
 		}
@@ -132,6 +132,6 @@ export default {
 			show();
 		}
 
-		ctx.every(period, () => inUse() || load());
+		ctx.every(period, () => isInteracting() || load());
 	},
 };

@@ -1,15 +1,15 @@
-// The server's configuration, with what each parameter means and its default.
+// The configuration view: each parameter with its value, description and default.
 
 import { pairs, parameters } from '../api.js';
-import { change } from '../change.js';
+import { checkedWrite } from '../checked-write.js';
 import { isVermilion, parseInfo } from '../info.js';
 import { count, dialog, field, h, notice, table } from '../ui.js';
 
-// Defaults that are found out when a server starts.
-const found = ['dir', 'io-threads'];
+// Parameters whose default is computed at startup.
+const computedDefaults = ['dir', 'io-threads'];
 
-// marked turns `name` of the documentation into code.
-const marked = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
+// renderCode renders Markdown `code` spans.
+const renderCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', part) : part));
 
 export default {
 	name: 'config',
@@ -19,45 +19,45 @@ export default {
 	uses: ['CONFIG SET', 'CONFIG REWRITE'],
 
 	mount(el, ctx) {
-		let known; // by name
+		let known; // parameter descriptions by name
 		let rows = []; // {name, value, about, changed}
-		const shown = (row, value) => (row.about?.secret && value ? '••••••' : value === '' ? '""' : value);
+		const formatValue = (row, value) => (row.about?.secret && value ? '••••••' : value === '' ? '""' : value);
 		const list = table(
 			[
 				{
 					title: 'Parameter',
-					cell: (row) => [h('code', row.name), row.about && h('p.muted', marked(row.about.meaning))],
-					order: (row) => row.name,
+					cell: (row) => [h('code', row.name), row.about && h('p.muted', renderCode(row.about.meaning))],
+					sortBy: (row) => row.name,
 				},
 				{
 					title: 'Value',
-					cell: (row) => h(row.changed ? 'code.changed' : 'code', shown(row, row.value)),
-					order: (row) => row.value,
+					cell: (row) => h(row.changed ? 'code.changed' : 'code', formatValue(row, row.value)),
+					sortBy: (row) => row.value,
 				},
 				{
-					title: 'Usual default',
-					cell: (row) => h('code.muted', row.about ? shown(row, row.about.default) : '–'),
+					title: 'Default',
+					cell: (row) => h('code.muted', row.about ? formatValue(row, row.about.default) : '–'),
 				},
 				...(ctx.may('CONFIG SET') ? [{ title: '', cell: editor }] : []),
 			],
-			{ label: 'Parameters', empty: 'No parameter is like that.' },
+			{ label: 'Parameters', empty: 'No matching parameters.' },
 		);
 		const search = h('input', {
 			type: 'search',
-			placeholder: 'Find: a name or what it is about',
+			placeholder: 'Filter by name or description',
 			'aria-label': 'Find',
 			oninput: show,
 		});
 		const groups = h('select', { 'aria-label': 'Group', onchange: show });
-		const only = h('input', { type: 'checkbox', onchange: show });
+		const onlyChanged = h('input', { type: 'checkbox', onchange: show });
 		const state = h('span.muted', { role: 'status' });
-		const rewrite = h('button', { type: 'button', onclick: save }, 'Write to file');
+		const rewrite = h('button', { type: 'button', onclick: save }, 'Save to file');
 		el.append(
 			h(
 				'div.tools',
 				search,
 				groups,
-				h('label', only, ' Not at the default'),
+				h('label', onlyChanged, ' Modified only'),
 				state,
 				ctx.may('CONFIG REWRITE') && rewrite,
 			),
@@ -66,7 +66,7 @@ export default {
 
 		function editor(row) {
 			if (row.about?.fixed) {
-				return h('span.muted', 'fixed at start');
+				return h('span.muted', 'requires restart');
 			}
 			const attributes = { type: 'button', 'aria-label': 'Change ' + row.name, onclick: () => edit(row) };
 			return h('div.actions', h('button.plain', attributes, 'Change'));
@@ -91,7 +91,10 @@ export default {
 					});
 			const about =
 				row.about &&
-				h('p.muted', marked(`${row.about.meaning && row.about.meaning + '. '}Takes: ${row.about.values}`));
+				h(
+					'p.muted',
+					renderCode(`${row.about.meaning && row.about.meaning + '. '}Allowed values: ${row.about.values}`),
+				);
 			const answer = await dialog(row.name, [about, field('Value', {}, control)], { action: 'Change' });
 			if (!answer) {
 				return;
@@ -103,11 +106,11 @@ export default {
 						[row.name, row.value],
 					],
 				];
-				const tell = ([now]) => shown(row, pairs(now)[0][1]);
+				const describeValue = ([now]) => formatValue(row, pairs(now)[0][1]);
 				const command = ['CONFIG', 'SET', row.name, answer.value];
-				const result = await change(ctx, { key: null, seen, tell }, command);
+				const result = await checkedWrite(ctx, { key: null, seen, describe: describeValue }, command);
 				if (result === 'done') {
-					notice(`${row.name} is changed, until the server restarts.`);
+					notice(`${row.name} was changed. Use “Save to file” to keep it after a restart.`);
 				}
 				if (result) {
 					await load();
@@ -118,13 +121,13 @@ export default {
 		async function save() {
 			const question = h(
 				'p',
-				'The present values take the place of those in the file that the server was started with.',
+				'CONFIG REWRITE will write the current values to the configuration file of the server.',
 			);
 			if (
-				(await dialog('Write the configuration to its file?', question, { action: 'Write' })) &&
+				(await dialog('Save the configuration?', question, { action: 'Save' })) &&
 				(await ctx.try(() => ctx.run('CONFIG', 'REWRITE')))
 			) {
-				notice('The file has the present values.');
+				notice('Configuration saved.');
 			}
 		}
 
@@ -132,20 +135,21 @@ export default {
 			const text = search.value.toLowerCase();
 			const visible = rows.filter(
 				(row) =>
-					(!only.checked || row.changed) &&
+					(!onlyChanged.checked || row.changed) &&
 					(!groups.value || row.about?.group === groups.value) &&
 					(row.name + ' ' + (row.about?.meaning ?? '')).toLowerCase().includes(text),
 			);
 			const changed = rows.filter((row) => row.changed).length;
-			state.textContent = `${count(visible.length)} of ${count(rows.length)}, ${count(changed)} not at the default`;
+			state.textContent = `${count(visible.length)} of ${count(rows.length)}, ${count(changed)} modified`;
 			list.show(visible);
 		}
 
-		// describe returns what is known about the parameters. That some have no effect is true for ours alone.
+		// describe returns the parameter descriptions. "No effect" notes apply only to Vermilion and are otherwise
+		// removed.
 		async function describe() {
 			const all = await parameters();
-			const isOurs = ctx.may('INFO') && isVermilion(parseInfo(await ctx.run('INFO', 'server')));
-			return isOurs
+			const isVermilionServer = ctx.may('INFO') && isVermilion(parseInfo(await ctx.run('INFO', 'server')));
+			return isVermilionServer
 				? all
 				: all.map((about) => ({ ...about, meaning: about.meaning.split(/(?:^|\. )No effect/)[0] }));
 		}
@@ -165,9 +169,14 @@ export default {
 				.map(([name, value]) => {
 					const about = known.get(name);
 					value = String(value);
-					return { name, value, about, changed: about && value !== about.default && !found.includes(name) };
+					return {
+						name,
+						value,
+						about,
+						changed: about && value !== about.default && !computedDefaults.includes(name),
+					};
 				})
-				// Of two names for one thing the present one is enough.
+				// Show a parameter with aliases only under its preferred name.
 				.filter(({ name, about }) => !about || name === about.names.find((other) => values.has(other)))
 				.sort((a, b) => (a.name < b.name ? -1 : 1));
 			show();

@@ -1,4 +1,4 @@
-// The views in the order of the navigation. internal/tools/console/doc.go says how to write one.
+// The views in navigation order. See internal/tools/console/doc.go for how to add a view.
 
 import overview from './overview.js';
 import topology from './topology.js';

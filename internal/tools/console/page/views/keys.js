@@ -1,17 +1,17 @@
-// The keys of a database: a tree of their names, found by pattern, and beside it the value of the one that was chosen.
+// The keys view: a searchable tree of key names, and a panel with the value of the selected key.
 
-import { Bytes, ReplyError, nameOf } from '../api.js';
+import { Bytes, ReplyError, displayName } from '../api.js';
 import { bytes, count, duration, h, plural } from '../ui.js';
 import { createKey } from './keys/create.js';
-import { showMany } from './keys/many.js';
-import { Scan, usage } from './keys/scan.js';
+import { showBulkActions } from './keys/bulk.js';
+import { Scan, memoryUsage } from './keys/scan.js';
 import { Tree } from './keys/tree.js';
 import { showKey } from './keys/key.js';
 import { values } from './values/index.js';
 
-const portion = 5000; // keys that are read without being asked for more
+const batchSize = 5000; // keys loaded before the user must ask for more
 
-// orders are what keys are sorted by, the least first; without one they are a tree of names.
+// Sort keys for each order, ascending. null shows the tree of names.
 const orders = {
 	'By name': null,
 	'Largest first': ({ memory }) => -(memory ?? 0),
@@ -37,11 +37,11 @@ export default {
 
 	mount(el, ctx) {
 		const details = new Details(ctx, () => tree.draw());
-		const tree = new Tree({ open: (key) => ctx.go('keys', key), details: (keys) => details.of(keys) });
+		const tree = new Tree({ open: (key) => ctx.go('keys', key), details: (keys) => details.forKeys(keys) });
 		const pattern = h('input', {
 			type: 'search',
 			name: 'pattern',
-			placeholder: 'Find: user:* or a part of the name',
+			placeholder: 'Pattern (user:*) or part of a name',
 			'aria-label': 'Pattern',
 			autocomplete: 'off',
 			spellcheck: 'false',
@@ -60,8 +60,8 @@ export default {
 			Object.keys(orders).map((name) => h('option', name)),
 		);
 		const state = h('span', { role: 'status' });
-		const more = h('button', { type: 'button', onclick: () => read() }, 'Read more');
-		const stop = h('button', { type: 'button', onclick: () => reading.abort() }, 'Stop');
+		const more = h('button', { type: 'button', onclick: () => read() }, 'Load more');
+		const stop = h('button', { type: 'button', onclick: () => loading.abort() }, 'Stop');
 		const create = async () => {
 			const key = await createKey(ctx, tree.prefix);
 			if (key !== null) {
@@ -69,17 +69,17 @@ export default {
 				ctx.go('keys', key);
 			}
 		};
-		const many = () => {
+		const openBulkActions = () => {
 			el.classList.add('chosen');
-			const folder = tree.prefix && quote(tree.prefix) + '*';
-			const what = { pattern: glob(pattern.value) || folder, type: type.value };
-			showMany(panel, ctx, what, { changed: search, close: () => ctx.onpath(ctx.path) });
+			const folder = tree.prefix && escapeGlob(tree.prefix) + '*';
+			const filter = { pattern: glob(pattern.value) || folder, type: type.value };
+			showBulkActions(panel, ctx, filter, { changed: search, close: () => ctx.onpath(ctx.path) });
 		};
 		const tools = h(
 			'div.actions',
 			values.some((value) => ctx.may(value.create.command)) &&
 				h('button', { type: 'button', onclick: create }, 'New key'),
-			h('button', { type: 'button', onclick: many }, 'Many keys'),
+			h('button', { type: 'button', onclick: openBulkActions }, 'Bulk actions'),
 		);
 		const panel = h('section.card.value', { 'aria-label': 'Value' });
 		const find = h(
@@ -105,22 +105,22 @@ export default {
 
 		let scan;
 		let total = null;
-		let reading = new AbortController();
+		let loading = new AbortController();
 		let searching = new AbortController();
 
 		function search() {
-			reading.abort();
+			loading.abort();
 			searching.abort();
 			searching = new AbortController();
-			scan = new Scan(ctx.within(searching.signal), glob(pattern.value), type.value);
+			scan = new Scan(ctx.withSignal(searching.signal), glob(pattern.value), type.value);
 			details.clear();
 			findExact(pattern.value);
 			read();
 		}
 
-		// findExact opens the key that has the name which was typed, however long it takes to find others like it.
+		// findExact opens the key with exactly the typed name, without waiting for the scan.
 		async function findExact(typed) {
-			const mine = scan;
+			const started = scan;
 			const names = [typed, typed.trim(), typed.includes('\\') && Bytes.parse(typed)].filter(Boolean);
 			if (names.length === 0) {
 				return;
@@ -128,7 +128,7 @@ export default {
 			await ctx.try(async () => {
 				const types = await ctx.runAll(names.map((name) => ['TYPE', name]));
 				const key = names.find((_, i) => typeof types[i] === 'string' && types[i] !== 'none');
-				if (key !== undefined && mine === scan && (!type.value || types.includes(type.value))) {
+				if (key !== undefined && started === scan && (!type.value || types.includes(type.value))) {
 					scan.add(key);
 					ctx.go('keys', key);
 				}
@@ -136,21 +136,21 @@ export default {
 		}
 
 		async function read() {
-			const mine = (reading = new AbortController());
+			const started = (loading = new AbortController());
 			const current = scan;
-			let drawn = 0;
+			let drawnAt = 0;
 			const progress = (last) => {
-				if (current === scan && (last || performance.now() - drawn > 200)) {
+				if (current === scan && (last || performance.now() - drawnAt > 200)) {
 					show(last);
-					drawn = performance.now();
-					tell(!last);
+					drawnAt = performance.now();
+					showStatus(!last);
 				}
 			};
-			await current.ctx.try(() => current.more(portion, mine.signal, () => progress(false)));
+			await current.ctx.try(() => current.more(batchSize, started.signal, () => progress(false)));
 			progress(true);
 		}
 
-		// show draws the names as a tree, or, once all were read, the keys in another order.
+		// show renders the tree of names. Other orders are rendered only when loading has finished.
 		async function show(last = true) {
 			const by = orders[order.value];
 			const current = scan;
@@ -166,11 +166,11 @@ export default {
 			}
 		}
 
-		function tell(busy) {
+		function showStatus(busy) {
 			const of =
 				scan.done || total === null
 					? ''
-					: `, looked at ${count(Math.min(scan.looked, total))} of ${count(total)}`;
+					: `, scanned ${count(Math.min(scan.looked, total))} of ${count(total)}`;
 			state.textContent = plural(scan.keys.size, 'key') + of;
 			more.hidden = busy || scan.done;
 			stop.hidden = !busy;
@@ -178,73 +178,73 @@ export default {
 
 		ctx.onpath = ([key]) => {
 			el.classList.toggle('chosen', key !== undefined);
-			tree.choose(key);
+			tree.select(key);
 			showKey(panel, ctx, key, () => search());
 		};
 		ctx.try(async () => {
-			total = await ctx.size();
+			total = await ctx.keyCount();
 		});
 		search();
 		ctx.onpath(ctx.path);
 	},
 };
 
-// glob is the pattern for what somebody has typed, which may be a part of a name.
+// glob converts search input to a pattern. Input without wildcards matches as a substring.
 function glob(typed) {
 	const text = typed.trim();
 	return /[*?[]/.test(text) || !text ? text : `*${text}*`;
 }
 
-// quote is the pattern for a text.
-const quote = (text) => text.replace(/[*?[\]\\]/g, '\\$&');
+// escapeGlob escapes the wildcards in text.
+const escapeGlob = (text) => text.replace(/[*?[\]\\]/g, '\\$&');
 
-// Details are type, time to live and size of the keys that can be seen. They are asked for once, together.
+// Details caches the type, TTL and size of the visible keys, and fetches missing entries in batches.
 class Details {
-	constructor(ctx, arrived) {
+	constructor(ctx, onLoad) {
 		this.ctx = ctx;
-		this.arrived = arrived;
+		this.onLoad = onLoad;
 		this.clear();
 	}
 
 	clear() {
-		this.known = new Map(); // by text of the key: {type, ttl, memory}, or null while it is asked for
+		this.known = new Map(); // {type, ttl, memory} by display name; null while loading
 	}
 
-	of(keys) {
-		clearTimeout(this.timer); // whoever scrolls fast does not need what flies past
-		const unknown = keys.filter((key) => !this.known.has(nameOf(key)));
+	forKeys(keys) {
+		clearTimeout(this.timer); // debounce, to skip the rows that scroll past
+		const unknown = keys.filter((key) => !this.known.has(displayName(key)));
 		if (unknown.length > 0) {
-			this.timer = setTimeout(() => this.ask(unknown), 80);
+			this.timer = setTimeout(() => this.fetch(unknown), 80);
 		}
-		return new Map(keys.map((key) => [key, describe(this.known.get(nameOf(key)))]));
+		return new Map(keys.map((key) => [key, describe(this.known.get(displayName(key)))]));
 	}
 
-	// sort asks for what is not known yet, in pieces.
+	// sort fetches the missing details in batches and returns the keys sorted.
 	async sort(keys, by) {
-		const unknown = keys.filter((key) => !this.known.get(nameOf(key)));
-		for (let i = 0; i < unknown.length; i += portion / 5) {
-			await this.ask(unknown.slice(i, i + portion / 5));
+		const unknown = keys.filter((key) => !this.known.get(displayName(key)));
+		for (let i = 0; i < unknown.length; i += batchSize / 5) {
+			await this.fetch(unknown.slice(i, i + batchSize / 5));
 		}
-		const value = (key) => by(this.known.get(nameOf(key)) ?? {});
+		const value = (key) => by(this.known.get(displayName(key)) ?? {});
 		return keys.toSorted((a, b) => value(a) - value(b));
 	}
 
-	async ask(keys) {
+	async fetch(keys) {
 		const { known } = this;
-		keys.forEach((key) => known.set(nameOf(key), null));
+		keys.forEach((key) => known.set(displayName(key), null));
 		await this.ctx.try(async () => {
 			const size = this.ctx.may('MEMORY USAGE');
-			const commands = keys.flatMap((key) => [['TYPE', key], ['PTTL', key], ...(size ? [usage(key)] : [])]);
+			const commands = keys.flatMap((key) => [['TYPE', key], ['PTTL', key], ...(size ? [memoryUsage(key)] : [])]);
 			const replies = await this.ctx.runAll(commands);
 			const each = size ? 3 : 2;
 			keys.forEach((key, i) => {
 				const [type, ttl, memory] = replies
 					.slice(i * each, (i + 1) * each)
 					.map((r) => (r instanceof ReplyError ? null : r));
-				known.set(nameOf(key), { type, ttl, memory });
+				known.set(displayName(key), { type, ttl, memory });
 			});
 		});
-		this.arrived();
+		this.onLoad();
 	}
 }
 

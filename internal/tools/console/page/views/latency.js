@@ -1,16 +1,16 @@
-// Where time goes: each command's share and percentiles, and what held up the server.
+// The latency view: each command's share of the time and its percentiles, and the events of the latency monitor.
 
 import { pairs } from '../api.js';
 import { chart } from '../chart.js';
 import { parseInfo } from '../info.js';
-import { count, dialog, field, h, inUse, micros, short, table } from '../ui.js';
-import { Nodes, told } from './nodes.js';
+import { count, dialog, field, h, isInteracting, micros, abbreviate, table } from '../ui.js';
+import { Nodes, describeThreshold } from './nodes.js';
 
 const period = 5000;
 const commandStat = 'cmdstat_';
 const threshold = 'latency-monitor-threshold';
 
-// statistics reads what INFO says on each node: {node, name, calls, usec, each, share, p50, p99} of each command there.
+// statistics extracts {node, name, calls, usec, each, share, p50, p99} for each command from each node's INFO.
 function statistics(infos) {
 	const all = infos.flatMap(({ node, reply }) => {
 		const info = parseInfo(reply);
@@ -39,7 +39,7 @@ export default {
 			title,
 			number: true,
 			cell: (c) => (c[name] === undefined ? '–' : micros(c[name])),
-			order: (c) => c[name] ?? 0,
+			sortBy: (c) => c[name] ?? 0,
 		});
 		const nodes = new Nodes(ctx, () => ctx.try(load));
 		const list = table(
@@ -48,11 +48,15 @@ export default {
 					title: 'Command',
 					cell: (c) =>
 						ctx.may('LATENCY HISTOGRAM')
-							? h('button.plain', { type: 'button', onclick: () => ctx.try(() => spread(c)) }, label(c))
+							? h(
+									'button.plain',
+									{ type: 'button', onclick: () => ctx.try(() => showHistogram(c)) },
+									label(c),
+								)
 							: label(c),
-					order: label,
+					sortBy: label,
 				},
-				{ title: 'Calls', number: true, cell: (c) => count(c.calls), order: (c) => c.calls },
+				{ title: 'Calls', number: true, cell: (c) => count(c.calls), sortBy: (c) => c.calls },
 				{
 					title: 'Share of time',
 					number: true,
@@ -60,43 +64,34 @@ export default {
 						h('meter', { value: c.share, 'aria-label': 'Share of time' }),
 						(100 * c.share).toFixed(1) + ' %',
 					],
-					order: (c) => c.share,
+					sortBy: (c) => c.share,
 				},
 				time('Average', 'each'),
 				time('Median', 'p50'),
-				time('99 % within', 'p99'),
+				time('99th percentile', 'p99'),
 				nodes.column,
 			],
 			{ label: 'Commands' },
 		);
 		const events = h('div.charts');
 		const state = h('span.muted');
-		const change = h('button', { type: 'button', onclick: changeThreshold }, 'Change limit');
+		const change = h('button', { type: 'button', onclick: changeThreshold }, 'Change threshold');
 		const reset = h('button', { type: 'button', hidden: true, onclick: clear }, 'Reset');
 		el.append(
-			nodes.missing,
-			h('section.card', h('div.tools', h('h2', 'Commands'), nodes.choice), list.el),
+			nodes.errors,
+			h('section.card', h('div.tools', h('h2', 'Commands'), nodes.selector), list.el),
 			...(ctx.may('LATENCY LATEST')
-				? [
-						h(
-							'div.tools',
-							h('h2', 'What held up the server'),
-							state,
-							ctx.may('CONFIG SET') && change,
-							reset,
-						),
-						events,
-					]
+				? [h('div.tools', h('h2', 'Latency events'), state, ctx.may('CONFIG SET') && change, reset), events]
 				: []),
 		);
 
-		// spread shows how the times of a command are distributed.
-		async function spread(command) {
-			const [[, about]] = pairs(await ctx.at(command.node.at).run('LATENCY', 'HISTOGRAM', command.name));
+		// showHistogram shows the latency distribution of a command.
+		async function showHistogram(command) {
+			const [[, about]] = pairs(await ctx.forNode(command.node.host).run('LATENCY', 'HISTOGRAM', command.name));
 			const [, histogram] = pairs(about).find(([name]) => name === 'histogram_usec');
 			let before = 0;
 			const bars = pairs(histogram).map(([limit, upTo]) => {
-				const bar = { limit: Number(limit), calls: upTo - before }; // the counts add up
+				const bar = { limit: Number(limit), calls: upTo - before }; // the counts are cumulative
 				before = upTo;
 				return bar;
 			});
@@ -106,10 +101,10 @@ export default {
 					'tr',
 					h('th.number', { scope: 'row' }, 'up to ' + micros(bar.limit)),
 					h('td', h('meter', { value: bar.calls / highest, 'aria-label': 'Calls' })),
-					h('td.number', short(bar.calls)),
+					h('td.number', abbreviate(bar.calls)),
 				),
 			);
-			await dialog('How long ' + label(command) + ' takes', h('table.spread', h('tbody', rows)), {
+			await dialog('Latency of ' + label(command), h('table.spread', h('tbody', rows)), {
 				action: 'Close',
 			});
 		}
@@ -126,7 +121,7 @@ export default {
 			const replies = await nodes.run('LATENCY', 'LATEST');
 			const latest = replies.flatMap(({ node, reply }) => reply.map(([name]) => ({ node, name })));
 			const histories = await Promise.all(
-				latest.map(({ node, name }) => ctx.at(node.at).runAll([['LATENCY', 'HISTORY', name]])),
+				latest.map(({ node, name }) => ctx.forNode(node.host).runAll([['LATENCY', 'HISTORY', name]])),
 			);
 			reset.hidden = latest.length === 0 || !ctx.may('LATENCY RESET');
 			events.replaceChildren(
@@ -135,7 +130,7 @@ export default {
 					const card = chart(title, (ms) => micros(ms * 1000));
 					const history = Array.isArray(histories[i][0]) ? histories[i][0] : [];
 					if (history.length) {
-						// Between the events nothing was slow.
+						// Draw each event as a spike from zero.
 						const points = history.flatMap(([time, ms]) => [
 							[time, 0],
 							[time, ms],
@@ -148,18 +143,18 @@ export default {
 					return card.el;
 				}),
 			);
-			state.textContent = told(await nodes.parameter(threshold), (limit) =>
+			state.textContent = describeThreshold(await nodes.parameter(threshold), (limit) =>
 				limit === 0
-					? 'Nothing is recorded.'
-					: `From ${micros(limit * 1000)} on.` + (latest.length ? '' : ' Nothing took that long.'),
+					? 'The latency monitor is off.'
+					: `Threshold: ${micros(limit * 1000)}.` + (latest.length ? '' : ' No events recorded.'),
 			);
 		}
 
 		async function changeThreshold() {
 			const known = await nodes.parameter(threshold);
 			const answer = await dialog(
-				'From when on is it recorded?',
-				field('Milliseconds; 0 records nothing', {
+				'Latency monitor threshold',
+				field('Milliseconds (0 turns the monitor off)', {
 					name: 'value',
 					type: 'number',
 					min: 0,
@@ -174,15 +169,15 @@ export default {
 		}
 
 		async function clear() {
-			const question = h('p', 'What was recorded will be gone for everybody.');
+			const question = h('p', 'All recorded latency events will be deleted from the server.');
 			if (
-				(await dialog('Reset?', question, { action: 'Reset', danger: true })) &&
+				(await dialog('Reset latency events?', question, { action: 'Reset', danger: true })) &&
 				(await ctx.try(() => nodes.run('LATENCY', 'RESET')))
 			) {
 				ctx.try(loadEvents);
 			}
 		}
 
-		ctx.every(period, () => inUse() || load());
+		ctx.every(period, () => isInteracting() || load());
 	},
 };

@@ -1,37 +1,37 @@
-// What fills the memory: prefixes, and the biggest keys. Every key is measured, in small steps with rests between.
+// The memory view: usage by key prefix, and the biggest and hottest keys. It scans and measures every key.
 
-import { nameOf } from '../api.js';
+import { displayName } from '../api.js';
 import { parseInfo } from '../info.js';
 import { bytes, count, h, plural, table } from '../ui.js';
-import { marks } from './keys/key.js';
+import { summaryCommands } from './keys/key.js';
 import { samples, scan } from './keys/scan.js';
-import { hotKeys, hotUses } from './memory/hot.js';
+import { hotKeys, hotKeyCommands } from './memory/hotkeys.js';
 import { Prefixes } from './memory/prefixes.js';
 
-const topMax = 20; // biggest and busiest keys that are shown
-const drawEvery = 1000; // milliseconds
+const topCount = 20; // rows in the tables of biggest and hot keys
+const redrawInterval = 1000; // in milliseconds
 
-// advice says what to do about a big key, by its type.
+// Advice for a big key, by type.
 const advice = {
-	string: 'Split it, compress it, or keep it in a file store.',
-	stream: 'Trim it: XADD with MAXLEN or MINID.',
-	list: 'Is it read at all? LTRIM keeps the newest elements.',
-	zset: 'Split it by time or by user; ZREMRANGEBYRANK keeps the best.',
+	string: 'Split it, compress it, or move it to a file store.',
+	stream: 'Trim it with the MAXLEN or MINID option of XADD.',
+	list: 'Check that it has a consumer, or cap it with LTRIM.',
+	zset: 'Split it by time or by user, or cap it with ZREMRANGEBYRANK.',
 };
-const big = 1 << 20; // bytes from which a key is worth a thought
+const bigKeyBytes = 1 << 20; // keys from this size on get advice
 
 export default {
 	name: 'memory',
 	title: 'Memory',
 	icon: 'memory',
 	needs: ['SCAN', 'MEMORY USAGE'],
-	uses: ['INFO', 'DBSIZE', 'TYPE', ...hotUses],
+	uses: ['INFO', 'DBSIZE', 'TYPE', ...hotKeyCommands],
 
 	mount(el, ctx) {
 		const state = h('span.muted', { role: 'status' });
 		const stop = h(
 			'button',
-			{ type: 'button', onclick: () => (reading.abort(), (state.textContent += ' Stopped.')) },
+			{ type: 'button', onclick: () => (measuring.abort(), (state.textContent += ' Stopped.')) },
 			'Stop',
 		);
 		const again = h('button', { type: 'button', onclick: () => begin() }, 'Measure again');
@@ -41,18 +41,19 @@ export default {
 				{
 					title: 'Key',
 					cell: ({ key }) =>
-						h('button.plain', { type: 'button', onclick: () => ctx.go('keys', key) }, nameOf(key)),
+						h('button.plain', { type: 'button', onclick: () => ctx.go('keys', key) }, displayName(key)),
 				},
 				{ title: 'Type', cell: ({ type }) => type ?? '' },
 				{
 					title: 'Memory',
 					number: true,
-					cell: ({ size, rough }) => (rough ? 'about ' : '') + bytes(size),
-					order: ({ size }) => size,
+					cell: ({ size, estimated }) => (estimated ? 'about ' : '') + bytes(size),
+					sortBy: ({ size }) => size,
 				},
 				{
-					title: 'What to do',
-					cell: ({ size, type }) => (size < big ? '' : (advice[type] ?? 'Split it into several keys.')),
+					title: 'Recommendation',
+					cell: ({ size, type }) =>
+						size < bigKeyBytes ? '' : (advice[type] ?? 'Split it into several keys.'),
 				},
 			],
 			{ label: 'Biggest keys', empty: 'No keys yet.' },
@@ -65,25 +66,25 @@ export default {
 				h('h2', 'Biggest keys'),
 				h(
 					'p.muted',
-					'A big key makes commands on it slow, and moves between nodes as a whole. Those below 1 MB need no attention.',
+					'Big keys slow down commands and cannot be split across nodes. Keys below 1 MB need no attention.',
 				),
 				biggest.el,
 			),
 			hot.el,
 		);
 
-		let reading = new AbortController();
+		let measuring = new AbortController();
 		function begin() {
-			reading.abort();
-			reading = new AbortController();
-			const inner = ctx.within(reading.signal);
+			measuring.abort();
+			measuring = new AbortController();
+			const inner = ctx.withSignal(measuring.signal);
 			stop.hidden = false;
 			again.hidden = true;
-			const mine = reading;
+			const started = measuring;
 			inner
 				.try(() => measure(inner))
 				.then(() => {
-					if (mine === reading) {
+					if (started === measuring) {
 						stop.hidden = true;
 						again.hidden = false;
 					}
@@ -91,13 +92,13 @@ export default {
 		}
 
 		async function measure(inner) {
-			const total = await ctx.size();
+			const total = await ctx.keyCount();
 			const prefixes = new Prefixes();
 			let seen = 0;
 			const frequencies = ctx.may('INFO') && parseInfo(await ctx.run('INFO')).maxmemory_policy?.includes('lfu');
 			let top = [];
 			let busiest = [];
-			let drawn = 0;
+			let drawnAt = 0;
 			tree.replaceChildren(prefixes.el);
 			const draw = (done) => {
 				prefixes.draw();
@@ -108,18 +109,18 @@ export default {
 				state.textContent = done
 					? `${plural(seen, 'key')}, all measured.`
 					: `${count(seen)} of ${plural(total ?? seen, 'key')} measured so far.`;
-				drawn = performance.now();
+				drawnAt = performance.now();
 			};
 			for await (const { keys, sizes, node } of scan(inner, '*', { sizes: true })) {
 				keys.forEach((key, i) => prefixes.add(key, sizes[i] ?? 0));
 				const commands = frequencies ? keys.map((key) => ['OBJECT', 'FREQ', key]) : [];
 				const uses = frequencies ? await inner.runAll(commands, { node }) : [];
 				const found = keys.map((key, i) => ({ key, node, size: sizes[i], uses: uses[i] }));
-				top = best(top, found, 'size');
-				busiest = best(busiest, found, 'uses');
+				top = mergeTop(top, found, 'size');
+				busiest = mergeTop(busiest, found, 'uses');
 				await describe(inner, top);
 				seen += keys.length;
-				if (performance.now() - drawn > drawEvery && !tree.contains(document.activeElement)) {
+				if (performance.now() - drawnAt > redrawInterval && !tree.contains(document.activeElement)) {
 					draw(false);
 				}
 			}
@@ -129,21 +130,21 @@ export default {
 	},
 };
 
-// best keeps those of which there is most: by is size or uses.
-function best(top, found, by) {
-	const known = new Set(top.map(({ key }) => nameOf(key))); // SCAN may return a key twice
-	const fresh = found.filter((one) => typeof one[by] === 'number' && !known.has(nameOf(one.key)));
-	return [...top, ...fresh].sort((a, b) => b[by] - a[by]).slice(0, topMax);
+// mergeTop merges found into the top list, ranked by the field by: 'size' or 'uses'.
+function mergeTop(top, found, by) {
+	const known = new Set(top.map(({ key }) => displayName(key))); // SCAN may return a key twice
+	const fresh = found.filter((entry) => typeof entry[by] === 'number' && !known.has(displayName(entry.key)));
+	return [...top, ...fresh].sort((a, b) => b[by] - a[by]).slice(0, topCount);
 }
 
-// describe adds the type, and whether the size is rough: of many elements not all were measured.
+// describe adds each key's type, and sets estimated if the key has more elements than were sampled.
 async function describe(ctx, top) {
-	for (const one of top.filter(({ type }) => !type)) {
-		const [type] = await ctx.runAll([['TYPE', one.key]], { node: one.node });
-		one.type = String(type);
-		if (type !== 'string' && marks[type]) {
-			const [elements] = await ctx.runAll([marks[type](one.key)], { node: one.node });
-			one.rough = elements > samples;
+	for (const entry of top.filter(({ type }) => !type)) {
+		const [type] = await ctx.runAll([['TYPE', entry.key]], { node: entry.node });
+		entry.type = String(type);
+		if (type !== 'string' && summaryCommands[type]) {
+			const [elements] = await ctx.runAll([summaryCommands[type](entry.key)], { node: entry.node });
+			entry.estimated = elements > samples;
 		}
 	}
 }

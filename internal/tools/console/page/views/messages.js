@@ -1,13 +1,13 @@
-// Messages as they come: of channels, or the new entries of a stream.
+// The messages view: a live feed of Pub/Sub messages or new stream entries.
 
 import { pairs } from '../api.js';
 import { count, field, h, notice, plural, table } from '../ui.js';
 
-const kept = 500; // messages that are shown
-const drawEvery = 250; // milliseconds
-const channelsEvery = 3000;
-const channelsMax = 500; // that are listed
-const firstEntries = 10; // of a stream, from before
+const maxMessages = 500;
+const redrawInterval = 250; // in milliseconds
+const channelsInterval = 3000;
+const maxChannels = 500;
+const initialEntries = 10; // existing stream entries shown at the start
 
 export default {
 	name: 'messages',
@@ -29,7 +29,7 @@ export default {
 	},
 };
 
-// Feed shows what comes from one source, the newest first.
+// Feed shows the messages of one source, newest first.
 class Feed {
 	constructor(ctx) {
 		this.ctx = ctx;
@@ -41,7 +41,7 @@ class Feed {
 			ctx.may('XREAD') && h('option', { value: 'stream' }, 'Stream'),
 		);
 		this.name = h('input', { name: 'name', value: '*', required: true, spellcheck: 'false', autocomplete: 'off' });
-		this.state = h('span.muted', { role: 'status' }, 'Nothing is listened to yet.');
+		this.state = h('span.muted', { role: 'status' }, 'Not listening.');
 		this.stop = h('button', { type: 'button', hidden: true, onclick: () => this.end() }, 'Stop');
 		this.list = table(
 			[
@@ -58,7 +58,7 @@ class Feed {
 				'form',
 				{ onsubmit: submit },
 				field('Listen to', {}, this.source),
-				field('Pattern, or key of a stream', {}, this.name),
+				field('Channel pattern or stream key', {}, this.name),
 				h('button.primary', 'Listen'),
 				this.stop,
 			),
@@ -75,8 +75,8 @@ class Feed {
 		this.messages = [];
 		this.total = 0;
 		this.stop.hidden = false;
-		const ctx = this.ctx.within(this.listening.signal);
-		ctx.every(drawEvery, () => this.draw(name));
+		const ctx = this.ctx.withSignal(this.listening.signal);
+		ctx.every(redrawInterval, () => this.draw(name));
 		const follow = source === 'stream' ? this.tail(ctx, name) : this.subscribe(ctx, name);
 		ctx.try(() => follow).then(() => !ctx.signal.aborted && this.end());
 	}
@@ -88,17 +88,17 @@ class Feed {
 		this.state.textContent = `Stopped after ${plural(this.total, 'message')}.`;
 	}
 
-	take(time, from, text) {
+	add(time, from, text) {
 		this.total++;
-		this.fresh = true;
+		this.dirty = true;
 		this.messages.unshift({ time, from, text });
-		this.messages.length = Math.min(this.messages.length, kept);
+		this.messages.length = Math.min(this.messages.length, maxMessages);
 	}
 
 	draw(name) {
-		if (this.fresh || this.total === 0) {
+		if (this.dirty || this.total === 0) {
 			this.list.show(this.messages);
-			this.fresh = false;
+			this.dirty = false;
 		}
 		this.state.textContent = `Listening to ${name}: ${plural(this.total, 'message')}.`;
 	}
@@ -109,24 +109,24 @@ class Feed {
 				throw message;
 			}
 			if (String(message[0]) === 'pmessage') {
-				this.take(new Date(), message[2], String(message[3]));
+				this.add(new Date(), message[2], String(message[3]));
 			}
 		});
 	}
 
-	// tail shows the last entries of a stream, and then each new one.
+	// tail shows the last entries of a stream and then follows it.
 	async tail(ctx, key) {
 		const show = (entries) => {
 			for (const [id, fields] of entries) {
 				const text = pairs(fields).map(([name, value]) => `${name}=${value}`);
-				this.take(new Date(Number(id.split('-')[0])), id, text.join('  '));
+				this.add(new Date(Number(id.split('-')[0])), id, text.join('  '));
 			}
 		};
-		const before = await ctx.run('XREVRANGE', key, '+', '-', 'COUNT', firstEntries);
+		const before = await ctx.run('XREVRANGE', key, '+', '-', 'COUNT', initialEntries);
 		let last = before[0]?.[0] ?? '0';
 		show(before.reverse());
 		while (!ctx.signal.aborted) {
-			const found = await ctx.run('XREAD', 'COUNT', kept, 'BLOCK', 10000, 'STREAMS', key, last);
+			const found = await ctx.run('XREAD', 'COUNT', maxMessages, 'BLOCK', 10000, 'STREAMS', key, last);
 			if (found) {
 				const [[, entries]] = pairs(found);
 				show(entries);
@@ -142,7 +142,7 @@ function publisher(ctx) {
 		const { channel, message } = Object.fromEntries(new FormData(event.target));
 		await ctx.try(async () => {
 			const n = await ctx.run('PUBLISH', channel, message);
-			notice(`${plural(n, 'client')} received it.`);
+			notice(`${plural(n, 'client')} received the message.`);
 		});
 	};
 	return h(
@@ -158,26 +158,26 @@ function publisher(ctx) {
 	);
 }
 
-// channels lists those that somebody listens to by name; listen is called with the one that is chosen.
+// channels lists the channels that have subscribers. listen is called with the channel that the user selects.
 function channels(ctx, listen) {
 	const list = table(
 		[
 			{
 				title: 'Channel',
 				cell: ([name]) => h('button.plain', { type: 'button', onclick: () => listen(name) }, String(name)),
-				order: ([name]) => String(name),
+				sortBy: ([name]) => String(name),
 			},
-			{ title: 'Subscribers', number: true, cell: ([, n]) => count(n), order: ([, n]) => n },
+			{ title: 'Subscribers', number: true, cell: ([, n]) => count(n), sortBy: ([, n]) => n },
 		],
-		{ label: 'Channels', empty: 'Nobody subscribes to a channel by name.' },
+		{ label: 'Channels', empty: 'No channels with subscribers (patterns are not listed).' },
 	);
-	let told = '';
-	ctx.every(channelsEvery, async () => {
-		const names = (await ctx.run('PUBSUB', 'CHANNELS')).slice(0, channelsMax);
+	let shownRows = '';
+	ctx.every(channelsInterval, async () => {
+		const names = (await ctx.run('PUBSUB', 'CHANNELS')).slice(0, maxChannels);
 		const rows = names.length ? pairs(await ctx.run('PUBSUB', 'NUMSUB', ...names)) : [];
-		if (told !== String(rows) || rows.length === 0) {
+		if (shownRows !== String(rows) || rows.length === 0) {
 			list.show(rows);
-			told = String(rows);
+			shownRows = String(rows);
 		}
 	});
 	return h('section.card', h('h2', 'Channels'), list.el);

@@ -1,96 +1,98 @@
-// The servers that belong together, for views that show them in one table: those of a cluster, or a master with its
-// replicas.
+// Support for views that combine all nodes of a cluster, or a master and its replicas, in one table.
 
 import { pairs, ReplyError } from '../api.js';
-import { change } from '../change.js';
+import { checkedWrite } from '../checked-write.js';
 import { count, h } from '../ui.js';
 import { health } from './health.js';
 import { Group } from './topology/group.js';
 
-const lookEvery = 10_000; // milliseconds between two looks at which servers there are
+const discoveryInterval = 10_000; // milliseconds between node discoveries
 
-// Nodes has a choice of one server or all, column for tables whose rows have a node, and missing, which names the
-// servers that do not answer. changed is called when the visitor has chosen. A node is {name, at}: the latter is for
-// ctx.at.
+// Nodes provides three UI parts: selector picks one node or all, column is a table column for rows with a node, and
+// errors lists the failing nodes. changed is called when the selection changes. A node is {name, host}, where host is
+// the argument for ctx.forNode.
 export class Nodes {
 	constructor(ctx, changed) {
 		this.ctx = ctx;
 		this.group = new Group(ctx);
-		this.looked = -Infinity;
-		this.all = [{ name: ctx.app.session.server, at: '' }];
-		this.choice = h('select', { 'aria-label': 'Node', hidden: true, onchange: changed });
-		this.down = health();
-		this.missing = this.down.el;
-		this.missing.hidden = true;
+		this.refreshedAt = -Infinity;
+		this.all = [{ name: ctx.app.session.server, host: '' }];
+		this.selector = h('select', { 'aria-label': 'Node', hidden: true, onchange: changed });
+		this.errorList = health();
+		this.errors = this.errorList.el;
+		this.errors.hidden = true;
 		this.column = {
 			title: 'Node',
 			hidden: () => this.all.length === 1,
 			cell: ({ node }) => h('span.muted', node.name),
-			order: ({ node }) => node.name,
+			sortBy: ({ node }) => node.name,
 		};
 	}
 
-	async look() {
-		if (!this.ctx.may('INFO') || performance.now() - this.looked < lookEvery) {
+	async refresh() {
+		if (!this.ctx.may('INFO') || performance.now() - this.refreshedAt < discoveryInterval) {
 			return;
 		}
-		this.looked = performance.now();
-		const before = this.choice.value;
-		const servers = await this.group.look();
-		this.all = servers.map(({ name, host, here }) => ({ name, at: here ? '' : host }));
+		this.refreshedAt = performance.now();
+		const before = this.selector.value;
+		const servers = await this.group.refresh();
+		this.all = servers.map(({ name, host, isConfigured }) => ({ name, host: isConfigured ? '' : host }));
 		const names = this.all.map(({ name }) => h('option', name));
-		this.choice.replaceChildren(h('option', { value: '' }, `All ${count(names.length)} nodes`), ...names);
-		this.choice.value = this.all.some(({ name }) => name === before) ? before : '';
-		this.choice.hidden = names.length === 1;
+		this.selector.replaceChildren(h('option', { value: '' }, `All ${count(names.length)} nodes`), ...names);
+		this.selector.value = this.all.some(({ name }) => name === before) ? before : '';
+		this.selector.hidden = names.length === 1;
 	}
 
-	get chosen() {
-		return this.all.filter(({ name }) => !this.choice.value || name === this.choice.value);
+	get selected() {
+		return this.all.filter(({ name }) => !this.selector.value || name === this.selector.value);
 	}
 
-	// run runs a command on the chosen servers and returns {node, reply} for each that answers.
+	// run runs a command on the selected nodes and returns {node, reply} for each node that succeeds.
 	async run(...command) {
-		await this.look();
-		const nodes = this.chosen;
+		await this.refresh();
+		const nodes = this.selected;
 		const answers = await this.ctx.runEach(
 			[command],
-			nodes.map(({ at }) => at),
+			nodes.map(({ host }) => host),
 		);
 		const replies = nodes.map((node, i) => ({ node, reply: [answers[i]].flat()[0] }));
 		const failed = replies.filter(({ reply }) => reply instanceof Error);
 		if (failed.length > 0 && this.all.length === 1) {
 			throw failed[0].reply;
 		}
-		this.missing.hidden = failed.length === 0;
-		this.down.show(
+		this.errors.hidden = failed.length === 0;
+		this.errorList.show(
 			failed.map(({ node, reply }) => ({
 				bad: true,
-				text: `${node.name} ${reply instanceof ReplyError ? 'refuses to tell.' : 'does not answer.'}`,
+				text: `${node.name} ${reply instanceof ReplyError ? 'rejected the command.' : 'is not responding.'}`,
 				advice: reply.message,
 			})),
 		);
 		return replies.filter(({ reply }) => !(reply instanceof Error));
 	}
 
-	// parameter returns {node, value} of a parameter of the configuration for each server; value is null for visitors
-	// who may not know it.
+	// parameter returns {node, value} of a configuration parameter for each selected node. value is null if the user
+	// may not run CONFIG GET.
 	async parameter(name) {
 		if (!this.ctx.may('CONFIG GET')) {
-			return this.chosen.map((node) => ({ node, value: null }));
+			return this.selected.map((node) => ({ node, value: null }));
 		}
 		const found = await this.run('CONFIG', 'GET', name);
 		return found.flatMap(({ node, reply }) => pairs(reply).map(([, value]) => ({ node, value })));
 	}
 
-	// setParameter changes what parameter has returned. It returns whether the visitor still wanted that on each server.
+	// setParameter sets a parameter on the nodes in known, a result of parameter. It returns false if the user cancels
+	// after a conflict.
 	async setParameter(name, known, value) {
 		for (const { node, value: seen } of known) {
-			const look = [
+			const check = [
 				['CONFIG', 'GET', name],
 				[name, seen],
 			];
-			const condition = { key: null, seen: seen === null ? [] : [look] };
-			if ((await change(this.ctx.at(node.at), condition, ['CONFIG', 'SET', name, value])) !== 'done') {
+			const condition = { key: null, seen: seen === null ? [] : [check] };
+			if (
+				(await checkedWrite(this.ctx.forNode(node.host), condition, ['CONFIG', 'SET', name, value])) !== 'done'
+			) {
 				return false;
 			}
 		}
@@ -98,11 +100,11 @@ export class Nodes {
 	}
 }
 
-// told is what say makes of a parameter's value, if all nodes have the same; it is '' if the visitor may not know it.
-export function told(known, say) {
+// describeThreshold returns format(value) if all nodes have the same value, and '' if the value is unknown.
+export function describeThreshold(known, format) {
 	const values = [...new Set(known.map(({ value }) => value))];
 	if (values.length > 1) {
-		return 'The nodes have different limits.';
+		return 'The nodes have different thresholds.';
 	}
-	return (values[0] ?? null) === null ? '' : say(Number(values[0]));
+	return (values[0] ?? null) === null ? '' : format(Number(values[0]));
 }

@@ -1,48 +1,48 @@
-// How the server is, or all nodes of its cluster: charts of the last minutes, and what is wrong right now.
+// The overview: health findings and charts of the last ten minutes, for one server or a whole cluster.
 
 import { chart } from '../chart.js';
-import { numbered, parseInfo } from '../info.js';
-import { bytes, count, duration, h, plural, short, table } from '../ui.js';
+import { numbered, parseInfo, productVersion } from '../info.js';
+import { bytes, count, duration, h, plural, abbreviate, table } from '../ui.js';
 import { findings, health } from './health.js';
 import { Group } from './topology/group.js';
 import { problems } from './topology/problems.js';
 
-const period = 2000; // milliseconds between two looks
-const kept = 300; // looks, which is ten minutes
+const period = 2000; // milliseconds between samples
+const maxSamples = 300; // ten minutes
 
-// samples outlive the view, so that the charts are there when the visitor comes back: {time, infos}. infos has what
-// INFO says by the names of the nodes, '' where there is one server.
+// samples outlives the view, so that the charts are restored when the user returns. A sample is {time, infos}; infos
+// maps node names to parsed INFO, with the name '' for a standalone server.
 const samples = [];
 
 const sum = (infos, field) => infos.reduce((all, info) => all + (info[field] ?? 0), 0);
 
-// growth is how much counters of INFO have grown in all nodes since the sample before.
+// growth returns the total increase of INFO counters across all nodes since the previous sample.
 function growth(now, before, ...fields) {
 	let all = 0;
 	for (const [name, info] of now.infos) {
 		const old = before?.infos.get(name);
 		const grown = old && fields.reduce((more, field) => more + info[field] - old[field], 0);
-		all += Math.max(0, grown ?? 0); // a node that was started anew begins with 0
+		all += Math.max(0, grown ?? 0); // a restart resets the counters
 	}
 	return all;
 }
 
-// rate is how fast counters of INFO grow, per second.
+// rate returns a function that computes the per-second rate of INFO counters.
 const rate =
 	(...fields) =>
 	(now, before) =>
 		before?.infos.size ? growth(now, before, ...fields) / ((now.time - before.time) / 1000) : null;
 
-function hitRate(now, before = { infos: new Map([...now.infos.keys()].map((name) => [name, nothingRead])) }) {
+function hitRate(now, before = { infos: new Map([...now.infos.keys()].map((name) => [name, zeroReads])) }) {
 	const hits = growth(now, before, 'keyspace_hits');
 	const all = hits + growth(now, before, 'keyspace_misses');
 	return all > 0 ? (100 * hits) / all : null;
 }
 
-const nothingRead = { keyspace_hits: 0, keyspace_misses: 0 };
+const zeroReads = { keyspace_hits: 0, keyspace_misses: 0 };
 
-// behind is how many bytes of changes the slowest replica lacks, or a replica itself.
-function behind(info) {
+// lagBytes returns the replication lag in bytes of a replica, or of a master's slowest replica.
+function lagBytes(info) {
 	if (info.role === 'slave') {
 		return info.master_link_status === 'up'
 			? Math.max(0, (info.slave_read_repl_offset ?? 0) - info.slave_repl_offset)
@@ -52,21 +52,21 @@ function behind(info) {
 	return replicas.length ? Math.max(0, ...replicas) : null;
 }
 
-function mostBehind({ infos }) {
-	const known = [...infos.values()].map(behind).filter((bytes) => bytes !== null);
+function maxLagBytes({ infos }) {
+	const known = [...infos.values()].map(lagBytes).filter((bytes) => bytes !== null);
 	return known.length ? Math.max(...known) : null;
 }
 
 const percent = (n) => (n < 99.95 ? n.toFixed(1) : '100') + ' %';
 
-// charts have a value of a sample and the one before, and more is what to say to it.
+// A chart's value function takes the current and the previous sample. Its options function returns the options of show.
 const charts = [
-	{ title: 'Commands per second', format: short, value: rate('total_commands_processed') },
+	{ title: 'Commands per second', format: abbreviate, value: rate('total_commands_processed') },
 	{
 		title: 'Memory',
 		format: bytes,
 		value: ({ infos }) => sum([...infos.values()], 'used_memory'),
-		more: (infos) => {
+		options: (infos) => {
 			const max = infos.every(({ maxmemory }) => maxmemory > 0) && sum(infos, 'maxmemory');
 			return max ? { text: 'of ' + bytes(max), max } : { text: 'no limit' };
 		},
@@ -75,18 +75,18 @@ const charts = [
 		title: 'Clients',
 		format: count,
 		value: ({ infos }) => sum([...infos.values()], 'connected_clients'),
-		more: (infos) => {
+		options: (infos) => {
 			const blocked = sum(infos, 'blocked_clients');
 			return { text: blocked ? `${count(blocked)} blocked` : '' };
 		},
 	},
-	{ title: 'Hit rate', format: percent, value: hitRate, more: () => ({ text: 'of reads', max: 100 }) },
+	{ title: 'Hit rate', format: percent, value: hitRate, options: () => ({ text: 'of reads', max: 100 }) },
 	{
 		title: 'Network',
 		format: (n) => bytes(n) + '/s',
 		value: rate('total_net_input_bytes', 'total_net_output_bytes'),
 	},
-	{ title: 'Replication lag', format: bytes, value: mostBehind, more: (infos) => ({ text: replication(infos) }) },
+	{ title: 'Replication lag', format: bytes, value: maxLagBytes, options: (infos) => ({ text: replication(infos) }) },
 ];
 
 function replication(infos) {
@@ -97,24 +97,22 @@ function replication(infos) {
 	return replicas ? plural(replicas, 'replica') : 'no replicas';
 }
 
-const modeOf = (info) => info.redis_mode ?? info.server_mode; // the latter since Valkey 9
-
-const version = (info) => (info.valkey_version ? 'Valkey ' + info.valkey_version : 'Redis ' + info.redis_version);
+const modeOf = (info) => info.redis_mode ?? info.server_mode; // Valkey 9 uses server_mode
 
 function facts(infos) {
 	const [info] = infos;
 	const saved = info.rdb_last_save_time ? duration(Date.now() / 1000 - info.rdb_last_save_time) + ' ago' : 'never';
 	const replicas = infos.filter(({ role }) => role === 'slave').length;
 	const modes = {
-		standalone: replicas ? 'replica' : 'single server',
+		standalone: replicas ? 'replica' : 'standalone',
 		cluster: `cluster: ${plural(infos.length - replicas, 'master')}, ${plural(replicas, 'replica')}`,
 	};
 	return [
-		['Version', [...new Set(infos.map(version))].join(', ')],
+		['Version', [...new Set(infos.map(productVersion))].join(', ')],
 		['Mode', modes[modeOf(info)] ?? modeOf(info)],
-		['Up for', duration(Math.min(...infos.map((one) => one.uptime_in_seconds)))],
+		['Uptime', duration(Math.min(...infos.map((item) => item.uptime_in_seconds)))],
 		['System', info.os],
-		['When memory is full', info.maxmemory_policy],
+		['Eviction policy', info.maxmemory_policy],
 		['Last save', saved],
 		['Append-only file', info.aof_enabled ? 'on' : 'off'],
 		['CPU', cpu()],
@@ -126,7 +124,7 @@ function cpu() {
 	return now ? percent(100 * rate('used_cpu_sys', 'used_cpu_user')(now, before)) + ' of a core' : '–';
 }
 
-// databases are [number, {keys, expires}] of all masters together.
+// databases returns [number, {keys, expires}], summed over all masters.
 function databases(infos) {
 	const all = new Map();
 	const masters = infos.filter(({ role }) => role === 'master');
@@ -137,10 +135,10 @@ function databases(infos) {
 	return [...all];
 }
 
-// look returns the next sample. The nodes of a cluster are found through each other.
-async function look(ctx, group) {
+// takeSample reads INFO from the server, or from all nodes of its cluster.
+async function takeSample(ctx, group) {
 	if (!group.isCluster) {
-		const [answer] = await ctx.runEach([['INFO']], ['']); // which waits for a server that hangs not for long
+		const [answer] = await ctx.runEach([['INFO']], ['']); // runEach has a short timeout
 		const failed = [answer].flat().find((reply) => reply instanceof Error);
 		if (failed) {
 			throw failed;
@@ -150,19 +148,19 @@ async function look(ctx, group) {
 			return { time: Date.now(), infos: new Map([['', info]]) };
 		}
 	}
-	const servers = (await group.look()).filter(({ info }) => info);
+	const servers = (await group.refresh()).filter(({ info }) => info);
 	return { time: Date.now(), infos: new Map(servers.map(({ name, info }) => [name, info])) };
 }
 
-// wrong is what is wrong with the nodes, and between them.
-function wrong(group, { infos }, before) {
+// allFindings returns the health findings of the nodes and of the cluster as a whole.
+function allFindings(group, { infos }, before) {
 	if (!group.isCluster) {
 		return findings(infos.get(''), before?.infos.get(''));
 	}
-	const found = new Map(); // by text: several nodes may have the same problem
+	const found = new Map(); // by text, because several nodes may have the same problem
 	for (const [name, info] of infos) {
-		for (const one of findings(info, before?.infos.get(name), false)) {
-			found.set(one.text, { ...one, names: [...(found.get(one.text)?.names ?? []), name] });
+		for (const item of findings(info, before?.infos.get(name), false)) {
+			found.set(item.text, { ...item, names: [...(found.get(item.text)?.names ?? []), name] });
 		}
 	}
 	const own = [...found.values()].map(({ names, text, ...rest }) => ({
@@ -172,49 +170,53 @@ function wrong(group, { infos }, before) {
 	return [...problems(group).filter(({ bad }) => bad), ...own];
 }
 
-// missing is the finding that there is no answer.
-function missing(ctx, error) {
+// unreachable returns the finding for a failed sample.
+function unreachable(ctx, error) {
 	const isConsole = error.status === 0;
 	return {
 		bad: true,
-		text: isConsole ? error.message : `${ctx.app.session.server} does not answer.`,
-		advice: isConsole ? 'Start it again, or look at the network.' : error.message,
+		text: isConsole ? error.message : `${ctx.app.session.server} is not responding.`,
+		advice: isConsole ? 'Restart redis-console, or check the network.' : error.message,
 	};
 }
 
-// open is the finding that the server wants no password.
-const open = ({ app }) =>
+// noPassword returns the finding that the server requires no password, if it applies.
+const noPassword = ({ app }) =>
 	app.session.open
 		? [
 				{
 					note: true,
-					text: 'No password is needed.',
-					advice: 'Whoever reaches the server may do what you may do here. Set requirepass, or make users.',
+					text: 'No password is required.',
+					advice: 'Every client has the same permissions as you. Set requirepass, or create ACL users.',
 				},
 			]
 		: [];
 
 const nodeColumns = [
-	{ title: 'Node', cell: ({ name }) => name, order: ({ name }) => name },
-	{ title: 'Commands/s', number: true, cell: ({ speed }) => short(speed), order: ({ speed }) => speed },
+	{ title: 'Node', cell: ({ name }) => name, sortBy: ({ name }) => name },
+	{ title: 'Commands/s', number: true, cell: ({ speed }) => abbreviate(speed), sortBy: ({ speed }) => speed },
 	{
 		title: 'Memory',
 		number: true,
 		cell: ({ info }) => bytes(info.used_memory),
-		order: ({ info }) => info.used_memory,
+		sortBy: ({ info }) => info.used_memory,
 	},
 	{
 		title: 'Clients',
 		number: true,
 		cell: ({ info }) => count(info.connected_clients),
-		order: ({ info }) => info.connected_clients,
+		sortBy: ({ info }) => info.connected_clients,
 	},
 ];
 
 function nodes(now, before) {
-	const one = (sample, name) => sample && { ...sample, infos: new Map([[name, sample.infos.get(name)]]) };
+	const item = (sample, name) => sample && { ...sample, infos: new Map([[name, sample.infos.get(name)]]) };
 	const speed = rate('total_commands_processed');
-	return [...now.infos].map(([name, info]) => ({ name, info, speed: speed(one(now, name), one(before, name)) ?? 0 }));
+	return [...now.infos].map(([name, info]) => ({
+		name,
+		info,
+		speed: speed(item(now, name), item(before, name)) ?? 0,
+	}));
 }
 
 export default {
@@ -230,15 +232,15 @@ export default {
 		const databaseTable = table(
 			[
 				{ title: 'Database', cell: ([number]) => number },
-				{ title: 'Keys', number: true, cell: ([, db]) => count(db.keys), order: ([, db]) => db.keys },
+				{ title: 'Keys', number: true, cell: ([, db]) => count(db.keys), sortBy: ([, db]) => db.keys },
 				{
-					title: 'With a time to live',
+					title: 'Keys with TTL',
 					number: true,
 					cell: ([, db]) => count(db.expires),
-					order: ([, db]) => db.expires,
+					sortBy: ([, db]) => db.expires,
 				},
 			],
-			{ label: 'Databases', empty: 'No database has keys.' },
+			{ label: 'Databases', empty: 'All databases are empty.' },
 		);
 		const nodeTable = table(nodeColumns, { label: 'Nodes' });
 		const nodeCard = h('section.card', { hidden: true }, h('h2', 'Nodes'), nodeTable.el);
@@ -257,18 +259,18 @@ export default {
 			),
 		);
 
-		// add draws the charts with one more sample, which has no infos if no server answers.
+		// add appends a sample and redraws the charts. The sample has no infos if no server responded.
 		function add(now) {
 			samples.push(now);
-			samples.splice(0, samples.length - kept);
+			samples.splice(0, samples.length - maxSamples);
 			const infos = [...now.infos.values()];
-			for (const { card, value, more } of cards) {
+			for (const { card, value, options: more } of cards) {
 				card.show(
 					samples.map((s, i) => [s.time, s.infos.size ? (value(s, samples[i - 1]) ?? null) : null]),
 					infos.length ? more?.(infos) : undefined,
 				);
 			}
-			el.querySelector('.columns').hidden = infos.length === 0; // what they say is not true any more
+			el.querySelector('.columns').hidden = infos.length === 0; // hide stale data
 			return infos;
 		}
 
@@ -276,16 +278,16 @@ export default {
 			const before = samples.at(-1);
 			let now;
 			try {
-				now = await look(ctx, group);
+				now = await takeSample(ctx, group);
 			} catch (error) {
 				if (!ctx.signal.aborted) {
 					add({ time: Date.now(), infos: new Map() });
-					state.show([missing(ctx, error)]);
+					state.show([unreachable(ctx, error)]);
 				}
 				return;
 			}
 			const infos = add(now);
-			state.show([...wrong(group, now, before), ...open(ctx)]);
+			state.show([...allFindings(group, now, before), ...noPassword(ctx)]);
 			databaseTable.show(databases(infos));
 			nodeCard.hidden = !group.isCluster;
 			nodeTable.show(nodes(now, before));

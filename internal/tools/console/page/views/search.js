@@ -1,11 +1,11 @@
-// Search indexes: what each costs, and the documents that a query finds.
+// The search view: the list of indexes, and a query panel for the selected index.
 
-import { dialog, h, inUse } from '../ui.js';
+import { dialog, h, isInteracting } from '../ui.js';
 import { createIndex } from './search/create.js';
-import { indexTable, readIndex } from './search/indexes.js';
+import { indexTable, parseIndex } from './search/indexes.js';
 import { Search } from './search/results.js';
 
-const period = 5000; // milliseconds between two looks at the indexes
+const period = 5000; // milliseconds between refreshes of the index list
 
 export default {
 	name: 'search',
@@ -26,8 +26,8 @@ export default {
 
 	mount(el, ctx) {
 		if (ctx.db !== 0) {
-			const there = h('a', { href: '#/0/search' }, 'Go there');
-			el.append(h('p.empty', 'Indexes only have keys of database 0. ', there, '.'));
+			const link = h('a', { href: '#/0/search' }, 'Switch to database 0');
+			el.append(h('p.empty', 'Search indexes cover only database 0. ', link, '.'));
 			return;
 		}
 		const list = indexTable((name) => ctx.go('search', name));
@@ -40,7 +40,7 @@ export default {
 		};
 		const none = h(
 			'p.empty',
-			'There is no index yet. An index finds hashes and JSON documents by their words, tags, numbers and vectors.',
+			'No indexes yet. An index provides full-text, tag, numeric and vector search over hashes or JSON.',
 		);
 		const panel = h('section.card.documents', { hidden: true });
 		el.append(
@@ -56,13 +56,13 @@ export default {
 		async function load() {
 			const names = await ctx.run('FT._LIST');
 			const replies = ctx.may('FT.INFO') ? await ctx.runAll(names.map((name) => ['FT.INFO', name])) : [];
-			list.show(names.map((name, i) => readIndex(name, replies[i])));
+			list.show(names.map((name, i) => parseIndex(name, replies[i])));
 			list.el.hidden = names.length === 0;
 			none.hidden = names.length > 0;
 		}
 
 		async function remove(name) {
-			const question = h('p', 'The index ', h('code', String(name)), ' will be gone. Its documents stay.');
+			const question = h('p', 'The index ', h('code', String(name)), ' will be deleted. Its documents are kept.');
 			if (
 				(await dialog('Delete this index?', question, { action: 'Delete', danger: true })) &&
 				(await ctx.try(() => ctx.run('FT.DROPINDEX', name)))
@@ -74,8 +74,8 @@ export default {
 			}
 		}
 
-		let search = null; // in the index that is shown
-		ctx.onpath = ([name, query = '', like]) => {
+		let search = null; // query panel of the selected index
+		ctx.onpath = ([name, query = '', similarTo]) => {
 			list.choose(name);
 			panel.hidden = name === undefined;
 			if (name !== undefined && search?.name !== name) {
@@ -83,22 +83,22 @@ export default {
 				search = new Search(ctx, name, panel, remove);
 			}
 			if (name !== undefined) {
-				search.run(query, like);
+				search.run(query, similarTo);
 			}
 		};
 		ctx.onpath(ctx.path);
 		if (ctx.may('FT._LIST')) {
-			ctx.every(period, () => inUse() || load());
+			ctx.every(period, () => isInteracting() || load());
 		}
 	},
 };
 
-// byName asks for the name of an index: the visitor may not list them.
+// byName prompts for an index name, which is needed if FT._LIST is denied.
 function byName(ctx) {
 	const input = h('input', { type: 'text', name: 'index', 'aria-label': 'Index', autocomplete: 'off' });
 	const submit = (event) => (event.preventDefault(), input.value && ctx.go('search', input.value));
 	return [
-		h('p.muted', `${ctx.app.session.user} may not list the indexes (FT._LIST). Which one do you want to search?`),
+		h('p.muted', `${ctx.app.session.user} may not list the indexes (FT._LIST). Enter the name of an index.`),
 		h('form.tools', { onsubmit: submit }, input, h('button', 'Open')),
 	];
 }

@@ -1,19 +1,19 @@
-// Commands that took long, and in Valkey also those with large requests or replies.
+// The slow log view. With COMMANDLOG (Valkey, Vermilion) it also shows large requests and replies.
 
 import { Bytes } from '../api.js';
-import { bytes, count, dialog, field, h, inUse, micros, notice, table } from '../ui.js';
-import { Nodes, told } from './nodes.js';
+import { bytes, count, dialog, field, h, isInteracting, micros, notice, table } from '../ui.js';
+import { Nodes, describeThreshold } from './nodes.js';
 
-const most = 1000; // entries that are read
+const maxEntries = 1000;
 const period = 5000;
-const long = 200; // characters of a command that are shown at once
+const maxInlineChars = 200; // longer commands are collapsed
 
-// Kinds of logs. limit is the parameter from whose value on a command is kept.
+// The kinds of logs. limit is the configuration parameter that holds the logging threshold.
 const kinds = [
 	{
 		title: 'Slow commands',
-		measure: 'Took',
-		get: ['SLOWLOG', 'GET', most],
+		measure: 'Duration',
+		get: ['SLOWLOG', 'GET', maxEntries],
 		reset: ['SLOWLOG', 'RESET'],
 		limit: 'slowlog-log-slower-than',
 		unit: 'Microseconds',
@@ -22,7 +22,7 @@ const kinds = [
 	...['request', 'reply'].map((what) => ({
 		title: what === 'request' ? 'Large requests' : 'Large replies',
 		measure: 'Size',
-		get: ['COMMANDLOG', 'GET', most, 'large-' + what],
+		get: ['COMMANDLOG', 'GET', maxEntries, 'large-' + what],
 		reset: ['COMMANDLOG', 'RESET', 'large-' + what],
 		limit: `commandlog-${what}-larger-than`,
 		unit: 'Bytes',
@@ -30,17 +30,17 @@ const kinds = [
 	})),
 ];
 
-const right = (command) => command.slice(0, 2).join(' ');
+const commandName = (command) => command.slice(0, 2).join(' ');
 
-// quote writes an argument so that it can be typed again.
+// quote formats an argument so that it can be pasted into redis-cli.
 const quote = (arg) =>
 	/^[^\s"'\\]+$/.test(arg) ? String(arg) : arg instanceof Bytes ? `"${arg}"` : JSON.stringify(arg);
 
 function command(text) {
-	if (text.length <= long) {
+	if (text.length <= maxInlineChars) {
 		return h('code', text);
 	}
-	return h('details', h('summary', h('code', text.slice(0, long) + ' …')), h('code', text));
+	return h('details', h('summary', h('code', text.slice(0, maxInlineChars) + ' …')), h('code', text));
 }
 
 export default {
@@ -51,53 +51,53 @@ export default {
 	uses: ['SLOWLOG RESET', 'COMMANDLOG GET', 'COMMANDLOG RESET', 'CONFIG GET', 'CONFIG SET'],
 
 	mount(el, ctx) {
-		const offered = kinds.filter((k) => ctx.may(right(k.get)));
-		let kind = offered[0];
-		let entries = []; // {node, entry}
+		const available = kinds.filter((k) => ctx.may(commandName(k.get)));
+		let kind = available[0];
+		let entries = [];
 		const nodes = new Nodes(ctx, () => choose(kind));
 		const measure = h('span');
 		const list = table(
 			[
 				{
-					title: 'When',
+					title: 'Time',
 					cell: ({ time }) => h('time', new Date(time * 1000).toLocaleString()),
-					order: ({ time, id }) => time + id / 1e9, // of the same second the later one has the greater ID
+					sortBy: ({ time, id }) => time + id / 1e9, // the ID breaks ties within a second
 				},
-				{ title: measure, number: true, cell: ({ size }) => kind.show(size), order: ({ size }) => size },
+				{ title: measure, number: true, cell: ({ size }) => kind.show(size), sortBy: ({ size }) => size },
 				{
 					title: 'Command',
 					cell: ({ args }) => command(args.map(quote).join(' ')),
-					order: ({ args }) => args.join(' '),
+					sortBy: ({ args }) => args.join(' '),
 				},
 				{
 					title: 'Client',
 					cell: ({ address, name }) => [name && h('div', String(name)), h('span.muted', address)],
-					order: ({ address, name }) => name || address,
+					sortBy: ({ address, name }) => name || address,
 				},
 				nodes.column,
 			],
-			{ label: 'Entries', empty: 'No command was kept.' },
+			{ label: 'Entries', empty: 'The log is empty.' },
 		);
 		const choice = h(
 			'select',
-			{ 'aria-label': 'Kind', onchange: () => choose(offered[choice.selectedIndex]) },
-			offered.map((k) => h('option', k.title)),
+			{ 'aria-label': 'Kind', onchange: () => choose(available[choice.selectedIndex]) },
+			available.map((k) => h('option', k.title)),
 		);
 		const search = h('input', { type: 'search', placeholder: 'Find', 'aria-label': 'Find', oninput: show });
 		const limit = h('span.muted', { role: 'status' });
 		const reset = h('button', { type: 'button', onclick: clear }, 'Reset');
-		const change = h('button', { type: 'button', onclick: changeLimit }, 'Change limit');
+		const change = h('button', { type: 'button', onclick: changeLimit }, 'Change threshold');
 		el.append(
 			h(
 				'div.tools',
-				offered.length > 1 && choice,
+				available.length > 1 && choice,
 				search,
-				nodes.choice,
+				nodes.selector,
 				limit,
 				ctx.may('CONFIG SET') && change,
 				reset,
 			),
-			nodes.missing,
+			nodes.errors,
 			h('section.card', list.el),
 		);
 
@@ -129,20 +129,24 @@ export default {
 		}
 
 		async function loadLimit() {
-			limit.textContent = told(await nodes.parameter(kind.limit), (value) =>
-				value < 0 ? 'Nothing is kept.' : value === 0 ? 'All are kept.' : `Kept from ${kind.show(value)} on.`,
+			limit.textContent = describeThreshold(await nodes.parameter(kind.limit), (value) =>
+				value < 0
+					? 'Logging is off.'
+					: value === 0
+						? 'All commands are logged.'
+						: `Threshold: ${kind.show(value)}.`,
 			);
 		}
 
 		function choose(next) {
 			kind = next;
 			measure.textContent = kind.measure;
-			reset.hidden = !ctx.may(right(kind.reset));
+			reset.hidden = !ctx.may(commandName(kind.reset));
 			ctx.try(() => Promise.all([load(), loadLimit()]));
 		}
 
 		async function clear() {
-			const question = h('p', `${count(entries.length)} entries will be gone for everybody.`);
+			const question = h('p', `${count(entries.length)} entries will be deleted from the server.`);
 			if (
 				(await dialog('Reset the log?', question, { action: 'Reset', danger: true })) &&
 				(await ctx.try(() => nodes.run(...kind.reset)))
@@ -154,8 +158,8 @@ export default {
 		async function changeLimit() {
 			const known = await nodes.parameter(kind.limit);
 			const answer = await dialog(
-				'From when on is a command kept?',
-				field(kind.unit + '; 0 keeps all, -1 none', {
+				'Logging threshold',
+				field(kind.unit + ' (0 logs everything, -1 turns logging off)', {
 					name: 'value',
 					type: 'number',
 					min: -1,
@@ -167,7 +171,7 @@ export default {
 			if (answer) {
 				await ctx.try(async () => {
 					if (await nodes.setParameter(kind.limit, known, answer.value)) {
-						notice('Changed until the server restarts. CONFIG REWRITE keeps it.');
+						notice('Threshold changed. Run CONFIG REWRITE to keep it after a restart.');
 					}
 				});
 				ctx.try(loadLimit);
@@ -175,6 +179,6 @@ export default {
 		}
 
 		choose(kind);
-		ctx.every(period, () => inUse() || load());
+		ctx.every(period, () => isInteracting() || load());
 	},
 };

@@ -1,4 +1,4 @@
-// Who follows whom: a master with its replicas, or a cluster, and the Sentinels. What changes them shows a plan first.
+// The topology view: a master with its replicas and Sentinels, or a cluster. Every change shows a plan first.
 
 import { bytes, count, duration, h, table } from '../ui.js';
 import { health } from './health.js';
@@ -11,16 +11,16 @@ import {
 	removeNode,
 	reshard,
 } from './topology/cluster.js';
-import { describe, draw, linkText, slotBar } from './topology/draw.js';
+import { describe, draw, linkText, slotBar } from './topology/diagram.js';
 import { Group } from './topology/group.js';
 import { Migrations, statusCommands } from './topology/migrations.js';
 import { problems } from './topology/problems.js';
-import { candidates, failOver, follow } from './topology/replication.js';
+import { candidates, failOver, changeMaster } from './topology/replication.js';
 import { Sentinels } from './topology/sentinel.js';
-import { Work } from './topology/work.js';
+import { OperationCard } from './topology/operation.js';
 
-const period = 2000; // milliseconds between two looks
-const busyPeriod = 300; // while something is being done
+const period = 2000; // milliseconds between refreshes
+const busyPeriod = 300; // while an operation is running
 
 export default {
 	name: 'topology',
@@ -31,57 +31,59 @@ export default {
 
 	mount(el, ctx) {
 		const group = new Group(ctx);
-		const work = new Work();
-		const manager = new Manager(ctx, work, group);
+		const operation = new OperationCard();
+		const manager = new Manager(ctx, operation, group);
 		const migrations = new Migrations(ctx, group);
 		const sentinels = new Sentinels(ctx);
-		const wrong = health();
-		const tools = new Tools(ctx, group, work, manager, sentinels);
-		const picture = h('section.card.map', { 'aria-label': 'Picture' });
+		const healthList = health();
+		const toolbar = new Toolbar(ctx, group, operation, manager, sentinels);
+		const diagram = h('section.card.map', { 'aria-label': 'Diagram' });
 		const list = h('section.card', h('h2', 'Servers'));
 		let servers = null;
-		el.append(tools.el, work.el, migrations.el, wrong.el, picture, list, sentinels.el);
+		el.append(toolbar.el, operation.el, migrations.el, healthList.el, diagram, list, sentinels.el);
 
-		function drawPicture() {
-			const width = picture.clientWidth - 2 * parseFloat(getComputedStyle(picture).paddingLeft);
-			picture.replaceChildren(...(group.isCluster ? [slotBar(group)] : []), draw(group, width));
+		function drawDiagram() {
+			const width = diagram.clientWidth - 2 * parseFloat(getComputedStyle(diagram).paddingLeft);
+			diagram.replaceChildren(...(group.isCluster ? [slotBar(group)] : []), draw(group, width));
 		}
 
 		function show() {
-			wrong.show([...sentinels.problems(), ...problems(group, manager.busy)]);
-			drawPicture();
+			healthList.show([...sentinels.problems(), ...problems(group, manager.busy)]);
+			drawDiagram();
 			if (!servers) {
 				servers = table(columns(group.isCluster), { label: 'Servers' });
 				list.append(servers.el);
 			}
 			servers.show(group.servers);
 			migrations.show();
-			tools.show();
-			work.looked();
+			toolbar.show();
+			operation.afterRefresh();
 		}
 
-		let looked = 0;
+		let refreshedAt = 0;
 		ctx.every(busyPeriod, async () => {
-			if (!work.check && !manager.busy && Date.now() - looked < period) {
+			if (!operation.check && !manager.busy && Date.now() - refreshedAt < period) {
 				return;
 			}
-			looked = Date.now();
+			refreshedAt = Date.now();
 			try {
-				await Promise.all([group.look(), sentinels.look()]);
+				await Promise.all([group.refresh(), sentinels.refresh()]);
 				if (group.isCluster) {
 					const wasBusy = manager.busy;
-					await Promise.all([manager.look(), migrations.look()]);
-					looked = wasBusy && !manager.busy ? 0 : looked; // so that the picture is that of the end
+					await Promise.all([manager.refresh(), migrations.refresh()]);
+					refreshedAt = wasBusy && !manager.busy ? 0 : refreshedAt; // refresh again to show the final state
 				}
 			} catch (error) {
 				if (ctx.signal.aborted) {
 					return;
 				}
 				if (error.status === 0) {
-					wrong.show([{ bad: true, text: error.message, advice: 'Start it again, or look at the network.' }]);
-					manager.lose();
+					healthList.show([
+						{ bad: true, text: error.message, advice: 'Restart redis-console, or check the network.' },
+					]);
+					manager.showDisconnected();
 				} else {
-					wrong.show([{ bad: true, text: 'The server does not answer.', advice: error.message }]);
+					healthList.show([{ bad: true, text: 'The server is not responding.', advice: error.message }]);
 				}
 				return;
 			}
@@ -89,41 +91,42 @@ export default {
 				show();
 			}
 		});
-		new ResizeObserver(() => el.isConnected && group.servers.length > 0 && drawPicture()).observe(el);
+		new ResizeObserver(() => el.isConnected && group.servers.length > 0 && drawDiagram()).observe(el);
 	},
 };
 
 const columns = (isCluster) => [
-	{ title: 'Server', cell: ({ name }) => name, order: ({ name }) => name },
-	{ title: 'Role', cell: (server) => (server.isMaster ? 'master' : `replica of ${server.follows}`) },
+	{ title: 'Server', cell: ({ name }) => name, sortBy: ({ name }) => name },
+	{ title: 'Role', cell: (server) => (server.isMaster ? 'master' : `replica of ${server.masterHost}`) },
 	{
 		title: 'State',
-		cell: (server) => (server.isMaster && server.info ? 'runs' : server.info ? linkText(server) : describe(server)),
+		cell: (server) =>
+			server.isMaster && server.info ? 'online' : server.info ? linkText(server) : describe(server),
 	},
-	{ title: 'Last heard of', number: true, cell: ({ lag }) => (lag === null ? '' : duration(lag) + ' ago') },
+	{ title: 'Last ack', number: true, cell: ({ lag }) => (lag === null ? '' : duration(lag) + ' ago') },
 	{
 		title: 'Offset',
 		number: true,
 		cell: ({ info, isMaster }) => (info ? count(isMaster ? info.master_repl_offset : info.slave_repl_offset) : ''),
 	},
 	...(isCluster ? [{ title: 'Slots', number: true, cell: ({ slotCount }) => count(slotCount) }] : []),
-	{ title: 'Keys', number: true, cell: ({ info, keys }) => (info ? count(keys) : ''), order: ({ keys }) => keys },
+	{ title: 'Keys', number: true, cell: ({ info, keys }) => (info ? count(keys) : ''), sortBy: ({ keys }) => keys },
 	{
 		title: 'Memory',
 		number: true,
 		cell: ({ info }) => (info ? bytes(info.used_memory) : ''),
-		order: ({ info }) => info?.used_memory ?? 0,
+		sortBy: ({ info }) => info?.used_memory ?? 0,
 	},
 ];
 
-// Tools are the buttons for what the visitor may do, as far as it is possible now.
-class Tools {
-	constructor(ctx, group, work, manager, sentinels) {
-		this.el = h('div.actions.tools', { role: 'group', 'aria-label': 'What can be changed' });
+// Toolbar has a button for each operation that the user may run, disabled while the operation is not possible.
+class Toolbar {
+	constructor(ctx, group, operation, manager, sentinels) {
+		this.el = h('div.actions.tools', { role: 'group', 'aria-label': 'Operations' });
 		this.all = null;
 		this.begin = async () => {
 			if (group.isCluster) {
-				await ctx.try(() => manager.learn());
+				await ctx.try(() => manager.loadActions());
 				return [
 					[
 						'Fail over',
@@ -145,24 +148,24 @@ class Tools {
 			}
 			if (sentinels.master) {
 				const possible = () => sentinels.first && group.servers.length > 1;
-				return [['Fail over', () => sentinels.failOver(work, group), sentinels.asked, possible]];
+				return [['Fail over', () => sentinels.failOver(operation, group), sentinels.accessible, possible]];
 			}
 			return [
 				[
 					'Fail over',
-					() => failOver(ctx, group, work),
+					() => failOver(ctx, group, operation),
 					ctx.may('FAILOVER'),
 					() => candidates(group).length > 0,
 				],
-				['Change who follows whom', () => follow(ctx, group, work), ctx.may('REPLICAOF')],
+				['Change master', () => changeMaster(ctx, group, operation), ctx.may('REPLICAOF')],
 			];
 		};
-		this.busy = () => work.check || manager.busy;
+		this.busy = () => operation.check || manager.busy;
 	}
 
 	async show() {
-		this.all ??= this.begin().then((tools) =>
-			tools
+		this.all ??= this.begin().then((toolbar) =>
+			toolbar
 				.filter(([, , allowed]) => allowed)
 				.map(([name, act, , possible = () => true]) => {
 					const button = h('button', { type: 'button', onclick: act }, name);

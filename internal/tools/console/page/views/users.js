@@ -1,34 +1,34 @@
-// The users of the server and its roles, and what each may do.
+// The users view: ACL users and roles with their permissions.
 
 import { h, table } from '../ui.js';
 
-// parse reads a line of ACL LIST: user ada on #hash ~key* &channel* +get (selector) role=reader,writer. Lines about
-// roles begin with role.
+// parse parses a line of ACL LIST: user ada on #hash ~key* &channel* +get (selector) role=reader,writer. The lines of
+// roles begin with "role".
 function parse(line) {
 	const [kind, name, ...rules] = line.split(' ');
-	const those = (pattern) => rules.filter((rule) => pattern.test(rule)).join(' ');
+	const matching = (pattern) => rules.filter((rule) => pattern.test(rule)).join(' ');
 	return {
 		kind,
 		name,
 		active: rules.includes('on'),
 		open: rules.includes('nopass'),
-		roles: those(/^role=/)
+		roles: matching(/^role=/)
 			.slice('role='.length)
 			.replaceAll(',', ' '),
-		keys: those(/^\(?(~|%)/),
-		channels: those(/^\(?&/),
-		commands: those(/^\(?[+-]/),
+		keys: matching(/^\(?(~|%)/),
+		channels: matching(/^\(?&/),
+		commands: matching(/^\(?[+-]/),
 	};
 }
 
 const rules = (title, name) => ({
 	title,
-	cell: (of) => (of[name] ? h('code.rules', of[name]) : h('span.muted', 'none')),
+	cell: (entry) => (entry[name] ? h('code.rules', entry[name]) : h('span.muted', 'none')),
 });
-const named = (title) => ({ title, cell: (of) => h('strong', of.name), order: (of) => of.name });
+const named = (title) => ({ title, cell: (entry) => h('strong', entry.name), sortBy: (entry) => entry.name });
 const login = {
 	title: 'Login',
-	cell: (user) => (!user.active ? 'off' : user.open ? 'without a password' : 'with a password'),
+	cell: (user) => (!user.active ? 'disabled' : user.open ? 'no password' : 'password'),
 };
 const permissions = [rules('Commands', 'commands'), rules('Keys', 'keys'), rules('Channels', 'channels')];
 
@@ -46,8 +46,8 @@ export default {
 		};
 		ctx.try(async () => {
 			const all = (await ctx.run('ACL', 'LIST')).map(parse);
-			const users = all.filter((of) => of.kind === 'user');
-			const roles = all.filter((of) => of.kind === 'role');
+			const users = all.filter((entry) => entry.kind === 'user');
+			const roles = all.filter((entry) => entry.kind === 'role');
 			if (roles.length === 0) {
 				el.append(h('section.card', list('Users', [named('User'), login, ...permissions], users)));
 				return;

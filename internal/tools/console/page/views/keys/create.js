@@ -1,14 +1,14 @@
-// Making a key of any type that the server has.
+// The dialog for creating a key of any supported type.
 
-import { change } from '../../change.js';
+import { checkedWrite } from '../../checked-write.js';
 import { dialog, field, h } from '../../ui.js';
-import { ask } from '../values/elements.js';
+import { promptValues } from '../values/elements.js';
 import { values } from '../values/index.js';
 
-// createKey asks for a key and its first content. It returns the name, or null if none was made.
+// createKey prompts for a name, a type and an initial value. It returns the name, or null if no key was created.
 export async function createKey(ctx, prefix) {
-	const possible = values.filter(({ create }) => ctx.may(create.command));
-	const types = possible.map((value) => h('option', { value: value.type }, value.title ?? value.type));
+	const creatable = values.filter(({ create }) => ctx.may(create.command));
+	const types = creatable.map((value) => h('option', { value: value.type }, value.title ?? value.type));
 	const first = await dialog(
 		'New key',
 		[
@@ -21,16 +21,16 @@ export async function createKey(ctx, prefix) {
 		return null;
 	}
 	const { key, type } = first;
-	const { create, title } = possible.find((value) => value.type === type);
-	const content = await ask(`New ${title ?? type}: ${key}`, create.fields, 'Create');
-	const made =
+	const { create, title } = creatable.find((value) => value.type === type);
+	const content = await promptValues(`New ${title ?? type}: ${key}`, create.fields, 'Create');
+	const created =
 		content &&
 		(await ctx.try(async () => {
 			if ((await ctx.run('TYPE', key)) !== 'none') {
-				throw new Error(`There is a key ${key} already.`);
+				throw new Error(`The key ${key} already exists.`);
 			}
 			const seen = [[['TYPE', key], 'none']];
-			await change(ctx, { key, seen }, [create.command, key, ...create.args(content)]);
+			await checkedWrite(ctx, { key, seen }, [create.command, key, ...create.args(content)]);
 		}));
-	return made ? key : null;
+	return created ? key : null;
 }

@@ -1,14 +1,15 @@
-// The panel of one key: what all types have in common, and below it the view of the value.
+// The panel of one key: name, TTL, size and actions, followed by the editor for its type.
 
-import { exported, nameOf } from '../../api.js';
-import { change } from '../../change.js';
+import { exportKeys, displayName } from '../../api.js';
+import { checkedWrite } from '../../checked-write.js';
 import { bytes, dialog, duration, field, h, icon, notice, plural } from '../../ui.js';
-import { ask } from '../values/elements.js';
+import { promptValues } from '../values/elements.js';
 import { values } from '../values/index.js';
-import { usage } from './scan.js';
+import { memoryUsage } from './scan.js';
 
-// marks tell by type what is about to be deleted, and whether it is still the same, without reading all of it.
-export const marks = {
+// summaryCommands maps a type to a cheap command that summarizes a value. The summary is shown before a deletion and
+// detects concurrent changes.
+export const summaryCommands = {
 	string: (key) => ['GETRANGE', key, 0, 9999],
 	list: (key) => ['LLEN', key],
 	hash: (key) => ['HLEN', key],
@@ -17,58 +18,58 @@ export const marks = {
 	stream: (key) => ['XLEN', key],
 };
 
-const textMax = 300; // characters of a value that is about to be deleted
-const lookEvery = 2000; // milliseconds between two looks at what all types have in common
+const maxShownChars = 300; // characters of a value shown before deletion
+const refreshInterval = 2000; // in milliseconds
 
-let leave = new AbortController(); // of the value that is shown
+let panelController = new AbortController(); // cancels the panel's current content
 
-// take ends what the panel shows, and returns a context for what comes next.
-export function take(view) {
-	leave.abort();
-	leave = new AbortController();
-	return view.within(leave.signal);
+// resetPanel cancels the panel's current content and returns a context for the new content.
+export function resetPanel(view) {
+	panelController.abort();
+	panelController = new AbortController();
+	return view.withSignal(panelController.signal);
 }
 
-// showKey fills the panel with a key, or with nothing. changed is called when the key has another name or is gone.
+// showKey shows a key in the panel, or a placeholder if key is undefined. changed is called after a rename or deletion.
 export async function showKey(panel, view, key, changed) {
-	let ctx = take(view);
+	let ctx = resetPanel(view);
 	if (key === undefined) {
-		panel.replaceChildren(h('p.empty', 'Choose a key to see its value.'));
+		panel.replaceChildren(h('p.empty', 'Select a key to see its value.'));
 		return;
 	}
-	const name = nameOf(key);
-	const look = () =>
-		ctx.runAll([['TYPE', key], ['PTTL', key], ['OBJECT', 'ENCODING', key], usage(key), ['PEXPIRETIME', key]]);
-	const rights = ctx.on(key).catch(() => ctx); // then the server is gone, which look tells
-	let [type, ttl, encoding, memory, expires] = await look().catch((error) => [error]);
-	ctx = await rights;
+	const name = displayName(key);
+	const readMetadata = () =>
+		ctx.runAll([['TYPE', key], ['PTTL', key], ['OBJECT', 'ENCODING', key], memoryUsage(key), ['PEXPIRETIME', key]]);
+	const keyContext = ctx.forKey(key).catch(() => ctx); // readMetadata reports the error
+	let [type, ttl, encoding, memory, expires] = await readMetadata().catch((error) => [error]);
+	ctx = await keyContext;
 	if (ctx.signal.aborted) {
 		return;
 	}
 	const back = h(
 		'button.plain.back',
-		{ type: 'button', 'aria-label': 'Back to the keys', onclick: () => view.go('keys') },
+		{ type: 'button', 'aria-label': 'Back to keys', onclick: () => view.go('keys') },
 		icon('back'),
 	);
 	if (type instanceof Error || type === 'none') {
 		panel.replaceChildren(
 			h('header', back, h('h2', name)),
-			h('p.empty', type === 'none' ? 'There is no such key, or no more.' : type.message),
+			h('p.empty', type === 'none' ? 'This key does not exist.' : type.message),
 		);
 		return;
 	}
 
-	const reload = () => nameOf(view.path[0] ?? '') === name && showKey(panel, view, key, changed);
-	// They run in the context of the view: the panel may be filled anew while a dialog is open.
+	const reload = () => displayName(view.path[0] ?? '') === name && showKey(panel, view, key, changed);
+	// Actions use the view's context, because the panel may be reloaded while a dialog is open.
 	const actions = {
 		async rename() {
-			const answer = await ask('Rename key', { to: ['New name', key, { required: true }] }, 'Rename');
+			const answer = await promptValues('Rename key', { to: ['New name', key, { required: true }] }, 'Rename');
 			if (
 				answer &&
-				nameOf(answer.to) !== name &&
+				displayName(answer.to) !== name &&
 				(await view.try(async () => {
 					if ((await view.run('RENAMENX', key, answer.to)) === 0) {
-						throw new Error(`There is a key ${nameOf(answer.to)} already.`);
+						throw new Error(`The key ${displayName(answer.to)} already exists.`);
 					}
 				}))
 			) {
@@ -80,47 +81,50 @@ export async function showKey(panel, view, key, changed) {
 			const now = ttl > 0 ? Math.round(ttl / 1000) : '';
 			const answer = await dialog(
 				'Time to live',
-				[field('Seconds; empty: forever', { name: 'seconds', type: 'number', min: 1, value: now })],
+				[field('Seconds (empty for no expiration)', { name: 'seconds', type: 'number', min: 1, value: now })],
 				{ action: 'Set' },
 			);
 			const command = answer?.seconds ? ['PEXPIRE', key, answer.seconds * 1000] : ['PERSIST', key];
-			// Servers before Redis 7.0 do not say when a key expires.
+			// Servers older than Redis 7.0 lack PEXPIRETIME.
 			const seen = expires instanceof Error ? [['TYPE', key], type] : [['PEXPIRETIME', key], expires];
-			const tell = ([at]) =>
-				at > 0 ? 'expires at ' + new Date(at).toLocaleString() : at === -1 ? 'lives forever' : null;
+			const describeValue = ([at]) =>
+				at > 0 ? 'expires at ' + new Date(at).toLocaleString() : at === -1 ? 'no expiration' : null;
 			if (answer) {
-				view.try(async () => (await change(view, { key, seen: [seen], tell }, command)) && reload());
+				view.try(
+					async () =>
+						(await checkedWrite(view, { key, seen: [seen], describe: describeValue }, command)) && reload(),
+				);
 			}
 		},
 		async copy() {
-			const text = await exported([key], view);
+			const text = await exportKeys([key], view);
 			const field = h('textarea', { rows: 8, readonly: true, 'aria-label': 'Commands', value: text });
-			if (await dialog('The commands that make this key', field, { action: 'Copy' })) {
+			if (await dialog('Commands to recreate this key', field, { action: 'Copy' })) {
 				await navigator.clipboard.writeText(text);
 				notice('Copied.');
 			}
 		},
 		async remove() {
-			const mark = marks[type]?.(key) ?? ['TYPE', key];
-			const [now, content] = await view.runAll([['TYPE', key], mark]);
+			const summaryCommand = summaryCommands[type]?.(key) ?? ['TYPE', key];
+			const [now, content] = await view.runAll([['TYPE', key], summaryCommand]);
 			if (now !== type) {
-				reload(); // to another type, or to nothing
+				reload(); // the key was deleted or has a new type
 				return;
 			}
-			const seen = [[['TYPE', key], type], ...(content instanceof Error ? [] : [[mark, content]])];
+			const seen = [[['TYPE', key], type], ...(content instanceof Error ? [] : [[summaryCommand, content]])];
 			const text = (content) =>
-				typeof content === 'number' ? plural(content, 'element') : String(content).slice(0, textMax);
+				typeof content === 'number' ? plural(content, 'element') : String(content).slice(0, maxShownChars);
 			const question = [
-				h('p', h('code', name), ' and its value will be gone:'),
+				h('p', h('code', name), ' and its value will be deleted:'),
 				h('pre', { tabindex: 0 }, content instanceof Error ? type : text(content)),
 			];
 			if (!(await dialog('Delete this key?', question, { action: 'Delete', danger: true }))) {
 				return;
 			}
-			const tell = ([now, content]) => (now === 'none' ? null : now === type ? text(content) : now);
-			const result = await change(view, { key, seen, tell }, ['DEL', key]);
+			const describeValue = ([now, content]) => (now === 'none' ? null : now === type ? text(content) : now);
+			const result = await checkedWrite(view, { key, seen, describe: describeValue }, ['DEL', key]);
 			if (result === 'done') {
-				notice(name + ' is deleted.');
+				notice(name + ' was deleted.');
 				changed();
 				view.go('keys');
 			} else if (result) {
@@ -137,7 +141,7 @@ export async function showKey(panel, view, key, changed) {
 		about.replaceChildren(
 			...[
 				h('span.type.' + type, value?.title ?? type),
-				h('span', ttl > 0 ? 'expires in ' + duration(ttl / 1000) : 'lives forever'),
+				h('span', ttl > 0 ? 'expires in ' + duration(ttl / 1000) : 'no expiration'),
 				typeof memory === 'number' && h('span', bytes(memory)),
 				typeof encoding === 'string' && h('span', encoding),
 			].filter(Boolean),
@@ -163,13 +167,13 @@ export async function showKey(panel, view, key, changed) {
 	if (value) {
 		ctx.try(() => value.mount(body, ctx, key, reload));
 	} else {
-		body.append(h('p.empty', `Values of type ${type} cannot be shown yet.`));
+		body.append(h('p.empty', `Values of type ${type} cannot be displayed.`));
 	}
-	await ctx.pause(lookEvery);
-	ctx.every(lookEvery, async () => {
-		const [now, ...rest] = await look();
+	await ctx.sleep(refreshInterval);
+	ctx.every(refreshInterval, async () => {
+		const [now, ...rest] = await readMetadata();
 		if (now !== type) {
-			reload(); // it is gone, or another one
+			reload(); // the key was deleted or has a new type
 			return;
 		}
 		[ttl, encoding, memory, expires] = rest;

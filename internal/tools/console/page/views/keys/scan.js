@@ -1,32 +1,30 @@
-// Reading the names of keys step by step. The console's side takes care that the server has time for others.
+// Incremental key scanning. The console's /api/scan paces the SCAN commands.
 
-import { decode, nameOf, scan as look } from '../../api.js';
+import { decode, displayName, scan as scanStep } from '../../api.js';
 
-const stepMost = 1000; // keys after which a step ends
-const stepMeasured = 10_000; // if they are measured, since then more is done with them on the way
+const batchSize = 1000; // keys per request
+const measuredBatchSize = 10_000; // keys per request when sizes are wanted
 
-// usage asks for the size of a key. Up to so many elements each is measured: five, as servers do by themselves, may miss
-// the large ones.
+// memoryUsage returns the command that measures a key. The default of five samples may miss large elements.
 export const samples = 20_000;
-export const usage = (key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples];
+export const memoryUsage = (key) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples];
 
-// scan yields the names of all keys that match, of all masters: {keys, sizes, node, looked}. looked is how many keys the
-// server has looked at for it, roughly; sizes are null where they are not known, and there only if they are wanted. A key
-// may come twice.
+// scan yields batches of matching keys from all masters: {keys, sizes, node, looked}. looked is the approximate number
+// of keys scanned. sizes is filled only if requested, with null for unknown sizes. Keys may repeat.
 export async function* scan(ctx, pattern, { type = '', sizes = false } = {}) {
 	for (const node of await ctx.masters()) {
 		let cursor = '0';
 		do {
-			const asked = {
+			const params = {
 				db: ctx.db,
 				node,
 				cursor,
 				pattern: pattern || '*',
 				type,
 				sizes,
-				most: sizes ? stepMeasured : stepMost,
+				most: sizes ? measuredBatchSize : batchSize,
 			};
-			const found = await look(asked, ctx.signal);
+			const found = await scanStep(params, ctx.signal);
 			cursor = found.cursor;
 			const measured = found.sizes.map((size) => (typeof size === 'number' ? size : null));
 			yield { keys: found.keys.map(decode), sizes: measured, node, looked: found.looked };
@@ -34,21 +32,22 @@ export async function* scan(ctx, pattern, { type = '', sizes = false } = {}) {
 	}
 }
 
-// Scan passes over the keyspace once, in as many calls of more as the visitor wants.
+// Scan is a resumable pass over the keyspace.
 export class Scan {
 	constructor(ctx, pattern, type) {
 		this.ctx = ctx;
 		this.steps = scan(ctx, pattern, { type });
-		this.keys = new Map(); // by name
+		this.keys = new Map(); // by display name
 		this.looked = 0;
 		this.done = false;
 	}
 
 	add(key) {
-		this.keys.set(nameOf(key), key);
+		this.keys.set(displayName(key), key);
 	}
 
-	// more goes on until it has found so many keys more, or all, or signal is aborted. It calls progress after each step.
+	// more scans until it has found wanted more keys, the scan ends, or signal is aborted. It calls progress after each
+	// step.
 	async more(wanted, signal, progress) {
 		const enough = this.keys.size + wanted;
 		while (!this.done && this.keys.size < enough && !signal.aborted) {

@@ -1,20 +1,20 @@
-// Names of keys as a tree: user:7:name is name in 7 in user. Only the rows that can be seen are in the page.
+// A tree of key names, split at colons. The list is virtualized: only visible rows are in the DOM.
 
-import { nameOf } from '../../api.js';
+import { displayName } from '../../api.js';
 import { h } from '../../ui.js';
 
-const rowHeight = 30; // as in style.css
+const rowHeight = 30; // must match the style sheet
 const separator = ':';
 
-// A node is a folder {label, path, prefix, folders: Map, keys: [], size} or a key {label, key}. path is what can be read
-// of all labels up to there, prefix what the names of its keys begin with, '' if that is no text.
+// A node is a folder {label, path, prefix, folders: Map, keys: [], size} or a key {label, key}. path joins the labels
+// from the root. prefix is the raw prefix of the folder's keys, or '' for binary names.
 const newFolder = (label, path, prefix) => ({ label, path, prefix, folders: new Map(), keys: [], size: 0 });
 
-// grow puts a key into the tree.
-function grow(root, key) {
+// insert adds a key to the tree.
+function insert(root, key) {
 	const text = String(key);
 	const isText = typeof key === 'string';
-	const label = (part) => (isText ? nameOf(part) : part);
+	const label = (part) => (isText ? displayName(part) : part);
 	let folder = root;
 	let begin = 0;
 	root.size++;
@@ -32,17 +32,17 @@ function grow(root, key) {
 
 const byLabel = new Intl.Collator('en', { numeric: true }).compare;
 
-// Tree shows keys. open is called with the key that the visitor chooses, details with the keys that can be seen, to
-// return what is shown beside them: a Map of elements by key.
+// Tree is the tree widget. open is called with the key that the user selects. details is called with the visible keys
+// and returns a Map from key to the elements shown next to it.
 export class Tree {
 	constructor({ open, details }) {
 		this.open = open;
 		this.details = details;
 		this.root = newFolder('', '', '');
-		this.opened = new Set(); // paths of open folders
-		this.rows = []; // {node, level}: all that is not in a closed folder
-		this.at = 0; // the row that the keyboard is on
-		this.chosen = null;
+		this.opened = new Set(); // paths of expanded folders
+		this.rows = []; // {node, level} of every node outside collapsed folders
+		this.at = 0; // index of the row with the keyboard focus
+		this.selected = null;
 		this.space = h('div', { role: 'presentation' });
 		this.el = h(
 			'div.tree',
@@ -51,14 +51,14 @@ export class Tree {
 				tabindex: 0,
 				'aria-label': 'Keys',
 				onscroll: () => this.draw(),
-				onkeydown: (event) => this.press(event),
+				onkeydown: (event) => this.onKeyDown(event),
 			},
 			this.space,
 		);
 		new ResizeObserver(() => this.draw()).observe(this.el);
 	}
 
-	// prefix is that of the folder which the visitor is at, '' if there is none.
+	// prefix is the prefix of the focused folder, or ''.
 	get prefix() {
 		return this.rows[this.at]?.node.prefix ?? '';
 	}
@@ -66,18 +66,18 @@ export class Tree {
 	show(keys) {
 		this.root = newFolder('', '', '');
 		for (const key of keys) {
-			grow(this.root, key);
+			insert(this.root, key);
 		}
-		this.arrange();
+		this.rebuildRows();
 	}
 
-	choose(key) {
-		this.chosen = key === undefined ? null : nameOf(key);
+	select(key) {
+		this.selected = key === undefined ? null : displayName(key);
 		this.draw();
 	}
 
-	// arrange lists the rows anew.
-	arrange() {
+	// rebuildRows recomputes the rows from the tree.
+	rebuildRows() {
 		this.rows = [];
 		const add = (folder, level) => {
 			for (const inner of [...folder.folders.values()].sort((a, b) => byLabel(a.label, b.label))) {
@@ -91,27 +91,27 @@ export class Tree {
 			}
 		};
 		add(this.root, 1);
-		this.settle();
+		this.resize();
 	}
 
-	// list shows keys one below the other, without folders.
+	// list shows keys as a flat list.
 	list(keys) {
-		this.rows = keys.map((key) => ({ node: { label: nameOf(key) || '(empty)', key }, level: 1 }));
-		this.settle();
+		this.rows = keys.map((key) => ({ node: { label: displayName(key) || '(empty)', key }, level: 1 }));
+		this.resize();
 	}
 
-	settle() {
+	resize() {
 		this.at = Math.max(0, Math.min(this.at, this.rows.length - 1));
 		this.space.style.height = this.rows.length * rowHeight + 'px';
 		this.draw();
 	}
 
-	// draw makes the elements of the rows that can be seen.
+	// draw renders the visible rows.
 	draw() {
 		const first = Math.max(0, Math.floor(this.el.scrollTop / rowHeight) - 5);
-		const seen = this.rows.slice(first, first + Math.ceil(this.el.clientHeight / rowHeight) + 10);
-		const details = this.details(seen.filter(({ node }) => node.key !== undefined).map(({ node }) => node.key));
-		this.space.replaceChildren(...seen.map((row, i) => this.row(row, first + i, details)));
+		const visible = this.rows.slice(first, first + Math.ceil(this.el.clientHeight / rowHeight) + 10);
+		const details = this.details(visible.filter(({ node }) => node.key !== undefined).map(({ node }) => node.key));
+		this.space.replaceChildren(...visible.map((row, i) => this.row(row, first + i, details)));
 		if (this.rows.length > 0) {
 			this.el.setAttribute('aria-activedescendant', 'row' + this.at);
 		}
@@ -127,9 +127,9 @@ export class Tree {
 				'aria-level': level,
 				class: i === this.at ? 'row at' : 'row',
 				'aria-expanded': folder ? String(this.opened.has(node.path)) : undefined,
-				'aria-selected': folder ? undefined : String(nameOf(node.key) === this.chosen),
-				title: folder ? node.path : nameOf(node.key),
-				onclick: () => this.press({ key: 'Enter', preventDefault() {} }, i),
+				'aria-selected': folder ? undefined : String(displayName(node.key) === this.selected),
+				title: folder ? node.path : displayName(node.key),
+				onclick: () => this.onKeyDown({ key: 'Enter', preventDefault() {} }, i),
 			},
 			h('span.name', node.label),
 			folder ? h('span.size', node.size.toLocaleString('en')) : details.get(node.key),
@@ -139,17 +139,17 @@ export class Tree {
 		return el;
 	}
 
-	// toggle opens or closes a folder.
+	// toggle expands or collapses a folder.
 	toggle(node, open = !this.opened.has(node.path)) {
 		if (open) {
 			this.opened.add(node.path);
 		} else {
 			this.opened.delete(node.path);
 		}
-		this.arrange();
+		this.rebuildRows();
 	}
 
-	press(event, row = this.at) {
+	onKeyDown(event, row = this.at) {
 		const { node, level } = this.rows[row] ?? {};
 		if (!node) {
 			return;

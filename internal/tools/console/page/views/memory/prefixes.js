@@ -1,15 +1,15 @@
-// Which prefixes of keys hold how much: a tree of names in which what only numbers things is one branch, so that
-// user:7:name and user:8:name are both user:*:name.
+// Memory usage by key prefix. Segments that look like IDs are merged, so user:7:name and user:8:name both count as
+// user:*:name.
 
-import { nameOf } from '../../api.js';
+import { displayName } from '../../api.js';
 import { bytes, h, plural } from '../../ui.js';
 
 const separator = ':';
-const branchesMax = 100; // of one prefix; what else there is counts as "*"
-const rowsMax = 50; // that are shown of one prefix
-const anyNumber = /^(\d+|[0-9a-f-]{12,}|.*\d{4,}.*)$/i;
+const maxBranches = 100; // per prefix; further segments count as "*"
+const maxRows = 50; // shown per prefix
+const idPattern = /^(\d+|[0-9a-f-]{12,}|.*\d{4,}.*)$/i;
 
-const newBranch = (label, prefix) => ({ label, prefix, keys: 0, bytes: 0, inner: new Map() });
+const newBranch = (label, prefix) => ({ label, prefix, keys: 0, bytes: 0, children: new Map() });
 
 export class Prefixes {
 	constructor() {
@@ -18,9 +18,9 @@ export class Prefixes {
 		this.el = h('div.prefixes');
 	}
 
-	// add counts a key with its size.
+	// add adds a key's size to each of its prefixes.
 	add(key, size) {
-		const parts = nameOf(key).split(separator);
+		const parts = displayName(key).split(separator);
 		let branch = this.root;
 		for (let i = 0; ; i++) {
 			branch.keys++;
@@ -28,30 +28,30 @@ export class Prefixes {
 			if (i >= parts.length) {
 				return;
 			}
-			let label = anyNumber.test(parts[i]) ? '*' : parts[i];
-			if (!branch.inner.has(label) && branch.inner.size >= branchesMax) {
+			let label = idPattern.test(parts[i]) ? '*' : parts[i];
+			if (!branch.children.has(label) && branch.children.size >= maxBranches) {
 				label = '*';
 			}
 			label += i < parts.length - 1 ? separator : '';
-			if (!branch.inner.has(label)) {
-				branch.inner.set(label, newBranch(label, branch.prefix + label));
+			if (!branch.children.has(label)) {
+				branch.children.set(label, newBranch(label, branch.prefix + label));
 			}
-			branch = branch.inner.get(label);
+			branch = branch.children.get(label);
 		}
 	}
 
-	// draw shows the branches, those first that hold most.
+	// draw renders the branches, largest first.
 	draw() {
 		const rows = (branch, level) => {
-			const sorted = [...branch.inner.values()].sort((a, b) => b.bytes - a.bytes);
-			return sorted.slice(0, rowsMax).map((inner) => this.row(inner, level, rows));
+			const sorted = [...branch.children.values()].sort((a, b) => b.bytes - a.bytes);
+			return sorted.slice(0, maxRows).map((inner) => this.row(inner, level, rows));
 		};
 		this.el.replaceChildren(...rows(this.root, 0));
 	}
 
 	row(branch, level, rows) {
-		while (branch.inner.size === 1) {
-			[branch] = branch.inner.values();
+		while (branch.children.size === 1) {
+			[branch] = branch.children.values();
 		}
 		const share = this.root.bytes ? branch.bytes / this.root.bytes : 0;
 		const bar = h('span.bar', { 'aria-hidden': 'true' });
@@ -62,7 +62,7 @@ export class Prefixes {
 			h('span.number', plural(branch.keys, 'key')),
 			h('span.number', bytes(branch.bytes)),
 		];
-		if (branch.inner.size === 0) {
+		if (branch.children.size === 0) {
 			return h('div.row', cells);
 		}
 		const open = this.opened.has(branch.prefix);

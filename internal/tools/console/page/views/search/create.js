@@ -1,49 +1,49 @@
-// Making an index from keys that are there: some are read, and each field gets the type that suits its values.
+// The dialog for creating an index. It samples existing keys and infers the type of each field.
 
-import { Bytes, Cut, pairs } from '../../api.js';
+import { Bytes, Truncated, pairs } from '../../api.js';
 import { dialog, field, h, notice, plural } from '../../ui.js';
 import { scan } from '../keys/scan.js';
-import { brief } from '../values/elements.js';
+import { forPreview } from '../values/elements.js';
 
-const sampled = 100; // keys that are read
-const vectorMin = 8; // numbers in a list from which on it is taken for a vector
-const tagMax = 32; // characters up to which a text may be a tag
+const sampleSize = 100; // keys
+const minVectorLength = 8; // an array with at least this many numbers is taken for a vector
+const maxTagLength = 32; // longer strings are never taken for tags
 const types = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'];
 
-// createIndex asks for an index and makes it. It returns the name, or null if none was made.
+// createIndex prompts for a definition and creates the index. It returns the name, or null if none was created.
 export async function createIndex(ctx) {
-	const where = await dialog(
+	const target = await dialog(
 		'New index',
 		[
 			field('Name', { name: 'name', required: true, spellcheck: 'false' }),
-			field('Keys that begin with', { name: 'prefix', placeholder: 'product:', spellcheck: 'false' }),
+			field('Key prefix', { name: 'prefix', placeholder: 'product:', spellcheck: 'false' }),
 		],
 		{ action: 'Next' },
 	);
 	let found = null;
-	if (!where || !(await ctx.try(async () => (found = await sample(ctx, where.prefix))))) {
+	if (!target || !(await ctx.try(async () => (found = await sample(ctx, target.prefix))))) {
 		return null;
 	}
 	const { json, keys, fields } = found;
 	const answer = await dialog(
-		`${where.name}: ${json ? 'JSON documents' : 'hashes'}`,
-		[h('p.muted', `${plural(keys, 'key')} of this prefix suggest these types.`), h('div.schema', fields.map(row))],
+		`${target.name}: ${json ? 'JSON documents' : 'hashes'}`,
+		[h('p.muted', `Field types inferred from ${plural(keys, 'key')}:`), h('div.schema', fields.map(row))],
 		{ action: 'Create' },
 	);
 	if (!answer) {
 		return null;
 	}
 	const chosen = fields.filter((_, i) => answer['type' + i]);
-	const schema = chosen.flatMap((one) => [
-		...(one.path === one.name ? [one.name] : [one.path, 'AS', one.name]),
-		...declaration(answer['type' + fields.indexOf(one)], one),
+	const schema = chosen.flatMap((item) => [
+		...(item.path === item.name ? [item.name] : [item.path, 'AS', item.name]),
+		...declaration(answer['type' + fields.indexOf(item)], item),
 	]);
-	const made = await ctx.try(async () => {
-		const prefix = where.prefix ? ['PREFIX', 1, where.prefix] : [];
-		await ctx.run('FT.CREATE', where.name, 'ON', json ? 'JSON' : 'HASH', ...prefix, 'SCHEMA', ...schema);
-		notice('The index is being filled.');
+	const created = await ctx.try(async () => {
+		const prefix = target.prefix ? ['PREFIX', 1, target.prefix] : [];
+		await ctx.run('FT.CREATE', target.name, 'ON', json ? 'JSON' : 'HASH', ...prefix, 'SCHEMA', ...schema);
+		notice('Index created. Existing keys are being indexed.');
 	});
-	return made ? where.name : null;
+	return created ? target.name : null;
 }
 
 const row = ({ name, type, dimensions }, i) =>
@@ -55,8 +55,8 @@ const row = ({ name, type, dimensions }, i) =>
 			{ name: 'type' + i },
 			h('option', { value: '' }, 'not indexed'),
 			types
-				.filter((one) => one !== 'VECTOR' || dimensions)
-				.map((one) => h('option', { value: one, selected: one === type }, one)),
+				.filter((item) => item !== 'VECTOR' || dimensions)
+				.map((item) => h('option', { value: item, selected: item === type }, item)),
 		),
 	);
 
@@ -70,8 +70,8 @@ function declaration(type, { dimensions }) {
 	return [type];
 }
 
-// sample reads some keys: {json, keys, fields: [{name, path, type, dimensions}]}. They are hashes or documents, whatever
-// is found first.
+// sample reads some keys with the prefix and returns {json, keys, fields: [{name, path, type, dimensions}]}. It uses
+// either hashes or JSON documents, whichever type it finds first.
 async function sample(ctx, prefix) {
 	const pattern = prefix.replace(/[*?[\]\\]/g, '\\$&') + '*';
 	const keys = [];
@@ -83,57 +83,58 @@ async function sample(ctx, prefix) {
 		);
 		kind ||= all.find((type) => type === 'hash' || type === 'ReJSON-RL') ?? '';
 		keys.push(...some.filter((_, i) => all[i] === kind));
-		if (keys.length >= sampled) {
+		if (keys.length >= sampleSize) {
 			break;
 		}
 	}
 	if (keys.length === 0) {
-		throw new Error(`No hash and no JSON document has a key that begins with ${prefix || 'anything'}.`);
+		throw new Error(`No hashes or JSON documents match ${prefix}*.`);
 	}
 	const json = kind !== 'hash';
-	const read = keys.slice(0, sampled).map((key) => (json ? ['JSON.GET', key] : ['HGETALL', key]));
+	const read = keys.slice(0, sampleSize).map((key) => (json ? ['JSON.GET', key] : ['HGETALL', key]));
 	const values = new Map(); // by path
-	for (const reply of await brief(ctx).runAll(read)) {
+	for (const reply of await forPreview(ctx).runAll(read)) {
 		for (const [path, value] of json ? leaves(reply) : pairs(reply ?? [])) {
 			values.set(path, [...(values.get(path) ?? []), value]);
 		}
 	}
-	const fields = [...values].map(([path, all]) => ({ path, name: nameOfPath(String(path)), ...guess(all) }));
+	const fields = [...values].map(([path, all]) => ({ path, name: nameOfPath(String(path)), ...inferType(all) }));
 	return { json, keys: read.length, fields };
 }
 
 const nameOfPath = (path) => path.replace(/^\$\.|\[\*\]/g, '').replaceAll('.', '_');
 
-// leaves are the values in a document with their paths. Of one that is long only the beginning was read: it has none.
+// leaves returns [path, value] for each scalar and vector in a JSON document. A truncated document yields nothing.
 function leaves(text) {
 	if (typeof text !== 'string') {
 		return [];
 	}
 	const found = [];
 	const walk = (value, path) => {
-		const isVector = Array.isArray(value) && value.length >= vectorMin && value.every((n) => typeof n === 'number');
+		const isVector =
+			Array.isArray(value) && value.length >= minVectorLength && value.every((n) => typeof n === 'number');
 		if (isVector || value === null || typeof value !== 'object') {
 			found.push([path, value]);
 		} else if (Array.isArray(value)) {
-			value.forEach((one) => walk(one, path + '[*]'));
+			value.forEach((item) => walk(item, path + '[*]'));
 		} else {
 			Object.entries(value)
 				.filter(([name]) => /^[\p{L}_][\p{L}\p{N}_]*$/u.test(name))
-				.forEach(([name, one]) => walk(one, `${path}.${name}`));
+				.forEach(([name, item]) => walk(item, `${path}.${name}`));
 		}
 	};
 	walk(JSON.parse(text), '$');
 	return found;
 }
 
-// guess is the type that suits values: {type, dimensions}.
-function guess(values) {
+// inferType returns {type, dimensions} for a field with these values.
+function inferType(values) {
 	const [first] = values;
-	const length = first instanceof Cut ? first.length : first?.data?.length;
+	const length = first instanceof Truncated ? first.length : first?.data?.length;
 	if (Array.isArray(first)) {
 		return { type: 'VECTOR', dimensions: first.length };
 	}
-	if (first instanceof Bytes || first?.begin instanceof Bytes) {
+	if (first instanceof Bytes || first?.prefix instanceof Bytes) {
 		return length % 4 === 0 ? { type: 'VECTOR', dimensions: length / 4 } : { type: '' };
 	}
 	const texts = values.map(String);
@@ -144,7 +145,7 @@ function guess(values) {
 	if (all(/^-?\d+(\.\d+)?,\s*-?\d+(\.\d+)?$/)) {
 		return { type: 'GEO' };
 	}
-	const isShort = texts.every((text) => text.length <= tagMax);
+	const isShort = texts.every((text) => text.length <= maxTagLength);
 	const isRepeated = new Set(texts).size * 2 <= texts.length;
 	return { type: isShort && (isRepeated || all(/^\S+$/)) ? 'TAG' : 'TEXT' };
 }

@@ -1,29 +1,29 @@
-// How the server has understood a query, and what took how long, as trees.
+// Trees for the query plan (FT.EXPLAIN), the query profile (FT.PROFILE) and score explanations.
 
 import { pairs } from '../../api.js';
 import { count, h, plural } from '../../ui.js';
 
-// meanings are those of the nodes whose names do not tell.
+// Descriptions of the query operators.
 const meanings = {
 	INTERSECT: 'all of these',
-	UNION: 'one of these',
-	NOT: 'without',
-	OPTIONAL: 'better with',
-	EXACT: 'behind each other',
+	UNION: 'any of these',
+	NOT: 'exclude',
+	OPTIONAL: 'optional, raises the score',
+	EXACT: 'exact phrase',
 	WILDCARD: 'all documents',
-	VECTOR: 'the nearest',
+	VECTOR: 'nearest neighbors',
 };
 
-// branch shows a node {name, about, children} and what is below it.
+// branch renders a node, {name, about, children}, and its subtree.
 export const branch = ({ name, about, children }) =>
 	h('ul.branch', h('li', h('code', name), about && h('span.muted', ' ' + about), children.map(branch)));
 
 const meaning = (name) => meanings[/^[A-Z]*/.exec(name)[0]];
 
-// readExplain reads the reply to FT.EXPLAIN: a line for each node, indented below the one that it belongs to.
-function readExplain(text) {
+// parseExplain parses a reply to FT.EXPLAIN, which has one line per node, indented by depth.
+function parseExplain(text) {
 	const root = { name: '', children: [] };
-	const open = [root]; // the last node of each depth
+	const open = [root]; // the last node at each depth
 	for (const line of text.split('\n')) {
 		const name = line.trim().replace(/\s*\{$/, '');
 		const depth = Math.floor((line.length - line.trimStart().length) / 2);
@@ -37,13 +37,13 @@ function readExplain(text) {
 	return root.children;
 }
 
-// scoreTree reads how a score came about: a text, or a text with a list of such.
+// scoreTree parses the output of EXPLAINSCORE: a string, or a string with a list of children.
 export const scoreTree = (why) =>
 	Array.isArray(why)
 		? { name: String(why[0]), children: why.slice(1).flat().map(scoreTree) }
 		: { name: String(why), children: [] };
 
-// find looks for what has a name anywhere in a reply of maps, or of lists with names and values in turn.
+// find searches a nested reply for the value of the field name.
 function find(reply, name) {
 	if (reply instanceof Map) {
 		return reply.get(name) ?? find([...reply.values()], name);
@@ -64,8 +64,8 @@ function find(reply, name) {
 	return undefined;
 }
 
-// readProfile reads an iterator of FT.PROFILE and those that it reads from.
-function readProfile(reply) {
+// parseProfile parses an iterator of FT.PROFILE and its children.
+function parseProfile(reply) {
 	const node = new Map(pairs(reply));
 	const type = String(node.get('Type'));
 	const term = node.get('Term') ?? node.get('Query type');
@@ -76,40 +76,40 @@ function readProfile(reply) {
 	return {
 		name: term === undefined || term === type ? type : `${type} ${term}`,
 		about: about.filter(Boolean).join(', '),
-		children: inner.filter((child) => typeof child === 'object').map(readProfile),
+		children: inner.filter((child) => typeof child === 'object').map(parseProfile),
 	};
 }
 
 const milliseconds = (n) => Number(Number(n).toPrecision(3)) + ' ms';
 
-// explanation is a part of the page that can be opened. explain and profile are functions that return the commands.
+// explanation returns the collapsible query plan section. explain and profile return the commands to run.
 export function explanation(ctx, explain, profile) {
 	const tree = h('div');
-	const look = async () => {
-		tree.replaceChildren(...readExplain(await ctx.run(...explain())).map(branch));
+	const showPlan = async () => {
+		tree.replaceChildren(...parseExplain(await ctx.run(...explain())).map(branch));
 	};
-	const measure = async () => {
+	const showProfile = async () => {
 		const reply = await ctx.run(...profile());
 		const total = find(reply, 'Total profile time');
 		const parsing = find(reply, 'Parsing time');
 		tree.replaceChildren(
-			h('p', `${milliseconds(total)} in all, of them ${milliseconds(parsing)} to understand the query.`),
-			branch(readProfile(find(reply, 'Iterators profile'))),
+			h('p', `${milliseconds(total)} in total, including ${milliseconds(parsing)} for parsing.`),
+			branch(parseProfile(find(reply, 'Iterators profile'))),
 		);
 	};
 	const el = h(
 		'details.explanation',
-		{ hidden: true, ontoggle: () => el.open && ctx.try(look) },
-		h('summary', 'How the query is understood'),
+		{ hidden: true, ontoggle: () => el.open && ctx.try(showPlan) },
+		h('summary', 'Query plan'),
 		tree,
 		ctx.may('FT.PROFILE') &&
-			h('div.actions', h('button', { type: 'button', onclick: () => ctx.try(measure) }, 'Measure')),
+			h('div.actions', h('button', { type: 'button', onclick: () => ctx.try(showProfile) }, 'Profile')),
 	);
-	// changed is called when there is another query.
+	// The caller invokes changed after each new query.
 	const changed = () => {
 		el.hidden = !ctx.may('FT.EXPLAIN');
 		if (el.open && !el.hidden) {
-			ctx.try(look);
+			ctx.try(showPlan);
 		}
 	};
 	return { el, changed };

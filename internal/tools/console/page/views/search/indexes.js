@@ -1,11 +1,11 @@
-// What FT.INFO tells of an index, and FT.SEARCH of documents.
+// Parsers for the replies to FT.INFO and FT.SEARCH, and the table of indexes.
 
-import { nameOf, pairs } from '../../api.js';
+import { displayName, pairs } from '../../api.js';
 import { bytes, count, h, plural, table } from '../../ui.js';
 
-// readIndex is {name, json, prefixes, fields, documents, memory, filled, failures}. fields are {name, type, dimensions,
-// number, separator, sortable}; without a reply to FT.INFO only the name is known.
-export function readIndex(name, reply) {
+// parseIndex parses a reply to FT.INFO: {name, json, prefixes, fields, documents, memory, indexedShare, failures}.
+// Without a reply it returns only the name, and fields is null.
+export function parseIndex(name, reply) {
 	if (!reply || reply instanceof Error) {
 		return { name, fields: null };
 	}
@@ -16,18 +16,17 @@ export function readIndex(name, reply) {
 		name,
 		json: definition.get('key_type') === 'JSON',
 		prefixes: definition.get('prefixes') ?? [],
-		fields: info.get('attributes').map(readField),
+		fields: info.get('attributes').map(parseField),
 		documents: Number(info.get('num_docs')),
 		memory: Number(info.get('total_index_memory_sz_mb') ?? info.get('inverted_sz_mb')) * 2 ** 20,
-		filled: Number(info.get('percent_indexed')),
+		indexedShare: Number(info.get('percent_indexed')),
 		failures: Number(info.get('hash_indexing_failures') ?? 0),
 		failure: String(errors.get('last indexing error') ?? ''),
 	};
 }
 
-// readField reads a field of the schema. What is either so or not stands by itself behind the names with their values, or
-// in a list of flags.
-function readField(reply) {
+// parseField parses a field of the schema. Flags such as SORTABLE follow the name-value pairs or are in a "flags" list.
+function parseField(reply) {
 	const properties = new Map(pairs(reply));
 	return {
 		name: String(properties.get('attribute')),
@@ -40,8 +39,8 @@ function readField(reply) {
 	};
 }
 
-// readFound reads a reply to FT.SEARCH WITHSCORES: {total, rows: [[key, score, fields], ...], warnings}.
-export function readFound(reply) {
+// parseResults parses a reply to FT.SEARCH WITHSCORES: {total, rows: [[key, score, fields], ...], warnings}.
+export function parseResults(reply) {
 	if (reply instanceof Map) {
 		return {
 			total: reply.get('total_results'),
@@ -58,7 +57,7 @@ export function readFound(reply) {
 	return { total: reply[0], rows, warnings: [] };
 }
 
-// indexTable is a table of indexes; open is called with the name of one.
+// indexTable returns the table of indexes. open is called with the name of the index that the user selects.
 export function indexTable(open) {
 	let chosen;
 	const list = table(
@@ -70,23 +69,23 @@ export function indexTable(open) {
 					return h(
 						'button.plain',
 						{ type: 'button', 'aria-pressed': String(isChosen), onclick: () => open(name) },
-						nameOf(name),
+						displayName(name),
 					);
 				},
-				order: ({ name }) => String(name),
+				sortBy: ({ name }) => String(name),
 			},
 			{ title: 'Covers', cell: covers },
 			{
 				title: 'Documents',
 				number: true,
-				cell: (index) => [known(index.documents, count), state(index)],
-				order: ({ documents }) => documents,
+				cell: (index) => [formatIfKnown(index.documents, count), state(index)],
+				sortBy: ({ documents }) => documents,
 			},
 			{
 				title: 'Memory',
 				number: true,
-				cell: ({ memory }) => known(memory, bytes),
-				order: ({ memory }) => memory,
+				cell: ({ memory }) => formatIfKnown(memory, bytes),
+				sortBy: ({ memory }) => memory,
 			},
 		],
 		{ label: 'Indexes' },
@@ -100,13 +99,13 @@ export function indexTable(open) {
 	return { el: list.el, show, choose };
 }
 
-const known = (n, text) => (n >= 0 ? text(n) : '');
+const formatIfKnown = (n, text) => (n >= 0 ? text(n) : '');
 
 const covers = ({ json, prefixes }) =>
 	prefixes && [json ? 'JSON ' : 'hashes ', h('code', prefixes.map((prefix) => prefix + '*').join(' '))];
 
-// state tells that an index lacks documents.
-const state = ({ filled, failures, failure }) => [
-	filled < 1 && h('div.muted', `${Math.floor(filled * 100)} % filled`),
+// state shows the indexing progress and the number of indexing failures.
+const state = ({ indexedShare, failures, failure }) => [
+	indexedShare < 1 && h('div.muted', `${Math.floor(indexedShare * 100)} % indexed`),
 	failures > 0 && h('div.error', { title: failure }, plural(failures, 'failure')),
 ];

@@ -1,40 +1,40 @@
-// The field for a query. It completes the names of fields, the values of tags, and the query language.
+// The query input, with autocomplete for field names, tag values and query syntax.
 
 import { h, plural } from '../../ui.js';
-import { parseJSON } from '../values/tree.js';
-import { readFound } from './indexes.js';
+import { parseJSON } from '../values/json-tree.js';
+import { parseResults } from './indexes.js';
 
-const looked = 1000; // documents in which values of a tag are looked for
-const offered = 12; // values
-const wait = 120; // milliseconds without a key before the server is asked
+const sampleSize = 1000; // documents searched for tag values
+const maxSuggestions = 12; // tag values offered
+const debounceDelay = 120; // debounce delay in milliseconds
 
-// language is what a query may consist of: what is typed, and what it finds.
-const language = [
-	['"', 'these words behind each other: "trail shoes"'],
-	['-', 'not with this: -run'],
-	['~', 'better with this: ~new'],
-	['(', 'what belongs together: (trail|city) shoes'],
-	['%', 'a word with a letter wrong: %jaket%'],
-	['*', 'at the end of a word, all that begin so: run*'],
+// Query operators and their descriptions.
+const operators = [
+	['"', 'exact phrase: "trail shoes"'],
+	['-', 'exclude a term: -run'],
+	['~', 'optional term: ~new'],
+	['(', 'grouping: (trail|city) shoes'],
+	['%', 'fuzzy match: %jaket%'],
+	['*', 'prefix match: run*'],
 ];
 
-// begins are how the value of a field begins, and ranges what may stand there.
-const begins = { TAG: ':{', NUMERIC: ':[', GEO: ':[', GEOSHAPE: ':[', TEXT: ':' };
+// valueOpeners holds the text that follows a field name, by field type. ranges holds example ranges.
+const valueOpeners = { TAG: ':{', NUMERIC: ':[', GEO: ':[', GEOSHAPE: ':[', TEXT: ':' };
 const ranges = {
 	NUMERIC: [
 		['0 100]', 'from 0 to 100'],
-		['50 +inf]', '50 and more'],
+		['50 +inf]', '50 or more'],
 		['-inf (50]', 'less than 50'],
 	],
-	GEO: [['13.4 52.5 10 km]', 'longitude and latitude, and how far away']],
+	GEO: [['13.4 52.5 10 km]', 'longitude, latitude and radius']],
 };
 
-// escapeTag writes the value of a tag as a query has it.
+// escapeTag escapes a tag value for use in a query.
 const escapeTag = (value) => value.replace(/[^\p{L}\p{N}_]/gu, '\\$&');
 
-// offers returns what the text in front of the cursor may go on with: {typed, all: [[text, meaning], ...]}, where typed is
-// what the text takes the place of. values asks for those of a tag; with all also the language is offered.
-async function offers(before, fields, values, withLanguage) {
+// suggest returns completions for the text before the cursor: {typed, all: [[text, description], ...]}. A completion
+// replaces typed. values fetches the values of a tag field. withSyntax adds the query operators.
+async function suggest(before, fields, values, withSyntax) {
 	const [, name, inner] = /@([^\s:@]+):\{((?:\\.|[^}\\])*)$/.exec(before) ?? [];
 	const field = (fields ?? []).find((f) => f.name === name);
 	if (field?.type === 'TAG') {
@@ -49,33 +49,33 @@ async function offers(before, fields, values, withLanguage) {
 		return { typed: '', all: range };
 	}
 	const [typed] = /@[^\s:@(){}[\]|"]*$/.exec(before) ?? [''];
-	const isOpen = withLanguage && /(^|[\s(|])$/.test(before);
+	const isOpen = withSyntax && /(^|[\s(|])$/.test(before);
 	const named = (fields ?? [])
-		.filter(({ name, type }) => begins[type] && ('@' + name).toLowerCase().startsWith(typed.toLowerCase()))
-		.map(({ name, type }) => ['@' + name + begins[type], type]);
-	return { typed, all: [...(typed || isOpen ? named : []), ...(isOpen ? language : [])] };
+		.filter(({ name, type }) => valueOpeners[type] && ('@' + name).toLowerCase().startsWith(typed.toLowerCase()))
+		.map(({ name, type }) => ['@' + name + valueOpeners[type], type]);
+	return { typed, all: [...(typed || isOpen ? named : []), ...(isOpen ? operators : [])] };
 }
 
-// tagValues returns values of a tag that begin with a text, the most frequent first, with the number of documents or null.
-// There may be millions: they are looked for in some documents only, which then do not tell how many there are.
+// tagValues returns [value, document count] for the tag values with a prefix, most frequent first. It searches only a
+// sample of documents, so the count is null in a larger index.
 async function tagValues(ctx, index, { name, separator }, begin) {
-	const query = begin.length > 1 ? `@${name}:{${escapeTag(begin)}*}` : '*'; // servers want two letters
-	const options = ['WITHSCORES', 'RETURN', 1, name, 'LIMIT', 0, looked, 'DIALECT', index.json ? 3 : 2];
+	const query = begin.length > 1 ? `@${name}:{${escapeTag(begin)}*}` : '*'; // a prefix query needs two characters
+	const options = ['WITHSCORES', 'RETURN', 1, name, 'LIMIT', 0, sampleSize, 'DIALECT', index.json ? 3 : 2];
 	const found = new Map();
-	for (const [, , fields] of readFound(await ctx.run('FT.SEARCH', index.name, query, ...options)).rows) {
+	for (const [, , fields] of parseResults(await ctx.run('FT.SEARCH', index.name, query, ...options)).rows) {
 		for (const value of split(fields.get(name), separator)) {
 			found.set(value, (found.get(value) ?? 0) + 1);
 		}
 	}
-	const like = begin.toLowerCase();
+	const lowerPrefix = begin.toLowerCase();
 	return [...found]
-		.filter(([value]) => value.toLowerCase().startsWith(like))
+		.filter(([value]) => value.toLowerCase().startsWith(lowerPrefix))
 		.sort(([, a], [, b]) => b - a)
-		.slice(0, offered)
-		.map(([value, n]) => [value, index.documents > looked ? null : n]);
+		.slice(0, maxSuggestions)
+		.map(([value, n]) => [value, index.documents > sampleSize ? null : n]);
 }
 
-// split returns the tags of a document: a text with a separator, or a list in JSON.
+// split returns a document's tags from a separated string or a JSON array.
 function split(value, separator) {
 	if (typeof value !== 'string') {
 		return [];
@@ -87,69 +87,69 @@ function split(value, separator) {
 		.map((tag) => tag.trim());
 }
 
-// queryField is an input with a list of offers below it. submit is called with nothing when the visitor wants to search.
+// queryField returns the query form with its suggestion list. submit is called when the user starts a search.
 export function queryField(ctx, index, submit) {
 	const input = h('input', {
 		type: 'search',
 		name: 'query',
 		role: 'combobox',
-		placeholder: 'Words, or @ for a field. Empty: all documents',
+		placeholder: 'Search terms, or @ for a field. Leave empty for all documents',
 		'aria-label': 'Query',
 		'aria-expanded': 'false',
-		'aria-controls': 'query-offers',
+		'aria-controls': 'query-suggestions',
 		'aria-autocomplete': 'list',
 		autocomplete: 'off',
 		autocapitalize: 'none',
 		spellcheck: 'false',
-		onkeydown: press,
+		onkeydown: onKeyDown,
 		oninput: () => {
 			clearTimeout(timer);
-			asked++;
+			lastRequest++;
 			narrow();
-			timer = setTimeout(() => offer(false), wait);
+			timer = setTimeout(() => updateSuggestions(false), debounceDelay);
 		},
 		onblur: () => close(),
 	});
-	const list = h('ul', { id: 'query-offers', role: 'listbox', 'aria-label': 'Completions', hidden: true });
+	const list = h('ul', { id: 'query-suggestions', role: 'listbox', 'aria-label': 'Completions', hidden: true });
 	let timer;
-	let asked = 0; // how often; only the last answer counts
-	let found = []; // that are offered
-	let begin = 0; // of what they take the place of
-	let at = -1; // the one that is chosen
+	let lastRequest = 0; // request counter, to ignore stale responses
+	let found = []; // current suggestions
+	let begin = 0; // start of the text that a suggestion replaces
+	let highlighted = -1; // index of the highlighted suggestion
 
 	const values = (field, typed) => tagValues(ctx, index(), field, typed);
 
-	async function offer(withLanguage) {
-		const mine = ++asked;
+	async function updateSuggestions(withSyntax) {
+		const request = ++lastRequest;
 		const before = input.value.slice(0, input.selectionStart);
 		const none = { typed: '', all: [] };
-		const next = await offers(before, index().fields, values, withLanguage).catch(() => none);
-		if (mine === asked) {
+		const next = await suggest(before, index().fields, values, withSyntax).catch(() => none);
+		if (request === lastRequest) {
 			found = next.all;
 			begin = before.length - next.typed.length;
 			show();
 		}
 	}
 
-	// narrow leaves of the offers those that suit what was typed since, until the server has others.
+	// narrow filters the current suggestions by the new input while new suggestions are loading.
 	function narrow() {
 		const typed = input.value.slice(begin, input.selectionStart);
-		const suits = ([text]) => input.selectionStart >= begin && text.toLowerCase().startsWith(typed.toLowerCase());
-		found = found.filter(suits);
+		const matches = ([text]) => input.selectionStart >= begin && text.toLowerCase().startsWith(typed.toLowerCase());
+		found = found.filter(matches);
 		show();
 	}
 
 	function show() {
-		at = -1;
+		highlighted = -1;
 		list.replaceChildren(
 			...found.map(([text, meaning], i) =>
 				h(
 					'li',
-					// The field must keep the focus.
+					// Keep the focus in the input.
 					{
 						role: 'option',
-						id: 'query-offer' + i,
-						onmousedown: (event) => (event.preventDefault(), take(i)),
+						id: 'query-suggestion' + i,
+						onmousedown: (event) => (event.preventDefault(), accept(i)),
 					},
 					h('code', text),
 					h('span.muted', meaning),
@@ -158,43 +158,48 @@ export function queryField(ctx, index, submit) {
 		);
 		list.hidden = found.length === 0;
 		input.setAttribute('aria-expanded', String(!list.hidden));
-		mark();
+		highlight();
 	}
 
-	function mark() {
-		[...list.children].forEach((option, i) => option.setAttribute('aria-selected', String(i === at)));
-		list.children[at]?.scrollIntoView({ block: 'nearest' });
-		if (at < 0) {
+	function highlight() {
+		[...list.children].forEach((option, i) => option.setAttribute('aria-selected', String(i === highlighted)));
+		list.children[highlighted]?.scrollIntoView({ block: 'nearest' });
+		if (highlighted < 0) {
 			input.removeAttribute('aria-activedescendant');
 		} else {
-			input.setAttribute('aria-activedescendant', 'query-offer' + at);
+			input.setAttribute('aria-activedescendant', 'query-suggestion' + highlighted);
 		}
 	}
 
 	function close() {
 		clearTimeout(timer);
-		asked++;
+		lastRequest++;
 		found = [];
 		show();
 	}
 
-	function take(i) {
+	function accept(i) {
 		input.setRangeText(found[i][0], begin, input.selectionStart, 'end');
 		close();
-		offer(false);
+		updateSuggestions(false);
 	}
 
-	function press(event) {
+	function onKeyDown(event) {
 		const { length } = found;
 		if (event.key === 'ArrowDown' && length === 0) {
-			offer(true);
+			updateSuggestions(true);
 		} else if (length > 0 && (event.key === 'ArrowDown' || event.key === 'ArrowUp')) {
-			at = (at + (event.key === 'ArrowDown' ? 1 : -1) + length + (at < 0 && event.key === 'ArrowUp')) % length;
-			mark();
+			highlighted =
+				(highlighted +
+					(event.key === 'ArrowDown' ? 1 : -1) +
+					length +
+					(highlighted < 0 && event.key === 'ArrowUp')) %
+				length;
+			highlight();
 		} else if (event.key === 'Tab' && length > 0 && !event.shiftKey) {
-			take(Math.max(at, 0));
-		} else if (event.key === 'Enter' && at >= 0) {
-			take(at);
+			accept(Math.max(highlighted, 0));
+		} else if (event.key === 'Enter' && highlighted >= 0) {
+			accept(highlighted);
 		} else if (event.key === 'Escape' && length > 0) {
 			close();
 		} else {

@@ -1,25 +1,25 @@
-// Searching in one index: the query, the documents that it finds, and how the server has understood it.
+// The query panel of one index: query input, results and query plan.
 
-import { Bytes, nameOf } from '../../api.js';
-import { dialog, h, inUse } from '../../ui.js';
-import { brief, elements, offer, shown } from '../values/elements.js';
-import { exact } from '../values/tree.js';
+import { Bytes, displayName } from '../../api.js';
+import { dialog, h, isInteracting } from '../../ui.js';
+import { forPreview, pagedTable, rowButton, valueCell } from '../values/elements.js';
+import { parseExact } from '../values/json-tree.js';
 import { branch, explanation, scoreTree } from './explain.js';
-import { readFound, readIndex } from './indexes.js';
+import { parseResults, parseIndex } from './indexes.js';
 import { queryField } from './query.js';
 
-const page = 20; // documents that are read at a time
-const columnsMax = 8; // fields that the table shows
-const lookEvery = 1000; // milliseconds, while an index is being filled
-const likeMax = 100; // documents that are near to another one
-const distance = '__distance'; // its name in replies
+const pageSize = 20; // documents per request
+const maxColumns = 8; // fields shown in the table
+const refreshInterval = 1000; // milliseconds between refreshes while indexing is in progress
+const maxNeighbors = 100; // K of the nearest neighbor search
+const distance = '__distance'; // alias of the KNN distance in replies
 
 export class Search {
-	// It fills a panel with an index, of which only the name is known. remove is called to delete the index.
+	// The constructor fills panel for the named index. remove is called to delete the index.
 	constructor(view, name, panel, remove) {
-		this.leave = new AbortController();
+		this.controller = new AbortController();
 		this.view = view;
-		this.ctx = view.within(this.leave.signal);
+		this.ctx = view.withSignal(this.controller.signal);
 		this.name = name;
 		this.index = { name, fields: null };
 		this.query = queryField(
@@ -27,43 +27,43 @@ export class Search {
 			() => this.index,
 			() => this.go(),
 		);
-		this.order = h('select', { name: 'order', 'aria-label': 'Order', onchange: () => this.go() }, bestFirst());
+		this.sortBy = h('select', { name: 'order', 'aria-label': 'Order', onchange: () => this.go() }, byRelevance());
 		this.fields = h('p.fields');
-		this.like = h('p.like', { hidden: true });
+		this.similarNote = h('p.like', { hidden: true });
 		this.found = h('div.found');
 		this.explanation = explanation(
 			this.ctx,
 			() => this.command('FT.EXPLAIN'),
 			() => this.command('FT.PROFILE'),
 		);
-		this.query.el.querySelector('button').before(this.order);
+		this.query.el.querySelector('button').before(this.sortBy);
 		panel.replaceChildren(
 			h(
 				'header',
-				h('h2', nameOf(name)),
+				h('h2', displayName(name)),
 				view.may('FT.DROPINDEX') &&
 					h('button', { type: 'button', onclick: () => remove(name) }, 'Delete index'),
 			),
 			this.fields,
 			this.query.el,
-			this.like,
+			this.similarNote,
 			this.explanation.el,
 			this.found,
 		);
-		this.known = this.look();
+		this.schemaLoaded = this.loadSchema();
 	}
 
 	end() {
-		this.leave.abort();
+		this.controller.abort();
 	}
 
-	// look finds out which fields there are.
-	async look() {
+	// loadSchema reads the index's fields and updates the field buttons and sort options.
+	async loadSchema() {
 		if (!this.ctx.may('FT.INFO')) {
 			return;
 		}
 		const [reply] = await this.ctx.runAll([['FT.INFO', this.name]]).catch((error) => [error]);
-		this.index = readIndex(this.name, reply);
+		this.index = parseIndex(this.name, reply);
 		const { fields } = this.index;
 		const insert = (name) => () => {
 			const { input } = this.query;
@@ -84,78 +84,78 @@ export class Search {
 			),
 		);
 		const sortable = (fields ?? []).filter((field) => field.sortable);
-		const { value } = this.order;
-		this.order.replaceChildren(
-			bestFirst(),
+		const { value } = this.sortBy;
+		this.sortBy.replaceChildren(
+			byRelevance(),
 			...sortable.flatMap(({ name }) => [
-				h('option', { value: name + ' ASC' }, `${name}, least first`),
-				h('option', { value: name + ' DESC' }, `${name}, most first`),
+				h('option', { value: name + ' ASC' }, `${name}, ascending`),
+				h('option', { value: name + ' DESC' }, `${name}, descending`),
 			]),
 		);
-		this.order.value = value;
+		this.sortBy.value = value;
 	}
 
-	// go searches for what the visitor has entered; the address has it, too.
-	go(like) {
+	// go runs the entered query and records it in the URL.
+	go(similarTo) {
 		const { value } = this.query.input;
-		const path = [this.name, ...(value || like ? [value] : []), ...(like ? [like] : [])];
+		const path = [this.name, ...(value || similarTo ? [value] : []), ...(similarTo ? [similarTo] : [])];
 		if (String(path) === String(this.view.path)) {
-			this.run(value, like);
+			this.run(value, similarTo);
 		} else {
 			this.view.go('search', ...path);
 		}
 	}
 
-	// run shows what a query finds, or, of that, what is nearest to the document at the key like.
-	async run(query, like) {
-		const mine = (this.running = {});
+	// run shows the results of a query. If similarTo is a key, it shows the matches that are nearest to that document.
+	async run(query, similarTo) {
+		const runToken = (this.running = {});
 		if (this.query.input.value !== query) {
 			this.query.input.value = query;
 		}
 		const text = query.trim() || '*';
 		try {
-			await this.known;
-			const search = like === undefined ? { text, params: [] } : await this.nearTo(text, like);
-			if (mine !== this.running) {
+			await this.schemaLoaded;
+			const search = similarTo === undefined ? { text, params: [] } : await this.knnSearch(text, similarTo);
+			if (runToken !== this.running) {
 				return;
 			}
 			this.search = search;
-			this.like.hidden = like === undefined;
+			this.similarNote.hidden = similarTo === undefined;
 			const first = await this.read(0);
-			if (mine === this.running) {
+			if (runToken === this.running) {
 				await this.show(first);
 				this.explanation.changed();
-				this.wait(mine);
+				this.refreshWhileIndexing(runToken);
 			}
 		} catch (error) {
-			if (mine === this.running && !this.ctx.signal.aborted) {
-				this.found.replaceChildren(...trouble(error, text, this.ctx));
+			if (runToken === this.running && !this.ctx.signal.aborted) {
+				this.found.replaceChildren(...renderError(error, text, this.ctx));
 				this.explanation.el.hidden = true;
 			}
 		}
 	}
 
-	// wait searches again while the index is being filled, since it finds more then.
-	async wait(mine) {
-		while (this.index.filled < 1 && mine === this.running && !this.ctx.signal.aborted) {
-			await this.ctx.pause(lookEvery);
-			if (mine === this.running && !inUse()) {
-				await this.ctx.try(async () => (await this.look(), await this.show(await this.read(0))));
+	// refreshWhileIndexing repeats the search until the index is complete.
+	async refreshWhileIndexing(runToken) {
+		while (this.index.indexedShare < 1 && runToken === this.running && !this.ctx.signal.aborted) {
+			await this.ctx.sleep(refreshInterval);
+			if (runToken === this.running && !isInteracting()) {
+				await this.ctx.try(async () => (await this.loadSchema(), await this.show(await this.read(0))));
 			}
 		}
 	}
 
-	// nearTo is a search by the vector of a document, among those that a query finds.
-	async nearTo(text, key) {
+	// knnSearch builds a KNN query from the vector of a document, with the query text as the filter.
+	async knnSearch(text, key) {
 		const field = this.vectorField();
 		const vector = field && (await readVector(this.ctx, this.index, field, key));
 		if (!vector) {
-			throw new Error(`${nameOf(key)} has no vector in this index.`);
+			throw new Error(`${displayName(key)} has no vector in this index.`);
 		}
 		const stop = h('button.plain', { type: 'button', onclick: () => this.go() }, 'Show all');
-		this.like.replaceChildren(`Those most like ${nameOf(key)}, by ${field.name}. `, stop);
+		this.similarNote.replaceChildren(`Most similar to ${displayName(key)}, by ${field.name}. `, stop);
 		return {
-			text: `${text === '*' ? text : `(${text})`}=>[KNN ${likeMax} @${field.name} $v AS ${distance}]`,
+			text: `${text === '*' ? text : `(${text})`}=>[KNN ${maxNeighbors} @${field.name} $v AS ${distance}]`,
 			params: ['PARAMS', 2, 'v', vector],
 			near: true,
 		};
@@ -168,46 +168,46 @@ export class Search {
 	command(name, ...options) {
 		const { text, params } = this.search;
 		const query = name === 'FT.PROFILE' ? ['SEARCH', 'QUERY', text] : [text];
-		// From dialect 3 on JSON has all values that a path leads to, and not the first one.
+		// With DIALECT 3, a JSON path returns all of its values instead of the first.
 		return [name, this.name, ...query, ...options, ...params, 'DIALECT', this.index.json ? 3 : 2];
 	}
 
 	async read(from) {
 		const { near } = this.search;
 		const wanted = this.index.fields && [...(near ? [distance] : []), ...this.columns().map(({ name }) => name)];
-		const order = near ? [distance, 'ASC'] : this.order.value ? splitOrder(this.order.value) : null;
+		const order = near ? [distance, 'ASC'] : this.sortBy.value ? splitOrder(this.sortBy.value) : null;
 		const options = [
 			'WITHSCORES',
 			...(wanted ? ['RETURN', wanted.length, ...wanted] : []),
 			...(order ? ['SORTBY', ...order] : []),
-			...['LIMIT', from, page],
+			...['LIMIT', from, pageSize],
 		];
-		return readFound(await brief(this.ctx).run(...this.command('FT.SEARCH', ...options)));
+		return parseResults(await forPreview(this.ctx).run(...this.command('FT.SEARCH', ...options)));
 	}
 
-	// columns are the fields that the table shows: without FT.INFO those of the documents that were found.
+	// columns returns the fields to show. Without FT.INFO, it uses the fields of the returned documents.
 	columns(rows) {
 		const { fields } = this.index;
 		const found = () => [...new Set(rows.flatMap(([, , values]) => [...values.keys()]))].map((name) => ({ name }));
-		return (fields ? fields.filter(({ type }) => type !== 'VECTOR') : found()).slice(0, columnsMax);
+		return (fields ? fields.filter(({ type }) => type !== 'VECTOR') : found()).slice(0, maxColumns);
 	}
 
-	// show fills the table with the first documents; the others are read when they are wanted.
+	// show renders the first page of results. Further pages are loaded on demand.
 	async show(first) {
 		const { index, ctx } = this;
 		if (first.total === 0) {
-			const part = index.filled < 1 ? ' The index is not complete yet.' : '';
-			this.found.replaceChildren(h('p.empty', `No document matches.${part}`));
+			const part = index.indexedShare < 1 ? ' Indexing is still in progress.' : '';
+			this.found.replaceChildren(h('p.empty', `No matching documents.${part}`));
 			return;
 		}
 		const canCompare = this.vectorField() && ctx.may(index.json ? 'JSON.GET' : 'HGET');
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'document',
 			columns: [
 				{
 					title: 'Key',
 					cell: ([key]) =>
-						h('button.plain.key', { type: 'button', onclick: () => ctx.go('keys', key) }, nameOf(key)),
+						h('button.plain.key', { type: 'button', onclick: () => ctx.go('keys', key) }, displayName(key)),
 				},
 				this.search.near
 					? { title: 'Distance', number: true, cell: ([, , fields]) => rounded(fields.get(distance)) }
@@ -215,15 +215,15 @@ export class Search {
 				...this.columns(first.rows).map(({ name, type }) => ({
 					title: name,
 					number: type === 'NUMERIC',
-					cell: ([, , fields]) => shown(plain(fields.get(name), index)),
+					cell: ([, , fields]) => valueCell(formatValue(fields.get(name), index)),
 				})),
 			],
-			buttons: canCompare && (([key]) => offer(ctx, 'FT.SEARCH', 'Similar', key, () => this.go(key))),
+			buttons: canCompare && (([key]) => rowButton(ctx, 'FT.SEARCH', 'Similar', key, () => this.go(key))),
 			live: false,
 		});
 		const more = async (from) => {
 			const found = from === null ? first : await this.read(from);
-			const next = (from ?? 0) + page;
+			const next = (from ?? 0) + pageSize;
 			return [found.rows, next < first.total ? next : null];
 		};
 		const warnings = first.warnings.map((text) => h('p.error', text));
@@ -231,15 +231,19 @@ export class Search {
 		await list.show(more, () => first.total);
 	}
 
-	// score is a number that tells, if it is clicked, how it came about.
+	// score returns a button with the score, which opens the score explanation.
 	score(key, score) {
 		const explain = async () => {
 			const options = ['NOCONTENT', 'WITHSCORES', 'EXPLAINSCORE', 'INKEYS', 1, key, 'LIMIT', 0, 1];
 			const reply = await this.ctx.run(...this.command('FT.SEARCH', ...options));
-			const why = reply instanceof Map ? reply.get('results')[0]?.get('score') : reply[2];
-			await dialog('Why this score?', why ? branch(scoreTree(why[1])) : h('p', 'It is found no more.'), {
-				action: '',
-			});
+			const scoreDetails = reply instanceof Map ? reply.get('results')[0]?.get('score') : reply[2];
+			await dialog(
+				'Score explanation',
+				scoreDetails ? branch(scoreTree(scoreDetails[1])) : h('p', 'The document no longer matches.'),
+				{
+					action: '',
+				},
+			);
 		};
 		const about = `Score of ${key}: ${rounded(score)}`;
 		const onclick = () => this.ctx.try(explain);
@@ -247,27 +251,27 @@ export class Search {
 	}
 }
 
-const bestFirst = () => h('option', { value: '' }, 'Best first');
+const byRelevance = () => h('option', { value: '' }, 'Relevance');
 
 const rounded = (n) => (n === undefined ? '' : String(Number(Number(n).toPrecision(3))));
 
 const splitOrder = (text) => [text.slice(0, text.lastIndexOf(' ')), text.slice(text.lastIndexOf(' ') + 1)];
 
-// plain is a field's value as it is shown: those of JSON come as lists, also if there is one.
-function plain(value, { json }) {
+// formatValue formats a field for display. JSON values arrive as arrays, even when there is only one.
+function formatValue(value, { json }) {
 	if (!json || typeof value !== 'string' || !value.startsWith('[')) {
 		return value;
 	}
 	try {
-		return exact(value)
-			.map((one) => (typeof one === 'string' ? one : JSON.stringify(one)))
+		return parseExact(value)
+			.map((item) => (typeof item === 'string' ? item : JSON.stringify(item)))
 			.join(', ');
 	} catch {
-		return value; // only its beginning was read
+		return value; // truncated JSON
 	}
 }
 
-// readVector returns the vector of a document as queries want it, null if there is none.
+// readVector returns a document's vector in the binary form of a query parameter, or null.
 async function readVector(ctx, { json }, { identifier, number }, key) {
 	if (!json) {
 		return ctx.run('HGET', key, identifier);
@@ -278,24 +282,28 @@ async function readVector(ctx, { json }, { identifier, number }, key) {
 	return kinds[number] && numbers.length > 0 ? new Bytes(new Uint8Array(new kinds[number](numbers).buffer)) : null;
 }
 
-// trouble tells why a search has failed, and what to do.
-function trouble(error, query, ctx) {
+// renderError returns the elements that explain a failed search.
+function renderError(error, query, ctx) {
 	const { message } = error;
 	const offset = /offset (\d+)/.exec(message)?.[1];
-	const told = [h('p.error', { role: 'alert' }, message)];
+	const elements = [h('p.error', { role: 'alert' }, message)];
 	if (message.startsWith('NOPERM')) {
-		told.push(h('p', `${ctx.app.session.user} may not read all keys that this index covers, so it finds nothing.`));
+		elements.push(
+			h('p', `${ctx.app.session.user} may not read all keys that this index covers, so it cannot be searched.`),
+		);
 	} else if (message.startsWith('SEARCH_INDEX_NOT_FOUND')) {
-		told.push(h('p', 'Choose another one above.'));
+		elements.push(h('p', 'Select another index above.'));
 	} else if (offset !== undefined) {
 		const bytes = new TextEncoder().encode(query);
 		const text = (part) => new TextDecoder().decode(part);
-		told.push(h('p.wrong', h('code', text(bytes.slice(0, offset)), h('mark', text(bytes.slice(offset)) || ' '))));
+		elements.push(
+			h('p.wrong', h('code', text(bytes.slice(0, offset)), h('mark', text(bytes.slice(offset)) || ' '))),
+		);
 		const isUnknown = message.startsWith('SEARCH_SYNTAX Unknown field');
 		const help = isUnknown
-			? 'The fields of this index stand above the query.'
-			: 'Signs such as - . @ in a word or a tag need a \\ in front of them.';
-		told.push(h('p.muted', help));
+			? 'The fields of this index are listed above the query.'
+			: 'Escape punctuation such as - . @ in a term or a tag with a backslash.';
+		elements.push(h('p.muted', help));
 	}
-	return told;
+	return elements;
 }

@@ -1,9 +1,9 @@
-// Changing a cluster. The console does it as redis-cli --cluster would: this shows its plan, and how far it is.
+// Cluster operations. The console runs them as redis-cli --cluster would; this module shows the plan and the progress.
 
 import { cluster } from '../../api.js';
 import { count, dialog, field, h, notice, plural, table } from '../../ui.js';
 import { timeLeft } from './migrations.js';
-import { behindText, choose, steps } from './replication.js';
+import { nameWithLag, serverSelect, steps } from './replication.js';
 
 const titles = {
 	rebalance: 'Rebalance',
@@ -13,45 +13,45 @@ const titles = {
 	'del-node': 'Remove a node',
 };
 
-// Manager begins runs of the cluster manager and shows the present one, also that of another visitor.
+// Manager starts cluster jobs and displays the current job, even if another user started it.
 export class Manager {
-	constructor(ctx, work, group) {
+	constructor(ctx, operation, group) {
 		this.ctx = ctx;
 		this.group = group;
-		this.work = work;
+		this.operation = operation;
 		this.offers = [];
-		this.busy = false; // something is being planned or done
+		this.busy = false; // a job is being planned, reviewed or executed
 		this.shown = false;
 	}
 
-	async learn() {
-		({ offers: this.offers } = await this.ask({ action: 'offers' }));
+	async loadActions() {
+		({ offers: this.offers } = await this.request({ action: 'offers' }));
 	}
 
 	may(action) {
 		return this.offers.includes(action);
 	}
 
-	// ask is a request about a node that lives, which may not be the one that the console was started with.
-	ask(asked) {
-		return cluster({ member: this.group.member, ...asked }, this.ctx.signal);
+	// request sends a request through a live node, because the configured node may be down.
+	request(params) {
+		return cluster({ member: this.group.liveNode, ...params }, this.ctx.signal);
 	}
 
-	begin(asked) {
-		return this.ctx.try(async () => this.show(await this.ask(asked)));
+	begin(params) {
+		return this.ctx.try(async () => this.show(await this.request(params)));
 	}
 
-	async look() {
+	async refresh() {
 		this.show(await cluster({}, this.ctx.signal));
 	}
 
-	// lose tells what becomes of the work when the console itself does not answer.
-	lose() {
+	// showDisconnected explains the state of the job when the console is unreachable.
+	showDisconnected() {
 		if (this.busy) {
-			this.work.show({
+			this.operation.show({
 				stage: 'lost',
-				title: this.work.title.textContent,
-				text: 'A console that is stopped ends this between two slots. What has moved stays where it is.',
+				title: this.operation.title.textContent,
+				text: 'If redis-console was shut down, the operation stopped between two slots. Moved slots stay moved.',
 			});
 		}
 	}
@@ -59,19 +59,19 @@ export class Manager {
 	show(run) {
 		const active = ['planning', 'review', 'running'].includes(run.phase);
 		this.busy = active;
-		if (!active && (!run.phase || !this.may(run.action) || this.work.check)) {
-			if (this.shown && !this.work.check) {
-				this.work.hide();
+		if (!active && (!run.phase || !this.may(run.action) || this.operation.check)) {
+			if (this.shown && !this.operation.check) {
+				this.operation.hide();
 			}
 			this.shown = false;
 			return;
 		}
 		this.shown = true;
-		this.work.show({
+		this.operation.show({
 			stage: JSON.stringify([run.action, run.phase, run.stopping, run.plan]),
 			title: titles[run.action],
-			...this[run.phase](run, sum(run.changes ?? [])),
-			told: run.phase === 'planning' || run.phase === 'review' ? [] : run.told.map(plain),
+			...this[run.phase](run, totals(run.changes ?? [])),
+			messages: run.phase === 'planning' || run.phase === 'review' ? [] : run.told.map(cleanMessage),
 			buttons: () => (this.may(run.action) ? this.buttons(run) : []),
 		});
 	}
@@ -84,24 +84,24 @@ export class Manager {
 			case 'review':
 				return [
 					['Cancel', act('stop')],
-					['Do it', act('accept'), '.primary'],
+					['Apply', act('accept'), '.primary'],
 				];
 			case 'running':
-				return stopping ? [['Stop at once', act('stop'), '.danger']] : [['Stop', act('stop')]];
+				return stopping ? [['Force stop', act('stop'), '.danger']] : [['Stop', act('stop')]];
 		}
 		return [['Close', act('close')]];
 	}
 
 	planning() {
-		return { text: 'Looking at the cluster …' };
+		return { text: 'Checking the cluster …' };
 	}
 
 	review({ user, changes, begun }, { slots, keys, moves }) {
-		const who = user === this.ctx.app.session.user ? '' : `${user} is looking at the plan. `;
-		const before = begun ? 'A part is done. This is the next one:' : 'Nothing has been changed yet.';
-		const after = `${plural(slots, 'slot')} with ${plural(keys, 'key')} would move, while clients go on.`;
+		const who = user === this.ctx.app.session.user ? '' : `${user} is reviewing the plan. `;
+		const before = begun ? 'The previous step is complete. Next step:' : 'Nothing has been changed yet.';
+		const after = `${plural(slots, 'slot')} with ${plural(keys, 'key')} will be moved without downtime.`;
 		return {
-			text: `${who}${before} ${moves ? after : begun ? '' : 'This would happen:'}`,
+			text: `${who}${before} ${moves ? after : begun ? '' : 'Planned changes:'}`,
 			body: () => plan(changes),
 		};
 	}
@@ -113,22 +113,22 @@ export class Manager {
 		const left = run.leftMs > 0 ? ` About ${timeLeft(run.leftMs)} left.` : '';
 		return {
 			text: run.stopping
-				? 'It ends when the present slot is done. Stopped at once, that slot stays between two masters until you fix it.'
+				? 'Stopping after the current slot. “Force stop” leaves that slot open until you run “Fix”.'
 				: slots
 					? text + left
-					: 'It is being done.',
+					: 'In progress.',
 			progress: slots ? run.slots / slots : null,
 		};
 	}
 
 	done(run, all) {
-		return { text: run.changes.length ? `Done${far(run, all, ': ')}.` : 'There was nothing to do.' };
+		return { text: run.changes.length ? `Done${progressText(run, all, ': ')}.` : 'There was nothing to do.' };
 	}
 
 	stopped(run, all) {
 		return {
 			text: run.begun
-				? `Stopped${far(run, all, ': ') || ' in the middle of the plan'}.`
+				? `Stopped${progressText(run, all, ': ') || ' in the middle of the plan'}.`
 				: 'Stopped: nothing was changed.',
 		};
 	}
@@ -136,28 +136,28 @@ export class Manager {
 	failed(run, all) {
 		return {
 			text: run.begun
-				? `It has failed${far(run, all, ' after ')}. What is left to do, if anything, stands below.`
-				: 'It is not possible now. Nothing was changed.',
+				? `Failed${progressText(run, all, ' after ')}. Any remaining problems are listed below.`
+				: 'The operation is not possible now. Nothing was changed.',
 		};
 	}
 }
 
-// far tells behind a word how far a run has come that has ended.
-const far = ({ slots }, { moves }, word) =>
-	slots ? `${word}${plural(slots, 'slot')} ${moves ? 'moved' : 'got a new owner'}` : '';
+// progressText returns the number of slots that a finished job processed, after the given prefix.
+const progressText = ({ slots }, { moves }, prefix) =>
+	slots ? `${prefix}${plural(slots, 'slot')} ${moves ? 'moved' : 'got a new owner'}` : '';
 
-// plain is a message as a sentence, without the signs that redis-cli sets before it, and with our name for its command.
-const plain = (text) =>
+// cleanMessage removes redis-cli's prefixes from a message and replaces its --cluster fix with the button's name.
+const cleanMessage = (text) =>
 	text
 		.replace(/^(\*+ ?|\[\w+\] |>+ )/gm, '')
 		.replace('--cluster fix', '“Fix”')
 		.replace(/^./, (first) => first.toUpperCase());
 
-// ranges is a list of slots as redis-cli writes it, [0-99],[200], for people.
+// ranges converts redis-cli's slot list, [0-99],[200], to 0-99, 200.
 const ranges = (slots) => slots.replace(/[[\]]/g, '').replaceAll(',', ', ');
 
-// sum tells how many slots get another owner, with how many keys, and whether any of them move.
-function sum(changes) {
+// totals returns the number of slots and keys in a plan, and whether the plan migrates any slots.
+function totals(changes) {
 	const counted = changes.filter(({ counted }) => counted);
 	return {
 		slots: counted.reduce((all, { count: slots }) => all + slots, 0),
@@ -166,7 +166,7 @@ function sum(changes) {
 	};
 }
 
-// plan shows who gives what to whom, and what else happens.
+// plan renders the slot migrations of a plan as a table and its other steps as a list.
 function plan(changes) {
 	const moves = changes.filter(({ moves }) => moves);
 	const others = changes.filter((change) => !change.moves);
@@ -174,7 +174,7 @@ function plan(changes) {
 		[
 			{ title: 'From', cell: ({ from }) => from },
 			{ title: 'To', cell: ({ to }) => to },
-			{ title: 'Number', number: true, cell: (move) => count(move.count) },
+			{ title: 'Count', number: true, cell: (move) => count(move.count) },
 			{ title: 'Keys', number: true, cell: ({ keys }) => count(keys) },
 			{ title: 'Slots', cell: ({ slots }) => h('span.long', ranges(slots)) },
 		],
@@ -204,23 +204,23 @@ const withSlots = (server) => `${server.name} · ${plural(server.slotCount, 'slo
 
 export async function reshard(manager, group) {
 	const all = masters(group);
-	const givers = all.filter(({ slotCount }) => slotCount > 0);
+	const donors = all.filter(({ slotCount }) => slotCount > 0);
 	const from = h('select', { name: 'from' }, h('option', { value: '' }, 'all other masters'));
-	from.append(...givers.map((server) => h('option', { value: server.host }, withSlots(server))));
+	from.append(...donors.map((server) => h('option', { value: server.host }, withSlots(server))));
 	const chosen = await dialog(
 		'Move slots',
 		[
 			field('From', {}, from),
-			choose('To', 'to', all, withSlots),
+			serverSelect('To', 'to', all, withSlots),
 			field('Number of slots', { name: 'slots', type: 'number', min: 1, max: 16384, value: 100, required: true }),
 		],
-		{ action: 'Show the plan' },
+		{ action: 'Review plan' },
 	);
 	if (!chosen) {
 		return;
 	}
 	if (chosen.from === chosen.to) {
-		notice('A master cannot give slots to itself.', 'bad');
+		notice('Source and target must be different masters.', 'bad');
 		return;
 	}
 	const sources = chosen.from ? [group.find(chosen.from).id] : ['all'];
@@ -228,86 +228,86 @@ export async function reshard(manager, group) {
 }
 
 export async function addNode(manager, group) {
-	const role = h('select', { name: 'master' }, h('option', { value: '' }, 'a master, without slots at first'));
-	role.append(...masters(group).map((server) => h('option', { value: server.id }, 'a replica of ' + server.name)));
+	const role = h('select', { name: 'master' }, h('option', { value: '' }, 'master, initially without slots'));
+	role.append(...masters(group).map((server) => h('option', { value: server.id }, 'replica of ' + server.name)));
 	const chosen = await dialog(
 		'Add a node',
 		[
-			h('p', 'It must run with cluster-enabled and be empty.'),
+			h('p', 'The node must be empty and running with cluster-enabled yes.'),
 			field('Address', { name: 'node', placeholder: 'host:port', required: true, pattern: '.+:\\d+' }),
-			field('It becomes', {}, role),
+			field('Role', {}, role),
 		],
-		{ action: 'Show the plan' },
+		{ action: 'Review plan' },
 	);
 	if (chosen) {
 		manager.begin({ action: 'add-node', ...chosen });
 	}
 }
 
-// fix mends what was broken off. Slots of a master that does not answer are only given away if the visitor insists.
+// fix repairs open and uncovered slots. Reassigning the slots of an unreachable master needs a confirmation.
 export async function fix(manager, group) {
-	const lost = group.servers.filter(({ info, isMaster }) => !info && isMaster);
-	if (lost.length === 0) {
+	const unreachable = group.servers.filter(({ info, isMaster }) => !info && isMaster);
+	if (unreachable.length === 0) {
 		manager.begin({ action: 'fix' });
 		return;
 	}
-	const names = lost.map(({ name }) => name).join(', ');
-	const sure = await dialog(
-		'Fix without masters that do not answer',
+	const names = unreachable.map(({ name }) => name).join(', ');
+	const confirmed = await dialog(
+		'Fix with unreachable masters',
 		[
 			h(
 				'p',
-				`${names} ${lost.length === 1 ? 'does' : 'do'} not answer. Slots of such masters would go to others, without their keys.`,
+				`${names} ${unreachable.length === 1 ? 'is' : 'are'} not responding. The affected slots will be reassigned, and their keys will be lost.`,
 			),
-			h('p', 'If a replica lives, let it take over instead; if the master can be started, start it.'),
+			h('p', 'If possible, restart the master or fail over to a replica instead.'),
 		],
-		{ action: 'Show the plan', danger: true },
+		{ action: 'Review plan', danger: true },
 	);
-	if (sure) {
+	if (confirmed) {
 		manager.begin({ action: 'fix', lost: true });
 	}
 }
 
-function removal({ info, slotCount }) {
+function removalText({ info, slotCount }) {
 	if (slotCount) {
-		return `Its ${plural(slotCount, 'slot')} move to the other masters. Then remove it here.`;
+		return `Its ${plural(slotCount, 'slot')} will move to the other masters first. Afterwards, remove the node again.`;
 	}
 	return info
-		? 'It leaves the cluster and is empty afterwards.'
-		: 'The others forget it. It must not come back: it would join again.';
+		? 'The node will leave the cluster and be emptied.'
+		: 'The other nodes will forget this node. Do not restart it, or it will rejoin.';
 }
 
-// toDoFirst says what has to be done before a server that does not answer can be forgotten: its slots need an owner.
-function toDoFirst(group, server) {
+// prerequisite returns what must happen before an unreachable node can be forgotten, or '' if nothing is needed.
+function prerequisite(group, server) {
 	if (group.replicas(server).some(({ info }) => info)) {
-		return 'Replicas follow it: let one take over first, with “Fail over”.';
+		return 'This node has replicas. Promote one first with “Fail over”.';
 	}
 	return server.slotCount
-		? `Nobody else has its ${plural(server.slotCount, 'slot')}: “Fix” gives them to others first.`
+		? `This node still owns ${plural(server.slotCount, 'slot')}. Reassign them first with “Fix”.`
 		: '';
 }
 
-// removeNode removes a node that has no slots. Of a master that has some it moves them away first, and one that does
-// not answer is only forgotten by the others.
+// removeNode removes a node without slots. For a master with slots, it migrates the slots away instead. An unreachable
+// node is removed with CLUSTER FORGET.
 export async function removeNode(manager, group) {
 	const { ctx } = manager;
-	const servers = group.servers.filter(({ here }) => !here);
+	const servers = group.servers.filter(({ isConfigured: here }) => !here);
 	const plan = h('p');
-	const tell = (select) => {
+	const showPlan = (select) => {
 		const server = group.find(select.value);
-		const first = server.info ? '' : toDoFirst(group, server);
+		const first = server.info ? '' : prerequisite(group, server);
 		select.setCustomValidity(first);
-		plan.textContent = first || removal(server);
+		plan.textContent = first || removalText(server);
 	};
-	const list = choose(
+	const list = serverSelect(
 		'Node',
 		'node',
 		servers,
 		(server) => `${server.name} · ${server.isMaster ? withSlots(server).split(' · ')[1] : 'replica'}`,
-		(event) => tell(event.target),
+		(event) => showPlan(event.target),
 	);
-	tell(list.querySelector('select'));
-	const chosen = await dialog('Remove a node', [list, plan], { action: 'Show the plan' });
+	showPlan(list.querySelector('select'));
+	const chosen = await dialog('Remove a node', [list, plan], { action: 'Review plan' });
 	const server = chosen && group.find(chosen.node);
 	if (!server) {
 		return;
@@ -321,18 +321,22 @@ export async function removeNode(manager, group) {
 		return;
 	}
 	const others = group.servers.filter(({ info }) => info).map(({ host }) => host);
-	const sure = await dialog(`Forget ${server.name}`, steps(others.map((host) => `${host} forgets it.`)), {
-		action: 'Forget',
-		danger: true,
-	});
-	if (sure) {
+	const confirmed = await dialog(
+		`Forget ${server.name}`,
+		steps(others.map((host) => `Run CLUSTER FORGET on ${host}.`)),
+		{
+			action: 'Forget',
+			danger: true,
+		},
+	);
+	if (confirmed) {
 		await ctx.try(async () => {
 			const replies = await ctx.runEach([['CLUSTER', 'FORGET', server.id]], others);
-			const refused = replies.flat().find((reply) => reply instanceof Error);
-			if (refused) {
-				throw refused;
+			const failure = replies.flat().find((reply) => reply instanceof Error);
+			if (failure) {
+				throw failure;
 			}
-			notice(`${server.name} is forgotten.`);
+			notice(`${server.name} was removed from the cluster.`);
 		});
 	}
 }
@@ -342,36 +346,36 @@ const candidates = (group) =>
 
 export const canFailOver = (group) => candidates(group).length > 0;
 
-// failOver lets a replica take the place of its master: at once without loss if that lives, by force if it does not.
+// failOver promotes a replica: without data loss if its master is reachable, and with FORCE otherwise.
 export async function failOver(manager, group) {
-	const { ctx, work } = manager;
+	const { ctx, operation } = manager;
 	const replicas = candidates(group).sort(
-		(a, b) => Boolean(group.find(a.follows)?.info) - Boolean(group.find(b.follows)?.info),
+		(a, b) => Boolean(group.find(a.masterHost)?.info) - Boolean(group.find(b.masterHost)?.info),
 	);
 	const plan = h('div');
-	const tell = (host) => {
+	const showPlan = (host) => {
 		const replica = group.find(host);
-		const master = group.find(replica.follows);
+		const master = group.find(replica.masterHost);
 		const slots = plural(master?.slotCount ?? 0, 'slot');
 		plan.replaceChildren(
 			steps(
 				master?.info
 					? [
-							`${master.name} lets clients wait with writes until ${replica.name} has everything.`,
-							`${replica.name} takes over its ${slots}, and ${master.name} follows it. Nothing is lost.`,
+							`${master.name} pauses writes until ${replica.name} has caught up.`,
+							`${replica.name} takes over its ${slots}, and ${master.name} becomes its replica. No data is lost.`,
 						]
 					: [
-							`${replica.name} takes over the ${slots} of ${replica.follows}, which does not answer.`,
-							'Writes that it had not sent yet are lost.',
+							`${replica.name} takes over the ${slots} of ${replica.masterHost}, which is not responding.`,
+							'Writes that were not yet replicated are lost.',
 						],
 			),
 		);
 	};
-	tell(replicas[0].host);
-	const describe = (server) => `${behindText(server)} · follows ${server.follows}`;
+	showPlan(replicas[0].host);
+	const describe = (server) => `${nameWithLag(server)} · replica of ${server.masterHost}`;
 	const chosen = await dialog(
 		'Fail over',
-		[choose('New master', 'to', replicas, describe, (event) => tell(event.target.value)), plan],
+		[serverSelect('New master', 'to', replicas, describe, (event) => showPlan(event.target.value)), plan],
 		{ action: 'Fail over' },
 	);
 	if (!chosen) {
@@ -380,7 +384,7 @@ export async function failOver(manager, group) {
 	if (manager.shown) {
 		await manager.begin({ action: 'close' });
 	}
-	const from = group.find(chosen.to).follows;
+	const from = group.find(chosen.to).masterHost;
 	const force = group.find(from)?.info ? [] : ['FORCE'];
 	await ctx.try(async () => {
 		const [reply] = await ctx.runAll([['CLUSTER', 'FAILOVER', ...force]], { node: chosen.to });
@@ -389,14 +393,17 @@ export async function failOver(manager, group) {
 		}
 		const title = `${chosen.to} takes over from ${from}`;
 		const begun = Date.now();
-		work.watch(() => {
+		operation.watch(() => {
 			if (group.find(chosen.to)?.isMaster) {
-				return work.end(title, `Done: ${chosen.to} is the master.`);
+				return operation.end(title, `Done: ${chosen.to} is the master.`);
 			}
 			if (Date.now() - begun > 15000) {
-				return work.end(title, 'The other masters have not agreed to it: most of them must be there.');
+				return operation.end(
+					title,
+					'The failover timed out. It requires votes from a majority of the masters.',
+				);
 			}
-			work.show({ stage: 'fail over', title, text: 'The replica is taking over.' });
+			operation.show({ stage: 'fail over', title, text: 'The replica is taking over.' });
 			return false;
 		});
 	});

@@ -1,21 +1,23 @@
-// The servers that belong together, found by what they say about each other.
+// Discovery of the servers in a cluster or replication group, from their INFO and CLUSTER NODES.
 
 import { numbered, parseInfo } from '../../info.js';
 
-// Server is one of the group, as it was at the last look.
+// Server is the state of one server at the last refresh.
 //
-//	host      host:port, by which the others know it; '' if nobody has named it
-//	info      what INFO says, null if it does not answer
-//	follows   the host of its master, '' if it is one
-//	behind    bytes of changes that a replica lacks, lag: seconds since its master has heard of it; null if unknown
-//	link      of a replica: up, syncing, down
-//	id, slots [[first, last], ...], open [{slot, to}] and flags, in a cluster
+//	host        host:port as the other servers report it; '' if none does
+//	info        parsed INFO; null if the server did not respond
+//	masterHost  host of its master; '' for a master
+//	lagBytes    replication lag in bytes; null if unknown
+//	lag         seconds since the replica's last acknowledgment; null if unknown
+//	link        state of a replica's link: up, syncing or down
+//
+// Cluster nodes also have id, flags, slots [[first, last], ...], open [{slot, to}] and importing [slot, ...].
 class Server {
 	constructor(host, info) {
 		this.host = host;
 		this.info = info;
-		this.follows = info?.role === 'slave' ? address(info.master_host, info.master_port) : '';
-		this.behind = null;
+		this.masterHost = info?.role === 'slave' ? address(info.master_host, info.master_port) : '';
+		this.lagBytes = null;
 		this.lag = null;
 		this.slots = [];
 		this.open = [];
@@ -27,7 +29,7 @@ class Server {
 	}
 
 	get isMaster() {
-		return !this.follows;
+		return !this.masterHost;
 	}
 
 	get link() {
@@ -48,31 +50,31 @@ class Server {
 
 export const address = (host, port) => (String(host).includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
-// Group finds the servers anew at each look, beginning with those that it knows.
+// Group is the set of servers. Each refresh discovers it again, starting from the known hosts.
 export class Group {
 	constructor(ctx) {
 		this.ctx = ctx;
 		this.hosts = new Set(['']);
 		this.servers = [];
 		this.isCluster = false;
-		this.ranks = new Map(); // of masters: none changes its place or colour while slots move
+		this.ranks = new Map(); // by master; keeps positions and colors stable while slots move
 	}
 
-	// look returns the servers, masters first, each followed by its replicas.
-	async look() {
+	// refresh queries the servers and returns them, each master followed by its replicas.
+	async refresh() {
 		const answers = new Map();
-		for (let unasked = [...this.hosts]; unasked.length > 0;) {
-			const replies = await this.ctx.runEach([['INFO'], ['CLUSTER', 'NODES']], unasked);
-			unasked.forEach((host, i) => answers.set(host, read(replies[i])));
-			const named = [...answers].flatMap(([host, answer]) => neighbours(host, answer));
-			unasked = [...new Set(named)].filter((host) => !answers.has(host));
+		for (let pending = [...this.hosts]; pending.length > 0;) {
+			const replies = await this.ctx.runEach([['INFO'], ['CLUSTER', 'NODES']], pending);
+			pending.forEach((host, i) => answers.set(host, parseReplies(replies[i])));
+			const named = [...answers].flatMap(([host, answer]) => neighbors(host, answer));
+			pending = [...new Set(named)].filter((host) => !answers.has(host));
 		}
 		if ([...answers.values()].every(({ info }) => !info)) {
 			throw answers.get('').error;
 		}
 		const cluster = [...answers.values()].find(({ nodes }) => nodes.length > 0);
 		this.isCluster = Boolean(cluster);
-		this.servers = sorted(cluster ? members(cluster.nodes, answers) : this.followers(answers), this.ranks);
+		this.servers = sorted(cluster ? members(cluster.nodes, answers) : this.replicationServers(answers), this.ranks);
 		for (const { host, isMaster } of this.servers) {
 			if (isMaster && !this.ranks.has(host)) {
 				this.ranks.set(host, this.ranks.size);
@@ -82,9 +84,9 @@ export class Group {
 		return this.servers;
 	}
 
-	// followers are a master with its replicas and theirs. Who is known by two addresses is one server, and who does
-	// not answer stays where it was.
-	followers(answers) {
+	// replicationServers builds the server list outside cluster mode. It merges addresses with the same run_id, and
+	// keeps the last known master of an unresponsive server.
+	replicationServers(answers) {
 		const servers = new Map();
 		const names = new Map();
 		for (const [host, { info }] of [...answers].sort(([a], [b]) => b.length - a.length)) {
@@ -95,8 +97,8 @@ export class Group {
 			names.set(host, servers.get(id)?.host);
 		}
 		for (const server of servers.values()) {
-			const follows = server.info ? server.follows : this.find(server.host)?.follows;
-			server.follows = follows ? (names.get(follows) ?? follows) : '';
+			const masterHost = server.info ? server.masterHost : this.find(server.host)?.masterHost;
+			server.masterHost = masterHost ? (names.get(masterHost) ?? masterHost) : '';
 		}
 		return withLag([...servers.values()], names);
 	}
@@ -105,18 +107,20 @@ export class Group {
 		return this.servers.find((server) => server.host === host);
 	}
 
-	// member is a node of the cluster that answers, '' for the one that the console was started with.
-	get member() {
-		const found = this.servers.find(({ here, info }) => here && info) ?? this.servers.find(({ info }) => info);
+	// liveNode is the host of a responding cluster node, preferably the configured one.
+	get liveNode() {
+		const found =
+			this.servers.find(({ isConfigured: myself, info }) => myself && info) ??
+			this.servers.find(({ info }) => info);
 		return found?.host ?? '';
 	}
 
 	replicas(master) {
-		return this.servers.filter((server) => server.follows && server.follows === master.host);
+		return this.servers.filter((server) => server.masterHost && server.masterHost === master.host);
 	}
 }
 
-function read(replies) {
+function parseReplies(replies) {
 	if (replies instanceof Error || typeof replies[0] !== 'string') {
 		return { error: replies instanceof Error ? replies : replies[0], info: null, nodes: [] };
 	}
@@ -124,8 +128,8 @@ function read(replies) {
 	return { info: parseInfo(info), nodes: typeof nodes === 'string' ? parseNodes(nodes) : [] };
 }
 
-// neighbours are the hosts that a server names: its master and its replicas, or its cluster.
-function neighbours(host, { info, nodes }) {
+// neighbors returns the hosts that a server reports: its cluster nodes, or its master and replicas.
+function neighbors(host, { info, nodes }) {
 	if (nodes.length > 0) {
 		return nodes.filter((node) => node.host).map((node) => node.host);
 	}
@@ -136,7 +140,7 @@ function neighbours(host, { info, nodes }) {
 	return info.role === 'slave' ? [address(info.master_host, info.master_port), ...replicas] : replicas;
 }
 
-// parseNodes reads CLUSTER NODES: ID host:port@bus,name flags master ping pong epoch link slot slot ...
+// parseNodes parses CLUSTER NODES: ID host:port@bus,name flags master ping pong epoch link slot slot ...
 export function parseNodes(text) {
 	const lines = text.split('\n').map((line) => line.split(' '));
 	return lines
@@ -166,10 +170,10 @@ function range(text) {
 	return [first, last];
 }
 
-// members are the servers of a cluster, as one of its nodes sees them and as they see themselves.
+// members builds the server list of a cluster from one node's view, preferring each node's own report of itself.
 function members(nodes, answers) {
-	const here = nodes.find((node) => node.flags.includes('myself'));
-	const named = nodes.filter((node) => node.host || node === here);
+	const myself = nodes.find((node) => node.flags.includes('myself'));
+	const named = nodes.filter((node) => node.host || node === myself);
 	const servers = named.map((node) => {
 		const answer = answers.get(node.host) ?? {};
 		const { info = null, nodes: view = [] } = node.host ? answer : answers.get('');
@@ -178,18 +182,18 @@ function members(nodes, answers) {
 		const master = self.flags.includes('slave') && nodes.find(({ id }) => id === self.master);
 		return Object.assign(server, {
 			id: node.id,
-			here: node === here && answers.get('').info !== null, // redis-console was started with this one
+			isConfigured: node === myself && answers.get('').info !== null, // the node that redis-console was started with
 			flags: node.flags,
 			slots: self.slots,
 			open: self.open,
 			importing: self.importing,
-			follows: self.flags.includes('slave') ? (master?.host ?? '?') : '',
+			masterHost: self.flags.includes('slave') ? (master?.host ?? '?') : '',
 		});
 	});
 	return withLag(servers);
 }
 
-// withLag adds what masters know about their replicas. names are those of servers that are known by others, too.
+// withLag adds the replication lag that each master reports. names maps alternative addresses to hosts.
 function withLag(servers, names = new Map()) {
 	for (const master of servers) {
 		for (const [, seen] of master.info ? numbered(master.info, 'slave') : []) {
@@ -197,7 +201,7 @@ function withLag(servers, names = new Map()) {
 			const replica = servers.find(({ host }) => host === (names.get(name) ?? name));
 			if (replica) {
 				replica.lag = seen.lag;
-				replica.behind = Math.max(0, master.info.master_repl_offset - seen.offset);
+				replica.lagBytes = Math.max(0, master.info.master_repl_offset - seen.offset);
 			}
 		}
 	}
@@ -213,15 +217,15 @@ function sorted(servers, ranks) {
 		if (!all.has(server)) {
 			all.add(server);
 			servers
-				.filter(({ follows }) => follows && follows === server.host)
+				.filter(({ masterHost }) => masterHost && masterHost === server.host)
 				.sort(order)
 				.forEach(add);
 		}
 	};
 	servers
-		.filter(({ follows }) => !follows)
+		.filter(({ masterHost }) => !masterHost)
 		.sort(order)
 		.forEach(add);
-	servers.forEach(add); // whose master is unknown, or who follow each other
+	servers.forEach(add); // replicas with an unknown master, or in a replication cycle
 	return [...all];
 }

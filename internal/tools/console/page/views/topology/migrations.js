@@ -1,4 +1,4 @@
-// The atomic slot migrations of a cluster, whoever has started them: their progress, and why recent ones have failed.
+// The cluster's atomic slot migrations, started by any client: their progress and recent failures.
 
 import { pairs } from '../../api.js';
 import { bytes, count, duration, h, table } from '../../ui.js';
@@ -6,10 +6,10 @@ import { bytes, count, duration, h, table } from '../../ui.js';
 // Valkey has the first command, Redis the second, and Vermilion both.
 export const statusCommands = ['CLUSTER GETSLOTMIGRATIONS', 'CLUSTER MIGRATION STATUS'];
 
-const failureAge = 10 * 60 * 1000; // milliseconds for which a failure is shown
+const failureAge = 10 * 60 * 1000; // failures are shown for this many milliseconds
 const finished = ['success', 'completed', 'cancelled', 'canceled'];
 
-// Migrations is a card that is hidden while there is nothing to show.
+// Migrations is the card that lists migrations. It is hidden while there are none.
 export class Migrations {
 	constructor(ctx, group) {
 		this.ctx = ctx;
@@ -32,8 +32,8 @@ export class Migrations {
 		this.el = h('section.card.migrations', { hidden: true }, h('h2', title), this.list.el);
 	}
 
-	// look asks the masters that answered the group's last look.
-	async look() {
+	// refresh queries the masters that responded to the group's last refresh.
+	async refresh() {
 		const name = statusCommands.find((command) => this.ctx.may(command));
 		if (!name) {
 			return;
@@ -44,11 +44,11 @@ export class Migrations {
 			[command.split(' ')],
 			masters.map(({ host }) => host),
 		);
-		// Both ends list a migration under the same ID. The source knows more, but it may be down.
+		// Source and target list a migration under the same ID. Prefer the source, which reports more details.
 		const all = new Map();
 		masters.forEach((master, i) => {
 			for (const entry of Array.isArray(replies[i][0]) ? replies[i][0] : []) {
-				const migration = read(entry, master.info.server_time_usec / 1000);
+				const migration = parseEntry(entry, master.info.server_time_usec / 1000);
 				if (migration.source === master.id || !all.has(migration.id)) {
 					all.set(migration.id, migration);
 				}
@@ -65,8 +65,9 @@ export class Migrations {
 	}
 }
 
-// read takes an entry of either command. now is the node's time. Numbers that only Vermilion reports may be undefined.
-function read(entry, now) {
+// parseEntry parses an entry of either command. now is the node's time. Counters that only Vermilion reports may be
+// undefined.
+function parseEntry(entry, now) {
 	const fields = Object.fromEntries(pairs(entry));
 	return {
 		id: fields.name ?? fields.id,
@@ -86,5 +87,5 @@ function read(entry, now) {
 const keys = ({ keysSent, keysTotal }) =>
 	keysTotal >= 0 ? `${count(keysSent)} of ${count(Math.max(keysSent, keysTotal))}` : '';
 
-// timeLeft shows an estimate in milliseconds as whole seconds.
+// timeLeft formats an estimate in milliseconds, rounded up to seconds.
 export const timeLeft = (ms) => duration(Math.ceil(ms / 1000));

@@ -1,17 +1,17 @@
-// Changing who follows whom, where no cluster and no Sentinels do it.
+// Failover and REPLICAOF for servers without cluster mode or Sentinel.
 
 import { bytes, dialog, field, h, plural } from '../../ui.js';
 import { address } from './group.js';
 
-// steps is a plan in words.
+// steps renders a plan as a numbered list.
 export const steps = (...texts) =>
 	h(
 		'ol.steps',
 		texts.flat().map((text) => h('li', text)),
 	);
 
-// choose is a list of servers to choose from.
-export const choose = (label, name, servers, describe = (server) => server.name, changed) =>
+// serverSelect returns a labeled drop-down list of servers.
+export const serverSelect = (label, name, servers, describe = (server) => server.name, changed) =>
 	field(
 		label,
 		{},
@@ -27,36 +27,36 @@ const split = (host) => [
 	host.slice(host.lastIndexOf(':') + 1),
 ];
 
-// behindText tells how far a replica is, for a list to choose from.
-export const behindText = (server) =>
+// nameWithLag returns a replica's name and its replication lag.
+export const nameWithLag = (server) =>
 	server.name +
-	(server.behind === null ? '' : ` · ${server.behind ? bytes(server.behind) + ' behind' : 'up to date'}`);
+	(server.lagBytes === null ? '' : ` · ${server.lagBytes ? bytes(server.lagBytes) + ' behind' : 'up to date'}`);
 
-// canFailOver are the replicas that can take over from the top master.
+// candidates returns the connected direct replicas of the master, least lagging first.
 export const candidates = (group) =>
 	group.servers
-		.filter((server) => server.link === 'up' && group.find(server.follows)?.isMaster)
-		.sort((a, b) => a.behind - b.behind);
+		.filter((server) => server.link === 'up' && group.find(server.masterHost)?.isMaster)
+		.sort((a, b) => a.lagBytes - b.lagBytes);
 
-// failOver lets a replica and its master change places: FAILOVER of Redis 6.2.
-export async function failOver(ctx, group, work) {
+// failOver swaps the roles of the master and a replica with FAILOVER (Redis 6.2).
+export async function failOver(ctx, group, operation) {
 	const replicas = candidates(group);
-	const master = group.find(replicas[0].follows);
+	const master = group.find(replicas[0].masterHost);
 	const plan = h('div');
-	const tell = (host) => {
+	const showPlan = (host) => {
 		const replica = group.find(host);
 		plan.replaceChildren(
 			steps(
-				`${master.name} lets clients wait with writes, for 10 seconds at most.`,
-				`${replica.name} gets what it lacks: ${replica.behind ? bytes(replica.behind) : 'nothing right now'}.`,
-				`${replica.name} becomes the master, and ${master.name} follows it. Nothing is lost.`,
+				`${master.name} pauses writes for at most 10 seconds.`,
+				`${replica.name} catches up (currently ${bytes(replica.lagBytes ?? 0)} behind).`,
+				`${replica.name} becomes the master, and ${master.name} becomes its replica. No data is lost.`,
 			),
 		);
 	};
-	tell(replicas[0].host);
+	showPlan(replicas[0].host);
 	const chosen = await dialog(
 		'Fail over',
-		[choose('New master', 'to', replicas, behindText, (event) => tell(event.target.value)), plan],
+		[serverSelect('New master', 'to', replicas, nameWithLag, (event) => showPlan(event.target.value)), plan],
 		{ action: 'Fail over' },
 	);
 	if (!chosen) {
@@ -69,64 +69,66 @@ export async function failOver(ctx, group, work) {
 		if (reply instanceof Error) {
 			throw reply;
 		}
-		work.watch(failOverCheck(ctx, group, work, master.host, chosen.to));
+		operation.watch(failOverCheck(ctx, group, operation, master.host, chosen.to));
 	});
 }
 
 const states = {
-	'waiting-for-sync': 'Writes wait until the replica has everything.',
+	'waiting-for-sync': 'Writes are paused until the replica has caught up.',
 	'failover-in-progress': 'The replica is taking over.',
 };
 
-function failOverCheck(ctx, group, work, from, to) {
+function failOverCheck(ctx, group, operation, from, to) {
 	const title = `${to} takes over from ${from}`;
 	const abort = () => ctx.try(() => ctx.runAll([['FAILOVER', 'ABORT']], { node: from }));
 	const begun = Date.now();
 	return () => {
 		const old = group.find(from)?.info;
 		if (group.find(to)?.info?.role === 'master' && old?.role === 'slave') {
-			return work.end(title, `Done: ${to} is the master.`);
+			return operation.end(title, `Done: ${to} is the master.`);
 		}
 		if (!old) {
-			return work.end(
+			return operation.end(
 				title,
 				group.find(to)?.info?.role === 'master'
-					? `Done: ${to} is the master. ${from} does not answer.`
-					: `${from} does not answer any more. Make ${to} a master with “Change who follows whom”.`,
+					? `Done: ${to} is the master. ${from} is not responding.`
+					: `${from} stopped responding. Promote ${to} with “Change master”.`,
 			);
 		}
 		const state = old.master_failover_state;
 		if (state === 'no-failover' && old.role === 'master' && Date.now() - begun > 1000) {
-			return work.end(
-				title,
-				`${from} is still the master: the replica was not ready in time, or somebody has stopped it.`,
-			);
+			return operation.end(title, `${from} is still the master: the failover timed out or was aborted.`);
 		}
-		work.show({ stage: 'fail over', title, text: states[state] ?? 'It begins.', buttons: () => [['Stop', abort]] });
+		operation.show({
+			stage: 'fail over',
+			title,
+			text: states[state] ?? 'Starting.',
+			buttons: () => [['Stop', abort]],
+		});
 		return false;
 	};
 }
 
-// follow gives a server another master, or none: REPLICAOF.
-export async function follow(ctx, group, work) {
-	const servers = group.servers.toSorted((a, b) => a.isMaster - b.isMaster); // a replica is what one mostly means
-	const server = choose('Server', 'server', servers, undefined, () => showMasters());
+// changeMaster runs REPLICAOF to give a server a new master or to promote it.
+export async function changeMaster(ctx, group, operation) {
+	const servers = group.servers.toSorted((a, b) => a.isMaster - b.isMaster); // replicas first, as the likelier choice
+	const server = serverSelect('Server', 'server', servers, undefined, () => showMasters());
 	const master = h('select', { name: 'master', onchange: () => showPlan() });
 	const other = field('Address of the master', { name: 'other', placeholder: 'host:port', pattern: '.+:\\d+' });
 	const plan = h('div');
-	const at = () => group.find(server.querySelector('select').value);
+	const subject = () => group.find(server.querySelector('select').value);
 	const showPlan = () => {
 		other.hidden = master.value !== 'other';
 		other.querySelector('input').required = !other.hidden;
-		plan.replaceChildren(steps(planOf(group, at(), master.value)));
+		plan.replaceChildren(steps(planOf(group, subject(), master.value)));
 	};
 	const showMasters = () => {
-		master.replaceChildren(...mastersFor(group, at()).map(([value, text]) => h('option', { value }, text)));
+		master.replaceChildren(...mastersFor(group, subject()).map(([value, text]) => h('option', { value }, text)));
 		showPlan();
 	};
 	showMasters();
-	const chosen = await dialog('Change who follows whom', [server, field('follows', {}, master), other, plan], {
-		action: 'Do it',
+	const chosen = await dialog('Change master', [server, field('New master', {}, master), other, plan], {
+		action: 'Apply',
 		danger: true,
 	});
 	if (!chosen) {
@@ -139,58 +141,60 @@ export async function follow(ctx, group, work) {
 		if (reply instanceof Error) {
 			throw reply;
 		}
-		work.watch(syncCheck(group, work, chosen.server, to === 'none' ? '' : address(...split(to))));
+		operation.watch(syncCheck(group, operation, chosen.server, to === 'none' ? '' : address(...split(to))));
 	});
 }
 
-// mastersFor are whom a server could follow: nobody, others that do not follow it themselves, or a server from outside.
-function mastersFor(group, at) {
-	const below = new Set([at]);
-	for (const server of below) {
-		group.replicas(server).forEach((replica) => below.add(replica)); // a set that grows is walked to its end
+// mastersFor returns the options for a server's new master: none, any server that is not one of its direct or indirect
+// replicas, or another address.
+function mastersFor(group, subject) {
+	const descendants = new Set([subject]);
+	for (const server of descendants) {
+		group.replicas(server).forEach((replica) => descendants.add(replica)); // the loop also visits added elements
 	}
-	const possible = group.servers.filter((server) => !below.has(server) && server.host !== at.follows);
+	const possible = group.servers.filter((server) => !descendants.has(server) && server.host !== subject.masterHost);
 	return [
-		...(at.follows ? [['none', 'nobody: it becomes a master']] : []),
+		...(subject.masterHost ? [['none', 'none (promote to master)']] : []),
 		...possible.map(({ host, name }) => [host, name]),
 		['other', 'another server'],
 	];
 }
 
-function planOf(group, at, choice) {
-	const master = group.find(choice); // undefined if it is none of these
-	const replicas = group.replicas(at);
-	const along = replicas.length > 0 && `${plural(replicas.length, 'replica')} of ${at.name} will have the same data.`;
+function planOf(group, subject, choice) {
+	const master = group.find(choice); // undefined unless choice is a server of the group
+	const replicas = group.replicas(subject);
+	const replicaNote =
+		replicas.length > 0 && `${plural(replicas.length, 'replica')} of ${subject.name} will have the same data.`;
 	if (choice === 'none') {
 		return [
-			`${at.name} no longer follows ${at.follows} and keeps its ${plural(at.keys, 'key')}.`,
-			'Clients can write to it: from now on there are two masters with different data.',
+			`${subject.name} stops replicating from ${subject.masterHost} and keeps its ${plural(subject.keys, 'key')}.`,
+			'It accepts writes, so there will be two masters whose data diverges.',
 		];
 	}
 	const name = master?.name ?? 'the other server';
 	return [
-		`${at.name} refuses writes and asks ${name} for its data.`,
-		`If ${name} does not have the same history, all ${plural(at.keys, 'key')} of ${at.name} are replaced by ` +
-			(master ? `the ${plural(master.keys, 'key')} there.` : 'what is there.'),
-		along,
+		`${subject.name} becomes read-only and synchronizes with ${name}.`,
+		`If ${name} has a different replication history, all ${plural(subject.keys, 'key')} of ${subject.name} are replaced by ` +
+			(master ? `the ${plural(master.keys, 'key')} there.` : 'its data.'),
+		replicaNote,
 	].filter(Boolean);
 }
 
-function syncCheck(group, work, host, master) {
-	const title = master ? `${host} follows ${master}` : `${host} becomes a master`;
+function syncCheck(group, operation, host, master) {
+	const title = master ? `${host} replicates ${master}` : `${host} becomes a master`;
 	return () => {
 		const { info, link } = group.find(host) ?? {};
 		const follows = info?.role === 'slave' ? address(info.master_host, info.master_port) : '';
 		if (info && follows === master && link !== 'down' && link !== 'syncing') {
-			return work.end(title, 'Done.');
+			return operation.end(title, 'Done.');
 		}
 		const { master_sync_total_bytes: total, master_sync_left_bytes: left = 0 } = info ?? {};
-		work.show({
+		operation.show({
 			stage: 'follow',
 			title,
-			text: link === 'syncing' ? `It copies all data: ${bytes(left)} are left.` : 'It connects to its master.',
+			text: link === 'syncing' ? `Full sync in progress: ${bytes(left)} left.` : 'Connecting to the master.',
 			progress: total > 0 ? 1 - left / total : null,
-			buttons: () => [['Hide', () => work.hide()]],
+			buttons: () => [['Hide', () => operation.hide()]],
 		});
 		return false;
 	};

@@ -1,8 +1,18 @@
-// Arrays: values by index, of which most may be missing.
+// The editor for sparse arrays.
 
 import { pairs } from '../../api.js';
 import { h } from '../../ui.js';
-import { ask, brief, changes, elements, offer, portion, shown, sure, whole } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+	fullValue,
+} from './elements.js';
 
 const highest = '18446744073709551614';
 
@@ -17,37 +27,38 @@ export default {
 	},
 
 	async mount(el, ctx, key, reload) {
-		const { change, replace } = changes(ctx, key, reload);
+		const { write, replace } = writers(ctx, key, reload);
 
-		async function edit([index, begin]) {
-			const value = await whole(ctx, begin, ['ARGET', key, index]);
-			if (value === undefined && begin !== undefined) {
+		async function edit([index, preview]) {
+			const value = await fullValue(ctx, preview, ['ARGET', key, index]);
+			if (value === undefined && preview !== undefined) {
 				return;
 			}
-			const about = index === undefined ? { index: ['Index; empty: behind the last insertion', '', {}] } : {};
+			const about =
+				index === undefined ? { index: ['Index (empty to append after the last insertion)', '', {}] } : {};
 			const title = index === undefined ? 'New value' : `Value at ${index}`;
-			const answer = await ask(title, { ...about, value: ['Value', value] });
+			const answer = await promptValues(title, { ...about, value: ['Value', value] });
 			if (!answer) {
 				return;
 			}
 			const at = index ?? answer.index;
 			if (at === '') {
-				change('ARINSERT', key, answer.value);
+				write('ARINSERT', key, answer.value);
 			} else {
 				replace(['ARGET', key, at], value ?? null, ['ARSET', key, at, answer.value]);
 			}
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'value',
 			columns: [
-				{ title: 'Index', cell: ([index]) => String(index), order: ([index]) => index },
-				{ title: 'Value', cell: ([, value]) => shown(value), order: ([, value]) => String(value) },
+				{ title: 'Index', cell: ([index]) => String(index), sortBy: ([index]) => index },
+				{ title: 'Value', cell: ([, value]) => valueCell(value), sortBy: ([, value]) => String(value) },
 			],
 			buttons: (row) => [
-				offer(ctx, 'ARSET', 'Edit', row[0], () => edit(row)),
-				offer(ctx, 'ARDEL', 'Delete', row[0], async () => {
-					if (await sure(`Delete the value at ${row[0]}?`, row[1])) {
+				rowButton(ctx, 'ARSET', 'Edit', row[0], () => edit(row)),
+				rowButton(ctx, 'ARDEL', 'Delete', row[0], async () => {
+					if (await confirmDelete(`Delete the value at ${row[0]}?`, row[1])) {
 						replace(['ARGET', key, row[0]], row[1], ['ARDEL', key, row[0]]);
 					}
 				}),
@@ -57,9 +68,9 @@ export default {
 		const total = () => ctx.run('ARCOUNT', key);
 		el.append(list.el);
 		await list.show(async (from) => {
-			const found = await brief(ctx).run('ARSCAN', key, from ?? 0, highest, 'LIMIT', portion);
+			const found = await forPreview(ctx).run('ARSCAN', key, from ?? 0, highest, 'LIMIT', pageSize);
 			const rows = pairs(found);
-			return [rows, rows.length < portion ? null : BigInt(rows.at(-1)[0]) + 1n];
+			return [rows, rows.length < pageSize ? null : BigInt(rows.at(-1)[0]) + 1n];
 		}, total);
 	},
 };

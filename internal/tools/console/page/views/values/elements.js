@@ -1,144 +1,150 @@
-// What the panels of values that have many elements share: a table that is read piece by piece, and dialogs for strings
-// that need not be text.
+// Shared parts of the collection editors: a paged table, and dialogs for strings that may be binary.
 
-import { Bytes, Cut } from '../../api.js';
-import { change as changeSeen } from '../../change.js';
-import { openButton } from './open.js';
-import { bytes, count, dialog, field, h, inUse, nouns, plural, table } from '../../ui.js';
+import { Bytes, Truncated } from '../../api.js';
+import { checkedWrite } from '../../checked-write.js';
+import { openButton } from './viewer.js';
+import { bytes, count, dialog, field, h, isInteracting, pluralize, plural, table } from '../../ui.js';
 
-export const portion = 200; // elements that are read at a time
-const cellMax = 2000; // characters of an element that the table shows
-const partMax = 8192; // bytes of an element that are read for that
-const wholeMax = 1 << 20; // bytes of an element that can be edited
-const refreshEvery = 3000; // milliseconds
+export const pageSize = 200; // elements per request
+const maxCellChars = 2000; // characters of an element shown in the table
+const previewBytes = 8192; // bytes of an element fetched for the table
+const maxEditableBytes = 1 << 20; // size limit in bytes for editing an element
+const refreshInterval = 3000; // in milliseconds
 
-// elements is a table of rows. columns are those of table, buttons(row) what stands at the end of a row, id(row) the
-// text by which rows are told apart, for scans return some twice. Call show with a function that reads a piece: it gets
-// null, and later what it returned as next, and returns [rows, next], with null behind the last piece. total asks for the
-// number of all elements. What others write appears by itself while only the first piece is shown.
-export function elements(ctx, { noun, columns, buttons, id = same, tools, live = true }) {
+// pagedTable returns a table that loads its rows page by page: {el, show}. columns are as for table. buttons(row)
+// returns a row's actions. id(row) identifies a row, because scans may return duplicates.
+//
+// show(read, total) starts loading. read(cursor) gets null for the first page and returns [rows, next cursor], with a
+// null cursor after the last page. total() returns the number of elements. If live is set, the table refreshes itself
+// while it shows only the first page.
+export function pagedTable(ctx, { noun, columns, buttons, id = firstCell, tools, live = true }) {
 	const end = buttons ? [{ title: '', cell: (row) => h('div.actions', buttons(row)) }] : [];
-	const list = table([...columns, ...end], { label: nouns(noun) });
+	const list = table([...columns, ...end], { label: pluralize(noun) });
 	const state = h('span.muted', { role: 'status' });
-	const more = h('button', { type: 'button', onclick: () => ctx.try(go) }, 'Read more');
-	let reading = null; // {read, rows, next, total, pieces, pending}
+	const more = h('button', { type: 'button', onclick: () => ctx.try(loadNext) }, 'Load more');
+	let current = null; // {read, rows, next, total, pages, pending}
 
-	// go reads the next piece. It waits for one that is being read, by a refresh for example, or both would be the same.
-	function go() {
-		const mine = reading;
-		const before = mine.pending;
-		mine.pieces++;
-		mine.pending = (async () => {
-			await before?.catch(() => {}); // its caller has shown the error
-			if (mine.next !== null || mine.rows.size === 0) {
-				await readPiece(mine);
+	// loadNext loads the next page. It waits for a pending load, which would otherwise read the same page.
+	function loadNext() {
+		const load = current;
+		const before = load.pending;
+		load.pages++;
+		load.pending = (async () => {
+			await before?.catch(() => {}); // the caller of that load has shown the error
+			if (load.next !== null || load.rows.size === 0) {
+				await readPage(load);
 			}
 		})();
-		return mine.pending;
+		return load.pending;
 	}
 
-	async function readPiece(mine) {
-		const enough = mine.rows.size + portion / 2;
-		const total = await mine.total?.();
+	async function readPage(load) {
+		const enough = load.rows.size + pageSize / 2;
+		const total = await load.total?.();
 		do {
-			const [rows, next] = await mine.read(mine.next);
-			rows.forEach((row) => mine.rows.set(id(row), row));
-			mine.next = next;
-		} while (mine === reading && mine.next !== null && mine.rows.size < enough);
-		if (mine !== reading) {
+			const [rows, next] = await load.read(load.next);
+			rows.forEach((row) => load.rows.set(id(row), row));
+			load.next = next;
+		} while (load === current && load.next !== null && load.rows.size < enough);
+		if (load !== current) {
 			return;
 		}
-		list.show([...mine.rows.values()]);
-		const { size } = mine.rows;
-		more.hidden = mine.next === null;
+		list.show([...load.rows.values()]);
+		const { size } = load.rows;
+		more.hidden = load.next === null;
 		state.textContent =
 			more.hidden || total === undefined
 				? plural(size, noun) + (more.hidden ? '' : ' so far')
 				: `${count(size)} of ${plural(total, noun)}`;
 	}
 
-	ctx.every(refreshEvery, async () => {
-		const isLong = (row) => row.some((part) => part instanceof Cut); // which is too much to be read again and again
-		if (live && reading?.pieces === 1 && !inUse() && ![...reading.rows.values()].some(isLong)) {
-			await show(reading.read, reading.total);
+	ctx.every(refreshInterval, async () => {
+		const isLong = (row) => row.some((part) => part instanceof Truncated); // too expensive to poll
+		if (live && current?.pages === 1 && !isInteracting() && ![...current.rows.values()].some(isLong)) {
+			await show(current.read, current.total);
 		}
 	});
 
 	const el = h('div.elements', list.el, h('div.actions', state, more, tools));
 	const show = (read, total) => {
-		reading = { read, total, rows: new Map(), next: null, pieces: 0 };
-		return go();
+		current = { read, total, rows: new Map(), next: null, pages: 0 };
+		return loadNext();
 	};
 	return { el, show };
 }
 
-// Of long strings the beginning does not tell whether they are the same.
-const same = ([first]) => (first instanceof Cut ? first : String(first));
+// Truncated strings are compared by identity, because equal prefixes do not imply equal strings.
+const firstCell = ([first]) => (first instanceof Truncated ? first : String(first));
 
-// brief is a context for reading elements, of which a table shows the beginning.
-export const brief = (ctx) => ctx.keeping(partMax);
+// forPreview returns a context that fetches only the prefix of long elements.
+export const forPreview = (ctx) => ctx.withTruncation(previewBytes);
 
-// whole returns an element as look reads it, if value is only its beginning; undefined if it is too long to be edited.
-export async function whole({ view }, value, look) {
-	if (!(value instanceof Cut)) {
+// fullValue returns value or, if it is truncated, the reply to readCommand. It returns undefined if the value is too
+// long to edit.
+export async function fullValue({ view }, value, readCommand) {
+	if (!(value instanceof Truncated)) {
 		return value;
 	}
 	let found;
 	await view.try(async () => {
-		if (value.length > wholeMax) {
-			throw new Error(`With ${count(value.length)} bytes it is too long to be edited here.`);
+		if (value.length > maxEditableBytes) {
+			throw new Error(`This value is too long to edit here (${count(value.length)} bytes).`);
 		}
-		found = await view.run(...look);
+		found = await view.run(...readCommand);
 	});
 	return found;
 }
 
-// shown is a string in a table.
-export function shown(value) {
+// valueCell renders a string for a table cell.
+export function valueCell(value) {
 	const text = String(value ?? '');
-	const all = value instanceof Cut && h('span.muted', ` ${bytes(value.length)} in all`);
-	const long = h('span.long', text.length > cellMax ? text.slice(0, cellMax) + '…' : text, all);
+	const all = value instanceof Truncated && h('span.muted', ` ${bytes(value.length)} in total`);
+	const long = h('span.long', text.length > maxCellChars ? text.slice(0, maxCellChars) + '…' : text, all);
 	return [long, openButton(value)];
 }
 
-// offer is a button of a row, for those who may run its command. about tells screen readers which row it is.
-export const offer = (ctx, command, text, about, onclick) =>
+// rowButton returns a row's button if the user may run command. rowName identifies the row for screen readers.
+export const rowButton = (ctx, command, text, rowName, onclick) =>
 	ctx.may(command) &&
-	h('button.plain', { type: 'button', 'aria-label': `${text} ${String(about).slice(0, 100)}`, onclick }, text);
+	h('button.plain', { type: 'button', 'aria-label': `${text} ${String(rowName).slice(0, 100)}`, onclick }, text);
 
-// changes are two functions that change a value and show it anew: change(...command), and replace(look, reply, command) for
-// a part of which the visitor has seen something, see change.js. They belong to the view, since the panel may be filled
-// anew while a dialog is open.
-export function changes({ view }, key, reload) {
-	const change = async (...command) => (await view.try(() => view.run(...command))) && reload();
-	const replace = (look, reply, command, check) =>
-		view.try(async () => (await changeSeen(view, { key, seen: [[look, reply]], check }, command)) && reload());
-	return { change, replace };
+// writers returns two functions that write to a key and reload it. write(...command) is unconditional.
+// replace(readCommand, reply, command) uses checkedWrite. Both use the view's context, because the panel may be
+// reloaded while a dialog is open.
+export function writers({ view }, key, reload) {
+	const write = async (...command) => (await view.try(() => view.run(...command))) && reload();
+	const replace = (readCommand, reply, command, check) =>
+		view.try(
+			async () => (await checkedWrite(view, { key, seen: [[readCommand, reply]], check }, command)) && reload(),
+		);
+	return { write, replace };
 }
 
-// sure asks before something is lost.
-export const sure = (title, what, action = 'Delete') =>
-	dialog(title, h('p', h('code', String(what).slice(0, 300)), ' will be gone.'), { action, danger: true });
+// confirmDelete asks the user to confirm a deletion.
+export const confirmDelete = (title, what, action = 'Delete') =>
+	dialog(title, h('p', h('code', String(what).slice(0, 300)), ' will be deleted.'), { action, danger: true });
 
-// A text field keeps neither bytes that are not UTF-8 nor most control characters, and a field of one line no ends of
-// lines: strings with them are written with escapes such as \x00, and read back in the same way.
-const keeps = (value, isLine) =>
+// A text field cannot hold invalid UTF-8 or most control characters, and a single-line field cannot hold newlines. Such
+// strings are edited with escapes like \x00.
+const fitsField = (value, isLine) =>
 	typeof value === 'string' && !(isLine ? /[\0-\x08\x0a-\x1f\x7f]/ : /[\0-\x08\x0b-\x1f\x7f]/).test(value);
 
 export const toField = (value, isLine) =>
-	keeps(value, isLine) ? value : String(value instanceof Bytes ? value : new Bytes(new TextEncoder().encode(value)));
+	fitsField(value, isLine)
+		? value
+		: String(value instanceof Bytes ? value : new Bytes(new TextEncoder().encode(value)));
 
-// fromField returns what a field has that was filled with toField(before, isLine).
+// fromField converts the text of a field that was filled with toField(before, isLine) back to a value.
 export function fromField(text, before, isLine) {
 	if (text === toField(before, isLine)) {
 		return before;
 	}
-	return keeps(before, isLine) ? text : Bytes.parse(text);
+	return fitsField(before, isLine) ? text : Bytes.parse(text);
 }
 
-// ask opens a dialog for strings of the server, and returns them by name, or null. fields are {name: [label, value,
-// attributes]}; those with attributes have one line.
-export async function ask(title, fields, action = 'Save') {
+// promptValues opens a dialog for Redis strings and returns them by name, or null if canceled. fields is {name: [label,
+// value, attributes]}. A field with attributes is a single-line input.
+export async function promptValues(title, fields, action = 'Save') {
 	const all = Object.entries(fields).map(([name, [label, value = '', attributes]]) => {
 		const before = value instanceof Bytes ? value : String(value);
 		return { name, label, before, attributes, isLine: Boolean(attributes) };
@@ -156,7 +162,7 @@ export async function ask(title, fields, action = 'Save') {
 	);
 }
 
-// filter is a field for a pattern of elements. changed is called with it: '*' if nothing is wanted in particular.
+// filter returns a search form for elements. changed is called with a glob pattern.
 export function filter(label, changed) {
 	const input = h('input', { type: 'search', placeholder: label, 'aria-label': label, autocomplete: 'off' });
 	const submit = (event) => {

@@ -1,27 +1,27 @@
-// The groups that read a stream, their consumers, and the entries that were delivered but not acknowledged.
+// A stream's consumer groups, their consumers and their pending entries.
 
 import { pairs } from '../../api.js';
 import { count, duration, h, plural, table } from '../../ui.js';
-import { ask, elements, offer, portion, sure } from './elements.js';
+import { promptValues, pagedTable, rowButton, pageSize, confirmDelete } from './elements.js';
 
-const objects = (reply) => reply.map((one) => Object.fromEntries(pairs(one)));
+const objects = (reply) => reply.map((item) => Object.fromEntries(pairs(item)));
 
-// showGroups fills a part of the page with the groups of a stream; one of them is shown below when it is chosen.
+// showGroups renders the groups of a stream into el, with the details of the selected group below.
 export async function showGroups(el, ctx, key) {
 	const chosen = h('section');
 	const reload = () => ctx.try(() => showGroups(el, ctx, key));
 
 	async function create() {
-		const from = ['Begin behind the entry: $ is the newest, 0 is before all', '$', { required: true }];
-		const answer = await ask('New group', { name: ['Name', '', { required: true }], from }, 'Create');
+		const from = ['Start after this ID ($ for new entries only, 0 for all)', '$', { required: true }];
+		const answer = await promptValues('New group', { name: ['Name', '', { required: true }], from }, 'Create');
 		if (answer && (await ctx.try(() => ctx.run('XGROUP', 'CREATE', key, answer.name, answer.from)))) {
 			reload();
 		}
 	}
 
 	async function destroy(name) {
-		const gone = await sure('Delete this group, with what it has not acknowledged?', name);
-		if (gone && (await ctx.try(() => ctx.run('XGROUP', 'DESTROY', key, name)))) {
+		const confirmed = await confirmDelete('Delete this group and its pending entries?', name);
+		if (confirmed && (await ctx.try(() => ctx.run('XGROUP', 'DESTROY', key, name)))) {
 			reload();
 		}
 	}
@@ -39,18 +39,18 @@ export async function showGroups(el, ctx, key) {
 			},
 			{ title: 'Consumers', number: true, cell: (group) => count(group.consumers) },
 			{ title: 'Pending', number: true, cell: (group) => count(group.pending) },
-			{ title: 'Not read yet', number: true, cell: ({ lag }) => (typeof lag === 'number' ? count(lag) : '?') },
-			{ title: 'Read up to', cell: (group) => h('code', group['last-delivered-id']) },
+			{ title: 'Lag', number: true, cell: ({ lag }) => (typeof lag === 'number' ? count(lag) : '?') },
+			{ title: 'Last delivered ID', cell: (group) => h('code', group['last-delivered-id']) },
 			{
 				title: '',
 				cell: ({ name }) =>
 					h(
 						'div.actions',
-						offer(ctx, 'XGROUP DESTROY', 'Delete', name, () => destroy(name)),
+						rowButton(ctx, 'XGROUP DESTROY', 'Delete', name, () => destroy(name)),
 					),
 			},
 		],
-		{ label: 'Groups', empty: 'No group reads this stream.' },
+		{ label: 'Groups', empty: 'No consumer groups.' },
 	);
 	list.show(objects(await ctx.run('XINFO', 'GROUPS', key)));
 	el.replaceChildren(
@@ -63,16 +63,16 @@ export async function showGroups(el, ctx, key) {
 
 async function showGroup(el, ctx, key, group) {
 	const reload = () => ctx.try(() => showGroup(el, ctx, key, group));
-	const change = async (...command) => (await ctx.try(() => ctx.run(...command))) && reload();
+	const write = async (...command) => (await ctx.try(() => ctx.run(...command))) && reload();
 
 	async function claim([id, owner]) {
-		const answer = await ask(
-			`Give ${id} to another consumer`,
+		const answer = await promptValues(
+			`Reassign ${id} to another consumer`,
 			{ to: ['Consumer', '', { required: true }] },
-			'Give',
+			'Reassign',
 		);
 		if (answer && answer.to !== owner) {
-			change('XCLAIM', key, group, answer.to, 0, id, 'JUSTID');
+			write('XCLAIM', key, group, answer.to, 0, id, 'JUSTID');
 		}
 	}
 
@@ -86,34 +86,34 @@ async function showGroup(el, ctx, key, group) {
 				cell: ({ name, pending }) =>
 					h(
 						'div.actions',
-						offer(ctx, 'XGROUP DELCONSUMER', 'Delete', name, async () => {
+						rowButton(ctx, 'XGROUP DELCONSUMER', 'Delete', name, async () => {
 							const what = `${name}, with ${plural(pending, 'pending message')},`;
-							if (await sure('Delete this consumer?', what)) {
-								change('XGROUP', 'DELCONSUMER', key, group, name);
+							if (await confirmDelete('Delete this consumer?', what)) {
+								write('XGROUP', 'DELCONSUMER', key, group, name);
 							}
 						}),
 					),
 			},
 		],
-		{ label: 'Consumers', empty: 'No consumer has read yet.' },
+		{ label: 'Consumers', empty: 'No consumers.' },
 	);
-	const pending = elements(ctx, {
+	const pending = pagedTable(ctx, {
 		noun: 'message',
 		columns: [
 			{ title: 'Pending message', cell: ([id]) => h('code', id) },
-			{ title: 'Consumer', cell: ([, owner]) => String(owner), order: ([, owner]) => String(owner) },
-			{ title: 'For', number: true, cell: ([, , idle]) => duration(idle / 1000), order: ([, , idle]) => idle },
-			{ title: 'Delivered', number: true, cell: ([, , , times]) => count(times) + ' ×', order: (row) => row[3] },
+			{ title: 'Consumer', cell: ([, owner]) => String(owner), sortBy: ([, owner]) => String(owner) },
+			{ title: 'Idle', number: true, cell: ([, , idle]) => duration(idle / 1000), sortBy: ([, , idle]) => idle },
+			{ title: 'Delivered', number: true, cell: ([, , , times]) => count(times) + ' ×', sortBy: (row) => row[3] },
 		],
 		buttons: (row) => [
-			offer(ctx, 'XACK', 'Acknowledge', row[0], () => change('XACK', key, group, row[0])),
-			offer(ctx, 'XCLAIM', 'Give to', row[0], () => claim(row)),
+			rowButton(ctx, 'XACK', 'Acknowledge', row[0], () => write('XACK', key, group, row[0])),
+			rowButton(ctx, 'XCLAIM', 'Reassign', row[0], () => claim(row)),
 		],
 	});
 	consumers.show(objects(await ctx.run('XINFO', 'CONSUMERS', key, group)));
 	await pending.show(async (after) => {
-		const rows = await ctx.run('XPENDING', key, group, after ?? '-', '+', portion);
-		return [rows, rows.length < portion ? null : '(' + rows.at(-1)[0]];
+		const rows = await ctx.run('XPENDING', key, group, after ?? '-', '+', pageSize);
+		return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
 	});
 	el.replaceChildren(h('h3', `Group ${group}`), consumers.el, pending.el);
 }

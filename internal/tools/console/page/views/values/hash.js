@@ -1,8 +1,19 @@
-// Hashes: a table of fields, of which each can be changed, with their times to live where the server has these.
+// The editor for hashes, including field TTLs if the server supports them.
 
-import { Cut, ReplyError, nameOf, pairs } from '../../api.js';
+import { Truncated, ReplyError, displayName, pairs } from '../../api.js';
 import { duration, h } from '../../ui.js';
-import { ask, brief, changes, elements, filter, offer, portion, shown, sure, whole } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	filter,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+	fullValue,
+} from './elements.js';
 
 export default {
 	type: 'hash',
@@ -15,23 +26,24 @@ export default {
 	},
 
 	async mount(el, ctx, key, reload) {
-		const { replace } = changes(ctx, key, reload);
-		const look = (name) => ['HGET', key, name];
+		const { replace } = writers(ctx, key, reload);
+		const readCommand = (name) => ['HGET', key, name];
 
-		async function edit([name, begin]) {
-			const value = await whole(ctx, begin, look(name));
-			const answer = value !== undefined && (await ask(`Field ${nameOf(name)}`, { value: ['Value', value] }));
+		async function edit([name, preview]) {
+			const value = await fullValue(ctx, preview, readCommand(name));
+			const answer =
+				value !== undefined && (await promptValues(`Field ${displayName(name)}`, { value: ['Value', value] }));
 			if (answer && ctx.may('HSETEX')) {
-				replace(look(name), value, ['HSETEX', key, 'KEEPTTL', 'FIELDS', 1, name, answer.value]);
+				replace(readCommand(name), value, ['HSETEX', key, 'KEEPTTL', 'FIELDS', 1, name, answer.value]);
 			} else if (answer) {
-				replace(look(name), value, ['HSET', key, name, answer.value]);
+				replace(readCommand(name), value, ['HSET', key, name, answer.value]);
 			}
 		}
 
 		async function expire([name, , ttl, at]) {
 			const now = ttl > 0 ? Math.round(ttl / 1000) : '';
-			const seconds = ['Seconds; empty: as long as the hash', now, { type: 'number', min: 1 }];
-			const answer = await ask(`Time to live of ${name}`, { seconds }, 'Set');
+			const seconds = ['Seconds (empty for no expiration)', now, { type: 'number', min: 1 }];
+			const answer = await promptValues(`Time to live of ${name}`, { seconds }, 'Set');
 			if (answer) {
 				const command = answer.seconds ? ['HEXPIRE', key, answer.seconds] : ['HPERSIST', key];
 				replace(['HPEXPIRETIME', key, 'FIELDS', 1, name], at, [...command, 'FIELDS', 1, name]);
@@ -39,31 +51,33 @@ export default {
 		}
 
 		async function add() {
-			const answer = await ask('New field', { field: ['Field', '', {}], value: ['Value'] });
+			const answer = await promptValues('New field', { field: ['Field', '', {}], value: ['Value'] });
 			if (answer) {
-				replace(look(answer.field), null, ['HSET', key, answer.field, answer.value]);
+				replace(readCommand(answer.field), null, ['HSET', key, answer.field, answer.value]);
 			}
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'field',
 			columns: [
-				{ title: 'Field', cell: ([name]) => shown(nameOf(name)), order: ([name]) => String(name) },
-				{ title: 'Value', cell: ([, value]) => shown(value), order: ([, value]) => String(value) },
+				{ title: 'Field', cell: ([name]) => valueCell(displayName(name)), sortBy: ([name]) => String(name) },
+				{ title: 'Value', cell: ([, value]) => valueCell(value), sortBy: ([, value]) => String(value) },
 				ctx.may('HPTTL') && {
 					title: 'Time to live',
 					cell: ([, , ttl]) => (ttl > 0 ? duration(ttl / 1000) : h('span.muted', '–')),
-					order: ([, , ttl]) => (ttl > 0 ? ttl : Infinity),
+					sortBy: ([, , ttl]) => (ttl > 0 ? ttl : Infinity),
 				},
 			].filter(Boolean),
 			buttons: (row) => [
-				offer(ctx, 'HSET', 'Edit', row[0], () => edit(row)),
-				offer(ctx, 'HEXPIRE', 'Expire', row[0], () => expire(row)),
-				offer(ctx, 'HDEL', 'Delete', row[0], async () => {
-					if (await sure('Delete this field?', row[0])) {
+				rowButton(ctx, 'HSET', 'Edit', row[0], () => edit(row)),
+				rowButton(ctx, 'HEXPIRE', 'Expire', row[0], () => expire(row)),
+				rowButton(ctx, 'HDEL', 'Delete', row[0], async () => {
+					if (await confirmDelete('Delete this field?', row[0])) {
 						const [name, value] = row;
 						const seen =
-							value instanceof Cut ? [['HSTRLEN', key, name], value.length] : [look(name), value];
+							value instanceof Truncated
+								? [['HSTRLEN', key, name], value.length]
+								: [readCommand(name), value];
 						replace(...seen, ['HDEL', key, name]);
 					}
 				}),
@@ -72,8 +86,8 @@ export default {
 		});
 
 		const scan = (pattern) => async (cursor) => {
-			const options = ['MATCH', pattern, 'COUNT', portion];
-			const [next, found] = await brief(ctx).run('HSCAN', key, cursor ?? '0', ...options);
+			const options = ['MATCH', pattern, 'COUNT', pageSize];
+			const [next, found] = await forPreview(ctx).run('HSCAN', key, cursor ?? '0', ...options);
 			const rows = pairs(found);
 			if (ctx.may('HPTTL') && rows.length > 0) {
 				const fields = ['FIELDS', rows.length, ...rows.map(([name]) => name)];

@@ -1,10 +1,11 @@
-// How values of each type are shown and edited. An entry is
+// The editors for each data type. An editor has these properties:
 //
-//	type     as TYPE calls it; title is what people call it, if that is another name
-//	read     a command without which values cannot be read: the server or the visitor may lack it
-//	uses     commands that are offered if the visitor may run them
-//	create   makes a key: {command, fields: those of ask in elements.js, args(answer): what follows the key}
-//	mount    (el, ctx, key, reload) shows a value. reload shows the key anew after a change; ctx ends with the panel
+//	type     the reply of TYPE
+//	title    display name, if it differs from type
+//	read     the command required to read a value
+//	uses     optional commands, offered if the user may run them
+//	create   {command, fields for promptValues, args(answer) returning the arguments after the key}
+//	mount    (el, ctx, key, reload) renders a value; reload renders it again after a write
 
 import string from './string.js';
 import hash from './hash.js';

@@ -1,8 +1,8 @@
-// JSON values of the servers that have such a type: a tree.
+// The editor for JSON documents.
 
 import { h } from '../../ui.js';
-import { ask, changes } from './elements.js';
-import { exact, jsonTree } from './tree.js';
+import { promptValues, writers } from './elements.js';
+import { parseExact, jsonTree } from './json-tree.js';
 
 export default {
 	type: 'ReJSON-RL',
@@ -12,13 +12,13 @@ export default {
 	create: { command: 'JSON.SET', fields: { value: ['JSON', '{}'] }, args: ({ value }) => ['$', value, 'NX'] },
 
 	async mount(el, ctx, key, reload) {
-		const { replace } = changes(ctx, key, reload);
+		const { replace } = writers(ctx, key, reload);
 		const text = await ctx.run('JSON.GET', key);
 		const change = async (command, title, fields) => {
-			const answer = await ask(title, fields);
+			const answer = await promptValues(title, fields);
 			const check = (reply) => {
 				if (reply === null || reply === 0) {
-					throw new Error(`Nothing is at ${answer.path}.`);
+					throw new Error(`No value at ${answer.path}.`);
 				}
 			};
 			if (answer) {
@@ -30,13 +30,13 @@ export default {
 		const button = (command, label, title, fields) =>
 			ctx.may(command) && h('button', { type: 'button', onclick: () => change(command, title, fields) }, label);
 		el.append(
-			jsonTree(exact(text), { set: ctx.may('JSON.SET') && save }),
+			jsonTree(parseExact(text), { set: ctx.may('JSON.SET') && save }),
 			h(
 				'div.actions',
-				button('JSON.DEL', 'Delete a part', 'Delete what is at a path', {
+				button('JSON.DEL', 'Delete path', 'Delete the value at a path', {
 					path: ['Path', '$.', { required: true }],
 				}),
-				button('JSON.SET', 'Set a part', 'Set what is at a path', { path, value: ['JSON', text] }),
+				button('JSON.SET', 'Set path', 'Set the value at a path', { path, value: ['JSON', text] }),
 			),
 		);
 	},

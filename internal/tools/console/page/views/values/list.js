@@ -1,7 +1,17 @@
-// Lists: elements by index, from the head.
+// The editor for lists.
 
 import { h } from '../../ui.js';
-import { ask, brief, changes, elements, offer, portion, shown, sure, whole } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+	fullValue,
+} from './elements.js';
 
 export default {
 	type: 'list',
@@ -10,41 +20,41 @@ export default {
 	create: { command: 'RPUSH', fields: { value: ['First element'] }, args: ({ value }) => [value] },
 
 	async mount(el, ctx, key, reload) {
-		const { change, replace } = changes(ctx, key, reload);
+		const { write, replace } = writers(ctx, key, reload);
 
-		async function edit([index, begin]) {
-			const look = ['LINDEX', key, index];
-			const value = await whole(ctx, begin, look);
-			const answer = value !== undefined && (await ask(`Element ${index}`, { value: ['Value', value] }));
+		async function edit([index, preview]) {
+			const readCommand = ['LINDEX', key, index];
+			const value = await fullValue(ctx, preview, readCommand);
+			const answer = value !== undefined && (await promptValues(`Element ${index}`, { value: ['Value', value] }));
 			if (answer) {
-				replace(look, value, ['LSET', key, index, answer.value]);
+				replace(readCommand, value, ['LSET', key, index, answer.value]);
 			}
 		}
 
 		async function push(command, title) {
-			const answer = await ask(title, { value: ['Value'] }, 'Add');
+			const answer = await promptValues(title, { value: ['Value'] }, 'Add');
 			if (answer) {
-				change(command, key, answer.value);
+				write(command, key, answer.value);
 			}
 		}
 
 		async function remove([, value]) {
-			if (await sure('Delete the first element that equals this one?', value)) {
-				change('LREM', key, 1, value);
+			if (await confirmDelete('Delete the first occurrence of this value?', value)) {
+				write('LREM', key, 1, value);
 			}
 		}
 
 		const add = (command, text, title) =>
 			ctx.may(command) && h('button', { type: 'button', onclick: () => push(command, title) }, text);
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'element',
 			columns: [
-				{ title: 'Index', cell: ([index]) => index, order: ([index]) => index },
-				{ title: 'Value', cell: ([, value]) => shown(value), order: ([, value]) => String(value) },
+				{ title: 'Index', cell: ([index]) => index, sortBy: ([index]) => index },
+				{ title: 'Value', cell: ([, value]) => valueCell(value), sortBy: ([, value]) => String(value) },
 			],
 			buttons: (row) => [
-				offer(ctx, 'LSET', 'Edit', row[0], () => edit(row)),
-				offer(ctx, 'LREM', 'Delete', row[0], () => remove(row)),
+				rowButton(ctx, 'LSET', 'Edit', row[0], () => edit(row)),
+				rowButton(ctx, 'LREM', 'Delete', row[0], () => remove(row)),
 			],
 			tools: [
 				add('LPUSH', 'Add at the head', 'New first element'),
@@ -54,10 +64,10 @@ export default {
 		const total = () => ctx.run('LLEN', key);
 		el.append(list.el);
 		await list.show(async (from) => {
-			const begin = from ?? 0;
-			const values = await brief(ctx).run('LRANGE', key, begin, begin + portion - 1);
-			const rows = values.map((value, i) => [begin + i, value]);
-			return [rows, rows.length < portion ? null : begin + portion];
+			const preview = from ?? 0;
+			const values = await forPreview(ctx).run('LRANGE', key, preview, preview + pageSize - 1);
+			const rows = values.map((value, i) => [preview + i, value]);
+			return [rows, rows.length < pageSize ? null : preview + pageSize];
 		}, total);
 	},
 };

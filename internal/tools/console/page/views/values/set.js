@@ -1,7 +1,17 @@
-// Sets: a table of members.
+// The editor for sets.
 
 import { h } from '../../ui.js';
-import { ask, brief, changes, elements, filter, offer, portion, shown, sure } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	filter,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+} from './elements.js';
 
 export default {
 	type: 'set',
@@ -10,29 +20,29 @@ export default {
 	create: { command: 'SADD', fields: { member: ['First member'] }, args: ({ member }) => [member] },
 
 	async mount(el, ctx, key, reload) {
-		const { change } = changes(ctx, key, reload);
+		const { write } = writers(ctx, key, reload);
 
 		async function add() {
-			const answer = await ask('New member', { member: ['Member'] }, 'Add');
+			const answer = await promptValues('New member', { member: ['Member'] }, 'Add');
 			if (answer) {
-				change('SADD', key, answer.member);
+				write('SADD', key, answer.member);
 			}
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'member',
-			columns: [{ title: 'Member', cell: ([member]) => shown(member), order: ([member]) => String(member) }],
+			columns: [{ title: 'Member', cell: ([member]) => valueCell(member), sortBy: ([member]) => String(member) }],
 			buttons: ([member]) =>
-				offer(ctx, 'SREM', 'Delete', member, async () => {
-					if (await sure('Delete this member?', member)) {
-						change('SREM', key, member);
+				rowButton(ctx, 'SREM', 'Delete', member, async () => {
+					if (await confirmDelete('Delete this member?', member)) {
+						write('SREM', key, member);
 					}
 				}),
 			tools: ctx.may('SADD') && h('button.primary', { type: 'button', onclick: add }, 'Add member'),
 		});
 		const scan = (pattern) => async (cursor) => {
-			const options = ['MATCH', pattern, 'COUNT', portion];
-			const [next, found] = await brief(ctx).run('SSCAN', key, cursor ?? '0', ...options);
+			const options = ['MATCH', pattern, 'COUNT', pageSize];
+			const [next, found] = await forPreview(ctx).run('SSCAN', key, cursor ?? '0', ...options);
 			return [found.map((member) => [member]), next === '0' ? null : next];
 		};
 		const total = () => ctx.run('SCARD', key);

@@ -1,11 +1,20 @@
-// Streams: entries by time, and the groups that read them.
+// The editor for streams: entries and consumer groups.
 
 import { pairs } from '../../api.js';
 import { field, h } from '../../ui.js';
-import { ask, brief, changes, elements, offer, portion, shown, sure } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+} from './elements.js';
 import { showGroups } from './groups.js';
 
-// parseFields reads what somebody has typed: a line for each field, with its value behind the first "=".
+// parseFields parses input with one name=value pair per line.
 function parseFields(text) {
 	const lines = text.split('\n').filter((line) => line.trim());
 	return lines.flatMap((line) => {
@@ -14,7 +23,7 @@ function parseFields(text) {
 	});
 }
 
-// entryTime is when an entry was added, if its ID says so.
+// entryTime returns the time in an entry's ID, or '' if the ID is not a plausible timestamp.
 function entryTime(id) {
 	const time = Number(id.split('-')[0]);
 	return time > 1e12 && time < 1e14 ? new Date(time).toLocaleString('sv') : '';
@@ -23,7 +32,7 @@ function entryTime(id) {
 const entryFields = (fields) =>
 	h(
 		'dl.entry',
-		pairs(fields ?? []).map(([name, value]) => h('div', h('dt', shown(name)), h('dd', shown(value)))),
+		pairs(fields ?? []).map(([name, value]) => h('div', h('dt', valueCell(name)), h('dd', valueCell(value)))),
 	);
 
 export default {
@@ -35,30 +44,30 @@ export default {
 	],
 	create: {
 		command: 'XADD',
-		fields: { fields: ['First entry: a line for each field, such as name=value'] },
+		fields: { fields: ['First entry (one name=value per line)'] },
 		args: ({ fields }) => ['*', ...parseFields(fields)],
 	},
 
 	async mount(el, ctx, key, reload) {
-		const { change } = changes(ctx, key, reload);
+		const { write } = writers(ctx, key, reload);
 
 		async function add() {
-			const answer = await ask('New entry', { fields: ['A line for each field, such as name=value'] }, 'Add');
+			const answer = await promptValues('New entry', { fields: ['Fields (one name=value per line)'] }, 'Add');
 			if (answer) {
-				change('XADD', key, '*', ...parseFields(answer.fields));
+				write('XADD', key, '*', ...parseFields(answer.fields));
 			}
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'entry',
 			columns: [
 				{ title: 'ID', cell: ([id]) => [h('code', id), h('div.muted', entryTime(id))] },
 				{ title: 'Fields', cell: ([, fields]) => entryFields(fields) },
 			],
 			buttons: ([id]) =>
-				offer(ctx, 'XDEL', 'Delete', id, async () => {
-					if (await sure('Delete this entry?', id)) {
-						change('XDEL', key, id);
+				rowButton(ctx, 'XDEL', 'Delete', id, async () => {
+					if (await confirmDelete('Delete this entry?', id)) {
+						write('XDEL', key, id);
 					}
 				}),
 			tools: ctx.may('XADD') && h('button.primary', { type: 'button', onclick: add }, 'Add entry'),
@@ -73,8 +82,8 @@ export default {
 				order.value === 'Oldest first' ? ['XRANGE', begin ?? '-', '+'] : ['XREVRANGE', begin ?? '+', '-'];
 			return list.show(
 				async (after) => {
-					const rows = await brief(ctx).run(command, key, after ?? first, last, 'COUNT', portion);
-					return [rows, rows.length < portion ? null : '(' + rows.at(-1)[0]];
+					const rows = await forPreview(ctx).run(command, key, after ?? first, last, 'COUNT', pageSize);
+					return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
 				},
 				begin === null ? total : undefined,
 			);

@@ -1,16 +1,16 @@
-// Strings, as what they may hold: text, JSON, bytes, bits, or a HyperLogLog.
+// The editor for strings, shown as text, JSON, decoded data, bytes, bits or a HyperLogLog.
 
-import { Bytes, decoded } from '../../api.js';
-import { change } from '../../change.js';
+import { Bytes, decodeValue } from '../../api.js';
+import { checkedWrite } from '../../checked-write.js';
 import { bytes, count, field, h, notice, plural } from '../../ui.js';
-import { ask, fromField, toField } from './elements.js';
-import { isPacked, tree } from './open.js';
-import { formatJSON, jsonTree, parseJSON } from './tree.js';
+import { promptValues, fromField, toField } from './elements.js';
+import { mayBeEncoded, treeOrText } from './viewer.js';
+import { formatJSON, jsonTree, parseJSON } from './json-tree.js';
 
-const textMax = 256 * 1024; // bytes of a text that are shown
-const refreshEvery = 3000; // milliseconds between two looks whether somebody has written another one
-const hexPage = 4096; // bytes
-const bitsPage = 512; // bits
+const maxTextBytes = 256 * 1024; // longer strings are truncated and read-only
+const refreshInterval = 3000; // milliseconds between checks for a new value
+const hexPage = 4096; // bytes per page
+const bitsPage = 512; // bits per page
 
 export default {
 	type: 'string',
@@ -21,45 +21,49 @@ export default {
 	async mount(el, ctx, key, reload) {
 		const [length, value] = await ctx.runAll([
 			['STRLEN', key],
-			['GETRANGE', key, 0, textMax - 1],
+			['GETRANGE', key, 0, maxTextBytes - 1],
 		]);
 		const string = { ctx, key, length, value, reload };
-		const json = length <= textMax && parseJSON(value);
-		const isSketch = String(value).startsWith('HYLL') && ctx.may('PFCOUNT');
-		const mayBe = length <= textMax && !isSketch && isPacked(value);
-		const packed = mayBe ? await decoded(value, ctx.signal) : { steps: [] };
-		const isKnown = packed.steps.length > 0 && packed.steps[0] !== 'hex';
-		const ways = [
-			isKnown && [packed.steps.join(', then '), (box) => box.append(tree(packed.text))],
+		const json = length <= maxTextBytes && parseJSON(value);
+		const isHyperLogLog = String(value).startsWith('HYLL') && ctx.may('PFCOUNT');
+		const shouldDecode = length <= maxTextBytes && !isHyperLogLog && mayBeEncoded(value);
+		const decoded = shouldDecode ? await decodeValue(value, ctx.signal) : { steps: [] };
+		const isKnown = decoded.steps.length > 0 && decoded.steps[0] !== 'hex';
+		const formats = [
+			isKnown && [decoded.steps.join(', then '), (box) => box.append(treeOrText(decoded.text))],
 			['Text', showText],
 			json && ['JSON', (box) => box.append(jsonTree(json, { set: ctx.may('SET') && saveTree }))],
 			['Bytes', showHex],
 			['Bits', showBits],
-			isSketch && ['HyperLogLog', showSketch],
+			isHyperLogLog && ['HyperLogLog', showHyperLogLog],
 		].filter(Boolean);
 		const box = h('div.body');
-		const as = h('select', { name: 'as', onchange: () => show() }, ...ways.map(([name]) => h('option', name)));
+		const formatSelect = h(
+			'select',
+			{ name: 'as', onchange: () => show() },
+			...formats.map(([name]) => h('option', name)),
+		);
 		const show = () => {
 			box.replaceChildren();
-			return ctx.try(() => ways[as.selectedIndex][1](box, string));
+			return ctx.try(() => formats[formatSelect.selectedIndex][1](box, string));
 		};
 		const saveTree = (root) => save(string, JSON.stringify(root, null, value.includes('\n') ? 2 : 0));
-		// Many bytes look like a Protocol Buffer by chance.
-		as.selectedIndex = isSketch ? ways.length - 1 : Number(packed.steps[0] === 'protobuf');
-		el.append(h('form.filter', field('Show as', {}, as)), box);
+		// Default to text if the guess is protobuf, which much binary data matches by chance.
+		formatSelect.selectedIndex = isHyperLogLog ? formats.length - 1 : Number(decoded.steps[0] === 'protobuf');
+		el.append(h('form.filter', field('Show as', {}, formatSelect)), box);
 		await show();
 	},
 };
 
-// save writes the string, unless somebody else has changed it since it was read.
+// save writes the string, checking first that no other client has changed it.
 function save({ ctx, key, value, reload }, text) {
 	const seen = [
 		[['TYPE', key], 'string'],
-		[['GETRANGE', key, 0, textMax], value], // one byte more than any value that can be edited
+		[['GETRANGE', key, 0, maxTextBytes], value], // one byte more than the longest editable value
 	];
-	const tell = ([type, now]) => (type === 'none' ? null : now);
+	const describe = ([type, now]) => (type === 'none' ? null : now);
 	return ctx.view.try(async () => {
-		const result = await change(ctx.view, { key, seen, tell }, ['SET', key, text, 'KEEPTTL']);
+		const result = await checkedWrite(ctx.view, { key, seen, describe }, ['SET', key, text, 'KEEPTTL']);
 		if (result === 'done') {
 			notice('Saved.');
 		}
@@ -71,26 +75,26 @@ function save({ ctx, key, value, reload }, text) {
 
 function showText(box, string) {
 	const { ctx, key, length, value, reload } = string;
-	const whole = length <= textMax;
-	const editable = whole && ctx.may('SET');
+	const isComplete = length <= maxTextBytes;
+	const editable = isComplete && ctx.may('SET');
 	const shown = toField(value);
 	const text = h('textarea', { 'aria-label': 'Value', spellcheck: 'false', readonly: !editable, value: shown });
-	const json = whole && parseJSON(value);
+	const json = isComplete && parseJSON(value);
 	const formatted = json && formatJSON(value);
-	ctx.every(refreshEvery, async () => {
+	ctx.every(refreshInterval, async () => {
 		const isUntouched = () => text.isConnected && text.value === shown && document.activeElement !== text;
-		if (whole && isUntouched()) {
-			const now = await ctx.run('GETRANGE', key, 0, textMax - 1);
+		if (isComplete && isUntouched()) {
+			const now = await ctx.run('GETRANGE', key, 0, maxTextBytes - 1);
 			if (String(now) !== String(value) && isUntouched()) {
 				reload();
 			}
 		}
 	});
-	const note = !whole
-		? `The first ${bytes(textMax)} of ${bytes(length)}.`
+	const note = !isComplete
+		? `The first ${bytes(maxTextBytes)} of ${bytes(length)}.`
 		: shown === value
 			? ''
-			: 'Not only text: bytes are written as \\x00.';
+			: 'Binary data is shown with escapes such as \\x00.';
 	box.append(
 		text,
 		h(
@@ -109,23 +113,23 @@ function showText(box, string) {
 	);
 }
 
-// pages shows a long string piece by piece: show(begin) fills the box with what begins there.
-function pages(box, size, page, unit, show) {
+// paginate adds paging controls to box. show(begin) returns the elements of the page that starts at begin.
+function paginate(box, size, page, unit, show) {
 	let begin = 0;
 	const content = h('div.page');
 	const state = h('span.muted', { role: 'status' });
 	const step = (text, by) => h('button', { type: 'button', onclick: () => go(begin + by) }, text);
-	const [back, on] = [step('Back', -page), step('Next', page)];
+	const [back, forward] = [step('Back', -page), step('Next', page)];
 	const at = h('input', { type: 'number', min: 0, max: Math.max(0, size - 1), 'aria-label': `Go to ${unit}` });
 	async function go(to) {
 		begin = Math.max(0, Math.min(to, size - 1) - (Math.min(to, size - 1) % page));
 		back.disabled = begin === 0;
-		on.disabled = begin + page >= size;
+		forward.disabled = begin + page >= size;
 		state.textContent = `${unit}s ${count(begin)} to ${count(Math.min(size, begin + page) - 1)} of ${count(size)}`;
 		content.replaceChildren(...(await show(begin)));
 	}
 	const jump = h('form', { onsubmit: (event) => (event.preventDefault(), go(Number(at.value))) }, at);
-	box.append(content, h('div.actions', state, size > page && [jump, back, on]));
+	box.append(content, h('div.actions', state, size > page && [jump, back, forward]));
 	return go(0);
 }
 
@@ -133,28 +137,31 @@ const dataOf = (value) => (value instanceof Bytes ? value.data : new TextEncoder
 const hex = (n, width) => n.toString(16).padStart(width, '0');
 
 function showHex(box, { ctx, key, length, reload }) {
-	let page = null; // [command, reply]: what is shown
+	let page = null; // [command, reply] of the displayed page
 	async function edit() {
-		const fields = { offset: ['Offset', '0', { type: 'number', min: 0 }], data: ['Bytes, such as 0a ff', '', {}] };
-		const answer = await ask('Change bytes', fields);
+		const fields = {
+			offset: ['Offset', '0', { type: 'number', min: 0 }],
+			data: ['Hex bytes, such as 0a ff', '', {}],
+		};
+		const answer = await promptValues('Change bytes', fields);
 		const digits = answer?.data.replace(/\s/g, '');
 		if (!digits) {
 			return;
 		}
 		await ctx.view.try(async () => {
 			if (!/^([0-9a-f]{2})+$/i.test(digits)) {
-				throw new Error('Each byte is written as two of the digits 0 to 9 and a to f.');
+				throw new Error('Enter two hexadecimal digits per byte.');
 			}
 			const seen = [[['STRLEN', key], length], page];
 			const command = ['SETRANGE', key, answer.offset, Bytes.parse(digits.replace(/../g, '\\x$&'))];
-			if (await change(ctx.view, { key, seen }, command)) {
+			if (await checkedWrite(ctx.view, { key, seen }, command)) {
 				reload();
 			}
 		});
 	}
 	const tool = ctx.may('SETRANGE') && h('button', { type: 'button', onclick: edit }, 'Change bytes');
 	box.append(h('div.actions', tool));
-	return pages(box, length, hexPage, 'byte', async (begin) => {
+	return paginate(box, length, hexPage, 'byte', async (begin) => {
 		const command = ['GETRANGE', key, begin, begin + hexPage - 1];
 		page = [command, await ctx.run(...command)];
 		const data = dataOf(page[1]);
@@ -171,22 +178,22 @@ function showHex(box, { ctx, key, length, reload }) {
 
 async function showBits(box, { ctx, key, length }) {
 	const total = h('span.muted');
-	const tell = async () => {
+	const describe = async () => {
 		total.textContent = ctx.may('BITCOUNT') ? plural(await ctx.run('BITCOUNT', key), 'bit') + ' set' : '';
 	};
 	const set = (button, i) =>
 		ctx.try(async () => {
 			const bit = Number(button.textContent);
 			const seen = [[['GETBIT', key, i], bit]];
-			const result = await change(ctx.view, { key, seen }, ['SETBIT', key, i, 1 - bit]);
+			const result = await checkedWrite(ctx.view, { key, seen }, ['SETBIT', key, i, 1 - bit]);
 			if (result) {
 				button.textContent = await ctx.run('GETBIT', key, i);
-				await tell();
+				await describe();
 			}
 		});
 	box.append(total);
-	await tell();
-	await pages(box, length * 8, bitsPage, 'bit', async (begin) => {
+	await describe();
+	await paginate(box, length * 8, bitsPage, 'bit', async (begin) => {
 		const data = dataOf(await ctx.run('GETRANGE', key, begin / 8, (begin + bitsPage) / 8 - 1));
 		const bits = [...data].flatMap((byte) => [...byte.toString(2).padStart(8, '0')]);
 		const cells = bits.map((bit, i) => {
@@ -203,9 +210,9 @@ async function showBits(box, { ctx, key, length }) {
 	});
 }
 
-async function showSketch(box, { ctx, key, reload }) {
+async function showHyperLogLog(box, { ctx, key, reload }) {
 	const change = async (title, label, command) => {
-		const answer = await ask(title, { value: [label, '', {}] }, 'Add');
+		const answer = await promptValues(title, { value: [label, '', {}] }, 'Add');
 		if (answer && (await ctx.try(() => ctx.run(command, key, answer.value)))) {
 			reload();
 		}
@@ -213,11 +220,15 @@ async function showSketch(box, { ctx, key, reload }) {
 	const tool = (command, text, title, label) =>
 		ctx.may(command) && h('button', { type: 'button', onclick: () => change(title, label, command) }, text);
 	box.append(
-		h('p.figure', h('strong', count(await ctx.run('PFCOUNT', key))), ' different elements, to within 1 %'),
+		h(
+			'p.figure',
+			h('strong', count(await ctx.run('PFCOUNT', key))),
+			' distinct elements (estimate, standard error 0.81 %)',
+		),
 		h(
 			'div.actions',
 			tool('PFADD', 'Add element', 'Add an element', 'Element'),
-			tool('PFMERGE', 'Merge', 'Add all elements of another HyperLogLog', 'Its key'),
+			tool('PFMERGE', 'Merge', 'Add all elements of another HyperLogLog', 'Source key'),
 		),
 	);
 }

@@ -1,12 +1,12 @@
-// Vector sets: elements, those that are like one of them, and a picture of some.
+// The editor for vector sets: elements, similarity search, and a 2D projection of a sample.
 
 import { ReplyError, pairs } from '../../api.js';
 import { h } from '../../ui.js';
-import { ask, changes, elements, offer, portion, shown, sure } from './elements.js';
-import { plane } from './plane.js';
+import { promptValues, writers, pagedTable, rowButton, pageSize, valueCell, confirmDelete } from './elements.js';
+import { scatterPlot } from './scatter-plot.js';
 
-const pictureMax = 250; // elements in the picture
-const pictureNumbers = 2e5; // that are read for it
+const maxPlotPoints = 250;
+const maxPlotComponents = 2e5; // limit on the vector components fetched for the plot
 
 export default {
 	type: 'vectorset',
@@ -15,53 +15,58 @@ export default {
 	uses: ['VADD', 'VREM', 'VSETATTR', 'VRANGE', 'VSIM', 'VEMB', 'VRANDMEMBER'],
 	create: {
 		command: 'VADD',
-		fields: { element: ['First element'], vector: ['Vector: numbers with spaces between', '', { required: true }] },
+		fields: {
+			element: ['First element'],
+			vector: ['Vector (numbers separated by spaces)', '', { required: true }],
+		},
 		args: ({ element, vector }) => vectorArgs(element, vector),
 	},
 
 	async mount(el, ctx, key, reload) {
-		const { change, replace } = changes(ctx, key, reload);
+		const { write, replace } = writers(ctx, key, reload);
 		const info = Object.fromEntries(pairs(await ctx.run('VINFO', key)));
 		const status = h('p.muted');
 
 		async function edit([element, , attributes]) {
-			const answer = await ask(`Attributes of ${element}`, { json: ['JSON; empty: none', attributes ?? ''] });
+			const answer = await promptValues(`Attributes of ${element}`, {
+				json: ['JSON (empty for none)', attributes ?? ''],
+			});
 			if (answer) {
 				replace(['VGETATTR', key, element], attributes, ['VSETATTR', key, element, answer.json]);
 			}
 		}
 
 		async function create() {
-			const vector = [`Vector: ${info['vector-dim']} numbers with spaces between`, '', { required: true }];
-			const answer = await ask('New element', { element: ['Element'], vector }, 'Add');
+			const vector = [`Vector (${info['vector-dim']} numbers separated by spaces)`, '', { required: true }];
+			const answer = await promptValues('New element', { element: ['Element'], vector }, 'Add');
 			if (answer) {
 				const command = ['VADD', key, ...vectorArgs(answer.element, answer.vector)];
 				replace(['VEMB', key, answer.element], null, command);
 			}
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'element',
 			columns: [
-				{ title: 'Element', cell: ([element]) => shown(element), order: ([element]) => String(element) },
+				{ title: 'Element', cell: ([element]) => valueCell(element), sortBy: ([element]) => String(element) },
 				{
 					title: 'Similarity',
 					number: true,
 					cell: ([, score]) => (score === null ? '' : score.toFixed(4)),
-					order: ([, score]) => score,
+					sortBy: ([, score]) => score,
 				},
-				{ title: 'Attributes', cell: ([, , attributes]) => shown(attributes) },
+				{ title: 'Attributes', cell: ([, , attributes]) => valueCell(attributes) },
 			],
 			buttons: (row) => [
-				offer(ctx, 'VSIM', 'Similar', row[0], () => ctx.try(() => similar(row[0]))),
-				offer(ctx, 'VSETATTR', 'Edit', row[0], () => edit(row)),
-				offer(ctx, 'VREM', 'Delete', row[0], async () => {
-					if (await sure('Delete this element?', row[0])) {
-						change('VREM', key, row[0]);
+				rowButton(ctx, 'VSIM', 'Similar', row[0], () => ctx.try(() => similar(row[0]))),
+				rowButton(ctx, 'VSETATTR', 'Edit', row[0], () => edit(row)),
+				rowButton(ctx, 'VREM', 'Delete', row[0], async () => {
+					if (await confirmDelete('Delete this element?', row[0])) {
+						write('VREM', key, row[0]);
 					}
 				}),
 			],
-			live: ctx.may('VRANGE'), // else they are others each time
+			live: ctx.may('VRANGE'), // without VRANGE, each refresh would show other random elements
 			tools: ctx.may('VADD') && h('button.primary', { type: 'button', onclick: create }, 'Add element'),
 		});
 
@@ -71,8 +76,8 @@ export default {
 		};
 
 		async function similar(element) {
-			status.textContent = `Those most like ${element}:`;
-			const found = pairs(await ctx.run('VSIM', key, 'ELE', element, 'WITHSCORES', 'COUNT', portion));
+			status.textContent = `Most similar to ${element}:`;
+			const found = pairs(await ctx.run('VSIM', key, 'ELE', element, 'WITHSCORES', 'COUNT', pageSize));
 			const rows = await withAttributes(found.map(([other, score]) => [other, Number(score)]));
 			await list.show(async () => [rows, null]);
 		}
@@ -81,33 +86,33 @@ export default {
 			if (!target.open) {
 				return;
 			}
-			const most = Math.min(pictureMax, Math.max(2, Math.floor(pictureNumbers / info['vector-dim'])));
-			const names = await ctx.run('VRANDMEMBER', key, most);
+			const sampleSize = Math.min(maxPlotPoints, Math.max(2, Math.floor(maxPlotComponents / info['vector-dim'])));
+			const names = await ctx.run('VRANDMEMBER', key, sampleSize);
 			const vectors = await ctx.runAll(names.map((name) => ['VEMB', key, name]));
 			const points = names
 				.map((name, i) => ({ name, vector: vectors[i] }))
-				.filter(({ vector }) => Array.isArray(vector)) // else it was deleted just now
+				.filter(({ vector }) => Array.isArray(vector)) // skip elements that were just deleted
 				.map(({ name, vector }) => ({ name, vector: vector.map(Number) }));
 			const pick = ctx.may('VSIM') && ((name) => ctx.try(() => similar(name)));
 			target.querySelector('svg')?.remove();
-			target.append(points.length > 0 ? plane(points, pick) : '');
+			target.append(points.length > 0 ? scatterPlot(points, pick) : '');
 		}
 
-		const picture =
+		const plot =
 			ctx.may('VEMB') &&
 			ctx.may('VRANDMEMBER') &&
-			h('details.picture', { ontoggle: (event) => ctx.try(() => draw(event)) }, h('summary', 'Picture'));
+			h('details.projection', { ontoggle: (event) => ctx.try(() => draw(event)) }, h('summary', '2D projection'));
 
-		el.append(h('p.muted', `${info['vector-dim']} dimensions, kept as ${info['quant-type']}`));
-		el.append(...[picture, status, list.el].filter(Boolean));
+		el.append(h('p.muted', `${info['vector-dim']} dimensions, stored as ${info['quant-type']}`));
+		el.append(...[plot, status, list.el].filter(Boolean));
 		await list.show(
 			async (after) => {
 				const inOrder = ctx.may('VRANGE'); // Redis 8.4 and later
 				const found = inOrder
-					? await ctx.run('VRANGE', key, after ?? '-', '+', portion)
-					: await ctx.run('VRANDMEMBER', key, portion);
+					? await ctx.run('VRANGE', key, after ?? '-', '+', pageSize)
+					: await ctx.run('VRANDMEMBER', key, pageSize);
 				const rows = await withAttributes(found.map((element) => [element, null]));
-				return [rows, inOrder && found.length === portion ? '(' + found.at(-1) : null];
+				return [rows, inOrder && found.length === pageSize ? '(' + found.at(-1) : null];
 			},
 			() => info.size,
 		);

@@ -1,8 +1,17 @@
-// Sorted sets: members by score, or as places on earth if they were added by GEOADD.
+// The editor for sorted sets. Scores can also be shown as the coordinates that GEOADD stored.
 
 import { pairs } from '../../api.js';
 import { field, h } from '../../ui.js';
-import { ask, brief, changes, elements, offer, portion, shown, sure } from './elements.js';
+import {
+	promptValues,
+	forPreview,
+	writers,
+	pagedTable,
+	rowButton,
+	pageSize,
+	valueCell,
+	confirmDelete,
+} from './elements.js';
 
 export default {
 	type: 'zset',
@@ -16,48 +25,48 @@ export default {
 	},
 
 	async mount(el, ctx, key, reload) {
-		const { change, replace } = changes(ctx, key, reload);
+		const { write, replace } = writers(ctx, key, reload);
 		const total = () => ctx.run('ZCARD', key);
-		let places = false; // the members are shown as such
+		let isGeo = false; // scores are shown as coordinates
 
-		async function edit([member, score, place]) {
+		async function edit([member, score, position]) {
 			const isNew = member === undefined;
 			const about = isNew ? { member: ['Member'] } : {};
-			const [longitude, latitude] = place ?? ['', ''];
+			const [longitude, latitude] = position ?? ['', ''];
 			const required = { required: true };
-			const fields = places
+			const fields = isGeo
 				? { longitude: ['Longitude', longitude, required], latitude: ['Latitude', latitude, required] }
 				: { score: ['Score', isNew ? '0' : score, required] };
-			const answer = await ask(isNew ? 'New member' : String(member), { ...about, ...fields });
+			const answer = await promptValues(isNew ? 'New member' : String(member), { ...about, ...fields });
 			if (!answer) {
 				return;
 			}
 			const changed = member ?? answer.member;
-			const command = places
+			const command = isGeo
 				? ['GEOADD', key, answer.longitude, answer.latitude, changed]
 				: ['ZADD', key, answer.score, changed];
 			replace(['ZSCORE', key, changed], score ?? null, command);
 		}
 
-		const list = elements(ctx, {
+		const list = pagedTable(ctx, {
 			noun: 'member',
 			columns: [
-				{ title: 'Member', cell: ([member]) => shown(member), order: ([member]) => String(member) },
+				{ title: 'Member', cell: ([member]) => valueCell(member), sortBy: ([member]) => String(member) },
 				{
 					title: 'Score',
 					number: true,
-					cell: ([, score, place]) =>
-						place
-							? `${place[0].toFixed(6)}, ${place[1].toFixed(6)}`
+					cell: ([, score, position]) =>
+						position
+							? `${position[0].toFixed(6)}, ${position[1].toFixed(6)}`
 							: String(score).replace('Infinity', 'inf'),
-					order: ([, score]) => Number(score),
+					sortBy: ([, score]) => Number(score),
 				},
 			],
 			buttons: (row) => [
-				offer(ctx, 'ZADD', 'Edit', row[0], () => edit(row)),
-				offer(ctx, 'ZREM', 'Delete', row[0], async () => {
-					if (await sure('Delete this member?', row[0])) {
-						change('ZREM', key, row[0]);
+				rowButton(ctx, 'ZADD', 'Edit', row[0], () => edit(row)),
+				rowButton(ctx, 'ZREM', 'Delete', row[0], async () => {
+					if (await confirmDelete('Delete this member?', row[0])) {
+						write('ZREM', key, row[0]);
 					}
 				}),
 			],
@@ -70,21 +79,21 @@ export default {
 		};
 		const read = (command, low, high) => async (from) => {
 			const begin = from ?? 0;
-			const reply = await brief(ctx).run(command, key, low, high, 'WITHSCORES', 'LIMIT', begin, portion);
+			const reply = await forPreview(ctx).run(command, key, low, high, 'WITHSCORES', 'LIMIT', begin, pageSize);
 			const rows = pairs(reply);
-			if (places && rows.length > 0) {
+			if (isGeo && rows.length > 0) {
 				await locate(rows);
 			}
-			return [rows, rows.length < portion ? null : begin + portion];
+			return [rows, rows.length < pageSize ? null : begin + pageSize];
 		};
 
 		const order = h('select', { name: 'order' }, h('option', 'Highest first'), h('option', 'Lowest first'));
 		const low = h('input', { placeholder: '-inf', size: 8 });
 		const high = h('input', { placeholder: '+inf', size: 8 });
-		const as = h('select', { name: 'as' }, h('option', 'Scores'), h('option', 'Places'));
+		const formatSelect = h('select', { name: 'as' }, h('option', 'Scores'), h('option', 'Coordinates'));
 		const show = () => {
 			const [from, to] = [low.value.trim() || '-inf', high.value.trim() || '+inf'];
-			places = as.value === 'Places';
+			isGeo = formatSelect.value === 'Coordinates';
 			const all = from === '-inf' && to === '+inf' ? total : undefined;
 			return order.value === 'Lowest first'
 				? list.show(read('ZRANGEBYSCORE', from, to), all)
@@ -98,7 +107,7 @@ export default {
 				field('Order', {}, order),
 				field('Score from', {}, low),
 				field('to', {}, high),
-				ctx.may('GEOPOS') && field('Show', {}, as),
+				ctx.may('GEOPOS') && field('Show', {}, formatSelect),
 				h('button', { hidden: true }),
 			),
 			list.el,

@@ -14,23 +14,23 @@ import (
 	"vermilion/test/oracle"
 )
 
-// visitor is a client without a browser, which can send anything.
-type visitor struct {
+// apiClient is an HTTP client without a browser, which can send arbitrary requests.
+type apiClient struct {
 	t             *testing.T
 	address       string
 	cookie, token string
-	host, origin  string // "": as they should be
+	host, origin  string // empty for the correct values
 }
 
-// request is one with a body of JSON, or without one.
-func (v visitor) request(ctx context.Context, path, body string) *http.Request {
+// request builds a POST request, or a GET request if body is empty.
+func (v apiClient) request(ctx context.Context, path, body string) *http.Request {
 	method := http.MethodPost
 	if body == "" {
 		method = http.MethodGet
 	}
 	r, err := http.NewRequestWithContext(ctx, method, v.address+path, strings.NewReader(body))
 	if err != nil {
-		panic(err) // the tests write addresses that can be read
+		panic(err) // the tests use only valid URLs
 	}
 	r.Host = v.host
 	for name, value := range map[string]string{"Cookie": v.cookie, "X-Console-Token": v.token, "Origin": v.origin} {
@@ -41,8 +41,8 @@ func (v visitor) request(ctx context.Context, path, body string) *http.Request {
 	return r
 }
 
-// ask sends a request and returns its status and answer.
-func (v visitor) ask(path, body string) (status int, answer string) {
+// send sends a request and returns the status and body of the response.
+func (v apiClient) send(path, body string) (status int, response string) {
 	v.t.Helper()
 	w, err := http.DefaultTransport.RoundTrip(v.request(v.t.Context(), path, body))
 	if err != nil {
@@ -56,8 +56,8 @@ func (v visitor) ask(path, body string) (status int, answer string) {
 	return w.StatusCode, string(text)
 }
 
-// login returns a visitor who is logged in.
-func login(t *testing.T, address, user, password string) visitor {
+// login returns a logged-in client.
+func login(t *testing.T, address, user, password string) apiClient {
 	t.Helper()
 	body := `{"user":"` + user + `","password":"` + password + `"}`
 	r, err := http.Post(address+"api/login", "application/json", strings.NewReader(body))
@@ -77,28 +77,28 @@ func login(t *testing.T, address, user, password string) visitor {
 	}
 	_, rest, _ := strings.Cut(string(text), `"token":"`)
 	token, _, _ := strings.Cut(rest, `"`)
-	return visitor{t: t, address: address, cookie: cookie, token: token}
+	return apiClient{t: t, address: address, cookie: cookie, token: token}
 }
 
 const write = `{"commands":[["SET","stolen","1"]]}`
 
-// Only the page of a visitor who has logged in can read or change anything.
-func TestStrangersAreRefused(t *testing.T) {
+// Requests need a valid cookie, CSRF token, origin and host name.
+func TestUnauthorizedRequests(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	c.Must(t, "SET", "secret", "treasure")
 	address := start(t, s.Addr)
 	good := login(t, address, "", "")
-	for name, change := range map[string]func(*visitor){
-		"nobody":                   func(v *visitor) { v.cookie, v.token = "", "" },
-		"a token without a cookie": func(v *visitor) { v.cookie = "" },
-		"another cookie":           func(v *visitor) { v.cookie += "A" },
-		"a cookie without a token": func(v *visitor) { v.token = "" },
-		"another token":            func(v *visitor) { v.token = strings.Repeat("A", len(v.token)) },
-		"a page of somebody else":  func(v *visitor) { v.origin = "https://evil.example" },
-		"a page without an origin": func(v *visitor) { v.origin = "null" },
-		"a name bound to this":     func(v *visitor) { v.host = "evil.example" },
+	for name, change := range map[string]func(*apiClient){
+		"nobody":                   func(v *apiClient) { v.cookie, v.token = "", "" },
+		"a token without a cookie": func(v *apiClient) { v.cookie = "" },
+		"another cookie":           func(v *apiClient) { v.cookie += "A" },
+		"a cookie without a token": func(v *apiClient) { v.token = "" },
+		"another token":            func(v *apiClient) { v.token = strings.Repeat("A", len(v.token)) },
+		"a foreign origin":         func(v *apiClient) { v.origin = "https://evil.example" },
+		"an opaque origin":         func(v *apiClient) { v.origin = "null" },
+		"a rebound host name":      func(v *apiClient) { v.host = "evil.example" },
 	} {
 		bad := good
 		change(&bad)
@@ -116,31 +116,31 @@ func TestStrangersAreRefused(t *testing.T) {
 
 			"api/import?db=0": "SET stolen 1",
 		} {
-			if status, answer := bad.ask(path, body); status < 400 {
-				t.Errorf("%s: %s: %d %s", name, path, status, answer)
+			if status, response := bad.send(path, body); status < 400 {
+				t.Errorf("%s: %s: %d %s", name, path, status, response)
 			}
 		}
 	}
 	evil := good
 	evil.host = "evil.example"
-	if status, answer := evil.ask("api/session", "{}"); status < 400 || strings.Contains(answer, good.token) {
-		t.Errorf("a name bound to this address reads the token: %d %s", status, answer)
+	if status, response := evil.send("api/session", "{}"); status < 400 || strings.Contains(response, good.token) {
+		t.Errorf("a rebound host name reads the token: %d %s", status, response)
 	}
 	if got := c.Must(t, "EXISTS", "stolen"); string(got.Text) != "0" {
-		t.Error("a stranger has written a key")
+		t.Error("an unauthorized request wrote a key")
 	}
-	status, answer := good.ask("api/command", `{"commands":[["GET","secret"]]}`)
-	if status != http.StatusOK || answer != `{"replies":["treasure"]}` {
-		t.Errorf("the visitor gets %d %s", status, answer)
+	status, response := good.send("api/command", `{"commands":[["GET","secret"]]}`)
+	if status != http.StatusOK || response != `{"replies":["treasure"]}` {
+		t.Errorf("the logged-in client gets %d %s", status, response)
 	}
-	good.ask("api/logout", "{}")
-	if status, answer := good.ask("api/command", write); status != http.StatusUnauthorized {
-		t.Errorf("after the logout: %d %s", status, answer)
+	good.send("api/logout", "{}")
+	if status, response := good.send("api/command", write); status != http.StatusUnauthorized {
+		t.Errorf("after the logout: %d %s", status, response)
 	}
 }
 
-// Guessing passwords becomes slow, and does not lock out visitors from other addresses.
-func TestGuesses(t *testing.T) {
+// Password guessing is rate limited, without locking out other addresses.
+func TestLoginRateLimit(t *testing.T) {
 	t.Parallel()
 	address := start(t, serve(t, "--requirepass", "secret").Addr)
 	elsewhere := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
@@ -166,53 +166,53 @@ func TestGuesses(t *testing.T) {
 	login(t, address, "", "secret")
 }
 
-// A login with the right password does not count as a guess if it fails because the server has no room.
+// A login that fails because the server is at maxclients does not count toward the rate limit.
 func TestLoginToFullServer(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "--requirepass", "secret")
-	c := second(t, s, "default", "secret")
+	c := clientAs(t, s, "default", "secret")
 	address := start(t, s.Addr)
 	c.Must(t, "CONFIG", "SET", "maxclients", "1")
-	v := visitor{t: t, address: address}
+	v := apiClient{t: t, address: address}
 	for range 20 {
-		if status, answer := v.ask("api/login", `{"password":"secret"}`); !strings.Contains(answer, "max number of clients") {
-			t.Fatalf("%d %s", status, answer)
+		if status, response := v.send("api/login", `{"password":"secret"}`); !strings.Contains(response, "max number of clients") {
+			t.Fatalf("%d %s", status, response)
 		}
 	}
 	c.Must(t, "CONFIG", "SET", "maxclients", "100")
 	login(t, address, "", "secret")
 }
 
-// Only the files of the page are served, whatever the path.
+// Only the page's files are served, whatever the path.
 func TestPaths(t *testing.T) {
 	t.Parallel()
-	v := visitor{t: t, address: start(t, serve(t).Addr)}
+	v := apiClient{t: t, address: start(t, serve(t).Addr)}
 	for _, path := range []string{
 		"../doc.go", "%2e%2e/doc.go", "..%2fdoc.go", "views/../../doc.go", "views/", "page/index.html", "api/",
 	} {
-		if status, answer := v.ask(path, ""); status < 300 || strings.Contains(answer, "package console") {
-			t.Errorf("%s: %d %.100s", path, status, answer)
+		if status, response := v.send(path, ""); status < 300 || strings.Contains(response, "package console") {
+			t.Errorf("%s: %d %.100s", path, status, response)
 		}
 	}
 }
 
-// A visitor does not get further into the network than to the servers that belong to this one.
+// The console connects only to servers in the same cluster or replication group.
 func TestOtherServers(t *testing.T) {
 	t.Parallel()
 	s, other := serve(t), serve(t)
 	v := login(t, start(t, s.Addr), "", "")
 	ask := `{"node":"` + other.Addr + `","commands":[["PING"]]}`
-	if status, answer := v.ask("api/command", ask); status != http.StatusBadRequest {
-		t.Errorf("a server that does not belong to it: %d %s", status, answer)
+	if status, response := v.send("api/command", ask); status != http.StatusBadRequest {
+		t.Errorf("a server that does not belong to it: %d %s", status, response)
 	}
 	host, port, _ := strings.Cut(other.Addr, ":")
 	s.Client(t).Must(t, "REPLICAOF", host, port)
-	if status, answer := v.ask("api/command", ask); status != http.StatusOK {
-		t.Errorf("its master: %d %s", status, answer)
+	if status, response := v.send("api/command", ask); status != http.StatusOK {
+		t.Errorf("its master: %d %s", status, response)
 	}
 }
 
-// What a key is called, and what it holds, is never taken for HTML.
+// Key names and values are never interpreted as HTML.
 func TestNamesAreText(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -223,29 +223,29 @@ func TestNamesAreText(t *testing.T) {
 	p.click("<img")
 	p.sees("1 field")
 	p.sees(evil)
-	if n := p.ask(`String(document.querySelectorAll('img, body script').length)`); n != "0" {
+	if n := p.eval(`String(document.querySelectorAll('img, body script').length)`); n != "0" {
 		t.Errorf("%s elements were made of a key", n)
 	}
 }
 
-// The page offers what the visitor's user may do, and the server refuses the rest.
-func TestVisitorWithFewRights(t *testing.T) {
+// The page offers only the actions that the user's ACL allows.
+func TestRestrictedUser(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	c.Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~*", "+@read", "+scan", "+multi", "+discard", "-memory|usage")
 	c.Must(t, "ACL", "SETUSER", "default", "off", "resetpass")
 	c.Must(t, "ACL", "SETUSER", "root", "on", ">root", "~*", "&*", "+@all")
-	second(t, s, "root", "root").Must(t, "SET", "greeting", "hello")
+	clientAs(t, s, "root", "root").Must(t, "SET", "greeting", "hello")
 	p := open(t, s, "")
 	p.fill("input[name=user]", "reader")
 	p.fill("input[name=password]", "wrong\r")
-	p.sees("not known to the server")
-	p.looks("login")
+	p.sees("Invalid user name or password.")
+	p.checkViewports("login")
 	p.fill("input[name=password]", "pass\r")
 	p.click("greeting")
 	p.sees("hello")
-	p.do("reload", chromedp.Reload()) // the session goes on
+	p.do("reload", chromedp.Reload()) // the session survives a reload
 	p.sees("hello")
 	for _, text := range []string{"Delete", "delete", "Save", "New key", "Overview", "Publish"} {
 		if strings.Contains(p.text(), text) {
@@ -254,28 +254,28 @@ func TestVisitorWithFewRights(t *testing.T) {
 	}
 }
 
-// Windows of a browser have one cookie. When another one logs in, this one goes on in the new session.
+// Windows of a browser share the cookie. When another window logs in, this window continues in the new session.
 func TestTwoWindows(t *testing.T) {
 	t.Parallel()
 	p := open(t, serve(t, "--slowlog-log-slower-than", "-1"), "#/keys")
 	p.sees("New key")
-	p.ask(`fetch('/api/login', { method: 'POST', body: '{}' }).then(() => '')`)
+	p.eval(`fetch('/api/login', { method: 'POST', body: '{}' }).then(() => '')`)
 	p.click("Slow log")
-	p.sees("No command was kept.")
+	p.sees("The log is empty.")
 	if text := p.text(); strings.Contains(text, "token") {
 		t.Errorf("the page says %s", text)
 	}
 }
 
-// second is a client that logs in.
-func second(t *testing.T, s *oracle.Server, user, password string) *oracle.Client {
+// clientAs returns a Redis client authenticated as user.
+func clientAs(t *testing.T, s *oracle.Server, user, password string) *oracle.Client {
 	t.Helper()
 	c := s.Client(t)
 	c.Must(t, "AUTH", user, password)
 	return c
 }
 
-// These Sentinels have no users, but the right to read the data is not enough to steer them.
+// Access to Sentinels without authentication requires the REPLICAOF permission on the master.
 func TestSentinels(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -284,24 +284,24 @@ func TestSentinels(t *testing.T) {
 	guard := sentinel(t, "sentinel monitor main "+host+" "+port+" 1\n")
 	address := start(t, "sentinel://"+guard.Addr+"/main")
 	ask := `{"node":"` + guard.Addr + `","commands":[["SENTINEL","GET-MASTER-ADDR-BY-NAME","main"]]}`
-	if status, answer := login(t, address, "", "").ask("api/command", ask); status != 200 || !strings.Contains(answer, port) {
-		t.Errorf("who may do everything: %d %s", status, answer)
+	if status, response := login(t, address, "", "").send("api/command", ask); status != 200 || !strings.Contains(response, port) {
+		t.Errorf("user with all permissions: %d %s", status, response)
 	}
-	if status, answer := login(t, address, "reader", "pass").ask("api/command", ask); status != http.StatusBadRequest {
-		t.Errorf("who may not: %d %s", status, answer)
+	if status, response := login(t, address, "reader", "pass").send("api/command", ask); status != http.StatusBadRequest {
+		t.Errorf("user without REPLICAOF: %d %s", status, response)
 	}
 }
 
-// To ask whether a command may be run does not run it.
-func TestQuestionsRunNothing(t *testing.T) {
+// A permission check must not execute the commands that it checks.
+func TestPermissionCheckHasNoEffects(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	c.Must(t, "SET", "key", "1")
 	v := login(t, start(t, s.Addr), "", "")
 	for _, names := range []string{`"DISCARD","FLUSHALL"`, `"FLUSHALL","exec"`, `"RESET","FLUSHALL"`, `"QUIT","FLUSHALL"`} {
-		if status, answer := v.ask("api/session", `{"commands":[`+names+`]}`); !strings.Contains(answer, `"may":[true,true]`) {
-			t.Errorf("%s: %d %s", names, status, answer)
+		if status, response := v.send("api/session", `{"commands":[`+names+`]}`); !strings.Contains(response, `"may":[true,true]`) {
+			t.Errorf("%s: %d %s", names, status, response)
 		}
 		if got := c.Must(t, "EXISTS", "key"); string(got.Text) != "1" {
 			t.Fatalf("%s has deleted all keys", names)
@@ -309,7 +309,7 @@ func TestQuestionsRunNothing(t *testing.T) {
 	}
 }
 
-// A script replies what it likes, also that a key has moved to a host that waits for the visitor's password.
+// A script can forge a MOVED reply. The console must not send the user's password to the host that it names.
 func TestForgedRedirection(t *testing.T) {
 	t.Parallel()
 	trap, err := net.Listen("tcp", "127.0.0.1:0")
@@ -326,9 +326,9 @@ func TestForgedRedirection(t *testing.T) {
 	}()
 	v := login(t, start(t, serve(t).Addr), "", "")
 	moved := "MOVED 1 " + trap.Addr().String()
-	_, answer := v.ask("api/command", `{"commands":[["EVAL","return redis.error_reply('`+moved+`')","0"]]}`)
-	if !strings.Contains(answer, moved) {
-		t.Errorf("the visitor sees %s", answer)
+	_, response := v.send("api/command", `{"commands":[["EVAL","return redis.error_reply('`+moved+`')","0"]]}`)
+	if !strings.Contains(response, moved) {
+		t.Errorf("the client receives %s", response)
 	}
 	select {
 	case <-caught:
@@ -337,8 +337,8 @@ func TestForgedRedirection(t *testing.T) {
 	}
 }
 
-// The server keeps all that MONITOR has to tell. A page that does not read must not fill its memory.
-func TestVisitorWhoDoesNotRead(t *testing.T) {
+// The server buffers unread MONITOR output without limit, so the console disconnects a page that stops reading.
+func TestSlowStreamConsumer(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -361,13 +361,13 @@ func TestVisitorWhoDoesNotRead(t *testing.T) {
 	oracle.Eventually(t, "that nobody watches", func() bool { return !watched() })
 }
 
-// A line that was given up while it waited for the one before is not run later.
-func TestLineGivenUp(t *testing.T) {
+// A line that was canceled while it waited for the previous line does not run later.
+func TestCanceledLine(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	v := login(t, start(t, s.Addr), "", "")
-	run := func(line string) (giveUp func()) {
+	run := func(line string) (cancelLine func()) {
 		ctx, cancel := context.WithCancel(t.Context())
 		go func() {
 			r, err := http.DefaultClient.Do(v.request(ctx, "api/line", `{"id":"1","line":"`+line+`"}`))
@@ -382,7 +382,7 @@ func TestLineGivenUp(t *testing.T) {
 	first := run("BLPOP queue 0")
 	oracle.Eventually(t, "that a line waits", blocked("1"))
 	second := run("SET unwanted 1")
-	time.Sleep(200 * time.Millisecond) // until the console has it
+	time.Sleep(200 * time.Millisecond) // let the request reach the console
 	second()
 	time.Sleep(200 * time.Millisecond)
 	first()
@@ -393,10 +393,10 @@ func TestLineGivenUp(t *testing.T) {
 	}
 }
 
-// A visitor can log in to a busy server, and end what blocks it.
+// A user can log in to a server that is busy with a script, and kill the script.
 func TestBusyServer(t *testing.T) {
 	t.Parallel()
-	s := mortal(t, oracle.Real(t), oracle.Options{TCP: true, Args: []string{"--busy-reply-threshold", "10"}})
+	s := startKillable(t, oracle.Real(t), oracle.Options{TCP: true, Args: []string{"--busy-reply-threshold", "10"}})
 	c := s.Client(t)
 	address := start(t, s.Addr)
 	go s.Client(t).Do("EVAL", "while true do end", "0")
@@ -404,8 +404,8 @@ func TestBusyServer(t *testing.T) {
 		r, err := c.Do("PING")
 		return err == nil && strings.Contains(r.String(), "BUSY")
 	})
-	_, answer := login(t, address, "", "").ask("api/line", `{"id":"1","line":"SCRIPT KILL"}`)
-	if !strings.Contains(answer, "OK") {
-		t.Error(answer)
+	_, response := login(t, address, "", "").send("api/line", `{"id":"1","line":"SCRIPT KILL"}`)
+	if !strings.Contains(response, "OK") {
+		t.Error(response)
 	}
 }

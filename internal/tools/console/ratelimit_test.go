@@ -8,52 +8,52 @@ import (
 	"time"
 )
 
-func TestAttempts(t *testing.T) {
+func TestLoginLimiter(t *testing.T) {
 	t.Parallel()
-	a := attempts{free: map[netip.Prefix]time.Time{}}
+	a := loginLimiter{fullAt: map[netip.Prefix]time.Time{}}
 	guesser, other := netip.MustParsePrefix("10.0.0.1/32"), netip.MustParsePrefix("10.0.0.2/32")
 	now := time.Now()
 	guesses := 0
-	for range 3600 { // one try each second
-		if a.begin(guesser, now) == 0 {
+	for range 3600 { // one attempt per second
+		if a.acquire(guesser, now) == 0 {
 			guesses++
 		}
 		now = now.Add(time.Second)
 	}
-	if most := attemptsMax + int(time.Hour/attemptEvery); guesses < most-1 || guesses > most {
-		t.Errorf("%d guesses in an hour, want %d", guesses, most)
+	if limit := loginBurst + int(time.Hour/loginInterval); guesses < limit-1 || guesses > limit {
+		t.Errorf("%d guesses in an hour, want %d", guesses, limit)
 	}
-	for a.begin(guesser, now) == 0 {
+	for a.acquire(guesser, now) == 0 {
 	}
-	for range 100 * attemptsMax { // logins with the right password are never limited
-		if a.begin(other, now) != 0 {
-			t.Fatal("an attempt that was forgiven counts")
+	for range 100 * loginBurst { // successful logins are never limited
+		if a.acquire(other, now) != 0 {
+			t.Fatal("a refunded attempt was counted")
 		}
-		a.forgive(other)
+		a.refund(other)
 	}
-	for i := range 2 * addressesMax {
+	for i := range 2 * maxTrackedAddresses {
 		var ip [4]byte
 		binary.BigEndian.PutUint32(ip[:], uint32(11<<24+i))
-		a.begin(netip.PrefixFrom(netip.AddrFrom4(ip), 32), now)
+		a.acquire(netip.PrefixFrom(netip.AddrFrom4(ip), 32), now)
 	}
-	if len(a.free) > addressesMax {
-		t.Errorf("%d addresses are remembered", len(a.free))
+	if len(a.fullAt) > maxTrackedAddresses {
+		t.Errorf("%d addresses are remembered", len(a.fullAt))
 	}
-	if a.begin(guesser, now) == 0 {
-		t.Error("a guesser is forgotten for others who have hardly tried")
+	if a.acquire(guesser, now) == 0 {
+		t.Error("a blocked address was evicted before addresses with attempts left")
 	}
 }
 
-func TestOrigin(t *testing.T) {
+func TestClientNetwork(t *testing.T) {
 	t.Parallel()
-	a := attempts{proxy: netip.MustParseAddr("127.0.0.1")}
+	a := loginLimiter{proxy: netip.MustParseAddr("127.0.0.1")}
 	for _, c := range []struct {
 		from  string
-		named []string // in X-Forwarded-For
+		named []string // values of X-Forwarded-For
 		want  string
 	}{
 		{"10.0.0.1:5000", nil, "10.0.0.1/32"},
-		{"10.0.0.1:5000", []string{"10.0.0.2"}, "10.0.0.1/32"}, // any client can write that
+		{"10.0.0.1:5000", []string{"10.0.0.2"}, "10.0.0.1/32"}, // not from the proxy, so the header is ignored
 		{"[::ffff:10.0.0.1]:5000", nil, "10.0.0.1/32"},
 		{"[2001:db8:1:2:3:4:5:6]:5000", nil, "2001:db8:1:2::/64"},
 		{"127.0.0.1:5000", nil, "127.0.0.1/32"},
@@ -65,7 +65,7 @@ func TestOrigin(t *testing.T) {
 		{"127.0.0.1:5000", []string{"10.0.0.9, unknown"}, "127.0.0.1/32"},
 	} {
 		r := &http.Request{RemoteAddr: c.from, Header: http.Header{"X-Forwarded-For": c.named}}
-		if got := a.origin(r).String(); got != c.want {
+		if got := a.clientNetwork(r).String(); got != c.want {
 			t.Errorf("%s for %q: %s, want %s", c.from, c.named, got, c.want)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// What programs have packed is shown as what it is, wherever it stands, and a tree of JSON can be changed.
-func TestPackedValues(t *testing.T) {
+// Compressed and serialized values are decoded in strings and in hash fields, and a JSON tree can be edited.
+func TestEncodedValues(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
@@ -27,21 +27,21 @@ func TestPackedValues(t *testing.T) {
 	p := open(t, s, "#/keys/session")
 	p.sees("gzip, then msgpack")
 	p.sees(`score: 256`)
-	p.looks("packed")
-	p.ask(`location.hash = '#/keys/user'; ''`)
+	p.checkViewports("packed")
+	p.eval(`location.hash = '#/keys/user'; ''`)
 	p.sees("London")
-	if n := p.ask(`String(document.querySelectorAll('button.open').length)`); n != "3" {
+	if n := p.eval(`String(document.querySelectorAll('button.open').length)`); n != "3" {
 		t.Errorf("%s values can be opened, want 3", n)
 	}
 	p.press("tr:has([aria-label='Edit profile']) button.open")
 	p.sees(`town: "London"`)
-	p.looks("opened")
+	p.checkViewports("opened")
 	p.click("Close")
 	p.press("tr:has([aria-label='Edit cart']) button.open")
 	p.sees(`item: "tea"`)
 	p.click("Close")
 
-	p.ask(`location.hash = '#/keys/invoice'; ''`)
+	p.eval(`location.hash = '#/keys/invoice'; ''`)
 	p.choose("select[name=as]", "JSON")
 	p.press(`[aria-label="Change paid: false"]`)
 	p.fill("dialog input", "true\r")

@@ -8,18 +8,18 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Commands with a condition run only if what the visitor has seen is still so, wherever in a cluster the key is.
+// A conditional write runs only if the expected replies still hold, also after a cluster redirection.
 func TestCondition(t *testing.T) {
 	t.Parallel()
 	nodes := cluster(t, 2)
 	single := serve(t)
 	single.Client(t).Must(t, "ACL", "SETUSER", "writer", "on", ">pass", "~*", "+@all", "-watch", "-discard")
 	here := login(t, start(t, single.Addr), "", "")
-	there := login(t, start(t, nodes[1].Addr), "", "") // which does not have key b
+	there := login(t, start(t, nodes[1].Addr), "", "") // this node does not own key b
 	unsure := login(t, here.address, "writer", "pass")
 	const ok = `{"replies":[{"status":"OK"}]}`
 	for _, step := range []struct {
-		who                        visitor
+		who                        apiClient
 		commands, key, seen, reply string
 		want                       string
 	}{
@@ -42,30 +42,29 @@ func TestCondition(t *testing.T) {
 	} {
 		body := `{"commands":[` + step.commands + `],"if":{"key":` + step.key + `,"seen":[{"command":` + step.seen +
 			`,"reply":` + step.reply + `}]}}`
-		if _, answer := step.who.ask("api/command", body); !strings.Contains(answer, step.want) {
-			t.Errorf("%s: %s, want %s", body, answer, step.want)
+		if _, response := step.who.send("api/command", body); !strings.Contains(response, step.want) {
+			t.Errorf("%s: %s, want %s", body, response, step.want)
 		}
 	}
 }
 
-// Of several visitors who have seen the same value, only one can change it. Changes of another part of the key get
-// through meanwhile.
+// Of several users who saw the same value, only one can change it. Writes to another field of the key still succeed.
 func TestConditionUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	c.Must(t, "HSET", "k", "count", "0", "name", "Ada")
 	v := login(t, start(t, s.Addr), "", "")
-	const visitors, rounds = 4, 50
-	won := make(chan int, visitors)
-	for range visitors {
+	const clients, rounds = 4, 50
+	won := make(chan int, clients)
+	for range clients {
 		go func() {
 			all := 0
 			for i := range rounds {
 				seen := `["` + strconv.Itoa(i) + `"]`
-				_, answer := v.ask("api/command", `{"commands":[["HINCRBY","k","count","1"]],"if":{"key":"k","seen":[`+
+				_, response := v.send("api/command", `{"commands":[["HINCRBY","k","count","1"]],"if":{"key":"k","seen":[`+
 					`{"command":["HGET","k","count"],"reply":`+seen+`}]}}`)
-				if strings.Contains(answer, "replies") {
+				if strings.Contains(response, "replies") {
 					all++
 				}
 			}
@@ -73,14 +72,14 @@ func TestConditionUnderWrites(t *testing.T) {
 		}()
 	}
 	for range rounds {
-		_, answer := v.ask("api/command", `{"commands":[["HSET","k","name","Ada"]],"if":{"key":"k","seen":[`+
+		_, response := v.send("api/command", `{"commands":[["HSET","k","name","Ada"]],"if":{"key":"k","seen":[`+
 			`{"command":["HGET","k","name"],"reply":["Ada"]}]}}`)
-		if answer != `{"replies":[0]}` {
-			t.Fatal(answer)
+		if response != `{"replies":[0]}` {
+			t.Fatal(response)
 		}
 	}
 	all := 0
-	for range visitors {
+	for range clients {
 		all += <-won
 	}
 	if n := string(c.Must(t, "HGET", "k", "count").Text); n != strconv.Itoa(all) || all == 0 || all > rounds {
@@ -88,12 +87,12 @@ func TestConditionUnderWrites(t *testing.T) {
 	}
 }
 
-// A visitor who saves a value is shown what another client has written since, and decides.
-func TestChangedMeanwhile(t *testing.T) {
+// Saving a value that another client has changed shows the current value and lets the user decide.
+func TestConcurrentChange(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
-	const changed = "Something else is there by now"
+	const changed = "The value has changed"
 	is := func(want string, command ...string) {
 		t.Helper()
 		oracle.Eventually(t, want+" of "+strings.Join(command, " "), func() bool {
@@ -108,31 +107,31 @@ func TestChangedMeanwhile(t *testing.T) {
 	p.click("Save")
 	p.sees(changed)
 	p.sees("good morning")
-	p.looks("changed")
+	p.checkViewports("changed")
 	p.click("Cancel")
-	p.sees("good evening") // what was typed is not lost
+	p.sees("good evening") // the input is preserved
 	is("good morning", "GET", "greeting")
 	p.await(`document.querySelector('textarea')`, `el.className = 'old'`)
 	p.click("Save")
-	p.click("Change it anyway")
+	p.click("Apply anyway")
 	p.sees("Saved.")
-	p.await(`document.querySelector('textarea:not(.old)')`, "") // the value has been read again
+	p.await(`document.querySelector('textarea:not(.old)')`, "") // the value was reloaded
 	is("good evening", "GET", "greeting")
 	c.Must(t, "DEL", "greeting")
 	p.fill("textarea", "good night")
 	p.click("Save")
-	p.sees("It is gone by now")
-	p.click("Show what is there")
-	p.sees("There is no such key")
+	p.sees("The value was deleted")
+	p.click("Show current value")
+	p.sees("This key does not exist")
 
 	c.Must(t, "HSET", "user", "name", "Ada")
-	p.ask(`location.hash = '#/keys/user'; ''`)
+	p.eval(`location.hash = '#/keys/user'; ''`)
 	p.press(`[aria-label="Edit name"]`)
 	c.Must(t, "HSET", "user", "name", "Grace")
 	p.fill("dialog textarea", "Linus")
 	p.press("dialog button.primary")
 	p.sees(changed)
-	p.click("Show what is there")
+	p.click("Show current value")
 	p.sees("Grace")
 	is("Grace", "HGET", "user", "name")
 
@@ -153,21 +152,21 @@ func TestChangedMeanwhile(t *testing.T) {
 	p.press("dialog button.danger")
 	p.sees(changed)
 	p.sees("2 elements")
-	p.click("Show what is there")
+	p.click("Show current value")
 	p.sees("ada@example.com")
 	p.click("Delete")
 	p.sees("2 elements")
 	c.Must(t, "DEL", "user")
 	p.press("dialog button.danger")
-	p.sees("user is deleted.")
+	p.sees("user was deleted.")
 
-	p.ask(`location.hash = '#/config'; ''`)
+	p.eval(`location.hash = '#/config'; ''`)
 	p.press(`[aria-label="Change timeout"]`)
 	c.Must(t, "CONFIG", "SET", "timeout", "77")
 	p.fill("dialog input", "88")
 	p.press("dialog button.primary")
 	p.sees(changed)
-	p.click("Show what is there")
+	p.click("Show current value")
 	p.sees("77")
 	is("77", "CONFIG", "GET", "timeout")
 }

@@ -1,9 +1,11 @@
 package console
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
+	"vermilion/docs"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
@@ -19,14 +21,14 @@ func TestSlowlog(t *testing.T) {
 	p := open(t, s, "#/slowlog")
 	p.sees(`SET greeting "good morning"`)
 	p.sees("billing")
-	p.looks("slowlog")
-	p.click("Change limit")
+	p.checkViewports("slowlog")
+	p.click("Change threshold")
 	p.fill("dialog input", "20000")
 	p.press("dialog button.primary")
-	p.sees("Kept from 20 ms on.")
+	p.sees("Threshold: 20 ms.")
 	p.click("Reset")
 	p.press("dialog button.danger")
-	p.sees("No command was kept.")
+	p.sees("The log is empty.")
 }
 
 func TestClients(t *testing.T) {
@@ -37,10 +39,10 @@ func TestClients(t *testing.T) {
 	c.Must(t, "GET", "invoice")
 	p := open(t, s, "#/clients")
 	p.sees("billing")
-	p.looks("clients")
+	p.checkViewports("clients")
 	p.press(`[aria-label="Disconnect billing"]`)
 	p.press("dialog button.danger")
-	p.sees("billing is disconnected.")
+	p.sees("billing was disconnected.")
 	if _, err := c.Do("PING"); err == nil {
 		t.Error("the client is still connected")
 	}
@@ -55,12 +57,16 @@ func TestLatency(t *testing.T) {
 		c.Must(t, "SET", "greeting", "hello")
 	}
 	p := open(t, s, "#/latency")
-	p.sees("max ") // 20 ms and more
-	p.looks("latency")
+	p.sees("max ") // at least 20 ms
+	p.checkViewports("latency")
 	p.click("SET")
-	p.sees("How long SET takes")
+	p.sees("Latency of SET")
 	p.sees("up to ")
 }
+
+// maxmemoryDescription is the start of the text that the configuration view takes from docs/configuration.md.
+var maxmemoryDescription = regexp.MustCompile("(?m)^\\| `maxmemory` .*\\| ([\\w ]+)[^|]*\\|$").
+	FindStringSubmatch(docs.Configuration)[1]
 
 func TestConfig(t *testing.T) {
 	t.Parallel()
@@ -68,12 +74,12 @@ func TestConfig(t *testing.T) {
 	c := s.Client(t)
 	c.Must(t, "CONFIG", "SET", "maxmemory", "123456789")
 	p := open(t, s, "#/config")
-	p.sees("most memory for data")
+	p.sees(maxmemoryDescription)
 	p.fill("input[type=search]", "maxmemory")
 	p.sees("123456789")
-	p.looks("config")
+	p.checkViewports("config")
 	p.press(`[aria-label="Change maxmemory-policy"]`)
-	p.ask(`document.querySelector('dialog select').value = 'allkeys-lru'; ''`)
+	p.eval(`document.querySelector('dialog select').value = 'allkeys-lru'; ''`)
 	p.press("dialog button.primary")
 	oracle.Eventually(t, "that the policy is changed", func() bool {
 		return strings.Contains(c.Must(t, "CONFIG", "GET", "maxmemory-policy").String(), "allkeys-lru")
@@ -86,7 +92,7 @@ func TestUsers(t *testing.T) {
 	s.Client(t).Must(t, "ACL", "SETUSER", "reader", "on", ">pass", "~news:*", "+@read")
 	p := open(t, s, "#/users")
 	p.sees("~news:*")
-	p.looks("users")
+	p.checkViewports("users")
 }
 
 func TestRoles(t *testing.T) {
@@ -97,14 +103,14 @@ func TestRoles(t *testing.T) {
 	c.Must(t, "ACL", "SETUSER", "ada", "on", ">pass", "~news:*", "role=writer")
 	p := open(t, s, "#/users")
 	p.sees("~mail:*")
-	names := p.ask(`[...document.querySelectorAll('td strong')].map((e) => e.textContent).join()`)
+	names := p.eval(`[...document.querySelectorAll('td strong')].map((e) => e.textContent).join()`)
 	if names != "ada,default,writer" {
 		t.Errorf("the tables are about %s", names)
 	}
-	p.looks("roles")
+	p.checkViewports("roles")
 }
 
-// Some servers also keep requests and replies that are large.
+// Servers with COMMANDLOG also log large requests and replies.
 func TestCommandlog(t *testing.T) {
 	t.Parallel()
 	for name, binary := range map[string]oracle.Binary{
@@ -115,26 +121,26 @@ func TestCommandlog(t *testing.T) {
 			s := oracle.Start(t, binary, oracle.Options{TCP: true, Args: []string{"--commandlog-reply-larger-than", "10"}})
 			s.Client(t).Must(t, "ECHO", "a reply of some length")
 			p := open(t, s, "#/slowlog")
-			p.sees("Kept from 10 ms on.")
+			p.sees("Threshold: 10 ms.")
 			p.choose(".tools select", "Large replies")
 			p.sees(`ECHO "a reply of some length"`)
 		})
 	}
 }
 
-// A visitor who may only read is offered nothing that changes the server.
-func TestObserver(t *testing.T) {
+// A user with read-only permissions is offered no buttons that change the server.
+func TestReadOnlyUserHasNoButtons(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "--slowlog-log-slower-than", "-1")
 	s.Client(t).Must(t, "ACL", "SETUSER", "default", "-@all", "+@read", "+info", "+ping", "+hello", "+multi", "+discard",
 		"+slowlog|get", "+client|list", "+config|get", "+latency|latest", "+latency|history")
 	p := open(t, s, "#/slowlog")
 	for view, text := range map[string]string{
-		"slowlog": "No command was kept.", "latency": "INFO", "clients": "CLIENT LIST", "config": "most memory for data",
+		"slowlog": "The log is empty.", "latency": "INFO", "clients": "CLIENT LIST", "config": maxmemoryDescription,
 	} {
-		p.ask(`location.hash = '#/` + view + `'; ''`)
+		p.eval(`location.hash = '#/` + view + `'; ''`)
 		p.sees(text)
-		if buttons := p.ask(`[...document.querySelectorAll('main button:not(th button)')]
+		if buttons := p.eval(`[...document.querySelectorAll('main button:not(th button)')]
 			.filter((el) => el.checkVisibility()).map((el) => el.textContent).join()`); buttons != "" {
 			t.Errorf("%s offers %s", view, buttons)
 		}

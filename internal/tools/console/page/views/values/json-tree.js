@@ -1,30 +1,30 @@
-// JSON as a tree and as text, wherever it stands.
+// JSON parsing, formatting and the tree widget.
 
 import { dialog, field, h, notice, plural } from '../../ui.js';
 
-const childrenMax = 100; // that are shown at once
+const maxChildren = 100; // children rendered before "Show more"
 
-// parseJSON returns an object or array, null if a text is none.
+// parseJSON returns the object or array in text, or null if text is anything else.
 export function parseJSON(text) {
 	if (!/^\s*[[{]/.test(text)) {
 		return null;
 	}
 	try {
-		return exact(text);
+		return parseExact(text);
 	} catch {
 		return null;
 	}
 }
 
-// exact keeps numbers with more digits than JavaScript's have, in browsers that can: those of invoices, for instance.
-export const exact = (text) =>
+// parseExact is JSON.parse that preserves the digits of numbers, such as 64-bit IDs, in browsers with JSON.rawJSON.
+export const parseExact = (text) =>
 	JSON.parse(text, (name, value, token) =>
 		typeof value === 'number' && token && JSON.rawJSON && String(value) !== token.source
 			? JSON.rawJSON(token.source)
 			: value,
 	);
 
-// formatJSON gives each part of a JSON text a line. Only space changes: what is saved afterwards means the same.
+// formatJSON indents a JSON text. It changes only whitespace, so the result is safe to save.
 export function formatJSON(text) {
 	let depth = 0;
 	const line = () => '\n' + '  '.repeat(depth);
@@ -47,18 +47,18 @@ export function formatJSON(text) {
 	});
 }
 
-// jsonTree shows a value. What is in an object is made when that is opened. With set the visitor can change what is at the
-// end of a branch: it is called with the whole value as it is then.
+// jsonTree renders a value; children are rendered when their parent is expanded. If set is given, scalars are editable,
+// and set is called with the whole updated value.
 export function jsonTree(value, { name = '', open = true, set } = {}) {
 	const label = name === '' ? null : h('span.name', name + ': ');
-	const long = JSON.isRawJSON?.(value); // a number
-	if (value === null || typeof value !== 'object' || long) {
-		const kind = long ? 'number' : typeof value;
+	const isRaw = JSON.isRawJSON?.(value); // a number kept by parseExact
+	if (value === null || typeof value !== 'object' || isRaw) {
+		const kind = isRaw ? 'number' : typeof value;
 		const text = JSON.stringify(value);
 		const edit = {
 			type: 'button',
 			'aria-label': `Change ${name}: ${text}`,
-			onclick: () => change(name, text, set),
+			onclick: () => editValue(name, text, set),
 		};
 		return h('div.json', label, set ? h('button.plain.' + kind, edit, text) : h('span.' + kind, text));
 	}
@@ -66,33 +66,37 @@ export function jsonTree(value, { name = '', open = true, set } = {}) {
 	const all = Object.entries(value);
 	const size = Array.isArray(value) ? `[${plural(all.length, 'element')}]` : `{${plural(all.length, 'field')}}`;
 	const inner = h('div');
-	let made = 0;
-	const grow = () => {
+	let rendered = 0;
+	const renderMore = () => {
 		inner.append(
 			...all
-				.slice(made, made + childrenMax)
+				.slice(rendered, rendered + maxChildren)
 				.map(([field, child]) => jsonTree(child, { name: field, open: false, set: put(field) })),
 		);
-		made += childrenMax;
-		if (made < all.length) {
-			const more = h('button.plain', { type: 'button', onclick: () => (more.remove(), grow()) }, 'Show more');
+		rendered += maxChildren;
+		if (rendered < all.length) {
+			const more = h(
+				'button.plain',
+				{ type: 'button', onclick: () => (more.remove(), renderMore()) },
+				'Show more',
+			);
 			inner.append(more);
 		}
 	};
-	const begin = ({ target }) => target.open && made === 0 && grow();
+	const begin = ({ target }) => target.open && rendered === 0 && renderMore();
 	return h('details.json', { open, ontoggle: begin }, h('summary', label, h('span.muted', size)), inner);
 }
 
-async function change(name, text, set) {
-	const answer = await dialog(`Change ${name}`, field('Value, as in JSON', { name: 'value', value: text }), {
+async function editValue(name, text, set) {
+	const answer = await dialog(`Change ${name}`, field('JSON value', { name: 'value', value: text }), {
 		action: 'Save',
 	});
 	if (!answer || answer.value === text) {
 		return;
 	}
 	try {
-		set(exact(answer.value));
+		set(parseExact(answer.value));
 	} catch (error) {
-		notice(`That is no JSON: ${error.message}`, 'bad');
+		notice(`Invalid JSON: ${error.message}`, 'bad');
 	}
 }

@@ -1,28 +1,27 @@
-// A picture of vectors: each is a point, and those that are alike are near each other.
+// A scatter plot of vectors, projected to two dimensions by principal component analysis (PCA).
 
 import { svg } from '../../ui.js';
 
 const width = 640;
 const height = 320;
-const edge = 24;
-const namesMax = 40; // points that have their names beside them
+const margin = 24;
+const maxLabels = 40; // with more points, labels are omitted
 
-// plane is a picture of points {name, vector}. The axes are the two directions in which the vectors differ most. pick is
-// called with the name of a point that was chosen; without it none can be.
-export function plane(points, pick) {
-	const places = flatten(points.map(({ vector }) => vector));
+// scatterPlot renders points, [{name, vector}]. If pick is given, it is called with the name of a clicked point.
+export function scatterPlot(points, pick) {
+	const coordinates = project(points.map(({ vector }) => vector));
 	const [x, y] = [0, 1].map((axis) => {
-		const all = places.map((place) => place[axis]);
-		return { least: Math.min(...all), size: Math.max(...all) - Math.min(...all) };
+		const all = coordinates.map((point) => point[axis]);
+		return { min: Math.min(...all), size: Math.max(...all) - Math.min(...all) };
 	});
-	const scale = Math.min((width - 2 * edge) / (x.size || 1), (height - 2 * edge) / (y.size || 1));
-	const named = points.length <= namesMax;
+	const scale = Math.min((width - 2 * margin) / (x.size || 1), (height - 2 * margin) / (y.size || 1));
+	const named = points.length <= maxLabels;
 	return svg(
-		'svg.plane',
+		'svg.scatter-plot',
 		{ viewBox: `0 0 ${width} ${height}`, role: 'group', 'aria-label': 'Vectors in two dimensions' },
 		points.map(({ name }, i) => {
-			const at = [width / 2 + (places[i][0] - x.least - x.size / 2) * scale, 0];
-			at[1] = height / 2 - (places[i][1] - y.least - y.size / 2) * scale;
+			const at = [width / 2 + (coordinates[i][0] - x.min - x.size / 2) * scale, 0];
+			at[1] = height / 2 - (coordinates[i][1] - y.min - y.size / 2) * scale;
 			const [cx, cy] = at.map((n) => n.toFixed(1));
 			const text = String(name).slice(0, 100);
 			const choose = pick && {
@@ -36,23 +35,23 @@ export function plane(points, pick) {
 				'g.point',
 				choose,
 				svg('circle', { cx, cy, r: 5 }, svg('title', text)),
-				named && beside(text.slice(0, 24), at),
+				named && pointLabel(text.slice(0, 24), at),
 			);
 		}),
 	);
 }
 
-// beside is a name on the side of a point where there is more room.
-function beside(text, [x, y]) {
+// pointLabel places a label on the side of its point that faces the center.
+function pointLabel(text, [x, y]) {
 	const left = x > width / 2;
 	return svg('text', { x: x + (left ? -9 : 9), y: y + 4, 'text-anchor': left ? 'end' : 'start' }, text);
 }
 
 const dot = (a, b) => a.reduce((sum, x, i) => sum + x * b[i], 0);
 
-// flatten brings vectors to two dimensions by their principal components. Each is found by the power method: a direction
-// is multiplied with the covariance until it turns no more.
-function flatten(vectors) {
+// project returns the coordinates of vectors along their first two principal components, which it finds by power
+// iteration with deflation.
+function project(vectors) {
 	const mean = vectors[0].map((_, j) => vectors.reduce((sum, v) => sum + v[j], 0) / vectors.length);
 	let rest = vectors.map((v) => v.map((x, j) => x - mean[j]));
 	const axes = [0, 1].map(() => {

@@ -11,55 +11,55 @@ import (
 	"vermilion/test/oracle"
 )
 
-// several starts a console with two servers, of which the second is production.
-func several(t *testing.T, about string) (test, orders *oracle.Server, address string) {
+// startTwoServers starts a console for the servers "test" and "orders". options are added to the URI of "orders".
+func startTwoServers(t *testing.T, options string) (test, orders *oracle.Server, address string) {
 	t.Helper()
 	test, orders = serve(t), serve(t)
 	address = start(t, "redis://"+test.Addr+"?name=test&group=Office&color=green",
-		"redis://"+orders.Addr+"?name=orders&group=Shop&"+about)
+		"redis://"+orders.Addr+"?name=orders&group=Shop&"+options)
 	return test, orders, strings.TrimSuffix(address, "test/")
 }
 
-// One window shows several servers in groups. An address leads to a server, a view and a key.
+// The page lists several servers in groups, and a URL identifies a server, a view and a key.
 func TestSeveralServers(t *testing.T) {
 	t.Parallel()
-	test, orders, address := several(t, "production")
+	test, orders, address := startTwoServers(t, "production")
 	test.Client(t).Must(t, "SET", "greeting", "from the office")
 	orders.Client(t).Must(t, "SET", "greeting", "from the shop")
 	p := visit(t, address)
 	p.sees("Commands per second")
-	if groups := p.ask(`[...document.querySelectorAll('.server optgroup')].map((el) => el.label).join()`); groups != "Office,Shop" {
+	if groups := p.eval(`[...document.querySelectorAll('.server optgroup')].map((el) => el.label).join()`); groups != "Office,Shop" {
 		t.Errorf("the groups are %s", groups)
 	}
-	p.ask(`location.hash = '#/keys'; ''`)
+	p.eval(`location.hash = '#/keys'; ''`)
 	p.chooseServer("orders")
 	p.click("greeting")
 	p.sees("from the shop")
-	if at := p.ask(`location.pathname + location.hash`); at != "/orders/#/keys/greeting" {
+	if at := p.eval(`location.pathname + location.hash`); at != "/orders/#/keys/greeting" {
 		t.Errorf("the address of a key is %s", at)
 	}
-	p.looks("several")
+	p.checkViewports("several")
 	visit(t, address+"test/#/keys/greeting").sees("from the office")
 }
 
-// chooseServer takes another server from the list, and waits for its page, which is at a path of its own.
+// chooseServer selects another server and waits for its page to load.
 func (p *page) chooseServer(name string) {
 	p.t.Helper()
 	p.choose(`[aria-label="Server"]`, name)
 	p.await(fmt.Sprintf("decodeURI(location.pathname) === '/%s/'", name), "")
 }
 
-// Of production the visitor is asked once more, whatever the change is, and what was said no to does not happen.
-func TestProductionAsks(t *testing.T) {
+// Every write to a production server needs a confirmation, and a declined write does not run.
+func TestProductionConfirmation(t *testing.T) {
 	t.Parallel()
-	_, orders, address := several(t, "production")
+	_, orders, address := startTwoServers(t, "production")
 	c := orders.Client(t)
 	c.Must(t, "SET", "greeting", "hello")
 	p := visit(t, address+"orders/#/keys/greeting")
 	p.sees("hello")
 	p.fill("textarea", "bye")
 	p.click("Save")
-	p.sees("orders is production. This changes it:")
+	p.sees("orders is a production server. This command modifies it:")
 	p.sees("SET greeting bye")
 	p.click("Cancel")
 	p.sees("Nothing was changed.")
@@ -69,89 +69,89 @@ func TestProductionAsks(t *testing.T) {
 	p.click("Save")
 	p.press("dialog .danger")
 	p.sees("Saved.")
-	p.ask(`location.hash = '#/cli'; ''`)
+	p.eval(`location.hash = '#/cli'; ''`)
 	p.fill("#line", "DEL greeting\r")
 	p.press("dialog .danger")
 	p.sees("(integer) 1")
 	for i := range 3000 {
 		c.Must(t, "SET", fmt.Sprint("old:", i), "1")
 	}
-	p.ask(`location.hash = '#/keys'; ''`)
-	p.click("Many keys")
+	p.eval(`location.hash = '#/keys'; ''`)
+	p.click("Bulk actions")
 	p.fill("input[name=keys]", "old:*\r")
 	p.click("Delete 3,000 keys")
-	p.press("dialog .danger") // once for all steps
+	p.press("dialog .danger") // one confirmation covers all batches
 	p.sees("3,000 keys deleted.")
 }
 
-// The switch takes away all that changes something, also for requests that the page would not send.
+// Read-only mode hides all write actions, and the API rejects writes that bypass the page.
 func TestReadOnly(t *testing.T) {
 	t.Parallel()
-	test, orders, address := several(t, "readonly")
+	test, orders, address := startTwoServers(t, "readonly")
 	test.Client(t).Must(t, "SET", "greeting", "hello")
 	orders.Client(t).Must(t, "SET", "kept", "1")
 	p := visit(t, address+"test/#/keys/greeting")
 	p.sees("Save")
-	p.press(".reading input")
+	p.press(".read-only input")
 	oracle.Eventually(t, "that nothing can be saved", func() bool {
 		text := p.text()
 		return strings.Contains(text, "hello") && !strings.Contains(text, "Save") && !strings.Contains(text, "Delete")
 	})
-	p.ask(`location.hash = '#/cli'; ''`)
+	p.eval(`location.hash = '#/cli'; ''`)
 	p.fill("#line", "SET greeting bye\r")
-	p.sees("only reading is allowed here")
-	p.press(".reading input")
-	p.ask(`location.hash = '#/keys/greeting'; ''`)
+	p.sees("is in read-only mode")
+	p.press(".read-only input")
+	p.eval(`location.hash = '#/keys/greeting'; ''`)
 	p.sees("Save")
 
 	v := login(t, address+"orders/", "", "")
-	v.ask("api/reading", `{"on":false}`) // the operator has the last word
+	v.send("api/reading", `{"on":false}`) // cannot override the server's readonly option
 	for path, body := range map[string]string{
 		"api/command": write, "api/line": `{"id":"1","line":"SET stolen 1","sure":true}`,
-		"api/line?":   `{"id":"1","line":"FLUSHALL","sure":true}`, // which would be asked about anyway
+		"api/line?":   `{"id":"1","line":"FLUSHALL","sure":true}`, // would otherwise need only a confirmation
 		"api/each":    `{"nodes":[""],"commands":[["EVAL","redis.call('SET', 'stolen', 1)","0"]],"sure":true}`,
 		"api/cluster": `{"action":"fix","sure":true}`,
 		"api/":        "",
 	} {
-		if status, answer := v.ask(path, body); status == http.StatusOK && !strings.Contains(answer, "only reading") {
-			t.Errorf("%s: %d %s", path, status, answer)
+		if status, response := v.send(path, body); status == http.StatusOK && !strings.Contains(response, "read-only mode") {
+			t.Errorf("%s: %d %s", path, status, response)
 		}
 	}
-	v.ask("api/command", `{"commands":[["GET","a"]],"if":{"key":"a","seen":[{"command":["SET","stolen","1"],"reply":["OK"]}]}}`)
+	v.send("api/command", `{"commands":[["GET","a"]],"if":{"key":"a","seen":[{"command":["SET","stolen","1"],"reply":["OK"]}]}}`)
 	if got := orders.Client(t).Must(t, "EXISTS", "stolen", "kept"); string(got.Text) != "1" {
 		t.Error("a key was written or deleted where only reading is allowed")
 	}
 }
 
-// Each server is reached from the login of another one, whatever alphabet its name has.
-func TestChooserAtLogin(t *testing.T) {
+// The login page links to the other servers, including those with non-ASCII names.
+func TestServerSelectorAtLogin(t *testing.T) {
 	t.Parallel()
 	first := serve(t, "--requirepass", "secret")
 	address := start(t, "redis://"+first.Addr+"?name=first", "redis://"+first.Addr+"?name=кеш")
 	p := visit(t, address)
 	p.sees("Log in")
-	if over := p.ask(`(() => { const el = document.querySelector('.server select'), box = el.getBoundingClientRect();
+	if over := p.eval(`(() => { const el = document.querySelector('.server select'), box = el.getBoundingClientRect();
 		return String(document.elementFromPoint(box.x + 5, box.y + 5) === el); })()`); over != "true" {
 		t.Error("something lies over the list of servers")
 	}
 	p.chooseServer("кеш")
 	p.sees("Log in")
 	p.fill("input[name=password]", "secret\r")
-	p.sees("All is well.")
-	p.looks("login-chooser")
+	p.sees("Healthy")
+	p.checkViewports("login-chooser")
 	p.do("reload", chromedp.Reload())
-	p.sees("All is well.")
+	p.sees("Healthy")
 }
 
-// A session with one server is worth nothing at another, whatever of it is sent there.
-func TestNoWayToOtherServer(t *testing.T) {
+// A session for one server gives no access to another server.
+func TestSessionIsolation(t *testing.T) {
 	t.Parallel()
-	test, orders, address := several(t, "production")
+	test, orders, address := startTwoServers(t, "production")
 	orders.Client(t).Must(t, "SET", "secret", "treasure")
 	v := login(t, address+"test/", "", "")
 	const read = `{"commands":[["GET","secret"]]}`
-	if status, _ := v.ask("api/command", read); status != http.StatusOK {
-		t.Fatalf("the visitor's own server: %d", status)
+	if status, _ := v.send("api/command", read); status != http.StatusOK {
+		t.Fatalf("the session's own server: %d", status)
 	}
 	other := v
 	other.address = address + "orders/"
@@ -159,22 +159,22 @@ func TestNoWayToOtherServer(t *testing.T) {
 		"api/command": read, "api/scan": `{"cursor":"0","pattern":"*"}`, "api/stream": `{"command":["MONITOR"]}`,
 		"api/line": `{"id":"1","line":"GET secret"}`, "api/session": `{}`, "api/reading": `{"on":true}`, "api/logout": "{}",
 	} {
-		if status, answer := other.ask(path, body); status != http.StatusUnauthorized {
-			t.Errorf("%s: %d %s", path, status, answer)
+		if status, response := other.send(path, body); status != http.StatusUnauthorized {
+			t.Errorf("%s: %d %s", path, status, response)
 		}
 	}
 	for _, path := range []string{"../orders/api/command", "%2e%2e/orders/api/command", "..%2forders/api/command"} {
-		if _, answer := v.ask(path, read); strings.Contains(answer, "treasure") {
+		if _, response := v.send(path, read); strings.Contains(response, "treasure") {
 			t.Errorf("%s leads to the other server", path)
 		}
 	}
 	node := `{"node":"` + orders.Addr + `","commands":[["GET","secret"]]}`
-	if status, answer := v.ask("api/command", node); status != http.StatusBadRequest {
-		t.Errorf("as a node of the visitor's server: %d %s", status, answer)
+	if status, response := v.send("api/command", node); status != http.StatusBadRequest {
+		t.Errorf("as a node of the session's server: %d %s", status, response)
 	}
-	status, answer := visitor{t: t, address: address + "test/"}.ask("api/servers", "{}")
-	if status != http.StatusOK || strings.Contains(answer, orders.Addr) || strings.Contains(answer, test.Addr) {
-		t.Errorf("a stranger learns more than names: %d %s", status, answer)
+	status, response := apiClient{t: t, address: address + "test/"}.send("api/servers", "{}")
+	if status != http.StatusOK || strings.Contains(response, orders.Addr) || strings.Contains(response, test.Addr) {
+		t.Errorf("the server list reveals addresses: %d %s", status, response)
 	}
 	r, err := http.Post(address+"test/api/login", "application/json", strings.NewReader("{}"))
 	if err != nil {

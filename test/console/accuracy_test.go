@@ -11,29 +11,29 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A server that has died is not shown as if it lived, nor one that hangs.
+// A server that is frozen or dead is not shown as healthy.
 func TestDeadServer(t *testing.T) {
 	t.Parallel()
-	s := leader(t)
+	s := startMaster(t)
 	s.Client(t).Must(t, "SET", "greeting", "hello")
 	p := open(t, s, "")
-	p.sees("All is well.")
+	p.sees("Healthy")
 	halt(t, s)
-	p.sees(s.Addr + " does not answer.")
+	p.sees(s.Addr + " is not responding.")
 	resume(t, s)
-	p.sees("All is well.")
+	p.sees("Healthy")
 	s.Kill()
-	p.sees(s.Addr + " does not answer.")
-	for _, old := range []string{"All is well.", "With a time to live", "Up for"} {
+	p.sees(s.Addr + " is not responding.")
+	for _, old := range []string{"Healthy", "Keys with TTL", "Uptime"} {
 		if strings.Contains(p.text(), old) {
 			t.Errorf("the page still says %q", old)
 		}
 	}
-	p.looks("overview-dead")
+	p.checkViewports("overview-dead")
 }
 
-// Valkey 9 tells that it is a cluster in a field of its own, and one node's keys are not all.
-func TestKeysOfCluster(t *testing.T) {
+// The key count covers all masters. Valkey 9 reports cluster mode in a different INFO field.
+func TestClusterKeyCount(t *testing.T) {
 	t.Parallel()
 	for name, bin := range map[string]oracle.Binary{
 		"ours": oracle.Ours(t), "valkey9": oracle.Newer(t, oracletest.Valkey9),
@@ -50,22 +50,23 @@ func TestKeysOfCluster(t *testing.T) {
 	}
 }
 
-// What is no trouble yet is told with it, but not that all is well and nothing more.
-func TestNoLimitNoPassword(t *testing.T) {
+// A healthy server without a memory limit or a password gets recommendations.
+func TestRecommendations(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
 		p := open(t, s, "")
-		p.sees("Memory has no limit.")
-		p.sees("No password is needed.")
+		p.sees("Healthy, with 2 recommendations")
+		p.sees("No memory limit is set.")
+		p.sees("No password is required.")
 		s.Client(t).Must(t, "CONFIG", "SET", "maxmemory", "1gb", "requirepass", "secret")
 		p = open(t, s, "")
 		p.fill("input[name=password]", "secret\r")
-		p.sees("Nothing needs your attention.")
+		p.sees("Healthy. No problems found.")
 	})
 }
 
-// Of many keys the biggest are found, also those of which a few elements hold nearly all.
+// The biggest keys are found among many, including keys whose size is dominated by one element.
 func TestBiggestKeys(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
@@ -85,7 +86,7 @@ func TestBiggestKeys(t *testing.T) {
 		}
 		p := open(t, s, "#/memory")
 		p.sees("21,005 keys, all measured.")
-		names := p.ask(`[...document.querySelectorAll('[aria-label="Biggest keys"] tbody tr')]
+		names := p.eval(`[...document.querySelectorAll('[aria-label="Biggest keys"] tbody tr')]
 			.map((row) => row.cells[0].textContent).join()`)
 		if want := "big:4,big:3,big:2,big:1,big:0,user:"; !strings.HasPrefix(names, want) {
 			t.Errorf("the biggest keys are %s, want %s", names, want)
@@ -93,36 +94,35 @@ func TestBiggestKeys(t *testing.T) {
 	})
 }
 
-// A phone shows the whole name of the server and all columns, and where there are more keys than are shown, a usual
-// window still has room for them.
-func TestRoom(t *testing.T) {
+// The footer of a long key list stays compact, and on a phone neither the server name nor any table is cut off.
+func TestLayoutFits(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	c := s.Client(t)
 	c.Must(t, "DEBUG", "POPULATE", "20000")
 	p := open(t, s, "#/keys")
-	p.sees("Read more")
+	p.sees("Load more")
 	p.sees("of 20,000")
-	height := p.ask(`String(document.querySelector('.names footer').offsetHeight)`)
+	height := p.eval(`String(document.querySelector('.names footer').offsetHeight)`)
 	if len(height) > 2 {
-		t.Errorf("what is below the keys is %s pixels high", height)
+		t.Errorf("the footer of the key list is %s pixels high", height)
 	}
-	p.looks("keys-many")
-	p.emulate(looks[2])
+	p.checkViewports("keys-many")
+	p.emulate(viewports[2])
 	const cut = `[...document.querySelectorAll('.server strong, .scroll')].filter((el) => el.scrollWidth > el.clientWidth)
 		.map((el) => el.textContent.slice(0, 100)).join()`
 	for view, text := range map[string]string{
-		"clients": "CLIENT LIST", "latency": "INFO", "topology": "runs", "memory": "all measured", "config": "maxmemory",
+		"clients": "CLIENT LIST", "latency": "INFO", "topology": "online", "memory": "all measured", "config": "maxmemory",
 	} {
-		p.ask(`location.hash = '#/` + view + `'; ''`)
+		p.eval(`location.hash = '#/` + view + `'; ''`)
 		p.sees(text)
-		if found := p.ask(cut); found != "" {
+		if found := p.eval(cut); found != "" {
 			t.Errorf("%s: a phone cuts off %s", view, found)
 		}
 	}
 }
 
-// A visitor who knows a name need not wait until all keys were looked at, nor open folders.
+// Typing an exact key name opens the key without waiting for the scan or expanding folders.
 func TestFindByName(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -137,8 +137,8 @@ func TestFindByName(t *testing.T) {
 	p.sees("binary key")
 }
 
-// A user of whom only +@read is known, since MULTI is refused, is offered nothing that changes the server.
-func TestOnlyReading(t *testing.T) {
+// A +@read user, whose permissions cannot be probed with MULTI, is offered no write actions.
+func TestUserWithoutMulti(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
@@ -165,15 +165,15 @@ func TestOnlyReading(t *testing.T) {
 		p.click("user")
 		p.sees("Ada")
 		none()
-		p.click("Many keys")
+		p.click("Bulk actions")
 		p.fill("input[name=keys]", "*\r")
 		p.sees("Export 2 keys")
 		none()
 	})
 }
 
-// A user who may change some keys only is offered changes of those.
-func TestRightsOnKeys(t *testing.T) {
+// Write actions are offered only for the keys that the user may write.
+func TestKeyPermissions(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
@@ -186,14 +186,14 @@ func TestRightsOnKeys(t *testing.T) {
 		p.fill("input[name=user]", "ada")
 		p.fill("input[name=password]", "pass\r")
 		p.sees("good morning")
-		value := func() string { return p.ask(`document.querySelector('section.value').innerText`) }
+		value := func() string { return p.eval(`document.querySelector('section.value').innerText`) }
 		changes := []string{"Save", "Delete", "Rename", "Time to live"}
 		for _, offer := range changes {
 			if !strings.Contains(value(), offer) {
 				t.Errorf("%s is not offered for a key that the user may change:\n%s", offer, value())
 			}
 		}
-		p.ask(`location.hash = '#/keys/shop:greeting'; ''`)
+		p.eval(`location.hash = '#/keys/shop:greeting'; ''`)
 		p.sees("hello")
 		for _, offer := range changes {
 			if strings.Contains(value(), offer) {
@@ -203,8 +203,8 @@ func TestRightsOnKeys(t *testing.T) {
 	})
 }
 
-// The user that the documentation recommends for those who only look sees all of it, and is offered no change.
-func TestReaderOfDocs(t *testing.T) {
+// The read-only user that the documentation recommends can use these views and is offered no write actions.
+func TestDocumentedReadOnlyUser(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../docs/console.md")
 	if err != nil {
@@ -221,12 +221,12 @@ func TestReaderOfDocs(t *testing.T) {
 		p.fill("input[name=user]", "reader")
 		p.fill("input[name=password]", "password\r")
 		for _, view := range []struct{ address, shows string }{
-			{"overview", "All is well."}, {"topology", "runs"}, {"keys/greeting", "hello"}, {"memory", "1 key, all measured."},
-			{"slowlog", "Kept from 10 ms on."}, {"latency", "What held up"}, {"clients", "reader"}, {"config", "most memory for data"},
+			{"overview", "Healthy"}, {"topology", "online"}, {"keys/greeting", "hello"}, {"memory", "1 key, all measured."},
+			{"slowlog", "Threshold: 10 ms."}, {"latency", "Latency events"}, {"clients", "reader"}, {"config", maxmemoryDescription},
 		} {
-			p.ask(`location.hash = '#/` + view.address + `'; ''`)
+			p.eval(`location.hash = '#/` + view.address + `'; ''`)
 			p.sees(view.shows)
-			if wrong := p.ask(`document.querySelector('.notice.bad')?.textContent ?? ''`); wrong != "" {
+			if wrong := p.eval(`document.querySelector('.notice.bad')?.textContent ?? ''`); wrong != "" {
 				t.Errorf("%s: %s", view.address, wrong)
 			}
 			if strings.Contains(p.text(), "Delete") || strings.Contains(p.text(), "Change") {
@@ -236,7 +236,7 @@ func TestReaderOfDocs(t *testing.T) {
 	})
 }
 
-// Names with what cannot be seen do not look like others.
+// Key names that differ only in invisible characters are displayed differently.
 func TestNamesLookDifferent(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -248,31 +248,31 @@ func TestNamesLookDifferent(t *testing.T) {
 	}
 	p := open(t, s, "#/keys")
 	p.sees(`ad\u{ad}min`)
-	different := p.ask(`String(new Set([...document.querySelectorAll('.row .name')].map((el) => el.innerText)).size)`)
+	different := p.eval(`String(new Set([...document.querySelectorAll('.row .name')].map((el) => el.innerText)).size)`)
 	if different != fmt.Sprint(len(names)) {
 		t.Errorf("%d names look like %s", len(names), different)
 	}
 	p.click(`admin\u{200b}`)
 	p.sees(`"admin\u200b"`)
 	p.click("Delete")
-	p.sees(`admin\u{200b} and its value will be gone`)
+	p.sees(`admin\u{200b} and its value will be deleted`)
 }
 
-// What is true for our server alone is not said about others.
-func TestAdviceOfOthers(t *testing.T) {
+// Notes that apply only to Vermilion are not shown for other servers.
+func TestVermilionOnlyNotes(t *testing.T) {
 	t.Parallel()
 	everyServer(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
 		p := open(t, s, "#/config")
-		p.sees("most memory for data")
-		if told, isOurs := strings.Contains(p.text(), "No effect"), strings.HasSuffix(t.Name(), "ours"); told != isOurs {
-			t.Errorf("the page says of some parameters that they have no effect: %t", told)
+		p.sees(maxmemoryDescription)
+		if shown, isOurs := strings.Contains(p.text(), "No effect"), strings.HasSuffix(t.Name(), "ours"); shown != isOurs {
+			t.Errorf("the page says of some parameters that they have no effect: %t", shown)
 		}
 	})
 }
 
-// Long elements are shown by their beginnings: a few of them could fill the memory of a browser. That what is left out
-// counts for no limit is tested in package resp; here so many megabytes would take a busy machine minutes.
+// Long elements are truncated, because a few of them could exhaust the browser's memory. Package resp tests that the
+// skipped bytes do not count toward the reply limits; that would take minutes here on a busy machine.
 func TestLargeElements(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "--save", "")
@@ -286,9 +286,9 @@ func TestLargeElements(t *testing.T) {
 	c.Must(t, "HSET", "films", "short", strings.Repeat("y", 20_000))
 	p := open(t, s, "#/keys/films")
 	p.sees("5 fields")
-	p.sees("2.0 MB in all")
+	p.sees("2.0 MB in total")
 	p.press(`[aria-label="Edit film 0"]`)
-	p.sees("too long to be edited here")
+	p.sees("too long to edit here")
 	p.press(`[aria-label="Edit short"]`)
 	p.sees(strings.Repeat("y", 20_000))
 	p.fill("dialog textarea", "short now")
@@ -297,11 +297,11 @@ func TestLargeElements(t *testing.T) {
 	p.press(`[aria-label="Delete film 0"]`)
 	p.press("dialog .danger")
 	p.sees("4 fields")
-	p.ask(`location.hash = '#/keys/pictures'; ''`)
+	p.eval(`location.hash = '#/keys/pictures'; ''`)
 	p.sees("picture 199 ")
 }
 
-// What others write appears by itself, and what the visitor has begun to write stays.
+// A displayed value refreshes when another client changes or deletes it.
 func TestValuesRefresh(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
@@ -313,8 +313,8 @@ func TestValuesRefresh(t *testing.T) {
 	c.Must(t, "HSET", "user", "name", "Grace")
 	p.sees("Grace")
 	c.Must(t, "DEL", "user")
-	p.sees("There is no such key, or no more.")
-	p.ask(`location.hash = '#/keys/greeting'; ''`)
+	p.sees("This key does not exist.")
+	p.eval(`location.hash = '#/keys/greeting'; ''`)
 	p.sees("hello")
 	c.Must(t, "SET", "greeting", "good morning")
 	p.sees("good morning")

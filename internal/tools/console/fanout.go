@@ -1,0 +1,105 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"vermilion/internal/net/resp"
+)
+
+const (
+	maxNodes    = 1000            // per request
+	nodeTimeout = 3 * time.Second // a slower node is reported as not responding
+)
+
+// each runs the same commands on several nodes concurrently. A node that is down gets an error entry in the response
+// and does not fail the request.
+func (a *api) each(w http.ResponseWriter, r *http.Request, v *session) {
+	var q struct {
+		DB       int
+		Nodes    []string
+		Commands [][]any
+		Sure     bool
+	}
+	if !readJSON(w, r, &q) {
+		return
+	}
+	commands, err := parseCommands(q.Commands)
+	if err == nil && len(q.Nodes) > maxNodes {
+		err = fmt.Errorf("more than %d nodes", maxNodes)
+	}
+	if err != nil {
+		writeError(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	if !v.allowWrite(w, commands, q.Sure) {
+		return
+	}
+	results := make([][]byte, len(q.Nodes))
+	var all sync.WaitGroup
+	for i, node := range q.Nodes {
+		all.Go(func() {
+			replies, err := v.runOnNode(r.Context(), node, q.DB, commands)
+			if err != nil {
+				results[i] = appendTyped(nil, "error", err.Error())
+				return
+			}
+			results[i] = appendNamed(nil, "replies", replies)
+		})
+	}
+	all.Wait()
+	w.Header().Set("Content-Type", "application/json")
+	w.Write([]byte(`{"nodes":[`))
+	for i, result := range results {
+		if i > 0 {
+			w.Write([]byte{','})
+		}
+		w.Write(result)
+	}
+	w.Write([]byte(`]}`))
+}
+
+// runOnNode runs commands on a node that may be down, and waits at most nodeTimeout. While a timed-out request to the
+// node is still pending, new requests fail immediately, because views poll every few seconds and their requests would
+// pile up.
+func (v *session) runOnNode(ctx context.Context, node string, db int, commands []command) ([]resp.Value, error) {
+	errTimeout := fmt.Errorf("%s is not responding", cmp.Or(node, v.server.String()))
+	v.mu.Lock()
+	stalled := v.stalled[node]
+	v.mu.Unlock()
+	if stalled {
+		return nil, errTimeout
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, nodeTimeout, errTimeout)
+	var replies []resp.Value
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer cancel()
+		if err = v.checkHost(ctx, node); err == nil {
+			replies, err = v.run(ctx, node, db, commands)
+		}
+		v.mu.Lock()
+		delete(v.stalled, node)
+		close(done)
+		v.mu.Unlock()
+	}()
+	select {
+	case <-done:
+		return replies, err
+	case <-ctx.Done():
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	select {
+	case <-done:
+		return replies, err
+	default:
+		v.stalled[node] = true
+		return nil, errTimeout
+	}
+}

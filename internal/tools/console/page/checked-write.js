@@ -1,0 +1,54 @@
+// Writes with optimistic locking, so that the user does not overwrite a concurrent change unknowingly.
+
+import { runIf } from './api.js';
+import { dialog, h } from './ui.js';
+
+const maxShownChars = 2000; // characters of a value in the conflict dialog
+
+// lastScalar returns the last string or number in replies, or null if the value no longer exists.
+const lastScalar = (now) => now.flat(Infinity).at(-1);
+
+// checkedWrite runs command if each read command in seen, [[command, reply], ...], still has the same reply. The
+// replies must not contain maps. On a conflict, a dialog shows describe(current replies) and lets the user decide. key
+// is the key that command writes, or null if it writes none.
+//
+// It returns 'done', 'reload' if the user wants to see the current value, or '' if the user canceled.
+export async function checkedWrite(ctx, { key, seen, describe = lastScalar, check = () => {} }, command) {
+	const { replies, now, unsure } = await runIf([command], { key, seen }, ctx);
+	const failed = replies?.find((reply) => reply instanceof Error);
+	if (failed) {
+		throw failed;
+	}
+	if (replies) {
+		replies.forEach(check);
+		return 'done';
+	}
+	const value = now && describe(now);
+	const isDeleted = value === null || value === undefined;
+	if (!unsure && isDeleted && command[0] === 'DEL') {
+		return 'done'; // another client already deleted it
+	}
+	const text = String(value);
+	const title = unsure
+		? 'Cannot check for concurrent changes'
+		: isDeleted
+			? 'The value was deleted'
+			: 'The value has changed';
+	const content = unsure
+		? h('p', 'The server rejected the check: ', h('code', unsure))
+		: isDeleted
+			? h('p', 'Another client deleted this value after it was displayed.')
+			: [
+					h('p', 'Another client changed this value after it was displayed. It is now:'),
+					h('pre', { tabindex: 0 }, text.length > maxShownChars ? text.slice(0, maxShownChars) + '…' : text),
+				];
+	const answer = await dialog(title, content, { action: 'Apply anyway', danger: true, other: 'Show current value' });
+	if (answer === 'other') {
+		return 'reload';
+	}
+	if (!answer) {
+		return '';
+	}
+	check(await ctx.run(...command));
+	return 'done';
+}

@@ -1,0 +1,214 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/tools/remote"
+)
+
+// streamingCommands produce an unbounded stream of messages. Each runs on a dedicated connection.
+var streamingCommands = []string{"MONITOR", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"}
+
+// unsupportedCommands do not have exactly one reply, or switch the connection to another protocol.
+var unsupportedCommands = []string{"UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC", "PSYNC", "REPLCONF",
+	"CLIENT REPLY"}
+
+// statefulCommands change the state of a connection, which therefore cannot return to the pool.
+var statefulCommands = []string{"AUTH", "HELLO", "RESET", "QUIT", "SELECT", "MULTI", "EXEC", "DISCARD", "WATCH",
+	"ASKING", "READONLY", "READWRITE", "CLIENT TRACKING", "CLIENT CACHING", "CLIENT SETNAME", "CLIENT SETINFO",
+	"CLIENT NO-EVICT", "CLIENT NO-TOUCH", "CLIENT IMPORT-SOURCE", "CLIENT CAPA", "SCRIPT DEBUG"}
+
+// transactionEnders end a transaction. In a permission check, the commands after them would really run, and EXEC would
+// also run the commands before it.
+var transactionEnders = []string{"EXEC", "DISCARD", "RESET", "QUIT"}
+
+// is reports whether list contains the command's name, alone or with its subcommand.
+func (c command) is(list []string) bool {
+	name := strings.ToUpper(c[0])
+	if slices.Contains(list, name) {
+		return true
+	}
+	return len(c) > 1 && slices.Contains(list, name+" "+strings.ToUpper(c[1]))
+}
+
+// mayForge reports whether the reply may come from a script, a function or a module. Such a reply can imitate a cluster
+// redirection, and the user's password must not be sent to the host that it names.
+func (c command) mayForge() bool {
+	row := cmdtable.Lookup([]byte(c[0]))
+	return row == nil || row.Flags&cmdtable.ScriptRunner != 0
+}
+
+// parseCommands parses the commands of a request. It rejects commands that do not have exactly one reply.
+func parseCommands(all [][]any) (commands []command, err error) {
+	for _, args := range all {
+		c, err := parseCommand(args)
+		if err == nil && (c.is(streamingCommands) || c.is(unsupportedCommands)) {
+			err = fmt.Errorf("%q is not supported here, because it has no single reply", c)
+		}
+		if err != nil {
+			return nil, err
+		}
+		commands = append(commands, c)
+	}
+	return commands, nil
+}
+
+func changesConnState(commands []command) bool {
+	return slices.ContainsFunc(commands, func(c command) bool { return c.is(statefulCommands) })
+}
+
+// safeCommands have no side effects but lack the read-only flag in the command table. Like read-only commands, they can
+// be executed to test a user's permissions.
+var safeCommands = []string{"INFO", "SELECT", "CONFIG GET", "CLIENT LIST", "SLOWLOG GET", "COMMANDLOG GET", "ACL LIST",
+	"LATENCY LATEST", "LATENCY HISTORY", "LATENCY HISTOGRAM", "JSON.GET", "VINFO", "VRANGE", "VSIM", "VGETATTR",
+	"VRANDMEMBER", "VEMB"}
+
+func (c command) isSafe() bool {
+	row := lookup(c)
+	return row != nil && row.Flags&cmdtable.ReadOnly != 0 || c.is(safeCommands)
+}
+
+// nonWriteCommands are further commands that change neither the data nor the server. Any other command that is not
+// safe, including an unknown module command, counts as a write.
+var nonWriteCommands = []string{
+	"PING", "ECHO", "TIME", "ROLE", "COMMAND", "WAIT", "LOLWUT", "HOTKEYS", "PUBSUB", "MONITOR",
+	"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "AUTH", "HELLO", "RESET",
+	"QUIT", "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "ASKING", "READONLY", "READWRITE", "HELP", "ACL WHOAMI",
+	"ACL CAT", "ACL USERS", "ACL GETUSER", "ACL LOG", "ACL DRYRUN", "CLIENT ID", "CLIENT INFO", "CLIENT GETNAME",
+	"CLIENT SETNAME", "CLIENT SETINFO", "CLIENT TRACKINGINFO", "CLUSTER NODES", "CLUSTER INFO", "CLUSTER SHARDS",
+	"CLUSTER SLOTS", "CLUSTER KEYSLOT", "CLUSTER MYID", "CLUSTER COUNTKEYSINSLOT", "CLUSTER GETKEYSINSLOT",
+	"COMMANDLOG LEN", "SLOWLOG LEN", "FUNCTION LIST", "FUNCTION DUMP", "FUNCTION STATS", "LASTSAVE", "LATENCY DOCTOR",
+	"LATENCY GRAPH", "MEMORY STATS", "MEMORY DOCTOR", "SCRIPT EXISTS", "SENTINEL MASTER", "SENTINEL MASTERS",
+	"SENTINEL SENTINELS", "SENTINEL REPLICAS", "SENTINEL CKQUORUM", "SENTINEL GET-MASTER-ADDR-BY-NAME",
+	"CLUSTER GETSLOTMIGRATIONS"}
+
+// isWrite reports whether the command may change data or server state that other clients can observe.
+func (c command) isWrite() bool {
+	return !c.isSafe() && !c.is(nonWriteCommands) && !c.isMigrationStatus()
+}
+
+// isMigrationStatus reports whether c is the only form of CLUSTER MIGRATION that changes nothing.
+func (c command) isMigrationStatus() bool {
+	return len(c) > 2 && c.is([]string{"CLUSTER MIGRATION"}) && strings.EqualFold(c[2], "STATUS")
+}
+
+// lookup returns the command table row of the command or subcommand at the start of name, or nil.
+func lookup(name []string) *cmdtable.Row {
+	if len(name) == 0 {
+		return nil
+	}
+	row := cmdtable.Lookup([]byte(name[0]))
+	if row != nil && row.Sub != nil && len(name) > 1 {
+		row = row.LookupSub([]byte(name[1]))
+	}
+	return row
+}
+
+// checkPermissions reports for each named command whether host supports it and the user may run it. If key is not nil,
+// the permission must cover that key.
+//
+// Most users may not query their own ACL. But the server checks a command when it is queued, so the commands are queued
+// in a transaction that is then discarded. If the user may not run MULTI, only safe commands are tested, by executing
+// them, and all others count as denied.
+func (v *session) checkPermissions(ctx context.Context, host string, names []string, key *string) (
+	permitted []bool, err error) {
+	c, release, err := v.acquire(ctx, host, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	isClean := false // true if the connection can return to the pool
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	defer func() {
+		if stop() && isClean {
+			v.putIdle(host, c)
+		} else {
+			c.Close()
+		}
+	}()
+	_, err = c.Do("MULTI")
+	var replyErr remote.ReplyError
+	inMulti := err == nil
+	if err != nil && !errors.As(err, &replyErr) {
+		return nil, err
+	}
+	isProbed := func(name string) bool { return inMulti || probe(name, key).isSafe() }
+	for _, name := range names {
+		if isProbed(name) {
+			c.Send(probe(name, key)...)
+		}
+	}
+	permitted = make([]bool, len(names))
+	for i, name := range names {
+		if !isProbed(name) {
+			continue
+		}
+		r, err := c.Reply()
+		if err != nil {
+			return nil, err
+		}
+		denied := r.IsError() && isDenial(r.Str, key != nil)
+		blocked := v.readOnly.Load() && probe(name, key).isWrite()
+		permitted[i] = !denied && !blocked
+	}
+	if inMulti { // without MULTI, SELECT may have run, so the connection is not reusable
+		_, err = c.Do("DISCARD")
+		isClean = err == nil
+	}
+	if errors.As(err, &replyErr) {
+		err = nil
+	}
+	return permitted, err
+}
+
+// probe returns the command that tests the permission for name, on key if key is not nil.
+func probe(name string, key *string) command {
+	c := command(withPlaceholders(name))
+	if row := lookup(c); key != nil && row != nil {
+		for _, spec := range row.Keys {
+			if spec.Index > 0 && spec.Index < len(c) {
+				c[spec.Index] = *key
+			}
+		}
+	}
+	if c.is(transactionEnders) {
+		c = command{"PING"} // every user may end a transaction, so queue PING instead
+	}
+	return c
+}
+
+// isDenial reports whether an error reply denies the command itself rather than its placeholder arguments: the command
+// is unknown, the ACL forbids it, or the server is a read-only replica. A denied key counts only if ofKey is set.
+func isDenial(text string, ofKey bool) bool {
+	return strings.HasPrefix(text, "ERR unknown ") || strings.HasPrefix(text, "READONLY ") ||
+		strings.HasPrefix(text, "NOPERM ") && (ofKey || !strings.Contains(text, " key")) &&
+			!strings.Contains(text, " channel")
+}
+
+// withPlaceholders returns the named command, padded with placeholder arguments to its minimum arity.
+func withPlaceholders(name string) []string {
+	args := strings.Fields(name)
+	if len(args) == 0 {
+		return []string{""}
+	}
+	needed := arities[name]
+	if row := lookup(args); row != nil {
+		needed = max(row.Arity, -row.Arity)
+	}
+	for len(args) < needed {
+		args = append(args, "1")
+	}
+	return args
+}
+
+// arities holds the arity of module commands, as a fallback for the command table. Servers check the number of
+// arguments before the ACL.
+var arities = map[string]int{
+	"JSON.GET": 2, "JSON.SET": 4, "JSON.DEL": 2,
+	"VINFO": 2, "VADD": 5, "VREM": 3, "VSETATTR": 4, "VRANGE": 4, "VSIM": 4, "VEMB": 3, "VRANDMEMBER": 2,
+}
