@@ -246,9 +246,13 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 // withoutGet returns the arguments of a SET without its GET options.
 func withoutGet(args [][]byte) [][]byte {
 	argv := append(make([][]byte, 0, len(args)), args[:3]...)
-	for _, a := range args[3:] {
-		if !EqualFold(a, "get") {
-			argv = append(argv, a)
+	for i := 3; i < len(args); i++ {
+		switch {
+		case valueConditionOf(args[i]) != noValueCondition: // its operand may be the word "get"
+			argv = append(argv, args[i], args[i+1])
+			i++
+		case !EqualFold(args[i], "get"):
+			argv = append(argv, args[i])
 		}
 	}
 	return argv
