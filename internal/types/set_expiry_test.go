@@ -116,3 +116,18 @@ func checkTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) {
 		draws(m.Bytes())
 	}
 }
+
+// A replica hides expired members instead of deleting them. ZINTER and ZDIFF must not find them.
+func TestZSourceHidesExpiredMembers(t *testing.T) {
+	set := NewTempSet(pairsArena(t), entry.HashTable)
+	defer set.Free()
+	set.AddWithExpiry([]byte("expired"), 10, SetLimits{})
+	set.AddWithExpiry([]byte("live"), 30, SetLimits{})
+	source := ZSourceOfSet(set.AsOf(20))
+	for member, want := range map[string]bool{"expired": false, "live": true} {
+		item := ZItem{Member: []byte(member), sum: hashMember([]byte(member))}
+		if _, found := source.Score(&item); found != want {
+			t.Errorf("Score(%q) found = %t, want %t", member, found, want)
+		}
+	}
+}

@@ -132,8 +132,7 @@ func (s ZSource) Score(item *ZItem) (score float64, ok bool) {
 	case s.zset.IsNil() && !s.set.IsHashtable():
 		return 1, s.set.Has(item.Member)
 	case s.zset.IsNil():
-		_, ok = s.set.find(item.sum, item.Member)
-		return 1, ok
+		return 1, s.set.has(item.sum, item.Member)
 	case s.zset.isListpack():
 		score, ok = s.zset.Score(item.Member)
 	default:
