@@ -134,7 +134,7 @@ func TestArray(t *testing.T) {
 		m.checkCopy(a)
 		temp.Free()
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }

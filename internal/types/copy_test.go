@@ -48,7 +48,7 @@ func TestIncrementalCopy(t *testing.T) {
 			Free(a, s.e)
 			a.Free(r)
 			if a.Used() != before {
-				t.Fatalf("%d bytes are lost", a.Used()-before)
+				t.Fatalf("leaked %d bytes", a.Used()-before)
 			}
 		}))
 	}

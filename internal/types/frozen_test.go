@@ -422,7 +422,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 	Free(s.a, s.e)
 	a.Free(r)
 	if a.Used() != before {
-		t.Fatalf("%d bytes are lost", a.Used()-before)
+		t.Fatalf("leaked %d bytes", a.Used()-before)
 	}
 }
 

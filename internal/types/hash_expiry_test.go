@@ -216,7 +216,7 @@ func TestExpiringHash(t *testing.T) {
 		Free(a, e)
 		a.Free(r)
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }

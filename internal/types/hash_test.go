@@ -127,7 +127,7 @@ func (m *hashModel) free() {
 	m.t.Helper()
 	Free(m.a, m.h.e)
 	if m.a.Used() != m.empty {
-		m.t.Fatalf("%d bytes are lost", m.a.Used()-m.empty)
+		m.t.Fatalf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 }
 
@@ -218,7 +218,7 @@ func TestHashFreeSteps(t *testing.T) {
 	for ; !FreeStep(m.a, &d, 100); steps++ {
 	}
 	if m.a.Used() != m.empty {
-		t.Errorf("%d bytes are lost", m.a.Used()-m.empty)
+		t.Errorf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 	if steps < 30 || steps > 50 {
 		t.Errorf("%d steps of about 100 for 5000 fields", steps)

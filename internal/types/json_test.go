@@ -52,6 +52,6 @@ func TestFrozenDocument(t *testing.T) {
 	}
 	temp.Free()
 	if a.Used() != before {
-		t.Errorf("%d bytes are lost", a.Used()-before)
+		t.Errorf("leaked %d bytes", a.Used()-before)
 	}
 }

@@ -202,7 +202,7 @@ func (m *listModel) free() {
 	m.t.Helper()
 	Free(m.a, m.l.e)
 	if m.a.Used() != m.empty {
-		m.t.Fatalf("%d bytes are lost", m.a.Used()-m.empty)
+		m.t.Fatalf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 }
 

@@ -42,6 +42,6 @@ func TestFrozenObject(t *testing.T) {
 	}
 	temp.Free()
 	if a.Used() != before {
-		t.Errorf("%d bytes are lost", a.Used()-before)
+		t.Errorf("leaked %d bytes", a.Used()-before)
 	}
 }

@@ -29,7 +29,7 @@ func TestExpiringSet(t *testing.T) {
 		Free(a, e)
 		a.Free(r)
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }

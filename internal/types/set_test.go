@@ -161,7 +161,7 @@ func (m *setModel) free() {
 	m.t.Helper()
 	Free(m.a, m.s.e)
 	if m.a.Used() != m.empty {
-		m.t.Fatalf("%d bytes are lost", m.a.Used()-m.empty)
+		m.t.Fatalf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 }
 
@@ -268,7 +268,7 @@ func TestSetFreeSteps(t *testing.T) {
 	for ; !FreeStep(m.a, &d, 100); steps++ {
 	}
 	if m.a.Used() != m.empty {
-		t.Errorf("%d bytes are lost", m.a.Used()-m.empty)
+		t.Errorf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 	if steps < 30 || steps > 50 {
 		t.Errorf("%d steps of about 100 for 5000 members", steps)

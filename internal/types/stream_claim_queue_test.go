@@ -71,7 +71,7 @@ func TestClaimQueueOrder(t *testing.T) {
 		g.DropConsumer(consumers[0])
 		free()
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }

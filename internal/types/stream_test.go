@@ -184,7 +184,7 @@ func TestStreamAgainstSlice(t *testing.T) {
 		}
 		free()
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }
@@ -221,7 +221,7 @@ func TestStreamCopies(t *testing.T) {
 		Free(a, s.e)
 		a.Free(r)
 		if a.Used() != before {
-			t.Fatalf("%d bytes are lost", a.Used()-before)
+			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})
 }

@@ -66,6 +66,6 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 		}
 	}
 	if a.Used() != 0 {
-		t.Errorf("%d bytes are lost", a.Used())
+		t.Errorf("leaked %d bytes", a.Used())
 	}
 }

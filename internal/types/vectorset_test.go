@@ -143,7 +143,7 @@ func TestFrozenVectorSet(t *testing.T) {
 	}
 	loaded.Free()
 	if a.Used() != before {
-		t.Errorf("%d bytes are lost", a.Used()-before)
+		t.Errorf("leaked %d bytes", a.Used()-before)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestMovedVectorSet(t *testing.T) {
 	}
 	moved.Free()
 	if into.Used() != 0 {
-		t.Errorf("%d bytes are lost", into.Used())
+		t.Errorf("leaked %d bytes", into.Used())
 	}
 }
 
@@ -233,7 +233,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 		}
 	}
 	if a.Used() != 0 {
-		t.Errorf("%d bytes are lost", a.Used())
+		t.Errorf("leaked %d bytes", a.Used())
 	}
 }
 
@@ -312,7 +312,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 			loaded.Free()
 		}
 		if a.Used() != 0 {
-			t.Errorf("%d bytes are lost", a.Used())
+			t.Errorf("leaked %d bytes", a.Used())
 		}
 	})
 }

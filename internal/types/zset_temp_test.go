@@ -114,7 +114,7 @@ func TestTempZSetIsFreed(t *testing.T) {
 	temp.Free()
 	m.z.RemoveRange(0, 20)
 	if m.a.Used() != used {
-		t.Errorf("%d bytes are lost", m.a.Used()-used)
+		t.Errorf("leaked %d bytes", m.a.Used()-used)
 	}
 }
 

@@ -211,7 +211,7 @@ func (m *zsetModel) free() {
 	m.t.Helper()
 	Free(m.a, m.z.e)
 	if m.a.Used() != m.empty {
-		m.t.Fatalf("%d bytes are lost", m.a.Used()-m.empty)
+		m.t.Fatalf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 }
 
