@@ -49,8 +49,9 @@ type accumulator struct {
 	chunk   segment.Bitset // scratch space for collectBulk
 
 	// State of keepCompetitive:
-	competitive   segment.Bitset
-	bounds        []scoreBound
+	competitive segment.Bitset
+	bounds      []scoreBound
+	// drift scales stored impacts to account for growth of the average document length; at most 1.
 	drift         float64
 	shortListDocs int // lists up to this length are treated as short
 }

@@ -55,23 +55,25 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 	return op
 }
 
-// tokenizeChinese returns the terms that a Chinese document containing words has at consecutive positions.
+// tokenizeChinese splits words as the tokenizer for Chinese documents would, and returns one term per position.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var tokenizer analysis.Tokenizer
-	wasPair, covered := false, false // covered: the last token is the second half of the preceding bigram
+	wasBigram, covered := false, false // covered: the last token is the second half of the preceding bigram
 	for _, word := range words {
 		if !analysis.HasHan(word) { // do not split it again: it may contain escaped separators
-			tokens, wasPair, covered = append(tokens, word), false, false
+			tokens = append(tokens, word)
+			wasBigram, covered = false, false
 			continue
 		}
 		tokenizer.Reset([]byte(word), analysis.Chinese)
 		for tok := tokenizer.Next(); tok != nil; tok = tokenizer.Next() {
 			if s.Index.IsStopWord(tok) {
-				wasPair = false
+				wasBigram = false
 				continue
 			}
-			covered, wasPair = wasPair && tokenizer.Bigram == nil, tokenizer.Bigram != nil
-			if wasPair {
+			covered = wasBigram && tokenizer.Bigram == nil
+			wasBigram = tokenizer.Bigram != nil
+			if wasBigram {
 				tok = tokenizer.Bigram
 			}
 			tokens = append(tokens, string(tok))

@@ -38,8 +38,8 @@ func (s *searcher) spend(n int, cost time.Duration) bool {
 // isMetered reports whether the search has a budget or a work limit. Only then are expensive estimates worth computing.
 func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
-// metered wraps a term predicate that may compare each of runes pattern characters with each character of a term. The
-// wrapper charges that cost before each call.
+// metered wraps a term predicate whose cost is proportional to runes times the length of the term. The wrapper charges
+// that cost before each call.
 func (s *searcher) metered(runes int, matches func(word []byte) bool) func(word []byte) bool {
 	return func(word []byte) bool { return s.spend(len(word), time.Duration(runes)) && matches(word) }
 }

@@ -8,14 +8,14 @@ import (
 )
 
 // Tags returns the distinct values of a TAG field in the live documents of a snapshot, sorted.
-func Tags(sn *index.Snapshot, field int) [][]byte {
-	s := newSearcher(sn.Index, &Options{Snapshot: sn})
+func Tags(snapshot *index.Snapshot, field int) [][]byte {
+	s := newSearcher(snapshot.Index, &Options{Snapshot: snapshot})
 	defer s.close()
 	var tags [][]byte
 	for _, refs := range s.scanTerms(segment.KindTag+field, nil, func([]byte) bool { return true }, -1) {
 		for _, ref := range refs {
-			v := &s.Views[ref.v]
-			isLive := func(doc uint16) bool { return !v.IsDeleted(doc) }
+			view := &s.Views[ref.v]
+			isLive := func(doc uint16) bool { return !view.IsDeleted(doc) }
 			if slices.ContainsFunc(s.postingsAt(ref.v, ref.ord).Docs, isLive) {
 				tags = append(tags, ref.term[segment.KindLen:])
 				break

@@ -72,9 +72,8 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 // excludeDerived wraps a term predicate so that it rejects derived terms if a TEXT field has WITHSUFFIXTRIE. Without
 // that option, stems match too, as in Redis.
 func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
-	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, func(f schema.Field) bool {
-		return f.Kind == schema.Text && f.SuffixTrie
-	}) {
+	hasSuffixTrie := func(f schema.Field) bool { return f.Kind == schema.Text && f.SuffixTrie }
+	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, hasSuffixTrie) {
 		return matches
 	}
 	return func(word []byte) bool { return !segment.IsDerived(word) && matches(word) }

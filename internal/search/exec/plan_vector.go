@@ -28,8 +28,7 @@ func (s *searcher) vectorsFor(field int, vector []byte) *index.VectorField {
 	vf := s.Index.VectorField(field)
 	if len(vector) != vf.VectorBytes {
 		s.err = fmt.Errorf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size (%d) "+
-			"does not match index's "+
-			"expected size (%d).", len(vector), vf.VectorBytes)
+			"does not match index's expected size (%d).", len(vector), vf.VectorBytes)
 		return nil
 	}
 	return vf
@@ -250,7 +249,7 @@ func (s *searcher) knnCandidates(field int, filters []operator) (found []segment
 // preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. A search computes about
 // distancesPerEF*ef distances, multiplied by all/matching to make up for the vectors that the filter rejects.
 func preferBruteForce(matching, total, ef int) bool {
-	return float64(matching)*float64(matching) <= 25*float64(ef)*float64(total)
+	return float64(matching)*float64(matching) <= distancesPerEF*float64(ef)*float64(total)
 }
 
 // searchGraph runs an HNSW search and stores the distances in op. It returns false if the search found too few

@@ -350,7 +350,7 @@ func checkVectors(vf *VectorField, v *Value) error {
 	return nil
 }
 
-// storeDocValue stores the doc value of a field separately if the number or sort key in c does not reproduce it.
+// storeDocValue stores the doc value of a field separately if the number or sort key in values does not reproduce it.
 func storeDocValue(values *segment.FieldValues, f *schema.Field, v *Value) {
 	switch {
 	case !f.HasDocValues():

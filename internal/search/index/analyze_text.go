@@ -150,10 +150,10 @@ func (d *analyzedDoc) warmStemCache() {
 		return
 	}
 	for i := range d.fields {
-		field := &d.fields[i]
+		f := &d.fields[i]
 		for _, tok := range d.tokensOf(i) {
-			if field.kind == segment.KindText && len(tok.text) >= field.field.minStemLen {
-				d.termBuf, _ = field.stemmer.AppendStem(d.termBuf[:0], tok.text, tok.hash.low)
+			if f.kind == segment.KindText && len(tok.text) >= f.field.minStemLen {
+				d.termBuf, _ = f.stemmer.AppendStem(d.termBuf[:0], tok.text, tok.hash.low)
 			}
 		}
 	}

@@ -34,12 +34,12 @@ func (ix *Index) fingerprint(doc *Document) uint64 {
 			}
 		}
 	}
-	return max(1, siphash.Hash(key.salt, key.synonyms, b))
+	return max(1, siphash.Hash(key.salt, key.analyzer, b))
 }
 
-// fingerprintKey is the SipHash key. It includes a hash of the synonyms, so that changing them invalidates all
-// fingerprints.
-type fingerprintKey struct{ salt, synonyms uint64 }
+// fingerprintKey is the SipHash key. Its second half combines a hash of the synonyms with the stemmer version, so that
+// a change of either one invalidates the fingerprints.
+type fingerprintKey struct{ salt, analyzer uint64 }
 
 func appendUint64s(b []byte, numbers ...uint64) []byte {
 	for _, n := range numbers {
@@ -52,7 +52,7 @@ func appendUint64s(b []byte, numbers ...uint64) []byte {
 func (key fingerprintKey) appendText(b, text []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(text)))
 	if len(text) > 256 {
-		low, high := siphash.Hash128(key.salt, key.synonyms, text)
+		low, high := siphash.Hash128(key.salt, key.analyzer, text)
 		return appendUint64s(b, low, high)
 	}
 	return append(b, text...)

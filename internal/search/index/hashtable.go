@@ -58,10 +58,10 @@ func (t *hashTable) insert(s *hashSlot, hash uint32, id int) {
 	t.len++
 }
 
-// reserve ensures capacity for more additional entries.
-func (t *hashTable) reserve(more int) {
-	if 4*(t.len+more) > 3*len(t.slots) {
-		t.grow(t.len + more)
+// reserve ensures capacity for n additional entries.
+func (t *hashTable) reserve(n int) {
+	if 4*(t.len+n) > 3*len(t.slots) {
+		t.grow(t.len + n)
 	}
 }
 

@@ -15,9 +15,9 @@ type MatchedTerm struct {
 	IDF  float64
 }
 
-// Highlights returns the occurrences of terms in text, the value of a field in the given language, for highlighting and
-// snippets. It analyzes the text again. The result is nil unless the field is an indexed TEXT field and the index
-// supports highlighting.
+// Highlights finds the matched terms in a field's text, for highlighting and snippets. It does so by analyzing the text
+// again in the given language. The result is nil unless the field is an indexed TEXT field and the index supports
+// highlighting.
 func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, text []byte) []highlight.Match {
 	f := &ix.schema.Fields[field]
 	if ix.schema.NoHighlight || f.Kind != schema.Text || f.NoIndex {
@@ -59,14 +59,14 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 	return found
 }
 
-// matchPositions maps each position of d, up to last, to the 1-based index of the first of terms that occurs there, or
-// to 0. d must contain exactly one field.
+// matchPositions returns a slice indexed by token position, from 0 to last. An element is 0 if none of the terms occurs
+// at that position, and otherwise 1 plus the lowest index of such a term. d must contain exactly one field.
 func (d *analyzedDoc) matchPositions(terms []MatchedTerm, last uint32) []int {
 	indexOf := make(map[string]int, len(terms))
 	for i, term := range slices.Backward(terms) {
 		indexOf[term.Text] = i + 1
 	}
-	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) }
+	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) } // the smaller value, ignoring zeros
 	byToken := make([]int, len(d.tokens))
 	for i := range d.tokens {
 		byToken[i] = indexOf[string(d.tokens[i].text)]

@@ -196,7 +196,8 @@ func (k *keyTable) split(ix *Index, p *keyPage, hash uint64) {
 	}
 }
 
-// partition divides the page's slots by the last of the leading depth bits of their keys' hashes.
+// partition divides the page's slots into two halves by one bit of their keys' hashes: bit p.depth, counting from 1 at
+// the most significant bit.
 func (p *keyPage) partition(ix *Index) (halves [2][]uint64) {
 	type entry struct {
 		slot           uint64

@@ -145,7 +145,7 @@ func (ix *Index) mergeAndWait() {
 	}
 }
 
-// idleState records since when nextID has not changed.
+// idleState detects that no documents are being added: it records a value of nextID and when Maintain first saw it.
 type idleState struct {
 	nextID uint64
 	since  time.Time
@@ -153,8 +153,8 @@ type idleState struct {
 
 const (
 	idleDelay        = 500 * time.Millisecond
-	largeBufferBytes = 1 << 20 // Maintain flushes an idle write buffer of this size
-	largeBufferDocs  = 1 << 11 // or with this many documents
+	largeBufferBytes = 1 << 20 // Maintain flushes an idle write buffer that has this many bytes
+	largeBufferDocs  = 1 << 11 // or this many documents
 )
 
 // Maintain does periodic housekeeping and should be called a few times per second. It flushes a large write buffer that

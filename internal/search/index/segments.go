@@ -30,7 +30,8 @@ func (ix *Index) openSegment() *managedSegment { return ix.segments[len(ix.segme
 // seal queues the open segment for a background flush and makes next the open segment. The caller must hold the lock.
 func (ix *Index) seal(next *managedSegment) {
 	sealed := ix.openSegment()
-	ix.segments, ix.mergeCheckDue = append(ix.segments, next), true
+	ix.segments = append(ix.segments, next)
+	ix.mergeCheckDue = true
 	ix.updateUsage(sealed)
 }
 

@@ -17,16 +17,16 @@ const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong t
 func (ix *Index) checkSynonyms(d *analyzedDoc) error {
 	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
 	for i := range d.fields {
-		field := &d.fields[i]
-		if field.kind != segment.KindText || field.synonyms.Len() == 0 {
+		f := &d.fields[i]
+		if f.kind != segment.KindText || f.synonyms.Len() == 0 {
 			continue
 		}
 		for _, tok := range d.tokensOf(i) {
-			for _, group := range field.synonyms.Groups(tok.text) {
+			for _, group := range f.synonyms.Groups(tok.text) {
 				left -= int(tok.count) + len(group)/groupBytesPerEntry
 			}
 			if left < 0 {
-				return &FieldError{Field: ix.fieldNumber(field.field), Text: errTooManySynonyms}
+				return &FieldError{Field: ix.fieldNumber(f.field), Text: errTooManySynonyms}
 			}
 		}
 	}

@@ -26,6 +26,6 @@
 //
 // # Concurrency
 //
-// The owner must serialize all modifications of a segment with calls of [Segment.View]. A [View] can then be read
-// without a lock, because arrays are append-only and tombstones are copied on write.
+// The owner must hold its own lock while it modifies a segment or calls [Segment.View]. The resulting [View] can be
+// read without that lock, because arrays are append-only and tombstones are copied on write.
 package segment

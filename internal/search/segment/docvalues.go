@@ -64,9 +64,9 @@ func (d DocValues) Number(field int) (f float64, ok bool) {
 	return c.Numbers[d.doc], true
 }
 
-// Detach copies the given fields of n documents into a new, minimal segment, and points their handles at the
-// copy, so that the handles no longer keep their original segments in memory. handle returns the handle of the i-th
-// document. n must not exceed MaxDocs. Detach returns the size of the copy in bytes.
+// Detach copies the given fields of n documents into a new, minimal segment and points the documents' handles at the
+// copy. The handles then no longer keep their original segments in memory. The function handle returns the handle of
+// the i-th document. n must not exceed MaxDocs. Detach returns the size of the copy in bytes.
 func Detach(def *schema.Schema, fields []int, n int, handle func(i int) *DocValues) int {
 	to := New(len(def.Fields))
 	for _, field := range fields {

@@ -25,8 +25,9 @@ const (
 // memory.
 const topDivisor = 8
 
-// normPerFreq returns BM25's length norm divided by the term frequency f. A posting scores weight * idf * (k1+1) / (1 +
-// k1*normPerFreq).
+// normPerFreq returns BM25's length norm divided by the term frequency f. A posting's score follows from it:
+//
+//	weight * idf * (k1+1) / (1 + k1*normPerFreq)
 func normPerFreq(f float64, length uint32, avgLength float64) float64 {
 	return bm25.LengthNorm(length, avgLength) / f
 }

@@ -237,6 +237,7 @@ func (m *merger) packInfoIDs() {
 type termCursor struct {
 	ord  int
 	term []byte // nil after the last term
+	// head holds the first eight bytes of term, for fast comparisons.
 	head uint64
 }
 

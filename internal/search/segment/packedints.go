@@ -38,10 +38,13 @@ func (a *PackedInts) AppendTo(values []uint32) []uint32 {
 	pending, filled := uint64(0), uint(0)
 	for range a.n {
 		if filled < width {
-			pending, filled, words = pending|uint64(words[0])<<(filled%32), filled+32, words[1:]
+			pending |= uint64(words[0]) << (filled % 32)
+			filled += 32
+			words = words[1:]
 		}
 		values = append(values, a.base+uint32(pending)&mask)
-		pending, filled = pending>>(width%64), filled-width
+		pending >>= width % 64
+		filled -= width
 	}
 	return values
 }
@@ -94,7 +97,9 @@ func (a *PackedInts) Extend(values []uint32) {
 		pending |= uint64(value-a.base) << (filled % 32)
 		filled += width
 		if filled >= 32 {
-			words, pending, filled = append(words, uint32(pending)), pending>>32, filled-32
+			words = append(words, uint32(pending))
+			pending >>= 32
+			filled -= 32
 		}
 	}
 	if filled > 0 {

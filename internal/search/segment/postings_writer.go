@@ -16,9 +16,9 @@ type PostingFormat struct {
 }
 
 // combine returns the ID of the PostingInfo for several occurrences in one document.
-func (f *PostingFormat) combine(all []Occurrence, table *InfoTable) uint32 {
+func (f *PostingFormat) combine(occurrences []Occurrence, table *InfoTable) uint32 {
 	var info PostingInfo
-	for _, o := range all {
+	for _, o := range occurrences {
 		single := &f.Singles[o.InfoID]
 		info.Freq += single.Freq
 		info.NumPositions += single.NumPositions
@@ -38,32 +38,33 @@ type PostingsWriter struct {
 	positions []byte
 }
 
-// Add appends one posting for each document in all, the occurrences of a term sorted by document and position. hasInfos
-// must be true exactly for terms of KindText. table must start with format.Singles.
-func (w *PostingsWriter) Add(all []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
+// Add encodes the occurrences of a term as one posting per document. The occurrences must be sorted by document and
+// position. hasInfos must be true exactly for terms of KindText. table must start with format.Singles.
+func (w *PostingsWriter) Add(occurrences []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
 	docs, ids, positions := w.docs, w.infoIDs, w.positions
 	hasPositions := hasInfos && format.Singles[0].NumPositions > 0
-	for from, to := 0, 0; from < len(all); from = to {
-		doc, last := all[from].Doc, uint32(0)
-		for ; to < len(all) && all[to].Doc == doc; to++ {
+	for from, to := 0, 0; from < len(occurrences); from = to {
+		doc, last := occurrences[from].Doc, uint32(0)
+		for ; to < len(occurrences) && occurrences[to].Doc == doc; to++ {
 			if hasPositions {
-				positions = binary.AppendUvarint(positions, uint64(all[to].Position-last))
-				last = all[to].Position
+				positions = binary.AppendUvarint(positions, uint64(occurrences[to].Position-last))
+				last = occurrences[to].Position
 			}
 		}
 		docs = append(docs, doc)
 		switch {
 		case !hasInfos:
 		case to-from == 1:
-			ids = append(ids, uint32(all[from].InfoID))
+			ids = append(ids, uint32(occurrences[from].InfoID))
 		default:
-			ids = append(ids, format.combine(all[from:to], table))
+			ids = append(ids, format.combine(occurrences[from:to], table))
 		}
 	}
 	w.docs, w.infoIDs, w.positions = docs, ids, positions
 }
 
-// List returns the postings written so far as one list, without copying them. hasInfos is as for Add.
+// List returns the postings written so far as one list, without copying them. hasInfos must have the value that was
+// passed to Add.
 func (w *PostingsWriter) List(hasInfos bool) PostingList {
 	list := PostingList{Docs: w.docs, positions: w.positions}
 	if hasInfos {

@@ -18,11 +18,13 @@ const (
 // Segment is a part of an inverted index. It holds up to MaxDocs documents in ID order. See the package comment for the
 // difference between open and flushed segments, and for the locking rules.
 type Segment struct {
-	FirstID     uint64        // ID of document 0
-	idGaps      [2]PackedInts // low and high half of the number of IDs skipped before each document; empty if none are
-	keyPrefix   []byte        // common prefix of all keys; empty in an open segment
-	keySuffixes []byte        // the keys without keyPrefix, concatenated
-	keyEnds     PackedInts    // end offset of each key in keySuffixes
+	FirstID uint64 // ID of document 0
+	// idGaps holds, for each document, the number of IDs that were skipped since FirstID, split into its low and high
+	// 32 bits. It is empty if the IDs are consecutive.
+	idGaps      [2]PackedInts
+	keyPrefix   []byte     // common prefix of all keys; empty in an open segment
+	keySuffixes []byte     // the keys without keyPrefix, concatenated
+	keyEnds     PackedInts // end offset of each key in keySuffixes
 
 	scores       PackedInts // float32 bits; see Score
 	lengths      PackedInts // see Length

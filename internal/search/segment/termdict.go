@@ -13,8 +13,8 @@ import (
 // A term consists of a two-byte, big-endian kind followed by its text. The kinds are:
 const (
 	KindText    = 0       // a word of any TEXT field, or a term derived from such a word
-	KindTag     = 1       // plus the field number: a tag
-	KindMissing = 1 << 15 // plus the field number, with an empty text: the document lacks the field
+	KindTag     = 1       // KindTag+field: a tag of that field
+	KindMissing = 1 << 15 // KindMissing+field, with an empty text: the document lacks that field
 )
 
 // KindLen is the number of bytes that precede the text of a term.
@@ -56,7 +56,7 @@ type TermDict struct {
 
 const indexInterval = 16
 
-// buildSparseIndex must be called after all terms were added in sorted order.
+// buildSparseIndex fills sparseIndex. All terms must have been added, in sorted order.
 func (d *TermDict) buildSparseIndex() {
 	d.sparseIndex = make([]uint64, (d.Len()+indexInterval-1)/indexInterval)
 	for i := range d.sparseIndex {

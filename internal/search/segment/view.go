@@ -17,15 +17,15 @@ func (s *Segment) View() View {
 		v.Deleted = s.deleted
 	}
 	if s.open || s.restoring {
-		frozen := *s
-		frozen.Columns, frozen.sortKeys = slices.Clone(s.Columns), slices.Clone(s.sortKeys)
-		frozen.stored = slices.Clone(s.stored)
+		clone := *s
+		clone.Columns, clone.sortKeys = slices.Clone(s.Columns), slices.Clone(s.sortKeys)
+		clone.stored = slices.Clone(s.stored)
 		if s.restoring { // a restore overwrites the nodes in place
 			for i := range s.Columns {
-				frozen.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
+				clone.Columns[i].Nodes = slices.Clone(s.Columns[i].Nodes)
 			}
 		}
-		v.Segment = &frozen
+		v.Segment = &clone
 	}
 	return v
 }
