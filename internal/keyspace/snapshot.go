@@ -225,7 +225,7 @@ func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	}
 }
 
-// capture adds an uncaptured entry to the snapshot. It returns the cost in the units of types.Weight.
+// capture adds an uncaptured entry to the snapshot. It returns the cost in the units of types.ReadCost.
 func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int) {
 	e.SetSnapshotBit(sn.bit)
 	if sn.aborted {
