@@ -121,7 +121,7 @@ func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
 	return maxScore, tailScore
 }
 
-// addTermsBound appends the bound for a group of terms of which at most one counts per document.
+// addTermsBound appends one bound for a group of terms. At most one of the terms contributes to a document's score.
 func (acc *accumulator) addTermsBound(weight float64, terms []*termOp) {
 	b := scoreBound{terms: terms, weight: weight}
 	for _, t := range terms {

@@ -41,7 +41,7 @@ type docDistances struct {
 }
 
 // computeDistances computes, by brute force, the distances of the documents in found, a set for segment v. Documents
-// outside the wanted bounds may be omitted.
+// outside bounds may be omitted.
 func (s *searcher) computeDistances(
 	v, field int, vector []byte, found segment.Bitset, bounds hnsw.Bounds,
 ) (d docDistances) {
@@ -247,7 +247,7 @@ func (s *searcher) knnCandidates(field int, filters []operator) (found []segment
 }
 
 // preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. A search computes about
-// distancesPerEF*ef distances, multiplied by all/matching to make up for the vectors that the filter rejects.
+// distancesPerEF*ef distances, multiplied by total/matching to make up for the vectors that the filter rejects.
 func preferBruteForce(matching, total, ef int) bool {
 	return float64(matching)*float64(matching) <= distancesPerEF*float64(ef)*float64(total)
 }

@@ -16,7 +16,7 @@ import (
 //     index.
 
 // ErrFailed is returned by searches and updates of an index that has failed. Its text is sent to clients.
-var ErrFailed = errors.New("ERR The index has failed because of a defect of the server and must be rebuilt. " +
+var ErrFailed = errors.New("ERR The index has failed because of an internal error and must be rebuilt. " +
 	"See FT.INFO")
 
 // Failure returns the panic that made the index fail, or nil.

@@ -43,7 +43,7 @@ var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
 
 // subqueryOutcome holds the facts about a subquery that warnings and FT.PROFILE report.
 type subqueryOutcome struct {
-	timedOut, truncated bool // see search.Result
+	timedOut, truncated bool // see exec.Result
 	hits                int  // number of hits within the window
 	took                time.Duration
 }

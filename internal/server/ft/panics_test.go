@@ -69,7 +69,7 @@ func TestPanicSkipsOneDocument(t *testing.T) {
 // A failed index rejects queries until it is rebuilt. Keys and other indexes are not affected.
 func TestPanicFailsOneIndex(t *testing.T) {
 	const create = " schema t text n numeric g tag"
-	const failed = "-ERR The index has failed because of a defect of the server and must be rebuilt. See FT.INFO"
+	const failed = "-ERR The index has failed because of an internal error and must be rebuilt. See FT.INFO"
 	for _, remedy := range []string{"ft.create i replace" + create, "restart"} {
 		disk := faulty.New(1)
 		ts := servertest.StartLogged(t, disk)

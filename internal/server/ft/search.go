@@ -108,7 +108,7 @@ type searchQuery struct {
 	digits [24]byte // scratch space for formatting a distance
 
 	timedOut   bool          // the timeout expired before the search finished
-	truncated  bool          // see search.Result
+	truncated  bool          // see exec.Result
 	searchTime time.Duration // time spent in the index, for FT.PROFILE
 }
 

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// appendSource appends the search.Value.Source for the matches of a JSONPath, which is a JSON array of all matches. It
+// appendSource appends the index.Value.Source for the matches of a JSONPath, which is a JSON array of all matches. It
 // appends nothing if the doc value alone reproduces the text of the document. That holds for a single string, and for a
 // single number that appendJSONNumber formats as the document does.
 func appendSource(b []byte, found []json.Match) []byte {

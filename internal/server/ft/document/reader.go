@@ -104,7 +104,7 @@ func parsePath(path string) (*json.Path, error) {
 	return json.ParsePath(path)
 }
 
-// A Buffer is a reusable search.Document together with its backing memory.
+// A Buffer is a reusable index.Document together with its backing memory.
 type Buffer struct {
 	index.Document
 	hashFields  []types.HashField // field values may point into these
@@ -128,7 +128,7 @@ func (d *Buffer) Release() { bufferPool.Put(d) }
 // Read extracts the document at a key into d. The key's shard must be locked, and d refers to the key's memory.
 //
 // isDocument is false if the key is missing or expired, has the wrong type, or fails the FILTER. An error that concerns
-// one field of the schema is a *search.FieldError.
+// one field of the schema is a *index.FieldError.
 func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (isDocument bool, err error) {
 	e := db.Peek(k)
 	if e.IsNil() || db.Expired(w, e) {
