@@ -66,8 +66,8 @@ const (
 	loadTests = "MixedLoad|RandomBytes|BlockedLoad|Histories"
 	// concurrentTests are the tests of sharedStructures that have several goroutines. TestBigSnapshotIsPointInTime
 	// is left to the full run: the race detector takes up to 30 s for it, in the phase that ends last.
-	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsPointInTime|FreeInBackground|" +
-		"WhileDocumentsChange|LinkMoved"
+	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsPointInTime|" +
+		"FreeInBackground|WhileDocumentsChange|LinkMoved"
 	// bulkTests move so much data that the race detector takes 20 s or more for each. It is left to the full run.
 	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure|TestCacheReachesSteadyState|" +
 		"TestBackfillOfReplicaIgnoresLimit"
