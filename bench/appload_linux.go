@@ -20,7 +20,7 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if s.quick {
 		n /= 5
 	}
-	binaries := append(pair[:], s.beside...)
+	binaries := append(pair[:], s.extra...)
 	var rows string
 	for _, a := range apps {
 		name := fmt.Sprintf("app/%s/c%d", a.name, a.workers)

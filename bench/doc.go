@@ -5,7 +5,7 @@
 //	go run ./bench -quick                 few rounds of few commands, about two minutes
 //	go run ./bench -only '^GET/'          some rows; names are as in the tables
 //	go run ./bench -only memory -rounds 1
-//	go run ./bench -only '^app/' -beside redis8=/path/to/redis-server
+//	go run ./bench -only '^app/' -server redis8=/path/to/redis-server
 //
 // The figure that matters is the server's CPU time per command. It is read
 // from the kernel's clock of the process (nanoseconds, ended threads
@@ -32,6 +32,6 @@
 // avoid. The rows time/... are commands that run for long, from one client; pause/... is what a second client waits for
 // meanwhile, save/... what files cost.
 //
-// The rows vectors/... are vector sets, which Redis has since version 8: -beside names such a server. It also
+// The rows vectors/... are vector sets, which Redis has since version 8: -server names such a server. It also
 // names one with search for the rows search/...: FT.SEARCH, and what an index costs.
 package main

@@ -102,7 +102,7 @@ func (s *server) commands() (map[string]bool, error) {
 	}
 	known := map[string]bool{}
 	for _, e := range r.Elems {
-		known[string(e.Text)] = true
+		known[strings.ToLower(string(e.Text))] = true
 	}
 	return known, nil
 }

@@ -14,25 +14,60 @@ import (
 	"vermilion/test/oracle"
 )
 
+// settings holds the command-line flags.
 type settings struct {
-	quick  bool
-	only   *regexp.Regexp
-	rounds int
-	out    string
-	beside []oracle.Binary // further servers
+	quick   bool
+	only    *regexp.Regexp
+	rounds  int
+	out     string
+	against oracle.Binary   // from -against; the zero value selects Redis 7.0
+	extra   []oracle.Binary // from -server
 }
 
-// addServer takes a value of -beside.
-func (s *settings) addServer(text string) error {
-	name, path, found := strings.Cut(text, "=")
-	if !found {
-		return errors.New("no = between name and path")
+// parseServer parses a flag value of the form name=path.
+func parseServer(text string) (oracle.Binary, error) {
+	name, path, _ := strings.Cut(text, "=")
+	if name == "" || path == "" {
+		return oracle.Binary{}, errors.New("want name=path")
 	}
-	s.beside = append(s.beside, oracle.Binary{Name: name, Path: path})
+	return oracle.Binary{Name: name, Path: path}, nil
+}
+
+// setAgainst handles the flag -against.
+func (s *settings) setAgainst(text string) (err error) {
+	s.against, err = parseServer(text)
+	return err
+}
+
+// addServer handles the flag -server.
+func (s *settings) addServer(text string) error {
+	bin, err := parseServer(text)
+	if err != nil {
+		return err
+	}
+	s.extra = append(s.extra, bin)
 	return nil
 }
 
-// wants says whether a row of this name is to be measured.
+// baseline returns the server that every row is compared with.
+func (s settings) baseline() (oracle.Binary, error) {
+	if s.against.Path != "" {
+		return s.against, nil
+	}
+	return oracle.FindReal()
+}
+
+// searchServers returns the servers to measure in the search and vector set rows. They include the baseline only if
+// -against chose it, because Redis 7.0 has neither feature.
+func (s settings) searchServers(ours oracle.Binary) []oracle.Binary {
+	servers := []oracle.Binary{ours}
+	if s.against.Path != "" {
+		servers = append(servers, s.against)
+	}
+	return append(servers, s.extra...)
+}
+
+// wants reports whether -only selects the named row.
 func (s settings) wants(name string) bool { return s.only.MatchString(name) }
 
 func main() {
@@ -52,7 +87,9 @@ func main() {
 	rounds := flag.Int("rounds", 0, "rounds per row (default 5, with -quick 2)")
 	out := flag.String("out", "", "`file` for the report (default docs/benchmarks.md, only for a complete run)")
 	var s settings
-	flag.Func("beside", "`name=path` of another server for the rows app/, values/, vectors/ and search/, "+
+	flag.Func("against", "`name=path` of the server to compare with in all rows "+
+		"(default: Redis 7.0, found as redis-server in PATH)", s.setAgainst)
+	flag.Func("server", "`name=path` of an additional server for the rows app/, values/, vectors/ and search/, "+
 		"may be repeated", s.addServer)
 	flag.Parse()
 	s.quick, s.rounds, s.out = *quick, *rounds, *out
@@ -77,7 +114,7 @@ func main() {
 }
 
 func run(s settings) error {
-	real, err := oracle.FindReal()
+	baseline, err := s.baseline()
 	if err != nil {
 		return err
 	}
@@ -86,10 +123,10 @@ func run(s settings) error {
 		return err
 	}
 	defer oracle.RemoveBuild()
-	pair := [2]oracle.Binary{ours, real}
+	pair := [2]oracle.Binary{ours, baseline}
 
 	var report bytes.Buffer
-	if err := writeHead(&report, append(pair[:], s.beside...)); err != nil {
+	if err := writeHead(&report, append(pair[:], s.extra...)); err != nil {
 		return err
 	}
 	for _, part := range []func(*bytes.Buffer, settings, [2]oracle.Binary) error{

@@ -103,7 +103,7 @@ func (r *searchRow) command(d *searchData, i int) []string {
 }
 
 // measureSearch writes the table of search. The real server of the other rows has none, so others are measured beside
-// ours if -beside names them.
+// ours if -server names them.
 func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n, queries := 1_000_000, 500
 	if s.quick {
@@ -120,7 +120,7 @@ func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		"search and one that writes, at last while a second index begins to be filled with as many hashes.\n\n"+
 		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n|---|---|--:|--:|--:|--:|\n",
 		n, len(data.vectors), vectorDim, queries, ms(probePause), len(searchRows))
-	for _, bin := range append([]oracle.Binary{pair[0]}, s.beside...) {
+	for _, bin := range s.searchServers(pair[0]) {
 		if err := measureIndex(w, bin, data, queries); err != nil {
 			return fmt.Errorf("%s: search: %w", bin.Name, err)
 		}

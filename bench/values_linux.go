@@ -109,7 +109,7 @@ func (s *server) mibAfter(wait time.Duration) (float64, error) {
 
 // measureValues writes the table of what shows only with size.
 func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	binaries, rows := append(pair[:], s.beside...), ""
+	binaries, rows := append(pair[:], s.extra...), ""
 	for _, r := range valueRows {
 		if !s.wants("values/" + r.name) {
 			continue

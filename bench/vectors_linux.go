@@ -83,7 +83,7 @@ func (d vectorData) nearest(to []float32) (names []string) {
 }
 
 // measureVectors writes the table of vector sets. The real server of the other rows has none, so others are measured
-// beside ours if -beside names them.
+// beside ours if -server names them.
 func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n, queries := 50_000, 1000
 	if s.quick {
@@ -99,7 +99,7 @@ func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		"search and one that replaces vectors.\n\n"+
 		"| row | server | CPU us | p50 ms | p99 ms | recall |\n|---|---|--:|--:|--:|--:|\n",
 		n, vectorDim, queries, vectorNear, ms(probePause), vectorSearchers)
-	for _, bin := range append([]oracle.Binary{pair[0]}, s.beside...) {
+	for _, bin := range s.searchServers(pair[0]) {
 		if err := measureVectorSets(w, bin, data, asked); err != nil {
 			return fmt.Errorf("%s: vector sets: %w", bin.Name, err)
 		}
@@ -113,6 +113,14 @@ func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, asked vectorDat
 		return err
 	}
 	defer srv.stop()
+	known, err := srv.commands()
+	if err != nil {
+		return err
+	}
+	if !known["vadd"] {
+		progress("%s does not support vector sets", bin.Name)
+		return nil
+	}
 	c, err := srv.Dial()
 	if err != nil {
 		return err
