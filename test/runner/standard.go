@@ -45,7 +45,7 @@ var (
 
 	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels and replicas.
 	waitingSuites = []string{
-		"test/cluster", "test/scenes/sentinel", "test/stall", "test/clustermanager", "test/replication",
+		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption",
 	}
 
@@ -58,7 +58,7 @@ var (
 
 const (
 	// packagingSuite installs packages in a container, which needs root. Only the full run has it.
-	packagingSuite = "test/scenes/packages"
+	packagingSuite = "test/scenarios/packages"
 	soakSuite      = "test/soak"
 
 	// loadTests send commands from many clients at once. The standard run repeats them against a server that is built

@@ -5,7 +5,7 @@
 // terminal, and what it prints must be, byte for byte, what testdata/*.golden has, with our server and with the real
 // one. The golden files are recorded from the real server:
 //
-//	go test ./test/scenes/types -update
+//	go test ./test/scenarios/types -update
 //
 // A port in the output is written as 6379, and the line ends of a terminal as those of a file.
 package types

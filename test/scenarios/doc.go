@@ -1,4 +1,4 @@
-// Package scenes holds what an operator does with a server, one folder a scene: real processes, real files, real
+// Package scenarios holds what an operator does with a server, one folder a scene: real processes, real files, real
 // sockets, and Debian's redis-cli in the operator's hands.
 //
 //	install   configure, start and stop a server
@@ -10,4 +10,4 @@
 // Each scene but the last is played with our server and with the real one, and both must pass the same assertions: that
 // is what shows that a scene is Redis's, and not ours alone. The scenes need Linux, for they look at processes through
 // /proc.
-package scenes
+package scenarios
