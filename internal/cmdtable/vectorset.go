@@ -17,7 +17,8 @@ var vectorSetRows = []*Row{
 	vectorRow("vadd", -5, `key [reduce: REDUCE dim:integer] <format: FP32 | VALUES> vector element [CAS]
 			[quant_type: NOQUANT | BIN | Q8] [EF build-exploration-factor:integer] [SETATTR attributes]
 			[M numlinks:integer]`,
-		Write|DenyOOM|Prepares, "8.0.0", "Add an element to a vector set, or give it another vector", "O(log(N)), N elements"),
+		Write|DenyOOM|Prepares, "8.0.0", "Add an element to a vector set, or give it another vector",
+		"O(log(N)), N elements"),
 	vectorRow("vcard", 2, "key", ReadOnly|Fast, "8.0.0", "Tell how many elements a vector set has", "O(1)"),
 	vectorRow("vdim", 2, "key", ReadOnly|Fast, "8.0.0", "Tell how many dimensions the vectors of a set have", "O(1)"),
 	vectorRow("vemb", -3, "key element [RAW]", ReadOnly|Fast, "8.0.0", "Fetch the vector of an element",

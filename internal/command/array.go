@@ -324,7 +324,7 @@ func arscan(c *Ctx) {
 			c.replyUint(i)
 			c.replyArrayValue(v)
 			n++
-			return n != limit && !c.ReplyOverLimit()
+			return n != limit && !c.replyOverLimit()
 		})
 	}
 	c.SetArray(mark, int(n))

@@ -225,7 +225,7 @@ func argrep(c *Ctx) {
 				c.Bulk(value)
 			}
 			n++
-			return n != f.limit && !c.ReplyOverLimit()
+			return n != f.limit && !c.replyOverLimit()
 		})
 	}
 	c.SetArray(mark, int(n))

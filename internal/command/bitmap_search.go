@@ -186,7 +186,7 @@ func bitrangeintarray(c *Ctx) {
 	if !e.IsNil() && limit > 0 {
 		b := c.stringValue(0, e)
 		from, to := bitRange(start, end, inBits, len(b))
-		for from <= to && !c.ReplyOverLimit() {
+		for from <= to && !c.replyOverLimit() {
 			pos := findBit(b, from, to, ones)
 			if pos < 0 {
 				break

@@ -61,7 +61,7 @@ func (c *Ctx) deadline(ms int64) (deadline int64, ok bool) {
 // immediately.
 func (c *Ctx) blockOnKeys(n int, t entry.Type, deadline int64, serve Handler) {
 	s := Suspension{For: ForKeys, Type: t, Keys: c.Keys[:n], ExtraKeys: c.Keys[n:], Deadline: deadline, Serve: serve}
-	if !c.Suspend(s) {
+	if !c.suspend(s) {
 		c.NullArray()
 	}
 }

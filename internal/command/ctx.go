@@ -45,7 +45,7 @@ type Ctx struct {
 	Migrated bool // with MustObey: the command comes from the source of a slot migration
 
 	// ReplyMax is the length of Buf beyond which the client exceeds its output buffer limit, or 0 for no limit. See
-	// ReplyOverLimit.
+	// replyOverLimit.
 	ReplyMax int
 
 	// Errors is the number of error replies, and LastError is the text of the last one. Both are for statistics.
@@ -59,7 +59,7 @@ type Ctx struct {
 
 	// The state of suspending and resuming the command; see suspend.go.
 	MaySuspend Condition  // the conditions that the executor can wait for
-	Suspension Suspension // set by Suspend
+	Suspension Suspension // set by suspend
 	Resumed    Task       // the finished task, when the command is resumed after ForTask; otherwise nil
 
 	// If the executor sets ZeroCopy, Bulk pins large strings instead of copying them into the reply. Pinned has one
@@ -143,14 +143,14 @@ func (c *Ctx) ReplySize(mark int) int {
 	return n
 }
 
-// ReplyOverLimit reports whether the reply exceeds the output buffer limit. The client will then be disconnected, so
+// replyOverLimit reports whether the reply exceeds the output buffer limit. The client will then be disconnected, so
 // the handler can stop adding to the reply.
-func (c *Ctx) ReplyOverLimit() bool { return c.ReplyMax > 0 && c.ReplySize(0) > c.ReplyMax }
+func (c *Ctx) replyOverLimit() bool { return c.ReplyMax > 0 && c.ReplySize(0) > c.ReplyMax }
 
 // replyInChunks calls reply with chunk sizes that add up to n. It stops early if the reply exceeds the output limit.
 func (c *Ctx) replyInChunks(n int, reply func(n int)) {
 	const chunk = 1024
-	for ; n > 0 && !c.ReplyOverLimit(); n -= chunk {
+	for ; n > 0 && !c.replyOverLimit(); n -= chunk {
 		reply(min(n, chunk))
 	}
 }

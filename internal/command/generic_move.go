@@ -45,7 +45,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 		return false, true
 	}
 	costly := c.DB.CostlyToMove(src, dst)
-	if costly && c.Suspend(Suspension{For: ForGate}) {
+	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
 	oldType, free := vacate(c, c.DB, dst, replace)
@@ -164,8 +164,8 @@ func copyKey(c *Ctx) {
 			c.Error(errCopyModule) // a Redis replica would reject the command
 			return
 		}
-		if c.CanSuspend(ForCopy) && c.DB.SlowToCopy(c.W, src, dst) {
-			c.Suspend(Suspension{For: ForCopy})
+		if c.canSuspend(ForCopy) && c.DB.SlowToCopy(c.W, src, dst) {
+			c.suspend(Suspension{For: ForCopy})
 			return
 		}
 	}

@@ -33,7 +33,7 @@ func keys(c *Ctx) {
 			c.Bulk(name)
 			n++
 		}
-		return !c.ReplyOverLimit()
+		return !c.replyOverLimit()
 	})
 	c.SetArray(mark, n)
 }

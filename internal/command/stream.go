@@ -219,7 +219,7 @@ func streamRange(c *Ctx, from, to int, back bool) {
 // replyEntries replies with up to count entries with IDs from first to last, and returns their number.
 func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
 	mark := c.Mark()
-	for it := s.Range(first, last, back); int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
+	for it := s.Range(first, last, back); int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
 	}
 	c.SetArray(mark, n)

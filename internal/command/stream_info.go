@@ -151,7 +151,7 @@ func (c *Ctx) replyFullInfo(s types.Stream, count int64) {
 // consumer.
 func (c *Ctx) replyPending(it types.PendingIterator, count int64, names bool) {
 	mark, n := c.Mark(), 0
-	for ; int64(n) < count && !c.ReplyOverLimit() && it.Next(); n++ {
+	for ; int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
 		if names {
 			c.Array(4)
 			c.replyID(it.ID())

@@ -106,7 +106,7 @@ func xpending(c *Ctx) {
 		it = consumer.PendingFrom(first)
 	}
 	mark, n := c.Mark(), 0
-	for int64(n) < count && !c.ReplyOverLimit() && it.Next() && !last.Less(it.ID()) {
+	for int64(n) < count && !c.replyOverLimit() && it.Next() && !last.Less(it.ID()) {
 		since := int64(-1) // the idle time reported for a released entry
 		if !it.Consumer().IsNil() {
 			since = c.Now() - it.Delivered()

@@ -249,7 +249,7 @@ func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	c.beginStreamReply(i)
 	first, _ := o.after[i].Next()
 	mark, n := c.Mark(), 0
-	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && !c.ReplyOverLimit() && it.Next(); n++ {
+	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
 		o.sent++
 	}

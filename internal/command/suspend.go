@@ -11,7 +11,7 @@ import (
 // yet suspends its command, and the executor (the code that calls the handler, normally the engine) resumes it later:
 //
 //  1. The executor sets Ctx.MaySuspend to the conditions that it can wait for.
-//  2. The handler calls Ctx.Suspend. If that returns true, the handler returns without a reply and without a change.
+//  2. The handler calls Ctx.suspend. If that returns true, the handler returns without a reply and without a change.
 //     Otherwise it has to finish now: BLPOP replies null, and COPY copies the value under the lock.
 //  3. The executor finds the request in Ctx.Suspension, releases the locks, and waits for the condition.
 //  4. The executor checks that the command may still run, locks the keys, and calls a handler with the same arguments.
@@ -80,13 +80,13 @@ const (
 	OffloadAlways
 )
 
-// CanSuspend reports whether the executor can wait for the condition.
-func (c *Ctx) CanSuspend(condition Condition) bool { return c.MaySuspend&condition != 0 }
+// canSuspend reports whether the executor can wait for the condition.
+func (c *Ctx) canSuspend(condition Condition) bool { return c.MaySuspend&condition != 0 }
 
-// Suspend suspends the command if the executor can wait for s.For, and reports whether it did. If so, the handler must
+// suspend suspends the command if the executor can wait for s.For, and reports whether it did. If so, the handler must
 // return without replying or changing data.
-func (c *Ctx) Suspend(s Suspension) bool {
-	if !c.CanSuspend(s.For) {
+func (c *Ctx) suspend(s Suspension) bool {
+	if !c.canSuspend(s.For) {
 		return false
 	}
 	c.Suspension = s
@@ -95,7 +95,7 @@ func (c *Ctx) Suspend(s Suspension) bool {
 
 // MayBlock reports whether the client can be blocked. That is impossible in a transaction, in a script, and for
 // commands from a master or the AOF.
-func (c *Ctx) MayBlock() bool { return c.CanSuspend(ForKeys) }
+func (c *Ctx) MayBlock() bool { return c.canSuspend(ForKeys) }
 
 // SetMayBlock sets the result of MayBlock.
 func (c *Ctx) SetMayBlock(may bool) {

@@ -250,14 +250,14 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, done *vectorSea
 	if done != nil {
 		return q.validatedHits(s, done), true
 	}
-	if !c.CanSuspend(ForTask) || s.Len() <= maxLockedSearchSize {
+	if !c.canSuspend(ForTask) || s.Len() <= maxLockedSearchSize {
 		return q.searchLocked(s), true
 	}
 	if q.filter == nil && !q.exact {
 		c.Vectors.SampleRecall(s.Graph(), q.vector, q.count, q.efSearch)
 	}
 	q.attachColumns(s)
-	c.Suspend(Suspension{For: ForTask, Task: &vectorSearch{query: *q, view: s.Search()}, Offload: q.offload(s)})
+	c.suspend(Suspension{For: ForTask, Task: &vectorSearch{query: *q, view: s.Search()}, Offload: q.offload(s)})
 	return nil, false
 }
 
@@ -387,7 +387,7 @@ func vrange(c *Ctx) {
 	c.Array(n)
 	s.Names(first, func(name []byte) bool {
 		n--
-		if n < 0 || c.ReplyOverLimit() {
+		if n < 0 || c.replyOverLimit() {
 			return false
 		}
 		c.Bulk(name)
