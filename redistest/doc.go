@@ -1,17 +1,17 @@
-// Package redistest runs a real server inside a test or a program: nothing to install, no process to look after, no
-// port to choose.
+// Package redistest runs a Redis-compatible server inside a Go test or program. It needs no installation or separate
+// process, and picks a free port.
 //
 //	func TestGreeting(t *testing.T) {
 //		srv := redistest.Run(t)
 //		rdb := redis.NewClient(&redis.Options{Addr: srv.Addr()})
 //		...
-//		srv.FastForward(time.Hour) // what expires within the hour is gone
+//		srv.FastForward(time.Hour) // expires the keys with a TTL of up to an hour
 //	}
 //
-// It is the server that redis-server runs, with all commands, scripts, transactions, persistence and replication.
-// Servers in one process do not know of each other, so tests may run in parallel. Each has a temporary directory of its
-// own.
+// This is the same server that redis-server runs, with all commands, scripts, transactions, persistence and
+// replication. Servers in one process are independent and have separate temporary directories, so tests may run in
+// parallel.
 //
-// A server takes the time from its own clock, which FastForward and SetTime move as if the clock of the machine were
-// set: keys expire, blocked commands reach their time-outs, TIME and the IDs of new stream entries follow.
+// Each server has its own clock, which FastForward and SetTime move. The clock drives key expiry, the timeouts of
+// blocking commands, TIME and the IDs of new stream entries.
 package redistest

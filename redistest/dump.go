@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Dump is all data as commands that would make it, sorted by database and key: to look at, or to compare. Times to live
-// are left out, because they change while one looks.
+// Dump returns all data as the commands that would recreate it, sorted by database and key, for inspection or
+// comparison. TTLs are omitted because they change over time. Dump returns "" if the server is stopped.
 func (s *Server) Dump() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -21,8 +21,8 @@ func (s *Server) Dump() string {
 	var text strings.Builder
 	s.srv.Read(func(ask func(db int, args ...string) (resp.Value, error)) {
 		for db := range s.srv.Space.Databases() {
-			d := dump{ask: func(args ...string) []string { return texts(ask(db, args...)) }}
-			keys := d.ask("KEYS", "*")
+			d := dump{do: func(args ...string) []string { return flatten(ask(db, args...)) }}
+			keys := d.do("KEYS", "*")
 			if len(keys) != 0 && db != 0 {
 				d.line("SELECT", strconv.Itoa(db))
 			}
@@ -38,39 +38,39 @@ func (s *Server) Dump() string {
 
 // dump writes the keys of one database.
 type dump struct {
-	ask  func(args ...string) []string
+	do   func(args ...string) []string
 	text strings.Builder
 }
 
 func (d *dump) key(key string) {
-	switch kind := d.ask("TYPE", key)[0]; kind {
+	switch kind := d.do("TYPE", key)[0]; kind {
 	case "string":
-		d.line("SET", key, d.ask("GET", key)...)
+		d.line("SET", key, d.do("GET", key)...)
 	case "hash":
-		d.line("HSET", key, sortedBy(2, d.ask("HGETALL", key))...)
+		d.line("HSET", key, sortedBy(2, d.do("HGETALL", key))...)
 	case "list":
-		d.line("RPUSH", key, d.ask("LRANGE", key, "0", "-1")...)
+		d.line("RPUSH", key, d.do("LRANGE", key, "0", "-1")...)
 	case "set":
-		d.line("SADD", key, sortedBy(1, d.ask("SMEMBERS", key))...)
+		d.line("SADD", key, sortedBy(1, d.do("SMEMBERS", key))...)
 	case "zset":
-		members := d.ask("ZRANGE", key, "0", "-1", "WITHSCORES")
+		members := d.do("ZRANGE", key, "0", "-1", "WITHSCORES")
 		for pair := range slices.Chunk(members, 2) {
-			slices.Reverse(pair) // ZADD wants the score first
+			slices.Reverse(pair) // ZADD takes the score first
 		}
 		d.line("ZADD", key, members...)
 	case "stream":
 		d.stream(key)
 	case "array":
-		d.line("ARMSET", key, d.ask("ARSCAN", key, "0", strconv.FormatUint(math.MaxUint64-1, 10))...)
+		d.line("ARMSET", key, d.do("ARSCAN", key, "0", strconv.FormatUint(math.MaxUint64-1, 10))...)
 	default:
-		d.line("RESTORE", key, "0", d.ask("DUMP", key)[0])
+		d.line("RESTORE", key, "0", d.do("DUMP", key)[0])
 	}
 }
 
 // stream writes a line for each entry: its ID, then its fields.
 func (d *dump) stream(key string) {
 	for at := "-"; ; {
-		entry := d.ask("XRANGE", key, at, "+", "COUNT", "1")
+		entry := d.do("XRANGE", key, at, "+", "COUNT", "1")
 		if len(entry) == 0 {
 			return
 		}
@@ -102,8 +102,8 @@ func sortedBy(n int, words []string) (sorted []string) {
 	return slices.Concat(groups...)
 }
 
-// texts are the words of a reply, those of nested arrays included.
-func texts(v resp.Value, err error) (words []string) {
+// flatten returns the strings in a reply, including those in nested arrays.
+func flatten(v resp.Value, err error) (words []string) {
 	if err != nil {
 		panic("BUG: redistest: a reply can't be read: " + err.Error())
 	}
@@ -115,7 +115,7 @@ func texts(v resp.Value, err error) (words []string) {
 		return []string{v.Str}
 	}
 	for _, e := range v.Elems {
-		words = append(words, texts(e, nil)...)
+		words = append(words, flatten(e, nil)...)
 	}
 	return words
 }

@@ -16,18 +16,18 @@ import (
 	"vermilion/internal/server/listen"
 )
 
-// Server is a server in this process. Its methods may be called by any goroutine.
+// Server is an in-process server. Its methods are safe for concurrent use.
 type Server struct {
 	dir    string
 	config string // lines of redis.conf
 	addr   string // set by the first start
 	log    *logfile.Logger
 
-	mu    sync.Mutex
-	srv   *server.Server // nil: stopped
-	ended *sync.Once     // stops srv: a client's SHUTDOWN may be faster than we
-	ahead time.Duration  // of its clock before the system's
-	seed  *uint64        // nil: by chance
+	mu          sync.Mutex
+	srv         *server.Server // nil: stopped
+	ended       *sync.Once     // ensures that srv is stopped once, by Stop or by a client's SHUTDOWN
+	clockOffset time.Duration  // offset of the server's clock from the system clock
+	seed        *uint64        // nil for a random seed
 
 	closed bool
 }
@@ -40,8 +40,8 @@ type options struct {
 	config []string
 }
 
-// Config adds lines of redis.conf, such as "maxmemory 10mb". With "port 0" and a line about unixsocket the server
-// listens there.
+// Config adds lines of redis.conf, such as "maxmemory 10mb". To listen only on a unix socket, pass "port 0" and a
+// unixsocket line.
 func Config(lines ...string) Option {
 	return func(o *options) error {
 		o.config = append(o.config, lines...)
@@ -49,11 +49,10 @@ func Config(lines ...string) Option {
 	}
 }
 
-// Password makes clients log in with a password.
+// Password requires clients to authenticate with the given password.
 func Password(password string) Option { return Config(fmt.Sprintf("requirepass %q", password)) }
 
-// RDB loads a file that SAVE, BGSAVE or redis-cli --rdb has written, of this server or of Redis. The file itself stays
-// as it is.
+// RDB loads an RDB file written by this server or by Redis. The server works on a copy of the file.
 func RDB(path string) Option {
 	return func(o *options) error {
 		data, err := os.ReadFile(path)
@@ -64,7 +63,7 @@ func RDB(path string) Option {
 	}
 }
 
-// Run starts a server for a test, and ends it with the test. If the test fails, the server's log goes to the test's.
+// Run starts a server and closes it when the test ends. If the test fails, the server's log is added to the test log.
 func Run(t testing.TB, opts ...Option) *Server {
 	t.Helper()
 	s, err := Start(opts...)
@@ -80,7 +79,7 @@ func Run(t testing.TB, opts ...Option) *Server {
 	return s
 }
 
-// Start starts a server. Close ends it.
+// Start starts a server. The caller must call Close when done.
 func Start(opts ...Option) (*Server, error) {
 	dir, err := os.MkdirTemp("", "redistest")
 	if err != nil {
@@ -93,7 +92,7 @@ func Start(opts ...Option) (*Server, error) {
 	s := &Server{dir: dir, log: logfile.New()}
 	s.log.SetFile(s.logPath())
 	if err == nil {
-		err = s.startAnywhere(o.config)
+		err = s.startOnFreePort(o.config)
 	}
 	if err != nil {
 		log := s.Log()
@@ -103,7 +102,7 @@ func Start(opts ...Option) (*Server, error) {
 	return s, nil
 }
 
-// defaults come before the lines of Config: nothing is written unasked, and a replica is served at once.
+// defaults precedes the lines given to Config. It disables automatic saves and the delay before a replica's sync.
 const defaults = `
 bind 127.0.0.1
 port %d
@@ -111,8 +110,8 @@ save ""
 repl-diskless-sync-delay 0
 `
 
-// startAnywhere starts the server on a port that is free. Between finding it and listening another process may take it.
-func (s *Server) startAnywhere(config []string) error {
+// startOnFreePort starts the server on a free port. It retries if another process takes the port first.
+func (s *Server) startOnFreePort(config []string) error {
 	for tries := 0; ; tries++ {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -127,19 +126,18 @@ func (s *Server) startAnywhere(config []string) error {
 	}
 }
 
-// Addr is where the server listens: host:port, or the path of its unix socket if it has no port. It stays the same
-// after Restart.
+// Addr returns the server's host:port, or the path of its unix socket if it has no port. Restart does not change it.
 func (s *Server) Addr() string { return s.addr }
 
-// Stop ends the server as SHUTDOWN SAVE does: connections are closed, and new ones are refused until Restart.
+// Stop saves the data and stops the server, like SHUTDOWN SAVE. New connections are refused until Restart.
 func (s *Server) Stop() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stop(true)
 }
 
-// Restart starts the server again with its data and its clock; one that runs is stopped first. What CONFIG SET has
-// changed is as at the start.
+// Restart stops the server if it is running and starts it again with the same data and clock. Changes made by CONFIG
+// SET are lost.
 func (s *Server) Restart() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,7 +150,7 @@ func (s *Server) Restart() error {
 	return s.start()
 }
 
-// Close ends the server for good and removes its data.
+// Close stops the server permanently and removes its data.
 func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,14 +159,14 @@ func (s *Server) Close() {
 	os.RemoveAll(s.dir)
 }
 
-// FastForward moves the server's clock forward. When it returns, keys that had no more than that time to live are gone.
+// FastForward advances the server's clock by d. When it returns, all keys with a TTL of at most d have expired.
 func (s *Server) FastForward(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.moveClock(s.ahead + d + time.Millisecond) // a key lives to the end of its last millisecond
+	s.moveClock(s.clockOffset + d + time.Millisecond) // a key lives to the end of its last millisecond
 }
 
-// SetTime sets the server's clock, which goes on from there.
+// SetTime sets the server's clock, which keeps running from t.
 func (s *Server) SetTime(t time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,15 +174,14 @@ func (s *Server) SetTime(t time.Time) {
 }
 
 func (s *Server) moveClock(ahead time.Duration) {
-	s.ahead = ahead
+	s.clockOffset = ahead
 	if s.srv != nil {
 		s.srv.MoveClock(ahead)
 	}
 }
 
-// Seed makes what SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER choose repeatable, for collections that are small
-// enough for a compact encoding (listpack or intset). RANDOMKEY and larger collections differ from run to run in any
-// case, because their order in memory does.
+// Seed makes SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER deterministic for collections with a compact encoding
+// (listpack or intset). RANDOMKEY and larger collections still vary between runs, because their order in memory does.
 func (s *Server) Seed(n uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,9 +191,9 @@ func (s *Server) Seed(n uint64) {
 	}
 }
 
-// Log is what the server has logged until now.
+// Log returns the server's log so far.
 func (s *Server) Log() string {
-	text, _ := os.ReadFile(s.logPath()) // not there: nothing was logged
+	text, _ := os.ReadFile(s.logPath()) // a missing file means an empty log
 	return string(text)
 }
 

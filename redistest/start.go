@@ -30,18 +30,18 @@ func (s *Server) start() error {
 	}
 	ended := new(sync.Once)
 	srv.Guest = true
-	srv.Exit = func() { end(srv, ended) }
+	srv.Exit = func() { stopOnce(srv, ended) }
 	srv.Process.OnCrash = func() { fmt.Fprint(os.Stderr, s.Log()) }
-	if err = declare(srv, cfg.Directives); err == nil {
+	if err = applyDirectives(srv, cfg.Directives); err == nil {
 		err = srv.Start()
 	}
 	if err != nil {
 		srv.Release()
 		return err
 	}
-	srv.MoveClock(s.ahead) // before there is data that could expire by another
+	srv.MoveClock(s.clockOffset) // set the clock before loading, so that keys expire by it
 	if err := srv.LoadData(); err != nil {
-		end(srv, ended)
+		stopOnce(srv, ended)
 		return err
 	}
 	if s.seed != nil {
@@ -64,7 +64,7 @@ func address(cfg *config.Config) string {
 	return cfg.Unixsocket
 }
 
-// load reads s.config. All servers share the working directory of the process, so each gets one of its own instead.
+// load parses s.config. Each server gets a virtual working directory, since the real one is shared by the process.
 func (s *Server) load() (*config.Config, error) {
 	var dir atomic.Pointer[string]
 	dir.Store(&s.dir)
@@ -83,8 +83,8 @@ func (s *Server) load() (*config.Config, error) {
 	return cfg, err
 }
 
-// declare carries out the lines of the configuration that are no parameters.
-func declare(srv *server.Server, lines []config.Directive) error {
+// applyDirectives applies the user, role and rename-command lines of the configuration.
+func applyDirectives(srv *server.Server, lines []config.Directive) error {
 	var declared []acl.Declaration
 	var renames [][2]string
 	for _, line := range lines {
@@ -107,7 +107,7 @@ func declare(srv *server.Server, lines []config.Directive) error {
 	return srv.LoadUsers(declared)
 }
 
-// stop ends the server, if it runs. It goes on if its data can't be saved.
+// stop stops the server if it is running. If saving fails, the server keeps running.
 func (s *Server) stop(save bool) error {
 	if s.srv == nil {
 		return nil
@@ -115,13 +115,13 @@ func (s *Server) stop(save bool) error {
 	if !s.srv.Shutdown(save) && save {
 		return errors.New("redistest: the server can't save its data")
 	}
-	end(s.srv, s.ended)
+	stopOnce(s.srv, s.ended)
 	s.srv = nil
 	return nil
 }
 
-// end ends the server, unless it has ended already, and returns when it has.
-func end(srv *server.Server, once *sync.Once) {
+// stopOnce stops the server unless it is already stopped, and waits until it has stopped.
+func stopOnce(srv *server.Server, once *sync.Once) {
 	once.Do(func() {
 		srv.Stop()
 		srv.Release()

@@ -1,4 +1,4 @@
-// Command redis-benchmark measures how fast a server answers.
+// Command redis-benchmark measures a server's throughput and latency.
 package main
 
 import (

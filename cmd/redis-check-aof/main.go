@@ -1,4 +1,4 @@
-// Command redis-check-aof checks the files of an AOF and cuts off what can't be loaded.
+// Command redis-check-aof validates append-only files and can truncate a corrupt tail.
 package main
 
 import (

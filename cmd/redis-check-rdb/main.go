@@ -1,4 +1,4 @@
-// Command redis-check-rdb checks RDB files, and tells what is in them.
+// Command redis-check-rdb validates RDB files and summarizes their contents.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Command redis-cli is the client for people and scripts.
+// Command redis-cli is the command-line client, for interactive use and for scripts.
 package main
 
 import (
@@ -9,6 +9,6 @@ import (
 )
 
 func main() {
-	process.ReserveTitle() // first of all: it needs the memory of the arguments
+	process.ReserveTitle() // must come first, because it reuses the memory of the arguments
 	os.Exit(cli.Main(os.Args))
 }

@@ -1,4 +1,4 @@
-// Command redis-console shows a Redis in the browser, and steers it from there.
+// Command redis-console serves a web interface for inspecting and managing a Redis-compatible server.
 package main
 
 import (

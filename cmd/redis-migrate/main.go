@@ -1,4 +1,4 @@
-// Command redis-migrate moves a live data set from any Redis to any other.
+// Command redis-migrate copies a live data set between Redis-compatible servers.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command redis-sentinel is redis-server in Sentinel mode. The mode follows from the name: a link called redis-sentinel
-// to redis-server does the same.
+// Command redis-sentinel is redis-server in Sentinel mode. The program name selects the mode, so a link named
+// redis-sentinel to redis-server is equivalent.
 package main
 
 import (
@@ -10,6 +10,6 @@ import (
 )
 
 func main() {
-	process.ReserveTitle() // first of all: it needs the memory of the arguments
+	process.ReserveTitle() // must come first, because it reuses the memory of the arguments
 	os.Exit(node.Main(os.Args))
 }

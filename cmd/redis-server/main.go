@@ -1,8 +1,7 @@
-// Command redis-server is the server.
+// Command redis-server is the Vermilion server.
 //
-// default.pgo is a processor profile of it. It tells the compiler which paths are travelled most, so that a
-// request takes up to a sixth fewer instructions. go generate makes it anew, which is of use when these paths have
-// changed a lot.
+// default.pgo is a CPU profile for profile-guided optimization, which saves up to a sixth of the instructions per
+// request. Run go generate to record it again after hot paths have changed or their functions were renamed.
 package main
 
 //go:generate -command profile go test -run=- -benchtime=9s -o=/dev/null -cpuprofile=default.pgo
@@ -16,6 +15,6 @@ import (
 )
 
 func main() {
-	process.ReserveTitle() // first of all: it needs the memory of the arguments
+	process.ReserveTitle() // must come first, because it reuses the memory of the arguments
 	os.Exit(node.Main(os.Args))
 }

@@ -206,9 +206,9 @@ func TestReplaceKeepsUsers(t *testing.T) {
 		}
 	}
 	stays, goes := us.Get("stays"), us.Get("goes")
-	gone, err := us.Replace("f", "user stays off\nuser new on")
-	if err != nil || !slices.Equal(gone, []*User{goes}) {
-		t.Fatalf("gone: %v, error %v", gone, err)
+	deleted, err := us.Replace("f", "user stays off\nuser new on")
+	if err != nil || !slices.Equal(deleted, []*User{goes}) {
+		t.Fatalf("gone: %v, error %v", deleted, err)
 	}
 	if us.Get("stays") != stays || stays.Enabled() {
 		t.Error("sessions do not hear of the user's new rules")

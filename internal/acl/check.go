@@ -8,24 +8,24 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// Verdict is whether a user may do something, or what stands in the way. Of several reasons the greatest is told.
+// Verdict is the result of a permission check. If several selectors deny a command, the greatest Verdict is reported.
 type Verdict uint8
 
-// The verdicts.
+// Results of a permission check.
 const (
 	Allowed Verdict = iota
 	DeniedDatabase
 	DeniedCommand
 	DeniedKey
 	DeniedChannel
-	DeniedLogin       // of Log only, as what follows
-	DeniedCertificate // it names no user
-	verdicts
+	DeniedLogin       // this and the next verdict occur only in the ACL log
+	DeniedCertificate // the client certificate matches no user
+	numVerdicts
 )
 
-// settle decides what can be decided without knowing a command. It must be called when the rules of the user, or of one
+// rebuildSelectors recomputes u.selectors and u.unrestricted. It must be called after the rules of the user, or of one
 // of its roles, have changed.
-func (u *User) settle() {
+func (u *User) rebuildSelectors() {
 	u.selectors = u.own
 	if len(u.roles) != 0 {
 		u.selectors = nil
@@ -34,26 +34,26 @@ func (u *User) settle() {
 		}
 		u.selectors = append(u.selectors, u.own...) // last: users with a role often have no rules of their own
 	}
-	u.free = slices.ContainsFunc(u.selectors, func(s selector) bool {
-		return s.allCommands && s.allKeys && s.allChannels && !s.databases.some
+	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool {
+		return s.allCommands && s.allKeys && s.allChannels && !s.databases.restricted
 	})
 }
 
-// Free says that the user may do everything.
-func (u *User) Free() bool { return u.free }
+// Unrestricted reports whether the user may run any command on any key, channel and database.
+func (u *User) Unrestricted() bool { return u.unrestricted }
 
-// Check says whether the user may run a command line while a database is selected. If a key, a channel or another
-// database is denied, pos is its place in argv.
+// Check decides whether the user may run a command with database db selected. If a key, a channel or another database
+// is denied, pos is its index in argv.
 func (u *User) Check(row *cmdtable.Row, argv [][]byte, db int) (v Verdict, pos int) {
-	if u.free {
+	if u.unrestricted {
 		return Allowed, 0
 	}
 	return u.check(row, argv, db)
 }
 
 func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, pos int) {
-	var room [16]cmdtable.KeyRef
-	keys := row.CheckedKeys(argv, room[:0])
+	var buf [16]cmdtable.KeyRef
+	keys := row.CheckedKeys(argv, buf[:0])
 	worst = DeniedDatabase
 	for i := range u.selectors {
 		v, at := u.selectors[i].check(row, argv, keys, db)
@@ -68,7 +68,7 @@ func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, p
 }
 
 func (s *selector) check(row *cmdtable.Row, argv [][]byte, keys []cmdtable.KeyRef, db int) (v Verdict, pos int) {
-	if s.databases.some {
+	if s.databases.restricted {
 		if ok, pos := s.databases.check(row, argv, len(keys) != 0, db); !ok {
 			return DeniedDatabase, pos
 		}
@@ -99,7 +99,7 @@ func (s *selector) allowsCommand(row *cmdtable.Row, argv [][]byte) bool {
 	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[row.ID], func(a string) bool { return strings.EqualFold(a, string(argv[1])) })
 }
 
-// accessOf is what a command does with the user's data in a key.
+// accessOf returns the ACL permissions that a key with these flags requires.
 func accessOf(f cmdtable.KeyFlags) (a Access) {
 	if f&cmdtable.Access != 0 {
 		a |= Read
@@ -116,14 +116,14 @@ func (s *selector) allowsKey(key []byte, a Access) bool {
 	})
 }
 
-// allowsChannel says whether a channel may be used. To subscribe to a pattern, that very pattern must be allowed.
+// allowsChannel reports whether a channel may be used. A pattern subscription must equal an allowed pattern literally.
 func (s *selector) allowsChannel(name []byte, pattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(p string) bool {
 		return pattern && p == string(name) || !pattern && glob.Match([]byte(p), name, false)
 	})
 }
 
-// AllowsChannel says whether the user may use a channel, or subscribe to a pattern.
+// AllowsChannel reports whether the user may use a channel, or subscribe to a pattern.
 func (u *User) AllowsChannel(name []byte, pattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(name, pattern) })
 }
@@ -134,7 +134,7 @@ func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes
 	return u.allowsWith(row, argv, db, func(s *selector) bool {
 		for _, prefix := range prefixes {
 			for _, how := range [...]Access{Read, Write} {
-				if a&how != 0 && !s.usesPrefix([]byte(prefix), how) {
+				if a&how != 0 && !s.allowsPrefix([]byte(prefix), how) {
 					return false
 				}
 			}
@@ -145,11 +145,11 @@ func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes
 
 // allowsWith reports whether one selector both allows a command line and meets a further condition.
 func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition func(s *selector) bool) bool {
-	if u.free {
+	if u.unrestricted {
 		return true
 	}
-	var room [16]cmdtable.KeyRef
-	keys := row.CheckedKeys(argv, room[:0])
+	var buf [16]cmdtable.KeyRef
+	keys := row.CheckedKeys(argv, buf[:0])
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		v, _ := s.check(row, argv, keys, db)
@@ -160,8 +160,9 @@ func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition fu
 	return false
 }
 
-// usesPrefix: one pattern must do for all of these keys, so it ends with a star that means any text.
-func (s *selector) usesPrefix(prefix []byte, how Access) bool {
+// allowsPrefix reports whether a single pattern grants the access to all keys with the prefix. Such a pattern must end
+// with an unescaped '*'.
+func (s *selector) allowsPrefix(prefix []byte, how Access) bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {
 		text, ok := strings.CutSuffix(p.pattern, "*")
 		escapes := len(text) - len(strings.TrimRight(text, `\`))
@@ -169,8 +170,8 @@ func (s *selector) usesPrefix(prefix []byte, how Access) bool {
 	})
 }
 
-// ReadsAllKeys says whether the user may run a command line that reads keys which it does not name (SORT ... BY, GET)
-// while a database is selected.
+// ReadsAllKeys reports whether one selector allows the command in database db and also allows reading every key.
+// Commands that read keys which they do not name (SORT ... BY, GET) require this.
 func (u *User) ReadsAllKeys(row *cmdtable.Row, argv [][]byte, db int) bool {
 	return u.allowsWith(row, argv, db, func(s *selector) bool {
 		return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {

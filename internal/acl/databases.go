@@ -8,24 +8,24 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// databases are the databases in which a selector's rules allow anything: all, unless some is set.
+// databases is the set of databases that a selector allows. It is all databases unless restricted is set.
 type databases struct {
-	some bool
-	list []int // ascending
+	restricted bool
+	list       []int // ascending
 }
 
 func (d databases) allows(db int) bool {
-	if !d.some {
+	if !d.restricted {
 		return true
 	}
 	_, ok := slices.BinarySearch(d.list, db)
 	return ok
 }
 
-// String is the rule that makes them: alldbs, resetdbs or db=0,2.
+// String returns the ACL rule for the set: alldbs, resetdbs or, for example, db=0,2.
 func (d databases) String() string {
 	switch {
-	case !d.some:
+	case !d.restricted:
 		return "alldbs"
 	case len(d.list) == 0:
 		return "resetdbs"
@@ -37,9 +37,9 @@ func (d databases) String() string {
 	return "db=" + strings.Join(numbers, ",")
 }
 
-// parseDatabases takes what stands behind db=.
+// parseDatabases parses the list that follows "db=".
 func parseDatabases(text string) (d databases, err error) {
-	d.some = true
+	d.restricted = true
 	for word := range strings.SplitSeq(text, ",") {
 		if strings.Trim(word, "-0123456789") != "" || word == "" {
 			return d, ErrSyntax
@@ -59,10 +59,10 @@ func parseDatabases(text string) (d databases, err error) {
 // is the argument that names a forbidden database, or 0 if there is no such argument.
 func (d databases) check(row *cmdtable.Row, argv [][]byte, hasKeys bool, db int) (ok bool, pos int) {
 	if row.DBs&cmdtable.DBAll != 0 {
-		return !d.some, 0
+		return !d.restricted, 0
 	}
-	var room [4]cmdtable.DBRef
-	for _, ref := range row.Databases(argv, db, hasKeys, room[:0]) {
+	var buf [4]cmdtable.DBRef
+	for _, ref := range row.Databases(argv, db, hasKeys, buf[:0]) {
 		if !d.allows(ref.DB) {
 			return false, ref.Pos
 		}

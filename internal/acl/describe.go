@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Flags are the words for what the user is apart from its rules, in the order in which they are shown. Valkey does not
-// show the usual sanitize-payload; brief leaves it out.
+// Flags returns the user's flags in the order of ACL GETUSER. brief omits the default flag sanitize-payload, as Valkey
+// does.
 func (u *User) Flags(brief bool) (words []string) {
 	if u.enabled {
 		words = append(words, "on")
@@ -18,7 +18,7 @@ func (u *User) Flags(brief bool) (words []string) {
 	if u.nopass {
 		words = append(words, "nopass")
 	}
-	if u.trusted {
+	if u.skipSanitize {
 		words = append(words, "skip-sanitize-payload")
 	} else if !brief {
 		words = append(words, "sanitize-payload")
@@ -26,10 +26,10 @@ func (u *User) Flags(brief bool) (words []string) {
 	return words
 }
 
-// Passwords are the hashes of the user's passwords.
+// Passwords returns the hex-encoded SHA-256 hashes of the user's passwords.
 func (u *User) Passwords() []string { return u.passwords }
 
-// Roles are the names of the user's roles.
+// Roles returns the names of the user's roles.
 func (u *User) Roles() (names []string) {
 	for _, r := range u.roles {
 		names = append(names, r.Name)
@@ -37,7 +37,7 @@ func (u *User) Roles() (names []string) {
 	return names
 }
 
-// line is the line of a file that makes the same user.
+// line returns the ACL file line that recreates the user.
 func (u *User) line(brief bool) string {
 	words := append([]string{"user", u.Name}, u.Flags(brief)...)
 	for _, p := range u.passwords {
@@ -50,10 +50,10 @@ func (u *User) line(brief bool) string {
 	return strings.Join(words, " ")
 }
 
-// line is the line of a file that makes the same role.
+// line returns the ACL file line that recreates the role.
 func (r *Role) line() string { return "role " + r.Name + " " + r.permissions.String() }
 
-// Lines are the lines of a file that make the same roles and users, the roles first. For brief see User.Flags.
+// Lines returns the ACL file lines for all roles, then all users. For brief, see User.Flags.
 func (us *Users) Lines(brief bool) (lines []string) {
 	for _, r := range us.Roles() {
 		lines = append(lines, r.line())
@@ -64,8 +64,8 @@ func (us *Users) Lines(brief bool) (lines []string) {
 	return lines
 }
 
-// Digest tells whether two servers have the same users and roles: it is the SHA-256 of all Lines, combined by exclusive
-// or, in hexadecimal.
+// Digest returns the hex-encoded XOR of the SHA-256 hashes of all Lines. Servers with the same users and roles have the
+// same digest.
 func (us *Users) Digest(brief bool) string {
 	var digest [sha256.Size]byte
 	for _, line := range us.Lines(brief) {
@@ -75,7 +75,7 @@ func (us *Users) Digest(brief bool) string {
 	return hex.EncodeToString(digest[:])
 }
 
-// String is the rules that give the same permissions.
+// String returns the ACL rules that recreate the permissions.
 func (p permissions) String() string {
 	var words []string
 	for i := range p {
@@ -84,7 +84,7 @@ func (p permissions) String() string {
 		if !p[i].allChannels {
 			channels = strings.TrimSpace("resetchannels " + channels)
 		}
-		if p[i].databases.some {
+		if p[i].databases.restricted {
 			channels += " " + d.Databases
 		}
 		text := strings.TrimSpace(d.Keys + " " + channels + " " + d.Commands)
@@ -96,13 +96,13 @@ func (p permissions) String() string {
 	return strings.Join(words, " ")
 }
 
-// Selector is a set of rules in words, as ACL GETUSER shows it.
+// Selector is the text form of a selector, as ACL GETUSER shows it.
 type Selector struct{ Commands, Keys, Channels, Databases string }
 
-// Selectors are the user's own rules and those in parentheses, without those of its roles.
+// Selectors returns the user's own selectors, root selector first, without those of its roles.
 func (u *User) Selectors() []Selector { return u.own.Selectors() }
 
-// Selectors are the rules outside parentheses and those inside.
+// Selectors returns the text form of each selector, root selector first.
 func (p permissions) Selectors() []Selector {
 	all := make([]Selector, len(p))
 	for i := range p {
@@ -132,10 +132,10 @@ func (s *selector) describe() (d Selector) {
 	return d
 }
 
-// accessSigns stand before a key pattern.
+// accessSigns maps an access mode to the prefix of its key pattern rule.
 var accessSigns = map[Access]string{Read | Write: "~", Read: "%R~", Write: "%W~"}
 
-// sign stands before a command or a category.
+// sign returns the prefix of a rule that allows or denies a command or category.
 func sign(on bool) string {
 	if on {
 		return "+"
@@ -143,8 +143,7 @@ func sign(on bool) string {
 	return "-"
 }
 
-// describeCommands is the rules about commands behind those for all or none, which also decide about commands of later
-// versions.
+// describeCommands returns the command rules. They begin with +@all or -@all, which also covers future commands.
 func (s *selector) describeCommands() string {
-	return strings.Join(append([]string{sign(s.later) + "@all"}, s.rules...), " ")
+	return strings.Join(append([]string{sign(s.futureCommands) + "@all"}, s.rules...), " ")
 }

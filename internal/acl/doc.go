@@ -1,21 +1,20 @@
-// Package acl controls access to a server: users with their passwords, and the commands, keys and channels that each
-// may use (https://redis.io/docs/management/security/acl/).
+// Package acl implements Redis access control lists: users, their passwords, and the commands, keys and channels that
+// each user may use. See https://redis.io/docs/management/security/acl/ and acl.c in Redis.
 //
 //	Users ── name ──> User ── passwords (SHA-256)
-//	   │                ├──── permissions: selectors, the first one for the rules outside parentheses
-//	   │                │         commands   a bit per row of the command table
+//	   │                ├──── permissions: the root selector, then one selector per (...)
+//	   │                │         commands   one bit per row of the command table
 //	   │                │         keys       patterns, each for reading, writing or both
 //	   │                │         channels   patterns
 //	   │                ▼
 //	   └──── name ──> Role ── permissions
 //
-// A command is allowed if one of the selectors, those of the roles too, allows all of it. They are put together when
-// rules change, not for each command. Then it is also decided whether a user may do everything, so that the check of
-// every command is one comparison for it.
+// A command is allowed if a single selector of the user or of its roles allows the command and all of its keys and
+// channels. The combined list of selectors is computed when rules change. So is a flag for unrestricted users, for whom
+// the per-command check is a single comparison.
 //
-// Rules come as words ("on", ">password", "~key:*", "+@read", "(%R~a* +get)") and a user is written back as words that
-// make the same one. A change of several words happens as a whole or not at all. Roles take the same words, but those
-// about passwords and roles.
+// Rules are words such as "on", ">password", "~key:*", "+@read" and "(%R~a* +get)". A list of rules is applied
+// atomically. Roles accept only the permission rules, not those for passwords, flags or roles.
 //
-// Only Log has a lock: users are read by many threads and changed when all of them stand still.
+// Only Log has a lock. Users may be read concurrently, and are changed only while the gate is held exclusively.
 package acl

@@ -16,8 +16,9 @@ type Declaration struct {
 	Rules []string
 }
 
-// Declare checks the words of such a line, which come after those of earlier ones. Commands and roles that are not
-// known are no error yet: it is found when the server starts. bad is the index of the word at fault.
+// Declare parses and validates a user or role line. earlier holds the preceding declarations, to detect duplicates.
+// Unknown commands and roles are accepted here and rejected later by Load. On error, bad is the index of the invalid
+// word.
 func Declare(earlier []Declaration, words []string) (d Declaration, bad int, err error) {
 	d = Declaration{Kind: words[0], Name: words[1]}
 	if slices.ContainsFunc(earlier, func(e Declaration) bool { return e.Kind == d.Kind && e.Name == d.Name }) {
@@ -47,21 +48,20 @@ func errDuplicate(kind string) error {
 	return RuleError("Duplicate " + kind + " found. A " + kind + " can only be defined once in config files")
 }
 
-// begin makes a user or a role without rules. apply changes it by a rule, and keep puts it among the others.
-func (us *Users) begin(kind, name string) (apply func(rule string) error, keep func()) {
+// begin creates a user or role without rules. apply applies one rule to it, and commit adds it to us.
+func (us *Users) begin(kind, name string) (apply func(rule string) error, commit func()) {
 	if kind == "role" {
 		r := us.newRole(name)
-		return func(rule string) error { return us.permit(&r.permissions, rule) }, func() { us.putRole(r) }
+		return func(rule string) error { return us.applyPermission(&r.permissions, rule) }, func() { us.putRole(r) }
 	}
 	u := us.newUser(name)
 	return func(rule string) error { return us.apply(u, rule) }, func() {
-		u.settle()
+		u.rebuildSelectors()
 		us.put(u)
 	}
 }
 
-// Load makes the roles and users of the declarations, as the server starts. disabled are the users that are off, which
-// may be a mistake.
+// Load creates the declared roles and users at startup. disabled lists the users that are off, which may be unintended.
 func (us *Users) Load(all []Declaration) (disabled []string, err error) {
 	for _, kind := range kinds {
 		for _, d := range all {
@@ -71,14 +71,14 @@ func (us *Users) Load(all []Declaration) (disabled []string, err error) {
 			if !ValidName(d.Name) {
 				return nil, RuleError("Spaces not allowed in ACL usernames")
 			}
-			apply, keep := us.begin(kind, d.Name)
+			apply, commit := us.begin(kind, d.Name)
 			for _, rule := range d.Rules {
 				if err := apply(rule); err != nil {
 					const text = "Error loading ACL rule '%s' for the %s named '%s': %w"
 					return nil, fmt.Errorf(text, rule, kind, d.Name, err)
 				}
 			}
-			keep()
+			commit()
 			if kind == "user" && !us.byName[d.Name].enabled {
 				disabled = append(disabled, d.Name)
 			}
@@ -87,11 +87,12 @@ func (us *Users) Load(all []Declaration) (disabled []string, err error) {
 	return disabled, nil
 }
 
-// kinds are the first words of lines, in the order in which the lines are carried out: a user's roles must be there.
+// kinds lists the line types in processing order. Roles come first because users refer to them.
 var kinds = [...]string{"role", "user"}
 
-// Normal is the line of a configuration file, given as its words, as Lines would have it; "" if it makes no sense.
-func (us *Users) Normal(words []string) string {
+// Normalize converts the words of a user or role line to the form that Lines returns. It returns "" for an invalid
+// line.
+func (us *Users) Normalize(words []string) string {
 	trial := &Users{map[string]*User{}, us.roles, us.table, us.allChannels}
 	d, _, err := Declare(nil, words)
 	if err == nil {
@@ -109,7 +110,7 @@ func (us *Users) Normal(words []string) string {
 	return trial.byName[d.Name].line(false)
 }
 
-// put makes u the user of its name. Sessions keep their pointer to one that was there.
+// put stores u under its name. An existing user is overwritten in place, so that sessions' pointers stay valid.
 func (us *Users) put(u *User) {
 	if old := us.byName[u.Name]; old != nil {
 		*old = *u
@@ -118,24 +119,24 @@ func (us *Users) put(u *User) {
 	us.byName[u.Name] = u
 }
 
-// Text is the content of an ACL file: a line for each role and each user.
+// Text returns the contents of an ACL file, with one line per role and user.
 func (us *Users) Text() string { return strings.Join(us.Lines(false), "\n") + "\n" }
 
-// Replace makes the users and roles those of an ACL file, and returns the users that are no more. The others stay the
-// same *User. If a line is wrong nothing changes, and the error tells of all wrong lines.
-func (us *Users) Replace(path, text string) (gone []*User, err error) {
+// Replace replaces all users and roles with those in an ACL file and returns the deleted users. Users that remain keep
+// their *User. If any line is invalid, nothing changes and the error describes all invalid lines.
+func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 	next := &Users{map[string]*User{}, map[string]*Role{}, us.table, us.allChannels}
-	var wrong strings.Builder
+	var errs strings.Builder
 	for _, kind := range kinds {
 		for i, line := range strings.Split(text, "\n") {
 			words := strings.Split(strings.Trim(line, " \t\r\n"), " ")
 			if words[0] != "" && (words[0] == "role") == (kind == "role") {
-				wrong.WriteString(next.loadLine(path, i+1, words))
+				errs.WriteString(next.loadLine(path, i+1, words))
 			}
 		}
 	}
-	if wrong.Len() != 0 {
-		return nil, errors.New(wrong.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+	if errs.Len() != 0 {
+		return nil, errors.New(errs.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
 	if next.byName[DefaultName] == nil {
 		next.byName[DefaultName] = next.newDefault()
@@ -146,17 +147,17 @@ func (us *Users) Replace(path, text string) (gone []*User, err error) {
 		if next.byName[name] != nil {
 			us.byName[name] = u
 		} else {
-			gone = append(gone, u)
+			deleted = append(deleted, u)
 		}
 	}
 	for _, u := range next.byName {
 		us.put(u)
 	}
-	return gone, nil
+	return deleted, nil
 }
 
-// loadLine makes the user or the role of one line, and returns what is wrong with it.
-func (us *Users) loadLine(path string, n int, words []string) (wrong string) {
+// loadLine creates the user or role on line n and returns its error messages, if any.
+func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 	kind := words[0]
 	switch {
 	case kind == "role" && len(words) < 2:
@@ -179,22 +180,22 @@ func (us *Users) loadLine(path string, n int, words []string) (wrong string) {
 	if open != "" {
 		return fmt.Sprintf("%s:%d: Unmatched parenthesis in selector definition.", path, n)
 	}
-	apply, keep := us.begin(kind, name)
-	told := false
+	apply, commit := us.begin(kind, name)
+	reported := false
 	for _, rule := range rules {
 		rule = strings.Trim(rule, "\t\r\n")
 		err := apply(rule)
 		switch {
-		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole): // no secret is in it
-			wrong += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", path, n, rule, err)
-		case err != nil && !told:
+		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole): // such a rule contains no password
+			errs += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", path, n, rule, err)
+		case err != nil && !reported:
 			if kind == "role" {
 				err = fmt.Errorf("Error in role declaration: %w", err)
 			}
-			wrong += fmt.Sprintf("%s:%d: %s. ", path, n, err)
-			told = true
+			errs += fmt.Sprintf("%s:%d: %s. ", path, n, err)
+			reported = true
 		}
 	}
-	keep()
-	return wrong
+	commit()
+	return errs
 }

@@ -8,41 +8,41 @@ import (
 // Context is where a command was denied.
 type Context uint8
 
-// The contexts.
+// Values of the context field in ACL LOG.
 const (
 	TopLevel Context = iota
 	InMulti
 	InScript
 )
 
-// Entry is something that was denied, once or several times in a row.
+// Entry is an ACL LOG entry. It covers one or more identical denials.
 type Entry struct {
-	ID      int64 // counts the entries since the start
+	ID      int64 // sequence number since startup
 	Count   int64
 	Verdict Verdict
 	Context Context
 	Object  string // the command, key or channel
 	User    string
-	FirstMs int64  // of the first time, Unix ms
-	TimeMs  int64  // of the last time, Unix ms
-	Client  string // the line of CLIENT LIST, as of the last time
+	FirstMs int64  // time of the first denial, in Unix ms
+	TimeMs  int64  // time of the latest denial, in Unix ms
+	Client  string // the client's CLIENT LIST line at the latest denial
 }
 
-// Log remembers what was denied, the latest first. Any goroutine may use it.
+// Log is the ACL log, ordered newest first. It is safe for concurrent use.
 type Log struct {
 	mu      sync.Mutex
 	entries []Entry
 	nextID  int64
-	denials [verdicts]int64
+	denials [numVerdicts]int64
 }
 
 const (
-	logGroupMs = 60_000 // the same within this time is one entry
-	logScan    = 10     // how many of the latest entries may be the same one
+	logGroupMs = 60_000 // identical denials within this interval share an entry
+	logScan    = 10     // number of recent entries searched for an identical denial
 )
 
-// Add notes that something was denied; most is how many entries are kept.
-func (l *Log) Add(e Entry, most int) {
+// Add records a denial and trims the log to limit entries.
+func (l *Log) Add(e Entry, limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.denials[e.Verdict]++
@@ -60,7 +60,7 @@ func (l *Log) Add(e Entry, most int) {
 		l.nextID++
 	}
 	l.entries = slices.Insert(l.entries, 0, e)
-	l.entries = l.entries[:min(len(l.entries), most)]
+	l.entries = l.entries[:min(len(l.entries), limit)]
 }
 
 // Latest returns up to n entries, the latest first.
@@ -70,14 +70,14 @@ func (l *Log) Latest(n int64) []Entry {
 	return slices.Clone(l.entries[:max(0, min(n, int64(len(l.entries))))])
 }
 
-// Denials is how often something was denied for this reason since the start.
+// Denials returns the number of denials with verdict v since startup.
 func (l *Log) Denials(v Verdict) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.denials[v]
 }
 
-// Reset forgets all entries.
+// Reset removes all entries.
 func (l *Log) Reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

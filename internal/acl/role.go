@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Role is rules under a name, for the users that have it.
+// Role is a named set of permissions that users can share.
 type Role struct {
 	Name string
 	permissions
@@ -14,7 +14,7 @@ type Role struct {
 
 func (us *Users) newRole(name string) *Role { return &Role{name, us.newPermissions()} }
 
-// validRole says why a role can't be called so. Files and the rule role= must be able to name it.
+// validRole returns an error if name cannot be written in an ACL file or in a role= rule.
 func validRole(name string) error {
 	switch {
 	case name == "":
@@ -29,8 +29,8 @@ func validRole(name string) error {
 	return nil
 }
 
-// SetRole changes a role by rules, and makes it if there is none. All rules are applied, or none: then the error is
-// what ACL SETROLE replies. The new rules hold at once for users with the role.
+// SetRole applies rules to a role, creating it if necessary. Either all rules are applied or none; the error text is
+// the ACL SETROLE reply. The change takes effect immediately for all users with the role.
 func (us *Users) SetRole(name string, rules []string) error {
 	if err := validRole(name); err != nil {
 		return err
@@ -39,7 +39,7 @@ func (us *Users) SetRole(name string, rules []string) error {
 	if r := us.roles[name]; r != nil {
 		next.permissions = r.permissions.clone()
 	}
-	err := applyAll("SETROLE", rules, func(rule string) error { return us.permit(&next.permissions, rule) })
+	err := applyAll("SETROLE", rules, func(rule string) error { return us.applyPermission(&next.permissions, rule) })
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (us *Users) SetRole(name string, rules []string) error {
 	return nil
 }
 
-// putRole makes r the role of its name.
+// putRole stores r under its name. An existing role is overwritten in place and its users are updated.
 func (us *Users) putRole(r *Role) {
 	old := us.roles[r.Name]
 	if old == nil {
@@ -55,13 +55,13 @@ func (us *Users) putRole(r *Role) {
 		return
 	}
 	*old = *r
-	for _, u := range us.Having(old) {
-		u.settle()
+	for _, u := range us.UsersWithRole(old) {
+		u.rebuildSelectors()
 	}
 }
 
-// giveRoles replaces the roles of u by a list of names.
-func (us *Users) giveRoles(u *User, names string) error {
+// setRoles replaces the roles of u with those in a comma-separated list.
+func (us *Users) setRoles(u *User, names string) error {
 	var roles []*Role
 	for name := range strings.SplitSeq(names, ",") {
 		r := us.roles[name]
@@ -78,7 +78,7 @@ func (us *Users) giveRoles(u *User, names string) error {
 	return nil
 }
 
-// GetRole returns a role, nil if there is none.
+// GetRole returns the named role, or nil.
 func (us *Users) GetRole(name string) *Role { return us.roles[name] }
 
 // Roles returns the roles in the order of their names.
@@ -86,13 +86,13 @@ func (us *Users) Roles() []*Role {
 	return slices.SortedFunc(maps.Values(us.roles), func(a, b *Role) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// Having returns the users that have a role, in the order of their names.
-func (us *Users) Having(r *Role) []*User {
+// UsersWithRole returns the users that have a role, sorted by name.
+func (us *Users) UsersWithRole(r *Role) []*User {
 	return slices.DeleteFunc(us.All(), func(u *User) bool { return !slices.Contains(u.roles, r) })
 }
 
-// DeleteRoles removes roles and returns how many there were. If a user has one of them nothing is removed, and the
-// error is what ACL DELROLE replies.
+// DeleteRoles deletes roles and returns how many existed. If any of them is assigned to a user, nothing is deleted and
+// the error text is the ACL DELROLE reply.
 func (us *Users) DeleteRoles(names []string) (deleted int, err error) {
 	used := map[*Role]bool{}
 	for _, u := range us.byName {

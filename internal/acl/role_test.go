@@ -185,7 +185,7 @@ func TestNormal(t *testing.T) {
 		"role reader +get ~a": true, "role reader +get ~b": false,
 		"user bob on role=reader": true, "user bob off role=reader": false, "user bob on role=none": false,
 	} {
-		if got := slices.Contains(us.Lines(false), us.Normal(strings.Fields(line))); got != same {
+		if got := slices.Contains(us.Lines(false), us.Normalize(strings.Fields(line))); got != same {
 			t.Errorf("%s: %v", line, got)
 		}
 	}

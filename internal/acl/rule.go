@@ -9,12 +9,12 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// RuleError is why a rule cannot be applied, in the words that clients see.
+// RuleError describes an invalid rule. Its text is sent to clients.
 type RuleError string
 
 func (e RuleError) Error() string { return string(e) }
 
-// What can be wrong with a rule.
+// Errors for invalid rules. The texts match Redis and Valkey.
 const (
 	ErrSyntax        RuleError = "Syntax error"
 	ErrUnknown       RuleError = "Unknown command or category name in ACL"
@@ -27,17 +27,17 @@ const (
 	ErrNoRole        RuleError = "The specified ACL role does not exist"
 )
 
-// shown is a rule as errors show it: up to its first zero byte.
-func shown(rule string) string {
+// truncateAtNul returns rule up to its first zero byte, as Redis prints it in errors.
+func truncateAtNul(rule string) string {
 	rule, _, _ = strings.Cut(rule, "\x00")
 	return rule
 }
 
-// ValidName says whether a user may be called so: no white space, no zero byte.
+// ValidName reports whether name is a valid user name, that is, contains no white space or zero byte.
 func ValidName(name string) bool { return !strings.ContainsAny(name, " \t\n\v\f\r\x00") }
 
-// Set changes a user by rules, and makes it if there is none. All rules are applied, or none: then the error is what
-// ACL SETUSER replies.
+// Set applies rules to a user, creating it if necessary. Either all rules are applied or none; the error text is the
+// ACL SETUSER reply.
 func (us *Users) Set(name string, rules []string) error {
 	u := us.byName[name]
 	next := us.newUser(name)
@@ -47,27 +47,27 @@ func (us *Users) Set(name string, rules []string) error {
 	if err := applyAll("SETUSER", rules, func(rule string) error { return us.apply(next, rule) }); err != nil {
 		return err
 	}
-	next.settle()
+	next.rebuildSelectors()
 	us.put(next)
 	return nil
 }
 
-// applyAll applies the rules of a command, up to the first one that is wrong.
+// applyAll applies the rules given to a command, stopping at the first invalid rule.
 func applyAll(command string, words []string, apply func(rule string) error) error {
 	rules, open := joinSelectors(words)
 	if open != "" {
-		return RuleError("Unmatched parenthesis in acl selector starting at '" + shown(open) + "'.")
+		return RuleError("Unmatched parenthesis in acl selector starting at '" + truncateAtNul(open) + "'.")
 	}
 	for _, rule := range rules {
 		if err := apply(rule); err != nil {
-			return fmt.Errorf("Error in ACL %s modifier '%s': %w", command, shown(rule), err)
+			return fmt.Errorf("Error in ACL %s modifier '%s': %w", command, truncateAtNul(rule), err)
 		}
 	}
 	return nil
 }
 
-// joinSelectors puts words from one that begins with "(" to the one that ends with ")" together. open is the first word
-// of a parenthesis that is never closed.
+// joinSelectors joins the words of each parenthesized selector into a single rule. If a parenthesis is never closed,
+// open is the word that opened it.
 func joinSelectors(words []string) (rules []string, open string) {
 	start := -1
 	for i, w := range words {
@@ -95,7 +95,7 @@ func (us *Users) apply(u *User, rule string) error {
 	case "on", "off":
 		u.enabled = word == "on"
 	case "skip-sanitize-payload", "sanitize-payload":
-		u.trusted = word == "skip-sanitize-payload"
+		u.skipSanitize = word == "skip-sanitize-payload"
 	case "nopass", "resetpass":
 		u.nopass, u.passwords = word == "nopass", nil
 	case "resetroles":
@@ -107,15 +107,15 @@ func (us *Users) apply(u *User, rule string) error {
 		case rule != "" && strings.ContainsRune("><#!", rune(rule[0])):
 			return u.setPassword(rule[0], rule[1:])
 		case strings.HasPrefix(word, "role="):
-			return us.giveRoles(u, rule[len("role="):])
+			return us.setRoles(u, rule[len("role="):])
 		}
-		return us.permit(&u.own, rule)
+		return us.applyPermission(&u.own, rule)
 	}
 	return nil
 }
 
-// permit changes what a user or a role may do by one rule.
-func (us *Users) permit(p *permissions, rule string) error {
+// applyPermission applies one rule to the permissions of a user or role.
+func (us *Users) applyPermission(p *permissions, rule string) error {
 	switch {
 	case rule == "":
 	case strings.EqualFold(rule, "clearselectors"):
@@ -135,11 +135,11 @@ func (us *Users) permit(p *permissions, rule string) error {
 	return nil
 }
 
-// setPassword is >password, #hash, <password and !hash: the first two add it, the others take it away.
+// setPassword adds (>password, #hash) or removes (<password, !hash) a password.
 func (u *User) setPassword(op byte, text string) error {
 	hash := text
 	if op == '>' || op == '<' {
-		hash = hashed([]byte(text))
+		hash = hashPassword([]byte(text))
 	} else if len(hash) != 64 || strings.Trim(hash, "0123456789abcdef") != "" {
 		return ErrHash
 	}
@@ -172,7 +172,7 @@ func (s *selector) apply(rule string) error {
 	case "allcommands", "+@all", "nocommands", "-@all":
 		s.setAll(word == "allcommands" || word == "+@all")
 	case "alldbs", "resetdbs":
-		s.databases = databases{some: word == "resetdbs"}
+		s.databases = databases{restricted: word == "resetdbs"}
 	default:
 		if list, ok := strings.CutPrefix(word, "db="); ok {
 			dbs, err := parseDatabases(list)
@@ -194,7 +194,7 @@ func (s *selector) apply(rule string) error {
 	return nil
 }
 
-// applyKeys is ~pattern or %R~pattern, %W~pattern, %RW~pattern.
+// applyKeys applies a rule of the form ~pattern, %R~pattern, %W~pattern or %RW~pattern.
 func (s *selector) applyKeys(rule string) error {
 	if s.allKeys {
 		return ErrAfterAllKeys
@@ -234,7 +234,8 @@ func (s *selector) applyChannel(pattern string) error {
 	return nil
 }
 
-// applyCommand is +command, -command, +@category, -@category, +command|subcommand and +command|first-argument.
+// applyCommand applies a rule of the form +command, -command, +@category, -@category, +command|subcommand or
+// +command|first-argument.
 func (s *selector) applyCommand(name string, on bool) error {
 	if category, ok := strings.CutPrefix(name, "@"); ok {
 		cat := cmdtable.LookupCategory([]byte(category))
@@ -242,12 +243,12 @@ func (s *selector) applyCommand(name string, on bool) error {
 			return ErrUnknown
 		}
 		s.setCategory(cat, on)
-		s.keepRule(name, on)
+		s.recordRule(name, on)
 		return nil
 	}
 	if row := s.table.LookupFullName([]byte(name)); row != nil {
 		s.setCommand(row, on)
-		s.keepRule(name, on)
+		s.recordRule(name, on)
 		return nil
 	}
 	bar := strings.LastIndexByte(name, '|')
@@ -266,7 +267,7 @@ func (s *selector) applyCommand(name string, on bool) error {
 		return ErrUnknown
 	default:
 		s.allowFirstArg(row, arg)
-		s.keepRule(name, true)
+		s.recordRule(name, true)
 	}
 	return nil
 }

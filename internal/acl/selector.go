@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// permissions are what a user or a role may do: the rules that stand outside parentheses, then a selector for each pair
-// of them. There always is the first one.
+// permissions holds the selectors of a user or role. The first is the root selector, made of the rules outside
+// parentheses; it always exists.
 type permissions []selector
 
 func (us *Users) newPermissions() permissions { return permissions{us.newSelector()} }
@@ -18,7 +18,7 @@ func (us *Users) newSelector() selector {
 	return selector{table: us.table, allChannels: us.allChannels}
 }
 
-// clone is a copy that shares nothing that changes.
+// clone returns a deep copy.
 func (p permissions) clone() permissions {
 	c := make(permissions, len(p))
 	for i := range p {
@@ -27,19 +27,19 @@ func (p permissions) clone() permissions {
 	return c
 }
 
-// selector is a set of rules about commands, keys and channels that go together.
+// selector is a set of command, key, channel and database rules that must be satisfied together.
 type selector struct {
-	table       *cmdtable.Table
-	commands    bitmap           // by row ID
-	later       bool             // also commands that do not exist yet: the rules began with +@all
-	allCommands bool             // the rules allow all commands, without an exception
-	rules       []string         // about commands since the last one about all of them, as they were written
-	firstArgs   map[int][]string // by row ID: the command is allowed with one of these as its first argument
-	allKeys     bool
-	keys        []keyPattern
-	allChannels bool
-	channels    []string
-	databases   databases // replaced, never changed
+	table          *cmdtable.Table
+	commands       bitmap           // by row ID
+	futureCommands bool             // future commands are allowed: the rules began with +@all
+	allCommands    bool             // the rules allow all commands, without an exception
+	rules          []string         // command rules since the last +@all or -@all
+	firstArgs      map[int][]string // allowed first arguments, by row ID
+	allKeys        bool
+	keys           []keyPattern
+	allChannels    bool
+	channels       []string
+	databases      databases // replaced, never changed
 }
 
 // Access is what may be done with a key.
@@ -85,7 +85,7 @@ func (b *bitmap) set(id int, on bool) {
 // setAll allows or forbids every command.
 func (s *selector) setAll(on bool) {
 	s.commands, s.rules, s.firstArgs = nil, nil, nil
-	s.later, s.allCommands = on, on
+	s.futureCommands, s.allCommands = on, on
 	if on {
 		for id := range cmdtable.Count() {
 			s.commands.set(id, true)
@@ -103,9 +103,9 @@ func (s *selector) setCommand(row *cmdtable.Row, on bool) {
 	s.allCommands = s.allCommands && on
 }
 
-// keepRule notes a rule in place of those that it makes superfluous: the same one, and those about a command's
+// recordRule appends a rule to s.rules and removes the rules that it supersedes: those for the same name and for its
 // subcommands or first arguments.
-func (s *selector) keepRule(name string, on bool) {
+func (s *selector) recordRule(name string, on bool) {
 	name = strings.ToLower(name)
 	s.rules = slices.DeleteFunc(s.rules, func(rule string) bool {
 		old, ok := strings.CutPrefix(rule[1:], name)

@@ -14,24 +14,24 @@ import (
 // DefaultName is the user of connections that have not logged in.
 const DefaultName = "default"
 
-// User is one user. A session keeps the pointer; a change of the rules changes what it points to.
+// User is an ACL user. Sessions keep a *User, and rule changes update it in place.
 type User struct {
-	Name      string
-	enabled   bool
-	nopass    bool
-	trusted   bool     // payloads of RESTORE need not be looked through (skip-sanitize-payload)
-	passwords []string // SHA-256, in hexadecimal
-	own       permissions
-	roles     []*Role
+	Name         string
+	enabled      bool
+	nopass       bool
+	skipSanitize bool     // skip deep validation of RESTORE payloads (skip-sanitize-payload)
+	passwords    []string // SHA-256, in hexadecimal
+	own          permissions
+	roles        []*Role
 
-	// What follows is found out by settle.
-	selectors []selector // the selectors of the roles and the user's own: one of them must allow a command
-	free      bool       // to do everything, which spares the checks
+	// The following fields are computed by rebuildSelectors.
+	selectors    []selector // the selectors of the roles and the user's own: one of them must allow a command
+	unrestricted bool       // everything is allowed, so checks can be skipped
 }
 
-// Superuser may do everything. It is the user of the link to a master. Clients can't log in as it, and commands show no
-// more than its name.
-var Superuser = &User{Name: "(superuser)", free: true}
+// Superuser is the unrestricted user of the connection to a master. Clients cannot authenticate as it, and commands
+// show only its name.
+var Superuser = &User{Name: "(superuser)", unrestricted: true}
 
 // ClusterNode is the user of other nodes of the cluster, which log in with the cluster's secret to run distributed
 // searches. It may define and query any index, and do nothing else. It has the name that Redis shows for them.
@@ -44,7 +44,7 @@ func newClusterNode() *User {
 		s.setCommand(row, row.DBs == cmdtable.DBZero && row.Flags&cmdtable.Protected == 0)
 	}
 	u := &User{Name: Superuser.Name, own: permissions{s}}
-	u.settle()
+	u.rebuildSelectors()
 	return u
 }
 
@@ -52,16 +52,16 @@ func (us *Users) newUser(name string) *User {
 	return &User{Name: name, own: us.newPermissions()}
 }
 
-// Open says whether connections are this user's without a password.
-func (u *User) Open() bool { return u.enabled && u.nopass }
+// AllowsAnonymous reports whether the user is enabled and needs no password.
+func (u *User) AllowsAnonymous() bool { return u.enabled && u.nopass }
 
-// NoPassword says whether any password will do.
+// NoPassword reports whether any password is accepted.
 func (u *User) NoPassword() bool { return u.nopass }
 
-// Enabled says whether clients can log in as the user.
+// Enabled reports whether clients can authenticate as the user.
 func (u *User) Enabled() bool { return u.enabled }
 
-// Accepts says whether the user may log in with a password.
+// Accepts reports whether the user is enabled and the password is valid. The hashes are compared in constant time.
 func (u *User) Accepts(password []byte) bool {
 	if !u.enabled {
 		return false
@@ -69,19 +69,19 @@ func (u *User) Accepts(password []byte) bool {
 	if u.nopass {
 		return true
 	}
-	hash, ok := []byte(hashed(password)), false
+	hash, ok := []byte(hashPassword(password)), false
 	for _, p := range u.passwords {
 		ok = subtle.ConstantTimeCompare(hash, []byte(p)) == 1 || ok
 	}
 	return ok
 }
 
-func hashed(password []byte) string {
+func hashPassword(password []byte) string {
 	sum := sha256.Sum256(password)
 	return hex.EncodeToString(sum[:])
 }
 
-// clone is a copy that shares nothing that changes.
+// clone returns a copy of u that can be modified independently.
 func (u *User) clone() *User {
 	c := *u
 	c.passwords = slices.Clone(u.passwords)
@@ -89,12 +89,12 @@ func (u *User) clone() *User {
 	return &c
 }
 
-// Users are the users of a server, and the roles that they can have. There always is a user called default.
+// Users holds the users and roles of a server. The default user always exists.
 type Users struct {
 	byName      map[string]*User
 	roles       map[string]*Role
-	table       *cmdtable.Table // whose commands rules are about; renaming changes nothing here
-	allChannels bool            // what a new user may use (acl-pubsub-default)
+	table       *cmdtable.Table // the commands that rules refer to; unaffected by rename-command
+	allChannels bool            // new users may use all channels (acl-pubsub-default)
 }
 
 // NewUsers returns the users of a new server: default, which may do everything without a password.
@@ -109,14 +109,14 @@ func (us *Users) newDefault() *User {
 	for _, rule := range []string{"+@all", "~*", "&*", "on", "nopass"} {
 		_ = us.apply(u, rule) // none of these can fail
 	}
-	u.settle()
+	u.rebuildSelectors()
 	return u
 }
 
-// SetAllChannels says whether users made from now on may use all channels.
+// SetAllChannels sets whether users created from now on may use all channels.
 func (us *Users) SetAllChannels(all bool) { us.allChannels = all }
 
-// Get returns a user, nil if there is none.
+// Get returns the named user, or nil.
 func (us *Users) Get(name string) *User { return us.byName[name] }
 
 // Default returns the user of connections that have not logged in.
@@ -134,11 +134,11 @@ func (us *Users) Delete(name string) *User {
 	return u
 }
 
-// SetPassword gives the default user one password, or lets it in without any if that is empty (requirepass).
+// SetPassword implements requirepass. It sets the default user's only password; an empty password means nopass.
 func (us *Users) SetPassword(password string) {
 	u := us.Default()
 	u.passwords, u.nopass = nil, password == ""
 	if password != "" {
-		u.passwords = []string{hashed([]byte(password))}
+		u.passwords = []string{hashPassword([]byte(password))}
 	}
 }

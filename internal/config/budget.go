@@ -2,7 +2,7 @@ package config
 
 import "vermilion/internal/base/budget"
 
-// NewBudget returns the budget of one command of a client.
+// NewBudget returns the resource limits for one client command.
 func (c *Config) NewBudget() budget.Budget {
 	return budget.New(budget.Settings{
 		MaxMemory:    uint64(c.Maxmemory),

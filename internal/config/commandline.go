@@ -8,14 +8,14 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// commandLine is what the words after the program's name ask for.
+// commandLine holds the parsed arguments of the program.
 type commandLine struct {
-	file    bool   // the first word is a configuration file
-	stdin   bool   // "-": read more from standard input
-	options string // the other words as lines of a configuration file
+	file    bool   // the first argument is a configuration file
+	stdin   bool   // "-" was given: also read configuration from standard input
+	options string // the remaining arguments, as configuration file lines
 }
 
-// IsSentinel tells whether the program was called redis-sentinel, or valkey-sentinel, or with --sentinel.
+// IsSentinel reports whether the program was started as redis-sentinel or valkey-sentinel, or with --sentinel.
 func IsSentinel(args []string) bool {
 	if len(args) == 0 {
 		return false
@@ -27,9 +27,9 @@ func IsSentinel(args []string) bool {
 
 // parseCommandLine turns "--port 6380 --maxmemory 1gb" into the lines "port 6380" and "maxmemory 1gb".
 //
-// A word that starts with -- is an option's name, but for the word right after a name, which is its value
-// whatever it looks like. A name that has its value in the same word ("--port 6380") needs none. --save and
-// --sentinel may also go without a value, because Redis before 7.0 allowed that.
+// An argument that starts with -- is an option name, unless it directly follows a name, in which case it is that
+// option's value. A single argument may hold both name and value ("--port 6380"). --save and --sentinel may be given
+// without a value, because Redis before 7.0 allowed that.
 func parseCommandLine(args []string) commandLine {
 	var cl commandLine
 	var options []byte
@@ -38,7 +38,7 @@ func parseCommandLine(args []string) commandLine {
 		cl.file = true
 		i = 2
 	}
-	complete := true // the last name has a value
+	complete := true // the previous option already has its value
 	last := len(args) - 1
 	for ; i <= last; i++ {
 		arg := args[i]
@@ -71,7 +71,7 @@ func parseCommandLine(args []string) commandLine {
 	return cl
 }
 
-// absolute makes a path absolute. Only leading "../" are resolved, so that the path reads as it was given.
+// absolute makes a path absolute. As in Redis, only leading "../" elements are resolved.
 func (c *Config) absolute(path string) string {
 	path = strings.Trim(path, " \r\n\t")
 	if filepath.IsAbs(path) {
@@ -87,8 +87,8 @@ func (c *Config) absolute(path string) string {
 	return dir + path
 }
 
-// expandPattern returns the paths that a pattern of include matches, in order: as filepath.Glob, but a
-// leading dot must be in the pattern, and [!a] is [^a].
+// expandPattern returns the sorted paths that an include pattern matches. It follows glob(3) where filepath.Glob
+// differs: a leading dot must be matched explicitly, and [!a] means [^a].
 func expandPattern(pattern string) []string {
 	matches, err := filepath.Glob(strings.ReplaceAll(pattern, "[!", "[^"))
 	if err != nil { // a malformed pattern matches nothing

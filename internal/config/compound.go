@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// special declares a parameter with a grammar of its own.
+// special declares a parameter that has its own syntax.
 func special(name string, f Flags, v value) *Param {
 	kind := Compound
 	if _, isNumber := v.(ioThreads); isNumber {
@@ -20,14 +20,14 @@ func special(name string, f Flags, v value) *Param {
 	return &Param{Name: name, Kind: kind, Flags: f, val: v}
 }
 
-// A SavePoint asks for a background save when Changes keys were changed and Seconds have passed.
+// A SavePoint triggers a background save once Seconds have passed and there were at least Changes changes.
 type SavePoint struct {
 	Seconds int64
 	Changes int
 }
 
-// saveValue is save. CONFIG SET replaces the list; in a file the first line replaces the defaults and
-// further lines add to it: see loader.save.
+// saveValue implements the save parameter. CONFIG SET replaces the list. In a file, the first line replaces the
+// defaults and further lines append to the list; see loader.save.
 type saveValue struct{ c *Config }
 
 func (v saveValue) set(args []string) (bool, error) {
@@ -38,8 +38,8 @@ func (v saveValue) set(args []string) (bool, error) {
 	return err == nil, err
 }
 
-// parseSave reads pairs of seconds and changes; none tells that the one word was the empty text, which
-// asks for an empty list even where lines add up.
+// parseSave parses pairs of seconds and changes. none reports that the only argument was the empty string, which clears
+// the list.
 func parseSave(args []string) (points []SavePoint, none bool, err error) {
 	if len(args) == 1 && args[0] == "" {
 		return nil, true, nil
@@ -68,7 +68,7 @@ func (v saveValue) get() string {
 }
 
 func (v saveValue) reset()                 { v.c.Save = []SavePoint{{3600, 1}, {300, 100}, {60, 10000}} }
-func (v saveValue) snapshot() func() error { return keep(&v.c.Save) }
+func (v saveValue) snapshot() func() error { return snapshotField(&v.c.Save) }
 
 func (v saveValue) rewrite(w *Rewriter, name string) {
 	if v.c.Sentinel { // a Sentinel has no data set
@@ -78,7 +78,7 @@ func (v saveValue) rewrite(w *Rewriter, name string) {
 	if len(v.c.Save) == 0 {
 		w.Line(name, name+` ""`, true)
 	}
-	if slices.Contains(w.behind, name) { // behind an included file, each line replaces the list
+	if slices.Contains(w.atEnd, name) { // after an include, each save line replaces the list
 		w.Line(name, name+" "+v.get(), true)
 		return
 	}
@@ -87,22 +87,22 @@ func (v saveValue) rewrite(w *Rewriter, name string) {
 	}
 }
 
-// A ClientClass is a kind of client with output limits of its own.
+// A ClientClass is a category of clients with its own output buffer limits.
 type ClientClass int
 
-// The classes.
+// Client classes.
 const (
 	ClientNormal ClientClass = iota
 	ClientReplica
 	ClientPubsub
-	ClientClasses // their number
+	ClientClasses // number of classes
 )
 
-// clientClassNames are the names that CONFIG GET shows. Files say replica for slave.
+// clientClassNames are the names that CONFIG GET shows. CONFIG REWRITE writes "replica" instead of "slave".
 var clientClassNames = [ClientClasses]string{"normal", "slave", "pubsub"}
 
-// An OutputBufferLimit bounds the replies that wait for a client. The client is closed when they take more
-// than Hard bytes, or more than Soft bytes for SoftSeconds on end. 0 is no limit.
+// An OutputBufferLimit bounds a client's pending replies. The client is disconnected when they exceed Hard bytes, or
+// exceed Soft bytes continuously for SoftSeconds. 0 means no limit.
 type OutputBufferLimit struct {
 	Hard, Soft  uint64
 	SoftSeconds int
@@ -113,8 +113,8 @@ var defaultOutputLimits = [ClientClasses]OutputBufferLimit{
 	ClientPubsub:  {32 << 20, 8 << 20, 60},
 }
 
-// outputLimitsValue is client-output-buffer-limit: class, hard, soft, seconds for each class; classes that
-// are not named keep their limits.
+// outputLimitsValue implements client-output-buffer-limit, which takes groups of class, hard limit, soft limit and
+// seconds. Classes that are not named keep their limits.
 type outputLimitsValue struct{ c *Config }
 
 func (v outputLimitsValue) set(args []string) (bool, error) {
@@ -160,8 +160,10 @@ func (v outputLimitsValue) get() string {
 	return strings.Join(words, " ")
 }
 
-func (v outputLimitsValue) reset()                 { v.c.ClientOutputBufferLimit = defaultOutputLimits }
-func (v outputLimitsValue) snapshot() func() error { return keep(&v.c.ClientOutputBufferLimit) }
+func (v outputLimitsValue) reset() { v.c.ClientOutputBufferLimit = defaultOutputLimits }
+func (v outputLimitsValue) snapshot() func() error {
+	return snapshotField(&v.c.ClientOutputBufferLimit)
+}
 
 func (v outputLimitsValue) rewrite(w *Rewriter, name string) {
 	for class, l := range v.c.ClientOutputBufferLimit {
@@ -177,7 +179,7 @@ func (v outputLimitsValue) rewrite(w *Rewriter, name string) {
 
 var defaultOomValues = [3]int{0, 200, 800}
 
-// oomValuesValue is oom-score-adj-values: master, replica, child.
+// oomValuesValue implements oom-score-adj-values: the scores of a master, a replica and a child process.
 type oomValuesValue struct{ c *Config }
 
 func (v oomValuesValue) set(args []string) (bool, error) {
@@ -207,16 +209,16 @@ func (v oomValuesValue) get() string {
 }
 
 func (v oomValuesValue) reset()                 { v.c.OomScoreAdjValues = defaultOomValues }
-func (v oomValuesValue) snapshot() func() error { return keep(&v.c.OomScoreAdjValues) }
+func (v oomValuesValue) snapshot() func() error { return snapshotField(&v.c.OomScoreAdjValues) }
 
 func (v oomValuesValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+v.get(), v.c.OomScoreAdjValues != defaultOomValues)
 }
 
-// NotifyFlags are classes of keyspace events, and over which of the two channels they go.
+// NotifyFlags select the classes of keyspace notifications and the channels on which they are published.
 type NotifyFlags uint32
 
-// The classes, with the letters that stand for them.
+// Notification flags, each with its letter in notify-keyspace-events.
 const (
 	NotifyKeyspace    NotifyFlags = 1 << iota // K: publish to __keyspace@db__:key
 	NotifyKeyevent                            // E: publish to __keyevent@db__:event
@@ -236,7 +238,7 @@ const (
 	NotifyTypeChanged                         // c: not in A
 	NotifyArray                               // a
 
-	// Where events of elements, such as hash fields, are published with the elements' names.
+	// Channels for subkey notifications, which include the names of the affected elements, such as hash fields.
 	NotifySubkeyspace      // S: __subkeyspace@db__:key
 	NotifySubkeyevent      // T: __subkeyevent@db__:event
 	NotifySubkeyspaceItem  // I: __subkeyspaceitem@db__:key, a line feed, and the name
@@ -246,7 +248,7 @@ const (
 		NotifyExpired | NotifyEvicted | NotifyStream | NotifyModule | NotifyArray // A
 )
 
-// notifyLetters is the order in which the letters are shown.
+// notifyLetters lists the flags in the order in which CONFIG GET shows them.
 var notifyLetters = []struct {
 	letter byte
 	flag   NotifyFlags
@@ -258,7 +260,7 @@ var notifyLetters = []struct {
 	{'S', NotifySubkeyspace}, {'T', NotifySubkeyevent}, {'I', NotifySubkeyspaceItem}, {'V', NotifySubkeyspaceEvent},
 }
 
-// notifyValue is notify-keyspace-events: letters.
+// notifyValue implements notify-keyspace-events.
 type notifyValue struct{ c *Config }
 
 func (v notifyValue) set(args []string) (bool, error) {
@@ -286,7 +288,7 @@ func (v notifyValue) get() string {
 	flags := v.c.NotifyKeyspaceEvents
 	if flags&NotifyAll == NotifyAll {
 		letters = append(letters, 'A')
-		// Redis forgets these beside A, so "Anoc" reads back as "A".
+		// Redis omits these flags when A is set, so "Anoc" reads back as "A".
 		flags &^= NotifyAll | NotifyNew | NotifyOverwritten | NotifyTypeChanged
 	}
 	for _, l := range notifyLetters {
@@ -298,7 +300,7 @@ func (v notifyValue) get() string {
 }
 
 func (v notifyValue) reset()                 { v.c.NotifyKeyspaceEvents = 0 }
-func (v notifyValue) snapshot() func() error { return keep(&v.c.NotifyKeyspaceEvents) }
+func (v notifyValue) snapshot() func() error { return snapshotField(&v.c.NotifyKeyspaceEvents) }
 
 func (v notifyValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, string(words.AppendQuoted([]byte(name+" "), v.get())), v.c.NotifyKeyspaceEvents != 0)
@@ -306,7 +308,7 @@ func (v notifyValue) rewrite(w *Rewriter, name string) {
 
 const maxBindAddresses = 16
 
-// bindValue is bind: addresses.
+// bindValue implements the bind parameter, a list of addresses.
 type bindValue struct{ c *Config }
 
 func (v bindValue) set(args []string) (bool, error) {
@@ -325,7 +327,7 @@ func (v bindValue) set(args []string) (bool, error) {
 
 func (v bindValue) get() string            { return strings.Join(v.c.Bind, " ") }
 func (v bindValue) reset()                 { v.c.Bind = []string{"*", "-::*"} }
-func (v bindValue) snapshot() func() error { return keep(&v.c.Bind) }
+func (v bindValue) snapshot() func() error { return snapshotField(&v.c.Bind) }
 
 func (v bindValue) rewrite(w *Rewriter, name string) {
 	switch {
@@ -347,13 +349,13 @@ func (v bindValue) rewrite(w *Rewriter, name string) {
 	}
 }
 
-// A Master is the address of the server that this one replicates. No Host means that there is none.
+// A Master is the address of the server to replicate from. Host is empty if there is none.
 type Master struct {
 	Host string
 	Port int
 }
 
-// replicaofValue is replicaof: host and port, or "no one".
+// replicaofValue implements replicaof, which takes a host and a port, or "no one".
 type replicaofValue struct{ c *Config }
 
 func (v replicaofValue) set(args []string) (bool, error) {
@@ -384,7 +386,7 @@ func (v replicaofValue) get() string {
 }
 
 func (v replicaofValue) reset()                 { v.c.Replicaof = Master{} }
-func (v replicaofValue) snapshot() func() error { return keep(&v.c.Replicaof) }
+func (v replicaofValue) snapshot() func() error { return snapshotField(&v.c.Replicaof) }
 
 func (v replicaofValue) rewrite(w *Rewriter, name string) {
 	if v.c.ClusterEnabled || v.c.Replicaof.Host == "" {
@@ -394,7 +396,7 @@ func (v replicaofValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+v.get(), true)
 }
 
-// percentilesValue is latency-tracking-info-percentiles.
+// percentilesValue implements latency-tracking-info-percentiles.
 type percentilesValue struct{ c *Config }
 
 func (v percentilesValue) set(args []string) (bool, error) {
@@ -431,7 +433,9 @@ func FormatPercentile(f float64) string {
 
 func (v percentilesValue) reset() { v.c.LatencyTrackingInfoPercentiles = []float64{50, 99, 99.9} }
 
-func (v percentilesValue) snapshot() func() error { return keep(&v.c.LatencyTrackingInfoPercentiles) }
+func (v percentilesValue) snapshot() func() error {
+	return snapshotField(&v.c.LatencyTrackingInfoPercentiles)
+}
 
 func (v percentilesValue) rewrite(w *Rewriter, name string) {
 	list := v.get()
@@ -441,7 +445,7 @@ func (v percentilesValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+list, true)
 }
 
-// dirValue is dir, which is no field but the process's working directory.
+// dirValue implements the dir parameter. Its value is the working directory of the process, not a Config field.
 type dirValue struct{ c *Config }
 
 func (v dirValue) set(args []string) (bool, error) {
@@ -468,13 +472,13 @@ func (v dirValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, string(words.AppendQuoted([]byte(name+" "), dir)), true)
 }
 
-// Dir is the working directory, absolute; empty if the system does not tell.
+// Dir returns the absolute working directory, or "" if it cannot be determined.
 func (c *Config) Dir() string {
 	if c.Host.Getwd != nil {
 		dir, _ := c.Host.Getwd()
 		return dir
 	}
-	// Not os.Getwd, which believes $PWD and so may answer with a symbolic link's path.
+	// os.Getwd trusts $PWD and could return a path that contains symbolic links.
 	dir, _ := syscall.Getwd()
 	return dir
 }

@@ -2,152 +2,152 @@ package config
 
 import "vermilion/internal/base/collation"
 
-// Config holds the live value of every parameter, one plain field each, named as the parameter
-// (maxmemory-policy is MaxmemoryPolicy). Get one from Defaults or Load.
+// Config holds the current value of every parameter. Each field is named after its parameter (maxmemory-policy is
+// MaxmemoryPolicy); docs/configuration.md describes them in full. Use Defaults or Load to create a Config.
 //
-// Fields are written only while nothing reads them: by Load before the server starts, later by Set
-// under the server's closed gate. That is why event loops read them without a lock or an atomic.
+// Fields are written only by Load, before the server starts, and by Set, while the gate is held exclusively. Event
+// loops can therefore read them without locks or atomics.
 type Config struct {
-	// What Load learned beside the parameters.
+	// Results of Load other than parameters.
 
 	ConfigFile string      // absolute path of the configuration file; empty for none
-	ExecArgv   []string    // the command line, with ConfigFile in place of a relative path, to start again
+	ExecArgv   []string    // the command line, with an absolute ConfigFile, for restarting
 	Sentinel   bool        // started as a Sentinel, by name or by --sentinel
 	Directives []Directive // sentinel, user, loadmodule, rename-command and module lines, in order
-	Host       Host        // the world outside, see Host
+	Host       Host        // access to the process environment
 
-	// AutoIoThreads is the number of event loops that an automatic io-threads comes to. The node sets
-	// it before the server starts; until then it is 1.
+	// AutoIoThreads is the number of event loops to use when io-threads is not set. It is 1 until package node sets it,
+	// before the server starts.
 	AutoIoThreads int
 
-	// Collation is the order of SORT ... ALPHA, nil for that of bytes. See Collate.
+	// Collation is the sort order of SORT ... ALPHA, or nil for byte order. See LoadCollation.
 	Collation *collation.Order
 
 	// Network.
 
-	Bind                 []string // addresses to listen on; a leading '-' makes one optional; empty listens on none
+	Bind                 []string // addresses to listen on; a leading '-' marks an optional address
 	BindSourceAddr       string   // local address of outgoing connections; empty lets the system choose
-	Port                 int      // TCP port; 0 listens on none
-	ProtectedMode        bool     // refuse other hosts while no password and no bind is set
+	Port                 int      // TCP port; 0 disables TCP
+	ProtectedMode        bool     // refuse remote clients while no password is set
 	TcpBacklog           int      // length of the listen queue
-	TcpKeepalive         int      // seconds between keepalive probes; 0 sends none
-	Timeout              int      // seconds after which an idle client is closed; 0 never
+	TcpKeepalive         int      // seconds between keepalive probes; 0 disables them
+	Timeout              int      // seconds after which an idle client is closed; 0 for never
 	Unixsocket           string   // path of the unix socket; empty for none
-	Unixsocketperm       int      // mode bits of the unix socket; 0 leaves what umask gives
-	Unixsocketgroup      string   // group that owns the unix socket; empty for the process's
+	Unixsocketperm       int      // mode bits of the unix socket; 0 leaves them to the umask
+	Unixsocketgroup      string   // group that owns the unix socket; empty for the process's group
 	SocketMarkId         int      // mark (SO_MARK or the like) of listening sockets; 0 for none
 	Mptcp                bool     // listen with Multipath TCP
 	RdmaBind             string   // addresses to listen on with RDMA; empty for none
 	RdmaPort             int      // port for RDMA; 0 for none
 	RdmaRxSize           int      // bytes of the receive buffer of an RDMA connection
 	RdmaCompletionVector int      // interrupt vector for RDMA; -1 for any
-	MetricsPort          int      // HTTP port for Prometheus; 0 listens on none
-	MetricsBind          string   // address of that port; empty is every address
+	MetricsPort          int      // HTTP port for Prometheus; 0 disables it
+	MetricsBind          string   // address for MetricsPort; empty for all addresses
 
 	// TLS.
 
-	TlsPort                int            // TCP port that speaks TLS; 0 for none
+	TlsPort                int            // TLS port; 0 for none
 	TlsCertFile            string         // server certificate, PEM
 	TlsKeyFile             string         // its private key, PEM
 	TlsKeyFilePass         string         // passphrase of that key
-	TlsAltCertFile         string         // a second server certificate with a key of another kind, PEM; empty for none
+	TlsAltCertFile         string         // second server certificate with another key type, PEM; empty for none
 	TlsAltKeyFile          string         // its private key
 	TlsAltKeyFilePass      string         // passphrase of that key
 	TlsClientCertFile      string         // certificate for outgoing connections; empty uses the server's
 	TlsClientKeyFile       string         // its private key
 	TlsClientKeyFilePass   string         // passphrase of that key
-	TlsDhParamsFile        string         // Diffie-Hellman parameters, PEM; kept, Go's TLS has none
-	TlsCaCertFile          string         // file of trusted authorities
-	TlsCaCertDir           string         // directory of trusted authorities
-	TlsAuthClients         TLSAuthClients // whether clients must show a certificate
+	TlsDhParamsFile        string         // Diffie-Hellman parameters; no effect, since Go's TLS lacks DHE
+	TlsCaCertFile          string         // file of trusted CA certificates
+	TlsCaCertDir           string         // directory of trusted CA certificates
+	TlsAuthClients         TLSAuthClients // whether clients must present a certificate
 	TlsAuthClientsUser     TLSClientUser  // which field of a client's certificate names its user
-	TlsAutoReloadInterval  int            // seconds between two looks for changed certificate files; 0 never
-	TlsReplication         bool           // speak TLS to the master
-	TlsCluster             bool           // speak TLS on the cluster bus
-	TlsProtocols           string         // enabled versions, by spaces; empty for the default ones
+	TlsAutoReloadInterval  int            // seconds between checks for changed certificate files; 0 for never
+	TlsReplication         bool           // use TLS for replication
+	TlsCluster             bool           // use TLS on the cluster bus
+	TlsProtocols           string         // enabled versions, space-separated; empty for the defaults
 	TlsCiphers             string         // ciphers up to TLS 1.2, OpenSSL's notation
 	TlsCiphersuites        string         // ciphers of TLS 1.3
-	TlsGroups              string         // key exchange groups, by colons; empty for the default ones
-	TlsPreferServerCiphers bool           // the server's order of ciphers wins
+	TlsGroups              string         // key exchange groups, colon-separated; empty for the defaults
+	TlsPreferServerCiphers bool           // prefer the server's cipher order
 	TlsSessionCaching      bool           // allow resumed sessions
-	TlsSessionCacheSize    int            // sessions kept; 0 without limit
+	TlsSessionCacheSize    int            // number of cached sessions; 0 for no limit
 	TlsSessionCacheTimeout int            // seconds a session is kept
 
 	// Process.
 
-	Compatibility                       Compatibility // whose replies are given where Redis and Valkey differ
-	ExtendedRedisCompatibility          bool          // with Valkey's replies, say nevertheless that this is Redis
-	AvailabilityZone                    string        // where this server runs, told to clients
+	Compatibility                       Compatibility // which server to imitate where Redis and Valkey differ
+	ExtendedRedisCompatibility          bool          // in Valkey mode, still report the server name as Redis
+	AvailabilityZone                    string        // zone name reported to clients
 	LocaleCollate                       string        // locale that orders SORT ... ALPHA; empty for the environment's
 	HashSeed                            string        // seed of the hash function; empty for a random one
 	Daemonize                           bool          // detach from the terminal
-	Supervised                          Supervised    // the supervisor of the process, which is told when it is ready
-	Pidfile                             string        // where the process id is written; empty for nowhere
+	Supervised                          Supervised    // the process supervisor to notify of readiness
+	Pidfile                             string        // path of the PID file; empty for none
 	SetProcTitle                        bool          // show state in the process title
-	ProcTitleTemplate                   string        // shape of the process title
+	ProcTitleTemplate                   string        // template of the process title
 	AlwaysShowLogo                      bool          // print the logo also when the log is not a terminal
 	IgnoreWarnings                      string        // names of start-up warnings that must not stop the server
 	OomScoreAdj                         OomScoreAdj   // whether the kernel's out-of-memory score is set, and how
-	OomScoreAdjValues                   [3]int        // scores of a master, a replica, a child process
+	OomScoreAdjValues                   [3]int        // scores of a master, a replica and a child process
 	DisableThp                          bool          // switch transparent huge pages off for the process
 	ServerCpulist                       string        // CPUs of the main threads
 	BioCpulist                          string        // CPUs of the background threads
 	AofRewriteCpulist                   string        // CPUs of an AOF rewrite
 	BgsaveCpulist                       string        // CPUs of a background save
-	ShutdownOnSigint                    ShutdownFlags // what SIGINT means
-	ShutdownOnSigterm                   ShutdownFlags // what SIGTERM means
+	ShutdownOnSigint                    ShutdownFlags // SHUTDOWN options applied on SIGINT
+	ShutdownOnSigterm                   ShutdownFlags // SHUTDOWN options applied on SIGTERM
 	ShutdownTimeout                     int           // seconds a shutdown waits for replicas
 	Databases                           int           // number of databases
-	Hz                                  int           // turns of the cron per second, kept within 1..500
+	Hz                                  int           // cron runs per second, clamped to 1..500
 	DynamicHz                           bool          // raise hz with the number of clients
 	IoThreads                           int           // number of event loops; 0 = automatic, see AutoIoThreads
-	IoThreadsAlwaysActive               bool          // do not wait for a load before further threads work
-	MinIoThreadsAvoidCopyReply          int           // threads from which replies refer to values, not copy them
-	MinStringSizeAvoidCopyReply         int           // bytes of a value for that with one thread
-	MinStringSizeAvoidCopyReplyThreaded int           // the same with several threads
-	Lookahead                           int           // commands of a client that are parsed before the first one runs
-	PrefetchBatchMaxSize                int           // commands whose keys are fetched into the cache together
+	IoThreadsAlwaysActive               bool          // use all threads regardless of load
+	MinIoThreadsAvoidCopyReply          int           // minimum thread count for zero-copy replies
+	MinStringSizeAvoidCopyReply         int           // minimum value size for zero-copy replies, one thread
+	MinStringSizeAvoidCopyReplyThreaded int           // minimum value size for zero-copy replies, several threads
+	Lookahead                           int           // pipelined commands parsed ahead of execution
+	PrefetchBatchMaxSize                int           // commands whose keys are prefetched together
 
-	// Logging and diagnosis.
+	// Logging and diagnostics.
 
-	Loglevel                       Loglevel       // least level that is logged
+	Loglevel                       Loglevel       // minimum level that is logged
 	Logfile                        string         // path of the log; empty for standard output
-	LogFormat                      LogFormat      // shape of a line
-	LogTimestampFormat             LogTimestamp   // shape of its time
+	LogFormat                      LogFormat      // format of log lines
+	LogTimestampFormat             LogTimestamp   // format of log timestamps
 	HideUserDataFromLog            bool           // keep keys, values and names of clients out of the log
 	SyslogEnabled                  bool           // log to syslog as well
 	SyslogIdent                    string         // name used in syslog
 	SyslogFacility                 SyslogFacility // syslog facility
 	CrashLogEnabled                bool           // write a report when the process crashes
-	CrashMemcheckEnabled           bool           // kept; part of Redis's crash report
-	UseExitOnPanic                 bool           // a broken invariant ends the process by exit instead of abort
-	EnableDebugAssert              bool           // check invariants that cost time
-	DebugContext                   string         // any text, for a crash report
+	CrashMemcheckEnabled           bool           // no effect
+	UseExitOnPanic                 bool           // exit instead of aborting on a failed invariant
+	EnableDebugAssert              bool           // enable expensive invariant checks
+	DebugContext                   string         // free text included in crash reports
 	WatchdogPeriod                 int            // ms after which a stuck event loop is reported; 0 never
-	SlowlogLogSlowerThan           int64          // µs from which a command enters the slow log; -1 none, 0 all
-	SlowlogMaxLen                  int            // entries of the slow log
-	SlowlogEntryMaxArgc            int            // arguments of a command that are kept
-	SlowlogEntryMaxStringLen       int            // bytes of an argument that are kept
-	OffCpuTracking                 bool           // measure for how long a slow command had a CPU
-	CommandlogRequestLargerThan    int64          // bytes from which the log has a command's request; -1 none
-	CommandlogLargeRequestMaxLen   int            // entries of that log
-	CommandlogReplyLargerThan      int64          // bytes from which the log has a command's reply; -1 none
-	CommandlogLargeReplyMaxLen     int            // entries of that log
-	LatencyMonitorThreshold        int64          // ms from which an event is recorded; 0 records none
+	SlowlogLogSlowerThan           int64          // slow log threshold in µs; -1 logs nothing, 0 everything
+	SlowlogMaxLen                  int            // maximum entries in the slow log
+	SlowlogEntryMaxArgc            int            // maximum arguments stored per entry
+	SlowlogEntryMaxStringLen       int            // maximum bytes stored per argument
+	OffCpuTracking                 bool           // measure the CPU time of slow commands
+	CommandlogRequestLargerThan    int64          // large request threshold in bytes; -1 logs nothing
+	CommandlogLargeRequestMaxLen   int            // maximum entries in the large request log
+	CommandlogReplyLargerThan      int64          // large reply threshold in bytes; -1 logs nothing
+	CommandlogLargeReplyMaxLen     int            // maximum entries in the large reply log
+	LatencyMonitorThreshold        int64          // latency monitor threshold in ms; 0 disables it
 	LatencyTracking                bool           // keep latency histograms per command
 	LatencyTrackingInfoPercentiles []float64      // percentiles that INFO latencystats shows, 0..100
-	KeyMemoryHistograms            bool           // count keys by the memory they take
-	StreamStats                    bool           // count streams and their groups by size
-	HotkeysTopK                    int            // keys used most that are tracked all the time; 0 for none
-	HotkeysSamplingPercentage      int            // percent of uses that are counted for that
-	HotkeysWindowSeconds           int            // seconds that a result covers
+	KeyMemoryHistograms            bool           // keep histograms of memory use per key
+	StreamStats                    bool           // keep size histograms of streams and consumer groups
+	HotkeysTopK                    int            // number of hot keys tracked continuously; 0 for none
+	HotkeysSamplingPercentage      int            // percentage of key accesses sampled for hot keys
+	HotkeysWindowSeconds           int            // length of a hot key sampling window
 
 	// Security.
 
 	Requirepass            string           // password of the default user; empty for none
-	Aclfile                string           // file of the users; empty for users in the configuration file
+	Aclfile                string           // ACL file; empty if users are in the configuration file
 	AclPubsubDefault       AclPubsubDefault // channels that a new user may use
-	AcllogMaxLen           int              // entries of ACL LOG
+	AcllogMaxLen           int              // maximum entries in ACL LOG
 	EnableProtectedConfigs Protection       // which clients may set protected parameters
 	EnableDebugCommand     Protection       // which clients may use DEBUG
 	EnableModuleCommand    Protection       // which clients may use MODULE
@@ -155,216 +155,221 @@ type Config struct {
 
 	// Clients and scripts.
 
-	Maxclients              int                              // most clients at a time
-	MaxmemoryClients        int64                            // bytes of clients' buffers; -n: n % of maxmemory; 0: any
+	Maxclients int // maximum number of clients
+	// limit on all client buffers in bytes; -n means n% of maxmemory; 0 for no limit
+	MaxmemoryClients        int64
 	ClientOutputBufferLimit [ClientClasses]OutputBufferLimit // limits of pending replies, by ClientClass
-	ClientQueryBufferLimit  int                              // bytes of a client's unparsed input
-	ProtoMaxBulkLen         int                              // bytes of one argument
-	TrackingTableMaxKeys    int                              // keys remembered for client side caching; 0 no limit
+	ClientQueryBufferLimit  int                              // maximum bytes of unparsed input
+	ProtoMaxBulkLen         int                              // maximum bytes of one argument
+	TrackingTableMaxKeys    int                              // maximum keys in the tracking table; 0 for no limit
 	BusyReplyThreshold      int64                            // ms a script runs before others see BUSY; 0 never
 	NotifyKeyspaceEvents    NotifyFlags                      // classes of keyspace events that are published
 
 	// Connections.
 
-	MaxclientsReserved               int    // connections of Maxclients that are kept for PrioritySubnets
-	PrioritySubnets                  string // networks whose clients come first, by spaces or commas
-	PriorityPreemptivePollIntervalUs int    // µs after which replicas and the cluster are served between others
-	MaxNewConnectionsPerCycle        int    // connections accepted in one turn of an event loop
-	MaxNewTlsConnectionsPerCycle     int    // the same for TLS
+	MaxclientsReserved               int    // connections within Maxclients reserved for PrioritySubnets
+	PrioritySubnets                  string // networks of priority clients, space- or comma-separated
+	PriorityPreemptivePollIntervalUs int    // µs between polls of replica and cluster connections
+	MaxNewConnectionsPerCycle        int    // connections accepted per event loop iteration
+	MaxNewTlsConnectionsPerCycle     int    // TLS connections accepted per event loop iteration
 
 	// Memory and eviction.
 
-	Maxmemory                     uint64         // bytes the data may take; 0 no limit
-	MaxmemoryPolicy               EvictionPolicy // which keys go when memory is full
-	MaxmemorySamples              int            // keys looked at to find one to evict
-	MaxmemoryEvictionTenacity     int            // how much time eviction may take
-	MaxmemoryScripts              int64          // bytes of all scripts of EVAL; -n = n % of maxmemory; 0 no limit
-	LfuLogFactor                  int            // how slowly the LFU counter grows
-	LfuDecayTime                  int            // minutes after which the LFU counter falls by one; 0 never
-	ActiveExpireEffort            int            // how hard expired keys are searched
-	LazyexpireNestedArbitraryKeys bool           // scripts may delete expired keys that they did not declare
-	ImportMode                    bool           // expired keys stay while data is imported
-	Activerehashing               bool           // kept; tables here never rehash
-	JemallocBgThread              bool           // kept; there is no jemalloc here
-	LazyfreeLazyEviction          bool           // free evicted values in the background
-	LazyfreeLazyExpire            bool           // free expired values in the background
-	LazyfreeLazyServerDel         bool           // free overwritten values in the background
-	LazyfreeLazyUserDel           bool           // DEL acts as UNLINK
-	LazyfreeLazyUserFlush         bool           // FLUSHALL acts as FLUSHALL ASYNC
-	Activedefrag                  bool           // active defragmentation; refused as by a Redis without jemalloc
-	ActiveDefragIgnoreBytes       int64          // least waste that starts defragmentation
-	ActiveDefragThresholdLower    int            // percent of fragmentation that starts it
-	ActiveDefragThresholdUpper    int            // percent at which it works hardest
-	ActiveDefragCycleMin          int            // least effort, percent of CPU
-	ActiveDefragCycleMax          int            // most effort, percent of CPU
-	ActiveDefragMaxScanFields     int            // fields above which a value is scanned in parts
-	ActiveDefragCycleUs           int            // µs that one step of defragmentation takes
+	Maxmemory                 uint64         // memory limit in bytes; 0 for no limit
+	MaxmemoryPolicy           EvictionPolicy // which keys to evict at the limit
+	MaxmemorySamples          int            // keys sampled per eviction
+	MaxmemoryEvictionTenacity int            // how much time eviction may take
+	// limit on cached EVAL scripts in bytes; -n means n% of maxmemory; 0 for no limit
+	MaxmemoryScripts              int64
+	LfuLogFactor                  int   // how slowly the LFU counter grows
+	LfuDecayTime                  int   // minutes after which the LFU counter falls by one; 0 never
+	ActiveExpireEffort            int   // effort spent on active expiration
+	LazyexpireNestedArbitraryKeys bool  // scripts may delete expired keys that they did not declare
+	ImportMode                    bool  // keep expired keys during a data import
+	Activerehashing               bool  // no effect; tables grow by linear hashing
+	JemallocBgThread              bool  // no effect; jemalloc is not used
+	LazyfreeLazyEviction          bool  // free evicted values in the background
+	LazyfreeLazyExpire            bool  // free expired values in the background
+	LazyfreeLazyServerDel         bool  // free overwritten values in the background
+	LazyfreeLazyUserDel           bool  // DEL acts as UNLINK
+	LazyfreeLazyUserFlush         bool  // FLUSHALL acts as FLUSHALL ASYNC
+	Activedefrag                  bool  // enabling it is refused, as in Redis built without jemalloc
+	ActiveDefragIgnoreBytes       int64 // minimum wasted bytes to start defragmentation
+	ActiveDefragThresholdLower    int   // fragmentation percentage to start defragmentation
+	ActiveDefragThresholdUpper    int   // fragmentation percentage for maximum effort
+	ActiveDefragCycleMin          int   // minimum effort, in percent of CPU
+	ActiveDefragCycleMax          int   // maximum effort, in percent of CPU
+	ActiveDefragMaxScanFields     int   // values with more fields are scanned incrementally
+	ActiveDefragCycleUs           int   // µs that one step of defragmentation takes
 
 	// Encodings.
 
-	HashMaxListpackEntries                  int       // fields a hash may have as a listpack
-	HashMaxListpackValue                    int       // bytes of a field or value there
-	HashMinTemplateEntries                  int       // fields from which hashes share their names; 0 never
-	HashMaxTemplateEntries                  int       // fields up to which it does; 0 no limit
+	HashMaxListpackEntries                  int       // maximum fields of a listpack hash
+	HashMaxListpackValue                    int       // maximum bytes per field or value of a listpack hash
+	HashMinTemplateEntries                  int       // minimum fields for a hash to use a template; 0 for never
+	HashMaxTemplateEntries                  int       // maximum fields for a hash to use a template; 0 for no limit
 	HashRdbLoadMinTemplateEntries           int       // HashMinTemplateEntries while an older RDB file is loaded
-	HashRdbLoadMaxTemplateEntries           int       // HashMaxTemplateEntries then
-	HashRdbLoadTemplateDisassemblyThreshold int       // hashes that must share names for that to stay after loading
+	HashRdbLoadMaxTemplateEntries           int       // HashMaxTemplateEntries while an older RDB file is loaded
+	HashRdbLoadTemplateDisassemblyThreshold int       // minimum hashes per template to keep the template after loading
 	ListMaxListpackSize                     int       // elements of a list node, or -1..-5 = 4..64 KiB
-	ListCompressDepth                       int       // nodes at each end of a list left uncompressed; 0: all
-	SetMaxIntsetEntries                     int       // members a set may have as an intset
-	SetMaxListpackEntries                   int       // members a set may have as a listpack
-	SetMaxListpackValue                     int       // bytes of a member there
-	ZsetMaxListpackEntries                  int       // members a sorted set may have as a listpack
-	ZsetMaxListpackValue                    int       // bytes of a member there
-	HllSparseMaxBytes                       int       // bytes a sparse HyperLogLog may take
-	StreamNodeMaxBytes                      int       // bytes of a stream's node; 0 no limit
-	StreamNodeMaxEntries                    int64     // entries of a stream's node; 0 no limit
-	StreamIdmpDuration                      int       // seconds for which a stream remembers what a producer has added
-	StreamIdmpMaxsize                       int       // entries it remembers for each producer
-	ArraySliceSize                          int       // elements of a slice of an array, a power of two
-	ArraySparseKmax                         int       // elements a sparse slice may have
+	ListCompressDepth                       int       // uncompressed nodes at each end of a list; 0 for all
+	SetMaxIntsetEntries                     int       // maximum members of an intset
+	SetMaxListpackEntries                   int       // maximum members of a listpack set
+	SetMaxListpackValue                     int       // maximum bytes per member of a listpack set
+	ZsetMaxListpackEntries                  int       // maximum members of a listpack sorted set
+	ZsetMaxListpackValue                    int       // maximum bytes per member of a listpack sorted set
+	HllSparseMaxBytes                       int       // maximum bytes of a sparse HyperLogLog
+	StreamNodeMaxBytes                      int       // maximum bytes per stream node; 0 for no limit
+	StreamNodeMaxEntries                    int64     // maximum entries per stream node; 0 for no limit
+	StreamIdmpDuration                      int       // seconds that a stream retains idempotent IDs
+	StreamIdmpMaxsize                       int       // idempotent IDs retained per producer
+	ArraySliceSize                          int       // elements per array slice, a power of two
+	ArraySparseKmax                         int       // maximum elements of a sparse slice
 	ArraySparseKmin                         int       // elements below which a dense slice becomes sparse
 	BitmapDefaultRoaring                    bool      // new bitmaps are compressed
-	ShardMaxSize                            int64     // bytes of data in a shard; see keyspace
+	ShardMaxSize                            int64     // maximum bytes of data in a shard; see package keyspace
 	VsetForceSingleThreadedExecution        bool      // vector sets use one thread only
-	SearchDefaultDialect                    int       // of queries that name none
-	SearchPrintProfileClock                 bool      // FT.PROFILE tells times
-	SearchDefaultScorer                     Scorer    // of queries that name none
-	SearchTimeout                           int       // ms after which a search ends; 0: never
-	SearchOnTimeout                         OnTimeout // what it replies then
-	SearchOnOom                             OnOOM     // what it replies while there is more data than maxmemory
-	SearchMinPrefix                         int       // bytes of the shortest prefix that stands for words
-	SearchMaxPrefixExpansions               int       // words for which a prefix stands
-	SearchMaxSearchResults                  int       // documents of a reply
-	SearchMaxAggregateResults               int       // rows of FT.AGGREGATE
-	SearchMinStemLen                        int       // bytes of the shortest word with a stem, in new indexes
-	SearchMinPhoneticTermLen                int       // bytes of the shortest word that is found by its sound, likewise
-	SearchMultiTextSlop                     int       // words by which texts of one field lie apart
-	SearchBm25stdTanhFactor                 int       // by which BM25STD.TANH divides
-	SearchCursorMaxIdle                     int       // ms for which a cursor stays when nobody reads on
-	SearchIndexCursorLimit                  int       // cursors of an index
+	SearchDefaultDialect                    int       // dialect of queries without DIALECT
+	SearchPrintProfileClock                 bool      // FT.PROFILE reports timings
+	SearchDefaultScorer                     Scorer    // scorer of queries without SCORER
+	SearchTimeout                           int       // query timeout in ms; 0 for none
+	SearchOnTimeout                         OnTimeout // reply to a query that times out
+	SearchOnOom                             OnOOM     // reply to a query while maxmemory is exceeded
+	SearchMinPrefix                         int       // minimum bytes of a prefix query
+	SearchMaxPrefixExpansions               int       // maximum terms that a prefix expands to
+	SearchMaxSearchResults                  int       // maximum documents per FT.SEARCH reply
+	SearchMaxAggregateResults               int       // maximum rows per FT.AGGREGATE reply
+	SearchMinStemLen                        int       // minimum bytes of a stemmed word, for new indexes
+	SearchMinPhoneticTermLen                int       // minimum bytes of a word with a phonetic code, for new indexes
+	SearchMultiTextSlop                     int       // position gap between the values of a multi-value text field
+	SearchBm25stdTanhFactor                 int       // divisor of the BM25STD.TANH scorer
+	SearchCursorMaxIdle                     int       // ms after which an idle cursor is deleted
+	SearchIndexCursorLimit                  int       // maximum cursors per index
 	SearchWorkers                           int       // only decides which total FT.AGGREGATE reports in RESP2
 
-	// Kept; there are no such threads, buffers and garbage collectors here. See searchParams.
+	// RediSearch parameters that are accepted but have no effect. See unusedNumbers.
 	SearchUnused         [len(unusedNumbers)]int
 	SearchUnusedSwitches [len(unusedSwitches)]bool
 
 	// Snapshots.
 
-	Save                              []SavePoint     // when a background save starts by itself; empty never
+	Save                              []SavePoint     // conditions for automatic background saves; empty for none
 	Dbfilename                        string          // name of the RDB file in dir
-	RdbVersion                        int             // of RDB files: 10 to 14, 80 for Valkey's, 0 for auto
+	RdbVersion                        int             // RDB version to write: 10 to 14, 80 for Valkey's, 0 for auto
 	Rdbcompression                    bool            // compress strings in RDB files
 	Rdbchecksum                       bool            // write and check the checksum of RDB files
-	RdbSkipInvalidKeys                bool            // whether files load without their invalid keys
+	RdbSkipInvalidKeys                bool            // skip invalid keys when loading a file
 	RdbVersionCheck                   RdbVersionCheck // whether RDB files of later versions are tried
-	RdbSaveIncrementalFsync           bool            // sync an RDB file bit by bit while it is written
+	RdbSaveIncrementalFsync           bool            // fsync an RDB file incrementally while writing it
 	RdbDelSyncFiles                   bool            // delete RDB files of replication when persistence is off
 	RdbKeySaveDelay                   int             // µs slept per key saved, for tests; -n: 1 µs per n keys
 	KeyLoadDelay                      int             // µs slept per key loaded, for tests; -n: 1 µs per n keys
-	LoadingProcessEventsIntervalBytes int64           // bytes loaded between two looks at clients
+	LoadingProcessEventsIntervalBytes int64           // bytes loaded between polls for client requests
 	StopWritesOnBgsaveError           bool            // refuse writes after a failed background save
 	SanitizeDumpPayload               SanitizeDump    // deep checks of RDB and RESTORE payloads
 	Backupdirname                     string          // directory of BACKUP's files, in dir
-	BackupSealedTtl                   int             // seconds for which a sealed backup stays; 0 for ever
-	PreloadFile                       string          // what to load at the start in the place of dir's files
+	BackupSealedTtl                   int             // seconds that a sealed backup is kept; 0 for no limit
+	PreloadFile                       string          // file to load at startup instead of the files in dir
 
 	// Append only file.
 
 	Appendonly                 bool        // log every write
-	Appendfilename             string      // stem of the names of the AOF's files
+	Appendfilename             string      // base name of the AOF files
 	Appenddirname              string      // directory of the AOF's files, in dir
 	Appendfsync                FsyncPolicy // when the AOF is synced
 	NoAppendfsyncOnRewrite     bool        // do not sync while a save or rewrite runs
 	AutoAofRewritePercentage   int         // growth that starts a rewrite, percent; 0 never
-	AutoAofRewriteMinSize      int64       // least size of an AOF that is rewritten by itself
+	AutoAofRewriteMinSize      int64       // minimum AOF size for an automatic rewrite
 	AofLoadTruncated           bool        // load an AOF whose end is cut off
-	AofLoadCorruptTailMaxSize  int64       // bytes of a damaged end that are cut off to load the rest; 0 none
+	AofLoadCorruptTailMaxSize  int64       // maximum bytes of a corrupt tail to truncate on load; 0 for none
 	AofUseRdbPreamble          bool        // a rewritten AOF starts as an RDB file
 	AofTimestampEnabled        bool        // write time annotations
-	AofRewriteIncrementalFsync bool        // sync a rewritten AOF bit by bit
+	AofRewriteIncrementalFsync bool        // fsync a rewritten AOF incrementally
 	AofDisableAutoGc           bool        // keep replaced AOF files
 
 	// Replication.
 
-	Replicaof                     Master           // the master; no host = this is a master
-	Masteruser                    string           // user to authenticate with at the master; empty for the default one
-	Masterauth                    string           // password for the master; empty for none
-	ReplicaServeStaleData         bool             // answer while the link to the master is down
-	ReplicaReadOnly               bool             // refuse writes on a replica
-	ReplicaIgnoreMaxmemory        bool             // a replica leaves eviction to its master
-	ReplicaLazyFlush              bool             // empty the old data in the background before a full sync
-	ReplicaPriority               int              // preference in Sentinel's choice, lower first; 0 never
-	ReplicaAnnounceIp             string           // address told to the master; empty for the connection's
-	ReplicaAnnouncePort           int              // port told to the master; 0 for the own one
+	Replicaof              Master // the master; Host is empty on a master
+	Masteruser             string // user to authenticate with at the master; empty for the default one
+	Masterauth             string // password for the master; empty for none
+	ReplicaServeStaleData  bool   // answer while the link to the master is down
+	ReplicaReadOnly        bool   // refuse writes on a replica
+	ReplicaIgnoreMaxmemory bool   // a replica leaves eviction to its master
+	ReplicaLazyFlush       bool   // empty the old data in the background before a full sync
+	ReplicaPriority        int    // rank in Sentinel's failover choice, lower first; 0 for never
+	// address announced to the master; empty for the connection's address
+	ReplicaAnnounceIp             string
+	ReplicaAnnouncePort           int              // port announced to the master; 0 for the listening port
 	ReplicaAnnounced              bool             // show this replica to Sentinel
-	ReplicaIgnoreDiskWriteErrors  bool             // a replica goes on when it cannot write to disk
+	ReplicaIgnoreDiskWriteErrors  bool             // a replica continues after disk write errors
 	PropagationErrorBehavior      PropagationError // what a replica or AOF load does with a command that fails
 	ReplDisklessSync              bool             // send a snapshot without a file
-	ReplDisklessSyncDelay         int              // seconds to wait for more replicas before that
-	ReplDisklessSyncMaxReplicas   int              // replicas that end the wait; 0 none
+	ReplDisklessSyncDelay         int              // seconds to wait for more replicas before a diskless sync
+	ReplDisklessSyncMaxReplicas   int              // start a diskless sync once this many replicas wait; 0 for no limit
 	ReplDisklessLoad              DisklessLoad     // load a snapshot without a file
-	ReplRdbChannel                bool             // ask a master for its snapshot over a second connection
-	DualChannelReplicationEnabled bool             // the same with a master that is a Valkey
-	ReplicaFullSyncBufferLimit    int64            // bytes of writes kept meanwhile; 0 for the output limit
-	ReplCompression               ReplCompression  // how the stream of changes is compressed
-	ReplThrottlingEnabled         bool             // slow writes down when replicas do not keep up
-	ReplMptcp                     bool             // connect to the master with Multipath TCP
-	ReplDisableTcpNodelay         bool             // fewer packets, later
-	ReplTimeout                   int              // seconds of silence that break the link
-	ReplPingReplicaPeriod         int              // seconds between a master's pings
-	ReplBacklogSize               int64            // bytes of the backlog
-	ReplBacklogTtl                int              // seconds the backlog is kept without replicas; 0 for ever
-	MinReplicasToWrite            int              // good replicas a write needs; 0 none
-	MinReplicasMaxLag             int              // seconds of lag of a good replica; 0 any
+	ReplRdbChannel                bool             // use dual-channel replication with a Redis master
+	DualChannelReplicationEnabled bool             // use dual-channel replication with a Valkey master
+	// bytes buffered during a dual-channel sync; 0 for the output buffer limit
+	ReplicaFullSyncBufferLimit int64
+	ReplCompression            ReplCompression // compression of the replication stream
+	ReplThrottlingEnabled      bool            // slow writes down when replicas do not keep up
+	ReplMptcp                  bool            // connect to the master with Multipath TCP
+	ReplDisableTcpNodelay      bool            // enable Nagle's algorithm on replication links
+	ReplTimeout                int             // seconds of inactivity after which the link is closed
+	ReplPingReplicaPeriod      int             // seconds between a master's pings
+	ReplBacklogSize            int64           // bytes of the backlog
+	ReplBacklogTtl             int             // seconds the backlog is kept without replicas; 0 for no limit
+	MinReplicasToWrite         int             // good replicas required to accept writes
+	MinReplicasMaxLag          int             // maximum lag of a good replica in seconds; 0 for no limit
 
 	// Cluster.
 
-	ClusterEnabled                  bool         // be a cluster node
+	ClusterEnabled                  bool         // run in cluster mode
 	ClusterConfigFile               string       // file of the node's view of the cluster
 	ClusterPort                     int          // port of the bus; 0 for port + 10000
 	ClusterNodeTimeout              int64        // ms of silence after which a node counts as failing
-	ClusterReplicaValidityFactor    int          // how old data may be that fails over; 0 any
-	ClusterMigrationBarrier         int          // replicas a master keeps when one moves away
-	ClusterAllowReplicaMigration    bool         // replicas move to masters without any
+	ClusterReplicaValidityFactor    int          // bounds the data age of a replica that may fail over; 0 for no limit
+	ClusterMigrationBarrier         int          // replicas that must remain with a master after a replica migration
+	ClusterAllowReplicaMigration    bool         // replicas may migrate to orphaned masters
 	ClusterRequireFullCoverage      bool         // stop when a slot has no owner
-	ClusterReplicaNoFailover        bool         // never start a failover by itself
+	ClusterReplicaNoFailover        bool         // never start an automatic failover
 	ClusterAllowReadsWhenDown       bool         // serve reads while the cluster is down
 	ClusterAllowPubsubshardWhenDown bool         // serve sharded pub/sub while the cluster is down
 	ClusterLinkSendbufLimit         uint64       // bytes pending on a link of the bus; 0 no limit
-	ClusterAnnounceIp               string       // address told to the cluster; empty for the detected one
-	ClusterAnnounceHostname         string       // host name told to the cluster
-	ClusterAnnouncePort             int          // port told to the cluster; 0 for the own one
-	ClusterAnnounceTlsPort          int          // TLS port told to the cluster; 0 for the own one
-	ClusterAnnounceBusPort          int          // bus port told to the cluster; 0 for the own one
+	ClusterAnnounceIp               string       // announced address; empty for the detected address
+	ClusterAnnounceHostname         string       // announced host name
+	ClusterAnnouncePort             int          // announced port; 0 for the listening port
+	ClusterAnnounceTlsPort          int          // announced TLS port; 0 for the listening port
+	ClusterAnnounceBusPort          int          // announced bus port; 0 for the listening port
 	ClusterPreferredEndpointType    EndpointType // how redirections name a node
 
 	ClusterAnnounceHumanNodename    string            // readable name of this node, for logs
-	ClusterAnnounceClientIpv4       string            // IPv4 address for clients; empty for the one for nodes
-	ClusterAnnounceClientIpv6       string            // the same for IPv6
-	ClusterAnnounceClientPort       int               // port for clients; 0 for the one for nodes
-	ClusterAnnounceClientTlsPort    int               // TLS port for clients; 0 for the one for nodes
+	ClusterAnnounceClientIpv4       string            // IPv4 address announced to clients; empty for the node address
+	ClusterAnnounceClientIpv6       string            // IPv6 address announced to clients; empty for the node address
+	ClusterAnnounceClientPort       int               // port announced to clients; 0 for the node's port
+	ClusterAnnounceClientTlsPort    int               // TLS port announced to clients; 0 for the node's TLS port
 	ClusterDatabases                int               // number of databases of a cluster
-	ClusterConfigSaveBehavior       ClusterConfigSave // what happens when the cluster's file can't be written
-	ClusterBlacklistTtl             int64             // seconds for which a forgotten node is not met again
+	ClusterConfigSaveBehavior       ClusterConfigSave // behavior when nodes.conf cannot be written
+	ClusterBlacklistTtl             int64             // seconds that a forgotten node stays blacklisted
 	ClusterManualFailoverTimeout    int               // ms after which CLUSTER FAILOVER gives up
 	ClusterReplicaPriority          int               // order in which replicas stand for election, lower first
-	ClusterSlotStatsEnabled         SlotStats         // what is counted for each slot
-	ClusterCompatibilitySampleRatio int               // percent of commands checked for fitness for a cluster
-	ClusterPingInterval             int64             // ms between two pings to a node, for tests; 0 chooses
-	ClusterMessageGossipPerc        int               // percent of the nodes that a ping tells of
+	ClusterSlotStatsEnabled         SlotStats         // statistics collected per slot
+	ClusterCompatibilitySampleRatio int               // percentage of commands checked for cluster compatibility
+	ClusterPingInterval             int64             // ms between pings to a node, for tests; 0 for automatic
+	ClusterMessageGossipPerc        int               // percentage of nodes in the gossip section of a ping
 
-	// Moves of slots.
+	// Atomic slot migration.
 
-	ClusterSlotMigrationHandoffMaxLagBytes     int64 // bytes the new owner may lack when writes are paused for it
-	ClusterSlotMigrationWritePauseTimeout      int64 // ms that writes are paused at most
-	ClusterSlotMigrationSyncBufferDrainTimeout int64 // ms the new owner has for what came during the snapshot
-	ClusterSlotMigrationMaxArchivedTasks       int   // finished moves that are remembered
-	ClusterSlotMigrationLogMaxLen              int   // the same for moves that were asked for as in Valkey
-	SlotMigrationMaxFailoverReplBytes          int64 // ClusterSlotMigrationHandoffMaxLagBytes for these; -1 no limit
+	// maximum lag of the destination, in bytes, before writes are paused
+	ClusterSlotMigrationHandoffMaxLagBytes     int64
+	ClusterSlotMigrationWritePauseTimeout      int64 // maximum write pause in ms
+	ClusterSlotMigrationSyncBufferDrainTimeout int64 // ms for the destination to apply its buffered writes
+	ClusterSlotMigrationMaxArchivedTasks       int   // finished migrations that are kept
+	ClusterSlotMigrationLogMaxLen              int   // finished migrations that are kept, for Valkey's commands
+	SlotMigrationMaxFailoverReplBytes          int64 // maximum lag in bytes, for Valkey's commands; -1 for no limit
 
 	startDir string            // the working directory before the first line was read
-	includes map[string]string // include lines' paths, and the absolute ones that they stood for
+	includes map[string]string // maps the path of each include line to its absolute path
 
 	params []*Param          // every parameter bound to the fields above, in the table's order
 	byName map[string]*entry // by name and by alias, lower case

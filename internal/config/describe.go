@@ -6,14 +6,14 @@ import (
 	"strconv"
 )
 
-// A Description is what CONFIG INFO says of a parameter under one of its names.
+// A Description is the CONFIG INFO entry for one name of a parameter.
 type Description struct {
 	Name   string
 	Type   string   // bool, numeric, string, enum or special
-	Flags  []string // in words
+	Flags  []string // flag names
 	Alias  string   // another name; "" for none
-	Values []string // the words that an enumeration takes, else nil
-	Range  []string // the least and the greatest number, else nil
+	Values []string // accepted values of an enum, otherwise nil
+	Range  []string // minimum and maximum of a number, otherwise nil
 }
 
 var typeNames = [...]string{
@@ -21,7 +21,7 @@ var typeNames = [...]string{
 	Enum: "enum", BitEnum: "enum", Text: "string", Compound: "special",
 }
 
-const isAlias Flags = 1 << 15 // of a name, and of no parameter
+const isAlias Flags = 1 << 15 // applies to a name; never set in Param.Flags
 
 var flagNames = []struct {
 	flag Flags
@@ -31,7 +31,7 @@ var flagNames = []struct {
 	{Protected, "protected"}, {DenyLoading, "deny-loading"}, {isAlias, "alias"}, {Volatile, "volatile"},
 }
 
-// Describe is CONFIG INFO: what is known of the parameters that Get finds by these patterns, ordered by name.
+// Describe implements CONFIG INFO. It describes the parameters that Get finds for the patterns, sorted by name.
 func (c *Config) Describe(patterns ...string) (list []Description) {
 	c.find(patterns, func(_ string, e *entry) { list = append(list, e.describe()) })
 	slices.SortFunc(list, func(a, b Description) int { return cmp.Compare(a.Name, b.Name) })
@@ -64,7 +64,7 @@ func (e *entry) describe() Description {
 	return d
 }
 
-// bounds are the least and the greatest value. A percentage is a negative number.
+// bounds returns the minimum and maximum. A percentage is represented as a negative number.
 func (v *numberValue) bounds() (lo, hi string) {
 	if v.unsigned {
 		return strconv.FormatUint(uint64(v.lo), 10), strconv.FormatUint(uint64(v.hi), 10)

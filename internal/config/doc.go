@@ -1,34 +1,33 @@
-// Package config is the configuration: every parameter of redis.conf, declared once.
+// Package config declares, parses and rewrites the server configuration. It corresponds to config.c in Redis.
 //
-//	redis.conf ──┐                                   ┌──> CONFIG GET      Get
-//	standard in ─┼─ lines ─> words.Strings ─> Param.set ─┼──> CONFIG SET      Set, OnChange
-//	--name value ┘             │            │        └──> CONFIG REWRITE  Rewrite
+//	redis.conf ──┐                                       ┌──> CONFIG GET      Get
+//	stdin ───────┼─ lines ─> words.Strings ─> Param.set ─┼──> CONFIG SET      Set, OnChange
+//	--name value ┘             │            │            └──> CONFIG REWRITE  Rewrite
 //	                           │            v
-//	                           │    Config.MaxmemoryPolicy ...   plain typed fields, read everywhere
-//	                           └─> Config.Directives             lines that are no parameter
+//	                           │    Config.MaxmemoryPolicy ...   typed fields, read directly
+//	                           └─> Config.Directives             lines that are not parameters
 //
-// A declaration is one line in table_*.go: name, flags, the field it is bound to, bounds, default, and its
-// older name. What a value looks like in a file, in a reply and after a rewrite follows from its kind:
-// boolValue, numberValue, textValue, enumValue, or a grammar of its own in compound.go. So a new parameter
-// is a field in Config and a line in the table; a test fails if their names do not match.
+// Each parameter is declared by one line in table_*.go, which gives its name, flags, Config field, bounds, default and
+// alias. Parsing and formatting are implemented per kind: boolValue, numberValue, textValue, enumValue, or a dedicated
+// type in compound.go. To add a parameter, add a field to Config and a line to the table; a test checks that their
+// names match.
 //
 // # Reading and writing values
 //
-// Other packages read the fields directly. That needs no lock because fields change at two times only: in
-// Load, before anything else runs, and in Set, while the server's gate is closed and no event loop runs. What
-// must be done when a value changes - listening on another port, resizing the backlog - is a function that
-// its owner registers with OnChange. Set stores all values, then calls the functions; if one fails, all
-// values are put back and the functions are called again.
+// Other packages read the fields directly. This needs no lock, because fields change only in Load, before anything else
+// runs, and in Set, while the gate is held exclusively. A subsystem that must react to a change, for example by
+// listening on another port, registers a hook with OnChange. Set stores all values and then calls the hooks. If a hook
+// fails, Set restores the old values and calls the hooks again.
 //
-// # Faithfulness
+// # Compatibility with Redis
 //
-// Scripts and Redis's own tests depend on odd details: an empty maxmemory is 0, save lines add up in a file but not
-// after an include, SET splits at single spaces while a file knows quotes, "--save" may lack its value. They are
-// followed to the letter, told where they are implemented, and tested against the real server: its error texts, its
-// report of a bad file, the lines that it rewrites. Where we differ on purpose:
+// Scripts and Redis's own tests depend on quirks: an empty maxmemory means 0, save lines accumulate in a file but not
+// after an include, CONFIG SET splits at single spaces while files support quotes, and "--save" may lack its value.
+// These quirks are reproduced and documented where they are implemented. Error messages and rewritten files are tested
+// against a real Redis server. The deliberate differences are:
 //
-//   - io-threads is the number of event loops. Its default is chosen by the node; see AutoIoThreads.
-//   - Files that include each other without end are an error, where Redis crashes.
-//   - Appended lines of a rewrite come in the table's order, where Redis has none.
-//   - Parameters of things that do not exist here (jemalloc, rehashing) are kept and have no effect.
+//   - io-threads is the number of event loops. Its default is chosen at startup; see AutoIoThreads.
+//   - An include cycle is an error, whereas Redis crashes.
+//   - CONFIG REWRITE appends lines in table order, whereas Redis's order is unspecified.
+//   - Parameters for features that do not exist here (jemalloc, rehashing) are accepted and have no effect.
 package config

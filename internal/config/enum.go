@@ -5,28 +5,28 @@ import (
 	"strings"
 )
 
-// names are the words of an enumeration, in the order in which error texts list them. Where two words
-// share a value the first is the one shown.
-type names[T ~int] []struct {
+// enumNames lists the names of an enum's values, in the order used in error messages. If two names share a value, the
+// first is displayed.
+type enumNames[T ~int] []struct {
 	word  string
 	value T
 }
 
-// otherWords are Valkey's names of some values. They are accepted, and error texts do not list them.
-var otherWords = map[string]string{"flush-before-load": "flushdb"}
+// valkeyEnumAliases maps Valkey's names for some values to Redis's. They are accepted but not listed in error messages.
+var valkeyEnumAliases = map[string]string{"flush-before-load": "flushdb"}
 
-// unlisted are words that Redis does not have. They are accepted, and error texts do not list them.
-var unlisted = []string{"safe", "failover"}
+// unlistedEnumNames are values that Redis lacks. They are accepted but not listed in error messages.
+var unlistedEnumNames = []string{"safe", "failover"}
 
-// parse returns the value of the words: one word, or with bits any number of them or'ed together.
-func (ns names[T]) parse(words []string, bits bool) (v T, ok bool) {
+// parse returns the value of a single name or, if bits is set, the bitwise OR of any number of names.
+func (ns enumNames[T]) parse(words []string, bits bool) (v T, ok bool) {
 	if len(words) == 0 || !bits && len(words) != 1 {
 		return 0, false
 	}
 	for _, w := range words {
 		known := false
 		w = cstr(w)
-		if other, ok := otherWords[lower(w)]; ok {
+		if other, ok := valkeyEnumAliases[lower(w)]; ok {
 			w = other
 		}
 		for _, n := range ns {
@@ -43,7 +43,7 @@ func (ns names[T]) parse(words []string, bits bool) (v T, ok bool) {
 }
 
 // format is the inverse of parse.
-func (ns names[T]) format(v T, bits bool) string {
+func (ns enumNames[T]) format(v T, bits bool) string {
 	var words []string
 	rest := v
 	for _, n := range ns {
@@ -61,18 +61,18 @@ func (ns names[T]) format(v T, bits bool) string {
 	return strings.Join(words, " ")
 }
 
-// enumValue is a parameter whose value is one of some words, or with bits several of them.
+// enumValue implements a parameter that takes one of a set of names or, if bits is set, several of them.
 type enumValue[T ~int] struct {
 	field *T
-	names names[T]
+	names enumNames[T]
 	def   T
 	bits  bool
 	check func(T) error // nil accepts every combination
-	// refusal precedes the list of known words in the error for an unknown one.
-	refusal string
+	// errPrefix precedes the list of valid names in the error for an unknown name.
+	errPrefix string
 }
 
-func enum[T ~int](name string, f Flags, field *T, ns names[T], def T, check ...func(T) error) *Param {
+func enum[T ~int](name string, f Flags, field *T, ns enumNames[T], def T, check ...func(T) error) *Param {
 	v := &enumValue[T]{field: field, names: ns, def: def, bits: f.Has(MultiArg)}
 	if len(check) > 0 {
 		v.check = check[0]
@@ -84,11 +84,11 @@ func enum[T ~int](name string, f Flags, field *T, ns names[T], def T, check ...f
 	return &Param{Name: name, Kind: kind, Flags: f, val: v}
 }
 
-// words are all that the parameter takes.
+// words returns all names that the parameter accepts.
 func (e *enumValue[T]) words() (list []string) {
 	for _, n := range e.names {
 		list = append(list, n.word)
-		for other, word := range otherWords {
+		for other, word := range valkeyEnumAliases {
 			if word == n.word {
 				list = append(list, other)
 			}
@@ -97,10 +97,10 @@ func (e *enumValue[T]) words() (list []string) {
 	return list
 }
 
-// listed are the words that error texts list.
+// listed returns the names that error messages list.
 func (e *enumValue[T]) listed() (list []string) {
 	for _, n := range e.names {
-		if !slices.Contains(unlisted, n.word) {
+		if !slices.Contains(unlistedEnumNames, n.word) {
 			list = append(list, n.word)
 		}
 	}
@@ -110,7 +110,7 @@ func (e *enumValue[T]) listed() (list []string) {
 func (e *enumValue[T]) set(args []string) (bool, error) {
 	v, ok := e.names.parse(args, e.bits)
 	if !ok {
-		return false, reason(e.refusal + "argument(s) must be one of the following: " + strings.Join(e.listed(), ", "))
+		return false, reason(e.errPrefix + "argument(s) must be one of the following: " + strings.Join(e.listed(), ", "))
 	}
 	if e.check != nil {
 		if err := e.check(v); err != nil {
@@ -124,16 +124,16 @@ func (e *enumValue[T]) set(args []string) (bool, error) {
 
 func (e *enumValue[T]) get() string            { return e.names.format(*e.field, e.bits) }
 func (e *enumValue[T]) reset()                 { *e.field = e.def }
-func (e *enumValue[T]) snapshot() func() error { return keep(e.field) }
+func (e *enumValue[T]) snapshot() func() error { return snapshotField(e.field) }
 
 func (e *enumValue[T]) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+e.get(), *e.field != e.def)
 }
 
-// A Loglevel is the least weight of what is logged.
+// A Loglevel is the minimum severity of logged messages.
 type Loglevel int
 
-// The log levels.
+// Values of loglevel.
 const (
 	LogDebug Loglevel = iota
 	LogVerbose
@@ -142,19 +142,19 @@ const (
 	LogNothing
 )
 
-var loglevelNames = names[Loglevel]{
+var loglevelNames = enumNames[Loglevel]{
 	{"debug", LogDebug}, {"verbose", LogVerbose}, {"notice", LogNotice}, {"warning", LogWarning},
 	{"nothing", LogNothing},
 }
 
-// ParseLoglevel returns the level that a word of loglevel means.
+// ParseLoglevel returns the log level with the given name.
 func ParseLoglevel(word string) (level Loglevel, ok bool) {
 	return loglevelNames.parse([]string{word}, false)
 }
 
 func (l Loglevel) String() string { return loglevelNames.format(l, false) }
 
-// A SyslogFacility is the part of the system that syslog files messages under.
+// A SyslogFacility is the facility under which messages are sent to syslog.
 type SyslogFacility int
 
 // The facilities, numbered as in the syslog protocol.
@@ -163,16 +163,16 @@ const (
 	SyslogLocal0 SyslogFacility = 16
 )
 
-var syslogFacilityNames = names[SyslogFacility]{
+var syslogFacilityNames = enumNames[SyslogFacility]{
 	{"user", SyslogUser}, {"local0", SyslogLocal0}, {"local1", SyslogLocal0 + 1},
 	{"local2", SyslogLocal0 + 2}, {"local3", SyslogLocal0 + 3}, {"local4", SyslogLocal0 + 4},
 	{"local5", SyslogLocal0 + 5}, {"local6", SyslogLocal0 + 6}, {"local7", SyslogLocal0 + 7},
 }
 
-// Supervised names what started the process and waits to hear that it is ready.
+// Supervised identifies the process supervisor that expects a readiness notification.
 type Supervised int
 
-// The supervisors.
+// Values of supervised.
 const (
 	SupervisedNo Supervised = iota
 	SupervisedAuto
@@ -180,11 +180,11 @@ const (
 	SupervisedUpstart
 )
 
-var supervisedNames = names[Supervised]{
+var supervisedNames = enumNames[Supervised]{
 	{"upstart", SupervisedUpstart}, {"systemd", SupervisedSystemd}, {"auto", SupervisedAuto}, {"no", SupervisedNo},
 }
 
-// An EvictionPolicy says which keys go when memory is full. Its low bits tell what the choice needs.
+// An EvictionPolicy selects the keys to evict when maxmemory is reached. It is a combination of the Evict bits.
 type EvictionPolicy int
 
 // Properties of policies.
@@ -195,10 +195,10 @@ const (
 	evictRandom
 	evictTTL
 	evictNone
-	EvictLRM // with EvictLRU: reading is no access, so that it is by time of last change
+	EvictLRM // modifies EvictLRU: reads do not count, so eviction is by time of last write
 )
 
-// The policies.
+// Values of maxmemory-policy.
 const (
 	VolatileLRU    = EvictLRU
 	VolatileLFU    = EvictLFU
@@ -212,32 +212,32 @@ const (
 	NoEviction     = evictNone
 )
 
-var evictionNames = names[EvictionPolicy]{
+var evictionNames = enumNames[EvictionPolicy]{
 	{"volatile-lru", VolatileLRU}, {"volatile-lfu", VolatileLFU}, {"volatile-random", VolatileRandom},
 	{"volatile-ttl", VolatileTTL}, {"volatile-lrm", VolatileLRM}, {"allkeys-lru", AllKeysLRU},
 	{"allkeys-lfu", AllKeysLFU}, {"allkeys-random", AllKeysRandom}, {"allkeys-lrm", AllKeysLRM},
 	{"noeviction", NoEviction},
 }
 
-// String is the policy's name, as in INFO.
+// String returns the policy's name, as shown in INFO.
 func (p EvictionPolicy) String() string { return evictionNames.format(p, false) }
 
 // A FsyncPolicy says when the append only file is synced.
 type FsyncPolicy int
 
-// The policies.
+// Values of appendfsync.
 const (
 	FsyncNo FsyncPolicy = iota
 	FsyncAlways
 	FsyncEverysec
 )
 
-var fsyncNames = names[FsyncPolicy]{{"everysec", FsyncEverysec}, {"always", FsyncAlways}, {"no", FsyncNo}}
+var fsyncNames = enumNames[FsyncPolicy]{{"everysec", FsyncEverysec}, {"always", FsyncAlways}, {"no", FsyncNo}}
 
-// ShutdownFlags are the options of a shutdown that a signal started.
+// ShutdownFlags are the SHUTDOWN options applied when a signal is received.
 type ShutdownFlags int
 
-// The options; none of them is the default shutdown.
+// Values of shutdown-on-sigint and shutdown-on-sigterm. Zero means "default".
 const (
 	ShutdownSave ShutdownFlags = 1 << iota
 	ShutdownNosave
@@ -247,7 +247,7 @@ const (
 	ShutdownFailover
 )
 
-var shutdownNames = names[ShutdownFlags]{
+var shutdownNames = enumNames[ShutdownFlags]{
 	{"default", 0}, {"save", ShutdownSave}, {"nosave", ShutdownNosave}, {"now", ShutdownNow},
 	{"force", ShutdownForce}, {"safe", ShutdownSafe}, {"failover", ShutdownFailover},
 }
@@ -262,7 +262,7 @@ func checkShutdown(f ShutdownFlags) error {
 // DisklessLoad says when a replica loads a snapshot straight from its master's connection.
 type DisklessLoad int
 
-// The choices.
+// Values of repl-diskless-load.
 const (
 	DisklessLoadDisabled DisklessLoad = iota
 	DisklessLoadOnEmptyDB
@@ -270,36 +270,36 @@ const (
 	DisklessLoadFlushdb
 )
 
-var disklessLoadNames = names[DisklessLoad]{
+var disklessLoadNames = enumNames[DisklessLoad]{
 	{"disabled", DisklessLoadDisabled}, {"on-empty-db", DisklessLoadOnEmptyDB}, {"swapdb", DisklessLoadSwapdb},
 	{"flushdb", DisklessLoadFlushdb},
 }
 
-// TLSAuthClients says whether clients must show a certificate.
+// TLSAuthClients says whether clients must present a certificate.
 type TLSAuthClients int
 
-// The choices.
+// Values of tls-auth-clients.
 const (
 	TLSAuthNo TLSAuthClients = iota
 	TLSAuthYes
 	TLSAuthOptional
 )
 
-var tlsAuthClientsNames = names[TLSAuthClients]{
+var tlsAuthClientsNames = enumNames[TLSAuthClients]{
 	{"no", TLSAuthNo}, {"yes", TLSAuthYes}, {"optional", TLSAuthOptional},
 }
 
 // OomScoreAdj says how oom-score-adj-values are used.
 type OomScoreAdj int
 
-// The choices; "yes" is another word for relative.
+// Values of oom-score-adj. "yes" is a synonym for "relative".
 const (
 	OomScoreAdjNo       OomScoreAdj = iota
 	OomScoreAdjRelative             // added to the score the process started with
-	OomScoreAdjAbsolute             // set as they are
+	OomScoreAdjAbsolute             // used unchanged
 )
 
-var oomScoreAdjNames = names[OomScoreAdj]{
+var oomScoreAdjNames = enumNames[OomScoreAdj]{
 	{"no", OomScoreAdjNo}, {"yes", OomScoreAdjRelative}, {"relative", OomScoreAdjRelative},
 	{"absolute", OomScoreAdjAbsolute},
 }
@@ -307,46 +307,46 @@ var oomScoreAdjNames = names[OomScoreAdj]{
 // AclPubsubDefault says which channels a new ACL user may use.
 type AclPubsubDefault int
 
-// The choices.
+// Values of acl-pubsub-default.
 const (
 	PubsubResetChannels AclPubsubDefault = iota // none
 	PubsubAllChannels
 )
 
-var aclPubsubNames = names[AclPubsubDefault]{
+var aclPubsubNames = enumNames[AclPubsubDefault]{
 	{"allchannels", PubsubAllChannels}, {"resetchannels", PubsubResetChannels},
 }
 
-// SanitizeDump says whose payloads are checked in depth.
+// SanitizeDump selects the payloads that get deep validation.
 type SanitizeDump int
 
-// The choices.
+// Values of sanitize-dump-payload.
 const (
 	SanitizeNo SanitizeDump = iota
 	SanitizeYes
 	SanitizeClients // RESTORE by clients other than masters, not RDB files
 )
 
-var sanitizeNames = names[SanitizeDump]{{"no", SanitizeNo}, {"yes", SanitizeYes}, {"clients", SanitizeClients}}
+var sanitizeNames = enumNames[SanitizeDump]{{"no", SanitizeNo}, {"yes", SanitizeYes}, {"clients", SanitizeClients}}
 
-// rdbVersions are the versions of the RDB format that can be written. With auto it is the oldest that holds the data.
-var rdbVersions = names[int]{{"auto", 0}, {"10", 10}, {"11", 11}, {"12", 12}, {"13", 13}, {"14", 14}, {"80", 80}}
+// rdbVersions lists the RDB versions that can be written. "auto" picks the oldest that can represent the data.
+var rdbVersions = enumNames[int]{{"auto", 0}, {"10", 10}, {"11", 11}, {"12", 12}, {"13", 13}, {"14", 14}, {"80", 80}}
 
 // Protection says which clients may use a dangerous feature.
 type Protection int
 
-// The choices.
+// Values of enable-protected-configs, enable-debug-command and enable-module-command.
 const (
 	ProtectionNo    Protection = iota // none
 	ProtectionYes                     // all
-	ProtectionLocal                   // clients of this host
+	ProtectionLocal                   // local clients only
 )
 
-var protectionNames = names[Protection]{
+var protectionNames = enumNames[Protection]{
 	{"no", ProtectionNo}, {"yes", ProtectionYes}, {"local", ProtectionLocal},
 }
 
-// Allows reports whether a client may use the feature; local tells that it is on this host.
+// Allows reports whether a client may use the feature. local is true for a client on this host.
 func (p Protection) Allows(local bool) bool {
 	return p == ProtectionYes || p == ProtectionLocal && local
 }
@@ -354,115 +354,115 @@ func (p Protection) Allows(local bool) bool {
 // EndpointType says how a cluster node is named in redirections.
 type EndpointType int
 
-// The choices.
+// Values of cluster-preferred-endpoint-type.
 const (
 	EndpointIP EndpointType = iota
 	EndpointHostname
 	EndpointUnknown
 )
 
-var endpointNames = names[EndpointType]{
+var endpointNames = enumNames[EndpointType]{
 	{"ip", EndpointIP}, {"hostname", EndpointHostname}, {"unknown-endpoint", EndpointUnknown},
 }
 
 // PropagationError says what happens when a command from the master or the AOF fails.
 type PropagationError int
 
-// The choices.
+// Values of propagation-error-behavior.
 const (
 	PropagationIgnore PropagationError = iota
 	PropagationPanic
 	PropagationPanicOnReplicas
 )
 
-var propagationErrorNames = names[PropagationError]{
+var propagationErrorNames = enumNames[PropagationError]{
 	{"ignore", PropagationIgnore}, {"panic", PropagationPanic}, {"panic-on-replicas", PropagationPanicOnReplicas},
 }
 
-// Compatibility says whose replies are given where those of Redis and Valkey differ.
+// Compatibility selects the server to imitate where Redis and Valkey differ.
 type Compatibility int
 
-// The choices.
+// Values of the compatibility parameter.
 const (
 	RedisCompatible Compatibility = iota
 	ValkeyCompatible
 )
 
-var compatibilityNames = names[Compatibility]{{"redis", RedisCompatible}, {"valkey", ValkeyCompatible}}
+var compatibilityNames = enumNames[Compatibility]{{"redis", RedisCompatible}, {"valkey", ValkeyCompatible}}
 
 // TLSClientUser is the field of a client's certificate that names the client's user.
 type TLSClientUser int
 
-// The choices.
+// Values of tls-auth-clients-user.
 const (
 	TLSClientUserOff TLSClientUser = iota // none: clients log in by AUTH
 	TLSClientUserCN                       // the common name
-	TLSClientUserURI                      // the first alternative name that is a URI and the name of a user
+	TLSClientUserURI                      // the first URI subject alternative name that matches a user
 )
 
-var tlsClientUserNames = names[TLSClientUser]{
+var tlsClientUserNames = enumNames[TLSClientUser]{
 	{"CN", TLSClientUserCN}, {"URI", TLSClientUserURI}, {"off", TLSClientUserOff},
 }
 
-// LogFormat is the shape of a line of the log.
+// LogFormat is the format of log lines.
 type LogFormat int
 
-// The shapes.
+// Values of log-format.
 const (
 	LogFormatLegacy LogFormat = iota
 	LogFormatLogfmt           // key=value
 	LogFormatJSON
 )
 
-var logFormatNames = names[LogFormat]{
+var logFormatNames = enumNames[LogFormat]{
 	{"legacy", LogFormatLegacy}, {"logfmt", LogFormatLogfmt}, {"json", LogFormatJSON},
 }
 
-// LogTimestamp is the shape of the time in a line of the log.
+// LogTimestamp is the format of timestamps in log lines.
 type LogTimestamp int
 
-// The shapes.
+// Values of log-timestamp-format.
 const (
 	LogTimestampLegacy       LogTimestamp = iota
 	LogTimestampISO8601                   // with the offset of the time zone
 	LogTimestampMilliseconds              // since 1970
 )
 
-var logTimestampNames = names[LogTimestamp]{
+var logTimestampNames = enumNames[LogTimestamp]{
 	{"legacy", LogTimestampLegacy}, {"iso8601", LogTimestampISO8601}, {"milliseconds", LogTimestampMilliseconds},
 }
 
-// RdbVersionCheck says what happens to an RDB file of a version that is not known.
+// RdbVersionCheck says how to treat an RDB file with an unknown version.
 type RdbVersionCheck int
 
-// The choices.
+// Values of rdb-version-check.
 const (
-	RdbVersionCheckStrict  RdbVersionCheck = iota // it is refused
-	RdbVersionCheckRelaxed                        // it is loaded if it holds nothing that is not known
+	RdbVersionCheckStrict  RdbVersionCheck = iota // refuse the file
+	RdbVersionCheckRelaxed                        // load the file unless it contains unknown types or opcodes
 )
 
-var rdbVersionCheckNames = names[RdbVersionCheck]{
+var rdbVersionCheckNames = enumNames[RdbVersionCheck]{
 	{"strict", RdbVersionCheckStrict}, {"relaxed", RdbVersionCheckRelaxed},
 }
 
-// ReplCompression says how the stream of changes to replicas is compressed.
+// ReplCompression says how the replication stream is compressed.
 type ReplCompression int
 
-// The choices.
+// Values of repl-compression.
 const (
 	ReplCompressionNo ReplCompression = iota
 	ReplCompressionYes
 	ReplCompressionLZ4
 )
 
-var replCompressionNames = names[ReplCompression]{
+var replCompressionNames = enumNames[ReplCompression]{
 	{"no", ReplCompressionNo}, {"yes", ReplCompressionYes}, {"lz4", ReplCompressionLZ4},
 }
 
-// SlotStats are the things that are counted for each slot of a cluster.
+// SlotStats selects the statistics collected for each cluster slot.
 type SlotStats int
 
-// The things; none of them is no.
+// Values of cluster-slot-stats-enabled. Zero means "no".
 const (
 	SlotStatsCPU SlotStats = 1 << iota
 	SlotStatsNet
@@ -471,19 +471,19 @@ const (
 	slotStatsAll = SlotStatsCPU | SlotStatsNet | SlotStatsMem
 )
 
-var slotStatsNames = names[SlotStats]{
+var slotStatsNames = enumNames[SlotStats]{
 	{"no", 0}, {"yes", slotStatsAll}, {"cpu", SlotStatsCPU}, {"net", SlotStatsNet}, {"mem", SlotStatsMem},
 }
 
-// ClusterConfigSave says what a node does that can't write the file with its view of the cluster.
+// ClusterConfigSave says what a node does when it cannot write nodes.conf.
 type ClusterConfigSave int
 
-// The choices.
+// Values of cluster-config-save-behavior.
 const (
-	ClusterConfigSaveSync       ClusterConfigSave = iota // it ends
-	ClusterConfigSaveBestEffort                          // it logs that and goes on
+	ClusterConfigSaveSync       ClusterConfigSave = iota // exit
+	ClusterConfigSaveBestEffort                          // log the error and continue
 )
 
-var clusterConfigSaveNames = names[ClusterConfigSave]{
+var clusterConfigSaveNames = enumNames[ClusterConfigSave]{
 	{"sync", ClusterConfigSaveSync}, {"best-effort", ClusterConfigSaveBestEffort},
 }

@@ -7,21 +7,22 @@ import (
 	"vermilion/internal/base/glob"
 )
 
-// Get is CONFIG GET: the parameters that any of the patterns matches, each under the name that was matched,
-// so that a pattern brings a parameter and its alias. A word without wildcards is a name, and is answered as
-// it was written; only so are hidden parameters found.
+// Get implements CONFIG GET. It returns the parameters that match any of the patterns, each under the name that
+// matched, so a pattern can return both a parameter and its alias. A pattern without wildcards is an exact name and is
+// echoed as written. Hidden parameters are found only by exact name.
 //
-// Patterns bring the parameters of the server that compatibility names, so that CONFIG GET * is that server's. A
-// pattern that none of these matches brings the others: "commandlog*" finds what only Valkey has.
+// Patterns match the parameters of the imitated server (see Compatibility), so that CONFIG GET * lists the same names
+// as that server. A pattern that matches none of them is tried on all parameters: "commandlog*" finds Valkey's
+// parameters even in Redis mode.
 func (c *Config) Get(patterns ...string) (found []Pair) {
 	c.find(patterns, func(name string, e *entry) { found = append(found, Pair{name, e.val.get()}) })
-	if c.Compatibility == ValkeyCompatible { // which sorts them; Redis has no order
+	if c.Compatibility == ValkeyCompatible { // Valkey sorts the reply; Redis's order is unspecified
 		slices.SortFunc(found, func(a, b Pair) int { return strings.Compare(a.Name, b.Name) })
 	}
 	return found
 }
 
-// find calls visit once for each name of a parameter that Get finds, with the name as it was asked for.
+// find calls visit once for each parameter name that the patterns match. Exact names are passed as written.
 func (c *Config) find(patterns []string, visit func(name string, e *entry)) {
 	seen := map[string]bool{}
 	add := func(name string, e *entry) {
@@ -47,7 +48,7 @@ func (c *Config) find(patterns []string, visit func(name string, e *entry)) {
 	}
 }
 
-// match returns those names of parameters, hidden ones apart, that the pattern matches.
+// match returns the names of non-hidden parameters that match the pattern.
 func (c *Config) match(pattern string, names func(*Param) []string) (found []string) {
 	for _, p := range c.params {
 		if p.Flags.Has(Hidden) {
@@ -62,7 +63,7 @@ func (c *Config) match(pattern string, names func(*Param) []string) (found []str
 	return found
 }
 
-// listed are the names that a parameter has in the server that compatibility names.
+// listed returns the names that a parameter has in the imitated server.
 func (c *Config) listed(p *Param) []string {
 	absent := Extra | ValkeyOnly
 	if c.Compatibility == ValkeyCompatible {

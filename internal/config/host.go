@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/base/version"
 )
 
-// RedisVersion is the version of Redis that the server says it is.
+// RedisVersion is the Redis version that the server reports.
 const RedisVersion = version.Redis
 
-// Identity is the name and the version that the server has for its clients.
+// Identity returns the server name and version that are reported to clients.
 func (c *Config) Identity() (name, number string) {
 	switch {
 	case c.Compatibility == RedisCompatible:
@@ -24,25 +24,25 @@ func (c *Config) Identity() (name, number string) {
 // Allocator is what INFO and --version name as the memory allocator.
 const Allocator = "arena"
 
-// Host is the world outside as far as reading and setting a configuration touches it. The zero Host is the process
-// itself: real directories, but empty standard input, and warnings dropped.
+// Host provides the process environment for loading and changing a configuration. The zero Host uses the real working
+// directory, has empty standard input and discards warnings.
 type Host struct {
-	// Stdin is where "-" on the command line reads from.
+	// Stdin is read when "-" is on the command line.
 	Stdin io.Reader
 
-	// Warn receives what Redis logs, at level warning, while a configuration is read, set or rewritten.
-	// c is the configuration so far: its Logfile says where the line belongs.
+	// Warn receives the warnings that arise while a configuration is read, set or rewritten. c is the configuration
+	// read so far; its Logfile is the destination for the warning.
 	Warn func(c *Config, text string)
 
-	// RenameCommand carries out a rename-command line; an empty to removes the command. Its errors are
-	// ErrNoSuchCommand and ErrCommandExists. Without it lines are only noted in Config.Directives.
+	// RenameCommand applies a rename-command line; an empty to removes the command. It may return ErrNoSuchCommand or
+	// ErrCommandExists. If it is nil, such lines are only recorded in Config.Directives.
 	RenameCommand func(from, to string) error
 
-	// ACL checks and applies a line about a user or a role given as its words, "user" or "role" first. On an error bad
-	// is the index of the word at fault.
+	// ACL validates and applies a user or role line, whose first word is "user" or "role". On error, bad is the index
+	// of the invalid word.
 	ACL func(words []string) (bad int, err error)
 
-	// Chdir and Getwd replace the working directory, for a server inside another program.
+	// Chdir and Getwd, if set, provide a virtual working directory for an embedded server.
 	Chdir func(dir string) error
 	Getwd func() (string, error)
 
@@ -50,7 +50,7 @@ type Host struct {
 	Umask os.FileMode
 }
 
-// What Host.RenameCommand may answer.
+// Errors that Host.RenameCommand may return.
 const (
 	ErrNoSuchCommand = reason("No such command in rename-command")
 	ErrCommandExists = reason("Target command name already exists")
@@ -69,7 +69,7 @@ func (c *Config) warn(text string) {
 	}
 }
 
-// LogRole is the letter for a server's role in lines of the log.
+// LogRole returns the letter that marks the server's role in log lines.
 func (c *Config) LogRole() byte {
 	if c.Sentinel {
 		return 'X'

@@ -10,43 +10,46 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// A rewritten file still has its include lines, and what stands in the included files may not be what holds now: a
-// value that CONFIG SET has brought back to its default, a master that was left, a user. Redis then writes a file that
-// starts another server than the one that runs, or none. Here such a file is read back before it is written:
+// A rewritten file keeps its include lines, but the included files may contradict the running configuration: they may
+// set a value that CONFIG SET has reset to its default, or name a former master or a deleted user. In that case Redis
+// writes a file that starts a differently configured server, or fails to load. To avoid this, a file with includes is
+// parsed again before it is written, and the first of these candidates that reproduces the running configuration is
+// used:
 //
-//	the file as Redis writes it                       if it gives the present state
-//	  with the parameters at fault behind the rest    if that does
-//	  with the included lines instead of the includes otherwise
+//   - the file as Redis would write it;
+//   - that file with the conflicting parameters moved to the end;
+//   - that file with the included files inlined.
 
-// Rewritten returns the text that Rewrite puts in the place of old.
+// Rewritten returns the new contents of a configuration file whose current contents are old.
 func (c *Config) Rewritten(old string, o RewriteOptions) string {
 	write := func(w *Rewriter) { c.rewrite(w, o) }
 	text := RewriteText(old, write)
-	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return included(line) != "" }) {
+	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return includePath(line) != "" }) {
 		return text
 	}
 	again, err := c.readBack(text)
 	if err == nil {
-		behind := c.different(again)
-		kept, ok := o.without(again.Directives)
-		if ok && len(behind) == 0 && len(kept.ACL) == len(o.ACL) {
+		atEnd := c.differingParams(again)
+		kept, ok := o.withoutIncluded(again.Directives)
+		if ok && len(atEnd) == 0 && len(kept.ACL) == len(o.ACL) {
 			return text
 		}
 		text = RewriteText(old, func(w *Rewriter) {
-			w.behind = behind
+			w.atEnd = atEnd
 			c.rewrite(w, kept)
 		})
-		if again, err = c.readBack(text); ok && err == nil && len(c.different(again)) == 0 {
+		if again, err = c.readBack(text); ok && err == nil && len(c.differingParams(again)) == 0 {
 			return text
 		}
 	}
-	c.warn("The lines of included files are now in " + c.ConfigFile + " itself: with the files as they are, the server would not start as it runs now")
-	return RewriteText(c.withIncluded(old, 0), write)
+	c.warn("The included files were inlined into " + c.ConfigFile +
+		" because they conflict with the running configuration")
+	return RewriteText(c.inlineIncludes(old, 0), write)
 }
 
-// without leaves out the users and roles that included files have. ok is false if these files have something that can't
-// be said twice and does not hold any more: a user, a role, or what a Sentinel knows.
-func (o RewriteOptions) without(all []Directive) (kept RewriteOptions, ok bool) {
+// withoutIncluded returns o without the users and roles that included files declare. ok is false if an included file
+// has a line that cannot be overridden: Sentinel state, or a user or role that has since changed.
+func (o RewriteOptions) withoutIncluded(all []Directive) (kept RewriteOptions, ok bool) {
 	o.ACL = slices.Clone(o.ACL)
 	for _, d := range all {
 		switch {
@@ -55,8 +58,8 @@ func (o RewriteOptions) without(all []Directive) (kept RewriteOptions, ok bool) 
 			return o, false
 		case d.Words[0] == "user", d.Words[0] == "role":
 			i := -1
-			if o.Normal != nil {
-				i = slices.Index(o.ACL, o.Normal(d.Words))
+			if o.Normalize != nil {
+				i = slices.Index(o.ACL, o.Normalize(d.Words))
 			}
 			if i < 0 {
 				return o, false
@@ -67,33 +70,33 @@ func (o RewriteOptions) without(all []Directive) (kept RewriteOptions, ok bool) 
 	return o, true
 }
 
-// included is the path of an include line, "" for any other line.
-func included(line string) string {
+// includePath returns the path of an include line, or "" for any other line.
+func includePath(line string) string {
 	if words, _ := words.Strings(strings.Trim(line, "\r\n\t ")); len(words) == 2 && lower(words[0]) == "include" {
 		return words[1]
 	}
 	return ""
 }
 
-// different names the parameters that have another value in a Config that was read back.
-func (c *Config) different(again *Config) (names []string) {
+// differingParams returns the names of the parameters whose values differ between c and again.
+func (c *Config) differingParams(again *Config) (names []string) {
 	for i, p := range c.params {
-		if line(p) != line(again.params[i]) {
+		if paramLines(p) != paramLines(again.params[i]) {
 			names = append(names, p.Name)
 		}
 	}
 	return names
 }
 
-// line is what a file that has only this parameter says.
-func line(p *Param) string {
+// paramLines returns the configuration file lines for the current value of p.
+func paramLines(p *Param) string {
 	w := newRewriter("")
 	w.force = true
 	p.val.rewrite(w, p.Name)
 	return w.text()
 }
 
-// readBack reads a text as a new process would that begins where this one did.
+// readBack parses text as a new process would, starting in this process's initial working directory.
 func (c *Config) readBack(text string) (*Config, error) {
 	again, dir := defaultsFor(c.Sentinel), c.startDir
 	again.Host = Host{
@@ -115,11 +118,11 @@ func (c *Config) readBack(text string) (*Config, error) {
 	return again, newLoader(again).parse(dropZeros(text))
 }
 
-// withIncluded is a text with the lines of the included files in the place of its include lines, which become remarks.
-func (c *Config) withIncluded(text string, depth int) string {
+// inlineIncludes returns text with each include line commented out and followed by the included file's contents.
+func (c *Config) inlineIncludes(text string, depth int) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		path := included(line)
+		path := includePath(line)
 		if path == "" {
 			b.WriteString(line)
 			continue
@@ -128,8 +131,8 @@ func (c *Config) withIncluded(text string, depth int) string {
 		if from, ok := c.includes[path]; ok {
 			path = from
 		}
-		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes { // else there is nothing to take over
-			b.WriteString(strings.TrimSuffix(c.withIncluded(inner, depth+1), "\n") + "\n")
+		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes { // otherwise there is nothing to inline
+			b.WriteString(strings.TrimSuffix(c.inlineIncludes(inner, depth+1), "\n") + "\n")
 		}
 	}
 	return b.String()

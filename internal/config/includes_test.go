@@ -119,7 +119,7 @@ func randomLines(rng *rand.Rand, pool []string) string {
 	for range rng.IntN(6) {
 		p := trial.lookup(pool[rng.IntN(len(pool))])
 		if _, err := p.set(p.words(randomValue(rng, p.Param))); err == nil {
-			b.WriteString(line(p.Param))
+			b.WriteString(paramLines(p.Param))
 		}
 	}
 	if rng.IntN(3) == 0 {

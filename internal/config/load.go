@@ -13,24 +13,24 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// A Directive is a line of the configuration that is no parameter: sentinel, user, loadmodule,
-// rename-command, or a module's name.with.dot.
+// A Directive is a configuration line that does not set a parameter: sentinel, user, role, loadmodule, rename-command,
+// or a module option of the form module.name.
 type Directive struct {
-	Words []string // the first in lower case
-	Line  int      // in its file, from 1
+	Words []string // the first word is in lower case
+	Line  int      // 1-based line number within its file
 	Text  string   // as written, without surrounding white space
 
-	Included bool // it stands in an included file
+	Included bool // the line is in an included file
 }
 
-// A FileError is a configuration that cannot be used.
+// A FileError describes an invalid configuration.
 type FileError struct {
-	Line   int    // from 1; 0 when it is not about a line
+	Line   int    // 1-based; 0 if the error concerns no particular line
 	Text   string // the line
 	Reason string
 }
 
-// Error tells the line and the reason.
+// Error returns the line and the reason.
 func (e *FileError) Error() string {
 	if e.Line == 0 {
 		return e.Reason
@@ -38,7 +38,7 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("configuration line %d %q: %s", e.Line, e.Text, e.Reason)
 }
 
-// Report is what redis-server writes to standard error before it exits with status 1.
+// Report returns the message that redis-server writes to standard error before it exits with status 1.
 func (e *FileError) Report() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n*** FATAL CONFIG FILE ERROR (Redis %s) ***\n", RedisVersion)
@@ -49,8 +49,8 @@ func (e *FileError) Report() string {
 	return b.String()
 }
 
-// An OpenError is a configuration file that cannot be opened. redis-server logs its text as a warning and
-// exits with status 1.
+// An OpenError reports that a configuration file cannot be opened. redis-server logs it as a warning and exits with
+// status 1.
 type OpenError struct {
 	Path string
 	Err  error
@@ -63,12 +63,12 @@ func (e *OpenError) Error() string {
 // Unwrap returns the system's error.
 func (e *OpenError) Unwrap() error { return e.Err }
 
-// Load reads the configuration that a command line asks for: a file, standard input and options, in this
-// order, each overriding what came before. args is the whole command line, the program's name first;
-// options like --version that are no configuration are the caller's business and must not be in it.
+// Load reads the configuration given by a command line: a file, standard input and options, in this order, with later
+// settings overriding earlier ones. args includes the program name. The caller must handle options such as --version,
+// which are not configuration.
 //
-// The error is a *FileError or an *OpenError. The Config that comes with it is not complete, but tells where
-// to log.
+// The error is a *FileError or an *OpenError. The Config returned with an error is incomplete, but can be used to
+// locate the log.
 func Load(args []string, h Host) (*Config, error) {
 	c := defaultsFor(IsSentinel(args))
 	c.Host = h
@@ -85,7 +85,7 @@ func Load(args []string, h Host) (*Config, error) {
 	return c, newLoader(c).load(cl)
 }
 
-// defaultsFor are the defaults of a server or of a Sentinel.
+// defaultsFor returns the default configuration of a server or a Sentinel.
 func defaultsFor(sentinel bool) *Config {
 	c := Defaults()
 	c.Sentinel = sentinel
@@ -100,9 +100,9 @@ func defaultsFor(sentinel bool) *Config {
 type loader struct {
 	c *Config
 
-	// saveSeen: a save line was read, so that the next one adds to it.
+	// saveSeen is set after the first save line, so that further save lines append.
 	saveSeen bool
-	// included: an included file has ended. As in Redis, save lines after it replace the list.
+	// included is set after an included file ends. As in Redis, later save lines replace the list.
 	included bool
 	depth    int
 	given    map[*Param]bool // the parameters that a line has set
@@ -110,8 +110,8 @@ type loader struct {
 
 func newLoader(c *Config) *loader { return &loader{c: c, given: map[*Param]bool{}} }
 
-// maxIncludes bounds how deep files include each other. Redis has no bound: a file that includes itself
-// makes it run out of stack or file descriptors.
+// maxIncludes limits the nesting depth of includes. Redis has no limit, so a file that includes itself exhausts its
+// stack or file descriptors.
 const maxIncludes = 100
 
 func (l *loader) load(cl commandLine) error {
@@ -137,20 +137,20 @@ func (l *loader) load(cl commandLine) error {
 	return l.parse(all.String())
 }
 
-// readConfig reads a file, or all files that a pattern matches one after the other; none are no error. A
-// directory reads as empty, as it does with C's stdio.
+// readConfig returns the contents of a file, or the concatenation of all files that match a pattern. A pattern without
+// matches is not an error. A directory reads as empty, as it does with C's stdio.
 func (c *Config) readConfig(path string) (string, error) {
 	paths := []string{path}
 	if strings.ContainsAny(path, "*?[") {
-		paths = expandPattern(c.at(path))
+		paths = expandPattern(c.resolve(path))
 	}
 	var all strings.Builder
 	for _, p := range paths {
-		f, err := os.Open(c.at(p))
+		f, err := os.Open(c.resolve(p))
 		if err != nil {
 			return "", &OpenError{p, err}
 		}
-		// What was read before an error counts, as with fgets.
+		// As with fgets, data read before an error is used.
 		text, _ := io.ReadAll(f)
 		f.Close()
 		all.WriteString(dropZeros(string(text)))
@@ -158,16 +158,16 @@ func (c *Config) readConfig(path string) (string, error) {
 	return all.String(), nil
 }
 
-// at is where a relative path lies if the working directory is not the process's own.
-func (c *Config) at(path string) string {
+// resolve resolves a relative path against the virtual working directory, if there is one.
+func (c *Config) resolve(path string) string {
 	if c.Host.Getwd == nil || filepath.IsAbs(path) {
 		return path
 	}
 	return filepath.Join(c.Dir(), path)
 }
 
-// dropZeros removes each zero byte with the rest of its line and the line break, because C's fgets reads
-// lines and C's strings end at zeros.
+// dropZeros removes each zero byte together with the rest of its line and the line break. Redis does the same, because
+// it reads lines with fgets into C strings.
 func dropZeros(text string) string {
 	for {
 		before, after, found := strings.Cut(text, "\x00")
@@ -179,7 +179,7 @@ func dropZeros(text string) string {
 	}
 }
 
-// parse carries out the lines of text, then checks what lines together must keep.
+// parse applies the lines of text and then checks the constraints between parameters.
 func (l *loader) parse(text string) error {
 	l.included = false
 	for i, line := range strings.Split(text, "\n") {
@@ -195,13 +195,13 @@ func (l *loader) parse(text string) error {
 	}
 	l.included = true
 	if l.depth == 0 && l.c.Compatibility == ValkeyCompatible {
-		l.defaultsOfValkey()
+		l.applyValkeyDefaults()
 	}
 	return l.check()
 }
 
-// defaultsOfValkey is for the parameters that no line has set.
-func (l *loader) defaultsOfValkey() {
+// applyValkeyDefaults gives Valkey's defaults to the parameters that no line has set.
+func (l *loader) applyValkeyDefaults() {
 	for _, p := range l.c.params {
 		if p.ValkeyDefault != "" && !l.given[p] {
 			_, _ = p.set([]string{p.ValkeyDefault}) // a default is never refused
@@ -212,7 +212,7 @@ func (l *loader) defaultsOfValkey() {
 func (l *loader) check() error {
 	c := l.c
 	if c.Logfile != "" {
-		f, err := os.OpenFile(c.at(c.Logfile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+		f, err := os.OpenFile(c.resolve(c.Logfile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 		if err != nil {
 			return &FileError{Reason: "Can't open the log file: " + logfile.Strerror(err)}
 		}
@@ -225,7 +225,7 @@ func (l *loader) check() error {
 	return nil
 }
 
-// line carries out one line.
+// line applies one line.
 func (l *loader) line(line string, number int) error {
 	if line == "" || line[0] == '#' {
 		return nil
@@ -251,7 +251,7 @@ func (l *loader) param(p *Param, args []string) error {
 			return errArgCount
 		}
 	case len(args) == 1 && args[0] != "":
-		// All words in one, like "save" "3600 1"; unbalanced quotes in it are no words at all.
+		// Split a single quoted argument, as in save "3600 1". Unbalanced quotes yield no arguments.
 		args, _ = words.Strings(args[0])
 	}
 	if v, ok := p.val.(saveValue); ok {
@@ -262,7 +262,7 @@ func (l *loader) param(p *Param, args []string) error {
 	return err
 }
 
-// save adds to the list, but for the first line, which replaces the defaults.
+// save applies a save line. The first line replaces the defaults, and later lines append.
 func (l *loader) save(v saveValue, args []string) error {
 	points, none, err := parseSave(args)
 	if err != nil {
@@ -278,13 +278,13 @@ func (l *loader) save(v saveValue, args []string) error {
 	return nil
 }
 
-// obsolete are parameters of older versions that are read over, when they have one value.
+// obsolete lists parameters of older Redis versions. They are ignored if given with one value.
 var obsolete = []string{
 	"list-max-ziplist-entries", "list-max-ziplist-value", "lua-replicate-commands", "io-threads-do-reads",
 	"events-per-io-thread",
 }
 
-// directive carries out or notes a line that is no parameter.
+// directive applies or records a line that is not a parameter.
 func (l *loader) directive(d Directive) error {
 	n := len(d.Words)
 	switch name := d.Words[0]; {
@@ -307,7 +307,7 @@ func (l *loader) directive(d Directive) error {
 	case name == "loadmodule" && n >= 2:
 	case strings.Contains(name, ".") && n >= 2:
 	case name == "sentinel":
-		if n == 1 { // the option --sentinel, which has had its effect
+		if n == 1 { // the --sentinel option, already handled by Load
 			return nil
 		}
 		if !l.c.Sentinel {

@@ -10,11 +10,11 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// numberValue is a parameter that is a number: a count, bytes, a percentage or octal mode bits.
+// numberValue implements a numeric parameter: a count, a size in bytes, a percentage or octal mode bits.
 //
-// Values and bounds are int64 as in Redis, where an unsigned parameter compares the same 64 bits without
-// sign: that is why "-1" is above an unsigned parameter's upper bound, and why -1 stands for the upper
-// bound 2^64-1. A percentage is a negative number.
+// As in Redis, values and bounds are int64, and an unsigned parameter compares the same 64 bits as unsigned. Thus "-1"
+// exceeds the upper bound of most unsigned parameters, and a bound of -1 means 2^64-1. A percentage is stored as a
+// negative number.
 type numberValue struct {
 	load     func() int64
 	store    func(int64)
@@ -22,7 +22,7 @@ type numberValue struct {
 	def      int64
 	kind     Kind
 	unsigned bool
-	check    func(int64) error // what a value within the bounds must fulfil besides; nil accepts all
+	check    func(int64) error // additional validation after the bounds check; may be nil
 }
 
 func number[T int | int64 | uint64](
@@ -38,7 +38,7 @@ func number[T int | int64 | uint64](
 	}}
 }
 
-// check adds a condition that values of a number must fulfil.
+// check adds a validation function to a numeric parameter.
 func (p *Param) check(f func(int64) error) *Param {
 	p.val.(*numberValue).check = f
 	return p
@@ -172,7 +172,7 @@ func (v *numberValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+text, n != v.def)
 }
 
-// ioThreads is io-threads, where 0 inside means that the node chooses. It cannot be written as 0.
+// ioThreads implements io-threads. The stored value 0 means automatic; users cannot set it to 0.
 type ioThreads struct {
 	*numberValue
 	c *Config
@@ -228,8 +228,8 @@ func formatSize(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// strtoll is C's: leading white space, a sign and as many digits as there are; the rest is returned, and
-// is all of s when there is no digit. Too large a number is the nearest int64.
+// strtoll behaves like the C function: it parses leading white space, a sign and digits. rest is the unparsed
+// remainder, or all of s if there are no digits. On overflow, n is the nearest int64.
 func strtoll(s string, base int64) (n int64, rest string, overflow bool) {
 	i := 0
 	for i < len(s) && words.IsSpace(s[i]) {
@@ -243,7 +243,7 @@ func strtoll(s string, base int64) (n int64, rest string, overflow bool) {
 	start := i
 	for ; i < len(s) && s[i] >= '0' && int64(s[i]-'0') < base; i++ {
 		d := int64(s[i] - '0')
-		if n < (math.MinInt64+d)/base { // counted downwards, because -2^63 has no positive twin
+		if n < (math.MinInt64+d)/base { // accumulate negatively, because 2^63 does not fit in an int64
 			overflow = true
 		}
 		n = n*base - d
@@ -265,7 +265,7 @@ func strtoll(s string, base int64) (n int64, rest string, overflow bool) {
 	return n, s[i:], overflow
 }
 
-// cstr cuts s where C would end it.
+// cstr truncates s at its first zero byte, as C string functions do.
 func cstr(s string) string {
 	if i := strings.IndexByte(s, 0); i >= 0 {
 		return s[:i]

@@ -10,36 +10,36 @@ import (
 // A Kind says what values a parameter takes.
 type Kind uint8
 
-// The kinds. What each accepts and how CONFIG GET shows it is told at its value type.
+// Parameter kinds.
 const (
 	Bool     Kind = iota // yes or no
 	Integer              // a decimal number within bounds
 	Octal                // an octal number within bounds
 	Memory               // bytes with an optional unit: b k kb m mb g gb
 	Percent              // Memory, or a percentage
-	Enum                 // one of some words
-	BitEnum              // several of some words
+	Enum                 // one of a set of names
+	BitEnum              // several of a set of names
 	Text                 // any text
-	Compound             // words with a grammar of their own
+	Compound             // a syntax specific to the parameter
 )
 
-// Flags say what may be done with a parameter.
+// Flags are the properties of a parameter.
 type Flags uint16
 
-// The flags.
+// Parameter flags.
 const (
-	Immutable   Flags = 1 << iota // only the file and the command line set it
+	Immutable   Flags = 1 << iota // cannot be changed by CONFIG SET
 	Protected                     // CONFIG SET needs enable-protected-configs
 	Sensitive                     // a secret: never shown in logs, SLOWLOG or MONITOR
 	Hidden                        // for tests: CONFIG GET shows it by its exact name only
 	RedisOnly                     // Valkey 9.1 does not have it
 	ValkeyOnly                    // Redis 8.8 does not have it
-	Extra                         // neither has it: this server's own, or a newer version's
+	Extra                         // neither has it: specific to this server, or from a newer version
 	Module                        // Redis 8.8 has it through a bundled module, Valkey 9.1 not at all
-	DenyLoading                   // CONFIG SET refuses it while the data set is loaded
+	DenyLoading                   // CONFIG SET refuses it while the data set is loading
 	MultiArg                      // takes several words
-	Volatile                      // setting it to its own value counts as a change: files are read again
-	Debug                         // part of a crash report
+	Volatile                      // hooks run even if the value is unchanged, so that files are reloaded
+	Debug                         // included in crash reports
 )
 
 // Has reports whether all of want are set.
@@ -52,46 +52,46 @@ type Param struct {
 	Valkey  string // its name in Valkey; empty if that is the same
 	Kind    Kind
 	Flags   Flags
-	Default string // as CONFIG GET shows it; only in what Params and Lookup return
+	Default string // as CONFIG GET shows it; set only in the results of Params and Lookup
 
-	ValkeyDefault string // where Valkey has another one
+	ValkeyDefault string // Valkey's default, if it differs
 
 	val value
 }
 
-// value is the part of a parameter that knows its type; it is bound to the fields of one Config.
+// value is the type-specific implementation of a parameter. It is bound to the fields of one Config.
 type value interface {
-	// set parses the words and stores them. After an error the field is as it was.
+	// set parses and stores the arguments. On error, the field is unchanged.
 	set(args []string) (changed bool, err error)
-	// get is the value as CONFIG GET shows it.
+	// get returns the value as CONFIG GET shows it.
 	get() string
 	// reset stores the default.
 	reset()
-	// snapshot returns a function that brings the present value back.
+	// snapshot returns a function that restores the current value.
 	snapshot() (restore func() error)
-	// rewrite hands the line(s) that would set the value to w.
+	// rewrite passes the configuration lines for the current value to w.
 	rewrite(w *Rewriter, name string)
 }
 
-// as adds an older name.
-func (p *Param) as(alias string) *Param {
+// alias sets the parameter's older name.
+func (p *Param) alias(alias string) *Param {
 	p.Alias = alias
 	return p
 }
 
-// orValkey adds the name that Valkey has for it.
-func (p *Param) orValkey(name string) *Param {
+// valkeyName sets the parameter's name in Valkey.
+func (p *Param) valkeyName(name string) *Param {
 	p.Valkey = name
 	return p
 }
 
-// butInValkey adds the default that Valkey has for it.
-func (p *Param) butInValkey(value string) *Param {
+// valkeyDefault sets the parameter's default in Valkey mode.
+func (p *Param) valkeyDefault(value string) *Param {
 	p.ValkeyDefault = value
 	return p
 }
 
-// names are all names under which the parameter is found.
+// names returns the parameter's name and aliases.
 func (p *Param) names() []string {
 	names := []string{p.Name}
 	for _, n := range []string{p.Alias, p.Valkey} {
@@ -102,26 +102,26 @@ func (p *Param) names() []string {
 	return names
 }
 
-// Refusal is why a parameter could not take its new value, as a part of CONFIG SET's reply. Functions given to OnChange
-// return it.
+// Refusal is the error that an OnChange hook returns when it cannot apply a new value. Its text becomes part of the
+// CONFIG SET reply.
 type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-// reason is the text of a refusal, as clients and the log see it.
+// reason is a constant error whose text is shown to clients or logged.
 type reason string
 
 func (r reason) Error() string { return string(r) }
 
 const errArgCount = reason("wrong number of arguments")
 
-// set stores the words, and reports whether that was a change.
+// set parses and stores the arguments, and reports whether the value changed.
 func (p *Param) set(args []string) (changed bool, err error) {
 	changed, err = p.val.set(args)
 	return changed || p.Flags.Has(Volatile), err
 }
 
-// entry is a name under which a parameter is found.
+// entry associates one name with its parameter.
 type entry struct {
 	name string // one of the parameter's names
 	*Param
@@ -144,14 +144,14 @@ func (c *Config) declare() {
 	}
 }
 
-// adjust has out of range values corrected that Redis accepts, and corrects, at run time.
-func (c *Config) adjust() {
+// addBuiltinHooks registers the hooks that clamp out-of-range values, as Redis does, and reload the collation.
+func (c *Config) addBuiltinHooks() {
 	c.OnChange(func() error {
 		c.clampHz()
 		return nil
 	}, "hz")
 	c.OnChange(func() error {
-		c.Collate()
+		c.LoadCollation()
 		return nil
 	}, "locale-collate")
 	const minBacklog = 16 << 10
@@ -161,8 +161,8 @@ func (c *Config) adjust() {
 	}, "repl-backlog-size")
 }
 
-// Collate finds the order that locale-collate or the environment names.
-func (c *Config) Collate() {
+// LoadCollation sets Collation from locale-collate or, if that is empty, from the environment.
+func (c *Config) LoadCollation() {
 	if c.LocaleCollate == "" {
 		c.Collation = collation.FromEnvironment()
 		return
@@ -170,24 +170,24 @@ func (c *Config) Collate() {
 	c.Collation, _ = collation.Load(c.LocaleCollate) // it was checked when it was set
 }
 
-// clampHz keeps hz in a range that makes sense. A file, too, may have any number.
+// clampHz clamps hz to 1..500. Both CONFIG SET and files accept values outside that range.
 func (c *Config) clampHz() { c.Hz = min(max(c.Hz, 1), 500) }
 
-// lookup finds a parameter by one of its names in any case; nil if there is none.
+// lookup finds a parameter by name or alias, ignoring case. It returns nil if there is none.
 func (c *Config) lookup(name string) *entry { return c.byName[strings.ToLower(name)] }
 
 // Defaults returns a Config with every parameter at its default.
 func Defaults() *Config {
 	c := &Config{AutoIoThreads: 1}
 	c.declare()
-	c.adjust()
+	c.addBuiltinHooks()
 	for _, p := range c.params {
 		p.val.reset()
 	}
 	return c
 }
 
-// Copy returns a Config with the same values and without hooks, to be read only. c must not change meanwhile.
+// Copy returns a read-only copy of c without hooks. c must not change during the call.
 func (c *Config) Copy() *Config {
 	d := Defaults()
 	params, byName := d.params, d.byName // bound to the fields of d
@@ -196,7 +196,7 @@ func (c *Config) Copy() *Config {
 	return d
 }
 
-// table is the declarations alone, to look up parameters without a Config.
+// table is a default Config, used to look up declarations when no Config is at hand.
 var table = sync.OnceValue(func() *Config {
 	c := Defaults()
 	for _, p := range c.params {
@@ -210,8 +210,7 @@ var table = sync.OnceValue(func() *Config {
 // Params returns every declaration in the order of the documentation.
 func Params() []*Param { return append([]*Param(nil), table().params...) }
 
-// Lookup returns the declaration of the parameter that has this name, in any case, among its names; nil if there is
-// none.
+// Lookup returns the parameter with the given name or alias, ignoring case, or nil if there is none.
 func Lookup(name string) *Param {
 	if e := table().lookup(name); e != nil {
 		return e.Param

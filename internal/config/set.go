@@ -9,21 +9,21 @@ import (
 // A Pair is a parameter's name and its value as text.
 type Pair struct{ Name, Value string }
 
-// SetOptions tell what Set cannot know.
+// SetOptions describes the context of a CONFIG SET call.
 type SetOptions struct {
 	Loading bool // the data set is being loaded
 	Local   bool // the client is on this host
 }
 
-// hook is what the server does when one of some parameters has changed.
+// A hook is a function that runs when any of the named parameters changes.
 type hook struct {
 	apply func() error
 	names []string
 }
 
-// OnChange has apply called after Set has changed one of the named parameters: once for all of them, with
-// every field of the Set already in place. An error undoes the whole Set, and its text is part of the
-// reply. Undoing calls apply again, with the old values back.
+// OnChange registers apply to be called when Set changes any of the named parameters. apply is called once per Set,
+// after all new values are stored. If it returns an error, Set restores the old values, calls apply again and includes
+// the error text in its reply.
 func (c *Config) OnChange(apply func() error, names ...string) {
 	for _, n := range names {
 		if e := c.lookup(n); e == nil || e.name != e.Name {
@@ -33,8 +33,8 @@ func (c *Config) OnChange(apply func() error, names ...string) {
 	c.hooks = append(c.hooks, &hook{apply, names})
 }
 
-// Set is CONFIG SET: all pairs or none. The error's text is the reply without the leading '-'. Nothing else
-// may read the Config meanwhile.
+// Set implements CONFIG SET. It applies either all pairs or none. The error text is the reply without the leading '-'.
+// No other goroutine may read the Config during the call.
 func (c *Config) Set(pairs []Pair, o SetOptions) error {
 	entries, err := c.settable(pairs, o)
 	if err != nil {
@@ -46,7 +46,7 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 	}
 	type applied struct {
 		*hook
-		name string // the parameter that asked for it first
+		name string // the first changed parameter that triggered the hook
 	}
 	var hooks []applied
 	for i, e := range entries {
@@ -80,7 +80,7 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 	return nil
 }
 
-// settable finds the parameters, or tells the first reason why they may not be set.
+// settable looks up the parameters, or returns an error for the first one that may not be set.
 func (c *Config) settable(pairs []Pair, o SetOptions) ([]*entry, error) {
 	entries := make([]*entry, len(pairs))
 	for i, p := range pairs {
@@ -94,7 +94,7 @@ func (c *Config) settable(pairs []Pair, o SetOptions) ([]*entry, error) {
 			return nil, setError(p.Name, reason("can't set protected config"))
 		case e.Flags.Has(DenyLoading) && o.Loading:
 			return nil, ErrLoading
-		case slices.Contains(entries[:i], e): // a name and its alias are not the same
+		case slices.Contains(entries[:i], e): // a name and its alias do not count as duplicates
 			return nil, setError(p.Name, reason("duplicate parameter"))
 		}
 		entries[i] = e
@@ -102,15 +102,15 @@ func (c *Config) settable(pairs []Pair, o SetOptions) ([]*entry, error) {
 	return entries, nil
 }
 
-// ErrLoading is Set's answer for some parameters while the data set is loaded.
+// ErrLoading is returned by Set for DenyLoading parameters while the data set is loading.
 const ErrLoading = reason("LOADING Redis is loading the dataset in memory")
 
 func setError(name string, err error) error {
 	return reason(fmt.Sprintf("ERR CONFIG SET failed (possibly related to argument '%s') - %s", cstr(name), err))
 }
 
-// words cuts the value that CONFIG SET gives. Unlike in a file, there are no quotes, and two spaces have an
-// empty word between them.
+// words splits a CONFIG SET value into arguments. Unlike in a file, quotes are not interpreted, and two consecutive
+// spaces yield an empty argument.
 func (p *Param) words(value string) []string {
 	switch {
 	case !p.Flags.Has(MultiArg):

@@ -4,16 +4,16 @@ import "math"
 
 func (c *Config) replicationParams() []*Param {
 	return []*Param{
-		special("replicaof", Immutable|MultiArg, replicaofValue{c}).as("slaveof"),
-		optional("masteruser", Sensitive, &c.Masteruser).orValkey("primaryuser"),
-		secret("masterauth", Sensitive, &c.Masterauth).orValkey("primaryauth"),
-		yesNo("replica-serve-stale-data", 0, &c.ReplicaServeStaleData, true).as("slave-serve-stale-data"),
-		yesNo("replica-read-only", Debug, &c.ReplicaReadOnly, true).as("slave-read-only"),
-		yesNo("replica-ignore-maxmemory", 0, &c.ReplicaIgnoreMaxmemory, true).as("slave-ignore-maxmemory"),
-		yesNo("replica-lazy-flush", 0, &c.ReplicaLazyFlush, false).butInValkey("yes").as("slave-lazy-flush"),
-		integer("replica-priority", 0, &c.ReplicaPriority, 0, math.MaxInt32, 100).as("slave-priority"),
-		optional("replica-announce-ip", 0, &c.ReplicaAnnounceIp).as("slave-announce-ip"),
-		integer("replica-announce-port", 0, &c.ReplicaAnnouncePort, 0, 65535, 0).as("slave-announce-port"),
+		special("replicaof", Immutable|MultiArg, replicaofValue{c}).alias("slaveof"),
+		optional("masteruser", Sensitive, &c.Masteruser).valkeyName("primaryuser"),
+		secret("masterauth", Sensitive, &c.Masterauth).valkeyName("primaryauth"),
+		yesNo("replica-serve-stale-data", 0, &c.ReplicaServeStaleData, true).alias("slave-serve-stale-data"),
+		yesNo("replica-read-only", Debug, &c.ReplicaReadOnly, true).alias("slave-read-only"),
+		yesNo("replica-ignore-maxmemory", 0, &c.ReplicaIgnoreMaxmemory, true).alias("slave-ignore-maxmemory"),
+		yesNo("replica-lazy-flush", 0, &c.ReplicaLazyFlush, false).valkeyDefault("yes").alias("slave-lazy-flush"),
+		integer("replica-priority", 0, &c.ReplicaPriority, 0, math.MaxInt32, 100).alias("slave-priority"),
+		optional("replica-announce-ip", 0, &c.ReplicaAnnounceIp).alias("slave-announce-ip"),
+		integer("replica-announce-port", 0, &c.ReplicaAnnouncePort, 0, 65535, 0).alias("slave-announce-port"),
 		yesNo("replica-announced", 0, &c.ReplicaAnnounced, true),
 		yesNo("replica-ignore-disk-write-errors", 0, &c.ReplicaIgnoreDiskWriteErrors, false),
 		enum("propagation-error-behavior", 0,
@@ -33,11 +33,11 @@ func (c *Config) replicationParams() []*Param {
 		yesNo("repl-disable-tcp-nodelay", 0, &c.ReplDisableTcpNodelay, false),
 		integer("repl-timeout", 0, &c.ReplTimeout, 1, math.MaxInt32, 60),
 		integer("repl-ping-replica-period", 0, &c.ReplPingReplicaPeriod, 1, math.MaxInt32, 10).
-			as("repl-ping-slave-period"),
-		memory("repl-backlog-size", 0, &c.ReplBacklogSize, 1, math.MaxInt64, 1024*1024).butInValkey("10mb"),
+			alias("repl-ping-slave-period"),
+		memory("repl-backlog-size", 0, &c.ReplBacklogSize, 1, math.MaxInt64, 1024*1024).valkeyDefault("10mb"),
 		integer("repl-backlog-ttl", 0, &c.ReplBacklogTtl, 0, math.MaxInt64, 3600),
-		integer("min-replicas-to-write", 0, &c.MinReplicasToWrite, 0, math.MaxInt32, 0).as("min-slaves-to-write"),
-		integer("min-replicas-max-lag", 0, &c.MinReplicasMaxLag, 0, math.MaxInt32, 10).as("min-slaves-max-lag"),
+		integer("min-replicas-to-write", 0, &c.MinReplicasToWrite, 0, math.MaxInt32, 0).alias("min-slaves-to-write"),
+		integer("min-replicas-max-lag", 0, &c.MinReplicasMaxLag, 0, math.MaxInt32, 10).alias("min-slaves-max-lag"),
 	}
 }
 
@@ -48,12 +48,12 @@ func (c *Config) clusterParams() []*Param {
 		integer("cluster-port", Immutable, &c.ClusterPort, 0, 65535, 0),
 		integer("cluster-node-timeout", 0, &c.ClusterNodeTimeout, 0, math.MaxInt64, 15000),
 		integer("cluster-replica-validity-factor", 0, &c.ClusterReplicaValidityFactor, 0, math.MaxInt32, 10).
-			as("cluster-slave-validity-factor"),
+			alias("cluster-slave-validity-factor"),
 		integer("cluster-migration-barrier", 0, &c.ClusterMigrationBarrier, 0, math.MaxInt32, 1),
 		yesNo("cluster-allow-replica-migration", 0, &c.ClusterAllowReplicaMigration, true),
 		yesNo("cluster-require-full-coverage", 0, &c.ClusterRequireFullCoverage, true),
 		yesNo("cluster-replica-no-failover", 0, &c.ClusterReplicaNoFailover, false).
-			as("cluster-slave-no-failover"),
+			alias("cluster-slave-no-failover"),
 		yesNo("cluster-allow-reads-when-down", 0, &c.ClusterAllowReadsWhenDown, false),
 		yesNo("cluster-allow-pubsubshard-when-down", 0, &c.ClusterAllowPubsubshardWhenDown, true),
 		size("cluster-link-sendbuf-limit", 0, &c.ClusterLinkSendbufLimit, 0, -1, 0),

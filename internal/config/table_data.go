@@ -16,11 +16,11 @@ func (c *Config) memoryParams() []*Param {
 		yesNo("import-mode", ValkeyOnly|Debug, &c.ImportMode, false),
 		yesNo("activerehashing", 0, &c.Activerehashing, true),
 		yesNo("jemalloc-bg-thread", 0, &c.JemallocBgThread, true),
-		yesNo("lazyfree-lazy-eviction", Debug, &c.LazyfreeLazyEviction, false).butInValkey("yes"),
-		yesNo("lazyfree-lazy-expire", Debug, &c.LazyfreeLazyExpire, false).butInValkey("yes"),
-		yesNo("lazyfree-lazy-server-del", Debug, &c.LazyfreeLazyServerDel, false).butInValkey("yes"),
-		yesNo("lazyfree-lazy-user-del", Debug, &c.LazyfreeLazyUserDel, false).butInValkey("yes"),
-		yesNo("lazyfree-lazy-user-flush", Debug, &c.LazyfreeLazyUserFlush, false).butInValkey("yes"),
+		yesNo("lazyfree-lazy-eviction", Debug, &c.LazyfreeLazyEviction, false).valkeyDefault("yes"),
+		yesNo("lazyfree-lazy-expire", Debug, &c.LazyfreeLazyExpire, false).valkeyDefault("yes"),
+		yesNo("lazyfree-lazy-server-del", Debug, &c.LazyfreeLazyServerDel, false).valkeyDefault("yes"),
+		yesNo("lazyfree-lazy-user-del", Debug, &c.LazyfreeLazyUserDel, false).valkeyDefault("yes"),
+		yesNo("lazyfree-lazy-user-flush", Debug, &c.LazyfreeLazyUserFlush, false).valkeyDefault("yes"),
 		yesNo("activedefrag", Debug, &c.Activedefrag, false, checkActiveDefrag),
 		size("active-defrag-ignore-bytes", 0, &c.ActiveDefragIgnoreBytes, 1, math.MaxInt64, 100<<20),
 		integer("active-defrag-threshold-lower", 0, &c.ActiveDefragThresholdLower, 0, 1000, 10),
@@ -35,9 +35,9 @@ func (c *Config) memoryParams() []*Param {
 func (c *Config) encodingsParams() []*Param {
 	return []*Param{
 		unsigned("hash-max-listpack-entries", 0, &c.HashMaxListpackEntries, 0, math.MaxInt64, 512).
-			as("hash-max-ziplist-entries"),
+			alias("hash-max-ziplist-entries"),
 		size("hash-max-listpack-value", 0, &c.HashMaxListpackValue, 0, math.MaxInt64, 64).
-			as("hash-max-ziplist-value"),
+			alias("hash-max-ziplist-value"),
 		unsigned("hash-min-template-entries", Extra, &c.HashMinTemplateEntries, 0, math.MaxInt64, 0),
 		unsigned("hash-max-template-entries", Extra, &c.HashMaxTemplateEntries, 0, math.MaxInt64, 0),
 		unsigned("hash-rdb-load-min-template-entries", Extra,
@@ -47,15 +47,15 @@ func (c *Config) encodingsParams() []*Param {
 		unsigned("hash-rdb-load-template-disassembly-threshold", Extra,
 			&c.HashRdbLoadTemplateDisassemblyThreshold, 0, math.MaxInt64, 0),
 		integer("list-max-listpack-size", 0, &c.ListMaxListpackSize, math.MinInt32, math.MaxInt32, -2).
-			as("list-max-ziplist-size"),
+			alias("list-max-ziplist-size"),
 		integer("list-compress-depth", Debug, &c.ListCompressDepth, 0, math.MaxInt32, 0),
 		unsigned("set-max-intset-entries", 0, &c.SetMaxIntsetEntries, 0, math.MaxInt64, 512),
 		unsigned("set-max-listpack-entries", 0, &c.SetMaxListpackEntries, 0, math.MaxInt64, 128),
 		unsigned("set-max-listpack-value", 0, &c.SetMaxListpackValue, 0, math.MaxInt64, 64),
 		unsigned("zset-max-listpack-entries", 0, &c.ZsetMaxListpackEntries, 0, math.MaxInt64, 128).
-			as("zset-max-ziplist-entries"),
+			alias("zset-max-ziplist-entries"),
 		size("zset-max-listpack-value", 0, &c.ZsetMaxListpackValue, 0, math.MaxInt64, 64).
-			as("zset-max-ziplist-value"),
+			alias("zset-max-ziplist-value"),
 		size("hll-sparse-max-bytes", 0, &c.HllSparseMaxBytes, 0, math.MaxInt64, 3000),
 		size("stream-node-max-bytes", 0, &c.StreamNodeMaxBytes, 0, math.MaxInt64, 4096),
 		integer("stream-node-max-entries", 0, &c.StreamNodeMaxEntries, 0, math.MaxInt64, 100),
@@ -76,7 +76,7 @@ func (c *Config) snapshotsParams() []*Param {
 		special("dir", Protected|DenyLoading, dirValue{c}),
 		text("dbfilename", Protected, &c.Dbfilename, "dump.rdb", checkDbfilename),
 		enum("rdb-version", Extra, &c.RdbVersion, rdbVersions, 0),
-		yesNo("rdbcompression", 0, &c.Rdbcompression, true).orYes("lz4", "zstd"), // of Valkey 9.2
+		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"), // of Valkey 9.2
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
 		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),

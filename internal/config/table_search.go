@@ -2,13 +2,13 @@ package config
 
 import "math"
 
-// MostRows is how many documents or rows a reply of a search can have.
-const MostRows = 1 << 31
+// MaxSearchRows is the upper bound on the documents or rows in a search reply.
+const MaxSearchRows = 1 << 31
 
 func (c *Config) searchParams() []*Param {
 	scorer := &enumValue[Scorer]{
 		field: &c.SearchDefaultScorer, names: scorerNames, def: ScorerBM25Std,
-		refusal: "Invalid default scorer value; ",
+		errPrefix: "Invalid default scorer value; ",
 	}
 	all := []*Param{
 		integer("search-default-dialect", Module, &c.SearchDefaultDialect, 1, 4, 1),
@@ -19,8 +19,8 @@ func (c *Config) searchParams() []*Param {
 		enum("search-on-oom", Module, &c.SearchOnOom, onOOMNames, OnOOMIgnore),
 		integer("search-min-prefix", Module, &c.SearchMinPrefix, 1, math.MaxInt64, 2),
 		integer("search-max-prefix-expansions", Module, &c.SearchMaxPrefixExpansions, 1, math.MaxInt64, 200),
-		integer("search-max-search-results", Module, &c.SearchMaxSearchResults, 0, MostRows, 1000000),
-		integer("search-max-aggregate-results", Module, &c.SearchMaxAggregateResults, 0, MostRows, MostRows),
+		integer("search-max-search-results", Module, &c.SearchMaxSearchResults, 0, MaxSearchRows, 1000000),
+		integer("search-max-aggregate-results", Module, &c.SearchMaxAggregateResults, 0, MaxSearchRows, MaxSearchRows),
 		integer("search-min-stem-len", Module, &c.SearchMinStemLen, 2, math.MaxUint32, 4),
 		integer("search-min-phonetic-term-len", Module, &c.SearchMinPhoneticTermLen, 1, math.MaxInt64, 3),
 		integer("search-multi-text-slop", Extra|Immutable, &c.SearchMultiTextSlop, 1, math.MaxUint32, 100),
@@ -38,8 +38,8 @@ func (c *Config) searchParams() []*Param {
 	return all
 }
 
-// unusedNumbers are parameters that files of Redis 8 may have. They are about its search module's threads, buffers and
-// garbage collector, for which there is nothing here.
+// unusedNumbers lists numeric RediSearch parameters that are accepted so that Redis 8 configuration files load. They
+// tune threads, buffers and a garbage collector that this server does not have.
 var unusedNumbers = [...]struct {
 	name        string
 	lo, hi, def int64
@@ -74,7 +74,7 @@ var unusedNumbers = [...]struct {
 	{"workers-priority-bias-threshold", 0, math.MaxInt64, 1},
 }
 
-// unusedSwitches are the same for what is on or off.
+// unusedSwitches lists the boolean RediSearch parameters that are accepted and have no effect.
 var unusedSwitches = [...]struct {
 	name string
 	def  bool
@@ -93,9 +93,8 @@ var unusedSwitches = [...]struct {
 	{"raw-docid-encoding", false},
 }
 
-// unusedFlags returns the flags of an unused parameter. Redis refuses to change some of them while it runs.
-// CONFIG GET * leaves these out: programs that pass its reply to CONFIG SET skip only the immutable parameters of
-// Redis's core.
+// unusedFlags returns the flags of an unused parameter. Those that are immutable in Redis are also hidden from CONFIG
+// GET *, because programs that feed that reply to CONFIG SET skip only the immutable parameters of the Redis core.
 func unusedFlags(name string) Flags {
 	switch name {
 	case "_simulate-in-flex", "bg-index-sleep-gap", "io-threads", "max-doctablesize", "no-gc", "no-mem-pools",
@@ -108,42 +107,42 @@ func unusedFlags(name string) Flags {
 	return Module
 }
 
-// OnTimeout says what a search replies whose time is over.
+// OnTimeout selects the reply to a query that times out.
 type OnTimeout int
 
-// The choices.
+// Values of search-on-timeout.
 const (
 	OnTimeoutFail   OnTimeout = iota // an error
-	OnTimeoutReturn                  // what it has found
-	OnTimeoutStrict                  // the same: Redis tells them apart by how soon the reply comes
+	OnTimeoutReturn                  // partial results
+	OnTimeoutStrict                  // partial results; in Redis it differs only in how soon the reply comes
 )
 
-var onTimeoutNames = names[OnTimeout]{
+var onTimeoutNames = enumNames[OnTimeout]{
 	{"return", OnTimeoutReturn}, {"fail", OnTimeoutFail}, {"return-strict", OnTimeoutStrict},
 }
 
-// OnOOM says what a search replies while the memory exceeds maxmemory.
+// OnOOM selects the reply to a query while memory use exceeds maxmemory.
 type OnOOM int
 
-// The choices.
+// Values of search-on-oom.
 const (
-	OnOOMIgnore OnOOM = iota // what it finds
-	OnOOMReturn              // that it has found nothing
+	OnOOMIgnore OnOOM = iota // the normal results
+	OnOOMReturn              // an empty result
 	OnOOMFail                // an error
 )
 
-var onOOMNames = names[OnOOM]{{"return", OnOOMReturn}, {"fail", OnOOMFail}, {"ignore", OnOOMIgnore}}
+var onOOMNames = enumNames[OnOOM]{{"return", OnOOMReturn}, {"fail", OnOOMFail}, {"ignore", OnOOMIgnore}}
 
-// Scorer is a way to give documents their scores.
+// Scorer identifies a relevance scoring function.
 type Scorer int
 
-// The usual one.
+// ScorerBM25Std is the default scorer.
 const ScorerBM25Std Scorer = 0
 
-var scorerNames = names[Scorer]{
+var scorerNames = enumNames[Scorer]{
 	{"BM25STD", ScorerBM25Std}, {"BM25STD.TANH", 1}, {"BM25", 2}, {"TFIDF", 3}, {"TFIDF.DOCNORM", 4}, {"DISMAX", 5},
 	{"DOCSCORE", 6}, {"HAMMING", 7}, {"BM25STD.NORM", 8},
 }
 
-// String is the name that queries use.
+// String returns the scorer's name as used in queries.
 func (s Scorer) String() string { return scorerNames.format(s, false) }

@@ -74,10 +74,10 @@ func (c *Config) processParams() []*Param {
 		enum("oom-score-adj", 0, &c.OomScoreAdj, oomScoreAdjNames, OomScoreAdjNo),
 		special("oom-score-adj-values", MultiArg, oomValuesValue{c}),
 		yesNo("disable-thp", Immutable, &c.DisableThp, true),
-		optional("server-cpulist", Immutable, &c.ServerCpulist).as("server_cpulist"),
-		optional("bio-cpulist", Immutable, &c.BioCpulist).as("bio_cpulist"),
-		optional("aof-rewrite-cpulist", Immutable, &c.AofRewriteCpulist).as("aof_rewrite_cpulist"),
-		optional("bgsave-cpulist", Immutable, &c.BgsaveCpulist).as("bgsave_cpulist"),
+		optional("server-cpulist", Immutable, &c.ServerCpulist).alias("server_cpulist"),
+		optional("bio-cpulist", Immutable, &c.BioCpulist).alias("bio_cpulist"),
+		optional("aof-rewrite-cpulist", Immutable, &c.AofRewriteCpulist).alias("aof_rewrite_cpulist"),
+		optional("bgsave-cpulist", Immutable, &c.BgsaveCpulist).alias("bgsave_cpulist"),
 		enum("shutdown-on-sigint", MultiArg, &c.ShutdownOnSigint, shutdownNames, 0, checkShutdown),
 		enum("shutdown-on-sigterm", MultiArg, &c.ShutdownOnSigterm, shutdownNames, 0, checkShutdown),
 		integer("shutdown-timeout", 0, &c.ShutdownTimeout, 0, math.MaxInt32, 10),
@@ -103,9 +103,9 @@ func (c *Config) loggingParams() []*Param {
 		text("logfile", Immutable, &c.Logfile, ""),
 		enum("log-format", ValkeyOnly, &c.LogFormat, logFormatNames, LogFormatLegacy),
 		enum("log-timestamp-format", ValkeyOnly, &c.LogTimestampFormat, logTimestampNames, LogTimestampLegacy),
-		yesNo("hide-user-data-from-log", 0, &c.HideUserDataFromLog, false).butInValkey("yes"),
+		yesNo("hide-user-data-from-log", 0, &c.HideUserDataFromLog, false).valkeyDefault("yes"),
 		yesNo("syslog-enabled", Immutable, &c.SyslogEnabled, false),
-		text("syslog-ident", Immutable, &c.SyslogIdent, "redis").butInValkey("valkey"),
+		text("syslog-ident", Immutable, &c.SyslogIdent, "redis").valkeyDefault("valkey"),
 		enum("syslog-facility", Immutable, &c.SyslogFacility, syslogFacilityNames, SyslogLocal0),
 		yesNo("crash-log-enabled", 0, &c.CrashLogEnabled, true),
 		yesNo("crash-memcheck-enabled", 0, &c.CrashMemcheckEnabled, true),
@@ -127,9 +127,9 @@ func (c *Config) loggingParams() []*Param {
 func (c *Config) commandLogParams() []*Param {
 	return []*Param{
 		integer("slowlog-log-slower-than", 0, &c.SlowlogLogSlowerThan, -1, math.MaxInt64, 10000).
-			orValkey("commandlog-execution-slower-than"),
+			valkeyName("commandlog-execution-slower-than"),
 		integer("slowlog-max-len", 0, &c.SlowlogMaxLen, 0, math.MaxInt64, 128).
-			orValkey("commandlog-slow-execution-max-len"),
+			valkeyName("commandlog-slow-execution-max-len"),
 		integer("slowlog-entry-max-argc", RedisOnly, &c.SlowlogEntryMaxArgc, 2, math.MaxInt32, 32),
 		integer("slowlog-entry-max-string-len", RedisOnly, &c.SlowlogEntryMaxStringLen, 1, math.MaxInt64, 128),
 		yesNo("off-cpu-tracking", Extra, &c.OffCpuTracking, false),
@@ -154,7 +154,7 @@ func (c *Config) securityParams() []*Param {
 		enum("enable-debug-command", Immutable, &c.EnableDebugCommand, protectionNames, ProtectionNo),
 		enum("enable-module-command", Immutable, &c.EnableModuleCommand, protectionNames, ProtectionNo),
 		yesNo("lua-enable-deprecated-api", Hidden|Immutable, &c.LuaEnableDeprecatedApi, false).
-			orValkey("lua-enable-insecure-api"),
+			valkeyName("lua-enable-insecure-api"),
 	}
 }
 
@@ -173,7 +173,7 @@ func (c *Config) clientsParams() []*Param {
 			&c.ClientQueryBufferLimit, 1024*1024, math.MaxInt64, 1024*1024*1024),
 		memory("proto-max-bulk-len", Debug, &c.ProtoMaxBulkLen, 1024*1024, math.MaxInt64, 512*1024*1024),
 		unsigned("tracking-table-max-keys", 0, &c.TrackingTableMaxKeys, 0, math.MaxInt64, 1000000),
-		integer("busy-reply-threshold", 0, &c.BusyReplyThreshold, 0, math.MaxInt64, 5000).as("lua-time-limit"),
+		integer("busy-reply-threshold", 0, &c.BusyReplyThreshold, 0, math.MaxInt64, 5000).alias("lua-time-limit"),
 		special("notify-keyspace-events", 0, notifyValue{c}),
 	}
 }

@@ -12,10 +12,10 @@ import (
 
 // boolValue is a parameter that is yes or no.
 type boolValue struct {
-	field *bool
-	def   bool
-	check func(bool) error // nil accepts both
-	means []string         // other words for yes
+	field    *bool
+	def      bool
+	check    func(bool) error // nil accepts both
+	synonyms []string         // synonyms for yes
 }
 
 func yesNo(name string, f Flags, field *bool, def bool, check ...func(bool) error) *Param {
@@ -26,15 +26,15 @@ func yesNo(name string, f Flags, field *bool, def bool, check ...func(bool) erro
 	return &Param{Name: name, Kind: Bool, Flags: f, val: v}
 }
 
-// orYes adds words that are taken for yes: the ways to do it that another server lets one choose from.
-func (p *Param) orYes(words ...string) *Param {
-	p.val.(*boolValue).means = words
+// yesSynonyms sets words that are treated as yes, such as the algorithm names that Valkey accepts.
+func (p *Param) yesSynonyms(words ...string) *Param {
+	p.val.(*boolValue).synonyms = words
 	return p
 }
 
 func (v *boolValue) set(args []string) (bool, error) {
 	s := cstr(args[0])
-	yes := strings.EqualFold(s, "yes") || slices.Contains(v.means, lower(s))
+	yes := strings.EqualFold(s, "yes") || slices.Contains(v.synonyms, lower(s))
 	if !yes && !strings.EqualFold(s, "no") {
 		return false, reason("argument must be 'yes' or 'no'")
 	}
@@ -56,14 +56,14 @@ func (v *boolValue) get() string {
 }
 
 func (v *boolValue) reset()                 { *v.field = v.def }
-func (v *boolValue) snapshot() func() error { return keep(v.field) }
+func (v *boolValue) snapshot() func() error { return snapshotField(v.field) }
 
 func (v *boolValue) rewrite(w *Rewriter, name string) {
 	w.Line(name, name+" "+v.get(), *v.field != v.def)
 }
 
-// keep is the snapshot of a plain field.
-func keep[T any](field *T) func() error {
+// snapshotField returns a function that restores the current value of a field.
+func snapshotField[T any](field *T) func() error {
 	old := *field
 	return func() error {
 		*field = old
@@ -71,13 +71,13 @@ func keep[T any](field *T) func() error {
 	}
 }
 
-// textValue is a parameter that is any text.
+// textValue implements a string parameter.
 type textValue struct {
 	field    *string
 	def      string
-	optional bool // the empty text means "not set": there is no line for it in a file
-	binary   bool // may hold zero bytes, at which other texts end
-	once     bool // is for one start: CONFIG REWRITE leaves its line alone, or takes it away when the text is empty
+	optional bool // empty means unset, and CONFIG REWRITE writes no line
+	binary   bool // may contain zero bytes, at which other strings are truncated
+	once     bool // applies to one startup; CONFIG REWRITE keeps its line, or removes it if the value is empty
 	check    func(string) error
 }
 
@@ -89,21 +89,21 @@ func text(name string, f Flags, field *string, def string, check ...func(string)
 	return &Param{Name: name, Kind: Text, Flags: f, val: v}
 }
 
-// optional is a text that is not set while it is empty.
+// optional declares a string parameter for which empty means unset.
 func optional(name string, f Flags, field *string, check ...func(string) error) *Param {
 	p := text(name, f, field, "", check...)
 	p.val.(*textValue).optional = true
 	return p
 }
 
-// once is an optional text that is for one start, and becomes empty when it has done its work.
+// once declares an optional string parameter that applies to one startup and is cleared after use.
 func once(name string, f Flags, field *string, check func(string) error) *Param {
 	p := optional(name, f, field, check)
 	p.val.(*textValue).once = true
 	return p
 }
 
-// secret is an optional text of any bytes.
+// secret declares an optional, binary-safe string parameter.
 func secret(name string, f Flags, field *string) *Param {
 	p := optional(name, f, field)
 	p.val.(*textValue).binary = true
@@ -127,7 +127,7 @@ func (v *textValue) set(args []string) (bool, error) {
 
 func (v *textValue) get() string            { return *v.field }
 func (v *textValue) reset()                 { *v.field = v.def }
-func (v *textValue) snapshot() func() error { return keep(v.field) }
+func (v *textValue) snapshot() func() error { return snapshotField(v.field) }
 
 func (v *textValue) rewrite(w *Rewriter, name string) {
 	switch {
@@ -237,7 +237,7 @@ func checkAnnouncedIP(s string) error {
 	return checkHostLetters(s)
 }
 
-// checkNodename refuses what would be misread in the cluster's file.
+// checkNodename rejects characters that would break the syntax of nodes.conf.
 func checkNodename(s string) error {
 	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == 0x7f }) ||
 		strings.ContainsAny(s, "!#$%&()*+:;<>?@[]^{|}~,= \"'\\") {
@@ -290,7 +290,7 @@ func checkLocale(s string) error {
 	return nil
 }
 
-// ParseSubnets reads networks (10.0.0.0/8, 2001:db8::/32) and single addresses, apart by spaces or commas.
+// ParseSubnets parses a space- or comma-separated list of networks (10.0.0.0/8, 2001:db8::/32) and addresses.
 func ParseSubnets(s string) ([]netip.Prefix, error) {
 	var nets []netip.Prefix
 	for word := range strings.FieldsFuncSeq(s, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' }) {

@@ -43,7 +43,7 @@ func (c *Config) expandTitle(template, title string) (string, bool) {
 	})
 }
 
-// MainPort is port, or tls-port if there is only that; 0 if there is neither.
+// MainPort returns port, or tls-port if port is 0.
 func (c *Config) MainPort() int {
 	if c.Port != 0 {
 		return c.Port
@@ -51,8 +51,7 @@ func (c *Config) MainPort() int {
 	return c.TlsPort
 }
 
-// PeerPort is the port that other servers are told to come to: the one that speaks as this server does when it connects
-// to them.
+// PeerPort returns the port announced to other servers: tls-port if it is set and replication uses TLS, otherwise port.
 func (c *Config) PeerPort() int {
 	if c.TlsReplication && c.TlsPort != 0 {
 		return c.TlsPort
@@ -72,7 +71,7 @@ func (c *Config) listenAddr() string {
 	return host + ":" + strconv.Itoa(port)
 }
 
-// checkTitleTemplate refuses a template that now, without a title, expands to nothing.
+// checkTitleTemplate rejects a template that is malformed, or that expands to nothing when the title is empty.
 func (c *Config) checkTitleTemplate(template string) error {
 	if text, ok := c.expandTitle(template, ""); !ok || text == "" {
 		return reason("template format is invalid or contains unknown variables")

@@ -23,7 +23,7 @@ func TestReleaseLeavesNothing(t *testing.T) {
 			})
 		}
 	}
-	for end := time.Now().Add(servertest.Patience); runtime.NumGoroutine() > before; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(servertest.Timeout); runtime.NumGoroutine() > before; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%d goroutines, and %d before", runtime.NumGoroutine(), before)
 		}

@@ -76,11 +76,11 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.master = replica.New(e, s.scripts, s.persist, s.replicas)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.replicas, s.master)
 	s.slotMigration = slotmigration.New(e, s.membership, s.replicas, s.scripts)
-	s.admin = admin.New(admin.Parts{
+	s.admin = admin.New(admin.Subsystems{
 		Engine: e, Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
-	s.observer = info.New(info.Subjects{
+	s.observer = info.New(info.Subsystems{
 		Engine: e, Broker: s.broker, Tracking: s.tracking, MigrateSockets: s.migrateSockets, Scripts: s.scripts,
 		Search: s.search, Persist: s.persist, Replicas: s.replicas, Master: s.master, Membership: s.membership,
 	})
@@ -198,7 +198,7 @@ func (srv *Server) LoadUsers(declared []acl.Declaration) error {
 			"Make sure this is not a configuration error.", name)
 	}
 	if path != "" {
-		if err := srv.admin.ReadUsers(nil); err != nil {
+		if err := srv.admin.LoadACLFile(nil); err != nil {
 			return acl.RuleError("Aborting Redis startup because of ACL errors: " + err.Error())
 		}
 	}

@@ -1,17 +1,17 @@
-// Package hotkeys finds the keys that cost a server most: processor time, or bytes of requests and replies (HOTKEYS).
+// Package hotkeys finds the keys that account for the most CPU time or network traffic (HOTKEYS).
 //
-// A Search lasts as long as an operator wants. Each event loop adds the cost of its commands to a Tally of its own, so
-// that no command waits for a lock. The result is the sum of all tallies, taken while the loops stand still.
+// A [Session] runs from HOTKEYS START until it is stopped or times out. Each event loop adds the cost of its commands
+// to its own [Tally], so recording takes no lock. Results are the sum of all tallies, computed while the gate is held
+// exclusively.
 //
-// # Few keys out of many
+// # Approximate top-k counting
 //
-// To count every key would take as much memory as the keys. A tally counts up to twice as many as it keeps; then it
-// drops the cheaper half. A key that is asked for often is never in that half for long: between two such moments
-// thousands of other keys must have come, each of them more often than it. What a dropped key had cost before is lost,
-// so figures can be too low, never too high.
+// Exact counts would need memory for every key. Instead, a tally holds a bounded number of counters and drops the lower
+// half when it is full. A hot key is dropped only if thousands of other keys have a higher cost at that moment. The
+// cost of a dropped key is lost, so reported costs can be too low but never too high.
 //
-// # All the time
+// # Continuous tracking
 //
-// [Uses] do without an operator: they count how often keys are used, in windows of some seconds (hotkeys-top-k). Each
-// loop begins a new window by itself when it counts something in it; so the loops need not be stopped for that.
+// A [RateTracker] (hotkeys-top-k) counts key accesses continuously, in fixed windows of a few seconds. Each event loop
+// advances its own window when it records an access, so the loops need no coordination.
 package hotkeys

@@ -8,26 +8,26 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// Options are what HOTKEYS START asks for.
+// Options are the arguments of HOTKEYS START.
 type Options struct {
 	CPU, Net bool
 	Count    int   // keys in the result
-	Sample   int   // keys are counted for one in so many commands, chosen by chance
-	Slots    []int // of a cluster, ascending; nil: all
+	Sample   int   // sample one in Sample commands, at random
+	Slots    []int // cluster slots to track, ascending; nil for all
 }
 
-// Search is one search for hot keys.
-type Search struct {
+// Session is a hot key tracking session, begun by HOTKEYS START.
+type Session struct {
 	Options
 	Began   int64 // Unix ms
-	Ends    int64 // Unix ms at which it ends, or has ended; 0: with HOTKEYS STOP
+	Ends    int64 // end time in Unix ms; 0 to run until HOTKEYS STOP
 	Tallies []*Tally
 }
 
-// Active says whether the search goes on at a Unix time in ms.
-func (s *Search) Active(now int64) bool { return s.Ends == 0 || now < s.Ends }
+// Active reports whether the session is running at the given Unix time in ms.
+func (s *Session) Active(now int64) bool { return s.Ends == 0 || now < s.Ends }
 
-// Cost is what commands have taken.
+// Cost is the CPU time and network traffic of commands.
 type Cost struct {
 	Ns    int64
 	Bytes int64 // of requests and replies
@@ -38,52 +38,52 @@ func (c *Cost) add(o Cost) {
 	c.Bytes += o.Bytes
 }
 
-// Tally is what one event loop has counted. It belongs to the loop.
+// Tally holds the counts of one event loop. Only that loop writes to it.
 type Tally struct {
-	search *Search
+	session *Session
 
 	All      Cost // of all commands with keys
-	Selected Cost // of commands whose keys are in the slots asked for
-	Sampled  Cost // of commands whose keys were counted
+	Selected Cost // of commands in the selected slots
+	Sampled  Cost // of sampled commands
 
-	Counting int64 // ns that it took to count
+	OverheadNs int64 // time spent on tracking, in ns
 
 	ns, bytes counts
 }
 
-// NewTally adds a tally to the search.
-func (s *Search) NewTally() *Tally {
-	t := &Tally{search: s, ns: counts{}, bytes: counts{}}
+// NewTally adds a tally to the session and returns it.
+func (s *Session) NewTally() *Tally {
+	t := &Tally{session: s, ns: counts{}, bytes: counts{}}
 	s.Tallies = append(s.Tallies, t)
 	return t
 }
 
-// Add counts a command with keys, at least one, whose cost they share.
+// Add records a command and divides its cost evenly among its keys. keys must not be empty.
 func (t *Tally) Add(keys [][]byte, cost Cost) {
 	t.All.add(cost)
-	if t.search.Slots != nil {
-		if _, ok := slices.BinarySearch(t.search.Slots, crc.Slot(keys[0])); !ok {
+	if t.session.Slots != nil {
+		if _, ok := slices.BinarySearch(t.session.Slots, crc.Slot(keys[0])); !ok {
 			return
 		}
 	}
 	t.Selected.add(cost)
-	if t.search.Sample > 1 && rand.IntN(t.search.Sample) != 0 {
+	if t.session.Sample > 1 && rand.IntN(t.session.Sample) != 0 {
 		return
 	}
 	t.Sampled.add(cost)
 	n := int64(len(keys))
 	for _, key := range keys {
-		if t.search.CPU {
+		if t.session.CPU {
 			t.ns.add(key, cost.Ns/n)
 		}
-		if t.search.Net {
+		if t.session.Net {
 			t.bytes.add(key, cost.Bytes/n)
 		}
 	}
 }
 
-// kept is how many keys a tally keeps when it has counted twice as many.
-const kept = 2048
+// retainedKeys is the number of counters that remain after pruning. Pruning happens at twice this number.
+const retainedKeys = 2048
 
 // counts adds up a cost by key.
 type counts map[string]*int64
@@ -93,13 +93,13 @@ func (c counts) add(key []byte, n int64) {
 		*sum += n
 		return
 	}
-	if len(c) == 2*kept {
+	if len(c) == 2*retainedKeys {
 		c.dropCheapest()
 	}
 	c[string(key)] = &n
 }
 
-// dropCheapest leaves the most expensive half.
+// dropCheapest removes the half of the keys with the lowest cost.
 func (c counts) dropCheapest() {
 	all := make([]int64, 0, len(c))
 	for _, n := range c {
@@ -108,28 +108,28 @@ func (c counts) dropCheapest() {
 	slices.Sort(all)
 	limit := all[len(all)/2]
 	for key, n := range c {
-		if *n <= limit && len(c) > kept {
+		if *n <= limit && len(c) > retainedKeys {
 			delete(c, key)
 		}
 	}
 }
 
-// Key is a hot key with what it has cost.
+// Key is a hot key and its total cost.
 type Key struct {
 	Name string
 	Cost int64
 }
 
-// Counting is the time in ns that counting has taken. The tallies must stand still.
-func (s *Search) Counting() (ns int64) {
+// OverheadNs returns the time spent on tracking. The event loops must be paused.
+func (s *Session) OverheadNs() (ns int64) {
 	for _, t := range s.Tallies {
-		ns += t.Counting
+		ns += t.OverheadNs
 	}
 	return ns
 }
 
-// Total adds up all tallies. They must stand still.
-func (s *Search) Total() (all, selected, sampled Cost) {
+// Total returns the sum of all tallies. The event loops must be paused.
+func (s *Session) Total() (all, selected, sampled Cost) {
 	for _, t := range s.Tallies {
 		all.add(t.All)
 		selected.add(t.Selected)
@@ -138,14 +138,15 @@ func (s *Search) Total() (all, selected, sampled Cost) {
 	return all, selected, sampled
 }
 
-// ByTime are the keys that have taken most time, in microseconds, the hottest first. The tallies must stand still.
-func (s *Search) ByTime() []Key { return s.top(func(t *Tally) counts { return t.ns }, 1000) }
+// ByTime returns the top keys by CPU time in microseconds, in descending order. The event loops must be paused.
+func (s *Session) ByTime() []Key { return s.top(func(t *Tally) counts { return t.ns }, 1000) }
 
-// ByBytes are the keys with the most bytes of requests and replies.
-func (s *Search) ByBytes() []Key { return s.top(func(t *Tally) counts { return t.bytes }, 1) }
+// ByBytes is like ByTime, but ranks by the bytes of requests and replies.
+func (s *Session) ByBytes() []Key { return s.top(func(t *Tally) counts { return t.bytes }, 1) }
 
-// top adds up one cost of all tallies, and returns the highest in units of so many. Keys of less than a unit are none.
-func (s *Search) top(of func(t *Tally) counts, unit int64) []Key {
+// top sums one kind of cost over all tallies and returns the top keys, with costs divided by unit. Keys that cost less
+// than one unit are omitted.
+func (s *Session) top(of func(t *Tally) counts, unit int64) []Key {
 	sums := map[string]int64{}
 	for _, t := range s.Tallies {
 		for key, n := range of(t) {
@@ -162,7 +163,7 @@ func (s *Search) top(of func(t *Tally) counts, unit int64) []Key {
 		if a.Cost != b.Cost {
 			return cmp.Compare(b.Cost, a.Cost)
 		}
-		// Many keys may cost the same. By their names, only those of one kind would be seen.
+		// Break ties by hash. Sorting by name would show only keys with the same prefix.
 		return cmp.Or(cmp.Compare(crc.CRC16([]byte(a.Name)), crc.CRC16([]byte(b.Name))), cmp.Compare(a.Name, b.Name))
 	})
 	return keys[:min(len(keys), s.Count)]

@@ -9,7 +9,7 @@ import (
 
 // TestHotKeysAreFound hides ten keys among a hundred thousand others, in the commands of two loops.
 func TestHotKeysAreFound(t *testing.T) {
-	s := &Search{Options: Options{CPU: true, Net: true, Count: 10, Sample: 1}}
+	s := &Session{Options: Options{CPU: true, Net: true, Count: 10, Sample: 1}}
 	loops := []*Tally{s.NewTally(), s.NewTally()}
 	rng := rand.New(rand.NewPCG(1, 2))
 	var commands int64
@@ -37,7 +37,7 @@ func TestHotKeysAreFound(t *testing.T) {
 }
 
 func TestKeysShareTheCost(t *testing.T) {
-	s := &Search{Options: Options{CPU: true, Count: 2, Sample: 1, Slots: []int{5061}}} // of "bar"
+	s := &Session{Options: Options{CPU: true, Count: 2, Sample: 1, Slots: []int{5061}}} // of "bar"
 	a := s.NewTally()
 	a.Add([][]byte{[]byte("bar"), []byte("{bar}2")}, Cost{Ns: 6000})
 	a.Add([][]byte{[]byte("bar")}, Cost{Ns: 900})
@@ -55,7 +55,7 @@ func TestKeysShareTheCost(t *testing.T) {
 
 // TestEqualKeys: of keys that cost the same, the result has some of each kind.
 func TestEqualKeys(t *testing.T) {
-	s := Search{Options: Options{Net: true, Count: 10}}
+	s := Session{Options: Options{Net: true, Count: 10}}
 	tally := s.NewTally()
 	for i := range 50 {
 		for _, kind := range []string{"{06S}key", "{4oi}key"} {

@@ -1,2 +1,2 @@
-// Package infotext writes the lines of INFO. Each part of the server writes its own section with it.
+// Package infotext formats the "name:value" lines of INFO. Each subsystem uses it to write its own section.
 package infotext

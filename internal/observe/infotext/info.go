@@ -8,16 +8,16 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Writer builds the text of INFO. The gate is closed.
+// Writer builds the text of INFO. It is used while the gate is held exclusively.
 type Writer struct {
 	Worker *keyspace.Worker
 	Text   []byte
 }
 
-// begin returns the text with the beginning of another field.
+// begin returns the text with "name:" appended.
 func (i *Writer) begin(name string) []byte { return append(append(i.Text, name...), ':') }
 
-// Word writes a field.
+// Word writes a field with a string value.
 func (i *Writer) Word(name, value string) {
 	i.Text = append(append(i.begin(name), value...), "\r\n"...)
 }
@@ -34,7 +34,7 @@ func (i *Writer) Nums(n int64, names ...string) {
 	}
 }
 
-// Row writes a field whose name ends with a number, and that has a value for each label: "db0:keys=7,expires=2".
+// Row writes a numbered field with one value per label, such as "db0:keys=7,expires=2".
 func (i *Writer) Row(name string, number int, labels []string, values ...int64) {
 	text, before := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
 	for n, label := range labels {
@@ -44,22 +44,22 @@ func (i *Writer) Row(name string, number int, labels []string, values ...int64) 
 	i.Text = append(text, "\r\n"...)
 }
 
-// Float writes a number with two decimals and, behind it, a unit.
+// Float writes a number with two decimals, followed by a unit.
 func (i *Writer) Float(name string, f float64, unit string) {
 	i.Text = append(append(strconv.AppendFloat(i.begin(name), f, 'f', 2, 64), unit...), "\r\n"...)
 }
 
-// Seconds writes a time with six decimals.
+// Seconds writes a duration in seconds with six decimals.
 func (i *Writer) Seconds(name string, d time.Duration) {
 	i.Text = append(strconv.AppendFloat(i.begin(name), d.Seconds(), 'f', 6, 64), "\r\n"...)
 }
 
-// Human writes a number of bytes in a form for people.
+// Human writes a byte count in human-readable form, such as "1.50M".
 func (i *Writer) Human(name string, bytes int64) {
 	i.Text = append(num.AppendHumanBytes(i.begin(name), uint64(max(bytes, 0))), "\r\n"...)
 }
 
-// Flag is 1 for true, 0 for false.
+// Flag returns 1 for true and 0 for false.
 func Flag(on bool) int64 {
 	if on {
 		return 1
@@ -67,7 +67,7 @@ func Flag(on bool) int64 {
 	return 0
 }
 
-// OkOrErr is how INFO tells whether something succeeded.
+// OkOrErr returns the value of an INFO status field: "ok" or "err".
 func OkOrErr(ok bool) string {
 	if ok {
 		return "ok"

@@ -1,7 +1,6 @@
-// Package latency is the latency monitor (LATENCY): it remembers the delays of events that took
-// latency-monitor-threshold or more, and explains them.
+// Package latency implements the latency monitor behind the LATENCY command (latency.c in Redis). It records events
+// that take at least latency-monitor-threshold, and formats graphs and reports of them.
 //
-// All event loops and the cron write into one Monitor and any goroutine may read it. Its lock is held for an append or
-// a copy only, and nothing else is locked meanwhile. What was fast enough takes no lock. Readers get copies, which the
-// reports work on.
+// A Monitor is shared by all event loops and the cron, and is safe for concurrent use. Its mutex is a leaf lock, held
+// only to append or copy. Events below the threshold take no lock. Reports work on copies.
 package latency

@@ -9,12 +9,12 @@ import (
 
 func TestMonitor(t *testing.T) {
 	var m Monitor
-	m.Note("x", 5e6, 0)
-	m.Note("x", 5e6-1, 5)
+	m.Record("x", 5e6, 0)
+	m.Record("x", 5e6-1, 5)
 	if m.All() != nil {
 		t.Errorf("recorded %v", m.All())
 	}
-	m.Note("x", 5e6, 5)
+	m.Record("x", 5e6, 5)
 	if e, ok := m.Event("x"); !ok || e.Worst != 5 || len(e.Samples) != 1 {
 		t.Errorf("recorded %v", e)
 	}
@@ -26,8 +26,8 @@ func TestMonitor(t *testing.T) {
 	}
 	m.add("y", Sample{1, 1})
 	e, _ := m.Event("x")
-	if len(e.Samples) != samplesKept || e.Samples[0] != (Sample{1040, 50}) || e.Worst != 59 ||
-		e.Samples[samplesKept-1] != (Sample{1199, 59}) {
+	if len(e.Samples) != maxSamples || e.Samples[0] != (Sample{1040, 50}) || e.Worst != 59 ||
+		e.Samples[maxSamples-1] != (Sample{1199, 59}) {
 		t.Errorf("%d samples, worst %d, first %v", len(e.Samples), e.Worst, e.Samples[0])
 	}
 	if n := m.Reset("X"); n != 1 {

@@ -16,30 +16,31 @@ const (
 	Unblocking    = "command-unblocking"
 )
 
-// Monitor remembers what took latency-monitor-threshold or more.
+// Monitor records latency spikes by event.
 type Monitor struct {
 	mu     sync.Mutex
 	events []*Event // in the order in which they were first seen
 }
 
-// Event is the history of one event: its name and the worst delay of each of the last seconds that had one.
+// Event is the history of one event type, with one sample for each recent second in which it had a spike.
 type Event struct {
 	Name    string
-	Worst   int64    // ms, ever
+	Worst   int64    // all-time maximum, in ms
 	Samples []Sample // oldest first, at least one
 }
 
-// Sample is the worst delay of one second.
+// Sample is the highest latency within one second.
 type Sample struct {
 	Unix int64 // seconds
 	Ms   int64
 }
 
-// samplesKept is how many seconds an event remembers.
-const samplesKept = 160
+// maxSamples is the number of samples kept per event.
+const maxSamples = 160
 
-// Note remembers that an event took ns, if that is at least threshold milliseconds; 0 switches the monitor off.
-func (m *Monitor) Note(event string, ns, threshold int64) {
+// Record records that an event took ns nanoseconds, if that is at least threshold milliseconds. A threshold of 0
+// disables recording.
+func (m *Monitor) Record(event string, ns, threshold int64) {
 	if ms := ns / 1e6; threshold > 0 && ms >= threshold {
 		m.add(event, Sample{time.Now().Unix(), ms})
 	}
@@ -58,13 +59,13 @@ func (m *Monitor) add(event string, s Sample) {
 		e.Samples[n-1].Ms = max(e.Samples[n-1].Ms, s.Ms)
 		return
 	}
-	if len(e.Samples) == samplesKept {
+	if len(e.Samples) == maxSamples {
 		e.Samples = slices.Delete(e.Samples, 0, 1)
 	}
 	e.Samples = append(e.Samples, s)
 }
 
-// find is an event by name; under the lock.
+// find returns the named event, or nil. m.mu must be held.
 func (m *Monitor) find(name string) *Event {
 	for _, e := range m.events {
 		if e.Name == name {
@@ -74,7 +75,7 @@ func (m *Monitor) find(name string) *Event {
 	return nil
 }
 
-// All are copies of all events.
+// All returns copies of all events.
 func (m *Monitor) All() (list []Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,7 +85,7 @@ func (m *Monitor) All() (list []Event) {
 	return list
 }
 
-// Event is a copy of one event; ok is false if it was never seen.
+// Event returns a copy of the named event. ok is false if it has no samples.
 func (m *Monitor) Event(name string) (e Event, ok bool) {
 	list := m.All()
 	i := slices.IndexFunc(list, func(e Event) bool { return e.Name == name })
@@ -94,7 +95,7 @@ func (m *Monitor) Event(name string) (e Event, ok bool) {
 	return list[i], true
 }
 
-// Reset forgets an event, all if name is empty, and returns how many that were.
+// Reset removes the named event, or all events if name is empty, and returns the number removed.
 func (m *Monitor) Reset(name string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/config"
 )
 
-// graphWidth is how many samples stand in one row of a graph, graphHeight its lines.
+// graphWidth is the number of samples per row of a graph, and graphHeight the number of text lines per row.
 const (
 	graphWidth  = 80
 	graphHeight = 4
 )
 
-// graphShades are the levels of a line.
+// graphShades are the characters for the three levels within one text line.
 var graphShades = []byte("_o#")
 
 // Graph draws the samples as columns, each with its age written downwards below it.
@@ -84,7 +84,7 @@ func appendAges(text []byte, samples []Sample, now int64) []byte {
 	return text
 }
 
-// age is a time in seconds in the largest unit that it fills.
+// age formats a number of seconds in the largest whole unit.
 func age(sec int64) string {
 	switch {
 	case sec < 60:
@@ -109,7 +109,7 @@ var advice = map[string]string{
 		"(lazyfree-lazy-eviction yes), and a lower maxmemory-eviction-tenacity shortens each pause.",
 }
 
-// Report is LATENCY DOCTOR's text about all events; now is in Unix seconds.
+// Report returns the text of LATENCY DOCTOR. now is in Unix seconds.
 func Report(events []Event, cfg *config.Config, now int64) []byte {
 	if len(events) == 0 {
 		if cfg.LatencyMonitorThreshold == 0 {
@@ -136,13 +136,13 @@ func Report(events []Event, cfg *config.Config, now int64) []byte {
 	return text
 }
 
-// figures are the figures of an event in the report, in ms and seconds.
-type figures struct {
+// eventStats summarizes an event for the report. avg and deviation are in ms.
+type eventStats struct {
 	avg, deviation int64
 	period         int64 // seconds since the oldest sample, at least 1
 }
 
-func (e *Event) stats(now int64) (s figures) {
+func (e *Event) stats(now int64) (s eventStats) {
 	n := int64(len(e.Samples))
 	for _, sample := range e.Samples {
 		s.avg += sample.Ms

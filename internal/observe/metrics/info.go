@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Info adds what a text of INFO with all its sections says. databases is their number: INFO leaves out empty ones.
+// Info adds the metrics found in the text of INFO. databases is the number of databases, which is needed because INFO
+// omits empty ones.
 func (s *Set) Info(text string, databases int) {
-	r := info{Set: s, fields: map[string]string{}}
+	r := infoParser{Set: s, fields: map[string]string{}}
 	for line := range strings.SplitSeq(text, "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			r.fields[name] = value
@@ -24,20 +25,20 @@ func (s *Set) Info(text string, databases int) {
 	r.instance()
 }
 
-// info is a text of INFO being read.
-type info struct {
+// infoParser converts the fields of an INFO text to metrics.
+type infoParser struct {
 	*Set
-	fields map[string]string // until now
+	fields map[string]string // the fields parsed so far
 }
 
 // field adds the metrics of one field. Values that are not numbers are left out, or used by instance.
-func (r *info) field(name, value string) {
+func (r *infoParser) field(name, value string) {
 	for _, g := range groups {
 		if rest, ok := strings.CutPrefix(name, g.prefix); ok && g.add(r, rest, value) {
 			return
 		}
 	}
-	m, ok := names()[name]
+	m, ok := specs()[name]
 	if !ok {
 		return
 	}
@@ -54,23 +55,23 @@ func (r *info) field(name, value string) {
 	r.Add("redis_"+m.metric, m.kind, value, labels...)
 }
 
-// groups are the fields whose names have a part that varies. Their functions get that part, and say whether the field
-// is one of theirs.
+// groups lists the fields whose names have a variable suffix. Each add function receives the suffix and reports whether
+// it handled the field.
 var groups = []struct {
 	prefix string
-	add    func(r *info, part, value string) bool
+	add    func(r *infoParser, part, value string) bool
 }{
-	{"cmdstat_", (*info).command},
-	{"latency_percentiles_usec_", (*info).percentiles},
-	{"latest_fork_usec", (*info).fork},
-	{"errorstat_", (*info).errors},
-	{"cluster_", (*info).cluster},
-	{"db", (*info).database},
-	{"slave", (*info).replica},
+	{"cmdstat_", (*infoParser).command},
+	{"latency_percentiles_usec_", (*infoParser).percentiles},
+	{"latest_fork_usec", (*infoParser).fork},
+	{"errorstat_", (*infoParser).errors},
+	{"cluster_", (*infoParser).cluster},
+	{"db", (*infoParser).database},
+	{"slave", (*infoParser).replica},
 }
 
-func (r *info) command(cmd, value string) bool {
-	v := parts(value)
+func (r *infoParser) command(cmd, value string) bool {
+	v := parsePairs(value)
 	r.Add("redis_commands_total", Counter, v["calls"], "cmd", cmd)
 	r.Add("redis_commands_duration_seconds_total", Counter, scaled(v["usec"], 1e6), "cmd", cmd)
 	r.Add("redis_commands_rejected_calls_total", Counter, v["rejected_calls"], "cmd", cmd)
@@ -78,29 +79,29 @@ func (r *info) command(cmd, value string) bool {
 	return true
 }
 
-func (r *info) percentiles(cmd, value string) bool {
+func (r *infoParser) percentiles(cmd, value string) bool {
 	const name = "redis_latency_percentiles_usec"
 	for part := range strings.SplitSeq(value, ",") {
 		percentile, usec, _ := strings.Cut(part, "=")
 		r.Add(name, Summary, usec, "cmd", cmd, "quantile", strings.TrimPrefix(percentile, "p"))
 	}
-	calls := parts(r.fields["cmdstat_"+cmd])
+	calls := parsePairs(r.fields["cmdstat_"+cmd])
 	r.add(name, "_sum", Summary, calls["usec"], []string{"cmd", cmd})
 	r.add(name, "_count", Summary, calls["calls"], []string{"cmd", cmd})
 	return true
 }
 
-func (r *info) fork(_, value string) bool {
+func (r *infoParser) fork(_, value string) bool {
 	r.Add("redis_latest_fork_seconds", Gauge, scaled(value, 1e6))
 	return true
 }
 
-func (r *info) errors(word, value string) bool {
-	r.Add("redis_errors_total", Counter, parts(value)["count"], "err", word)
+func (r *infoParser) errors(word, value string) bool {
+	r.Add("redis_errors_total", Counter, parsePairs(value)["count"], "err", word)
 	return true
 }
 
-func (r *info) cluster(name, value string) bool {
+func (r *infoParser) cluster(name, value string) bool {
 	if value == "ok" || value == "fail" { // cluster_state
 		value = strconv.Itoa(strings.Count(value, "ok"))
 	}
@@ -108,19 +109,19 @@ func (r *info) cluster(name, value string) bool {
 	return true
 }
 
-func (r *info) database(index, value string) bool {
-	v := parts(value)
+func (r *infoParser) database(index, value string) bool {
+	v := parsePairs(value)
 	r.Add("redis_db_keys", Gauge, v["keys"], "db", "db"+index)
 	r.Add("redis_db_keys_expiring", Gauge, v["expires"], "db", "db"+index)
 	r.Add("redis_db_avg_ttl_seconds", Gauge, scaled(v["avg_ttl"], 1e3), "db", "db"+index)
 	return true
 }
 
-func (r *info) replica(index, value string) bool {
+func (r *infoParser) replica(index, value string) bool {
 	if _, err := strconv.Atoi(index); err != nil {
 		return false // slave_priority and the like
 	}
-	v := parts(value)
+	v := parsePairs(value)
 	labels := []string{"slave_ip", v["ip"], "slave_port", v["port"], "slave_state", v["state"]}
 	r.Add("redis_connected_slave_offset_bytes", Gauge, v["offset"], labels...)
 	r.Add("redis_connected_slave_lag_seconds", Gauge, v["lag"], labels...)
@@ -128,7 +129,7 @@ func (r *info) replica(index, value string) bool {
 }
 
 // instance adds the fields that are text, as labels of a metric that is always 1.
-func (r *info) instance() {
+func (r *infoParser) instance() {
 	texts := func(names ...string) (labels []string) {
 		for _, name := range names {
 			labels = append(labels, name, r.fields[name])
@@ -144,8 +145,8 @@ func (r *info) instance() {
 	}
 }
 
-// parts are the values of a field of the form name=value,name=value.
-func parts(value string) map[string]string {
+// parsePairs parses a field value of the form name=value,name=value.
+func parsePairs(value string) map[string]string {
 	all := map[string]string{}
 	for part := range strings.SplitSeq(value, ",") {
 		name, text, _ := strings.Cut(part, "=")
@@ -154,16 +155,16 @@ func parts(value string) map[string]string {
 	return all
 }
 
-// scaled is a number divided by a unit.
+// scaled returns number divided by unit.
 func scaled(number string, unit float64) string {
-	f, _ := strconv.ParseFloat(number, 64) // INFO has written it
+	f, _ := strconv.ParseFloat(number, 64) // INFO produces valid numbers
 	return strconv.FormatFloat(f/unit, 'g', -1, 64)
 }
 
-// A Bucket says how many values were at most UpTo.
+// A Bucket is a cumulative histogram bucket: Count values were at most UpTo.
 type Bucket struct{ UpTo, Count int64 }
 
-// AddHistogram adds a histogram of count values, the buckets being cumulative.
+// AddHistogram adds a histogram with cumulative buckets, the total count of values and their sum.
 func (s *Set) AddHistogram(name string, buckets []Bucket, count, sum int64, labels ...string) {
 	part := func(suffix string, n int64, labels ...string) {
 		s.add(name, suffix, Histogram, strconv.FormatInt(n, 10), labels)

@@ -5,33 +5,33 @@ import (
 	"sync"
 )
 
-// name says which metric shows a field.
-type name struct {
+// metricSpec describes the metric for an INFO field.
+type metricSpec struct {
 	metric string
 	kind   Kind
 	master bool // labelled with the master's address
 }
 
-// names are the fields of INFO that are one number each, by their names. They are read at the first scrape: most
-// servers have none. The time of the main thread is not among them, because each scrape may run on another one.
-var names = sync.OnceValue(func() map[string]name {
-	all := map[string]name{}
+// specs maps numeric INFO fields to their metrics. The map is built on the first scrape, since most servers are never
+// scraped. The main thread's CPU time is omitted, because each scrape may run on a different thread.
+var specs = sync.OnceValue(func() map[string]metricSpec {
+	all := map[string]metricSpec{}
 	for _, t := range []struct {
 		table string
-		name
-	}{{gauges, name{kind: Gauge}}, {counters, name{kind: Counter}}, {ofMaster, name{kind: Gauge, master: true}}} {
+		metricSpec
+	}{{gauges, metricSpec{kind: Gauge}}, {counters, metricSpec{kind: Counter}}, {masterLinkGauges, metricSpec{kind: Gauge, master: true}}} {
 		for line := range strings.Lines(t.table) {
 			if words := strings.Fields(line); len(words) != 0 {
-				all[words[0]] = name{words[len(words)-1], t.kind, t.master}
+				all[words[0]] = metricSpec{words[len(words)-1], t.kind, t.master}
 			}
 		}
 	}
 	return all
 })
 
-// A line is a field and, where it differs, the metric's name without its prefix.
+// In the following tables, each line has an INFO field and, if different, the metric name without its "redis_" prefix.
 
-const ofMaster = `
+const masterLinkGauges = `
 master_link_status master_link_up
 master_last_io_seconds_ago
 master_sync_in_progress

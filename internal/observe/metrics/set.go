@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// Kind is how a metric behaves.
+// Kind is a Prometheus metric type.
 type Kind string
 
-// The kinds.
+// Prometheus metric types.
 const (
 	Gauge     Kind = "gauge"
 	Counter   Kind = "counter"
@@ -17,27 +17,27 @@ const (
 	Histogram Kind = "histogram"
 )
 
-// Set is the metrics of one scrape. The format wants all values of a metric together, in whatever order they come.
+// Set collects the samples of one scrape and groups them by metric, as the format requires.
 type Set struct {
-	list   []*metric // in the order of their first values
+	list   []*metric // in order of first appearance
 	byName map[string]*metric
 }
 
 type metric struct {
 	name string
 	kind Kind
-	text []byte // its lines
+	text []byte // the formatted samples
 }
 
 // NewSet returns an empty set.
 func NewSet() *Set { return &Set{byName: map[string]*metric{}} }
 
-// Add adds a value, a number in decimal, to a metric. labels are pairs of name and value.
+// Add adds a sample to a metric. value is a decimal number, and labels alternates names and values.
 func (s *Set) Add(name string, kind Kind, value string, labels ...string) {
 	s.add(name, "", kind, value, labels)
 }
 
-// add is Add for the parts of a summary or a histogram, whose names have a suffix.
+// add is like Add, but appends a suffix to the sample name, as summaries and histograms require.
 func (s *Set) add(name, suffix string, kind Kind, value string, labels []string) {
 	m := s.byName[name]
 	if m == nil {
@@ -57,8 +57,8 @@ func (s *Set) add(name, suffix string, kind Kind, value string, labels []string)
 	m.text = append(append(append(b, ' '), value...), '\n')
 }
 
-// labelText is a label's value as the format wants it. One that is not UTF-8 would have the whole scrape refused, and
-// clients choose some of them: the first word of an error in a script is a label.
+// labelText escapes a label value. Invalid UTF-8 would make Prometheus reject the whole scrape, and clients control
+// some values: the first word of a script's error reply becomes a label.
 func labelText(value string) string {
 	if !utf8.ValidString(value) {
 		value = strings.Trim(strconv.Quote(value), `"`)
@@ -68,7 +68,7 @@ func labelText(value string) string {
 
 var labelEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
-// Text is the set in Prometheus's text format, version 0.0.4.
+// Text returns the set in the Prometheus text format, version 0.0.4.
 func (s *Set) Text() []byte {
 	var b []byte
 	for _, m := range s.list {

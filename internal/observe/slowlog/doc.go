@@ -1,6 +1,6 @@
-// Package slowlog remembers commands that took long, or whose request or reply was large (SLOWLOG, COMMANDLOG), as
-// command lines without the secrets in them.
+// Package slowlog implements the bounded logs behind SLOWLOG and COMMANDLOG, which record slow commands and commands
+// with large requests or replies. Passwords are redacted from the recorded arguments.
 //
-// All event loops write into one Log and any goroutine may read it. Its lock is held for an append or a copy only, and
-// nothing else is locked meanwhile. The caller decides which commands were slow or large, and adds only those.
+// A Log is shared by all event loops and is safe for concurrent use. Its mutex is a leaf lock, held only to append or
+// copy. The caller decides which commands to record.
 package slowlog

@@ -18,18 +18,18 @@ type Log struct {
 // Entry is a command that was slow or large.
 type Entry struct {
 	ID    int64    // ascending from 0, also after a reset; Add sets it
-	Unix  int64    // seconds, when it was done
-	Value int64    // the microseconds that it took, or the bytes of its request or reply
-	CPU   int64    // the microseconds of Value in which the command had a CPU, at most; 0: not known
-	Args  []string // see Shown
-	Argc  int      // arguments before they were cut
-	Addr  string   // the client's, as its name
+	Unix  int64    // completion time, in Unix seconds
+	Value int64    // duration in microseconds, or request or reply size in bytes
+	CPU   int64    // upper bound on the CPU time in microseconds; 0 if unknown
+	Args  []string // see CopyArgs
+	Argc  int      // number of arguments before truncation
+	Addr  string   // client address; Name is the client name
 	Name  string
 }
 
-// Add appends an entry and drops the oldest ones beyond most. A log that keeps none does not count either.
-func (l *Log) Add(e Entry, most int) {
-	if most == 0 {
+// Add appends an entry and trims the log to limit entries. If limit is 0, no entry ID is consumed.
+func (l *Log) Add(e Entry, limit int) {
+	if limit == 0 {
 		return
 	}
 	l.mu.Lock()
@@ -37,31 +37,31 @@ func (l *Log) Add(e Entry, most int) {
 	e.ID = l.nextID
 	l.nextID++
 	l.list = append(l.list, e)
-	l.trim(most)
+	l.trim(limit)
 }
 
-// Resize drops the oldest entries beyond most.
-func (l *Log) Resize(most int) {
+// Resize drops the oldest entries until at most limit remain.
+func (l *Log) Resize(limit int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.trim(most)
+	l.trim(limit)
 }
 
-func (l *Log) trim(most int) {
-	if drop := len(l.list) - most; drop > 0 {
+func (l *Log) trim(limit int) {
+	if drop := len(l.list) - limit; drop > 0 {
 		clear(l.list[:drop])
 		l.list = l.list[drop:]
 	}
 }
 
-// Len is the number of entries.
+// Len returns the number of entries.
 func (l *Log) Len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.list)
 }
 
-// Latest are the n newest entries, or all if there are fewer, newest first.
+// Latest returns up to n entries, newest first.
 func (l *Log) Latest(n int) []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,13 +70,14 @@ func (l *Log) Latest(n int) []Entry {
 	return list
 }
 
-// Shown copies what an entry keeps of a command line: no secrets, up to so many arguments, and so many bytes of each.
-func Shown(row *cmdtable.Row, args [][]byte, most, bytes int) []string {
+// CopyArgs copies a command's arguments for an Entry. It redacts secrets, keeps at most limit arguments and truncates
+// each to the given number of bytes.
+func CopyArgs(row *cmdtable.Row, args [][]byte, limit, bytes int) []string {
 	args = Redacted(row, args)
-	shown := make([]string, 0, min(len(args), most)+1)
+	shown := make([]string, 0, min(len(args), limit)+1)
 	for i, a := range args {
 		switch {
-		case i == most-1 && len(args) > most:
+		case i == limit-1 && len(args) > limit:
 			return append(shown, fmt.Sprintf("... (%d more arguments)", len(args)-i))
 		case len(a) > bytes:
 			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", a[:bytes], len(a)-bytes))

@@ -36,11 +36,11 @@ func TestLogKeepsTheNewest(t *testing.T) {
 func TestShown(t *testing.T) {
 	args := slices.Repeat([][]byte{[]byte("x")}, 33)
 	args[1] = slices.Repeat([]byte("y"), 130)
-	got := Shown(cmdtable.Lookup([]byte("del")), args, 32, 128)
+	got := CopyArgs(cmdtable.Lookup([]byte("del")), args, 32, 128)
 	if len(got) != 32 || got[1] != strings.Repeat("y", 128)+"... (2 more bytes)" || got[31] != "... (2 more arguments)" {
 		t.Errorf("got %q", got)
 	}
-	if got := Shown(cmdtable.Lookup([]byte("del")), args[1:], 32, 128); len(got) != 32 || got[31] != "x" {
+	if got := CopyArgs(cmdtable.Lookup([]byte("del")), args[1:], 32, 128); len(got) != 32 || got[31] != "x" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -10,7 +10,8 @@ import (
 
 var redactedWord = []byte("(redacted)")
 
-// Redacted is a command line without the secrets in it, as MONITOR shows it, too. It is args itself if there are none.
+// Redacted returns args with secrets replaced by "(redacted)", for logs and MONITOR. It returns args itself if there
+// are no secrets.
 func Redacted(row *cmdtable.Row, args [][]byte) [][]byte {
 	hide := func(from, to int) {
 		if from >= len(args) {
@@ -28,7 +29,7 @@ func Redacted(row *cmdtable.Row, args [][]byte) [][]byte {
 		hide(2, len(args))
 	case "hello":
 		for i := 2; i < len(args); i++ {
-			if is(args[i], "auth") {
+			if equalFold(args[i], "auth") {
 				hide(i+1, i+3)
 				i += 2
 			}
@@ -36,12 +37,12 @@ func Redacted(row *cmdtable.Row, args [][]byte) [][]byte {
 	case "migrate":
 		for i := 6; i < len(args); i++ {
 			switch {
-			case is(args[i], "keys"):
+			case equalFold(args[i], "keys"):
 				return args
-			case is(args[i], "auth"):
+			case equalFold(args[i], "auth"):
 				hide(i+1, i+2)
 				i++
-			case is(args[i], "auth2"):
+			case equalFold(args[i], "auth2"):
 				hide(i+1, i+3)
 				i += 2
 			}
@@ -56,7 +57,7 @@ func Redacted(row *cmdtable.Row, args [][]byte) [][]byte {
 	return args
 }
 
-// is says whether an argument is a word, in any case.
-func is(arg []byte, word string) bool {
+// equalFold reports whether arg equals word, ignoring case.
+func equalFold(arg []byte, word string) bool {
 	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
 }

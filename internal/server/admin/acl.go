@@ -39,40 +39,40 @@ func (a *Admin) aclHandlers() map[string]engine.Handler {
 	}
 }
 
-// ReadUsers makes the users those of the ACL file, and closes the connections of users that are gone, and of clients
-// subscribed to channels that they no longer may use. me is the session that runs the command, nil at the start.
-func (a *Admin) ReadUsers(me *engine.Session) error {
+// LoadACLFile replaces the users with those in the ACL file. It disconnects the clients of deleted users, and clients
+// subscribed to channels that they may no longer use. me is the session running the command, or nil at startup.
+func (a *Admin) LoadACLFile(me *engine.Session) error {
 	path := a.Cfg.Aclfile
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return acl.RuleError(fmt.Sprintf("Error loading ACLs, opening file '%s': %s", path, logfile.Strerror(err)))
 	}
-	gone, err := a.Users.Replace(path, string(text))
+	deleted, err := a.Users.Replace(path, string(text))
 	if err != nil {
 		return err
 	}
-	for _, u := range gone {
-		a.dropUser(me, u)
+	for _, u := range deleted {
+		a.disconnectUser(me, u)
 	}
-	a.dropUnlistening(me, nil)
+	a.disconnectDeniedSubscribers(me, nil)
 	a.ApplyAcceptLimits()
 	return nil
 }
 
-// dropUser closes the connections of a user that is no more. me, whose command it is, gets its reply first. The gate
-// must be closed.
-func (a *Admin) dropUser(me *engine.Session, u *acl.User) {
+// disconnectUser closes the connections of a deleted user. The calling session me still receives its reply. The gate
+// must be held exclusively.
+func (a *Admin) disconnectUser(me *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
 		if client.User == u {
 			client.User, client.Auth.Authenticated = a.Users.Default(), false
-			client.KillOnBehalfOf(me, errUserGone)
+			client.KillOnBehalfOf(me, errUserDeleted)
 		}
 	}
 }
 
 var (
-	errUserGone  = errors.New("its user was deleted")
-	errUnlistens = errors.New("its user may no longer use what it is subscribed to")
+	errUserDeleted        = errors.New("its user was deleted")
+	errSubscriptionDenied = errors.New("its user may no longer use what it is subscribed to")
 )
 
 func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
@@ -86,25 +86,25 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	a.ApplyAcceptLimits()
-	a.dropUnlistening(s, a.Users.Get(name))
+	a.disconnectDeniedSubscribers(s, a.Users.Get(name))
 	c.OK()
 }
 
-// dropUnlistening closes the connections of a user, or of all if u is nil, that are subscribed to what it may no longer
-// use. The gate must be closed.
-func (a *Admin) dropUnlistening(me *engine.Session, u *acl.User) {
+// disconnectDeniedSubscribers closes the connections of user u, or of all users if u is nil, that have a subscription
+// which the ACL no longer allows. The gate must be held exclusively.
+func (a *Admin) disconnectDeniedSubscribers(me *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
-		if (u == nil || client.User == u) && client.Class == config.ClientPubsub && !a.mayListen(client) {
-			client.KillOnBehalfOf(me, errUnlistens)
+		if (u == nil || client.User == u) && client.Class == config.ClientPubsub && !a.subscriptionsAllowed(client) {
+			client.KillOnBehalfOf(me, errSubscriptionDenied)
 		}
 	}
 }
 
-// mayListen says whether the session's user may use all that it is subscribed to.
-func (a *Admin) mayListen(s *engine.Session) bool {
+// subscriptionsAllowed reports whether the ACL allows all of the session's subscriptions.
+func (a *Admin) subscriptionsAllowed(s *engine.Session) bool {
 	for kind := range channels.Kinds {
-		for _, sub := range a.Broker.AsSubscriber(s).InOrder(kind) {
-			if !a.Broker.MayHear(s, kind, sub.Topic.Name) {
+		for _, sub := range a.Broker.AsSubscriber(s).Subscriptions(kind) {
+			if !a.Broker.MaySubscribe(s, kind, sub.Topic.Name) {
 				return false
 			}
 		}
@@ -122,7 +122,7 @@ func (a *Admin) aclDelUser(s *engine.Session, c *command.Ctx) {
 	deleted := int64(0)
 	for _, name := range c.Args[2:] {
 		if u := a.Users.Delete(string(name)); u != nil {
-			a.dropUser(s, u)
+			a.disconnectUser(s, u)
 			deleted++
 		}
 	}
@@ -136,11 +136,11 @@ func aclGetUser(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
-	n, fields := 3, 3 // of the reply, and of a selector
+	n, fields := 3, 3 // number of user fields and of selector fields
 	if valkey {
 		fields++
 	}
-	if valkey || u.Roles() != nil { // clients of Redis need not know of roles that are not used
+	if valkey || u.Roles() != nil { // in Redis mode, the roles field appears only when used
 		n++
 	}
 	c.Map(n + fields)
@@ -157,7 +157,7 @@ func aclGetUser(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// replyStrings replies a field that is a list of strings.
+// replyStrings writes a map field whose value is an array of strings.
 func replyStrings(c *command.Ctx, name string, list []string) {
 	c.BulkString(name)
 	c.Array(len(list))
@@ -166,7 +166,8 @@ func replyStrings(c *command.Ctx, name string, list []string) {
 	}
 }
 
-// replySelectors replies the rules outside parentheses as so many fields, and the others as one more.
+// replySelectors writes the root selector as top-level map fields, followed by a "selectors" field with the other
+// selectors. fields is the number of fields per selector.
 func replySelectors(c *command.Ctx, selectors []acl.Selector, fields int) {
 	replySelector(c, selectors[0], fields)
 	c.BulkString("selectors")
@@ -177,7 +178,7 @@ func replySelectors(c *command.Ctx, selectors []acl.Selector, fields int) {
 	}
 }
 
-// replySelector replies the first fields of a selector in words.
+// replySelector writes a selector as the given number of map fields.
 func replySelector(c *command.Ctx, s acl.Selector, fields int) {
 	databases := s.Databases
 	if databases == "resetdbs" {
@@ -237,7 +238,7 @@ func aclCat(s *engine.Session, c *command.Ctx) {
 
 // aclGenPass is ACL GENPASS [bits].
 func aclGenPass(_ *engine.Session, c *command.Ctx) {
-	const most = 4096
+	const maxBits = 4096
 	bits := int64(256)
 	if len(c.Args) > 3 {
 		c.WrongSubcommandArity()
@@ -249,8 +250,8 @@ func aclGenPass(_ *engine.Session, c *command.Ctx) {
 			return
 		}
 	}
-	if bits <= 0 || bits > most {
-		c.Error(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", most))
+	if bits <= 0 || bits > maxBits {
+		c.Error(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxBits))
 		return
 	}
 	digits := (bits + 3) / 4
@@ -267,7 +268,7 @@ func (a *Admin) aclLoad(s *engine.Session, c *command.Ctx) {
 		c.Error(errNoAclFile)
 		return
 	}
-	if err := a.ReadUsers(s); err != nil {
+	if err := a.LoadACLFile(s); err != nil {
 		c.Error("ERR " + err.Error())
 		return
 	}

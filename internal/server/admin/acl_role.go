@@ -10,7 +10,7 @@ func (a *Admin) aclSetRole(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR " + err.Error())
 		return
 	}
-	a.dropUnlistening(s, nil)
+	a.disconnectDeniedSubscribers(s, nil)
 	c.OK()
 }
 
@@ -34,7 +34,7 @@ func aclGetRole(s *engine.Session, c *command.Ctx) {
 	c.Map(2 + fields)
 	replySelectors(c, r.Selectors(), fields)
 	var names []string
-	for _, u := range users.Having(r) {
+	for _, u := range users.UsersWithRole(r) {
 		names = append(names, u.Name)
 	}
 	replyStrings(c, "users", names)

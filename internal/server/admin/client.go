@@ -36,7 +36,7 @@ const (
 	pubsubClient
 )
 
-// clientTypeNames are the words for the types, old ones and those of Valkey included.
+// clientTypeNames lists the type names, including legacy and Valkey synonyms.
 var clientTypeNames = []struct {
 	word string
 	t    clientType
@@ -74,7 +74,7 @@ func clientSetName(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// clientCapa is CLIENT CAPA capability ...; capabilities that only other servers know are ignored.
+// clientCapa implements CLIENT CAPA capability [capability ...]. Unknown capabilities are ignored.
 func clientCapa(s *engine.Session, c *command.Ctx) {
 	for i := 2; i < len(c.Args); i++ {
 		s.Settings.Redirectable = s.Settings.Redirectable || c.Is(i, "redirect")
@@ -128,7 +128,7 @@ func clientImportSource(s *engine.Session, c *command.Ctx) {
 	switchArg(c, s.SetImportSource)
 }
 
-// switchArg calls set with the last argument of a command that turns something ON or OFF.
+// switchArg parses the ON|OFF argument of a subcommand, passes it to set and replies.
 func switchArg(c *command.Ctx, set func(on bool)) {
 	if on := c.Is(2, "on"); on || c.Is(2, "off") {
 		set(on)
@@ -172,7 +172,7 @@ func clientInfo(s *engine.Session, c *command.Ctx) {
 	c.Verbatim("txt", append(s.AppendInfo(nil, c.Now(), c.Args), '\n'))
 }
 
-// clientList is CLIENT LIST with or without conditions; it runs with the gate closed.
+// clientList implements CLIENT LIST, with optional filters. It runs with the gate held exclusively.
 func clientList(s *engine.Session, c *command.Ctx) {
 	var f clientFilter
 	if len(c.Args) == 3 {
@@ -190,9 +190,9 @@ func clientList(s *engine.Session, c *command.Ctx) {
 			running = nil
 		}
 		c.Buf = append(client.AppendInfo(c.Buf, c.Now(), running), '\n')
-		// The others are about as long.
-		if most := mark + (len(c.Buf)-mark)*len(list)*9/8; i == 0 && most > cap(c.Buf) {
-			c.Buf = append(make([]byte, 0, most), c.Buf...)
+		// Reserve space for all lines, assuming that they are about as long as the first.
+		if capacity := mark + (len(c.Buf)-mark)*len(list)*9/8; i == 0 && capacity > cap(c.Buf) {
+			c.Buf = append(make([]byte, 0, capacity), c.Buf...)
 		}
 	}
 	c.SetVerbatim(mark, "txt")

@@ -32,8 +32,8 @@ func TestClientInfoShowsTheSession(t *testing.T) {
 			t.Errorf("%s=%s, want %s", name, f[name], want)
 		}
 	}
-	for name, least := range map[string]int{"fd": 3, "age": 0, "idle": 0} {
-		if n, err := strconv.Atoi(f[name]); err != nil || n < least {
+	for name, minSeconds := range map[string]int{"fd": 3, "age": 0, "idle": 0} {
+		if n, err := strconv.Atoi(f[name]); err != nil || n < minSeconds {
 			t.Errorf("%s=%s", name, f[name])
 		}
 	}

@@ -20,18 +20,18 @@ func (a *Admin) commandHandlers() map[string]engine.Handler {
 	}
 }
 
-// offered are the top-level commands that this server has handlers for, each with those of its subcommands.
-func (a *Admin) offered() (rows []*cmdtable.Row) {
+// implementedCommands returns the top-level commands and subcommands for which this server has handlers.
+func (a *Admin) implementedCommands() (rows []*cmdtable.Row) {
 	for _, row := range a.Commands.All() {
 		if a.Implements(row) {
-			rows = append(rows, a.shown(row))
+			rows = append(rows, a.withImplementedSubs(row))
 		}
 	}
 	return rows
 }
 
-// shown is the row without the subcommands that have no handler.
-func (a *Admin) shown(row *cmdtable.Row) *cmdtable.Row {
+// withImplementedSubs returns the row without the subcommands that have no handler.
+func (a *Admin) withImplementedSubs(row *cmdtable.Row) *cmdtable.Row {
 	var subs []*cmdtable.Row
 	for _, sub := range row.Sub {
 		if a.IsBound(sub) {
@@ -46,24 +46,26 @@ func (a *Admin) shown(row *cmdtable.Row) *cmdtable.Row {
 	return &cut
 }
 
-// find is the row of a command or "container|subcommand" that has a handler, or nil.
+// find returns the row for "command" or "container|subcommand", or nil if it is unknown or has no handler.
 func (a *Admin) find(name []byte) *cmdtable.Row {
 	row := a.Commands.LookupFullName(name)
 	if row == nil || !a.Implements(row) {
 		return nil
 	}
-	return a.shown(row)
+	return a.withImplementedSubs(row)
 }
 
 func (a *Admin) cmdAll(s *engine.Session, c *command.Ctx) {
-	rows := a.offered()
+	rows := a.implementedCommands()
 	c.Array(len(rows))
 	for _, row := range rows {
 		row.WriteInfo(&c.Writer)
 	}
 }
 
-func (a *Admin) cmdCount(s *engine.Session, c *command.Ctx) { c.Int(int64(len(a.offered()))) }
+func (a *Admin) cmdCount(s *engine.Session, c *command.Ctx) {
+	c.Int(int64(len(a.implementedCommands())))
+}
 
 func (a *Admin) cmdInfo(s *engine.Session, c *command.Ctx) {
 	if len(c.Args) == 2 {
@@ -83,7 +85,7 @@ func (a *Admin) cmdInfo(s *engine.Session, c *command.Ctx) {
 func (a *Admin) cmdDocs(s *engine.Session, c *command.Ctx) {
 	rows := []*cmdtable.Row{}
 	if len(c.Args) == 2 {
-		rows = a.offered()
+		rows = a.implementedCommands()
 	}
 	for _, name := range c.Args[2:] {
 		if row := a.find(name); row != nil {
@@ -105,7 +107,7 @@ func (a *Admin) cmdList(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	var names []string
-	for _, row := range a.offered() {
+	for _, row := range a.implementedCommands() {
 		for _, r := range append([]*cmdtable.Row{row}, row.Sub...) {
 			if keep(r) {
 				names = append(names, r.FullName())

@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Parts are those parts of the server that the commands of this package look at or change.
-type Parts struct {
+// Subsystems lists the subsystems that the administrative commands read or change.
+type Subsystems struct {
 	*engine.Engine
 	Broker     *pubsub.Broker
 	Scripts    *scripting.Scripting
@@ -25,15 +25,15 @@ type Parts struct {
 	Membership *clusternode.Membership
 }
 
-// Admin has the commands about users, clients, commands and parameters.
+// Admin implements the administrative commands.
 type Admin struct {
-	Parts
-	files sync.Mutex // held while a file is replaced: its content is made under it, so that the last one is the newest
+	Subsystems
+	files sync.Mutex // held while a file is generated and replaced, so that the newest content wins
 }
 
-// New binds the commands of this package.
-func New(parts Parts) *Admin {
-	a := &Admin{Parts: parts}
+// New returns an Admin and registers its command handlers.
+func New(subsystems Subsystems) *Admin {
+	a := &Admin{Subsystems: subsystems}
 	a.Bind(a.aclHandlers(), clientHandlers, a.commandHandlers(), a.configHandlers(), connectionHandlers, a.debugHandlers(), lolwutHandlers)
 	return a
 }
@@ -49,7 +49,7 @@ func (a *Admin) configHandlers() map[string]engine.Handler {
 	}
 }
 
-// asStrings is a copy of arguments.
+// asStrings copies arguments into strings.
 func asStrings(args [][]byte) []string {
 	list := make([]string, len(args))
 	for i, a := range args {
@@ -115,7 +115,7 @@ func (a *Admin) configSet(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	c.OK()
-	// after appendonly no its files are complete, and BGSAVE may come at once
+	// After "appendonly no", delay the reply until the AOF is closed, so that a BGSAVE can follow immediately.
 	for _, end := range a.Persist.PendingAOFCloses() {
 		s.Loop.DeferReplyUntil(end)
 	}

@@ -29,7 +29,7 @@ func ping(s *engine.Session, c *command.Ctx) {
 	switch {
 	case len(c.Args) > 2:
 		c.Error("ERR wrong number of arguments for 'ping' command")
-	case s.Class == config.ClientPubsub && s.Proto == 2: // looks like a message
+	case s.Class == config.ClientPubsub && s.Proto == 2: // a RESP2 subscriber gets the reply in message format
 		var text []byte
 		if len(c.Args) == 2 {
 			text = c.Args[1]
@@ -75,7 +75,7 @@ func quit(s *engine.Session, c *command.Ctx) {
 	s.CloseAfterReply()
 }
 
-// reset puts the session back to how it was when it was accepted.
+// reset implements RESET, which returns the session to its initial state.
 func reset(s *engine.Session, c *command.Ctx) {
 	if s.Auth.ViaBusPort {
 		c.Error(errInternalUser)
@@ -96,12 +96,12 @@ func reset(s *engine.Session, c *command.Ctx) {
 	s.Settings.Replies = engine.ReplyOn
 	s.Settings.Asking, s.Settings.ReadOnly = false, false
 	s.User, s.Auth.Peer = s.Loop.Engine.Users.Default(), false
-	s.Auth.Authenticated = s.User.Open()
+	s.Auth.Authenticated = s.User.AllowsAnonymous()
 	c.DB, c.Proto, c.User = s.DB, 2, s.User
 	c.Status("RESET")
 }
 
-// timeNow is TIME. In a script or transaction time stands still.
+// timeNow implements TIME. The time is frozen within a script or transaction.
 func timeNow(s *engine.Session, c *command.Ctx) {
 	now := c.W.Space().Now()
 	if !c.MayBlock() {
@@ -140,11 +140,12 @@ func auth(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// colleague is the name with which nodes of a cluster log in with each other, as in Redis 8. No user can have it.
-const colleague = "internal connection"
+// peerUserName is the user name with which cluster nodes authenticate to each other, as in Redis 8. It contains a
+// space, so no ACL user can have it.
+const peerUserName = "internal connection"
 
-// isColleague says whether a password is the secret that the nodes of this one's cluster share.
-func isColleague(e *engine.Engine, password []byte) (is bool) {
+// isClusterSecret reports whether password is the secret shared by the nodes of this cluster.
+func isClusterSecret(e *engine.Engine, password []byte) (is bool) {
 	if e.Hooks.ReadCluster != nil {
 		e.Hooks.ReadCluster(func(s *cluster.State) {
 			is = subtle.ConstantTimeCompare([]byte(s.Secret), password) == 1
@@ -153,9 +154,9 @@ func isColleague(e *engine.Engine, password []byte) (is bool) {
 	return is
 }
 
-// authenticate returns the user whom a name and a password identify, or nil.
+// authenticate returns the user identified by name and password, or nil.
 func authenticate(e *engine.Engine, name string, password []byte) *acl.User {
-	if name == colleague && isColleague(e, password) {
+	if name == peerUserName && isClusterSecret(e, password) {
 		return acl.ClusterNode
 	}
 	u := e.Users.Get(name)
@@ -182,15 +183,16 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 	return true
 }
 
-// endWatchesOf ends the watches of a session that is no longer logged in as previous, because they reveal data by that
-// user's rights. It runs at the end of a login, so that the client is told in the protocol that it speaks from now on.
+// endWatchesOf ends the session's live queries if its user is no longer previous, because they reveal data under that
+// user's permissions. It runs after the login, so that the notification uses the newly negotiated protocol.
 func endWatchesOf(s *engine.Session, previous *acl.User) {
 	if s.User != previous && s.Roles.Subscriber != nil {
 		s.Roles.Subscriber.RevokeDataSubscriptions("The connection has another user")
 	}
 }
 
-// hello is HELLO [protover [AUTH username password] [SETNAME clientname]]. If one part fails, none has an effect.
+// hello implements HELLO [protover [AUTH username password] [SETNAME clientname]]. If any option fails, none takes
+// effect.
 func hello(s *engine.Session, c *command.Ctx) {
 	defer endWatchesOf(s, s.User)
 	proto := int64(0)
@@ -240,14 +242,14 @@ func hello(s *engine.Session, c *command.Ctx) {
 		s.Proto = int(proto)
 		c.Proto = s.Proto
 	}
-	greet(s, c)
+	replyHello(s, c)
 }
 
-func greet(s *engine.Session, c *command.Ctx) {
+func replyHello(s *engine.Session, c *command.Ctx) {
 	cfg := s.Loop.Engine.Cfg
 	sentinel, zone := cfg.Sentinel, cfg.AvailabilityZone
 	fields := 7
-	if sentinel { // which has no role
+	if sentinel { // a Sentinel reports no role
 		fields--
 	}
 	if zone != "" {
@@ -281,7 +283,7 @@ func greet(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// validName says whether a client may have that name. If not, the error is the reply.
+// validName reports whether name is a valid client name. If not, it writes an error reply.
 func validName(c *command.Ctx, name []byte) bool {
 	if !isWord(name) {
 		c.Error("ERR Client names cannot contain spaces, newlines or special characters.")
@@ -290,7 +292,7 @@ func validName(c *command.Ctx, name []byte) bool {
 	return true
 }
 
-// isWord says that a text can stand in a line of words, as CLIENT LIST prints them.
+// isWord reports whether text consists of printable ASCII without spaces, as CLIENT LIST fields must.
 func isWord(text []byte) bool {
 	return !slices.ContainsFunc(text, func(b byte) bool { return b < '!' || b > '~' })
 }

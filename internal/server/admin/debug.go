@@ -20,13 +20,13 @@ func (a *Admin) debugHandlers() map[string]engine.Handler {
 }
 
 type debugSubcommand struct {
-	name        string
-	least, most int
-	run         engine.Handler
+	name             string
+	minArgs, maxArgs int
+	run              engine.Handler
 }
 
-// debugCommands are the subcommands with the number of arguments behind them. They have no rows of their own: for Redis
-// DEBUG is one command. All run with the gate closed.
+// debugCommands lists the DEBUG subcommands with their minimum and maximum argument counts (-1 for no limit). They have
+// no rows in the command table, because Redis treats DEBUG as a single command. All run with the gate held exclusively.
 func (a *Admin) debugCommands() []debugSubcommand {
 	return []debugSubcommand{
 		{"allocsize-slots-assert", 1, 1, debugCheckCounts},
@@ -48,37 +48,37 @@ func (a *Admin) debugCommands() []debugSubcommand {
 				c.OK()
 			}
 		}},
-		{"digest", 0, 0, withData(plain(debug.Digest))},
-		{"digest-value", 0, -1, withData(plain(debug.DigestValue))},
+		{"digest", 0, 0, requireData(withoutSession(debug.Digest))},
+		{"digest-value", 0, -1, requireData(withoutSession(debug.DigestValue))},
 		{"drop-cluster-packet-filter", 1, 1, a.Membership.DebugDropPackets},
-		{"error", 1, 1, plain(debug.Error)},
+		{"error", 1, 1, withoutSession(debug.Error)},
 		{"help", 0, 0, debugHelp},
-		{"htstats", 1, 1, withData(plain(debug.HTStats))},
-		{"htstats-key", 1, 1, withData(plain(debug.HTStatsKey))},
+		{"htstats", 1, 1, requireData(withoutSession(debug.HTStats))},
+		{"htstats-key", 1, 1, requireData(withoutSession(debug.HTStatsKey))},
 		{"internal_secret", 0, 0, a.Membership.DebugSecret},
-		{"listpack", 1, 1, withData(plain(debug.Listpack))},
-		{"loadaof", 0, 0, withData(a.debugLoadAOF)},
+		{"listpack", 1, 1, requireData(withoutSession(debug.Listpack))},
+		{"loadaof", 0, 0, requireData(a.debugLoadAOF)},
 		{"log", 1, 1, debugLog},
-		{"object", 1, 1, withData(plain(debug.Object))},
+		{"object", 1, 1, requireData(withoutSession(debug.Object))},
 		{"panic", 0, -1, func(*engine.Session, *command.Ctx) {
 			panic(fmt.Sprintf("DEBUG PANIC called at Unix time %d", time.Now().Unix()))
 		}},
 		{"pause-after-fork", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.stopAt(engine.SnapshotBegun, on(c, 2))
+			a.stopAt(engine.SnapshotBegun, boolArg(c, 2))
 			c.OK()
 		}},
 		{"pause-cron", 1, 1, debugPauseCron},
-		{"populate", 1, 3, withData(plain(debug.Populate))},
-		{"protocol", 1, 1, plain(debug.Protocol)},
+		{"populate", 1, 3, requireData(withoutSession(debug.Populate))},
+		{"protocol", 1, 1, withoutSession(debug.Protocol)},
 		{"quicklist-packed-threshold", 1, 1, debugPackedThreshold},
-		{"reload", 0, -1, withData(a.debugReload)},
+		{"reload", 0, -1, requireData(a.debugReload)},
 		{"repl-pause", 1, 1, a.debugReplPause},
-		{"replicate", 1, -1, withData(debugReplicate)},
+		{"replicate", 1, -1, requireData(debugReplicate)},
 		{"replybuffer", 2, 2, debugReplyBuffer},
-		{"segfault", 0, -1, func(*engine.Session, *command.Ctx) { *nowhere = 1 }},
+		{"segfault", 0, -1, func(*engine.Session, *command.Ctx) { *nilPointer = 1 }},
 		{"set-active-expire", 1, 1, debugActiveExpire},
 		{"set-allow-access-expired", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Debug.AllowExpired = on(c, 2)
+			a.Debug.AllowExpired = boolArg(c, 2)
 			a.ApplyExpiryMode()
 			c.OK()
 		}},
@@ -93,20 +93,20 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"sleep", 1, 1, debugSleep},
 		{"slotmigration", 2, 2, a.debugSlotMigration},
 		{"spread-clients", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.Poll.Share(on(c, 2))
+			a.Poll.Share(boolArg(c, 2))
 			c.OK()
 		}},
 		{"structsize", 0, 0, debugStructSize},
 	}
 }
 
-// nowhere is written to by DEBUG SEGFAULT.
-var nowhere *int
+// nilPointer is dereferenced by DEBUG SEGFAULT.
+var nilPointer *int
 
 func (a *Admin) debugCommand(s *engine.Session, c *command.Ctx) {
-	behind := len(c.Args) - 2
+	argc := len(c.Args) - 2
 	for _, d := range a.debugCommands() {
-		if c.Is(1, d.name) && behind >= d.least && (d.most < 0 || behind <= d.most) {
+		if c.Is(1, d.name) && argc >= d.minArgs && (d.maxArgs < 0 || argc <= d.maxArgs) {
 			d.run(s, c)
 			return
 		}
@@ -114,13 +114,13 @@ func (a *Admin) debugCommand(s *engine.Session, c *command.Ctx) {
 	c.WrongSubcommandArity()
 }
 
-// plain is a handler that needs no session.
-func plain(run command.Handler) engine.Handler {
+// withoutSession adapts a handler that needs no session.
+func withoutSession(run command.Handler) engine.Handler {
 	return func(_ *engine.Session, c *command.Ctx) { run(c) }
 }
 
-// withData is a handler that finds all data there: DEBUG itself may run without.
-func withData(run engine.Handler) engine.Handler {
+// requireData wraps a handler so that it fails unless the data set is loaded. DEBUG itself is allowed during loading.
+func requireData(run engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		e := s.Loop.Engine
 		switch {
@@ -182,7 +182,7 @@ func debugHelp(_ *engine.Session, c *command.Ctx) {
 		"STRUCTSIZE", "Show the sizes of some of the server's structures.")
 }
 
-// debugReload is DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE]; it runs with the gate closed.
+// debugReload implements DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE].
 func (a *Admin) debugReload(s *engine.Session, c *command.Ctx) {
 	save, flush, merge := true, true, false
 	for i := 2; i < len(c.Args); i++ {
@@ -213,7 +213,7 @@ func (a *Admin) debugLoadAOF(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// debugSleep sleeps on the loop's thread with the gate closed: nothing else runs meanwhile.
+// debugSleep sleeps with the gate held exclusively, which blocks the whole server.
 func debugSleep(_ *engine.Session, c *command.Ctx) {
 	if seconds := leadingFloat(c.Args[2]); seconds > 0 && seconds < math.MaxInt32 {
 		time.Sleep(time.Duration(seconds * float64(time.Second)))
@@ -221,7 +221,7 @@ func debugSleep(_ *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// leadingFloat is the number that b starts with, 0 if none.
+// leadingFloat parses the longest numeric prefix of b. It returns 0 if there is none.
 func leadingFloat(b []byte) float64 {
 	for n := len(b); n > 0; n-- {
 		if f, ok := num.ParseFloat(b[:n]); ok {
@@ -231,16 +231,16 @@ func leadingFloat(b []byte) float64 {
 	return 0
 }
 
-// on says whether argument i is a number other than 0.
-func on(c *command.Ctx, i int) bool { return int64(leadingFloat(c.Args[i])) != 0 }
+// boolArg reports whether argument i is a nonzero number.
+func boolArg(c *command.Ctx, i int) bool { return int64(leadingFloat(c.Args[i])) != 0 }
 
 func debugActiveExpire(s *engine.Session, c *command.Ctx) {
-	s.Loop.Engine.Space.SetActiveExpire(on(c, 2))
+	s.Loop.Engine.Space.SetActiveExpire(boolArg(c, 2))
 	c.OK()
 }
 
 func debugPauseCron(s *engine.Session, c *command.Ctx) {
-	s.Loop.Engine.Debug.PauseCron.Store(on(c, 2))
+	s.Loop.Engine.Debug.PauseCron.Store(boolArg(c, 2))
 	c.OK()
 }
 
@@ -255,13 +255,13 @@ func debugChangeReplID(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// debugReplicate is DEBUG REPLICATE; a replica's stream is its master's alone.
+// debugReplicate implements DEBUG REPLICATE. It has no effect on a replica, which only forwards its master's stream.
 func debugReplicate(s *engine.Session, c *command.Ctx) {
 	s.Loop.Engine.Changes.Replicate(-1, c.Args[2:]...)
 	c.OK()
 }
 
-// stopAt has the process stop itself, or not, at a moment of a full synchronization.
+// stopAt sets whether the process stops itself at a given stage of a full synchronization.
 func (a *Admin) stopAt(m engine.SyncStage, on bool) {
 	if on {
 		a.Debug.StopAt.Or(uint32(m))
@@ -290,9 +290,9 @@ func (a *Admin) debugReplPause(_ *engine.Session, c *command.Ctx) {
 func (a *Admin) debugSlotMigration(_ *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "prevent-pause"):
-		a.Debug.HoldMigrationBeforePause = on(c, 3)
+		a.Debug.HoldMigrationBeforePause = boolArg(c, 3)
 	case c.Is(2, "prevent-failover"):
-		a.Debug.HoldMigrationBeforeCutover = on(c, 3)
+		a.Debug.HoldMigrationBeforeCutover = boolArg(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return
@@ -310,8 +310,8 @@ func (a *Admin) debugRewriteAll(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// debugCheckCounts is for servers that count with each command what INFO and CLUSTER SLOT-STATS show. This one counts
-// when it is asked.
+// debugCheckCounts accepts subcommands that verify Redis's incrementally maintained statistics. This server computes
+// those statistics on demand, so there is nothing to verify.
 func debugCheckCounts(_ *engine.Session, c *command.Ctx) {
 	if _, ok := c.IntArg(2); ok {
 		c.OK()
@@ -340,7 +340,7 @@ func debugReplyBuffer(s *engine.Session, c *command.Ctx) {
 		}
 		set.PeakResetMs = ms
 	case c.Is(2, "resizing"):
-		set.NoReplyBufferResize = !on(c, 3)
+		set.NoReplyBufferResize = !boolArg(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return

@@ -1,3 +1,4 @@
-// Package admin has the commands about users, clients, commands and parameters, and those of DEBUG that change the
-// server.
+// Package admin implements the administrative and connection commands: ACL, CLIENT, COMMAND, CONFIG, DEBUG, LOLWUT,
+// AUTH, HELLO, SELECT, PING and related commands. The handlers parse arguments and format replies; the state belongs to
+// packages acl, config, cmdtable and engine.
 package admin

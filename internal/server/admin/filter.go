@@ -12,19 +12,19 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// clientFilter says which clients CLIENT LIST and CLIENT KILL are about: those to which all conditions apply.
+// clientFilter selects the clients for CLIENT LIST and CLIENT KILL. A client must satisfy all conditions.
 type clientFilter struct {
 	ids, notIDs []int64              // nil: no condition
-	conditions  map[string]condition // by the word that was given, in lower case; of several with one word, the last
+	conditions  map[string]condition // by lower-case filter name; the last of repeated filters wins
 	skipMe      bool
 
-	kills bool // CLIENT KILL wants IDs that there can be; CLIENT LIST takes any number
+	forKill bool // CLIENT KILL requires positive IDs; CLIENT LIST accepts any number
 }
 
-// condition says whether a client is as it was asked for.
+// A condition reports whether a client matches one filter.
 type condition func(s *engine.Session) bool
 
-// parse takes the conditions from argument i on. If one is wrong, the error is the reply and ok is false.
+// parse parses the filters starting at argument i. On failure it writes an error reply and returns false.
 func (f *clientFilter) parse(s *engine.Session, c *command.Ctx, i int) (ok bool) {
 	f.conditions = map[string]condition{}
 	for i < len(c.Args) {
@@ -57,18 +57,18 @@ func (f *clientFilter) parse(s *engine.Session, c *command.Ctx, i int) (ok bool)
 	return true
 }
 
-// parseIDs appends the numbers from argument i on, where there must be one, to ids, and says where they end.
+// parseIDs appends one or more IDs, starting at argument i, to ids. end is the index of the next argument.
 func (f *clientFilter) parseIDs(c *command.Ctx, ids []int64, i int) (all []int64, end int) {
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
 	for first := i; i < len(c.Args); i++ {
 		id, ok := num.ParseInt(c.Args[i])
 		switch {
-		case !ok && i > first && (f.kills || valkey || isFilterWord(c.Args[i])):
+		case !ok && i > first && (f.forKill || valkey || isFilterWord(c.Args[i])):
 			return ids, i
 		case !ok && valkey:
 			c.Error(command.ErrSyntax)
 			return ids, i
-		case (f.kills || valkey) && (!ok || id < 1):
+		case (f.forKill || valkey) && (!ok || id < 1):
 			c.Error("ERR client-id should be greater than 0")
 			return ids, i
 		case !ok:
@@ -80,7 +80,7 @@ func (f *clientFilter) parseIDs(c *command.Ctx, ids []int64, i int) (all []int64
 	return ids, i
 }
 
-// filterWords are the conditions that parseCondition knows. Those with true can also be denied, by NOT- before them.
+// filterWords lists the filters that parseCondition accepts. The value is true if the filter also has a NOT- form.
 var filterWords = map[string]bool{
 	"addr": true, "capa": true, "db": true, "flags": true, "idle": false, "ip": true, "laddr": true, "lib-name": true,
 	"lib-ver": true, "maxage": false, "name": true, "type": true, "user": true,
@@ -92,10 +92,10 @@ func isFilterWord(arg []byte) bool {
 	return known || word == "id" || word == "not-id" || word == "skipme"
 }
 
-// parseCondition is the condition that a word and its value stand for, or the text of an error.
+// parseCondition returns the condition for a filter name and value, or the text of an error reply.
 func parseCondition(me *engine.Session, word string, arg []byte) (applies condition, text string) {
-	kind, denied := strings.CutPrefix(word, "not-")
-	if deniable, known := filterWords[kind]; !known || denied && !deniable {
+	kind, negated := strings.CutPrefix(word, "not-")
+	if negatable, known := filterWords[kind]; !known || negated && !negatable {
 		return nil, command.ErrSyntax
 	}
 	value := string(arg)
@@ -130,7 +130,7 @@ func parseCondition(me *engine.Session, word string, arg []byte) (applies condit
 	case "capa":
 		applies, text = lettersCondition(word, value, engine.CapabilityLetters, (*engine.Session).Capabilities)
 	}
-	if denied && text == "" {
+	if negated && text == "" {
 		asked := applies
 		applies = func(s *engine.Session) bool { return !asked(s) }
 	}
@@ -166,22 +166,22 @@ func dbCondition(me *engine.Session, word string, arg []byte) (condition, string
 	return func(s *engine.Session) bool { return int64(s.DB.Index) == n }, ""
 }
 
-// secondsCondition asks for clients for which a time is at least so long.
+// secondsCondition matches clients whose age or idle time, as returned by of, is at least arg seconds.
 func secondsCondition(
 	me *engine.Session, word string, arg []byte, of func(s *engine.Session, nowMs int64) int64,
 ) (condition, string) {
-	least, ok := num.ParseInt(arg)
+	minSeconds, ok := num.ParseInt(arg)
 	switch {
 	case !ok:
 		return nil, "ERR " + word + " is not an integer or out of range"
-	case least <= 0:
+	case minSeconds <= 0:
 		return nil, "ERR " + word + " should be greater than 0"
 	}
 	now := me.Loop.Worker.Now
-	return func(s *engine.Session) bool { return of(s, now) >= least }, ""
+	return func(s *engine.Session) bool { return of(s, now) >= minSeconds }, ""
 }
 
-// lettersCondition asks for clients that have all of some letters.
+// lettersCondition matches clients that have all of the given flag or capability letters.
 func lettersCondition(word, letters, known string, of func(s *engine.Session) string) (condition, string) {
 	if strings.Trim(letters, known) != "" {
 		where := "provided"
@@ -197,8 +197,8 @@ func lettersCondition(word, letters, known string, of func(s *engine.Session) st
 	}, ""
 }
 
-// clients returns the clients that f selects, in the order in which they came or in that of the given IDs; the gate
-// must be closed.
+// clients returns the matching clients, in connection order or in the order of the given IDs. The gate must be held
+// exclusively.
 func (f *clientFilter) clients(me *engine.Session) []*engine.Session {
 	list := me.Loop.Engine.Clients()
 	slices.Sort(f.notIDs)

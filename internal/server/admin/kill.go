@@ -5,10 +5,10 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// clientKill is CLIENT KILL addr, or CLIENT KILL with conditions; it runs with the gate closed.
+// clientKill implements CLIENT KILL addr and CLIENT KILL with filters. It runs with the gate held exclusively.
 func clientKill(s *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 3 {
-		if f := (clientFilter{kills: true, skipMe: true}); f.parse(s, c, 2) {
+		if f := (clientFilter{forKill: true, skipMe: true}); f.parse(s, c, 2) {
 			c.Int(kill(s, f.clients(s)))
 		}
 		return

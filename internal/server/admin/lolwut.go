@@ -12,8 +12,8 @@ var lolwutHandlers = map[string]engine.Handler{"lolwut": lolwut}
 // A picture is at most this many characters wide and high, so that drawing it takes no noticeable time.
 const lolwutMaxColumns, lolwutMaxRows = 200, 100
 
-// lolwut is LOLWUT [VERSION version [argument ...]]: the server's version. Before it there is a picture that differs
-// each time if one of Redis's versions is asked for that had a picture of its own: 5 or 6. Ours has the same size.
+// lolwut implements LOLWUT [VERSION version [argument ...]]. It replies with the server version. For versions 5 and 6,
+// where Redis draws a picture, it first draws its own random picture of the same size.
 func lolwut(_ *engine.Session, c *command.Ctx) {
 	var text []byte
 	if len(c.Args) >= 3 && c.Is(1, "version") {
@@ -34,8 +34,8 @@ func lolwut(_ *engine.Session, c *command.Ctx) {
 	c.Verbatim("txt", append(text, title+" ver. "+number+"\n"...))
 }
 
-// lolwutSize is the size of a version's picture in characters, 0 if it has none. If an argument for it is no number,
-// the error is the reply and ok is false.
+// lolwutSize returns the picture size in characters, or 0 if the version has no picture. If an argument is not a
+// number, it writes an error reply and ok is false.
 func lolwutSize(c *command.Ctx, version int64) (columns, rows int, ok bool) {
 	var size []int64
 	switch version {
@@ -65,7 +65,7 @@ func lolwutSize(c *command.Ctx, version int64) (columns, rows int, ok bool) {
 	return int(size[0]), int(min(high, lolwutMaxRows)), true
 }
 
-// drawPond draws drops that fell into a pond: rings around a few random points, which add up where they meet.
+// drawPond appends ASCII art of ripples: the sum of circular waves around a few random points.
 func drawPond(dst []byte, columns, rows int, random func() float64) []byte {
 	const shades = " .:-=+*#%@"
 	type drop struct{ x, y, ring, age float64 }

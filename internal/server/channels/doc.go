@@ -1,11 +1,10 @@
-// Package channels knows which event loops have subscribers of which channels and patterns, so that a message goes to
-// those loops only. Each loop knows its own subscribers; this package knows nothing of sessions.
+// Package channels is the Pub/Sub routing table. It records which event loops have subscribers of each channel and
+// pattern, so that a message is sent only to those loops. Each loop keeps its own list of subscribed sessions.
 //
-//	"news"         loop 0: 2, loop 1: 1       a channel, in one of 64 stripes by its hash
-//	pattern "n*"   loop 1: 1                  in one list, which each message to a channel is compared with
+//	"news"         loop 0: 2, loop 1: 1       channels are hashed to one of 64 lock stripes
+//	pattern "n*"   loop 1: 1                  patterns are in one list, matched against every message
 //
-// Any goroutine may use a Registry. Each stripe and the list of patterns have a lock of their own, held for one lookup,
-// and nothing else is locked meanwhile: so a handler may publish under the locks of shards. Names without subscribers
-// are not kept. While there are no subscribers of a kind at all, publishing costs the load of an atomic counter and no
-// lock.
+// A Registry is safe for concurrent use. All of its locks are leaf locks, so a handler may publish while it holds shard
+// locks. Names without subscribers are removed. If there are no subscribers of a kind, publishing costs one atomic load
+// and takes no lock.
 package channels

@@ -10,21 +10,21 @@ import (
 	"vermilion/internal/base/glob"
 )
 
-// Kind is what one can subscribe to.
+// Kind is a type of subscription.
 type Kind uint8
 
-// The kinds.
+// Subscription kinds.
 const (
 	Channel Kind = iota
 	ShardChannel
-	Query   // of a search index; its subscribers hear which documents match it
-	Pattern // of channels; the others have none
-	Kinds   // how many there are
+	Query   // a live query on a search index (FT.WATCH)
+	Pattern // a glob pattern, which matches only the kind Channel
+	Kinds   // number of kinds
 )
 
-// Registry is in how many sessions of which loop each channel and pattern has subscribers.
+// Registry counts the subscribers of each channel and pattern per event loop.
 type Registry struct {
-	stripes  [Pattern][stripes]stripe // of the others, by hash
+	stripes  [Pattern][stripes]stripe // by kind, except Pattern, and hash of the name
 	patterns patternSet
 	counts   [Kinds]atomic.Int64 // of different names
 	loops    int
@@ -35,8 +35,8 @@ const stripes = 64
 
 type stripe struct {
 	mu     sync.Mutex
-	topics map[string]interest
-	_      [48]byte // of a cache line
+	topics map[string]loopCounts
+	_      [48]byte // padding to a cache line
 }
 
 type patternSet struct {
@@ -47,34 +47,34 @@ type patternSet struct {
 
 type pattern struct {
 	name []byte
-	interest
+	loopCounts
 }
 
-// interest is in how many sessions of which loop a topic has subscribers. Most topics have them on one loop.
-type interest struct {
+// loopCounts counts a topic's subscribers per event loop. The common case of a single loop needs no slice.
+type loopCounts struct {
 	total int32
-	loop  int32    // that loop, if loops is nil
-	loops *[]int32 // by index
+	loop  int32    // the only loop with subscribers, if loops is nil
+	loops *[]int32 // subscribers by loop index
 }
 
-// add notes by sessions more on a loop, of so many.
-func (in *interest) add(loop int, by int32, loops int) {
+// add changes the subscriber count of a loop by delta. loops is the total number of loops.
+func (in *loopCounts) add(loop int, delta int32, loops int) {
 	had := in.total
-	in.total += by
+	in.total += delta
 	switch {
 	case in.loops != nil:
-		(*in.loops)[loop] += by
+		(*in.loops)[loop] += delta
 	case had == 0:
 		in.loop = int32(loop)
 	case int(in.loop) != loop:
 		counts := make([]int32, loops)
-		counts[in.loop], counts[loop] = had, by
+		counts[in.loop], counts[loop] = had, delta
 		in.loops = &counts
 	}
 }
 
-// on is the number of subscribers on a loop; -1 is none.
-func (in *interest) on(loop int) int32 {
+// countOn returns the number of subscribers on a loop, or 0 if loop is -1.
+func (in *loopCounts) countOn(loop int) int32 {
 	switch {
 	case loop < 0 || in.loops == nil && int(in.loop) != loop:
 		return 0
@@ -102,7 +102,7 @@ func New(loops int) *Registry {
 }
 
 // others adds the loops other than own to set and returns how many subscribers they have.
-func (in *interest) others(own int, set *LoopSet) (n int) {
+func (in *loopCounts) others(own int, set *LoopSet) (n int) {
 	if in.loops == nil && int(in.loop) != own {
 		set[in.loop/64] |= 1 << (in.loop % 64)
 	} else if in.loops != nil {
@@ -112,18 +112,18 @@ func (in *interest) others(own int, set *LoopSet) (n int) {
 			}
 		}
 	}
-	return int(in.total - in.on(own))
+	return int(in.total - in.countOn(own))
 }
 
 func (r *Registry) stripe(kind Kind, name []byte) *stripe {
 	return &r.stripes[kind][maphash.Bytes(r.seed, name)%stripes]
 }
 
-// Add notes that a loop has one subscriber more, by being 1, or less, by being -1. The registry keeps name, which must
-// not change any more.
-func (r *Registry) Add(kind Kind, name []byte, loop int, by int32) {
+// Add changes the subscriber count of name on a loop by delta, which is 1 or -1. The registry retains name, so the
+// caller must not modify it.
+func (r *Registry) Add(kind Kind, name []byte, loop int, delta int32) {
 	if kind == Pattern {
-		r.addPattern(name, loop, by)
+		r.addPattern(name, loop, delta)
 		return
 	}
 	st := r.stripe(kind, name)
@@ -132,11 +132,11 @@ func (r *Registry) Add(kind Kind, name []byte, loop int, by int32) {
 	in, known := st.topics[string(name)]
 	if !known {
 		if st.topics == nil {
-			st.topics = map[string]interest{}
+			st.topics = map[string]loopCounts{}
 		}
 		r.counts[kind].Add(1)
 	}
-	in.add(loop, by, r.loops)
+	in.add(loop, delta, r.loops)
 	if in.total == 0 {
 		delete(st.topics, string(name))
 		r.counts[kind].Add(-1)
@@ -145,7 +145,7 @@ func (r *Registry) Add(kind Kind, name []byte, loop int, by int32) {
 	st.topics[unsafe.String(unsafe.SliceData(name), len(name))] = in
 }
 
-func (r *Registry) addPattern(name []byte, loop int, by int32) {
+func (r *Registry) addPattern(name []byte, loop int, delta int32) {
 	ps := &r.patterns
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -157,7 +157,7 @@ func (r *Registry) addPattern(name []byte, loop int, by int32) {
 		r.counts[Pattern].Add(1)
 	}
 	in := ps.list[i]
-	in.add(loop, by, r.loops)
+	in.add(loop, delta, r.loops)
 	if in.total == 0 {
 		last := len(ps.list) - 1
 		ps.list[i] = ps.list[last]
@@ -169,9 +169,9 @@ func (r *Registry) addPattern(name []byte, loop int, by int32) {
 	}
 }
 
-// Others are the loops to which a message on a channel must go, and how many receivers they have for it. The
-// publisher's own loop is left out; -1 is none. A session counts once for its subscription to the channel and once for
-// each of its patterns that matches.
+// Others returns the event loops, other than own, that must receive a message on channel, and their number of
+// receivers. own is -1 if the publisher is not an event loop. A session counts once for a subscription to the channel
+// and once for each matching pattern.
 func (r *Registry) Others(own int, kind Kind, channel []byte) (set LoopSet, receivers int) {
 	if r.counts[kind].Load() != 0 {
 		st := r.stripe(kind, channel)
@@ -184,7 +184,7 @@ func (r *Registry) Others(own int, kind Kind, channel []byte) (set LoopSet, rece
 	if kind == Channel && r.counts[Pattern].Load() != 0 {
 		r.patterns.mu.RLock()
 		for _, in := range r.patterns.list {
-			if in.total == in.on(own) || !glob.Match(in.name, channel, false) {
+			if in.total == in.countOn(own) || !glob.Match(in.name, channel, false) {
 				continue
 			}
 			receivers += in.others(own, &set)
@@ -194,10 +194,10 @@ func (r *Registry) Others(own int, kind Kind, channel []byte) (set LoopSet, rece
 	return set, receivers
 }
 
-// Count is the number of different names with subscribers.
+// Count returns the number of distinct names with subscribers.
 func (r *Registry) Count(kind Kind) int { return int(r.counts[kind].Load()) }
 
-// Subscribers is the number of sessions that subscribe to a channel by its name.
+// Subscribers returns the number of subscribers of a channel, excluding pattern subscriptions.
 func (r *Registry) Subscribers(kind Kind, channel []byte) int {
 	st := r.stripe(kind, channel)
 	st.mu.Lock()
@@ -205,8 +205,8 @@ func (r *Registry) Subscribers(kind Kind, channel []byte) int {
 	return int(st.topics[string(channel)].total)
 }
 
-// Each visits the channels of a kind, not Pattern, that have subscribers and match the pattern; nil matches all. visit
-// is called under a lock of the registry.
+// Each calls visit for every subscribed channel that matches pattern; a nil pattern matches all. kind must not be
+// Pattern. visit is called with a registry lock held.
 func (r *Registry) Each(kind Kind, pattern []byte, visit func(name string)) {
 	for i := range r.stripes[kind] {
 		st := &r.stripes[kind][i]

@@ -25,15 +25,15 @@ func TestRegistryModel(t *testing.T) {
 			if model[k] == nil {
 				model[k] = &[loops]int{}
 			}
-			by := int32(1)
+			delta := int32(1)
 			if model[k][l] > 0 && rapid.Bool().Draw(t, "remove") {
-				by = -1
+				delta = -1
 			}
-			model[k][l] += int(by)
+			model[k][l] += int(delta)
 			if *model[k] == [loops]int{} {
 				delete(model, k)
 			}
-			r.Add(k.kind, []byte(k.name), l, by)
+			r.Add(k.kind, []byte(k.name), l, delta)
 		}
 		for own := -1; own < loops; own++ {
 			for _, kind := range []Kind{Channel, ShardChannel} {

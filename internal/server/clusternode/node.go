@@ -149,7 +149,7 @@ func (ms *Membership) OpenCluster() error {
 		ms.Conditions.Set(engine.HasMaster|engine.MasterLinkDown, true)
 		ms.Log.SetRole(ms.Cfg.LogRole())
 	}
-	ms.Node, ms.Slots, ms.broker.Spread = m, slots, ms.publishToCluster
+	ms.Node, ms.Slots, ms.broker.ForwardToCluster = m, slots, ms.publishToCluster
 	ms.Hooks.ReadCluster = m.readWithoutGate
 	ms.master.NodeID = m.id
 	ms.Conditions.Set(engine.IsClustered, true)

@@ -10,7 +10,7 @@ import (
 
 // needsAuth reports whether the session must authenticate before it can run ordinary commands.
 func (s *Session) needsAuth() bool {
-	return !s.Auth.Authenticated && !s.Loop.Engine.Users.Default().Open()
+	return !s.Auth.Authenticated && !s.Loop.Engine.Users.Default().AllowsAnonymous()
 }
 
 // refuseByACL returns the NOPERM error if the session's user may not run the command, or "".

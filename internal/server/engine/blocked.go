@@ -166,7 +166,7 @@ func (l *Loop) serve(b *Blocked) bool {
 	if l.slots != nil {
 		l.slots.chargeCPU(l.Worker.Space().SlotOf(b.Keys[0]), ns)
 	}
-	l.Engine.Diagnostics.Latency.Note(latency.Unblocking, ns, l.Engine.Cfg.LatencyMonitorThreshold)
+	l.Engine.Diagnostics.Latency.Record(latency.Unblocking, ns, l.Engine.Cfg.LatencyMonitorThreshold)
 	if cap(c.Buf) > MaxRetainedBuffer {
 		c.Buf = nil
 	}

@@ -104,7 +104,7 @@ func (st *scenario) actor(name string) *scenarioClient {
 // until repeats a check until ok returns true.
 func (st *scenario) until(line string, ok func() bool) {
 	st.t.Helper()
-	for end := time.Now().Add(servertest.Patience); !ok(); {
+	for end := time.Now().Add(servertest.Timeout); !ok(); {
 		if time.Now().After(end) {
 			st.t.Fatalf("waited in vain: %s", line)
 		}
@@ -170,7 +170,7 @@ func (st *scenario) step(line string) string {
 		rest = strings.ReplaceAll(rest, "{"+other+"}", b.id)
 	}
 	sign, command, _ := strings.Cut(rest, " ")
-	if err := a.Conn.SetDeadline(time.Now().Add(servertest.Patience)); err != nil {
+	if err := a.Conn.SetDeadline(time.Now().Add(servertest.Timeout)); err != nil {
 		st.t.Fatal(err)
 	}
 	switch sign {

@@ -202,7 +202,7 @@ func (c *cron) expire() (pause time.Duration) {
 	budget := CronPeriod * time.Duration(25+2*(effort-1)) / 100
 	removed, worked, all := c.engine.Space.ExpireCycle(c.Worker, budget)
 	c.ExpireBehind.Store(!all)
-	c.engine.Diagnostics.Latency.Note(latency.ExpireCycle, int64(worked), threshold)
+	c.engine.Diagnostics.Latency.Record(latency.ExpireCycle, int64(worked), threshold)
 	c.engine.Space.ExpireLocal(c.Worker)
 	return 10 * (worked - time.Duration(removed)*timePerExpiredKey)
 }

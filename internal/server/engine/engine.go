@@ -110,8 +110,8 @@ type diagnostics struct {
 	ACLLog        acl.Log
 
 	// These fields are written with the gate held exclusively.
-	HotKeys *hotkeys.Search // the latest HOTKEYS run, or nil
-	KeyUses *hotkeys.Uses   // nil unless hotkeys-top-k is set
+	HotKeys *hotkeys.Session     // the latest HOTKEYS run, or nil
+	KeyUses *hotkeys.RateTracker // nil unless hotkeys-top-k is set
 }
 
 const shardsPerLoop = 8

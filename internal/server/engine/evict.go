@@ -48,7 +48,7 @@ func (l *Loop) PerformEvictions() bool {
 	}
 	l.PushBeforeReply = false
 	l.prependPendingPush()
-	l.Engine.Diagnostics.Latency.Note(latency.EvictionCycle, l.Clock.Now()-began, l.Engine.Cfg.LatencyMonitorThreshold)
+	l.Engine.Diagnostics.Latency.Record(latency.EvictionCycle, l.Clock.Now()-began, l.Engine.Cfg.LatencyMonitorThreshold)
 	l.Clock.Restart()
 	return fits
 }
@@ -125,6 +125,6 @@ func (c *cron) evictSome() (more bool) {
 		return e.MemoryOverLimit()
 	})
 	e.Counters.OverLimit.record(more || !fits)
-	e.Diagnostics.Latency.Note(latency.EvictionCycle, int64(time.Since(start)), e.Cfg.LatencyMonitorThreshold)
+	e.Diagnostics.Latency.Record(latency.EvictionCycle, int64(time.Since(start)), e.Cfg.LatencyMonitorThreshold)
 	return more
 }

@@ -23,7 +23,7 @@ func (e *Engine) fastPathRows() []bool {
 // mayUseFastPath reports whether the session's state allows the fast path. The result can be changed only by a command
 // on the slow path, or by a goroutine that holds the gate exclusively.
 func (s *Session) mayUseFastPath() bool {
-	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Free() &&
+	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Unrestricted() &&
 		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking &&
 		!s.monitoring && s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
 }

@@ -7,7 +7,7 @@ import (
 
 // SetHotKeySearch makes all loops add the cost of their commands to search, or stops that if search is nil. The gate
 // must be held exclusively.
-func (e *Engine) SetHotKeySearch(search *hotkeys.Search) {
+func (e *Engine) SetHotKeySearch(search *hotkeys.Session) {
 	for _, l := range e.Loops {
 		l.hot = nil
 		if search != nil {
@@ -32,7 +32,7 @@ func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	if len(l.hotNames) != 0 {
 		began := l.Clock.Now()
 		l.hot.Add(l.hotNames, hotkeys.Cost{Ns: ns, Bytes: l.hotBytes})
-		l.hot.Counting += l.Clock.Now() - began
+		l.hot.OverheadNs += l.Clock.Now() - began
 	}
 	clear(l.hotNames)
 }
@@ -52,13 +52,13 @@ func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil 
 // previous result stays available until there is a new one. The gate must be held exclusively.
 func (e *Engine) ResetKeyUses(keep bool) {
 	cfg, now := e.Cfg, e.Space.Now().UnixMilli()
-	var before []hotkeys.Used
+	var before []hotkeys.KeyRate
 	if keep && e.Diagnostics.KeyUses != nil {
 		before = e.Diagnostics.KeyUses.Result(now, e.Space.Flushes)
 	}
 	e.Diagnostics.KeyUses = nil
 	if cfg.HotkeysTopK != 0 {
-		e.Diagnostics.KeyUses = hotkeys.NewUses(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage,
+		e.Diagnostics.KeyUses = hotkeys.NewRateTracker(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage,
 			cfg.HotkeysWindowSeconds, now, e.Space.Flushes, before)
 	}
 	for _, l := range e.Loops {
@@ -73,7 +73,7 @@ func (e *Engine) ResetKeyUses(keep bool) {
 // CountKeyUses counts an access to each key of a command. It ignores commands from the master, and counts a script's
 // commands instead of the script.
 func (l *Loop) CountKeyUses(s *Session, db int, row *cmdtable.Row, args [][]byte) {
-	if l.uses == nil || s.Roles.Master != nil || runsScript(row) || !l.uses.Chosen() {
+	if l.uses == nil || s.Roles.Master != nil || runsScript(row) || !l.uses.ShouldSample() {
 		return
 	}
 	for _, ref := range l.RoutingKeys(row, args) {

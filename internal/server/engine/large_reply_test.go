@@ -73,7 +73,7 @@ func TestZeroCopyRepliesAreStable(t *testing.T) {
 func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change string) {
 	const size = 300_000
 	other, reader := ts.Dial(), ts.Dial()
-	reader.Conn.SetDeadline(time.Now().Add(servertest.Patience))
+	reader.Conn.SetDeadline(time.Now().Add(servertest.Timeout))
 	run := func(line, value, later string) {
 		args := servertest.Words(line)
 		for i := range args {

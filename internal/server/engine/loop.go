@@ -73,11 +73,11 @@ type Loop struct {
 	clockStepped bool // the system clock has stepped; written with the gate held exclusively
 	sizes        sizeLimits
 
-	slots    *slotCounter      // nil unless per-slot statistics are enabled
-	hot      *hotkeys.Tally    // nil unless a hot key search is running
-	hotBytes int64             // request and reply size of the latest command
-	hotNames [][]byte          // scratch for its key names
-	uses     *hotkeys.UseTally // nil unless key accesses are counted
+	slots    *slotCounter       // nil unless per-slot statistics are enabled
+	hot      *hotkeys.Tally     // nil unless a hot key search is running
+	hotBytes int64              // request and reply size of the latest command
+	hotNames [][]byte           // scratch for its key names
+	uses     *hotkeys.RateTally // nil unless key accesses are counted
 
 	Stats      []RowStats
 	ErrorStats map[string]int64 // INFO errorstats, by error code
@@ -237,7 +237,7 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 		e.Hooks.Scripts.SessionClosed(sess)
 	}
 	if !sess.Auth.ViaBusPort {
-		e.Ports.Left(&c.Info)
+		e.Ports.Release(&c.Info)
 	}
 	if e.Log.Enabled(1) {
 		e.Log.Verbosef("Client closed connection %s: %v", sess.brief(), err)

@@ -153,7 +153,7 @@ func newSession(l *Loop, c *netpoll.Conn) *Session {
 		memory: sessionMemory, replyBuffer: newReplyBuffer(l.Worker.Now),
 		ID: l.Engine.NewClientID(), Loop: l, Conn: c, DB: l.Engine.Space.DB(0), Proto: 2,
 		created: l.Worker.Now, lastActive: l.Worker.Now, fd: c.Fd(), zeroCopy: c.SupportsZeroCopy(),
-		User: user, Auth: Auth{Authenticated: user.Open()},
+		User: user, Auth: Auth{Authenticated: user.AllowsAnonymous()},
 	}
 }
 

@@ -31,7 +31,7 @@ func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	if row.Flags&cmdtable.Fast != 0 {
 		event = latency.FastCommand
 	}
-	e.Diagnostics.Latency.Note(event, ns, cfg.LatencyMonitorThreshold)
+	e.Diagnostics.Latency.Record(event, ns, cfg.LatencyMonitorThreshold)
 	slow := cfg.SlowlogLogSlowerThan
 	if slow < 0 || ns/1000 < slow || row.Flags&cmdtable.SkipSlowlog != 0 {
 		return
@@ -49,7 +49,7 @@ func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 // logEntry returns a log entry for n commands of one row, of which args is the first.
 func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value int64) slowlog.Entry {
 	cfg := l.Engine.Cfg
-	shown := slowlog.Shown(row, args, cfg.SlowlogEntryMaxArgc, cfg.SlowlogEntryMaxStringLen)
+	shown := slowlog.CopyArgs(row, args, cfg.SlowlogEntryMaxArgc, cfg.SlowlogEntryMaxStringLen)
 	if n > 1 {
 		shown = append(shown, fmt.Sprintf("... (%d more commands of the pipeline, timed together)", n-1))
 	}

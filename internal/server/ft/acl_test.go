@@ -96,7 +96,7 @@ func TestWatchEndsWithDatabaseRule(t *testing.T) {
 func TestClusterChecksDefinitionsBeforeForwarding(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	secretIndex(ts)
-	ts.Arrange(func(m *engine.SlotMap) { m.Sharded = true })
+	ts.EditSlotMap(func(m *engine.SlotMap) { m.Sharded = true })
 	c := dialAs(ts, "+@all ~shop:* (~* +exists)")
 	for _, line := range []string{
 		"ft.create spy prefix 1 secret: schema pw tag", "ft.create sec replace prefix 1 shop: schema pw tag",

@@ -46,7 +46,7 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	if a.steps.Cursor == nil {
 		s.runQuery(session, c, a.gen, func(v *document.Viewer, to *resp.Writer) {
 			if a.execute(v, to) {
-				a.write(to, config.MostRows)
+				a.write(to, config.MaxSearchRows)
 			}
 		})
 		return
@@ -167,10 +167,10 @@ func (a *aggregation) options() exec.Options {
 func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
-	o.SortBy, o.Limit, o.WithTerms = exec.ByDocID, config.MostRows, a.plan.NeedsTerms()
+	o.SortBy, o.Limit, o.WithTerms = exec.ByDocID, config.MaxSearchRows, a.plan.NeedsTerms()
 	knn, isKNN := a.root.(*query.KNN)
 	if !isKNN {
-		o.Limit = a.steps.DocumentsNeeded(config.MostRows)
+		o.Limit = a.steps.DocumentsNeeded(config.MaxSearchRows)
 	}
 	first := o // only this search may yield; remainingHits may run with keys locked
 	first.Pause, first.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
@@ -235,7 +235,7 @@ func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hi
 	for i := range first {
 		seen[string(first[i].Key)] = true
 	}
-	o.Limit, o.Snapshot = config.MostRows, a.gen.Snapshot(a.viewer, o.Keys)
+	o.Limit, o.Snapshot = config.MaxSearchRows, a.gen.Snapshot(a.viewer, o.Keys)
 	defer o.Snapshot.Release()
 	found, err := a.runSearch(a.root, &o)
 	a.timedOut = a.timedOut || found.TimedOut

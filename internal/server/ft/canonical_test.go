@@ -40,7 +40,7 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 	want := []string{"d", "", "", "d", "", "*[:1 $d $0.5 ]", "*[$auto *[$z ] $bus *[$b ] $car *[$z $b ] ]"}
 	for _, rewrite := range []string{"", "|bgrewriteaof", "|config set aof-use-rdb-preamble no|bgrewriteaof"} {
 		disk := faulty.New(1)
-		legacy := servertest.StartLogged(t, disk)
+		legacy := servertest.StartWithAOF(t, disk)
 		c := legacy.Dial()
 		for line := range strings.SplitSeq(script+rewrite, "|") {
 			if r := c.Line(line); r.IsError() {
@@ -54,7 +54,7 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 		definitions := ft.Definitions(legacy.Engine)
 		legacy.Stop()
 		disk.Kill()
-		ts := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.SearchMinStemLen = 5 })
+		ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.SearchMinStemLen = 5 })
 		if got := answers(ts.Dial()); !slices.Equal(got, want) {
 			t.Errorf("after %q: %q, want %q", rewrite, got, want)
 		}
@@ -88,7 +88,7 @@ func TestOldDefinition(t *testing.T) {
 // An AOF with a definition that is now rejected still loads, without losing keys.
 func TestOldAppendOnlyFile(t *testing.T) {
 	disk := faulty.New(1)
-	legacy := servertest.StartLogged(t, disk)
+	legacy := servertest.StartWithAOF(t, disk)
 	w := legacy.Space.NewWorker()
 	w.Exclusively(func() {
 		for _, line := range []string{"FT.CREATE i SCHEMA" + hnswField + "M 2147483647", "FT.ADD i a 1 FIELDS v 00"} {
@@ -102,7 +102,7 @@ func TestOldAppendOnlyFile(t *testing.T) {
 	legacy.Dial().Want("hset b v 01", "1")
 	legacy.Stop()
 	disk.Kill()
-	ts := servertest.StartLogged(t, disk, func(cfg *config.Config) {
+	ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) {
 		cfg.PropagationErrorBehavior = config.PropagationPanic
 	})
 	if got := found(ts.Dial(), "i", "*"); got != "a b" {

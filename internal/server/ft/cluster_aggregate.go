@@ -57,7 +57,7 @@ func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 	}
 	q.rows, q.timedOut, q.truncated = q.plan.Rows(hits, docs), flags&partialTimedOut != 0, flags&partialTruncated != 0
 	if q.steps.Cursor == nil {
-		q.write(to, config.MostRows)
+		q.write(to, config.MaxSearchRows)
 		return
 	}
 	q.retain(hits)

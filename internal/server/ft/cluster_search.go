@@ -52,7 +52,7 @@ func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQ
 		// If a KNN query is not sorted by ascending distance, return all K hits. Only the coordinator can determine
 		// which are the nearest.
 		if ok && (q.descending || q.order.distance != knn.DistanceField) {
-			q.limit = min(knn.K, config.MostRows)
+			q.limit = min(knn.K, config.MaxSearchRows)
 		}
 	}
 	return q, q.reply, nil

@@ -38,7 +38,7 @@ func startShards(t *testing.T) []shard {
 		}
 		ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) {
 			cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
-			maxAttempts := servertest.Patience.Milliseconds()
+			maxAttempts := servertest.Timeout.Milliseconds()
 			cfg.ClusterNodeTimeout, cfg.ClusterSlotMigrationWritePauseTimeout = maxAttempts, maxAttempts
 			cfg.ClusterManualFailoverTimeout, cfg.SearchTimeout = int(maxAttempts), int(maxAttempts)
 		})
@@ -377,7 +377,7 @@ func TestCursorAfterSlotsHaveLeft(t *testing.T) {
 		c.Do("HSET", key, "t", "oak")
 	}
 	id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
-	ts.Arrange(func(m *engine.SlotMap) {
+	ts.EditSlotMap(func(m *engine.SlotMap) {
 		m.Served[0], m.Owner[0], m.Sharded = false, &engine.Endpoint{ID: "other"}, true
 	})
 	if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {

@@ -169,7 +169,7 @@ func setParameter(c *command.Ctx, p parameter) {
 	}
 	n, isNumber := num.ParseInt(c.Args[3])
 	if n < 0 && strings.HasSuffix(p.name, "-results") { // a negative limit means unlimited
-		value = strconv.Itoa(config.MostRows)
+		value = strconv.Itoa(config.MaxSearchRows)
 	}
 	switch err := c.Cfg.Set([]config.Pair{{Name: p.name, Value: value}}, config.SetOptions{}); {
 	case err == nil:
@@ -223,7 +223,7 @@ func (s *Search) parameterValue(p parameter) string {
 	}
 	value := s.Cfg.Get(p.name)[0].Value
 	switch {
-	case value == strconv.Itoa(config.MostRows):
+	case value == strconv.Itoa(config.MaxSearchRows):
 		return "unlimited"
 	case config.Lookup(p.name).Kind == config.Bool:
 		return map[string]string{"yes": "true", "no": "false"}[value]

@@ -272,7 +272,7 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 			c.Error("Bad value for COUNT: `" + string(c.Args[5]) + "`")
 			return
 		}
-		count = int(min(n, config.MostRows))
+		count = int(min(n, config.MaxSearchRows))
 	}
 	cur := s.cursors.acquire(id, c)
 	if cur == nil {

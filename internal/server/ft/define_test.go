@@ -25,7 +25,7 @@ func wantOK(c *servertest.Client, script string) {
 // DD also deletes the documents that the backfill has not reached, but no other keys. The deletions are propagated.
 func TestDropIncompleteIndexWithDocuments(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	wantOK(c, "ft.create i prefix 1 d: filter @n!=2 schema n numeric|hset d:1 n 1|hset d:filtered n 2|"+
 		"hset d:invalid n x|set d:string x|hset other n 1")
@@ -35,14 +35,14 @@ func TestDropIncompleteIndexWithDocuments(t *testing.T) {
 	c.Want("exists d:1", "0")
 	ts.Stop()
 	disk.Kill()
-	c = servertest.StartLogged(t, disk).Dial()
+	c = servertest.StartWithAOF(t, disk).Dial()
 	c.Want("exists d:1", "0")
 	c.Want("dbsize", "4")
 }
 
 func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	wantOK(c, "hset a:1 t x|hset b:1 t x|hset c:1 t x|ft.create b temporary 1000 prefix 1 b: schema t text|"+
 		"ft.create a temporary 0 prefix 1 a: schema t text")
@@ -51,7 +51,7 @@ func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 	wantOK(c, "ft.dropindex b")
 	ts.Stop()
 	disk.Kill()
-	c = servertest.StartLogged(t, disk).Dial()
+	c = servertest.StartWithAOF(t, disk).Dial()
 	c.Want("ft._list", "*[]")
 	c.Want("exists c:1", "1")
 	c.Want("dbsize", "1")
@@ -148,7 +148,7 @@ func TestConditionalDefinitions(t *testing.T) {
 // Redis 8.8 propagates definitions to its AOF and replicas under internal command names.
 func TestInternalNamesInLog(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	w := ts.Space.NewWorker()
 	w.Exclusively(func() {
 		for _, line := range []string{"_FT._CREATEIFNX i SCHEMA t TEXT", "_FT.ALIASUPDATE a i"} {
@@ -158,7 +158,7 @@ func TestInternalNamesInLog(t *testing.T) {
 	ts.Dial().Want("hset d t oak", "1")
 	ts.Stop()
 	disk.Kill()
-	if got := found(servertest.StartLogged(t, disk).Dial(), "a", "oak"); got != "d" {
+	if got := found(servertest.StartWithAOF(t, disk).Dial(), "a", "oak"); got != "d" {
 		t.Errorf("found %q", got)
 	}
 }

@@ -64,7 +64,7 @@ func TestSpellcheck(t *testing.T) {
 // Dictionaries and suggestions survive every kind of restart.
 func TestDictionariesSurviveRestart(t *testing.T) {
 	disk := faulty.New(1)
-	c := servertest.StartLogged(t, disk).Dial()
+	c := servertest.StartWithAOF(t, disk).Dial()
 	want(t, c, "FT.DICTADD d a b c", "3")
 	want(t, c, "FT.SUGADD s hello 2 PAYLOAD p", "1")
 	want(t, c, "FT.SUGADD s help 1", "2")

@@ -33,7 +33,7 @@ func (h *hybrid) subqueryRoot(subquery int) query.Node {
 func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
 	r, f := *h.request, *h.searchQuery
 	f.request, f.root = &r, h.subqueryRoot(subquery)
-	a = &aggregation{searchQuery: &f, steps: h.steps, rowsLeft: config.MostRows, buffered: true, retained: h.retained}
+	a = &aggregation{searchQuery: &f, steps: h.steps, rowsLeft: config.MaxSearchRows, buffered: true, retained: h.retained}
 	a.steps.Budget = &a.budget
 	a.plan, err = a.steps.Plan(h.gen.Schema, h.computedProperties())
 	return a, err

@@ -72,7 +72,7 @@ func TestPanicFailsOneIndex(t *testing.T) {
 	const failed = "-ERR The index has failed because of an internal error and must be rebuilt. See FT.INFO"
 	for _, remedy := range []string{"ft.create i replace" + create, "restart"} {
 		disk := faulty.New(1)
-		ts := servertest.StartLogged(t, disk)
+		ts := servertest.StartWithAOF(t, disk)
 		c := ts.Dial()
 		c.Want("ft.create i"+create, "OK")
 		c.Want("ft.create other"+create, "OK")
@@ -99,7 +99,7 @@ func TestPanicFailsOneIndex(t *testing.T) {
 			c.AwaitField("aof_rewrite_in_progress", "0")
 			ts.Stop()
 			disk.Kill()
-			c = servertest.StartLogged(t, disk).Dial()
+			c = servertest.StartWithAOF(t, disk).Dial()
 		} else {
 			c.Want(remedy, "OK")
 		}

@@ -48,15 +48,15 @@ func TestDropsDoNotFollowSlots(t *testing.T) {
 		}
 	}
 	c.Want("ft.create i schema t text", "OK")
-	ts.Arrange(func(m *engine.SlotMap) { m.Owner[1] = nil })
+	ts.EditSlotMap(func(m *engine.SlotMap) { m.Owner[1] = nil })
 	c.Want("flushall", "OK")
 	want(vote, true)
-	ts.Arrange(func(m *engine.SlotMap) { m.Owner[1] = m.Self })
+	ts.EditSlotMap(func(m *engine.SlotMap) { m.Owner[1] = m.Self })
 	want(vote, false)
 
 	c.Want("ft.create i schema t text", "OK")
 	c.Want("ft.dropindex i", "OK")
 	want(tombstones, true)
-	ts.Arrange(func(m *engine.SlotMap) { clear(m.Owner[:]) })
+	ts.EditSlotMap(func(m *engine.SlotMap) { clear(m.Owner[:]) })
 	want(tombstones, false)
 }

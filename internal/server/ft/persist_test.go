@@ -113,7 +113,7 @@ func TestGraphSurvivesReload(t *testing.T) {
 // Documents are restored from persisted segments, except those that changed later in the file.
 func TestSegmentsSurviveRestart(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	c.Want("config set search-timeout 0", "OK")
 	c.Want("ft.create i schema t text n numeric", "OK")
@@ -127,7 +127,7 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 	c.Want("hset 1 t other", "0")
 	c.Want("del 2", "1")
 	ts.Stop()
-	c = servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
+	c = servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
 	for query, want := range map[string]int{"alike": 997, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
 		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
 	}
@@ -140,7 +140,7 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 // both while the graph was being written and afterwards.
 func TestGraphWithChangedVectors(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	makeVectors(c)
 	c.Line("bgrewriteaof")
@@ -154,7 +154,7 @@ func TestGraphWithChangedVectors(t *testing.T) {
 	}
 	before := nearest(c, "flat")
 	ts.Stop()
-	c = servertest.StartLogged(t, disk).Dial()
+	c = servertest.StartWithAOF(t, disk).Dial()
 	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
 	}
@@ -170,7 +170,7 @@ func TestGraphWithChangedVectors(t *testing.T) {
 // found.
 func TestCorruptGraph(t *testing.T) {
 	disk := faulty.New(1)
-	c := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Rdbchecksum, cfg.Rdbcompression = false, false }).Dial()
+	c := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.Rdbchecksum, cfg.Rdbcompression = false, false }).Dial()
 	makeVectors(c)
 	c.Want("save", "OK")
 	f, err := disk.OpenFile("/dump.rdb", os.O_RDWR, 0)

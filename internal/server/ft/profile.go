@@ -85,7 +85,7 @@ func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (e
 	}
 	p.searchQuery, p.run = a.searchQuery, func(v *document.Viewer, to *resp.Writer) {
 		if a.execute(v, to) {
-			a.write(to, config.MostRows)
+			a.write(to, config.MaxSearchRows)
 		}
 		p.stages = a.plan.Stages()
 	}

@@ -163,7 +163,7 @@ func TestReplacedIndexKeepsItsACL(t *testing.T) {
 func TestReplaceSurvivesCrash(t *testing.T) {
 	for _, before := range []string{"", "bgrewriteaof"} {
 		disk := faulty.New(1)
-		legacy := servertest.StartLogged(t, disk)
+		legacy := servertest.StartWithAOF(t, disk)
 		c := legacy.Dial()
 		fillKeys(c, 500)
 		c.Want("ft.create i schema n numeric", "OK")
@@ -176,7 +176,7 @@ func TestReplaceSurvivesCrash(t *testing.T) {
 		}
 		legacy.Stop()
 		disk.Kill()
-		c = servertest.StartLogged(t, disk).Dial()
+		c = servertest.StartWithAOF(t, disk).Dial()
 		if got := found(c, "a", "@m:[7 7]"); got != "d:7" {
 			t.Errorf("%s: found %s", before, got)
 		}

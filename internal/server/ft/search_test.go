@@ -90,7 +90,7 @@ func TestIndexesSurviveCrash(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			disk := faulty.New(1)
-			legacy := servertest.StartLogged(t, disk)
+			legacy := servertest.StartWithAOF(t, disk)
 			c := legacy.Dial()
 			c.Want("hset d:1 t early", "1")
 			c.Want("ft.create i prefix 1 d: schema t text", "OK")
@@ -107,7 +107,7 @@ func TestIndexesSurviveCrash(t *testing.T) {
 			c.Want("hset d:2 n 5", "1")
 			legacy.Stop()
 			disk.Kill()
-			c = servertest.StartLogged(t, disk).Dial()
+			c = servertest.StartWithAOF(t, disk).Dial()
 			if list := c.Do("ft._list"); len(list.Elems) != 1 {
 				t.Errorf("the indexes are %s", list)
 			}

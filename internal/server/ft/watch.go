@@ -33,7 +33,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 	limits := s.searchLimits()
 	findMatches := func() ([]exec.Hit, error) {
 		o := q.Options
-		o.Limit, o.Deadline, o.Budget = config.MostRows, limits.deadline, &limits.budget
+		o.Limit, o.Deadline, o.Budget = config.MaxSearchRows, limits.deadline, &limits.budget
 		found, err := exec.Search(g.Core, q.Root, &o)
 		if err == nil && found.TimedOut {
 			return nil, errTimeout

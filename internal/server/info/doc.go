@@ -1,3 +1,4 @@
-// Package info is what the server tells of itself: INFO, MEMORY, LATENCY, SLOWLOG, and metrics for Prometheus. It
-// reads all other parts and changes none.
+// Package info implements the monitoring commands (INFO, MEMORY, LATENCY, SLOWLOG, COMMANDLOG and HOTKEYS) and the HTTP
+// endpoint for Prometheus metrics and health checks. It collects statistics from the other subsystems, mostly while the
+// gate is held exclusively, and never changes the data set.
 package info

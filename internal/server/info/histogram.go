@@ -10,7 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// latencyHistogram is LATENCY HISTOGRAM; it runs with the gate closed.
+// latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate held exclusively.
 func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 	stats := o.CommandStats()
 	n, mark := 0, c.Mark()
@@ -30,7 +30,7 @@ func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 	c.SetMap(mark, n)
 }
 
-// histogramRows are the rows that LATENCY HISTOGRAM is about: all, or those of the names.
+// histogramRows returns the rows of the named commands, or all rows if names is empty.
 func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	if len(names) == 0 {
 		return cmdtable.All()
@@ -43,14 +43,14 @@ func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	return rows
 }
 
-// The histogram's steps are powers of two, from 1024 ns to about a second; each counts what its class of the
-// measurements, a 128th wide, reaches as well.
+// The reported buckets (steps) are powers of two, from 1024 ns to about a second. Each step also includes the HDR
+// histogram bucket that starts at its bound, which is 1/128 of the bound wide.
 const (
 	firstStep = 10
 	lastStep  = 30
 )
 
-// distribution is how many calls took up to each step, in microseconds.
+// distribution returns the cumulative number of calls per step, with bounds in microseconds.
 func distribution(h *hdrhistogram.Histogram) []metrics.Bucket {
 	steps := make([]metrics.Bucket, lastStep+1-firstStep)
 	for _, bar := range h.Distribution() {
@@ -66,7 +66,7 @@ func distribution(h *hdrhistogram.Histogram) []metrics.Bucket {
 	return steps
 }
 
-// replyDistribution replies the number of calls and their distribution, without the steps that add nothing.
+// replyDistribution writes the number of calls and their distribution, omitting empty steps.
 func replyDistribution(c *command.Ctx, h *hdrhistogram.Histogram) {
 	c.Map(2)
 	c.BulkString("calls")
@@ -85,7 +85,7 @@ func replyDistribution(c *command.Ctx, h *hdrhistogram.Histogram) {
 	c.SetMap(mark, n)
 }
 
-// stepOf is the step that counts the measurements of the class that begins at ns.
+// stepOf returns the step for the HDR histogram bucket that starts at ns.
 func stepOf(ns int64) int {
 	if ns <= 1<<firstStep {
 		return firstStep
@@ -93,10 +93,10 @@ func stepOf(ns int64) int {
 	return min(bits.Len64(uint64(ns-1)), lastStep)
 }
 
-// stepEnd is the longest time that a step counts, in ns.
+// stepEnd returns the inclusive upper bound of a step, in ns.
 func stepEnd(step int) int64 {
 	if step == lastStep {
-		return 1<<lastStep - 1 // where measurements end
+		return 1<<lastStep - 1 // the largest recorded value
 	}
 	return 1<<step + 1<<(step-7) - 1
 }

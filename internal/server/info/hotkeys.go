@@ -21,8 +21,8 @@ func (o *Observer) hotkeysHandlers() map[string]engine.Handler {
 	}
 }
 
-// seeksHotKeys says that a search goes on.
-func (o *Observer) seeksHotKeys(now int64) bool {
+// hotKeysActive reports whether a tracking session is running.
+func (o *Observer) hotKeysActive(now int64) bool {
 	return o.Diagnostics.HotKeys != nil && o.Diagnostics.HotKeys.Active(now)
 }
 
@@ -32,20 +32,20 @@ func (o *Observer) startHotKeys(c *command.Ctx) {
 		c.Error("ERR hot keys are tracked all the time: see hotkeys-top-k")
 		return
 	}
-	if o.seeksHotKeys(c.Now()) {
+	if o.hotKeysActive(c.Now()) {
 		c.Error("ERR hotkey tracking session already in progress")
 		return
 	}
-	search := &hotkeys.Search{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
-	if next, ok := metricArgs(c, &search.Options); ok && o.searchArgs(c, search, next) {
-		o.searchCPU = cpuTimes()[0]
-		o.SetHotKeySearch(search)
+	session := &hotkeys.Session{Options: hotkeys.Options{Count: 10, Sample: 1}, Began: c.Now()}
+	if next, ok := metricArgs(c, &session.Options); ok && o.sessionArgs(c, session, next) {
+		o.hotKeysStartCPU = cpuTimes()[0]
+		o.SetHotKeySearch(session)
 		c.OK()
 	}
 }
 
-// metricArgs takes METRICS n metric ..., and says where it ends. If it is wrong, the error is the reply. Metrics that
-// only later versions know are passed over.
+// metricArgs parses METRICS n metric ... and returns the index of the next argument. On failure it writes an error
+// reply. Unknown metrics are ignored.
 func metricArgs(c *command.Ctx, opt *hotkeys.Options) (next int, ok bool) {
 	if len(c.Args) < 4 || !c.Is(2, "metrics") {
 		c.Error("ERR METRICS parameter is required")
@@ -81,21 +81,21 @@ func metricArgs(c *command.Ctx, opt *hotkeys.Options) (next int, ok bool) {
 	return 0, false
 }
 
-// searchArgs takes the options from argument i on. If one is wrong, the error is the reply and ok is false.
-func (o *Observer) searchArgs(c *command.Ctx, search *hotkeys.Search, i int) (ok bool) {
+// sessionArgs parses the options starting at argument i. On failure it writes an error reply and returns false.
+func (o *Observer) sessionArgs(c *command.Ctx, session *hotkeys.Session, i int) (ok bool) {
 	for ; i < len(c.Args); i += 2 {
 		n := 0
 		switch more := i+1 < len(c.Args); {
 		case more && c.Is(i, "count"):
-			search.Count, ok = rangeArg(c, i+1, 64, "ERR COUNT must be between 1 and 64")
+			session.Count, ok = rangeArg(c, i+1, 64, "ERR COUNT must be between 1 and 64")
 		case more && c.Is(i, "duration"):
 			n, ok = rangeArg(c, i+1, 1_000_000, "ERR DURATION must be between 1 and 1000000")
-			search.Ends = search.Began + int64(n)*1000
+			session.Ends = session.Began + int64(n)*1000
 		case more && c.Is(i, "sample"):
-			search.Sample, ok = rangeArg(c, i+1, math.MaxInt32, "ERR SAMPLE ratio must be positive")
+			session.Sample, ok = rangeArg(c, i+1, math.MaxInt32, "ERR SAMPLE ratio must be positive")
 		case more && c.Is(i, "slots"):
-			search.Slots, ok = o.searchedSlots(c, i, search.Slots != nil)
-			i += len(search.Slots)
+			session.Slots, ok = o.slotsArg(c, i, session.Slots != nil)
+			i += len(session.Slots)
 		default:
 			c.Error(command.ErrSyntax)
 			return false
@@ -107,8 +107,8 @@ func (o *Observer) searchArgs(c *command.Ctx, search *hotkeys.Search, i int) (ok
 	return true
 }
 
-// searchedSlots takes SLOTS n slot ... from argument i on.
-func (o *Observer) searchedSlots(c *command.Ctx, i int, again bool) (slots []int, ok bool) {
+// slotsArg parses SLOTS n slot ... starting at argument i.
+func (o *Observer) slotsArg(c *command.Ctx, i int, again bool) (slots []int, ok bool) {
 	switch {
 	case o.Slots == nil:
 		c.Error("ERR SLOTS parameter cannot be used in non-cluster mode")
@@ -148,10 +148,10 @@ func (o *Observer) searchedSlots(c *command.Ctx, i int, again bool) (slots []int
 	return slots, true
 }
 
-// rangeArg is argument i, a number from 1 to most; otherwise the error is the reply.
-func rangeArg(c *command.Ctx, i, most int, text string) (n int, ok bool) {
+// rangeArg parses argument i as a number from 1 to limit. On failure it replies with the error text.
+func rangeArg(c *command.Ctx, i, limit int, text string) (n int, ok bool) {
 	v, ok := c.IntArgOr(i, text)
-	if ok && (v < 1 || v > int64(most)) {
+	if ok && (v < 1 || v > int64(limit)) {
 		c.Error(text)
 		return 0, false
 	}
@@ -159,7 +159,7 @@ func rangeArg(c *command.Ctx, i, most int, text string) (n int, ok bool) {
 }
 
 func (o *Observer) stopHotKeys(c *command.Ctx) {
-	if !o.seeksHotKeys(c.Now()) {
+	if !o.hotKeysActive(c.Now()) {
 		c.Null()
 		return
 	}
@@ -174,17 +174,17 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		c.OK()
 		return
 	}
-	if o.seeksHotKeys(c.Now()) {
+	if o.hotKeysActive(c.Now()) {
 		c.Error("ERR hotkey tracking session in progress, stop tracking first")
 		return
 	}
-	o.SetHotKeySearch(nil) // some loops may not have noticed that its time is over
+	o.SetHotKeySearch(nil) // some event loops may not have noticed that the session expired
 	o.Diagnostics.HotKeys = nil
 	c.OK()
 }
 
-// getHotKeys is HOTKEYS GET: an array, which a proxy can add the results of other nodes to, with a map. With
-// hotkeys-top-k it is as in Valkey, a map for each key.
+// getHotKeys implements HOTKEYS GET. The reply is an array with one map, so that a proxy can append the results of
+// other nodes. With hotkeys-top-k, the reply has Valkey's format, one map per key.
 func (o *Observer) getHotKeys(c *command.Ctx) {
 	if o.Diagnostics.KeyUses != nil {
 		used := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)
@@ -196,7 +196,7 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 			c.BulkString("db")
 			c.Int(int64(k.DB))
 			c.BulkString("qps")
-			c.Int(k.Times)
+			c.Int(k.PerSecond)
 		}
 		return
 	}
@@ -236,8 +236,8 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 	num("collection-start-time-unix-ms", s.Began, true)
 	num("collection-duration-ms", end-s.Began, true)
 	cpu := cpuTimes()[0]
-	num("total-cpu-time-user-ms", (cpu.user - o.searchCPU.user).Milliseconds(), s.CPU)
-	num("total-cpu-time-sys-ms", (cpu.sys - o.searchCPU.sys).Milliseconds(), s.CPU)
+	num("total-cpu-time-user-ms", (cpu.user - o.hotKeysStartCPU.user).Milliseconds(), s.CPU)
+	num("total-cpu-time-sys-ms", (cpu.sys - o.hotKeysStartCPU.sys).Milliseconds(), s.CPU)
 	num("total-net-bytes", sampled.Bytes, s.Net)
 	if s.CPU {
 		field("by-cpu-time-us")
@@ -250,11 +250,11 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 	c.SetMap(mark, fields)
 }
 
-// infoHotKeys tells of the search for hot keys, and nothing without one.
+// infoHotKeys writes the Hotkeys section, which is empty if there is no tracking session.
 func (o *Observer) infoHotKeys(i *infotext.Writer) {
 	if o.Diagnostics.HotKeys != nil {
 		i.Num("hotkeys-tracking-active", infotext.Flag(o.Diagnostics.HotKeys.Active(i.Worker.Now)))
-		i.Num("hotkeys-cmd-cpu-time", o.Diagnostics.HotKeys.Counting()/1e6)
+		i.Num("hotkeys-cmd-cpu-time", o.Diagnostics.HotKeys.OverheadNs()/1e6)
 	}
 }
 
@@ -266,8 +266,7 @@ func replyKeys(c *command.Ctx, keys []hotkeys.Key) {
 	}
 }
 
-// replySlots replies ranges of ascending slots, those of this node if they are nil: the first and the last slot of
-// each, or the only one.
+// replySlots writes slots as ranges, each either [first, last] or [slot]. If slots is nil, it writes this node's slots.
 func (o *Observer) replySlots(c *command.Ctx, slots []int) {
 	var set cluster.SlotSet
 	for _, slot := range slots {

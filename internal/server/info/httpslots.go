@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// While others wait for its slot, a connection gets this long for each step.
+// Time limits for a connection while other connections are waiting for a slot.
 const (
 	httpGrace      = 25 * time.Millisecond // to send its request
 	httpReplyGrace = time.Second           // to read the reply
@@ -19,7 +19,7 @@ type httpSlots struct {
 	taken chan struct{} // a semaphore
 
 	mu   sync.Mutex
-	open []httpConn // oldest first; without those that were told to finish
+	open []httpConn // oldest first; excludes connections passed to finishOldest
 }
 
 type httpConn struct {
@@ -31,7 +31,7 @@ func newHTTPSlots(n int) *httpSlots { return &httpSlots{taken: make(chan struct{
 
 // acquire waits for a slot for conn.
 func (s *httpSlots) acquire(conn net.Conn) {
-	for patience := s.graceLeft(); !s.take(patience); patience = httpReplyGrace {
+	for timeout := s.graceLeft(); !s.take(timeout); timeout = httpReplyGrace {
 		s.finishOldest()
 	}
 	s.mu.Lock()
@@ -40,16 +40,16 @@ func (s *httpSlots) acquire(conn net.Conn) {
 }
 
 // take takes a slot, and reports whether one became free in time.
-func (s *httpSlots) take(patience time.Duration) bool {
+func (s *httpSlots) take(timeout time.Duration) bool {
 	select {
 	case s.taken <- struct{}{}:
 		return true
-	default: // a free slot must win over a patience of zero
+	default: // a free slot must win over a zero timeout
 	}
 	select {
 	case s.taken <- struct{}{}:
 		return true
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return false
 	}
 }

@@ -23,8 +23,8 @@ import (
 	"vermilion/internal/server/tracking"
 )
 
-// Subjects is what an observer tells about.
-type Subjects struct {
+// Subsystems lists the subsystems that an Observer reports on.
+type Subsystems struct {
 	*engine.Engine
 	Broker         *pubsub.Broker
 	Tracking       *tracking.Tracking
@@ -37,26 +37,26 @@ type Subjects struct {
 	Membership     *clusternode.Membership
 }
 
-// Observer tells about the server: INFO, MEMORY, LATENCY, metrics.
+// Observer implements the monitoring commands and the metrics endpoint.
 type Observer struct {
-	Subjects
-	runID     string
-	pid       int
-	execPath  string
-	system    string // its name
-	memory    int64  // of the machine, in bytes; 0 if unknown
-	sections  []Section
-	text      []byte // of the last INFO: room for the next one
-	metrics   metricsEndpoint
-	searchCPU cpuTime    // when the search for hot keys began
-	estimates []estimate // by database
-	held      heldMemory
+	Subsystems
+	runID           string
+	pid             int
+	execPath        string
+	system          string // operating system name
+	memory          int64  // of the machine, in bytes; 0 if unknown
+	sections        []Section
+	text            []byte // buffer reused by each INFO
+	metrics         metricsEndpoint
+	hotKeysStartCPU cpuTime    // CPU time at the start of the hot key session
+	estimates       []estimate // by database
+	process         processMemory
 }
 
-// New makes the part for an engine, and binds its commands.
-func New(about Subjects) *Observer {
+// New returns an Observer and registers its command handlers.
+func New(about Subsystems) *Observer {
 	o := &Observer{
-		Subjects: about, runID: replication.NewID(), estimates: make([]estimate, about.Space.Databases()),
+		Subsystems: about, runID: replication.NewID(), estimates: make([]estimate, about.Space.Databases()),
 		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
 	o.sections = o.infoSections()
@@ -77,15 +77,15 @@ func (o *Observer) infoHandlers() map[string]engine.Handler {
 
 // Section is a section of INFO.
 type Section struct {
-	Title    string // its headline; in lower case the word to ask for
-	standard bool   // shown when no section is asked for
-	write    func(i *infotext.Writer)
-	valkey   bool // Valkey alone has it
-	apart    bool // shown only if INFO names it
-	search   bool // it belongs to Redis's search module
+	Title        string // the heading; in lower case, the INFO argument
+	standard     bool   // included in INFO without arguments
+	write        func(i *infotext.Writer)
+	valkey       bool // exists only in Valkey mode
+	explicitOnly bool // shown only if INFO names it
+	search       bool // it belongs to Redis's search module
 }
 
-// infoSections are all sections in the order of their output.
+// infoSections returns all sections in output order.
 func (o *Observer) infoSections() []Section {
 	var modules infotext.Writer
 	for _, m := range command.BuiltIn {
@@ -111,7 +111,7 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Keyspace", standard: true, write: o.infoKeyspace},
 		{Title: "Keysizes", standard: true, write: o.infoKeysizes},
 		{Title: "Streams", write: o.infoStreams},
-		{Title: "Debug", write: o.infoDebug, apart: true},
+		{Title: "Debug", write: o.infoDebug, explicitOnly: true},
 	}
 	for _, s := range o.Search.Sections() {
 		sections = append(sections, Section{Title: s.Title, write: s.Write, search: true})
@@ -119,13 +119,13 @@ func (o *Observer) infoSections() []Section {
 	return sections
 }
 
-// infoCommand is INFO [section ...]; it runs with the gate closed.
+// infoCommand implements INFO [section ...]. It runs with the gate held exclusively.
 func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 	o.text = o.appendInfo(o.text[:0], c.W, wantedSections(c.Args[1:]))
 	c.Verbatim("txt", o.text)
 }
 
-// wantedSections says which sections a list of words asks for.
+// wantedSections returns a predicate for the sections that INFO's arguments select.
 func wantedSections(words [][]byte) func(*Section) bool {
 	if len(words) == 0 {
 		return func(s *Section) bool { return s.standard }
@@ -144,7 +144,7 @@ func wantedSections(words [][]byte) func(*Section) bool {
 			standard = true
 		case "module_list":
 			named["modules"] = true
-		case "search": // the module, for Redis
+		case "search": // in Redis, the name of the search module
 			modules = true
 		default:
 			named[name] = true
@@ -154,11 +154,11 @@ func wantedSections(words [][]byte) func(*Section) bool {
 		if s.search {
 			return modules || named[s.Title]
 		}
-		return all && !s.apart || standard && s.standard || named[strings.ToLower(s.Title)]
+		return all && !s.explicitOnly || standard && s.standard || named[strings.ToLower(s.Title)]
 	}
 }
 
-// Info is the text of the sections that are wanted; w has closed the gate.
+// Info returns the text of the sections selected by want. w must hold the gate exclusively.
 func (o *Observer) Info(w *keyspace.Worker, want func(*Section) bool) []byte {
 	return o.appendInfo(nil, w, want)
 }
@@ -179,13 +179,14 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, want func(*Sectio
 	return i.Text
 }
 
-// infoAtCrash is INFO: all of it if w keeps the gate closed, else what needs no loop, for the others are still running.
+// infoAtCrash returns INFO for a crash report. Unless w holds the gate exclusively, other event loops are still
+// running, so only the sections that are safe to read concurrently are included.
 func (o *Observer) infoAtCrash(w *keyspace.Worker) string {
 	alone := w != nil && w.GateClosed()
 	return string(o.Info(w, func(s *Section) bool { return alone || needsNoGate(s) }))
 }
 
-// needsNoGate says whether a section shows nothing that belongs to the loops.
+// needsNoGate reports whether a section reads no state owned by the event loops.
 func needsNoGate(s *Section) bool {
 	return s.Title == "Server" || s.Title == "Replication" || s.Title == "CPU"
 }

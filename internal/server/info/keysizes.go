@@ -14,13 +14,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// sizes counts values by a number: the first for 0, the next for 1, for 2 and 3, for 4 to 7, and so on.
-type sizes [65]int
+// sizeHistogram is a histogram with power-of-two buckets: 0, 1, 2-3, 4-7 and so on.
+type sizeHistogram [65]int
 
-func (s *sizes) add(n, times int) { s[bits.Len(uint(n))] += times }
+func (s *sizeHistogram) add(n, times int) { s[bits.Len(uint(n))] += times }
 
-// String lists what there is, as "1=7,4=1,2K=3": 7 with the number 1, one from 4 up, 3 from 2048 up.
-func (s *sizes) String() string {
+// String lists the non-empty buckets as lower bound and count, such as "1=7,4=1,2K=3".
+func (s *sizeHistogram) String() string {
 	var text []byte
 	for i, n := range s {
 		if n == 0 {
@@ -29,24 +29,23 @@ func (s *sizes) String() string {
 		if len(text) != 0 {
 			text = append(text, ',')
 		}
-		least, unit := uint64(1)<<max(0, i-1), 0
+		lowerBound, unit := uint64(1)<<max(0, i-1), 0
 		if i == 0 {
-			least = 0
+			lowerBound = 0
 		}
-		for ; least >= 1024; least /= 1024 {
+		for ; lowerBound >= 1024; lowerBound /= 1024 {
 			unit++
 		}
-		text = fmt.Appendf(text, "%d%s=%d", least, []string{"", "K", "M", "G", "T", "P", "E"}[unit], n)
+		text = fmt.Appendf(text, "%d%s=%d", lowerBound, []string{"", "K", "M", "G", "T", "P", "E"}[unit], n)
 	}
 	return string(text)
 }
 
-// sizedTypes are the types whose values are counted, with the words for what they have. Redis does not count the last
-// two.
+// sizedTypes lists the types in INFO keysizes, with the words used in their field names. Redis omits the last two.
 var sizedTypes = []struct {
 	entry.Type
-	plural, parts string
-	len           func(a *arena.Arena, e entry.Entry) int
+	plural, unit string
+	len          func(a *arena.Arena, e entry.Entry) int
 }{
 	{entry.String, "strings", "sizes", func(_ *arena.Arena, e entry.Entry) int { return keyspace.StringLen(e) }},
 	{entry.List, "lists", "items", func(a *arena.Arena, e entry.Entry) int { return types.ListOf(a, e).Len() }},
@@ -59,41 +58,40 @@ var sizedTypes = []struct {
 	}},
 }
 
-// sizedKeys is how many keys of a database are looked at. Of more keys a part stands for all, because all clients wait
-// meanwhile.
-const sizedKeys = 1 << 12
+// maxSampledKeys limits the keys examined per database. Larger databases are sampled, because the scan blocks all
+// clients.
+const maxSampledKeys = 1 << 12
 
-// usageSamples is how many elements of a value are measured to find its memory.
+// usageSamples is the number of elements sampled to estimate a value's memory use.
 const usageSamples = 5
 
-// estimateHolds is how long INFO shows an estimate again, unless the number of keys changes by a tenth: to look at
-// thousands of keys that were not used lately takes milliseconds, in which all clients wait.
-const estimateHolds = 10 * time.Second
+// estimateTTL is how long INFO reuses an estimate, unless the number of keys changes by 10%. Reading thousands of cold
+// keys takes milliseconds and blocks all clients.
+const estimateTTL = 10 * time.Second
 
-// estimate is what INFO showed of a database with more than sizedKeys keys.
+// estimate is the cached INFO keysizes text of a database with more than maxSampledKeys keys.
 type estimate struct {
 	text  []byte
 	keys  int
 	until time.Time
 }
 
-func (e *estimate) holds(keys int) bool {
-	return keys > sizedKeys && time.Now().Before(e.until) && keys <= e.keys+e.keys/10 && keys >= e.keys-e.keys/10
+func (e *estimate) valid(keys int) bool {
+	return keys > maxSampledKeys && time.Now().Before(e.until) && keys <= e.keys+e.keys/10 && keys >= e.keys-e.keys/10
 }
 
-// infoKeysizes shows how many values there are of which length, and of which memory if a parameter asks for
-// that.
+// infoKeysizes writes histograms of value lengths and, if key memory is tracked, of memory use.
 func (o *Observer) infoKeysizes(i *infotext.Writer) {
 	for n := range o.Space.Databases() {
 		e, keys := &o.estimates[n], o.Space.DB(n).Len(i.Worker)
 		switch {
 		case keys == 0:
-		case e.holds(keys):
+		case e.valid(keys):
 			i.Text = append(i.Text, e.text...)
 		default:
 			mark := len(i.Text)
 			o.writeSizes(i, n)
-			*e = estimate{append(e.text[:0], i.Text[mark:]...), keys, time.Now().Add(estimateHolds)}
+			*e = estimate{append(e.text[:0], i.Text[mark:]...), keys, time.Now().Add(estimateTTL)}
 		}
 	}
 }
@@ -103,7 +101,7 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 	lengths, memory := o.valueSizes(o.Space.DB(n))
 	for t, of := range sizedTypes {
 		if text := lengths[t].String(); text != "" {
-			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, of.plural, of.parts), text)
+			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, of.plural, of.unit), text)
 		}
 	}
 	for t, of := range sizedTypes[1:] {
@@ -113,11 +111,11 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 	}
 }
 
-// valueSizes counts the values of a database by length and by memory, for each of sizedTypes.
-func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizes) {
-	lengths, memory = make([]sizes, len(sizedTypes)), make([]sizes, len(sizedTypes))
+// valueSizes returns histograms of length and memory use for each of sizedTypes.
+func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizeHistogram) {
+	lengths, memory = make([]sizeHistogram, len(sizedTypes)), make([]sizeHistogram, len(sizedTypes))
 	measured := engine.TracksKeyMemory(o.Cfg)
-	someValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, times int) {
+	sampleValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, times int) {
 		for t, of := range sizedTypes {
 			if of.Type != e.Type() {
 				continue
@@ -131,12 +129,12 @@ func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizes) {
 	return lengths, memory
 }
 
-// someValues visits the keys of a database or, if they are more than sizedKeys, a part of them, each of which stands
-// for so many.
-func someValues(db *keyspace.DB, visit func(a *arena.Arena, r arena.Ref, e entry.Entry, times int)) {
+// sampleValues visits the keys of a database, or a sample if there are more than maxSampledKeys. times is the number of
+// keys that each visited key represents.
+func sampleValues(db *keyspace.DB, visit func(a *arena.Arena, r arena.Ref, e entry.Entry, times int)) {
 	all := 0
 	db.Tables(func(keys, _ *table.Table, _ *arena.Arena) { all += keys.Len() })
-	step, next := 1+all/sizedKeys, 0 // next is a bucket, counted from the present table's first one
+	step, next := 1+all/maxSampledKeys, 0 // next is a bucket index in the current table
 	var refs []arena.Ref
 	db.Tables(func(keys, _ *table.Table, a *arena.Arena) {
 		for ; next < keys.Buckets(); next += step {

@@ -28,16 +28,16 @@ func memoryHelp(_ *engine.Session, c *command.Ctx) {
 		"USAGE <key> [SAMPLES <count>]", "Show the memory of a key and its value, in bytes.")
 }
 
-// memoryPurge gives back free memory: that of the arenas, which otherwise the cron does, and the heap's.
+// memoryPurge implements MEMORY PURGE. It returns the free memory of the arenas and the Go heap to the system.
 func memoryPurge(s *engine.Session, c *command.Ctx) {
 	s.Loop.Engine.Space.PurgeAll(c.W)
 	debug.FreeOSMemory()
 	c.OK()
 }
 
-// memoryStats is MEMORY STATS; it runs with the gate closed.
+// memoryStats implements MEMORY STATS. It runs with the gate held exclusively.
 func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
-	m := o.memoryNow(c.W)
+	m := o.collectMemory(c.W)
 	fields, mark := 0, c.Mark()
 	num := func(name string, n int64) {
 		c.BulkString(name)
@@ -54,9 +54,9 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	num("startup.allocated", m.startup)
 	num("replication.backlog", m.backlog)
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
-		num("replicas.repl.buffer", m.ahead)
+		num("replicas.repl.buffer", m.syncBuffer)
 	} else {
-		num("replica.fullsync.buffer", m.ahead)
+		num("replica.fullsync.buffer", m.syncBuffer)
 	}
 	num("clients.slaves", m.replicas)
 	num("clients.normal", m.clients)
@@ -108,7 +108,7 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	c.SetMap(mark, fields)
 }
 
-// memoryMallocStats is MEMORY MALLOC-STATS; it runs with the gate closed.
+// memoryMallocStats implements MEMORY MALLOC-STATS. It runs with the gate held exclusively.
 func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 	space, h := s.Loop.Engine.Space, engine.ReadHeap()
 	c.Verbatim("txt", fmt.Appendf(nil, "___ Arenas ___\nshards: %d\nblocks: %d bytes\nslabs: %d bytes\n"+
@@ -116,14 +116,14 @@ func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 		space.Shards(), space.UsedMemory(), space.MappedMemory(), h.Objects, h.Spans, h.Held))
 }
 
-// finding is a problem that MEMORY DOCTOR knows.
+// finding is a problem that MEMORY DOCTOR can detect.
 type finding struct {
 	found  func(m *memoryReport, clients int) bool
 	advice string
 }
 
 const (
-	doctorMin   = 5 << 20  // used memory below which nothing can be said
+	doctorMin   = 5 << 20  // minimum memory use for a diagnosis
 	doctorWaste = 10 << 20 // waste below this does not matter
 )
 
@@ -150,9 +150,9 @@ var findings = []finding{
 			"replies; CLIENT LIST shows which."},
 }
 
-// memoryDoctor is MEMORY DOCTOR; it runs with the gate closed.
+// memoryDoctor implements MEMORY DOCTOR. It runs with the gate held exclusively.
 func (o *Observer) memoryDoctor(s *engine.Session, c *command.Ctx) {
-	m := o.memoryNow(c.W)
+	m := o.collectMemory(c.W)
 	c.Verbatim("txt", diagnose(&m, len(o.Clients())))
 }
 

@@ -10,25 +10,25 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// memoryReport is where the memory is. All figures are bytes.
+// memoryReport is a breakdown of memory use. Sizes are in bytes.
 type memoryReport struct {
-	heldMemory
-	used, peak, startup   int64 // as used_memory counts: data, clients and what the server needed at start
+	processMemory
+	used, peak, startup   int64 // used_memory, its peak, and its value at startup
 	clients               int64
-	shared, kept          int64 // what clients are being sent from the keyspace, and what that has for them alone
-	backlog, replicas     int64 // the stream within repl-backlog-size; replicas, and what is kept for slow ones
-	ahead                 int64 // of the master's stream, what waits for the end of a full synchronization
-	overhead, dataset     int64 // what the server needs around the data, and the data
-	notEvictable          int64 // what does not count for maxmemory
-	aofBuffer             int64 // what waits to be written to the append-only file
+	shared, kept          int64 // pinned by zero-copy replies; kept is the part that only replies still reference
+	backlog, replicas     int64 // the replication backlog; replica connections and their buffers
+	syncBuffer            int64 // replication stream buffered during a full synchronization
+	overhead, dataset     int64 // used, split into server overhead and data
+	notEvictable          int64 // not counted toward maxmemory
+	aofBuffer             int64 // not yet written to the AOF
 	keys                  int
 	dbs                   []dbSize // by index
 	datasetPerc, peakPerc float64
 	bytesPerKey           int64
 }
 
-// memoryNow looks at all of the memory; the gate must be closed.
-func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
+// collectMemory builds a memory report. The gate must be held exclusively.
+func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	m.used = o.UsedMemory()
 	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
 	m.overhead = m.startup
@@ -39,18 +39,18 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 		m.replicas = o.ReplicaBufferMemory()
 	}
 	m.backlog = o.Changes.Stream.Memory() - m.replicas
-	o.Replicas.Each(func(r *master.Replica) { // they are clients, too, and counted once
+	o.Replicas.Each(func(r *master.Replica) { // move replicas out of the client total
 		m.clients -= r.MemoryUsage()
 		m.replicas += r.MemoryUsage()
 	})
-	m.ahead = o.Master.BufferedBytes()
-	m.overhead += m.clients + m.backlog + m.replicas + m.ahead
+	m.syncBuffer = o.Master.BufferedBytes()
+	m.overhead += m.clients + m.backlog + m.replicas + m.syncBuffer
 	if log := o.Persist.AOF.Log; log != nil {
 		m.aofBuffer = int64(log.Stats().BufferLength)
 	}
 	m.dbs = make([]dbSize, 0, o.Space.Databases())
 	for n := range o.Space.Databases() {
-		d := sizeUp(w, o.Space.DB(n))
+		d := measureDB(w, o.Space.DB(n))
 		m.keys += d.keys
 		m.overhead += int64(d.keyTables + d.expiryTables)
 		m.dbs = append(m.dbs, d)
@@ -62,40 +62,40 @@ func (o *Observer) memoryNow(w *keyspace.Worker) (m memoryReport) {
 	if m.keys > 0 {
 		m.bytesPerKey = net / int64(m.keys)
 	}
-	if time.Since(o.held.measured) >= heldFor {
-		o.held = measureHeld(o.Space)
+	if time.Since(o.process.measured) >= processMemoryTTL {
+		o.process = measureProcessMemory(o.Space)
 	}
-	m.heldMemory = o.held
+	m.processMemory = o.process
 	return m
 }
 
-// heldMemory is what the process has of the system. All figures are bytes.
-type heldMemory struct {
+// processMemory is the memory obtained from the operating system, in bytes.
+type processMemory struct {
 	measured  time.Time
-	rss       int64 // of the process, as the system sees it
-	resident  int64 // what arenas and heap hold of the system
+	rss       int64 // resident set size
+	resident  int64 // resident memory of the arenas and the Go heap
 	active    int64 // slabs of arenas and spans of the heap
 	allocated int64 // blocks of arenas and objects of the heap
 }
 
-// heldFor is how long a heldMemory is shown again. Many clients ask for INFO whenever they connect. Redis measures
-// these figures as often.
-const heldFor = 100 * time.Millisecond
+// processMemoryTTL is how long a processMemory measurement is reused, because many clients run INFO on every connect.
+// Redis samples these values at the same rate.
+const processMemoryTTL = 100 * time.Millisecond
 
-func measureHeld(space *keyspace.Space) heldMemory {
-	m, h := heldMemory{measured: time.Now()}, engine.ReadHeap()
+func measureProcessMemory(space *keyspace.Space) processMemory {
+	m, h := processMemory{measured: time.Now()}, engine.ReadHeap()
 	m.rss, m.resident = residentMemory()
 	if m.rss == 0 {
 		m.resident = space.MappedMemory() + h.Held
 		m.rss = m.resident
 	}
-	// The system gives memory when it is first written to. So there may be less than blocks and objects could take.
+	// Pages become resident only when first written, so resident memory can be smaller than allocated memory.
 	m.active = min(space.MappedMemory()+h.Spans, m.resident)
 	m.allocated = min(space.UsedMemory()+h.Objects, m.active)
 	return m
 }
 
-// ratio is a/b, 1 if there is no b.
+// ratio returns a/b, or 1 if b is not positive.
 func ratio(a, b int64) float64 {
 	if b <= 0 {
 		return 1
@@ -104,7 +104,7 @@ func ratio(a, b int64) float64 {
 }
 
 func (o *Observer) infoMemory(i *infotext.Writer) {
-	cfg, m := o.Cfg, o.memoryNow(i.Worker)
+	cfg, m := o.Cfg, o.collectMemory(i.Worker)
 	both := func(name string, n int64) {
 		i.Num(name, n)
 		i.Human(name+"_human", n)
@@ -147,11 +147,11 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("mem_fragmentation_bytes", m.rss-m.used)
 	i.Num("mem_not_counted_for_evict", m.notEvictable)
 	i.Num("mem_replication_backlog", m.backlog)
-	i.Num("mem_total_replication_buffers", o.Changes.Stream.Memory()+m.ahead)
+	i.Num("mem_total_replication_buffers", o.Changes.Stream.Memory()+m.syncBuffer)
 	if cfg.Compatibility == config.ValkeyCompatible {
-		i.Num("mem_replicas_repl_buffer", m.ahead)
+		i.Num("mem_replicas_repl_buffer", m.syncBuffer)
 	} else {
-		i.Num("mem_replica_full_sync_buffer", m.ahead)
+		i.Num("mem_replica_full_sync_buffer", m.syncBuffer)
 	}
 	i.Num("mem_clients_slaves", m.replicas)
 	i.Num("mem_clients_normal", m.clients)

@@ -7,7 +7,7 @@ import (
 
 func TestDiagnose(t *testing.T) {
 	healthy := memoryReport{used: 100 << 20, peak: 110 << 20}
-	healthy.heldMemory = heldMemory{rss: 105 << 20, allocated: 98 << 20, active: 100 << 20, resident: 102 << 20}
+	healthy.processMemory = processMemory{rss: 105 << 20, allocated: 98 << 20, active: 100 << 20, resident: 102 << 20}
 	for _, c := range []struct {
 		name    string
 		change  func(m *memoryReport)

@@ -29,7 +29,7 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// ListenMetrics opens the port of metrics-port in place of the present one.
+// ListenMetrics starts listening on metrics-port, replacing the current listener.
 func (o *Observer) ListenMetrics() (err error) {
 	m := &o.metrics
 	m.close()
@@ -38,7 +38,7 @@ func (o *Observer) ListenMetrics() (err error) {
 	}
 	m.listener, err = net.Listen("tcp", net.JoinHostPort(o.Cfg.MetricsBind, strconv.Itoa(o.Cfg.MetricsPort)))
 	if err != nil {
-		m.listener = nil // an interface that holds a nil pointer is none
+		m.listener = nil // ensure that the interface value is nil
 		o.Log.Warningf("Warning: Could not create the listening socket for metrics: %v", err)
 		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (metrics), aborting.", o.Cfg.MetricsPort)}
 	}
@@ -53,9 +53,9 @@ func (m *metricsEndpoint) close() {
 	}
 }
 
-// StopMetrics ends the endpoint for good; the caller is outside the gate.
+// StopMetrics shuts down the endpoint permanently. It must be called outside the gate.
 func (o *Observer) StopMetrics() {
-	_ = o.WithGate(func(w *keyspace.Worker) { // fails if it has ended before
+	_ = o.WithGate(func(w *keyspace.Worker) { // fails only if already stopped
 		w.CloseGate()
 		defer w.OpenGate()
 		o.metrics.close()
@@ -63,8 +63,8 @@ func (o *Observer) StopMetrics() {
 	})
 }
 
-// serveMetrics answers HTTP requests until the listener is closed. Two paths and a request per connection need no
-// net/http, which would take a megabyte of memory in every server, scraped or not.
+// serveMetrics answers HTTP requests until the listener is closed. It serves two paths and one request per connection,
+// and avoids net/http, which would cost every server a megabyte of memory.
 func (o *Observer) serveMetrics(ln net.Listener) {
 	defer crash.Guard()
 	slots := newHTTPSlots(httpMaxConns)
@@ -73,7 +73,7 @@ func (o *Observer) serveMetrics(ln net.Listener) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // no descriptors are left, for now
+		if err != nil { // temporarily out of file descriptors
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
@@ -108,7 +108,7 @@ func (o *Observer) answerHTTP(conn net.Conn) {
 		status, len(body), body)
 }
 
-// page is the reply to a request for a path.
+// page returns the HTTP status and body for a path.
 func (o *Observer) page(path string) (status string, body []byte) {
 	const ok, unavailable = "200 OK", "503 Service Unavailable"
 	switch path {
@@ -118,7 +118,7 @@ func (o *Observer) page(path string) (status string, body []byte) {
 			return unavailable, []byte(err.Error() + "\n")
 		}
 		return ok, f.text()
-	case "/healthz": // it enters the gate, so that a server that is stuck does not answer
+	case "/healthz": // enters the gate, so a stuck server fails the check
 		err := o.WithGate(func(*keyspace.Worker) {})
 		switch {
 		case err != nil:
@@ -131,41 +131,41 @@ func (o *Observer) page(path string) (status string, body []byte) {
 	return "404 Not Found", []byte("see /metrics and /healthz\n")
 }
 
-// figures are what a scrape takes out of the server while the gate is closed. They become text when it is open again.
-type figures struct {
+// metricsSnapshot is the data that a scrape copies while it holds the gate exclusively. It is formatted afterwards.
+type metricsSnapshot struct {
 	started   time.Time
 	databases int
-	info      infotext.Writer // has written all sections but those about commands, which take longest
+	info      infotext.Writer // all sections except the slow-to-format ones
 	config    []config.Pair
 	limits    string // client-output-buffer-limit
 	commands  engine.CommandStats
-	tracked   []float64 // percentiles of commands' times to show
+	tracked   []float64 // latency percentiles to report
 	events    []latency.Event
-	slow      slowlog.Entry // the last one; zero if there is none
+	slow      slowlog.Entry // the latest slow log entry, or zero
 	slowCount int
-	loops     []loopFigures
+	loops     []loopLoad
 	indexes   []registry.Metrics
 	vectors   types.VectorTotals
-	found     int64         // hits of searches in vector sets that were repeated,
-	expected  int64         // of so many that there are
-	closed    time.Duration // how long the gate was
+	found     int64         // for vector search recall: true nearest neighbors found
+	expected  int64         // for vector search recall: true nearest neighbors in total
+	closed    time.Duration // how long the gate was held exclusively
 }
 
-// loopFigures show how evenly the event loops are loaded.
-type loopFigures struct{ clients, commands int64 }
+// loopLoad is the load of one event loop.
+type loopLoad struct{ clients, commands int64 }
 
-// scrape is lookAtFigures, but not so often that commands would feel it.
-func (o *Observer) scrape() (figures, error) {
+// scrape calls takeSnapshot, with rate limiting so that scrapes do not affect command latency.
+func (o *Observer) scrape() (metricsSnapshot, error) {
 	m := &o.metrics
 	m.scraping.Lock()
 	defer m.scraping.Unlock()
-	time.Sleep(time.Until(m.rested))
-	f, err := o.lookAtFigures()
-	m.rested = time.Now().Add(scrapeRest * f.closed)
+	time.Sleep(time.Until(m.nextScrape))
+	f, err := o.takeSnapshot()
+	m.nextScrape = time.Now().Add(scrapeGapFactor * f.closed)
 	return f, err
 }
 
-func (o *Observer) lookAtFigures() (f figures, err error) {
+func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 	f.started, f.databases = o.Lifecycle.Started, o.Space.Databases()
 	err = o.WithGate(func(w *keyspace.Worker) {
 		w.CloseGate()
@@ -182,7 +182,7 @@ func (o *Observer) lookAtFigures() (f figures, err error) {
 		f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
 		f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
 		for _, l := range o.Loops {
-			f.loops = append(f.loops, loopFigures{int64(len(l.Sessions)), l.Count.Commands})
+			f.loops = append(f.loops, loopLoad{int64(len(l.Sessions)), l.Count.Commands})
 		}
 		f.indexes = o.Search.Indexes.Metrics()
 		o.Space.EachArena(func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
@@ -197,8 +197,8 @@ func (o *Observer) lookAtFigures() (f figures, err error) {
 	return f, err
 }
 
-// text is the figures as Prometheus reads them.
-func (f *figures) text() []byte {
+// text returns the snapshot in the Prometheus text format.
+func (f *metricsSnapshot) text() []byte {
 	set := metrics.NewSet()
 	gauge := func(name string, n int64, labels ...string) {
 		set.Add(name, metrics.Gauge, strconv.FormatInt(n, 10), labels...)
@@ -257,18 +257,18 @@ func (f *figures) text() []byte {
 	return set.Text()
 }
 
-// metricsEndpoint serves Prometheus by HTTP, on goroutines of its own.
+// metricsEndpoint is the state of the HTTP endpoint, which runs on its own goroutines.
 type metricsEndpoint struct {
-	listener net.Listener // nil: none. Belongs to Start, then to the thread that has closed the gate
+	listener net.Listener // nil if not listening; after startup, protected by holding the gate exclusively
 
-	scraping sync.Mutex // held for a scrape; guards
-	rested   time.Time  // when the next one may stop the event loops
+	scraping   sync.Mutex // held during a scrape; protects nextScrape
+	nextScrape time.Time  // earliest time at which a scrape may pause the event loops again
 }
 
 // Any program that reaches the port may send requests, so their cost for the server is limited.
 const (
-	httpTimeout  = 10 * time.Second // for the request, and again for the reply
-	httpMaxHead  = 16 << 10         // bytes of a request
-	httpMaxConns = 8                // at a time; see httpSlots. The server's spare descriptors are enough for so many
-	scrapeRest   = 20               // times as long as it has stopped the event loops a scrape leaves them alone
+	httpTimeout     = 10 * time.Second // for the request, and again for the reply
+	httpMaxHead     = 16 << 10         // maximum request size in bytes
+	httpMaxConns    = 8                // concurrent connections; fits in the server's reserved descriptors
+	scrapeGapFactor = 20               // minimum gap between scrapes, as a multiple of the last pause
 )

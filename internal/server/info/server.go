@@ -55,7 +55,7 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 	}
 }
 
-// infoValkey writes which version of Valkey this is, and returns the name of the field that tells the mode.
+// infoValkey writes Valkey's version fields and returns the name of the mode field.
 func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
 	i.Word("redis_version", version.ValkeyRedis)
 	i.Word("server_name", "valkey")
@@ -67,7 +67,7 @@ func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
 	return "server_mode"
 }
 
-// infoTLS tells of the certificates in use, above all when they expire.
+// infoTLS writes the serial numbers and remaining lifetimes of the certificates in use.
 func (o *Observer) infoTLS(i *infotext.Writer) {
 	certificates := o.Ports.Certificates()
 	for n, whose := range []string{"server", "client", "ca"} {
@@ -81,7 +81,7 @@ func (o *Observer) infoTLS(i *infotext.Writer) {
 	}
 }
 
-// supervisor is the supervisor that the configuration names.
+// supervisor returns the value of process_supervised.
 func (o *Observer) supervisor() string {
 	switch o.Cfg.Supervised {
 	case config.SupervisedSystemd:
@@ -96,7 +96,7 @@ func (o *Observer) supervisor() string {
 	return "no"
 }
 
-// infoThreads shows what each event loop has to do.
+// infoThreads writes the load of each event loop.
 func (o *Observer) infoThreads(i *infotext.Writer) {
 	for n, l := range o.Loops {
 		i.Row("io_thread_", n, []string{"clients", "reads", "writes"},
@@ -104,7 +104,7 @@ func (o *Observer) infoThreads(i *infotext.Writer) {
 	}
 }
 
-// activeTime is for how many milliseconds a client that has sent something counts as active.
+// activeTime is how long a client counts as active after sending data, in ms.
 const activeTime = 512
 
 func (o *Observer) infoClients(i *infotext.Writer) {
@@ -118,7 +118,7 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 		clients++
 		maxInput = max(maxInput, c.Buffers.InputCap)
 		maxOutput = max(maxOutput, c.Buffers.Backlog)
-		waits := c.Blocked != nil && !c.Blocked.Done // or its reply is on its way
+		waits := c.Blocked != nil && !c.Blocked.Done // if Done, the reply is already on its way
 		if c.IsPostponed() || waits {
 			blocked++
 		}
@@ -199,8 +199,8 @@ type cpuTime struct {
 	sys, user time.Duration
 }
 
-// share is a part of the processor time, divided as the whole is: what the kernel has done for a thread it tells only
-// that thread.
+// share splits a thread's CPU time into system and user time in the same proportion as t. The kernel reports the exact
+// split only to the thread itself.
 func (t cpuTime) share(suffix string, part time.Duration) cpuTime {
 	sys := time.Duration(float64(part) * float64(t.sys) / float64(max(1, t.sys+t.user)))
 	return cpuTime{suffix, sys, part - sys}

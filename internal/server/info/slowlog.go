@@ -17,7 +17,7 @@ var slowlogHandlers = map[string]engine.Handler{
 	"slowlog|help":     slowlogHelp,
 }
 
-// logArg is the log that argument i names. If there is none of that name, the error is the reply.
+// logArg returns the log named by argument i. If there is none, it writes an error reply and returns nil.
 func logArg(s *engine.Session, c *command.Ctx, i int) *slowlog.Log {
 	e := s.Loop.Engine
 	switch {
@@ -32,7 +32,7 @@ func logArg(s *engine.Session, c *command.Ctx, i int) *slowlog.Log {
 	return nil
 }
 
-// onLog makes a handler of a function for the log that the last argument names.
+// onLog returns a handler that calls do with the log named by the last argument.
 func onLog(do func(c *command.Ctx, g *slowlog.Log)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if g := logArg(s, c, 2); g != nil {
@@ -73,7 +73,7 @@ func commandlogGet(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// countArg is how many entries the third argument asks for, -1 for all. If it is wrong, the error is the reply.
+// countArg parses the third argument as an entry count, where -1 means all. On failure it writes an error reply.
 func countArg(c *command.Ctx) (n int64, ok bool) {
 	const text = "ERR count should be greater than or equal to -1"
 	if n, ok = c.IntArgOr(2, text); ok && n < -1 {
@@ -83,8 +83,8 @@ func countArg(c *command.Ctx) (n int64, ok bool) {
 	return n, ok
 }
 
-// replyEntries replies the n newest entries of a log, all if n is -1. An entry has 6 fields as in Redis 8.8 or, in
-// full, 8 as in Redis 8.12: clients of before Redis 8.10 lose their place in the reply when an entry has more than 6.
+// replyEntries writes the n newest entries of a log, or all if n is -1. An entry has 6 fields as in Redis 8.8 or, if
+// full is set, 8 as in Redis 8.12. Clients written before Redis 8.10 misparse entries with more than 6 fields.
 func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, full bool) {
 	if all := int64(g.Len()); n < 0 || n > all {
 		n = all

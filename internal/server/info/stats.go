@@ -60,8 +60,8 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("pubsub_channels", int64(o.Broker.Pubsub.Count(channels.Channel)))
 	i.Num("pubsub_patterns", int64(o.Broker.Pubsub.Count(channels.Pattern)))
 	i.Num("pubsubshard_channels", int64(o.Broker.Pubsub.Count(channels.ShardChannel)))
-	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // the gate was closed while the snapshot began
-	i.Num("total_forks", o.Persist.Snapshots)                      // what Redis would have forked for
+	i.Num("latest_fork_usec", o.Persist.StartPause.Microseconds()) // the pause needed to start a snapshot
+	i.Num("total_forks", o.Persist.Snapshots)                      // snapshots, for which Redis would fork
 	i.Num("migrate_cached_sockets", o.MigrateSockets.Count())
 	i.Num("slave_expires_tracked_keys", int64(o.Space.LocalExpiries()))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
@@ -116,7 +116,7 @@ func (o *Observer) infoDenials(i *infotext.Writer) {
 	}
 }
 
-// infoSlow tells of the commands that have entered the slow log, which Valkey does not.
+// infoSlow writes the slow log statistics, which Valkey does not have.
 func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
 		return
@@ -126,8 +126,8 @@ func (o *Observer) infoSlow(i *infotext.Writer, slow *engine.SlowStats) {
 	i.Float("slowlog_commands_time_ms_sum", float64(slow.SumUs)/1000, "")
 }
 
-// infoLoops are the fields about the work of the event loops, all of them together.
-func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs, busyTurns, heard int64) {
+// infoLoops writes the event loop statistics, summed over all loops.
+func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs, busyTurns, clientEvents int64) {
 	turns, work := o.Cron.Rates.Get(engine.RateTurns), o.Cron.Rates.Get(engine.RateWork)
 	i.Num("eventloop_cycles", int64(loops.Turns))
 	i.Num("eventloop_duration_sum", loops.CPUTime.Microseconds())
@@ -135,7 +135,7 @@ func (o *Observer) infoLoops(i *infotext.Writer, loops *netpoll.Stats, commandNs
 	i.Num("instantaneous_eventloop_cycles_per_sec", turns)
 	i.Num("instantaneous_eventloop_duration_usec", work/max(1, turns))
 	i.Num("eventloop_cycles_with_clients_processing", busyTurns)
-	i.Num("total_client_processing_events", heard)
+	i.Num("total_client_processing_events", clientEvents)
 }
 
 func (o *Observer) infoDebug(i *infotext.Writer) {
@@ -145,19 +145,19 @@ func (o *Observer) infoDebug(i *infotext.Writer) {
 	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
 	i.Num("eventloop_cmd_per_cycle_max", sum.MaxTurnCommands)
 	for _, name := range []string{"allocator_allocated_lua", "allocator_active_lua", "allocator_resident_lua"} {
-		i.Num(name, lua.ScriptsVM+lua.FunctionsVM) // Go's heap is all one
+		i.Num(name, lua.ScriptsVM+lua.FunctionsVM) // the Go heap does not distinguish these
 	}
 	i.Num("allocator_frag_bytes_lua", 0)
 }
 
-// stalePercent is how many of the keys with an expiry have expired and are still there, estimated from a sample.
+// stalePercent estimates the percentage of keys with a TTL that have expired but are not yet deleted.
 func (o *Observer) stalePercent(w *keyspace.Worker) float64 {
 	if !o.Cron.ExpireBehind.Load() {
 		return 0
 	}
 	volatile, stale := 0, 0.0
 	for n := range o.Space.Databases() {
-		d := sizeUp(w, o.Space.DB(n))
+		d := measureDB(w, o.Space.DB(n))
 		volatile += d.volatile
 		stale += d.stale
 	}
@@ -168,7 +168,7 @@ func (o *Observer) infoCommandStats(i *infotext.Writer) {
 	infoCommands(i, o.CommandStats(), o.Cfg.Compatibility == config.RedisCompatible)
 }
 
-// infoCommands writes the statistics of each command, with those of the slow log if slow says so.
+// infoCommands writes the per-command statistics, including slow log statistics if slow is set.
 func infoCommands(i *infotext.Writer, stats engine.CommandStats, slow bool) {
 	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
 		if t.Calls == 0 && t.Failed == 0 && t.Rejected == 0 {
@@ -188,7 +188,7 @@ func infoCommands(i *infotext.Writer, stats engine.CommandStats, slow bool) {
 	})
 }
 
-// safeInfoName takes the characters out of a name that INFO's format needs for itself.
+// safeInfoName replaces the characters that are reserved by INFO's format.
 var safeInfoName = strings.NewReplacer("#", "_", ":", "_", "\n", "_", "\r", "_")
 
 func (o *Observer) infoErrorStats(i *infotext.Writer) {
@@ -229,14 +229,14 @@ func (o *Observer) infoKeyspace(i *infotext.Writer) {
 		subexpiry = "keys_with_volatile_items"
 	}
 	for n := range o.Space.Databases() {
-		if d := sizeUp(i.Worker, o.Space.DB(n)); d.keys != 0 {
+		if d := measureDB(i.Worker, o.Space.DB(n)); d.keys != 0 {
 			i.Row("db", n, []string{"keys", "expires", "avg_ttl", subexpiry},
 				int64(d.keys), int64(d.volatile), d.averageTTL, int64(o.Space.DB(n).VolatileElements(i.Worker)))
 		}
 	}
 }
 
-// dbSize is what is in a database and what its tables take.
+// dbSize holds the key counts and hash table sizes of a database.
 type dbSize struct {
 	keys, volatile          int
 	keyTables, expiryTables int     // bytes
@@ -244,12 +244,12 @@ type dbSize struct {
 	stale                   float64 // keys that have expired, estimated likewise
 }
 
-// ttlSamples is how many keys of each part averageTTL looks at, or at all of a part that has no more.
+// ttlSamples is the number of keys sampled per partition for averageTTL.
 const ttlSamples = 8
 
-// sizeUp looks at all tables of a database; the gate must be closed.
-func sizeUp(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
-	// Parts differ in size, so the samples of each count in proportion.
+// measureDB collects the statistics of a database. The gate must be held exclusively.
+func measureDB(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
+	// Partitions differ in size, so their samples are weighted.
 	weighted := 0.0
 	db.Tables(func(keys, expires *table.Table, a *arena.Arena) {
 		if keys.Len() == 0 {
@@ -277,7 +277,7 @@ func sizeUp(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
 			return
 		}
 		var refs [ttlSamples]arena.Ref
-		for b := range expires.Buckets() { // few: samples could be the same key again and again
+		for b := range expires.Buckets() { // visit all of the few keys, since sampling could repeat one
 			for _, r := range expires.Bucket(a, b, refs[:0]) {
 				add(r)
 			}

@@ -9,29 +9,29 @@ import (
 	"vermilion/internal/types"
 )
 
-// streamSizes are the rows of INFO streams about a database.
+// streamSizes holds the histograms of INFO streams for one database.
 type streamSizes struct {
-	groups    sizes // streams by their consumer groups
-	pending   sizes // groups by the entries that were delivered and not acknowledged
-	consumers sizes // groups by their consumers
-	lag       sizes // streams by the entries that their slowest group has not got yet, if that is known of any group
+	groups    sizeHistogram // consumer groups per stream
+	pending   sizeHistogram // pending entries per group
+	consumers sizeHistogram // consumers per group
+	lag       sizeHistogram // largest known group lag per stream
 }
 
-// infoStreams shows how many streams and consumer groups there are of which size, if a parameter asks for that.
+// infoStreams writes size histograms of streams and consumer groups, if stream-stats is enabled.
 func (o *Observer) infoStreams(i *infotext.Writer) {
 	if !o.Cfg.StreamStats {
 		return
 	}
 	for n := range o.Space.Databases() {
 		var all streamSizes
-		someValues(o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, times int) {
+		sampleValues(o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, times int) {
 			if e.Type() == entry.Stream {
 				all.add(types.StreamOf(a, e), times)
 			}
 		})
 		for _, row := range []struct {
 			name string
-			*sizes
+			*sizeHistogram
 		}{
 			{"streams_cgroups", &all.groups}, {"cgroups_pel", &all.pending},
 			{"cgroups_consumers", &all.consumers}, {"streams_max_lag", &all.lag},
@@ -43,7 +43,7 @@ func (o *Observer) infoStreams(i *infotext.Writer) {
 	}
 }
 
-// add counts a stream that stands for so many.
+// add counts a sampled stream with the weight times.
 func (z *streamSizes) add(s types.Stream, times int) {
 	about, lag := s.Info(), int64(-1)
 	z.groups.add(s.Groups(), times)

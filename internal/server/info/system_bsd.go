@@ -10,7 +10,7 @@ import (
 
 const multiplexing = "go-netpoll"
 
-// residentMemory is unknown here.
+// residentMemory is not implemented on these systems and returns zeros.
 func residentMemory() (all, anonymous int64) { return 0, 0 }
 
 // systemMemory is the machine's memory in bytes; 0 if unknown.

@@ -13,8 +13,8 @@ import (
 
 const multiplexing = "epoll"
 
-// memoryFile is the file that tells the process's memory. It stays open: to open it for each INFO costs as much as the
-// rest of INFO.
+// memoryFile returns a descriptor for /proc/self/statm. It stays open, because opening it costs as much as the rest of
+// INFO.
 var memoryFile = sync.OnceValue(func() int {
 	fd, err := unix.Open("/proc/self/statm", unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -23,11 +23,10 @@ var memoryFile = sync.OnceValue(func() int {
 	return fd
 })
 
-// residentMemory is the process's memory that is in the machine's memory, in bytes, and the part of it that is not the
-// content of files, such as the program's code; 0 if unknown.
+// residentMemory returns the resident set size and its anonymous (not file-backed) part, in bytes, or zeros if unknown.
 func residentMemory() (all, anonymous int64) {
 	var text [128]byte
-	// By a raw system call: an ordinary one wakes a thread of the runtime, which costs more than the rest.
+	// Use a raw system call. An ordinary one wakes a runtime thread, which costs more than the read.
 	n, _, errno := syscall.RawSyscall6(unix.SYS_PREAD64, uintptr(memoryFile()),
 		uintptr(unsafe.Pointer(&text[0])), uintptr(len(text)), 0, 0, 0)
 	if errno != 0 {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// systemName is the kernel with its release and the processor.
+// systemName returns the kernel name, release and architecture.
 func systemName() string {
 	var u unix.Utsname
 	if unix.Uname(&u) != nil {
@@ -18,7 +18,7 @@ func systemName() string {
 		unix.ByteSliceToString(u.Machine[:])
 }
 
-// cpuTimes are the processor times of this process and of its children that ended.
+// cpuTimes returns the CPU times of this process and of its terminated children.
 func cpuTimes() []cpuTime {
 	return []cpuTime{usage("", unix.RUSAGE_SELF), usage("_children", unix.RUSAGE_CHILDREN)}
 }

@@ -11,13 +11,13 @@ const multiplexing = "go-netpoll"
 
 func systemName() string { return "Windows " + runtime.GOARCH }
 
-// residentMemory is unknown here.
+// residentMemory is not implemented on Windows and returns zeros.
 func residentMemory() (all, anonymous int64) { return 0, 0 }
 
-// systemMemory is unknown here.
+// systemMemory is not implemented on Windows and returns 0.
 func systemMemory() int64 { return 0 }
 
-// cpuTimes are the processor times of this process; children have their own here.
+// cpuTimes returns the CPU times of this process. The times of children are reported as zero.
 func cpuTimes() []cpuTime {
 	var created, exited, kernel, user windows.Filetime
 	own := cpuTime{}
@@ -27,7 +27,7 @@ func cpuTimes() []cpuTime {
 	return []cpuTime{own, {suffix: "_children"}}
 }
 
-// duration is a length of time, which Windows counts in steps of 100 ns.
+// duration converts a Filetime interval, which is in units of 100 ns.
 func duration(t windows.Filetime) time.Duration {
 	return time.Duration(uint64(t.HighDateTime)<<32|uint64(t.LowDateTime)) * 100
 }

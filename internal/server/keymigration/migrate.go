@@ -124,7 +124,7 @@ func (m *migration) run(c *command.Ctx, conns *Migrator) (failure string) {
 			t = conns.Take(addressOf(m.host, m.port))
 		}
 		if t != nil {
-			t.Patience = m.timeout
+			t.Timeout = m.timeout
 		} else {
 			var err error
 			if t, err = conns.dialMigrate(m.host, m.port, m.timeout); err != nil {

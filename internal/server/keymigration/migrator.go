@@ -14,14 +14,14 @@ import (
 // Migrator implements MIGRATE and caches its connections by target address.
 type Migrator struct {
 	*engine.Engine
-	listen.Links
+	listen.LinkPool
 }
 
 // New creates the subsystem and registers MIGRATE with e.
 func New(e *engine.Engine) *Migrator {
-	p := &Migrator{Engine: e, Links: listen.Links{Most: 64}}
+	p := &Migrator{Engine: e, LinkPool: listen.LinkPool{MaxIdle: 64}}
 	e.Hooks.CronUrgent = append(e.Hooks.CronUrgent, func(_ *keyspace.Worker, now time.Time) {
-		p.CloseUnused(now.Add(-listen.IdleLink))
+		p.CloseUnused(now.Add(-listen.IdleTimeout))
 	})
 	e.Bind(p.migrateHandlers())
 	return p

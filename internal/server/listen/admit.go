@@ -9,63 +9,63 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// acceptLimits is what the accepting goroutines need of the configuration.
+// acceptLimits is an immutable copy of the parameters that the accepting goroutines need.
 type acceptLimits struct {
-	maxclients int64
-	others     int64          // how many of them may come from elsewhere than preferred; at least 1
-	crowded    bool           // others would have been less
-	preferred  []netip.Prefix // priority-subnets
-	protected  bool           // protected mode is on and there is no password
-	clientAuth tls.ClientAuthType
-	userField  config.TLSClientUser
+	maxclients   int64
+	maxOrdinary  int64          // limit on clients outside priority-subnets; at least 1
+	overReserved bool           // maxOrdinary was raised to 1
+	preferred    []netip.Prefix // priority-subnets
+	protected    bool           // protected mode is on and there is no password
+	clientAuth   tls.ClientAuthType
+	userField    config.TLSClientUser
 }
 
-// ApplyLimits takes over the configuration; the gate must be closed. anybody says that the default user has no
-// password.
-func (p *Ports) ApplyLimits(anybody bool) {
-	preferred, _ := config.ParseSubnets(p.Cfg.PrioritySubnets) // the configuration refuses wrong ones
+// ApplyLimits publishes the current connection limits. noPassword is true if the default user has no password. The gate
+// must be held exclusively.
+func (p *Ports) ApplyLimits(noPassword bool) {
+	preferred, _ := config.ParseSubnets(p.Cfg.PrioritySubnets) // validated when the parameter was set
 	others := int64(p.Cfg.Maxclients)
 	if len(preferred) != 0 {
 		others -= int64(p.Cfg.MaxclientsReserved)
 	}
-	crowded := others < 1
-	if before := p.limits.Load(); crowded && (before == nil || !before.crowded) {
+	overReserved := others < 1
+	if before := p.limits.Load(); overReserved && (before == nil || !before.overReserved) {
 		p.Log.Warningf("maxclients-reserved (%d) takes all places of maxclients (%d): only one client that does not "+
 			"come from priority-subnets gets in. Reserve fewer.", p.Cfg.MaxclientsReserved, p.Cfg.Maxclients)
 	}
 	p.limits.Store(&acceptLimits{
-		maxclients: int64(p.Cfg.Maxclients),
-		others:     max(others, 1),
-		crowded:    crowded,
-		preferred:  preferred,
-		protected:  p.Cfg.ProtectedMode && anybody,
-		clientAuth: clientAuth(p.Cfg.TlsAuthClients),
-		userField:  p.Cfg.TlsAuthClientsUser,
+		maxclients:   int64(p.Cfg.Maxclients),
+		maxOrdinary:  max(others, 1),
+		overReserved: overReserved,
+		preferred:    preferred,
+		protected:    p.Cfg.ProtectedMode && noPassword,
+		clientAuth:   clientAuth(p.Cfg.TlsAuthClients),
+		userField:    p.Cfg.TlsAuthClientsUser,
 	})
 }
 
-// Admit decides on a new connection, on the accepting goroutine.
+// Admit decides whether to accept a new connection. If not, msg is the error reply. It runs on the accepting goroutine.
 func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 	lim := p.limits.Load()
-	if !p.hasRoom(lim, info) {
-		p.Left(info)
+	if !p.reserveSlot(lim, info) {
+		p.Release(info)
 		p.Rejected.Add(1)
 		if info.Preferred {
 			p.RejectedPreferred.Add(1)
 		}
 		return false, []byte("-ERR max number of clients reached\r\n")
 	}
-	if !info.TLS && !p.welcome(lim, info) {
+	if !info.TLS && !p.checkProtectedMode(lim, info) {
 		return false, []byte(protectedModeReply)
 	}
 	p.Received.Add(1)
 	return true, nil
 }
 
-// hasRoom counts a new client, and says whether it is one too many. Clients of priority-subnets find room until there
-// are maxclients. The others leave them maxclients-reserved places, but one of them always finds room: a wrong number
-// must not shut out the operator who could correct it.
-func (p *Ports) hasRoom(lim *acceptLimits, info *netpoll.Info) bool {
+// reserveSlot counts a new client and reports whether it is within the limits. Clients from priority-subnets are
+// limited only by maxclients. Other clients must leave maxclients-reserved connections free, but one is always
+// admitted, so that a wrong setting cannot lock out the operator.
+func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
 	from := info.Remote.Addr().Unmap()
 	info.Preferred = slices.ContainsFunc(lim.preferred, func(n netip.Prefix) bool { return n.Contains(from) })
 	clients := p.Connected.Add(1)
@@ -73,11 +73,11 @@ func (p *Ports) hasRoom(lim *acceptLimits, info *netpoll.Info) bool {
 		p.Preferred.Add(1)
 		return clients <= lim.maxclients
 	}
-	return clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.others
+	return clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary
 }
 
-// Left counts a client no longer that Admit has let in.
-func (p *Ports) Left(info *netpoll.Info) {
+// Release stops counting a client that Admit counted.
+func (p *Ports) Release(info *netpoll.Info) {
 	p.Connected.Add(-1)
 	if info.Preferred {
 		p.Preferred.Add(-1)
@@ -91,10 +91,10 @@ func (lim *acceptLimits) protects(from netip.Addr) bool {
 	return lim.protected && !from.Unmap().IsLoopback()
 }
 
-// welcome says whether protected mode lets a client in, and counts it if not.
-func (p *Ports) welcome(lim *acceptLimits, info *netpoll.Info) bool {
+// checkProtectedMode reports whether protected mode admits a client. If not, it counts the rejection.
+func (p *Ports) checkProtectedMode(lim *acceptLimits, info *netpoll.Info) bool {
 	if info.Kind == netpoll.TCP && lim.protects(info.Remote.Addr()) {
-		p.Left(info)
+		p.Release(info)
 		p.Rejected.Add(1)
 		return false
 	}

@@ -35,7 +35,7 @@ func TestReservedPlaces(t *testing.T) {
 			from := "192.0.3.1:1"
 			switch who {
 			case '-':
-				p.Left(last)
+				p.Release(last)
 				continue
 			case 'p', 'P':
 				from = "[::ffff:10.1.2.3]:1" // as a socket for both kinds of addresses tells it
@@ -68,7 +68,7 @@ func TestCrowded(t *testing.T) {
 		if ok, _ := p.Admit(info); !ok {
 			t.Errorf("%d: nobody gets in", i)
 		}
-		p.Left(info)
+		p.Release(info)
 		text, _ := os.ReadFile(file)
 		if n := strings.Count(string(text), "maxclients-reserved"); n != c.lines {
 			t.Errorf("%d: %d lines in the log, want %d", i, n, c.lines)

@@ -1,8 +1,8 @@
-// Package listen is where clients come in: the listeners of port, tls-port and unixsocket, TLS, and the rules for which
-// connections are accepted. It is also the way out: a Link is a connection to another server, as whose client this one
-// speaks, for MIGRATE, for slots that move whole, and for searches in a cluster.
+// Package listen manages the server's sockets: the listeners for port, tls-port and unixsocket, TLS, and admission
+// control. It also provides Link, an outgoing client connection to another server, which is used by MIGRATE, atomic
+// slot migration and cluster-wide search.
 //
-// A connection is admitted on the goroutine that accepts it, outside the gate; what that needs of the configuration is
-// copied into an atomic. Event loops read and write TLS themselves. Only the handshake has a goroutine of its own,
-// before a loop sees the connection.
+// Admission is decided on the accepting goroutine, outside the gate, using an atomically published copy of the relevant
+// parameters. The TLS handshake runs on its own goroutine. After that, the event loops read and write TLS records
+// themselves.
 package listen

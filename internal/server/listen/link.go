@@ -11,14 +11,14 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Link is a connection to another server, as whose client this one speaks. It serves one goroutine at a time.
+// Link is an outgoing client connection to another server. It is not safe for concurrent use.
 type Link struct {
 	net.Conn
-	Patience time.Duration // for each command that is sent, and each reply; 0: for ever
-	Until    time.Time     // by which all has to be over; zero: no matter when
-	// There says whether the other server is alive. If it is not nil, replies may take as long as it says so.
-	There func() bool
-	DB    int64 // that is selected there, for who selects one
+	Timeout  time.Duration // limit for each write and each read; 0 for none
+	Deadline time.Time     // overall deadline; zero for none
+	// PeerAlive, if not nil, replaces the read timeouts: a read waits for as long as PeerAlive returns true.
+	PeerAlive func() bool
+	DB        int64 // the database selected on the connection; maintained by the caller
 
 	address string
 	replies *resp.Reader
@@ -31,14 +31,14 @@ type Link struct {
 // error. After +OK the connection speaks RESP.
 const InternalGreeting = "VRMLRESP"
 
-// Dial connects to a server, by TLS if that is wanted. source is the local IP address to use, or "" for any. The link
-// ends with ctx.
+// Dial connects to a server, using TLS if encrypted is set. source is the local IP address, or "" for any. The link is
+// closed when ctx is canceled.
 func (p *Ports) Dial(
-	ctx context.Context, source, address string, encrypted bool, patience time.Duration,
+	ctx context.Context, source, address string, encrypted bool, timeout time.Duration,
 ) (*Link, error) {
 	connecting, cancel := ctx, context.CancelFunc(func() {})
-	if patience != 0 {
-		connecting, cancel = context.WithTimeout(ctx, patience)
+	if timeout != 0 {
+		connecting, cancel = context.WithTimeout(ctx, timeout)
 	}
 	defer cancel()
 	var dialer net.Dialer
@@ -52,7 +52,7 @@ func (p *Ports) Dial(
 	if err != nil {
 		return nil, err
 	}
-	l := &Link{Conn: conn, Patience: patience, address: address}
+	l := &Link{Conn: conn, Timeout: timeout, address: address}
 	l.replies, l.release = resp.NewReader(l), context.AfterFunc(ctx, func() {
 		defer crash.Guard()
 		conn.Close()
@@ -66,31 +66,31 @@ func (l *Link) Close() error {
 	return l.Conn.Close()
 }
 
-// deadline is when the present step has to be over.
+// deadline returns the deadline for the next read or write.
 func (l *Link) deadline() time.Time {
-	if l.Patience == 0 {
-		return l.Until
+	if l.Timeout == 0 {
+		return l.Deadline
 	}
-	t := time.Now().Add(l.Patience)
-	if !l.Until.IsZero() && l.Until.Before(t) {
-		return l.Until
+	t := time.Now().Add(l.Timeout)
+	if !l.Deadline.IsZero() && l.Deadline.Before(t) {
+		return l.Deadline
 	}
 	return t
 }
 
-// look is how often a server that lets this one wait is asked after.
-const look = time.Second
+// livenessInterval is how often a blocked Read calls PeerAlive.
+const livenessInterval = time.Second
 
 // Read implements net.Conn.
 func (l *Link) Read(b []byte) (int, error) {
 	for {
 		until := l.deadline()
-		if l.There != nil {
-			until = time.Now().Add(look)
+		if l.PeerAlive != nil {
+			until = time.Now().Add(livenessInterval)
 		}
 		l.SetReadDeadline(until)
 		n, err := l.Conn.Read(b)
-		if n != 0 || !IsTimeout(err) || l.There == nil || !l.There() {
+		if n != 0 || !IsTimeout(err) || l.PeerAlive == nil || !l.PeerAlive() {
 			return n, err
 		}
 	}
@@ -106,27 +106,27 @@ func (l *Link) Send(commands []byte) error {
 // Receive reads a reply, which may be an error.
 func (l *Link) Receive() (resp.Value, error) { return l.replies.Read() }
 
-// Ask sends a command and reads its reply.
-func (l *Link) Ask(command []byte) (resp.Value, error) {
+// Do sends a command and reads its reply.
+func (l *Link) Do(command []byte) (resp.Value, error) {
 	if err := l.Send(command); err != nil {
 		return resp.Value{}, err
 	}
 	return l.Receive()
 }
 
-// Links are those that wait for the next command to the same server. Whoever uses one takes it out.
-type Links struct {
-	Most int // that wait; 0: any number
+// LinkPool is a pool of idle links. A link is removed from the pool while it is in use.
+type LinkPool struct {
+	MaxIdle int // maximum number of idle links; 0 for no limit
 
-	mu   sync.Mutex // a leaf
-	idle []*Link    // the one that was used last stands last
+	mu   sync.Mutex // leaf lock
+	idle []*Link    // least recently used first
 }
 
-// IdleLink is how long a link waits.
-const IdleLink = 10 * time.Second
+// IdleTimeout is how long an unused link should stay in a pool.
+const IdleTimeout = 10 * time.Second
 
-// Take is a link to an address, or nil.
-func (ls *Links) Take(address string) *Link {
+// Take removes and returns an idle link to address, or nil if there is none.
+func (ls *LinkPool) Take(address string) *Link {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for i, l := range slices.Backward(ls.idle) {
@@ -138,20 +138,20 @@ func (ls *Links) Take(address string) *Link {
 	return nil
 }
 
-// Put keeps a link. If there are too many, the oldest goes.
-func (ls *Links) Put(l *Link) {
+// Put adds a link to the pool. If the pool is full, the least recently used link is closed.
+func (ls *LinkPool) Put(l *Link) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l.used = time.Now()
 	ls.idle = append(ls.idle, l)
-	if ls.Most != 0 && len(ls.idle) > ls.Most {
+	if ls.MaxIdle != 0 && len(ls.idle) > ls.MaxIdle {
 		ls.idle[0].Close()
 		ls.idle = slices.Delete(ls.idle, 0, 1)
 	}
 }
 
-// CloseUnused closes the links that were not used after a moment.
-func (ls *Links) CloseUnused(after time.Time) {
+// CloseUnused closes the links that have not been used since the given time.
+func (ls *LinkPool) CloseUnused(after time.Time) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.idle = slices.DeleteFunc(ls.idle, func(l *Link) bool {
@@ -163,8 +163,8 @@ func (ls *Links) CloseUnused(after time.Time) {
 	})
 }
 
-// Count is how many links wait.
-func (ls *Links) Count() int64 {
+// Count returns the number of idle links.
+func (ls *LinkPool) Count() int64 {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	return int64(len(ls.idle))

@@ -30,9 +30,9 @@ func serve(t *testing.T, with func(conn net.Conn)) (address string) {
 
 var ping = resp.AppendCommand(nil, "PING")
 
-func dialLink(t *testing.T, ctx context.Context, address string, patience time.Duration) *Link {
+func dialLink(t *testing.T, ctx context.Context, address string, timeout time.Duration) *Link {
 	t.Helper()
-	l, err := new(Ports).Dial(ctx, "", address, false, patience)
+	l, err := new(Ports).Dial(ctx, "", address, false, timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,13 +44,13 @@ func dialLink(t *testing.T, ctx context.Context, address string, patience time.D
 func TestLinkGivesUp(t *testing.T) {
 	silent := func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 	l := dialLink(t, context.Background(), serve(t, silent), time.Minute)
-	l.Patience = time.Millisecond
-	if _, err := l.Ask(ping); !IsTimeout(err) {
+	l.Timeout = time.Millisecond
+	if _, err := l.Do(ping); !IsTimeout(err) {
 		t.Errorf("after its patience: %v", err)
 	}
 	l = dialLink(t, context.Background(), serve(t, silent), time.Minute)
-	l.Until = time.Now().Add(time.Millisecond)
-	if _, err := l.Ask(ping); !IsTimeout(err) {
+	l.Deadline = time.Now().Add(time.Millisecond)
+	if _, err := l.Do(ping); !IsTimeout(err) {
 		t.Errorf("when all has to be over: %v", err)
 	}
 	ctx, end := context.WithCancel(context.Background())
@@ -72,9 +72,9 @@ func TestLinkWaitsForWhoIsThere(t *testing.T) {
 		_, _ = io.WriteString(conn, "+PONG\r\n")
 		_, _ = io.Copy(io.Discard, conn)
 	}), time.Minute)
-	l.Patience = time.Millisecond
+	l.Timeout = time.Millisecond
 	there := true
-	l.There = func() bool {
+	l.PeerAlive = func() bool {
 		if there {
 			close(asked)
 		}
@@ -82,16 +82,16 @@ func TestLinkWaitsForWhoIsThere(t *testing.T) {
 		there = false
 		return was
 	}
-	if v, err := l.Ask(ping); err != nil || v.Str != "PONG" {
+	if v, err := l.Do(ping); err != nil || v.Str != "PONG" {
 		t.Errorf("while it is there: %s, %v", v, err)
 	}
-	if _, err := l.Ask(ping); !IsTimeout(err) {
+	if _, err := l.Do(ping); !IsTimeout(err) {
 		t.Errorf("when it is gone: %v", err)
 	}
 }
 
 func TestLinks(t *testing.T) {
-	all := Links{Most: 64}
+	all := LinkPool{MaxIdle: 64}
 	put := func(address string) *Link {
 		conn, _ := net.Pipe()
 		l := &Link{Conn: conn, address: address, release: func() bool { return true }}
@@ -105,10 +105,10 @@ func TestLinks(t *testing.T) {
 		t.Error("a link is not taken once")
 	}
 	first = put("a")
-	for range all.Most {
+	for range all.MaxIdle {
 		put("b")
 	}
-	if n := all.Count(); n != int64(all.Most) || !closed(first) {
+	if n := all.Count(); n != int64(all.MaxIdle) || !closed(first) {
 		t.Errorf("%d links wait", n)
 	}
 	old := time.Now()

@@ -18,25 +18,24 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// Ports is where clients come in: the listeners of port, tls-port and unixsocket, TLS, and the rules for which
-// connections are accepted.
+// Ports holds the server's listeners, its TLS state and its connection counters.
 type Ports struct {
 	Cfg  *config.Config
 	Log  *logfile.Logger
-	poll *netpoll.Poll // nil: nothing listens yet
+	poll *netpoll.Poll // nil until Listen is called
 
 	Connected atomic.Int64 // clients
-	Preferred atomic.Int64 // those of them that came from priority-subnets
+	Preferred atomic.Int64 // connected clients from priority-subnets
 	Received  atomic.Int64 // connections
 	Rejected  atomic.Int64
 	limits    atomic.Pointer[acceptLimits]
 
-	RejectedPreferred atomic.Int64 // those of Rejected that came from priority-subnets and found no place
+	RejectedPreferred atomic.Int64 // clients from priority-subnets rejected by maxclients
 
 	listening sync.Mutex
 	plain     tcpPort // port
 	encrypted tcpPort // tls-port
-	encryption
+	tlsState
 }
 
 // ListenError says why the server cannot listen; its text is the last line of the log.
@@ -46,10 +45,10 @@ func (e *ListenError) Error() string { return e.Text }
 
 // tcpPort is port or tls-port: a listener for each address of bind.
 type tcpPort struct {
-	number    *int // in the configuration
+	number    *int // points to the Config field
 	listen    func(network, addr string) (*netpoll.Listener, error)
 	listeners []*netpoll.Listener
-	boundTo   string // bind and port that they stand for, as INFO shows them
+	boundTo   string // the current addresses and port, as INFO shows them
 }
 
 // Listen opens the TCP and unix sockets of the configuration.
@@ -60,7 +59,7 @@ func (p *Ports) Listen(poll *netpoll.Poll) error {
 	}
 	p.plain = tcpPort{number: &p.Cfg.Port, listen: p.poll.Listen}
 	p.encrypted = tcpPort{number: &p.Cfg.TlsPort, listen: func(network, addr string) (*netpoll.Listener, error) {
-		return p.poll.ListenSecure(network, addr, p.secure)
+		return p.poll.ListenSecure(network, addr, p.acceptTLS)
 	}}
 	if p.bindPort(&p.plain) != nil {
 		return &ListenError{fmt.Sprintf("Failed listening on port %d (TCP), aborting.", p.Cfg.Port)}
@@ -71,7 +70,7 @@ func (p *Ports) Listen(poll *netpoll.Poll) error {
 	if path := p.Cfg.Unixsocket; path != "" {
 		_, err := p.poll.ListenUnix(path, os.FileMode(p.Cfg.Unixsocketperm))
 		if err == nil && p.Cfg.Unixsocketgroup != "" {
-			err = giveToGroup(path, p.Cfg.Unixsocketgroup)
+			err = chownGroup(path, p.Cfg.Unixsocketgroup)
 		}
 		if err != nil {
 			return &ListenError{fmt.Sprintf("Failed opening Unix socket: %v", err)}
@@ -82,8 +81,8 @@ func (p *Ports) Listen(poll *netpoll.Poll) error {
 	return nil
 }
 
-// giveToGroup makes a group the owner of a file.
-func giveToGroup(path, name string) error {
+// chownGroup sets the group of a file.
+func chownGroup(path, name string) error {
 	group, err := user.LookupGroup(name)
 	if err != nil {
 		return err
@@ -104,8 +103,8 @@ func (p *Ports) bindPort(port *tcpPort) (err error) {
 	return err
 }
 
-// BindAll opens a listener for each address of bind. An address with a leading minus may be one that this host does not
-// have; a family that the system does not know is passed over. On an error nothing stays open.
+// BindAll opens a listener for each address. It skips unsupported address families, and unavailable addresses that are
+// marked optional by a leading '-'. On any other error it closes all listeners.
 func BindAll[L io.Closer](log *logfile.Logger, addrs []string, port int, listen func(network, addr string) (L, error)) (lns []L, err error) {
 	for _, addr := range addrs {
 		host, optional := strings.CutPrefix(addr, "-")
@@ -137,7 +136,7 @@ func (p *tcpPort) close() {
 	p.listeners, p.boundTo = nil, ""
 }
 
-// binding is what the listeners of a port depend on.
+// binding returns the configured addresses and port number in the format of tcpPort.boundTo.
 func (p *Ports) binding(port *tcpPort) string {
 	var text strings.Builder
 	for _, address := range p.Cfg.Bind {
@@ -146,7 +145,8 @@ func (p *Ports) binding(port *tcpPort) string {
 	return fmt.Sprintf("%s,port=%d", &text, *port.number)
 }
 
-// Listeners tells the ways in that are open, as fields of INFO: listener0 and name=tcp,bind=::1,port=6379.
+// Listeners calls field with an INFO field for each open listener, such as "listener0" and
+// "name=tcp,bind=::1,port=6379".
 func (p *Ports) Listeners(field func(name, value string)) {
 	p.listening.Lock()
 	defer p.listening.Unlock()
@@ -161,8 +161,9 @@ func (p *Ports) Listeners(field func(name, value string)) {
 	}
 }
 
-// rebind replaces the listeners whose port or addresses have changed. If it cannot, some are missing, and taking the
-// change back opens the old ones again. All of them have to go first: a new one may need the port of an old one.
+// rebind replaces the listeners whose port or addresses have changed. It closes all of them first, because a new
+// listener may need the port of an old one. On failure some listeners stay closed until CONFIG SET rolls back and calls
+// rebind again.
 func (p *Ports) rebind(failed string) error {
 	if p.poll == nil {
 		return nil
@@ -179,14 +180,14 @@ func (p *Ports) rebind(failed string) error {
 	for _, port := range changed {
 		err := p.bindPort(port)
 		if err != nil || len(port.listeners) == 0 && *port.number != 0 && len(p.Cfg.Bind) != 0 {
-			port.boundTo = "" // so that taking the change back opens the old ones
+			port.boundTo = "" // make the rollback reopen the old listeners
 			return errors.New(failed)
 		}
 	}
 	return nil
 }
 
-// WatchConfig registers what has to happen when parameters change that say where to listen, and how.
+// WatchConfig registers the hooks for the parameters that affect listeners and TLS.
 func (p *Ports) WatchConfig() {
 	cfg := p.Cfg
 	cfg.OnChange(func() error { return p.rebind("Failed to bind to specified addresses.") }, "bind")

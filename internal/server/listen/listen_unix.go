@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unknownFamily says that the system does not have the address family at all, such as IPv6 switched off.
+// unknownFamily reports whether err means that the address family is unsupported, as when IPv6 is disabled.
 func unknownFamily(err error) bool {
 	for _, no := range []syscall.Errno{unix.ENOPROTOOPT, unix.EPROTONOSUPPORT, unix.ESOCKTNOSUPPORT, unix.EPFNOSUPPORT, unix.EAFNOSUPPORT} {
 		if errors.Is(err, no) {

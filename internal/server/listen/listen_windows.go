@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// unknownFamily says that the system does not have the address family at all, such as IPv6 switched off.
+// unknownFamily reports whether err means that the address family is unsupported, as when IPv6 is disabled.
 func unknownFamily(err error) bool {
 	return errors.Is(err, windows.WSAEAFNOSUPPORT) || errors.Is(err, windows.WSAEPROTONOSUPPORT)
 }

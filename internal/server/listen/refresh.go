@@ -8,24 +8,25 @@ import (
 	"vermilion/internal/net/tlsconf"
 )
 
-// refresh looks now and then whether the files of certificates have changed (tls-auto-reload-interval).
-type refresh struct {
-	last    time.Time // look
-	looking atomic.Bool
+// certReloader is the state of the periodic check for changed certificate files (tls-auto-reload-interval).
+type certReloader struct {
+	last     time.Time // time of the last check
+	checking atomic.Bool
 }
 
-// RefreshCertificates begins a look at the files if it is time; the cron calls it in the gate. New clients see what has
-// changed. If it makes no sense all stays as it was, and the log says so at each look.
+// RefreshCertificates starts a background check of the certificate files if one is due. The cron calls it inside the
+// gate. Reloaded certificates apply to new connections. If the files are invalid, the old certificates stay in use and
+// each check logs a warning.
 func (p *Ports) RefreshCertificates(now time.Time) {
 	every := time.Duration(p.Cfg.TlsAutoReloadInterval) * time.Second
-	if every == 0 || !p.usesTLS() || now.Sub(p.files.last) < every || p.files.looking.Swap(true) {
+	if every == 0 || !p.usesTLS() || now.Sub(p.files.last) < every || p.files.checking.Swap(true) {
 		return
 	}
 	p.files.last = now
 	old, o := p.endpoint.Load(), p.tlsOptions()
-	go func() { // the disk may take its time
+	go func() { // disk I/O may be slow
 		defer crash.Guard()
-		defer p.files.looking.Store(false)
+		defer p.files.checking.Store(false)
 		p.refresh(old, o)
 	}()
 }
@@ -39,7 +40,7 @@ func (p *Ports) refresh(old *tlsconf.Endpoint, o *tlsconf.Options) {
 		p.Log.Warningf("Certificates have changed and can't be used: %v", err)
 		return
 	}
-	if p.endpoint.CompareAndSwap(old, e) { // or CONFIG SET was faster
+	if p.endpoint.CompareAndSwap(old, e) { // fails if CONFIG SET replaced the endpoint meanwhile
 		p.Log.Noticef("Certificates have changed and were read anew.")
 	}
 }

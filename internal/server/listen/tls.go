@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/net/tlsconf"
 )
 
-// IsTimeout says that a connection has failed because its time was up.
+// IsTimeout reports whether err is a network timeout.
 func IsTimeout(err error) bool {
 	var t net.Error
 	return errors.As(err, &t) && t.Timeout() || errors.Is(err, syscall.ETIMEDOUT)
@@ -24,26 +24,26 @@ func IsTimeout(err error) bool {
 // HandshakeTimeout is how long a client may take for its handshake.
 const HandshakeTimeout = 30 * time.Second
 
-// encryption is the state of TLS. Its endpoint is nil until a parameter asks for TLS.
-type encryption struct {
+// tlsState holds the TLS configuration. Its endpoint is nil until a parameter enables TLS.
+type tlsState struct {
 	endpoint atomic.Pointer[tlsconf.Endpoint]
-	files    refresh
+	files    certReloader
 }
 
 var errNoTLS = errors.New("TLS is not configured")
 
-// Accept does the handshake with a client or peer that has connected to this server. It has to show a certificate as
-// auth says. An error closes nc.
-func (e *encryption) Accept(ctx context.Context, nc net.Conn, auth tls.ClientAuthType) (net.Conn, error) {
-	return e.shake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Server(nc, p.Accepting(auth)) })
+// Accept performs the server side of a TLS handshake, with auth as the client certificate policy. On error it closes
+// nc.
+func (e *tlsState) Accept(ctx context.Context, nc net.Conn, auth tls.ClientAuthType) (net.Conn, error) {
+	return e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Server(nc, p.Accepting(auth)) })
 }
 
-// Connect shakes hands with the server that nc was dialled to, which has to show a certificate. An error closes nc.
-func (e *encryption) Connect(ctx context.Context, nc net.Conn) (net.Conn, error) {
-	return e.shake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Client(netpoll.TLSTransport(nc), p.Connecting()) })
+// Connect performs the client side of a TLS handshake and requires a server certificate. On error it closes nc.
+func (e *tlsState) Connect(ctx context.Context, nc net.Conn) (net.Conn, error) {
+	return e.handshake(ctx, nc, func(p *tlsconf.Endpoint) *tls.Conn { return tls.Client(netpoll.TLSTransport(nc), p.Connecting()) })
 }
 
-func (e *encryption) shake(ctx context.Context, nc net.Conn, side func(*tlsconf.Endpoint) *tls.Conn) (net.Conn, error) {
+func (e *tlsState) handshake(ctx context.Context, nc net.Conn, side func(*tlsconf.Endpoint) *tls.Conn) (net.Conn, error) {
 	p := e.endpoint.Load()
 	if p == nil {
 		nc.Close()
@@ -57,7 +57,7 @@ func (e *encryption) shake(ctx context.Context, nc net.Conn, side func(*tlsconf.
 	return c, nil
 }
 
-// Certificates are those of tlsconf.Endpoint; nil without TLS.
+// Certificates returns the server, client and CA certificates. All are nil if TLS is not configured.
 func (p *Ports) Certificates() (list [3]*x509.Certificate) {
 	if e := p.endpoint.Load(); e != nil {
 		list = e.Certificates
@@ -65,8 +65,8 @@ func (p *Ports) Certificates() (list [3]*x509.Certificate) {
 	return list
 }
 
-// configureTLS reads the certificates, and everything else about TLS, anew, if TLS is in use. If something is wrong,
-// which it logs, all stays as it was.
+// configureTLS reloads the certificates and TLS parameters if TLS is in use. On error it logs the cause and keeps the
+// old configuration.
 func (p *Ports) configureTLS() error {
 	if !p.usesTLS() {
 		return nil
@@ -100,21 +100,21 @@ func (p *Ports) tlsOptions() *tlsconf.Options {
 	}
 }
 
-// CertifiedNames are what a client is called by the field of its certificate that tls-auth-clients-user names, in their
-// order there. They are the UserData of its connection in engine.Engine.Open, unless there are none.
+// CertifiedNames lists the candidate user names from the client certificate field selected by tls-auth-clients-user, in
+// certificate order. If there are any, they are the connection's UserData in engine.Engine.Open.
 type CertifiedNames []string
 
 func certifiedNames(c net.Conn, field config.TLSClientUser) any {
-	shown := c.(*tls.Conn).ConnectionState().PeerCertificates
-	if len(shown) == 0 || field == config.TLSClientUserOff {
+	certs := c.(*tls.Conn).ConnectionState().PeerCertificates
+	if len(certs) == 0 || field == config.TLSClientUserOff {
 		return nil
 	}
 	var names CertifiedNames
 	if field == config.TLSClientUserURI {
-		for _, uri := range shown[0].URIs {
+		for _, uri := range certs[0].URIs {
 			names = append(names, uri.String())
 		}
-	} else if name := shown[0].Subject.CommonName; name != "" {
+	} else if name := certs[0].Subject.CommonName; name != "" {
 		names = CertifiedNames{name}
 	}
 	if names == nil {
@@ -123,21 +123,21 @@ func certifiedNames(c net.Conn, field config.TLSClientUser) any {
 	return names
 }
 
-// secure does the handshake with a client, on a goroutine of its own. Only then can the client read the reason if it is
-// refused.
-func (p *Ports) secure(ctx context.Context, nc net.Conn, info *netpoll.Info) (secured net.Conn, data any) {
+// acceptTLS performs the handshake with a client, on its own goroutine. It checks protected mode afterwards, so that a
+// refused client can read the error.
+func (p *Ports) acceptTLS(ctx context.Context, nc net.Conn, info *netpoll.Info) (secured net.Conn, data any) {
 	ctx, cancel := context.WithTimeout(ctx, HandshakeTimeout)
 	defer cancel()
 	lim := p.limits.Load()
 	c, err := p.Accept(ctx, nc, lim.clientAuth)
 	if err != nil {
-		p.Left(info)
-		if !errors.Is(err, context.Canceled) { // or else the server ends
+		p.Release(info)
+		if !errors.Is(err, context.Canceled) { // canceled means that the server is shutting down
 			p.Log.Warningf("Error accepting a client connection: %v (conn: addr=%v)", err, nc.RemoteAddr())
 		}
 		return nil, nil
 	}
-	if !p.welcome(lim, info) {
+	if !p.checkProtectedMode(lim, info) {
 		c.SetWriteDeadline(time.Now().Add(time.Second))
 		c.Write([]byte(protectedModeReply))
 		c.Close()
@@ -146,7 +146,7 @@ func (p *Ports) secure(ctx context.Context, nc net.Conn, info *netpoll.Info) (se
 	return c, certifiedNames(c, lim.userField)
 }
 
-// clientAuth is tls-auth-clients in Go's words.
+// clientAuth converts tls-auth-clients to the crypto/tls policy.
 func clientAuth(a config.TLSAuthClients) tls.ClientAuthType {
 	switch a {
 	case config.TLSAuthNo:

@@ -1,6 +1,6 @@
-// Package node makes one process of the parts: it reads the command line and the configuration, starts the log and
-// the server in the order in which an operator expects to read it, waits for signals and shuts down.
+// Package node is the main program of redis-server and redis-sentinel. It parses the command line and the
+// configuration, sets up logging, starts the server, handles signals and shuts down.
 //
-//	arguments -> config -> log -> (daemon) -> limits of the system -> server -> listen -> Ready to accept connections
+//	arguments -> config -> log -> (daemonize) -> resource limits -> server -> listen -> Ready to accept connections
 //	signals, SHUTDOWN -> stop listening -> close clients -> remove pid file -> exit status
 package node

@@ -13,7 +13,7 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// logo takes the mode, the port and the process id. Tools look for the "PID: " at its end of line.
+// logo is a format string for the version, mode, port and process ID. Tools rely on "PID: " at the end of its line.
 const logo = `
       ,--------.
     ,'  ,----.  '.       Vermilion, behaving as Redis %s, 64 bit

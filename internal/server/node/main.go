@@ -21,14 +21,14 @@ import (
 // Main runs redis-server with a command line, the program's name first, and returns the exit status.
 func Main(args []string) int {
 	if len(args) == 2 {
-		if status, done := answer(args); done {
+		if status, done := runInfoOption(args); done {
 			return status
 		}
 	}
 	log := logfile.New()
 	log.SetRole('C')
 	stdin := &recorder{from: os.Stdin}
-	dir, _ := os.Getwd() // only for a daemon, which then starts in the root
+	dir, _ := os.Getwd() // used only to daemonize; on error the daemon starts in the root directory
 	detached := process.Detached()
 	names := renames{all: cmdtable.ServerTable()}
 	if config.IsSentinel(args) {
@@ -53,14 +53,14 @@ func Main(args []string) int {
 		Umask: fs.FileMode(process.Umask()),
 	})
 	if err != nil {
-		return refused(log, err)
+		return reportConfigError(log, err)
 	}
 	useLog(log, cfg)
 	n := &node{cfg: cfg, log: log, name: filepath.Base(args[0]), commands: names.table, users: declared}
 	if cfg.Sentinel {
 		log.SetRole(cfg.LogRole())
 		if n.sentinel, err = sentinelserver.New(cfg, log); err != nil {
-			return refused(log, err)
+			return reportConfigError(log, err)
 		}
 	}
 	n.supervisor = process.Supervise(supervisors[cfg.Supervised], log)
@@ -78,7 +78,7 @@ func Main(args []string) int {
 
 // renames collects the rename-command lines.
 type renames struct {
-	all   *cmdtable.Table // by their own names
+	all   *cmdtable.Table // the commands under their original names
 	pairs [][2]string
 	table *cmdtable.Table
 }
@@ -104,8 +104,8 @@ var supervisors = map[config.Supervised]process.Supervisor{
 	config.SupervisedUpstart: process.Upstart,
 }
 
-// answer handles the command lines that start no server.
-func answer(args []string) (status int, done bool) {
+// runInfoOption handles options such as --version that do not start a server. done is false for any other argument.
+func runInfoOption(args []string) (status int, done bool) {
 	switch args[1] {
 	case "-v", "--version":
 		from := version.Built()
@@ -137,8 +137,8 @@ Every parameter of the configuration file is an option too and overrides the fil
        echo 'maxmemory 128mb' | ./redis-server -
 `
 
-// refused reports a configuration that cannot be used.
-func refused(log *logfile.Logger, err error) int {
+// reportConfigError reports an invalid configuration and returns the exit status.
+func reportConfigError(log *logfile.Logger, err error) int {
 	var file *config.FileError
 	if errors.As(err, &file) {
 		fmt.Fprint(os.Stderr, file.Report())
@@ -160,7 +160,7 @@ func useLog(log *logfile.Logger, cfg *config.Config) {
 	}
 }
 
-// recorder remembers what was read, for a daemon that must read it again.
+// recorder keeps a copy of everything read, so that standard input can be replayed to the daemon process.
 type recorder struct {
 	from io.Reader
 	buf  bytes.Buffer

@@ -23,7 +23,7 @@ import (
 	"vermilion/internal/server/sentinelserver"
 )
 
-// node is one running process.
+// node is the state of the server process.
 type node struct {
 	cfg        *config.Config
 	log        *logfile.Logger
@@ -32,19 +32,20 @@ type node struct {
 	users      []acl.Declaration
 	supervisor process.Supervisor
 	srv        *server.Server
-	sentinel   *sentinelserver.Sentinel // nil: an ordinary server
+	sentinel   *sentinelserver.Sentinel // nil unless in Sentinel mode
 	oomScore   *process.OOMScore
-	open       bool // at the start clients need no password
+	noAuth     bool // the default user needed no password at startup
 
-	// startCfg is a copy of cfg for the messages of the start. Clients can change cfg as soon as the server listens.
+	// startCfg is a copy of cfg for the startup messages. Clients can change cfg as soon as the server listens.
 	startCfg config.Config
 
-	exit chan struct{} // closed when the process shall end
+	exit chan struct{} // closed to make the process exit
 }
 
-// collectorRoom is memory that is never touched, so it takes none of the machine's. Data lies outside Go's heap, and
-// the collector begins when the heap has doubled: it would run for every few megabytes of garbage.
-const collectorRoom = 12 << 20
+// gcBallast is the size of a heap ballast. The data lives outside the Go heap, so the heap is small and the garbage
+// collector would otherwise run after every few megabytes of garbage. The ballast is never touched and so uses no
+// physical memory.
+const gcBallast = 12 << 20
 
 func (n *node) announce(noConfig bool) {
 	n.log.Noticef("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
@@ -60,8 +61,8 @@ func (n *node) announce(noConfig bool) {
 	n.log.SetRole(n.cfg.LogRole())
 }
 
-// reduceClients has as many clients as the limit of open files allows. The reserved places are reduced in proportion:
-// else a low limit would leave no others.
+// reduceClients lowers maxclients to what the open file limit allows. maxclients-reserved is scaled in proportion, so
+// that connections remain for other clients.
 func (n *node) reduceClients(allowed int) {
 	if reserved := n.cfg.MaxclientsReserved; reserved != 0 && allowed < n.cfg.Maxclients {
 		n.cfg.MaxclientsReserved = reserved * allowed / n.cfg.Maxclients
@@ -70,12 +71,12 @@ func (n *node) reduceClients(allowed int) {
 	n.cfg.Maxclients = allowed
 }
 
-// run starts the server, waits for the end and returns the exit status.
+// run starts the server, waits for shutdown and returns the exit status.
 func (n *node) run() int {
 	n.exit = make(chan struct{})
-	n.cfg.AutoIoThreads = min(n.takeCPUs(), maxAutoLoops)
+	n.cfg.AutoIoThreads = min(n.applyCPUList(), maxAutoLoops)
 	if n.sentinel == nil {
-		n.cfg.Collate()
+		n.cfg.LoadCollation()
 	}
 	allowed, err := process.AllowClients(n.cfg.Maxclients, n.log)
 	if err != nil {
@@ -88,9 +89,9 @@ func (n *node) run() int {
 		return 1
 	}
 	crash.SetReporter(n.srv.ReportGoroutinePanic)
-	// A loop that waits in the kernel without telling the scheduler keeps its P, so the rest of the process needs some
-	// of its own. There are three more: for a snapshot, the collector, and any other goroutine. With fewer a loop that
-	// had to wait for a lock gets no P back for as long as the scheduler lets others run, ten milliseconds at a time.
+	// An event loop blocked in a raw system call keeps its P, so three extra Ps are reserved: for a snapshot, the
+	// garbage collector and other goroutines. With fewer, a loop that has waited for a lock could wait for a P for
+	// whole scheduler time slices of 10 ms.
 	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
 	n.srv.Commands = n.commands
 	n.srv.UpdateTitle = n.setTitle
@@ -107,14 +108,14 @@ func (n *node) run() int {
 	}
 	n.oomScore = process.NewOOMScore()
 	n.srv.Process.AdjustOOM = n.adjustOOM
-	_ = n.adjustOOM() // logged; as in Redis no reason not to start
+	_ = n.adjustOOM() // the error is logged and, as in Redis, not fatal
 	n.setTitle()
 	n.watchSignals()
 	if err := n.srv.LoadUsers(n.users); err != nil {
 		n.log.Warningf("%v", err)
 		return 1
 	}
-	n.open = n.srv.Users.Default().Open()
+	n.noAuth = n.srv.Users.Default().AllowsAnonymous()
 	if n.sentinel != nil {
 		n.sentinel.Serve(n.srv)
 	}
@@ -128,13 +129,13 @@ func (n *node) run() int {
 		}
 		return 1
 	}
-	defer runtime.KeepAlive(make([]byte, collectorRoom)) // after the start: the server has counted what it needs itself
+	defer runtime.KeepAlive(make([]byte, gcBallast)) // allocated after startup memory has been measured
 	n.showLogo()
 	if n.sentinel != nil {
 		n.sentinel.Begin()
 		n.srv.NotifyReady()
 		<-n.exit
-		return n.end()
+		return n.finish()
 	}
 	n.log.Noticef("Server initialized")
 	warnAboutSystem(n.log, &n.startCfg)
@@ -150,7 +151,7 @@ func (n *node) run() int {
 		<-n.exit
 	case <-n.exit: // while the data was being loaded
 	}
-	return n.end()
+	return n.finish()
 }
 
 // startLoading loads the data in the background. The channel delivers the outcome.
@@ -163,13 +164,13 @@ func (n *node) startLoading() <-chan error {
 	return loaded
 }
 
-// maxAutoLoops is the most event loops when io-threads is not set. There is one per core that the process may use, as
-// far as more of them were seen to help.
+// maxAutoLoops limits the number of event loops when io-threads is not set. The default is one loop per usable CPU;
+// more than this showed no benefit.
 const maxAutoLoops = 8
 
-// takeCPUs keeps the process to the CPUs of the configuration, and returns how many it may use. As in Redis a wrong
-// list is no reason not to start.
-func (n *node) takeCPUs() int {
+// applyCPUList sets the CPU affinity from server-cpulist and returns the number of usable CPUs. As in Redis, an invalid
+// list is not fatal.
+func (n *node) applyCPUList() int {
 	list := n.cfg.ServerCpulist
 	if list == "" {
 		return runtime.NumCPU()
@@ -182,8 +183,8 @@ func (n *node) takeCPUs() int {
 	return cpus
 }
 
-// adjustOOM sets the process's out-of-memory score as oom-score-adj says. Called at the start, and with the gate
-// closed.
+// adjustOOM sets the process's OOM score according to oom-score-adj. It is called at startup or with the gate held
+// exclusively.
 func (n *node) adjustOOM() error {
 	if n.cfg.OomScoreAdj == config.OomScoreAdjNo {
 		return n.oomScore.Restore(n.log)
@@ -202,13 +203,13 @@ func (n *node) ready() {
 	if n.startCfg.Unixsocket != "" {
 		n.log.Noticef("The server is now ready to accept connections at %s", n.startCfg.Unixsocket)
 	}
-	if n.open {
-		n.warnOfStrangers()
+	if n.noAuth {
+		n.warnNoAuth()
 	}
 }
 
-// warnOfStrangers logs from where clients can use the server without a password.
-func (n *node) warnOfStrangers() {
+// warnNoAuth logs from where clients can use the server without a password.
+func (n *node) warnNoAuth() {
 	everywhere := slices.ContainsFunc(n.startCfg.Bind, func(address string) bool {
 		switch strings.TrimPrefix(address, "-") {
 		case "*", "0.0.0.0", "::", "::*":
@@ -238,7 +239,7 @@ func (n *node) setTitle() {
 	}
 }
 
-// programPath is the program as it was called: what {title} stands for.
+// programPath returns the program name as invoked, which is the value of {title}.
 func (n *node) programPath() string {
 	if len(n.cfg.ExecArgv) > 0 {
 		return n.cfg.ExecArgv[0]
@@ -268,12 +269,12 @@ func errnoText(err error) string {
 	return err.Error()
 }
 
-// crashSignals, when another process sends them, make this one report what it is doing and end. Signals of the
-// process's own faults arrive as panics.
+// crashSignals cause a crash report and exit when another process sends them. Faults in this process arrive as panics
+// instead.
 var crashSignals = []os.Signal{syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGILL, syscall.SIGABRT}
 
-// watchSignals maps signals to shutdowns, crash reports and, for SIGALRM, a look at what the server is doing, until the
-// end of the process: one that comes late must not change its exit status.
+// watchSignals handles the shutdown signals, the crash signals and SIGALRM, which logs stack traces. The handlers stay
+// installed until the process exits, so that a late signal cannot change the exit status.
 func (n *node) watchSignals() {
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGALRM)
@@ -289,15 +290,15 @@ func (n *node) watchSignals() {
 			case sig == syscall.SIGALRM:
 				n.srv.LogStacks("Received SIGALRM")
 			default:
-				n.askedToEnd(sig)
+				n.handleShutdownSignal(sig)
 			}
 		}
 	}()
 }
 
-// askedToEnd is what SIGTERM and SIGINT do. A second SIGINT waits for nothing. A SIGINT after a SIGTERM is the first
-// one: a process that stood still gets both at once, in any order, and must not end without saving.
-func (n *node) askedToEnd(sig os.Signal) {
+// handleShutdownSignal handles SIGTERM and SIGINT. A second SIGINT exits immediately. A SIGINT after a SIGTERM does not
+// count as a second one, because a stalled process can receive both at once and must still save its data.
+func (n *node) handleShutdownSignal(sig os.Signal) {
 	interrupt := sig == syscall.SIGINT
 	switch {
 	case interrupt && n.srv.Interrupted():
@@ -319,8 +320,8 @@ func (n *node) signalLine(text string) {
 	n.log.Raw(logfile.Warning, strings.Join([]string{itoa(os.Getpid()), ":signal-handler (", itoa(int(time.Now().Unix())), ") ", text, "\n"}, ""))
 }
 
-// end cleans up behind a server that may end, and returns the exit status.
-func (n *node) end() int {
+// finish cleans up after shutdown and returns the exit status.
+func (n *node) finish() int {
 	if n.cfg.Pidfile != "" {
 		n.log.Noticef("Removing the pid file.")
 		process.RemovePidFile(n.cfg.Pidfile)

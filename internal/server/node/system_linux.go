@@ -11,13 +11,13 @@ import (
 	"vermilion/internal/config"
 )
 
-// check is one property of the system that an operator should know of.
+// check is a test of a system setting, run at startup and by --check-system.
 type check struct {
 	name    string
-	warning func(cfg *config.Config) string // "" if all is well
+	warning func(cfg *config.Config) string // returns "" if the setting is fine
 }
 
-// There is no check of vm.overcommit_memory: nothing here forks, and reserved address space is not counted.
+// vm.overcommit_memory is not checked, because the server does not fork and reserved address space is not counted.
 var checks = []check{
 	{"somaxconn", func(cfg *config.Config) string {
 		limit, ok := readNumber("/proc/sys/net/core/somaxconn")
@@ -54,7 +54,7 @@ func warnAboutSystem(log *logfile.Logger, cfg *config.Config) {
 	}
 }
 
-// checkSystem is --check-system: 0 if nothing is wrong.
+// checkSystem implements --check-system. It returns 0 if there are no warnings.
 func checkSystem(out io.Writer) (status int) {
 	cfg := config.Defaults()
 	for _, c := range checks {

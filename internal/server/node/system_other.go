@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// warnAboutSystem has nothing to look at outside Linux.
+// warnAboutSystem does nothing; the system checks are specific to Linux.
 func warnAboutSystem(*logfile.Logger, *config.Config) {}
 
-// checkSystem has nothing to look at outside Linux.
+// checkSystem always succeeds; the system checks are specific to Linux.
 func checkSystem(io.Writer) (status int) { return 0 }

@@ -22,7 +22,7 @@ func TestResetDelayedSyncs(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	disk := faulty.New(1)
-	c := servertest.StartLogged(t, disk).Dial()
+	c := servertest.StartWithAOF(t, disk).Dial()
 	held, release := make(chan bool), make(chan bool)
 	var once sync.Once
 	disk.SetHook(func(op faulty.Op, _ string) error {
@@ -50,7 +50,7 @@ func afterRestart(t *testing.T, disk *faulty.FS, old *servertest.Server) string 
 	t.Helper()
 	old.Stop()
 	disk.Kill()
-	return servertest.StartLogged(t, disk).Dial().Digest()
+	return servertest.StartWithAOF(t, disk).Dial().Digest()
 }
 
 // TestLogReplaysToTheSameData checks that every write is in the AOF by the time its reply arrives.
@@ -67,7 +67,7 @@ func TestLogReplaysToTheSameData(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			disk := faulty.New(1)
-			ts := servertest.StartLogged(t, disk)
+			ts := servertest.StartWithAOF(t, disk)
 			c := ts.Dial()
 			if test.name == "values of any size" { // DEBUG POPULATE is not logged
 				c.Line("config set appendonly no")
@@ -92,7 +92,7 @@ func TestLogReplaysToTheSameData(t *testing.T) {
 // TestAOFIncludesBlockedClients checks that the pops of blocked clients are logged too.
 func TestAOFIncludesBlockedClients(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	blocked, c := ts.Dial(), ts.Dial()
 	blocked.Send("BLMOVE", "from", "to", "LEFT", "RIGHT", "0")
 	c.AwaitField("blocked_clients", "1")
@@ -139,7 +139,7 @@ func TestRewriteDuringWrites(t *testing.T) {
 	for _, preamble := range []bool{true, false} {
 		t.Run(fmt.Sprint(preamble), func(t *testing.T) {
 			disk := faulty.New(1)
-			ts := servertest.StartLogged(t, disk, func(c *config.Config) { c.AofUseRdbPreamble = preamble })
+			ts := servertest.StartWithAOF(t, disk, func(c *config.Config) { c.AofUseRdbPreamble = preamble })
 			stop := keepWriting(ts)
 			c := ts.Dial()
 			for n := range 3 {
@@ -158,7 +158,7 @@ func TestRewriteDuringWrites(t *testing.T) {
 // TestAlwaysRepliesAfterTheSync checks that with appendfsync always, no reply is sent before its write is synced.
 func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	c.Want("config set appendfsync always", "OK")
 	var synced atomic.Int64
@@ -182,13 +182,13 @@ func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 	}
 	ts.Stop()
 	disk.Restart() // all acknowledged writes must survive the machine crash
-	servertest.StartLogged(t, disk).Dial().Want("get n", "100")
+	servertest.StartWithAOF(t, disk).Dial().Want("get n", "100")
 }
 
 // TestLogOnFailingDisk checks that writes are refused while the AOF cannot be written, and accepted again afterward.
 func TestLogOnFailingDisk(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	c.Want("set a 1", "OK")
 	var fail atomic.Bool
@@ -216,7 +216,7 @@ func TestLogOnFailingDisk(t *testing.T) {
 // TestToggleAOF changes appendonly at run time, including inside transactions and with a failing initial rewrite.
 func TestToggleAOF(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	for _, line := range strings.Split("multi|incr n|config set appendonly no|incr n|exec|incr n|"+
 		"multi|incr n|config set appendonly yes|incr n|exec|incr n", "|") {
@@ -251,7 +251,7 @@ func TestToggleAOF(t *testing.T) {
 // replicas, and that the offset survives a restart.
 func TestAOFReplicationOffset(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	for _, step := range []struct{ line, offset string }{
 		{"set a 1", "1"}, {"get a", "1"}, {"eval \"redis.call('incr','a') redis.call('incr','a')\" 0", "5"},
@@ -265,14 +265,14 @@ func TestAOFReplicationOffset(t *testing.T) {
 	c.AwaitField("aof_rewrite_in_progress", "0")
 	c.Want("config set appendonly no", "OK") // closes the AOF as a shutdown would
 	ts.Stop()
-	if at := servertest.StartLogged(t, disk).Dial().InfoField("master_repl_offset"); at != "6" {
+	if at := servertest.StartWithAOF(t, disk).Dial().InfoField("master_repl_offset"); at != "6" {
 		t.Errorf("offset %s after a restart, want 6", at)
 	}
 }
 
 // TestSaveAfterDisablingAOF checks that the rewrite canceled by appendonly no does not block BGSAVE.
 func TestSaveAfterDisablingAOF(t *testing.T) {
-	ts := servertest.StartLogged(t, faulty.New(1), func(cfg *config.Config) { cfg.Appendonly = false })
+	ts := servertest.StartWithAOF(t, faulty.New(1), func(cfg *config.Config) { cfg.Appendonly = false })
 	c := ts.Dial()
 	c.Line("debug populate 100000")
 	for range 5 {
@@ -326,7 +326,7 @@ func TestShutdownDuringInitialRewrite(t *testing.T) {
 // TestShutdownThatFailsKeepsTheLog checks that the server keeps logging writes after a failed shutdown.
 func TestShutdownThatFailsKeepsTheLog(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	disk.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Open && strings.HasPrefix(filepath.Base(name), "temp-") && strings.HasSuffix(name, ".rdb") {
@@ -345,7 +345,7 @@ func TestShutdownThatFailsKeepsTheLog(t *testing.T) {
 
 // TestLoadAOF checks that DEBUG LOADAOF restores the same data, including writes that were still buffered.
 func TestLoadAOF(t *testing.T) {
-	c := servertest.StartLogged(t, faulty.New(1)).Dial()
+	c := servertest.StartWithAOF(t, faulty.New(1)).Dial()
 	c.Line("rpush l 1 2 3")
 	c.Line("bgrewriteaof")
 	c.Line("set a 1")
@@ -360,7 +360,7 @@ func TestLoadAOF(t *testing.T) {
 // TestAutomaticRewrite checks that the AOF is rewritten when it has grown enough.
 func TestAutomaticRewrite(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk, func(c *config.Config) { c.AutoAofRewriteMinSize = 1000 })
+	ts := servertest.StartWithAOF(t, disk, func(c *config.Config) { c.AutoAofRewriteMinSize = 1000 })
 	c := ts.Dial()
 	for range 100 {
 		c.Line("incr n")
@@ -376,7 +376,7 @@ func TestLargeChangeIsWrittenBeforeItsReply(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	disk := faulty.New(1)
-	c := servertest.StartLogged(t, disk).Dial()
+	c := servertest.StartWithAOF(t, disk).Dial()
 	c.Want("config set appendfsync no", "OK") // otherwise a running sync would postpone the write but not the reply
 	const size = 3 << 20
 	written := func() (n int64) {
@@ -409,13 +409,13 @@ func TestReplacedFilesAreKept(t *testing.T) {
 	disk := faulty.New(1)
 	first := "/appendonlydir/appendonly.aof.1.base.rdb"
 	keep := func(c *config.Config) { c.AofDisableAutoGc = true }
-	ts := servertest.StartLogged(t, disk, keep)
+	ts := servertest.StartWithAOF(t, disk, keep)
 	c := ts.Dial()
 	c.Line("bgrewriteaof")
 	c.AwaitField("aof_rewrites", "1")
 	ts.Stop()
 	ts.Release()
-	c = servertest.StartLogged(t, disk, keep).Dial()
+	c = servertest.StartWithAOF(t, disk, keep).Dial()
 	if _, err := disk.Stat(first); err != nil {
 		t.Fatal(err)
 	}

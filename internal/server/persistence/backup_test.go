@@ -55,7 +55,7 @@ func restored(t *testing.T, c *servertest.Client, disk *faulty.FS) string {
 			t.Fatal(err)
 		}
 	}
-	ts := servertest.StartLogged(t, fresh)
+	ts := servertest.StartWithAOF(t, fresh)
 	defer ts.Stop()
 	return ts.Dial().Digest()
 }
@@ -75,7 +75,7 @@ func TestBackup(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(name, " ", logged), func(t *testing.T) {
 				disk := faulty.New(1)
-				c := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Appendonly = logged }).Dial()
+				c := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.Appendonly = logged }).Dial()
 				c.Want("mset a 1 k v", "OK")
 				c.Want("backup start", "OK")
 				awaitBackup(c, "incrementing")
@@ -120,7 +120,7 @@ func TestBackupAborted(t *testing.T) {
 		for end, reason := range map[string]string{"backup abort": aborted, "debug reload": reloaded} {
 			t.Run(phase+" "+end, func(t *testing.T) {
 				disk := faulty.New(1)
-				ts := servertest.StartLogged(t, disk)
+				ts := servertest.StartWithAOF(t, disk)
 				c := ts.Dial()
 				c.Want("mset a 1 b 2 c 3", "OK")
 				if phase != "incrementing" {
@@ -171,7 +171,7 @@ func TestBackupOnFailingDisk(t *testing.T) {
 		}
 		return nil
 	})
-	c := servertest.StartLogged(t, disk).Dial()
+	c := servertest.StartWithAOF(t, disk).Dial()
 	c.Want("backup start", "OK")
 	awaitBackup(c, "incrementing")
 	full.Store(true)
@@ -209,7 +209,7 @@ func TestBackupOnSlowDisk(t *testing.T) {
 				}
 				return nil
 			})
-			ts := servertest.StartLogged(t, disk)
+			ts := servertest.StartWithAOF(t, disk)
 			c, sealer, ender := ts.Dial(), ts.Dial(), ts.Dial()
 			c.Want("backup start", "OK")
 			awaitBackup(c, "incrementing")
@@ -279,7 +279,7 @@ func TestBackupStartOnSlowDisk(t *testing.T) {
 				}
 				return nil
 			})
-			ts := servertest.StartLogged(t, disk)
+			ts := servertest.StartWithAOF(t, disk)
 			c, starter, ender := ts.Dial(), ts.Dial(), ts.Dial()
 			slow.Store(true)
 			starter.Send("backup", "start")
@@ -335,7 +335,7 @@ func TestBackupOfLargeWrites(t *testing.T) {
 		}
 		return nil
 	})
-	c := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
+	c := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
 	c.Want("backup start", "OK")
 	awaitBackup(c, "incrementing")
 	value := strings.Repeat("x", 14<<20)
@@ -365,7 +365,7 @@ func TestBackupOfLargeWrites(t *testing.T) {
 // only backup files.
 func TestBackupOfAnEarlierProcess(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	c.Want("config set backup-sealed-ttl 1", "OK")
 	c.Want("backup start", "OK")
@@ -378,7 +378,7 @@ func TestBackupOfAnEarlierProcess(t *testing.T) {
 	awaitBackup(c, "incrementing")
 	ts.Stop()
 	disk.Kill()
-	c = servertest.StartLogged(t, disk).Dial()
+	c = servertest.StartWithAOF(t, disk).Dial()
 	if backupField(c, "state") != "idle" {
 		t.Errorf("state %s after a restart", backupField(c, "state"))
 	}
@@ -396,7 +396,7 @@ func TestBackupOfAnEarlierProcess(t *testing.T) {
 // TestBackupLeavesAOFIntact checks that no subcommand touches the server's own append-only file.
 func TestBackupLeavesAOFIntact(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.Backupdirname = cfg.Appenddirname })
+	ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.Backupdirname = cfg.Appenddirname })
 	c := ts.Dial()
 	c.Want("set a 1", "OK")
 	c.Want("backup start", "-ERR backupdirname is the directory of the append-only file")

@@ -88,7 +88,7 @@ func TestSaveCountsAndRepliesAsRedis(t *testing.T) {
 
 // TestBlessedKeysAreKept checks that the no-evict flag of keys survives in RDB files and in command-format AOFs.
 func TestBlessedKeysAreKept(t *testing.T) {
-	c := servertest.StartLogged(t, faulty.New(1)).Dial()
+	c := servertest.StartWithAOF(t, faulty.New(1)).Dial()
 	c.Want("config set aof-use-rdb-preamble no", "OK")
 	c.Want("set small 1 ex 1000", "OK")
 	c.Want("setrange large 3000000 x", "3000001")
@@ -453,7 +453,7 @@ func TestAppendonlyNoWhileLoading(t *testing.T) {
 
 func turnOffWhileLoading(t *testing.T, before bool) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	for i := range 300 {
 		c.Want(fmt.Sprintf("set key:%d x", i), "OK")

@@ -66,7 +66,7 @@ func TestPreloadFile(t *testing.T) {
 		for _, own := range []string{"other data", "damaged", "none"} {
 			t.Run(name+", "+own, func(t *testing.T) {
 				disk := faulty.New(1)
-				ts := servertest.StartLogged(t, disk)
+				ts := servertest.StartWithAOF(t, disk)
 				c := ts.Dial()
 				c.Want("set a 1", "OK")
 				c.Want("backup start", "OK")
@@ -87,7 +87,7 @@ func TestPreloadFile(t *testing.T) {
 					}
 					wantKept = 0
 				}
-				ts = servertest.StartLogged(t, disk, preloading(file, true))
+				ts = servertest.StartWithAOF(t, disk, preloading(file, true))
 				c = ts.Dial()
 				if got := c.Digest(); got != want {
 					t.Errorf("%s after the start, the backup has %s", got, want)
@@ -111,11 +111,11 @@ func TestPreloadFile(t *testing.T) {
 // TestPreloadOwnLog checks that a server whose preload-file is its own AOF manifest keeps using that AOF.
 func TestPreloadOwnLog(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	ts.Dial().Want("set a 1", "OK")
 	for _, want := range []string{"2", "3"} {
 		ts.Stop()
-		ts = servertest.StartLogged(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
+		ts = servertest.StartWithAOF(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
 		ts.Dial().Want("incr a", want)
 	}
 	if n := countPreserved(disk, "appendonlydir"); n != 0 {
@@ -126,7 +126,7 @@ func TestPreloadOwnLog(t *testing.T) {
 // TestPreloadFails checks that a server does not start, and modifies no files, if preload-file cannot be loaded.
 func TestPreloadFails(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	ts.Dial().Want("set a 1", "OK")
 	ts.Stop()
 	writeFile(t, disk, "/old", "empty.aof", "")
@@ -143,14 +143,14 @@ func TestPreloadFails(t *testing.T) {
 	if n := countPreserved(disk, "appendonlydir"); n != 0 {
 		t.Errorf("%d directories kept", n)
 	}
-	servertest.StartLogged(t, disk).Dial().Want("get a", "1")
+	servertest.StartWithAOF(t, disk).Dial().Want("get a", "1")
 }
 
 // backedUp returns a disk with a sealed backup that has a=1, and an append-only file that has a=2.
 func backedUp(t *testing.T, seed uint64) *faulty.FS {
 	t.Helper()
 	disk := faulty.New(seed)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	c := ts.Dial()
 	c.Want("set a 1", "OK")
 	c.Want("backup start", "OK")
@@ -187,7 +187,7 @@ func TestPreloadInterrupted(t *testing.T) {
 					ts := notLoaded(t, disk, sealed)
 					done = ts.LoadData() == nil && disk.Ops() < before+step
 					end(disk)
-					got := servertest.StartLogged(t, disk).Dial().Line("get a").Str
+					got := servertest.StartWithAOF(t, disk).Dial().Line("get a").Str
 					found[got]++
 					if got != "1" && got != "2" {
 						t.Errorf("a is %s", got)
@@ -223,7 +223,7 @@ func TestPreloadAgain(t *testing.T) {
 	for _, logged := range []bool{true, false} {
 		t.Run(fmt.Sprint(logged), func(t *testing.T) {
 			disk := backedUp(t, 1)
-			ts := servertest.StartLogged(t, disk, preloading(sealed, logged))
+			ts := servertest.StartWithAOF(t, disk, preloading(sealed, logged))
 			c := ts.Dial()
 			if !logged {
 				c.Want("config set appendonly yes", "OK")
@@ -233,14 +233,14 @@ func TestPreloadAgain(t *testing.T) {
 				c.Want("incr a", want)
 				ts.Stop()
 				disk.Kill()
-				ts = servertest.StartLogged(t, disk, preloading(sealed, true))
+				ts = servertest.StartWithAOF(t, disk, preloading(sealed, true))
 				c = ts.Dial()
 			}
 			ts.Stop()
-			ts = servertest.StartLogged(t, disk)
+			ts = servertest.StartWithAOF(t, disk)
 			ts.Dial().Want("get a", "4")
 			ts.Stop()
-			servertest.StartLogged(t, disk, preloading(sealed, true)).Dial().Want("get a", "1")
+			servertest.StartWithAOF(t, disk, preloading(sealed, true)).Dial().Want("get a", "1")
 		})
 	}
 }
@@ -249,10 +249,10 @@ func TestPreloadAgain(t *testing.T) {
 // Until that save, the backup is the only copy of the data, so CONFIG REWRITE keeps preload-file.
 func TestPreloadKeepsRDB(t *testing.T) {
 	disk := backedUp(t, 1)
-	ts := servertest.StartLogged(t, disk)
+	ts := servertest.StartWithAOF(t, disk)
 	ts.Dial().Want("save", "OK")
 	ts.Stop()
-	ts = servertest.StartLogged(t, disk, preloading(sealed, false))
+	ts = servertest.StartWithAOF(t, disk, preloading(sealed, false))
 	c := ts.Dial()
 	for _, want := range []string{sealed, ""} {
 		if got := c.Do("CONFIG", "GET", "preload-file").Elems[1].Str; got != want {

@@ -57,8 +57,8 @@ func TestStalledDiskDoesNotBlockOtherClients(t *testing.T) {
 	} {
 		t.Run(strings.Join([]string{test.before, test.during}, " "), func(t *testing.T) {
 			disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-			servertest.StartLogged(t, disk.FS).Stop()
-			ts := servertest.StartLogged(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = test.logged })
+			servertest.StartWithAOF(t, disk.FS).Stop()
+			ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = test.logged })
 			operator, c := ts.Dial(), ts.Dial()
 			c.Want(`config set save "3600 1000"`, "OK")
 			c.Want("config set busy-reply-threshold 1", "OK")
@@ -91,7 +91,7 @@ func TestStalledDiskDoesNotBlockOtherClients(t *testing.T) {
 // BGSAVE CANCEL does not cancel the save after FLUSHALL, because the flushed data would return at the next start.
 func TestFlushallIsNotCancelled(t *testing.T) {
 	disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-	ts := servertest.StartLogged(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false })
+	ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false })
 	operator, c := ts.Dial(), ts.Dial()
 	c.Want(`config set save "3600 1000"`, "OK")
 	c.Want("set k v", "OK")
@@ -102,6 +102,6 @@ func TestFlushallIsNotCancelled(t *testing.T) {
 	c.Want("bgsave cancel", "-ERR Background saving is currently not in progress or scheduled")
 	disk.release()
 	operator.Receive()
-	again := servertest.StartLogged(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
+	again := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
 	again.Want("dbsize", "0")
 }

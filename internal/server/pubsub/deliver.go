@@ -7,14 +7,14 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Publish sends a message to all subscribers of a channel and returns how many there are. l is the loop that runs it,
-// inside the gate, or nil for a worker that is no loop. It waits for nothing, so it may be called under the locks of
-// shards.
+// Publish sends a message to all subscribers of a channel and returns their number. l is the calling event loop, which
+// must be inside the gate, or nil if the caller is not an event loop. Publish never blocks, so it may be called under
+// shard locks.
 func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []byte) (receivers int64) {
 	own := -1
 	if l != nil {
 		own = l.Index
-		l.DrainMailbox() // what others published before comes before
+		l.DrainMailbox() // deliver earlier messages first
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))
 	}
 	if len(b.Loops) == 1 && l != nil {
@@ -29,7 +29,7 @@ func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []
 	return receivers + int64(others)
 }
 
-// deliverMessage opens letters with messages, by kind of their channel.
+// deliverMessage holds the mailbox callback for each kind of channel.
 var deliverMessage = [channels.Kinds]func(l *engine.Loop, about any, channel, payload []byte){
 	channels.Channel: func(_ *engine.Loop, about any, channel, payload []byte) {
 		about.(*topics).deliver(channels.Channel, channel, payload)
@@ -42,10 +42,10 @@ var deliverMessage = [channels.Kinds]func(l *engine.Loop, about any, channel, pa
 	},
 }
 
-// deliver gives a message to the loop's own subscribers and returns how many there are.
+// deliver sends a message to this loop's subscribers and returns their number.
 func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receivers int) {
 	if kind == channels.Query {
-		return ts.tell(ts.byName[kind][string(channel)], payload)
+		return ts.deliverEvent(ts.byName[kind][string(channel)], payload)
 	}
 	if t := ts.byName[kind][string(channel)]; t != nil {
 		word := "*3\r\n$7\r\nmessage\r\n"
@@ -53,7 +53,7 @@ func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receiver
 			word = "*3\r\n$8\r\nsmessage\r\n"
 		}
 		ts.message = append(ts.message[:0], word...)
-		ts.cast(t, channel, payload)
+		ts.fanOut(t, channel, payload)
 		receivers = len(t.members)
 	}
 	if kind != channels.Channel {
@@ -63,21 +63,21 @@ func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receiver
 		if glob.Match(t.Name, channel, false) {
 			ts.message = append(ts.message[:0], "*4\r\n$8\r\npmessage\r\n"...)
 			ts.message = resp.AppendBulk(ts.message, t.Name)
-			ts.cast(t, channel, payload)
+			ts.fanOut(t, channel, payload)
 			receivers += len(t.members)
 		}
 	}
 	return receivers
 }
 
-// cast completes ts.message, which holds what comes before the channel in RESP2, and gives it to the topic's sessions.
-// RESP3 writes it with another first byte.
-func (ts *topics) cast(t *topic, channel, payload []byte) {
+// fanOut appends the channel and payload to the RESP2 prefix in ts.message and sends the result to the topic's
+// subscribers. The RESP3 form differs only in its first byte.
+func (ts *topics) fanOut(t *topic, channel, payload []byte) {
 	ts.message = resp.AppendBulk(resp.AppendBulk(ts.message, channel), payload)
 	ts.message3 = append(ts.message3[:0], ts.message...)
 	ts.message3[0] = '>'
 	for _, sub := range t.members {
-		if s := sub.by; s.Proto == 3 {
+		if s := sub.subscriber; s.Proto == 3 {
 			s.Push(ts.message3)
 		} else {
 			s.Push(ts.message)

@@ -10,7 +10,8 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// hookEvents makes the keyspace report events exactly while notify-keyspace-events asks for any; with the gate closed.
+// hookEvents installs or removes the keyspace's notification hooks according to notify-keyspace-events. The gate must
+// be held exclusively.
 func (b *Broker) hookEvents() {
 	const where = config.NotifyKeyspace | config.NotifyKeyevent
 	const elements = config.NotifySubkeyspace | config.NotifySubkeyevent | config.NotifySubkeyspaceItem |
@@ -28,28 +29,28 @@ func (b *Broker) hookEvents() {
 	}
 }
 
-// notifyEvent publishes an event of a key, under the lock of its shard: so each subscriber sees the events of one key
-// in the order of its changes, even if different loops made them.
+// notifyEvent publishes a keyspace notification. It runs under the key's shard lock, so subscribers see the events of a
+// key in the order of its changes, even if different event loops made them.
 func (b *Broker) notifyEvent(w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte) {
 	flags := b.Cfg.NotifyKeyspaceEvents
 	if flags&class == 0 {
 		return
 	}
 	l := b.LoopOf(w)
-	var room [128]byte
+	var buf [128]byte
 	if flags&config.NotifyKeyspace != 0 {
-		name := append(num.AppendInt(append(room[:0], "__keyspace@"...), int64(db)), "__:"...)
+		name := append(num.AppendInt(append(buf[:0], "__keyspace@"...), int64(db)), "__:"...)
 		var text [32]byte
 		b.Publish(l, channels.Channel, append(name, key...), append(text[:0], event...))
 	}
 	if flags&config.NotifyKeyevent != 0 {
-		name := append(num.AppendInt(append(room[:0], "__keyevent@"...), int64(db)), "__:"...)
+		name := append(num.AppendInt(append(buf[:0], "__keyevent@"...), int64(db)), "__:"...)
 		b.Publish(l, channels.Channel, append(name, event...), key)
 	}
 }
 
-// notifyElements publishes an event of some elements of a key's value, as notifyEvent does. Where a channel or a
-// message could be read in two ways, because of a separator in a name, there is none.
+// notifyElements is like notifyEvent, but publishes subkey notifications. It skips a notification that would be
+// ambiguous because a name contains the separator.
 func (b *Broker) notifyElements(
 	w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte, names [][]byte,
 ) {
@@ -85,7 +86,7 @@ func (b *Broker) notifyElements(
 	}
 }
 
-// appendName appends a name with its length in front.
+// appendName appends name in the form "length:name".
 func appendName(dst, name []byte) []byte {
 	return append(append(num.AppendInt(dst, int64(len(name))), ':'), name...)
 }

@@ -17,12 +17,12 @@ import (
 
 func (b *Broker) pubsubHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"subscribe":    func(s *engine.Session, c *command.Ctx) { b.subscribeAll(s, c, channels.Channel) },
-		"psubscribe":   func(s *engine.Session, c *command.Ctx) { b.subscribeAll(s, c, channels.Pattern) },
-		"ssubscribe":   func(s *engine.Session, c *command.Ctx) { b.subscribeAll(s, c, channels.ShardChannel) },
-		"unsubscribe":  func(s *engine.Session, c *command.Ctx) { b.unsubscribeSome(s, c, channels.Channel) },
-		"punsubscribe": func(s *engine.Session, c *command.Ctx) { b.unsubscribeSome(s, c, channels.Pattern) },
-		"sunsubscribe": func(s *engine.Session, c *command.Ctx) { b.unsubscribeSome(s, c, channels.ShardChannel) },
+		"subscribe":    func(s *engine.Session, c *command.Ctx) { b.subscribeCommand(s, c, channels.Channel) },
+		"psubscribe":   func(s *engine.Session, c *command.Ctx) { b.subscribeCommand(s, c, channels.Pattern) },
+		"ssubscribe":   func(s *engine.Session, c *command.Ctx) { b.subscribeCommand(s, c, channels.ShardChannel) },
+		"unsubscribe":  func(s *engine.Session, c *command.Ctx) { b.unsubscribeCommand(s, c, channels.Channel) },
+		"punsubscribe": func(s *engine.Session, c *command.Ctx) { b.unsubscribeCommand(s, c, channels.Pattern) },
+		"sunsubscribe": func(s *engine.Session, c *command.Ctx) { b.unsubscribeCommand(s, c, channels.ShardChannel) },
 
 		"publish":  func(s *engine.Session, c *command.Ctx) { b.publishCommand(s, c, channels.Channel) },
 		"spublish": func(s *engine.Session, c *command.Ctx) { b.publishCommand(s, c, channels.ShardChannel) },
@@ -36,7 +36,7 @@ func (b *Broker) pubsubHandlers() map[string]engine.Handler {
 	}
 }
 
-// The first words of what subscribers receive.
+// The message types of subscription confirmations.
 var (
 	subscribedWord = [channels.Kinds]string{
 		channels.Channel: "subscribe", channels.ShardChannel: "ssubscribe", channels.Pattern: "psubscribe",
@@ -46,18 +46,20 @@ var (
 	}
 )
 
-// Broker brings messages from publishers to subscribers.
+// Broker delivers messages from publishers to subscribers.
 type Broker struct {
 	*engine.Engine
 	Pubsub *channels.Registry
-	topics []*topics                                         // by loop
-	Spread func(kind channels.Kind, channel, payload []byte) // publishes to the other nodes of a cluster; may be nil
+	topics []*topics // by loop
+	// forwards to the other cluster nodes; may be nil
+	ForwardToCluster func(kind channels.Kind, channel, payload []byte)
 
-	// MayWatch says whether a user may hear of the documents of a channels.Query. The gate is closed.
+	// MayWatch reports whether a user may receive the events of a live query. It is called with the gate held
+	// exclusively.
 	MayWatch func(u *acl.User, watch string) bool
 }
 
-// New makes the part for an engine, and binds its commands.
+// New returns a Broker and registers its command handlers.
 func New(e *engine.Engine) *Broker {
 	b := &Broker{Engine: e, Pubsub: channels.New(len(e.Loops))}
 	for _, l := range e.Loops {
@@ -73,35 +75,35 @@ func New(e *engine.Engine) *Broker {
 	return b
 }
 
-// topics are what the sessions of one loop subscribe to. They belong to the loop.
+// topics holds the subscriptions of one event loop, which owns it.
 type topics struct {
 	*engine.Loop
 	broker   *Broker
 	byName   [channels.Kinds]map[string]*topic
 	patterns []*topic
 
-	message  []byte // scratch: a message in RESP2,
-	message3 []byte // and in RESP3
+	message  []byte // scratch buffer for a RESP2 message
+	message3 []byte // scratch buffer for a RESP3 message
 }
 
 // topic is a channel or pattern with its subscribers on one loop.
 type topic struct {
-	Name    []byte
-	members []*subscription
-	at      int32  // index in topics.patterns
-	handed  uint32 // of a sharded channel's slot when this began; see [engine.SlotMap]
-	kind    channels.Kind
+	Name      []byte
+	members   []*subscription
+	index     int32  // index in topics.patterns
+	lossCount uint32 // for a shard channel, its slot's LossCount at creation; see [engine.SlotMap]
+	kind      channels.Kind
 }
 
-// key is the name as a key of maps, which have no copy of it.
+// key returns the name as a map key, without copying it.
 func (t *topic) key() string { return unsafe.String(unsafe.SliceData(t.Name), len(t.Name)) }
 
-// subscription is one session's interest in one topic.
+// subscription links a session to a topic.
 type subscription struct {
-	by     *subscriber
-	Topic  *topic
-	at     int32  // index in topic.members
-	number uint32 // order among those of the session
+	subscriber *subscriber
+	Topic      *topic
+	index      int32  // index in topic.members
+	seq        uint32 // sequence number within the session
 }
 
 // subscriber is a session with its subscriptions, by name.
@@ -109,14 +111,15 @@ type subscriber struct {
 	*engine.Session
 	broker *Broker
 	of     [channels.Kinds]map[string]*subscription
-	number uint32
+	seq    uint32
 	memory int64
 }
 
-// subscriptionMemory is what one takes, apart from its name: itself, its share of two maps and of topic.members.
+// subscriptionMemory estimates the bytes per subscription, excluding its name: the struct, two map entries and an
+// element of topic.members.
 const subscriptionMemory = int64(unsafe.Sizeof(subscription{})) + 2*32 + 8
 
-// AsSubscriber is what a session subscribes to.
+// AsSubscriber returns the session's subscriber state, creating it if necessary.
 func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
 	if sub, ok := s.Roles.Subscriber.(*subscriber); ok {
 		return sub
@@ -132,8 +135,8 @@ func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 // publishCommand is PUBLISH and SPUBLISH. Replicas in a cluster get the message over the bus.
 func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
-	if b.Spread != nil {
-		b.Spread(kind, c.Args[1], c.Args[2])
+	if b.ForwardToCluster != nil {
+		b.ForwardToCluster(kind, c.Args[1], c.Args[2])
 	}
 	if b.Changes.Replicating && !c.Cfg.ClusterEnabled {
 		c.W.LogTo = keyspace.ToReplicas
@@ -148,16 +151,17 @@ func (s *subscriber) Count(kind channels.Kind) int { return len(s.of[kind]) }
 // Bytes implements Subscriber.
 func (s *subscriber) Bytes() int64 { return s.memory }
 
-// shownCount is the number that confirmations show: shard channels are counted alone.
-func (s *subscriber) shownCount(kind channels.Kind) int64 {
+// confirmedCount returns the subscription count for a confirmation. Shard channels are counted separately.
+func (s *subscriber) confirmedCount(kind channels.Kind) int64 {
 	if kind == channels.ShardChannel {
 		return int64(s.Count(channels.ShardChannel))
 	}
 	return int64(s.Count(channels.Channel) + s.Count(channels.Pattern))
 }
 
-func (b *Broker) subscribeAll(s *engine.Session, c *command.Ctx, kind channels.Kind) {
-	if kind == channels.ShardChannel && !c.MayBlock() { // as in a transaction, where the older kinds are allowed
+func (b *Broker) subscribeCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
+	// for example in MULTI, where SUBSCRIBE and PSUBSCRIBE are allowed
+	if kind == channels.ShardChannel && !c.MayBlock() {
 		c.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 		return
 	}
@@ -169,15 +173,15 @@ func (b *Broker) subscribeAll(s *engine.Session, c *command.Ctx, kind channels.K
 	s.Class = config.ClientPubsub
 }
 
-// unsubscribeSome cancels what the command line names, or everything of the kind.
-func (b *Broker) unsubscribeSome(s *engine.Session, c *command.Ctx, kind channels.Kind) {
+// unsubscribeCommand cancels the named subscriptions, or all subscriptions of the kind if none is named.
+func (b *Broker) unsubscribeCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	word, sub := unsubscribedWord[kind], b.AsSubscriber(s)
 	for _, name := range c.Args[1:] {
 		sub.unsubscribe(sub.of[kind][string(name)])
 		sub.confirm(c, word, kind, name)
 	}
 	if len(c.Args) == 1 {
-		list := sub.InOrder(kind)
+		list := sub.Subscriptions(kind)
 		for _, one := range list {
 			sub.unsubscribe(one)
 			sub.confirm(c, word, kind, one.Topic.Name)
@@ -186,11 +190,11 @@ func (b *Broker) unsubscribeSome(s *engine.Session, c *command.Ctx, kind channel
 			sub.confirm(c, word, kind, nil)
 		}
 	}
-	sub.rest()
+	sub.exitIfUnsubscribed()
 }
 
-// rest makes the session an ordinary one again if it has no subscriptions left.
-func (s *subscriber) rest() {
+// exitIfUnsubscribed takes the session out of Pub/Sub mode if it has no subscriptions left.
+func (s *subscriber) exitIfUnsubscribed() {
 	for _, subscriptions := range s.of {
 		if len(subscriptions) != 0 {
 			return
@@ -202,17 +206,17 @@ func (s *subscriber) rest() {
 	}
 }
 
-// InOrder are the session's subscriptions of a kind, oldest first.
-func (s *subscriber) InOrder(kind channels.Kind) (list []*subscription) {
+// Subscriptions returns the session's subscriptions of a kind, oldest first.
+func (s *subscriber) Subscriptions(kind channels.Kind) (list []*subscription) {
 	for _, sub := range s.of[kind] {
 		list = append(list, sub)
 	}
-	slices.SortFunc(list, func(a, b *subscription) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(list, func(a, b *subscription) int { return cmp.Compare(a.seq, b.seq) })
 	return list
 }
 
-// confirm tells the session about its subscriptions; name is nil if there was nothing to cancel. CLIENT REPLY does not
-// drop it.
+// confirm sends a subscription confirmation. name is nil if there was nothing to cancel. CLIENT REPLY does not suppress
+// confirmations.
 func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, name []byte) {
 	w := resp.Writer{Buf: c.Buf, Proto: c.Proto}
 	if s.Muted() {
@@ -225,7 +229,7 @@ func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, na
 	} else {
 		w.Null()
 	}
-	w.Int(s.shownCount(kind))
+	w.Int(s.confirmedCount(kind))
 	if s.Muted() {
 		s.Loop.PendingPush = w.Buf
 	} else {
@@ -240,9 +244,9 @@ func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 		return
 	}
 	b := s.broker
-	t := b.topicsOf(s.Loop).find(kind, name)
-	s.number++
-	sub := &subscription{by: s, Topic: t, at: int32(len(t.members)), number: s.number}
+	t := b.topicsOf(s.Loop).findOrCreate(kind, name)
+	s.seq++
+	sub := &subscription{subscriber: s, Topic: t, index: int32(len(t.members)), seq: s.seq}
 	t.members = append(t.members, sub)
 	if *mine == nil {
 		*mine = map[string]*subscription{}
@@ -252,15 +256,16 @@ func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 	b.Pubsub.Add(kind, t.Name, s.Loop.Index, 1)
 }
 
-// unsubscribe cancels a subscription; nil is none. On the session's loop inside the gate, or with the gate closed.
+// unsubscribe cancels a subscription, which may be nil. It must be called on the session's event loop inside the gate,
+// or with the gate held exclusively.
 func (s *subscriber) unsubscribe(sub *subscription) {
 	if sub == nil {
 		return
 	}
 	b, t := s.broker, sub.Topic
 	last := len(t.members) - 1
-	t.members[sub.at] = t.members[last]
-	t.members[sub.at].at = sub.at
+	t.members[sub.index] = t.members[last]
+	t.members[sub.index].index = sub.index
 	t.members[last] = nil
 	t.members = t.members[:last]
 	if last == 0 {
@@ -271,17 +276,18 @@ func (s *subscriber) unsubscribe(sub *subscription) {
 	b.Pubsub.Add(t.kind, t.Name, s.Loop.Index, -1)
 }
 
-// Leave implements Subscriber: it cancels all subscriptions without a word.
+// Leave implements Subscriber. It cancels all subscriptions without sending confirmations.
 func (s *subscriber) Leave() {
 	for kind := range s.of {
 		for _, sub := range s.of[kind] {
 			s.unsubscribe(sub)
 		}
 	}
-	s.rest()
+	s.exitIfUnsubscribed()
 }
 
-// leaveShardChannels ends the subscriptions to channels whose slots have gone; the gate must be closed.
+// leaveShardChannels cancels the subscriptions to shard channels in slots that this node has lost. The gate must be
+// held exclusively.
 func (b *Broker) leaveShardChannels() {
 	if b.Pubsub.Count(channels.ShardChannel) == 0 {
 		return
@@ -294,33 +300,33 @@ func (b *Broker) leaveShardChannels() {
 func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	l.Enter()
 	defer l.Leave()
-	l.DrainMailbox() // what was published before comes before
+	l.DrainMailbox() // deliver earlier messages first
 	for _, t := range b.topicsOf(l).byName[channels.ShardChannel] {
-		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) && m.LossCount[slot] == t.handed {
+		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) && m.LossCount[slot] == t.lossCount {
 			continue
 		}
 		for len(t.members) != 0 {
 			sub := t.members[len(t.members)-1]
-			s := sub.by
+			s := sub.subscriber
 			s.unsubscribe(sub)
 			w := resp.Writer{Proto: s.Proto}
 			w.Push(3)
 			w.BulkString(unsubscribedWord[channels.ShardChannel])
 			w.Bulk(t.Name)
-			w.Int(s.shownCount(channels.ShardChannel))
+			w.Int(s.confirmedCount(channels.ShardChannel))
 			s.Push(w.Buf)
-			s.rest()
+			s.exitIfUnsubscribed()
 		}
 	}
 	l.EnforceClientLimits()
 }
 
-// find returns the topic of a name; it is made if it is not there.
-func (ts *topics) find(kind channels.Kind, name []byte) *topic {
+// findOrCreate returns the topic with the given name, creating it if necessary.
+func (ts *topics) findOrCreate(kind channels.Kind, name []byte) *topic {
 	if t := ts.byName[kind][string(name)]; t != nil {
 		return t
 	}
-	t := &topic{kind: kind, Name: slices.Clone(name), at: int32(len(ts.patterns))}
+	t := &topic{kind: kind, Name: slices.Clone(name), index: int32(len(ts.patterns))}
 	if ts.byName[kind] == nil {
 		ts.byName[kind] = map[string]*topic{}
 	}
@@ -328,7 +334,7 @@ func (ts *topics) find(kind channels.Kind, name []byte) *topic {
 	if kind == channels.Pattern {
 		ts.patterns = append(ts.patterns, t)
 	} else if m := ts.broker.Slots; m != nil && kind == channels.ShardChannel {
-		t.handed = m.LossCount[crc.Slot(name)]
+		t.lossCount = m.LossCount[crc.Slot(name)]
 	}
 	return t
 }
@@ -337,8 +343,8 @@ func (ts *topics) drop(t *topic) {
 	delete(ts.byName[t.kind], string(t.Name))
 	if t.kind == channels.Pattern {
 		last := len(ts.patterns) - 1
-		ts.patterns[t.at] = ts.patterns[last]
-		ts.patterns[t.at].at = t.at
+		ts.patterns[t.index] = ts.patterns[last]
+		ts.patterns[t.index].index = t.index
 		ts.patterns[last] = nil
 		ts.patterns = ts.patterns[:last]
 	}

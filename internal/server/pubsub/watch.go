@@ -7,55 +7,55 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Event is what subscribers of a channels.Query hear.
+// Event is the type of a live query (FT.WATCH) notification.
 type Event byte
 
-// The events.
+// Live query events.
 const (
-	Match   Event = iota // a document matches from now on
-	Unmatch              // a document does not match any more
-	Unwatch              // nothing more will come, for a reason; the subscription has ended
+	Match   Event = iota // a document started to match
+	Unmatch              // a document no longer matches
+	Unwatch              // the subscription has ended; the message gives the reason
 )
 
 // eventWords are the first words of the messages.
 var eventWords = [...]string{Match: "match", Unmatch: "unmatch", Unwatch: "unwatch"}
 
-// Tell publishes an event, about a key or with a reason, as Publish does.
-func (b *Broker) Tell(l *engine.Loop, watch string, e Event, about []byte) {
+// PublishEvent publishes a live query event. about is the key or, for Unwatch, the reason. See Publish for l.
+func (b *Broker) PublishEvent(l *engine.Loop, watch string, e Event, about []byte) {
 	b.Publish(l, channels.Query, []byte(watch), append([]byte{byte(e)}, about...))
 }
 
-// tell gives an event to the loop's own subscribers, if there are any, and returns how many.
-func (ts *topics) tell(t *topic, payload []byte) (receivers int) {
+// deliverEvent sends an event to this loop's subscribers of t, which may be nil, and returns their number.
+func (ts *topics) deliverEvent(t *topic, payload []byte) (receivers int) {
 	if t == nil {
 		return 0
 	}
 	receivers = len(t.members)
 	ts.message = resp.AppendBulk(append(ts.message[:0], "*3\r\n"...), []byte(eventWords[payload[0]]))
-	ts.cast(t, t.Name, payload[1:])
+	ts.fanOut(t, t.Name, payload[1:])
 	if Event(payload[0]) == Unwatch {
 		for len(t.members) != 0 {
 			sub := t.members[len(t.members)-1]
-			sub.by.unsubscribe(sub)
-			sub.by.rest()
+			sub.subscriber.unsubscribe(sub)
+			sub.subscriber.exitIfUnsubscribed()
 		}
 	}
 	return receivers
 }
 
-// Watch has a session hear the events of a channels.Query. On its loop inside the gate.
+// Watch subscribes a session to a live query. It must be called on the session's event loop inside the gate.
 func (b *Broker) Watch(s *engine.Session, watch string) {
 	b.AsSubscriber(s).subscribe(channels.Query, []byte(watch))
 	s.Class = config.ClientPubsub
 }
 
-// Unwatch ends that for some, or for all if none is named, and returns how many there were.
+// Unwatch unsubscribes from the named live queries, or from all if none is named, and returns the number canceled.
 func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	sub := b.AsSubscriber(s)
-	defer sub.rest()
+	defer sub.exitIfUnsubscribed()
 	before := sub.Count(channels.Query)
 	if len(watches) == 0 {
-		for _, one := range sub.InOrder(channels.Query) {
+		for _, one := range sub.Subscriptions(channels.Query) {
 			sub.unsubscribe(one)
 		}
 	}
@@ -67,7 +67,7 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 
 // RevokeDataSubscriptions implements Subscriber.
 func (s *subscriber) RevokeDataSubscriptions(reason string) {
-	for _, sub := range s.InOrder(channels.Query) {
+	for _, sub := range s.Subscriptions(channels.Query) {
 		w := resp.Writer{Proto: s.Proto}
 		w.Push(3)
 		w.BulkString(eventWords[Unwatch])
@@ -76,11 +76,11 @@ func (s *subscriber) RevokeDataSubscriptions(reason string) {
 		s.unsubscribe(sub)
 		s.Push(w.Buf)
 	}
-	s.rest()
+	s.exitIfUnsubscribed()
 }
 
-// MayHear says whether a session's user may use what it subscribes to. The gate must be closed.
-func (b *Broker) MayHear(s *engine.Session, kind channels.Kind, name []byte) bool {
+// MaySubscribe reports whether the ACL allows the session this subscription. The gate must be held exclusively.
+func (b *Broker) MaySubscribe(s *engine.Session, kind channels.Kind, name []byte) bool {
 	if kind == channels.Query {
 		return b.MayWatch(s.User, string(name))
 	}

@@ -14,7 +14,7 @@ import (
 // created at the promotion, it must be created later.
 func TestAOFAfterPromotion(t *testing.T) {
 	disk := faulty.New(1)
-	ts, m := servertest.StartLogged(t, disk), newFakeMaster(t)
+	ts, m := servertest.StartWithAOF(t, disk), newFakeMaster(t)
 	c := ts.Dial()
 	c.Want("set old 1", "OK")
 	c.Want("config set repl-diskless-load swapdb", "OK")
@@ -40,7 +40,7 @@ func TestAOFAfterPromotion(t *testing.T) {
 	want := c.Digest()
 	ts.Stop()
 	disk.Kill()
-	if got := servertest.StartLogged(t, disk).Dial().Digest(); got != want {
+	if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
 		t.Errorf("%s after the restart, %s before", got, want)
 	}
 }

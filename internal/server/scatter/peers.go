@@ -26,7 +26,7 @@ type Peers struct {
 	*engine.Engine
 	ctx       context.Context // canceled by Close
 	cancel    context.CancelFunc
-	idle      listen.Links // idle connections
+	idle      listen.LinkPool // idle connections
 	limiter   limiter
 	workers   chan *keyspace.Worker // for WithGate
 	ownership *ownership            // nil until the slots first change; written with the gate held exclusively
@@ -44,7 +44,7 @@ func New(e *engine.Engine, workers chan *keyspace.Worker) *Peers {
 func (p *Peers) Context() context.Context { return p.ctx }
 
 // CloseIdle closes the connections that have been idle for too long.
-func (p *Peers) CloseIdle(now time.Time) { p.idle.CloseUnused(now.Add(-listen.IdleLink)) }
+func (p *Peers) CloseIdle(now time.Time) { p.idle.CloseUnused(now.Add(-listen.IdleTimeout)) }
 
 // Node is a node of the cluster, possibly this one.
 type Node struct {
@@ -118,10 +118,10 @@ func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 			return nil, err
 		}
 		id := node.ID
-		l.There = func() bool { return p.isReachable(id) }
+		l.PeerAlive = func() bool { return p.isReachable(id) }
 		var secret string
 		p.Hooks.ReadCluster(func(c *cluster.State) { secret = c.Secret })
-		reply, err := l.Ask([]byte(listen.InternalGreeting + secret))
+		reply, err := l.Do([]byte(listen.InternalGreeting + secret))
 		if err == nil && !reply.IsError() {
 			return l, nil
 		}
@@ -194,7 +194,7 @@ func (p *Peers) roundTrip(node *Node, argv [][]byte, noResend bool) (resp.Value,
 				return resp.Value{}, fmt.Errorf("CLUSTERDOWN Cannot connect to node %s: %w", node.ID, err)
 			}
 		}
-		reply, err := l.Ask(resp.AppendCommandArgs(nil, argv))
+		reply, err := l.Do(resp.AppendCommandArgs(nil, argv))
 		if err == nil {
 			p.idle.Put(l)
 			return reply, nil

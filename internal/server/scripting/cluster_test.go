@@ -14,7 +14,7 @@ func TestScriptsInCluster(t *testing.T) {
 	ts := servertest.StartNode(t, 1)
 	c := ts.Dial()
 	slot := crc.Slot([]byte("b"))
-	ts.Arrange(func(m *engine.SlotMap) {
+	ts.EditSlotMap(func(m *engine.SlotMap) {
 		m.Served[slot], m.Owner[slot] = false, &engine.Endpoint{IP: "10.0.0.2", Port: 2}
 	})
 	eval := func(code, want string, keys ...string) {

@@ -415,7 +415,7 @@ func TestFunctionsAreKept(t *testing.T) {
 		"flushed, then rewritten": {true, []string{"flushall", "bgrewriteaof"}},
 	} {
 		disk := faulty.New(1)
-		ts := servertest.StartLogged(t, disk, func(cfg *config.Config) { cfg.AofUseRdbPreamble = test.preamble })
+		ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.AofUseRdbPreamble = test.preamble })
 		c := ts.Dial()
 		c.Do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 5 end)")
 		c.Do("FUNCTION", "LOAD", "#!lua name=gone\nredis.register_function('g', function() return 5 end)")
@@ -426,7 +426,7 @@ func TestFunctionsAreKept(t *testing.T) {
 		c.AwaitField("aof_rewrite_in_progress", "0")
 		ts.Stop()
 		disk.Kill()
-		c = servertest.StartLogged(t, disk).Dial()
+		c = servertest.StartWithAOF(t, disk).Dial()
 		if f, g := c.Line("FCALL f 0"), c.Line("FCALL g 0"); f.Int != 5 || !g.IsError() {
 			t.Errorf("%s: after the restart f is %s and g %s", name, f, g)
 		}

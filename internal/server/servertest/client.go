@@ -12,31 +12,30 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// Patience is how long tests wait for what must come.
-const Patience = time.Minute
+// Timeout is how long tests wait for an expected event.
+const Timeout = time.Minute
 
-// Await waits for something on a channel, or its end.
+// Await waits until the channel yields a value or is closed. It fails the test after Timeout.
 func Await[T any](t testing.TB, what string, from <-chan T) {
 	t.Helper()
 	select {
 	case <-from:
-	case <-time.After(Patience):
+	case <-time.After(Timeout):
 		t.Fatalf("waited in vain: %s", what)
 	}
 }
 
-// Client is one connection. Its methods end the test if the connection fails.
+// Client is a test connection. Its methods fail the test if the connection fails.
 type Client struct {
 	T      testing.TB
 	Conn   net.Conn
 	Reader *resp.Reader // of Conn
 }
 
-// NewClient returns a client on a connection. A test that plays a master, or another server, receives with it what the
-// server sends.
+// NewClient returns a Client for conn. Tests that act as a master or peer use it to read what the server sends.
 func NewClient(t testing.TB, conn net.Conn) *Client { return &Client{t, conn, resp.NewReader(conn)} }
 
-// DialOracle makes a connection to the real server.
+// DialOracle connects to the reference Redis server.
 func DialOracle(t testing.TB, oracle *oracletest.Server) *Client {
 	t.Helper()
 	return dial(t, oracle.Do("CONFIG", "GET", "unixsocket").Elems[1].Text)
@@ -53,7 +52,7 @@ func (c *Client) Send(args ...string) {
 // Receive waits for a reply or a message.
 func (c *Client) Receive() resp.Value {
 	c.T.Helper()
-	_ = c.Conn.SetReadDeadline(time.Now().Add(Patience)) // a closed connection tells itself
+	_ = c.Conn.SetReadDeadline(time.Now().Add(Timeout)) // on a closed connection, the read fails too
 	v, err := c.Reader.Read()
 	if err != nil {
 		c.T.Fatal(err)
@@ -74,8 +73,8 @@ func (c *Client) Line(line string) resp.Value {
 	return c.Do(Words(line)...)
 }
 
-// Want runs a command line and compares the reply: the text of a status or bulk, the digits of an integer, an error
-// behind a minus sign, and other replies as Flat shows them.
+// Want runs a command line and compares the reply with want, which is the text of a status or bulk string, the digits
+// of an integer, "-" and an error text, or the Flat form of any other reply.
 func (c *Client) Want(line, want string) {
 	c.T.Helper()
 	if got := strings.TrimLeft(Flat(c.Line(line)), "+:$"); got != want {
@@ -83,9 +82,9 @@ func (c *Client) Want(line, want string) {
 	}
 }
 
-// Closed says whether the server has closed the connection; it waits for that or for a reply.
+// Closed waits for a reply or the end of the connection, and reports whether the server closed it.
 func (c *Client) Closed() bool {
-	_ = c.Conn.SetReadDeadline(time.Now().Add(Patience))
+	_ = c.Conn.SetReadDeadline(time.Now().Add(Timeout))
 	_, err := c.Reader.Read()
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
@@ -101,17 +100,17 @@ func (c *Client) InfoField(name string) string {
 	return ""
 }
 
-// Await asks again and again until ok, for at most Patience.
+// Await polls until ok returns true. It fails the test after Timeout.
 func (c *Client) Await(what string, ok func() bool) {
 	c.T.Helper()
 	const eagerPolls = 100
-	end := time.Now().Add(Patience)
+	end := time.Now().Add(Timeout)
 	for polls := 0; !ok(); polls++ {
 		if time.Now().After(end) {
 			c.T.Fatalf("waited in vain: %s", what)
 		}
 		if polls > eagerPolls {
-			time.Sleep(time.Millisecond) // or background work of low priority would get no processor
+			time.Sleep(time.Millisecond) // let low-priority background work run
 		}
 	}
 }
@@ -122,7 +121,7 @@ func (c *Client) AwaitField(name, want string) {
 	c.Await(name+":"+want, func() bool { return c.InfoField(name) == want })
 }
 
-// Digest returns what DEBUG DIGEST says of the data: servers with the same data have the same one.
+// Digest returns the result of DEBUG DIGEST, which is equal on servers with the same data.
 func (c *Client) Digest() string {
 	c.T.Helper()
 	return c.Line("debug digest").Str

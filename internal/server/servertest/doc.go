@@ -1,12 +1,12 @@
-// Package servertest starts servers for the tests of package server and of its parts, and has a client to talk to them.
+// Package servertest provides in-process servers and a client for the tests of package server and its subsystems.
 //
-// The tests of a part that need a whole server stand beside its code, in an external test package such as
-// persistence_test, and import this package. So `go test ./internal/server/persistence` judges a change of that part:
+// A subsystem's tests that need a whole server live next to its code, in an external test package such as
+// persistence_test, and import this package:
 //
 //	ts := servertest.Start(t, 2) // with two event loops
 //	c := ts.Dial()
 //	c.Want("set k v", "OK")
 //	c.AwaitField("rdb_changes_since_last_save", "0")
 //
-// Only tests import this package. Programs that want a server in their own tests use package redistest.
+// Only tests import this package. Other projects should use package redistest.
 package servertest

@@ -27,7 +27,7 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 		cfg.ClusterEnabled, cfg.ClusterPort, cfg.Bind = true, port, []string{"127.0.0.1"}
 		cfg.ClusterDatabases = databases
 	}, prepare...)
-	ts.Arrange(func(m *engine.SlotMap) {
+	ts.EditSlotMap(func(m *engine.SlotMap) {
 		m.Down, m.Self = false, &engine.Endpoint{IP: "10.0.0.1", Hostname: "one", Port: 1, TLSPort: 1}
 		for slot := range cluster.Slots {
 			m.Served[slot], m.Owner[slot] = true, m.Self
@@ -36,9 +36,9 @@ func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Ser
 	return ts
 }
 
-// Arrange changes what event loops know of the cluster. The node's state is still that of one without slots, and does
-// not change.
-func (ts *Server) Arrange(change func(m *engine.SlotMap)) {
+// EditSlotMap changes the slot map that the event loops use. The node's cluster state is unaffected and still has no
+// slots.
+func (ts *Server) EditSlotMap(change func(m *engine.SlotMap)) {
 	w := ts.Space.NewWorker()
 	w.CloseGate()
 	ts.ChangeSlots(w, change)

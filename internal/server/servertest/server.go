@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// Server is a server in this process that listens on a unix socket. It ends with its test.
+// Server is an in-process server that listens on a unix socket. It stops when its test ends.
 type Server struct {
 	*server.Server
 	T       testing.TB
@@ -23,17 +23,17 @@ type Server struct {
 	end     sync.Once
 }
 
-// Stop ends the server. The end of the test does it too.
+// Stop stops the server. It may be called more than once.
 func (ts *Server) Stop() { ts.end.Do(ts.Server.Stop) }
 
-// Start starts a server with a number of event loops, after the functions prepare have set what must be set before.
+// Start starts a server with the given number of event loops. The prepare functions run just before it starts.
 func Start(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
 	t.Helper()
 	return StartConfigured(t, loops, func(*config.Config) {}, prepare...)
 }
 
-// StartLogged starts a server with an append-only file on disk, and loads what is there.
-func StartLogged(t testing.TB, disk *faulty.FS, configure ...func(*config.Config)) *Server {
+// StartWithAOF starts a server with an append-only file on disk and loads the existing data.
+func StartWithAOF(t testing.TB, disk *faulty.FS, configure ...func(*config.Config)) *Server {
 	t.Helper()
 	return Start(t, 2, func(s *server.Server) {
 		s.FS, s.Cfg.Appendonly = disk, true
@@ -44,7 +44,7 @@ func StartLogged(t testing.TB, disk *faulty.FS, configure ...func(*config.Config
 	})
 }
 
-// StartConfigured is Start for parameters that are read when a server is made: configure sets them.
+// StartConfigured is like Start, but calls configure before the server is created.
 func StartConfigured(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
 	ts := StartEmpty(t, loops, configure, prepare...)
@@ -54,10 +54,10 @@ func StartConfigured(t testing.TB, loops int, configure func(*config.Config), pr
 	return ts
 }
 
-// StartEmpty is StartConfigured without the last step: the server answers LOADING until the test calls LoadData.
+// StartEmpty is like StartConfigured, but does not load data. The server replies LOADING until the test calls LoadData.
 func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	// A waiting loop keeps its P for up to ten milliseconds: the test's own goroutines need some beside them.
+	// A waiting event loop keeps its P for up to 10 ms, so the test's goroutines need extra Ps.
 	before := runtime.GOMAXPROCS(0)
 	runtime.GOMAXPROCS(max(before, loops+2))
 	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
@@ -89,7 +89,7 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	return ts
 }
 
-// Dial makes a connection, which ends with the test. The server gives connections to its event loops in turn.
+// Dial opens a connection, which is closed when the test ends. Connections are assigned to event loops round-robin.
 func (ts *Server) Dial() *Client {
 	ts.T.Helper()
 	return dial(ts.T, ts.Socket)

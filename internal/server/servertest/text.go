@@ -20,8 +20,8 @@ func Words(line string) (list []string) {
 	return list
 }
 
-// Flat returns a RESP2 reply as text on one line: its type as in the protocol, then its value. An array is *[...] with
-// a space behind each element.
+// Flat formats a RESP2 reply on one line, as its type byte followed by its value. An array is written as *[...] with a
+// space after each element.
 func Flat(v resp.Value) string {
 	switch {
 	case v.Null:
@@ -38,7 +38,7 @@ func Flat(v resp.Value) string {
 	return string(v.Type) + v.Str
 }
 
-// FlatOracle returns a reply of the real server as Flat does, so that the two can be compared.
+// FlatOracle is like Flat for a reply of the reference server, so that the two can be compared.
 func FlatOracle(r oracletest.Reply) string {
 	switch {
 	case r.Null:

@@ -95,7 +95,7 @@ func (j *exportJob) pauseAndOffer() error {
 		if j.answer == nil { // Valkey uses the manual failover timeout for this limit
 			limit = min(limit, time.Duration(m.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
-		j.link.Until = began.Add(limit)
+		j.link.Deadline = began.Add(limit)
 		return s.PauseExport(&t.slots)
 	})
 	if err != nil {
@@ -135,7 +135,7 @@ func (j *exportJob) offer() (epoch uint64, err error) {
 		if err := j.withGate(func(*keyspace.Worker) { held = j.manager.Debug.HoldMigrationBeforeCutover }); err != nil {
 			return 0, err
 		}
-		if time.Now().After(j.link.Until) {
+		if time.Now().After(j.link.Deadline) {
 			return 0, failureReason("Write pause timeout: the target did not get the last changes in time")
 		}
 		if held {

@@ -35,7 +35,7 @@ func startNode(t *testing.T, slots string, options ...func(*config.Config)) node
 	ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
 		cfg.ClusterEnabled, cfg.Port, cfg.Bind = true, port, []string{"127.0.0.1"}
 		// No migration may time out because the machine is slow.
-		patience := servertest.Patience.Milliseconds()
+		patience := servertest.Timeout.Milliseconds()
 		cfg.ClusterNodeTimeout, cfg.ClusterManualFailoverTimeout = patience, int(patience)
 		cfg.ClusterSlotMigrationWritePauseTimeout = patience
 		for _, option := range options {

@@ -330,7 +330,7 @@ func (j *exportJob) send() (bytes int64, err error) {
 	}
 	j.lastSent = time.Now()
 	p := j.noteProgress(keys, bytes)
-	if j.lastSent.Sub(j.reported) >= progressPeriod && j.link.Until.IsZero() {
+	if j.lastSent.Sub(j.reported) >= progressPeriod && j.link.Deadline.IsZero() {
 		j.reported = j.lastSent
 		text = resp.AppendCommand(text, p.command()...)
 	}

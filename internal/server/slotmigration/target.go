@@ -399,7 +399,7 @@ func (m *Manager) requestSlots(t *task) {
 	l, err := m.dial(m.ctx, t.source, "source")
 	if err == nil {
 		defer l.Close()
-		l.There = func() bool { return m.sourceAvailable(t) }
+		l.PeerAlive = func() bool { return m.sourceAvailable(t) }
 		_, err = l.call(syncSlotsCommand(t.ranges, "SEND", t.id, t.target)...)
 	}
 	if cause := context.Cause(m.ctx); cause != nil {

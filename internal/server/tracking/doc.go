@@ -1,11 +1,15 @@
-// Package tracking is CLIENT TRACKING: it tells clients that keep copies of what they have read when a copy is out of
-// date.
+// Package tracking implements server-assisted client-side caching (CLIENT TRACKING; tracking.c in Redis). It sends
+// invalidation messages to clients when keys that they may have cached change.
 //
-//	GET k by a client that tracks ──> the table: k, that client       under the lock of k's shard
-//	SET k by any client           ──> k leaves the table, and the client is told
+//	GET k by A    adds A to the tracking table entry for k
+//	SET k by B    removes the entry
+//	                 └── invalidation ──> mailbox of A's event loop ──> A, after the reply to its GET
 //
-// Both happen under the lock of the key's shard, so that no change falls between a read and its entry in the table. The
-// note goes through the mailbox of the client's loop, as messages do, and comes behind the reply if the client's own
-// command has changed the key. Clients that follow prefixes (BCAST) need no table: names are gathered by loop and sent
-// at the end of its turn.
+// Both steps run under the lock of the key's shard, so no write can fall between a read and its table entry.
+//
+// In broadcast mode (BCAST), reads are not recorded. Each event loop collects the changed keys per registered prefix
+// and, at the end of its iteration, sends one message to each client of that prefix.
+//
+// An invalidation caused by a session's own command follows that command's reply or, in a transaction, the reply to
+// EXEC.
 package tracking

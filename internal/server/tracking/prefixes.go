@@ -10,8 +10,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// prefixSet has the clients that follow each prefix (CLIENT TRACKING BCAST). Its lock is held for a lookup, and nothing
-// is locked meanwhile.
+// prefixSet maps each BCAST prefix to its clients. Its mutex is a leaf lock.
 type prefixSet struct {
 	Count atomic.Int64 // of different prefixes
 
@@ -22,19 +21,19 @@ type prefixSet struct {
 
 type prefixLength struct{ bytes, prefixes int }
 
-// prefix is a prefix with its followers, of which it has at least one.
+// prefix is a BCAST prefix with at least one client.
 type prefix struct {
 	name    string
-	members []*tracker // replaced under the set's lock, never written
+	members []*tracker // copy-on-write, under the set's lock
 }
 
-// pending are the changed keys of a turn, with the session that changed each last, or nil, by prefix. It belongs to a
-// loop, or to the cron.
+// pending holds, by prefix, the keys changed in the current iteration. Each key maps to the session that changed it
+// last, or nil. Each event loop and the cron has its own.
 type pending map[*prefix]map[string]*tracker
 
 func byLength(l prefixLength, bytes int) int { return cmp.Compare(l.bytes, bytes) }
 
-// add makes t a follower of a prefix that it does not follow.
+// add registers t for a prefix. t must not be registered for it already.
 func (ps *prefixSet) add(name string, t *tracker) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -55,7 +54,7 @@ func (ps *prefixSet) add(name string, t *tracker) {
 	p.members = append(slices.Clone(p.members), t)
 }
 
-// remove ends what add began.
+// remove unregisters t from a prefix.
 func (ps *prefixSet) remove(name string, t *tracker) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -73,9 +72,9 @@ func (ps *prefixSet) remove(name string, t *tracker) {
 	ps.Count.Add(-1)
 }
 
-// touched adds a key that by has changed to what is pending for its prefixes; by is nil if no session that could want
-// to be left out has.
-func (ps *prefixSet) touched(turn pending, key []byte, by *tracker) {
+// recordChange adds a changed key to turn under each matching prefix. by is the session that changed the key, for
+// NOLOOP, or nil.
+func (ps *prefixSet) recordChange(turn pending, key []byte, by *tracker) {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
 	for _, l := range ps.lengths {
@@ -99,7 +98,7 @@ func (ps *prefixSet) membersOf(p *prefix) []*tracker {
 	return p.members
 }
 
-// broadcastTurn tells the followers of each prefix which keys the turn has changed.
+// broadcastTurn sends the BCAST invalidations at the end of an event loop iteration.
 func (k *Tracking) broadcastTurn(l *engine.Loop) {
 	if pending := k.loops[l.Index].changed; len(pending) != 0 {
 		l.Enter()
@@ -109,8 +108,8 @@ func (k *Tracking) broadcastTurn(l *engine.Loop) {
 	}
 }
 
-// broadcast tells the followers of each prefix which of its keys have changed, and empties turn. l is the loop that
-// runs it, inside the gate, or nil for the cron.
+// broadcast sends the changed keys of each prefix to its clients and clears turn. l is the calling event loop, which
+// must be inside the gate, or nil for the cron.
 func (k *Tracking) broadcast(l *engine.Loop, turn pending) {
 	for _, p := range slices.SortedFunc(maps.Keys(turn), func(a, b *prefix) int { return cmp.Compare(a.name, b.name) }) {
 		changed := turn[p]
@@ -119,7 +118,7 @@ func (k *Tracking) broadcast(l *engine.Loop, turn pending) {
 		for _, t := range k.Prefixes.membersOf(p) {
 			m := t.mode.Load()
 			switch {
-			case m == nil: // it has just stopped
+			case m == nil: // tracking was just turned off
 			case m.noloop:
 				others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return changed[name] == t })
 				if len(others) != 0 {

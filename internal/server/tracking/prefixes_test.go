@@ -30,7 +30,7 @@ func TestPrefixSetModel(t *testing.T) {
 			}
 			key := rapid.StringMatching("[ab]{0,4}").Draw(t, "key")
 			turn := pending{}
-			set.touched(turn, []byte(key), by)
+			set.recordChange(turn, []byte(key), by)
 			got := map[string][]*tracker{}
 			for p, changed := range turn {
 				if who, ok := changed[key]; !ok || who != by || len(changed) != 1 {

@@ -11,10 +11,10 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// trackingTable knows by key which sessions may have a copy of its value, whatever the database. A key is added and
-// taken out under the lock of its shard, but for one that is taken out because there are too many.
+// trackingTable maps key names, regardless of database, to the sessions that may have cached them. Entries are added
+// and removed under the key's shard lock, except when they are evicted because the table is full.
 //
-// A stripe's lock is held for one lookup, and nothing is locked meanwhile.
+// The table uses lock striping. Each stripe's mutex is a leaf lock.
 type trackingTable struct {
 	Keys  atomic.Int64
 	Items atomic.Int64 // sessions, over all keys
@@ -29,20 +29,20 @@ const trackingStripes = 256
 type trackingStripe struct {
 	mu   sync.Mutex
 	keys map[string]readers
-	_    [48]byte // of a cache line
+	_    [48]byte // padding to a cache line
 }
 
-// readers are the sessions that may have a copy: one, as for most keys, or more.
+// readers is the set of sessions that may have cached a key. The common case of a single session needs no map.
 type readers struct {
 	one  *tracker
 	more map[*tracker]struct{}
 }
 
-// trackedKeyBytes is what an entry of the table with one session takes: a slot of the map at its usual load, and the
-// rounding of the name's allocation.
+// trackedKeyBytes estimates the size of an entry with one session: a map slot at typical load, plus the rounding of the
+// name's allocation.
 const trackedKeyBytes = 64
 
-// moreReadersBytes is what a number of sessions takes beyond one: a small map, and slots at its usual load.
+// moreReadersBytes estimates the additional size of an entry with n sessions: a small map and its slots.
 func moreReadersBytes(n int) int64 {
 	if n < 2 {
 		return 0
@@ -50,10 +50,10 @@ func moreReadersBytes(n int) int64 {
 	return 112 + 16*int64(n-1)
 }
 
-// size is how many there are.
+// size returns the number of sessions.
 func (r *readers) size() int { return 1 + len(r.more) }
 
-// each visits all.
+// each calls visit for every session.
 func (r *readers) each(visit func(t *tracker)) {
 	visit(r.one)
 	for t := range r.more {
@@ -65,7 +65,7 @@ func (t *trackingTable) stripe(key []byte) *trackingStripe {
 	return &t.stripes[maphash.Bytes(t.seed, key)%trackingStripes]
 }
 
-// add notes that a session has read a key.
+// add records that a session has read a key.
 func (t *trackingTable) add(key []byte, by *tracker) {
 	st := t.stripe(key)
 	st.mu.Lock()
@@ -94,7 +94,7 @@ func (t *trackingTable) count(keys, items, bytes int64) {
 	t.bytes.Add(bytes)
 }
 
-// take takes a key out of the table and returns the clients that had read it; ok is false if there was none.
+// take removes a key and returns the sessions that had read it. ok is false if the key was not tracked.
 func (t *trackingTable) take(key []byte) (r readers, ok bool) {
 	st := t.stripe(key)
 	st.mu.Lock()
@@ -106,7 +106,7 @@ func (t *trackingTable) take(key []byte) (r readers, ok bool) {
 	return r, ok
 }
 
-// takeAny takes a key by chance; ok is false if there is none.
+// takeAny removes a random key. ok is false if the table is empty.
 func (t *trackingTable) takeAny() (key string, r readers, ok bool) {
 	first := rand.IntN(trackingStripes)
 	for i := range trackingStripes {
@@ -127,7 +127,7 @@ func (t *trackingTable) taken(keyLen int, r *readers) {
 	t.count(-1, -int64(r.size()), -(trackedKeyBytes + int64(keyLen) + moreReadersBytes(r.size())))
 }
 
-// clear empties the table; the gate must be closed.
+// clear empties the table. The gate must be held exclusively.
 func (t *trackingTable) clear() {
 	for i := range t.stripes {
 		t.stripes[i].keys = nil
@@ -137,24 +137,24 @@ func (t *trackingTable) clear() {
 	t.bytes.Store(0)
 }
 
-// trackingEffort is how many keys are taken out of a table that is over its limit at a time.
+// trackingEffort is the number of keys evicted per call from a table that exceeds its limit.
 const trackingEffort = 100
 
-// limitTracking takes up to effort keys out of the table while it has more than most, which is 0 for no limit, and says
-// whether that was enough. The clients that had read them are told that they have changed, NOLOOP or not, because a
-// later change would not be reported.
-func (k *Tracking) limitTracking(l *engine.Loop, most, effort int) bool {
+// limitTracking evicts up to effort keys while the table has more than limit keys (0 for no limit), and reports whether
+// the table is now within the limit. Evicted keys are invalidated, even for NOLOOP clients, because later changes to
+// them would go unreported.
+func (k *Tracking) limitTracking(l *engine.Loop, limit, effort int) bool {
 	table := &k.Table
-	if most == 0 {
+	if limit == 0 {
 		return true
 	}
-	for ; table.Keys.Load() > int64(most); effort-- {
+	for ; table.Keys.Load() > int64(limit); effort-- {
 		if effort == 0 {
 			return false
 		}
 		key, r, ok := table.takeAny()
 		if !ok {
-			break // others were faster
+			break // another thread emptied the table
 		}
 		names := oneName([]byte(key))
 		r.each(func(t *tracker) {
@@ -166,7 +166,7 @@ func (k *Tracking) limitTracking(l *engine.Loop, most, effort int) bool {
 	return true
 }
 
-// oneName is a note's array with one name.
+// oneName returns a RESP array that holds one key name.
 func oneName(key []byte) []byte {
 	b := make([]byte, 0, len(key)+32)
 	return resp.AppendBulk(resp.AppendArray(b, 1), key)
@@ -181,7 +181,7 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	l := k.LoopOf(w)
 	var by *tracker
 	if l != nil {
-		by = actorOn(l)
+		by = currentWriter(l)
 	}
 	if shared.Prefixes.Count.Load() != 0 {
 		pending := k.pending
@@ -189,9 +189,9 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 			pending = k.loops[l.Index].changed
 		}
 		if asked {
-			shared.Prefixes.touched(pending, key, by)
+			shared.Prefixes.recordChange(pending, key, by)
 		} else {
-			shared.Prefixes.touched(pending, key, nil)
+			shared.Prefixes.recordChange(pending, key, nil)
 		}
 	}
 	r, ok := shared.Table.take(key)
@@ -211,14 +211,14 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	})
 }
 
-// Swapped implements keyspace.Listener. As in Redis, clients must know themselves that SWAPDB makes their copies wrong.
+// Swapped implements keyspace.Listener. As in Redis, SWAPDB sends no invalidations.
 func (k *Tracking) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 
-// Loaded implements keyspace.Listener: what was there before has gone with Emptied.
+// Loaded implements keyspace.Listener. The preceding flush has already invalidated all keys.
 func (k *Tracking) Loaded(*keyspace.Worker) {}
 
-// Flushed implements keyspace.Listener: no copy of any key is true any more, as the table doesn't know databases. The
-// null that says so is that of the protocol of the session whose copies they are, even if another one receives it.
+// Flushed implements keyspace.Listener. It invalidates all keys, because the table does not distinguish databases. The
+// null in the message uses the tracking session's protocol, even if the message is redirected.
 func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 	if l := k.LoopOf(w); l != nil {
 		l.BeforeReply(func() { k.invalidateAll(l) })

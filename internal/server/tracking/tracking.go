@@ -16,20 +16,6 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// Client side caching: clients that keep copies of values are told which of them are no longer true (CLIENT TRACKING).
-//
-//	GET k by A    table: k {A}        under the lock of k's shard, as the read itself
-//	SET k by B    table: k taken      under the same lock: an earlier read is in the table, a later one is up to date
-//	                 └── note for A ──> mailbox of A's loop ──> A, behind the reply of its GET
-//
-// With BCAST nothing is remembered about reads. A client that follows a prefix gets the names of all keys with it that
-// have changed:
-//
-//	SET user:1 by B    pending of B's loop: "user:" {user:1}
-//	end of the turn       └── one note for each follower of "user:", with all names of the turn
-//
-// What a session's own command invalidates comes behind the reply of that command, in a transaction behind that of
-// EXEC.
 func (k *Tracking) trackingHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
 		"client|caching":      clientCaching,
@@ -41,7 +27,7 @@ func (k *Tracking) trackingHandlers() map[string]engine.Handler {
 
 var clientRow = cmdtable.Lookup([]byte("client"))
 
-// Tracking is what all loops share.
+// Tracking is the client-side caching state shared by all event loops.
 type Tracking struct {
 	*engine.Engine
 
@@ -50,11 +36,11 @@ type Tracking struct {
 	Prefixes prefixSet
 
 	loops   []trackingLoop
-	pending pending // keys with followed prefixes that the cron has changed
-	effort  int     // see limitTracking; written with the gate closed or inside it
+	pending pending // BCAST keys changed by the cron
+	effort  int     // eviction effort of the cron, see limitTracking; protected by the gate
 }
 
-// New makes the part for an engine, and binds its commands.
+// New returns a Tracking and registers its command handlers.
 func New(e *engine.Engine) *Tracking {
 	k := &Tracking{Engine: e, effort: trackingEffort, pending: pending{}}
 	k.Table.seed = maphash.MakeSeed()
@@ -73,8 +59,8 @@ func New(e *engine.Engine) *Tracking {
 	return k
 }
 
-// TrackingCron is the cron's part in client side caching: it tells what it has expired and evicted, and, if the table
-// of keys has more than it may, takes some out, at each turn that does not suffice more than at the last.
+// TrackingCron broadcasts the keys that the cron has expired or evicted, and shrinks the tracking table if it exceeds
+// its limit. The eviction effort grows with each run that leaves the table too large.
 func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	t := k
 	if len(t.pending) != 0 {
@@ -92,41 +78,41 @@ func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	}
 }
 
-// trackingLoop is what a loop needs for tracking. It belongs to the loop.
+// trackingLoop is the tracking state owned by one event loop.
 type trackingLoop struct {
-	changed pending // keys with followed prefixes that the turn has changed
-	behind  []*note // for the session that is being served, to come behind its reply
-	message []byte  // scratch
+	changed     pending         // BCAST keys changed in this iteration
+	afterServed []*notification // to send after the reply of the blocked client being served
+	message     []byte          // scratch
 }
 
-// tracker is a session as other threads know it: one that tracks, or that another one redirects to. The table may keep
-// it for longer than the session lives.
+// tracker is the thread-safe handle of a session that tracks keys or is a redirection target. The tracking table may
+// reference it after the session has closed.
 type tracker struct {
 	id       int64
 	tracking *Tracking
 	loop     *engine.Loop
 	mode     atomic.Pointer[trackingMode] // nil: off
-	broken   atomic.Bool                  // an invalidation found its redirection's target gone
-	gone     atomic.Bool                  // so is the session
+	broken   atomic.Bool                  // an invalidation found the redirection target closed
+	closed   atomic.Bool                  // the session is closed
 
-	// The loop's:
-	s       *engine.Session // nil once it is gone
-	caching bool            // CLIENT CACHING was given for the next command
-	after   []*note         // to come behind the reply of the command that runs
+	// The following fields belong to the session's event loop.
+	s          *engine.Session // nil once closed
+	caching    bool            // CLIENT CACHING was given for the next command
+	afterReply []*notification // to send after the reply of the running command
 }
 
-// trackingMode is what CLIENT TRACKING asked for. It does not change; another one takes its place.
+// trackingMode holds the options of CLIENT TRACKING. It is immutable once published.
 type trackingMode struct {
-	redirect *tracker // the session that gets the messages; nil: this one itself
+	redirect *tracker // the session that receives the messages; nil for no redirection
 	bcast    bool
 	optin    bool
 	optout   bool
 	noloop   bool
-	prefixes []string // that it follows with bcast, in order
+	prefixes []string // BCAST prefixes, sorted
 }
 
-// asTracker is a session's tracker, which is made if there is none. On its loop inside the gate, or with the gate
-// closed.
+// asTracker returns the session's tracker, creating it if necessary. It must be called on the session's event loop
+// inside the gate, or with the gate held exclusively.
 func (k *Tracking) asTracker(s *engine.Session) *tracker {
 	if t, ok := s.Roles.Tracking.(*tracker); ok {
 		return t
@@ -136,7 +122,7 @@ func (k *Tracking) asTracker(s *engine.Session) *tracker {
 	return t
 }
 
-// Redirection implements Reader.
+// Redirection implements engine.TrackingClient.
 func (t *tracker) Redirection() int64 {
 	switch m := t.mode.Load(); {
 	case m == nil:
@@ -148,7 +134,7 @@ func (t *tracker) Redirection() int64 {
 	}
 }
 
-// AppendFlags implements Reader.
+// AppendFlags implements engine.TrackingClient.
 func (t *tracker) AppendFlags(dst []byte) []byte {
 	m := t.mode.Load()
 	if m == nil {
@@ -164,7 +150,7 @@ func (t *tracker) AppendFlags(dst []byte) []byte {
 	return dst
 }
 
-// Bytes implements Reader.
+// Bytes implements engine.TrackingClient.
 func (t *tracker) Bytes() int64 {
 	n := int64(unsafe.Sizeof(*t))
 	if m := t.mode.Load(); m != nil {
@@ -176,7 +162,7 @@ func (t *tracker) Bytes() int64 {
 	return n
 }
 
-// clientTracking is CLIENT TRACKING ON|OFF with options; it runs with the gate closed.
+// clientTracking implements CLIENT TRACKING ON|OFF [option ...]. It runs with the gate held exclusively.
 func (k *Tracking) clientTracking(s *engine.Session, c *command.Ctx) {
 	m, ok := k.trackingOptions(c)
 	if !ok {
@@ -199,7 +185,7 @@ func (k *Tracking) clientTracking(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// trackingOptions parses CLIENT TRACKING's options; on an error, that is the reply and ok is false.
+// trackingOptions parses the options of CLIENT TRACKING. On failure it writes an error reply and ok is false.
 func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 	m = &trackingMode{}
 	for i := 3; i < len(c.Args); i++ {
@@ -240,8 +226,8 @@ func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 	return m, true
 }
 
-// conflict is the error for a mode that contradicts itself, or cannot follow old, which is nil if tracking is off; or
-// "".
+// conflict returns an error text if m is inconsistent or incompatible with the previous mode, and "" otherwise. old is
+// nil if tracking is off.
 func (m *trackingMode) conflict(old *trackingMode) string {
 	const first = " before disabling tracking for this client, and then re-enabling it with a different mode."
 	switch {
@@ -269,7 +255,7 @@ func (m *trackingMode) conflict(old *trackingMode) string {
 	return ""
 }
 
-// overlap says whether a key can have both prefixes.
+// overlap reports whether a key can have both prefixes.
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
 func overlapError(name, which, other string) string {
@@ -277,7 +263,7 @@ func overlapError(name, which, other string) string {
 		command.ErrorArg([]byte(other), len(other)) + "'. Prefixes for a single client must not overlap."
 }
 
-// start puts the session into a mode that has no conflict; the gate must be closed.
+// start enables tracking in mode m, which must have no conflict. The gate must be held exclusively.
 func (t *tracker) start(m *trackingMode) {
 	shared := t.tracking
 	old := t.mode.Load()
@@ -312,8 +298,8 @@ func StopTracking(s *engine.Session) {
 	}
 }
 
-// stop ends the session's tracking. What the table knows of it stays there until the keys change, so that it costs
-// nothing now. On the session's loop inside the gate, or with the gate closed.
+// stop disables tracking. The session's table entries are removed lazily, when their keys change. It must be called on
+// the session's event loop inside the gate, or with the gate held exclusively.
 func (t *tracker) stop() {
 	m := t.mode.Swap(nil)
 	if m == nil {
@@ -328,20 +314,20 @@ func (t *tracker) stop() {
 	shared.Clients.Add(-1)
 }
 
-// Leave implements Reader: no other session can redirect to this one any more.
+// Leave implements engine.TrackingClient. Afterwards, redirections to this session are broken.
 func (t *tracker) Leave() {
 	t.stop()
-	t.gone.Store(true)
+	t.closed.Store(true)
 	t.s = nil
 }
 
-// hookTracking makes the keyspace report changes exactly while clients may have to be told of them; with the gate
-// closed.
+// hookTracking registers k as a keyspace listener if there are tracking clients or tracked keys, and unregisters it
+// otherwise. The gate must be held exclusively.
 func (k *Tracking) hookTracking() {
 	k.Space.Listen(k, k.Clients.Load() != 0 || k.Table.Keys.Load() != 0)
 }
 
-// clientCaching is CLIENT CACHING YES|NO: whether the keys of the next command, or transaction, are remembered.
+// clientCaching implements CLIENT CACHING YES|NO, which applies to the next command or transaction.
 func clientCaching(s *engine.Session, c *command.Ctx) {
 	t, ok := s.Roles.Tracking.(*tracker)
 	if !ok {
@@ -405,7 +391,7 @@ func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// TrackKeys implements Reader.
+// TrackKeys implements engine.TrackingClient.
 func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	m, tr := t.mode.Load(), t.tracking
 	if m == nil || m.bcast || m.optin && !t.caching || m.optout && t.caching {
@@ -417,65 +403,64 @@ func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	tr.limitTracking(t.loop, tr.Cfg.TrackingTableMaxKeys, trackingEffort)
 }
 
-// Replied implements Reader.
+// Replied implements engine.TrackingClient.
 func (t *tracker) Replied() {
-	if t.s == nil { // its command has ended the session
+	if t.s == nil { // the command closed the session
 		return
 	}
-	for i, n := range t.after {
-		t.after[i] = nil
-		t.tracking.writeNote(t.s, n)
+	for i, n := range t.afterReply {
+		t.afterReply[i] = nil
+		t.tracking.writeNotification(t.s, n)
 	}
-	t.after = t.after[:0]
+	t.afterReply = t.afterReply[:0]
 	if t.caching && !t.s.InMulti() && (t.s.LastRow() == nil || t.s.LastRow().Parent != clientRow) {
-		t.caching = false // it was about this command
+		t.caching = false // CLIENT CACHING applies to one command
 	}
 }
 
-// Served implements Reader.
+// Served implements engine.TrackingClient.
 func (t *tracker) Served(l *engine.Loop) {
 	tl := &t.tracking.loops[l.Index]
-	for i, n := range tl.behind {
-		t.tracking.hand(l, n)
-		tl.behind[i] = nil
+	for i, n := range tl.afterServed {
+		t.tracking.route(l, n)
+		tl.afterServed[i] = nil
 	}
-	tl.behind = tl.behind[:0]
+	tl.afterServed = tl.afterServed[:0]
 }
 
-// note is a message about caching for one session.
-type note struct {
-	to     *tracker
-	of     *tracker // the session whose copies are out of date; nil: to itself
-	broken int64    // the ID of a redirection's target that is gone; 0: the note is about keys
-	keys   []byte   // an array of names, or null for all keys, in RESP
+// notification is an invalidation or broken-redirection message for one session.
+type notification struct {
+	to             *tracker
+	redirectedFrom *tracker // the tracking session if the message is redirected, otherwise nil
+	broken         int64    // ID of the closed redirection target; 0 for an invalidation
+	keys           []byte   // an array of names, or null for all keys, in RESP
 }
 
-// invalidate sends t, which is in mode m, that its copies of some keys are no longer true. l is the loop that runs it,
-// inside the gate, or nil for a worker that is no loop. It waits for nothing, so it may be called under the locks of
-// shards.
+// invalidate sends an invalidation for keys to t, which is in mode m. l is the calling event loop, which must be inside
+// the gate, or nil if the caller is not an event loop. invalidate never blocks, so it may be called under shard locks.
 func (k *Tracking) invalidate(l *engine.Loop, t *tracker, m *trackingMode, keys []byte) {
 	if l != nil {
-		l.DrainMailbox() // what others sent before comes before
+		l.DrainMailbox() // deliver earlier messages first
 	}
 	switch r := m.redirect; {
 	case r == nil:
-		k.hand(l, &note{to: t, keys: keys})
-	case r.gone.Load():
+		k.route(l, &notification{to: t, keys: keys})
+	case r.closed.Load():
 		k.redirectionBroken(l, t, r)
 	default:
-		k.hand(l, &note{to: r, of: t, keys: keys})
+		k.route(l, &notification{to: r, redirectedFrom: t, keys: keys})
 	}
 }
 
-// redirectionBroken tells t that the target of its messages is gone.
+// redirectionBroken notifies t that its redirection target has closed.
 func (k *Tracking) redirectionBroken(l *engine.Loop, t, target *tracker) {
 	t.broken.Store(true)
-	k.hand(l, &note{to: t, broken: target.id})
+	k.route(l, &notification{to: t, broken: target.id})
 }
 
-// actorOn is the session that changes data on a loop just now, or nil: the one that is being served, or whose command
-// runs.
-func actorOn(l *engine.Loop) *tracker {
+// currentWriter returns the tracker of the session that is changing data on l, or nil. That is the blocked client being
+// served or else the session whose command is running.
+func currentWriter(l *engine.Loop) *tracker {
 	var by engine.TrackingClient
 	switch {
 	case l.Served != nil:
@@ -487,46 +472,47 @@ func actorOn(l *engine.Loop) *tracker {
 	return t
 }
 
-// hand brings a note to the loop of its session. One for a session that is being served waits until that has its reply.
-func (k *Tracking) hand(l *engine.Loop, n *note) {
-	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) && (n.of == nil || n.of == n.to) {
+// route sends a notification to its session's event loop. A notification for the blocked client being served is delayed
+// until after that client's reply.
+func (k *Tracking) route(l *engine.Loop, n *notification) {
+	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) && (n.redirectedFrom == nil || n.redirectedFrom == n.to) {
 		tl := &k.loops[l.Index]
-		tl.behind = append(tl.behind, n)
+		tl.afterServed = append(tl.afterServed, n)
 		return
 	}
 	if n.to.loop == l {
-		k.deliverNote(n)
+		k.deliverNotification(n)
 		return
 	}
-	n.to.loop.Mail(engine.Message{Deliver: deliverNote, Arg: n}, nil, nil)
+	n.to.loop.Mail(engine.Message{Deliver: deliverNotification, Arg: n}, nil, nil)
 }
 
-func deliverNote(_ *engine.Loop, about any, _, _ []byte) {
-	n := about.(*note)
-	n.to.tracking.deliverNote(n)
+func deliverNotification(_ *engine.Loop, about any, _, _ []byte) {
+	n := about.(*notification)
+	n.to.tracking.deliverNotification(n)
 }
 
-// deliverNote gives a note to its session, on the session's loop.
-func (k *Tracking) deliverNote(n *note) {
+// deliverNotification runs on the receiving session's event loop and writes or queues the notification.
+func (k *Tracking) deliverNotification(n *notification) {
 	s, l := n.to.s, n.to.loop
 	switch {
-	case s == nil || n.of != nil && s.Closing:
-		if n.of == nil {
+	case s == nil || n.redirectedFrom != nil && s.Closing:
+		if n.redirectedFrom == nil {
 			return
 		}
-		if m := n.of.mode.Load(); m != nil && m.redirect == n.to {
-			k.redirectionBroken(l, n.of, n.to)
+		if m := n.redirectedFrom.mode.Load(); m != nil && m.redirect == n.to {
+			k.redirectionBroken(l, n.redirectedFrom, n.to)
 		}
-	case s == l.Running && !l.PushBeforeReply && (n.of == nil || n.of == n.to):
-		n.to.after = append(n.to.after, n)
+	case s == l.Running && !l.PushBeforeReply && (n.redirectedFrom == nil || n.redirectedFrom == n.to):
+		n.to.afterReply = append(n.to.afterReply, n)
 	default:
-		k.writeNote(s, n)
+		k.writeNotification(s, n)
 	}
 }
 
-// writeNote sends a note to its session. In RESP2 only one that another session redirects to, and that subscribes to
-// something, can receive it: as a message on a channel.
-func (k *Tracking) writeNote(s *engine.Session, n *note) {
+// writeNotification writes a notification to its session. In RESP2, only a redirection target in Pub/Sub mode can
+// receive it, as a message on the channel __redis__:invalidate.
+func (k *Tracking) writeNotification(s *engine.Session, n *notification) {
 	tl := &k.loops[s.Loop.Index]
 	b := tl.message[:0]
 	switch {
@@ -535,7 +521,7 @@ func (k *Tracking) writeNote(s *engine.Session, n *note) {
 		b = resp.AppendInt(b, n.broken)
 	case s.Proto == 3:
 		b = append(append(b, ">2\r\n$10\r\ninvalidate\r\n"...), n.keys...)
-	case n.of != nil && s.Class == config.ClientPubsub:
+	case n.redirectedFrom != nil && s.Class == config.ClientPubsub:
 		b = append(append(b, "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n"...), n.keys...)
 	default:
 		return

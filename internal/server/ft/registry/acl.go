@@ -38,7 +38,7 @@ func MayDelete(c *command.Ctx, ix *Index) bool {
 // MayCreate reports whether the user may run the FT.CREATE in c. The user needs access to the keys of the new index,
 // and to the keys of any index that it replaces.
 func (r *Registry) MayCreate(c *command.Ctx) bool {
-	if len(c.Args) < 3 || c.User == nil || c.User.Free() {
+	if len(c.Args) < 3 || c.User == nil || c.User.Unrestricted() {
 		return true
 	}
 	argv, replace := cutReplace(c.Args)

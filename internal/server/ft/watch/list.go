@@ -68,7 +68,7 @@ func (l *list) End(reason string) {
 	defer m.mu.Unlock()
 	m.removeWatches(l.index, func(w *watch) bool {
 		w.ended = true
-		m.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(reason))
+		m.broker.PublishEvent(nil, w.name, pubsub.Unwatch, []byte(reason))
 		return true
 	})
 }

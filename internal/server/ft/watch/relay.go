@@ -111,7 +111,7 @@ func (r *relay) subscribe(m *scatter.Node) error {
 	if err != nil {
 		return err
 	}
-	reply, err := l.Ask(r.command)
+	reply, err := l.Do(r.command)
 	if err == nil && len(reply.Elems) == 0 { // the first element must be the name of the watch
 		err = errors.New("ERR Node " + m.ID + " rejected the watch: " + reply.String())
 	}
@@ -180,6 +180,6 @@ func (r *relay) update(id, key string, matches bool) {
 		matches = matches || found
 	}
 	if event, changed := r.watch.updateLocked(key, matches); changed {
-		r.manager.broker.Tell(nil, r.watch.name, event, []byte(key))
+		r.manager.broker.PublishEvent(nil, r.watch.name, event, []byte(key))
 	}
 }

@@ -240,7 +240,7 @@ func (m *Manager) matchChange(ix *registry.Index, w *keyspace.Worker, db *keyspa
 				continue
 			}
 			if event, changed := watch.update(k.Name, matches); changed {
-				m.broker.Tell(m.LoopOf(w), watch.name, event, k.Name)
+				m.broker.PublishEvent(m.LoopOf(w), watch.name, event, k.Name)
 			}
 		}
 	})
@@ -303,5 +303,5 @@ func (m *Manager) endCostly(w *watch) {
 		return
 	}
 	w.tooCostly.Store(true)
-	m.broker.Tell(nil, w.name, pubsub.Unwatch, []byte(errTooCostly))
+	m.broker.PublishEvent(nil, w.name, pubsub.Unwatch, []byte(errTooCostly))
 }

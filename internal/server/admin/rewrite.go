@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// replaceFile has the client alone wait while a goroutine replaces a file of the operator. failed is the error reply;
-// a script, for which only DEBUG allows this, finds it in the log.
+// replaceFile runs replace in the background and blocks only the calling client until it finishes. failed builds the
+// error reply. When a script is the caller, which requires a DEBUG setting, errors appear only in the log.
 func (a *Admin) replaceFile(s *engine.Session, c *command.Ctx, replace func() error, failed func(err error) string) {
 	s.Loop.DeferReplyFunc(c, func() []byte {
 		a.files.Lock()
@@ -28,7 +28,7 @@ func (a *Admin) replaceFile(s *engine.Session, c *command.Ctx, replace func() er
 	})
 }
 
-// AwaitFiles waits, but not for long, until no file is being replaced. Later ones stay as they are: the process ends.
+// AwaitFiles is called at shutdown. It waits up to a second for a running file replacement and prevents further ones.
 func (a *Admin) AwaitFiles() {
 	locked := make(chan struct{})
 	go func() {
@@ -58,8 +58,8 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 	}, func(err error) string { return "ERR Rewriting config file: " + err.Error() })
 }
 
-// rewriteConfig replaces the configuration file, outside the gate. all says whether the new one has parameters at their
-// default, too.
+// rewriteConfig rewrites the configuration file. It must be called outside the gate. If all is set, parameters at their
+// default are written too.
 func (a *Admin) rewriteConfig(all bool) error {
 	return a.Cfg.Rewrite(func(old string) (text string, err error) {
 		err = a.WithGate(func(*keyspace.Worker) {
@@ -71,9 +71,9 @@ func (a *Admin) rewriteConfig(all bool) error {
 	})
 }
 
-// RewriteOptions is what a rewritten file says of users and roles.
+// RewriteOptions returns the user and role lines for CONFIG REWRITE.
 func (a *Admin) RewriteOptions() config.RewriteOptions {
-	return config.RewriteOptions{ACL: a.Users.Lines(false), Normal: a.Users.Normal}
+	return config.RewriteOptions{ACL: a.Users.Lines(false), Normalize: a.Users.Normalize}
 }
 
 func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {

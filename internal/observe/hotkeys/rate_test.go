@@ -8,12 +8,12 @@ import (
 // TestUses counts in windows of a second, on two loops.
 func TestUses(t *testing.T) {
 	const began = 1_700_000_000_000
-	u := NewUses(2, 100, 1, began, 7, []Used{{Name: "a"}, {Name: "b"}, {Name: "c"}})
-	loops := []*UseTally{u.NewTally(), u.NewTally()}
+	u := NewRateTracker(2, 100, 1, began, 7, []KeyRate{{Name: "a"}, {Name: "b"}, {Name: "c"}})
+	loops := []*RateTally{u.NewTally(), u.NewTally()}
 	flushes := int64(7)
 	use := func(ms int64, db int, key string, times int) {
 		for i := range times {
-			if loop := loops[i%2]; loop.Chosen() {
+			if loop := loops[i%2]; loop.ShouldSample() {
 				loop.Add(began+ms, flushes, db, []byte(key))
 			}
 		}
@@ -39,8 +39,8 @@ func TestUses(t *testing.T) {
 	use(5000, 0, "x", 4)
 	check(7000, "[]")
 
-	u = NewUses(5, 10, 2, began, 0, nil)
-	loops = []*UseTally{u.NewTally(), u.NewTally()}
+	u = NewRateTracker(5, 10, 2, began, 0, nil)
+	loops = []*RateTally{u.NewTally(), u.NewTally()}
 	flushes = 0
 	loops[0].Add(began, 0, 0, []byte("x"))
 	check(2000, "[{x 0 5}]") // one of ten in two seconds
