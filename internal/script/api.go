@@ -9,23 +9,24 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// scriptFunctions are functions of the table redis that only scripts have.
-var scriptFunctions = []named{
+// evalOnlyFunctions are the members of the redis table that are available to EVAL scripts but not to functions.
+var evalOnlyFunctions = []libraryFunc{
 	{"breakpoint", breakpoint},
 	{"debug", debugValues},
 	{"replicate_commands", func(c call) int { return c.Return(lua.True) }},
 }
 
-// breakpoint stops a script that is debugged at its next line, and says whether it is.
+// breakpoint implements redis.breakpoint. It makes the debugger stop at the next line, and returns true to Lua if the
+// script is being debugged.
 func breakpoint(c call) int {
 	if c.m.run == nil || c.m.run.Debug == nil {
 		return c.Return(lua.False)
 	}
-	c.m.run.Debug.called = true
+	c.m.run.Debug.breakpointCalled = true
 	return c.Return(lua.True)
 }
 
-// debugValues shows values in the debugger.
+// debugValues implements redis.debug, which prints its arguments in the debugger.
 func debugValues(c call) int {
 	if c.m.run == nil || c.m.run.Debug == nil {
 		return 0
@@ -35,40 +36,41 @@ func debugValues(c call) int {
 		values = append(values, describeValue(c.Arg(i), 0))
 	}
 	d := c.m.run.Debug
-	d.say("<debug> line %d: %s", d.line, strings.Join(values, ", "))
+	d.printf("<debug> line %d: %s", d.line, strings.Join(values, ", "))
 	return 0
 }
 
-// api makes the table redis.
-func (m *machine) api(server Server) *lua.Table {
+// newRedisTable builds the global table redis.
+func (m *vm) newRedisTable(server Server) *lua.Table {
 	t := lua.NewTable(0, 0)
-	m.add(t, []named{
-		{"call", func(c call) int { return command(c, true) }},
-		{"pcall", func(c call) int { return command(c, false) }},
+	m.addFunctions(t, []libraryFunc{
+		{"call", func(c call) int { return redisCall(c, true) }},
+		{"pcall", func(c call) int { return redisCall(c, false) }},
 	})
-	m.describe(t, server)
-	m.add(t, []named{{"setresp", setResp}, {"sha1hex", sha1Hex}, {"error_reply", errorReply}, {"status_reply", statusReply}, {"set_repl", setRepl}})
-	for _, place := range []struct {
+	m.addLoadTimeAPI(t, server)
+	m.addFunctions(t, []libraryFunc{{"setresp", setResp}, {"sha1hex", sha1Hex}, {"error_reply", errorReply}, {"status_reply", statusReply}, {"set_repl", setRepl}})
+	for _, target := range []struct {
 		name string
 		to   Repl
 	}{{"REPL_NONE", 0}, {"REPL_AOF", ReplAOF}, {"REPL_SLAVE", ReplReplicas}, {"REPL_REPLICA", ReplReplicas}, {"REPL_ALL", ReplAll}} {
-		t.SetField(place.name, lua.Number(float64(place.to)))
+		t.SetField(target.name, lua.Number(float64(target.to)))
 	}
-	m.add(t, []named{{"acl_check_cmd", aclCheckCommand}})
+	m.addFunctions(t, []libraryFunc{{"acl_check_cmd", aclCheckCommand}})
 	return t
 }
 
-// Server is what code is told of the server.
+// Server describes the server to scripts.
 type Server struct {
-	Redis  string // the version of Redis that it is
-	Valkey string // the version of Valkey that it is; "": it is none
+	Redis  string // the Redis version to report
+	Valkey string // the Valkey version to report; empty unless emulating Valkey
 
-	Deprecated bool // code may call getfenv, setfenv and newproxy
+	Deprecated bool // enables getfenv, setfenv and newproxy
 }
 
-// describe adds what libraries see while they are loaded, too.
-func (m *machine) describe(t *lua.Table, server Server) {
-	m.add(t, []named{{"log", log}})
+// addLoadTimeAPI adds the members of the redis table that are also available during FUNCTION LOAD: logging and version
+// information.
+func (m *vm) addLoadTimeAPI(t *lua.Table, server Server) {
+	m.addFunctions(t, []libraryFunc{{"log", log}})
 	for i, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {
 		t.SetField(name, lua.Number(float64(i)))
 	}
@@ -80,51 +82,54 @@ func (m *machine) describe(t *lua.Table, server Server) {
 	}
 }
 
-// setVersion adds a version as a text and as a number, which has a byte for each part.
-func setVersion(t *lua.Table, of, version string) {
+// setVersion adds the fields <product>_VERSION, a string, and <product>_VERSION_NUM, which has one byte per version
+// component.
+func setVersion(t *lua.Table, product, version string) {
 	number := 0
-	for part := range strings.SplitSeq(version, ".") {
-		n, _ := lua.ParseNumber(part)
+	for component := range strings.SplitSeq(version, ".") {
+		n, _ := lua.ParseNumber(component)
 		number = number<<8 | int(n)
 	}
-	t.SetField(of+"_VERSION_NUM", lua.Number(float64(number)))
-	t.SetField(of+"_VERSION", lua.String(version))
+	t.SetField(product+"_VERSION_NUM", lua.Number(float64(number)))
+	t.SetField(product+"_VERSION", lua.String(version))
 }
 
-// openScripts readies a machine for scripts.
-func (m *machine) openScripts(server Server) {
-	redis := m.api(server)
-	m.add(redis, scriptFunctions)
+// openScripts initializes the VM for EVAL scripts.
+func (m *vm) openScripts(server Server) {
+	redis := m.newRedisTable(server)
+	m.addFunctions(redis, evalOnlyFunctions)
 	m.open(redis, server)
 }
 
-// refuse raises an error as functions of the table redis do: a table, without a position in its text.
-func (c call) refuse(text string) int {
-	c.Throw(c.m.refusal(text))
+// raise raises an error in the style of the redis table's functions: an error table whose message has no source
+// position.
+func (c call) raise(text string) int {
+	c.Throw(c.m.apiError(text))
 	return 0
 }
 
-// refusal returns the table that refuse raises.
-func (m *machine) refusal(text string) lua.Value {
+// apiError returns the error table that raise throws.
+func (m *vm) apiError(text string) lua.Value {
 	if m.valkey {
-		text = valkeyWords.Replace(text)
+		text = valkeyReplacer.Replace(text)
 	}
 	return m.errorTable("ERR "+text, false)
 }
 
-// valkeyWords puts Valkey's words into the texts of errors.
-var valkeyWords = strings.NewReplacer("redis.", "server.", "this redis lib call", "this call",
+// valkeyReplacer converts Redis's error messages to Valkey's wording.
+var valkeyReplacer = strings.NewReplacer("redis.", "server.", "this redis lib call", "this call",
 	"Lua redis lib command arguments", "Command arguments")
 
-// running raises an error unless code of a script or function runs.
-func (c call) running(name string) {
+// requireRunning raises an error unless a script or function is running.
+func (c call) requireRunning(name string) {
 	if c.m.run == nil {
-		c.refuse("redis." + name + " can only be called inside a script invocation")
+		c.raise("redis." + name + " can only be called inside a script invocation")
 	}
 }
 
-// arguments returns the arguments of the call as a command line, in memory of the machine. The error is a text.
-func (c call) arguments() (args [][]byte, wrong string) {
+// arguments converts the call's arguments to command arguments, stored in the VM's scratch buffers. errMsg is empty on
+// success.
+func (c call) arguments() (args [][]byte, errMsg string) {
 	m, n := c.m, c.Len()
 	if n == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
@@ -135,7 +140,7 @@ func (c call) arguments() (args [][]byte, wrong string) {
 		if text, ok := v.AsString(); ok {
 			m.bytes = append(m.bytes, text...)
 		} else if f, ok := v.AsNumber(); ok {
-			m.bytes = num.AppendDouble(m.bytes, f+0) // minus zero becomes 0, which commands take for an integer
+			m.bytes = num.AppendDouble(m.bytes, f+0) // adding 0 turns -0 into 0, which commands accept as an integer
 		} else {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
@@ -149,43 +154,44 @@ func (c call) arguments() (args [][]byte, wrong string) {
 	return m.args, ""
 }
 
-// keepBytes is for how much a machine keeps memory from one command to the next.
-const keepBytes = 64 << 10
+// maxRetainedBytes is the largest scratch buffer that a VM retains between commands.
+const maxRetainedBytes = 64 << 10
 
-func (m *machine) dropArguments() {
-	if cap(m.bytes) > keepBytes {
+func (m *vm) trimScratch() {
+	if cap(m.bytes) > maxRetainedBytes {
 		m.bytes = nil
 	}
-	if cap(m.args) > keepBytes/32 {
+	if cap(m.args) > maxRetainedBytes/32 {
 		m.args, m.ends = nil, nil
 	}
 }
 
-// command is redis.call, or redis.pcall, which returns errors.
-func command(c call, raise bool) int {
+// redisCall implements redis.call if raise is true, and otherwise redis.pcall, which returns errors instead of raising
+// them.
+func redisCall(c call, raise bool) int {
 	m := c.m
 	if m.run == nil {
-		return c.refuse("redis.call/pcall can only be called inside a script invocation")
+		return c.raise("redis.call/pcall can only be called inside a script invocation")
 	}
-	args, wrong := c.arguments()
-	if wrong != "" {
+	args, errMsg := c.arguments()
+	if errMsg != "" {
 		if raise {
-			return c.refuse(wrong)
+			return c.raise(errMsg)
 		}
-		return c.Return(m.refusal(wrong))
+		return c.Return(m.apiError(errMsg))
 	}
 	debugger := m.run.Debug
 	if debugger != nil && debugger.step {
-		debugger.showCall(args)
+		debugger.printCall(args)
 	}
-	m.Hosting = true
+	m.InHost = true
 	reply := m.run.Host.Call(args, m.run.proto)
-	m.Hosting = false
-	m.dropArguments()
-	p := parser{m: m, in: reply}
+	m.InHost = false
+	m.trimScratch()
+	p := replyParser{m: m, in: reply}
 	v := p.value()
 	if debugger != nil && debugger.step {
-		debugger.sayShort("<reply> " + describeReply(v))
+		debugger.printTruncated("<reply> " + describeReply(v))
 	}
 	if raise && reply[0] == '-' {
 		c.Throw(v)
@@ -194,22 +200,22 @@ func command(c call, raise bool) int {
 }
 
 func aclCheckCommand(c call) int {
-	c.running("acl_check_cmd")
-	args, wrong := c.arguments()
-	if wrong != "" {
-		return c.refuse(wrong)
+	c.requireRunning("acl_check_cmd")
+	args, errMsg := c.arguments()
+	if errMsg != "" {
+		return c.raise(errMsg)
 	}
 	known, complete, allowed := c.m.run.Host.Allowed(args)
 	switch {
 	case !known:
-		return c.refuse("Invalid command passed to redis.acl_check_cmd()")
+		return c.raise("Invalid command passed to redis.acl_check_cmd()")
 	case !complete:
-		return c.refuse("Wrong number of args for redis.acl_check_cmd()")
+		return c.raise("Wrong number of args for redis.acl_check_cmd()")
 	}
 	return c.Return(lua.Bool(allowed))
 }
 
-// errorReply is redis.error_reply: a text without a code word gets ERR.
+// errorReply implements redis.error_reply. A message without an error code gets the prefix ERR.
 func errorReply(c call) int {
 	text, ok := c.Arg(1).AsString()
 	if !ok || c.Len() != 1 {
@@ -230,9 +236,9 @@ func statusReply(c call) int {
 
 func sha1Hex(c call) int {
 	if c.Len() != 1 {
-		return c.refuse("wrong number of arguments")
+		return c.raise("wrong number of arguments")
 	}
-	const block = 64 << 10 // between two of which the script can be ended
+	const block = 64 << 10 // the script can be interrupted between blocks
 	text, _ := c.text(1)
 	if len(text) <= block {
 		sum := hash([]byte(text))
@@ -250,14 +256,14 @@ func sha1Hex(c call) int {
 
 func log(c call) int {
 	if c.Len() < 2 {
-		return c.refuse("redis.log() requires two arguments or more.")
+		return c.raise("redis.log() requires two arguments or more.")
 	}
 	level, ok := c.Arg(1).ToNumber()
 	if !ok {
-		return c.refuse("First argument must be a number (log level).")
+		return c.raise("First argument must be a number (log level).")
 	}
 	if level <= -1 || level >= 4 {
-		return c.refuse("Invalid log level.")
+		return c.raise("Invalid log level.")
 	}
 	var words []string
 	for i := 2; i <= c.Len(); i++ {
@@ -269,8 +275,8 @@ func log(c call) int {
 	return 0
 }
 
-// log puts a line into the log of the host that runs the code, or of the caller that loads it.
-func (m *machine) log(level int, text string) {
+// log writes a line to the host's log or, during FUNCTION LOAD, to LoadOptions.Log.
+func (m *vm) log(level int, text string) {
 	switch {
 	case m.run != nil:
 		m.run.Host.Log(level, text)
@@ -280,28 +286,28 @@ func (m *machine) log(level int, text string) {
 }
 
 func setRepl(c call) int {
-	c.running("set_repl")
+	c.requireRunning("set_repl")
 	if c.Len() != 1 {
-		return c.refuse("redis.set_repl() requires one argument.")
+		return c.raise("redis.set_repl() requires one argument.")
 	}
 	f, _ := c.Arg(1).ToNumber()
 	to := Repl(lua.Integer(f))
 	if to&^ReplAll != 0 {
-		return c.refuse("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+		return c.raise("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	c.m.run.Host.SetRepl(to)
 	return 0
 }
 
 func setResp(c call) int {
-	c.running("setresp")
+	c.requireRunning("setresp")
 	if c.Len() != 1 {
-		return c.refuse("redis.setresp() requires one argument.")
+		return c.raise("redis.setresp() requires one argument.")
 	}
 	f, _ := c.Arg(1).ToNumber()
 	proto := int(lua.Integer(f))
 	if proto != 2 && proto != 3 {
-		return c.refuse("RESP version must be 2 or 3.")
+		return c.raise("RESP version must be 2 or 3.")
 	}
 	c.m.run.proto = proto
 	return 0

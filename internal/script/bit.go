@@ -8,29 +8,29 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// bitFunctions work on 32 bits.
-var bitFunctions = []named{
+// bitFunctions is the bit library (LuaBitOp), which operates on 32-bit integers.
+var bitFunctions = []libraryFunc{
 	{"arshift", shift(func(b, n uint32) uint32 { return uint32(int32(b) >> n) })},
 	{"band", combine(func(a, b uint32) uint32 { return a & b })},
-	{"bnot", func(c call) int { return c.giveBits(^c.bits(1)) }},
+	{"bnot", func(c call) int { return c.returnBits(^c.bits(1)) }},
 	{"bor", combine(func(a, b uint32) uint32 { return a | b })},
-	{"bswap", func(c call) int { return c.giveBits(bits.ReverseBytes32(c.bits(1))) }},
+	{"bswap", func(c call) int { return c.returnBits(bits.ReverseBytes32(c.bits(1))) }},
 	{"bxor", combine(func(a, b uint32) uint32 { return a ^ b })},
 	{"lshift", shift(func(b, n uint32) uint32 { return b << n })},
 	{"rol", shift(func(b, n uint32) uint32 { return bits.RotateLeft32(b, int(n)) })},
 	{"ror", shift(func(b, n uint32) uint32 { return bits.RotateLeft32(b, -int(n)) })},
 	{"rshift", shift(func(b, n uint32) uint32 { return b >> n })},
-	{"tobit", func(c call) int { return c.giveBits(c.bits(1)) }},
+	{"tobit", func(c call) int { return c.returnBits(c.bits(1)) }},
 	{"tohex", toHex},
 }
 
-// bits is argument i, rounded, without what lies above its lowest 32 bits.
+// bits returns the low 32 bits of argument i, rounded to an integer.
 func (c call) bits(i int) uint32 {
-	const magic = 1<<52 + 1<<51 // adding it moves the integer to the lowest bits of the mantissa
+	const magic = 1<<52 + 1<<51 // adding this moves the integer part to the low bits of the mantissa
 	return uint32(math.Float64bits(c.Number(i) + magic))
 }
 
-func (c call) giveBits(b uint32) int {
+func (c call) returnBits(b uint32) int {
 	return c.ReturnNumber(float64(int32(b)))
 }
 
@@ -40,15 +40,15 @@ func combine(f func(a, b uint32) uint32) function {
 		for i := c.Len(); i > 1; i-- {
 			b = f(b, c.bits(i))
 		}
-		return c.giveBits(b)
+		return c.returnBits(b)
 	}
 }
 
 func shift(f func(b, n uint32) uint32) function {
-	return func(c call) int { return c.giveBits(f(c.bits(1), c.bits(2)&31)) }
+	return func(c call) int { return c.returnBits(f(c.bits(1), c.bits(2)&31)) }
 }
 
-// toHex is bit.tohex(b [, digits]); with a negative number they are upper case.
+// toHex implements bit.tohex(b [, digits]). A negative digit count selects uppercase.
 func toHex(c call) int {
 	b, digits, layout := c.bits(1), 8, "%0*x"
 	if c.Len() > 1 {

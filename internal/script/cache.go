@@ -12,91 +12,92 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Script is a script of EVAL, compiled.
+// Script is a compiled EVAL script.
 type Script struct {
-	SHA1  string // in hexadecimal digits
+	SHA1  string // hexadecimal
 	Flags Flags
 
-	// Confined says that the script touches no data but the keys that it was given, and ends soon, whatever its
-	// arguments are.
-	Confined bool
+	// KeyScoped is true if static analysis shows that the script, for any arguments, accesses only the keys in KEYS and
+	// finishes quickly. Such a script can run concurrently with other commands.
+	KeyScoped bool
 
-	Body  string // its text
+	Body  string // source code
 	proto *lua.Proto
 
-	used atomic.Int64 // when it ran last, as a number of cache.uses; or one of the following
+	lastUsed atomic.Int64 // value of cache.lruClock at the last run, or pinned or wasEvicted
 }
 
-// bytes is what a script takes.
+// bytes returns the memory accounted to the script.
 func (s *Script) bytes() int64 { return entryBytes + int64(len(s.Body)) }
 
-func (s *Script) wasEvicted() bool { return s.used.Load() == wasEvicted }
+func (s *Script) wasEvicted() bool { return s.lastUsed.Load() == wasEvicted }
 
-// What Script.used is for a script that is not in cache.evictable.
+// Values of Script.lastUsed for scripts that are not in cache.evictable.
 const (
-	staysLoaded = 0  // SCRIPT LOAD has loaded it: clients count on it
-	wasEvicted  = -1 // clients that still use it have to load it again
+	pinned     = 0  // loaded by SCRIPT LOAD, so it is never evicted
+	wasEvicted = -1 // must be loaded again before use
 )
 
-// maxEvalScripts is how many scripts are kept that only EVAL has loaded. Clients that put values into the text of a
-// script make a new one with each call.
+// maxEvalScripts is the maximum number of cached scripts that were loaded only by EVAL. Without a limit, clients that
+// embed values in the script source would grow the cache with every call.
 const maxEvalScripts = 500
 
-// cache has the scripts. Interpreters load scripts beside each other; all else needs the gate to be closed.
+// cache is the script cache. Scripts loaded by EVAL are evicted in LRU order. Interpreters may look up and load scripts
+// concurrently; all other operations require the gate to be held exclusively.
 type cache struct {
-	loading   sync.Mutex // of the following
-	scripts   map[string]*Script
-	evictable []*Script // loaded by EVAL, in no order
-	texts     int64     // bytes of the scripts
-	evalBytes int64     // what evictable takes
-	mostBytes int64     // for that; 0: any
+	mu           sync.Mutex // guards the following fields
+	scripts      map[string]*Script
+	evictable    []*Script // scripts loaded only by EVAL, unordered
+	sourceBytes  int64     // total source length of all scripts
+	evalBytes    int64     // memory accounted to the evictable scripts
+	maxEvalBytes int64     // limit for evalBytes; 0 means unlimited
 
-	uses         atomic.Int64 // how often another script than before was run
+	lruClock     atomic.Int64 // advances whenever a different script runs
 	evicted      atomic.Int64
-	evictedBytes atomic.Int64 // of all that were ever evicted
+	evictedBytes atomic.Int64 // cumulative size of all evicted scripts
 }
 
-// Flush forgets all scripts.
+// Flush removes all scripts from the cache and resets their interpreters.
 func (e *Engine) Flush() {
-	e.scripts, e.evictable, e.texts, e.evalBytes, e.json = map[string]*Script{}, nil, 0, 0, newJSONConfig()
+	e.scripts, e.evictable, e.sourceBytes, e.evalBytes, e.json = map[string]*Script{}, nil, 0, 0, newJSONConfig()
 	for _, i := range e.interpreters {
-		i.machine, i.known, i.last = nil, nil, nil
+		i.vm, i.local, i.last = nil, nil, nil
 	}
 }
 
-// Count is the number of scripts.
+// Count returns the number of cached scripts.
 func (e *Engine) Count() int { return len(e.scripts) }
 
-// Evicted is how many scripts had to make room for others since ResetStats.
+// Evicted returns the number of scripts evicted since the last ResetStats.
 func (e *Engine) Evicted() int64 { return e.evicted.Load() }
 
-// ResetStats sets Evicted back.
+// ResetStats resets the eviction counter.
 func (e *Engine) ResetStats() { e.evicted.Store(0) }
 
-// LimitEval sets how many bytes the scripts that only EVAL has loaded may take together, but for the one that ran last;
-// 0 is no limit.
+// LimitEval limits the total size in bytes of the scripts loaded only by EVAL; 0 means unlimited. The most recently
+// used script is kept even if it exceeds the limit.
 func (e *Engine) LimitEval(bytes int64) {
-	e.mostBytes = bytes
-	e.makeRoom(0, 0)
+	e.maxEvalBytes = bytes
+	e.reserve(0, 0)
 }
 
-// Find returns the script with that SHA1, in any case, or nil.
+// Find returns the script with the given SHA1, ignoring case, or nil.
 func (c *cache) Find(sha []byte) *Script {
 	digits, ok := lowerHash(sha)
 	if !ok {
 		return nil
 	}
-	c.loading.Lock()
-	defer c.loading.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	return c.scripts[string(digits[:])]
 }
 
-// Load is SCRIPT LOAD: it returns the script with that text, which stays until Flush, and compiles it if it is new. The
-// error is the reply.
+// Load implements SCRIPT LOAD. It returns the script for body, compiling it if necessary, and pins it in the cache
+// until Flush. The error text is the reply for the client.
 func (e *Engine) Load(body []byte) (*Script, error) { return e.load(body, true) }
 
-// load returns the script with that text and compiles it if it is new. One that does not stay may be evicted.
-func (e *Engine) load(body []byte, stays bool) (*Script, error) {
+// load returns the script for body, compiling it if necessary. Unless pin is true, the script may be evicted.
+func (e *Engine) load(body []byte, pin bool) (*Script, error) {
 	sum := hash(body)
 	s := e.Find(sum[:])
 	if s == nil {
@@ -105,83 +106,83 @@ func (e *Engine) load(body []byte, stays bool) (*Script, error) {
 			return nil, err
 		}
 	}
-	return e.keep(s, stays), nil
+	return e.insert(s, pin), nil
 }
 
-// compile makes a script out of its text. The error is the reply.
+// compile compiles a script. The error text is the reply for the client.
 func (e *Engine) compile(sha, body string) (*Script, error) {
 	flags, shebang, err := ParseFlags([]byte(body))
 	if err != nil {
 		return nil, err
 	}
 	s := &Script{SHA1: sha, Flags: flags, Body: body}
-	// The end of the first line stays: so lines have the numbers that their author knows.
+	// Keep the newline after the shebang, so that line numbers match the original source.
 	if s.proto, err = lua.Compile(body[shebang:], "@user_script"); err != nil {
 		return nil, fmt.Errorf("ERR Error compiling script (new function): %w", err)
 	}
-	s.Confined = confined(s.proto, e.keysOf)
+	s.KeyScoped = isKeyScoped(s.proto, e.keyRange)
 	return s, nil
 }
 
-// keep puts a script into the cache, unless it is there, and returns that which is there.
-func (c *cache) keep(s *Script, stays bool) *Script {
-	c.loading.Lock()
-	defer c.loading.Unlock()
+// insert adds s to the cache unless a script with the same SHA1 is present, and returns the cached script.
+func (c *cache) insert(s *Script, pin bool) *Script {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if first := c.scripts[s.SHA1]; first != nil {
-		if stays && first.used.Swap(staysLoaded) != staysLoaded {
-			c.notEvictable(first)
+		if pin && first.lastUsed.Swap(pinned) != pinned {
+			c.removeEvictable(first)
 		}
 		return first
 	}
-	if stays {
-		s.used.Store(staysLoaded)
+	if pin {
+		s.lastUsed.Store(pinned)
 	} else {
-		c.makeRoom(1, s.bytes())
-		s.used.Store(c.uses.Add(1))
+		c.reserve(1, s.bytes())
+		s.lastUsed.Store(c.lruClock.Add(1))
 		c.evictable = append(c.evictable, s)
 		c.evalBytes += s.bytes()
 	}
 	c.scripts[s.SHA1] = s
-	c.texts += int64(len(s.Body))
+	c.sourceBytes += int64(len(s.Body))
 	return s
 }
 
-func (c *cache) notEvictable(s *Script) {
+func (c *cache) removeEvictable(s *Script) {
 	i := slices.Index(c.evictable, s)
 	c.evictable = slices.Delete(c.evictable, i, i+1)
 	c.evalBytes -= s.bytes()
 }
 
-// makeRoom evicts scripts of EVAL until there is room for as many more of so many bytes. c.loading is locked, or the
-// gate is closed.
-func (c *cache) makeRoom(more int, bytes int64) {
-	for len(c.evictable)+more > maxEvalScripts || c.mostBytes != 0 && c.evalBytes+bytes > c.mostBytes {
-		if len(c.evictable)+more <= 1 {
-			return // that which ran last may be larger than all room
+// reserve evicts scripts until there is capacity for n more scripts with the given total size. The caller must hold
+// c.mu or hold the gate exclusively.
+func (c *cache) reserve(n int, bytes int64) {
+	for len(c.evictable)+n > maxEvalScripts || c.maxEvalBytes != 0 && c.evalBytes+bytes > c.maxEvalBytes {
+		if len(c.evictable)+n <= 1 {
+			return // the most recent script is kept even if it exceeds the limit
 		}
 		c.evict()
 	}
 }
 
-// evict evicts the script of EVAL that was not used for longest.
+// evict evicts the least recently used evictable script.
 func (c *cache) evict() {
-	oldest := slices.MinFunc(c.evictable, func(a, b *Script) int { return cmp.Compare(a.used.Load(), b.used.Load()) })
-	oldest.used.Store(wasEvicted)
-	c.notEvictable(oldest)
+	oldest := slices.MinFunc(c.evictable, func(a, b *Script) int { return cmp.Compare(a.lastUsed.Load(), b.lastUsed.Load()) })
+	oldest.lastUsed.Store(wasEvicted)
+	c.removeEvictable(oldest)
 	delete(c.scripts, oldest.SHA1)
-	c.texts -= int64(len(oldest.Body))
+	c.sourceBytes -= int64(len(oldest.Body))
 	c.evicted.Add(1)
 	c.evictedBytes.Add(oldest.bytes())
 }
 
-// use notes that a script runs.
-func (c *cache) use(s *Script) {
-	if last := s.used.Load(); last > 0 && last != c.uses.Load() {
-		s.used.CompareAndSwap(last, c.uses.Add(1)) // or it has just been evicted, or is to stay
+// touch marks s as the most recently used script.
+func (c *cache) touch(s *Script) {
+	if last := s.lastUsed.Load(); last > 0 && last != c.lruClock.Load() {
+		s.lastUsed.CompareAndSwap(last, c.lruClock.Add(1)) // may fail if s was just evicted or pinned
 	}
 }
 
-// lowerHash is a SHA1 in lower case; ok is false if it can't be one.
+// lowerHash converts a hexadecimal SHA1 to lowercase. ok is false if its length is wrong.
 func lowerHash(sha []byte) (digits [2 * sha1.Size]byte, ok bool) {
 	if len(sha) != len(digits) {
 		return digits, false
@@ -195,7 +196,7 @@ func lowerHash(sha []byte) (digits [2 * sha1.Size]byte, ok bool) {
 	return digits, true
 }
 
-// hash is the SHA1 of a text in hexadecimal digits.
+// hash returns the SHA1 of text in hexadecimal.
 func hash(text []byte) (digits [2 * sha1.Size]byte) {
 	sum := sha1.Sum(text)
 	hex.Encode(digits[:], sum[:])

@@ -42,8 +42,8 @@ func TestEviction(t *testing.T) {
 	for i := range 10 * maxEvalScripts {
 		eval(t, a, &fakeHost{}, number(2000+i))
 	}
-	if len(a.known) > 3*maxEvalScripts {
-		t.Errorf("an interpreter remembers %d scripts", len(a.known))
+	if len(a.local) > 3*maxEvalScripts {
+		t.Errorf("an interpreter remembers %d scripts", len(a.local))
 	}
 }
 
@@ -62,8 +62,8 @@ func TestEvictionByBytes(t *testing.T) {
 	for n := range 30 {
 		run(n, limit/10)
 	}
-	if e.Count() != 1+9 || e.Evicted() != 21 || len(i.known) > 9+10 {
-		t.Errorf("%d scripts, %d evicted, an interpreter remembers %d", e.Count(), e.Evicted(), len(i.known))
+	if e.Count() != 1+9 || e.Evicted() != 21 || len(i.local) > 9+10 {
+		t.Errorf("%d scripts, %d evicted, an interpreter remembers %d", e.Count(), e.Evicted(), len(i.local))
 	}
 	e.LimitEval(limit / 4)
 	if e.Count() != 1+2 {

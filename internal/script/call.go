@@ -4,57 +4,58 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// call is one call of a function of Redis's library.
+// call is one invocation of a function in Redis's Lua library.
 type call struct {
 	lua.Call
-	m *machine
+	m *vm
 }
 
-// function is a function of the library: it pushes its results and returns their number.
+// function is a library function. It pushes its results and returns their count.
 type function func(c call) int
 
-// named is a field of a table of the library. Lists of them are in the order in which Redis adds them, which is the one
-// that pairs shows.
-type named struct {
+// libraryFunc is a named library function. Lists of them are in Redis's registration order, which affects the iteration
+// order of pairs.
+type libraryFunc struct {
 	name string
 	f    function
 }
 
-func (m *machine) function(f function) lua.Value {
+func (m *vm) function(f function) lua.Value {
 	return lua.NewFunction(func(c lua.Call) int { return f(call{c, m}) }).Value()
 }
 
-// add gives a table functions.
-func (m *machine) add(t *lua.Table, list []named) {
+// addFunctions adds the functions in list to t.
+func (m *vm) addFunctions(t *lua.Table, list []libraryFunc) {
 	for _, n := range list {
 		t.SetField(n.name, m.function(n.f))
 	}
 }
 
-// library makes a table of functions.
-func (m *machine) library(list []named) *lua.Table {
+// library returns a new table containing the functions in list.
+func (m *vm) library(list []libraryFunc) *lua.Table {
 	t := lua.NewTable(0, 0)
-	m.add(t, list)
+	m.addFunctions(t, list)
 	return t
 }
 
-// text is argument i if it is a string or number.
+// text returns argument i as a string; ok is false unless it is a string or a number.
 func (c call) text(i int) (text string, ok bool) { return c.Arg(i).ToString() }
 
-// returnScratch returns a text that was written into the machine's scratch, which is not kept if it is large.
+// returnScratch pushes out, which was built in the VM's scratch buffer, as the result. A small buffer is copied and
+// reused; a large one is handed over to the string.
 func (c call) returnScratch(out []byte) int {
 	c.m.scratch = out
-	if cap(out) > keepBytes {
+	if cap(out) > maxRetainedBytes {
 		c.m.scratch = nil
 		return c.ReturnBytes(out)
 	}
 	return c.Return(c.m.Bytes(out))
 }
 
-// Limits of the library, as those of PUC-Rio's.
+// Limits of the library. They mirror the limits in package lua.
 const (
-	maxResults = 8000      // that one call returns
-	maxText    = 512 << 20 // bytes of a string
+	maxResults   = 8000      // values returned by one call
+	maxStringLen = 512 << 20 // bytes
 
-	errNotEnough = "not enough memory"
+	errNoMemory = "not enough memory"
 )

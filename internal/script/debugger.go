@@ -11,98 +11,101 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Debugger stops a script at its lines and takes commands from the client that debugs it: SCRIPT DEBUG.
+// Debugger is the Lua debugger behind SCRIPT DEBUG (LDB in Redis). It pauses a script between lines and executes the
+// client's debugger commands.
 type Debugger struct {
-	// Talk sends lines and waits for a command. ok is false if the client is gone: then the script runs to its end.
-	Talk func(lines []string) (command []string, ok bool)
+	// Exchange sends lines to the client and waits for the next command. ok is false if the client has disconnected;
+	// the script then runs to completion.
+	Exchange func(lines []string) (command []string, ok bool)
 
-	source  []string
-	breaks  []int
-	line    int  // at which the script is
-	step    bool // stop at the next line, and show commands with their replies
-	called  bool // redis.breakpoint was called
-	talking bool // a command is being run: its code is not debugged
-	began   time.Time
-	longest time.Duration // that it runs without stopping; 0: without end
-	most    int           // bytes of a value that are shown; 0: all
-	hinted  bool          // that this can be changed
-	lines   []string      // to be sent
+	source           []string
+	breakpoints      []int
+	line             int  // current line
+	step             bool // stop at the next line, and show Redis commands and their replies
+	breakpointCalled bool // redis.breakpoint was called
+	inREPL           bool // a debugger command is executing; its Lua code is not traced
+	began            time.Time
+	timeout          time.Duration // stop after running this long without a pause; 0 means never
+	maxLen           int           // maximum bytes shown per value; 0 means unlimited
+	hinted           bool          // the hint about maxlen is no longer needed
+	lines            []string      // pending output
 }
 
 const (
-	maxBreaks    = 64
-	shownBytes   = 256
-	leastShown   = 60
-	linesAround  = 5
-	shownDepth   = 10
-	debuggedFile = "user_script"
+	maxBreakpoints = 64
+	defaultMaxLen  = 256
+	minMaxLen      = 60
+	contextLines   = 5
+	maxPrintDepth  = 10
+	debuggedFile   = "user_script"
 )
 
-// NewDebugger debugs a script, which stops before its first line, and later where it has run for too long.
-func NewDebugger(body string, longest time.Duration, talk func([]string) ([]string, bool)) *Debugger {
+// NewDebugger returns a debugger for the script source body. The script stops before its first line, and whenever it
+// has run for timeout without stopping.
+func NewDebugger(body string, timeout time.Duration, exchange func([]string) ([]string, bool)) *Debugger {
 	return &Debugger{
-		Talk: talk, source: strings.Split(strings.TrimRight(body, "\r\n"), "\n"), step: true, most: shownBytes, longest: longest, began: time.Now(),
+		Exchange: exchange, source: strings.Split(strings.TrimRight(body, "\r\n"), "\n"), step: true, maxLen: defaultMaxLen, timeout: timeout, began: time.Now(),
 	}
 }
 
-// End returns the lines that are still to be sent when the script has ended.
+// End returns the remaining output after the script has finished.
 func (d *Debugger) End() []string { return append(d.lines, "<endsession>") }
 
-func (d *Debugger) say(format string, args ...any) {
+func (d *Debugger) printf(format string, args ...any) {
 	d.lines = append(d.lines, fmt.Sprintf(format, args...))
 }
 
-// sayShort is say for what may be long.
-func (d *Debugger) sayShort(text string) {
-	if d.most == 0 || len(text) <= d.most {
+// printTruncated queues a line of output, truncated to maxLen.
+func (d *Debugger) printTruncated(text string) {
+	if d.maxLen == 0 || len(text) <= d.maxLen {
 		d.lines = append(d.lines, text)
 		return
 	}
-	d.lines = append(d.lines, text[:d.most]+" ...")
+	d.lines = append(d.lines, text[:d.maxLen]+" ...")
 	if !d.hinted {
 		d.hinted = true
-		d.say("<hint> The above reply was trimmed. Use 'maxlen 0' to disable trimming.")
+		d.printf("<hint> The above reply was trimmed. Use 'maxlen 0' to disable trimming.")
 	}
 }
 
-// debug is called before each line of a script that is debugged.
-func (m *machine) debug(t *lua.Thread, source string, line int) {
+// onLine is the trace hook, called before each line of a script that is being debugged.
+func (m *vm) onLine(t *lua.Thread, source string, line int) {
 	d := m.run.Debug
-	if d == nil || d.talking || source != debuggedFile {
+	if d == nil || d.inREPL || source != debuggedFile {
 		return
 	}
 	m.thread = t
 	d.line = line
 	reason := "step over"
 	switch {
-	case d.called:
+	case d.breakpointCalled:
 		reason = "redis.breakpoint() called"
-	case slices.Contains(d.breaks, line):
+	case slices.Contains(d.breakpoints, line):
 		reason = "break point"
 	case d.step:
-	case d.longest > 0 && time.Since(d.began) > d.longest:
+	case d.timeout > 0 && time.Since(d.began) > d.timeout:
 		reason = "timeout reached, infinite loop?"
 	default:
 		return
 	}
-	d.step, d.called = false, false
-	d.say("* Stopped at %d, stop reason = %s", line, reason)
-	d.saySource(line)
-	m.converse(d)
+	d.step, d.breakpointCalled = false, false
+	d.printf("* Stopped at %d, stop reason = %s", line, reason)
+	d.printSourceLine(line)
+	m.repl(d)
 	d.began = time.Now()
 }
 
-// converse runs commands until one lets the script go on.
-func (m *machine) converse(d *Debugger) {
-	d.talking = true
-	defer func() { d.talking = false }()
+// repl executes debugger commands until one of them resumes the script.
+func (m *vm) repl(d *Debugger) {
+	d.inREPL = true
+	defer func() { d.inREPL = false }()
 	for {
 		lines := d.lines
 		d.lines = nil
-		command, ok := d.Talk(lines)
+		command, ok := d.Exchange(lines)
 		if !ok {
-			d.step, d.breaks = false, nil
-			m.run.Debug = nil // now it is a script like others, which can be slow and be killed
+			d.step, d.breakpoints = false, nil
+			m.run.Debug = nil // continue as a normal script, which can be killed
 			return
 		}
 		name, args := strings.ToLower(command[0]), command[1:]
@@ -123,32 +126,32 @@ func (m *machine) converse(d *Debugger) {
 		case "a":
 			m.thread.Throw(m.errorTable("ERR script aborted for user request", false))
 		default:
-			m.answer(d, name, args)
+			m.runDebuggerCommand(d, name, args)
 		}
 	}
 }
 
-// answer runs a command that leaves the script where it is.
-func (m *machine) answer(d *Debugger, name string, args []string) {
+// runDebuggerCommand executes a debugger command that does not resume the script.
+func (m *vm) runDebuggerCommand(d *Debugger, name string, args []string) {
 	switch {
 	case name == "h":
 		d.lines = append(d.lines, debuggerHelp...)
 	case name == "t":
 		m.trace(d)
 	case name == "m":
-		d.limit(args)
+		d.setMaxLen(args)
 	case name == "b":
-		d.setBreaks(args)
+		d.setBreakpoints(args)
 	case name == "e":
 		m.evaluate(d, strings.Join(args, " "))
 	case name == "r" && len(args) > 0:
 		m.runCommand(d, args)
 	case name == "p" && len(args) == 1:
-		m.printOne(d, args[0])
+		m.printVariable(d, args[0])
 	case name == "p":
 		m.printLocals(d)
 	case name == "l":
-		around, context := d.line, linesAround
+		around, context := d.line, contextLines
 		if len(args) > 0 {
 			if n, _ := strconv.Atoi(args[0]); n > 0 {
 				around = n
@@ -161,88 +164,88 @@ func (m *machine) answer(d *Debugger, name string, args []string) {
 	case name == "w":
 		d.list(1, len(d.source))
 	case m.valkey:
-		d.say("<error> Unknown debugger command or wrong number of arguments.")
+		d.printf("<error> Unknown debugger command or wrong number of arguments.")
 	default:
-		d.say("<error> Unknown Redis Lua debugger command or wrong number of arguments.")
+		d.printf("<error> Unknown Redis Lua debugger command or wrong number of arguments.")
 	}
 }
 
 func (d *Debugger) list(from, to int) {
 	for line := max(from, 1); line <= min(to, len(d.source)); line++ {
-		d.saySource(line)
+		d.printSourceLine(line)
 	}
 }
 
-func (d *Debugger) saySource(line int) {
+func (d *Debugger) printSourceLine(line int) {
 	mark := []byte("   ")
 	if line == d.line {
 		copy(mark, "->")
 	}
-	if slices.Contains(d.breaks, line) {
+	if slices.Contains(d.breakpoints, line) {
 		mark[2] = '#'
 	}
 	text := "<out of range source code line>"
 	if line >= 1 && line <= len(d.source) {
 		text = d.source[line-1]
 	}
-	d.say("%s%-3d %s", mark, line, text)
+	d.printf("%s%-3d %s", mark, line, text)
 }
 
-func (d *Debugger) limit(args []string) {
+func (d *Debugger) setMaxLen(args []string) {
 	if len(args) == 1 {
 		d.hinted = true
-		d.most, _ = strconv.Atoi(args[0])
-		if d.most != 0 {
-			d.most = max(d.most, leastShown)
+		d.maxLen, _ = strconv.Atoi(args[0])
+		if d.maxLen != 0 {
+			d.maxLen = max(d.maxLen, minMaxLen)
 		}
 	}
-	if d.most == 0 {
-		d.say("<value> replies are unlimited.")
+	if d.maxLen == 0 {
+		d.printf("<value> replies are unlimited.")
 	} else {
-		d.say("<value> replies are truncated at %d bytes.", d.most)
+		d.printf("<value> replies are truncated at %d bytes.", d.maxLen)
 	}
 }
 
-func (d *Debugger) setBreaks(args []string) {
+func (d *Debugger) setBreakpoints(args []string) {
 	if len(args) == 0 {
-		if len(d.breaks) == 0 {
-			d.say("No breakpoints set. Use 'b <line>' to add one.")
+		if len(d.breakpoints) == 0 {
+			d.printf("No breakpoints set. Use 'b <line>' to add one.")
 			return
 		}
-		d.say("%d breakpoints set:", len(d.breaks))
-		for _, line := range d.breaks {
-			d.saySource(line)
+		d.printf("%d breakpoints set:", len(d.breakpoints))
+		for _, line := range d.breakpoints {
+			d.printSourceLine(line)
 		}
 	}
 	for _, arg := range args {
 		line, err := strconv.Atoi(arg)
-		at := slices.Index(d.breaks, max(line, -line))
+		at := slices.Index(d.breakpoints, max(line, -line))
 		switch {
 		case err != nil:
-			d.say("Invalid argument:'%s'", arg)
+			d.printf("Invalid argument:'%s'", arg)
 		case line == 0:
-			d.breaks = nil
-			d.say("All breakpoints removed.")
+			d.breakpoints = nil
+			d.printf("All breakpoints removed.")
 		case line < 0 && at >= 0:
-			d.breaks = slices.Delete(d.breaks, at, at+1)
-			d.say("Breakpoint removed.")
+			d.breakpoints = slices.Delete(d.breakpoints, at, at+1)
+			d.printf("Breakpoint removed.")
 		case line < 0:
-			d.say("No breakpoint in the specified line.")
-		case len(d.breaks) == maxBreaks:
-			d.say("Too many breakpoints set.")
+			d.printf("No breakpoint in the specified line.")
+		case len(d.breakpoints) == maxBreakpoints:
+			d.printf("Too many breakpoints set.")
 		case line > len(d.source):
-			d.say("Wrong line number.")
+			d.printf("Wrong line number.")
 		default:
 			if at < 0 {
-				d.breaks = append(d.breaks, line)
+				d.breakpoints = append(d.breakpoints, line)
 			}
 			d.list(line-1, line+1)
 		}
 	}
 }
 
-// trace shows where the running functions were called.
-func (m *machine) trace(d *Debugger) {
+// trace prints a backtrace.
+func (m *vm) trace(d *Debugger) {
 	from := "In"
 	for level := 0; ; level++ {
 		source, line, ok := m.thread.Where(level)
@@ -254,44 +257,44 @@ func (m *machine) trace(d *Debugger) {
 			if name == "" {
 				name = "top level"
 			}
-			d.say("%s %s:", from, name)
-			d.saySource(line)
+			d.printf("%s %s:", from, name)
+			d.printSourceLine(line)
 		}
 		from = "From"
 	}
 }
 
-// evaluate runs code that sees globals only, and shows its value.
-func (m *machine) evaluate(d *Debugger, code string) {
+// evaluate runs code, which can access only global variables, and prints its value.
+func (m *vm) evaluate(d *Debugger, code string) {
 	p, err := lua.Compile("return "+code, "@ldb_eval")
 	if err != nil {
 		if p, err = lua.Compile(code, "@ldb_eval"); err != nil {
-			d.say("<error> %s", err)
+			d.printf("<error> %s", err)
 			return
 		}
 	}
 	v, failed := m.thread.Run(m.Bind(p))
 	if failed != nil {
-		text, _ := failureText(failed.Value)
-		d.say("<error> %s", strings.TrimPrefix(text, "ERR "))
+		text, _ := errorText(failed.Value)
+		d.printf("<error> %s", strings.TrimPrefix(text, "ERR "))
 		return
 	}
-	d.sayShort("<retval> " + describeValue(v, 0))
+	d.printTruncated("<retval> " + describeValue(v, 0))
 }
 
-// runCommand runs a command of Redis; it shows itself.
-func (m *machine) runCommand(d *Debugger, args []string) {
+// runCommand runs a Redis command. Step mode is enabled meanwhile, so that the command and its reply are printed.
+func (m *vm) runCommand(d *Debugger, args []string) {
 	values := make([]lua.Value, len(args))
 	for i, a := range args {
 		values[i] = lua.String(a)
 	}
 	d.step = true
-	_, _ = m.thread.Run(m.function(func(c call) int { return command(c, false) }).AsFunction(), values...)
+	_, _ = m.thread.Run(m.function(func(c call) int { return redisCall(c, false) }).AsFunction(), values...)
 	d.step = false
 }
 
-// showCall shows a command that the script runs while it is looked at step by step.
-func (d *Debugger) showCall(args [][]byte) {
+// printCall prints a Redis command that the script runs in step mode.
+func (d *Debugger) printCall(args [][]byte) {
 	text := "<redis>"
 	for i, a := range args {
 		if i == 10 {
@@ -303,7 +306,7 @@ func (d *Debugger) showCall(args [][]byte) {
 	d.lines = append(d.lines, text)
 }
 
-func (m *machine) printOne(d *Debugger, name string) {
+func (m *vm) printVariable(d *Debugger, name string) {
 	for level := 0; ; level++ {
 		locals, ok := m.thread.Locals(level)
 		if !ok {
@@ -311,31 +314,31 @@ func (m *machine) printOne(d *Debugger, name string) {
 		}
 		for _, l := range locals {
 			if l.Name == name {
-				d.sayShort("<value> " + describeValue(l.Value, 0))
+				d.printTruncated("<value> " + describeValue(l.Value, 0))
 				return
 			}
 		}
 	}
 	if name == "KEYS" || name == "ARGV" {
-		d.sayShort("<value> " + describeValue(m.Globals.Field(name), 0))
+		d.printTruncated("<value> " + describeValue(m.Globals.Field(name), 0))
 		return
 	}
-	d.say("No such variable.")
+	d.printf("No such variable.")
 }
 
-func (m *machine) printLocals(d *Debugger) {
+func (m *vm) printLocals(d *Debugger) {
 	locals, _ := m.thread.Locals(0)
 	for _, l := range locals {
-		d.sayShort("<value> " + l.Name + " = " + describeValue(l.Value, 0))
+		d.printTruncated("<value> " + l.Name + " = " + describeValue(l.Value, 0))
 	}
 	if len(locals) == 0 {
-		d.say("No local variables in the current context.")
+		d.printf("No local variables in the current context.")
 	}
 }
 
-// describeValue is a value as the debugger shows it.
+// describeValue formats a Lua value for the debugger.
 func describeValue(v lua.Value, depth int) string {
-	if depth == shownDepth {
+	if depth == maxPrintDepth {
 		return "<max recursion level reached! Nested table?>"
 	}
 	switch v.Type() {
@@ -365,7 +368,7 @@ func describeValue(v lua.Value, depth int) string {
 	return v.String()
 }
 
-// describeReply is a command's reply as the debugger shows it.
+// describeReply formats a command's reply for the debugger.
 func describeReply(v lua.Value) string {
 	t := v.AsTable()
 	if t == nil {
@@ -384,8 +387,8 @@ func describeReply(v lua.Value) string {
 	for i := 1; i <= t.Len(); i++ {
 		list = append(list, describeReply(t.Index(i)))
 	}
-	if len(list) == 0 && size(t) != 0 {
-		return describeValue(v, 0) // a type of RESP3
+	if len(list) == 0 && countEntries(t) != 0 {
+		return describeValue(v, 0) // a RESP3 type
 	}
 	return "[" + strings.Join(list, ",") + "]"
 }

@@ -1,16 +1,18 @@
-// Package script runs scripts of EVAL and libraries of functions for FCALL. It knows Redis's library for Lua, and
-// nothing of sessions or keys: the caller hands over a [Host], which runs the script's commands.
+// Package script implements Redis's Lua environment on top of package lua: the EVAL script cache, function libraries
+// for FCALL, the redis table, the cjson, cmsgpack, struct and bit libraries, conversion between RESP and Lua values,
+// and the debugger. It corresponds to script_lua.c and function_lua.c in Redis. It does not depend on sessions or the
+// keyspace; the caller supplies a [Host] that executes the script's commands.
 //
-//	Engine ── scripts by SHA1 ──────── Interpreters ── machine   a lua.State with Redis's globals: redis, cjson, ...
-//	   └───── libraries, functions ──────────────────── machine
+//	Engine ── scripts by SHA1 ──────── Interpreters ── vm   a lua.State with Redis's globals: redis, cjson, ...
+//	   └───── libraries, functions ─────────────────── vm
 //	                                      │  redis.call(...)              ▲
-//	                                      ▼  arguments                    │ reply, as bytes of the protocol
+//	                                      ▼  arguments                    │ RESP-encoded reply
 //	                                     Host  (the server)
 //
-// The globals and all tables of the library are sealed, so a script leaves nothing behind; functions keep their local
-// variables from one call to the next.
+// The globals and all library tables are read-only, so no state survives from one script to the next. The local
+// variables of a function library persist between calls.
 //
-// An Engine is used by one goroutine at a time. The server runs scripts with its gate closed. Confined scripts
-// (confined.go) may run beside each other, each event loop having an [Interpreter]. Meanwhile the Engine is not
-// changed, except that scripts are loaded.
+// In general an Engine is not safe for concurrent use, and the server holds the gate exclusively while a script runs.
+// The exception is key-scoped scripts (keyscope.go), which may run concurrently, each on its event loop's own
+// [Interpreter]. While they run, the only permitted change to the Engine is loading scripts.
 package script

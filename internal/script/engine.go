@@ -5,78 +5,78 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Host is the server as running code sees it.
+// Host is the interface through which a running script accesses the server.
 type Host interface {
-	// Call runs a command and returns its reply in a version of the protocol. It may be an error, which is also how the
-	// host refuses a command. The arguments are the host's until it returns, the reply is the caller's until the next
-	// call.
+	// Call executes a command and returns its reply, encoded in RESP version proto. A rejected command yields an error
+	// reply. args is valid only until Call returns, and reply is valid until the next call.
 	Call(args [][]byte, proto int) (reply []byte)
-	// Allowed says whether there is such a command, whether it has as many arguments as it needs, and whether the
-	// client's user may run it.
-	Allowed(args [][]byte) (known, complete, allowed bool)
-	// SetRepl says where changes go from now on.
+	// Allowed reports whether the command exists, whether its argument count is valid, and whether the client's ACL
+	// user may run it.
+	Allowed(args [][]byte) (counted, complete, allowed bool)
+	// SetRepl sets the propagation targets of subsequent writes.
 	SetRepl(to Repl)
-	// Log puts a line into the server's log, if it logs that level: 0 debug, 1 verbose, 2 notice, 3 warning.
+	// Log writes a line to the server log at the given level: 0 debug, 1 verbose, 2 notice, 3 warning.
 	Log(level int, text string)
-	// Interrupt is called every fraction of a millisecond and says whether the code has to end.
+	// Interrupt is called several times per millisecond. It reports whether the script has been killed.
 	Interrupt() (killed bool)
-	// Error replies an error: its code word, a space and the text. known says that the statistics have it already.
-	Error(text string, known bool)
+	// Error sends an error reply. text consists of an error code, a space and a message. counted is true if the error
+	// is already included in the error statistics.
+	Error(text string, counted bool)
 }
 
-// Repl says where the changes of a script go.
+// Repl is the set of targets to which a script's writes are propagated; see redis.set_repl.
 type Repl int
 
-// The places.
+// Propagation targets.
 const (
 	ReplAOF      Repl = 1
 	ReplReplicas Repl = 2
 	ReplAll           = ReplAOF | ReplReplicas
 )
 
-// Run is one run of a script or function.
+// Run is one invocation of a script or function.
 type Run struct {
 	Host Host
-	Keys [][]byte // both are used until the run ends, and copied where the code keeps them
+	Keys [][]byte // Keys and Args must stay valid until the run ends; they are copied if the code can retain them
 	Args [][]byte
-	Out  *resp.Writer // for the reply
+	Out  *resp.Writer // receives the reply
 
-	Debug *Debugger // nil: the script runs without being stopped
+	Debug *Debugger // nil unless the script is being debugged
 
-	name  string // of the script or function, for errors
-	proto int    // of replies to the code
+	name  string // SHA1 or function name, for error messages
+	proto int    // RESP version of the replies to redis.call
 }
 
-// Engine has the scripts, the libraries of functions, and the interpreter of functions.
+// Engine holds the script cache, the function libraries and the VM that runs functions.
 type Engine struct {
-	server  func() Server
-	keysOf  KeysOf
-	collate func(a, b string) int
-	random  random      // of all interpreters
-	json    *jsonConfig // of all scripts: a script that changes it does so for the others, too, as in Redis
+	server   func() Server
+	keyRange KeyRangeFunc
+	collate  func(a, b string) int
+	random   random      // shared by all VMs
+	json     *jsonConfig // shared by all scripts; as in Redis, a change affects later scripts
 
 	cache
 	interpreters []*Interpreter
 
 	*Libraries
-	functions *machine
+	functions *vm
 }
 
-// New returns an engine without scripts and libraries. server is asked when an interpreter begins. Without keysOf no
-// script is Confined. collate compares texts for < and table.sort; nil compares their bytes.
-func New(server func() Server, keysOf KeysOf, collate func(a, b string) int) *Engine {
-	e := &Engine{server: server, keysOf: keysOf, collate: collate, random: unseeded, json: newJSONConfig()}
+// New returns an empty engine. server is called whenever a VM is created. If keyRange is nil, no script is KeyScoped.
+// collate compares strings for < and table.sort; if it is nil, they are compared bytewise.
+func New(server func() Server, keyRange KeyRangeFunc, collate func(a, b string) int) *Engine {
+	e := &Engine{server: server, keyRange: keyRange, collate: collate, random: unseeded, json: newJSONConfig()}
 	e.Libraries = newLibraries()
 	e.scripts = map[string]*Script{}
-	e.startFunctions()
+	e.resetFunctionVM()
 	return e
 }
 
-// startFunctions makes the interpreter of functions.
-func (e *Engine) startFunctions() {
-	e.functions = newMachine(&e.random, newJSONConfig(), e.collate)
+// resetFunctionVM creates a new VM for functions.
+func (e *Engine) resetFunctionVM() {
+	e.functions = newVM(&e.random, newJSONConfig(), e.collate)
 	e.functions.openFunctions(e.server())
-	e.functions.Kept = func(yield func(*lua.Function) bool) {
+	e.functions.Roots = func(yield func(*lua.Function) bool) {
 		for _, f := range e.Libraries.functions {
 			if !yield(f.fn) {
 				return
@@ -85,49 +85,50 @@ func (e *Engine) startFunctions() {
 	}
 }
 
-// Clear forgets all libraries, and what they have left in their interpreter.
+// Clear removes all libraries and discards the state of their VM.
 func (e *Engine) Clear() {
 	if e.LibraryCount() != 0 {
 		e.Libraries.Clear()
-		e.startFunctions()
+		e.resetFunctionVM()
 	}
 }
 
-// execute calls a function and replies what it returns.
-func (m *machine) execute(r *Run, fn *lua.Function, args ...lua.Value) {
+// execute calls fn and writes its result or error as the reply.
+func (m *vm) execute(r *Run, fn *lua.Function, args ...lua.Value) {
 	r.proto = 2
 	m.run = r
 	if r.Debug != nil {
-		m.Trace = m.debug
+		m.Trace = m.onLine
 	}
 	result, err := m.call(fn, args...)
 	if err != nil {
-		r.replyFailure(err.Value, m.failed, m.Ended())
+		r.replyError(err.Value, m.errorPos, m.AbortReason())
 	} else {
 		r.reply(result, 0)
 	}
 	m.run, m.Trace = nil, nil
 }
 
-// Memory is what the engine takes, in bytes: the texts of scripts and libraries, and what their interpreters hold (VM).
+// Memory is the engine's memory usage in bytes. Scripts and Functions count source code and per-entry overhead; the VM
+// fields count Lua values.
 type Memory struct {
 	Scripts, ScriptsVM     int64
 	Functions, FunctionsVM int64
 }
 
-// entryBytes is a script, library or function beside its texts.
+// entryBytes is the estimated overhead of a script, library or function, excluding its source.
 const entryBytes = 200
 
-// Memory measures what the engine takes.
+// Memory returns the engine's memory usage.
 func (e *Engine) Memory() Memory {
 	m := Memory{
-		Scripts:     e.texts + entryBytes*int64(len(e.scripts)),
+		Scripts:     e.sourceBytes + entryBytes*int64(len(e.scripts)),
 		Functions:   e.Libraries.bytes + entryBytes*int64(len(e.Libraries.libraries)+len(e.Libraries.functions)),
 		FunctionsVM: int64(e.functions.Memory()),
 	}
 	for _, i := range e.interpreters {
-		if i.machine != nil {
-			m.ScriptsVM += int64(i.machine.Memory())
+		if i.vm != nil {
+			m.ScriptsVM += int64(i.vm.Memory())
 		}
 	}
 	return m

@@ -8,11 +8,11 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// Flags are what a script or function says of itself.
+// Flags are the flags that a script or function declares, such as no-writes.
 type Flags uint8
 
-// The flags. Declared says that there was a first line with flags, or that it is a function: then the absence of a flag
-// counts too.
+// Script flags. Declared is set for functions and for scripts with a shebang line. The absence of another flag is
+// meaningful only if Declared is set.
 const (
 	NoWrites Flags = 1 << iota
 	AllowOOM
@@ -33,7 +33,7 @@ var flagNames = []struct {
 	{AllowCrossSlot, "allow-cross-slot-keys"},
 }
 
-// Names are the flags that are set, by name.
+// Names returns the names of the flags that are set.
 func (f Flags) Names() (names []string) {
 	for _, n := range flagNames {
 		if f&n.flag != 0 {
@@ -43,8 +43,8 @@ func (f Flags) Names() (names []string) {
 	return names
 }
 
-// flagNamed is the flag of that name, or 0.
-func flagNamed(name string) Flags {
+// flagByName returns the flag with the given name, or 0.
+func flagByName(name string) Flags {
 	for _, n := range flagNames {
 		if n.name == name {
 			return n.flag
@@ -53,8 +53,8 @@ func flagNamed(name string) Flags {
 	return 0
 }
 
-// ParseFlags reads the first line of a script, "#!lua flags=no-writes,allow-oom", which is length bytes long, or 0 if
-// the script has none. The error is the reply.
+// ParseFlags parses the shebang line of a script, such as "#!lua flags=no-writes,allow-oom". length is the length of
+// that line in bytes, or 0 if there is none. The error text is the reply for the client.
 func ParseFlags(body []byte) (flags Flags, length int, err error) {
 	if !bytes.HasPrefix(body, []byte("#!")) {
 		return 0, 0, nil
@@ -77,7 +77,7 @@ func ParseFlags(body []byte) (flags Flags, length int, err error) {
 			return 0, 0, fmt.Errorf("ERR Unknown lua shebang option: %s", word)
 		}
 		for name := range strings.SplitSeq(names, ",") {
-			flag := flagNamed(name)
+			flag := flagByName(name)
 			if flag == 0 && names != "" {
 				return 0, 0, fmt.Errorf("ERR Unexpected flag in script shebang: %s", name)
 			}

@@ -6,21 +6,21 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Interpreter runs scripts of an engine, one at a time. Several of them may run beside each other, and load scripts, if
-// these are Confined.
+// Interpreter runs an engine's scripts, one at a time. Different interpreters may load scripts and run KeyScoped
+// scripts concurrently.
 type Interpreter struct {
 	engine  *Engine
-	machine *machine          // nil: it has run nothing since the last Flush
-	known   map[string]*bound // scripts that it has met, by SHA1; some may have been evicted
-	most    int               // of known, before it forgets those
-	evicted int64             // evictedBytes when it last did
-	last    *bound            // will be asked for again
+	vm      *vm                     // created on first use and discarded by Flush
+	local   map[string]*boundScript // lock-free local cache, by SHA1; may contain evicted scripts
+	pruneAt int                     // size of local at which evicted scripts are pruned
+	evicted int64                   // the engine's evictedBytes at the last pruning
+	last    *boundScript            // the most recently used script
 }
 
-// bound is a script with its function in one interpreter.
-type bound struct {
+// boundScript is a script and its closure in one interpreter.
+type boundScript struct {
 	*Script
-	fn *lua.Function // nil: it has not run there
+	fn *lua.Function // nil until the script first runs
 }
 
 // NewInterpreter returns an interpreter for the engine's scripts.
@@ -30,7 +30,7 @@ func (e *Engine) NewInterpreter() *Interpreter {
 	return i
 }
 
-// Find is [Engine.Find].
+// Find is like [Engine.Find] but checks the interpreter's local cache first.
 func (i *Interpreter) Find(sha []byte) *Script {
 	if i.last != nil && i.last.SHA1 == string(sha) && !i.last.wasEvicted() {
 		return i.last.Script
@@ -39,15 +39,15 @@ func (i *Interpreter) Find(sha []byte) *Script {
 	if !ok {
 		return nil
 	}
-	if b := i.known[string(digits[:])]; b != nil && !b.wasEvicted() {
+	if b := i.local[string(digits[:])]; b != nil && !b.wasEvicted() {
 		i.last = b
 		return b.Script
 	}
-	return i.meet(i.engine.Find(digits[:]))
+	return i.remember(i.engine.Find(digits[:]))
 }
 
-// Load returns the script with that text and compiles it if it is new. It may be evicted; see [Engine.Load]. The error
-// is the reply.
+// Load returns the script for body, compiling it if necessary. Unlike [Engine.Load], it does not pin the script in the
+// cache. The error text is the reply for the client.
 func (i *Interpreter) Load(body []byte) (*Script, error) {
 	if i.last != nil && i.last.Body == string(body) && !i.last.wasEvicted() {
 		return i.last.Script, nil
@@ -57,52 +57,52 @@ func (i *Interpreter) Load(body []byte) (*Script, error) {
 		return s, nil
 	}
 	s, err := i.engine.load(body, false)
-	return i.meet(s), err
+	return i.remember(s), err
 }
 
-// maxForgotten is about how many bytes of scripts that were evicted an interpreter may keep from the garbage collector.
-const maxForgotten = 1 << 20
+// maxStaleBytes is the approximate limit on the size of the evicted scripts that a local cache keeps alive.
+const maxStaleBytes = 1 << 20
 
-// meet remembers a script, which may be nil.
-func (i *Interpreter) meet(s *Script) *Script {
+// remember adds s to the local cache, unless s is nil, and returns s.
+func (i *Interpreter) remember(s *Script) *Script {
 	if s == nil {
 		return nil
 	}
-	if i.known == nil {
-		i.known = map[string]*bound{}
+	if i.local == nil {
+		i.local = map[string]*boundScript{}
 	}
 	evicted := i.engine.evictedBytes.Load()
-	if len(i.known) >= i.most || evicted-i.evicted > maxForgotten {
-		maps.DeleteFunc(i.known, func(_ string, b *bound) bool { return b.wasEvicted() })
-		i.most, i.evicted = 2*len(i.known)+maxEvalScripts, evicted
+	if len(i.local) >= i.pruneAt || evicted-i.evicted > maxStaleBytes {
+		maps.DeleteFunc(i.local, func(_ string, b *boundScript) bool { return b.wasEvicted() })
+		i.pruneAt, i.evicted = 2*len(i.local)+maxEvalScripts, evicted
 	}
-	i.last = &bound{Script: s}
-	i.known[s.SHA1] = i.last
+	i.last = &boundScript{Script: s}
+	i.local[s.SHA1] = i.last
 	return s
 }
 
-// Eval runs a script and replies what it returns.
+// Eval runs a script and writes its reply to r.Out.
 //
-// Nothing that a script makes outlives it: its globals and the library are sealed. So the next script gets the same
-// memory, and the texts in KEYS and ARGV lie where the command's arguments do.
+// The globals and the library are read-only, so no value that a script creates outlives the run. The next script can
+// therefore reuse the same memory, and the strings in KEYS and ARGV can point directly at the command's arguments.
 func (i *Interpreter) Eval(s *Script, r *Run) {
 	if i.last == nil || i.last.Script != s {
-		i.meet(s)
+		i.remember(s)
 	}
-	i.engine.use(s)
-	b, m := i.last, i.machine
+	i.engine.touch(s)
+	b, m := i.last, i.vm
 	if m == nil {
-		m = newMachine(&i.engine.random, i.engine.json, i.engine.collate)
+		m = newVM(&i.engine.random, i.engine.json, i.engine.collate)
 		m.openScripts(i.engine.server())
-		i.machine = m
+		i.vm = m
 	}
 	if b.fn == nil {
 		b.fn = m.Bind(b.proto)
 	}
-	b.fn.SetEnv(m.Globals) // a run before may have changed that by setfenv
+	b.fn.SetEnv(m.Globals) // a previous run may have called setfenv
 	r.name = b.SHA1
 	m.Recycle()
-	m.Globals.SetField("KEYS", m.TextList(r.Keys).Value())
-	m.Globals.SetField("ARGV", m.TextList(r.Args).Value())
+	m.Globals.SetField("KEYS", m.StringList(r.Keys).Value())
+	m.Globals.SetField("ARGV", m.StringList(r.Args).Value())
 	m.execute(r, b.fn)
 }

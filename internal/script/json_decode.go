@@ -9,25 +9,26 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// jsonDecoder reads JSON token by token. Positions in errors count from one.
+// jsonDecoder is the recursive-descent parser behind cjson.decode. Positions in error messages are 1-based.
 type jsonDecoder struct {
 	c     call
 	cfg   *jsonConfig
 	in    string
-	at    int
+	pos   int
 	depth int
 
-	token jsonToken
-	begin int       // of the token
-	value lua.Value // of a string, number, bool or null
-	wrong string    // what is wrong with a token that is none
-	texts textCache
+	token  jsonToken
+	begin  int       // start offset of the current token
+	value  lua.Value // value of a string, number, boolean or null token
+	errMsg string    // description of an invalid token
+	texts  stringCache
 }
 
-// textCache has the last short texts that were read: the objects of a list mostly have the same keys.
-type textCache [64]lua.Value
+// stringCache is a direct-mapped cache of short decoded strings. It saves allocations because the objects in an array
+// usually have the same keys.
+type stringCache [64]lua.Value
 
-func (t *textCache) value(m *machine, text string) lua.Value {
+func (t *stringCache) value(m *vm, text string) lua.Value {
 	if len(text) == 0 || len(text) > 32 {
 		return m.Text(text)
 	}
@@ -42,12 +43,12 @@ func (t *textCache) value(m *machine, text string) lua.Value {
 type jsonToken uint8
 
 const (
-	noToken jsonToken = iota
+	invalidToken jsonToken = iota
 	objectBegin
 	objectEnd
 	arrayBegin
 	arrayEnd
-	textToken
+	stringToken
 	numberToken
 	boolToken
 	nullToken
@@ -55,17 +56,17 @@ const (
 	commaToken
 	endToken
 	blankToken
-	longToken // one of several characters, or none
+	literalToken // the first byte of a string, number or keyword; not yet validated
 )
 
-// jsonTokens are the names of tokens in errors.
-var jsonTokens = [...]string{
-	objectBegin: "T_OBJ_BEGIN", objectEnd: "T_OBJ_END", arrayBegin: "T_ARR_BEGIN", arrayEnd: "T_ARR_END", textToken: "T_STRING",
+// jsonTokenNames holds the token names used in error messages.
+var jsonTokenNames = [...]string{
+	objectBegin: "T_OBJ_BEGIN", objectEnd: "T_OBJ_END", arrayBegin: "T_ARR_BEGIN", arrayEnd: "T_ARR_END", stringToken: "T_STRING",
 	numberToken: "T_NUMBER", boolToken: "T_BOOLEAN", nullToken: "T_NULL", colonToken: "T_COLON", commaToken: "T_COMMA", endToken: "T_END",
 }
 
-// jsonBytes are the tokens that bytes begin.
-var jsonBytes = func() (tokens [256]jsonToken) {
+// jsonTokenByByte maps the first byte of a token to its kind.
+var jsonTokenByByte = func() (tokens [256]jsonToken) {
 	for i, token := range map[byte]jsonToken{
 		'{': objectBegin, '}': objectEnd, '[': arrayBegin, ']': arrayEnd, ':': colonToken, ',': commaToken, 0: endToken,
 	} {
@@ -75,7 +76,7 @@ var jsonBytes = func() (tokens [256]jsonToken) {
 		tokens[b] = blankToken
 	}
 	for _, b := range []byte("fiInNt\"+-0123456789") {
-		tokens[b] = longToken
+		tokens[b] = literalToken
 	}
 	return tokens
 }()
@@ -89,7 +90,7 @@ func decodeJSON(c call, cfg *jsonConfig) lua.Value {
 		c.Fail("JSON parser does not support UTF-16 or UTF-32")
 	}
 	d.next()
-	v := d.read()
+	v := d.parseValue()
 	d.next()
 	if d.token != endToken {
 		d.fail("the end")
@@ -98,18 +99,18 @@ func decodeJSON(c call, cfg *jsonConfig) lua.Value {
 }
 
 func (d *jsonDecoder) fail(expected string) {
-	found := jsonTokens[d.token]
-	if d.token == noToken {
-		found = d.wrong
+	found := jsonTokenNames[d.token]
+	if d.token == invalidToken {
+		found = d.errMsg
 	}
 	d.c.Fail("Expected %s but found %s at character %d", expected, found, d.begin+1)
 }
 
-// read returns the value that begins with the present token.
-func (d *jsonDecoder) read() lua.Value {
+// parseValue parses the value that starts at the current token.
+func (d *jsonDecoder) parseValue() lua.Value {
 	d.c.Work(1)
 	switch d.token {
-	case textToken, numberToken, boolToken, nullToken:
+	case stringToken, numberToken, boolToken, nullToken:
 		return d.value
 	case objectBegin:
 		return d.object()
@@ -120,31 +121,31 @@ func (d *jsonDecoder) read() lua.Value {
 	return lua.Value{}
 }
 
-// table makes a table. It lies on the stack until it is part of another one, so that its memory is counted.
-func (d *jsonDecoder) table() *lua.Table {
+// beginTable creates a table and keeps it on the Lua stack until endTable, so that memory accounting can reach it.
+func (d *jsonDecoder) beginTable() *lua.Table {
 	d.depth++
 	if d.depth > d.cfg.decodeDepth || d.depth > maxResults/2 {
-		d.c.Fail("Found too many nested data structures (%d) at character %d", d.depth, d.at)
+		d.c.Fail("Found too many nested data structures (%d) at character %d", d.depth, d.pos)
 	}
 	t := d.c.m.NewTable(0, 0)
 	d.c.Push(t.Value())
 	return t
 }
 
-func (d *jsonDecoder) finish(t *lua.Table) lua.Value {
+func (d *jsonDecoder) endTable(t *lua.Table) lua.Value {
 	d.depth--
 	d.c.Pop()
 	return t.Value()
 }
 
 func (d *jsonDecoder) object() lua.Value {
-	t := d.table()
+	t := d.beginTable()
 	d.next()
 	if d.token == objectEnd {
-		return d.finish(t)
+		return d.endTable(t)
 	}
 	for {
-		if d.token != textToken {
+		if d.token != stringToken {
 			d.fail("object key string")
 		}
 		k := d.value
@@ -153,10 +154,10 @@ func (d *jsonDecoder) object() lua.Value {
 			d.fail("colon")
 		}
 		d.next()
-		t.Set(k, d.read())
+		t.Set(k, d.parseValue())
 		d.next()
 		if d.token == objectEnd {
-			return d.finish(t)
+			return d.endTable(t)
 		}
 		if d.token != commaToken {
 			d.fail("comma or object end")
@@ -166,16 +167,16 @@ func (d *jsonDecoder) object() lua.Value {
 }
 
 func (d *jsonDecoder) array() lua.Value {
-	t := d.table()
+	t := d.beginTable()
 	if d.cfg.markArrays {
-		t.SetMetatable(arrayMark)
+		t.SetMetatable(arrayMetatable)
 	}
 	for n := 1; ; n++ {
 		d.next()
 		if n == 1 && d.token == arrayEnd {
 			break
 		}
-		t.SetIndex(n, d.read())
+		t.SetIndex(n, d.parseValue())
 		d.next()
 		if d.token == arrayEnd {
 			break
@@ -184,68 +185,68 @@ func (d *jsonDecoder) array() lua.Value {
 			d.fail("comma or array end")
 		}
 	}
-	return d.finish(t)
+	return d.endTable(t)
 }
 
-// next reads the next token.
+// next scans the next token.
 func (d *jsonDecoder) next() {
-	for ; ; d.at++ {
-		d.begin = d.at
-		if d.at == len(d.in) {
+	for ; ; d.pos++ {
+		d.begin = d.pos
+		if d.pos == len(d.in) {
 			d.token = endToken
 			return
 		}
-		d.token = jsonBytes[d.in[d.at]]
+		d.token = jsonTokenByByte[d.in[d.pos]]
 		if d.token != blankToken {
 			break
 		}
 	}
 	switch d.token {
-	case noToken:
-		d.none("invalid token")
+	case invalidToken:
+		d.setInvalid("invalid token")
 	case endToken:
-	case longToken:
-		d.long()
+	case literalToken:
+		d.scanLiteral()
 	default:
-		d.at++
+		d.pos++
 	}
 }
 
-// long reads a token of several characters.
-func (d *jsonDecoder) long() {
-	first, rest := d.in[d.at], d.in[d.at:]
+// scanLiteral scans a string, a number or a keyword.
+func (d *jsonDecoder) scanLiteral() {
+	first, rest := d.in[d.pos], d.in[d.pos:]
 	switch {
 	case first == '"':
-		d.text()
+		d.scanString()
 	case first == '-' || first >= '0' && first <= '9':
 		if !d.cfg.decodeInvalid && invalidNumber(rest) {
-			d.none("invalid number")
+			d.setInvalid("invalid number")
 			return
 		}
-		d.number()
+		d.scanNumber()
 	case strings.HasPrefix(rest, "true"):
-		d.word(boolToken, lua.True, 4)
+		d.setToken(boolToken, lua.True, 4)
 	case strings.HasPrefix(rest, "false"):
-		d.word(boolToken, lua.False, 5)
+		d.setToken(boolToken, lua.False, 5)
 	case strings.HasPrefix(rest, "null"):
-		d.word(nullToken, lua.Null, 4)
+		d.setToken(nullToken, lua.Null, 4)
 	case d.cfg.decodeInvalid && invalidNumber(rest):
-		d.number()
+		d.scanNumber()
 	default:
-		d.none("invalid token")
+		d.setInvalid("invalid token")
 	}
 }
 
-func (d *jsonDecoder) word(token jsonToken, v lua.Value, length int) {
+func (d *jsonDecoder) setToken(token jsonToken, v lua.Value, length int) {
 	d.token, d.value = token, v
-	d.at += length
+	d.pos += length
 }
 
-func (d *jsonDecoder) none(wrong string) {
-	d.token, d.wrong, d.begin = noToken, wrong, d.at
+func (d *jsonDecoder) setInvalid(errMsg string) {
+	d.token, d.errMsg, d.begin = invalidToken, errMsg, d.pos
 }
 
-// invalidNumber says that a text begins with what C takes for a number and JSON does not.
+// invalidNumber reports whether text starts with a number that C accepts but JSON does not.
 func invalidNumber(text string) bool {
 	if text[0] == '+' {
 		return true
@@ -257,93 +258,92 @@ func invalidNumber(text string) bool {
 	return strings.HasPrefix(text, "inf") || strings.HasPrefix(text, "nan")
 }
 
-// numberStart is the longest beginning of a text that C's strtod takes for a number.
-var numberStart = func() *regexp.Regexp {
+// numberPrefix matches the longest prefix that C's strtod accepts as a number.
+var numberPrefix = func() *regexp.Regexp {
 	re := regexp.MustCompile(`(?i)^[-+]?(inf(inity)?|nan(\([0-9a-z_]*\))?|` +
 		`0x([0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(p[-+]?[0-9]+)?|([0-9]+\.?[0-9]*|\.[0-9]+)(e[-+]?[0-9]+)?)`)
 	re.Longest()
 	return re
 }()
 
-// number reads the longest text that is a number.
-func (d *jsonDecoder) number() {
-	rest := d.in[d.at:]
+// scanNumber scans the longest prefix that is a number.
+func (d *jsonDecoder) scanNumber() {
+	rest := d.in[d.pos:]
 	n := 0
 	for n < len(rest) && (rest[n] >= '0' && rest[n] <= '9' || rest[n]|0x20 >= 'a' && rest[n]|0x20 <= 'z' ||
 		strings.IndexByte("+-._()", rest[n]) >= 0) {
 		n++
 	}
 	f, ok := lua.ParseNumber(rest[:n])
-	if !ok { // not all of this is one
-		n = len(numberStart.FindString(rest))
+	if !ok { // only a shorter prefix can be a number
+		n = len(numberPrefix.FindString(rest))
 		f, ok = lua.ParseNumber(rest[:n])
 	}
 	if !ok {
-		d.none("invalid number")
+		d.setInvalid("invalid number")
 		return
 	}
-	d.word(numberToken, lua.Number(f), n)
+	d.setToken(numberToken, lua.Number(f), n)
 }
 
-// text reads a string.
-func (d *jsonDecoder) text() {
-	d.at++
-	from := d.at
-	var out []byte // what lies before from, once there was an escape
-	for ; d.at < len(d.in); d.at++ {
-		if d.at%(64<<10) == 0 { // a text can be long
+// scanString scans a string.
+func (d *jsonDecoder) scanString() {
+	d.pos++
+	from := d.pos
+	var out []byte // the decoded content before from; nil until the first escape
+	for ; d.pos < len(d.in); d.pos++ {
+		if d.pos%(64<<10) == 0 { // allow interruption in long strings
 			d.c.Work(1000)
 		}
-		switch d.in[d.at] {
+		switch d.in[d.pos] {
 		case '"':
-			part := d.in[from:d.at]
-			d.at++
-			d.token = textToken
+			chunk := d.in[from:d.pos]
+			d.pos++
+			d.token = stringToken
 			if out == nil {
-				d.value = d.texts.value(d.c.m, part)
+				d.value = d.texts.value(d.c.m, chunk)
 			} else {
-				d.value = d.c.m.Bytes(append(out, part...))
+				d.value = d.c.m.Bytes(append(out, chunk...))
 			}
 			return
 		case '\\':
-			var wrong string
-			out, wrong = d.escape(append(out, d.in[from:d.at]...))
-			if wrong != "" {
-				d.none(wrong)
+			var errMsg string
+			out, errMsg = d.escape(append(out, d.in[from:d.pos]...))
+			if errMsg != "" {
+				d.setInvalid(errMsg)
 				return
 			}
-			from = d.at
-			d.at--
+			from = d.pos
+			d.pos--
 		case 0:
-			d.none("unexpected end of string")
+			d.setInvalid("unexpected end of string")
 			return
 		}
 	}
-	d.none("unexpected end of string")
+	d.setInvalid("unexpected end of string")
 }
 
-// escape appends what an escape stands for.
-func (d *jsonDecoder) escape(out []byte) (_ []byte, wrong string) {
+// escape decodes the escape sequence at the current offset and appends the result to out.
+func (d *jsonDecoder) escape(out []byte) (_ []byte, errMsg string) {
 	const names, bytes = `"\/btnfr`, "\"\\/\b\t\n\f\r"
-	if d.at+1 < len(d.in) {
-		if i := strings.IndexByte(names, d.in[d.at+1]); i >= 0 {
-			d.at += 2
+	if d.pos+1 < len(d.in) {
+		if i := strings.IndexByte(names, d.in[d.pos+1]); i >= 0 {
+			d.pos += 2
 			return append(out, bytes[i]), ""
 		}
-		if d.in[d.at+1] == 'u' {
-			r, length := unicodeEscape(d.in[d.at:])
+		if d.in[d.pos+1] == 'u' {
+			r, length := unicodeEscape(d.in[d.pos:])
 			if length == 0 {
 				return out, "invalid unicode escape code"
 			}
-			d.at += length
+			d.pos += length
 			return utf8.AppendRune(out, r), ""
 		}
 	}
 	return out, "invalid escape code"
 }
 
-// unicodeEscape reads \uXXXX, or two of them that stand for one character; length is 0 if that is not what the text
-// begins with.
+// unicodeEscape decodes the \uXXXX escape or surrogate pair at the start of text. length is 0 if the escape is invalid.
 func unicodeEscape(text string) (r rune, length int) {
 	r, ok := fourDigits(text)
 	if !ok || r&0xfc00 == 0xdc00 {

@@ -13,27 +13,27 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// Libraries are libraries of functions, and the functions by name. Values are not changed once they are in here, so
-// that a copy of the maps is a copy of everything.
+// Libraries is a set of function libraries, with an index of their functions by name. A library is immutable once
+// added, so cloning the maps copies the set.
 type Libraries struct {
 	libraries map[string]*Library
-	functions map[string]*Function // by name in lower case
-	bytes     int64                // of the libraries' texts
+	functions map[string]*Function // keyed by lowercase name
+	bytes     int64                // total length of the libraries' source code
 }
 
-// Library is a library of functions.
+// Library is a function library, as loaded by FUNCTION LOAD.
 type Library struct {
 	Name      string
-	Code      string // with its first line
+	Code      string // source code, including the shebang line
 	Functions []*Function
 }
 
 // Function is a function that FCALL can call.
 type Function struct {
-	Name        string
-	Description string
-	Described   bool // there is a description, if an empty one
-	Flags       Flags
+	Name           string
+	Description    string
+	HasDescription bool // distinguishes an empty description from none
+	Flags          Flags
 
 	fn *lua.Function
 }
@@ -42,21 +42,21 @@ func newLibraries() *Libraries {
 	return &Libraries{libraries: map[string]*Library{}, functions: map[string]*Function{}}
 }
 
-// EngineName is the name of the only language.
+// EngineName is the name of the only scripting engine.
 const EngineName = "LUA"
 
-// All are all libraries by name.
+// All returns all libraries, sorted by name.
 func (l *Libraries) All() []*Library {
 	return slices.SortedFunc(maps.Values(l.libraries), func(a, b *Library) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// LibraryCount and FunctionCount are the numbers of libraries and functions.
+// LibraryCount returns the number of libraries.
 func (l *Libraries) LibraryCount() int { return len(l.libraries) }
 
-// FunctionCount is the number of functions.
+// FunctionCount returns the number of functions.
 func (l *Libraries) FunctionCount() int { return len(l.functions) }
 
-// Function is the function of that name, in any case, or nil.
+// Function returns the function with the given name, ignoring case, or nil.
 func (l *Libraries) Function(name []byte) *Function { return l.functions[string(bytes.ToLower(name))] }
 
 func (l *Libraries) link(lib *Library) {
@@ -75,7 +75,7 @@ func (l *Libraries) unlink(lib *Library) {
 	l.bytes -= int64(len(lib.Code))
 }
 
-// Delete removes a library and says whether it was there.
+// Delete removes a library and reports whether it existed.
 func (l *Libraries) Delete(name string) bool {
 	lib := l.libraries[name]
 	if lib == nil {
@@ -88,12 +88,12 @@ func (l *Libraries) Delete(name string) bool {
 // Clear removes all libraries.
 func (l *Libraries) Clear() { *l = *newLibraries() }
 
-// Replace makes other's libraries the only ones.
+// Replace replaces the contents of l with the libraries of other.
 func (l *Libraries) Replace(other *Libraries) { *l = *other }
 
-// Join adds other's libraries. One that is there already is replaced, or else an error. After an error nothing has
-// changed.
-func (l *Libraries) Join(other *Libraries, replace bool) error {
+// Merge adds the libraries of other to l. A library that already exists is replaced if replace is true, and is an error
+// otherwise. On error, l is unchanged.
+func (l *Libraries) Merge(other *Libraries, replace bool) error {
 	joined := Libraries{maps.Clone(l.libraries), maps.Clone(l.functions), l.bytes}
 	for _, lib := range other.All() {
 		if old := joined.libraries[lib.Name]; old != nil {
@@ -112,7 +112,7 @@ func (l *Libraries) Join(other *Libraries, replace bool) error {
 	return nil
 }
 
-// add adds a library unless one of its functions is there already.
+// add adds a library. It fails if the name of one of the library's functions is already taken.
 func (l *Libraries) add(lib *Library) error {
 	for _, f := range lib.Functions {
 		if l.functions[strings.ToLower(f.Name)] != nil {
@@ -123,25 +123,25 @@ func (l *Libraries) add(lib *Library) error {
 	return nil
 }
 
-// loadCall is a library that is being loaded: its code runs and registers functions.
-type loadCall struct {
+// loadContext is the state of a library whose top-level code is running and registering functions.
+type loadContext struct {
 	lib     *Library
 	began   time.Time
-	timeout time.Duration // 0: none
+	timeout time.Duration // 0 means no timeout
 	log     func(level int, text string)
 }
 
-// LoadOptions say how a library is loaded.
+// LoadOptions are the options of [Engine.LoadLibrary].
 type LoadOptions struct {
-	Replace bool                         // a library of the same name
-	Timeout time.Duration                // of its code; 0: none
-	Log     func(level int, text string) // for redis.log; nil: nowhere
+	Replace bool                         // replace an existing library with the same name
+	Timeout time.Duration                // limits the library's top-level code; 0 means no timeout
+	Log     func(level int, text string) // receives the output of redis.log; nil discards it
 }
 
-// LoadLibrary loads a library from its code into libs, which may be the engine's own, and returns its name. The error
-// is the reply.
+// LoadLibrary compiles and runs code, adds the resulting library to libs, and returns the library's name. libs may be
+// the engine's own set. The error text is the reply for the client.
 func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name string, err error) {
-	name, language, body, err := readHeader(code)
+	name, language, body, err := parseHeader(code)
 	if err != nil {
 		return "", err
 	}
@@ -156,7 +156,7 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 		return "", fmt.Errorf("ERR Library '%s' already exists", name)
 	}
 	lib := &Library{Name: name, Code: code}
-	if err := e.functions.load(&loadCall{lib: lib, began: time.Now(), timeout: o.Timeout, log: o.Log}, body); err != nil {
+	if err := e.functions.load(&loadContext{lib: lib, began: time.Now(), timeout: o.Timeout, log: o.Log}, body); err != nil {
 		return "", err
 	}
 	if len(lib.Functions) == 0 {
@@ -174,7 +174,7 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 	return name, nil
 }
 
-// NewLibraries returns an empty set, to load into and then join or replace the engine's.
+// NewLibraries returns an empty set. The caller can load libraries into it and then pass it to Merge or Replace.
 func (e *Engine) NewLibraries() *Libraries { return newLibraries() }
 
 const errBadName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
@@ -188,9 +188,9 @@ func validName(name string) bool {
 	return name != ""
 }
 
-// readHeader reads the first line of a library, "#!lua name=mylib". body begins with the end of that line, so that
-// lines keep their numbers.
-func readHeader(code string) (name, language, body string, err error) {
+// parseHeader parses the shebang line of a library, such as "#!lua name=mylib". body starts with that line's newline,
+// so that line numbers are preserved.
+func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", "", "", errors.New("ERR Missing library metadata")
 	}
@@ -218,81 +218,85 @@ func readHeader(code string) (name, language, body string, err error) {
 	return name, list[0][2:], code[end:], nil
 }
 
-// openFunctions readies a machine for functions. Their globals are an empty table that refers to the real ones; while a
-// library is loaded, it refers to a small table redis and nothing else.
-func (m *machine) openFunctions(server Server) {
-	m.open(m.api(server), server)
-	redis := m.library([]named{{"register_function", registerFunction}})
-	m.describe(redis, server)
-	m.guard(redis)
+// openFunctions initializes the VM for functions. The environment of functions is an empty table whose __index points
+// to the real globals. While a library is being loaded, __index points to a table that exposes only a reduced redis
+// table.
+func (m *vm) openFunctions(server Server) {
+	m.open(m.newRedisTable(server), server)
+	redis := m.library([]libraryFunc{{"register_function", registerFunction}})
+	m.addLoadTimeAPI(redis, server)
+	m.rejectUndefined(redis)
 	m.loadGlobals = lua.NewTable(0, 0)
 	m.loadGlobals.SetField("redis", redis.Value())
 	m.loadGlobals.SetField("server", redis.Value())
-	m.guard(m.loadGlobals)
+	m.rejectUndefined(m.loadGlobals)
 	seal(m.loadGlobals)
 
 	m.realGlobals, m.Globals = m.Globals, lua.NewTable(0, 0)
 	m.Globals.SetMetatable(lua.NewTable(0, 0))
-	m.see(m.realGlobals)
+	m.setVisibleGlobals(m.realGlobals)
 	seal(m.Globals)
 }
 
-// see says which globals code of functions finds.
-func (m *machine) see(globals *lua.Table) { m.Globals.Metatable().SetField("__index", globals.Value()) }
+// setVisibleGlobals sets the table in which functions look up global variables.
+func (m *vm) setVisibleGlobals(globals *lua.Table) {
+	m.Globals.Metatable().SetField("__index", globals.Value())
+}
 
-// load runs the code of a library.
-func (m *machine) load(l *loadCall, body string) error {
+// load compiles and runs the top-level code of a library.
+func (m *vm) load(l *loadContext, body string) error {
 	p, err := lua.Compile(body, "@user_function")
 	if err != nil {
 		return fmt.Errorf("ERR Error compiling function: %w", err)
 	}
-	m.see(m.loadGlobals)
+	m.setVisibleGlobals(m.loadGlobals)
 	m.loading = l
 	defer func() {
 		m.loading = nil
-		m.see(m.realGlobals)
+		m.setVisibleGlobals(m.realGlobals)
 	}()
 	if _, failed := m.call(m.Bind(p)); failed != nil {
-		text, _ := failureText(failed.Value)
-		if ended := m.Ended(); ended != nil {
-			text = "ERR " + ended.Error()
+		text, _ := errorText(failed.Value)
+		if abortErr := m.AbortReason(); abortErr != nil {
+			text = "ERR " + abortErr.Error()
 		}
 		return fmt.Errorf("ERR Error registering functions: %s", text)
 	}
 	return nil
 }
 
-// registerFunction is redis.register_function(name, callback), or of a table with these and more.
+// registerFunction implements redis.register_function, which takes either a name and a callback or a table of named
+// arguments.
 func registerFunction(c call) int {
 	l := c.m.loading
 	if l == nil {
-		return c.refuse("redis.register_function can only be called on FUNCTION LOAD command")
+		return c.raise("redis.register_function can only be called on FUNCTION LOAD command")
 	}
 	f := &Function{Flags: Declared}
-	wrong := ""
+	errMsg := ""
 	switch c.Len() {
 	case 1:
-		wrong = f.readTable(c)
+		errMsg = f.readTable(c)
 	case 2:
-		wrong = f.readArguments(c)
+		errMsg = f.readArguments(c)
 	default:
-		wrong = "wrong number of arguments to redis.register_function"
+		errMsg = "wrong number of arguments to redis.register_function"
 	}
 	switch {
-	case wrong != "":
-		return c.refuse(wrong)
+	case errMsg != "":
+		return c.raise(errMsg)
 	case !validName(f.Name):
-		return c.refuse(strings.TrimPrefix(errBadName, "ERR "))
+		return c.raise(strings.TrimPrefix(errBadName, "ERR "))
 	case slices.ContainsFunc(l.lib.Functions, func(other *Function) bool { return other.Name == f.Name }):
-		return c.refuse("Function already exists in the library")
+		return c.raise("Function already exists in the library")
 	}
 	l.lib.Functions = append(l.lib.Functions, f)
 	return 0
 }
 
-func (f *Function) readArguments(c call) (wrong string) {
+func (f *Function) readArguments(c call) (errMsg string) {
 	var ok bool
-	if f.Name, ok = textOf(c.Arg(1)); !ok {
+	if f.Name, ok = cloneString(c.Arg(1)); !ok {
 		return "first argument to redis.register_function must be a string"
 	}
 	f.fn = c.Arg(2).AsFunction()
@@ -302,26 +306,26 @@ func (f *Function) readArguments(c call) (wrong string) {
 	return ""
 }
 
-func (f *Function) readTable(c call) (wrong string) {
+func (f *Function) readTable(c call) (errMsg string) {
 	t := c.Arg(1).AsTable()
 	if t == nil {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
 	}
 	named := false
 	for k, v := range t.All {
-		name, ok := textOf(k)
+		name, ok := cloneString(k)
 		if !ok {
 			return "named argument key given to redis.register_function is not a string"
 		}
 		switch strings.ToLower(name) {
 		case "function_name":
-			f.Name, named = textOf(v)
+			f.Name, named = cloneString(v)
 			if !named {
 				return "function_name argument given to redis.register_function must be a string"
 			}
 		case "description":
-			f.Description, f.Described = textOf(v)
-			if !f.Described {
+			f.Description, f.HasDescription = cloneString(v)
+			if !f.HasDescription {
 				return "description argument given to redis.register_function must be a string"
 			}
 		case "callback":
@@ -356,8 +360,8 @@ func (f *Function) readFlags(list *lua.Table) bool {
 		if v.IsNil() {
 			return true
 		}
-		name, _ := textOf(v)
-		flag := flagNamed(strings.ToLower(name))
+		name, _ := cloneString(v)
+		flag := flagByName(strings.ToLower(name))
 		if flag == 0 {
 			return false
 		}
@@ -365,20 +369,20 @@ func (f *Function) readFlags(list *lua.Table) bool {
 	}
 }
 
-// textOf is the text of a string or number, to be kept.
-func textOf(v lua.Value) (text string, ok bool) {
+// cloneString returns a copy of a string or number as a Go string that may outlive the call.
+func cloneString(v lua.Value) (text string, ok bool) {
 	text, ok = v.ToString()
 	return strings.Clone(text), ok
 }
 
-// CallFunction runs a function and replies what it returns.
+// CallFunction runs f and writes its reply to r.Out.
 func (e *Engine) CallFunction(f *Function, r *Run) {
 	r.name = f.Name
-	e.functions.execute(r, f.fn, e.functions.list(r.Keys), e.functions.list(r.Args))
+	e.functions.execute(r, f.fn, e.functions.copyList(r.Keys), e.functions.copyList(r.Args))
 }
 
-// list is a table of texts, which a function may keep.
-func (m *machine) list(texts [][]byte) lua.Value {
+// copyList returns an array of copies of texts. They are copied because a function may retain them.
+func (m *vm) copyList(texts [][]byte) lua.Value {
 	t := m.NewList(len(texts))
 	for i, text := range texts {
 		t.SetIndex(i+1, m.Bytes(text))

@@ -7,11 +7,12 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// msgpackDepth is how many levels of tables are packed; deeper ones become nil, so that a table may contain itself.
-const msgpackDepth = 16
+// maxMsgpackDepth is the maximum table nesting that cmsgpack.pack encodes. Deeper tables are encoded as nil, so that
+// cyclic tables terminate.
+const maxMsgpackDepth = 16
 
-func (m *machine) openMsgpack() *lua.Table {
-	t := m.library([]named{
+func (m *vm) openMsgpack() *lua.Table {
+	t := m.library([]libraryFunc{
 		{"pack", msgpackPack},
 		{"unpack", func(c call) int { return msgpackUnpack(c, 0, 0) }},
 		{"unpack_one", func(c call) int { return msgpackUnpack(c, 1, c.Int32Or(2, 0)) }},
@@ -38,8 +39,8 @@ func msgpackPack(c call) int {
 }
 
 func (c call) appendMsgpack(out []byte, v lua.Value, depth int) []byte {
-	if len(out) > maxText {
-		c.Fail("%s", errNotEnough)
+	if len(out) > maxStringLen {
+		c.Fail("%s", errNoMemory)
 	}
 	c.Work(1)
 	switch v.Type() {
@@ -55,25 +56,26 @@ func (c call) appendMsgpack(out []byte, v lua.Value, depth int) []byte {
 		f, _ := v.AsNumber()
 		return appendMsgpackNumber(out, f)
 	case lua.TypeTable:
-		if depth < msgpackDepth {
+		if depth < maxMsgpackDepth {
 			return c.appendMsgpackTable(out, v.AsTable(), depth+1)
 		}
 	}
 	return append(out, 0xc0)
 }
 
-// appendLength appends the head of a text, array or map: below few, fix holds the length; the byte short comes with 8
-// bits of length, unless it is 0, long with 16 bits and the one after it with 32.
-func appendLength(out []byte, n int, fix byte, few int, short, long byte) []byte {
+// appendLength appends the MessagePack header of a string, array or map of length n. Lengths below fixLimit are stored
+// in the type byte fix. Larger lengths use the type byte type8 (0 if the type has no 8-bit form), type16, or type16+1
+// for 32 bits.
+func appendLength(out []byte, n int, fix byte, fixLimit int, type8, type16 byte) []byte {
 	switch {
-	case n < few:
+	case n < fixLimit:
 		return append(out, fix|byte(n))
-	case n <= math.MaxUint8 && short != 0:
-		return append(out, short, byte(n))
+	case n <= math.MaxUint8 && type8 != 0:
+		return append(out, type8, byte(n))
 	case n <= math.MaxUint16:
-		return binary.BigEndian.AppendUint16(append(out, long), uint16(n))
+		return binary.BigEndian.AppendUint16(append(out, type16), uint16(n))
 	}
-	return binary.BigEndian.AppendUint32(append(out, long+1), uint32(n))
+	return binary.BigEndian.AppendUint32(append(out, type16+1), uint32(n))
 }
 
 func appendMsgpackNumber(out []byte, f float64) []byte {
@@ -105,7 +107,7 @@ func appendMsgpackNumber(out []byte, f float64) []byte {
 	return binary.BigEndian.AppendUint64(append(out, 0xd3), uint64(n))
 }
 
-// appendMsgpackTable appends an array if the keys are 1 to n, else a map.
+// appendMsgpackTable encodes t as an array if its keys are 1 to n, and as a map otherwise.
 func (c call) appendMsgpackTable(out []byte, t *lua.Table, depth int) []byte {
 	n, isArray, last := 0, true, 0.0
 	for k := range t.All {
@@ -131,8 +133,8 @@ func (c call) appendMsgpackTable(out []byte, t *lua.Table, depth int) []byte {
 	return out
 }
 
-// msgpackUnpack returns up to limit values, all if it is 0, of the text from offset on. With a limit or an offset the
-// first result is where the next value begins, or -1.
+// msgpackUnpack decodes up to limit values, starting at offset; if both are 0, it decodes all values. Otherwise the
+// first result is the offset of the next value, or -1 at the end of the input.
 func msgpackUnpack(c call, limit, offset int) int {
 	text := c.Text(1)
 	switch {
@@ -162,15 +164,15 @@ func msgpackUnpack(c call, limit, offset int) int {
 
 const errTooMany = "stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)"
 
-// msgpackReader reads values from the beginning of in.
+// msgpackReader decodes MessagePack values from the front of in.
 type msgpackReader struct {
 	c     call
 	in    string
 	depth int
-	texts textCache
+	texts stringCache
 }
 
-// take returns the next n bytes.
+// take consumes and returns the next n bytes.
 func (u *msgpackReader) take(n int) string {
 	if n > len(u.in) {
 		u.c.Fail("Missing bytes in input.")
@@ -180,7 +182,7 @@ func (u *msgpackReader) take(n int) string {
 	return taken
 }
 
-// unsigned reads an integer of n bytes.
+// unsigned reads a big-endian unsigned integer of n bytes.
 func (u *msgpackReader) unsigned(n int) (value uint64) {
 	for _, b := range []byte(u.take(n)) {
 		value = value<<8 | uint64(b)
@@ -213,7 +215,8 @@ func (u *msgpackReader) value() lua.Value {
 	case 0xcb:
 		return lua.Number(math.Float64frombits(u.unsigned(8)))
 	case 0xcc, 0xcd, 0xce, 0xcf:
-		return lua.Number(float64(int64(u.unsigned(1 << (kind - 0xcc))))) // from 2^63 on negative, as in Redis
+		// as in Redis, values of 2^63 and above become negative
+		return lua.Number(float64(int64(u.unsigned(1 << (kind - 0xcc)))))
 	case 0xd0, 0xd1, 0xd2, 0xd3:
 		n := 1 << (kind - 0xd0)
 		return lua.Number(float64(int64(u.unsigned(n)<<(64-8*n)) >> (64 - 8*n)))
@@ -230,8 +233,8 @@ func (u *msgpackReader) value() lua.Value {
 
 func (u *msgpackReader) text(n int) lua.Value { return u.texts.value(u.c.m, u.take(n)) }
 
-// table makes a table. It lies on the stack until it is part of another one, so that its memory is counted.
-func (u *msgpackReader) table() *lua.Table {
+// beginTable creates a table and keeps it on the Lua stack until endTable, so that memory accounting can reach it.
+func (u *msgpackReader) beginTable() *lua.Table {
 	u.depth++
 	if u.depth > maxResults/2 {
 		u.c.Fail("%s", errTooMany)
@@ -241,25 +244,25 @@ func (u *msgpackReader) table() *lua.Table {
 	return t
 }
 
-func (u *msgpackReader) finish(t *lua.Table) lua.Value {
+func (u *msgpackReader) endTable(t *lua.Table) lua.Value {
 	u.depth--
 	u.c.Pop()
 	return t.Value()
 }
 
 func (u *msgpackReader) array(n int) lua.Value {
-	t := u.table()
+	t := u.beginTable()
 	for i := range n {
 		t.SetIndex(i+1, u.value())
 	}
-	return u.finish(t)
+	return u.endTable(t)
 }
 
 func (u *msgpackReader) pairs(n int) lua.Value {
-	t := u.table()
+	t := u.beginTable()
 	for range n {
 		k := u.value()
 		u.c.Set(t, k, u.value())
 	}
-	return u.finish(t)
+	return u.endTable(t)
 }

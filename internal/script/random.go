@@ -6,20 +6,21 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// random is the generator of math.random: that of drand48, so that a seed gives the same numbers as in Redis.
+// random is the state of math.random. It is the rand48 linear congruential generator, so a seed yields the same
+// sequence as in Redis.
 type random uint64
 
 const unseeded random = 0x1234abcd330e
 
 func (r *random) seed(n int32) { *r = random(uint64(uint32(n))<<16 | 0x330e) }
 
-// next is a number below 2^31.
+// next returns a number in [0, 2^31).
 func (r *random) next() int32 {
 	*r = (*r*0x5deece66d + 0xb) & (1<<48 - 1)
 	return int32(*r >> 17)
 }
 
-var randomFunctions = []named{
+var randomFunctions = []libraryFunc{
 	{"random", mathRandom},
 	{"randomseed", func(c call) int {
 		if c.m.run == nil {
@@ -30,7 +31,7 @@ var randomFunctions = []named{
 	}},
 }
 
-// mathRandom is math.random([low,] high): without arguments a fraction below 1.
+// mathRandom implements math.random([[low,] high]). Without arguments it returns a number in [0, 1).
 func mathRandom(c call) int {
 	if c.m.run == nil {
 		c.Fail("math.random can only be called inside a script invocation")

@@ -7,10 +7,10 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// maxReplyDepth is how many levels of tables a reply may have; Redis stops where the stack of its interpreter is full.
+// maxReplyDepth is the maximum table nesting of a reply. It matches the depth at which Redis's Lua stack is full.
 const maxReplyDepth = 8000 - 4
 
-// reply replies a value of Lua.
+// reply converts a Lua value to a RESP reply.
 func (r *Run) reply(v lua.Value, depth int) {
 	if depth > maxReplyDepth {
 		r.Host.Error("ERR reached lua stack limit", false)
@@ -52,13 +52,14 @@ func (r *Run) replyArray(t *lua.Table, depth int) {
 	}
 }
 
-// replySpecial replies a table with a field that names another type of reply, and says whether it is one.
+// replySpecial writes the reply for a table with a special field such as err, ok or map. It reports whether t is such a
+// table.
 func (r *Run) replySpecial(t *lua.Table, depth int) bool {
 	if !t.HasFields() {
 		return false
 	}
 	if text, ok := t.Field("err").AsString(); ok {
-		r.Host.Error(strings.Clone(text), t.Field(knownError) == lua.True)
+		r.Host.Error(strings.Clone(text), t.Field(countedField) == lua.True)
 		return true
 	}
 	if text, ok := t.Field("ok").AsString(); ok {
@@ -83,7 +84,7 @@ func (r *Run) replySpecial(t *lua.Table, depth int) bool {
 		}
 	}
 	if pairs := t.Field("map").AsTable(); pairs != nil {
-		r.Out.Map(size(pairs))
+		r.Out.Map(countEntries(pairs))
 		for k, v := range pairs.All {
 			r.reply(k, depth+1)
 			r.reply(v, depth+1)
@@ -91,7 +92,7 @@ func (r *Run) replySpecial(t *lua.Table, depth int) bool {
 		return true
 	}
 	if members := t.Field("set").AsTable(); members != nil {
-		r.Out.Set(size(members))
+		r.Out.Set(countEntries(members))
 		for k := range members.All {
 			r.reply(k, depth+1)
 		}
@@ -100,60 +101,61 @@ func (r *Run) replySpecial(t *lua.Table, depth int) bool {
 	return false
 }
 
-// size counts the fields of a table.
-func size(t *lua.Table) (n int) {
+// countEntries returns the number of entries in t.
+func countEntries(t *lua.Table) (n int) {
 	for range t.All {
 		n++
 	}
 	return n
 }
 
-// replyFailure replies the error that has ended the run, and where it happened. ended is why the host has ended it, if
-// so.
-func (r *Run) replyFailure(v lua.Value, at failure, ended error) {
-	text, known := failureText(v)
-	if ended != nil {
-		text, known = "ERR "+ended.Error(), false
+// replyError writes the error reply for an uncaught error v raised at position at. abortErr is not nil if the host
+// aborted the run.
+func (r *Run) replyError(v lua.Value, at sourcePosition, abortErr error) {
+	text, counted := errorText(v)
+	if abortErr != nil {
+		text, counted = "ERR "+abortErr.Error(), false
 	}
 	if at.source != "" {
 		text += " script: " + r.name + ", on " + at.source + ":" + strconv.Itoa(at.line) + "."
 	}
-	r.Host.Error(text, known)
+	r.Host.Error(text, counted)
 }
 
-// failureText is the text of an error with its code word; known says that it was the reply of a command.
-func failureText(v lua.Value) (text string, known bool) {
+// errorText returns the message of an error value, including its error code. counted is true if the error came from a
+// command and is already included in the error statistics.
+func errorText(v lua.Value) (text string, counted bool) {
 	t := v.AsTable()
 	if t == nil {
 		return "ERR " + v.String(), false
 	}
 	if text, ok := t.Field("err").ToString(); ok {
-		return strings.Clone(text), t.Field(knownError) == lua.True
+		return strings.Clone(text), t.Field(countedField) == lua.True
 	}
 	return "ERR unknown error", false
 }
 
-// knownError is the field of an error that says that the statistics have it.
-const knownError = "ignore_error_stats_update"
+// countedField is the field of an error table that marks the error as already included in the error statistics.
+const countedField = "ignore_error_stats_update"
 
-// errorTable is an error as redis.pcall returns it, from the text of an error reply. Without a code word it gets ERR.
-func (m *machine) errorTable(text string, known bool) lua.Value {
+// errorTable returns an error table, as returned by redis.pcall, with the message text.
+func (m *vm) errorTable(text string, counted bool) lua.Value {
 	t := m.NewTable(0, 0)
 	t.SetField("err", m.Text(text))
-	if known {
-		t.SetField(knownError, lua.True)
+	if counted {
+		t.SetField(countedField, lua.True)
 	}
 	return t.Value()
 }
 
-// parser turns the reply of a command into values of Lua. The server has written it, so it is well formed.
-type parser struct {
-	m  *machine
+// replyParser converts a RESP reply to Lua values. The reply comes from the server itself, so it is not validated.
+type replyParser struct {
+	m  *vm
 	in []byte
 }
 
-// line takes a line without its end.
-func (p *parser) line() string {
+// line consumes a line and returns it without the CRLF.
+func (p *replyParser) line() string {
 	i := 0
 	for p.in[i] != '\r' {
 		i++
@@ -163,8 +165,8 @@ func (p *parser) line() string {
 	return string(line)
 }
 
-// length takes a line with a number that is no larger than the reply.
-func (p *parser) length() int {
+// integer consumes a line that holds a decimal integer.
+func (p *replyParser) integer() int {
 	n, i, sign := 0, 0, 1
 	if p.in[0] == '-' {
 		sign, i = -1, 1
@@ -176,19 +178,19 @@ func (p *parser) length() int {
 	return n * sign
 }
 
-func (p *parser) text(n int) lua.Value {
+func (p *replyParser) text(n int) lua.Value {
 	text := p.m.Bytes(p.in[:n])
 	p.in = p.in[n+2:]
 	return text
 }
 
-// value takes one reply.
-func (p *parser) value() lua.Value {
+// value consumes one reply.
+func (p *replyParser) value() lua.Value {
 	kind := p.in[0]
 	p.in = p.in[1:]
 	switch kind {
 	case '$', '*':
-		n := p.length()
+		n := p.integer()
 		switch {
 		case n < 0:
 			return lua.False
@@ -197,9 +199,9 @@ func (p *parser) value() lua.Value {
 		}
 		return p.array(n)
 	case ':':
-		return lua.Number(float64(p.length()))
+		return lua.Number(float64(p.integer()))
 	case '+':
-		return p.single("ok", lua.String(p.line()))
+		return p.wrap("ok", lua.String(p.line()))
 	case '-':
 		return p.m.errorTable(withCode(p.line()), true)
 	case '_':
@@ -209,28 +211,28 @@ func (p *parser) value() lua.Value {
 		return lua.Bool(p.line() == "t")
 	case ',':
 		f, _ := lua.ParseNumber(p.line())
-		return p.single("double", lua.Number(f))
+		return p.wrap("double", lua.Number(f))
 	case '(':
-		return p.single("big_number", lua.String(p.line()))
+		return p.wrap("big_number", lua.String(p.line()))
 	case '=':
-		n := p.length()
+		n := p.integer()
 		v := p.m.NewTable(0, 0)
 		v.SetField("format", lua.String(string(p.in[:3])))
 		p.in = p.in[4:]
 		v.SetField("string", p.text(n-4))
-		return p.single("verbatim_string", v.Value())
+		return p.wrap("verbatim_string", v.Value())
 	case '%':
-		return p.single("map", p.pairs(p.length()))
+		return p.wrap("map", p.pairs(p.integer()))
 	case '~':
-		return p.single("set", p.members(p.length()))
-	case '|': // scripts do not get attributes
-		p.pairs(p.length())
+		return p.wrap("set", p.members(p.integer()))
+	case '|': // attributes are hidden from scripts
+		p.pairs(p.integer())
 		return p.value()
 	}
 	panic("BUG: script: a reply of an unknown type: " + strconv.QuoteRune(rune(kind)))
 }
 
-func (p *parser) array(n int) lua.Value {
+func (p *replyParser) array(n int) lua.Value {
 	t := p.m.NewList(n)
 	for i := range n {
 		t.SetIndex(i+1, p.value())
@@ -238,7 +240,7 @@ func (p *parser) array(n int) lua.Value {
 	return t.Value()
 }
 
-func (p *parser) pairs(n int) lua.Value {
+func (p *replyParser) pairs(n int) lua.Value {
 	t := p.m.NewTable(0, 0)
 	for range n {
 		k := p.value()
@@ -247,7 +249,7 @@ func (p *parser) pairs(n int) lua.Value {
 	return t.Value()
 }
 
-func (p *parser) members(n int) lua.Value {
+func (p *replyParser) members(n int) lua.Value {
 	t := p.m.NewTable(0, 0)
 	for range n {
 		t.Set(p.value(), lua.True)
@@ -255,14 +257,14 @@ func (p *parser) members(n int) lua.Value {
 	return t.Value()
 }
 
-// single is a table with one field.
-func (p *parser) single(name string, v lua.Value) lua.Value {
+// wrap returns the table {name = v}.
+func (p *replyParser) wrap(name string, v lua.Value) lua.Value {
 	t := p.m.NewTable(0, 0)
 	t.SetField(name, v)
 	return t.Value()
 }
 
-// withCode is the text of an error reply, with ERR in front if it is a single word.
+// withCode prefixes the error message text with ERR if it is a single word and therefore has no error code.
 func withCode(text string) string {
 	if strings.Contains(text, " ") {
 		return text

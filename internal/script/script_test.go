@@ -261,7 +261,7 @@ func BenchmarkEval(b *testing.B) {
 		"join":  "return 'a:' .. ARGV[1] .. ':' .. 5",
 	} {
 		b.Run(name, func(b *testing.B) {
-			e, h := New(server, keysOf, nil).NewInterpreter(), &fakeHost{}
+			e, h := New(server, keyRange, nil).NewInterpreter(), &fakeHost{}
 			s, err := e.Load([]byte(code))
 			if err != nil {
 				b.Fatal(err)

@@ -9,46 +9,51 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// structFunctions pack values into bytes, and back, as a format says:
+// structFunctions is the struct library, which converts between Lua values and binary data. The format options are:
 //
-//	> < big, little endian    ![n] align to n bytes    b B h H l L T i[n] I[n] integers, signed in lower case
-//	x one zero byte           f d floats               c[n] n bytes; c0 as many as there are    s bytes and a zero
-var structFunctions = []named{{"pack", structPack}, {"unpack", structUnpack}, {"size", structSize}}
+//	> <                       big or little endian
+//	![n]                      align to n bytes
+//	b B h H l L T i[n] I[n]   integers; lowercase is signed
+//	f d                       float, double
+//	x                         one zero byte
+//	c[n]                      a string of n bytes; c0 has a variable length
+//	s                         a NUL-terminated string
+var structFunctions = []libraryFunc{{"pack", structPack}, {"unpack", structUnpack}, {"size", structSize}}
 
-// layout reads a format.
-type layout struct {
+// formatParser iterates over the options of a struct format string.
+type formatParser struct {
 	c      call
 	format string
-	at     int
+	pos    int
 	order  byteOrder
 	align  int
 }
 
-// byteOrder has what both orders of package binary have.
+// byteOrder combines the two byte order interfaces of encoding/binary.
 type byteOrder interface {
 	binary.ByteOrder
 	binary.AppendByteOrder
 }
 
 const (
-	maxInteger = 32 // bytes of an integer
-	maxAlign   = 8
+	maxIntegerSize = 32 // bytes
+	maxAlign       = 8
 )
 
-func newLayout(c call) layout {
+func newFormatParser(c call) formatParser {
 	format, _, _ := strings.Cut(c.Text(1), "\x00")
-	return layout{c: c, format: format, order: binary.LittleEndian, align: 1}
+	return formatParser{c: c, format: format, order: binary.LittleEndian, align: 1}
 }
 
-// next is the next option with its size, and how many bytes come before it when it begins at position pos; more is
-// false at the end.
-func (l *layout) next(pos int) (option byte, size, padding int, more bool) {
-	if l.at == len(l.format) {
+// next returns the next option, its size, and the padding needed to align it at offset pos. more is false at the end of
+// the format.
+func (l *formatParser) next(pos int) (option byte, size, padding int, more bool) {
+	if l.pos == len(l.format) {
 		return 0, 0, 0, false
 	}
 	l.c.Work(1)
-	option = l.format[l.at]
-	l.at++
+	option = l.format[l.pos]
+	l.pos++
 	size = l.size(option)
 	if size != 0 && option != 'c' {
 		a := min(size, l.align)
@@ -57,22 +62,22 @@ func (l *layout) next(pos int) (option byte, size, padding int, more bool) {
 	return option, size, padding, true
 }
 
-// number reads a number behind an option.
-func (l *layout) number(otherwise int) int {
-	begin, n := l.at, 0
-	for ; l.at < len(l.format) && l.format[l.at] >= '0' && l.format[l.at] <= '9'; l.at++ {
-		n = n*10 + int(l.format[l.at]-'0')
+// number parses the optional number after an option, and returns fallback if there is none.
+func (l *formatParser) number(fallback int) int {
+	begin, n := l.pos, 0
+	for ; l.pos < len(l.format) && l.format[l.pos] >= '0' && l.format[l.pos] <= '9'; l.pos++ {
+		n = n*10 + int(l.format[l.pos]-'0')
 		if n > math.MaxInt32 {
 			l.c.Fail("integral size overflow")
 		}
 	}
-	if l.at == begin {
-		return otherwise
+	if l.pos == begin {
+		return fallback
 	}
 	return n
 }
 
-func (l *layout) size(option byte) int {
+func (l *formatParser) size(option byte) int {
 	switch option {
 	case 'b', 'B', 'x':
 		return 1
@@ -86,16 +91,16 @@ func (l *layout) size(option byte) int {
 		return l.number(1)
 	case 'i', 'I':
 		n := l.number(4)
-		if n > maxInteger {
-			l.c.Fail("integral size %d is larger than limit of %d", n, maxInteger)
+		if n > maxIntegerSize {
+			l.c.Fail("integral size %d is larger than limit of %d", n, maxIntegerSize)
 		}
 		return n
 	}
 	return 0
 }
 
-// control takes an option that stands for no value.
-func (l *layout) control(option byte) {
+// control applies an option that has no corresponding value, such as byte order or alignment.
+func (l *formatParser) control(option byte) {
 	switch option {
 	case ' ':
 	case '>':
@@ -114,8 +119,8 @@ func (l *layout) control(option byte) {
 }
 
 func structPack(c call) int {
-	c.Call = c.With(lua.Value{}) // errors call it what comes behind the arguments
-	l, out, arg := newLayout(c), c.m.scratch[:0], 1
+	c.Call = c.WithArg(lua.Value{}) // as in C, a missing argument is reported as "got nil"
+	l, out, arg := newFormatParser(c), c.m.scratch[:0], 1
 	for {
 		option, size, padding, more := l.next(len(out))
 		if !more {
@@ -152,15 +157,15 @@ func structPack(c call) int {
 		default:
 			l.control(option)
 		}
-		if len(out) > maxText {
-			c.Fail("%s", errNotEnough)
+		if len(out) > maxStringLen {
+			c.Fail("%s", errNoMemory)
 		}
 	}
 }
 
-// appendInteger appends the lowest bytes of f; those beyond 64 bits are zero.
+// appendInteger appends the low size bytes of f. Bytes beyond 64 bits are zero.
 func appendInteger(out []byte, f float64, size int, order byteOrder) []byte {
-	var b [maxInteger]byte
+	var b [maxIntegerSize]byte
 	binary.LittleEndian.PutUint64(b[:], lua.Unsigned(f))
 	if order == byteOrder(binary.BigEndian) {
 		slices.Reverse(b[:size])
@@ -168,9 +173,9 @@ func appendInteger(out []byte, f float64, size int, order byteOrder) []byte {
 	return append(out, b[:size]...)
 }
 
-// readInteger reads what appendInteger has written. A sign reaches up to 64 bits.
+// readInteger is the inverse of appendInteger. Signed values are sign-extended to 64 bits.
 func readInteger(in []byte, signed bool, order byteOrder) float64 {
-	var b [maxInteger]byte
+	var b [maxIntegerSize]byte
 	copy(b[:], in)
 	if order == byteOrder(binary.BigEndian) {
 		slices.Reverse(b[:len(in)])
@@ -186,7 +191,7 @@ func readInteger(in []byte, signed bool, order byteOrder) float64 {
 }
 
 func structUnpack(c call) int {
-	l, data := newLayout(c), c.Text(2)
+	l, data := newFormatParser(c), c.Text(2)
 	pos := c.Int32Or(3, 1)
 	if pos <= 0 {
 		c.FailArg(3, "offset must be 1 or greater")
@@ -219,7 +224,7 @@ func structUnpack(c call) int {
 		case 'd':
 			v = lua.Number(math.Float64frombits(l.order.Uint64(field)))
 		case 'c':
-			if size == 0 { // the last number is the length
+			if size == 0 { // the previous result is the length
 				f, ok := last.ToNumber()
 				if n == 0 || !ok {
 					c.Fail("format 'c0' needs a previous size")
@@ -253,7 +258,7 @@ func structUnpack(c call) int {
 func isAlphanumeric(b byte) bool { return lua.InClass(b, 'w') }
 
 func structSize(c call) int {
-	l, pos := newLayout(c), 0
+	l, pos := newFormatParser(c), 0
 	for {
 		option, size, padding, more := l.next(pos)
 		if !more {

@@ -139,7 +139,7 @@ func (srv *Server) startLoops() (err error) {
 			srv.Log.Warningf("Error accepting a client connection: %v", err)
 		},
 	}
-	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.CloseAside(srv.Loops[l.Index]) }
+	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.StopCoroutine(srv.Loops[l.Index]) }
 	if srv.Cfg.IoThreads == 0 { // automatic mode: connections move between loops as the load changes
 		options.Move = srv.Move
 	}

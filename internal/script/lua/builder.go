@@ -5,101 +5,101 @@ import (
 	"math"
 )
 
-// Limits of a function.
+// Per-function limits.
 const (
-	maxRegisters     = 250
-	maxLocals        = 200
-	maxUpvalues      = 60
-	maxConstants     = 1<<18 - 1
-	maxLocalNames    = 32767
-	lastShortOperand = 255 // the highest constant that fits into b or c
+	maxRegisters    = 250
+	maxLocals       = 200
+	maxUpvalues     = 60
+	maxConstants    = 1<<18 - 1
+	maxLocalNames   = 32767
+	maxShortOperand = 255 // the highest constant index that fits in operand b or c
 )
 
-// builder makes the code of one function. Registers are a stack: the local variables in sight have the lowest, and
-// values that an expression needs for a moment lie above them.
+// builder generates the bytecode of one function. It corresponds to FuncState in PUC-Rio's Lua. Registers are allocated
+// like a stack: the local variables in scope occupy the lowest registers, and temporaries lie above them.
 type builder struct {
 	*Proto
 	outer    *builder
 	compiler *compiler
 
-	pending int // jumps to the next instruction
-	free    int // the first register that is not in use
+	pending int // list of jumps whose target is the next instruction
+	free    int // the first unused register
 
-	declared []int // local variables, as indexes into Proto.locals: first the ones in scope, then the ones that will be
-	active   int   // how many are in scope; they have the lowest registers
+	declared []int // indexes into Proto.locals: locals in scope, then locals not yet in scope
+	active   int   // number of locals in scope; they occupy the lowest registers
 	captured []variable
 	block    *block
 
-	textConstants   map[string]int
-	numberConstants map[uint64]int
-	others          [3]int // 1 + the constants nil, false and true
+	stringConstants  map[string]int
+	numberConstants  map[uint64]int
+	nilBoolConstants [3]int // 1 + the constant index of nil, false and true; 0 if not added yet
 }
 
-// block is a piece of code with variables of its own.
+// block is a lexical scope.
 type block struct {
 	outer    *block
-	breaks   int // jumps to its end
-	locals   int // in sight before it
+	breaks   int // list of jumps to the end of the block
+	locals   int // number of locals in scope when the block was entered
 	captured bool
 	loop     bool
 }
 
-// variable is a local variable or an upvalue of a builder.
+// variable identifies a local variable or an upvalue of the function being compiled.
 type variable struct {
 	upvalue bool
 	index   int
 }
 
-// none ends a list of jumps: each jump that has no target yet has the next one of its list in d.
-const none = -1
+// noJump terminates a jump list. Jumps whose target is still unknown form a linked list through their d operands and
+// are backpatched later.
+const noJump = -1
 
 func newBuilder(c *compiler, outer *builder, line int) *builder {
 	p := &Proto{source: c.chunkSource, name: c.chunkName, line: line, registers: 2}
-	return &builder{Proto: p, outer: outer, compiler: c, pending: none}
+	return &builder{Proto: p, outer: outer, compiler: c, pending: noJump}
 }
 
 func (b *builder) emit(op Op, a, x, y, d int) (pc int) {
 	b.patch(b.pending, len(b.Code), noRegister, len(b.Code))
-	b.pending = none
-	b.Code = append(b.Code, instruction(op, a, x, y, d))
-	b.lines = append(b.lines, int32(b.compiler.last))
+	b.pending = noJump
+	b.Code = append(b.Code, makeInstruction(op, a, x, y, d))
+	b.lines = append(b.lines, int32(b.compiler.lastLine))
 	return len(b.Code) - 1
 }
 
-// fixLine says to which line the last instruction belongs.
+// fixLine sets the source line of the last instruction.
 func (b *builder) fixLine(line int) { b.lines[len(b.lines)-1] = int32(line) }
 
 // jump emits a jump whose target is not known yet.
 func (b *builder) jump() (pc int) {
 	pending := b.pending
-	b.pending = none
-	pc = b.emit(OpJump, 0, 0, 0, none)
-	return b.join(pc, pending)
+	b.pending = noJump
+	pc = b.emit(OpJump, 0, 0, 0, noJump)
+	return b.concatJumps(pc, pending)
 }
 
-// join makes one list of two.
-func (b *builder) join(list, more int) int {
-	if more == none {
+// concatJumps appends the jump list more to list and returns the combined list.
+func (b *builder) concatJumps(list, more int) int {
+	if more == noJump {
 		return list
 	}
-	if list == none {
+	if list == noJump {
 		return more
 	}
 	pc := list
-	for b.Code[pc].D() != none {
+	for b.Code[pc].D() != noJump {
 		pc = b.Code[pc].D()
 	}
 	b.Code[pc] = b.Code[pc].withD(more)
 	return list
 }
 
-// patch gives the jumps of a list their targets: withValue for jumps that set register on the way, target for the
-// others.
+// patch resolves the jumps in list. Jumps that also store a value in register go to withValue; all others go to target.
 func (b *builder) patch(list, withValue, register, target int) {
-	for list != none {
+	for list != noJump {
 		next := b.Code[list].D()
 		to := target
-		if b.setsValue(list, register) {
+		if b.patchTestRegister(list, register) {
 			to = withValue
 		}
 		b.Code[list] = b.Code[list].withD(to)
@@ -107,7 +107,7 @@ func (b *builder) patch(list, withValue, register, target int) {
 	}
 }
 
-// patchTo gives all jumps of a list one target.
+// patchTo sets the target of all jumps in list.
 func (b *builder) patchTo(list, target int) {
 	if target == len(b.Code) {
 		b.patchHere(list)
@@ -116,15 +116,16 @@ func (b *builder) patchTo(list, target int) {
 	b.patch(list, target, noRegister, target)
 }
 
-// patchHere has the jumps of a list go to the next instruction.
+// patchHere makes the next instruction the target of all jumps in list.
 func (b *builder) patchHere(list int) {
-	b.pending = b.join(b.pending, list)
+	b.pending = b.concatJumps(b.pending, list)
 }
 
 const noRegister = 255
 
-// setsValue has a jump that can set a register set this one, or none. It returns false if the jump sets none.
-func (b *builder) setsValue(pc, register int) bool {
+// patchTestRegister makes the OpTestSet at pc store its value in register. If no store is needed, it turns the
+// instruction into an OpTest. It reports whether the instruction was an OpTestSet.
+func (b *builder) patchTestRegister(pc, register int) bool {
 	i := b.Code[pc]
 	if i.Op() != OpTestSet {
 		return false
@@ -137,9 +138,9 @@ func (b *builder) setsValue(pc, register int) bool {
 	return true
 }
 
-// needsValue says whether a jump of a list leaves its register as it was.
+// needsValue reports whether list contains a jump that does not store a value.
 func (b *builder) needsValue(list int) bool {
-	for ; list != none; list = b.Code[list].D() {
+	for ; list != noJump; list = b.Code[list].D() {
 		if b.Code[list].Op() != OpTestSet {
 			return true
 		}
@@ -147,37 +148,37 @@ func (b *builder) needsValue(list int) bool {
 	return false
 }
 
-// reserve takes the next n registers.
+// reserve allocates the next n registers.
 func (b *builder) reserve(n int) {
-	b.need(n)
+	b.checkStack(n)
 	b.free += n
 }
 
-// need makes sure that the function has n more registers.
-func (b *builder) need(n int) {
-	if most := b.free + n; most > b.registers {
-		if most >= maxRegisters {
-			b.compiler.wrong("function or expression too complex")
+// checkStack grows the function's frame size so that n more registers are available.
+func (b *builder) checkStack(n int) {
+	if limit := b.free + n; limit > b.registers {
+		if limit >= maxRegisters {
+			b.compiler.failAtToken("function or expression too complex")
 		}
-		b.registers = most
+		b.registers = limit
 	}
 }
 
-// release gives a register back unless it is a variable.
+// release frees a register unless it holds a local variable.
 func (b *builder) release(register int) {
 	if register >= b.active {
 		b.free--
 	}
 }
 
-func (b *builder) limit(n, most int, what string) {
-	if n <= most {
+func (b *builder) checkLimit(n, limit int, msg string) {
+	if n <= limit {
 		return
 	}
 	if b.line == 0 {
-		b.compiler.fail(fmt.Sprintf("main function has more than %d %s", most, what), 0)
+		b.compiler.fail(fmt.Sprintf("main function has more than %d %s", limit, msg), 0)
 	}
-	b.compiler.fail(fmt.Sprintf("function at line %d has more than %d %s", b.line, most, what), 0)
+	b.compiler.fail(fmt.Sprintf("function at line %d has more than %d %s", b.line, limit, msg), 0)
 }
 
 func (b *builder) constant(v Value, hash uint32) int {
@@ -188,21 +189,21 @@ func (b *builder) constant(v Value, hash uint32) int {
 	return len(b.Constants) - 1
 }
 
-func (b *builder) textConstant(s string) int {
-	k, ok := b.textConstants[s]
+func (b *builder) stringConstant(s string) int {
+	k, ok := b.stringConstants[s]
 	if !ok {
-		if b.textConstants == nil {
-			b.textConstants = map[string]int{}
+		if b.stringConstants == nil {
+			b.stringConstants = map[string]int{}
 		}
 		s = b.compiler.intern(s)
-		k = b.constant(String(s), hashText(s))
-		b.textConstants[s] = k
+		k = b.constant(String(s), hashString(s))
+		b.stringConstants[s] = k
 	}
 	return k
 }
 
-// numberConstant is the constant f. Zero and minus zero share one, which is that of the first: so it is in PUC-Rio's
-// Lua.
+// numberConstant returns the index of the constant f, adding it if necessary. As in PUC-Rio's Lua, 0 and -0 share one
+// constant, which has the sign of the first occurrence.
 func (b *builder) numberConstant(f float64) int {
 	key := math.Float64bits(f)
 	if f == 0 {
@@ -219,8 +220,8 @@ func (b *builder) numberConstant(f float64) int {
 	return k
 }
 
-// otherConstant is the constant nil, false or true.
-func (b *builder) otherConstant(v Value) int {
+// nilOrBoolConstant returns the index of the constant nil, false or true, adding it if necessary.
+func (b *builder) nilOrBoolConstant(v Value) int {
 	i := 0
 	switch v {
 	case False:
@@ -228,48 +229,48 @@ func (b *builder) otherConstant(v Value) int {
 	case True:
 		i = 2
 	}
-	if b.others[i] == 0 {
-		b.others[i] = b.constant(v, 0) + 1
+	if b.nilBoolConstants[i] == 0 {
+		b.nilBoolConstants[i] = b.constant(v, 0) + 1
 	}
-	return b.others[i] - 1
+	return b.nilBoolConstants[i] - 1
 }
 
-// declare makes a local variable, which is not in sight yet; waiting is the number of those declared before it that are
-// not either.
-func (b *builder) declare(name string, waiting int) {
-	b.limit(b.active+waiting+1, maxLocals, "local variables")
+// declare adds a local variable that is not yet in scope. n is the number of previously declared variables that are
+// also not yet in scope.
+func (b *builder) declare(name string, n int) {
+	b.checkLimit(b.active+n+1, maxLocals, "local variables")
 	if len(b.locals) >= maxLocalNames {
 		panic(syntaxError("too many local variables"))
 	}
-	b.declared = append(b.declared[:b.active+waiting], len(b.locals))
+	b.declared = append(b.declared[:b.active+n], len(b.locals))
 	b.locals = append(b.locals, localVariable{name: name})
 }
 
-// show brings the next n declared variables into sight.
-func (b *builder) show(n int) {
+// activateLocals brings the next n declared variables into scope.
+func (b *builder) activateLocals(n int) {
 	for ; n > 0; n-- {
 		b.locals[b.declared[b.active]].start = int32(len(b.Code))
 		b.active++
 	}
 }
 
-// hide takes all variables but the first n out of sight.
-func (b *builder) hide(n int) {
+// removeLocals ends the scope of all variables except the first n.
+func (b *builder) removeLocals(n int) {
 	for b.active > n {
 		b.active--
 		b.locals[b.declared[b.active]].end = int32(len(b.Code))
 	}
 }
 
-func (b *builder) enter(bl *block, loop bool) {
-	*bl = block{outer: b.block, breaks: none, locals: b.active, loop: loop}
+func (b *builder) enterBlock(bl *block, loop bool) {
+	*bl = block{outer: b.block, breaks: noJump, locals: b.active, loop: loop}
 	b.block = bl
 }
 
-func (b *builder) leave() {
+func (b *builder) leaveBlock() {
 	bl := b.block
 	b.block = bl.outer
-	b.hide(bl.locals)
+	b.removeLocals(bl.locals)
 	if bl.captured {
 		b.emit(OpClose, bl.locals, 0, 0, 0)
 	}
@@ -277,13 +278,13 @@ func (b *builder) leave() {
 	b.patchHere(bl.breaks)
 }
 
-// find looks for a variable of this function or of one around it; ok is false if the name stands for a global one.
-// captured says that a function inside wants it.
-func (b *builder) find(name string, captured bool) (v variable, ok bool) {
+// resolve looks up name in this function and the enclosing functions; ok is false if name is a global. captured is true
+// when the lookup is made on behalf of a nested function.
+func (b *builder) resolve(name string, captured bool) (v variable, ok bool) {
 	for i := b.active - 1; i >= 0; i-- {
 		if b.locals[b.declared[i]].name == name {
 			if captured {
-				b.capture(i)
+				b.markCaptured(i)
 			}
 			return variable{index: i}, true
 		}
@@ -291,14 +292,14 @@ func (b *builder) find(name string, captured bool) (v variable, ok bool) {
 	if b.outer == nil {
 		return variable{}, false
 	}
-	if v, ok = b.outer.find(name, true); !ok {
+	if v, ok = b.outer.resolve(name, true); !ok {
 		return variable{}, false
 	}
 	return variable{upvalue: true, index: b.upvalue(name, v)}, true
 }
 
-// capture notes that the block of a variable has to close it in the end.
-func (b *builder) capture(register int) {
+// markCaptured marks the block that declares the variable in register, so that the block closes its upvalues on exit.
+func (b *builder) markCaptured(register int) {
 	bl := b.block
 	for bl != nil && bl.locals > register {
 		bl = bl.outer
@@ -308,23 +309,23 @@ func (b *builder) capture(register int) {
 	}
 }
 
-// upvalue is the number of the upvalue that is a variable of the function around.
+// upvalue returns the index of the upvalue for v, a variable of the enclosing function, adding it if necessary.
 func (b *builder) upvalue(name string, v variable) int {
 	for i := range b.captured {
 		if b.captured[i] == v {
 			return i
 		}
 	}
-	b.limit(len(b.captured)+1, maxUpvalues, "upvalues")
+	b.checkLimit(len(b.captured)+1, maxUpvalues, "upvalues")
 	b.captured = append(b.captured, v)
-	b.captures = append(b.captures, capture{register: !v.upvalue, index: uint8(v.index)})
+	b.captures = append(b.captures, upvalueDesc{register: !v.upvalue, index: uint8(v.index)})
 	b.upvalues = append(b.upvalues, name)
 	return len(b.captured) - 1
 }
 
-// finish returns the function.
+// finish emits the final return and returns the compiled function.
 func (b *builder) finish() *Proto {
-	b.hide(0)
+	b.removeLocals(0)
 	b.emit(OpReturn, 0, 1, 0, 0)
 	return b.Proto
 }

@@ -1,23 +1,23 @@
 package lua
 
-// Call is one call of a function of Go: its arguments, counted from 1, and where its results go. Errors are as
-// PUC-Rio's library has them.
+// Call is one invocation of a [Native] function. It gives access to the arguments, which are numbered from 1, and
+// collects the results. Argument checks raise the same errors as PUC-Rio's auxiliary library (lauxlib.c).
 type Call struct {
 	t    *Thread
-	base int // the first argument on the stack
+	base int // stack index of the first argument
 	n    int
 }
 
-// State is the interpreter that has called.
+// State returns the calling interpreter.
 func (c Call) State() *State { return c.t.state }
 
-// Thread is the thread that has called.
+// Thread returns the calling thread.
 func (c Call) Thread() *Thread { return c.t }
 
-// Len is the number of arguments.
+// Len returns the number of arguments.
 func (c Call) Len() int { return c.n }
 
-// Arg is argument i, or nil if it was not given.
+// Arg returns argument i, or nil if it is absent.
 func (c Call) Arg(i int) Value {
 	if i > c.n {
 		return Value{}
@@ -25,23 +25,23 @@ func (c Call) Arg(i int) Value {
 	return c.t.stack[c.base+i-1]
 }
 
-// With appends an argument to the call. Nothing may have been pushed yet.
-func (c Call) With(v Value) Call {
+// WithArg appends an argument to the call. It must be called before any result is pushed.
+func (c Call) WithArg(v Value) Call {
 	c.t.push(v)
 	c.n++
 	return c
 }
 
-// Kept is value i, counted from 0, that was given to [NewFunction].
-func (c Call) Kept(i int) Value { return c.t.frames[len(c.t.frames)-1].fn.values[i] }
+// Upvalue returns the i-th value, counted from 0, that was passed to [NewFunction].
+func (c Call) Upvalue(i int) Value { return c.t.frames[len(c.t.frames)-1].fn.values[i] }
 
-// Push adds a result.
+// Push pushes a result.
 func (c Call) Push(v Value) { c.t.push(v) }
 
-// Pop takes away what was pushed last.
+// Pop removes the most recently pushed value.
 func (c Call) Pop() { c.t.top-- }
 
-// Return adds results and returns their number.
+// Return pushes values as results and returns their count.
 func (c Call) Return(values ...Value) int {
 	for _, v := range values {
 		c.t.push(v)
@@ -49,24 +49,24 @@ func (c Call) Return(values ...Value) int {
 	return len(values)
 }
 
-// ReturnNumber returns a number.
+// ReturnNumber pushes f and returns 1.
 func (c Call) ReturnNumber(f float64) int {
 	c.t.push(Number(f))
 	return 1
 }
 
-// ReturnBytes returns a text that takes over b.
+// ReturnBytes pushes a string that takes ownership of b, and returns 1.
 func (c Call) ReturnBytes(b []byte) int {
 	c.t.state.charge(len(b))
 	c.t.push(Bytes(b))
 	return 1
 }
 
-// ask calls a function or whatever can be called, and returns its first result.
-func (c Call) ask(f Value, args ...Value) Value { return c.t.ask(f, args...) }
+// callValue calls a function or other callable value and returns its first result.
+func (c Call) callValue(f Value, args ...Value) Value { return c.t.callValue(f, args...) }
 
-// Protect calls the first argument with the others. Its results are those of the present call, behind true; n is their
-// number with that.
+// Protect calls the first argument with the remaining arguments in protected mode, like pcall. On success the stack
+// holds true followed by the callee's results, and n counts all of these values.
 func (c Call) Protect(handler *Function) (n int, err *Error) {
 	t := c.t
 	outer := t.handler
@@ -74,43 +74,45 @@ func (c Call) Protect(handler *Function) (n int, err *Error) {
 	t.push(Value{})
 	copy(t.stack[c.base+1:t.top], t.stack[c.base:t.top-1])
 	t.stack[c.base] = True
-	err = t.protect(c.base+1, allResults)
+	err = t.protectedCall(c.base+1, allResults)
 	t.handler = outer
 	return t.top - c.base, err
 }
 
-// Throw raises an error that is any value.
+// Throw raises v as an error.
 func (c Call) Throw(v Value) { c.t.throw(v) }
 
-// Fail raises an error with the position of the caller.
+// Fail raises an error whose message starts with the caller's source position.
 func (c Call) Fail(format string, args ...any) {
-	c.t.throw(String(c.t.position(1) + message(format, args)))
+	c.t.throw(String(c.t.position(1) + formatMessage(format, args)))
 }
 
-// FailPlain raises an error without a position, as the interpreter itself does inside a function of the library.
-func (c Call) FailPlain(format string, args ...any) { c.t.throw(String(message(format, args))) }
+// FailPlain raises an error without a source position, as the interpreter does for its own errors inside a library
+// function.
+func (c Call) FailPlain(format string, args ...any) { c.t.throw(String(formatMessage(format, args))) }
 
-// FailArg raises the error that argument i is wrong. In a call of a method the object itself does not count.
+// FailArg raises a "bad argument" error for argument i. In a method call, the message does not count the receiver.
 func (c Call) FailArg(i int, format string, args ...any) {
-	why := message(format, args)
+	msg := formatMessage(format, args)
 	called := c.t.calledAs()
 	if called.kind == "method" {
 		i--
 		if i == 0 {
-			c.Fail("calling '%s' on bad self (%s)", called.name, why)
+			c.Fail("calling '%s' on bad self (%s)", called.name, msg)
 		}
 	}
 	if called.kind == "" {
 		called.name = "?"
 	}
-	c.Fail("bad argument #%d to '%s' (%s)", i, called.name, why)
+	c.Fail("bad argument #%d to '%s' (%s)", i, called.name, msg)
 }
 
-// calledAs is the name under which the running function was called, if its caller is one of Lua.
-func (t *Thread) calledAs() name {
+// calledAs returns the name by which the running function was called. The name is empty unless the caller is a Lua
+// function.
+func (t *Thread) calledAs() varInfo {
 	n := len(t.frames) - 1
-	if n < 1 || t.frames[n].lost > 0 || t.frames[n-1].fn.proto == nil {
-		return name{}
+	if n < 1 || t.frames[n].tailCalls > 0 || t.frames[n-1].fn.proto == nil {
+		return varInfo{}
 	}
 	caller := &t.frames[n-1]
 	pc := int(caller.pc) - 1
@@ -118,10 +120,10 @@ func (t *Thread) calledAs() name {
 	case OpCall, OpTailCall, OpForIn:
 		return caller.fn.proto.nameOf(pc, int(i.A()))
 	}
-	return name{}
+	return varInfo{}
 }
 
-func (c Call) mismatch(i int, want string) {
+func (c Call) failArgType(i int, want string) {
 	got := "no value"
 	if i <= c.n {
 		got = c.Arg(i).Type().String()
@@ -129,10 +131,10 @@ func (c Call) mismatch(i int, want string) {
 	c.FailArg(i, "%s expected, got %s", want, got)
 }
 
-// None says that argument i was not given, or is nil.
-func (c Call) None(i int) bool { return c.Arg(i).p == nil }
+// IsNoneOrNil reports whether argument i is absent or nil.
+func (c Call) IsNoneOrNil(i int) bool { return c.Arg(i).p == nil }
 
-// Any is argument i, which must have been given.
+// Any returns argument i and raises an error if it is absent.
 func (c Call) Any(i int) Value {
 	if i > c.n {
 		c.FailArg(i, "value expected")
@@ -140,7 +142,7 @@ func (c Call) Any(i int) Value {
 	return c.Arg(i)
 }
 
-// Number is argument i, a number or a text that is one.
+// Number returns argument i, which must be a number or a numeric string.
 func (c Call) Number(i int) float64 {
 	v := c.Arg(i)
 	if v.isNumber() {
@@ -148,76 +150,77 @@ func (c Call) Number(i int) float64 {
 	}
 	f, ok := v.ToNumber()
 	if !ok {
-		c.mismatch(i, "number")
+		c.failArgType(i, "number")
 	}
 	return f
 }
 
-// Int is argument i without its fraction.
+// Int is like Number but truncates toward zero.
 func (c Call) Int(i int) int { return int(Integer(c.Number(i))) }
 
-// intOr is Int, or another number if the argument was not given.
-func (c Call) intOr(i, otherwise int) int {
-	if c.None(i) {
-		return otherwise
+// intOr is like Int but returns fallback if the argument is absent or nil.
+func (c Call) intOr(i, fallback int) int {
+	if c.IsNoneOrNil(i) {
+		return fallback
 	}
 	return c.Int(i)
 }
 
-// Int32 is the lowest 32 bits of Int: many functions have no more.
+// Int32 returns the low 32 bits of Int, sign-extended. Many of PUC-Rio's library functions take a C int.
 func (c Call) Int32(i int) int { return int(int32(c.Int(i))) }
 
-// Int32Or is Int32, or another number if the argument was not given.
-func (c Call) Int32Or(i, otherwise int) int {
-	if c.None(i) {
-		return otherwise
+// Int32Or is like Int32 but returns fallback if the argument is absent or nil.
+func (c Call) Int32Or(i, fallback int) int {
+	if c.IsNoneOrNil(i) {
+		return fallback
 	}
 	return c.Int32(i)
 }
 
-// Text is argument i, a string or a number. See [Value.AsString] for how long it lasts.
+// Text returns argument i, which must be a string or a number. See [Value.AsString] for the lifetime of the result.
 func (c Call) Text(i int) string {
 	if v := c.Arg(i); v.isString() {
 		return v.text()
 	}
 	text, ok := c.Arg(i).ToString()
 	if !ok {
-		c.mismatch(i, "string")
+		c.failArgType(i, "string")
 	}
 	return text
 }
 
-// textOr is Text, or another text if the argument was not given.
-func (c Call) textOr(i int, otherwise string) string {
-	if c.None(i) {
-		return otherwise
+// textOr is like Text but returns fallback if the argument is absent or nil.
+func (c Call) textOr(i int, fallback string) string {
+	if c.IsNoneOrNil(i) {
+		return fallback
 	}
 	return c.Text(i)
 }
 
-// Table is argument i.
+// Table returns argument i, which must be a table.
 func (c Call) Table(i int) *Table {
 	t := c.Arg(i).AsTable()
 	if t == nil {
-		c.mismatch(i, "table")
+		c.failArgType(i, "table")
 	}
 	return t
 }
 
-// Function is argument i.
+// Function returns argument i, which must be a function.
 func (c Call) Function(i int) *Function {
 	f := c.Arg(i).AsFunction()
 	if f == nil {
-		c.mismatch(i, "function")
+		c.failArgType(i, "function")
 	}
 	return f
 }
 
-// Option is the index of the name that argument i is, or of otherwise if that is not "" and it was not given.
-func (c Call) Option(i int, otherwise string, names ...string) int {
+// Option returns the index in names of string argument i. If the argument is absent and fallback is not empty, it
+// returns the index of fallback.
+func (c Call) Option(i int, fallback string, names ...string) int {
 	text := ""
-	if otherwise != "" {
-		text = c.textOr(i, otherwise)
+	if fallback != "" {
+		text = c.textOr(i, fallback)
 	} else {
 		text = c.Text(i)
 	}
@@ -230,7 +233,7 @@ func (c Call) Option(i int, otherwise string, names ...string) int {
 	return 0
 }
 
-// Set gives a field of a table a value as rawset does.
+// Set sets t[key] to v without invoking metamethods, like rawset.
 func (c Call) Set(t *Table, key, v Value) {
 	if t.readonly {
 		c.t.fail(errReadOnly)
@@ -239,7 +242,7 @@ func (c Call) Set(t *Table, key, v Value) {
 	t.Set(key, v)
 }
 
-// writable is a table that the caller may change.
+// writable returns argument i, which must be a table that is not read-only.
 func (c Call) writable(i int) *Table {
 	t := c.Table(i)
 	if t.readonly {
@@ -248,20 +251,20 @@ func (c Call) writable(i int) *Table {
 	return t
 }
 
-// Work counts n steps of something that may take long, so that the code can be ended meanwhile.
+// Work charges n steps to the step budget. Long-running functions call it so that the script can be interrupted.
 func (c Call) Work(n int) { c.t.work(n) }
 
-// Room fails unless n more results fit.
-func (c Call) Room(n int, why string) {
+// CheckStack raises an error with the message msg unless n more results fit on the stack.
+func (c Call) CheckStack(n int, msg string) {
 	if n > maxResults || c.t.top-c.base+n > maxResults {
-		c.Fail("%s", why)
+		c.Fail("%s", msg)
 	}
 }
 
-// Where is the source and line of the function at a level, 0 being the running one. line is -1 for functions of Go and
-// what was lost by tail calls; ok is false if there are not so many.
+// Where returns the source and line of the function at the given call level; level 0 is the running function. line is
+// -1 for Go functions and for frames replaced by tail calls. ok is false if level exceeds the depth of the call stack.
 func (t *Thread) Where(level int) (source string, line int, ok bool) {
-	f, ok := t.at(level)
+	f, ok := t.frameAtLevel(level)
 	switch {
 	case !ok:
 		return "", -1, false

@@ -2,29 +2,29 @@ package lua
 
 import "strconv"
 
-// The compiler reads source code once and makes instructions on the way, as PUC-Rio's does. Registers, lines and the
-// order of evaluation are the same as there, because programs see them: in the names and positions of errors, and where
-// an assignment changes what it reads.
+// The compiler is a single-pass recursive-descent parser that emits bytecode as it parses, like PUC-Rio's lparser.c.
+// Register allocation, line numbers and evaluation order match PUC-Rio's, because programs can observe them in error
+// messages and in multiple assignments. This file parses statements.
 
-// maxLevels is how deep blocks, expressions and calls may lie inside each other.
+// maxLevels is the maximum nesting depth of blocks, expressions and calls.
 const maxLevels = 200
 
-// compiler reads the grammar of Lua.
+// compiler parses Lua source and drives the builder of the current function.
 type compiler struct {
 	lexer
 	*builder
-	chunkSource, chunkName string // see Proto
-	levels                 int    // blocks and expressions around the present token
+	chunkSource, chunkName string // see Proto.source and Proto.name
+	levels                 int    // current nesting depth
 
-	texts map[string]string // the constants of all functions
+	interned map[string]string // interned string constants of all functions in the chunk
 }
 
-// libraryNames are the names that most code uses, with the bytes that the library's tables have. Go keeps equal
-// literals once.
+// libraryNames holds commonly used names. The linker deduplicates string literals, so these strings share their bytes
+// with the keys of the library tables.
 var libraryNames = map[string]string{}
 
 func init() {
-	for _, list := range [][]entry{baseFunctions, stringFunctions, tableFunctions, mathFunctions, coroutineFunctions} {
+	for _, list := range [][]libraryFunc{baseFunctions, stringFunctions, tableFunctions, mathFunctions, coroutineFunctions} {
 		for _, e := range list {
 			libraryNames[e.name] = e.name
 		}
@@ -34,24 +34,24 @@ func init() {
 	}
 }
 
-// intern returns the same text for all functions of the code and for the library, so that they find each other's fields
-// without comparing bytes.
+// intern returns the canonical copy of s, shared by all functions in the chunk and by the library. Field lookups can
+// then compare pointers instead of bytes.
 func (c *compiler) intern(s string) string {
 	if name, ok := libraryNames[s]; ok {
 		return name
 	}
-	if first, ok := c.texts[s]; ok {
+	if first, ok := c.interned[s]; ok {
 		return first
 	}
-	c.texts[s] = s
+	c.interned[s] = s
 	return s
 }
 
-// Compile makes a function of source code. source says where it comes from: behind '=' or '@' is a name, anything else
-// is the code itself. The error has the form "name:line: what".
+// Compile compiles Lua source code into a prototype. source names the code in error messages: a source that starts with
+// '=' or '@' is a name, and any other source is taken to be the code itself. Errors have the form "name:line: message".
 func Compile(code, source string) (*Proto, error) { return compile(code, source, 0, func(int) {}) }
 
-// compile is Compile, called levels deep. work is told how many steps it has done.
+// compile is like Compile but starts at nesting depth levels and reports its steps to work.
 func compile(code, source string, levels int, work func(steps int)) (p *Proto, err error) {
 	defer func() {
 		switch r := recover().(type) {
@@ -62,8 +62,8 @@ func compile(code, source string, levels int, work func(steps int)) (p *Proto, e
 			panic(r)
 		}
 	}()
-	c := &compiler{chunkSource: source, chunkName: chunkName(source, maxChunkName), levels: levels, texts: map[string]string{}}
-	c.lexer = lexer{source: code, name: chunkName(source, maxErrorName), line: 1, last: 1, ahead: lexeme{token: tokenEOF}, work: work}
+	c := &compiler{chunkSource: source, chunkName: chunkName(source, maxChunkName), levels: levels, interned: map[string]string{}}
+	c.lexer = lexer{source: code, name: chunkName(source, maxErrorName), line: 1, lastLine: 1, ahead: lexeme{token: tokenEOF}, work: work}
 	c.builder = newBuilder(c, nil, 0)
 	c.varargs = true
 	c.next()
@@ -72,16 +72,16 @@ func compile(code, source string, levels int, work func(steps int)) (p *Proto, e
 	return c.finish(), nil
 }
 
-// maxErrorName is how long the name of the code is in errors of the compiler.
+// maxErrorName is the maximum length of the chunk name in syntax errors.
 const maxErrorName = 80
 
-// wrong raises an error at the present token.
-func (c *compiler) wrong(what string) { c.fail(what, c.token) }
+// failAtToken raises a syntax error at the current token.
+func (c *compiler) failAtToken(msg string) { c.fail(msg, c.token) }
 
-func (c *compiler) expected(t token) { c.wrong("'" + t.String() + "' expected") }
+func (c *compiler) expected(t token) { c.failAtToken("'" + t.String() + "' expected") }
 
-// test takes a token if it comes next.
-func (c *compiler) test(t token) bool {
+// accept consumes the current token if it is t, and reports whether it did.
+func (c *compiler) accept(t token) bool {
 	if c.token != t {
 		return false
 	}
@@ -95,19 +95,19 @@ func (c *compiler) check(t token) {
 	}
 }
 
-func (c *compiler) take(t token) {
+func (c *compiler) expect(t token) {
 	c.check(t)
 	c.next()
 }
 
-// takeEnd takes the token that ends what began with another one in some line.
-func (c *compiler) takeEnd(t, began token, line int) {
+// expectClosing consumes the token t, which closes the token opening on the given line.
+func (c *compiler) expectClosing(t, opening token, line int) {
 	switch {
-	case c.test(t):
+	case c.accept(t):
 	case line == c.lexer.line:
 		c.expected(t)
 	default:
-		c.wrong("'" + t.String() + "' expected (to close '" + began.String() + "' at line " + strconv.Itoa(line) + ")")
+		c.failAtToken("'" + t.String() + "' expected (to close '" + opening.String() + "' at line " + strconv.Itoa(line) + ")")
 	}
 }
 
@@ -118,7 +118,7 @@ func (c *compiler) identifier() string {
 	return name
 }
 
-func (c *compiler) deeper() {
+func (c *compiler) enterLevel() {
 	c.levels++
 	if c.levels > maxLevels {
 		c.fail("chunk has too many syntax levels", 0)
@@ -129,26 +129,26 @@ func endsBlock(t token) bool {
 	return t == tokenElse || t == tokenElseif || t == tokenEnd || t == tokenUntil || t == tokenEOF
 }
 
-// chunk is { statement [';'] }.
+// chunk parses { statement [';'] }.
 func (c *compiler) chunk() {
-	c.deeper()
+	c.enterLevel()
 	for last := false; !last && !endsBlock(c.token); {
 		last = c.statement()
-		c.test(';')
+		c.accept(';')
 		c.free = c.active
 	}
 	c.levels--
 }
 
-// scope is a chunk with variables of its own.
+// scope parses a chunk in a new lexical scope.
 func (c *compiler) scope() {
 	var bl block
-	c.enter(&bl, false)
+	c.enterBlock(&bl, false)
 	c.chunk()
-	c.leave()
+	c.leaveBlock()
 }
 
-// statement compiles a statement, and says whether it must be the last of its block.
+// statement compiles a statement and reports whether it must be the last one in its block.
 func (c *compiler) statement() (last bool) {
 	line := c.lexer.line
 	switch c.token {
@@ -159,7 +159,7 @@ func (c *compiler) statement() (last bool) {
 	case tokenDo:
 		c.next()
 		c.scope()
-		c.takeEnd(tokenEnd, tokenDo, line)
+		c.expectClosing(tokenEnd, tokenDo, line)
 	case tokenFor:
 		c.forStatement(line)
 	case tokenRepeat:
@@ -168,7 +168,7 @@ func (c *compiler) statement() (last bool) {
 		c.functionStatement(line)
 	case tokenLocal:
 		c.next()
-		if c.test(tokenFunction) {
+		if c.accept(tokenFunction) {
 			c.localFunction()
 		} else {
 			c.localStatement()
@@ -200,26 +200,26 @@ func (c *compiler) ifStatement(line int) {
 	then := func() (whenFalse int) {
 		c.next()
 		whenFalse = c.condition()
-		c.take(tokenThen)
+		c.expect(tokenThen)
 		c.scope()
 		return whenFalse
 	}
-	over, whenFalse := none, then()
+	over, whenFalse := noJump, then()
 	for c.token == tokenElseif {
-		over = c.join(over, c.jump())
+		over = c.concatJumps(over, c.jump())
 		c.patchHere(whenFalse)
 		whenFalse = then()
 	}
 	if c.token == tokenElse {
-		over = c.join(over, c.jump())
+		over = c.concatJumps(over, c.jump())
 		c.patchHere(whenFalse)
 		c.next()
 		c.scope()
 	} else {
-		over = c.join(over, whenFalse)
+		over = c.concatJumps(over, whenFalse)
 	}
 	c.patchHere(over)
-	c.takeEnd(tokenEnd, tokenIf, line)
+	c.expectClosing(tokenEnd, tokenIf, line)
 }
 
 func (c *compiler) whileStatement(line int) {
@@ -227,37 +227,37 @@ func (c *compiler) whileStatement(line int) {
 	begin := len(c.Code)
 	whenFalse := c.condition()
 	var bl block
-	c.enter(&bl, true)
-	c.take(tokenDo)
+	c.enterBlock(&bl, true)
+	c.expect(tokenDo)
 	c.scope()
 	c.patchTo(c.jump(), begin)
-	c.takeEnd(tokenEnd, tokenWhile, line)
-	c.leave()
+	c.expectClosing(tokenEnd, tokenWhile, line)
+	c.leaveBlock()
 	c.patchHere(whenFalse)
 }
 
 func (c *compiler) repeatStatement(line int) {
 	begin := c.emit(OpStep, 0, 0, 0, 0)
 	var loop, body block
-	c.enter(&loop, true)
-	c.enter(&body, false)
+	c.enterBlock(&loop, true)
+	c.enterBlock(&body, false)
 	c.next()
 	c.chunk()
-	c.takeEnd(tokenUntil, tokenRepeat, line)
+	c.expectClosing(tokenUntil, tokenRepeat, line)
 	whenFalse := c.condition()
 	if !body.captured {
-		c.leave()
+		c.leaveBlock()
 		c.patchTo(whenFalse, begin)
-	} else { // the variables are closed on both ways
+	} else { // captured variables must be closed both on exit and before the next iteration
 		c.breakLoop()
 		c.patchHere(whenFalse)
-		c.leave()
+		c.leaveBlock()
 		c.patchTo(c.jump(), begin)
 	}
-	c.leave()
+	c.leaveBlock()
 }
 
-// breakLoop jumps behind the innermost loop.
+// breakLoop emits a jump to the end of the innermost loop.
 func (c *compiler) breakLoop() {
 	bl, captured := c.block, false
 	for bl != nil && !bl.loop {
@@ -265,46 +265,46 @@ func (c *compiler) breakLoop() {
 		bl = bl.outer
 	}
 	if bl == nil {
-		c.wrong("no loop to break")
+		c.failAtToken("no loop to break")
 	}
 	if captured {
 		c.emit(OpClose, bl.locals, 0, 0, 0)
 	}
-	bl.breaks = c.join(bl.breaks, c.jump())
+	bl.breaks = c.concatJumps(bl.breaks, c.jump())
 }
 
 func (c *compiler) forStatement(line int) {
 	var bl block
-	c.enter(&bl, true)
+	c.enterBlock(&bl, true)
 	c.next()
 	name := c.identifier()
 	switch c.token {
 	case '=':
-		c.forNumbers(name, line)
+		c.forNumeric(name, line)
 	case ',', tokenIn:
 		c.forIn(name)
 	default:
-		c.wrong("'=' or 'in' expected")
+		c.failAtToken("'=' or 'in' expected")
 	}
-	c.takeEnd(tokenEnd, tokenFor, line)
-	c.leave()
+	c.expectClosing(tokenEnd, tokenFor, line)
+	c.leaveBlock()
 }
 
-func (c *compiler) forNumbers(name string, line int) {
+func (c *compiler) forNumeric(name string, line int) {
 	base := c.free
 	for i, name := range [...]string{"(for index)", "(for limit)", "(for step)", name} {
 		c.declare(name, i)
 	}
 	value := func() {
 		e := c.expression()
-		c.toNext(&e)
+		c.toNextRegister(&e)
 	}
-	c.take('=')
+	c.expect('=')
 	value()
-	c.take(',')
+	c.expect(',')
 	value()
 	op := OpForLoop
-	if c.test(',') {
+	if c.accept(',') {
 		value()
 	} else {
 		op = OpForNext
@@ -321,49 +321,50 @@ func (c *compiler) forIn(name string) {
 		c.declare(name, names)
 		names++
 	}
-	for c.test(',') {
+	for c.accept(',') {
 		c.declare(c.identifier(), names)
 		names++
 	}
-	c.take(tokenIn)
+	c.expect(tokenIn)
 	line := c.lexer.line
 	n, e := c.expressions()
 	c.adjust(3, n, &e)
-	c.need(3) // to call the generator
+	c.checkStack(3) // space to call the iterator
 	c.forBody(OpForIn, base, line, names-3)
 }
 
-// forBody compiles the body of a loop with its variables, the last that were declared. op is the instruction at its
-// end.
+// forBody compiles the body of a for loop whose variables have just been declared. op is the loop instruction that
+// follows the body.
 func (c *compiler) forBody(op Op, base, line, names int) {
-	c.show(3)
-	c.take(tokenDo)
-	begin := none
+	c.activateLocals(3)
+	c.expect(tokenDo)
+	begin := noJump
 	if op != OpForIn {
-		begin = c.emit(OpForPrep, base, 0, 0, none)
+		begin = c.emit(OpForPrep, base, 0, 0, noJump)
 	} else {
 		begin = c.jump()
 	}
 	var bl block
-	c.enter(&bl, false)
-	c.show(names)
+	c.enterBlock(&bl, false)
+	c.activateLocals(names)
 	c.reserve(names)
 	c.scope()
-	c.leave()
+	c.leaveBlock()
 	c.patchHere(begin)
-	loop := c.emit(op, base, 0, names, none)
-	c.fixLine(line) // an error in it belongs to where the loop begins
+	loop := c.emit(op, base, 0, names, noJump)
+	c.fixLine(line) // errors in the loop instruction are reported at the start of the loop
 	c.patchTo(loop, begin+1)
 }
 
 func (c *compiler) localFunction() {
 	c.declare(c.identifier(), 0)
-	v := is(kindLocal, c.free)
+	v := newExpr(kindLocal, c.free)
 	c.reserve(1)
-	c.show(1)
+	c.activateLocals(1)
 	e := c.function(false, c.lexer.line)
 	c.store(&v, &e)
-	c.locals[c.declared[c.active-1]].start = int32(len(c.Code)) // debuggers see it from here on
+	// the variable is visible to the debugger only from here
+	c.locals[c.declared[c.active-1]].start = int32(len(c.Code))
 }
 
 func (c *compiler) localStatement() {
@@ -371,22 +372,22 @@ func (c *compiler) localStatement() {
 	for {
 		c.declare(c.identifier(), names)
 		names++
-		if !c.test(',') {
+		if !c.accept(',') {
 			break
 		}
 	}
-	n, e := 0, is(kindVoid, 0)
-	if c.test('=') {
+	n, e := 0, newExpr(kindVoid, 0)
+	if c.accept('=') {
 		n, e = c.expressions()
 	}
 	c.adjust(names, n, &e)
-	c.show(names)
+	c.activateLocals(names)
 }
 
-// adjust makes as many values as there are variables of n expressions, the last of which is e.
+// adjust pads a list of n expressions, whose last is e, so that it yields one value per variable.
 func (c *compiler) adjust(variables, n int, e *expression) {
 	extra := variables - n
-	if e.isOpen() {
+	if e.isMultiValue() {
 		extra = max(extra+1, 0)
 		c.setResults(e, extra)
 		if extra > 1 {
@@ -395,7 +396,7 @@ func (c *compiler) adjust(variables, n int, e *expression) {
 		return
 	}
 	if e.kind != kindVoid {
-		c.toNext(e)
+		c.toNextRegister(e)
 	}
 	if extra > 0 {
 		register := c.free
@@ -426,25 +427,25 @@ func (c *compiler) returnStatement() {
 		var e expression
 		n, e = c.expressions()
 		switch {
-		case e.isOpen():
+		case e.isMultiValue():
 			c.setResults(&e, allResults)
 			if e.kind == kindCall && n == 1 {
 				c.Code[e.index] = c.Code[e.index].withOp(OpTailCall)
 			}
 			first, n = c.active, allResults
 		case n == 1:
-			first = c.toAny(&e)
+			first = c.toAnyRegister(&e)
 		default:
-			c.toNext(&e)
+			c.toNextRegister(&e)
 			first = c.active
 		}
 	}
 	c.emit(OpReturn, first, n+1, 0, 0)
 }
 
-// target is a variable on the left side of an assignment.
+// target is an assignment target. The targets of one assignment form a linked list.
 type target struct {
-	before *target
+	prev *target
 	expression
 }
 
@@ -458,23 +459,22 @@ func (c *compiler) expressionStatement() {
 	c.assignment(&t, 1)
 }
 
-// assignment compiles what follows the n-th variable of an assignment. The values are assigned from the last to the
-// first.
+// assignment compiles the rest of an assignment after its n-th target. Values are assigned from last to first.
 func (c *compiler) assignment(t *target, n int) {
 	if t.kind < kindLocal || t.kind > kindIndexed {
-		c.wrong("syntax error")
+		c.failAtToken("syntax error")
 	}
 	var e expression
-	if c.test(',') {
-		next := target{before: t}
+	if c.accept(',') {
+		next := target{prev: t}
 		next.expression = c.suffixed()
 		if next.kind == kindLocal {
-			c.keepTables(t, next.index)
+			c.checkConflict(t, next.index)
 		}
-		c.limit(n, maxLevels-c.levels, "variables in assignment")
+		c.checkLimit(n, maxLevels-c.levels, "variables in assignment")
 		c.assignment(&next, n+1)
 	} else {
-		c.take('=')
+		c.expect('=')
 		var values int
 		values, e = c.expressions()
 		if values == n {
@@ -487,14 +487,15 @@ func (c *compiler) assignment(t *target, n int) {
 			c.free -= values - n
 		}
 	}
-	e = is(kindRegister, c.free-1)
+	e = newExpr(kindRegister, c.free-1)
 	c.store(&t.expression, &e)
 }
 
-// keepTables copies a variable that is assigned to if the same assignment needs its old value as a table or key.
-func (c *compiler) keepTables(t *target, register int) {
+// checkConflict copies the local variable in register to a temporary if an earlier target of the same assignment uses
+// the variable as a table or key.
+func (c *compiler) checkConflict(t *target, register int) {
 	conflict := false
-	for ; t != nil; t = t.before {
+	for ; t != nil; t = t.prev {
 		if t.kind == kindIndexed {
 			if t.index == register {
 				t.index, conflict = c.free, true

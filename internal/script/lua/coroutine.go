@@ -1,18 +1,18 @@
 package lua
 
-// status is what a coroutine does.
+// status is the state of a coroutine, as returned by coroutine.status.
 type status uint8
 
 const (
 	suspended status = iota
 	running
-	normal // it has resumed another one
+	normal // has resumed another coroutine
 	dead
 )
 
 var statusNames = [...]string{"suspended", "running", "normal", "dead"}
 
-var coroutineFunctions = []entry{
+var coroutineFunctions = []libraryFunc{
 	{"create", func(c Call) int { return c.Return(c.newCoroutine().Value()) }},
 	{"resume", func(c Call) int {
 		co := c.coroutine(1)
@@ -58,7 +58,7 @@ func (c Call) newCoroutine() *Thread {
 }
 
 func resumeWrapped(c Call) int {
-	results, err := c.t.resume(c.Kept(0).asThread(), c.t.stack[c.base:c.t.top])
+	results, err := c.t.resume(c.Upvalue(0).asThread(), c.t.stack[c.base:c.t.top])
 	if err == nil {
 		return c.Return(results...)
 	}
@@ -70,8 +70,7 @@ func resumeWrapped(c Call) int {
 	return 0
 }
 
-// resume goes on with a coroutine until it yields or ends. The results lie on its stack, and last until it is resumed
-// again.
+// resume runs co until it yields or finishes. The results are on co's stack and remain valid until co is resumed again.
 func (t *Thread) resume(co *Thread, args []Value) (results []Value, err *Error) {
 	s := t.state
 	if co.status != suspended {
@@ -86,30 +85,30 @@ func (t *Thread) resume(co *Thread, args []Value) (results []Value, err *Error) 
 	co.calls, co.status, co.resumer, t.status, s.running = calls, running, t, normal, co
 	defer func() {
 		if r := recover(); r != nil {
-			err, co.status = s.caught(r), dead
+			err, co.status = s.errorFromPanic(r), dead
 		}
 		s.calls, s.running, co.resumer, t.status = calls-1, t, nil, running
-		if s.ended != nil {
+		if s.abortErr != nil {
 			panic(err)
 		}
 	}()
-	return co.proceed(args), nil
+	return co.runCoroutine(args), nil
 }
 
-// proceed runs the coroutine and returns what it yields or returns.
-func (t *Thread) proceed(args []Value) (results []Value) {
+// runCoroutine starts or continues the coroutine and returns the values that it yields or returns.
+func (t *Thread) runCoroutine(args []Value) (results []Value) {
 	if len(t.frames) == 0 {
 		for _, v := range args {
 			t.push(v)
 		}
-		t.enter(0, allResults)
-	} else { // the function that has yielded returns the arguments
+		t.beginCall(0, allResults)
+	} else { // args become the results of the pending yield
 		first := int(t.frames[len(t.frames)-1].base)
 		t.top = first
 		for _, v := range args {
 			t.push(v)
 		}
-		t.leave(first)
+		t.finishCall(first)
 	}
 	if t.execute(1) {
 		t.status = dead

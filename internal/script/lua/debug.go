@@ -1,17 +1,17 @@
 package lua
 
-// What a debugger needs while the code stands still inside State.Trace.
+// This file provides the introspection that a debugger needs while execution is paused in State.Trace.
 
-// Local is a local variable with its value.
+// Local is a local variable and its value.
 type Local struct {
 	Name  string
 	Value Value
 }
 
-// Locals are the local variables of the function at a level, 0 being the running one, in the order of their
-// declaration. ok is false if there is no function of Lua.
+// Locals returns the local variables of the function at the given call level, in order of declaration; level 0 is the
+// running function. ok is false if there is no Lua function at that level.
 func (t *Thread) Locals(level int) (locals []Local, ok bool) {
-	f, _ := t.at(level)
+	f, _ := t.frameAtLevel(level)
 	if f == nil || f.fn.proto == nil {
 		return nil, false
 	}
@@ -24,7 +24,7 @@ func (t *Thread) Locals(level int) (locals []Local, ok bool) {
 	}
 }
 
-// CalledAs is the name under which the function at a level was called, or "".
+// CalledAs returns the name by which the function at the given call level was called, or "".
 func (t *Thread) CalledAs(level int) string {
 	frames := t.frames
 	defer func() { t.frames = frames }()
@@ -35,20 +35,20 @@ func (t *Thread) CalledAs(level int) string {
 	return t.calledAs().name
 }
 
-// Run calls a function and returns its first result.
+// Run calls f in protected mode and returns its first result.
 func (t *Thread) Run(f *Function, args ...Value) (result Value, err *Error) {
 	top, handler := t.top, t.handler
-	at := t.free()
-	t.room(at + len(args))
+	at := t.firstFree()
+	t.ensureStack(at + len(args))
 	t.stack[at] = f.Value()
 	t.top = at + 1 + copy(t.stack[at+1:], args)
 	t.handler = nil
-	if err = t.protect(at, 1); err == nil {
+	if err = t.protectedCall(at, 1); err == nil {
 		result = t.stack[at]
 	}
 	t.top, t.handler = top, handler
 	return result, err
 }
 
-// Throw raises an error where the code stands.
+// Throw raises v as an error at the point where execution is paused.
 func (t *Thread) Throw(v Value) { t.throw(v) }

@@ -1,26 +1,27 @@
 package lua
 
-// Functions of Lua 5.1 that its successors do not have: they reach into other code.
+// This file implements the Lua 5.1 functions that Lua 5.2 removed. They are optional because they let a script modify
+// the environment of other code.
 
-// OpenDeprecated defines getfenv, setfenv and newproxy. The field __gc of a proxy's metatable means nothing: memory is
-// Go's.
+// OpenDeprecated defines getfenv, setfenv and newproxy. A proxy's __gc metamethod is never called, because Go's garbage
+// collector manages the memory.
 func (s *State) OpenDeprecated() {
 	for _, e := range deprecatedFunctions {
 		s.Globals.SetField(e.name, NewFunction(e.f).Value())
 	}
 }
 
-var deprecatedFunctions = []entry{{"getfenv", getGlobals}, {"newproxy", newProxy}, {"setfenv", setGlobals}}
+var deprecatedFunctions = []libraryFunc{{"getfenv", getFenv}, {"newproxy", newProxy}, {"setfenv", setFenv}}
 
-func getGlobals(c Call) int {
-	if f := c.functionAt(c.None(1)); f.env != nil {
+func getFenv(c Call) int {
+	if f := c.functionAt(c.IsNoneOrNil(1)); f.env != nil {
 		return c.Return(f.env.Value())
 	}
 	return c.Return(c.t.state.Globals.Value())
 }
 
-// setGlobals is setfenv(function or level, table). Level 0 stands for the code that is compiled from now on.
-func setGlobals(c Call) int {
+// setFenv implements setfenv(function or level, table). Level 0 sets the environment of code that is compiled later.
+func setFenv(c Call) int {
 	globals := c.Table(2)
 	f := c.functionAt(false)
 	if level, ok := c.Arg(1).ToNumber(); ok && level == 0 {
@@ -34,8 +35,8 @@ func setGlobals(c Call) int {
 	return c.Return(f.Value())
 }
 
-// functionAt is the function that the first argument is, or the one that runs at this level: 0 is the present one, 1
-// its caller, for which caller stands if there is no argument.
+// functionAt returns the function selected by the first argument, which is a function or a call level (0 is the running
+// function, 1 its caller). If caller is true, it ignores the argument and uses level 1.
 func (c Call) functionAt(caller bool) *Function {
 	level := 1
 	if !caller {
@@ -47,7 +48,7 @@ func (c Call) functionAt(caller bool) *Function {
 	if level < 0 {
 		c.FailArg(1, "level must be non-negative")
 	}
-	f, ok := c.t.at(level)
+	f, ok := c.t.frameAtLevel(level)
 	if !ok {
 		c.FailArg(1, "invalid level")
 	}
@@ -57,14 +58,14 @@ func (c Call) functionAt(caller bool) *Function {
 	return f.fn
 }
 
-// proxy is a userdata that is nothing but its metatable.
+// proxy is an empty userdata created by newproxy.
 type proxy struct {
 	meta *Table
-	seen uint32 // see walk
+	seen uint32 // mark epoch; see marker
 }
 
-// newProxy is newproxy(true) for a proxy with a new metatable, newproxy(other) for one with that of another proxy, and
-// newproxy() for one without.
+// newProxy implements newproxy. With the argument true the proxy gets a new metatable, with another proxy it shares
+// that proxy's metatable, and with no argument it has no metatable.
 func newProxy(c Call) int {
 	p := &proxy{}
 	switch from := c.Arg(1); {

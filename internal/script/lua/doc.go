@@ -1,26 +1,28 @@
-// Package lua runs programs of Lua 5.1. It knows the language and its library, and nothing of Redis.
+// Package lua implements Lua 5.1: a single-pass bytecode compiler, a register-based virtual machine and the standard
+// library. It does not depend on Redis. The design follows the reference implementation from PUC-Rio; see
+// Ierusalimschy, de Figueiredo and Celes, "The Implementation of Lua 5.0" (Journal of Universal Computer Science,
+// 2005).
 //
-//	source ── lexer ── compiler ── Proto ── Function ── Thread.execute
-//	                   (one pass)  (code)   (+ globals   (registers on a stack,
-//	                                         and upvalues) frames of functions)
+//	source ── lexer ── compiler ── Proto ────── Function ── Thread.execute
+//	                   (one pass)  (bytecode)   (closure)   (interpreter loop)
 //
-// Programs see more of an interpreter than its language: the names and lines in errors, the order of next, what # gives
-// for a table with holes, which steps a sort takes, how many calls may lie inside each other. All that is as in
-// PUC-Rio's Lua 5.1, which Redis has. Therefore the compiler gives out registers in the same order (builder.go,
-// expression.go), errors find names by following the code in the same way (errors.go), and tables grow by the same
-// rules (table.go).
+// Programs can observe details that the language does not specify: names and line numbers in error messages, the
+// iteration order of next, the length of a table with holes, the comparisons made by table.sort, and the maximum call
+// depth. All of these match PUC-Rio's Lua 5.1, which Redis embeds. To that end the compiler allocates registers in the
+// same order (builder.go, codegen.go), error messages find variable names by the same symbolic execution (errors.go),
+// and tables are resized by the same rules (table.go).
 //
-// What is different lies below that:
+// The internals differ from PUC-Rio's in these ways:
 //
-//   - A [Value] has 16 bytes, and numbers, booleans and parts of texts need no memory beside it.
-//   - An [Instruction] has 64 bits. It holds what PUC-Rio's takes from two: comparisons know where to jump, and fields
-//     know the hash of their name.
-//   - A [Proto] never changes. Any number of states may run it at once.
-//   - Memory is Go's. A [State] adds up what its code makes, and now and then counts what is still in reach
-//     (memory.go); so code that takes too much fails, and does not end the process.
-//   - All loops, calls and long functions of the library count their steps, and ask [State.Interrupt] after a fraction
-//     of a millisecond whether the code may go on.
+//   - A [Value] is 16 bytes. Numbers, booleans and substrings need no allocation.
+//   - An [Instruction] is 64 bits. Comparisons include their jump target, and field accesses include the hash of the
+//     field name.
+//   - A [Proto] is immutable, so any number of states may run it concurrently.
+//   - Go's garbage collector manages memory. A [State] counts its allocations and periodically measures the reachable
+//     memory (memory.go), so a script that exceeds the limit gets an error instead of crashing the process.
+//   - Loops, calls and long-running library functions consume a step budget. When the budget runs out, after a fraction
+//     of a millisecond, the interpreter calls [State.Interrupt], which can abort the script.
 //
-// An error is a panic with an [*Error], which ends at the next pcall, coroutine or [State.Call]. A function of Go, a
-// [Native], gets its arguments in a [Call] and pushes its results.
+// A Lua error is a Go panic with an [*Error]. It is recovered by the innermost pcall, coroutine or [State.Call]. A
+// function written in Go, a [Native], receives its arguments in a [Call] and pushes its results.
 package lua

@@ -6,49 +6,50 @@ import (
 	"strconv"
 )
 
-// Error is an error of Lua's code, which may be any value. It travels as a panic.
+// Error is a Lua error, which can carry any value. It propagates as a Go panic.
 type Error struct{ Value Value }
 
 func (e *Error) Error() string { return e.Value.String() }
 
-// Texts of errors that have more than one place.
+// Error messages that are used in several places.
 const (
-	errHandling  = "error in error handling"
-	errNotEnough = "not enough memory"
-	errReadOnly  = "Attempt to modify a readonly table"
+	errHandling = "error in error handling"
+	errNoMemory = "not enough memory"
+	errReadOnly = "Attempt to modify a readonly table"
 )
 
-// throw raises an error. Its handler is asked first, where the functions are that it may want to look at.
+// throw raises v as an error. It calls the message handler before unwinding, so that the handler can inspect the call
+// stack.
 func (t *Thread) throw(v Value) {
-	if t.handler != nil && t.state.ended == nil {
-		v = t.ask(t.handler.Value(), v)
+	if t.handler != nil && t.state.abortErr == nil {
+		v = t.callValue(t.handler.Value(), v)
 	}
 	panic(&Error{Value: v})
 }
 
-// fail raises an error with the position of the running function, if that is one of Lua.
+// fail raises an error. If a Lua function is running, the message starts with its source position.
 func (t *Thread) fail(format string, args ...any) {
-	t.throw(String(t.position(0) + message(format, args)))
+	t.throw(String(t.position(0) + formatMessage(format, args)))
 }
 
-// message is the text of an error. A zero byte ends the texts in it, as in C.
-func message(format string, args []any) string {
+// formatMessage formats an error message. As in C, string arguments are truncated at the first NUL byte.
+func formatMessage(format string, args []any) string {
 	for i, a := range args {
 		if text, ok := a.(string); ok {
-			args[i] = cText(text)
+			args[i] = cString(text)
 		}
 	}
 	return fmt.Sprintf(format, args...)
 }
 
-// at finds the frame at a level: 0 is the function that runs, 1 the one that has called it. f is nil for a function
-// that has lost its frame by a tail call; ok is false if there are not so many.
-func (t *Thread) at(level int) (f *frame, ok bool) {
+// frameAtLevel returns the frame at a call level: 0 is the running function, 1 its caller. f is nil if a tail call
+// replaced the frame. ok is false if level exceeds the depth of the call stack.
+func (t *Thread) frameAtLevel(level int) (f *frame, ok bool) {
 	for i := len(t.frames) - 1; i >= 0; i-- {
 		if level == 0 {
 			return &t.frames[i], true
 		}
-		level -= 1 + int(t.frames[i].lost)
+		level -= 1 + int(t.frames[i].tailCalls)
 		if level < 0 {
 			return nil, true
 		}
@@ -56,7 +57,7 @@ func (t *Thread) at(level int) (f *frame, ok bool) {
 	return nil, false
 }
 
-// line is where a frame is in its source, or -1.
+// line returns the frame's current source line, or -1 if it is not a Lua frame.
 func (f *frame) line() int {
 	if f == nil || f.fn.proto == nil {
 		return -1
@@ -64,17 +65,18 @@ func (f *frame) line() int {
 	return int(f.fn.proto.lines[max(f.pc-1, 0)])
 }
 
-// position is "name:line: " of the function at a level, or "" if it is none of Lua.
+// position returns "name:line: " for the function at a call level, or "" if it is not a Lua function.
 func (t *Thread) position(level int) string {
-	f, ok := t.at(level)
+	f, ok := t.frameAtLevel(level)
 	if !ok || f.line() < 0 {
 		return ""
 	}
 	return f.fn.proto.name + ":" + strconv.Itoa(f.line()) + ": "
 }
 
-// protect calls what lies at a place of the stack. After an error the thread is as it was before, without the function.
-func (t *Thread) protect(at, results int) (err *Error) {
+// protectedCall calls the value at stack index at and recovers any Lua error. After an error it unwinds the frames and
+// pops the function and its arguments.
+func (t *Thread) protectedCall(at, results int) (err *Error) {
 	s := t.state
 	frames, calls := len(t.frames), s.calls
 	defer func() {
@@ -82,26 +84,26 @@ func (t *Thread) protect(at, results int) (err *Error) {
 		if r == nil {
 			return
 		}
-		err = s.caught(r)
-		t.high = max(t.high, t.top, t.free())
-		t.close(at)
+		err = s.errorFromPanic(r)
+		t.high = max(t.high, t.top, t.firstFree())
+		t.closeUpvalues(at)
 		t.frames = t.frames[:frames]
 		if t.overflow && frames < maxFrames {
 			t.overflow = false
 			t.frames = t.frames[:frames:min(cap(t.frames), maxFrames)]
 		}
 		t.top, s.calls, s.running = at, calls, t
-		if s.ended != nil && calls > 0 {
-			panic(err) // no pcall catches it: the outermost call returns it
+		if s.abortErr != nil && calls > 0 {
+			panic(err) // pcall cannot catch an abort; only the outermost call returns it
 		}
 	}()
 	t.call(at, results)
 	return nil
 }
 
-// caught is the error behind a panic. Panics of the host go on.
-func (s *State) caught(r any) *Error {
-	if s.Hosting {
+// errorFromPanic converts a recovered panic value to a Lua error. Panics raised in host code are rethrown.
+func (s *State) errorFromPanic(r any) *Error {
+	if s.InHost {
 		panic(r)
 	}
 	switch r := r.(type) {
@@ -113,8 +115,7 @@ func (s *State) caught(r any) *Error {
 	panic(r)
 }
 
-// typeError raises the error that an operation can't be done with a value. index is where the value lies on the stack,
-// or -1.
+// typeError raises the error "attempt to <operation> ..." for v. index is the stack index of v, or -1.
 func (t *Thread) typeError(v Value, operation string, index int) {
 	name := ""
 	if f := &t.frames[max(len(t.frames)-1, 0)]; len(t.frames) > 0 && f.fn.proto != nil && index >= int(f.base) {
@@ -126,8 +127,8 @@ func (t *Thread) typeError(v Value, operation string, index int) {
 	t.fail("attempt to %s %s (a %s value)", operation, name, v.Type())
 }
 
-// compareError tells types apart by their third letter, as PUC-Rio's Lua does: so a string and a thread are two
-// strings.
+// compareError raises the error for operands that cannot be ordered. Like PUC-Rio's Lua, it compares the type names by
+// their third letter, so a string and a thread are reported as "two string values".
 func (t *Thread) compareError(a, b Value) {
 	x, y := a.Type().String(), b.Type().String()
 	if x[2] == y[2] {
@@ -136,43 +137,43 @@ func (t *Thread) compareError(a, b Value) {
 	t.fail("attempt to compare %s with %s", x, y)
 }
 
-// name is where a value came from: "local", "global", "field", "method" or "upvalue", and its name there.
-type name struct{ kind, name string }
+// varInfo describes the origin of a value in error messages. kind is "local", "global", "field", "method" or "upvalue".
+type varInfo struct{ kind, name string }
 
-func (n name) String() string {
+func (n varInfo) String() string {
 	if n.kind == "" {
 		return ""
 	}
 	return n.kind + " '" + n.name + "'"
 }
 
-// nameOf says where the value of a register came from that an instruction uses. It follows the code as PUC-Rio's Lua
-// does, which does not see all ways that lead there.
-func (p *Proto) nameOf(pc, register int) name {
+// nameOf returns the origin of the value that register holds at instruction pc. It uses the same symbolic execution as
+// PUC-Rio's getobjname, which does not follow every path to pc.
+func (p *Proto) nameOf(pc, register int) varInfo {
 	if local := p.localName(pc, register); local != "" {
-		return name{"local", local}
+		return varInfo{"local", local}
 	}
-	i := p.Code[p.lastChange(pc, register)]
+	i := p.Code[p.lastWrite(pc, register)]
 	switch i.Op() {
 	case OpGetGlobal:
-		return name{"global", p.Constants[i.D()].text()}
+		return varInfo{"global", p.Constants[i.D()].text()}
 	case OpMove:
 		if i.B() < i.A() {
 			return p.nameOf(pc, int(i.B()))
 		}
 	case OpGetField, OpGetConst:
-		return name{"field", p.constantName(int(i.C()))}
+		return varInfo{"field", p.constantName(int(i.C()))}
 	case OpGetTable:
-		return name{"field", "?"}
+		return varInfo{"field", "?"}
 	case OpGetUpvalue:
-		return name{"upvalue", p.upvalues[i.B()]}
+		return varInfo{"upvalue", p.upvalues[i.B()]}
 	case OpSelf:
 		if i.D()&ConstantC != 0 {
-			return name{"method", p.constantName(int(i.C()))}
+			return varInfo{"method", p.constantName(int(i.C()))}
 		}
-		return name{"method", "?"}
+		return varInfo{"method", "?"}
 	}
-	return name{}
+	return varInfo{}
 }
 
 func (p *Proto) constantName(k int) string {
@@ -182,12 +183,13 @@ func (p *Proto) constantName(k int) string {
 	return "?"
 }
 
-// lastChange is the last instruction before pc that gives a register a value, or the last of all if there is none.
-func (p *Proto) lastChange(pc, register int) int {
+// lastWrite returns the index of the last instruction before pc that writes register. If there is none, it returns the
+// index of the function's final instruction.
+func (p *Proto) lastWrite(pc, register int) int {
 	last := len(p.Code) - 1
 	for at := 0; at < pc; at++ {
 		i := p.Code[at]
-		if i.changes(register) {
+		if i.writes(register) {
 			last = at
 		}
 		if i.Jumps() && i.D() > at && i.D() <= pc {
@@ -197,7 +199,7 @@ func (p *Proto) lastChange(pc, register int) int {
 	return last
 }
 
-// Jumps says whether d is an instruction to go to.
+// Jumps reports whether operand d is a jump target.
 func (i Instruction) Jumps() bool {
 	switch i.Op() {
 	case OpJump, OpEq, OpLt, OpLe, OpTest, OpTestSet, OpForLoop, OpForNext, OpForPrep, OpForIn:
@@ -206,8 +208,8 @@ func (i Instruction) Jumps() bool {
 	return false
 }
 
-// changes says whether an instruction gives a register a value.
-func (i Instruction) changes(register int) bool {
+// writes reports whether the instruction writes register.
+func (i Instruction) writes(register int) bool {
 	a := int(i.A())
 	switch i.Op() {
 	case OpSetGlobal, OpSetUpvalue, OpSetTable, OpSetField, OpJump, OpStep, OpEq, OpLt, OpLe, OpReturn, OpSetList, OpClose:

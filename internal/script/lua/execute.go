@@ -5,13 +5,14 @@ import (
 	"unsafe"
 )
 
-// execute runs the last frame, and the frames of Lua functions that it calls, until the frames are fewer than level. It
-// returns false if the coroutine yields before that.
+// execute is the interpreter loop. It runs the top frame, and any Lua functions that the frame calls, until fewer than
+// level frames remain. It returns false if the coroutine yields first.
 //
-// Registers are reached through a window of the stack as large as an operand can count, so no access is checked. What
-// can be done at once, without a call, is done here and ends with "continue". All else is left to perform, which says
-// whether the stack and the frames are still where they were; if not, "continue frames" looks up everything again. The
-// number of the instruction is kept in the frame meanwhile: were it kept here, each instruction would store it.
+// Registers are accessed through a 256-element window of the stack, so 8-bit operands need no bounds checks. Fast paths
+// are handled inline and end with "continue". Everything else goes to executeSlow, which reports whether the cached
+// stack and frame pointers are still valid; if they are not, "continue frames" reloads them. Across calls, pc is saved
+// in the frame and then reloaded. If the local variable stayed live across calls, Go would spill it on every
+// instruction.
 func (t *Thread) execute(level int) (done bool) {
 frames:
 	for {
@@ -21,7 +22,7 @@ frames:
 		pc := int(f.pc)
 		r := (*[window]Value)(t.stack[f.base:])
 		if t.state.Trace != nil {
-			code = make([]Instruction, len(code)) // each an OpTrace
+			code = make([]Instruction, len(code)) // all zero, which is OpTrace
 		}
 		for {
 			i := code[pc]
@@ -29,7 +30,7 @@ frames:
 		operation:
 			switch i.Op() {
 			case OpTrace:
-				if t.traces(f, pc-1) {
+				if t.callTraceHook(f, pc-1) {
 					continue frames
 				}
 				i = fn.proto.Code[pc-1]
@@ -47,7 +48,7 @@ frames:
 				}
 				continue
 			case OpLoadNil:
-				for a := i.A(); a <= i.B(); a++ { // registers end before 255
+				for a := i.A(); a <= i.B(); a++ { // registers are below 255, so a cannot overflow
 					r[a] = Value{}
 				}
 				continue
@@ -55,10 +56,10 @@ frames:
 				r[i.A()] = Bool(!r[i.B()].Truth())
 				continue
 			case OpGetUpvalue:
-				r[i.A()] = *fn.upvalues[i.B()].at
+				r[i.A()] = *fn.upvalues[i.B()].ptr
 				continue
 			case OpSetUpvalue:
-				*fn.upvalues[i.B()].at = r[i.A()]
+				*fn.upvalues[i.B()].ptr = r[i.A()]
 				continue
 
 			case OpGetTable:
@@ -66,7 +67,7 @@ frames:
 					r[i.A()] = *v
 					continue
 				}
-			case OpGetField: // most fields lie where their name belongs
+			case OpGetField: // fast path: the key is in its main position
 				if table := r[i.B()].AsTable(); table != nil && len(table.nodes) > 0 {
 					n := &table.nodes[i.D()&(len(table.nodes)-1)]
 					if n.key == constants[i.C()] && n.val.p != nil {
@@ -101,7 +102,7 @@ frames:
 
 			case OpAdd:
 				if x, y := &r[i.B()], &r[i.C()]; x.isNumber() && y.isNumber() {
-					r[i.A()].setNumber(y.number() + x.number()) // see nanOf: so it is x if both are none
+					r[i.A()].setNumber(y.number() + x.number()) // this order yields x if both are NaN; see nanResult
 					continue
 				}
 			case OpSub:
@@ -130,7 +131,7 @@ frames:
 					continue
 				}
 			case OpModK:
-				if x := &r[i.B()]; x.isNumber() { // most remainders are those of small integers
+				if x := &r[i.B()]; x.isNumber() { // fast path for small non-negative integers
 					a, b := x.number(), constants[i.C()].number()
 					if m, n := int32(a), int32(b); m >= 0 && n > 0 && float64(m) == a && float64(n) == b {
 						r[i.A()].setNumber(float64(m % n))
@@ -142,7 +143,7 @@ frames:
 				if i.D() < pc {
 					t.state.budget--
 					if t.state.budget < 0 {
-						f = t.frameAt(pc)
+						f = t.savePC(pc)
 						t.poll()
 						i = fn.proto.Code[f.pc-1]
 					}
@@ -150,7 +151,7 @@ frames:
 				pc = i.D()
 				continue
 			case OpEq:
-				x, y := compared(i, r, constants)
+				x, y := compareOperands(i, r, constants)
 				if x.isNumber() && y.isNumber() {
 					if (x.number() == y.number()) == (i.A()&1 != 0) {
 						pc = i.D()
@@ -164,7 +165,7 @@ frames:
 					continue
 				}
 			case OpLt:
-				x, y := compared(i, r, constants)
+				x, y := compareOperands(i, r, constants)
 				if x.isNumber() && y.isNumber() {
 					if x.number() < y.number() == (i.A()&1 != 0) {
 						pc = i.D()
@@ -172,7 +173,7 @@ frames:
 					continue
 				}
 			case OpLe:
-				x, y := compared(i, r, constants)
+				x, y := compareOperands(i, r, constants)
 				if x.isNumber() && y.isNumber() {
 					if x.number() <= y.number() == (i.A()&1 != 0) {
 						pc = i.D()
@@ -198,7 +199,7 @@ frames:
 					pc = i.D()
 					t.state.budget--
 					if t.state.budget < 0 {
-						f = t.frameAt(pc)
+						f = t.savePC(pc)
 						t.poll()
 						pc = int(f.pc)
 					}
@@ -208,17 +209,17 @@ frames:
 				a := i.A()
 				step, limit := r[a+2].number(), r[a+1].number()
 				n := r[a].number() + step
-				turns := n <= limit
+				again := n <= limit
 				if !(step > 0) {
-					turns = limit <= n
+					again = limit <= n
 				}
-				if turns {
+				if again {
 					r[a].n = math.Float64bits(n)
 					r[a+3].setNumber(n)
 					pc = i.D()
 					t.state.budget--
 					if t.state.budget < 0 {
-						f = t.frameAt(pc)
+						f = t.savePC(pc)
 						t.poll()
 						pc = int(f.pc)
 					}
@@ -226,7 +227,7 @@ frames:
 				continue
 
 			case OpCall:
-				f = t.frameAt(pc)
+				f = t.savePC(pc)
 				switch t.callFunction(f, i, r) {
 				case yielded:
 					return false
@@ -238,20 +239,20 @@ frames:
 				}
 				continue
 			case OpTailCall:
-				f = t.frameAt(pc)
+				f = t.savePC(pc)
 				if !t.tailCall(f, i) {
 					return false
 				}
 				continue frames
 			case OpReturn:
-				t.returnFrom(t.frameAt(pc), i, r)
+				t.returnFrom(t.savePC(pc), i, r)
 				if len(t.frames) < level {
 					return true
 				}
 				continue frames
 			}
-			f = t.frameAt(pc)
-			if !t.perform(f, i, r) {
+			f = t.savePC(pc)
+			if !t.executeSlow(f, i, r) {
 				continue frames
 			}
 			pc = int(f.pc)
@@ -259,24 +260,24 @@ frames:
 	}
 }
 
-// frameAt is the last frame, which notes the instruction that comes next.
-func (t *Thread) frameAt(pc int) *frame {
+// savePC stores pc, the index of the next instruction, in the top frame and returns the frame.
+func (t *Thread) savePC(pc int) *frame {
 	f := &t.frames[len(t.frames)-1]
 	f.pc = int32(pc)
 	return f
 }
 
-// number is the number at v. It does what float does, but loads it without a way through another register.
+// number is like float but loads the value directly into a floating-point register.
 func (v *Value) number() float64 { return *(*float64)(unsafe.Pointer(&v.n)) }
 
 func (v *Value) setNumber(f float64) {
 	v.n = math.Float64bits(f)
-	if !v.isNumber() { // a pointer costs more to write than to read
-		v.p = numberMark()
+	if !v.isNumber() { // a pointer write costs more than a read
+		v.p = numberSentinel()
 	}
 }
 
-// element is where a table has the value of a key that is an index of its array; nil if it is none.
+// element returns the array slot for key if v is a table and key indexes its array part. Otherwise it returns nil.
 func (v *Value) element(key *Value) *Value {
 	if v.n == tagTable && key.isNumber() {
 		array := (*Table)(v.p).array
@@ -288,15 +289,15 @@ func (v *Value) element(key *Value) *Value {
 	return nil
 }
 
-// set gives a register a value after something that may have moved the stack. It returns false, as that is what the
-// caller has to say.
-func (t *Thread) set(f *frame, register uint8, v Value) (same bool) {
+// setRegister stores v in a register after an operation that may have reallocated the stack. It always returns false,
+// so that the slow paths can return its result.
+func (t *Thread) setRegister(f *frame, register uint8, v Value) (valid bool) {
 	t.stack[int(f.base)+int(register)] = v
 	return false
 }
 
-// getTable is OpGetTable where the array does not have the value.
-func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (same bool) {
+// getTable is the slow path of OpGetTable and OpGetConst.
+func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	key := &r[i.C()]
 	if i.Op() == OpGetConst {
 		key = &f.fn.proto.Constants[i.C()]
@@ -307,10 +308,10 @@ func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (same bool)
 			return true
 		}
 	}
-	return t.set(f, i.A(), t.index(r[i.B()], *key, int(f.base)+int(i.B())))
+	return t.setRegister(f, i.A(), t.index(r[i.B()], *key, int(f.base)+int(i.B())))
 }
 
-func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (same bool) {
+func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	key, v, hash := &r[i.B()], &r[i.C()], uint32(0)
 	p, constant := f.fn.proto, i.D()
 	if i.Op() == OpSetField {
@@ -326,7 +327,8 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (same bool)
 	}
 	if table := r[i.A()].AsTable(); table != nil && !table.readonly && table.meta == nil {
 		if constant == ConstantB && len(table.nodes) > 0 && key.isString() {
-			if n := &table.nodes[int(hash)&(len(table.nodes)-1)]; n.key.p == nil { // so no other node has the key
+			// the main position is empty, so the key is absent
+			if n := &table.nodes[int(hash)&(len(table.nodes)-1)]; n.key.p == nil {
 				n.key, n.hash, n.val, table.absent = *key, hash, *v, 0
 				return true
 			}
@@ -338,8 +340,8 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (same bool)
 	return false
 }
 
-// getField is OpGetField, OpSelf and OpGetGlobal.
-func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (same bool) {
+// getField is the slow path of OpGetField, OpSelf and OpGetGlobal.
+func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	p := f.fn.proto
 	object, at, k := r[i.B()], int(f.base)+int(i.B()), int(i.C())
 	switch i.Op() {
@@ -348,10 +350,10 @@ func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (same bool)
 	case OpSelf:
 		r[i.A()+1] = object
 		if i.D()&ConstantC == 0 {
-			return t.set(f, i.A(), t.index(object, r[i.C()], at))
+			return t.setRegister(f, i.A(), t.index(object, r[i.C()], at))
 		}
-		if object.isString() { // s:sub() and the like: what most methods are
-			if methods := t.state.Texts.handler(eventIndex).AsTable(); methods != nil && len(methods.nodes) > 0 {
+		if object.isString() { // most method calls are on strings, such as s:sub()
+			if methods := t.state.StringMetatable.metamethod(eventIndex).AsTable(); methods != nil && len(methods.nodes) > 0 {
 				if n := &methods.nodes[int(p.hashes[k])&(len(methods.nodes)-1)]; n.key == p.Constants[k] && n.val.p != nil {
 					r[i.A()] = n.val
 					return true
@@ -363,13 +365,13 @@ func (t *Thread) getField(f *frame, i Instruction, r *[window]Value) (same bool)
 		r[i.A()] = v
 		return true
 	}
-	return t.set(f, i.A(), t.index(object, p.Constants[k], at))
+	return t.setRegister(f, i.A(), t.index(object, p.Constants[k], at))
 }
 
-// calculate does an operation from OpAdd to OpModK.
-func (t *Thread) calculate(f *frame, i Instruction, r *[window]Value) (same bool) {
+// executeArith is the slow path of the opcodes from OpAdd to OpArith.
+func (t *Thread) executeArith(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	x, y, constant, op := &r[i.B()], &r[i.C()], i.D(), i.Op()
-	if op == OpCalculate {
+	if op == OpArith {
 		op, constant = Op(constant>>2), constant&(ConstantB|ConstantC)
 	} else if op >= OpAddK {
 		constant = ConstantC
@@ -381,26 +383,26 @@ func (t *Thread) calculate(f *frame, i Instruction, r *[window]Value) (same bool
 		y = &f.fn.proto.Constants[i.C()]
 	}
 	if x.isNumber() && y.isNumber() {
-		result := calculate(op, x.float(), y.float())
+		result := arith(op, x.float(), y.float())
 		if result != result {
-			result = nanOf(x.float(), y.float())
+			result = nanResult(x.float(), y.float())
 		}
 		r[i.A()].setNumber(result)
 		return true
 	}
-	return t.set(f, i.A(), t.arithmetic(op, *x, *y, place(f, i.B(), constant&ConstantB), place(f, i.C(), constant&ConstantC)))
+	return t.setRegister(f, i.A(), t.arithmetic(op, *x, *y, operandIndex(f, i.B(), constant&ConstantB), operandIndex(f, i.C(), constant&ConstantC)))
 }
 
-// place is where an operand lies on the stack, or -1 for a constant.
-func place(f *frame, register uint8, isConstant int) int {
+// operandIndex returns the stack index of an operand, or -1 for a constant.
+func operandIndex(f *frame, register uint8, isConstant int) int {
 	if isConstant != 0 {
 		return -1
 	}
 	return int(f.base) + int(register)
 }
 
-// compared are the operands of a comparison.
-func compared(i Instruction, r *[window]Value, constants []Value) (x, y *Value) {
+// compareOperands returns the operands of a comparison instruction.
+func compareOperands(i Instruction, r *[window]Value, constants []Value) (x, y *Value) {
 	x, y = &r[i.B()], &r[i.C()]
 	if i.A()&(ConstantB<<1) != 0 {
 		x = &constants[i.B()]
@@ -411,10 +413,10 @@ func compared(i Instruction, r *[window]Value, constants []Value) (x, y *Value) 
 	return x, y
 }
 
-// compare is a comparison of values that are not both numbers.
-func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (same bool) {
-	x, y := compared(i, r, f.fn.proto.Constants)
-	same = x.n != tagTable || y.n != tagTable // tables may have a function that compares them
+// compare is the slow path of comparisons whose operands are not both numbers.
+func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (valid bool) {
+	x, y := compareOperands(i, r, f.fn.proto.Constants)
+	valid = x.n != tagTable || y.n != tagTable // two tables may invoke a metamethod
 	holds := false
 	switch i.Op() {
 	case OpEq:
@@ -427,12 +429,12 @@ func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (same bool) 
 	if holds == (i.A()&1 != 0) {
 		t.frames[len(t.frames)-1].pc = int32(i.D())
 	}
-	return same
+	return valid
 }
 
-// perform does an instruction that execute does not do at once: it is rare, its values are not what they mostly are, or
-// it costs more than the way to it.
-func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) {
+// executeSlow executes an instruction that has no inline fast path or whose fast path did not apply. It reports whether
+// f and r are still valid.
+func (t *Thread) executeSlow(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	base := int(f.base)
 	switch i.Op() {
 	case OpGetTable, OpGetConst:
@@ -445,14 +447,14 @@ func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) 
 		t.setIndex(f.fn.env.Value(), f.fn.proto.Constants[i.D()], r[i.A()], -1)
 		return false
 	case OpNewTable:
-		r[i.A()] = t.state.NewTable(codedSize(i.B()), codedSize(i.C())).Value()
-	case OpAdd, OpSub, OpMul, OpDiv, OpMod, OpPow, OpAddK, OpSubK, OpMulK, OpDivK, OpModK, OpCalculate:
-		return t.calculate(f, i, r)
+		r[i.A()] = t.state.NewTable(decodeSize(i.B()), decodeSize(i.C())).Value()
+	case OpAdd, OpSub, OpMul, OpDiv, OpMod, OpPow, OpAddK, OpSubK, OpMulK, OpDivK, OpModK, OpArith:
+		return t.executeArith(f, i, r)
 	case OpEq, OpLt, OpLe:
 		return t.compare(f, i, r)
 	case OpUnm:
 		if x := &r[i.B()]; !x.isNumber() {
-			return t.set(f, i.A(), t.arithmetic(OpUnm, *x, *x, base+int(i.B()), base+int(i.B())))
+			return t.setRegister(f, i.A(), t.arithmetic(OpUnm, *x, *x, base+int(i.B()), base+int(i.B())))
 		}
 		r[i.A()].setNumber(-r[i.B()].float())
 	case OpLen:
@@ -460,7 +462,7 @@ func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) 
 	case OpConcat:
 		first := base + int(i.B())
 		t.concat(first, int(i.C()-i.B())+1)
-		return t.set(f, i.A(), t.stack[first])
+		return t.setRegister(f, i.A(), t.stack[first])
 	case OpForPrep:
 		t.prepareFor(r, i.A())
 		f.pc = int32(i.D())
@@ -476,7 +478,7 @@ func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) 
 	case OpStep:
 		t.work(1)
 	case OpClose:
-		t.close(base + int(i.A()))
+		t.closeUpvalues(base + int(i.A()))
 	case OpClosure:
 		r[i.A()] = t.closure(f.fn.proto.Protos[i.D()], f.fn, base).Value()
 	case OpVararg:
@@ -486,8 +488,8 @@ func (t *Thread) perform(f *frame, i Instruction, r *[window]Value) (same bool) 
 	return true
 }
 
-// callFunction is OpCall.
-func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) outcome {
+// callFunction executes OpCall.
+func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOutcome {
 	t.state.budget--
 	if t.state.budget < 0 {
 		t.poll()
@@ -500,12 +502,12 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) outcome
 	fn, n := r[i.A()].AsFunction(), len(t.frames)
 	if fn == nil || n == cap(t.frames) || top+window > len(t.stack) || fn.proto != nil && fn.proto.varargs {
 		t.top = top
-		return t.enter(at, results)
+		return t.beginCall(at, results)
 	}
 	t.frames = t.frames[:n+1]
 	callee := &t.frames[n]
 	callee.fn, callee.function, callee.base, callee.pc = fn, int32(at), int32(at+1), 0
-	callee.results, callee.lost, callee.traced, callee.told = int32(results), 0, 0, false
+	callee.results, callee.tailCalls, callee.lastTraced, callee.hookDone = int32(results), 0, 0, false
 	if fn.proto == nil {
 		t.top = top
 		return t.runNative(fn, at)
@@ -523,7 +525,7 @@ func (t *Thread) tailCall(f *frame, i Instruction) bool {
 	if b := int(i.B()); b != 0 {
 		t.top = at + b
 	}
-	switch t.enter(at, allResults) {
+	switch t.beginCall(at, allResults) {
 	case yielded:
 		return false
 	case entered:
@@ -532,27 +534,27 @@ func (t *Thread) tailCall(f *frame, i Instruction) bool {
 	return true
 }
 
-// replaceFrame puts the function that was entered last in the place of the one that has called it.
+// replaceFrame completes a tail call by moving the top frame over its caller's frame.
 func (t *Thread) replaceFrame() {
 	last := len(t.frames) - 1
 	f, caller := &t.frames[last], &t.frames[last-1]
 	if t.open != nil {
-		t.close(int(caller.base))
+		t.closeUpvalues(int(caller.base))
 	}
 	shift := f.function - caller.function
 	end := int(f.base) + f.fn.proto.params + 1
 	copy(t.stack[caller.function:], t.stack[f.function:end])
 	caller.fn, caller.base, caller.pc = f.fn, f.base-shift, 0
-	caller.lost++
+	caller.tailCalls++
 	t.frames = t.frames[:last]
 }
 
 func (t *Thread) returnFrom(f *frame, i Instruction, r *[window]Value) {
 	if t.open != nil && t.open.index >= int(f.base) {
-		t.close(int(f.base))
+		t.closeUpvalues(int(f.base))
 	}
-	if f.results == int32(i.B())-1 && uint32(f.results) <= 1 { // as nearly always
-		t.stack[f.function] = r[i.A()] // which is not read if no result is wanted
+	if f.results == int32(i.B())-1 && uint32(f.results) <= 1 { // common case: zero or one result, as the caller expects
+		t.stack[f.function] = r[i.A()] // harmless if the caller expects no result
 		t.frames = t.frames[:len(t.frames)-1]
 		t.top = int(f.function) + int(f.results)
 		return
@@ -561,10 +563,11 @@ func (t *Thread) returnFrom(f *frame, i Instruction, r *[window]Value) {
 	if b := int(i.B()); b != 0 {
 		t.top = first + b - 1
 	}
-	t.leave(first)
+	t.finishCall(first)
 }
 
-// prepareFor makes numbers of the three values of a loop, and steps back.
+// prepareFor converts the initial value, limit and step of a numeric for loop to numbers. It subtracts the step once,
+// because the loop instruction runs before the first iteration.
 func (t *Thread) prepareFor(r *[window]Value, a uint8) {
 	for i, name := range [...]string{"initial value", "limit", "step"} {
 		v := &r[a+uint8(i)]
@@ -577,15 +580,16 @@ func (t *Thread) prepareFor(r *[window]Value, a uint8) {
 	r[a].setNumber(r[a].float() - r[a+2].float())
 }
 
-// forIn asks the function of a loop for the next values, and jumps back if there are any.
-func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (same bool) {
+// forIn calls the iterator of a generic for loop and jumps to the loop body unless the first result is nil.
+func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	a := i.A()
 	t.state.budget--
 	if t.state.budget < 0 {
 		t.poll()
 	}
-	if fn := r[a].AsFunction(); fn != nil && fn.builtin != nil && fn.steps != nil { // next itself, without a call of it
-		if k, v, ok := fn.steps(r[a+1], r[a+2]); ok {
+	// pairs and ipairs iterate without a call
+	if fn := r[a].AsFunction(); fn != nil && fn.builtin != nil && fn.iterate != nil {
+		if k, v, ok := fn.iterate(r[a+1], r[a+2]); ok {
 			clear(r[a+5 : max(int(a)+3+int(i.C()), int(a)+5)])
 			r[a+3], r[a+4] = k, v
 			if k.p != nil {
@@ -606,20 +610,21 @@ func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (same bool) {
 	return false
 }
 
-// setList appends elements to a new table.
+// setList stores a batch of table constructor elements, starting at array offset from.
 func (t *Thread) setList(table *Table, from int, values []Value) {
 	table.reserve(from + len(values))
 	copy(table.array[from:], values)
 }
 
-// varargs puts the extra arguments of a function into registers from a on: so many, or all.
+// varargs copies the frame's extra arguments to the registers starting at a. results is the number of values to copy,
+// or allResults.
 func (t *Thread) varargs(f *frame, a, results int) {
 	first := int(f.function) + 1 + f.fn.proto.params
 	given, to := int(f.base)-first, int(f.base)+a
 	if results == allResults {
 		results = given
 		t.work(given >> 4)
-		t.room(to + given)
+		t.ensureStack(to + given)
 		t.top = to + given
 		t.high = max(t.high, t.top)
 	}
@@ -627,16 +632,16 @@ func (t *Thread) varargs(f *frame, a, results int) {
 	clear(t.stack[to+n : to+results])
 }
 
-// traces tells the debugger of an instruction that comes next, if it begins a line. It returns false once it has, when
-// it is asked again.
-func (t *Thread) traces(f *frame, pc int) bool {
-	if f.told {
-		f.told = false
+// callTraceHook calls State.Trace if the instruction at pc starts a line. It returns true on its first call for an
+// instruction, so that execute reloads its state, and false when execute retries the instruction.
+func (t *Thread) callTraceHook(f *frame, pc int) bool {
+	if f.hookDone {
+		f.hookDone = false
 		return false
 	}
-	p, before := f.fn.proto, f.traced
-	f.traced, f.told = int32(pc), true
-	f.pc = int32(pc + 1) // as if it were under way
+	p, before := f.fn.proto, f.lastTraced
+	f.lastTraced, f.hookDone = int32(pc), true
+	f.pc = int32(pc + 1) // make the instruction appear to be executing
 	if pc == 0 || pc <= int(before) || p.lines[pc] != p.lines[before] {
 		t.state.Trace(t, p.name, int(p.lines[pc]))
 	}

@@ -2,39 +2,40 @@ package lua
 
 import "unsafe"
 
-// Function is a function with its environment: one of Lua has a prototype, one of Go a Native.
+// Function is a Lua closure or a Go function. A closure has a prototype; a Go function has a Native.
 type Function struct {
 	proto    *Proto
 	upvalues []*upvalue
 	env      *Table // the global variables
 	*builtin
-	seen uint32 // see walk
+	seen uint32 // mark epoch; see marker
 }
 
-// builtin is the part of a Function that only functions of Go have.
+// builtin holds the fields that only Go functions have.
 type builtin struct {
 	native Native
-	values []Value // that it keeps
+	values []Value // see Call.Upvalue
 
-	// steps is what next, or the function that ipairs returns, does in loops; ok is false if the arguments are wrong.
-	steps func(state, control Value) (k, v Value, ok bool)
+	// iterate is set for the iterators of pairs and ipairs. Generic for loops use it to avoid a full call. ok is false
+	// if the arguments are invalid.
+	iterate func(state, control Value) (k, v Value, ok bool)
 }
 
 // A Native is a function written in Go. It pushes its results and returns their number.
 type Native func(c Call) int
 
-// upvalue is a variable that functions inside others use. As long as the function that declared it runs, it lies in a
-// register.
+// upvalue is a local variable captured by a closure. While the variable is in scope, the upvalue is open and points
+// into the stack. Closing the upvalue copies the value into the upvalue itself.
 type upvalue struct {
-	at    *Value // the register, or own
-	own   Value
-	index int      // of the register in the thread's stack
-	next  *upvalue // that lies below it
+	ptr    *Value // points to the stack slot while open, then to closed
+	closed Value
+	index  int      // stack index while open
+	next   *upvalue // the open upvalue with the next lower index
 }
 
 const functionBytes = int(unsafe.Sizeof(Function{}) + unsafe.Sizeof(upvalue{}))
 
-// NewFunction returns a function of Go. The values are kept for it: see [Call.Kept].
+// NewFunction returns a function implemented in Go. The function can read values with [Call.Upvalue].
 func NewFunction(native Native, values ...Value) *Function {
 	f := &struct {
 		Function
@@ -44,31 +45,33 @@ func NewFunction(native Native, values ...Value) *Function {
 	return &f.Function
 }
 
-// Bind returns a function of a prototype without upvalues, as Compile makes them.
+// Bind returns a closure of p with the state's globals. p must have no upvalues, which is true of every result of
+// [Compile].
 func (s *State) Bind(p *Proto) *Function { return &Function{proto: p, env: s.Globals} }
 
-// SetEnv changes the global variables that the function sees. Functions that it makes from now on see the same.
+// SetEnv sets the function's table of global variables. Closures that the function creates afterwards inherit the
+// table.
 func (f *Function) SetEnv(globals *Table) { f.env = globals }
 
-// Proto is the prototype of a function of Lua, or nil.
+// Proto returns the prototype of a Lua function, or nil for a Go function.
 func (f *Function) Proto() *Proto { return f.proto }
 
-// closure makes a function whose upvalues are registers from base on, or upvalues of the function that makes it.
-func (t *Thread) closure(p *Proto, maker *Function, base int) *Function {
+// closure instantiates p. The upvalues come from the registers starting at base or from the upvalues of parent.
+func (t *Thread) closure(p *Proto, parent *Function, base int) *Function {
 	t.state.charge(functionBytes)
 	f := newClosure(len(p.captures))
-	f.proto, f.env = p, maker.env
+	f.proto, f.env = p, parent.env
 	for i, c := range p.captures {
 		if c.register {
-			f.upvalues[i] = t.capture(base + int(c.index))
+			f.upvalues[i] = t.findUpvalue(base + int(c.index))
 		} else {
-			f.upvalues[i] = maker.upvalues[c.index]
+			f.upvalues[i] = parent.upvalues[c.index]
 		}
 	}
 	return f
 }
 
-// newClosure returns a function with room for n upvalues. Those with few take memory once.
+// newClosure allocates a function with n upvalue slots. For small n it makes a single allocation.
 func newClosure(n int) *Function {
 	switch {
 	case n == 0:
@@ -76,23 +79,24 @@ func newClosure(n int) *Function {
 	case n == 1:
 		x := &struct {
 			Function
-			room [1]*upvalue
+			inline [1]*upvalue
 		}{}
-		x.upvalues = x.room[:]
+		x.upvalues = x.inline[:]
 		return &x.Function
 	case n <= 4:
 		x := &struct {
 			Function
-			room [4]*upvalue
+			inline [4]*upvalue
 		}{}
-		x.upvalues = x.room[:n]
+		x.upvalues = x.inline[:n]
 		return &x.Function
 	}
 	return &Function{upvalues: make([]*upvalue, n)}
 }
 
-// capture returns the upvalue for a place on the stack. All functions share it.
-func (t *Thread) capture(index int) *upvalue {
+// findUpvalue returns the open upvalue for a stack index, creating it if necessary. All closures that capture the same
+// variable share one upvalue.
+func (t *Thread) findUpvalue(index int) *upvalue {
 	link := &t.open
 	for *link != nil && (*link).index > index {
 		link = &(*link).next
@@ -100,17 +104,17 @@ func (t *Thread) capture(index int) *upvalue {
 	if u := *link; u != nil && u.index == index {
 		return u
 	}
-	u := &upvalue{at: &t.stack[index], index: index, next: *link}
+	u := &upvalue{ptr: &t.stack[index], index: index, next: *link}
 	*link = u
 	return u
 }
 
-// close gives the upvalues that lie on the stack from index on a place of their own.
-func (t *Thread) close(index int) {
+// closeUpvalues closes the open upvalues at stack index index and above.
+func (t *Thread) closeUpvalues(index int) {
 	for t.open != nil && t.open.index >= index {
 		u := t.open
-		u.own = *u.at
-		u.at = &u.own
+		u.closed = *u.ptr
+		u.ptr = &u.closed
 		t.open, u.next = u.next, nil
 	}
 }

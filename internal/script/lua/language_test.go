@@ -71,13 +71,13 @@ func TestPrograms(t *testing.T) {
 // TestMemoryLimit: what a program can reach is limited, not what it makes.
 func TestMemoryLimit(t *testing.T) {
 	for code, want := range map[string]string{
-		"local t = {} while true do t[#t+1] = {} end":                                                    errNotEnough,
-		"local t = {} while true do t[#t+1] = ('x'):rep(1000) .. #t end":                                 errNotEnough,
-		"local s = 'x' while true do s = s .. s end":                                                     errNotEnough,
-		"local t = {} while true do t = {t} end":                                                         errNotEnough,
-		"local t = {} while true do local f = t t = function() return f end end":                         errNotEnough,
-		"local t = {} while true do t[#t+1] = coroutine.create(function() end) end":                      errNotEnough,
-		"local ok, e = pcall(function() local t = {} while true do t[#t+1] = {} end end) return e":       errNotEnough,
+		"local t = {} while true do t[#t+1] = {} end":                                                    errNoMemory,
+		"local t = {} while true do t[#t+1] = ('x'):rep(1000) .. #t end":                                 errNoMemory,
+		"local s = 'x' while true do s = s .. s end":                                                     errNoMemory,
+		"local t = {} while true do t = {t} end":                                                         errNoMemory,
+		"local t = {} while true do local f = t t = function() return f end end":                         errNoMemory,
+		"local t = {} while true do t[#t+1] = coroutine.create(function() end) end":                      errNoMemory,
+		"local ok, e = pcall(function() local t = {} while true do t[#t+1] = {} end end) return e":       errNoMemory,
 		"for i = 1, 300000 do local t = {i, i, i, i} end for i = 1, 300 do local s = ('x'):rep(1e6) end": "nil",
 	} {
 		s := newState()

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// token is a character, or one of those below.
+// token is a token kind: a single character, or one of the constants below.
 type token int
 
 const (
@@ -65,39 +65,39 @@ func (t token) String() string {
 	return string([]byte{byte(t)})
 }
 
-// lexeme is a token with what it stands for.
+// lexeme is a token and its value.
 type lexeme struct {
 	token
-	text   string // of a name or string
+	text   string // value of a name or string
 	number float64
 }
 
 // lexer splits source code into tokens.
 type lexer struct {
 	source string
-	name   string // of the source, in errors
-	at     int    // what comes next
-	line   int    // the line of source[at]
+	name   string // chunk name for error messages
+	pos    int    // offset of the next unread byte
+	line   int    // line number of source[pos]
 
-	lexeme        // the present token
-	ahead  lexeme // the one behind it; tokenEOF: not read yet
-	last   int    // line of the token before the present one
-	read   string // the text of the token that was read last, for errors
-	work   func(steps int)
+	lexeme           // current token
+	ahead     lexeme // lookahead token; tokenEOF if there is none
+	lastLine  int    // line of the previous token
+	tokenText string // text of the last scanned token, for error messages
+	work      func(steps int)
 }
 
-// syntaxError is an error of the lexer or the compiler. It travels as a panic.
+// syntaxError is an error raised by the lexer or compiler. It propagates as a Go panic.
 type syntaxError string
 
 func (e syntaxError) Error() string { return string(e) }
 
-// fail raises an error at the present line; near is the token that is wrong, or 0.
-func (l *lexer) fail(what string, near token) {
-	text := fmt.Sprintf("%s:%d: %s", l.name, l.line, what)
+// fail raises a syntax error at the current line. near is the offending token, or 0.
+func (l *lexer) fail(msg string, near token) {
+	text := fmt.Sprintf("%s:%d: %s", l.name, l.line, msg)
 	switch near {
 	case 0:
 	case tokenName, tokenString, tokenNumber:
-		read, _, _ := strings.Cut(l.read, "\x00")
+		read, _, _ := strings.Cut(l.tokenText, "\x00")
 		text += " near '" + read + "'"
 	default:
 		text += " near '" + near.String() + "'"
@@ -105,38 +105,38 @@ func (l *lexer) fail(what string, near token) {
 	panic(syntaxError(text))
 }
 
-// next goes on to the next token.
+// next advances to the next token.
 func (l *lexer) next() {
-	l.last = l.line
+	l.lastLine = l.line
 	if l.ahead.token != tokenEOF {
 		l.lexeme, l.ahead.token = l.ahead, tokenEOF
 		return
 	}
-	begin := l.at
+	begin := l.pos
 	l.lexeme = l.scan()
-	l.work(2 + (l.at-begin)>>5) // which is about what compiling the token costs, too
+	l.work(2 + (l.pos-begin)>>5) // also covers the approximate cost of compiling the token
 }
 
-// peek returns the token behind the present one.
+// peek returns the token after the current one.
 func (l *lexer) peek() token {
 	l.ahead = l.scan()
 	return l.ahead.token
 }
 
-// end is what char returns behind the source.
-const end = 0x100
+// endOfInput is the value that char returns past the end of the source.
+const endOfInput = 0x100
 
-// char is the character n bytes from here.
+// char returns the byte n positions after the read offset, or endOfInput.
 func (l *lexer) char(n int) int {
-	if l.at+n < len(l.source) {
-		return int(l.source[l.at+n])
+	if l.pos+n < len(l.source) {
+		return int(l.source[l.pos+n])
 	}
-	return end
+	return endOfInput
 }
 
-// Classes of characters, as C has them without a locale.
+// Character classes, as defined by ctype.h in the C locale.
 const (
-	letter = 1 << iota // and _
+	letter = 1 << iota // includes _
 	digit
 	blank
 	hexLetter
@@ -146,7 +146,7 @@ const (
 	punctuation
 )
 
-var classes = func() (c [end + 1]uint8) {
+var classes = func() (c [endOfInput + 1]uint8) {
 	for b := range 128 {
 		switch {
 		case b >= 'a' && b <= 'z':
@@ -173,74 +173,74 @@ var classes = func() (c [end + 1]uint8) {
 
 func (l *lexer) scan() lexeme {
 	for {
-		begin, c := l.at, l.char(0)
+		begin, c := l.pos, l.char(0)
 		switch {
-		case c == end:
+		case c == endOfInput:
 			return lexeme{token: tokenEOF}
 		case c == '\n' || c == '\r':
 			l.newline()
 		case classes[c]&blank != 0:
-			l.at++
+			l.pos++
 		case classes[c]&letter != 0:
 			return l.word()
 		case classes[c]&digit != 0 || c == '.' && classes[l.char(1)]&digit != 0:
 			return l.numeral()
 		case c == '-' && l.char(1) == '-':
-			l.at += 2
+			l.pos += 2
 			l.comment()
 		case c == '"' || c == '\'':
 			return l.quoted(c)
 		case c == '[' && (l.char(1) == '[' || l.char(1) == '='):
-			level := l.brackets('[')
+			level := l.longBracket('[')
 			if level < 0 {
-				l.read = l.source[begin:l.at]
+				l.tokenText = l.source[begin:l.pos]
 				l.fail("invalid long string delimiter", tokenString)
 			}
-			return lexeme{token: tokenString, text: l.long(level, begin, "unfinished long string")}
+			return lexeme{token: tokenString, text: l.longString(level, begin, "unfinished long string")}
 		default:
 			return l.symbol(c)
 		}
 	}
 }
 
-// newline takes the end of a line, which may have two characters.
+// newline consumes a line ending: \n, \r, \r\n or \n\r.
 func (l *lexer) newline() {
 	first := l.char(0)
-	l.at++
+	l.pos++
 	if second := l.char(0); (second == '\n' || second == '\r') && second != first {
-		l.at++
+		l.pos++
 	}
 	l.line++
 }
 
 func (l *lexer) word() lexeme {
-	begin := l.at
+	begin := l.pos
 	for classes[l.char(0)]&(letter|digit) != 0 {
-		l.at++
+		l.pos++
 	}
-	l.read = l.source[begin:l.at]
-	if word, ok := reserved[l.read]; ok {
+	l.tokenText = l.source[begin:l.pos]
+	if word, ok := reserved[l.tokenText]; ok {
 		return lexeme{token: word}
 	}
-	return lexeme{token: tokenName, text: l.read}
+	return lexeme{token: tokenName, text: l.tokenText}
 }
 
 func (l *lexer) numeral() lexeme {
-	begin := l.at
+	begin := l.pos
 	for classes[l.char(0)]&digit != 0 || l.char(0) == '.' {
-		l.at++
+		l.pos++
 	}
 	if l.char(0)|0x20 == 'e' {
-		l.at++
+		l.pos++
 		if l.char(0) == '+' || l.char(0) == '-' {
-			l.at++
+			l.pos++
 		}
 	}
 	for classes[l.char(0)]&(letter|digit) != 0 {
-		l.at++
+		l.pos++
 	}
-	l.read = l.source[begin:l.at]
-	f, ok := ParseNumber(l.read)
+	l.tokenText = l.source[begin:l.pos]
+	f, ok := ParseNumber(l.tokenText)
 	if !ok {
 		l.fail("malformed number", tokenNumber)
 	}
@@ -248,7 +248,7 @@ func (l *lexer) numeral() lexeme {
 }
 
 func (l *lexer) symbol(c int) lexeme {
-	l.at++
+	l.pos++
 	if next := l.char(0); next != '=' && next != '.' {
 		return lexeme{token: token(c)}
 	}
@@ -265,32 +265,32 @@ func (l *lexer) symbol(c int) lexeme {
 	case "..":
 		long = tokenConcat
 		if l.char(1) == '.' {
-			l.at++
+			l.pos++
 			long = tokenDots
 		}
 	default:
 		return lexeme{token: long}
 	}
-	l.at++
+	l.pos++
 	return lexeme{token: long}
 }
 
 func (l *lexer) comment() {
-	if begin := l.at; l.char(0) == '[' {
-		if level := l.brackets('['); level >= 0 {
-			l.long(level, begin, "unfinished long comment")
+	if begin := l.pos; l.char(0) == '[' {
+		if level := l.longBracket('['); level >= 0 {
+			l.longString(level, begin, "unfinished long comment")
 			return
 		}
 	}
-	for c := l.char(0); c != '\n' && c != '\r' && c != end; c = l.char(0) {
-		l.at++
+	for c := l.char(0); c != '\n' && c != '\r' && c != endOfInput; c = l.char(0) {
+		l.pos++
 	}
 }
 
-// brackets takes the first bracket of [==[ or ]==] and what follows it, and returns the number of =, or -1 if the other
-// bracket is missing.
-func (l *lexer) brackets(bracket int) (level int) {
-	for l.at++; l.char(0) == '='; l.at++ {
+// longBracket consumes the first bracket of [==[ or ]==] and the equals signs after it. It returns the number of equals
+// signs, or -1 if the second bracket is missing.
+func (l *lexer) longBracket(bracket int) (level int) {
+	for l.pos++; l.char(0) == '='; l.pos++ {
 		level++
 	}
 	if l.char(0) != bracket {
@@ -299,87 +299,88 @@ func (l *lexer) brackets(bracket int) (level int) {
 	return level
 }
 
-// long reads a text between long brackets, which began at begin. The second bracket comes next.
-func (l *lexer) long(level, begin int, unfinished string) string {
-	l.at++
+// longString scans a long string or comment that starts at offset begin. The read offset must be at the second opening
+// bracket.
+func (l *lexer) longString(level, begin int, unfinished string) string {
+	l.pos++
 	if c := l.char(0); c == '\n' || c == '\r' {
 		l.newline()
 	}
-	from := l.at
-	var text []byte // what lies before from, once a line had another end than \n
+	from := l.pos
+	var text []byte // the content before from; nil until a line ending needs normalizing to \n
 	for {
 		switch c := l.char(0); c {
-		case end:
+		case endOfInput:
 			l.fail(unfinished, tokenEOF)
 		case ']':
-			before := l.at
-			if l.brackets(']') == level {
-				l.at++
-				l.read = l.source[begin:l.at]
+			before := l.pos
+			if l.longBracket(']') == level {
+				l.pos++
+				l.tokenText = l.source[begin:l.pos]
 				if text == nil {
 					return l.source[from:before]
 				}
 				return string(append(text, l.source[from:before]...))
 			}
 		case '\n', '\r':
-			before := l.at
+			before := l.pos
 			l.newline()
-			if l.source[before:l.at] != "\n" {
+			if l.source[before:l.pos] != "\n" {
 				text = append(append(text, l.source[from:before]...), '\n')
-				from = l.at
+				from = l.pos
 			}
 		default:
-			l.at++
+			l.pos++
 		}
 	}
 }
 
 const escapes, escaped = "abfnrtv", "\a\b\f\n\r\t\v"
 
-// quoted reads a text in quotes.
+// quoted scans a quoted string.
 func (l *lexer) quoted(quote int) lexeme {
-	begin := l.at
-	for l.at++; ; l.at++ { // most have no escapes
+	begin := l.pos
+	for l.pos++; ; l.pos++ { // fast path for strings without escapes
 		switch l.char(0) {
 		case quote:
-			l.at++
-			l.read = l.source[begin:l.at]
-			return lexeme{token: tokenString, text: l.read[1 : len(l.read)-1]}
-		case '\\', '\n', '\r', end:
-			return l.escapedText(quote, []byte(l.source[begin:l.at]))
+			l.pos++
+			l.tokenText = l.source[begin:l.pos]
+			return lexeme{token: tokenString, text: l.tokenText[1 : len(l.tokenText)-1]}
+		case '\\', '\n', '\r', endOfInput:
+			return l.escapedString(quote, []byte(l.source[begin:l.pos]))
 		}
 	}
 }
 
-// escapedText reads the rest of a text in quotes; text is what has been read, with the first quote.
-func (l *lexer) escapedText(quote int, text []byte) lexeme {
+// escapedString scans the rest of a quoted string. text holds the bytes scanned so far, including the opening quote.
+func (l *lexer) escapedString(quote int, text []byte) lexeme {
 	for {
 		c := l.char(0)
 		switch c {
 		case quote:
-			l.at++
-			l.read = string(append(text, byte(c)))
-			return lexeme{token: tokenString, text: l.read[1 : len(l.read)-1]}
-		case end:
+			l.pos++
+			l.tokenText = string(append(text, byte(c)))
+			return lexeme{token: tokenString, text: l.tokenText[1 : len(l.tokenText)-1]}
+		case endOfInput:
 			l.fail("unfinished string", tokenEOF)
 		case '\n', '\r':
-			l.read = string(text)
+			l.tokenText = string(text)
 			l.fail("unfinished string", tokenString)
 		case '\\':
-			l.at++
+			l.pos++
 			text = l.escape(text)
 		default:
 			text = append(text, byte(c))
-			l.at++
+			l.pos++
 		}
 	}
 }
 
-// escape appends what the characters behind a backslash stand for.
+// escape decodes the escape sequence after a backslash and appends the result to text.
 func (l *lexer) escape(text []byte) []byte {
 	c := l.char(0)
 	switch {
-	case c == end:
+	case c == endOfInput:
 		return text
 	case c == '\n' || c == '\r':
 		l.newline()
@@ -392,15 +393,15 @@ func (l *lexer) escape(text []byte) []byte {
 				break
 			}
 			code = code*10 + c - '0'
-			l.at++
+			l.pos++
 		}
 		if code > 255 {
-			l.read = string(text)
+			l.tokenText = string(text)
 			l.fail("escape sequence too large", tokenString)
 		}
 		return append(text, byte(code))
 	}
-	l.at++
+	l.pos++
 	if i := strings.IndexByte(escapes, byte(c)); i >= 0 {
 		return append(text, escaped[i])
 	}

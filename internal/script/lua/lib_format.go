@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// format is string.format: C's printf for one value after the other.
-func format(c Call) int {
+// stringFormat implements string.format, which formats each argument like C's printf.
+func stringFormat(c Call) int {
 	pattern, arg := c.Text(1), 1
 	out := make([]byte, 0, len(pattern)+32)
 	for i := 0; i < len(pattern); i++ {
@@ -31,27 +31,28 @@ func format(c Call) int {
 			c.FailArg(arg, "no value")
 		}
 		var d directive
-		i = d.read(c, pattern, i)
+		i = d.parse(c, pattern, i)
 		c.Work(1)
 		out = d.append(c, out, arg)
-		if len(out) > maxText {
-			c.FailPlain("%s", errNotEnough)
+		if len(out) > maxStringLen {
+			c.FailPlain("%s", errNoMemory)
 		}
 	}
 	return c.ReturnBytes(out)
 }
 
-// directive is one conversion: %[flags][width][.precision]kind.
+// directive is a conversion specification: %[flags][width][.precision]verb.
 type directive struct {
 	left, plus, space, alternative, zero bool
 
 	width     int
-	precision int // -1: none
-	kind      byte
+	precision int // -1 if absent
+	verb      byte
 }
 
-// read reads a directive from position i on, behind the '%', and returns the position of its last byte.
-func (d *directive) read(c Call, pattern string, i int) int {
+// parse parses the directive that starts at offset i, just after the '%'. It returns the offset of the directive's last
+// byte.
+func (d *directive) parse(c Call, pattern string, i int) int {
 	start := i
 	for ; i < len(pattern); i++ {
 		switch pattern[i] {
@@ -82,7 +83,7 @@ width:
 		c.Fail("invalid format (width or precision too long)")
 	}
 	if i < len(pattern) {
-		d.kind = pattern[i]
+		d.verb = pattern[i]
 	}
 	return i
 }
@@ -94,22 +95,22 @@ func twoDigits(pattern string, i int) (n, next int) {
 	return n, i
 }
 
-// append appends argument i.
+// append formats argument i and appends it to out.
 func (d *directive) append(c Call, out []byte, i int) []byte {
-	if d.kind == 'c' || d.kind == 's' {
+	if d.verb == 'c' || d.verb == 's' {
 		d.zero = false
 	}
-	switch d.kind {
+	switch d.verb {
 	case 'c':
 		b := byte(0)
-		// What C makes of others ends with a zero byte.
+		// In C, converting an out-of-range number yields a low byte of zero.
 		if f := c.Number(i); f > math.MinInt32-1 && f < math.MaxInt32+1 {
 			b = byte(int32(f))
 		}
 		if b != 0 {
 			return d.pad(out, "", string([]byte{b}))
 		}
-		d.width = max(d.width-1, 0) // C's text ends with the zero byte, and the spaces before it count
+		d.width = max(d.width-1, 0) // C's output stops at the NUL; only the padding before it remains
 		if d.left {
 			d.width = 0
 		}
@@ -135,21 +136,21 @@ func (d *directive) append(c Call, out []byte, i int) []byte {
 		if d.precision < 0 && len(text) >= 100 {
 			return c.t.appendText(out, text)
 		}
-		text = cText(text)
+		text = cString(text)
 		if d.precision >= 0 {
 			text = text[:min(d.precision, len(text))]
 		}
 		return d.pad(out, "", text)
 	}
 	shown := "%"
-	if d.kind != 0 {
-		shown += string([]byte{d.kind})
+	if d.verb != 0 {
+		shown += string([]byte{d.verb})
 	}
 	c.Fail("invalid option '%s' to 'format'", shown)
 	return out
 }
 
-// sign is what stands before a number that is not negative.
+// sign returns the prefix for a non-negative number.
 func (d *directive) sign() string {
 	switch {
 	case d.plus:
@@ -161,8 +162,8 @@ func (d *directive) sign() string {
 }
 
 func (d *directive) integer(out []byte, prefix string, n uint64, base int) []byte {
-	var room [24]byte
-	digits := strconv.AppendUint(room[:0], n, base)
+	var buf [24]byte
+	digits := strconv.AppendUint(buf[:0], n, base)
 	if n == 0 && d.precision == 0 {
 		digits = digits[:0]
 	}
@@ -176,7 +177,7 @@ func (d *directive) integer(out []byte, prefix string, n uint64, base int) []byt
 	case d.alternative && base == 16 && n != 0:
 		prefix = "0x"
 	}
-	if d.kind == 'X' {
+	if d.verb == 'X' {
 		text, prefix = strings.ToUpper(text), strings.ToUpper(prefix)
 	}
 	if d.precision >= 0 {
@@ -190,9 +191,9 @@ func (d *directive) float(out []byte, f float64) []byte {
 	if math.Signbit(f) {
 		prefix, f = "-", math.Copysign(f, 1)
 	}
-	if text := notFinite(f); text != "" {
+	if text := formatNonFinite(f); text != "" {
 		d.zero = false
-		if d.kind < 'a' {
+		if d.verb < 'a' {
 			text = strings.ToUpper(text)
 		}
 		return d.pad(out, prefix, text)
@@ -200,17 +201,17 @@ func (d *directive) float(out []byte, f float64) []byte {
 	if d.precision < 0 {
 		d.precision = 6
 	}
-	if d.precision == 0 && d.kind|0x20 == 'g' {
+	if d.precision == 0 && d.verb|0x20 == 'g' {
 		d.precision = 1
 	}
 	if d.alternative {
-		return d.pad(out, prefix, fmt.Sprintf("%#.*"+string(rune(d.kind)), d.precision, f))
+		return d.pad(out, prefix, fmt.Sprintf("%#.*"+string(rune(d.verb)), d.precision, f))
 	}
-	var room [64]byte
-	return d.pad(out, prefix, string(strconv.AppendFloat(room[:0], f, d.kind, d.precision, 64)))
+	var buf [64]byte
+	return d.pad(out, prefix, string(strconv.AppendFloat(buf[:0], f, d.verb, d.precision, 64)))
 }
 
-// pad appends a prefix and a text, and spaces or zeros up to the width.
+// pad appends prefix and text, padded with spaces or zeros to the field width.
 func (d *directive) pad(out []byte, prefix, text string) []byte {
 	missing := d.width - len(prefix) - len(text)
 	switch {
@@ -227,7 +228,7 @@ func (d *directive) pad(out []byte, prefix, text string) []byte {
 	return append(append(out, prefix...), text...)
 }
 
-// appendQuoted appends a text as a literal that Lua reads back.
+// appendQuoted implements %q: it appends text as a Lua string literal.
 func (c Call) appendQuoted(out []byte, text string) []byte {
 	out = append(out, '"')
 	for i := range len(text) {

@@ -6,20 +6,20 @@ import (
 	"vermilion/internal/base/elementary"
 )
 
-// ofOne is a function of the library that maps one number to another.
-func ofOne(f func(float64) float64) Native {
+// mathUnary wraps a function of one number as a library function.
+func mathUnary(f func(float64) float64) Native {
 	return func(c Call) int {
 		x := c.Number(1)
 		y := f(x)
 		if math.IsNaN(y) {
-			y = nanOf(x, x)
+			y = nanResult(x, x)
 		}
 		return c.ReturnNumber(y)
 	}
 }
 
-// ofOnePositive is ofOne for those whose NaN has another sign.
-func ofOnePositive(f func(float64) float64) Native {
+// mathUnaryPositiveNaN is like mathUnary, for functions that return a positive NaN on a domain error in C.
+func mathUnaryPositiveNaN(f func(float64) float64) Native {
 	return func(c Call) int {
 		x := c.Number(1)
 		y := f(x)
@@ -27,32 +27,33 @@ func ofOnePositive(f func(float64) float64) Native {
 		case math.IsNaN(x):
 			y = x
 		case math.IsNaN(y):
-			y = -invalid
+			y = -defaultNaN
 		}
 		return c.ReturnNumber(y)
 	}
 }
 
-// ofTwo is the same for two numbers. If both are wrong the error is about the second, as with PUC-Rio's library.
-func ofTwo(f func(a, b float64) float64) Native {
+// mathBinary wraps a function of two numbers as a library function. If both arguments are invalid, the error names the
+// second, as in PUC-Rio's library.
+func mathBinary(f func(a, b float64) float64) Native {
 	return func(c Call) int {
 		b := c.Number(2)
 		a := c.Number(1)
 		y := f(a, b)
 		if math.IsNaN(y) {
-			y = nanOf(a, b)
+			y = nanResult(a, b)
 		}
 		return c.ReturnNumber(y)
 	}
 }
 
-var mathFunctions = []entry{
+var mathFunctions = []libraryFunc{
 	{"abs", func(c Call) int { return c.ReturnNumber(math.Abs(c.Number(1))) }},
-	{"acos", ofOnePositive(elementary.Acos)}, {"asin", ofOnePositive(elementary.Asin)},
-	{"atan2", angleOf}, {"atan", ofOne(elementary.Atan)},
-	{"ceil", ofOne(math.Ceil)}, {"cosh", ofOne(math.Cosh)}, {"cos", ofOne(elementary.Cos)},
-	{"deg", ofOne(func(f float64) float64 { return f / (math.Pi / 180) })},
-	{"exp", ofOne(elementary.Exp)}, {"floor", ofOne(math.Floor)}, {"fmod", ofTwo(math.Mod)},
+	{"acos", mathUnaryPositiveNaN(elementary.Acos)}, {"asin", mathUnaryPositiveNaN(elementary.Asin)},
+	{"atan2", atan2}, {"atan", mathUnary(elementary.Atan)},
+	{"ceil", mathUnary(math.Ceil)}, {"cosh", mathUnary(math.Cosh)}, {"cos", mathUnary(elementary.Cos)},
+	{"deg", mathUnary(func(f float64) float64 { return f / (math.Pi / 180) })},
+	{"exp", mathUnary(elementary.Exp)}, {"floor", mathUnary(math.Floor)}, {"fmod", mathBinary(math.Mod)},
 	{"frexp", func(c Call) int {
 		fraction, exponent := math.Frexp(c.Number(1))
 		return c.Return(Number(fraction), Number(float64(exponent)))
@@ -61,28 +62,28 @@ var mathFunctions = []entry{
 		exponent := c.Int32(2)
 		return c.ReturnNumber(math.Ldexp(c.Number(1), exponent))
 	}},
-	{"log10", ofOnePositive(elementary.Log10)}, {"log", ofOne(elementary.Log)},
-	{"max", func(c Call) int { return most(c, func(a, b float64) bool { return a > b }) }},
-	{"min", func(c Call) int { return most(c, func(a, b float64) bool { return a < b }) }},
-	{"modf", modf}, {"pow", ofTwo(power)}, {"rad", ofOne(func(f float64) float64 { return f * (math.Pi / 180) })},
-	{"sinh", ofOne(math.Sinh)}, {"sin", ofOne(elementary.Sin)}, {"sqrt", ofOne(math.Sqrt)},
-	{"tanh", ofOne(math.Tanh)}, {"tan", ofOne(elementary.Tan)},
+	{"log10", mathUnaryPositiveNaN(elementary.Log10)}, {"log", mathUnary(elementary.Log)},
+	{"max", func(c Call) int { return mathExtreme(c, func(a, b float64) bool { return a > b }) }},
+	{"min", func(c Call) int { return mathExtreme(c, func(a, b float64) bool { return a < b }) }},
+	{"modf", modf}, {"pow", mathBinary(power)}, {"rad", mathUnary(func(f float64) float64 { return f * (math.Pi / 180) })},
+	{"sinh", mathUnary(math.Sinh)}, {"sin", mathUnary(elementary.Sin)}, {"sqrt", mathUnary(math.Sqrt)},
+	{"tanh", mathUnary(math.Tanh)}, {"tan", mathUnary(elementary.Tan)},
 }
 
-// power is a ^ b.
+// power returns a ^ b.
 func power(a, b float64) float64 {
 	f := elementary.Pow(a, b)
 	if math.IsNaN(f) {
-		return nanOf(a, b)
+		return nanResult(a, b)
 	}
 	return f
 }
 
-func angleOf(c Call) int {
+func atan2(c Call) int {
 	x := c.Number(2)
 	y := c.Number(1)
 	if math.IsNaN(x) || math.IsNaN(y) {
-		return c.ReturnNumber(nanOf(x, y))
+		return c.ReturnNumber(nanResult(x, y))
 	}
 	return c.ReturnNumber(elementary.Atan2(y, x))
 }
@@ -96,8 +97,8 @@ func modf(c Call) int {
 	return c.Return(Number(whole), Number(math.Copysign(fraction, f)))
 }
 
-// most is the argument that is before all others.
-func most(c Call, before func(a, b float64) bool) int {
+// mathExtreme implements math.max and math.min. It returns the argument that sorts first according to before.
+func mathExtreme(c Call, before func(a, b float64) bool) int {
 	best := c.Number(1)
 	for i := 2; i <= c.n; i++ {
 		if f := c.Number(i); before(f, best) {

@@ -5,24 +5,25 @@ import (
 	"strings"
 )
 
-// matcher matches a pattern of Lua against a text. It calls itself for what may be shorter or longer, not for each
-// byte.
+// matcher is a backtracking matcher for Lua patterns, like the one in PUC-Rio's lstrlib.c. It recurses only at
+// quantifiers, not for each byte. In its methods, s is an offset in the text and p is an offset in the pattern.
 type matcher struct {
 	c        Call
 	text     string
 	pattern  string
 	depth    int
-	level    int    // captures
-	open     uint32 // captures that are not closed yet, by bit
-	captures [maxCaptures]captured
+	level    int    // number of captures
+	open     uint32 // bitmask of the captures that are not closed yet
+	captures [maxCaptures]captureRange
 }
 
-// newMatcher returns a matcher, which its user gives back by release: it is too large to be made for each short text.
+// newMatcher returns a matcher, which the caller must release. The state caches one matcher, because allocating one for
+// every short match would be expensive.
 func (c Call) newMatcher(text, pattern string) *matcher {
 	s := c.t.state
 	m := s.matcher
 	s.matcher = nil
-	if m == nil { // a function that gsub calls may search, too
+	if m == nil { // a gsub callback may start a nested match
 		m = &matcher{}
 	}
 	m.c, m.text, m.pattern, m.depth = c, text, pattern, 0
@@ -34,14 +35,15 @@ func (m *matcher) release() {
 	m.c.t.state.matcher = m
 }
 
-// start is how a pattern begins: with a class of characters that has to be there, or else there is no match at a place.
-type start struct {
-	class, end int  // of the class; equal: the pattern can begin with anything
-	literal    bool // the class is one character
+// firstClass is the character class that every match of a pattern must start with. It is used to skip positions that
+// cannot match.
+type firstClass struct {
+	class, end int  // offsets in the pattern; equal if a match can start with anything
+	literal    bool // the class is a single character
 }
 
-// beginning looks at the first item of the pattern.
-func (m *matcher) beginning() (b start) {
+// findFirstClass returns the class that the first item of the pattern requires, if any.
+func (m *matcher) findFirstClass() (b firstClass) {
 	p := 0
 	if strings.HasPrefix(m.pattern, "(") {
 		p = 1
@@ -56,11 +58,12 @@ func (m *matcher) beginning() (b start) {
 	if end < len(m.pattern) && strings.IndexByte("?*-", m.pattern[end]) >= 0 {
 		return b
 	}
-	return start{p, end, end == p+1 && m.pattern[p] != '.'}
+	return firstClass{p, end, end == p+1 && m.pattern[p] != '.'}
 }
 
-// skip is the first place from s on where the pattern can match, or one before it.
-func (m *matcher) skip(s int, b start) int {
+// skip returns the next offset, at or after s, at which to attempt a match. It scans at most one block, so the byte at
+// the result may not be in the class.
+func (m *matcher) skip(s int, b firstClass) int {
 	if b.class == b.end || s >= len(m.text) {
 		return s
 	}
@@ -73,7 +76,7 @@ func (m *matcher) skip(s int, b start) int {
 			s += from
 		}
 	} else {
-		for s < to && !m.single(s, b.class, b.end) {
+		for s < to && !m.matchByte(s, b.class, b.end) {
 			s++
 		}
 	}
@@ -81,36 +84,36 @@ func (m *matcher) skip(s int, b start) int {
 	return s
 }
 
-// captured is a part of the text that a pattern has in parentheses.
-type captured struct {
-	start, length int // length position: "()", which stands for a place
+// captureRange is the substring matched by a parenthesized part of the pattern.
+type captureRange struct {
+	start, length int // length is positionCapture for "()"
 }
 
 const (
 	maxCaptures   = 32
 	maxMatchDepth = 100_000
 
-	position = -1
-	noMatch  = -1
+	positionCapture = -1
+	noMatch         = -1
 )
 
 const special = "^$*+?.([%-"
 
-// cText is a text up to its first zero byte, where C's functions end.
-func cText(s string) string {
+// cString truncates s at its first NUL byte, as C's string functions do.
+func cString(s string) string {
 	if end := strings.IndexByte(s, 0); end >= 0 {
 		return s[:end]
 	}
 	return s
 }
 
-// matchAt matches the whole pattern with the text from s on, and returns where the match ends, or noMatch.
+// matchAt matches the whole pattern at offset s. It returns the end offset of the match, or noMatch.
 func (m *matcher) matchAt(s int) int {
 	m.level, m.open = 0, 0
 	return m.match(s, 0)
 }
 
-// match matches the pattern from p on. If it does not, the captures are as before.
+// match matches pattern[p:] at offset s. On failure it restores the capture state.
 func (m *matcher) match(s, p int) int {
 	m.depth++
 	if m.depth > maxMatchDepth {
@@ -118,7 +121,7 @@ func (m *matcher) match(s, p int) int {
 	}
 	m.c.Work(1)
 	level, open := m.level, m.open
-	end := m.items(s, p)
+	end := m.matchItems(s, p)
 	if end == noMatch {
 		m.level, m.open = level, open
 	}
@@ -126,7 +129,7 @@ func (m *matcher) match(s, p int) int {
 	return end
 }
 
-func (m *matcher) items(s, p int) int {
+func (m *matcher) matchItems(s, p int) int {
 	for p < len(m.pattern) {
 		switch m.pattern[p] {
 		case '(':
@@ -135,10 +138,10 @@ func (m *matcher) items(s, p int) int {
 			}
 			p++
 			if p < len(m.pattern) && m.pattern[p] == ')' {
-				m.captures[m.level] = captured{s, position}
+				m.captures[m.level] = captureRange{s, positionCapture}
 				p++
 			} else {
-				m.captures[m.level] = captured{s, 0}
+				m.captures[m.level] = captureRange{s, 0}
 				m.open |= 1 << m.level
 			}
 			m.level++
@@ -178,18 +181,18 @@ func (m *matcher) items(s, p int) int {
 		}
 		switch repeat {
 		case '?':
-			if m.single(s, p, end) {
+			if m.matchByte(s, p, end) {
 				if e := m.match(s+1, end+1); e != noMatch {
 					return e
 				}
 			}
 			p = end + 1
 		case '+', '*':
-			return m.longest(s, p, end, repeat == '+')
+			return m.matchGreedy(s, p, end, repeat == '+')
 		case '-':
-			return m.shortest(s, p, end)
+			return m.matchLazy(s, p, end)
 		default:
-			if !m.single(s, p, end) {
+			if !m.matchByte(s, p, end) {
 				return noMatch
 			}
 			s, p = s+1, end
@@ -198,7 +201,7 @@ func (m *matcher) items(s, p int) int {
 	return s
 }
 
-// escape deals with %b, %f and %1 at p; done is false for the other escapes, which are classes.
+// escape matches %b, %f or a back reference at p. done is false for all other escapes, which are character classes.
 func (m *matcher) escape(s, p int) (next, end int, done bool) {
 	switch kind := m.pattern[p+1]; {
 	case kind == 'b':
@@ -226,7 +229,7 @@ func (m *matcher) escape(s, p int) (next, end int, done bool) {
 			m.c.Fail("invalid capture index")
 		}
 		k := m.captures[i]
-		if k.length == position || !strings.HasPrefix(m.text[s:], m.text[k.start:][:k.length]) {
+		if k.length == positionCapture || !strings.HasPrefix(m.text[s:], m.text[k.start:][:k.length]) {
 			return noMatch, 0, true
 		}
 		return s + k.length, p + 2, true
@@ -234,7 +237,7 @@ func (m *matcher) escape(s, p int) (next, end int, done bool) {
 	return 0, 0, false
 }
 
-// balanced matches %bxy: from an x to the y that belongs to it.
+// balanced matches %bxy: an x and everything up to the matching y.
 func (m *matcher) balanced(s, p int) int {
 	if p+1 >= len(m.pattern) {
 		m.c.Fail("unbalanced pattern")
@@ -257,20 +260,20 @@ func (m *matcher) balanced(s, p int) int {
 	return noMatch
 }
 
-func (m *matcher) longest(s, p, end int, atLeastOne bool) int {
+func (m *matcher) matchGreedy(s, p, end int, atLeastOne bool) int {
 	n := m.span(s, p, end)
 	m.c.Work(n >> 4)
-	least := 0
+	minCount := 0
 	if atLeastOne {
-		least = 1
+		minCount = 1
 	}
-	if end+1 == len(m.pattern) { // nothing behind it can fail
-		if n < least {
+	if end+1 == len(m.pattern) { // last item of the pattern, so no backtracking is needed
+		if n < minCount {
 			return noMatch
 		}
 		return s + n
 	}
-	for ; n >= least; n-- {
+	for ; n >= minCount; n-- {
 		if e := m.match(s+n, end+1); e != noMatch {
 			return e
 		}
@@ -278,43 +281,43 @@ func (m *matcher) longest(s, p, end int, atLeastOne bool) int {
 	return noMatch
 }
 
-// span is how many bytes from s on are in the class from p to end.
+// span returns the number of consecutive bytes at offset s that are in the class pattern[p:end].
 func (m *matcher) span(s, p, end int) (n int) {
 	text := m.text[s:]
 	if m.pattern[p] == '%' {
-		if bits := patternClasses[m.pattern[p+1]]; bits != 0 { // %w and the like
+		if bits := patternClasses[m.pattern[p+1]]; bits != 0 { // fast path for classes such as %w
 			for n < len(text) && classes[text[n]]&bits != 0 {
 				n++
 			}
 			return n
 		}
 	}
-	if end-p == 4 && m.pattern[p:p+2] == "[^" && m.pattern[p+2] != '%' { // [^,] and the like, for lists
+	if end-p == 4 && m.pattern[p:p+2] == "[^" && m.pattern[p+2] != '%' { // fast path for sets such as [^,]
 		n = strings.IndexByte(text, m.pattern[p+2])
 		if n < 0 {
 			n = len(text)
 		}
 		return n
 	}
-	for m.single(s+n, p, end) {
+	for m.matchByte(s+n, p, end) {
 		n++
 	}
 	return n
 }
 
-func (m *matcher) shortest(s, p, end int) int {
+func (m *matcher) matchLazy(s, p, end int) int {
 	for {
 		if e := m.match(s, end+1); e != noMatch {
 			return e
 		}
-		if !m.single(s, p, end) {
+		if !m.matchByte(s, p, end) {
 			return noMatch
 		}
 		s++
 	}
 }
 
-// classEnd is the end of the class of characters that begins at p: a character, an escape, or a set.
+// classEnd returns the end offset of the character class that starts at p: a character, an escape or a set.
 func (m *matcher) classEnd(p int) int {
 	first := m.pattern[p]
 	p++
@@ -330,7 +333,7 @@ func (m *matcher) classEnd(p int) int {
 	if p < len(m.pattern) && m.pattern[p] == '^' {
 		p++
 	}
-	for begin := p; ; { // a ']' at the beginning is a character
+	for begin := p; ; { // a leading ']' is a literal
 		if p >= len(m.pattern) {
 			m.c.Fail("malformed pattern (missing ']')")
 		}
@@ -345,8 +348,8 @@ func (m *matcher) classEnd(p int) int {
 	}
 }
 
-// single says whether the byte at s is in the class from p to end.
-func (m *matcher) single(s, p, end int) bool {
+// matchByte reports whether the byte at offset s is in the class pattern[p:end].
+func (m *matcher) matchByte(s, p, end int) bool {
 	if s >= len(m.text) {
 		return false
 	}
@@ -362,7 +365,7 @@ func (m *matcher) single(s, p, end int) bool {
 	return m.pattern[p] == b
 }
 
-// inSet says whether b is in the set between the brackets at p and end.
+// inSet reports whether b is in the set whose brackets are at offsets p and end.
 func (m *matcher) inSet(b byte, p, end int) bool {
 	in := true
 	p++
@@ -389,12 +392,13 @@ func (m *matcher) inSet(b byte, p, end int) bool {
 	return !in
 }
 
-// patternClasses are the bits of classes for the letters of patterns.
+// patternClasses maps the class letters of patterns to bits in classes.
 var patternClasses = [256]uint8{
 	'a': lower | upper, 'c': control, 'd': digit, 'l': lower, 'p': punctuation, 's': blank, 'u': upper, 'w': lower | upper | digit, 'x': digit | hexLetter,
 }
 
-// InClass says whether b is in a class such as %a; %A is what is not in it, and other characters stand for themselves.
+// InClass reports whether b is in the pattern class %class, for example %a. An uppercase letter selects the complement,
+// and a character that names no class matches itself.
 func InClass(b, class byte) bool {
 	bits := patternClasses[class|0x20]
 	if bits == 0 || class < 'A' {
@@ -406,50 +410,51 @@ func InClass(b, class byte) bool {
 	return (classes[b]&bits != 0) == (class&0x20 != 0)
 }
 
-// captured is capture i of a match from start to end, which is its own only capture if the pattern has none.
-func (m *matcher) captured(i, start, end int) Value {
+// captureValue returns capture i of the match text[start:end]. If the pattern has no captures, capture 0 is the whole
+// match.
+func (m *matcher) captureValue(i, start, end int) Value {
 	if i >= m.level {
 		if i > 0 {
 			m.c.Fail("invalid capture index")
 		}
-		return m.c.part(m.text, start, end)
+		return m.c.slice(m.text, start, end)
 	}
 	if m.open>>i&1 != 0 {
 		m.c.Fail("unfinished capture")
 	}
 	k := m.captures[i]
-	if k.length == position {
+	if k.length == positionCapture {
 		return Number(float64(k.start + 1))
 	}
-	return m.c.part(m.text, k.start, k.start+k.length)
+	return m.c.slice(m.text, k.start, k.start+k.length)
 }
 
-// give pushes all captures.
-func (m *matcher) give(start, end int) int {
+// pushCaptures pushes all captures and returns their count.
+func (m *matcher) pushCaptures(start, end int) int {
 	n := max(m.level, 1)
 	for i := range n {
-		m.c.Push(m.captured(i, start, end))
+		m.c.Push(m.captureValue(i, start, end))
 	}
 	return n
 }
 
-// search is string.find, or string.match.
-func search(c Call, find bool) int {
+// findOrMatch implements string.find if find is true, and string.match otherwise.
+func findOrMatch(c Call, find bool) int {
 	text, pattern := c.Text(1), c.Text(2)
-	from := min(max(fromEnd(c.intOr(3, 1), len(text))-1, 0), len(text))
-	if find && (c.Arg(4).Truth() || !strings.ContainsAny(cText(pattern), special)) {
+	from := min(max(absolutePosition(c.intOr(3, 1), len(text))-1, 0), len(text))
+	if find && (c.Arg(4).Truth() || !strings.ContainsAny(cString(pattern), special)) {
 		i := c.indexOf(text, pattern, from)
 		if i < 0 {
 			return c.Return(Value{})
 		}
 		return c.Return(Number(float64(i+1)), Number(float64(i+len(pattern))))
 	}
-	pattern, anchored := strings.CutPrefix(cText(pattern), "^")
+	pattern, anchored := strings.CutPrefix(cString(pattern), "^")
 	m := c.newMatcher(text, pattern)
 	defer m.release()
-	var begin start
+	var begin firstClass
 	if !anchored {
-		begin = m.beginning()
+		begin = m.findFirstClass()
 	}
 	for s := from; s <= len(text); s++ {
 		if !anchored {
@@ -457,11 +462,11 @@ func search(c Call, find bool) int {
 		}
 		if end := m.matchAt(s); end != noMatch {
 			if !find {
-				return m.give(s, end)
+				return m.pushCaptures(s, end)
 			}
 			n := c.Return(Number(float64(s+1)), Number(float64(end)))
 			if m.level > 0 {
-				n += m.give(s, end)
+				n += m.pushCaptures(s, end)
 			}
 			return n
 		}
@@ -472,11 +477,12 @@ func search(c Call, find bool) int {
 	return c.Return(Value{})
 }
 
-// indexOf is where a text has another one from some place on, or -1.
-func (c Call) indexOf(text, part string, from int) int {
+// indexOf returns the offset of the first occurrence of substr in text at or after from, or -1. It searches in blocks
+// so that the script can be interrupted.
+func (c Call) indexOf(text, substr string, from int) int {
 	for {
-		to := min(from+blockBytes+len(part), len(text))
-		if i := strings.Index(text[from:to], part); i >= 0 {
+		to := min(from+blockBytes+len(substr), len(text))
+		if i := strings.Index(text[from:to], substr); i >= 0 {
 			return from + i
 		}
 		if to == len(text) {
@@ -487,24 +493,24 @@ func (c Call) indexOf(text, part string, from int) int {
 	}
 }
 
-// matches goes through the matches of a pattern, one after the other.
-type matches struct {
+// gmatchIterator is the state of a string.gmatch iteration.
+type gmatchIterator struct {
 	text, pattern string
-	at            int // where the next one may begin
-	begin         start
+	at            int // offset at which the next search starts
+	begin         firstClass
 	begun         bool
 }
 
-// gmatch returns a function that returns one match after the other.
+// gmatch implements string.gmatch, which returns an iterator over the matches.
 func gmatch(c Call) int {
-	i := &matches{text: c.Text(1), pattern: cText(c.Text(2))}
+	i := &gmatchIterator{text: c.Text(1), pattern: cString(c.Text(2))}
 	return c.Return(NewFunction(i.next, c.Arg(1), c.Arg(2)).Value())
 }
 
-func (i *matches) next(c Call) int {
+func (i *gmatchIterator) next(c Call) int {
 	m := c.newMatcher(i.text, i.pattern)
 	if !i.begun {
-		i.begin, i.begun = m.beginning(), true
+		i.begin, i.begun = m.findFirstClass(), true
 	}
 	n := 0
 	for s := i.at; s <= len(m.text); s++ {
@@ -514,18 +520,18 @@ func (i *matches) next(c Call) int {
 			if end == s {
 				i.at++
 			}
-			n = m.give(s, end)
+			n = m.pushCaptures(s, end)
 			break
 		}
 	}
-	m.release() // an error costs the next search a new matcher
+	m.release() // not deferred; after an error, the next search allocates a new matcher
 	return n
 }
 
-// gsub is string.gsub(text, pattern, replacement [, most]).
+// gsub implements string.gsub(text, pattern, replacement [, limit]).
 func gsub(c Call) int {
-	text, pattern, with := c.Text(1), cText(c.Text(2)), c.Arg(3)
-	most := c.Int32Or(4, len(text)+1)
+	text, pattern, with := c.Text(1), cString(c.Text(2)), c.Arg(3)
+	limit := c.Int32Or(4, len(text)+1)
 	switch with.Type() {
 	case TypeString, TypeNumber, TypeTable, TypeFunction:
 	default:
@@ -534,13 +540,13 @@ func gsub(c Call) int {
 	pattern, anchored := strings.CutPrefix(pattern, "^")
 	m := c.newMatcher(text, pattern)
 	defer m.release()
-	var begin start
-	if most > 0 {
-		begin = m.beginning()
+	var begin firstClass
+	if limit > 0 {
+		begin = m.findFirstClass()
 	}
 	var out []byte
 	s, n := 0, 0
-	for n < most {
+	for n < limit {
 		if !anchored {
 			next := m.skip(s, begin)
 			out = append(out, text[s:next]...)
@@ -551,8 +557,8 @@ func gsub(c Call) int {
 			n++
 			before := len(out)
 			out = m.replace(out, with, s, end)
-			if len(out) > maxText {
-				c.FailPlain("%s", errNotEnough)
+			if len(out) > maxStringLen {
+				c.FailPlain("%s", errNoMemory)
 			}
 			c.t.state.charge(len(out) - before)
 		}
@@ -571,19 +577,19 @@ func gsub(c Call) int {
 	return c.Return(Bytes(c.t.appendText(out, text[s:])), Number(float64(n)))
 }
 
-// replace appends what takes the place of a match.
+// replace appends the replacement for the match text[start:end].
 func (m *matcher) replace(out []byte, with Value, start, end int) []byte {
 	var v Value
 	switch with.Type() {
 	case TypeFunction:
 		top := m.c.t.top
 		m.c.t.push(with)
-		m.give(start, end)
+		m.pushCaptures(start, end)
 		m.c.t.call(top, 1)
 		v = m.c.t.stack[top]
 		m.c.t.top = top
 	case TypeTable:
-		v = m.c.t.index(with, m.captured(0, start, end), -1)
+		v = m.c.t.index(with, m.captureValue(0, start, end), -1)
 	default:
 		text, _ := with.ToString()
 		return m.expand(out, text, start, end)
@@ -598,7 +604,7 @@ func (m *matcher) replace(out []byte, with Value, start, end int) []byte {
 	return append(out, text...)
 }
 
-// expand appends a text in which %1 stands for the first capture and %0 for the whole match.
+// expand appends a replacement string, substituting the captures for %1 to %9 and the whole match for %0.
 func (m *matcher) expand(out []byte, text string, start, end int) []byte {
 	for i := 0; i < len(text); i++ {
 		if text[i] != '%' {
@@ -608,13 +614,13 @@ func (m *matcher) expand(out []byte, text string, start, end int) []byte {
 		i++
 		switch {
 		case i >= len(text):
-			out = append(out, 0) // the zero byte behind a text of C
+			out = append(out, 0) // C reads the terminating NUL here
 		case text[i] < '0' || text[i] > '9':
 			out = append(out, text[i])
 		case text[i] == '0':
 			out = append(out, m.text[start:end]...)
 		default:
-			text, _ := m.captured(int(text[i]-'1'), start, end).ToString()
+			text, _ := m.captureValue(int(text[i]-'1'), start, end).ToString()
 			out = append(out, text...)
 		}
 	}

@@ -1,35 +1,35 @@
 package lua
 
-// stringFunctions work on bytes, whatever they stand for.
-var stringFunctions = []entry{
+// stringFunctions is the string library. It operates on bytes and ignores encodings.
+var stringFunctions = []libraryFunc{
 	{"byte", stringByte},
 	{"char", stringChar},
 	{"dump", func(c Call) int {
 		if c.Function(1).proto == nil {
 			c.Fail("unable to dump given function")
 		}
-		return c.Return(String(bytecodeMark))
+		return c.Return(String(bytecodeSignature))
 	}},
-	{"find", func(c Call) int { return search(c, true) }},
-	{"format", format},
+	{"find", func(c Call) int { return findOrMatch(c, true) }},
+	{"format", stringFormat},
 	{"gfind", gmatch},
 	{"gmatch", gmatch},
 	{"gsub", gsub},
 	{"len", func(c Call) int { return c.ReturnNumber(float64(len(c.Text(1)))) }},
-	{"lower", func(c Call) int { return c.mapLetters(upper) }},
-	{"match", func(c Call) int { return search(c, false) }},
+	{"lower", func(c Call) int { return c.flipCase(upper) }},
+	{"match", func(c Call) int { return findOrMatch(c, false) }},
 	{"rep", stringRepeat},
 	{"reverse", stringReverse},
 	{"sub", substring},
-	{"upper", func(c Call) int { return c.mapLetters(lower) }},
+	{"upper", func(c Call) int { return c.flipCase(lower) }},
 }
 
-// bytecodeMark is what PUC-Rio's bytecode begins with. There is none here; and what begins like that is never loaded,
-// in Redis either.
-const bytecodeMark = "\x1bLua"
+// bytecodeSignature is the header of PUC-Rio's precompiled chunks. string.dump returns only this header. As in Redis,
+// precompiled chunks cannot be loaded.
+const bytecodeSignature = "\x1bLua"
 
-// fromEnd is a position in a text of n bytes: negative ones count from the end.
-func fromEnd(i, n int) int {
+// absolutePosition converts i to a position in a string of n bytes. Negative values count from the end.
+func absolutePosition(i, n int) int {
 	if i < 0 {
 		i += n + 1
 	}
@@ -38,21 +38,21 @@ func fromEnd(i, n int) int {
 
 func substring(c Call) int {
 	text := c.Text(1)
-	from := max(fromEnd(c.Int(2), len(text)), 1)
-	to := min(fromEnd(c.intOr(3, -1), len(text)), len(text))
+	from := max(absolutePosition(c.Int(2), len(text)), 1)
+	to := min(absolutePosition(c.intOr(3, -1), len(text)), len(text))
 	if from > to {
 		return c.Return(String(""))
 	}
-	return c.Return(c.part(text, from-1, to))
+	return c.Return(c.slice(text, from-1, to))
 }
 
-// part is a piece of a text. It shares the text's memory only if that is small: a piece must not keep much more alive
-// than itself.
-func (c Call) part(text string, from, to int) Value {
+// slice returns text[from:to] as a value. A substring of a long string is copied, so that it does not keep the long
+// string alive.
+func (c Call) slice(text string, from, to int) Value {
 	piece := text[from:to]
 	if len(text) > 1024 && len(piece) < len(text) {
 		if len(piece) == 1 {
-			return String(string([]byte{piece[0]})) // Go has all texts of one byte already
+			return String(string([]byte{piece[0]})) // Go does not allocate one-byte strings
 		}
 		return c.t.state.Text(piece)
 	}
@@ -61,13 +61,13 @@ func (c Call) part(text string, from, to int) Value {
 
 func stringByte(c Call) int {
 	text := c.Text(1)
-	from := fromEnd(c.intOr(2, 1), len(text))
-	to := min(fromEnd(c.intOr(3, from), len(text)), len(text))
+	from := absolutePosition(c.intOr(2, 1), len(text))
+	to := min(absolutePosition(c.intOr(3, from), len(text)), len(text))
 	from = max(from, 1)
 	if from > to {
 		return 0
 	}
-	c.Room(to-from+1, "stack overflow (string slice too long)")
+	c.CheckStack(to-from+1, "stack overflow (string slice too long)")
 	c.Work((to - from) >> 2)
 	for _, b := range []byte(text[from-1 : to]) {
 		c.Push(Number(float64(b)))
@@ -92,12 +92,12 @@ func stringRepeat(c Call) int {
 	if n <= 0 || text == "" {
 		return c.Return(String(""))
 	}
-	if n > maxText/len(text) {
-		c.FailPlain("%s", errNotEnough)
+	if n > maxStringLen/len(text) {
+		c.FailPlain("%s", errNoMemory)
 	}
 	size := n * len(text)
 	out := c.t.appendText(c.t.state.makeBytes(size)[:0], text)
-	for len(out) < size { // what is there already is repeated, in whole texts
+	for len(out) < size { // double the output, at most about one block at a time
 		more := min(len(out), size-len(out), max(blockBytes/len(text), 1)*len(text))
 		out = append(out, out[:more]...)
 		c.Work(more / (blockBytes / blockSteps))
@@ -117,8 +117,8 @@ func stringReverse(c Call) int {
 	return c.Return(Bytes(out))
 }
 
-// mapLetters gives the letters of a class the other case.
-func (c Call) mapLetters(class uint8) int {
+// flipCase returns the first argument with the case of all letters in class inverted.
+func (c Call) flipCase(class uint8) int {
 	text := c.Text(1)
 	out := c.t.state.makeBytes(len(text))
 	for i := range out {

@@ -4,7 +4,7 @@ import (
 	"math"
 )
 
-var tableFunctions = []entry{
+var tableFunctions = []libraryFunc{
 	{"concat", tableConcat},
 	{"foreach", tableForEach},
 	{"foreachi", tableForEachIndex},
@@ -24,7 +24,7 @@ func tableForEachIndex(c Call) int {
 	t := c.Table(1)
 	f := c.Function(2).Value()
 	for i, n := 1, t.Len(); i <= n; i++ {
-		if v := c.ask(f, Number(float64(i)), t.Index(i)); v.p != nil {
+		if v := c.callValue(f, Number(float64(i)), t.Index(i)); v.p != nil {
 			return c.Return(v)
 		}
 	}
@@ -35,7 +35,7 @@ func tableForEach(c Call) int {
 	t := c.Table(1)
 	f := c.Function(2).Value()
 	for k, v, _ := t.Next(Value{}); k.p != nil; {
-		if result := c.ask(f, k, v); result.p != nil {
+		if result := c.callValue(f, k, v); result.p != nil {
 			return c.Return(result)
 		}
 		ok := false
@@ -47,28 +47,28 @@ func tableForEach(c Call) int {
 }
 
 func tableConcat(c Call) int {
-	between := c.textOr(2, "")
+	sep := c.textOr(2, "")
 	t := c.Table(1)
 	from, to := c.Int32Or(3, 1), 0
-	if c.None(4) {
+	if c.IsNoneOrNil(4) {
 		to = t.Len()
 	} else {
 		to = c.Int32(4)
 	}
 	size := 0
-	for i := from; i <= to; i++ { // all is known before memory is taken
+	for i := from; i <= to; i++ { // validate and size the result before allocating it
 		v := t.Index(i)
 		switch {
 		case v.isString():
-			size += int(v.n & lengths)
+			size += int(v.n & lengthMask)
 		case v.isNumber():
 			size += 24
 		default:
 			c.Fail("invalid value (%s) at index %d in table for 'concat'", v.Type(), i)
 		}
-		size += len(between)
-		if size > maxText {
-			c.FailPlain("%s", errNotEnough)
+		size += len(sep)
+		if size > maxStringLen {
+			c.FailPlain("%s", errNoMemory)
 		}
 		c.Work(1)
 	}
@@ -81,20 +81,20 @@ func tableConcat(c Call) int {
 			out = appendNumber(out, v.float())
 		}
 		if i < to {
-			out = c.t.appendText(out, between)
+			out = c.t.appendText(out, sep)
 		}
 	}
 	return c.Return(Bytes(out))
 }
 
 func tableMaxN(c Call) int {
-	most := 0.0
+	largest := 0.0
 	for k := range c.Table(1).All {
 		if k.isNumber() {
-			most = math.Max(most, k.float())
+			largest = math.Max(largest, k.float())
 		}
 	}
-	return c.ReturnNumber(most)
+	return c.ReturnNumber(largest)
 }
 
 func tableInsert(c Call) int {
@@ -139,18 +139,18 @@ func tableRemove(c Call) int {
 	return c.Return(v)
 }
 
-// sorter sorts a table in place by quicksort. Functions for the order see which elements it compares, and an
-// inconsistent order makes the result depend on that: so its steps are the same as in PUC-Rio's library.
+// sorter implements table.sort as an in-place quicksort. It makes the same comparisons as PUC-Rio's ltablib.c, because
+// a comparison function can observe them, and they determine the result if the order is inconsistent.
 type sorter struct {
 	c  Call
 	t  *Table
-	by Value // the function for the order, or nil
+	by Value // the comparison function, or nil
 }
 
 func tableSort(c Call) int {
 	s := sorter{c: c, t: c.Table(1)}
 	n := s.t.Len()
-	if !c.None(2) {
+	if !c.IsNoneOrNil(2) {
 		s.by = c.Function(2).Value()
 	}
 	s.sort(1, n)
@@ -159,7 +159,7 @@ func tableSort(c Call) int {
 
 func (s *sorter) less(a, b Value) bool {
 	if s.by.p != nil {
-		return s.c.ask(s.by, a, b).Truth()
+		return s.c.callValue(s.by, a, b).Truth()
 	}
 	s.c.Work(1)
 	return s.c.t.less(a, b)
@@ -170,7 +170,7 @@ func (s *sorter) swap(i, j int, a, b Value) {
 	s.c.setIndex(s.t, j, b)
 }
 
-// order puts the elements at two places into their order.
+// order swaps the elements at i and j if they are out of order.
 func (s *sorter) order(i, j int) {
 	if a, b := s.t.Index(i), s.t.Index(j); s.less(b, a) {
 		s.swap(i, j, b, a)
@@ -197,7 +197,7 @@ func (s *sorter) sort(low, high int) {
 		i := s.partition(low, high, pivot)
 		a, b := s.t.Index(high-1), s.t.Index(i)
 		s.swap(high-1, i, b, a)
-		if i-low < high-i { // the smaller part first, so that these calls do not lie deep
+		if i-low < high-i { // recurse into the smaller partition to bound the stack depth
 			s.sort(low, i-1)
 			low = i + 1
 		} else {
@@ -207,7 +207,7 @@ func (s *sorter) sort(low, high int) {
 	}
 }
 
-// partition moves what is less than the pivot before the rest, and returns where that begins.
+// partition moves the elements less than pivot to the front and returns the index of the first remaining element.
 func (s *sorter) partition(low, high int, pivot Value) int {
 	i, j := low, high-1
 	for {

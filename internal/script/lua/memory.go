@@ -5,65 +5,66 @@ import (
 	"unsafe"
 )
 
-// memory counts what the code of a state takes. Go's collector frees what is no longer in use, but does not tell which
-// state it belonged to. So a state adds up what is made, and every so often walks through all that its code can still
-// reach.
+// memory tracks the memory used by a state. Go's garbage collector does not report which state owned the memory that it
+// frees. The state therefore counts its allocations and periodically runs a mark phase to measure the reachable memory.
 type memory struct {
-	made  int // bytes since the last survey
-	found int // bytes by the last survey
-	next  int // of made, at which there is a survey
-	limit int // bytes; 0: none
-	epoch uint32
+	allocated   int // bytes allocated since the last measurement
+	live        int // bytes reachable at the last measurement
+	nextMeasure int // value of allocated that triggers the next measurement
+	limit       int // in bytes; 0 means unlimited
+	epoch       uint32
 }
 
-// surveyBytes is the least that is made between two surveys.
-const surveyBytes = 16 << 20
+// minMeasureInterval is the minimum number of bytes allocated between two automatic measurements.
+const minMeasureInterval = 16 << 20
 
-// SetLimit says how many bytes the code may take before it fails; 0 is no limit.
+// SetLimit sets the memory limit in bytes; 0 means unlimited. Code that exceeds the limit fails with "not enough
+// memory".
 func (s *State) SetLimit(bytes int) { s.limit = bytes }
 
-// Memory is how many bytes the code takes. Up to half of them may be free already.
+// Memory returns the memory in use, in bytes. Up to half of it may be allocations made since the last measurement,
+// which may already be garbage.
 func (s *State) Memory() int {
-	if s.made > s.found {
+	if s.allocated > s.live {
 		s.collect()
 	}
-	return s.found + s.made
+	return s.live + s.allocated
 }
 
-// collect counts what can be reached, and clears weak references to all else.
-func (s *State) collect() { s.found, s.made = s.reachable(), 0 }
+// collect measures the reachable memory and clears weak references to unreachable objects.
+func (s *State) collect() { s.live, s.allocated = s.reachable(), 0 }
 
-// charge counts memory that is about to be taken.
+// charge accounts for an allocation that is about to be made.
 func (s *State) charge(bytes int) {
-	s.made += bytes
-	if s.made > s.next {
-		s.survey(bytes)
+	s.allocated += bytes
+	if s.allocated > s.nextMeasure {
+		s.checkLimit(bytes)
 	}
 }
 
-// survey counts what can be reached, and fails if that is too much with the bytes that are about to be taken.
-func (s *State) survey(bytes int) {
-	s.found = s.reachable()
-	s.made, s.next = bytes, max(surveyBytes, s.found)
+// checkLimit measures the reachable memory and raises an error if allocating bytes more would exceed the limit.
+func (s *State) checkLimit(bytes int) {
+	s.live = s.reachable()
+	s.allocated, s.nextMeasure = bytes, max(minMeasureInterval, s.live)
 	if s.limit == 0 {
 		return
 	}
-	s.next = min(s.next, max(s.limit-s.found, surveyBytes))
-	if s.found+bytes > s.limit {
-		s.made, s.next = 0, surveyBytes
-		s.running.throw(String(errNotEnough))
+	s.nextMeasure = min(s.nextMeasure, max(s.limit-s.live, minMeasureInterval))
+	if s.live+bytes > s.limit {
+		s.allocated, s.nextMeasure = 0, minMeasureInterval
+		s.running.throw(String(errNoMemory))
 	}
 }
 
-// reachable is how many bytes everything takes that the code can still reach.
+// reachable marks all reachable objects and returns their total size in bytes.
 func (s *State) reachable() int {
 	s.epoch++
-	w := walk{state: s, epoch: s.epoch, texts: map[unsafe.Pointer]struct{}{}, protos: map[*Proto]struct{}{}}
+	w := marker{state: s, epoch: s.epoch, texts: map[unsafe.Pointer]struct{}{}, protos: map[*Proto]struct{}{}}
 	w.visit(s.Globals.Value())
 	w.visit(s.main.Value())
 	w.visit(s.running.Value())
-	if s.Kept != nil {
-		for f := range s.Kept {
+	if s.Roots != nil {
+		for f := range s.Roots {
 			w.visit(f.Value())
 		}
 	}
@@ -90,23 +91,23 @@ func (s *State) reachable() int {
 	return w.bytes
 }
 
-// walk goes through objects that refer to each other. What it has met bears its epoch.
-type walk struct {
+// marker traverses the object graph. An object is marked when its seen field equals the current epoch.
+type marker struct {
 	state   *State
 	steps   int
 	epoch   uint32
 	bytes   int
 	pending []Value
-	texts   map[unsafe.Pointer]struct{} // that are long: many values may share one
+	texts   map[unsafe.Pointer]struct{} // long strings already counted; many values may share one
 	protos  map[*Proto]struct{}
-	proto   *Proto // the last one: many functions may share it
+	proto   *Proto // the last prototype visited; many closures may share it
 	weak    []*Table
 }
 
-// longText is from how many bytes on a text is looked up before it is counted.
-const longText = 64
+// longString is the length in bytes from which shared strings are counted only once.
+const longString = 64
 
-func (w *walk) visit(v Value) {
+func (w *marker) visit(v Value) {
 	seen := w.mark(v)
 	if seen == nil {
 		if v.isString() {
@@ -115,7 +116,7 @@ func (w *walk) visit(v Value) {
 		return
 	}
 	w.steps++
-	if w.steps%turnsPerInterrupt == 0 && w.state.calls > 0 { // otherwise nothing runs that could be ended
+	if w.steps%stepsPerInterrupt == 0 && w.state.calls > 0 { // poll only while code is running
 		w.state.running.poll()
 	}
 	if *seen != w.epoch {
@@ -124,8 +125,8 @@ func (w *walk) visit(v Value) {
 	}
 }
 
-func (w *walk) text(v Value) {
-	if n := int(v.n & lengths); n < longText {
+func (w *marker) text(v Value) {
+	if n := int(v.n & lengthMask); n < longString {
 		w.bytes += n
 	} else if _, ok := w.texts[v.p]; !ok {
 		w.texts[v.p] = struct{}{}
@@ -133,9 +134,9 @@ func (w *walk) text(v Value) {
 	}
 }
 
-// mark is where an object bears the epoch in which it was met last; nil: the value is none.
-func (w *walk) mark(v Value) *uint32 {
-	switch v.n &^ lengths {
+// mark returns a pointer to the mark field of v, or nil if v has none.
+func (w *marker) mark(v Value) *uint32 {
+	switch v.n &^ lengthMask {
 	case tagTable:
 		return &v.AsTable().seen
 	case tagFunction:
@@ -150,12 +151,12 @@ func (w *walk) mark(v Value) *uint32 {
 	return nil
 }
 
-func (w *walk) table(t *Table) {
+func (w *marker) table(t *Table) {
 	w.bytes += tableBytes + len(t.array)*valueBytes + len(t.nodes)*nodeBytes
 	weakKeys, weakValues := false, false
 	if t.meta != nil {
 		w.visit(t.meta.Value())
-		mode, _ := t.meta.handler(eventMode).AsString()
+		mode, _ := t.meta.metamethod(eventMode).AsString()
 		weakKeys, weakValues = strings.Contains(mode, "k"), strings.Contains(mode, "v")
 		if weakKeys || weakValues {
 			w.weak = append(w.weak, t)
@@ -176,8 +177,8 @@ func (w *walk) table(t *Table) {
 	}
 }
 
-// clear removes the fields of a table with weak references whose object nothing else refers to.
-func (w *walk) clear(t *Table) {
+// clear removes the entries of a weak table whose key or value is unreachable.
+func (w *marker) clear(t *Table) {
 	dead := func(v Value) bool {
 		seen := w.mark(v)
 		return seen != nil && *seen != w.epoch
@@ -194,14 +195,14 @@ func (w *walk) clear(t *Table) {
 	}
 }
 
-func (w *walk) function(f *Function) {
+func (w *marker) function(f *Function) {
 	w.bytes += functionBytes
 	if f.proto != nil && f.proto != w.proto {
 		w.proto = f.proto
 		w.code(f.proto)
 	}
 	for _, u := range f.upvalues {
-		w.visit(*u.at)
+		w.visit(*u.ptr)
 	}
 	if f.builtin != nil {
 		for _, v := range f.values {
@@ -213,7 +214,7 @@ func (w *walk) function(f *Function) {
 	}
 }
 
-func (w *walk) code(p *Proto) {
+func (w *marker) code(p *Proto) {
 	if _, ok := w.protos[p]; ok {
 		return
 	}
@@ -224,9 +225,9 @@ func (w *walk) code(p *Proto) {
 	}
 }
 
-func (w *walk) thread(t *Thread) {
+func (w *marker) thread(t *Thread) {
 	w.bytes += int(unsafe.Sizeof(*t)) + len(t.stack)*valueBytes + len(t.frames)*int(unsafe.Sizeof(frame{}))
-	for _, v := range t.stack[:max(t.top, t.free())] {
+	for _, v := range t.stack[:max(t.top, t.firstFree())] {
 		w.visit(v)
 	}
 	if t.resumer != nil {

@@ -1,12 +1,12 @@
 package lua
 
-// event is something that a metatable can change the meaning of.
+// event identifies a metamethod.
 type event uint8
 
 const (
 	eventIndex event = iota
 	eventNewIndex
-	eventEq // tables remember that their metatable lacks one of those up to here
+	eventEq // Table.absent caches the absence of the metamethods up to here
 	eventAdd
 	eventSub
 	eventMul
@@ -19,18 +19,18 @@ const (
 	eventLe
 	eventConcat
 	eventCall
-	eventMode // which references of the table are weak: see walk
+	eventMode // makes keys or values weak; see marker
 )
 
-// textKey is the key of a field with its hash.
-type textKey struct {
+// hashedKey is a string key with its precomputed hash.
+type hashedKey struct {
 	Value
 	hash uint32
 }
 
-func keyOf(name string) textKey { return textKey{String(name), hashText(name)} }
+func keyOf(name string) hashedKey { return hashedKey{String(name), hashString(name)} }
 
-var eventKeys = func() (keys [eventMode + 1]textKey) {
+var eventKeys = func() (keys [eventMode + 1]hashedKey) {
 	for i, name := range [...]string{
 		"__index", "__newindex", "__eq", "__add", "__sub", "__mul", "__div", "__mod", "__pow", "__unm", "__len", "__lt", "__le", "__concat", "__call", "__mode",
 	} {
@@ -39,13 +39,13 @@ var eventKeys = func() (keys [eventMode + 1]textKey) {
 	return keys
 }()
 
-// handler returns what metatable t, which may be nil, has for an event, or nil.
-func (t *Table) handler(e event) Value {
+// metamethod returns the metamethod for e in metatable t, or nil. t may be nil.
+func (t *Table) metamethod(e event) Value {
 	if t == nil || e <= eventEq && t.absent&(1<<e) != 0 {
 		return Value{}
 	}
 	key := &eventKeys[e]
-	v := t.textAt(key.Value, key.hash)
+	v := t.getString(key.Value, key.hash)
 	if v.p == nil && e <= eventEq {
 		t.absent |= 1 << e
 	}
@@ -58,7 +58,7 @@ func (s *State) metatable(v Value) *Table {
 		return t.meta
 	}
 	if v.isString() {
-		return s.Texts
+		return s.StringMetatable
 	}
 	if p := v.asProxy(); p != nil {
 		return p.meta
@@ -66,4 +66,4 @@ func (s *State) metatable(v Value) *Table {
 	return nil
 }
 
-func (s *State) handler(v Value, e event) Value { return s.metatable(v).handler(e) }
+func (s *State) metamethod(v Value, e event) Value { return s.metatable(v).metamethod(e) }

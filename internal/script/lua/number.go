@@ -10,13 +10,13 @@ import (
 
 const space = " \t\n\v\f\r"
 
-// ParseNumber reads a number as Lua does: decimal or hexadecimal, with white space around it. A zero byte ends the
-// text, as in C.
+// ParseNumber parses a number as Lua does: decimal or hexadecimal, with optional surrounding white space. As in C, a
+// NUL byte ends the input.
 func ParseNumber(text string) (f float64, ok bool) {
 	if end := strings.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}
-	if n := len(text); n > 0 && n < 16 && text[0] >= '1' && text[0] <= '9' { // most are short integers
+	if n := len(text); n > 0 && n < 16 && text[0] >= '1' && text[0] <= '9' { // fast path for short integers
 		integer := int64(text[0] - '0')
 		i := 1
 		for ; i < n && text[i] >= '0' && text[i] <= '9'; i++ {
@@ -31,12 +31,12 @@ func ParseNumber(text string) (f float64, ok bool) {
 		return f, true
 	}
 	if isNaN, sign := parseNaN(text); isNaN {
-		return math.Copysign(invalid, sign), true
+		return math.Copysign(defaultNaN, sign), true
 	}
 	if len(text) < 3 || strings.ContainsAny(text, "_pP") {
 		return 0, false
 	}
-	f, err := strconv.ParseFloat(text, 64) // it is none, too large, or too small
+	f, err := strconv.ParseFloat(text, 64) // the input is invalid, overflows or underflows
 	if err != nil && f == 0 && !strings.ContainsAny(text, "eE") {
 		return 0, false
 	}
@@ -46,8 +46,8 @@ func ParseNumber(text string) (f float64, ok bool) {
 	return f, true
 }
 
-// parseNaN knows what C's strtod takes for no number: "nan" in any case, with a sign, and with letters and digits in
-// parentheses.
+// parseNaN recognizes the spellings of NaN that C's strtod accepts: "nan" in any case, with an optional sign and an
+// optional alphanumeric suffix in parentheses.
 func parseNaN(text string) (isNaN bool, sign float64) {
 	text, negative := strings.CutPrefix(strings.ToLower(text), "-")
 	sign = 1
@@ -64,10 +64,10 @@ func parseNaN(text string) (isNaN bool, sign float64) {
 	return isNaN, sign
 }
 
-// numberDigits is the precision with which Lua shows numbers.
+// numberDigits is the number of significant digits with which Lua formats numbers.
 const numberDigits = 14
 
-// appendNumber appends f as Lua shows numbers: C's "%.14g".
+// appendNumber appends f in Lua's number format, C's "%.14g".
 func appendNumber(dst []byte, f float64) []byte { return AppendGeneral(dst, f, numberDigits) }
 
 // AppendGeneral appends f as C's "%.*g" does.
@@ -75,14 +75,14 @@ func AppendGeneral(dst []byte, f float64, digits int) []byte {
 	if f == math.Trunc(f) && math.Abs(f) < 1e10 && digits >= 10 && (f != 0 || !math.Signbit(f)) {
 		return strconv.AppendInt(dst, int64(f), 10)
 	}
-	if text := notFinite(f); text != "" {
+	if text := formatNonFinite(f); text != "" {
 		return append(dst, text...)
 	}
 	return strconv.AppendFloat(dst, f, 'g', digits, 64)
 }
 
-// notFinite is what C prints for infinities and for what is not a number, which may have a sign; "" for all others.
-func notFinite(f float64) string {
+// formatNonFinite formats an infinity or NaN as C does, including the sign of a NaN. It returns "" for finite numbers.
+func formatNonFinite(f float64) string {
 	text := ""
 	switch {
 	case math.IsNaN(f):
@@ -98,7 +98,7 @@ func notFinite(f float64) string {
 	return text
 }
 
-// Integer is f as C converts a double to a 64-bit integer on x86-64.
+// Integer converts f to an int64 as C does on x86-64: NaN and out-of-range values become math.MinInt64.
 func Integer(f float64) int64 {
 	if f >= -(1<<63) && f < 1<<63 {
 		return int64(f)
@@ -106,35 +106,36 @@ func Integer(f float64) int64 {
 	return math.MinInt64
 }
 
-// Unsigned is f as C converts a double to an unsigned 64-bit integer on x86-64.
+// Unsigned converts f to a uint64 as C does on x86-64.
 func Unsigned(f float64) uint64 {
 	if f >= 1<<63 {
 		return uint64(Integer(f-(1<<63))) ^ 1<<63
 	}
-	return uint64(Integer(f)) // also of NaN
+	return uint64(Integer(f)) // includes NaN
 }
 
-// invalid is the NaN of calculations that make no sense, with the sign that it has on x86-64: programs print it.
-var invalid = math.Float64frombits(0xfff8 << 48)
+// defaultNaN is the NaN that invalid operations produce on x86-64. Its sign bit is set, and programs can observe the
+// sign by printing it.
+var defaultNaN = math.Float64frombits(0xfff8 << 48)
 
-// nanOf is the NaN that comes of two operands: the first of them that is one, or a new one.
-func nanOf(a, b float64) float64 {
+// nanResult returns the NaN that an operation on a and b produces: the first operand that is a NaN, or else defaultNaN.
+func nanResult(a, b float64) float64 {
 	switch {
 	case math.IsNaN(a):
 		return a
 	case math.IsNaN(b):
 		return b
 	}
-	return invalid
+	return defaultNaN
 }
 
-// remainder is a % b.
+// remainder returns Lua's a % b.
 func remainder(a, b float64) float64 {
-	if x, y := int64(a), int64(b); y > 0 && x >= 0 && float64(x) == a && float64(y) == b { // as cheap as it is common
+	if x, y := int64(a), int64(b); y > 0 && x >= 0 && float64(x) == a && float64(y) == b { // fast path for integers
 		if x|y < 1<<32 {
 			return float64(uint32(x) % uint32(y))
 		}
-		if x < 1<<52 { // beyond, a / b below may round up to an integer
+		if x < 1<<52 { // for larger values, a/b in the general formula may round up to an integer
 			return float64(x % y)
 		}
 	}

@@ -144,7 +144,7 @@ func newOfficialState() *State {
 func getInfo(c Call) int {
 	info, f := NewTable(0, 0), c.Arg(1).AsFunction()
 	if f == nil {
-		at, ok := c.t.at(c.Int(1))
+		at, ok := c.t.frameAtLevel(c.Int(1))
 		if !ok {
 			return c.Return(Value{})
 		}

@@ -6,19 +6,19 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// region is memory for what a call makes, which the next call uses again if Recycle is called between them. Only the
-// first values fit: so a short script takes no memory from Go's collector, and a long one as much as it needs.
+// region is a small bump allocator for the values that a call creates. [State.Recycle] resets it between calls. When it
+// is full, allocations fall back to the Go heap, so short scripts create no garbage and long scripts are not limited.
 type region struct {
-	// What is left of the arrays below.
+	// The unused remainders of the arrays in all.
 	tables []Table
 	values []Value
 	nodes  []node
 	bytes  []byte
 
-	all *regionArrays // nil: there is no region
+	all *regionArrays // nil until the first Recycle
 
-	// Arrays of few nodes that tables have grown out of: the last one of each size. Tables grow in steps, and so need
-	// little more than the largest.
+	// spare holds one discarded node array for each small power-of-two size. Growing tables pass through these sizes,
+	// so reusing the arrays avoids most intermediate allocations.
 	spare [8][]node
 }
 
@@ -29,8 +29,8 @@ type regionArrays struct {
 	bytes  [4096]byte
 }
 
-// Recycle takes back the memory of all that calls have made before, which must not be in use any more. This is so if
-// everything is sealed that code can reach from outside, and the results of calls are not kept.
+// Recycle reclaims the region memory of all previous calls. None of their values may still be in use. That holds if all
+// tables that outlive a call are sealed and the host retains no results.
 func (s *State) Recycle() {
 	r := &s.region
 	if r.all == nil {
@@ -41,45 +41,45 @@ func (s *State) Recycle() {
 		clear(all.values[:len(all.values)-len(r.values)])
 		clear(all.nodes[:len(all.nodes)-len(r.nodes)])
 		if invariants.Enabled {
-			spoil(all.bytes[:])
+			poison(all.bytes[:])
 		}
 	}
 	r.tables, r.values, r.nodes, r.bytes = r.all.tables[:], r.all.values[:], r.all.nodes[:], r.all.bytes[:]
 	clear(r.spare[:])
 }
 
-// spoil makes texts wrong that are used too long.
-func spoil(b []byte) {
+// poison overwrites b so that tests detect strings that are used after Recycle.
+func poison(b []byte) {
 	for i := range b {
 		b[i] = '?'
 	}
 }
 
-// Small tables with the room that they begin with, so that they take memory once.
+// Small tables with inline storage, which need only one allocation.
 type (
 	listOf2 struct {
 		Table
-		room [2]Value
+		inline [2]Value
 	}
 	listOf4 struct {
 		Table
-		room [4]Value
+		inline [4]Value
 	}
 	recordOf1 struct {
 		Table
-		room [1]node
+		inline [1]node
 	}
 	recordOf2 struct {
 		Table
-		room [2]node
+		inline [2]node
 	}
 	recordOf4 struct {
 		Table
-		room [4]node
+		inline [4]node
 	}
 )
 
-// makeTable returns an empty table with room for so many elements and other fields.
+// makeTable returns an empty table with capacity for the given numbers of array elements and hash fields.
 func (r *region) makeTable(elements, fields int) (t *Table) {
 	if len(r.tables) > 0 {
 		t = &r.tables[0]
@@ -98,23 +98,23 @@ func (r *region) makeTable(elements, fields int) (t *Table) {
 	case elements == 0 && fields == 1:
 		x := &recordOf1{}
 		t = &x.Table
-		t.setNodes(x.room[:])
+		t.setNodes(x.inline[:])
 	case elements == 0 && fields == 2:
 		x := &recordOf2{}
 		t = &x.Table
-		t.setNodes(x.room[:])
+		t.setNodes(x.inline[:])
 	case elements == 0 && fields <= 4:
 		x := &recordOf4{}
 		t = &x.Table
-		t.setNodes(x.room[:])
+		t.setNodes(x.inline[:])
 	case elements <= 2 && fields == 0:
 		x := &listOf2{}
 		t = &x.Table
-		t.array = x.room[:elements:elements]
+		t.array = x.inline[:elements:elements]
 	case elements <= 4 && fields == 0:
 		x := &listOf4{}
 		t = &x.Table
-		t.array = x.room[:elements:elements]
+		t.array = x.inline[:elements:elements]
 	default:
 		t = &Table{}
 		if elements > 0 {
@@ -136,7 +136,7 @@ func (r *region) makeValues(n int) []Value {
 	return values
 }
 
-// makeNodes returns so many nodes, which is a power of two.
+// makeNodes returns n empty nodes. n must be a power of two.
 func (r *region) makeNodes(n int) []node {
 	if class := bits.Len(uint(n)); class < len(r.spare) && r.spare[class] != nil {
 		nodes := r.spare[class]
@@ -151,7 +151,7 @@ func (r *region) makeNodes(n int) []node {
 	return nodes
 }
 
-// freeNodes takes nodes back that no table has any more.
+// freeNodes saves a node array that is no longer in use for reuse.
 func (r *region) freeNodes(nodes []node) {
 	if class := bits.Len(uint(len(nodes))); class > 0 && class < len(r.spare) && r != &noRegion {
 		clear(nodes)
@@ -159,7 +159,7 @@ func (r *region) freeNodes(nodes []node) {
 	}
 }
 
-// makeBytes returns n bytes with any content.
+// makeBytes returns n uninitialized bytes.
 func (r *region) makeBytes(n int) []byte {
 	if n > len(r.bytes) {
 		return make([]byte, n)

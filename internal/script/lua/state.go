@@ -1,47 +1,51 @@
 package lua
 
-// State is one interpreter: what its threads have in common. One goroutine uses it at a time.
+// State is an interpreter instance: the state shared by a main thread and its coroutines. It is not safe for concurrent
+// use.
 type State struct {
-	Globals *Table // of the functions that Compile and the library make
-	Texts   *Table // the metatable of strings
+	Globals         *Table // the environment of newly bound functions
+	StringMetatable *Table // the metatable of all strings
 
-	// Collate compares texts for < and table.sort; nil compares their bytes.
+	// Collate compares strings for < and table.sort. If it is nil, strings are compared bytewise.
 	Collate func(a, b string) int
-	// Interrupt is called every fraction of a millisecond while code runs. Once it returns an error, all code ends,
-	// without being able to catch it.
+	// Interrupt is called several times per millisecond while code runs. If it returns an error, the call is aborted;
+	// pcall cannot catch the error.
 	Interrupt func() error
-	// Trace is called before the first instruction of each line if the state was made for debugging.
+	// Trace, if not nil, is called before the first instruction of each line. It is the debugger's hook.
 	Trace func(t *Thread, source string, line int)
-	// Kept are the functions that the host will call again. It is asked when memory is counted; nil: there are none.
-	Kept func(yield func(*Function) bool)
-	// Hosting says that the host runs something of its own, so that a panic is no fault of the interpreter.
-	Hosting bool
+	// Roots, if not nil, yields the functions that the host holds on to. They count as reachable when memory is
+	// measured.
+	Roots func(yield func(*Function) bool)
+	// InHost is true while host code runs. Panics are then propagated instead of being converted to Lua errors.
+	InHost bool
 
-	main    *Thread
-	running *Thread
-	calls   int       // of functions inside each other that lie on Go's stack
-	budget  int       // of calls and jumps back until the next Interrupt
-	ended   error     // what Interrupt has returned
-	onEnd   *Function // is told where the code is when Interrupt ends it: the handler that Call was given
+	main     *Thread
+	running  *Thread
+	calls    int       // depth of nested calls on the Go stack
+	budget   int       // steps left until the next Interrupt
+	abortErr error     // the error returned by Interrupt
+	onAbort  *Function // the handler passed to Call; invoked on abort to record the position
 
 	memory
 	region  region
-	matcher *matcher // one that is free, to be used again; nil: there is none
+	matcher *matcher // a cached matcher, or nil
 }
 
-// turnsPerInterrupt is how many calls, loops and steps of the library there are between two calls of Interrupt.
-const turnsPerInterrupt = 4000
+// stepsPerInterrupt is the number of steps (calls, loop iterations and units of library work) between two calls of
+// Interrupt.
+const stepsPerInterrupt = 4000
 
 // NewState returns an interpreter without global variables.
 func NewState() *State {
 	s := &State{Globals: NewTable(0, 64)}
-	s.next = surveyBytes
+	s.nextMeasure = minMeasureInterval
 	s.main = s.newThread()
 	s.running = s.main
 	return s
 }
 
-// NewTable returns a table whose memory is counted.
+// NewTable returns a table that counts toward the state's memory, with capacity for the given numbers of array elements
+// and hash fields.
 func (s *State) NewTable(elements, fields int) *Table {
 	s.charge(tableBytes + elements*valueBytes + fields*nodeBytes)
 	t := s.region.makeTable(elements, fields)
@@ -49,7 +53,8 @@ func (s *State) NewTable(elements, fields int) *Table {
 	return t
 }
 
-// NewList returns a table that has the size of one to which n elements were added one by one. They must all be set.
+// NewList returns a table with the capacity that appending n elements one at a time would produce. The caller must set
+// all n elements.
 func (s *State) NewList(n int) *Table {
 	if n > 0 {
 		n = 1 << ceilLog2(n)
@@ -57,8 +62,8 @@ func (s *State) NewList(n int) *Table {
 	return s.NewTable(n, 0)
 }
 
-// TextList returns a list of texts, which share their bytes.
-func (s *State) TextList(texts [][]byte) *Table {
+// StringList returns an array of strings that share the bytes of texts.
+func (s *State) StringList(texts [][]byte) *Table {
 	t := s.NewList(len(texts))
 	for i, text := range texts {
 		t.array[i] = Bytes(text)
@@ -66,46 +71,46 @@ func (s *State) TextList(texts [][]byte) *Table {
 	return t
 }
 
-// makeBytes returns n bytes with any content.
+// makeBytes returns n uninitialized bytes that count toward the state's memory.
 func (s *State) makeBytes(n int) []byte {
 	s.charge(n)
 	return s.region.makeBytes(n)
 }
 
-// Bytes returns a text with a copy of b.
+// Bytes returns a string value that holds a copy of b.
 func (s *State) Bytes(b []byte) Value {
 	text := s.makeBytes(len(b))
 	copy(text, b)
 	return Bytes(text)
 }
 
-// Text returns a text with a copy of the given one.
+// Text returns a string value that holds a copy of text.
 func (s *State) Text(text string) Value {
 	b := s.makeBytes(len(text))
 	copy(b, text)
 	return Bytes(b)
 }
 
-// poll asks whether the code may go on.
+// poll refills the step budget, calls Interrupt, and aborts execution if Interrupt returns an error.
 func (t *Thread) poll() {
 	s := t.state
-	s.budget = turnsPerInterrupt
-	if s.ended == nil && s.Interrupt != nil {
-		s.Hosting = true
-		s.ended = s.Interrupt()
-		s.Hosting = false
+	s.budget = stepsPerInterrupt
+	if s.abortErr == nil && s.Interrupt != nil {
+		s.InHost = true
+		s.abortErr = s.Interrupt()
+		s.InHost = false
 	}
-	if s.ended != nil {
-		why := String(s.ended.Error())
-		if handler := s.onEnd; handler != nil { // it sees where the code ends
-			s.onEnd = nil
-			t.ask(handler.Value(), why)
+	if s.abortErr != nil {
+		why := String(s.abortErr.Error())
+		if handler := s.onAbort; handler != nil { // let the handler record the current position
+			s.onAbort = nil
+			t.callValue(handler.Value(), why)
 		}
 		panic(&Error{Value: why})
 	}
 }
 
-// work counts n steps of a function of the library, which may take long.
+// work charges n steps to the step budget and polls if the budget is exhausted.
 func (t *Thread) work(n int) {
 	t.state.budget -= n
 	if t.state.budget < 0 {
@@ -113,7 +118,7 @@ func (t *Thread) work(n int) {
 	}
 }
 
-// Long texts are dealt with in blocks, between which the code can be ended.
+// Long strings are processed in blocks, so that the script can be interrupted between blocks.
 const (
 	blockBytes = 256 << 10
 	blockSteps = 1000
@@ -128,27 +133,27 @@ func (t *Thread) appendText(out []byte, text string) []byte {
 	return append(out, text...)
 }
 
-// Call runs a function with arguments and returns its first result. handler, which may be nil, gets the value of an
-// error where it happens, and returns what takes its place.
+// Call calls f in protected mode and returns its first result. handler is an optional message handler, as in xpcall: it
+// runs at the point of the error, and its result replaces the error value.
 func (s *State) Call(f *Function, handler *Function, args ...Value) (result Value, err *Error) {
 	t := s.main
-	s.ended, s.budget = nil, turnsPerInterrupt
+	s.abortErr, s.budget = nil, stepsPerInterrupt
 	at := t.top
 	t.push(f.Value())
 	for _, a := range args {
 		t.push(a)
 	}
 	outer := t.handler
-	t.handler, s.onEnd = handler, handler
-	err = t.protect(at, 1)
-	t.handler, s.onEnd = outer, nil
+	t.handler, s.onAbort = handler, handler
+	err = t.protectedCall(at, 1)
+	t.handler, s.onAbort = outer, nil
 	if err == nil {
 		result = t.stack[at]
 	}
 	t.top = at
-	t.clean()
+	t.trimStack()
 	return result, err
 }
 
-// Ended says why Interrupt has ended the last call; nil if it has not.
-func (s *State) Ended() error { return s.ended }
+// AbortReason returns the error with which Interrupt aborted the last call, or nil.
+func (s *State) AbortReason() error { return s.abortErr }

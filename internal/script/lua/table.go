@@ -5,30 +5,30 @@ import (
 	"unsafe"
 )
 
-// A Table maps values to values. As in PUC-Rio's Lua it has two parts, and they grow by its rules, so that # and the
-// order of next are the same:
+// A Table is a Lua table. Like PUC-Rio's, it has an array part and a hash part. It follows the same resizing rules, so
+// that # and the iteration order of next give the same results:
 //
-//	array   the values of 1, 2, ... len(array)
-//	nodes   all others, by hash: collisions are chained through free nodes, which are taken from the end
+//	array   the values for the keys 1 to len(array)
+//	nodes   all other entries, in a chained scatter table with Brent's variation
 //
-// When no node is free, both parts are sized anew: the array gets the largest power of two of which more than half is
-// in use.
+// When the hash part is full, both parts are resized. The new array size is the largest power of two for which more
+// than half of the slots would be in use.
 type Table struct {
 	array    []Value
-	nodes    []node // as many as a power of two, or none
+	nodes    []node // the length is zero or a power of two
 	meta     *Table
-	state    *State // which counts the memory; nil: it is not counted
-	free     int32  // all nodes from here on were used at some time
-	seen     uint32 // see walk
-	absent   uint8  // events that the table, as a metatable, does not have, by bit; see metatable.go
+	state    *State // the state charged for the memory, or nil
+	free     int32  // the search for a free node continues below this index
+	seen     uint32 // mark epoch; see marker
+	absent   uint8  // bitmask of the metamethods known to be absent; see metamethod
 	readonly bool
 }
 
-// node is a field of a table. One whose value is nil keeps its key, so that next finds the way from there.
+// node is an entry in the hash part. A node whose value is set to nil keeps its key, so that next can continue from it.
 type node struct {
 	key, val Value
-	hash     uint32 // of a key that is a string
-	next     int32  // 1 + the index of the next node of the chain; 0: none
+	hash     uint32 // hash of a string key
+	next     int32  // 1 + the index of the next node in the chain; 0 ends the chain
 }
 
 const (
@@ -38,13 +38,14 @@ const (
 	tableBytes   = int(unsafe.Sizeof(Table{}))
 )
 
-// noRegion is the region of tables whose memory is not counted.
+// noRegion is an always-empty region for tables that belong to no state.
 var noRegion region
 
-// NewTable returns a table with room for so many elements and other fields, whose memory is not counted.
+// NewTable returns a table that counts toward no state's memory, with capacity for the given numbers of array elements
+// and hash fields.
 func NewTable(elements, fields int) *Table { return noRegion.makeTable(elements, fields) }
 
-// region is where the table takes its memory from.
+// region returns the region from which the table allocates.
 func (t *Table) region() *region {
 	if t.state == nil {
 		return &noRegion
@@ -52,28 +53,28 @@ func (t *Table) region() *region {
 	return &t.state.region
 }
 
-// setNodes gives the table nodes that were never used.
+// setNodes installs an empty hash part.
 func (t *Table) setNodes(nodes []node) { t.nodes, t.free = nodes, int32(len(nodes)) }
 
-// ceilLog2 is the least power of two that is no less than n, which is positive.
+// ceilLog2 returns the base-2 logarithm of n, rounded up. n must be positive.
 func ceilLog2(n int) int { return bits.Len(uint(n - 1)) }
 
-// hashText is the hash of a text in Redis's Lua, which decides about the order of next.
-func hashText(s string) uint32 {
+// hashString is the string hash function of Redis's Lua. It determines the iteration order of next.
+func hashString(s string) uint32 {
 	h := uint32(len(s))
-	step := len(s)>>12 + 1 // of long keys only some bytes count
+	step := len(s)>>12 + 1 // long strings are sampled
 	for i := len(s); i >= step; i -= step {
 		h ^= h<<5 + h>>2 + uint32(s[i-1])
 	}
 	return h
 }
 
-// place is the index of the node where a key belongs. There are nodes.
-func (t *Table) place(key Value, hash uint32) int {
+// mainPosition returns the index of the node that key hashes to. The hash part must not be empty.
+func (t *Table) mainPosition(key Value, hash uint32) int {
 	n := uint32(len(t.nodes))
 	switch {
 	case key.isNumber():
-		if key.float() == 0 { // and minus zero
+		if key.float() == 0 { // includes -0
 			return 0
 		}
 		return int((uint32(key.n) + uint32(key.n>>32)) % ((n - 1) | 1))
@@ -81,21 +82,22 @@ func (t *Table) place(key Value, hash uint32) int {
 		return int(hash & (n - 1))
 	case key == Null:
 		return 0
-	case key.n&^lengths == tagBoolean:
+	case key.n&^lengthMask == tagBoolean:
 		return int(uint32(key.n&1) & (n - 1))
 	}
 	return int(uint32(uintptr(key.p)) % ((n - 1) | 1))
 }
 
-// hashOf is what place and find need beside a key.
+// hashOf returns the hash argument for mainPosition and find: the hash of a string key, or 0 for other keys.
 func hashOf(key Value) uint32 {
 	if key.isString() {
-		return hashText(key.text())
+		return hashString(key.text())
 	}
 	return 0
 }
 
-// arrayIndex is the index of a key in an array of any length, or -1.
+// arrayIndex returns the zero-based array index for key, or -1 if key is not a positive integer. It does not check
+// bounds.
 func arrayIndex(key Value) int {
 	if key.isNumber() {
 		f := key.float()
@@ -106,8 +108,8 @@ func arrayIndex(key Value) int {
 	return -1
 }
 
-// textAt is the value of a key that is a string, or nil.
-func (t *Table) textAt(key Value, hash uint32) Value {
+// getString returns the value for a string key, or nil.
+func (t *Table) getString(key Value, hash uint32) Value {
 	if len(t.nodes) == 0 {
 		return Value{}
 	}
@@ -123,7 +125,7 @@ func (t *Table) textAt(key Value, hash uint32) Value {
 	}
 }
 
-// find returns where the value of a key lies, or nil if the table has no such key.
+// find returns a pointer to the value for key, or nil if the table has no slot for key.
 func (t *Table) find(key Value, hash uint32) *Value {
 	if i := arrayIndex(key); uint(i) < uint(len(t.array)) {
 		return &t.array[i]
@@ -134,12 +136,12 @@ func (t *Table) find(key Value, hash uint32) *Value {
 	return nil
 }
 
-// findNode is the index of a key's node, or -1.
+// findNode returns the index of the node for key, or -1.
 func (t *Table) findNode(key Value, hash uint32) int {
 	if len(t.nodes) == 0 || key.p == nil {
 		return -1
 	}
-	for i := t.place(key, hash); ; i = int(t.nodes[i].next) - 1 {
+	for i := t.mainPosition(key, hash); ; i = int(t.nodes[i].next) - 1 {
 		n := &t.nodes[i]
 		if n.key == key || Equal(n.key, key) {
 			return i
@@ -150,10 +152,10 @@ func (t *Table) findNode(key Value, hash uint32) int {
 	}
 }
 
-// Get returns the value of a key, or nil.
+// Get returns the value for key, or nil. It does not invoke metamethods.
 func (t *Table) Get(key Value) Value {
 	if key.isString() {
-		return t.textAt(key, hashText(key.text()))
+		return t.getString(key, hashString(key.text()))
 	}
 	if v := t.find(key, 0); v != nil {
 		return *v
@@ -161,10 +163,10 @@ func (t *Table) Get(key Value) Value {
 	return Value{}
 }
 
-// Field is Get of a text.
-func (t *Table) Field(name string) Value { return t.textAt(String(name), hashText(name)) }
+// Field is like Get for a string key.
+func (t *Table) Field(name string) Value { return t.getString(String(name), hashString(name)) }
 
-// Index is Get of an integer.
+// Index is like Get for an integer key.
 func (t *Table) Index(i int) Value {
 	if uint(i-1) < uint(len(t.array)) {
 		return t.array[i-1]
@@ -175,7 +177,7 @@ func (t *Table) Index(i int) Value {
 	return t.Get(Number(float64(i)))
 }
 
-// Set gives a key a value. The key must neither be nil nor NaN.
+// Set sets the value for key without invoking metamethods. The key must not be nil or NaN.
 func (t *Table) Set(key, v Value) {
 	hash := hashOf(key)
 	t.absent = 0
@@ -186,10 +188,10 @@ func (t *Table) Set(key, v Value) {
 	*t.insert(key, hash) = v
 }
 
-// SetField is Set of a text.
+// SetField is like Set for a string key.
 func (t *Table) SetField(name string, v Value) { t.Set(String(name), v) }
 
-// SetIndex is Set of an integer.
+// SetIndex is like Set for an integer key.
 func (t *Table) SetIndex(i int, v Value) {
 	if uint(i-1) < uint(len(t.array)) {
 		t.array[i-1] = v
@@ -198,20 +200,20 @@ func (t *Table) SetIndex(i int, v Value) {
 	t.Set(Number(float64(i)), v)
 }
 
-// insert makes room for a key that the table does not have, and returns where its value goes.
+// insert adds a key that is not in the table and returns a pointer to its value.
 func (t *Table) insert(key Value, hash uint32) *Value {
 	if len(t.nodes) == 0 {
-		return t.grow(key, hash)
+		return t.rehash(key, hash)
 	}
-	at := t.place(key, hash)
+	at := t.mainPosition(key, hash)
 	home := &t.nodes[at]
 	if home.val.p != nil {
 		empty := t.freeNode()
 		if empty < 0 {
-			return t.grow(key, hash)
+			return t.rehash(key, hash)
 		}
-		if other := t.place(home.key, home.hash); other != at {
-			// The node belongs to another chain: it moves, and the key gets its place.
+		if other := t.mainPosition(home.key, home.hash); other != at {
+			// The colliding node is not in its main position. Move it to the free node and take its slot.
 			for int(t.nodes[other].next)-1 != at {
 				other = int(t.nodes[other].next) - 1
 			}
@@ -228,7 +230,7 @@ func (t *Table) insert(key Value, hash uint32) *Value {
 	return &home.val
 }
 
-// freeNode is the index of a node that never had a key, or -1.
+// freeNode returns the index of a node that has never held a key, or -1.
 func (t *Table) freeNode() int {
 	for t.free > 0 {
 		t.free--
@@ -239,10 +241,10 @@ func (t *Table) freeNode() int {
 	return -1
 }
 
-// counts has how many keys there are between 2^(i-1) and 2^i.
-type counts [maxArrayBits + 1]int
+// keyHistogram counts positive integer keys. Element i is the number of keys in (2^(i-1), 2^i].
+type keyHistogram [maxArrayBits + 1]int
 
-func (c *counts) add(key Value) (isIndex bool) {
+func (c *keyHistogram) add(key Value) (isIndex bool) {
 	i := arrayIndex(key)
 	if i < 0 || i >= 1<<maxArrayBits {
 		return false
@@ -251,8 +253,8 @@ func (c *counts) add(key Value) (isIndex bool) {
 	return true
 }
 
-// grow sizes both parts anew so that they take another key, and inserts it.
-func (t *Table) grow(key Value, hash uint32) *Value {
+// rehash resizes both parts to fit one more key, and inserts the key.
+func (t *Table) rehash(key Value, hash uint32) *Value {
 	all, numbers := 1, key.isNumber() || len(t.array) > 0
 	for i := range t.nodes {
 		if t.nodes[i].val.p != nil {
@@ -260,11 +262,11 @@ func (t *Table) grow(key Value, hash uint32) *Value {
 			numbers = numbers || t.nodes[i].key.isNumber()
 		}
 	}
-	if !numbers { // as most tables with names
+	if !numbers { // fast path for tables without numeric keys
 		t.resize(0, all)
 		return t.insert(key, hash)
 	}
-	var c counts
+	var c keyHistogram
 	indexes := t.countArray(&c)
 	all += indexes
 	for i := range t.nodes {
@@ -283,7 +285,7 @@ func (t *Table) grow(key Value, hash uint32) *Value {
 	return t.insert(key, hash)
 }
 
-func (t *Table) countArray(c *counts) (n int) {
+func (t *Table) countArray(c *keyHistogram) (n int) {
 	i := 0
 	for power := 0; power <= maxArrayBits && i < len(t.array); power++ {
 		for end := min(1<<power, len(t.array)); i < end; i++ {
@@ -296,9 +298,9 @@ func (t *Table) countArray(c *counts) (n int) {
 	return n
 }
 
-// arraySize is the largest power of two so that more than half of the indexes up to it are in use, and how many that
-// are.
-func arraySize(c *counts, indexes int) (size, within int) {
+// arraySize returns the largest power of two, size, for which more than half of the keys 1 to size are present. within
+// is the number of those keys that are present.
+func arraySize(c *keyHistogram, indexes int) (size, within int) {
 	sum := 0
 	for i, power := 0, 1; power/2 < indexes; i, power = i+1, power*2 {
 		if c[i] > 0 {
@@ -314,7 +316,7 @@ func arraySize(c *counts, indexes int) (size, within int) {
 	return size, within
 }
 
-// resize gives the parts new sizes and moves what is in them.
+// resize reallocates both parts and reinserts the entries.
 func (t *Table) resize(elements, fields int) {
 	if t.state != nil {
 		t.state.charge(elements*valueBytes + fields*nodeBytes)
@@ -347,14 +349,14 @@ func (t *Table) resize(elements, fields int) {
 	t.region().freeNodes(oldNodes)
 }
 
-// reserve makes the array at least so long.
+// reserve grows the array part to at least the given length.
 func (t *Table) reserve(elements int) {
 	if elements > len(t.array) {
 		t.resize(elements, len(t.nodes))
 	}
 }
 
-// Len is #t: an index n so that t[n] is not nil and t[n+1] is, or 0.
+// Len returns #t, a border of the table: an index n such that t[n] is not nil and t[n+1] is nil, or 0.
 func (t *Table) Len() int {
 	n := len(t.array)
 	if n > 0 && t.array[n-1].p == nil {
@@ -375,7 +377,7 @@ func (t *Table) Len() int {
 	for t.Index(absent).p != nil {
 		present = absent
 		absent *= 2
-		if absent > 1<<31-3 { // the table was made so that a binary search fails
+		if absent > 1<<31-3 { // pathological table: fall back to a linear search
 			n = 1
 			for t.Index(n).p != nil {
 				n++
@@ -393,8 +395,8 @@ func (t *Table) Len() int {
 	return present
 }
 
-// Next returns the key behind the given one, and its value; the first if it is nil, and nil behind the last. ok is
-// false if the table has no such key.
+// Next returns the entry after key, or the first entry if key is nil. k is nil after the last entry. ok is false if key
+// is not in the table.
 func (t *Table) Next(key Value) (k, v Value, ok bool) {
 	i := 0
 	if key.p != nil {
@@ -407,12 +409,13 @@ func (t *Table) Next(key Value) (k, v Value, ok bool) {
 			i += len(t.array) + 1
 		}
 	}
-	k, v = t.from(i)
+	k, v = t.nextFrom(i)
 	return k, v, true
 }
 
-// from is the first field that is no nil, the array's elements being numbered from 0 and the nodes behind them.
-func (t *Table) from(i int) (k, v Value) {
+// nextFrom returns the first non-nil entry at or after position i. Positions number the array part from 0, followed by
+// the nodes.
+func (t *Table) nextFrom(i int) (k, v Value) {
 	for ; i < len(t.array); i++ {
 		if t.array[i].p != nil {
 			return Number(float64(i + 1)), t.array[i]
@@ -426,7 +429,7 @@ func (t *Table) from(i int) (k, v Value) {
 	return Value{}, Value{}
 }
 
-// All yields the fields in the order of Next. The table must not get new fields meanwhile.
+// All yields the entries in the order of Next. No keys may be added during the iteration.
 func (t *Table) All(yield func(k, v Value) bool) {
 	for i := range t.array {
 		if t.array[i].p != nil && !yield(Number(float64(i+1)), t.array[i]) {
@@ -440,17 +443,17 @@ func (t *Table) All(yield func(k, v Value) bool) {
 	}
 }
 
-// Seal makes the table unchangeable for Lua's code.
+// Seal makes the table read-only for Lua code.
 func (t *Table) Seal() { t.readonly = true }
 
-// Readonly says whether the table was sealed.
+// Readonly reports whether the table is sealed.
 func (t *Table) Readonly() bool { return t.readonly }
 
 // Metatable returns the metatable, or nil.
 func (t *Table) Metatable() *Table { return t.meta }
 
-// SetMetatable gives the table a metatable, or takes it away.
+// SetMetatable sets the metatable; nil removes it.
 func (t *Table) SetMetatable(meta *Table) { t.meta = meta }
 
-// HasFields says whether the table has, or had, keys outside its array.
+// HasFields reports whether the table has a hash part. The hash part may contain no entries.
 func (t *Table) HasFields() bool { return len(t.nodes) > 0 }

@@ -2,49 +2,50 @@ package lua
 
 import "unsafe"
 
-// Thread is the main program or a coroutine: a stack of values, and the functions that run.
+// Thread is the main program or a coroutine. It consists of a value stack and a stack of call frames.
 //
 //	... | function | extra arguments | registers ...                      | free
 //	      frame.function               frame.base                           top
 //
-// A function finds its arguments in the registers from base on. Its results take the place of the function.
+// A function receives its arguments in the registers starting at base. Its results are stored starting at the
+// function's own slot.
 type Thread struct {
 	state   *State
 	stack   []Value
-	top     int // the first free place; during a Lua function only valid after a call that gives all its results
-	high    int // where values may lie that are of no use any more
+	top     int // first free slot; in a Lua function, valid only after a call with allResults
+	high    int // high-water mark: slots up to here may hold stale values
 	frames  []frame
-	open    *upvalue  // the variables on the stack that functions have captured, the highest first
-	handler *Function // for errors; nil: none
+	open    *upvalue  // the open upvalues, sorted by descending stack index
+	handler *Function // the current message handler, or nil
 
-	// Of a coroutine:
+	// Coroutine state.
 	status   status
 	resumer  *Thread
-	calls    int    // State.calls when it was resumed
-	overflow bool   // an error for too many frames is being handled
-	seen     uint32 // see walk
+	calls    int    // State.calls when the coroutine was resumed
+	overflow bool   // a stack overflow error is being handled
+	seen     uint32 // mark epoch; see marker
 }
 
-// frame is a function that runs.
+// frame is the activation record of a function call.
 type frame struct {
-	fn       *Function
-	function int32 // where it lies on the stack
-	base     int32
-	pc       int32 // the next instruction of a function of Lua
-	results  int32 // that are wanted, or allResults
-	lost     int32 // functions whose frame this one has taken by a tail call
-	traced   int32 // the last instruction that a debugger was told of
-	told     bool  // the debugger was told of the instruction that comes next
+	fn         *Function
+	function   int32 // stack index of the function
+	base       int32
+	pc         int32 // the next instruction, for a Lua function
+	results    int32 // number of results that the caller expects, or allResults
+	tailCalls  int32 // number of frames that tail calls have replaced here
+	lastTraced int32 // pc of the last traced instruction
+	hookDone   bool  // the next instruction has already been traced
 }
 
-// Limits, as those of PUC-Rio's Lua.
+// Limits, chosen to match PUC-Rio's Lua.
 const (
-	maxCalls    = 200   // functions inside each other that lie on Go's stack
-	callReserve = 25    // for handling an error of too many
-	maxFrames   = 16383 // functions inside each other on one thread
-	maxResults  = 8000  // values on the stack of a function of Go
+	maxCalls    = 200   // nested calls on the Go stack
+	callReserve = 25    // extra calls allowed while handling a "C stack overflow" error
+	maxFrames   = 16383 // nested calls in one thread
+	maxResults  = 8000  // values on the stack of a Go function
 
-	window = 256 // places that there always are from a frame's base on, so that no register has to be checked
+	window = 256 // slots guaranteed above a frame's base, so registers need no bounds checks
 )
 
 func (s *State) newThread() *Thread {
@@ -53,8 +54,8 @@ func (s *State) newThread() *Thread {
 
 const threadBytes = int(unsafe.Sizeof(Thread{})) + (window+64)*valueBytes
 
-// room makes sure that the stack has a window from index on.
-func (t *Thread) room(index int) {
+// ensureStack grows the stack, if necessary, so that it has window slots starting at index.
+func (t *Thread) ensureStack(index int) {
 	if index+window <= len(t.stack) {
 		return
 	}
@@ -64,18 +65,18 @@ func (t *Thread) room(index int) {
 	copy(stack, t.stack)
 	t.stack = stack
 	for u := t.open; u != nil; u = u.next {
-		u.at = &stack[u.index]
+		u.ptr = &stack[u.index]
 	}
 }
 
 func (t *Thread) push(v Value) {
-	t.room(t.top)
+	t.ensureStack(t.top)
 	t.stack[t.top] = v
 	t.top++
 }
 
-// enterFrame adds a frame. The error for too many leaves room for the functions that handle it.
-func (t *Thread) enterFrame(f frame) {
+// pushFrame pushes a call frame. After a stack overflow it allows extra frames for the message handler.
+func (t *Thread) pushFrame(f frame) {
 	if n := len(t.frames); n < min(cap(t.frames), maxFrames) {
 		t.frames = t.frames[:n+1]
 		t.frames[n] = f
@@ -90,7 +91,7 @@ func (t *Thread) enterFrame(f frame) {
 			t.fail("stack overflow")
 		}
 	}
-	if len(t.frames) == cap(t.frames) { // never more room than frames are allowed
+	if len(t.frames) == cap(t.frames) { // cap the capacity at the limit, so that the fast paths need no limit check
 		t.frames = append(make([]frame, 0, min(max(2*len(t.frames), 8), 2*maxFrames)), t.frames...)
 		if len(t.frames) < maxFrames {
 			t.frames = t.frames[:len(t.frames):min(cap(t.frames), maxFrames)]
@@ -99,42 +100,43 @@ func (t *Thread) enterFrame(f frame) {
 	t.frames = append(t.frames, f)
 }
 
-// outcome is what became of entering a function.
-type outcome int
+// callOutcome is the result of starting a call.
+type callOutcome int
 
 const (
-	entered outcome = iota // it is one of Lua and has the last frame now
+	entered callOutcome = iota // a Lua function's frame was pushed and has yet to run
 	returned
 	yielded
 )
 
-// enter begins to call what lies at a place of the stack, with all arguments between it and top.
-func (t *Thread) enter(at, results int) outcome {
+// beginCall starts a call of the value at stack index at. The arguments are the values above it, up to top.
+func (t *Thread) beginCall(at, results int) callOutcome {
 	f := t.stack[at].AsFunction()
 	if f == nil {
-		f = t.callHandler(at)
+		f = t.insertCallMetamethod(at)
 	}
 	if f.proto == nil {
 		return t.enterNative(f, at, results)
 	}
 	p, base := f.proto, at+1
 	if p.varargs {
-		base = t.moveParameters(p, at)
+		base = t.adjustVarargs(p, at)
 	} else {
-		t.room(base)
+		t.ensureStack(base)
 		for t.top < base+p.params {
 			t.stack[t.top] = Value{}
 			t.top++
 		}
 	}
-	t.room(base)
+	t.ensureStack(base)
 	t.high = max(t.high, base+p.registers)
-	t.enterFrame(frame{fn: f, function: int32(at), base: int32(base), results: int32(results)})
+	t.pushFrame(frame{fn: f, function: int32(at), base: int32(base), results: int32(results)})
 	return entered
 }
 
-// moveParameters puts the parameters of a function with varargs behind all its arguments, and returns its base.
-func (t *Thread) moveParameters(p *Proto, at int) (base int) {
+// adjustVarargs moves the fixed parameters of a vararg function above all of its arguments and returns the frame's
+// base.
+func (t *Thread) adjustVarargs(p *Proto, at int) (base int) {
 	given := t.top - at - 1
 	for ; given < p.params; given++ {
 		t.push(Value{})
@@ -148,7 +150,7 @@ func (t *Thread) moveParameters(p *Proto, at int) (base int) {
 		arg = list.Value()
 	}
 	base = t.top
-	t.room(base + p.params + 1)
+	t.ensureStack(base + p.params + 1)
 	for i := range p.params {
 		from := &t.stack[at+1+i]
 		t.stack[base+i] = *from
@@ -158,37 +160,37 @@ func (t *Thread) moveParameters(p *Proto, at int) (base int) {
 	return base
 }
 
-func (t *Thread) enterNative(f *Function, at, results int) outcome {
-	t.room(t.top)
-	t.enterFrame(frame{fn: f, function: int32(at), base: int32(at + 1), results: int32(results)})
+func (t *Thread) enterNative(f *Function, at, results int) callOutcome {
+	t.ensureStack(t.top)
+	t.pushFrame(frame{fn: f, function: int32(at), base: int32(at + 1), results: int32(results)})
 	return t.runNative(f, at)
 }
 
-// runNative runs a function of Go that has the last frame.
-func (t *Thread) runNative(f *Function, at int) outcome {
+// runNative runs a Go function whose frame has already been pushed.
+func (t *Thread) runNative(f *Function, at int) callOutcome {
 	n := f.native(Call{t, at + 1, t.top - at - 1})
 	if n < 0 {
 		return yielded
 	}
-	if last := len(t.frames) - 1; n == 1 && t.frames[last].results == 1 { // as nearly always
+	if last := len(t.frames) - 1; n == 1 && t.frames[last].results == 1 { // common case: one result
 		t.high = max(t.high, t.top)
 		t.stack[at] = t.stack[t.top-1]
 		t.frames, t.top = t.frames[:last], at+1
 		return returned
 	}
-	t.leave(t.top - n)
+	t.finishCall(t.top - n)
 	return returned
 }
 
-// leave ends the last frame. Its results lie between first and top.
-func (t *Thread) leave(first int) {
+// finishCall pops the top frame and moves its results, stack[first:top], to the function's slot.
+func (t *Thread) finishCall(first int) {
 	f := &t.frames[len(t.frames)-1]
 	t.frames = t.frames[:len(t.frames)-1]
 	to, n := int(f.function), t.top-first
 	t.high = max(t.high, t.top)
 	if f.results >= 0 {
 		for n < int(f.results) {
-			t.room(first + n)
+			t.ensureStack(first + n)
 			t.stack[first+n] = Value{}
 			n++
 		}
@@ -198,9 +200,10 @@ func (t *Thread) leave(first int) {
 	t.top = to + n
 }
 
-// callHandler puts the function that its metatable names for calls before a value that is none.
-func (t *Thread) callHandler(at int) *Function {
-	f := t.state.handler(t.stack[at], eventCall).AsFunction()
+// insertCallMetamethod handles a call of a non-function value. It inserts the value's __call metamethod at stack index
+// at and returns the metamethod.
+func (t *Thread) insertCallMetamethod(at int) *Function {
+	f := t.state.metamethod(t.stack[at], eventCall).AsFunction()
 	if f == nil {
 		t.typeError(t.stack[at], "call", at)
 	}
@@ -210,7 +213,7 @@ func (t *Thread) callHandler(at int) *Function {
 	return f
 }
 
-// call calls what lies at a place of the stack, and returns when it has ended. The results lie there then.
+// call calls the value at stack index at and runs it to completion. The results are stored starting at the same index.
 func (t *Thread) call(at, results int) {
 	s := t.state
 	s.budget--
@@ -226,14 +229,14 @@ func (t *Thread) call(at, results int) {
 			panic(&Error{Value: String(errHandling)})
 		}
 	}
-	if t.enter(at, results) == entered {
+	if t.beginCall(at, results) == entered {
 		t.execute(len(t.frames))
 	}
 	s.calls--
 }
 
-// free is the first place of the stack that nothing needs.
-func (t *Thread) free() int {
+// firstFree returns the index of the first stack slot that the running function does not use.
+func (t *Thread) firstFree() int {
 	if n := len(t.frames); n != 0 {
 		if f := &t.frames[n-1]; f.fn.proto != nil {
 			return int(f.base) + f.fn.proto.registers
@@ -242,10 +245,10 @@ func (t *Thread) free() int {
 	return t.top
 }
 
-// ask calls a function for one result. The stack's top is where it was then.
-func (t *Thread) ask(f Value, args ...Value) Value {
-	top, at := t.top, t.free()
-	t.room(at + len(args))
+// callValue calls f and returns its first result. It leaves top unchanged.
+func (t *Thread) callValue(f Value, args ...Value) Value {
+	top, at := t.top, t.firstFree()
+	t.ensureStack(at + len(args))
 	t.stack[at] = f
 	t.top = at + 1 + copy(t.stack[at+1:], args)
 	t.call(at, 1)
@@ -253,16 +256,16 @@ func (t *Thread) ask(f Value, args ...Value) Value {
 	return t.stack[at]
 }
 
-// clean forgets the values above top, so that their memory can be freed.
-func (t *Thread) clean() {
+// trimStack clears the stale values above top so that they can be garbage collected, and shrinks an oversized stack.
+func (t *Thread) trimStack() {
 	if t.high > t.top {
 		clear(t.stack[t.top:min(t.high+1, len(t.stack))])
 	}
 	t.high = t.top
-	if len(t.stack) > keptStack {
+	if len(t.stack) > maxRetainedStack {
 		t.stack, t.frames = append([]Value(nil), t.stack[:max(t.top, 0)+window+64]...), nil
 	}
 }
 
-// keptStack is how many places a stack keeps from one run to the next.
-const keptStack = 16 << 10
+// maxRetainedStack is the largest stack, in slots, that is retained between calls.
+const maxRetainedStack = 16 << 10

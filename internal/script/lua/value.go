@@ -6,36 +6,36 @@ import (
 	"unsafe"
 )
 
-// A Value is any value of Lua, in 16 bytes. Numbers, booleans and texts that exist already need no memory beside it.
-// The zero Value is nil.
+// A Value is a Lua value. It is 16 bytes, and creating one from a number, a boolean or an existing string does not
+// allocate. The zero Value is nil.
 //
 //	nil        p: nil             n: 0
-//	boolean    p: one of marks    n: tag, and 1 for true
-//	number     p: one of marks    n: the bits of a float64
-//	string     p: the first byte  n: tag, and the length in bytes
+//	boolean    p: a sentinel      n: tag, plus 1 for true
+//	number     p: a sentinel      n: the bits of a float64
+//	string     p: the first byte  n: tag, plus the length in bytes
 //	others     p: the object      n: tag
 //
-// A tag is in the highest 16 bits. As bits of a float64 it would be a NaN that no calculation gives, so n alone tells a
-// table from a number.
+// The tag is in the top 16 bits of n. As in NaN boxing, every tag is a NaN bit pattern that arithmetic never produces,
+// so n alone distinguishes a table from a number.
 type Value struct {
 	p unsafe.Pointer
 	n uint64
 }
 
-// marks have addresses that stand for types without an object. They are taken where they are needed, as that costs less
-// than to read a variable.
-var marks [5]uint64
+// sentinels provides unique addresses for values that have no object. The functions below compute the addresses inline,
+// which is cheaper than loading them from variables.
+var sentinels [5]uint64
 
-func falseMark() unsafe.Pointer  { return unsafe.Pointer(&marks[0]) }
-func trueMark() unsafe.Pointer   { return unsafe.Pointer(&marks[1]) }
-func numberMark() unsafe.Pointer { return unsafe.Pointer(&marks[2]) }
-func emptyMark() unsafe.Pointer  { return unsafe.Pointer(&marks[3]) } // the text without a byte
-func nullMark() unsafe.Pointer   { return unsafe.Pointer(&marks[4]) } // userdata that is C's NULL
+func falseSentinel() unsafe.Pointer  { return unsafe.Pointer(&sentinels[0]) }
+func trueSentinel() unsafe.Pointer   { return unsafe.Pointer(&sentinels[1]) }
+func numberSentinel() unsafe.Pointer { return unsafe.Pointer(&sentinels[2]) }
+func emptySentinel() unsafe.Pointer  { return unsafe.Pointer(&sentinels[3]) } // the empty string
+func nullSentinel() unsafe.Pointer   { return unsafe.Pointer(&sentinels[4]) } // the NULL light userdata
 
-// Tags of Value.n.
+// Layout of Value.n.
 const (
-	tagShift = 48
-	lengths  = 1<<tagShift - 1
+	tagShift   = 48
+	lengthMask = 1<<tagShift - 1
 
 	tagBoolean  = 0xfff9 << tagShift
 	tagString   = 0xfffa << tagShift
@@ -45,10 +45,10 @@ const (
 	tagThread   = 0xfffe << tagShift
 )
 
-// Type is the type of a value, as function type names it.
+// Type is the type of a value, as reported by Lua's type function.
 type Type uint8
 
-// The types.
+// Lua's types.
 const (
 	TypeNil Type = iota
 	TypeBoolean
@@ -66,20 +66,20 @@ func (t Type) String() string { return typeNames[t] }
 
 // True and False are the booleans.
 var (
-	True  = Value{trueMark(), tagBoolean | 1}
-	False = Value{falseMark(), tagBoolean}
+	True  = Value{trueSentinel(), tagBoolean | 1}
+	False = Value{falseSentinel(), tagBoolean}
 )
 
-// Number returns a number.
+// Number returns f as a value.
 func Number(f float64) Value {
 	n := math.Float64bits(f)
-	if n >= tagBoolean { // a NaN with unusual bits, which would look like another type
+	if n >= tagBoolean { // canonicalize a NaN whose bits collide with a tag
 		n = 0xfff8 << tagShift
 	}
-	return Value{numberMark(), n}
+	return Value{numberSentinel(), n}
 }
 
-// Bool returns a boolean.
+// Bool returns b as a value.
 func Bool(b bool) Value {
 	if b {
 		return True
@@ -87,37 +87,37 @@ func Bool(b bool) Value {
 	return False
 }
 
-// String returns a text. It shares the bytes of s.
+// String returns a string value that shares the bytes of s.
 func String(s string) Value {
 	if s == "" {
-		return Value{emptyMark(), tagString}
+		return Value{emptySentinel(), tagString}
 	}
 	return Value{unsafe.Pointer(unsafe.StringData(s)), tagString | uint64(len(s))}
 }
 
-// Bytes returns a text. It shares the bytes of b, which must not change as long as the value is in use.
+// Bytes returns a string value that shares the bytes of b. The bytes must not change while the value is in use.
 func Bytes(b []byte) Value {
 	if len(b) == 0 {
-		return Value{emptyMark(), tagString}
+		return Value{emptySentinel(), tagString}
 	}
 	return Value{unsafe.Pointer(unsafe.SliceData(b)), tagString | uint64(len(b))}
 }
 
-// Null is a userdata that stands for nothing and is no nil: tables can hold it.
-var Null = Value{nullMark(), tagUserdata}
+// Null is the light userdata NULL. Unlike nil, it can be stored in a table.
+var Null = Value{nullSentinel(), tagUserdata}
 
-// IsNil says whether v is nil.
+// IsNil reports whether v is nil.
 func (v Value) IsNil() bool { return v.p == nil }
 
-// Truth is v as a condition: all but nil and false is true.
-func (v Value) Truth() bool { return v.p != nil && v.p != falseMark() }
+// Truth reports whether v is true as a condition, that is, neither nil nor false.
+func (v Value) Truth() bool { return v.p != nil && v.p != falseSentinel() }
 
 // Type returns the type of v.
 func (v Value) Type() Type {
 	if v.isNumber() {
 		return TypeNumber
 	}
-	switch v.n &^ lengths {
+	switch v.n &^ lengthMask {
 	case tagBoolean:
 		return TypeBoolean
 	case tagString:
@@ -136,18 +136,18 @@ func (v Value) Type() Type {
 
 func (v Value) float() float64 { return math.Float64frombits(v.n) }
 
-func (v Value) isNumber() bool { return v.p == numberMark() }
+func (v Value) isNumber() bool { return v.p == numberSentinel() }
 
-func (v Value) isString() bool { return v.n&^lengths == tagString }
+func (v Value) isString() bool { return v.n&^lengthMask == tagString }
 
-// text is the text of a string.
-func (v Value) text() string { return unsafe.String((*byte)(v.p), v.n&lengths) }
+// text returns the content of v, which must be a string.
+func (v Value) text() string { return unsafe.String((*byte)(v.p), v.n&lengthMask) }
 
-// AsNumber is the number that v is; ok is false if it is none, strings of digits included.
+// AsNumber returns v if it is a number. It does not convert numeric strings.
 func (v Value) AsNumber() (f float64, ok bool) { return v.float(), v.isNumber() }
 
-// AsString is the text that v is; ok is false if it is none, numbers included. The text shares the value's memory: it
-// must be copied (strings.Clone) to outlive the run of the code.
+// AsString returns v if it is a string. It does not convert numbers. The result shares the value's memory and must be
+// copied with strings.Clone to outlive the current call into Lua.
 func (v Value) AsString() (s string, ok bool) {
 	if !v.isString() {
 		return "", false
@@ -155,7 +155,7 @@ func (v Value) AsString() (s string, ok bool) {
 	return v.text(), true
 }
 
-// AsTable is the table that v is, or nil.
+// AsTable returns v if it is a table, and nil otherwise.
 func (v Value) AsTable() *Table {
 	if v.n != tagTable {
 		return nil
@@ -163,7 +163,7 @@ func (v Value) AsTable() *Table {
 	return (*Table)(v.p)
 }
 
-// AsFunction is the function that v is, or nil.
+// AsFunction returns v if it is a function, and nil otherwise.
 func (v Value) AsFunction() *Function {
 	if v.n != tagFunction {
 		return nil
@@ -178,26 +178,26 @@ func (v Value) asThread() *Thread {
 	return (*Thread)(v.p)
 }
 
-// asProxy is the proxy that v is, or nil.
+// asProxy returns v if it is a proxy, and nil otherwise.
 func (v Value) asProxy() *proxy {
-	if v.n != tagUserdata || v.p == nullMark() {
+	if v.n != tagUserdata || v.p == nullSentinel() {
 		return nil
 	}
 	return (*proxy)(v.p)
 }
 
-// Value is t as a value.
+// Value returns t as a value.
 func (t *Table) Value() Value { return Value{unsafe.Pointer(t), tagTable} }
 
-// Value is f as a value.
+// Value returns f as a value.
 func (f *Function) Value() Value { return Value{unsafe.Pointer(f), tagFunction} }
 
-// Value is t as a value.
+// Value returns t as a value.
 func (t *Thread) Value() Value { return Value{unsafe.Pointer(t), tagThread} }
 
 func (p *proxy) value() Value { return Value{unsafe.Pointer(p), tagUserdata} }
 
-// ToNumber is v as a number; a string may be one, too.
+// ToNumber converts a number or a numeric string to a float64.
 func (v Value) ToNumber() (f float64, ok bool) {
 	if v.isNumber() {
 		return v.float(), true
@@ -208,7 +208,7 @@ func (v Value) ToNumber() (f float64, ok bool) {
 	return 0, false
 }
 
-// ToString is the text of a string or number. See [Value.AsString] for how long it lasts.
+// ToString converts a string or a number to a string. See [Value.AsString] for the lifetime of the result.
 func (v Value) ToString() (s string, ok bool) {
 	if v.isString() {
 		return v.text(), true
@@ -220,7 +220,7 @@ func (v Value) ToString() (s string, ok bool) {
 	return "", false
 }
 
-// String shows v as tostring does without metatables.
+// String formats v like tostring, ignoring metatables.
 func (v Value) String() string {
 	if s, ok := v.ToString(); ok {
 		return s
@@ -240,7 +240,7 @@ func (v Value) String() string {
 	return fmt.Sprintf("%s: %p", v.Type(), v.p)
 }
 
-// Equal says whether a and b are equal without asking their metatables.
+// Equal reports whether a and b are equal without invoking metamethods, like rawequal.
 func Equal(a, b Value) bool {
 	if a.isNumber() {
 		return b.isNumber() && a.float() == b.float()

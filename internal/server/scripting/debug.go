@@ -10,7 +10,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// scriptDebug is SCRIPT DEBUG YES|SYNC|NO. With YES scripts are debugged on a copy of the data; see DebugInCopy.
+// scriptDebug implements SCRIPT DEBUG YES|SYNC|NO. With YES, scripts are debugged on a copy of the dataset; see
+// DebugInCopy.
 func scriptDebug(s *engine.Session, c *command.Ctx) {
 	switch {
 	case c.Is(2, "no"):
@@ -26,14 +27,14 @@ func scriptDebug(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// IsDebugging implements Scripts. Other clients wait for the end of the debugging, as in Redis.
+// IsDebugging implements engine.Scripts. As in Redis, other clients wait until the debugging session ends.
 func (g *Scripting) IsDebugging() bool { return g.debugging.Load() }
 
-// debug runs a script under the eyes of its client, whose connection ends with it. The script is left wherever it
-// stops, as a slow one is.
+// debug runs a script in the debugger and then closes the client's connection. Whenever the debugger stops, the script
+// is suspended in the same way as a slow script.
 func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	e, mark := l.scripts, len(c.Buf)
-	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond, l.aside.talk)
+	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond, l.coro.exchange)
 	if s.Settings.ScriptDebug == engine.ScriptDebugSync {
 		e.Log.Noticef("Redis synchronous debugging eval session started")
 		defer e.Log.Noticef("Redis synchronous debugging eval session ended")
@@ -45,7 +46,7 @@ func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	s.CloseAfterReply()
 }
 
-// statusLines is an array of simple strings.
+// statusLines encodes lines as a RESP array of simple strings.
 func statusLines(lines []string) []byte {
 	w := resp.Writer{Proto: 2}
 	w.Array(len(lines))
@@ -55,21 +56,22 @@ func statusLines(lines []string) []byte {
 	return w.Buf
 }
 
-// talk is script.Debugger.Talk: it leaves the script until its client has sent something, or is gone.
-func (a *aside) talk(lines []string) (command []string, ok bool) {
-	a.said, a.heard, a.listening = statusLines(lines), nil, true
+// exchange implements script.Debugger.Exchange. It suspends the script until the client sends a command or disconnects.
+func (a *coroutine) exchange(lines []string) (command []string, ok bool) {
+	a.debugOutput, a.debugInput, a.awaitingInput = statusLines(lines), nil, true
 	e := a.s.Loop.Engine
 	e.Conditions.Set(engine.ScriptBusy, true)
 	a.yield(false)
 	e.Conditions.Set(engine.ScriptBusy, false)
-	a.listening = false
-	return a.heard, len(a.heard) != 0
+	a.awaitingInput = false
+	return a.debugInput, len(a.debugInput) != 0
 }
 
-// Receive implements Scripts: it gives the debugger the command that in begins with.
-func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, listens bool) {
-	l := g.Of(s.Loop)
-	if !l.aside.listening {
+// Receive implements engine.Scripts. If the debugger is waiting for input, Receive passes it the first command in the
+// buffer in.
+func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, handled bool) {
+	l := g.forLoop(s.Loop)
+	if !l.coro.awaitingInput {
 		return 0, false
 	}
 	args, n, ok, err := s.Parser.Next(nil, in, &l.Limits, true)
@@ -82,10 +84,10 @@ func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, listens
 		return 0, true
 	}
 	for _, arg := range args {
-		l.aside.heard = append(l.aside.heard, string(arg))
+		l.coro.debugInput = append(l.coro.debugInput, string(arg))
 	}
-	if len(l.aside.heard) != 0 {
-		l.resumeAside()
+	if len(l.coro.debugInput) != 0 {
+		l.resume()
 	}
 	if n < len(in) {
 		s.Conn.ResumeRead()

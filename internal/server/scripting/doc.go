@@ -1,14 +1,15 @@
-// Package scripting runs the code of EVAL and FCALL. The language and Redis's library are in package script; here is
-// where code runs, and what happens when it takes long.
+// Package scripting implements the EVAL, FCALL, SCRIPT and FUNCTION commands. Package script provides the Lua
+// environment. This package schedules scripts, checks and executes the commands that they call, and handles slow
+// scripts. It corresponds to script.c, eval.c and functions.c in Redis.
 //
-// A script that touches only the keys it was given, which its code shows, is confined: it runs as a command with these
-// keys does, in the loop's own interpreter. All other scripts, and functions, run with the gate closed, on a stack of
-// their own:
+// A script is key-scoped if static analysis shows that it accesses only its declared keys. Such a script locks those
+// keys like an ordinary command and runs in the event loop's own interpreter. All other scripts, and all functions,
+// hold the gate exclusively and run on a coroutine:
 //
-//	loop:    command ── run aside ── result? ── reply
-//	                       │            └ no: leave it, open the gate, serve others (BUSY), close the gate, go on
-//	aside:              ... between two instructions, every millisecond ...
+//	event loop:  command ── run coroutine ── finished? ── reply
+//	                           │                └ no: release the gate, serve others (BUSY), reacquire, resume
+//	coroutine:              ... yields every millisecond after busy-reply-threshold ...
 //
-// So SCRIPT KILL, SHUTDOWN NOSAVE and the questions of operators are answered while a script runs, and no other command
-// changes data meanwhile.
+// The server can therefore answer SCRIPT KILL, SHUTDOWN NOSAVE and monitoring commands while a script runs, and no
+// other command modifies the dataset in the meantime.
 package scripting

@@ -23,40 +23,42 @@ func (g *Scripting) scriptHandlers() map[string]engine.Handler {
 		"fcall_ro":      g.callFunction,
 		"script|debug":  scriptDebug,
 		"script|exists": g.scriptExists,
-		"script|flush":  g.onServer((*Scripting).scriptFlush),
+		"script|flush":  g.withoutSession((*Scripting).scriptFlush),
 		"script|help":   scriptHelp,
 		"script|kill":   func(s *engine.Session, c *command.Ctx) { g.kill(c, false) },
-		"script|load":   g.onServer((*Scripting).scriptLoad),
+		"script|load":   g.withoutSession((*Scripting).scriptLoad),
 		"script|show":   g.scriptShow,
 	}
 }
 
-// Scripting is the server's part in scripts and functions. Unless it is confined, a script runs alone, with the gate
-// closed: so all of this is written by the thread that keeps the gate closed, and may be read inside the gate.
+// Scripting is the server subsystem for scripts and functions. A script that is not key-scoped holds the gate
+// exclusively. The fields are written only while the gate is held exclusively, and may be read while it is held in
+// either mode.
 type Scripting struct {
 	*engine.Engine
 
 	Lua         *script.Engine
 	loops       []*scriptLoop
-	Running     *scriptRun                              // the script that runs alone, or nil; see scriptRun.Interrupt
+	Running     *scriptRun                              // the script that holds the gate exclusively, or nil
 	DebugInCopy func(s *engine.Session, c *command.Ctx) // runs a script under SCRIPT DEBUG YES
-	AllowAll    bool                                    // DEBUG SET-DISABLE-DENY-SCRIPTS: scripts may run any command
-	replayed    scriptRun                               // of what an append-only file has
+	// set by DEBUG SET-DISABLE-DENY-SCRIPTS; lets scripts run any command
+	AllowAll  bool
+	replayRun scriptRun // runs the scripts found in an AOF
 
 	// debugging is set while a script is debugged and its client is connected. All event loops read it.
 	debugging atomic.Bool
 }
 
-// New makes the part for an engine, and binds its commands.
+// New creates the scripting subsystem for e and registers its commands.
 func New(e *engine.Engine) *Scripting {
 	g := &Scripting{Engine: e}
-	g.Lua = script.New(g.identity, g.keysOf, func(a, b string) int {
+	g.Lua = script.New(g.serverInfo, g.keyRange, func(a, b string) int {
 		if order := e.Cfg.Collation; order != nil {
 			return order.Compare(a, b)
 		}
 		return strings.Compare(a, b)
 	})
-	g.replayed.scripts, g.replayed.interpreter = g, g.Lua.NewInterpreter()
+	g.replayRun.scripts, g.replayRun.interpreter = g, g.Lua.NewInterpreter()
 	for _, l := range e.Loops {
 		g.loops = append(g.loops, g.newScriptLoop(l))
 	}
@@ -74,8 +76,8 @@ func New(e *engine.Engine) *Scripting {
 // limitEval applies maxmemory-scripts.
 func (g *Scripting) limitEval() { g.Lua.LimitEval(engine.MemoryLimit(g.Cfg, g.Cfg.MaxmemoryScripts)) }
 
-// identity is what scripts are told of the server.
-func (g *Scripting) identity() script.Server {
+// serverInfo returns the description of the server that scripts see.
+func (g *Scripting) serverInfo() script.Server {
 	server := script.Server{Redis: version.Redis, Deprecated: g.Cfg.LuaEnableDeprecatedApi}
 	if g.Cfg.Compatibility == config.ValkeyCompatible {
 		server.Redis, server.Valkey = version.ValkeyRedis, version.Valkey
@@ -83,12 +85,12 @@ func (g *Scripting) identity() script.Server {
 	return server
 }
 
-// scriptLoop is what an event loop needs for scripts. It belongs to the loop.
+// scriptLoop is the scripting state of one event loop. Only that event loop accesses it.
 type scriptLoop struct {
 	*engine.Loop
 	scripts *Scripting
 	script  scriptRun
-	aside   aside
+	coro    coroutine
 }
 
 func (g *Scripting) newScriptLoop(l *engine.Loop) *scriptLoop {
@@ -97,11 +99,11 @@ func (g *Scripting) newScriptLoop(l *engine.Loop) *scriptLoop {
 	return sl
 }
 
-// Of is the part of an event loop that runs its scripts.
-func (g *Scripting) Of(l *engine.Loop) *scriptLoop { return g.loops[l.Index] }
+// forLoop returns the scripting state of an event loop.
+func (g *Scripting) forLoop(l *engine.Loop) *scriptLoop { return g.loops[l.Index] }
 
-// keysOf tells scripts where a command has its keys.
-func (g *Scripting) keysOf(command string) (first, last, step int, ok bool) {
+// keyRange implements script.KeyRangeFunc using the command table.
+func (g *Scripting) keyRange(command string) (first, last, step int, ok bool) {
 	row := g.Commands.Lookup([]byte(command))
 	switch {
 	case row == nil:
@@ -112,13 +114,15 @@ func (g *Scripting) keysOf(command string) (first, last, step int, ok bool) {
 	return row.FixedKeys()
 }
 
-// maxConfinedArgs is how many arguments a script may loop over while others wait for its keys.
-const maxConfinedArgs = 1000
+// maxKeyScopedArgs is the maximum number of arguments for running a script as key-scoped. The script may loop over its
+// arguments while other clients wait for its keys.
+const maxKeyScopedArgs = 1000
 
-// KeyScoped implements Scripts; see [script.Script].
+// KeyScoped implements engine.Scripts. It reports whether the command can run with only its keys locked; see
+// [script.Script].
 func (g *Scripting) KeyScoped(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
-	l := g.Of(s.Loop)
-	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff || len(argv) > maxConfinedArgs {
+	l := g.forLoop(s.Loop)
+	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff || len(argv) > maxKeyScopedArgs {
 		return false
 	}
 	var code *script.Script
@@ -131,7 +135,7 @@ func (g *Scripting) KeyScoped(s *engine.Session, row *cmdtable.Row, argv [][]byt
 	case evalshaRow, evalshaRoRow:
 		code = l.script.interpreter.Find(argv[1])
 	}
-	return code != nil && code.Confined
+	return code != nil && code.KeyScoped
 }
 
 const (
@@ -140,8 +144,9 @@ const (
 	errNegativeKey = "ERR Number of keys can't be negative"
 )
 
-// codeArgs splits the arguments behind the number of keys. If they are wrong, the error is the reply.
-func codeArgs(c *command.Ctx, notNumber string) (keys, args [][]byte, ok bool) {
+// splitKeysAndArgs splits the arguments after numkeys into keys and other arguments. If numkeys is invalid, it writes
+// an error reply and ok is false.
+func splitKeysAndArgs(c *command.Ctx, notNumber string) (keys, args [][]byte, ok bool) {
 	n, ok := num.ParseInt(c.Args[2])
 	switch {
 	case !ok:
@@ -156,10 +161,10 @@ func codeArgs(c *command.Ctx, notNumber string) (keys, args [][]byte, ok bool) {
 	return nil, nil, false
 }
 
-// runScript is EVAL script numkeys [key ...] [arg ...], and those like it.
+// runScript implements EVAL script numkeys [key ...] [arg ...], EVALSHA and their read-only variants.
 func (g *Scripting) runScript(s *engine.Session, c *command.Ctx) {
-	s.Loop.FeedMonitorsScript(s, c) // before what the script runs
-	l := g.Of(s.Loop)
+	s.Loop.FeedMonitorsScript(s, c) // MONITOR shows the script before the commands that it calls
+	l := g.forLoop(s.Loop)
 	switch {
 	case s.Settings.ScriptDebug == engine.ScriptDebugOff:
 		l.script.eval(s, c, nil)
@@ -172,14 +177,14 @@ func (g *Scripting) runScript(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// eval runs the script of a command, under a debugger if there is one. s is nil while an AOF is loaded.
+// eval runs the script of an EVAL or EVALSHA command. debugger may be nil. s is nil while an AOF is being loaded.
 func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Debugger) {
 	byHash := c.Row == evalshaRow || c.Row == evalshaRoRow
 	if byHash && len(c.Args[1]) != 40 {
 		c.Error(errNoScript)
 		return
 	}
-	keys, args, ok := codeArgs(c, command.ErrNotInteger)
+	keys, args, ok := splitKeysAndArgs(c, command.ErrNotInteger)
 	if !ok {
 		return
 	}
@@ -193,7 +198,7 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 	} else {
 		var err error
 		if code, err = r.interpreter.Load(c.Args[1]); err != nil {
-			c.Error(r.scripts.refusal(err.Error()))
+			c.Error(r.scripts.translateError(err.Error()))
 			return
 		}
 	}
@@ -203,10 +208,10 @@ func (r *scriptRun) eval(s *engine.Session, c *command.Ctx, debugger *script.Deb
 	}
 }
 
-// callFunction is FCALL function numkeys [key ...] [arg ...], and FCALL_RO.
+// callFunction implements FCALL function numkeys [key ...] [arg ...] and FCALL_RO.
 func (g *Scripting) callFunction(s *engine.Session, c *command.Ctx) {
 	s.Loop.FeedMonitorsScript(s, c)
-	g.Of(s.Loop).script.fcall(s, c)
+	g.forLoop(s.Loop).script.fcall(s, c)
 }
 
 func (r *scriptRun) fcall(s *engine.Session, c *command.Ctx) {
@@ -216,7 +221,7 @@ func (r *scriptRun) fcall(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Function not found")
 		return
 	}
-	keys, args, ok := codeArgs(c, "ERR Bad number of keys provided")
+	keys, args, ok := splitKeysAndArgs(c, "ERR Bad number of keys provided")
 	if !ok {
 		return
 	}
@@ -237,11 +242,12 @@ var (
 	publishRow   = cmdtable.Lookup([]byte("publish"))
 )
 
-// flagsOf are what the script or function of a command line says of itself; 0 if it says nothing, or is not there.
-func (l *scriptLoop) flagsOf(row *cmdtable.Row, argv [][]byte) script.Flags {
+// declaredFlags returns the flags declared by the script or function that a command invokes. It returns 0 if the script
+// declares none or does not exist.
+func (l *scriptLoop) declaredFlags(row *cmdtable.Row, argv [][]byte) script.Flags {
 	switch row {
 	case evalRow, evalRoRow:
-		flags, _, _ := script.ParseFlags(argv[1]) // an error comes when it is compiled
+		flags, _, _ := script.ParseFlags(argv[1]) // any error is reported when the script is compiled
 		return flags
 	case evalshaRow, evalshaRoRow:
 		if code := l.script.interpreter.Find(argv[1]); code != nil {
@@ -255,10 +261,10 @@ func (l *scriptLoop) flagsOf(row *cmdtable.Row, argv [][]byte) script.Flags {
 	return 0
 }
 
-// EffectiveRow implements Scripts. Where a script or function says what it does, that takes the place of what the row
-// says.
+// EffectiveRow implements engine.Scripts. If the script or function declares flags, it returns a copy of row with the
+// corresponding command flags.
 func (g *Scripting) EffectiveRow(l *engine.Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row {
-	flags := g.Of(l).flagsOf(row, argv)
+	flags := g.forLoop(l).declaredFlags(row, argv)
 	if flags&script.Declared == 0 {
 		return row
 	}
@@ -287,13 +293,14 @@ func (g *Scripting) scriptExists(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// scriptFlush is SCRIPT FLUSH [ASYNC|SYNC]; Go frees the scripts in the background in any case.
+// scriptFlush implements SCRIPT FLUSH [ASYNC|SYNC]. In both modes the garbage collector frees the scripts in the
+// background.
 func (g *Scripting) scriptFlush(c *command.Ctx) {
 	if len(c.Args) > 3 || len(c.Args) == 3 && !c.Is(2, "sync") && !c.Is(2, "async") {
 		c.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	countFreed(c, g.Lua.Count(), 0)
+	countLazyFreed(c, g.Lua.Count(), 0)
 	g.Lua.Flush()
 	c.OK()
 }

@@ -12,30 +12,31 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// functionHandlers are FUNCTION's; the subcommands that change libraries also run when an AOF is loaded.
+// functionHandlers returns the handlers of the FUNCTION subcommands. The subcommands that modify libraries also run
+// while an AOF is being loaded.
 func (g *Scripting) functionHandlers() map[string]engine.Handler {
 	return map[string]engine.Handler{
-		"function|delete":  g.onServer((*Scripting).functionDelete),
-		"function|dump":    g.onServer((*Scripting).functionDump),
-		"function|flush":   g.onServer((*Scripting).functionFlush),
+		"function|delete":  g.withoutSession((*Scripting).functionDelete),
+		"function|dump":    g.withoutSession((*Scripting).functionDump),
+		"function|flush":   g.withoutSession((*Scripting).functionFlush),
 		"function|help":    functionHelp,
 		"function|kill":    func(s *engine.Session, c *command.Ctx) { g.kill(c, true) },
-		"function|list":    g.onServer((*Scripting).functionList),
-		"function|load":    g.onServer((*Scripting).functionLoad),
-		"function|restore": g.onServer((*Scripting).functionRestore),
-		"function|stats":   g.onServer((*Scripting).functionStats),
+		"function|list":    g.withoutSession((*Scripting).functionList),
+		"function|load":    g.withoutSession((*Scripting).functionLoad),
+		"function|restore": g.withoutSession((*Scripting).functionRestore),
+		"function|stats":   g.withoutSession((*Scripting).functionStats),
 	}
 }
 
-// onServer is a handler that needs no session.
-func (g *Scripting) onServer(f func(e *Scripting, c *command.Ctx)) engine.Handler {
+// withoutSession adapts a handler that needs no session.
+func (g *Scripting) withoutSession(f func(e *Scripting, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) { f(g, c) }
 }
 
-// loadTimeout is how long the code of a library may take to register its functions.
+// loadTimeout limits the time that a library's top-level code may take to register its functions.
 const loadTimeout = 500 * time.Millisecond
 
-// functionLoad is FUNCTION LOAD [REPLACE] code.
+// functionLoad implements FUNCTION LOAD [REPLACE] code.
 func (g *Scripting) functionLoad(c *command.Ctx) {
 	o := script.LoadOptions{Timeout: loadTimeout, Log: g.logFromScript}
 	if c.MustObey {
@@ -68,7 +69,8 @@ func (g *Scripting) functionDelete(c *command.Ctx) {
 	c.OK()
 }
 
-// functionFlush is FUNCTION FLUSH [ASYNC|SYNC]; Go frees the libraries in the background in any case.
+// functionFlush implements FUNCTION FLUSH [ASYNC|SYNC]. In both modes the garbage collector frees the libraries in the
+// background.
 func (g *Scripting) functionFlush(c *command.Ctx) {
 	switch {
 	case len(c.Args) > 3:
@@ -78,31 +80,32 @@ func (g *Scripting) functionFlush(c *command.Ctx) {
 		c.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return
 	}
-	countFreed(c, g.Lua.FunctionCount(), 1)
+	countLazyFreed(c, g.Lua.FunctionCount(), 1)
 	g.Lua.Clear()
 	c.W.Dirty++
 	c.OK()
 }
 
-// countFreed counts scripts or functions that FLUSH removes, and their interpreters, as freed in the background where
-// Redis would do so: if it was asked to, and there are many of them.
-func countFreed(c *command.Ctx, codes, interpreters int) {
-	const many = 64
+// countLazyFreed adds flushed scripts or functions, and their interpreters, to the lazyfreed_objects statistic. Like
+// Redis, it counts them only if the flush is asynchronous and removes more than 64 entries.
+func countLazyFreed(c *command.Ctx, codes, interpreters int) {
+	const lazyfreeThreshold = 64
 	async := c.Cfg.LazyfreeLazyUserFlush
 	if len(c.Args) > 2 {
 		async = c.Is(2, "async")
 	}
-	if async && codes > many {
+	if async && codes > lazyfreeThreshold {
 		c.W.Stats.LazyFreed += int64(codes + interpreters)
 	}
 }
 
-// functionDump is FUNCTION DUMP: the libraries as an RDB file has them, with the end that payloads of DUMP have.
+// functionDump implements FUNCTION DUMP. The reply holds the libraries in RDB format, followed by the trailer of a DUMP
+// payload.
 func (g *Scripting) functionDump(c *command.Ctx) {
 	c.Bulk(rdb.FunctionPayload(g.LibraryCodes(), rdb.WriteOptions{Compress: c.Cfg.Rdbcompression}))
 }
 
-// functionRestore is FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE].
+// functionRestore implements FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE].
 func (g *Scripting) functionRestore(c *command.Ctx) {
 	flush, replace := false, false
 	switch {
@@ -138,7 +141,7 @@ func (g *Scripting) functionRestore(c *command.Ctx) {
 	}
 	if flush {
 		engine.Replace(libraries)
-	} else if err := engine.Join(libraries, replace); err != nil {
+	} else if err := engine.Merge(libraries, replace); err != nil {
 		c.Error(err.Error())
 		return
 	}
@@ -146,7 +149,7 @@ func (g *Scripting) functionRestore(c *command.Ctx) {
 	c.OK()
 }
 
-// functionList is FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
+// functionList implements FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE].
 func (g *Scripting) functionList(c *command.Ctx) {
 	var pattern []byte
 	withCode := false
@@ -196,7 +199,7 @@ func replyFunction(c *command.Ctx, f *script.Function) {
 	c.BulkString("name")
 	c.BulkString(f.Name)
 	c.BulkString("description")
-	if f.Described {
+	if f.HasDescription {
 		c.BulkString(f.Description)
 	} else {
 		c.Null()
@@ -254,7 +257,7 @@ func functionHelp(_ *engine.Session, c *command.Ctx) {
 			"all, or in place of those of the same name.")
 }
 
-// LibraryCodes are the texts of all libraries, for files.
+// LibraryCodes returns the source code of all libraries, for RDB and AOF files.
 func (g *Scripting) LibraryCodes() (codes []string) {
 	for _, l := range g.Lua.All() {
 		codes = append(codes, l.Code)
@@ -262,7 +265,8 @@ func (g *Scripting) LibraryCodes() (codes []string) {
 	return codes
 }
 
-// LoadLibrary adds a library of a file to others.
+// LoadLibrary loads a library that was read from a file into the set to. It acquires the gate exclusively unless w
+// already holds it.
 func (g *Scripting) LoadLibrary(w *keyspace.Worker, to *script.Libraries, code string, replace bool) error {
 	if !w.GateClosed() {
 		w.CloseGate()

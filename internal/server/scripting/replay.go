@@ -11,13 +11,15 @@ import (
 	"vermilion/internal/server/engine"
 )
 
+// SelectRow is the command table row of SELECT.
 var SelectRow = cmdtable.Lookup([]byte("select"))
 
-// An append-only file has commands that change libraries of functions. That of an older server may also have scripts,
-// because it logged them instead of what they did.
+// An AOF contains the commands that modify function libraries. An AOF written by an older Redis version may also
+// contain scripts, because those versions logged scripts verbatim instead of their effects.
 
-// codeHandlers are the commands about code whose effects last: the next commands of an append-only file may need them.
-var codeHandlers = map[string]func(g *Scripting, c *command.Ctx){
+// replayHandlers holds the scripting commands that must be replayed from an AOF, because later commands may depend on
+// their effects.
+var replayHandlers = map[string]func(g *Scripting, c *command.Ctx){
 	"eval":             (*Scripting).replayScript,
 	"eval_ro":          (*Scripting).replayScript,
 	"evalsha":          (*Scripting).replayScript,
@@ -32,23 +34,23 @@ var codeHandlers = map[string]func(g *Scripting, c *command.Ctx){
 	"script|load":      (*Scripting).scriptLoad,
 }
 
-func (g *Scripting) replayScript(c *command.Ctx) { g.replayed.eval(nil, c, nil) }
+func (g *Scripting) replayScript(c *command.Ctx) { g.replayRun.eval(nil, c, nil) }
 
-func (g *Scripting) replayFunction(c *command.Ctx) { g.replayed.fcall(nil, c) }
+func (g *Scripting) replayFunction(c *command.Ctx) { g.replayRun.fcall(nil, c) }
 
-// ReplayHandler is what runs a command of an append-only file, nil for one that changes no data and is passed over.
-// Redis 2.6 wrote such commands too: SAVE and DEBUG RELOAD.
+// ReplayHandler returns the handler that replays a command from an AOF. It returns nil for a command that modifies no
+// data and is skipped; Redis 2.6 logged such commands, for example SAVE and DEBUG RELOAD.
 func (g *Scripting) ReplayHandler(row *cmdtable.Row) command.Handler {
 	if h := g.Handler(row); h != nil {
 		return h
 	}
-	if h := codeHandlers[row.FullName()]; h != nil {
+	if h := replayHandlers[row.FullName()]; h != nil {
 		return func(c *command.Ctx) { h(g, c) }
 	}
 	return nil
 }
 
-// replay runs a command of a script out of an append-only file. There are neither clients nor subscribers.
+// replay executes a command called by a script in an AOF. There are no clients or subscribers at that time.
 func (r *scriptRun) replay(row *cmdtable.Row) {
 	c := &r.c
 	c.Keys = c.Keys[:0]
@@ -70,12 +72,12 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	case row == publishRow, row == engine.SPublishRow:
 		c.Int(0)
 	default:
-		// The gate is closed, so this may be a session of any loop.
+		// The gate is held exclusively, so the temporary session can use any event loop.
 		r.scripts.SessionHandler(row)(&engine.Session{Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto, User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true}}, c)
 	}
 }
 
-// DatabaseOf is the database that a SELECT selects.
+// DatabaseOf returns the database selected by a SELECT command with the given arguments.
 func (g *Scripting) DatabaseOf(args [][]byte) (*keyspace.DB, error) {
 	n, ok := int64(0), false
 	if len(args) == 2 {

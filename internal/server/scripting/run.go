@@ -16,56 +16,56 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// scriptRun is a script or function that runs, and the server as it sees it: it implements script.Host. Each loop has
-// one, and so has the loading of an AOF.
+// scriptRun is the state of a running script or function. It implements script.Host. Each event loop has one, and
+// another is used for loading an AOF.
 type scriptRun struct {
 	scripts     *Scripting
-	l           *scriptLoop // nil: an AOF is being loaded
+	l           *scriptLoop // nil while an AOF is being loaded
 	interpreter *script.Interpreter
 
-	s   *engine.Session // that runs it; nil: an AOF is being loaded
-	out *command.Ctx    // of the command that runs it
-	c   command.Ctx     // of the commands that it runs
+	s   *engine.Session // the calling session; nil while an AOF is being loaded
+	out *command.Ctx    // context of the EVAL or FCALL command
+	c   command.Ctx     // context of the commands that the script calls
 
-	fieldsets command.Fieldsets // of HIMPORT
+	fieldsets command.Fieldsets // for HIMPORT
 
-	name      string // SHA1 or name
-	command   [][]byte
-	function  bool
-	readOnly  bool // it may not write
-	anyMemory bool // it may write although memory is over maxmemory
-	wrote     bool // it has run a command that writes: from now on nothing stops it
-	full      bool // memory was over maxmemory when it began
-	anySlot   bool // it may use keys of several slots
-	slot      int  // of its keys so far, in a cluster, -1: none; see engine.Unchecked, too
-	repl      script.Repl
-	db        *keyspace.DB // that its session has selected
+	name           string // SHA1 or function name
+	command        [][]byte
+	function       bool
+	readOnly       bool // write commands are rejected
+	allowOOM       bool // writes are allowed above maxmemory
+	wrote          bool // the script has run a write command and can no longer be killed
+	overMaxmemory  bool // memory usage exceeded maxmemory when the script started
+	allowCrossSlot bool // the script may access keys in several hash slots
+	slot           int  // hash slot of the keys accessed so far; -1 if none, or engine.SlotUnchecked
+	repl           script.Repl
+	db             *keyspace.DB // the session's selected database, restored by end
 
-	began   time.Time // when it was looked at first; zero: not yet
-	slow    bool      // others may see that it runs
-	yielded time.Time // when they were let in last
+	began   time.Time // time of the first Interrupt call; zero before that
+	slow    bool      // the script has exceeded busy-reply-threshold
+	yielded time.Time // when the script last yielded to other clients
 	Killed  atomic.Bool
 }
 
-// begin starts a run, or replies why the script may not run now.
+// begin starts a run. If the script may not run now, begin writes an error reply and returns false.
 func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags script.Flags, function bool) (ok bool) {
 	ro := c.Row == evalRoRow || c.Row == evalshaRoRow || c.Row == fcallRoRow
 	if s != nil {
 		if flags&script.NoCluster != 0 {
 			c.W.Stats.ClusterIncompatible++
 		}
-		if text := refuseDeclared(s, flags, ro); text != "" {
+		if text := checkScriptFlags(s, flags, ro); text != "" {
 			c.Error(text)
 			return false
 		}
-		r.db, r.full, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory, r.l.Slot
+		r.db, r.overMaxmemory, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory, r.l.Slot
 	}
 	c.W.MarkCompound()
 	r.s, r.out = s, c
-	r.anySlot = flags&script.Declared == 0 || flags&script.AllowCrossSlot != 0
+	r.allowCrossSlot = flags&script.Declared == 0 || flags&script.AllowCrossSlot != 0
 	r.name, r.command, r.function = name, c.Args, function
 	r.readOnly = ro || flags&script.NoWrites != 0
-	r.anyMemory = flags&script.AllowOOM != 0
+	r.allowOOM = flags&script.AllowOOM != 0
 	r.wrote, r.slow, r.repl = false, false, script.ReplAll
 	r.Killed.Store(false)
 	r.began = time.Time{}
@@ -82,7 +82,7 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 	return true
 }
 
-// end ends the run.
+// end finishes the run.
 func (r *scriptRun) end() {
 	if r.out.W.GateClosed() {
 		r.scripts.Running = nil
@@ -91,7 +91,7 @@ func (r *scriptRun) end() {
 		r.l.ScriptCaller = nil
 	}
 	if r.s != nil {
-		r.s.DB = r.db // SELECT was for the script only
+		r.s.DB = r.db // a SELECT inside the script does not affect the session
 	}
 	if cap(r.c.Buf) > engine.MaxRetainedBuffer {
 		r.c.Buf = nil
@@ -99,9 +99,9 @@ func (r *scriptRun) end() {
 	r.s, r.out, r.command, r.c.Args = nil, nil, nil, nil
 }
 
-// refuseDeclared is the error if a script that says what it does may not run now, or "". Outside of a transaction most
-// of it was looked at before, by the same flags.
-func refuseDeclared(s *engine.Session, flags script.Flags, ro bool) string {
+// checkScriptFlags returns the error for a script that may not run now, given its flags, or "". Outside a transaction,
+// most of these checks have already been made through EffectiveRow.
+func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
 	e := s.Loop.Engine
 	switch {
 	case flags&script.Declared == 0:
@@ -127,8 +127,8 @@ func refuseDeclared(s *engine.Session, flags script.Flags, ro bool) string {
 	return ""
 }
 
-// refuseScriptedWrite is the error for the first command of a script that would change data, or "".
-func refuseScriptedWrite(s *engine.Session, row *cmdtable.Row) string {
+// checkFirstWrite returns the error with which a script's first write command is rejected, or "".
+func checkFirstWrite(s *engine.Session, row *cmdtable.Row) string {
 	if s.Roles.Master != nil {
 		return ""
 	}
@@ -152,12 +152,12 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	c.Reset()
 	c.Buf, c.Args, c.Proto = c.Buf[:0], args, proto
 	row := r.scripts.Commands.Resolve(args)
-	text := r.refuse(row)
+	text := r.checkCommand(row)
 	if text == "" {
-		text = r.refuseForeign(row)
+		text = r.checkCluster(row)
 	}
 	if text != "" {
-		c.Error(r.scripts.refusal(text))
+		c.Error(r.scripts.translateError(text))
 		if r.l != nil {
 			r.l.CountErrors(c)
 			if row != nil {
@@ -176,23 +176,24 @@ func (r *scriptRun) Call(args [][]byte, proto int) []byte {
 	return c.Buf
 }
 
-// refusal is an error's text in the words of the server whose replies are wanted.
-func (g *Scripting) refusal(text string) string {
+// translateError converts a Redis error message to Valkey's wording if the server emulates Valkey.
+func (g *Scripting) translateError(text string) string {
 	if g.Cfg.Compatibility == config.RedisCompatible {
 		return text
 	}
 	if name, ok := strings.CutPrefix(text, "ERR Unexpected engine in script shebang: #!"); ok {
 		return "ERR Could not find scripting engine '" + name + "'"
 	}
-	return valkeyWords.Replace(text)
+	return valkeyReplacer.Replace(text)
 }
 
-var valkeyWords = strings.NewReplacer("This Redis command", "This Valkey command", "Redis command", "command")
+var valkeyReplacer = strings.NewReplacer("This Redis command", "This Valkey command", "Redis command", "command")
 
 const errUnknownScripted = "ERR Unknown Redis command called from script"
 
-// refuse is the error with which a command is refused to the script, or "". row is nil if there is no such command.
-func (r *scriptRun) refuse(row *cmdtable.Row) string {
+// checkCommand returns the error with which a command called by the script is rejected, or "". row is nil for an
+// unknown command.
+func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	c := &r.c
 	switch {
 	case row == nil:
@@ -215,29 +216,29 @@ func (r *scriptRun) refuse(row *cmdtable.Row) string {
 	if r.readOnly && row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
 		return "ERR Write commands are not allowed from read-only scripts."
 	}
-	if r.s == nil || r.wrote { // one that has changed something is not stopped in the middle
+	if r.s == nil || r.wrote { // a script that has already written is not stopped halfway
 		return ""
 	}
 	if row.Flags&cmdtable.Write != 0 {
-		if text := refuseScriptedWrite(r.s, row); text != "" {
+		if text := checkFirstWrite(r.s, row); text != "" {
 			return text
 		}
 	}
-	if r.full && !r.anyMemory && row.Flags&cmdtable.DenyOOM != 0 {
+	if r.overMaxmemory && !r.allowOOM && row.Flags&cmdtable.DenyOOM != 0 {
 		return command.ErrOOM
 	}
 	return ""
 }
 
-// callForScript runs a command of a script: what Loop.Call does for others, except what is done once for the whole
-// script.
+// callForScript executes a command called by a script. It is like Loop.Call but omits the work that is done once for
+// the whole script.
 func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 	c := &r.c
 	c.Keys = c.Keys[:0]
 	if row.Lock == cmdtable.LockKeys {
 		c.Keys = l.AppendKeys(c.Keys, row, c.Args)
 	}
-	if r.anySlot {
+	if r.allowCrossSlot {
 		l.ChargeNoSlot()
 	}
 	dirty, began := l.Worker.Dirty, l.Clock.Now()
@@ -247,7 +248,7 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 		l.Handle(r.s, c, row)
 	}
 	if c.Propagating() && r.repl != 0 && (l.Worker.Dirty != dirty || c.ForcePropagate) {
-		l.Worker.LogTo = logTo[r.repl]
+		l.Worker.LogTo = propagationTargets[r.repl]
 		l.Propagate(c, row, false)
 		l.Worker.LogTo = keyspace.ToAll
 	}
@@ -259,8 +260,8 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 	l.CountKeyUses(r.s, c.DB.Index, row, c.Args)
 }
 
-// logTo says where the changes of a script go after redis.set_repl.
-var logTo = [...]keyspace.LogTarget{script.ReplAOF: keyspace.ToAOF, script.ReplReplicas: keyspace.ToReplicas, script.ReplAll: keyspace.ToAll}
+// propagationTargets maps the argument of redis.set_repl to the targets of the script's writes.
+var propagationTargets = [...]keyspace.LogTarget{script.ReplAOF: keyspace.ToAOF, script.ReplReplicas: keyspace.ToReplicas, script.ReplAll: keyspace.ToAll}
 
 // Allowed implements script.Host.
 func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
@@ -289,8 +290,8 @@ func (g *Scripting) logFromScript(level int, text string) {
 }
 
 // Error implements script.Host.
-func (r *scriptRun) Error(text string, known bool) {
-	if !known || r.l == nil {
+func (r *scriptRun) Error(text string, counted bool) {
+	if !counted || r.l == nil {
 		r.out.Error(text)
 		return
 	}
@@ -300,7 +301,7 @@ func (r *scriptRun) Error(text string, known bool) {
 
 // Interrupt implements script.Host.
 func (r *scriptRun) Interrupt() (killed bool) {
-	if !r.out.W.GateClosed() { // it is confined: it ends soon, and the server is not busy meanwhile
+	if !r.out.W.GateClosed() { // a key-scoped script finishes quickly and never makes the server busy
 		return false
 	}
 	threshold := time.Duration(r.out.Cfg.BusyReplyThreshold) * time.Millisecond
@@ -313,16 +314,16 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	}
 	if !r.slow {
 		r.slow = true
-		// the script is one of an old append-only file
+		// A script that runs during loading comes from an old AOF.
 		if loading := r.scripts.Lifecycle.Loading.Load(); loading != nil {
 			loading.Slow.Store(true)
 		}
 		r.scripts.Log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s command. "+
-			"Script name is: %s.", now.Sub(r.began).Milliseconds(), strings.ToUpper(r.killer()), r.name)
-	} else if now.Sub(r.yielded) < busySlice {
+			"Script name is: %s.", now.Sub(r.began).Milliseconds(), strings.ToUpper(r.killCommand()), r.name)
+	} else if now.Sub(r.yielded) < busyTimeSlice {
 		return r.Killed.Load()
 	}
-	r.giveWay()
+	r.yieldToClients()
 	r.yielded = time.Now()
 	if r.Killed.Load() {
 		r.scripts.Log.Noticef("Lua script killed by user with SCRIPT KILL.")
@@ -330,26 +331,26 @@ func (r *scriptRun) Interrupt() (killed bool) {
 	return r.Killed.Load()
 }
 
-// busySlice is how long a slow script runs before others get a word.
-const busySlice = time.Millisecond
+// busyTimeSlice is how long a slow script runs before it yields to other clients again.
+const busyTimeSlice = time.Millisecond
 
-// killer is the command that ends the run.
-func (r *scriptRun) killer() string {
+// killCommand returns the name of the command that can kill this run.
+func (r *scriptRun) killCommand() string {
 	if r.function {
 		return "function kill"
 	}
 	return "script kill"
 }
 
-// BusyError is the error for commands that arrive while the script is suspended.
+// BusyError returns the error for commands that arrive while the script is suspended.
 func (r *scriptRun) BusyError() string {
-	return fmt.Sprintf("BUSY Redis is busy running a script. You can only call %s or SHUTDOWN NOSAVE.", strings.ToUpper(r.killer()))
+	return fmt.Sprintf("BUSY Redis is busy running a script. You can only call %s or SHUTDOWN NOSAVE.", strings.ToUpper(r.killCommand()))
 }
 
-// BusyError implements Scripts.
+// BusyError implements engine.Scripts.
 func (g *Scripting) BusyError() string { return g.Running.BusyError() }
 
-// kill is SCRIPT KILL, or FUNCTION KILL.
+// kill implements SCRIPT KILL or, if function is true, FUNCTION KILL.
 func (g *Scripting) kill(c *command.Ctx, function bool) {
 	r := g.Running
 	switch {
@@ -366,15 +367,15 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 	}
 }
 
-// refuseForeign is the error for a command of a script whose keys are not served here, or not in the slot of those
-// before, or "".
-func (r *scriptRun) refuseForeign(row *cmdtable.Row) string {
+// checkCluster returns an error if the keys of a command called by the script are not served by this node, or are in a
+// different hash slot than the script's earlier keys. Otherwise it returns "".
+func (r *scriptRun) checkCluster(row *cmdtable.Row) string {
 	if r.s == nil || r.s.Roles.Master != nil {
 		return ""
 	}
 	if r.scripts.Slots == nil {
 		if r.slot != engine.SlotUnchecked && r.scripts.Conditions.Any(engine.SamplesClusterChecks) {
-			r.checkSlots(row)
+			r.sampleCrossSlot(row)
 		}
 		return ""
 	}
@@ -394,7 +395,7 @@ func (r *scriptRun) refuseForeign(row *cmdtable.Row) string {
 		return "ERR Script attempted to access a slot not served"
 	case text != "":
 		return "ERR Script attempted to access a non local key in a cluster node"
-	case slot < 0 || r.anySlot:
+	case slot < 0 || r.allowCrossSlot:
 	case r.slot < 0:
 		r.slot = slot
 	case r.slot != slot:
@@ -403,12 +404,13 @@ func (r *scriptRun) refuseForeign(row *cmdtable.Row) string {
 	return ""
 }
 
-// checkSlots counts the script if a cluster would refuse this command of it, and then looks at no other one.
-func (r *scriptRun) checkSlots(row *cmdtable.Row) {
+// sampleCrossSlot counts the script as cluster-incompatible if a cluster would reject this command. A script is counted
+// at most once.
+func (r *scriptRun) sampleCrossSlot(row *cmdtable.Row) {
 	switch slot := r.s.CommonSlot(&r.c, row, &engine.ParsedCommand{}); {
 	case slot == engine.SlotUnchecked:
 		r.slot = slot
-	case slot < 0 || r.anySlot:
+	case slot < 0 || r.allowCrossSlot:
 	case r.slot < 0:
 		r.slot = slot
 	case r.slot != slot:

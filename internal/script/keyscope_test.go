@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// keysOf knows a command of each kind.
-func keysOf(command string) (first, last, step int, ok bool) {
+// keyRange knows a command of each kind.
+func keyRange(command string) (first, last, step int, ok bool) {
 	switch strings.ToLower(command) {
 	case "get", "set", "expire", "hset":
 		return 1, 1, 1, true
@@ -121,14 +121,14 @@ var otherScripts = []string{
 }
 
 func TestConfined(t *testing.T) {
-	e := New(server, keysOf, nil)
+	e := New(server, keyRange, nil)
 	for want, list := range map[bool][]string{true: confinedScripts, false: otherScripts} {
 		for _, code := range list {
 			s, err := e.Load([]byte(code))
 			if err != nil {
 				t.Errorf("%s: %v", code, err)
-			} else if s.Confined != want {
-				t.Errorf("%s: confined: %v, want %v", code, s.Confined, want)
+			} else if s.KeyScoped != want {
+				t.Errorf("%s: confined: %v, want %v", code, s.KeyScoped, want)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func TestConfined(t *testing.T) {
 
 // TestNestedCalls: what is looked at is looked at once, or this would never end.
 func TestNestedCalls(t *testing.T) {
-	e := New(server, keysOf, nil)
+	e := New(server, keyRange, nil)
 	for _, pair := range [][2]string{
 		{"redis.call('get', KEYS[", "])"},
 		{"redis.call('del', unpack(KEYS), KEYS[", "])"},
@@ -157,7 +157,7 @@ func TestNestedCalls(t *testing.T) {
 
 // TestListsAreNew: confined scripts share the tables KEYS and ARGV, but find nothing of each other there.
 func TestListsAreNew(t *testing.T) {
-	e := New(server, keysOf, nil).NewInterpreter()
+	e := New(server, keyRange, nil).NewInterpreter()
 	code := "return {#KEYS, #ARGV, ARGV[1] or 'none', ARGV[2] or 'none'}"
 	for _, test := range []struct {
 		args []string
@@ -180,7 +180,7 @@ type watchedHost struct {
 }
 
 func (h *watchedHost) Call(args [][]byte, proto int) []byte {
-	first, last, step, ok := keysOf(string(args[0]))
+	first, last, step, ok := keyRange(string(args[0]))
 	if last < 0 {
 		last += len(args)
 	}
@@ -200,15 +200,15 @@ func FuzzConfined(f *testing.F) {
 	for _, code := range slices.Concat(confinedScripts, otherScripts) {
 		f.Add(code, "get")
 	}
-	e := New(server, keysOf, nil)
+	e := New(server, keyRange, nil)
 	i := e.NewInterpreter()
 	f.Fuzz(func(t *testing.T, code, arg string) {
 		defer e.Flush()
 		s, err := i.Load([]byte(code))
-		if err != nil || !s.Confined {
+		if err != nil || !s.KeyScoped {
 			return
 		}
-		s.Confined = false // so that Interrupt is asked, and finds out whether it ends
+		s.KeyScoped = false // so that Interrupt is asked, and finds out whether it ends
 		out := resp.Writer{Proto: 2}
 		h := &watchedHost{fakeHost: fakeHost{out: &out, killAt: 1000}}
 		i.Eval(s, &Run{Host: h, Out: &out, Keys: [][]byte{[]byte("given:1"), []byte("given:2")}, Args: [][]byte{[]byte(arg), []byte("x"), []byte("5")}})

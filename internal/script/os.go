@@ -8,7 +8,7 @@ import (
 
 var started = time.Now()
 
-// systemFunctions are the table os. A script may measure time, and nothing else of the system.
-var systemFunctions = []named{
+// osFunctions is the os library. The sandbox exposes only os.clock.
+var osFunctions = []libraryFunc{
 	{"clock", func(c call) int { return c.Return(lua.Number(time.Since(started).Seconds())) }},
 }

@@ -5,23 +5,24 @@ import (
 	"strings"
 )
 
-// Operations that the interpreter does not do at once: those with metatables, texts for numbers, and errors. Where an
-// operand lies on the stack its index is given, for errors; -1 stands for a constant.
+// This file implements the general case of Lua's operators, including metamethods, string-to-number coercion and
+// errors. The functions take the stack indexes of their operands to name them in error messages; -1 denotes a constant.
 
-// maxHandlers is how many metatables may refer to each other.
-const maxHandlers = 100
+// maxMetaChain is the maximum length of a chain of __index or __newindex tables.
+const maxMetaChain = 100
 
-// field is v[key] for a text, as far as it is found without running a function; found is false if it is not known.
+// field returns v[key] for a string key, following __index tables. found is false if the lookup needs a function call
+// or raises an error.
 func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
-	for range maxHandlers {
+	for range maxMetaChain {
 		t := v.AsTable()
 		if t == nil {
-			t = s.Texts
+			t = s.StringMetatable
 			if t == nil || !v.isString() {
 				return Value{}, false
 			}
 		} else {
-			value = t.textAt(key, hash)
+			value = t.getString(key, hash)
 			if value.p != nil {
 				return value, true
 			} else {
@@ -31,7 +32,7 @@ func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 				}
 			}
 		}
-		v = t.handler(eventIndex)
+		v = t.metamethod(eventIndex)
 		if v.p == nil {
 			return Value{}, true
 		}
@@ -39,27 +40,27 @@ func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 	return Value{}, false
 }
 
-// index is v[key].
+// index returns v[key].
 func (t *Thread) index(v, key Value, at int) Value {
-	for range maxHandlers {
+	for range maxMetaChain {
 		var handler Value
 		if table := v.AsTable(); table != nil {
 			found := table.Get(key)
 			if found.p != nil {
 				return found
 			}
-			handler = table.meta.handler(eventIndex)
+			handler = table.meta.metamethod(eventIndex)
 			if handler.p == nil {
 				return Value{}
 			}
 		} else {
-			handler = t.state.handler(v, eventIndex)
+			handler = t.state.metamethod(v, eventIndex)
 			if handler.p == nil {
 				t.typeError(v, "index", at)
 			}
 		}
 		if handler.n == tagFunction {
-			return t.ask(handler, v, key)
+			return t.callValue(handler, v, key)
 		}
 		v, at = handler, -1
 	}
@@ -67,31 +68,32 @@ func (t *Thread) index(v, key Value, at int) Value {
 	return Value{}
 }
 
-// setIndex is v[key] = to.
+// setIndex performs v[key] = to.
 func (t *Thread) setIndex(v, key, to Value, at int) {
-	for range maxHandlers {
+	for range maxMetaChain {
 		var handler Value
 		if table := v.AsTable(); table != nil {
 			if table.readonly {
 				t.fail(errReadOnly)
 			}
-			// The key gets its place even if a function takes the value, as next shows.
+			// As in PUC-Rio's Lua, the key is inserted even if __newindex handles the assignment. This affects the
+			// iteration order of next.
 			slot := t.slot(table, key, hashOf(key))
 			if slot.p == nil {
-				handler = table.meta.handler(eventNewIndex)
+				handler = table.meta.metamethod(eventNewIndex)
 			}
 			if handler.p == nil {
 				*slot = to
 				return
 			}
 		} else {
-			handler = t.state.handler(v, eventNewIndex)
+			handler = t.state.metamethod(v, eventNewIndex)
 			if handler.p == nil {
 				t.typeError(v, "index", at)
 			}
 		}
 		if handler.n == tagFunction {
-			t.ask(handler, v, key, to)
+			t.callValue(handler, v, key, to)
 			return
 		}
 		v, at = handler, -1
@@ -99,7 +101,7 @@ func (t *Thread) setIndex(v, key, to Value, at int) {
 	t.fail("loop in settable")
 }
 
-// slot is where the value of a key lies in a table, which gets the key if it does not have it.
+// slot returns a pointer to the value for key in table, inserting the key if it is absent.
 func (t *Thread) slot(table *Table, key Value, hash uint32) *Value {
 	table.absent = 0
 	if at := table.find(key, hash); at != nil {
@@ -118,8 +120,8 @@ func (t *Thread) checkKey(key Value) {
 	}
 }
 
-// calculate is one of the operations from OpAdd to OpUnm with numbers.
-func calculate(op Op, a, b float64) float64 {
+// arith applies an arithmetic opcode, from OpAdd to OpUnm, to numbers.
+func arith(op Op, a, b float64) float64 {
 	switch op {
 	case OpAdd, OpAddK:
 		return a + b
@@ -142,15 +144,16 @@ var arithmeticEvents = [...]event{
 	OpAddK: eventAdd, OpSubK: eventSub, OpMulK: eventMul, OpDivK: eventDiv, OpModK: eventMod, OpUnm: eventUnm,
 }
 
-// arithmetic is one of the operations from OpAdd to OpUnm; x and y are where a and b lie.
+// arithmetic applies an arithmetic opcode, from OpAdd to OpUnm, to arbitrary values. x and y are the stack indexes of a
+// and b.
 func (t *Thread) arithmetic(op Op, a, b Value, x, y int) Value {
 	f, ok := a.ToNumber()
 	if ok {
 		if g, ok := b.ToNumber(); ok {
-			return Number(calculate(op, f, g))
+			return Number(arith(op, f, g))
 		}
 	}
-	if v, done := t.handled(a, b, arithmeticEvents[op]); done {
+	if v, done := t.callBinaryMetamethod(a, b, arithmeticEvents[op]); done {
 		return v
 	}
 	if !ok {
@@ -160,37 +163,37 @@ func (t *Thread) arithmetic(op Op, a, b Value, x, y int) Value {
 	return Value{}
 }
 
-// handled has the metatable of a or b compute an operation; done is false if none can.
-func (t *Thread) handled(a, b Value, e event) (v Value, done bool) {
-	handler := t.state.handler(a, e)
+// callBinaryMetamethod calls the metamethod for e of a or, failing that, of b. done is false if neither has one.
+func (t *Thread) callBinaryMetamethod(a, b Value, e event) (v Value, done bool) {
+	handler := t.state.metamethod(a, e)
 	if handler.p == nil {
-		handler = t.state.handler(b, e)
+		handler = t.state.metamethod(b, e)
 	}
 	if handler.p == nil {
 		return Value{}, false
 	}
-	return t.ask(handler, a, b), true
+	return t.callValue(handler, a, b), true
 }
 
-// length is #v.
+// length returns #v.
 func (t *Thread) length(v Value, at int) Value {
 	if table := v.AsTable(); table != nil {
 		return Number(float64(table.Len()))
 	}
 	if v.isString() {
-		return Number(float64(v.n & lengths))
+		return Number(float64(v.n & lengthMask))
 	}
-	if length, done := t.handled(v, Value{}, eventLen); done {
+	if length, done := t.callBinaryMetamethod(v, Value{}, eventLen); done {
 		return length
 	}
 	t.typeError(v, "get length of", at)
 	return Value{}
 }
 
-// equal is a == b.
+// equal reports whether a == b.
 func (t *Thread) equal(a, b Value) bool {
 	if a.isString() {
-		t.work(int(a.n&lengths) >> 8)
+		t.work(int(a.n&lengthMask) >> 8)
 	}
 	if Equal(a, b) {
 		return true
@@ -199,15 +202,15 @@ func (t *Thread) equal(a, b Value) bool {
 		return false
 	}
 	x, y := t.state.metatable(a), t.state.metatable(b)
-	handler := x.handler(eventEq)
-	if handler.p == nil || x != y && !Equal(handler, y.handler(eventEq)) {
+	handler := x.metamethod(eventEq)
+	if handler.p == nil || x != y && !Equal(handler, y.metamethod(eventEq)) {
 		return false
 	}
-	return t.ask(handler, a, b).Truth()
+	return t.callValue(handler, a, b).Truth()
 }
 
-// compareTexts orders texts as C's strcoll does, and behind zero bytes goes on.
-func (t *Thread) compareTexts(a, b string) int {
+// compareStrings compares strings like C's strcoll, but continues past embedded NUL bytes.
+func (t *Thread) compareStrings(a, b string) int {
 	s := t.state
 	t.work(min(len(a), len(b)) >> 6)
 	if s.Collate == nil {
@@ -231,62 +234,62 @@ func (t *Thread) compareTexts(a, b string) int {
 	}
 }
 
-// less is a < b.
+// less reports whether a < b.
 func (t *Thread) less(a, b Value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():
 		return a.float() < b.float()
 	case a.isString() && b.isString():
-		return t.compareTexts(a.text(), b.text()) < 0
+		return t.compareStrings(a.text(), b.text()) < 0
 	}
-	if v, done := t.ordered(a, b, eventLt); done {
+	if v, done := t.callOrderMetamethod(a, b, eventLt); done {
 		return v
 	}
 	t.compareError(a, b)
 	return false
 }
 
-// lessEqual is a <= b.
+// lessEqual reports whether a <= b.
 func (t *Thread) lessEqual(a, b Value) bool {
 	switch {
 	case a.isNumber() && b.isNumber():
 		return a.float() <= b.float()
 	case a.isString() && b.isString():
-		return t.compareTexts(a.text(), b.text()) <= 0
+		return t.compareStrings(a.text(), b.text()) <= 0
 	}
-	if v, done := t.ordered(a, b, eventLe); done {
+	if v, done := t.callOrderMetamethod(a, b, eventLe); done {
 		return v
 	}
-	if v, done := t.ordered(b, a, eventLt); done {
+	if v, done := t.callOrderMetamethod(b, a, eventLt); done {
 		return !v
 	}
 	t.compareError(a, b)
 	return false
 }
 
-// ordered has the metatable that a and b share compare them; done is false if they are of two types or share no
-// handler.
-func (t *Thread) ordered(a, b Value, e event) (v, done bool) {
+// callOrderMetamethod compares a and b with their metamethod for e. done is false unless both have the same type and
+// the same metamethod.
+func (t *Thread) callOrderMetamethod(a, b Value, e event) (v, done bool) {
 	if a.Type() != b.Type() {
 		return false, false
 	}
-	handler := t.state.handler(a, e)
-	if handler.p == nil || !Equal(handler, t.state.handler(b, e)) {
+	handler := t.state.metamethod(a, e)
+	if handler.p == nil || !Equal(handler, t.state.metamethod(b, e)) {
 		return false, false
 	}
-	return t.ask(handler, a, b).Truth(), true
+	return t.callValue(handler, a, b).Truth(), true
 }
 
-// concat joins n values that lie on the stack from first on, from right to left, and leaves the result there.
+// concat concatenates the n values at stack index first, from right to left, and stores the result at first.
 func (t *Thread) concat(first, n int) {
 	for n > 1 {
 		last := first + n - 1
 		a, b := t.stack[last-1], t.stack[last]
-		if !isText(a) || !isText(b) {
-			v, done := t.handled(a, b, eventConcat)
+		if !isStringOrNumber(a) || !isStringOrNumber(b) {
+			v, done := t.callBinaryMetamethod(a, b, eventConcat)
 			if !done {
 				culprit := last - 1
-				if isText(a) {
+				if isStringOrNumber(a) {
 					culprit = last
 				}
 				t.typeError(t.stack[culprit], "concatenate", culprit)
@@ -296,7 +299,7 @@ func (t *Thread) concat(first, n int) {
 			continue
 		}
 		texts := 2
-		for texts < n && isText(t.stack[last-texts]) {
+		for texts < n && isStringOrNumber(t.stack[last-texts]) {
 			texts++
 		}
 		t.stack[last-texts+1] = t.join(t.stack[last-texts+1 : last+1])
@@ -304,25 +307,25 @@ func (t *Thread) concat(first, n int) {
 	}
 }
 
-func isText(v Value) bool { return v.isString() || v.isNumber() }
+func isStringOrNumber(v Value) bool { return v.isString() || v.isNumber() }
 
-// maxText is how many bytes a text may have.
-const maxText = 512 << 20
+// maxStringLen is the maximum length of a string, in bytes.
+const maxStringLen = 512 << 20
 
-// join makes one text of strings and numbers.
+// join concatenates strings and numbers into one string.
 func (t *Thread) join(values []Value) Value {
 	var digits [32]byte
 	size := 0
 	for i := range values {
 		if v := &values[i]; v.isString() {
-			size += int(v.n & lengths)
+			size += int(v.n & lengthMask)
 		} else {
 			*v = t.state.Bytes(appendNumber(digits[:0], v.float()))
-			size += int(v.n & lengths)
+			size += int(v.n & lengthMask)
 		}
 	}
-	if size > maxText {
-		t.throw(String(errNotEnough))
+	if size > maxStringLen {
+		t.throw(String(errNoMemory))
 	}
 	if last := values[len(values)-1]; len(values) == 2 && last.n == tagString {
 		return values[0]

@@ -1,21 +1,22 @@
 package lua
 
-// expressions compiles a list of n expressions. All but the last are in registers then.
+// expressions compiles an expression list and returns its length and last expression. The values of the other
+// expressions are left in consecutive registers.
 func (c *compiler) expressions() (n int, e expression) {
 	e = c.expression()
-	for n = 1; c.test(','); n++ {
-		c.toNext(&e)
+	for n = 1; c.accept(','); n++ {
+		c.toNextRegister(&e)
 		e = c.expression()
 	}
 	return n, e
 }
 
 func (c *compiler) expression() expression {
-	e, _ := c.operation(0)
+	e, _ := c.subexpression(0)
 	return e
 }
 
-// priorities of the operators on their left and right side. A higher one binds tighter.
+// priorities holds the left and right precedence of each binary operator. A higher value binds more tightly.
 var priorities = [...]struct{ left, right int }{
 	opAdd: {6, 6}, opSub: {6, 6}, opMul: {7, 7}, opDiv: {7, 7}, opMod: {7, 7}, opPow: {10, 9}, opConcat: {5, 4},
 	opNe: {3, 3}, opEq: {3, 3}, opLt: {3, 3}, opLe: {3, 3}, opGt: {3, 3}, opGe: {3, 3}, opAnd: {2, 2}, opOr: {1, 1},
@@ -59,14 +60,14 @@ func binaryOperator(t token) operator {
 	return noOperator
 }
 
-// operation compiles operands and the operators between them, up to one that binds no tighter than limit, which is
-// returned.
-func (c *compiler) operation(limit int) (e expression, op operator) {
-	c.deeper()
+// subexpression compiles an expression by precedence climbing. It stops at the first operator whose precedence does not
+// exceed limit, and returns that operator.
+func (c *compiler) subexpression(limit int) (e expression, op operator) {
+	c.enterLevel()
 	switch unary := c.token; unary {
 	case tokenNot, '-', '#':
 		c.next()
-		e, _ = c.operation(unaryPriority)
+		e, _ = c.subexpression(unaryPriority)
 		switch unary {
 		case tokenNot:
 			c.not(&e)
@@ -82,7 +83,7 @@ func (c *compiler) operation(limit int) (e expression, op operator) {
 	for op != noOperator && priorities[op].left > limit {
 		c.next()
 		c.infix(op, &e)
-		right, next := c.operation(priorities[op].right)
+		right, next := c.subexpression(priorities[op].right)
 		c.binary(op, &e, &right)
 		op = next
 	}
@@ -94,22 +95,22 @@ func (c *compiler) operation(limit int) (e expression, op operator) {
 func (c *compiler) simple() (e expression) {
 	switch c.token {
 	case tokenNumber:
-		e = is(kindNumber, 0)
+		e = newExpr(kindNumber, 0)
 		e.number = c.number
 	case tokenString:
-		e = is(kindConstant, c.textConstant(c.text))
+		e = newExpr(kindConstant, c.stringConstant(c.text))
 	case tokenNil:
-		e = is(kindNil, 0)
+		e = newExpr(kindNil, 0)
 	case tokenTrue:
-		e = is(kindTrue, 0)
+		e = newExpr(kindTrue, 0)
 	case tokenFalse:
-		e = is(kindFalse, 0)
+		e = newExpr(kindFalse, 0)
 	case tokenDots:
 		if !c.varargs {
-			c.wrong("cannot use '...' outside a vararg function")
+			c.failAtToken("cannot use '...' outside a vararg function")
 		}
 		c.argTable = false
-		e = is(kindVararg, c.emit(OpVararg, 0, 1, 0, 0))
+		e = newExpr(kindVararg, c.emit(OpVararg, 0, 1, 0, 0))
 	case '{':
 		return c.table()
 	case tokenFunction:
@@ -122,39 +123,39 @@ func (c *compiler) simple() (e expression) {
 	return e
 }
 
-// variable compiles the name of a variable.
+// variable compiles a variable name.
 func (c *compiler) variable() expression {
 	name := c.identifier()
-	v, ok := c.find(name, false)
+	v, ok := c.resolve(name, false)
 	switch {
 	case !ok:
-		return is(kindGlobal, c.textConstant(name))
+		return newExpr(kindGlobal, c.stringConstant(name))
 	case v.upvalue:
-		return is(kindUpvalue, v.index)
+		return newExpr(kindUpvalue, v.index)
 	}
-	return is(kindLocal, v.index)
+	return newExpr(kindLocal, v.index)
 }
 
-// suffixed compiles a variable or an expression in parentheses, with all fields and calls behind it.
+// suffixed compiles a variable or parenthesized expression, followed by any field accesses and calls.
 func (c *compiler) suffixed() (e expression) {
 	switch c.token {
 	case '(':
 		line := c.lexer.line
 		c.next()
 		e = c.expression()
-		c.takeEnd(')', '(', line)
-		c.load(&e)
+		c.expectClosing(')', '(', line)
+		c.dischargeVars(&e)
 	case tokenName:
 		e = c.variable()
 	default:
-		c.wrong("unexpected symbol")
+		c.failAtToken("unexpected symbol")
 	}
 	for {
 		switch c.token {
 		case '.':
 			c.field(&e)
 		case '[':
-			c.toAny(&e)
+			c.toAnyRegister(&e)
 			key := c.index()
 			e.key = c.toOperand(&key)
 			e.kind = kindIndexed
@@ -163,7 +164,7 @@ func (c *compiler) suffixed() (e expression) {
 			c.method(&e, c.identifier())
 			c.call(&e)
 		case '(', tokenString, '{':
-			c.toNext(&e)
+			c.toNextRegister(&e)
 			c.call(&e)
 		default:
 			return e
@@ -171,11 +172,11 @@ func (c *compiler) suffixed() (e expression) {
 	}
 }
 
-// field compiles .name, or the same after a colon.
+// field compiles .name or :name.
 func (c *compiler) field(e *expression) {
-	c.toAny(e)
+	c.toAnyRegister(e)
 	c.next()
-	key := is(kindConstant, c.textConstant(c.identifier()))
+	key := newExpr(kindConstant, c.stringConstant(c.identifier()))
 	e.key = c.toOperand(&key)
 	e.kind = kindIndexed
 }
@@ -185,69 +186,69 @@ func (c *compiler) index() expression {
 	c.next()
 	e := c.expression()
 	c.toValue(&e)
-	c.take(']')
+	c.expect(']')
 	return e
 }
 
-// call compiles the arguments of a function that is in the last register.
+// call compiles the arguments of a call to f, which must already be in a register.
 func (c *compiler) call(f *expression) {
 	line := c.lexer.line
-	args := is(kindVoid, 0)
+	args := newExpr(kindVoid, 0)
 	switch c.token {
 	case '(':
-		if line != c.last {
-			c.wrong("ambiguous syntax (function call x new statement)")
+		if line != c.lastLine {
+			c.failAtToken("ambiguous syntax (function call x new statement)")
 		}
 		c.next()
 		if c.token != ')' {
 			_, args = c.expressions()
-			if args.isOpen() {
+			if args.isMultiValue() {
 				c.setResults(&args, allResults)
 			}
 		}
-		c.takeEnd(')', '(', line)
+		c.expectClosing(')', '(', line)
 	case '{':
 		args = c.table()
 	case tokenString:
-		args = is(kindConstant, c.textConstant(c.text))
+		args = newExpr(kindConstant, c.stringConstant(c.text))
 		c.next()
 	default:
-		c.wrong("function arguments expected")
+		c.failAtToken("function arguments expected")
 	}
 	base, n := f.index, allResults
-	if !args.isOpen() {
+	if !args.isMultiValue() {
 		if args.kind != kindVoid {
-			c.toNext(&args)
+			c.toNextRegister(&args)
 		}
 		n = c.free - (base + 1)
 	}
-	*f = is(kindCall, c.emit(OpCall, base, n+1, 2, 0))
+	*f = newExpr(kindCall, c.emit(OpCall, base, n+1, 2, 0))
 	c.fixLine(line)
 	c.free = base + 1
 }
 
-// function compiles parameters and body of a function that began in some line.
+// function compiles the parameters and body of a function that starts on the given line.
 func (c *compiler) function(method bool, line int) expression {
 	b := newBuilder(c, c.builder, line)
 	c.builder = b
-	c.take('(')
+	c.expect('(')
 	if method {
 		c.declare("self", 0)
-		c.show(1)
+		c.activateLocals(1)
 	}
 	c.parameters()
-	c.take(')')
+	c.expect(')')
 	c.chunk()
-	c.takeEnd(tokenEnd, tokenFunction, line)
+	c.expectClosing(tokenEnd, tokenFunction, line)
 	p := c.finish()
 	c.builder = b.outer
 	c.Protos = append(c.Protos, p)
-	return is(kindAnywhere, c.emit(OpClosure, 0, 0, 0, len(c.Protos)-1))
+	return newExpr(kindRelocatable, c.emit(OpClosure, 0, 0, 0, len(c.Protos)-1))
 }
 
 func (c *compiler) parameters() {
 	n := 0
-	for more := c.token != ')'; more; more = !c.varargs && c.test(',') {
+	for more := c.token != ')'; more; more = !c.varargs && c.accept(',') {
 		switch c.token {
 		case tokenName:
 			c.declare(c.identifier(), n)
@@ -256,11 +257,11 @@ func (c *compiler) parameters() {
 			c.declare("arg", n)
 			c.varargs, c.argTable = true, true
 		default:
-			c.wrong("<name> or '...' expected")
+			c.failAtToken("<name> or '...' expected")
 		}
 		n++
 	}
-	c.show(n)
+	c.activateLocals(n)
 	c.params = c.active
 	if c.varargs {
 		c.params--
@@ -268,25 +269,26 @@ func (c *compiler) parameters() {
 	c.reserve(c.active)
 }
 
-// fieldsPerList is how many elements of a table are computed before they are stored.
+// fieldsPerList is the number of array elements that a table constructor accumulates in registers before it stores
+// them.
 const fieldsPerList = 50
 
-// constructor is a table whose fields are being compiled.
+// constructor is the state of a table constructor being compiled.
 type constructor struct {
-	table    int // its register
+	table    int // register of the table
 	last     expression
 	elements int
 	fields   int
-	waiting  int // elements that are in registers
+	unstored int // number of array elements not stored yet
 }
 
 func (c *compiler) table() expression {
 	line := c.lexer.line
 	pc := c.emit(OpNewTable, 0, 0, 0, 0)
-	e := is(kindAnywhere, pc)
-	c.toNext(&e)
+	e := newExpr(kindRelocatable, pc)
+	c.toNextRegister(&e)
 	t := constructor{table: e.index}
-	c.take('{')
+	c.expect('{')
 	for c.token != '}' {
 		c.storeElements(&t)
 		if c.token == '[' || c.token == tokenName && c.peek() == '=' {
@@ -294,71 +296,72 @@ func (c *compiler) table() expression {
 		} else {
 			t.last = c.expression()
 			t.elements++
-			t.waiting++
+			t.unstored++
 		}
-		if !c.test(',') && !c.test(';') {
+		if !c.accept(',') && !c.accept(';') {
 			break
 		}
 	}
-	c.takeEnd('}', '{', line)
+	c.expectClosing('}', '{', line)
 	c.storeLast(&t)
-	c.Code[pc] = c.Code[pc].withB(sizeCode(t.elements)).withC(sizeCode(t.fields))
+	c.Code[pc] = c.Code[pc].withB(encodeSize(t.elements)).withC(encodeSize(t.fields))
 	return e
 }
 
-// tableField is name = expression, or [expression] = expression.
+// tableField compiles name = expression or [expression] = expression.
 func (c *compiler) tableField(t *constructor) {
 	free := c.free
 	var key expression
 	if c.token == tokenName {
-		key = is(kindConstant, c.textConstant(c.identifier()))
+		key = newExpr(kindConstant, c.stringConstant(c.identifier()))
 	} else {
 		key = c.index()
 	}
 	t.fields++
-	c.take('=')
+	c.expect('=')
 	k := c.toOperand(&key)
 	e := c.expression()
 	c.setField(t.table, k, c.toOperand(&e))
 	c.free = free
 }
 
-// storeElements puts the last element into a register, and stores all if there are many.
+// storeElements moves the previous array element into a register, and stores the batch if it is full.
 func (c *compiler) storeElements(t *constructor) {
 	if t.last.kind == kindVoid {
 		return
 	}
-	c.toNext(&t.last)
+	c.toNextRegister(&t.last)
 	t.last.kind = kindVoid
-	if t.waiting == fieldsPerList {
-		c.setList(t, t.waiting)
-		t.waiting = 0
+	if t.unstored == fieldsPerList {
+		c.setList(t, t.unstored)
+		t.unstored = 0
 	}
 }
 
 func (c *compiler) storeLast(t *constructor) {
 	switch {
-	case t.waiting == 0:
-	case t.last.isOpen():
+	case t.unstored == 0:
+	case t.last.isMultiValue():
 		c.setResults(&t.last, allResults)
 		c.setList(t, 0)
 		t.elements--
 	default:
 		if t.last.kind != kindVoid {
-			c.toNext(&t.last)
+			c.toNextRegister(&t.last)
 		}
-		c.setList(t, t.waiting)
+		c.setList(t, t.unstored)
 	}
 }
 
-// setList stores n elements, or as many as there are if n is 0.
+// setList emits the store of n array elements, or of all values up to the stack top if n is 0.
 func (c *compiler) setList(t *constructor, n int) {
 	c.emit(OpSetList, t.table, n, 0, (t.elements-1)/fieldsPerList*fieldsPerList)
 	c.free = t.table + 1
 }
 
-// sizeCode is a size in eight bits, rounded up: eeeeexxx stands for 1xxx * 2^(eeeee-1), and for xxx if eeeee is 0.
-func sizeCode(n int) int {
+// encodeSize encodes n as an 8-bit floating-point number, rounding up, like luaO_int2fb. The bits eeeeexxx represent
+// 1xxx * 2^(eeeee-1), or xxx if eeeee is 0.
+func encodeSize(n int) int {
 	exponent := 0
 	for n >= 16 {
 		n = (n + 1) >> 1
@@ -370,7 +373,7 @@ func sizeCode(n int) int {
 	return (exponent+1)<<3 | (n - 8)
 }
 
-func codedSize(code uint8) int {
+func decodeSize(code uint8) int {
 	if code < 8 {
 		return int(code)
 	}

@@ -4,13 +4,14 @@ import (
 	"strings"
 )
 
-// entry is a function of the library with its name. Lists of them have PUC-Rio's order, which pairs shows.
-type entry struct {
+// libraryFunc is a named library function. Lists of them are in PUC-Rio's registration order, which affects the
+// iteration order of pairs.
+type libraryFunc struct {
 	name string
 	f    Native
 }
 
-func library(list []entry) *Table {
+func library(list []libraryFunc) *Table {
 	t := NewTable(0, len(list))
 	for _, e := range list {
 		t.SetField(e.name, NewFunction(e.f).Value())
@@ -18,8 +19,8 @@ func library(list []entry) *Table {
 	return t
 }
 
-// OpenLibrary defines the global functions and the tables string, table, math and coroutine. What reaches beyond the
-// interpreter is not there: files, the system, modules, bytecode, debug, and math.random, which the host has to define.
+// OpenLibrary defines the base functions and the tables string, table, math and coroutine. It omits everything that
+// would escape the sandbox: io, os, modules, bytecode loading and debug. The host must define math.random.
 func (s *State) OpenLibrary() {
 	for _, e := range baseFunctions {
 		s.Globals.SetField(e.name, NewFunction(e.f).Value())
@@ -27,21 +28,21 @@ func (s *State) OpenLibrary() {
 	s.Globals.SetField("_G", s.Globals.Value())
 	s.Globals.SetField("_VERSION", String("Lua 5.1"))
 	forPairs, forIndexes := NewFunction(next), NewFunction(nextIndex)
-	forPairs.steps, forIndexes.steps = nextField, nextElement
+	forPairs.iterate, forIndexes.iterate = nextField, nextElement
 	s.Globals.SetField("pairs", NewFunction(pairs, forPairs.Value()).Value())
 	s.Globals.SetField("ipairs", NewFunction(ipairs, forIndexes.Value()).Value())
 
 	texts := library(stringFunctions)
 	texts.SetField("gfind", texts.Field("gmatch"))
 	s.Globals.SetField("string", texts.Value())
-	s.Texts = NewTable(0, 1)
-	s.Texts.SetField("__index", texts.Value())
+	s.StringMetatable = NewTable(0, 1)
+	s.StringMetatable.SetField("__index", texts.Value())
 	s.Globals.SetField("table", library(tableFunctions).Value())
 	s.Globals.SetField("math", openMath().Value())
 	s.Globals.SetField("coroutine", library(coroutineFunctions).Value())
 }
 
-var baseFunctions = []entry{
+var baseFunctions = []libraryFunc{
 	{"assert", assert},
 	{"collectgarbage", collectGarbage},
 	{"error", raiseError},
@@ -57,7 +58,7 @@ var baseFunctions = []entry{
 	{"select", selectArguments},
 	{"setmetatable", setMetatable},
 	{"tonumber", toNumber},
-	{"tostring", func(c Call) int { return c.Return(c.show(c.Any(1))) }},
+	{"tostring", func(c Call) int { return c.Return(c.toString(c.Any(1))) }},
 	{"type", func(c Call) int { return c.Return(String(c.Any(1).Type().String())) }},
 	{"unpack", unpack},
 	{"xpcall", xpcall},
@@ -79,7 +80,8 @@ func raiseError(c Call) int {
 	return 0
 }
 
-// collectGarbage knows the options by which programs look at memory. Go frees it without being asked.
+// collectGarbage implements collectgarbage. Only "collect" and "count" have an effect, because Go's garbage collector
+// frees the memory.
 func collectGarbage(c Call) int {
 	switch c.Option(1, "collect", "stop", "restart", "collect", "count", "step", "setpause", "setstepmul") {
 	case 2:
@@ -128,7 +130,7 @@ func next(c Call) int {
 	return c.Return(k, v)
 }
 
-// nextField and nextElement are next and the function of ipairs for tables.
+// nextField and nextElement are the fast-path iterators of pairs and ipairs; see builtin.iterate.
 func nextField(table, key Value) (k, v Value, ok bool) {
 	if t := table.AsTable(); t != nil {
 		return t.Next(key)
@@ -149,9 +151,9 @@ func nextElement(table, index Value) (k, v Value, ok bool) {
 	return Number(float64(i)), v, true
 }
 
-func pairs(c Call) int { return c.Return(c.Kept(0), c.Table(1).Value(), Value{}) }
+func pairs(c Call) int { return c.Return(c.Upvalue(0), c.Table(1).Value(), Value{}) }
 
-func ipairs(c Call) int { return c.Return(c.Kept(0), c.Table(1).Value(), Number(0)) }
+func ipairs(c Call) int { return c.Return(c.Upvalue(0), c.Table(1).Value(), Number(0)) }
 
 func nextIndex(c Call) int {
 	i := c.Int32(2) + 1
@@ -202,7 +204,7 @@ func toNumber(c Call) int {
 	return c.Return(Value{})
 }
 
-// parseDigits reads an unsigned integer as C's strtoul does, with white space around it.
+// parseDigits parses an unsigned integer like C's strtoul, allowing surrounding white space.
 func parseDigits(text string, base int) (f float64, ok bool) {
 	text, _, _ = strings.Cut(text, "\x00")
 	text = strings.ToLower(strings.Trim(text, space))
@@ -239,11 +241,11 @@ func parseDigits(text string, base int) (f float64, ok bool) {
 	return float64(n), text != ""
 }
 
-// show is a value as tostring gives it.
-func (c Call) show(v Value) Value {
+// toString converts v like tostring, using the __tostring metamethod if there is one.
+func (c Call) toString(v Value) Value {
 	if meta := c.t.state.metatable(v); meta != nil {
 		if show := meta.Field("__tostring"); !show.IsNil() {
-			return c.ask(show, v)
+			return c.callValue(show, v)
 		}
 	}
 	if f, ok := v.AsNumber(); ok {
@@ -259,7 +261,7 @@ func (c Call) show(v Value) Value {
 func unpack(c Call) int {
 	t := c.Table(1)
 	from, to := c.Int32Or(2, 1), 0
-	if c.None(3) {
+	if c.IsNoneOrNil(3) {
 		to = t.Len()
 	} else {
 		to = c.Int32(3)
@@ -268,7 +270,7 @@ func unpack(c Call) int {
 		return 0
 	}
 	n := to - from + 1
-	c.Room(n, "too many results to unpack")
+	c.CheckStack(n, "too many results to unpack")
 	c.Work(n >> 2)
 	for i := from; i <= to; i++ {
 		c.Push(t.Index(i))
@@ -276,7 +278,7 @@ func unpack(c Call) int {
 	return n
 }
 
-// load is load(function): it compiles what the function returns, piece by piece.
+// load implements load(reader). It compiles the concatenation of the strings that reader returns.
 func load(c Call) int {
 	name := c.textOr(2, "=(load)")
 	reader := c.Function(1).Value()
@@ -284,7 +286,7 @@ func load(c Call) int {
 	for {
 		top := c.t.top
 		c.t.push(reader)
-		err := c.t.protect(top, 1)
+		err := c.t.protectedCall(top, 1)
 		v := c.t.stack[top]
 		c.t.top = top
 		if err != nil {
@@ -327,8 +329,8 @@ func pcall(c Call) int {
 	return n
 }
 
-// xpcall is pcall of a function without arguments, with another one that gets the error and returns what takes its
-// place.
+// xpcall implements xpcall(f, handler). It calls f without arguments in protected mode. On error, the result of handler
+// replaces the error value.
 func xpcall(c Call) int {
 	c.Any(2)
 	handler := c.Arg(2)

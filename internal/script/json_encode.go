@@ -7,32 +7,32 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// jsonConfig are the settings of one cjson table.
+// jsonConfig holds the settings of one instance of the cjson library.
 type jsonConfig struct {
-	sparseConvert bool // excessively sparse arrays become objects; else they are an error
-	sparseRatio   int  // an array is sparse if its last index is more than so many times its elements; 0: never
-	sparseSafe    int  // an array whose last index is at most this is never sparse
+	sparseConvert bool // encode excessively sparse arrays as objects instead of failing
+	sparseRatio   int  // an array is sparse if max index > sparseRatio * element count; 0 disables the check
+	sparseSafe    int  // an array whose max index is at most sparseSafe is never sparse
 
 	encodeDepth, decodeDepth int
-	precision                int // digits of numbers
+	precision                int // significant digits of encoded numbers
 	keepBuffer               bool
-	invalid                  int  // what becomes of infinities and the like: one of invalidOptions
-	decodeInvalid            bool // they are understood
-	markArrays               bool // arrays get arrayMark as their metatable
+	encodeInvalid            int  // how to encode NaN and infinities; an index into invalidOptions
+	decodeInvalid            bool // accept numbers that are not valid JSON, such as NaN and infinities
+	markArrays               bool // set arrayMetatable on decoded arrays
 }
 
-// isArray is the field of a metatable that makes its table an array, also if it is empty.
-const isArray = "__is_cjson_array"
+// isArrayField is the metatable field that makes a table encode as an array even if it is empty.
+const isArrayField = "__is_cjson_array"
 
-// arrayMark is the metatable of decoded arrays, so that empty ones do not come back as objects.
-var arrayMark = func() *lua.Table {
+// arrayMetatable is the metatable of decoded arrays. It prevents empty arrays from being re-encoded as objects.
+var arrayMetatable = func() *lua.Table {
 	t := lua.NewTable(0, 1)
-	t.SetField(isArray, lua.True)
+	t.SetField(isArrayField, lua.True)
 	t.Seal()
 	return t
 }()
 
-// invalidOptions are the names of jsonConfig.invalid.
+// invalidOptions holds the names of the values of jsonConfig.encodeInvalid.
 var invalidOptions = []string{"off", "on", "null"}
 
 const (
@@ -45,9 +45,9 @@ func newJSONConfig() *jsonConfig {
 	return &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, keepBuffer: true, decodeInvalid: true}
 }
 
-// openJSON makes a table cjson.
-func (m *machine) openJSON(cfg *jsonConfig) *lua.Table {
-	t := m.library([]named{
+// openJSON returns a new cjson table with the settings cfg.
+func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
+	t := m.library([]libraryFunc{
 		{"encode", func(c call) int {
 			if c.Len() != 1 {
 				c.FailArg(1, "expected 1 argument")
@@ -58,9 +58,9 @@ func (m *machine) openJSON(cfg *jsonConfig) *lua.Table {
 		}},
 		{"decode", func(c call) int { return c.Return(decodeJSON(c, cfg)) }},
 		{"encode_sparse_array", func(c call) int {
-			cfg.sparseConvert = c.toggle(1, cfg.sparseConvert)
-			cfg.sparseRatio = c.setting(2, cfg.sparseRatio, 0, math.MaxInt32)
-			cfg.sparseSafe = c.setting(3, cfg.sparseSafe, 0, math.MaxInt32)
+			cfg.sparseConvert = c.boolSetting(1, cfg.sparseConvert)
+			cfg.sparseRatio = c.intSetting(2, cfg.sparseRatio, 0, math.MaxInt32)
+			cfg.sparseSafe = c.intSetting(3, cfg.sparseSafe, 0, math.MaxInt32)
 			return c.Return(lua.Bool(cfg.sparseConvert), lua.Number(float64(cfg.sparseRatio)), lua.Number(float64(cfg.sparseSafe)))
 		}},
 		{"encode_max_depth", jsonSetting(&cfg.encodeDepth, math.MaxInt32)},
@@ -69,17 +69,17 @@ func (m *machine) openJSON(cfg *jsonConfig) *lua.Table {
 		{"encode_keep_buffer", jsonToggle(&cfg.keepBuffer)},
 		{"encode_invalid_numbers", func(c call) int {
 			if v := c.Arg(1); v.Type() == lua.TypeBoolean {
-				cfg.invalid = invalidOff
+				cfg.encodeInvalid = invalidOff
 				if v.Truth() {
-					cfg.invalid = invalidOn
+					cfg.encodeInvalid = invalidOn
 				}
-			} else if !c.None(1) {
-				cfg.invalid = c.Option(1, "", invalidOptions...)
+			} else if !c.IsNoneOrNil(1) {
+				cfg.encodeInvalid = c.Option(1, "", invalidOptions...)
 			}
-			if cfg.invalid == invalidNull {
+			if cfg.encodeInvalid == invalidNull {
 				return c.Return(lua.String("null"))
 			}
-			return c.Return(lua.Bool(cfg.invalid == invalidOn))
+			return c.Return(lua.Bool(cfg.encodeInvalid == invalidOn))
 		}},
 		{"decode_invalid_numbers", jsonToggle(&cfg.decodeInvalid)},
 		{"decode_array_with_array_mt", jsonToggle(&cfg.markArrays)},
@@ -91,52 +91,52 @@ func (m *machine) openJSON(cfg *jsonConfig) *lua.Table {
 	return t
 }
 
-// jsonSetting is a function that changes a number, if it gets one, and returns it.
-func jsonSetting(n *int, most int) function {
+// jsonSetting returns a library function that sets *n to its optional argument and returns the current value.
+func jsonSetting(n *int, high int) function {
 	return func(c call) int {
-		*n = c.setting(1, *n, 1, most)
+		*n = c.intSetting(1, *n, 1, high)
 		return c.ReturnNumber(float64(*n))
 	}
 }
 
 func jsonToggle(on *bool) function {
 	return func(c call) int {
-		*on = c.toggle(1, *on)
+		*on = c.boolSetting(1, *on)
 		return c.Return(lua.Bool(*on))
 	}
 }
 
-// setting is argument i, a number from least to most, or the present value if there is none.
-func (c call) setting(i, present, least, most int) int {
-	if c.None(i) {
-		return present
+// intSetting returns argument i, which must be an integer in [low, high], or current if the argument is absent.
+func (c call) intSetting(i, current, low, high int) int {
+	if c.IsNoneOrNil(i) {
+		return current
 	}
 	n := c.Int(i)
-	if n < least || n > most {
-		c.FailArg(i, "expected integer between %d and %d", least, most)
+	if n < low || n > high {
+		c.FailArg(i, "expected integer between %d and %d", low, high)
 	}
 	return n
 }
 
-// toggle is argument i, a bool, "on" or "off", or the present value if there is none.
-func (c call) toggle(i int, present bool) bool {
+// boolSetting returns argument i, which must be a boolean, "on" or "off", or current if the argument is absent.
+func (c call) boolSetting(i int, current bool) bool {
 	if v := c.Arg(i); v.Type() == lua.TypeBoolean {
 		return v.Truth()
 	}
-	if c.None(i) {
-		return present
+	if c.IsNoneOrNil(i) {
+		return current
 	}
 	return c.Option(i, "", invalidOptions[:2]...) == invalidOn
 }
 
-// jsonEncoder writes a value as JSON.
+// jsonEncoder implements cjson.encode.
 type jsonEncoder struct {
 	c   call
 	cfg *jsonConfig
 	out []byte
 }
 
-func (e *jsonEncoder) refuse(v lua.Value, why string) {
+func (e *jsonEncoder) fail(v lua.Value, why string) {
 	e.c.Fail("Cannot serialise %s: %s", v.Type(), why)
 }
 
@@ -156,26 +156,26 @@ func (e *jsonEncoder) value(v lua.Value, depth int) {
 		if depth > e.cfg.encodeDepth || depth > maxResults/3 {
 			e.c.Fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
-		if meta := t.Metatable(); meta != nil && meta.Field(isArray).Truth() {
+		if meta := t.Metatable(); meta != nil && meta.Field(isArrayField).Truth() {
 			e.array(t, t.Len(), depth)
-		} else if n := e.elements(t); n > 0 {
+		} else if n := e.arrayLength(t); n > 0 {
 			e.array(t, n, depth)
 		} else {
 			e.object(t, depth)
 		}
 	default:
 		if !v.IsNil() && v != lua.Null {
-			e.refuse(v, "type not supported")
+			e.fail(v, "type not supported")
 		}
 		e.out = append(e.out, "null"...)
 	}
-	if len(e.out) > maxText {
-		e.c.FailPlain("%s", errNotEnough)
+	if len(e.out) > maxStringLen {
+		e.c.FailPlain("%s", errNoMemory)
 	}
 }
 
-// elements is the last index if the table is an array, or -1.
-func (e *jsonEncoder) elements(t *lua.Table) int {
+// arrayLength returns the largest index of t if t can be encoded as an array, and -1 otherwise.
+func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 	last, n := int32(0), 0
 	for k := range t.All {
 		e.c.Work(1)
@@ -183,21 +183,21 @@ func (e *jsonEncoder) elements(t *lua.Table) int {
 		if !ok || f < 1 || f != math.Floor(f) {
 			return -1
 		}
-		last = lastIndex(last, f)
+		last = maxIndex(last, f)
 		n++
 	}
 	if e.cfg.sparseRatio > 0 && int(last)/e.cfg.sparseRatio >= n && int(last) > n*e.cfg.sparseRatio && int(last) > e.cfg.sparseSafe {
 		if !e.cfg.sparseConvert {
-			e.refuse(t.Value(), "excessively sparse array")
+			e.fail(t.Value(), "excessively sparse array")
 		}
 		return -1
 	}
 	return int(last)
 }
 
-// lastIndex is the greater of an index and a number, as cjson has it in C: what is too large for an int becomes the
-// least of them.
-func lastIndex(last int32, f float64) int32 {
+// maxIndex returns the larger of last and f. Like cjson's C code, it converts a number that overflows an int to
+// math.MinInt32.
+func maxIndex(last int32, f float64) int32 {
 	switch {
 	case f <= float64(last):
 		return last
@@ -235,7 +235,7 @@ func (e *jsonEncoder) object(t *lua.Table, depth int) {
 			text, _ := k.AsString()
 			e.text(text)
 		default:
-			e.refuse(k, "table key must be a number or string")
+			e.fail(k, "table key must be a number or string")
 		}
 		e.out = append(e.out, ':')
 		e.value(v, depth)
@@ -247,9 +247,9 @@ func (e *jsonEncoder) number(v lua.Value) {
 	f, _ := v.AsNumber()
 	if math.IsInf(f, 0) || math.IsNaN(f) {
 		switch {
-		case e.cfg.invalid == invalidOff:
-			e.refuse(v, "must not be NaN or Inf")
-		case e.cfg.invalid == invalidNull:
+		case e.cfg.encodeInvalid == invalidOff:
+			e.fail(v, "must not be NaN or Inf")
+		case e.cfg.encodeInvalid == invalidNull:
 			e.out = append(e.out, "null"...)
 			return
 		case math.IsNaN(f):
@@ -260,7 +260,7 @@ func (e *jsonEncoder) number(v lua.Value) {
 	e.out = lua.AppendGeneral(e.out, f, e.cfg.precision)
 }
 
-// jsonEscapes are the escapes by byte; 0: none, 'u': by number.
+// jsonEscapes maps each byte to its escape letter: 0 for no escape, 'u' for a \u00XX escape.
 var jsonEscapes = func() (escapes [256]byte) {
 	for i := range ' ' {
 		escapes[i] = 'u'
@@ -273,7 +273,7 @@ var jsonEscapes = func() (escapes [256]byte) {
 }()
 
 func (e *jsonEncoder) text(text string) {
-	const block = 64 << 10 // between two of which the script can be ended
+	const block = 64 << 10 // the script can be interrupted between blocks
 	e.out = append(e.out, '"')
 	for ; len(text) > block; text = text[block:] {
 		e.escape(text[:block])

@@ -1,0 +1,443 @@
+package script
+
+import (
+	"slices"
+
+	"vermilion/internal/script/lua"
+)
+
+// KeyRangeFunc returns the key positions of a command: the arguments first, first+step, ..., last. The command name is
+// argument 0, and a negative last counts from the end. first is 0 if the command accesses no keys. ok is false if the
+// command may access other data, or if the key positions depend on keyword arguments.
+type KeyRangeFunc func(command string) (first, last, step int, ok bool)
+
+// keyAnalyzer decides whether a script is key-scoped: for any arguments, it accesses only the keys in KEYS and finishes
+// quickly. Such a script can run concurrently with other commands. This must be known in advance, because a script's
+// effects cannot be rolled back. Most scripts qualify, since they are short and follow the rules for Redis Cluster:
+//
+//	if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
+//
+// The analysis is an abstract interpretation of the bytecode. A worklist algorithm follows all control-flow paths and
+// tracks an abstract value for each register. It accepts:
+//
+//   - commands called by a constant name, with elements of KEYS in all key positions;
+//   - calls of the library functions in safeFunctions;
+//   - non-nested for loops that have at most 1,000 iterations or range over KEYS or ARGV. For comparison, Redis checks
+//     for a slow script only every 100,000 instructions.
+//
+// It conservatively rejects everything else, such as scripts that define functions or call a value taken from a table.
+type keyAnalyzer struct {
+	*lua.Proto
+	keyRange KeyRangeFunc
+	states   [][]abstractValue // register state before each instruction; nil if not reached
+	worklist []int             // instructions whose input state has changed
+}
+
+// abstractValue describes the values that a register may hold.
+type abstractValue struct {
+	role
+	constant int // index into Constants for stringConst and numberConst, or into libraries for libraryTable
+}
+
+type role uint8
+
+const (
+	unknown     role = iota // any value; using it disqualifies the script
+	plainData               // any value except a function, KEYS, ARGV or a table containing one of them
+	keyElement              // an element of KEYS
+	stringConst             // a string constant
+	numberConst             // a numeric constant
+	argCount                // a number no larger than #KEYS or #ARGV
+	keysTable               // KEYS
+	argvTable               // ARGV
+	libraryTable
+	safeFunction  // a member of safeFunctions
+	redisCallFunc // redis.call or redis.pcall
+	unpackFunc    // the function unpack
+	ipairsFunc    // the function ipairs
+	keysIterator  // a result of ipairs(KEYS)
+	argvIterator  // a result of ipairs(ARGV)
+	multiKeys     // the start of a variable number of keys, from unpack(KEYS)
+	multiData     // the start of a variable number of data values
+)
+
+func (c abstractValue) isData() bool { return c.role >= plainData && c.role <= argCount }
+
+const (
+	maxAnalyzedInstructions = 2000 // maximum length of a key-scoped script
+	maxIterations           = 1000 // maximum constant bound of a loop
+)
+
+// isKeyScoped reports whether the script p is key-scoped; see keyAnalyzer.
+func isKeyScoped(p *lua.Proto, keyRange KeyRangeFunc) bool {
+	if keyRange == nil || len(p.Protos) > 0 || len(p.Code) > maxAnalyzedInstructions || !hasOnlyFlatForLoops(p) {
+		return false
+	}
+	c := keyAnalyzer{Proto: p, keyRange: keyRange, states: make([][]abstractValue, len(p.Code)), worklist: []int{0}}
+	c.states[0] = make([]abstractValue, p.Registers()+1)
+	for len(c.worklist) > 0 {
+		pc := c.worklist[len(c.worklist)-1]
+		c.worklist = c.worklist[:len(c.worklist)-1]
+		if !c.step(pc) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasOnlyFlatForLoops reports whether all backward jumps belong to for loops and no loops are nested.
+func hasOnlyFlatForLoops(p *lua.Proto) bool {
+	end := -1 // end of the previous loop
+	for pc, i := range p.Code {
+		if !i.Jumps() || i.D() > pc {
+			continue
+		}
+		if op := i.Op(); op != lua.OpForLoop && op != lua.OpForNext && op != lua.OpForIn || i.D() <= end {
+			return false
+		}
+		end = pc
+	}
+	return true
+}
+
+// merge joins the register state from into the state before instruction pc, and queues pc if that state changed.
+func (c *keyAnalyzer) merge(pc int, from []abstractValue) {
+	to := c.states[pc]
+	if to == nil {
+		c.states[pc] = slices.Clone(from)
+		c.worklist = append(c.worklist, pc)
+		return
+	}
+	changed := false
+	for i := range to {
+		if to[i] == from[i] {
+			continue
+		}
+		both := abstractValue{}
+		if to[i].isData() && from[i].isData() {
+			both.role = plainData
+		}
+		changed = changed || to[i] != both
+		to[i] = both
+	}
+	if changed {
+		c.worklist = append(c.worklist, pc)
+	}
+}
+
+// step interprets the instruction at pc and reports whether it is allowed.
+func (c *keyAnalyzer) step(pc int) bool {
+	r := slices.Clone(c.states[pc])
+	i := c.Code[pc]
+	a := int(i.A())
+	next := pc + 1
+	switch i.Op() {
+	case lua.OpReturn:
+		return true
+	case lua.OpJump:
+		next = i.D()
+	case lua.OpEq, lua.OpLt, lua.OpLe, lua.OpTest:
+		c.merge(i.D(), r)
+	case lua.OpTestSet:
+		set := slices.Clone(r)
+		set[a] = r[i.B()]
+		c.merge(i.D(), set)
+	case lua.OpForPrep:
+		if !c.isSmallBound(r[a]) || !c.isSmallBound(r[a+1]) || !c.isSafeStep(r[a+2]) {
+			return false
+		}
+		next = i.D()
+	case lua.OpForLoop, lua.OpForNext:
+		r[a+3] = abstractValue{role: plainData}
+		c.merge(i.D(), r)
+	case lua.OpForIn:
+		if r[a].role != keysIterator && r[a].role != argvIterator {
+			return false
+		}
+		body := slices.Clone(r)
+		for n := range int(i.C()) {
+			body[a+3+n] = abstractValue{role: plainData}
+		}
+		if i.C() > 1 && r[a].role == keysIterator {
+			body[a+4].role = keyElement
+		}
+		c.merge(i.D(), body)
+	case lua.OpLoadBool:
+		r[a] = abstractValue{role: plainData}
+		next += min(int(i.C()), 1)
+	case lua.OpCall, lua.OpTailCall:
+		if !c.call(r, i) {
+			return false
+		}
+	default:
+		if !c.compute(r, i) {
+			return false
+		}
+	}
+	c.merge(next, r)
+	return true
+}
+
+// compute applies an instruction that neither jumps nor calls to r, and reports whether the instruction is allowed.
+func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
+	a, b := int(i.A()), int(i.B())
+	result := abstractValue{role: plainData}
+	switch op := i.Op(); op {
+	case lua.OpMove:
+		result = r[b]
+	case lua.OpLoadK:
+		result = abstractValue{stringConst, i.D()}
+		if c.Constants[i.D()].Type() == lua.TypeNumber {
+			result.role = numberConst
+		}
+	case lua.OpLoadNil:
+		for ; a < b; a++ {
+			r[a] = result
+		}
+	case lua.OpNewTable, lua.OpNot:
+	case lua.OpGetGlobal:
+		name, _ := c.Constants[i.D()].AsString()
+		result = globalValue(name)
+	case lua.OpGetTable, lua.OpGetConst, lua.OpGetField:
+		result = c.field(r, i)
+	case lua.OpSetField:
+		return r[a].role == plainData && r[i.C()].isData()
+	case lua.OpSetTable:
+		return r[a].role == plainData && c.isDataOperand(r, b, i.D()&lua.ConstantB) && c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC)
+	case lua.OpSetList:
+		return r[a].role == plainData && c.areData(r, a+1, b)
+	case lua.OpSelf:
+		name, isText := c.Constants[i.C()].AsString()
+		if !r[b].isData() || i.D()&lua.ConstantC == 0 || !isText {
+			return false
+		}
+		r[a+1] = r[b]
+		result = memberValue("string", name)
+	case lua.OpLen:
+		if r[b].role == keysTable || r[b].role == argvTable {
+			result.role = argCount
+		} else if !r[b].isData() {
+			return false
+		}
+	case lua.OpUnm:
+		return c.set(r, a, result, r[b].isData())
+	case lua.OpConcat:
+		return c.set(r, a, result, c.areData(r, b, int(i.C())-b+2))
+	case lua.OpAdd, lua.OpSub, lua.OpMul, lua.OpDiv, lua.OpMod, lua.OpPow, lua.OpArith:
+		return c.set(r, a, result, c.isDataOperand(r, b, i.D()&lua.ConstantB) && c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC))
+	case lua.OpAddK, lua.OpSubK, lua.OpMulK, lua.OpDivK, lua.OpModK:
+		if f, _ := c.Constants[i.C()].AsNumber(); (op == lua.OpSubK || op == lua.OpDivK) && r[b].role == argCount && f >= 1 && f <= maxIterations {
+			result.role = argCount // for example #ARGV - 1 or #ARGV / 2
+		}
+		return c.set(r, a, result, r[b].isData())
+	default:
+		return false
+	}
+	return c.set(r, a, result, result.role != unknown)
+}
+
+func (c *keyAnalyzer) set(r []abstractValue, a int, to abstractValue, ok bool) bool {
+	r[a] = to
+	return ok
+}
+
+// isDataOperand reports whether operand i is a constant or a register that holds data.
+func (c *keyAnalyzer) isDataOperand(r []abstractValue, i, isConstant int) bool {
+	return isConstant != 0 || r[i].isData()
+}
+
+// field returns the abstract value of b[c].
+func (c *keyAnalyzer) field(r []abstractValue, i lua.Instruction) abstractValue {
+	if i.Op() == lua.OpGetTable && !r[i.C()].isData() {
+		return abstractValue{}
+	}
+	switch table := r[i.B()]; table.role {
+	case keysTable:
+		return abstractValue{role: keyElement}
+	case argvTable:
+		return abstractValue{role: plainData}
+	case libraryTable:
+		if i.Op() == lua.OpGetField {
+			name, _ := c.Constants[i.C()].AsString()
+			return memberValue(libraries[table.constant], name)
+		}
+		return abstractValue{}
+	default:
+		if table.isData() {
+			return abstractValue{role: plainData}
+		}
+		return abstractValue{}
+	}
+}
+
+// isSmallBound reports whether v, as the start or limit of a loop, guarantees few iterations.
+func (c *keyAnalyzer) isSmallBound(v abstractValue) bool {
+	if v.role == numberConst {
+		f, _ := c.Constants[v.constant].AsNumber()
+		return f >= 0 && f <= maxIterations
+	}
+	return v.role == argCount
+}
+
+// isSafeStep reports whether v, as the step of a loop, is a constant of magnitude at least 1.
+func (c *keyAnalyzer) isSafeStep(v abstractValue) bool {
+	if v.role != numberConst {
+		return false
+	}
+	f, _ := c.Constants[v.constant].AsNumber()
+	return f >= 1 || f <= -1
+}
+
+// libraries lists the library tables that a key-scoped script may index.
+var libraries = []string{"redis", "cjson", "cmsgpack", "struct", "math", "string", "table"}
+
+// safeFunctions is the set of functions that a key-scoped script may call. They return no functions, modify no
+// persistent tables and finish quickly.
+var safeFunctions = map[string]bool{
+	"assert": true, "error": true, "next": true, "tonumber": true, "tostring": true, "type": true,
+	"redis.error_reply": true, "redis.log": true, "redis.replicate_commands": true, "redis.sha1hex": true, "redis.status_reply": true,
+	"cjson.decode": true, "cjson.encode": true, "cmsgpack.pack": true, "cmsgpack.unpack": true, "struct.pack": true, "struct.unpack": true,
+	"math.abs": true, "math.ceil": true, "math.floor": true, "math.max": true, "math.min": true, "math.fmod": true, "math.pow": true, "math.sqrt": true,
+	"string.byte": true, "string.char": true, "string.format": true, "string.len": true, "string.lower": true, "string.sub": true, "string.upper": true,
+	"table.concat": true, "table.insert": true, "table.remove": true,
+}
+
+// safeConstants is the set of non-function library fields that a key-scoped script may read.
+var safeConstants = map[string]bool{
+	"redis.LOG_DEBUG": true, "redis.LOG_VERBOSE": true, "redis.LOG_NOTICE": true, "redis.LOG_WARNING": true, "math.huge": true, "cjson.null": true,
+}
+
+// globalValue returns the abstract value of a global variable.
+func globalValue(name string) abstractValue {
+	switch name {
+	case "KEYS":
+		return abstractValue{role: keysTable}
+	case "ARGV":
+		return abstractValue{role: argvTable}
+	case "unpack":
+		return abstractValue{role: unpackFunc}
+	case "ipairs":
+		return abstractValue{role: ipairsFunc}
+	}
+	if name == "server" {
+		name = "redis"
+	}
+	if i := slices.Index(libraries, name); i >= 0 {
+		return abstractValue{libraryTable, i}
+	}
+	if safeFunctions[name] {
+		return abstractValue{role: safeFunction}
+	}
+	return abstractValue{}
+}
+
+// memberValue returns the abstract value of a field of a library table.
+func memberValue(library, name string) abstractValue {
+	full := library + "." + name
+	switch {
+	case full == "redis.call" || full == "redis.pcall":
+		return abstractValue{role: redisCallFunc}
+	case safeFunctions[full]:
+		return abstractValue{role: safeFunction}
+	case safeConstants[full]:
+		return abstractValue{role: plainData}
+	}
+	return abstractValue{}
+}
+
+// call applies a call instruction to r and reports whether the call is allowed.
+func (c *keyAnalyzer) call(r []abstractValue, i lua.Instruction) bool {
+	a, b := int(i.A()), int(i.B())
+	result := abstractValue{role: plainData}
+	list := r[min(a+1, len(r)-1)].role
+	switch f := r[a].role; {
+	case (f == unpackFunc || f == ipairsFunc) && b == 2 && (list == keysTable || list == argvTable):
+		switch {
+		case f == ipairsFunc && list == keysTable:
+			result.role = keysIterator
+		case f == ipairsFunc:
+			result.role = argvIterator
+		case list == keysTable:
+			result.role = keyElement
+		}
+	case f == redisCallFunc:
+		if !c.checkCommand(r, a+1, b) {
+			return false
+		}
+	case f == safeFunction || f == unpackFunc:
+		if !c.areData(r, a+1, b) {
+			return false
+		}
+	default:
+		return false
+	}
+	if i.C() == 0 { // variable number of results
+		switch result.role {
+		case keyElement:
+			result.role = multiKeys
+		case plainData:
+			result.role = multiData
+		default:
+			return false
+		}
+		r[a] = result
+		return true
+	}
+	for n := range int(i.C()) - 1 {
+		r[a+n] = result
+	}
+	return true
+}
+
+// areData reports whether the n-1 registers starting at from hold data. If n is 0, it checks the registers up to the
+// start of a variable-length result list.
+func (c *keyAnalyzer) areData(r []abstractValue, from, n int) bool {
+	if n == 0 {
+		for ; r[from].role != multiKeys && r[from].role != multiData; from++ {
+			if !r[from].isData() {
+				return false
+			}
+		}
+		return true
+	}
+	for _, v := range r[from : from+n-1] {
+		if !v.isData() {
+			return false
+		}
+	}
+	return true
+}
+
+// checkCommand reports whether the arguments of a redis.call name a known command and have elements of KEYS in all key
+// positions.
+func (c *keyAnalyzer) checkCommand(r []abstractValue, from, n int) bool {
+	if !c.areData(r, from, n) || n == 1 || r[from].role != stringConst {
+		return false
+	}
+	name, _ := c.Constants[r[from].constant].AsString()
+	first, last, step, ok := c.keyRange(name)
+	if !ok || first == 0 {
+		return ok
+	}
+	open := n == 0
+	args := n - 1
+	if open {
+		for args = 0; r[from+args].isData(); args++ {
+		}
+	}
+	switch {
+	case last >= 0:
+	case !open:
+		last += args
+	case last == -1 && step == 1 && r[from+args].role == multiKeys:
+		last = args - 1
+	default:
+		return false
+	}
+	for i := first; i <= last; i += step {
+		if i >= args || r[from+i].role != keyElement {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,243 @@
+package scripting
+
+import (
+	"iter"
+	"runtime"
+	"slices"
+
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/command"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/server/engine"
+)
+
+// coroutine runs an event loop's script commands on a separate stack, using iter.Pull. A slow script can therefore be
+// suspended between two instructions while the event loop serves its other clients, and resumed later:
+//
+//	event loop   Run ── next ┐            ┌─> other sessions (BUSY), timers ┐             ┌─> reply
+//	coroutine                └─ script ───┘ yield                           └─ script ────┘
+//	gate                        exclusive │ released                        │ exclusive   │ released
+//
+// Both sides run on the event loop's thread, never at the same time. The command's state in the event loop and the
+// worker is saved in suspended. While the script is suspended the dataset does not change: no keys expire or are
+// evicted, and other commands get a BUSY error.
+type coroutine struct {
+	next  func() (done, ok bool)
+	stop  func()
+	yield func(done bool) bool
+
+	s        *engine.Session
+	row      *cmdtable.Row
+	args     [][]byte // copied, because the client's read buffer is reused while the command is suspended
+	argBytes []byte
+
+	suspended *suspendedCommand // nil unless the command is suspended
+
+	// Debugger state.
+	debugOutput   []byte   // output for the client
+	debugInput    []string // the command received from the client
+	awaitingInput bool     // the script resumes when the client sends a command
+}
+
+// suspendedCommand is the saved state of a suspended command.
+type suspendedCommand struct {
+	ctx         command.Ctx
+	mark        int // start of the reply in ctx.Buf
+	pendingPush []byte
+	deferred    *engine.DeferredReply
+	began       int64 // start time of the command, by the event loop's clock
+	work        keyspace.CommandState
+	expiry      keyspace.ExpiryMode
+}
+
+// Run implements engine.Scripts. It replaces Loop.Call for commands that may run a script. done is false if the script
+// was suspended.
+func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
+	l := g.forLoop(s.Loop)
+	a := &l.coro
+	if a.next == nil {
+		l.startCoroutine()
+	}
+	l.Clock.Flush(l.Loop) // do not charge the time of earlier commands to this one
+	a.s, a.row = s, row
+	c.Args = a.copyArgs(c.Args)
+	mark := len(c.Buf)
+	done, _ = a.next()
+	if done {
+		a.reset()
+		return true
+	}
+	a.suspended = &suspendedCommand{mark: mark}
+	l.suspend()
+	s.ScriptSuspended = true
+	s.Parser.Reset() // any partly parsed pipelined command is parsed again later
+	if a.awaitingInput {
+		c.Buf = append(c.Buf, a.debugOutput...)
+	} else {
+		s.Conn.PauseRead()
+	}
+	return false
+}
+
+// startCoroutine creates the event loop's coroutine.
+func (l *scriptLoop) startCoroutine() {
+	a := &l.coro
+	a.next, a.stop = iter.Pull(func(yield func(bool) bool) {
+		a.yield = yield
+		growStack()
+		for more := true; more; more = yield(true) {
+			l.runCommand()
+		}
+	})
+}
+
+// growStack grows a new stack to the size that most scripts need. Otherwise the stack would grow in several steps
+// during the first script, and each step would copy it.
+//
+//go:noinline
+func growStack() {
+	var buf [8 << 10]byte
+	runtime.KeepAlive(&buf)
+}
+
+func (l *scriptLoop) runCommand() {
+	defer l.ReportPanic(l.coro.s)
+	l.Call(l.coro.s, &l.Ctx, l.coro.row, &engine.ParsedCommand{Size: engine.RequestSize(l.Ctx.Args)})
+}
+
+// copyArgs copies a command's arguments into the coroutine's buffers.
+func (a *coroutine) copyArgs(args [][]byte) [][]byte {
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	if cap(a.argBytes) < size {
+		a.argBytes = make([]byte, 0, size)
+	}
+	a.argBytes, a.args = a.argBytes[:0], a.args[:0]
+	for _, arg := range args {
+		from := len(a.argBytes)
+		a.argBytes = append(a.argBytes, arg...)
+		a.args = append(a.args, a.argBytes[from:len(a.argBytes):len(a.argBytes)])
+	}
+	return a.args
+}
+
+// reset drops the reference to the last session and releases oversized buffers.
+func (a *coroutine) reset() {
+	a.s = nil
+	if cap(a.argBytes) > engine.MaxRetainedBuffer {
+		a.argBytes, a.args = nil, nil
+	}
+}
+
+// SessionClosed implements engine.Scripts. If the debugger is waiting for input, the script is resumed.
+func (g *Scripting) SessionClosed(s *engine.Session) {
+	if s.Settings.ScriptDebug != engine.ScriptDebugOff {
+		g.debugging.Store(false)
+	}
+	if l := g.forLoop(s.Loop); l.coro.awaitingInput {
+		l.resume()
+	}
+}
+
+// StopCoroutine ends the event loop's coroutine, which is tied to the event loop's thread. It does nothing and returns
+// false if a command is suspended.
+func (g *Scripting) StopCoroutine(loop *engine.Loop) bool {
+	l := g.forLoop(loop)
+	if l.coro.suspended != nil {
+		return false
+	}
+	if l.coro.next != nil {
+		l.coro.stop()
+		l.coro = coroutine{argBytes: l.coro.argBytes, args: l.coro.args}
+	}
+	return true
+}
+
+// yieldToClients briefly suspends the script so that all event loops can serve other clients. The caller must hold the
+// gate exclusively.
+func (r *scriptRun) yieldToClients() {
+	w := r.c.W
+	r.scripts.Conditions.Set(engine.ScriptBusy, true)
+	defer r.scripts.Conditions.Set(engine.ScriptBusy, false)
+	if l := r.scripts.LoopOf(w); l != nil {
+		r.scripts.forLoop(l).coro.yield(false)
+		return
+	}
+	// There is no event loop, because the AOF is being loaded at startup.
+	w.OpenAndLeave()
+	w.CloseGate()
+}
+
+// suspend saves the command's state and releases the gate, so that the event loop can serve other clients.
+func (l *scriptLoop) suspend() {
+	f, space := l.coro.suspended, l.Worker.Space()
+	f.pendingPush, l.PendingPush = l.PendingPush, nil
+	f.deferred, l.Deferred = l.Deferred, nil
+	f.began = l.Clock.Began
+	f.ctx = l.Ctx
+	f.ctx.Buf = slices.Clone(l.Ctx.Buf)
+	l.Ctx.Buf = l.Ctx.Buf[:min(f.mark, len(l.Ctx.Buf))]
+	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MaySuspend = nil, nil, nil, command.ForKeys
+	l.Clock.Restart()
+	f.work = l.Worker.SaveCommandState()
+	f.expiry = space.ExpiryMode()
+	space.SetExpiryMode(keyspace.ExpireHide)
+	l.Worker.OpenGate()
+	if !l.coro.awaitingInput {
+		l.Post(l.resume)
+	}
+}
+
+// resume continues the suspended command until it yields again or finishes. It must be called between two commands of
+// the event loop.
+func (l *scriptLoop) resume() {
+	a := &l.coro
+	l.Enter()
+	l.Worker.CloseGate()
+	f := a.suspended
+	if f.expiry == keyspace.ExpireKeep {
+		l.Worker.Space().SetExpiryMode(f.expiry)
+	} else {
+		l.scripts.ApplyExpiryMode() // the mode may have changed during the suspension
+	}
+	l.Worker.RestoreCommandState(f.work)
+	l.Ctx, l.PendingPush, l.Deferred = f.ctx, f.pendingPush, f.deferred
+	l.Clock.Begin(l.Loop, a.s, a.row, a.args)
+	l.Clock.Began = f.began
+	l.Running, l.KeepGate = a.s, false
+	done, _ := a.next()
+	if !done {
+		l.Running = nil
+		l.suspend()
+		if a.awaitingInput {
+			a.s.Push(a.debugOutput)
+		}
+		l.Leave()
+		return
+	}
+	a.suspended = nil
+	l.finishSuspended(a.s, f.mark)
+	a.reset()
+	l.Leave()
+}
+
+// finishSuspended sends the reply of a command that was suspended, and resumes reading from its session.
+func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
+	l.ReplyMark = mark
+	s.LastWrite = l.scripts.Changes.Offsets()
+	s.AfterCommand(&l.Ctx)
+	reply := l.Ctx.Buf[min(mark, len(l.Ctx.Buf)):]
+	l.Ctx.Buf, l.Running, s.ScriptSuspended = nil, nil, false
+	if s.IsClosed() {
+		return
+	}
+	s.Push(reply)
+	l.EnforceClientLimits()
+	if s.Closing {
+		s.Conn.CloseAfterReply()
+	} else if s.Blocked == nil { // a blocked session is still waiting for its reply
+		s.Conn.ResumeRead()
+	}
+}
