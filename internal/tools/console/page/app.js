@@ -160,7 +160,13 @@ function showFrame() {
 	document.body.replaceChildren(
 		h(
 			'a.skip',
-			{ href: '#content', onclick: (event) => (event.preventDefault(), document.querySelector('main').focus()) },
+			{
+				href: '#content',
+				onclick: (event) => {
+					event.preventDefault();
+					document.querySelector('main').focus();
+				},
+			},
 			'Skip to content',
 		),
 		h(

@@ -87,7 +87,14 @@ export class Context {
 	sleep(milliseconds) {
 		return new Promise((resolve) => {
 			const timer = setTimeout(resolve, milliseconds);
-			this.signal.addEventListener('abort', () => (clearTimeout(timer), resolve()), { once: true });
+			this.signal.addEventListener(
+				'abort',
+				() => {
+					clearTimeout(timer);
+					resolve();
+				},
+				{ once: true },
+			);
 		});
 	}
 

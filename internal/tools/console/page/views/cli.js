@@ -41,7 +41,10 @@ export default {
 			'aria-expanded': 'false',
 			'aria-controls': 'completions',
 			onkeydown: onKeyDown,
-			oninput: () => (close(), showHint()),
+			oninput: () => {
+				close();
+				showHint();
+			},
 		});
 		const ghost = h('span.ghost', { 'aria-hidden': 'true' });
 		const summary = h('p.muted');
@@ -189,7 +192,11 @@ export default {
 			}
 			completionList.replaceChildren(
 				...lines.slice(0, -1).map((text, i) => {
-					const pick = () => (choose(i), close(), input.focus());
+					const pick = () => {
+						choose(i);
+						close();
+						input.focus();
+					};
 					return h(
 						'li',
 						{

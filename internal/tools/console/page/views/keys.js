@@ -84,7 +84,13 @@ export default {
 		const panel = h('section.card.value', { 'aria-label': 'Value' });
 		const find = h(
 			'form.find',
-			{ role: 'search', onsubmit: (event) => (event.preventDefault(), search()) },
+			{
+				role: 'search',
+				onsubmit: (event) => {
+					event.preventDefault();
+					search();
+				},
+			},
 			pattern,
 			type,
 			order,
@@ -136,7 +142,8 @@ export default {
 		}
 
 		async function read() {
-			const started = (loading = new AbortController());
+			loading = new AbortController();
+			const started = loading;
 			const current = scan;
 			let drawnAt = 0;
 			const progress = (last) => {

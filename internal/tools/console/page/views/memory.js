@@ -31,7 +31,13 @@ export default {
 		const state = h('span.muted', { role: 'status' });
 		const stop = h(
 			'button',
-			{ type: 'button', onclick: () => (measuring.abort(), (state.textContent += ' Stopped.')) },
+			{
+				type: 'button',
+				onclick: () => {
+					measuring.abort();
+					state.textContent += ' Stopped.';
+				},
+			},
 			'Stop',
 		);
 		const again = h('button', { type: 'button', onclick: () => begin() }, 'Measure again');

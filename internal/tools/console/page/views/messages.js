@@ -51,7 +51,10 @@ class Feed {
 			],
 			{ label: 'Messages', empty: 'No messages yet.' },
 		);
-		const submit = (event) => (event.preventDefault(), this.listen(this.source.value, this.name.value));
+		const submit = (event) => {
+			event.preventDefault();
+			this.listen(this.source.value, this.name.value);
+		};
 		this.el = h(
 			'section.card',
 			h(

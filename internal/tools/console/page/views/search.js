@@ -96,7 +96,12 @@ export default {
 // byName prompts for an index name, which is needed if FT._LIST is denied.
 function byName(ctx) {
 	const input = h('input', { type: 'text', name: 'index', 'aria-label': 'Index', autocomplete: 'off' });
-	const submit = (event) => (event.preventDefault(), input.value && ctx.go('search', input.value));
+	const submit = (event) => {
+		event.preventDefault();
+		if (input.value) {
+			ctx.go('search', input.value);
+		}
+	};
 	return [
 		h('p.muted', `${ctx.app.session.user} may not list the indexes (FT._LIST). Enter the name of an index.`),
 		h('form.tools', { onsubmit: submit }, input, h('button', 'Open')),

@@ -149,7 +149,10 @@ export function queryField(ctx, index, submit) {
 					{
 						role: 'option',
 						id: 'query-suggestion' + i,
-						onmousedown: (event) => (event.preventDefault(), accept(i)),
+						onmousedown: (event) => {
+							event.preventDefault();
+							accept(i);
+						},
 					},
 					h('code', text),
 					h('span.muted', meaning),
@@ -213,7 +216,13 @@ export function queryField(ctx, index, submit) {
 
 	const form = h(
 		'form.query',
-		{ role: 'search', onsubmit: (event) => (event.preventDefault(), submit()) },
+		{
+			role: 'search',
+			onsubmit: (event) => {
+				event.preventDefault();
+				submit();
+			},
+		},
 		h('div.typing', input, list),
 		h('button.primary', 'Search'),
 	);

@@ -108,7 +108,8 @@ export class Search {
 
 	// run shows the results of a query. If similarTo is a key, it shows the matches that are nearest to that document.
 	async run(query, similarTo) {
-		const runToken = (this.running = {});
+		const runToken = {};
+		this.running = runToken;
 		if (this.query.input.value !== query) {
 			this.query.input.value = query;
 		}
@@ -140,7 +141,10 @@ export class Search {
 		while (this.index.indexedShare < 1 && runToken === this.running && !this.ctx.signal.aborted) {
 			await this.ctx.sleep(refreshInterval);
 			if (runToken === this.running && !isInteracting()) {
-				await this.ctx.try(async () => (await this.loadSchema(), await this.show(await this.read(0))));
+				await this.ctx.try(async () => {
+					await this.loadSchema();
+					await this.show(await this.read(0));
+				});
 			}
 		}
 	}

@@ -34,10 +34,15 @@ export function formatJSON(text) {
 				return token;
 			case '[':
 			case '{':
-				return token.length > 1 ? token[0] + token.at(-1) : (depth++, token + line());
+				if (token.length > 1) {
+					return token[0] + token.at(-1);
+				}
+				depth++;
+				return token + line();
 			case ']':
 			case '}':
-				return (depth--, line() + token);
+				depth--;
+				return line() + token;
 			case ',':
 				return token + line();
 			case ':':
@@ -62,7 +67,12 @@ export function jsonTree(value, { name = '', open = true, set } = {}) {
 		};
 		return h('div.json', label, set ? h('button.plain.' + kind, edit, text) : h('span.' + kind, text));
 	}
-	const put = (field) => set && ((inner) => ((value[field] = inner), set(value)));
+	const put = (field) =>
+		set &&
+		((inner) => {
+			value[field] = inner;
+			set(value);
+		});
 	const all = Object.entries(value);
 	const size = Array.isArray(value) ? `[${plural(all.length, 'element')}]` : `{${plural(all.length, 'field')}}`;
 	const inner = h('div');
@@ -77,7 +87,13 @@ export function jsonTree(value, { name = '', open = true, set } = {}) {
 		if (rendered < all.length) {
 			const more = h(
 				'button.plain',
-				{ type: 'button', onclick: () => (more.remove(), renderMore()) },
+				{
+					type: 'button',
+					onclick: () => {
+						more.remove();
+						renderMore();
+					},
+				},
 				'Show more',
 			);
 			inner.append(more);

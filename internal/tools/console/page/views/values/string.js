@@ -128,7 +128,16 @@ function paginate(box, size, page, unit, show) {
 		state.textContent = `${unit}s ${count(begin)} to ${count(Math.min(size, begin + page) - 1)} of ${count(size)}`;
 		content.replaceChildren(...(await show(begin)));
 	}
-	const jump = h('form', { onsubmit: (event) => (event.preventDefault(), go(Number(at.value))) }, at);
+	const jump = h(
+		'form',
+		{
+			onsubmit: (event) => {
+				event.preventDefault();
+				go(Number(at.value));
+			},
+		},
+		at,
+	);
 	box.append(content, h('div.actions', state, size > page && [jump, back, forward]));
 	return go(0);
 }

@@ -99,7 +99,10 @@ export default {
 				? list.show(read('ZRANGEBYSCORE', from, to), all)
 				: list.show(read('ZREVRANGEBYSCORE', to, from), all);
 		};
-		const submit = (event) => (event.preventDefault(), ctx.try(show));
+		const submit = (event) => {
+			event.preventDefault();
+			ctx.try(show);
+		};
 		el.append(
 			h(
 				'form.filter',
