@@ -15,8 +15,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Main runs redis-benchmark with the arguments behind the program's name and returns its exit status. Results go
-// to stdout; what is wrong goes to stderr, as one line as a rule.
+// Main runs redis-benchmark and returns its exit status. args does not include the program name. Results are written to
+// stdout and errors to stderr.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	o, err := parseOptions(args)
 	if err != nil {
@@ -32,7 +32,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return 0
 	}
 	out := &output{w: stdout}
-	b := &bench{opt: o, out: out, err: stderr, data: firstData}
+	b := &bench{opt: o, out: out, err: stderr, data: dataSeed}
 	if !o.csv && !o.json {
 		b.show = newDisplay(stdout)
 	}
@@ -43,7 +43,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// output is where reports go. It remembers that they cannot be written.
+// output is the writer for reports. It records the first write error.
 type output struct {
 	w       io.Writer
 	failure error
@@ -52,32 +52,32 @@ type output struct {
 func (o *output) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	if err != nil && o.failure == nil {
-		o.failure = sayf("Error writing the report: %s", logfile.Strerror(err))
+		o.failure = messagef("Error writing the report: %s", logfile.Strerror(err))
 	}
 	return n, err
 }
 
-// bench is one invocation.
+// bench is the state of one invocation of the program.
 type bench struct {
 	opt     *options
 	out     *output
 	err     io.Writer
-	targets []target // one, or with --compare two
-	show    *display // nil: nothing is shown while a load runs
+	targets []target // one target, or two with --compare
+	show    *display // live progress display; nil if disabled
 	data    dataState
 }
 
-// target is what a load goes to: a server, or a cluster's masters.
+// target is the system under test: one server or the selected nodes of a cluster.
 type target struct {
 	nodes   []*node
 	cluster *cluster
 }
 
-// job is a test with its source.
+// job is a named test and its workload.
 type job struct {
 	title    string
 	dataSize int
-	src      *source
+	src      *workload
 }
 
 func (b *bench) run(stdin io.Reader) error {
@@ -93,22 +93,23 @@ func (b *bench) run(stdin io.Reader) error {
 	if o.stdinArg {
 		last, err := io.ReadAll(stdin)
 		if err != nil {
-			return sayf("Reading from standard input: %v", err)
+			return messagef("Reading from standard input: %v", err)
 		}
 		o.command = append(slices.Clip(o.command), string(last))
 	}
-	jobs, err := b.jobs() // before any connection is made, because it finds what is wrong
+	jobs, err := b.jobs() // validates the workload, so call it before connecting
 	if err != nil {
 		return err
 	}
 	if err := b.checkWrites(jobs); err != nil {
 		return err
 	}
-	if err := b.reachAll(); err != nil {
+	if err := b.connectTargets(); err != nil {
 		return err
 	}
 	if o.keepAlive == 0 {
-		fmt.Fprintln(b.err, "WARNING: Keepalive disabled. You probably need 'echo 1 > /proc/sys/net/ipv4/tcp_tw_reuse' for Linux and "+
+		fmt.Fprintln(b.err, "WARNING: Keepalive disabled. You probably need 'echo 1 > "+
+			"/proc/sys/net/ipv4/tcp_tw_reuse' for Linux and "+
 			"'sudo sysctl -w net.inet.tcp.msl=1000' for Mac OS X in order to use a lot of clients/requests")
 	}
 	if o.idle {
@@ -116,7 +117,7 @@ func (b *bench) run(stdin io.Reader) error {
 	}
 	b.header()
 	for {
-		if err := b.once(jobs); err != nil || !o.loop || b.out.failure != nil {
+		if err := b.runJobs(jobs); err != nil || !o.loop || b.out.failure != nil {
 			return err
 		}
 		if jobs, err = b.jobs(); err != nil {
@@ -135,8 +136,8 @@ func (b *bench) header() {
 	}
 }
 
-// reachAll finds the servers.
-func (b *bench) reachAll() error {
+// connectTargets resolves and probes the servers under test.
+func (b *bench) connectTargets() error {
 	o := b.opt
 	if o.cluster {
 		c, err := o.discover(b.err)
@@ -154,13 +155,13 @@ func (b *bench) reachAll() error {
 	if o.compare != "" {
 		second, err := parseEndpoint(o.compare)
 		if err != nil {
-			return sayf("Invalid value \"%s\" of --compare: HOST:PORT or the path of a socket is needed", o.compare)
+			return messagef("Invalid value \"%s\" of --compare: HOST:PORT or the path of a socket is needed", o.compare)
 		}
 		ends = append(ends, second)
 	}
 	for _, e := range ends {
 		n := &node{endpoint: e}
-		if err := o.reach(n); err != nil {
+		if err := o.probe(n); err != nil {
 			return err
 		}
 		if !n.configured {
@@ -192,20 +193,20 @@ func (b *bench) listNodes(c *cluster) {
 	fmt.Fprintln(w)
 }
 
-// idle opens connections and keeps them until the process is ended or the server ends one.
+// idle implements -I. It holds connections open until the process is killed or the server closes one.
 func (b *bench) idle() error {
 	o, t := b.opt, b.targets[0]
 	fmt.Fprintf(b.out, "Creating %d idle connections and waiting forever (Ctrl+C when done)\n", o.clients)
 	if b.show != nil {
 		b.show.idle = true
 	}
-	src := &source{commands: []command{{args: []string{"PING"}}}, pipeline: o.pipeline}
+	src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: o.pipeline}
 	_, err := newLoad(o, src, t.nodes, t.cluster, span{}).run(b.show)
 	return err
 }
 
-// once runs all tests once.
-func (b *bench) once(jobs []job) (err error) {
+// runJobs runs each test once.
+func (b *bench) runJobs(jobs []job) (err error) {
 	for _, j := range jobs {
 		if b.show != nil {
 			b.show.title = j.title
@@ -247,8 +248,8 @@ func (b *bench) load(j *job, t target, s span) (*result, error) {
 	return r, nil
 }
 
-// compare drives both servers in turns, each round in the opposite order, so that what changes on the machine
-// meanwhile touches both alike.
+// compare benchmarks both servers alternately. The order is reversed in each round, so that drift in the machine's
+// performance affects both equally.
 func (b *bench) compare(j *job) error {
 	rounds := min(int64(b.opt.rounds), b.opt.requests)
 	var sums [2]*result
@@ -274,7 +275,7 @@ func (b *bench) compare(j *job) error {
 	return nil
 }
 
-// jobs returns what is to be run in one turn of the loop (-l).
+// jobs returns the tests for one iteration of the -l loop.
 func (b *bench) jobs() ([]job, error) {
 	o := b.opt
 	tag := ""
@@ -284,7 +285,7 @@ func (b *bench) jobs() ([]job, error) {
 	all := suite(tag, o.random)
 	switch {
 	case len(o.command) > 0:
-		j, err := b.ownCommand()
+		j, err := b.customJob()
 		if err != nil {
 			return nil, err
 		}
@@ -300,14 +301,14 @@ func (b *bench) jobs() ([]job, error) {
 			commands = append(commands, c)
 		}
 		b.checkTags(commands)
-		src := b.source(commands, b.data.fill(o.dataSize))
+		src := b.newWorkload(commands, b.data.fill(o.dataSize))
 		src.mixed = true
 		return []job{{"MIX " + strings.Join(o.mix, " "), o.dataSize, src}}, nil
 	}
-	tests, unknown := selected(all, o.tests)
+	tests, unknown := selectTests(all, o.tests)
 	for _, u := range unknown {
 		if len(tests) == 0 {
-			return nil, sayf("There is no test named \"%s\"", u)
+			return nil, messagef("There is no test named \"%s\"", u)
 		}
 		b.warnOnce(fmt.Sprintf("There is no test named \"%s\"", u))
 	}
@@ -317,12 +318,12 @@ func (b *bench) jobs() ([]job, error) {
 	value := b.data.fill(o.dataSize)
 	var jobs []job
 	for _, t := range tests {
-		jobs = append(jobs, job{t.title, o.dataSize, b.source([]command{{args: t.args, inline: t.inline}}, value)})
+		jobs = append(jobs, job{t.title, o.dataSize, b.newWorkload([]command{{args: t.args, inline: t.inline}}, value)})
 	}
 	return jobs, nil
 }
 
-// warnOnce prints a warning unless it was printed before: each turn of the loop finds it again.
+// warnOnce prints a warning only the first time, because each -l iteration would repeat it.
 func (b *bench) warnOnce(text string) {
 	text = "WARNING: " + text
 	if !slices.Contains(b.opt.warnings, text) {
@@ -331,8 +332,9 @@ func (b *bench) warnOnce(text string) {
 	}
 }
 
-// ownCommand is the command of the command line, or the sequence of them, as a test. Its payload is the whole request.
-func (b *bench) ownCommand() (job, error) {
+// customJob builds a job from the command or command sequence on the command line. The reported payload size is the
+// size of the whole request.
+func (b *bench) customJob() (job, error) {
 	o := b.opt
 	title := o.command
 	if o.stdinArg {
@@ -343,20 +345,20 @@ func (b *bench) ownCommand() (job, error) {
 	if err != nil {
 		return j, err
 	}
-	var value []byte // without -d __data__ is what it is in Redis: eight letters
+	var value []byte // without -d, __data__ is sent literally, as in Redis
 	if o.sized {
 		value = b.data.fill(o.dataSize)
 	}
-	j.src = b.source([]command{own}, value)
+	j.src = b.newWorkload([]command{own}, value)
 	for _, line := range own.lines() {
 		j.dataSize += len(resp.AppendCommandArgs(nil, j.src.expand(line, "")))
 	}
 	return j, nil
 }
 
-func (b *bench) source(commands []command, value []byte) *source {
+func (b *bench) newWorkload(commands []command, value []byte) *workload {
 	o := b.opt
-	s := &source{
+	s := &workload{
 		commands: commands, pipeline: o.pipeline, random: o.random, keys: o.keys,
 		data: value, dataMin: len(value),
 	}
@@ -372,7 +374,7 @@ func (b *bench) source(commands []command, value []byte) *source {
 	return s
 }
 
-// checkTags warns of keys that would go to a wrong node.
+// checkTags warns about keys without {tag}, which would be sent to the wrong cluster node.
 func (b *bench) checkTags(commands []command) {
 	if !b.opt.cluster {
 		return
@@ -384,15 +386,15 @@ func (b *bench) checkTags(commands []command) {
 	}
 }
 
-// checkWrites refuses writes that would go to replicas: these reply with an error that names their master, and the
-// figures would tell about errors.
+// checkWrites rejects write commands when the load includes replicas. Replicas answer writes with a redirection error,
+// so the results would be meaningless.
 func (b *bench) checkWrites(jobs []job) error {
 	if b.opt.roles == mastersOnly || b.opt.idle {
 		return nil
 	}
 	for _, j := range jobs {
 		if name := j.src.firstWrite(); name != "" {
-			return sayf("--rfr sends to replicas, which take no writes such as %s: give a command that reads, "+
+			return messagef("--rfr sends to replicas, which take no writes such as %s: give a command that reads, "+
 				"or tests that do with -t", name)
 		}
 	}
@@ -406,7 +408,7 @@ func (b *bench) checkKeys(line []string) {
 	}
 	row := cmdtable.Lookup(argv[0])
 	if row == nil || !row.Accepts(argv) {
-		return // the server will say so
+		return // the server will reject the command
 	}
 	for _, k := range row.RoutingKeys(argv, nil) {
 		if key := line[k.Pos]; !strings.Contains(key, slotTag) {

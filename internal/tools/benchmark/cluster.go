@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// roles says which nodes of a cluster get the load.
+// roles selects the cluster nodes that receive the load.
 type roles int
 
 const (
@@ -22,10 +22,10 @@ const (
 	allRoles
 )
 
-// String is what a report calls one of these nodes.
+// String returns the name used for such a node in reports.
 func (r roles) String() string { return [...]string{"master", "replica", "node"}[r] }
 
-// choose picks the nodes of an entry of CLUSTER SLOTS, whose first one is the master.
+// choose returns the selected nodes of a CLUSTER SLOTS entry. nodes[0] is the master.
 func (r roles) choose(nodes []remote.SlotNode) []remote.SlotNode {
 	switch r {
 	case mastersOnly:
@@ -36,18 +36,18 @@ func (r roles) choose(nodes []remote.SlotNode) []remote.SlotNode {
 	return nodes
 }
 
-// cluster is the nodes of a Redis cluster that get the load, masters as a rule, and which slots they have. Each
-// connection is tied to one node; keys carry a hash tag that leads to one of its slots.
+// cluster holds the cluster nodes that receive the load, by default the masters. Each connection is bound to one node,
+// and its keys carry a hash tag that maps to one of that node's slots.
 type cluster struct {
 	opt   *options
 	nodes []*node
 	warn  io.Writer
 
-	mu      sync.Mutex    // guards refetching, and the nodes' tags
-	version atomic.Uint64 // counts changes of slots
+	mu      sync.Mutex    // guards refetch and the nodes' tags
+	version atomic.Uint64 // incremented when the slot map changes
 }
 
-// tagOf is what replaces {tag} in keys that must go to slot: always five bytes.
+// tagOf returns the replacement for {tag} that maps a key to slot. The result is always five bytes long.
 func tagOf(slot int) string {
 	tag := "{" + crc.SlotTag(slot) + "}"
 	return tag + strings.Repeat("}", len(slotTag)-len(tag))
@@ -60,7 +60,7 @@ type slotRange struct {
 	at          endpoint
 }
 
-// fetchSlots asks a node for the slots of all nodes that get the load.
+// fetchSlots queries a node for the slot ranges of all nodes with a selected role.
 func (o *options) fetchSlots(from endpoint) ([]slotRange, error) {
 	l, err := o.dial(from)
 	if err != nil {
@@ -69,19 +69,21 @@ func (o *options) fetchSlots(from endpoint) ([]slotRange, error) {
 	defer l.Close()
 	v, err := l.do("CLUSTER", "SLOTS")
 	if err != nil {
-		return nil, sayf("Failed to fetch cluster configuration from %s: %v", from, err)
+		return nil, messagef("Failed to fetch cluster configuration from %s: %v", from, err)
 	}
 	if v.IsError() {
-		return nil, sayf("Cluster node %s replied with error:\n%s\nFailed to fetch cluster configuration from %s", from, v.Str, from)
+		return nil, messagef("Cluster node %s replied with error:\n%s\nFailed to fetch cluster configuration from %s",
+			from, v.Str, from)
 	}
 	ranges, err := readSlots(v, from, o.roles)
 	if err != nil {
-		return nil, sayf("Failed to fetch cluster configuration from %s: %v", from, err)
+		return nil, messagef("Failed to fetch cluster configuration from %s: %v", from, err)
 	}
 	return ranges, nil
 }
 
-// readSlots parses a reply to CLUSTER SLOTS and returns one slotRange for each range and each node with a selected role.
+// readSlots parses a reply to CLUSTER SLOTS and returns one slotRange for each range and each node with a selected
+// role.
 func readSlots(v resp.Value, from endpoint, which roles) (ranges []slotRange, err error) {
 	entries, err := remote.ParseSlots(v, from.host)
 	if err != nil {
@@ -99,7 +101,7 @@ func readSlots(v resp.Value, from endpoint, which roles) (ranges []slotRange, er
 	return ranges, nil
 }
 
-// discover learns the nodes of a cluster that get the load.
+// discover finds and probes the cluster nodes that receive the load.
 func (o *options) discover(warn io.Writer) (*cluster, error) {
 	ranges, err := o.fetchSlots(o.endpoint)
 	if err != nil {
@@ -114,17 +116,17 @@ func (o *options) discover(warn io.Writer) (*cluster, error) {
 		}
 	}
 	if len(c.nodes) == 0 || len(c.nodes) == 1 && o.roles != replicasOnly {
-		return nil, sayf("Invalid cluster: %d node(s).", len(c.nodes))
+		return nil, messagef("Invalid cluster: %d node(s).", len(c.nodes))
 	}
 	for _, n := range c.nodes {
-		if err := o.reach(n); err != nil {
+		if err := o.probe(n); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
 }
 
-// nodeFor returns the node that connection number i of a thread goes to.
+// nodeFor returns the node for connection i, which runs on the given thread.
 func (l *load) nodeFor(i, thread int) *node {
 	if l.cluster != nil && max(1, l.opt.threads) >= len(l.nodes) {
 		return l.nodes[thread%len(l.nodes)]
@@ -132,19 +134,20 @@ func (l *load) nodeFor(i, thread int) *node {
 	return l.nodes[i%len(l.nodes)]
 }
 
-// redirected handles an error reply of node n to a connection that has the slots of version *seen.
-func (c *cluster) redirected(n *node, seen *uint64, text string) error {
+// handleRedirect handles an error reply from node n. *seen is the slot map version that the connection uses. MOVED, ASK
+// and CLUSTERDOWN refresh the slot map; any other error is fatal.
+func (c *cluster) handleRedirect(n *node, seen *uint64, text string) error {
 	down := strings.HasPrefix(text, "CLUSTERDOWN")
 	if !down && !strings.HasPrefix(text, "MOVED") && !strings.HasPrefix(text, "ASK") {
-		return sayf("Error from server %s: %s", n.endpoint, text)
+		return messagef("Error from server %s: %s", n.endpoint, text)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if current := c.version.Load(); *seen != current {
-		return nil // another connection has brought the news; the next batch takes it up
+		return nil // another connection has refreshed the slot map; the next batch uses it
 	}
 	if down {
-		// A cluster recovers by itself as a rule, so it is given a moment.
+		// A cluster usually recovers by itself, so wait briefly.
 		fmt.Fprintf(c.warn, "Error from server %s: %s.\n", n.endpoint, text)
 		time.Sleep(time.Second)
 	}
@@ -152,12 +155,12 @@ func (c *cluster) redirected(n *node, seen *uint64, text string) error {
 	return c.refetch()
 }
 
-// refetch brings the tags of all nodes up to date. The caller has c.mu.
+// refetch updates the hash tags of all nodes. The caller must hold c.mu.
 func (c *cluster) refetch() error {
 	const failed = "Failed to update cluster slots configuration"
 	ranges, err := c.opt.fetchSlots(c.nodes[0].endpoint)
 	if err != nil {
-		return sayf("%s: %v", failed, err)
+		return messagef("%s: %v", failed, err)
 	}
 	tags := map[string]string{}
 	for _, r := range ranges {
@@ -167,31 +170,32 @@ func (c *cluster) refetch() error {
 	}
 	for _, n := range c.nodes {
 		if tags[n.id] == "" {
-			return sayf("%s: node %s has no slots any more", failed, n.endpoint)
+			return messagef("%s: node %s has no slots any more", failed, n.endpoint)
 		}
 		n.tag = tags[n.id]
 		delete(tags, n.id)
 	}
 	for id := range tags {
-		return sayf("%s: could not find node with ID %s in current configuration.", failed, id)
+		return messagef("%s: could not find node with ID %s in current configuration.", failed, id)
 	}
 	c.version.Add(1)
 	return nil
 }
 
-// refresh returns a feeder with the current tag of the node if the slots have changed since version *seen.
-func (c *cluster) refresh(f *feeder, n *node, seen *uint64) *feeder {
+// refresh returns a new generator with the node's current tag if the slot map has changed since version *seen.
+// Otherwise it returns f.
+func (c *cluster) refresh(f *generator, n *node, seen *uint64) *generator {
 	if c == nil || c.version.Load() == *seen {
 		return f
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*seen = c.version.Load()
-	return f.src.feeder(n.tag)
+	return f.src.newGenerator(n.tag)
 }
 
-// hasTag reports whether any key of the load carries a hash tag.
-func (s *source) hasTag() bool {
+// hasTag reports whether any command of the workload contains {tag}.
+func (s *workload) hasTag() bool {
 	for _, c := range s.commands {
 		for _, line := range c.lines() {
 			if strings.Contains(strings.Join(line, " "), slotTag) {

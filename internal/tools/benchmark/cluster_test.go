@@ -133,7 +133,7 @@ func testMoved(t *testing.T, nodes [2]*oracletest.Server, port string) {
 				t.Fatal(r)
 			}
 		}
-		src := &source{commands: []command{{args: []string{"INCR", "moved" + fmt.Sprint(i) + ":{tag}"}}}, pipeline: 2}
+		src := &workload{commands: []command{{args: []string{"INCR", "moved" + fmt.Sprint(i) + ":{tag}"}}}, pipeline: 2}
 		r, err := newLoad(o, src, c.nodes, c, o.span).run(nil)
 		if err != nil || r.finished != 20000 {
 			t.Fatalf("portable %v: %v %v", portable, r, err)

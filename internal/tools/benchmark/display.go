@@ -13,14 +13,14 @@ const displayEvery = 250 * time.Millisecond
 
 // display shows the progress of a load on one line of a terminal.
 type display struct {
-	out   io.Writer
-	title string
-	idle  bool
-	width int        // of what the line shows now
-	room  func() int // columns that a line may take; a longer one would wrap, and stay
+	out      io.Writer
+	title    string
+	idle     bool
+	width    int        // length of the text currently displayed
+	maxWidth func() int // returns the maximum line length; a wrapped line could not be erased
 }
 
-// newDisplay returns nil, which shows nothing, unless out is a terminal.
+// newDisplay returns a display for out, or nil if out is not a terminal. A nil display shows nothing.
 func newDisplay(out io.Writer) *display {
 	f, ok := out.(*os.File)
 	if !ok {
@@ -29,7 +29,7 @@ func newDisplay(out io.Writer) *display {
 	if st, err := f.Stat(); err != nil || st.Mode()&os.ModeCharDevice == 0 {
 		return nil
 	}
-	return &display{out: out, room: func() int {
+	return &display{out: out, maxWidth: func() int {
 		width, _, err := term.GetSize(int(f.Fd()))
 		if err != nil || width == 0 {
 			width = 80
@@ -38,7 +38,7 @@ func newDisplay(out io.Writer) *display {
 	}}
 }
 
-// start shows l from now on until the function it returns is called.
+// start displays the progress of l until the returned function is called.
 func (d *display) start(l *load) (ended func()) {
 	if d == nil {
 		return func() {}
@@ -67,7 +67,7 @@ func (d *display) start(l *load) (ended func()) {
 	}
 }
 
-// progress is how far a load has come.
+// progress is a snapshot of a running load's counters.
 type progress struct {
 	at       time.Duration
 	finished int64
@@ -77,7 +77,7 @@ type progress struct {
 
 func (l *load) progress() progress {
 	p := progress{at: time.Duration(l.now() - l.began), live: l.live.Load()}
-	for _, n := range l.lanes {
+	for _, n := range l.workers {
 		p.finished += n.finished.Load()
 		p.sumUs += n.sumUs.Load()
 	}
@@ -92,12 +92,12 @@ func (d *display) show(now, last progress) {
 	since := progress{at: now.at - last.at, finished: now.finished - last.finished, sumUs: now.sumUs - last.sumUs}
 	figures := fmt.Sprintf(": rps=%.1f (overall: %.1f) avg_msec=%.3f (overall: %.3f)",
 		since.perSecond(), now.perSecond(), since.avgMs(), now.avgMs())
-	room := d.room()
-	d.print(cut(cut(d.title, room-len(figures))+figures, room))
+	width := d.maxWidth()
+	d.print(truncate(truncate(d.title, width-len(figures))+figures, width))
 }
 
-// cut returns the first n characters of s.
-func cut(s string, n int) string {
+// truncate returns the first n characters of s.
+func truncate(s string, n int) string {
 	runes := []rune(s)
 	return string(runes[:max(0, min(n, len(runes)))])
 }
@@ -106,7 +106,7 @@ func (p progress) perSecond() float64 { return float64(p.finished) / p.at.Second
 
 func (p progress) avgMs() float64 { return float64(p.sumUs) / float64(max(1, p.finished)) / 1000 }
 
-// print replaces the line.
+// print replaces the displayed line.
 func (d *display) print(text string) {
 	fmt.Fprintf(d.out, "%*s\r%s\r", d.width, "", text)
 	d.width = len(text)

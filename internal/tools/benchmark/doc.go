@@ -1,47 +1,47 @@
-// Package benchmark is the body of redis-benchmark: it sends commands as fast as a server answers them, or at a fixed
-// rate, and reports throughput and latencies.
+// Package benchmark implements redis-benchmark, a load generator. It sends commands as fast as the server replies
+// (closed loop) or at a fixed rate (open loop), and reports throughput and latency.
 //
-//	parseOptions ─▶ bench ─▶ jobs: one per test (suite.go), own command or mix
-//	                  │        └─ source: commands, keys, values
+//	parseOptions ─▶ bench ─▶ jobs: one per built-in test (suite.go), custom command or mix
+//	                  │        └─ workload: commands, keys, values
 //	                  └─▶ load: one run of one job against one server or cluster
-//	                        ├─ lane 1   histogram, counters ◀─ loop ◀─▶ connections
-//	                        ├─ lane 2                      ◀─ loop ◀─▶ connections        display
+//	                        ├─ worker 1  histogram, counters ◀─ loop ◀─▶ connections
+//	                        ├─ worker 2                      ◀─ loop ◀─▶ connections      display
 //	                        └─ ...                                                 (reads the counters)
 //	                                  └──── merged ────▶ result ─▶ report
 //
 // # Batches
 //
-// A connection claims a batch of -P requests from the load's counter, sends it in one piece, and claims the next one
-// when all replies have come. So the number of requests is rounded up to whole batches, as in redis-benchmark, and
-// connections need no signal to stop: a claim fails, and the connection rests.
+// A connection claims a batch of -P requests from a shared counter, sends it in one write, and claims the next batch
+// when all replies have arrived. The number of requests is therefore rounded up to whole batches, as in Redis. A
+// connection stops when a claim fails, so no stop signal is needed.
 //
-// What a batch consists of never changes in most tests, apart from the twelve digits of __rand_int__. So a feeder
-// keeps the encoded batch and writes digits over it; without random keys all connections send from the same memory.
-// Only mixed loads and ranges of value sizes put each request together anew.
+// In most tests, only the twelve digits of __rand_int__ differ between batches. A generator keeps the encoded batch and
+// overwrites those digits in place; without random keys, all connections share one buffer. Only mixed workloads and
+// variable value sizes require encoding each request.
 //
-// # Engines
+// # I/O engines
 //
-// On Linux a lane is a thread with its own epoll set. Descriptors are edge-triggered and registered once; a batch costs
-// one write and one read, while redis-benchmark changes its epoll set four times in between. Reads, writes and short
-// waits are raw system calls, without the scheduler's entry and exit. Replies are counted, not built (replies.go).
-// Elsewhere, and for TLS, each connection is a goroutine (streams.go).
+// On Linux, each worker is a thread with its own epoll set. Descriptors are edge-triggered and registered once, so a
+// batch costs one write and one read, whereas Redis's tool also modifies its epoll set four times. Reads, writes and
+// short waits are raw system calls that bypass the Go scheduler. Replies are counted without being decoded
+// (replies.go). On other systems, and with TLS, each connection has a goroutine (engine_net.go).
 //
 // # Latency
 //
-// Latency is the time from before a batch's write to the first readable byte of its replies, the same for all requests
-// of the batch, in an HdrHistogram of redis-benchmark's bounds: so figures are comparable, down to the 8 us steps.
+// Latency is measured from just before a batch is written until the first byte of its replies is readable, and applies
+// to all requests of the batch. It is recorded in an HdrHistogram with the same bounds as in Redis, so results are
+// comparable down to the 8 µs resolution.
 //
-// At a fixed rate (--rate) batch k is due k intervals after the start, whatever happened to those before it. A
-// connection that gets its turn late sends at once, and the latency counts from when the batch was due. So a server
-// that stalls for a second is seen by all requests of that second, not by the few that were under way (which is called
-// coordinated omission).
+// The fixed-rate mode (--rate) avoids coordinated omission. Batch k is due k intervals after the start, regardless of
+// earlier batches. A late batch is sent immediately, and its latency is measured from its due time. A one-second server
+// stall therefore shows in all requests of that second, not only in those that were in flight.
 //
-// # Differences from redis-benchmark
+// # Differences from Redis
 //
-// They are listed for users in docs/redis-benchmark.md. The main ones: the live line appears on terminals only, what is
-// wrong is one line without the list of options, numbers must be numbers, and a run with --threads ends when
-// the last reply comes, not at the next quarter of a second.
+// docs/redis-benchmark.md has the full list. The main differences are: the progress line appears only on terminals, a
+// usage error prints one line instead of the help text, numeric options are validated, and a run with --threads ends at
+// the last reply instead of at the next 250 ms tick.
 //
-// Sources: redis-benchmark 7.0.15 on the command line; redis@7.0 src/redis-benchmark.c; HdrHistogram's
-// iteration by percentiles and by linear steps.
+// Sources: the behavior of redis-benchmark 7.0.15; Redis 7.0 src/redis-benchmark.c; HdrHistogram's percentile and
+// linear iterators.
 package benchmark

@@ -3,4 +3,4 @@
 package benchmark
 
 // newEngine returns the engine for the load.
-func newEngine(l *load) (engine, error) { return newStreams(l), nil }
+func newEngine(l *load) (engine, error) { return newNetEngine(l), nil }

@@ -93,7 +93,7 @@ func invoke(portable bool, args ...string) (status int, out, bad string) {
 	}
 	o.portable = portable
 	var stdout, stderr bytes.Buffer
-	b := &bench{opt: o, out: &output{w: &stdout}, err: &stderr, data: firstData}
+	b := &bench{opt: o, out: &output{w: &stdout}, err: &stderr, data: dataSeed}
 	if err := b.run(strings.NewReader("")); err != nil {
 		return 1, stdout.String(), stderr.String() + err.Error()
 	}
@@ -173,8 +173,8 @@ func TestServerMisbehaves(t *testing.T) {
 			{"vanishes", func(n int, _ []string, out *resp.Writer) bool { out.OK(); return n < 5 }, "Error: Server closed the connection"},
 			{"refuses", func(n int, _ []string, out *resp.Writer) bool { out.Error("ERR no"); return true }, "Error from server: ERR no"},
 			{"garbage", func(n int, _ []string, out *resp.Writer) bool { out.Buf = []byte("HTTP/1.1 200 OK\r\n"); return true },
-				string(errGarbage)},
-			{"talks too much", func(n int, _ []string, out *resp.Writer) bool { out.OK(); out.OK(); return true }, string(errSurplus)},
+				string(errProtocol)},
+			{"talks too much", func(n int, _ []string, out *resp.Writer) bool { out.OK(); out.OK(); return true }, string(errExtraReply)},
 		} {
 			s := serve(t, c.answer)
 			status, out, bad := invoke(portable, strings.Fields("-q -n 1000 -c 3 -s "+s.socket+" GET k")...)
@@ -226,7 +226,7 @@ func TestRateCountsWaiting(t *testing.T) {
 			t.Fatal(err)
 		}
 		o.portable = portable
-		src := &source{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
+		src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
 		s := serve(t, func(n int, _ []string, out *resp.Writer) bool {
 			for start := time.Now(); n == 1 && time.Since(start) < 20*time.Millisecond; { // until the 200th is due
 			}
@@ -254,7 +254,7 @@ func TestSpans(t *testing.T) {
 				t.Fatal(err)
 			}
 			o.portable, o.endpoint = portable, endpoint{socket: s.socket}
-			src := &source{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
+			src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
 			finished, length := int64(0), 50*time.Millisecond
 			for ; finished == 0; length *= 2 { // on a busy machine nothing may be done in a short time
 				r, err := newLoad(o, src, []*node{{endpoint: o.endpoint}}, nil, span{time: length}).run(nil)
@@ -301,19 +301,19 @@ func TestMixReportsEachCommand(t *testing.T) {
 
 func TestDisplay(t *testing.T) {
 	var out bytes.Buffer
-	d := &display{out: &out, title: "GET", room: func() int { return 79 }}
+	d := &display{out: &out, title: "GET", maxWidth: func() int { return 79 }}
 	d.show(progress{at: 5e8, finished: 1000, sumUs: 500_000}, progress{at: 25e7, finished: 250, sumUs: 125_000})
 	d.print("")
 	want := "GET: rps=3000.0 (overall: 2000.0) avg_msec=0.500 (overall: 0.500)"
 	if got := out.String(); got != "\r"+want+"\r"+strings.Repeat(" ", len(want))+"\r\r" {
 		t.Errorf("%q", got)
 	}
-	for room, want := range map[int]string{67: "MIX 3: rps=3000.0 (overall: 2000.0) avg_msec=0.500 (overall: 0.500)", 20: ": rps=3000.0 (overal"} {
+	for width, want := range map[int]string{67: "MIX 3: rps=3000.0 (overall: 2000.0) avg_msec=0.500 (overall: 0.500)", 20: ": rps=3000.0 (overal"} {
 		out.Reset()
-		d = &display{out: &out, title: "MIX 3:get 1:set", room: func() int { return room }}
+		d = &display{out: &out, title: "MIX 3:get 1:set", maxWidth: func() int { return width }}
 		d.show(progress{at: 5e8, finished: 1000, sumUs: 500_000}, progress{at: 25e7, finished: 250, sumUs: 125_000})
 		if got := strings.Trim(out.String(), "\r"); got != want {
-			t.Errorf("with room for %d: %q", room, got)
+			t.Errorf("with room for %d: %q", width, got)
 		}
 	}
 	if newDisplay(&out) != nil {

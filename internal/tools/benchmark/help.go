@@ -1,6 +1,6 @@
 package benchmark
 
-// help is what --help prints.
+// help is the text that --help prints.
 const help = `Usage: redis-benchmark [OPTIONS] [COMMAND ARGS...]
        redis-benchmark [OPTIONS] [N] COMMAND ARGS... ';' [N] COMMAND ARGS... ...
 

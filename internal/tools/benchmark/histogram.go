@@ -7,8 +7,8 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Bounds of latencies in microseconds, redis-benchmark's. The lower one makes the finest bucket 8 us wide. Longer
-// latencies count as the longest; at a fixed rate, where waiting counts, an hour is the longest.
+// Latency bounds in microseconds, the same as in Redis. The lower bound makes the finest bucket 8 µs wide, and longer
+// latencies are clamped to the upper bound. With --rate, latency includes queuing time, so the upper bound is an hour.
 const (
 	shortestUs    = 10
 	longestUs     = 3_000_000
@@ -17,14 +17,14 @@ const (
 
 func newHistogram(o *options) *hdr.Histogram {
 	longest := int64(longestUs)
-	if o.rate > 0 && !o.limited {
+	if o.rate > 0 && !o.rateIsLimit {
 		longest = longestRateUs
 	}
 	return hdr.New(shortestUs, longest, o.precision)
 }
 
-// buckets returns all buckets that h has, the empty ones behind the last value and behind the longest latency too:
-// a power of two ends them.
+// buckets returns all buckets of h, including the empty ones after the largest value, up to the power of two that
+// covers the upper bound.
 func buckets(h *hdr.Histogram) []hdr.Bar {
 	all := hdr.New(h.LowestTrackableValue(), h.HighestTrackableValue(), int(h.SignificantFigures()))
 	for v := int64(1); all.RecordValue(v) == nil; {
@@ -40,14 +40,14 @@ func buckets(h *hdr.Histogram) []hdr.Bar {
 	return bars
 }
 
-// row is one line of a distribution: so many values, and so many percent of them, are at most this long.
+// row is one line of a cumulative distribution: Count values, or Percent percent, are at most Msec milliseconds.
 type row struct {
 	Percent float64 `json:"percent"`
 	Msec    float64 `json:"msec"`
 	Count   int64   `json:"count"`
 }
 
-// rows gathers lines and leaves out lines without new requests.
+// rows collects the lines of a distribution, skipping lines that add no requests.
 type rows struct {
 	list     []row
 	previous int64
@@ -61,7 +61,7 @@ func (r *rows) add(percent float64, us, count int64) {
 	r.previous = count
 }
 
-// percentileRows steps towards 100 % by half the rest each time: 0, 50, 75, 87.5 ...
+// percentileRows returns the distribution at percentiles that halve the distance to 100%: 0, 50, 75, 87.5, ...
 func percentileRows(bars []hdr.Bar, total int64) []row {
 	r := rows{previous: -1, total: total}
 	count, target := int64(0), 0.0
@@ -80,8 +80,8 @@ func percentileRows(bars []hdr.Bar, total int64) []row {
 	return r.list
 }
 
-// linearRows steps by a tenth of a millisecond, and by whole ones after two. A line stands for the bucket that its
-// step falls into, so its time is that bucket's end.
+// linearRows returns the distribution in steps of 0.1 ms, and of 1 ms above 2 ms. Each line reports the upper bound of
+// the bucket that contains its step.
 func linearRows(bars []hdr.Bar, total int64) []row {
 	const fine, coarse, fineUntil = 100, 1000, 2000
 	r := rows{previous: -1, total: total}
@@ -116,7 +116,7 @@ func bucketStart(bars []hdr.Bar, v int64) int64 {
 	return bars[i].From
 }
 
-// summary is the latencies of a load in milliseconds.
+// summary holds latency statistics in milliseconds.
 type summary struct {
 	Avg  float64 `json:"avg"`
 	Min  float64 `json:"min"`

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// shape is how random keys are spread over the key space.
+// shape is the kind of probability distribution of random keys.
 type shape uint8
 
 const (
@@ -18,21 +18,22 @@ const (
 )
 
 const (
-	defaultTheta = 0.99 // of a Zipf distribution, the usual value of key-value benchmarks
-	defaultSigma = 0.1  // of a normal distribution, as a share of the key space
+	defaultTheta = 0.99 // Zipf exponent; the usual value in key-value benchmarks
+	defaultSigma = 0.1  // standard deviation, as a fraction of the key space
 )
 
-// distribution describes random keys: 0 to space-1. Zipf's most frequent key is 0, the normal one's is in the middle.
+// distribution generates key numbers from 0 to space-1. The most frequent key is 0 for Zipf, and the middle key for the
+// normal distribution.
 type distribution struct {
 	shape shape
-	space uint64  // 0: every key is 0
+	space uint64  // if 0, every key is 0
 	param float64 // theta or sigma
 
 	// Constants of the method of Gray et al. ("Quickly generating billion-record synthetic databases", 1994).
-	zetaN, alpha, eta, second float64 // second: where the share of key 1 ends
+	zetaN, alpha, eta, second float64 // second is the cumulative weight of keys 0 and 1
 }
 
-// parseShape reads uniform, zipf, zipf:theta, gaussian or gaussian:sigma.
+// parseShape parses uniform, zipf, zipf:theta, gaussian or gaussian:sigma.
 func parseShape(text string) (d distribution, err error) {
 	name, param, given := strings.Cut(text, ":")
 	switch name {
@@ -55,8 +56,8 @@ func parseShape(text string) (d distribution, err error) {
 	return d, nil
 }
 
-// over returns d over space keys.
-func (d distribution) over(space uint64) distribution {
+// withSpace returns a copy of d prepared for the given number of keys.
+func (d distribution) withSpace(space uint64) distribution {
 	d.space = space
 	if d.shape == zipf && space > 0 {
 		d.zetaN = zeta(space, d.param)
@@ -67,8 +68,8 @@ func (d distribution) over(space uint64) distribution {
 	return d
 }
 
-// zeta is the sum of i^-theta for i from 1 to n. Beyond the first terms it is replaced by the integral, whose error
-// is far below what a sample can show.
+// zeta returns the sum of i^-theta for i from 1 to n. After the first 10,000 terms it uses an integral approximation,
+// whose error is far below the sampling error.
 func zeta(n uint64, theta float64) (sum float64) {
 	const exact = 10_000
 	for i := uint64(1); i <= min(n, exact); i++ {

@@ -29,7 +29,7 @@ func TestShapes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d = d.over(space)
+		d = d.withSpace(space)
 		rng, seen := seeded(), [space]int{}
 		for range draws {
 			seen[d.draw(rng)]++
@@ -73,7 +73,7 @@ func TestShapesStayInSmallSpaces(t *testing.T) {
 	for _, name := range []string{"uniform", "zipf", "gaussian"} {
 		for _, space := range []uint64{0, 1, 2, 3} {
 			d, _ := parseShape(name)
-			d = d.over(space)
+			d = d.withSpace(space)
 			for rng, i := seeded(), 0; i < 1000; i++ {
 				if k := d.draw(rng); k >= max(1, space) {
 					t.Fatalf("%s of %d keys: %d", name, space, k)

@@ -15,81 +15,83 @@ import (
 // load is one run of one test against one server or cluster.
 type load struct {
 	opt     *options
-	src     *source
+	src     *workload
 	nodes   []*node
-	cluster *cluster // nil outside clusters
+	cluster *cluster // nil outside cluster mode
 	span    span
 
-	interval float64 // nanoseconds between two batches at a given rate; 0 without one
-	epoch    time.Time
-	issued   atomic.Int64 // batches that were claimed
-	free     atomic.Int64 // when --rps allows the next one, on the load's clock
-	lanes    []*lane
-	began    int64 // when the load started, on the load's clock; written before the lanes run
-	live     atomic.Int64
+	interval      float64 // nanoseconds between batches; 0 without a rate
+	epoch         time.Time
+	issued        atomic.Int64 // number of claimed batches
+	nextAllowedAt atomic.Int64 // earliest time at which --rps allows the next batch, on the load's clock
+	workers       []*worker
+	began         int64 // start time on the load's clock; written before the workers run
+	live          atomic.Int64
 
 	stop    atomic.Bool
-	failure atomic.Pointer[error] // the first one
+	failure atomic.Pointer[error] // the first error
 }
 
-// span is how long a load goes on: for so many requests or, unless it is 0, for so much time.
+// span is the length of a load: a duration, or a number of requests if the duration is 0.
 type span struct {
 	requests int64
 	time     time.Duration
 }
 
-// lane is what one event loop counts. Its loop alone writes to it; the display reads the atomic fields meanwhile.
-type lane struct {
+// worker holds the statistics of one event loop. Only that loop writes to it; the display reads the atomic fields
+// concurrently.
+type worker struct {
 	load *load
 	rng  *rand.Rand
 
-	mu       sync.Mutex // only where the connections of a lane are goroutines
+	mu       sync.Mutex // used only by netEngine, where several goroutines share a worker
 	latency  *hdr.Histogram
-	kinds    []*hdr.Histogram // of a mixed load, by command
+	kinds    []*hdr.Histogram // per-command latencies of a mixed workload
 	finished atomic.Int64
-	sumUs    atomic.Int64 // of latencies, over finished requests
+	sumUs    atomic.Int64 // sum of the latencies of the finished requests
 	lastAt   int64        // when the last batch ended, on the load's clock
-	_        [64]byte     // keeps the counters of two lanes off one cache line
+	_        [64]byte     // prevents false sharing between workers
 }
 
-// engine moves the bytes of a load.
+// engine performs the network I/O of a load.
 type engine interface {
 	// connect opens all connections.
 	connect() error
 	// run sends requests until all are answered or the load has failed.
 	run()
-	// close ends all connections.
+	// close closes all connections.
 	close()
 }
 
-func newLoad(o *options, src *source, nodes []*node, c *cluster, s span) *load {
+func newLoad(o *options, src *workload, nodes []*node, c *cluster, s span) *load {
 	l := &load{opt: o, src: src, nodes: nodes, cluster: c, span: s, epoch: time.Now()}
 	if o.rate > 0 {
 		l.interval = float64(time.Second) * float64(src.batch()) / o.rate
 	}
 	for i := range max(1, o.threads) {
-		n := &lane{load: l, latency: newHistogram(o), rng: o.rng(i)}
+		n := &worker{load: l, latency: newHistogram(o), rng: o.rng(i)}
 		if len(src.commands) > 1 {
 			for range src.commands {
 				n.kinds = append(n.kinds, newHistogram(o))
 			}
 		}
-		l.lanes = append(l.lanes, n)
+		l.workers = append(l.workers, n)
 	}
 	return l
 }
 
-// now is the load's clock in nanoseconds.
+// now returns the load's clock: nanoseconds since epoch.
 func (l *load) now() int64 { return int64(time.Since(l.epoch)) }
 
-// claim takes the next batch, unless all are taken. At a given rate, due is when it has to be sent; else 0.
+// claim reserves the next batch. ok is false if the load is over. due is the scheduled send time if a rate is set, and
+// 0 otherwise.
 func (l *load) claim() (due int64, ok bool) {
 	k := l.issued.Add(1) - 1
 	switch {
 	case l.stop.Load() || l.span.time == 0 && k*int64(l.src.batch()) >= l.span.requests:
 		return 0, false
-	case l.opt.limited:
-		due = l.allowed()
+	case l.opt.rateIsLimit:
+		due = l.nextAllowed()
 	case l.interval > 0:
 		due = l.began + int64(float64(k)*l.interval)
 	}
@@ -99,33 +101,34 @@ func (l *load) claim() (due int64, ok bool) {
 	return due, true
 }
 
-// allowed is when --rps allows another batch. Batches that the server was too slow for may follow within a second.
-func (l *load) allowed() int64 {
+// nextAllowed reserves and returns the time at which --rps allows the next batch. A slow server can catch up on at most
+// one second of missed batches.
+func (l *load) nextAllowed() int64 {
 	for {
-		free := l.free.Load()
+		free := l.nextAllowedAt.Load()
 		at := max(free, l.now()-int64(time.Second), l.began)
-		if l.free.CompareAndSwap(free, at+int64(l.interval)) {
+		if l.nextAllowedAt.CompareAndSwap(free, at+int64(l.interval)) {
 			return at
 		}
 	}
 }
 
-// fail ends the load; the first reason counts.
+// fail stops the load. Only the first error is kept.
 func (l *load) fail(err error) {
 	l.failure.CompareAndSwap(nil, &err)
 	l.stop.Store(true)
 }
 
-// lost is why a connection ended, as redis-benchmark says it.
-func lost(err error, reason string) error {
+// connLostError returns the error for a lost connection, in redis-benchmark's wording.
+func connLostError(err error, reason string) error {
 	if errors.Is(err, io.EOF) {
 		return message("Error: Server closed the connection")
 	}
-	return sayf("Error: %s", reason)
+	return messagef("Error: %s", reason)
 }
 
-// record notes a batch that took ns nanoseconds. kinds are its commands in a mixed load.
-func (n *lane) record(ns, endedAt int64, kinds []uint8) {
+// record records a batch with a latency of ns nanoseconds. kinds lists its commands in a mixed workload.
+func (n *worker) record(ns, endedAt int64, kinds []uint8) {
 	us := ns / 1000
 	clamped := min(us, n.latency.HighestTrackableValue())
 	batch := int64(n.load.src.batch())
@@ -140,26 +143,26 @@ func (n *lane) record(ns, endedAt int64, kinds []uint8) {
 	n.lastAt = endedAt
 }
 
-// refused handles an error reply. In a cluster that has changed, it brings the connection's tag up to date and the
-// load goes on; everything else ends the load, because figures of errors would mislead.
-func (l *load) refused(n *node, seen *uint64, text string) error {
+// handleErrorReply handles an error reply. After a cluster redirection, the slot map is refreshed and the load
+// continues. Any other error ends the load, because results that include errors would be misleading.
+func (l *load) handleErrorReply(n *node, seen *uint64, text string) error {
 	if l.cluster != nil {
 		if l.src.hasTag() {
-			return l.cluster.redirected(n, seen, text)
+			return l.cluster.handleRedirect(n, seen, text)
 		}
-		return sayf("Error from server %s: %s", n.endpoint, text)
+		return messagef("Error from server %s: %s", n.endpoint, text)
 	}
-	return sayf("Error from server: %s", text)
+	return messagef("Error from server: %s", text)
 }
 
-// result is what a load measured.
+// result holds the measurements of a load.
 type result struct {
 	title    string
 	dataSize int
 	finished int64
 	elapsed  time.Duration
 	latency  *hdr.Histogram
-	kinds    []kindResult // of a mixed load
+	kinds    []kindResult // per-command results of a mixed workload
 }
 
 type kindResult struct {
@@ -167,10 +170,11 @@ type kindResult struct {
 	latency *hdr.Histogram
 }
 
-// run carries the load out. show, if any, displays the progress in between.
+// run executes the load. If show is not nil, it displays the progress.
 func (l *load) run(show *display) (*result, error) {
-	// A loop that waits in the kernel keeps its P; the display, timers and the collector need one too.
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(runtime.NumCPU(), len(l.lanes)+2)))
+	// An event loop keeps its P while it waits in the kernel, so add Ps for the display, timers and the garbage
+	// collector.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(runtime.NumCPU(), len(l.workers)+2)))
 	e, err := newEngine(l)
 	if err != nil {
 		return nil, err
@@ -197,7 +201,7 @@ func (l *load) result() *result {
 		}
 	}
 	last := l.began
-	for _, n := range l.lanes {
+	for _, n := range l.workers {
 		r.latency.Merge(n.latency)
 		for k, h := range n.kinds {
 			r.kinds[k].latency.Merge(h)
@@ -209,7 +213,7 @@ func (l *load) result() *result {
 	return r
 }
 
-// merge adds what another run of the same test measured.
+// merge adds the measurements of another run of the same test.
 func (r *result) merge(other *result) {
 	r.finished += other.finished
 	r.elapsed += other.elapsed
@@ -219,5 +223,5 @@ func (r *result) merge(other *result) {
 	}
 }
 
-// perSecond is the throughput.
+// perSecond returns the throughput in requests per second.
 func (r *result) perSecond() float64 { return float64(r.finished) / r.elapsed.Seconds() }

@@ -2,11 +2,11 @@ package benchmark
 
 import "fmt"
 
-// message is an error that is shown to the user as it is. Most are worded as redis-benchmark words them, beginning with
-// a capital letter, because scripts look for them.
+// message is an error that is printed verbatim. Most messages use redis-benchmark's capitalized wording, because
+// scripts match it.
 type message string
 
 // Error returns the message.
 func (m message) Error() string { return string(m) }
 
-func sayf(format string, args ...any) error { return message(fmt.Sprintf(format, args...)) }
+func messagef(format string, args ...any) error { return message(fmt.Sprintf(format, args...)) }

@@ -16,7 +16,7 @@ const (
 	maxPrecision = 4 // significant figures of latencies
 )
 
-// options are what the command line says.
+// options holds the command-line settings.
 type options struct {
 	endpoint
 	user, password string
@@ -25,16 +25,16 @@ type options struct {
 	tls            tlsOptions
 
 	clients, pipeline, threads int
-	span                            // of each test
+	span                            // the length of each test
 	counted                    bool // the number of requests was given
 	warmup                     time.Duration
-	limited                    bool // rate is the most there may be, not what there has to be
-	sequential                 bool // numbers count up instead of being random
+	rateIsLimit                bool // rate is an upper limit (--rps) and not a fixed schedule (--rate)
+	sequential                 bool // placeholders count up instead of being random
 	dataSize                   int
-	keepAlive                  int // as given; 0 reconnects after each batch
+	keepAlive                  int // the -k argument; 0 reconnects after each batch
 	random                     bool
 	keySpace                   int64
-	seed                       *uint64 // of random numbers; nil: others each time
+	seed                       *uint64 // random seed; nil for a different seed in each run
 	precision                  int
 	tests                      string
 	command                    []string
@@ -42,19 +42,19 @@ type options struct {
 	quiet, csv, loop, idle, stdinArg bool
 	cluster, tracking, resp3         bool
 	rolesGiven                       bool
-	roles                            roles // of the nodes of a cluster that get the load
+	roles                            roles // the cluster nodes that receive the load
 
-	// What redis-benchmark does not have.
+	// Options that Redis's tool does not have.
 	json        bool
-	mix         []string // WEIGHT:COMMAND, not yet taken apart
+	mix         []string // unparsed WEIGHT:COMMAND arguments
 	keys        distribution
-	dataMin     int     // smallest size of a value; dataSize is the largest
-	sizes       bool    // the sizes of values were given as a range
-	sized       bool    // the size of values was given: commands of the command line may have values, too
-	rate        float64 // requests per second; 0: as fast as replies come
-	compare     string  // the other server
+	dataMin     int     // minimum value size; dataSize is the maximum
+	sizes       bool    // --value-size was given
+	sized       bool    // a value size was given, so __data__ is replaced in custom commands too
+	rate        float64 // requests per second; 0 for unlimited
+	compare     string  // address of the second server
 	rounds      int
-	portable    bool // never epoll; for tests of what other systems run
+	portable    bool // use netEngine even on Linux; for tests
 	showHelp    bool
 	showVersion bool
 	warnings    []string
@@ -68,18 +68,18 @@ func defaultOptions() *options {
 	}
 }
 
-// badOption says that the command line cannot be understood at this argument.
+// badOption returns the error for an unknown option or a missing option argument.
 func badOption(name string) error {
-	return sayf("Invalid option \"%s\" or option argument missing", name)
+	return messagef("Invalid option \"%s\" or option argument missing", name)
 }
 
-// flag is one option: with a value, or without one.
+// flag defines an option. It has either set (no argument) or value (one argument).
 type flag struct {
 	set   func(o *options)
 	value func(o *options, text string) error
 }
 
-func on(field func(o *options) *bool) flag {
+func boolean(field func(o *options) *bool) flag {
 	return flag{set: func(o *options) { *field(o) = true }}
 }
 
@@ -87,8 +87,8 @@ func text(field func(o *options) *string) flag {
 	return flag{value: func(o *options, v string) error { *field(o) = v; return nil }}
 }
 
-// whole is an option whose value is a whole number. What lies outside lowest and highest is an error.
-func whole(lowest, highest int64, set func(o *options, n int64)) flag {
+// integer defines an option whose value must be an integer from lowest to highest.
+func integer(lowest, highest int64, set func(o *options, n int64)) flag {
 	return flag{value: func(o *options, v string) error {
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
@@ -105,7 +105,7 @@ func whole(lowest, highest int64, set func(o *options, n int64)) flag {
 }
 
 func seconds(field func(o *options) *time.Duration) flag {
-	return whole(0, 1e9, func(o *options, n int64) { *field(o) = time.Duration(n) * time.Second })
+	return integer(0, 1e9, func(o *options, n int64) { *field(o) = time.Duration(n) * time.Second })
 }
 
 func isRange(err error) bool {
@@ -113,14 +113,14 @@ func isRange(err error) bool {
 	return ok && e.Err == strconv.ErrRange
 }
 
-// flags are the options by name.
+// flags maps option names to their definitions.
 var flags = map[string]flag{
-	"--help":    on(func(o *options) *bool { return &o.showHelp }),
-	"--version": on(func(o *options) *bool { return &o.showVersion }),
-	"-v":        on(func(o *options) *bool { return &o.showVersion }),
+	"--help":    boolean(func(o *options) *bool { return &o.showHelp }),
+	"--version": boolean(func(o *options) *bool { return &o.showVersion }),
+	"-v":        boolean(func(o *options) *bool { return &o.showVersion }),
 
 	"-h":     text(func(o *options) *string { return &o.host }),
-	"-p":     whole(1, 65535, func(o *options, n int64) { o.port = int(n) }),
+	"-p":     integer(1, 65535, func(o *options, n int64) { o.port = int(n) }),
 	"-s":     text(func(o *options) *string { return &o.socket }),
 	"--user": text(func(o *options) *string { return &o.user }),
 	"-u":     {value: (*options).parseURI},
@@ -128,44 +128,44 @@ var flags = map[string]flag{
 		o.password, o.auth = v, true
 		return nil
 	}},
-	"--dbnum": whole(0, math.MaxInt32, func(o *options, n int64) { o.db = int(n) }),
-	"-3":      on(func(o *options) *bool { return &o.resp3 }),
+	"--dbnum": integer(0, math.MaxInt32, func(o *options, n int64) { o.db = int(n) }),
+	"-3":      boolean(func(o *options) *bool { return &o.resp3 }),
 
-	"-c":           whole(1, 1_000_000, func(o *options, n int64) { o.clients = int(n) }),
-	"-n":           whole(1, math.MaxInt64>>20, func(o *options, n int64) { o.requests, o.counted = n, true }),
+	"-c":           integer(1, 1_000_000, func(o *options, n int64) { o.clients = int(n) }),
+	"-n":           integer(1, math.MaxInt64>>20, func(o *options, n int64) { o.requests, o.counted = n, true }),
 	"--duration":   seconds(func(o *options) *time.Duration { return &o.time }),
 	"--warmup":     seconds(func(o *options) *time.Duration { return &o.warmup }),
-	"--rps":        whole(0, 1e9, func(o *options, n int64) { o.rate, o.limited = float64(n), n > 0 }),
-	"--sequential": on(func(o *options) *bool { return &o.sequential }),
-	"-k":           whole(math.MinInt32, math.MaxInt32, func(o *options, n int64) { o.keepAlive = int(n) }),
-	"-P":           whole(math.MinInt32, 1_000_000, func(o *options, n int64) { o.pipeline = max(1, int(n)) }),
-	"-d": whole(math.MinInt32, math.MaxInt64, func(o *options, n int64) {
+	"--rps":        integer(0, 1e9, func(o *options, n int64) { o.rate, o.rateIsLimit = float64(n), n > 0 }),
+	"--sequential": boolean(func(o *options) *bool { return &o.sequential }),
+	"-k":           integer(math.MinInt32, math.MaxInt32, func(o *options, n int64) { o.keepAlive = int(n) }),
+	"-P":           integer(math.MinInt32, 1_000_000, func(o *options, n int64) { o.pipeline = max(1, int(n)) }),
+	"-d": integer(math.MinInt32, math.MaxInt64, func(o *options, n int64) {
 		o.dataSize, o.sized = int(min(max(1, n), maxDataSize)), true
 	}),
-	"-r": whole(math.MinInt64, math.MaxInt64, func(o *options, n int64) {
+	"-r": integer(math.MinInt64, math.MaxInt64, func(o *options, n int64) {
 		o.random, o.keySpace = true, max(0, n)
 	}),
-	"--seed": whole(math.MinInt32, math.MaxInt32, func(o *options, n int64) {
+	"--seed": integer(math.MinInt32, math.MaxInt32, func(o *options, n int64) {
 		seed := uint64(n)
 		o.seed = &seed
 	}),
 	"-t":          text(func(o *options) *string { return &o.tests }),
-	"-x":          on(func(o *options) *bool { return &o.stdinArg }),
-	"-q":          on(func(o *options) *bool { return &o.quiet }),
-	"-l":          on(func(o *options) *bool { return &o.loop }),
-	"-I":          on(func(o *options) *bool { return &o.idle }),
-	"--csv":       on(func(o *options) *bool { return &o.csv }),
-	"--precision": whole(math.MinInt32, math.MaxInt32, setPrecision),
-	"--threads":   whole(math.MinInt32, math.MaxInt32, setThreads),
+	"-x":          boolean(func(o *options) *bool { return &o.stdinArg }),
+	"-q":          boolean(func(o *options) *bool { return &o.quiet }),
+	"-l":          boolean(func(o *options) *bool { return &o.loop }),
+	"-I":          boolean(func(o *options) *bool { return &o.idle }),
+	"--csv":       boolean(func(o *options) *bool { return &o.csv }),
+	"--precision": integer(math.MinInt32, math.MaxInt32, setPrecision),
+	"--threads":   integer(math.MinInt32, math.MaxInt32, setThreads),
 	"-e": {set: func(o *options) {
 		o.warn("-e option has no effect. We now immediately exit on error to avoid false results.")
 	}},
-	"--cluster":         on(func(o *options) *bool { return &o.cluster }),
+	"--cluster":         boolean(func(o *options) *bool { return &o.cluster }),
 	"--rfr":             {value: (*options).parseRoles},
-	"--enable-tracking": on(func(o *options) *bool { return &o.tracking }),
+	"--enable-tracking": boolean(func(o *options) *bool { return &o.tracking }),
 
-	"--tls":              on(func(o *options) *bool { return &o.tls.On }),
-	"--insecure":         on(func(o *options) *bool { return &o.tls.Insecure }),
+	"--tls":              boolean(func(o *options) *bool { return &o.tls.On }),
+	"--insecure":         boolean(func(o *options) *bool { return &o.tls.Insecure }),
 	"--sni":              text(func(o *options) *string { return &o.tls.SNI }),
 	"--cacert":           text(func(o *options) *string { return &o.tls.CACert }),
 	"--cacertdir":        text(func(o *options) *string { return &o.tls.CACertDir }),
@@ -174,11 +174,11 @@ var flags = map[string]flag{
 	"--tls-ciphers":      text(func(o *options) *string { return &o.tls.Ciphers }),
 	"--tls-ciphersuites": text(func(o *options) *string { return &o.tls.CipherSuites }),
 
-	"--json":       on(func(o *options) *bool { return &o.json }),
+	"--json":       boolean(func(o *options) *bool { return &o.json }),
 	"--value-size": {value: (*options).parseSizes},
 	"--rate":       {value: (*options).parseRate},
 	"--compare":    text(func(o *options) *string { return &o.compare }),
-	"--rounds":     whole(1, 1000, func(o *options, n int64) { o.rounds = int(n) }),
+	"--rounds":     integer(1, 1000, func(o *options, n int64) { o.rounds = int(n) }),
 	"--mix": {value: func(o *options, v string) error {
 		o.mix = append(o.mix, v)
 		return nil
@@ -189,7 +189,7 @@ var flags = map[string]flag{
 	}},
 }
 
-// rng returns random numbers, others for each i.
+// rng returns a random number generator, with a separate sequence for each i.
 func (o *options) rng(i int) *rand.Rand {
 	if o.seed == nil {
 		return rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
@@ -197,7 +197,7 @@ func (o *options) rng(i int) *rand.Rand {
 	return rand.New(rand.NewPCG(*o.seed, uint64(i)))
 }
 
-// setPrecision takes 0 for the coarsest histogram there is.
+// setPrecision handles --precision. A value of 0 selects the coarsest histogram.
 func setPrecision(o *options, n int64) {
 	switch {
 	case n < 0:
@@ -216,8 +216,8 @@ func setThreads(o *options, n int64) {
 
 func (o *options) warn(text string) { o.warnings = append(o.warnings, "WARNING: "+text) }
 
-// parseOptions reads the command line without the program's name. The first argument that is neither an option
-// nor an option's value begins the command to benchmark.
+// parseOptions parses the command line without the program name. The first argument that is neither an option nor an
+// option's value starts the command to benchmark.
 func parseOptions(args []string) (*options, error) {
 	o := defaultOptions()
 	for i := 0; i < len(args); i++ {
@@ -239,16 +239,16 @@ func parseOptions(args []string) (*options, error) {
 		default:
 			i++
 			if err := f.value(o, args[i]); name == "-u" && err != nil {
-				return nil, err // says enough, and a URI may contain a password
+				return nil, err // do not quote the URI, which may contain a password
 			} else if err != nil {
-				return nil, sayf("Invalid value \"%s\" of %s: %v", args[i], name, err)
+				return nil, messagef("Invalid value \"%s\" of %s: %v", args[i], name, err)
 			}
 		}
 	}
 	return o, o.check()
 }
 
-// check refuses what does not go together.
+// check rejects conflicting options.
 func (o *options) check() error {
 	for _, c := range []struct {
 		wrong bool
@@ -275,11 +275,11 @@ func (o *options) check() error {
 	if len(o.command) > 0 && o.tests != "" {
 		o.warn("Option -t is ignored.")
 	}
-	o.keys = o.keys.over(uint64(o.keySpace))
+	o.keys = o.keys.withSpace(uint64(o.keySpace))
 	return nil
 }
 
-// parseSizes reads the sizes of values: N or N-M.
+// parseSizes parses the argument of --value-size: N or N-M.
 func (o *options) parseSizes(text string) error {
 	low, high, isRange := strings.Cut(text, "-")
 	if !isRange {
@@ -308,6 +308,6 @@ func (o *options) parseRate(text string) error {
 	if err != nil || !(r > 0 && r <= 1e9) {
 		return fmt.Errorf("requests per second are needed, more than 0")
 	}
-	o.rate, o.limited = r, false
+	o.rate, o.rateIsLimit = r, false
 	return nil
 }

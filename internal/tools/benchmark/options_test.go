@@ -162,7 +162,7 @@ func TestSelected(t *testing.T) {
 		{"lrange_300,set", "SET|LPUSH (needed to benchmark LRANGE)|LRANGE_300 (first 300 elements)", ""},
 		{"mset,zzz", "MSET (10 keys)", "zzz"},
 	} {
-		tests, unknown := selected(all, c.list)
+		tests, unknown := selectTests(all, c.list)
 		var titles []string
 		for _, s := range tests {
 			titles = append(titles, s.title)

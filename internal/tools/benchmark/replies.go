@@ -6,38 +6,38 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// maxReplyLine bounds a line of a reply (a status, an error, a number), so that garbage ends the run and not the
-// memory.
+// maxReplyLine limits the length of a reply line (status, error or number), so that invalid input fails the run instead
+// of exhausting memory.
 const maxReplyLine = 1 << 20
 
-var errGarbage = message("Protocol error: the server sent something that is not a reply")
+var errProtocol = message("Protocol error: the server sent something that is not a reply")
 
-// replies counts the replies in a stream of bytes, in whatever pieces they arrive. It looks at headers and skips
-// contents, so it costs no memory. The zero value stands between replies.
-type replies struct {
-	skip int64  // bytes of a bulk, its line end included, that are still to come
-	left int64  // values still missing of the current reply; 0 between replies
-	push bool   // the current reply is a push message, which answers no request
-	line []byte // the beginning of a line that has not ended yet
-	err  string // the first reply that was an error; the owner clears it
+// replyCounter is an incremental RESP parser that only counts replies. It accepts input in arbitrary chunks, parses the
+// headers and skips the payloads without buffering them. The zero value is ready to use.
+type replyCounter struct {
+	skip int64  // bytes of the current bulk string left to skip, including CRLF
+	left int64  // values remaining in the current reply; 0 between replies
+	push bool   // the current reply is a push message, which is not counted
+	line []byte // an incomplete line from the previous chunk
+	err  string // the first error reply; cleared by the caller
 }
 
-// feed takes the next bytes and returns how many replies they complete. Push messages do not count.
-func (r *replies) feed(b []byte) (n int, err error) {
+// feed parses the next chunk and returns the number of replies that it completes, not counting push messages.
+func (r *replyCounter) feed(b []byte) (n int, err error) {
 	for len(b) > 0 {
 		if r.skip > 0 {
 			k := min(r.skip, int64(len(b)))
 			b = b[k:]
 			r.skip -= k
 			if r.skip == 0 {
-				n += r.value()
+				n += r.endValue()
 			}
 			continue
 		}
 		end := bytes.IndexByte(b, '\n')
 		if end < 0 {
 			if len(r.line)+len(b) > maxReplyLine {
-				return n, errGarbage
+				return n, errProtocol
 			}
 			r.line = append(r.line, b...)
 			return n, nil
@@ -58,8 +58,8 @@ func (r *replies) feed(b []byte) (n int, err error) {
 	return n, nil
 }
 
-// value notes the end of one value and returns 1 if it was the last one of a reply to a request.
-func (r *replies) value() int {
+// endValue records the end of a value. It returns 1 if the value completes a counted reply, and 0 otherwise.
+func (r *replyCounter) endValue() int {
 	r.left--
 	if r.left > 0 {
 		return 0
@@ -71,10 +71,10 @@ func (r *replies) value() int {
 	return 1
 }
 
-// header takes a line without its '\n'.
-func (r *replies) header(line []byte) (done int, err error) {
+// header parses a line without its '\n' and returns the number of replies that it completes.
+func (r *replyCounter) header(line []byte) (done int, err error) {
 	if len(line) < 2 || line[len(line)-1] != '\r' {
-		return 0, errGarbage
+		return 0, errProtocol
 	}
 	kind, text := line[0], line[1:len(line)-1]
 	top := r.left == 0
@@ -86,28 +86,28 @@ func (r *replies) header(line []byte) (done int, err error) {
 		if top {
 			r.fail(text)
 		}
-		return r.value(), nil
+		return r.endValue(), nil
 	case '+', ':', '_', '#', ',', '(':
-		return r.value(), nil
+		return r.endValue(), nil
 	case '$', '=', '!', '*', '~', '%', '>', '|':
 	default:
-		return 0, errGarbage
+		return 0, errProtocol
 	}
-	size, ok := length(text)
+	size, ok := parseLength(text)
 	if !ok {
-		return 0, errGarbage
+		return 0, errProtocol
 	}
 	switch kind {
 	case '$', '=', '!':
 		if size < 0 {
-			return r.value(), nil
+			return r.endValue(), nil
 		}
 		if top && kind == '!' {
 			r.fail([]byte("(a long error)"))
 		}
 		r.skip = size + 2
 		return 0, nil
-	case '|': // attributes come before a value and are none themselves
+	case '|': // attributes precede a value and do not count as one
 		r.left += 2 * size
 		return 0, nil
 	case '%':
@@ -118,17 +118,17 @@ func (r *replies) header(line []byte) (done int, err error) {
 	if size > 0 {
 		r.left += size
 	}
-	return r.value(), nil
+	return r.endValue(), nil
 }
 
-func (r *replies) fail(text []byte) {
+func (r *replyCounter) fail(text []byte) {
 	if r.err == "" {
 		r.err = string(text)
 	}
 }
 
-// length reads the length in a header: -1 for nothing, and no more than what is sane.
-func length(text []byte) (n int64, ok bool) {
+// parseLength parses the length in a header, which is -1 for null. It rejects implausibly large lengths.
+func parseLength(text []byte) (n int64, ok bool) {
 	if len(text) == 1 && text[0]-'0' <= 9 {
 		return int64(text[0] - '0'), true
 	}

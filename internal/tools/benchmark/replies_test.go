@@ -30,7 +30,7 @@ func TestReplies(t *testing.T) {
 		{"incomplete", "+OK\r\n$5\r\nabc", 1, ""},
 	} {
 		for piece := 1; piece <= len(c.in); piece++ {
-			var r replies
+			var r replyCounter
 			n := 0
 			for in := []byte(c.in); len(in) > 0; {
 				k := min(piece, len(in))
@@ -52,7 +52,7 @@ func TestRepliesRefuse(t *testing.T) {
 		"HTTP/1.1 400 Bad Request\r\n", "+OK\n", "\r\n", "$x\r\n", "$-2\r\n", "$99999999999999999999\r\n", "*1.5\r\n", "@1\r\n",
 		strings.Repeat("x", maxReplyLine+1),
 	} {
-		var r replies
+		var r replyCounter
 		if _, err := r.feed([]byte(in)); err == nil {
 			t.Errorf("%.40q was taken for replies", in)
 		}
@@ -79,7 +79,7 @@ func FuzzReplies(f *testing.F) {
 				want++
 			}
 		}
-		var r replies
+		var r replyCounter
 		n, rng := 0, rand.New(rand.NewPCG(seed, 0))
 		var err error
 		for rest := in; len(rest) > 0 && err == nil; {
@@ -99,7 +99,7 @@ func BenchmarkReplies(b *testing.B) {
 		{"OK", "+OK\r\n"}, {"bulk", "$3\r\nVXK\r\n"}, {"array100", "*100\r\n" + strings.Repeat("$3\r\nVXK\r\n", 100)},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			var r replies
+			var r replyCounter
 			in := []byte(strings.Repeat(c.reply, 16))
 			b.SetBytes(int64(len(in)))
 			b.ReportAllocs()

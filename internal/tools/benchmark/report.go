@@ -10,7 +10,7 @@ import (
 // csvHeader is the first line of --csv.
 const csvHeader = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"`
 
-// report writes r in the form that the options ask for.
+// report writes r in the selected output format.
 func (b *bench) report(r *result) {
 	s := summarize(r.latency)
 	switch o := b.opt; {
@@ -44,7 +44,7 @@ func (b *bench) reportLong(r *result, s summary) {
 		fmt.Fprintf(w, "  threads: %d\n", o.threads)
 	}
 	switch {
-	case o.limited:
+	case o.rateIsLimit:
 		fmt.Fprintf(w, "  at most %.0f requests per second\n", o.rate)
 	case o.rate > 0:
 		fmt.Fprintf(w, "  fixed rate: %.2f requests per second, latency counted from when each was due\n", o.rate)
@@ -63,7 +63,7 @@ func (b *bench) reportLong(r *result, s summary) {
 	fmt.Fprintf(w, "    %9.3f %9.3f %9.3f %9.3f %9.3f %9.3f\n", s.Avg, s.Min, s.P50, s.P95, s.P99, s.Max)
 }
 
-// reportServer writes what is known of the servers' configuration.
+// reportServer writes the servers' persistence settings, if they are known.
 func (b *bench) reportServer() {
 	t := b.targets[0]
 	if t.cluster == nil {
@@ -119,7 +119,7 @@ type jsonResult struct {
 	DataSize   int        `json:"data_size"`
 	KeySpace   int64      `json:"key_space"`
 	Masters    int        `json:"masters,omitempty"`
-	Nodes      int        `json:"nodes,omitempty"` // of a cluster, if not only masters get the load
+	Nodes      int        `json:"nodes,omitempty"` // number of cluster nodes, if replicas receive load
 	Commands   []jsonKind `json:"commands,omitempty"`
 	Percentile []row      `json:"percentiles"`
 	Ratio      *ratios    `json:"ratio,omitempty"`
@@ -131,7 +131,7 @@ type jsonKind struct {
 	Latency  summary `json:"latency_ms"`
 }
 
-// reportJSON writes r as one line. vs is what it is compared with, if anything.
+// reportJSON writes r as one line of JSON. vs is the baseline result for --compare, or nil.
 func (b *bench) reportJSON(r *result, vs *result) {
 	o, t := b.opt, b.targets[0]
 	j := jsonResult{
@@ -157,7 +157,7 @@ func (b *bench) reportJSON(r *result, vs *result) {
 	line.Encode(j)
 }
 
-// ratios are the second server's figures divided by the first one's.
+// ratios holds the second server's results divided by the first server's.
 type ratios struct {
 	RPS float64 `json:"rps"`
 	P50 float64 `json:"p50"`
@@ -190,10 +190,12 @@ func (b *bench) reportCompared(first, second *result) {
 	default:
 		width := max(len(names[0]), len(names[1]), len("ratio"))
 		fmt.Fprintf(b.out, "====== %s ======\n", first.title)
-		fmt.Fprintf(b.out, "  %s %14s %9s %9s %9s %9s\n", strings.Repeat(" ", width), "requests/s", "p50", "p95", "p99", "max")
+		fmt.Fprintf(b.out, "  %s %14s %9s %9s %9s %9s\n", strings.Repeat(" ", width), "requests/s", "p50", "p95", "p99",
+			"max")
 		for i, r := range results {
 			s := summarize(r.latency)
-			fmt.Fprintf(b.out, "  %-*s %14.2f %9.3f %9.3f %9.3f %9.3f\n", width, names[i], r.perSecond(), s.P50, s.P95, s.P99, s.Max)
+			fmt.Fprintf(b.out, "  %-*s %14.2f %9.3f %9.3f %9.3f %9.3f\n", width, names[i], r.perSecond(), s.P50, s.P95,
+				s.P99, s.Max)
 		}
 		p95 := summarize(second.latency).P95 / summarize(first.latency).P95
 		fmt.Fprintf(b.out, "  %-*s %14.2f %9.2f %9.2f %9.2f %9.2f\n\n", width, "ratio", c.RPS, c.P50, p95, c.P99, c.Max)

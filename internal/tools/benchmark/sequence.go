@@ -5,11 +5,10 @@ import (
 	"strconv"
 )
 
-// maxSequence is how many command lines a sequence may have.
+// maxSequence is the maximum number of commands in a sequence.
 const maxSequence = 100_000
 
-// parseSequence reads the command of the command line: one, or several separated by ";". A number in front of one says
-// how often it is sent.
+// parseSequence parses one or more commands separated by ";". A number before a command is its repeat count.
 func parseSequence(args []string) (command, error) {
 	var lines [][]string
 	for len(args) > 0 {
@@ -26,7 +25,7 @@ func parseSequence(args []string) (command, error) {
 		if count := line[0]; count != "" && count[0] >= '1' && count[0] <= '9' {
 			var err error
 			if times, err = strconv.Atoi(count); err != nil || len(line) == 1 || times > maxSequence-len(lines) {
-				return command{}, sayf("Invalid sequence of commands at \"%s\": a number up to %d says how often "+
+				return command{}, messagef("Invalid sequence of commands at \"%s\": a number up to %d says how often "+
 					"the command behind it is sent", count, maxSequence)
 			}
 			line = line[1:]
@@ -36,5 +35,5 @@ func parseSequence(args []string) (command, error) {
 	if len(lines) == 0 {
 		return command{}, message("Invalid sequence of commands: there is none")
 	}
-	return command{args: lines[0], then: lines[1:]}, nil
+	return command{args: lines[0], rest: lines[1:]}, nil
 }

@@ -65,11 +65,11 @@ func TestSequencesAgainstValkey(t *testing.T) {
 // TestSequenceIsOne has placeholders that mean the same in all of a sequence, and others in the next one.
 func TestSequenceIsOne(t *testing.T) {
 	for _, mixed := range []bool{false, true} {
-		src := &source{
-			commands: []command{{args: []string{"SET", "__rand_1st__", "__data__"}, then: [][]string{{"GET", "__rand_1st__"}}}},
-			pipeline: 50, random: true, keys: distribution{}.over(1e9), data: []byte("x"), dataMin: 1, mixed: mixed,
+		src := &workload{
+			commands: []command{{args: []string{"SET", "__rand_1st__", "__data__"}, rest: [][]string{{"GET", "__rand_1st__"}}}},
+			pipeline: 50, random: true, keys: distribution{}.withSpace(1e9), data: []byte("x"), dataMin: 1, mixed: mixed,
 		}
-		lines, before := requests(t, src.feeder("").next(seeded())), ""
+		lines, before := requests(t, src.newGenerator("").next(seeded())), ""
 		if len(lines) != src.batch() || len(lines) != 100 {
 			t.Fatalf("%d requests", len(lines))
 		}

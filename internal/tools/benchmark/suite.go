@@ -8,12 +8,13 @@ import (
 // test is one benchmark of the suite.
 type test struct {
 	title  string
-	names  []string // by which -t selects it
-	inline bool     // the argument is sent as it is
+	names  []string // the names that select it with -t
+	inline bool     // args[0] is sent verbatim, as an inline command
 	args   []string
 }
 
-// suite returns all tests in the order in which they run. tag goes into the keys: "" or, in cluster mode, ":{tag}".
+// suite returns the built-in tests in execution order. tag is inserted into the keys: ":{tag}" in cluster mode,
+// otherwise "".
 func suite(tag string, random bool) []test {
 	key, counter := "key"+tag+":"+randInt, "counter"+tag+":"+randInt
 	list, set, hash, zset := "mylist"+tag, "myset"+tag, "myhash"+tag, "myzset"+tag
@@ -41,7 +42,8 @@ func suite(tag string, random bool) []test {
 		{"SPOP", names("spop"), false, names("SPOP", set)},
 		{"ZADD", names("zadd"), false, names("ZADD", zset, score, element)},
 		{"ZPOPMIN", names("zpopmin"), false, names("ZPOPMIN", zset)},
-		{"LPUSH (needed to benchmark LRANGE)", names("lrange", "lrange_100", "lrange_300", "lrange_500", "lrange_600"), false,
+		{"LPUSH (needed to benchmark LRANGE)", names("lrange", "lrange_100", "lrange_300", "lrange_500", "lrange_600"),
+			false,
 			names("LPUSH", list, dataArg)},
 		{"LRANGE_100 (first 100 elements)", names("lrange", "lrange_100"), false, names("LRANGE", list, "0", "99")},
 		{"LRANGE_300 (first 300 elements)", names("lrange", "lrange_300"), false, names("LRANGE", list, "0", "299")},
@@ -51,8 +53,9 @@ func suite(tag string, random bool) []test {
 	}
 }
 
-// selected returns the tests that a comma separated list names, all for "", and the names that mean nothing.
-func selected(all []test, list string) (tests []test, unknown []string) {
+// selectTests returns the tests named in a comma-separated list, or all tests if the list is empty. It also returns the
+// unknown names.
+func selectTests(all []test, list string) (tests []test, unknown []string) {
 	if list == "" {
 		return all, nil
 	}
@@ -76,11 +79,11 @@ func selected(all []test, list string) (tests []test, unknown []string) {
 	return tests, unknown
 }
 
-// dataState is where the generator of values stands; it goes on from loop to loop (-l).
+// dataState is the state of the linear congruential generator for values. It persists across -l iterations.
 type dataState uint32
 
-// firstData makes the values the same ones in each run, and the same as redis-benchmark's.
-const firstData dataState = 1234
+// dataSeed makes every run generate the same values as Redis's tool.
+const dataSeed dataState = 1234
 
 // fill returns the next value of n printable bytes.
 func (s *dataState) fill(n int) []byte {

@@ -12,14 +12,14 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// endpoint is where a server listens.
+// endpoint is the address of a server.
 type endpoint struct {
 	host   string
 	port   int
 	socket string // overrides host and port
 }
 
-// String returns the endpoint as messages name it.
+// String returns the endpoint as shown in messages.
 func (e endpoint) String() string {
 	if e.socket != "" {
 		return e.socket
@@ -34,7 +34,7 @@ func (e endpoint) network() (network, address string) {
 	return "tcp", net.JoinHostPort(e.host, strconv.Itoa(e.port))
 }
 
-// parseEndpoint reads HOST:PORT or the path of a socket.
+// parseEndpoint parses HOST:PORT or the path of a socket.
 func parseEndpoint(text string) (e endpoint, err error) {
 	if strings.Contains(text, "/") {
 		return endpoint{socket: text}, nil
@@ -45,44 +45,44 @@ func parseEndpoint(text string) (e endpoint, err error) {
 		e.port, err = strconv.Atoi(port)
 	}
 	if err != nil || host == "" || e.port < 1 || e.port > 65535 {
-		return e, sayf("HOST:PORT or the path of a socket is needed, not %q", text)
+		return e, messagef("HOST:PORT or the path of a socket is needed, not %q", text)
 	}
 	return e, nil
 }
 
-// node is one server that a load goes to.
+// node is one server under test.
 type node struct {
 	endpoint
-	addr netip.AddrPort // what host resolved to; of TCP
+	addr netip.AddrPort // the resolved TCP address
 
-	// What the server's configuration says, for the report.
+	// The server's persistence settings, for the report.
 	configured       bool
 	save, appendonly string
 
-	// In cluster mode.
+	// The following fields are set in cluster mode.
 	id  string
-	tag string // a hash tag in braces of a slot that the node has; guarded by cluster.mu while a load runs
+	tag string // a hash tag, with braces, that maps to one of the node's slots; guarded by cluster.mu while a load runs
 }
 
-// link is a connection for questions, beside the ones that carry the load.
-type link struct {
+// controlConn is a connection for queries such as CONFIG GET. It carries no load.
+type controlConn struct {
 	net.Conn
 	in *resp.Reader
 }
 
 // dial connects to e and authenticates.
-func (o *options) dial(e endpoint) (*link, error) {
+func (o *options) dial(e endpoint) (*controlConn, error) {
 	nc, err := o.connect(e)
 	if err != nil {
 		return nil, err
 	}
-	l := &link{nc, resp.NewReader(bufio.NewReader(nc))}
+	l := &controlConn{nc, resp.NewReader(bufio.NewReader(nc))}
 	if auth := o.authCommand(); auth != nil {
 		v, err := l.do(auth...)
 		if err == nil && v.IsError() {
 			err = nodeError(e, v)
 		} else if err != nil {
-			err = sayf("ERROR: failed to fetch reply from %s", e)
+			err = messagef("ERROR: failed to fetch reply from %s", e)
 		}
 		if err != nil {
 			l.Close()
@@ -92,7 +92,7 @@ func (o *options) dial(e endpoint) (*link, error) {
 	return l, nil
 }
 
-// connect makes a connection of net's kind, encrypted if the options say so.
+// connect opens a net.Conn to e, with TLS if it is enabled.
 func (o *options) connect(e endpoint) (net.Conn, error) {
 	network, address := e.network()
 	nc, err := net.Dial(network, address)
@@ -111,12 +111,12 @@ func cannotConnect(e endpoint, err error) error {
 	if errors.As(err, &dns) {
 		reason = "Name or service not known"
 	}
-	return sayf("Could not connect to Redis at %s: %s", e, reason)
+	return messagef("Could not connect to Redis at %s: %s", e, reason)
 }
 
-// nodeError is how redis-benchmark shows a server's refusal before the load has begun.
+// nodeError formats an error reply received during setup, in redis-benchmark's wording.
 func nodeError(e endpoint, v resp.Value) error {
-	return sayf("Node %s replied with error:\n%s", e, v.Str)
+	return messagef("Node %s replied with error:\n%s", e, v.Str)
 }
 
 func (o *options) authCommand() []string {
@@ -129,14 +129,14 @@ func (o *options) authCommand() []string {
 	return []string{"AUTH", o.user, o.password}
 }
 
-func (l *link) do(args ...string) (resp.Value, error) {
+func (l *controlConn) do(args ...string) (resp.Value, error) {
 	if _, err := l.Write(resp.AppendCommand(nil, args...)); err != nil {
 		return resp.Value{}, err
 	}
 	return l.in.Read()
 }
 
-// prefix returns what each connection sends before its first request, and the number of commands in it.
+// prefix returns the encoded setup commands that each connection sends first, and their number.
 func (o *options) prefix() (b []byte, commands int) {
 	add := func(args ...string) {
 		b = resp.AppendCommand(b, args...)
@@ -160,9 +160,9 @@ func (o *options) prefix() (b []byte, commands int) {
 	return b, commands
 }
 
-// reach connects to n once: to find its address, and to ask for the configuration that the report shows. A server
-// may keep its configuration to itself; then n.configured stays false.
-func (o *options) reach(n *node) error {
+// probe connects to n to resolve its address and fetch the settings shown in the report. If the server rejects CONFIG
+// GET, n.configured stays false.
+func (o *options) probe(n *node) error {
 	l, err := o.dial(n.endpoint)
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (o *options) reach(n *node) error {
 			if err == nil {
 				err = nodeError(n.endpoint, v)
 			} else {
-				err = sayf("Error: %s did not answer: %v", n.endpoint, err)
+				err = messagef("Error: %s did not answer: %v", n.endpoint, err)
 			}
 			return err
 		}

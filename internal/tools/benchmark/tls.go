@@ -10,13 +10,13 @@ import (
 
 const handshakeTimeout = 10 * time.Second
 
-// tlsOptions are the options of encrypted connections.
+// tlsOptions holds the TLS settings.
 type tlsOptions struct {
 	tlsconf.Client
-	config *tls.Config // made by prepare
+	config *tls.Config // set by prepare
 }
 
-// prepare reads the certificates and lists, once, before the first connection.
+// prepare loads the certificates and cipher lists. It is called once, before the first connection.
 func (t *tlsOptions) prepare() (err error) {
 	if t.config, err = t.Config(); err != nil {
 		return message(err.Error())
@@ -24,14 +24,14 @@ func (t *tlsOptions) prepare() (err error) {
 	return nil
 }
 
-// secure makes nc an encrypted connection.
+// secure performs the TLS handshake on nc.
 func (t *tlsOptions) secure(nc net.Conn) (net.Conn, error) {
 	c := tls.Client(nc, t.config)
-	nc.SetDeadline(time.Now().Add(handshakeTimeout)) // a server without TLS may wait for the end of a command for ever
+	nc.SetDeadline(time.Now().Add(handshakeTimeout)) // a server without TLS may wait forever for the end of a command
 	defer nc.SetDeadline(time.Time{})
 	if err := c.Handshake(); err != nil {
 		nc.Close()
-		return nil, sayf("Could not negotiate a TLS connection: %v", err)
+		return nil, messagef("Could not negotiate a TLS connection: %v", err)
 	}
 	return c, nil
 }

@@ -8,26 +8,26 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// keyType is what --bigkeys, --memkeys and --keystats know about one type of values.
+// keyType holds the statistics that --bigkeys, --memkeys and --keystats collect for one value type.
 type keyType struct {
 	name    string
-	command string // tells the size of a value; "" if none does
+	command string // returns the length of a value; "" if the type has no such command
 	unit    string
 
 	count, total, biggest int64
 	biggestKey            string // quoted
 }
 
-// bigKeys is the state of --bigkeys, or, if memory is set, of --memkeys.
+// bigKeys is the state of --bigkeys, or of --memkeys if memory is set.
 type bigKeys struct {
 	cli     *CLI
 	memory  bool
-	samples int64 // elements to look at; -1: the server's default
+	samples int64 // SAMPLES argument of MEMORY USAGE; -1 for the server's default
 	types   []*keyType
-	lookups int64 // keys whose type was asked for
+	lookups int64 // number of TYPE commands sent
 	sampled int64
-	keyLen  int64   // bytes of all keys' names
-	percent float64 // of the keyspace before the current step
+	keyLen  int64   // total length of the key names, in bytes
+	percent float64 // share of the keyspace scanned before the current batch
 }
 
 func (c *CLI) bigKeysMode() error { return (&bigKeys{cli: c}).run() }
@@ -36,7 +36,7 @@ func (c *CLI) memKeysMode() error {
 	return (&bigKeys{cli: c, memory: true, samples: c.opt.MemSamples}).run()
 }
 
-// knownTypes returns the types that every server has, in the order in which they are shown.
+// knownTypes returns the core value types, in output order.
 func knownTypes() []*keyType {
 	return []*keyType{
 		{name: "list", command: "LLEN", unit: "items"}, {name: "hash", command: "HLEN", unit: "fields"},
@@ -48,18 +48,18 @@ func knownTypes() []*keyType {
 func (b *bigKeys) run() error {
 	c := b.cli
 	b.types = knownTypes()
-	size, err := c.survey()
+	size, err := c.prepareScan()
 	if err != nil {
 		return err
 	}
-	c.announce("biggest", size)
+	c.printScanHeader("biggest", size)
 	for s := c.newScanner(); ; {
 		b.percent = 100 * float64(b.sampled) / float64(size)
 		keys, err := s.next()
 		if err != nil {
 			return err
 		}
-		if err := b.step(keys); err != nil {
+		if err := b.addBatch(keys); err != nil {
 			return err
 		}
 		if !s.more(100) {
@@ -70,15 +70,15 @@ func (b *bigKeys) run() error {
 	return nil
 }
 
-// step looks at some keys.
-func (b *bigKeys) step(keys []resp.Value) error {
+// addBatch measures the keys of one SCAN reply and adds them to the statistics.
+func (b *bigKeys) addBatch(keys []resp.Value) error {
 	types, sizes, err := b.measure(keys)
 	if err != nil {
 		return err
 	}
 	for i, t := range types {
 		if t == nil {
-			continue // gone since SCAN saw it
+			continue // deleted since SCAN returned it
 		}
 		b.keyLen += int64(len(keys[i].Str))
 		b.sampled++
@@ -93,7 +93,7 @@ func (b *bigKeys) step(keys []resp.Value) error {
 	return b.cli.flush()
 }
 
-// measure returns the types and sizes of keys; the type is nil for keys that are gone.
+// measure returns the types and sizes of keys. The type of a deleted key is nil.
 func (b *bigKeys) measure(keys []resp.Value) (types []*keyType, sizes []int64, err error) {
 	if types, err = b.typesOf(keys); err == nil {
 		sizes, err = b.sizesOf(keys, types)
@@ -119,7 +119,7 @@ func (b *bigKeys) unit(t *keyType) string {
 	return t.unit
 }
 
-// typesOf asks for the types of keys, all at once; nil is for keys that are gone.
+// typesOf pipelines a TYPE command for each key. The type of a deleted key is nil.
 func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
 	conn := b.cli.conn
 	for i := range keys {
@@ -143,7 +143,7 @@ func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
 	return types, nil
 }
 
-// typeNamed returns the type of that name, a new one if not every server has it.
+// typeNamed returns the statistics of the named type, creating them if it is not a core type.
 func (b *bigKeys) typeNamed(name string) *keyType {
 	for _, t := range b.types {
 		if t.name == name {
@@ -158,7 +158,7 @@ func (b *bigKeys) typeNamed(name string) *keyType {
 	return t
 }
 
-// sizesOf asks for the sizes of values, all at once.
+// sizesOf pipelines a length command or MEMORY USAGE for each key and returns the results.
 func (b *bigKeys) sizesOf(keys []resp.Value, types []*keyType) ([]int64, error) {
 	conn := b.cli.conn
 	asked := func(t *keyType) bool { return t != nil && (b.memory || t.command != "") }
@@ -215,7 +215,7 @@ func (b *bigKeys) summary() {
 	}
 }
 
-// ratio is a/b, 0 if b is.
+// ratio returns a/b, or 0 if b is 0.
 func ratio(a, b int64) float64 {
 	if b == 0 {
 		return 0

@@ -19,77 +19,79 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// CLI is one run of redis-cli. It belongs to the goroutine of Main, save the fields that say otherwise.
+// CLI is the state of one run of redis-cli. Only the goroutine that called Main may use it, except for the atomic
+// fields.
 type CLI struct {
-	opt       Options
-	stdin     *os.File
-	in        *bufio.Reader // of stdin
-	out       *bufio.Writer // of standard output
-	stderr    io.Writer
-	bar       progress.Bar // of long work, on standard error
-	formatted bool         // standard output is a terminal, or FAKETTY is set
-	human     bool         // standard input and output are terminals
+	opt        Options
+	stdin      *os.File
+	in         *bufio.Reader // buffers stdin
+	out        *bufio.Writer // buffers standard output
+	stderr     io.Writer
+	bar        progress.Bar // progress of long operations, on standard error
+	formatted  bool         // standard output is a terminal, or FAKETTY is set
+	atTerminal bool         // standard input and output are terminals
 
-	conn     *conn // nil: not connected
+	conn     *conn // nil while disconnected
 	host     string
 	port     int
-	wantDB   int  // the database that was asked for
-	db       int  // the database that the connection is in
+	wantDB   int  // the database that the user requested
+	db       int  // the database currently selected on the connection
 	inMulti  bool // between MULTI and EXEC
-	multiDB  int  // db when MULTI was sent
+	multiDB  int  // value of db when MULTI was sent
 	last     resp.Value
 	output   Output
-	document bool     // the reply is a JSON document for a person
-	search   []string // whose reply is a table for a person; nil: it is none
-	piping   bool     // the output goes to a shell command
-	reissue  bool     // the last reply was a redirection: connect there and send the command again
-	asking   bool     // send ASKING before the command: the redirection was ASK
-	shutdown bool     // SHUTDOWN was sent: that the server goes away is its success
+	document bool     // pretty-print the reply as a JSON document
+	search   []string // the search command whose reply is printed as a table, or nil
+	piping   bool     // the output is piped to a shell command
+	reissue  bool     // the last reply was a redirection; reconnect and resend the command
+	asking   bool     // the redirection was ASK; send ASKING before the command
+	shutdown bool     // SHUTDOWN was sent, so a closed connection means success
 
 	interactive bool
 	hints       bool   // show hints while typing
-	prompt      string // of the interactive mode while connected
+	prompt      string // the interactive prompt while connected
 	help        shell.Help
 	ldb         debugger
-	noGuard     bool // ":set nowarnings"
+	noConfirm   bool // set by ":set nowarnings"
 
-	// monitor and pubsub say that the server sends without being asked, until interrupted, pubsub also until a RESET.
+	// monitor and pubsub are set while the server streams messages. An interrupt ends either mode; RESET also ends
+	// pubsub.
 	monitor, pubsub bool
 
-	streaming atomic.Pointer[conn] // what an interrupt closes; any goroutine
-	aborted   atomic.Bool          // an interrupt closed it; any goroutine
-	cancelled atomic.Bool          // an interrupt asks a long walk to end; any goroutine
+	streaming atomic.Pointer[conn] // the connection that an interrupt closes
+	aborted   atomic.Bool          // an interrupt closed the streaming connection
+	cancelled atomic.Bool          // an interrupt requested the end of a scan or measurement
 }
 
-// exit is the error that ends the program.
-type exit struct {
+// exitError is an error that ends the program with the given exit status.
+type exitError struct {
 	status int
-	text   string // for standard error, whole
+	text   string // written to standard error as is
 }
 
-func (e *exit) Error() string { return e.text }
+func (e *exitError) Error() string { return e.text }
 
-// fail is the end of the program with status 1 and a message.
-func fail(format string, args ...any) error { return &exit{1, fmt.Sprintf(format, args...)} }
+// fail returns an exitError with status 1 and a formatted message.
+func fail(format string, args ...any) error { return &exitError{1, fmt.Sprintf(format, args...)} }
 
-// success is the end of the program with status 0.
-var success error = &exit{status: 0}
+// errExitOK ends the program with status 0.
+var errExitOK error = &exitError{status: 0}
 
-// errLost says that the connection is no longer usable, and why was said or is in conn.err.
-var errLost = errors.New("connection lost")
+// errConnLost means that the connection is unusable. The cause has already been printed or is in conn.err.
+var errConnLost = errors.New("connection lost")
 
-// Main runs redis-cli with the arguments args, of which the first is the program's name, and returns its exit status.
+// Main runs redis-cli and returns its exit status. args[0] is the program name.
 func Main(args []string) int {
 	c := &CLI{stdin: os.Stdin, in: bufio.NewReader(os.Stdin), hints: true}
 	c.out, c.stderr = bufio.NewWriter(c.bar.Wrap(os.Stdout)), c.bar.Wrap(os.Stderr)
 	tty := term.IsTerminal(int(os.Stdout.Fd()))
-	c.human = tty && term.IsTerminal(int(os.Stdin.Fd()))
+	c.atTerminal = tty && term.IsTerminal(int(os.Stdin.Fd()))
 	err := c.run(args, tty || os.Getenv("FAKETTY") != "")
 	c.bar.End()
 	if flushed := c.out.Flush(); flushed != nil && err == nil {
 		err = fail("Error writing to standard output: %s\n", errText(flushed))
 	}
-	var end *exit
+	var end *exitError
 	switch {
 	case err == nil:
 		return 0
@@ -100,7 +102,7 @@ func Main(args []string) int {
 	return 1
 }
 
-// run does all that Main promises; formatted says whether replies are formatted for people.
+// run parses the options and runs the selected mode. formatted makes human-readable output the default.
 func (c *CLI) run(args []string, formatted bool) error {
 	opt, rest, err := parseOptions(args, formatted, c.stderr)
 	if err != nil {
@@ -110,7 +112,7 @@ func (c *CLI) run(args []string, formatted bool) error {
 		}
 		return err
 	}
-	opt.fromEnvironment()
+	opt.applyEnvironment()
 	hidePassword(args)
 	c.opt, c.output, c.formatted = opt, opt.Output, formatted
 	c.host, c.port, c.wantDB = opt.Host, opt.Port, opt.DB
@@ -137,19 +139,19 @@ func (c *CLI) run(args []string, formatted bool) error {
 		return c.evalMode(rest)
 	case len(rest) == 0:
 		c.catchInterrupt()
-		if err := c.connect(0); err != nil && !errors.Is(err, errLost) {
+		if err := c.connect(0); err != nil && !errors.Is(err, errConnLost) {
 			return err
 		}
 		return c.repl()
 	}
-	// A failure is reported when the command is issued, which tries again.
-	if err := c.connect(quietly); err != nil && !errors.Is(err, errLost) {
+	// Ignore a connection failure here: execute retries and reports it.
+	if err := c.connect(quietConnect); err != nil && !errors.Is(err, errConnLost) {
 		return err
 	}
 	return c.noninteractive(rest)
 }
 
-// hidePassword takes passwords out of what ps shows, where the system lets a program change that.
+// hidePassword removes passwords from the process title shown by ps, on systems that allow it.
 func hidePassword(args []string) {
 	shown, hidden := slices.Clone(args), false
 	for i := 1; i+1 < len(args); i++ {
@@ -167,7 +169,7 @@ func hidePassword(args []string) {
 	}
 }
 
-// mode returns the special mode that the options ask for, or nil. The order decides if there are several.
+// mode returns the special mode that the options select, or nil. If several are selected, the first in the list wins.
 func (c *CLI) mode() func() error {
 	o := &c.opt
 	for _, m := range []struct {
@@ -202,15 +204,16 @@ func (c *CLI) mode() func() error {
 	return nil
 }
 
-// asExit turns a lost connection, which has been reported, into the end of the program.
+// asExit converts errConnLost, whose cause has already been printed, to exit status 1. Other errors pass through.
 func asExit(err error) error {
-	if errors.Is(err, errLost) {
-		return &exit{status: 1}
+	if errors.Is(err, errConnLost) {
+		return &exitError{status: 1}
 	}
 	return err
 }
 
-// catchInterrupt makes Ctrl-C end MONITOR, SUBSCRIBE and the like instead of the program. Elsewhere it still ends it.
+// catchInterrupt makes Ctrl-C leave a streaming mode such as MONITOR or SUBSCRIBE. Outside those modes, Ctrl-C still
+// exits the program.
 func (c *CLI) catchInterrupt() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt)
@@ -226,7 +229,7 @@ func (c *CLI) catchInterrupt() {
 	}()
 }
 
-// cancelOnInterrupt makes Ctrl-C set c.cancelled, for walks that then print what they have so far.
+// cancelOnInterrupt makes Ctrl-C set c.cancelled, so that a scan can stop and print partial results.
 func (c *CLI) cancelOnInterrupt() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt)

@@ -125,7 +125,7 @@ func FuzzFormats(f *testing.F) {
 		if err != nil {
 			return
 		}
-		c := &CLI{opt: Options{ElementEnd: ",", ReplyEnd: ";"}}
+		c := &CLI{opt: Options{ElementDelimiter: ",", ReplyDelimiter: ";"}}
 		for c.output = Standard; c.output <= QuotedJSON; c.output++ {
 			out := c.format(v, false)
 			if c.output != Raw && !bytes.HasSuffix(out, []byte("\n")) {

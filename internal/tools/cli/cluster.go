@@ -12,18 +12,19 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// startCluster is --cluster: a command and its arguments, up to the next option.
-func (o *Options) startCluster(args []string) (taken int, err error) {
+// parseClusterCommand parses --cluster, which takes a subcommand and its arguments up to the next option. It returns
+// the number of arguments consumed.
+func (o *Options) parseClusterCommand(args []string) (taken int, err error) {
 	if o.Cluster.Command != "" {
 		return 0, &usageRequest{1}
 	}
 	o.Cluster.Command = args[0]
-	return 1 + o.clusterArgs(args[1:]), nil
+	return 1 + o.parseClusterArgs(args[1:]), nil
 }
 
-// clusterArgs takes the arguments of the cluster manager's command, which may also stand behind options. Only the first
-// group of them counts.
-func (o *Options) clusterArgs(args []string) (taken int) {
+// parseClusterArgs consumes the positional arguments of the cluster subcommand, which may also follow other options.
+// Only the first group of positional arguments is used.
+func (o *Options) parseClusterArgs(args []string) (taken int) {
 	for taken < len(args) && !strings.HasPrefix(args[taken], "-") {
 		taken++
 	}
@@ -33,10 +34,11 @@ func (o *Options) clusterArgs(args []string) (taken int) {
 	return taken
 }
 
-// clusterWeights is --cluster-weight: ID=weight, any number of times.
-func (o *Options) clusterWeights(args []string) (taken int, err error) {
+// parseClusterWeights parses --cluster-weight, which takes any number of ID=weight arguments.
+func (o *Options) parseClusterWeights(args []string) (taken int, err error) {
 	if o.Cluster.Weights != nil {
-		return 0, fail("WARNING: you cannot use --cluster-weight more than once. It takes a list: --cluster-weight a=1 b=2\n")
+		return 0, fail("WARNING: you cannot use --cluster-weight more than once. It takes a list: --cluster-weight " +
+			"a=1 b=2\n")
 	}
 	for taken < len(args) && strings.Contains(args[taken], "=") && !strings.HasPrefix(args[taken], "--") {
 		taken++
@@ -45,7 +47,8 @@ func (o *Options) clusterWeights(args []string) (taken int, err error) {
 	return taken, nil
 }
 
-// setRebalanceBy is --cluster-by. An empty argument, as from an unset variable, must not rebalance by slots instead.
+// setRebalanceBy handles --cluster-by. It rejects an empty argument, such as an unset shell variable, which would
+// otherwise silently rebalance by slot count.
 func setRebalanceBy(o *Options, arg string) error {
 	if arg == "" {
 		return fail("Option --cluster-by needs one of cpu, memory, network and keys.\n")
@@ -54,7 +57,7 @@ func setRebalanceBy(o *Options, arg string) error {
 	return nil
 }
 
-// clusterMode is --cluster.
+// clusterMode implements --cluster by running the cluster manager.
 func (c *CLI) clusterMode() error {
 	o := &c.opt.Cluster
 	o.Verbose = c.opt.Verbose
@@ -72,9 +75,9 @@ func (c *CLI) clusterMode() error {
 		User: c.opt.User, Pass: c.opt.Pass,
 		Dial: func(host string, port int) (clustermanager.Conn, error) { return newNodeConn(c.dial("", host, port)) },
 		DialSource: func(host string, port int) (clustermanager.Conn, error) {
-			return newNodeConn(c.opt.Reach.dial("", host, port))
+			return newNodeConn(c.opt.Dial.dial("", host, port))
 		},
-		Resolve: c.opt.Reach.resolve,
+		Resolve: c.opt.Dial.resolve,
 		SaveRDB: func(conn clustermanager.Conn, file string) bool {
 			c.conn = conn.(nodeConn).conn
 			err := c.saveRDB(file)
@@ -83,18 +86,18 @@ func (c *CLI) clusterMode() error {
 			}
 			return err == nil
 		},
-		Format: func(v resp.Value) []byte { return (&rawFormat{delimiter: c.opt.ElementEnd}).append(nil, &v) },
+		Format: func(v resp.Value) []byte { return (&rawFormat{delimiter: c.opt.ElementDelimiter}).append(nil, &v) },
 	}
 	if strings.Contains(os.Getenv("TERM"), "xterm") {
-		m.Paint = paint
+		m.Colorize = colorize
 	}
 	if !m.Run() {
-		return &exit{status: 1}
+		return &exitError{status: 1}
 	}
 	return nil
 }
 
-// nodeConn is a connection to a node of a cluster.
+// nodeConn adapts conn to clustermanager.Conn.
 type nodeConn struct{ *conn }
 
 func newNodeConn(raw net.Conn, err error) (clustermanager.Conn, error) {

@@ -8,16 +8,16 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// issue runs a command repeat times (for ever if negative), connecting where necessary. errLost means that it did not
-// get through and the reason was told.
-func (c *CLI) issue(args []string, repeat int64) error {
+// execute runs a command repeat times (forever if repeat is negative), connecting first if necessary. It returns
+// errConnLost if the command could not be delivered; the cause has then been printed.
+func (c *CLI) execute(args []string, repeat int64) error {
 	if !c.ldb.active && (strings.EqualFold(args[0], "help") || args[0] == "?") {
 		c.printHelp(args[1:])
 		return nil
 	}
 	for {
 		if c.reissue || c.conn == nil || c.conn.err != nil {
-			err := c.connect(anew)
+			err := c.connect(forceReconnect)
 			c.reissue = false
 			if err != nil {
 				return err
@@ -30,8 +30,8 @@ func (c *CLI) issue(args []string, repeat int64) error {
 			}
 		}
 		if err := c.send(args, repeat); err != nil {
-			if errors.Is(err, errLost) {
-				c.tellWhyLost()
+			if errors.Is(err, errConnLost) {
+				c.printConnError()
 				c.disconnect()
 			}
 			return err
@@ -42,7 +42,7 @@ func (c *CLI) issue(args []string, repeat int64) error {
 	}
 }
 
-func (c *CLI) tellWhyLost() {
+func (c *CLI) printConnError() {
 	if c.conn != nil && c.conn.err != nil {
 		fmt.Fprintf(c.stderr, "Error: %s\n", c.conn.err)
 	}
@@ -51,9 +51,9 @@ func (c *CLI) tellWhyLost() {
 // send sends a command repeat times and prints the replies.
 func (c *CLI) send(args []string, repeat int64) error {
 	verbatim := shell.IsVerbatim(args)
-	c.document = c.human && shell.IsDocument(args)
+	c.document = c.atTerminal && shell.IsDocument(args)
 	c.search = nil
-	if c.human && !c.piping && shell.IsSearch(args) {
+	if c.atTerminal && !c.piping && shell.IsSearch(args) {
 		c.search = args
 	}
 	name := strings.ToLower(args[0])
@@ -72,7 +72,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 		if err := c.exchange(name, args, verbatim); err != nil {
 			return err
 		}
-		c.follow(name, args)
+		c.trackState(name, args)
 		if c.conn == nil || c.reissue {
 			return nil
 		}
@@ -83,8 +83,8 @@ func (c *CLI) send(args []string, repeat int64) error {
 	return nil
 }
 
-// follow keeps up with what a command that was answered did to the connection's state.
-func (c *CLI) follow(name string, args []string) {
+// trackState updates the client's view of the connection state (database, transaction, subscription) after a reply.
+func (c *CLI) trackState(name string, args []string) {
 	failed := c.last.IsError()
 	switch {
 	case c.conn == nil:
@@ -93,9 +93,9 @@ func (c *CLI) follow(name string, args []string) {
 		c.db = atoi(args[1])
 		c.wantDB = c.db
 	case name == "auth" && (len(args) == 2 || len(args) == 3):
-		// A database that was asked for at the start could not be selected before.
+		// SELECT of the initial database may have failed for lack of authentication, so retry it.
 		if c.selectDB() != nil {
-			return // it has told
+			return // selectDB has printed the error
 		}
 	case name == "multi" && len(args) == 1 && !failed:
 		c.inMulti, c.multiDB = true, c.db
@@ -112,22 +112,22 @@ func (c *CLI) follow(name string, args []string) {
 	case name == "reset" && len(args) == 1 && !failed:
 		c.inMulti, c.db, c.wantDB, c.opt.RESP3 = false, 0, 0, 0
 		c.pubsub = false
-		c.showPushes()
+		c.installPushHandler()
 	default:
 		return
 	}
 	c.refreshPrompt()
 }
 
-// readReply prints the next reply, or, if it sends the command elsewhere and that is wanted, remembers where to.
+// readReply reads and prints the next reply. With -c, a MOVED or ASK reply is recorded as a redirection instead.
 func (c *CLI) readReply(verbatim bool) error {
 	v, err := c.conn.reply()
 	if err != nil {
-		return c.replyFailed(err)
+		return c.handleReadError(err)
 	}
 	c.last = v
 	switch {
-	case c.opt.FollowRedirect && v.IsError() && c.redirected(v.Str):
+	case c.opt.FollowRedirect && v.IsError() && c.handleRedirect(v.Str):
 		return nil
 	case c.opt.ExitOnError && !c.interactive && v.IsError():
 		return fail("%s\n", v.Str)
@@ -136,7 +136,7 @@ func (c *CLI) readReply(verbatim bool) error {
 	return c.flush()
 }
 
-// flush writes out what was printed.
+// flush flushes standard output.
 func (c *CLI) flush() error {
 	if err := c.out.Flush(); err != nil {
 		return fail("Error writing to standard output: %s\n", errText(err))
@@ -144,11 +144,11 @@ func (c *CLI) flush() error {
 	return nil
 }
 
-// replyFailed decides what follows from a connection that broke while a reply was awaited.
-func (c *CLI) replyFailed(err error) error {
+// handleReadError handles a connection that failed while waiting for a reply.
+func (c *CLI) handleReadError(err error) error {
 	if c.aborted.CompareAndSwap(true, false) {
 		c.monitor, c.pubsub = false, false
-		return c.connect(anew)
+		return c.connect(forceReconnect)
 	}
 	if c.shutdown {
 		c.disconnect()
@@ -156,13 +156,14 @@ func (c *CLI) replyFailed(err error) error {
 	}
 	var broken *connError
 	if c.interactive && errors.As(err, &broken) && !broken.protocol {
-		return errLost
+		return errConnLost
 	}
 	return fail("Error: %s\n", err)
 }
 
-// redirected reads an error "MOVED slot host:port" or "ASK slot host:port" and reports whether it was one.
-func (c *CLI) redirected(text string) bool {
+// handleRedirect reports whether text is a "MOVED slot host:port" or "ASK slot host:port" error. If so, it makes that
+// address the target of the next attempt.
+func (c *CLI) handleRedirect(text string) bool {
 	kind, where, _ := strings.Cut(text, " ")
 	if kind != "MOVED" && kind != "ASK" {
 		return false
@@ -172,7 +173,7 @@ func (c *CLI) redirected(text string) bool {
 	if !ok || colon < 0 {
 		return false
 	}
-	if host := address[:colon]; host != "" { // else it is the host that sent this
+	if host := address[:colon]; host != "" { // an empty host means the current host
 		c.host = host
 	}
 	c.port = atoi(address[colon+1:])
@@ -184,20 +185,20 @@ func (c *CLI) redirected(text string) bool {
 	return true
 }
 
-// stream lets an interrupt end what run does with the connection.
-func (c *CLI) stream(run func() error) error {
+// interruptible calls run. Meanwhile, Ctrl-C closes the connection instead of exiting the program.
+func (c *CLI) interruptible(run func() error) error {
 	c.streaming.Store(c.conn)
 	defer c.streaming.Store(nil)
 	return run()
 }
 
-// monitorLoop prints what the server tells until an interrupt or an error.
+// monitorLoop prints MONITOR output until an interrupt or an error.
 func (c *CLI) monitorLoop(verbatim bool) error {
 	c.monitor = true
-	return c.stream(func() error {
+	return c.interruptible(func() error {
 		for c.monitor {
 			if err := c.readReply(verbatim); err != nil {
-				c.tellWhyLost()
+				c.printConnError()
 				return asExit(err)
 			}
 			if c.last.IsError() {

@@ -15,22 +15,22 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// conn is a connection to a server: requests are collected by send and go out when a reply is wanted.
+// conn is a connection to a server. send buffers requests, and reply flushes them before reading.
 type conn struct {
 	net.Conn
-	br      *bufio.Reader // what SYNC's stream is read from
-	replies *resp.Reader  // of br
-	out     []byte        // requests that were not sent yet
-	err     error         // what broke the connection, a *connError; nil while it works
+	br      *bufio.Reader // also read directly during SYNC
+	replies *resp.Reader  // reads from br
+	out     []byte        // buffered requests
+	err     error         // the *connError that broke the connection, or nil
 
-	// push receives messages that answer no request. While it is nil they are returned as replies.
+	// push handles RESP3 push messages. If push is nil, they are returned as replies.
 	push func(resp.Value)
 }
 
-// connError is what broke a connection.
+// connError describes why a connection failed.
 type connError struct {
 	text     string
-	protocol bool // the server sent what is no reply, so trying again is no use
+	protocol bool // the server violated the protocol, so retrying is pointless
 }
 
 func (e *connError) Error() string { return e.text }
@@ -38,28 +38,29 @@ func (e *connError) Error() string { return e.text }
 func newConn(c net.Conn) *conn {
 	br := bufio.NewReaderSize(c, 16<<10)
 	replies := resp.NewReader(br)
-	// The limits that matter are the server's own: what it may send, it may be asked for.
-	replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 512 << 20, MaxValues: math.MaxInt64, MaxDepth: 128}
+	// Accept any reply that a server can send; the server enforces its own limits.
+	replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 512 << 20, MaxValues: math.MaxInt64,
+		MaxDepth: 128}
 	return &conn{Conn: c, br: br, replies: replies}
 }
 
-// Reach says how a server's host is connected to.
-type Reach struct {
-	Timeout    time.Duration // 0: as long as the system tries
-	IPv4, IPv6 bool          // the kind of address to try first, where a name has both
-	MPTCP      bool          // several paths at once, if the server takes part
+// DialOptions controls how connections are established.
+type DialOptions struct {
+	Timeout    time.Duration // 0 for the system default
+	IPv4, IPv6 bool          // the address family to try first if a host name has both
+	MPTCP      bool          // use Multipath TCP if the server supports it
 }
 
-// dial connects to a unix socket, or, if socket is "", to a host.
-func (r *Reach) dial(socket, host string, port int) (net.Conn, error) {
-	// Detects a server that vanished during a long command.
+// dial connects to a unix socket, or to host and port if socket is "".
+func (r *DialOptions) dial(socket, host string, port int) (net.Conn, error) {
+	// Keep-alive probes detect a server that disappears during a long command.
 	keepAlive := net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 	d := net.Dialer{Timeout: r.Timeout, KeepAliveConfig: keepAlive}
 	d.SetMultipathTCP(r.MPTCP)
 	if socket != "" {
 		return d.Dial("unix", socket)
 	}
-	if host == "" { // Go would take that for this machine.
+	if host == "" { // net.Dial would treat an empty host as the local system
 		return nil, &net.DNSError{IsNotFound: true}
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(int(uint16(port))))
@@ -73,8 +74,8 @@ func (r *Reach) dial(socket, host string, port int) (net.Conn, error) {
 	return d.Dial("tcp", address)
 }
 
-// resolve is the address of a host, one of the preferred kind if there is any.
-func (r *Reach) resolve(host string) (*net.IPAddr, error) {
+// resolve looks up host and returns an address of the preferred family if there is one.
+func (r *DialOptions) resolve(host string) (*net.IPAddr, error) {
 	for network, first := range map[string]bool{"ip4": r.IPv4, "ip6": r.IPv6} {
 		if first {
 			if ip, err := net.ResolveIPAddr(network, host); err == nil {
@@ -85,9 +86,9 @@ func (r *Reach) resolve(host string) (*net.IPAddr, error) {
 	return net.ResolveIPAddr("ip", host)
 }
 
-// dial is Reach.dial and then TLS, if that is wanted. The error is a tlsError if the options are at fault.
+// dial connects and, if TLS is enabled, performs the handshake. Invalid TLS options yield a tlsError.
 func (c *CLI) dial(socket, host string, port int) (net.Conn, error) {
-	plain, err := c.opt.Reach.dial(socket, host, port)
+	plain, err := c.opt.Dial.dial(socket, host, port)
 	if err != nil || !c.opt.TLS.On {
 		return plain, err
 	}
@@ -98,7 +99,7 @@ func (c *CLI) dial(socket, host string, port int) (net.Conn, error) {
 	return secured, err
 }
 
-// errText is an error in the words of the C library, as users know them.
+// errText returns the C library's wording for err, to match Redis's redis-cli.
 func errText(err error) string {
 	var dns *net.DNSError
 	switch {
@@ -112,10 +113,10 @@ func errText(err error) string {
 	return logfile.Strerror(err)
 }
 
-// send adds a request.
+// send buffers a request.
 func (c *conn) send(args ...string) { c.out = resp.AppendCommand(c.out, args...) }
 
-// flush sends the requests that were added.
+// flush writes the buffered requests.
 func (c *conn) flush() error {
 	if c.err != nil {
 		return c.err
@@ -126,17 +127,17 @@ func (c *conn) flush() error {
 	_, err := c.Write(c.out)
 	c.out = c.out[:0]
 	if err != nil {
-		// What the server said before it closed is worth more than that it closed: reading tells.
+		// If the server sent a reply before closing, prefer that reply to the write error.
 		if c.br.Buffered() == 0 {
 			if _, readErr := c.br.Peek(1); readErr != nil {
-				return c.broken(err)
+				return c.setError(err)
 			}
 		}
 	}
 	return nil
 }
 
-// reply sends what was added and returns the next reply. Its error is a *connError.
+// reply flushes the buffered requests and returns the next reply. Any error is a *connError.
 func (c *conn) reply() (resp.Value, error) {
 	if err := c.flush(); err != nil {
 		return resp.Value{}, err
@@ -144,7 +145,7 @@ func (c *conn) reply() (resp.Value, error) {
 	for {
 		v, err := c.replies.Read()
 		if err != nil {
-			return resp.Value{}, c.broken(err)
+			return resp.Value{}, c.setError(err)
 		}
 		if v.Type == resp.TypePush && c.push != nil {
 			c.push(v)
@@ -160,8 +161,8 @@ func (c *conn) do(args ...string) (resp.Value, error) {
 	return c.reply()
 }
 
-// broken remembers and returns what broke the connection.
-func (c *conn) broken(err error) error {
+// setError records and returns the error that broke the connection.
+func (c *conn) setError(err error) error {
 	var syntax *resp.SyntaxError
 	switch {
 	case err == io.EOF || err == io.ErrUnexpectedEOF:
@@ -174,21 +175,21 @@ func (c *conn) broken(err error) error {
 	return c.err
 }
 
-// connectFlags say how to connect.
+// connectFlags modify the behavior of connect.
 type connectFlags int
 
 const (
-	anew    connectFlags = 1 << iota // even if connected
-	quietly                          // say nothing if the server cannot be reached
+	forceReconnect connectFlags = 1 << iota // reconnect even if already connected
+	quietConnect                            // do not print an error if the server is unreachable
 )
 
-// connect makes sure that there is a connection, authenticated, with the wanted database and protocol. If that fails it
-// has said why and returns errLost; after a refused AUTH, SELECT or HELLO there is a connection nevertheless, so that
-// the command that follows gets the server's own answer.
+// connect ensures that there is an authenticated connection with the requested database and protocol. On failure it
+// prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open so
+// that the next command gets the server's own error.
 func (c *CLI) connect(how connectFlags) error {
-	if c.conn == nil || how&anew != 0 {
+	if c.conn == nil || how&forceReconnect != 0 {
 		c.disconnect()
-		if err := c.open(how&quietly != 0); err != nil {
+		if err := c.open(how&quietConnect != 0); err != nil {
 			return err
 		}
 		for _, step := range []func() error{c.authenticate, c.selectDB, c.switchProtocol, c.setName} {
@@ -197,11 +198,11 @@ func (c *CLI) connect(how connectFlags) error {
 			}
 		}
 	}
-	c.showPushes()
+	c.installPushHandler()
 	return nil
 }
 
-// disconnect forgets the connection and what it was in the middle of.
+// disconnect closes the connection and resets the per-connection state.
 func (c *CLI) disconnect() {
 	if c.conn != nil {
 		c.conn.Close()
@@ -220,28 +221,28 @@ func (c *CLI) open(quiet bool) error {
 	switch {
 	case errors.As(err, &options):
 		fmt.Fprintf(c.stderr, "Could not negotiate a TLS connection: %s\n", err)
-		return errLost
+		return errConnLost
 	case err != nil:
 		if !quiet {
 			fmt.Fprintf(c.stderr, "Could not connect to Redis at %s: %s\n", where, errText(err))
 		}
-		return errLost
+		return errConnLost
 	}
 	c.conn = newConn(raw)
 	c.conn.push = func(resp.Value) {}
 	return nil
 }
 
-// setUp sends a command of the connection's start; name is how it is called when it fails.
+// setUp sends a connection setup command. name identifies the command in error messages.
 func (c *CLI) setUp(name string, args ...string) error {
 	v, err := c.conn.do(args...)
 	switch {
 	case err != nil:
 		io.WriteString(c.stderr, "\nI/O error\n")
-		return errLost
+		return errConnLost
 	case v.IsError():
 		fmt.Fprintf(c.stderr, "%s failed: %s\n", name, v.Str)
-		return errLost
+		return errConnLost
 	}
 	return nil
 }
@@ -275,7 +276,7 @@ func (c *CLI) switchProtocol() error {
 	}
 	err := c.setUp("HELLO 3", "HELLO", "3")
 	if err != nil && c.opt.RESP3 == 2 && c.conn.err == nil {
-		return nil // JSON can do without
+		return nil // JSON output also works with RESP2
 	}
 	return err
 }
@@ -287,8 +288,8 @@ func (c *CLI) setName() error {
 	return c.setUp("CLIENT SETNAME", "CLIENT", "SETNAME", c.opt.Name)
 }
 
-// showPushes makes messages of the server that answer no request visible, if the user wants that.
-func (c *CLI) showPushes() {
+// installPushHandler prints or discards RESP3 push messages, according to --show-pushes.
+func (c *CLI) installPushHandler() {
 	if !c.opt.ShowPushes {
 		c.conn.push = func(resp.Value) {}
 		return

@@ -1,21 +1,21 @@
-// Package cli is redis-cli: the body of the client that people and scripts use to talk to a server.
+// Package cli implements redis-cli, the command-line client. It follows the behavior of Redis's src/redis-cli.c.
 //
-//	                       ┌ noninteractive   a command of the command line
+//	                       ┌ noninteractive   a command given as arguments
 //	arguments ─▶ Options ─▶│ evalMode         --eval, --ldb
-//	environment            │ repl             lines of standard input, or of an Editor on a terminal
-//	                       └ a mode           --scan --pipe --rdb --replica --stat --bigkeys ...
+//	environment            │ repl             lines from standard input or from an Editor
+//	                       └ a special mode   --scan --pipe --rdb --replica --stat --bigkeys ...
 //	                            │
-//	      issue ─▶ send ─▶ conn ─▶ readReply ─▶ formatter ─▶ standard output
-//	        └ connects, follows MOVED and ASK     raw, for people, CSV, JSON
+//	    execute ─▶ send ─▶ conn ─▶ readReply ─▶ format ─▶ standard output
+//	        └ connects, follows MOVED and ASK     raw, human-readable, CSV, JSON
 //
-// To scripts it is redis-cli 7.0.15, byte for byte: standard output, the exit status, and nearly all of standard error.
-// Only explanations (--help) are in our own words. How a reply looks is decided by Options.Output alone, which is raw
+// For scripts, it matches Redis's redis-cli byte for byte in standard output, the exit status and nearly all of
+// standard error; only the help texts differ. Options.Output alone selects the reply format, which defaults to raw
 // unless standard output is a terminal or FAKETTY is set.
 //
-// To a person at a terminal, that is when standard input and standard output are both one, it is more: see
-// line_editor.go, completion.go, guard.go, shellpipe.go and internal/tools/progress. None of that can be reached from a
-// script, unless FAKETTY_WITH_PROMPT is set: then the keys of a terminal may come through a pipe.
+// When standard input and standard output are both terminals, it adds line editing and completion (line_editor.go),
+// confirmation of dangerous commands (confirm.go), shell pipes (shellpipe.go) and progress bars. Scripts cannot trigger
+// these features, except that FAKETTY_WITH_PROMPT makes the line editor read keystrokes from a pipe.
 //
-// Errors that end the program travel as *exit up to Main, which alone prints them. errLost says that the connection is
-// gone and a new one may be tried.
+// Fatal errors are returned as *exitError up to Main, which prints them. errConnLost means that the connection is
+// unusable and the caller may reconnect.
 package cli

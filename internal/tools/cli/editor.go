@@ -12,16 +12,17 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// Editor is where the lines of the interactive mode come from.
+// Editor supplies the input lines of the interactive mode.
 type Editor interface {
-	// ReadLine returns the next line without its end. The error is io.EOF at the end, or when the user wants to leave.
+	// ReadLine returns the next line without its terminator. It returns io.EOF at the end of input or when the user
+	// quits.
 	ReadLine(prompt string) (string, error)
-	// watch returns a channel that is closed when there is something for ReadLine. leave has to be called before
-	// anything is printed.
+	// watch returns a channel that is closed when input is available. The caller must call leave, which restores the
+	// terminal mode, before printing anything.
 	watch() (typed <-chan struct{}, leave func())
-	// remember adds a line to the history.
-	remember(line string)
-	// Close gives the terminal back.
+	// addHistory adds a line to the history.
+	addHistory(line string)
+	// Close releases the terminal.
 	Close()
 }
 
@@ -29,7 +30,7 @@ type Editor interface {
 func (c *CLI) newEditor() Editor {
 	piped := os.Getenv("FAKETTY_WITH_PROMPT") != ""
 	if !piped && !term.IsTerminal(int(c.stdin.Fd())) {
-		return &plainLines{in: c.in}
+		return &plainEditor{in: c.in}
 	}
 	c.loadPreferences()
 	if piped {
@@ -39,12 +40,12 @@ func (c *CLI) newEditor() Editor {
 	}
 	switch os.Getenv("TERM") {
 	case "dumb", "cons25", "emacs", "":
-		return &plainLines{in: c.in, prompts: c.out}
+		return &plainEditor{in: c.in, prompts: c.out}
 	}
 	return newLineEditor(c)
 }
 
-// loadPreferences runs the lines of the user's preferences file.
+// loadPreferences applies the commands in the user's preferences file.
 func (c *CLI) loadPreferences() {
 	name := dotfile("REDISCLI_RCFILE", ".redisclirc")
 	if name == "" {
@@ -52,7 +53,7 @@ func (c *CLI) loadPreferences() {
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return // there need not be one
+		return // the file is optional
 	}
 	for line := range strings.Lines(string(text)) {
 		words, ok := words.Strings(line)
@@ -67,14 +68,14 @@ func (c *CLI) loadPreferences() {
 	}
 }
 
-// plainLines reads lines as they come.
-type plainLines struct {
+// plainEditor is an Editor without line editing or history, for pipes and dumb terminals.
+type plainEditor struct {
 	in      *bufio.Reader
-	prompts *bufio.Writer // nil: no prompts
-	typed   chan struct{} // see watch; nil if it was not called
+	prompts *bufio.Writer // nil if prompts are not printed
+	typed   chan struct{} // returned by watch; nil if no watch is pending
 }
 
-func (p *plainLines) watch() (typed <-chan struct{}, leave func()) {
+func (p *plainEditor) watch() (typed <-chan struct{}, leave func()) {
 	if p.typed == nil {
 		p.typed = make(chan struct{})
 		go func() {
@@ -85,7 +86,7 @@ func (p *plainLines) watch() (typed <-chan struct{}, leave func()) {
 	return p.typed, func() {}
 }
 
-func (p *plainLines) ReadLine(prompt string) (string, error) {
+func (p *plainEditor) ReadLine(prompt string) (string, error) {
 	if p.prompts != nil {
 		p.prompts.WriteString(prompt)
 		p.prompts.Flush()
@@ -101,10 +102,10 @@ func (p *plainLines) ReadLine(prompt string) (string, error) {
 	return strings.TrimSuffix(line, "\n"), nil
 }
 
-func (p *plainLines) remember(string) {}
-func (p *plainLines) Close()          {}
+func (p *plainEditor) addHistory(string) {}
+func (p *plainEditor) Close()            {}
 
-// askPassword reads a password, unseen if there is a terminal. given is false if there was no line at all.
+// askPassword reads a password, without echo if standard input is a terminal. given is false if the input is empty.
 func (c *CLI) askPassword(prompt string) (pass string, given bool, err error) {
 	fd := int(c.stdin.Fd())
 	if !term.IsTerminal(fd) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// evalMode runs the script of --eval; args are its keys and, behind a comma, its arguments.
+// evalMode implements --eval. args holds the script's keys, then a comma, then the script's arguments.
 func (c *CLI) evalMode(args []string) error {
 	for {
 		script, err := os.ReadFile(c.opt.Eval)
@@ -16,7 +16,7 @@ func (c *CLI) evalMode(args []string) error {
 		}
 		call := evalCall(string(script), args)
 		if !c.opt.LDB {
-			return asExit(c.issue(call, c.opt.Repeat))
+			return asExit(c.execute(call, c.opt.Repeat))
 		}
 		if err := c.debug(call); err != errRestart {
 			return err
@@ -24,7 +24,7 @@ func (c *CLI) evalMode(args []string) error {
 	}
 }
 
-// evalCall builds the EVAL of a script.
+// evalCall builds the EVAL command for a script.
 func evalCall(script string, args []string) []string {
 	call := []string{"EVAL", script, ""}
 	keys, comma := 0, false
@@ -44,16 +44,16 @@ func evalCall(script string, args []string) []string {
 
 // debugger is the state of a session with the server's Lua debugger.
 type debugger struct {
-	active bool // replies are the debugger's
-	ended  bool // it has said so; the script's own reply follows
-	onEval bool // SCRIPT DEBUG was switched on: the next EVAL starts a session
-	loop   bool // the prompt is the debugger's
+	active bool // replies come from the debugger
+	ended  bool // the session has ended; the script's own reply follows
+	onEval bool // SCRIPT DEBUG is on, so the next EVAL starts a session
+	loop   bool // show the debugger's prompt
 }
 
-// errRestart asks for the script to be run once more.
-var errRestart error = &exit{text: "restart"}
+// errRestart requests that the script be run again.
+var errRestart error = &exitError{text: "restart"}
 
-// debug runs one session of --ldb. It returns errRestart if another one is wanted.
+// debug runs one --ldb session. It returns errRestart if the user requests a restart.
 func (c *CLI) debug(call []string) error {
 	c.ldb.active, c.output = true, Raw
 	fmt.Fprint(c.out, "Lua debugging session started, please use:\n"+
@@ -65,18 +65,18 @@ func (c *CLI) debug(call []string) error {
 		how = "sync"
 	}
 	if c.conn == nil {
-		if err := c.connect(anew); err != nil {
+		if err := c.connect(forceReconnect); err != nil {
 			return asExit(err)
 		}
 	}
 	if _, err := c.conn.do("SCRIPT", "DEBUG", how); err != nil {
 		return fail("Error: %s\n", err)
 	}
-	if err := c.issue(call, c.opt.Repeat); err != nil {
+	if err := c.execute(call, c.opt.Repeat); err != nil {
 		return asExit(err)
 	}
 	if !c.ldb.active {
-		// It ended at once: the script could not be compiled.
+		// The session ended immediately because the script does not compile.
 		c.ldb.ended = false
 		fmt.Fprint(c.out, "Eval debugging session can't start:\n")
 		return asExit(c.readReply(false))
@@ -86,13 +86,13 @@ func (c *CLI) debug(call []string) error {
 		return err
 	}
 	c.out.WriteByte('\n')
-	if err := c.connect(anew); err != nil {
+	if err := c.connect(forceReconnect); err != nil {
 		return asExit(err)
 	}
 	return errRestart
 }
 
-// noteDebugging keeps track of the commands that start a debugging session by hand.
+// noteDebugging detects a debugging session that the user starts with SCRIPT DEBUG and EVAL.
 func (c *CLI) noteDebugging(name string, args []string) {
 	switch {
 	case name == "script" && len(args) == 3 && strings.EqualFold(args[1], "debug"):
@@ -102,7 +102,7 @@ func (c *CLI) noteDebugging(name string, args []string) {
 	}
 }
 
-// debuggerStatus appends a line of the debugger, coloured by what it is, and notices the session's end.
+// debuggerStatus appends a colored line of debugger output to dst, and detects the end of the session.
 func (c *CLI) debuggerStatus(dst []byte, line string) []byte {
 	if strings.HasPrefix(line, "<endsession>") {
 		c.ldb = debugger{ended: true}
@@ -113,10 +113,10 @@ func (c *CLI) debuggerStatus(dst []byte, line string) []byte {
 	if !strings.Contains(os.Getenv("TERM"), "xterm") {
 		return append(dst, line...)
 	}
-	return append(dst, paint(lineColor(line), line)...)
+	return append(dst, colorize(lineColor(line), line)...)
 }
 
-// lineColor returns the attributes of a line of the debugger: bold or not, the foreground, the default background.
+// lineColor returns the ANSI SGR attributes (weight, foreground, background) for a line of debugger output.
 func lineColor(line string) string {
 	color := "0;37;49"
 	for _, kind := range []struct{ mark, color string }{
@@ -130,7 +130,7 @@ func lineColor(line string) string {
 	if len(line) > 4 && line[3] >= '0' && line[3] <= '9' {
 		switch {
 		case line[1] == '>':
-			color = "0;33;49" // the line that comes next
+			color = "0;33;49" // the current line
 		case line[2] == '#':
 			color = "1;37;49" // a breakpoint
 		}
@@ -138,7 +138,8 @@ func lineColor(line string) string {
 	return color
 }
 
-// splitDebugLine splits a line for the debugger, where what follows "e" or "eval" is Lua and stays whole.
+// splitDebugLine splits the debugger commands "e" and "eval", keeping the Lua code as one argument. ok is false for
+// other commands.
 func splitDebugLine(line string) (args []string, ok bool) {
 	for _, word := range []string{"e ", "eval "} {
 		if lua, ok := strings.CutPrefix(line, word); ok {

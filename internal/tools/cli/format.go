@@ -12,19 +12,19 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// format returns a reply as it is printed; verbatim asks for the reply's text and nothing around it, as for INFO.
+// format formats a reply for output. If verbatim is set, it returns only the reply's text, as for INFO.
 func (c *CLI) format(v resp.Value, verbatim bool) []byte {
-	raw := rawFormat{delimiter: c.opt.ElementEnd}
+	raw := rawFormat{delimiter: c.opt.ElementDelimiter}
 	if c.ldb.active {
 		raw.status = c.debuggerStatus
 	}
-	// A debugger's last reply changes c.output, which is for the replies after it.
+	// Formatting the debugger's last reply changes c.output. The change must affect only later replies.
 	output := c.output
 	switch {
 	case verbatim:
 		return raw.append(nil, &v)
 	case output == Raw:
-		return append(raw.append(nil, &v), c.opt.ReplyEnd...)
+		return append(raw.append(nil, &v), c.opt.ReplyDelimiter...)
 	case output == CSV:
 		return append(appendCSV(nil, &v), '\n')
 	case output == JSON || output == QuotedJSON:
@@ -43,10 +43,10 @@ func (c *CLI) format(v resp.Value, verbatim bool) []byte {
 	return shell.AppendReply(nil, &v)
 }
 
-// rawFormat prints the bytes of replies.
+// rawFormat formats replies without quoting or type annotations.
 type rawFormat struct {
 	delimiter string                               // between elements
-	status    func(dst []byte, text string) []byte // appends a status; nil: as it is
+	status    func(dst []byte, text string) []byte // formats a status reply; if nil, the text is appended unchanged
 }
 
 func (f *rawFormat) append(dst []byte, v *resp.Value) []byte {
@@ -80,7 +80,7 @@ func (f *rawFormat) append(dst []byte, v *resp.Value) []byte {
 	return append(dst, v.Str...)
 }
 
-// appendCSV appends a reply as one line of values, without its end. Nesting is lost.
+// appendCSV appends a reply as comma-separated values, without a newline. Nested replies are flattened.
 func appendCSV(dst []byte, v *resp.Value) []byte {
 	switch {
 	case v.Null:
@@ -107,7 +107,7 @@ func appendCSV(dst []byte, v *resp.Value) []byte {
 	return words.AppendQuoted(dst, v.Str)
 }
 
-// isInvalidation reports whether a message tells which keys have changed that the client may have cached.
+// isInvalidation reports whether v is a client-side caching invalidation message.
 func isInvalidation(v resp.Value) bool {
 	return v.Type == resp.TypePush && len(v.Elems) == 2 &&
 		v.Elems[0].Type == resp.TypeBulk && strings.HasPrefix(v.Elems[0].Str, "invalidate") &&
@@ -125,5 +125,5 @@ func appendInvalidation(dst []byte, v resp.Value) []byte {
 	return append(dst, '\n')
 }
 
-// escaped doubles backslashes.
-func escaped(b []byte) []byte { return bytes.ReplaceAll(b, []byte(`\`), []byte(`\\`)) }
+// escapeBackslashes doubles each backslash.
+func escapeBackslashes(b []byte) []byte { return bytes.ReplaceAll(b, []byte(`\`), []byte(`\\`)) }

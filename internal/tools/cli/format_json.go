@@ -9,9 +9,9 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// appendJSON appends a reply as JSON. An error is error:"text", which is no JSON, so that it is not taken for a value.
-// Bytes above 127 stay as they are or, if quoted, become \\xHH: text that is the escape of the byte when JSON is
-// undone.
+// appendJSON appends a reply as JSON. An error reply becomes error:"text", which is deliberately invalid JSON so that
+// it cannot be mistaken for a value. Bytes above 127 are copied unchanged. If quoted is set, they are written as \\xHH
+// instead, which decodes to the escape sequence \xHH.
 func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	switch {
 	case v.Null:
@@ -49,7 +49,7 @@ func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	return appendJSONString(dst, v.Str, quoted)
 }
 
-// appendJSONKey appends a key of a map; what is no text is put in quotes as it is.
+// appendJSONKey appends a map key, adding quotes if the key is not a string.
 func appendJSONKey(dst []byte, key *resp.Value, quoted bool) []byte {
 	start := len(dst)
 	dst = appendJSON(dst, key, quoted)
@@ -61,7 +61,7 @@ func appendJSONKey(dst []byte, key *resp.Value, quoted bool) []byte {
 
 func appendJSONString(dst []byte, s string, quoted bool) []byte {
 	if quoted {
-		return append(dst, escaped(words.AppendQuoted(nil, s))...)
+		return append(dst, escapeBackslashes(words.AppendQuoted(nil, s))...)
 	}
 	dst = append(dst, '"')
 	for i := range len(s) {

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// printHelp prints what is known about a command or a group "@name".
+// printHelp prints the help for a command or for a group ("@name").
 func (c *CLI) printHelp(topic []string) {
 	if len(topic) == 0 {
 		c.printGeneralHelp()
@@ -21,23 +21,24 @@ func (c *CLI) printHelp(topic []string) {
 }
 
 func (c *CLI) printEntry(e *shell.Entry, withGroup bool) {
-	fmt.Fprintf(c.out, "\r\n  %s %s\r\n", paint("1", e.Name), paint("90", e.Params))
-	fmt.Fprintf(c.out, "  %s %s\r\n", paint("33", "summary:"), e.Summary)
+	fmt.Fprintf(c.out, "\r\n  %s %s\r\n", colorize("1", e.Name), colorize("90", e.Params))
+	fmt.Fprintf(c.out, "  %s %s\r\n", colorize("33", "summary:"), e.Summary)
 	if e.Since != "" {
-		fmt.Fprintf(c.out, "  %s %s\r\n", paint("33", "since:"), e.Since)
+		fmt.Fprintf(c.out, "  %s %s\r\n", colorize("33", "since:"), e.Since)
 	}
 	if withGroup {
-		fmt.Fprintf(c.out, "  %s %s\r\n", paint("33", "group:"), e.Group)
+		fmt.Fprintf(c.out, "  %s %s\r\n", colorize("33", "group:"), e.Group)
 	}
 }
 
-// helpTable returns the entries, sorted by name: of the connected server, or else our own.
+// helpTable returns the help entries, sorted by name. They come from the server's COMMAND DOCS if available, and
+// otherwise from the built-in table.
 func (c *CLI) helpTable() shell.Help {
 	if c.help != nil {
 		return c.help
 	}
-	// Within a transaction the question would be queued and its answer taken for another's.
-	if !c.inMulti && !c.ldb.active && c.connect(quietly) == nil {
+	// Inside MULTI, COMMAND DOCS would be queued and its reply would end up in the user's transaction.
+	if !c.inMulti && !c.ldb.active && c.connect(quietConnect) == nil {
 		if docs, err := c.conn.do("COMMAND", "DOCS"); err == nil && !docs.IsError() {
 			c.help = shell.NewHelp(docs)
 		}
@@ -48,22 +49,22 @@ func (c *CLI) helpTable() shell.Help {
 	return c.help
 }
 
-// ask asks the server while a line is typed. Within a transaction the question would be queued.
-func (c *CLI) ask(args ...string) (resp.Value, error) {
+// query sends a command on behalf of tab completion. It fails inside MULTI, where the command would be queued.
+func (c *CLI) query(args ...string) (resp.Value, error) {
 	if c.conn == nil || c.inMulti {
-		return resp.Value{}, errLost
+		return resp.Value{}, errConnLost
 	}
 	return c.conn.do(args...)
 }
 
-// hint returns what may follow a line, "" if that is not known.
+// hint returns the arguments that may follow line, or "" if they are unknown.
 func (c *CLI) hint(line string) string {
 	words, _ := c.split(line)
 	return c.help.Hint(line, words)
 }
 
-// completions returns lines that begin with line: with the command, the option or the key completed.
+// completions returns the possible completions of the command, option or key at the end of line, as whole lines.
 func (c *CLI) completions(line string) []string {
 	words, _ := c.split(line)
-	return c.help.Completions(line, words, c.ask)
+	return c.help.Completions(line, words, c.query)
 }

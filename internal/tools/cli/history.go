@@ -9,23 +9,23 @@ import (
 	"unicode/utf8"
 )
 
-// historyMax is how many lines are kept.
+// historyMax is the maximum number of lines in the history.
 const historyMax = 1000
 
-// history is the lines that were typed, the newest last, and the file that keeps them.
+// history holds the entered lines, oldest first, and persists them in a file.
 type history struct {
-	file  string // "": none
+	file  string // "" if the history is not persisted
 	lines []string
 }
 
-// at returns a line by its number; 0 is the newest.
+// at returns the i-th most recent line; 0 is the newest.
 func (h *history) at(i int) string { return h.lines[len(h.lines)-1-i] }
 
 func (h *history) load(file string) {
 	h.file = file
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return // there is none yet
+		return // no history file yet
 	}
 	for line := range strings.Lines(string(text)) {
 		h.lines = append(h.lines, strings.TrimRight(line, "\r\n"))
@@ -39,21 +39,21 @@ func (h *history) trim() {
 	}
 }
 
-// remember adds a line and saves the file. A line of several, or the same as the one before, is not added.
-func (h *history) remember(line string) {
+// add appends a line and saves the file. It ignores multi-line input and a repeat of the previous line.
+func (h *history) add(line string) {
 	if strings.ContainsAny(line, "\r\n") || len(h.lines) > 0 && h.at(0) == line {
 		return
 	}
 	h.lines = append(h.lines, line)
 	h.trim()
 	if h.file != "" {
-		// The session goes on if the history can't be written.
+		// A failure to save the history must not end the session.
 		_ = os.WriteFile(h.file, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600)
 	}
 }
 
-// find returns the number of the first line that contains text, from number from on, in steps of 1 to older lines or -1
-// to newer ones; -1 if none does.
+// find returns the index of the first line that contains text, or -1. It starts at index from and moves to older lines
+// if step is 1, or to newer lines if step is -1.
 func (h *history) find(text string, from, step int) int {
 	for i := from; i >= 0 && i < len(h.lines); i += step {
 		if strings.Contains(h.at(i), text) {
@@ -63,31 +63,32 @@ func (h *history) find(text string, from, step int) int {
 	return -1
 }
 
-// search is the search for an older line that contains text. The prompt shows what it finds.
-type search struct {
+// historySearch is the state of an incremental history search (Ctrl-R, Ctrl-S). The prompt shows the match.
+type historySearch struct {
 	on      bool
-	forward bool // from the oldest line to newer ones
+	forward bool // search from older to newer lines
 	text    string
-	line    string // that was found, or ""
-	at      int    // its number
-	typed   string // the line before the search
-	prompt  string // before the search
+	line    string // the matching line, or ""
+	at      int    // history index of line
+	typed   string // the input line before the search began
+	prompt  string // the prompt before the search began
 }
 
-// isSearchKey reports whether a key belongs to a search. Others end it.
+// isSearchKey reports whether key is handled by the history search. Any other key ends the search.
 func isSearchKey(key rune) bool {
-	return beginsSearch(key) || key == keyCancel || key == keyRubout || key == keyPaste || unicode.IsPrint(key)
+	return beginsSearch(key) || key == keyCancel || key == keyBackspace || key == keyPaste || unicode.IsPrint(key)
 }
 
 func beginsSearch(key rune) bool { return key == keyCtrlR || key == keyCtrlS }
 
-// searchKey acts on a key of the search and returns the line that it leads to, which is empty while the search goes on.
+// searchKey handles a key during a history search. It returns the resulting input line, or "" while the search
+// continues.
 func (e *lineEditor) searchKey(key rune) string {
 	s, next := &e.search, false
 	switch {
 	case !s.on:
-		*s = search{on: true, forward: key == keyCtrlS, text: s.typed, typed: s.typed, prompt: e.prompt}
-	case key == keyFound || key == keyCancel:
+		*s = historySearch{on: true, forward: key == keyCtrlS, text: s.typed, typed: s.typed, prompt: e.prompt}
+	case key == keyAccept || key == keyCancel:
 		s.on = false
 		e.showPrompt(s.prompt)
 		if key == keyCancel {
@@ -96,7 +97,7 @@ func (e *lineEditor) searchKey(key rune) string {
 		return cmp.Or(s.line, s.text)
 	case beginsSearch(key):
 		s.forward, next = key == keyCtrlS, s.line != ""
-	case key == keyRubout:
+	case key == keyBackspace:
 		_, n := utf8.DecodeLastRuneInString(s.text)
 		s.text = s.text[:len(s.text)-n]
 	case key == keyPaste:
@@ -105,12 +106,13 @@ func (e *lineEditor) searchKey(key rune) string {
 		s.text += string(key)
 	}
 	s.find(&e.history, next)
-	e.showPrompt(s.shown())
+	e.showPrompt(s.render())
 	return ""
 }
 
-// find looks for a line, or for the next one. If there is no next one, the last stays.
-func (s *search) find(h *history, next bool) {
+// find searches for the first match, or for the following match if next is set. If there is no following match, the
+// current match is kept.
+func (s *historySearch) find(h *history, next bool) {
 	from, step := 0, 1
 	if s.forward {
 		from, step = len(h.lines)-1, -1
@@ -128,8 +130,8 @@ func (s *search) find(h *history, next bool) {
 	}
 }
 
-// shown is the prompt of the search: what was found, with the text in bold, or else the text.
-func (s *search) shown() string {
+// render returns the search prompt: the match with the search text in bold, or just the search text if nothing matches.
+func (s *historySearch) render() string {
 	prompt := "(reverse-i-search): "
 	if s.forward {
 		prompt = "(i-search): "
@@ -137,6 +139,6 @@ func (s *search) shown() string {
 	if s.line == "" {
 		return prompt + s.text
 	}
-	before, behind, _ := strings.Cut(s.line, s.text)
-	return prompt + "\x1b[0m" + before + "\x1b[1m" + s.text + "\x1b[0m" + behind
+	before, after, _ := strings.Cut(s.line, s.text)
+	return prompt + "\x1b[0m" + before + "\x1b[1m" + s.text + "\x1b[0m" + after
 }

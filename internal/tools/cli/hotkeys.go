@@ -7,13 +7,14 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// hotPool holds the keys used most, the hottest last. A place that is not taken has count 0.
+// hotPool holds the most frequently used keys in ascending order of count. Unused entries have count 0.
 type hotPool []struct {
 	count int64
 	key   string // quoted
 }
 
-// offer takes a key into the pool if it is hot enough, pushing out the coldest if all places are taken.
+// offer inserts key if its count is high enough, evicting the coldest key if the pool is full. It reports whether the
+// key was inserted.
 func (p hotPool) offer(key string, count int64) (taken bool) {
 	above := 0
 	for above < len(p) && count > p[above].count {
@@ -22,22 +23,22 @@ func (p hotPool) offer(key string, count int64) (taken bool) {
 	if above == 0 {
 		return false
 	}
-	place := above - 1
-	if p[place].count != 0 {
-		copy(p[:place], p[1:above])
+	pos := above - 1
+	if p[pos].count != 0 {
+		copy(p[:pos], p[1:above])
 	}
-	p[place].count, p[place].key = count, key
+	p[pos].count, p[pos].key = count, key
 	return true
 }
 
-// hotKeysMode finds the keys used most, as far as the server's LFU counters know.
+// hotKeysMode implements --hotkeys, which ranks keys by the server's LFU counters.
 func (c *CLI) hotKeysMode() error {
-	size, err := c.survey()
+	size, err := c.prepareScan()
 	if err != nil {
 		return err
 	}
-	c.announce("hot", size)
-	pool := make(hotPool, max(0, c.opt.HotShown))
+	c.printScanHeader("hot", size)
+	pool := make(hotPool, max(0, c.opt.HotKeysCount))
 	var sampled int64
 	percent := 0.0
 	for s := c.newScanner(); ; {
@@ -80,7 +81,7 @@ func (c *CLI) hotKeysMode() error {
 	return nil
 }
 
-// frequencies asks how often keys are used, all at once.
+// frequencies pipelines OBJECT FREQ for each key and returns the counters.
 func (c *CLI) frequencies(keys []resp.Value) ([]int64, error) {
 	for i := range keys {
 		c.conn.send("OBJECT", "FREQ", keys[i].Str)

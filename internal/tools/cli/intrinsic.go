@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// intrinsicLatencyMode finds the longest time for which the machine did not let a busy program run: it does a thing
-// that takes a microsecond over and over, and looks for when it took longer.
+// intrinsicLatencyMode implements --intrinsic-latency, which measures scheduling delays of the local machine. It
+// repeats a task of about a microsecond and reports the longest time that the task took.
 func (c *CLI) intrinsicLatencyMode() error {
 	c.cancelOnInterrupt()
 	period := time.Duration(c.opt.IntrinsicSec) * time.Second
@@ -35,7 +35,8 @@ func (c *CLI) intrinsicLatencyMode() error {
 	}
 }
 
-// busyWork computes something for a microsecond or so: RC4's shuffling. It is not inlined, so that it is not left out.
+// busyWork runs the RC4 keystream generator for about a microsecond. It must not be inlined, or the compiler could
+// eliminate the work.
 //
 //go:noinline
 func busyWork() (sum byte) {

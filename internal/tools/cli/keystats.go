@@ -13,18 +13,18 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// nameLengths are the steps in which the lengths of keys' names are shown, in bytes.
+// nameLengths holds the upper bounds, in bytes, of the buckets of the key name length histogram.
 var nameLengths = [...]int64{32, 256, 64 << 10, 1 << 20, 16 << 20, 128 << 20, 512 << 20}
 
 // keyStats is the state of --keystats.
 type keyStats struct {
-	memory, length bigKeys // of the same keys
-	size           int64   // bytes of all keys
+	memory, length bigKeys // two measurements of the same keys
+	size           int64   // total memory usage, in bytes
 	top            []sizedKey
 	sizes          *hdrhistogram.Histogram
-	names          [len(nameLengths) + 1]int64 // keys with names of up to nameLengths, the last with longer ones
-	nameLen        int64                       // bytes of all names
-	longest        int64                       // bytes of a name
+	names          [len(nameLengths) + 1]int64 // key counts per nameLengths bucket, plus an overflow bucket
+	nameLen        int64                       // total length of the key names, in bytes
+	longest        int64                       // length of the longest key name, in bytes
 }
 
 type sizedKey struct {
@@ -32,9 +32,9 @@ type sizedKey struct {
 	typ, key string // key is quoted
 }
 
-// keyStatsMode tells how much memory keys take and how many elements they have.
+// keyStatsMode implements --keystats, which reports the memory usage and element counts of keys.
 func (c *CLI) keyStatsMode() error {
-	total, err := c.survey()
+	total, err := c.prepareScan()
 	if err != nil {
 		return err
 	}
@@ -56,19 +56,20 @@ func (c *CLI) keyStatsMode() error {
 		if err != nil {
 			return err
 		}
-		if err := k.step(keys, c.opt.Top); err != nil {
+		if err := k.addBatch(keys, c.opt.Top); err != nil {
 			return err
 		}
 	}
 	k.print(c.out, total, c.opt.Top)
 	if s.cursor != "0" {
-		fmt.Fprintf(c.out, "\nScan interrupted:\nUse 'redis-cli --keystats --cursor %s' to restart from the last cursor.\n", s.cursor)
+		fmt.Fprintf(c.out, "\nScan interrupted:\nUse 'redis-cli --keystats --cursor %s' to restart from the last "+
+			"cursor.\n", s.cursor)
 	}
 	return nil
 }
 
-// step looks at some keys, of which the biggest so far are kept, as many as top says; 0: all.
-func (k *keyStats) step(keys []resp.Value, top uint64) error {
+// addBatch measures the keys of one SCAN reply. It keeps the top biggest keys, or all keys if top is 0.
+func (k *keyStats) addBatch(keys []resp.Value, top uint64) error {
 	memoryTypes, sizes, err := k.memory.measure(keys)
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (k *keyStats) step(keys []resp.Value, top uint64) error {
 	}
 	for i, t := range memoryTypes {
 		if t == nil || lengthTypes[i] == nil {
-			continue // gone since SCAN saw it
+			continue // deleted since SCAN returned it
 		}
 		name := keys[i].Str
 		t.add(name, sizes[i])
@@ -98,48 +99,48 @@ func (k *keyStats) step(keys []resp.Value, top uint64) error {
 func (k *keyStats) addName(length int64) {
 	k.nameLen += length
 	k.longest = max(k.longest, length)
-	place, _ := slices.BinarySearch(nameLengths[:], length)
-	k.names[place]++
+	pos, _ := slices.BinarySearch(nameLengths[:], length)
+	k.names[pos]++
 }
 
-// addTop takes a key into the list of the biggest, behind other keys of the same size.
+// addTop inserts a key into the list of biggest keys, after any keys of equal size.
 func (k *keyStats) addTop(key sizedKey, name string, limit uint64) {
-	place, _ := slices.BinarySearchFunc(k.top, key.size, func(have sizedKey, size int64) int {
+	pos, _ := slices.BinarySearchFunc(k.top, key.size, func(have sizedKey, size int64) int {
 		if have.size >= size {
 			return -1
 		}
 		return 1
 	})
-	if limit > 0 && uint64(place) == limit {
+	if limit > 0 && uint64(pos) == limit {
 		return
 	}
 	key.key = string(words.AppendQuoted(nil, name))
-	k.top = slices.Insert(k.top, place, key)
+	k.top = slices.Insert(k.top, pos, key)
 	if limit > 0 && uint64(len(k.top)) > limit {
 		k.top = k.top[:limit]
 	}
 }
 
-// print shows what was found among total keys.
+// print writes the report. total is the number of keys in the database.
 func (k *keyStats) print(to io.Writer, total int64, top uint64) {
 	sampled := k.memory.sampled
 	fmt.Fprintf(to, "%6.2f%% keys scanned\nKeys sampled: %d\nKeys size:    %s\n",
-		100*min(1, ratio(sampled, total)), sampled, human(k.size))
+		100*min(1, ratio(sampled, total)), sampled, formatBytes(k.size))
 	fmt.Fprintf(to, "\n--- Top %d key sizes ---\n", top)
 	for i, key := range k.top {
-		fmt.Fprintf(to, "%3d %8s %-10s %s\n", i+1, human(key.size), key.typ, key.key)
+		fmt.Fprintf(to, "%3d %8s %-10s %s\n", i+1, formatBytes(key.size), key.typ, key.key)
 	}
 	memory, length := k.memory.types, k.length.types
 	fmt.Fprint(to, "\n--- Top size per type ---\n")
 	for _, t := range memory {
 		if t.biggestKey != "" {
-			fmt.Fprintf(to, "%-10s %s is %s\n", t.name, t.biggestKey, human(t.biggest))
+			fmt.Fprintf(to, "%-10s %s is %s\n", t.name, t.biggestKey, formatBytes(t.biggest))
 		}
 	}
 	fmt.Fprint(to, "\n--- Top length and cardinality per type ---\n")
 	for _, t := range length {
 		if t.biggestKey != "" {
-			fmt.Fprintf(to, "%-10s %s has %s\n", t.name, t.biggestKey, t.amount(t.biggest))
+			fmt.Fprintf(to, "%-10s %s has %s\n", t.name, t.biggestKey, t.formatLength(t.biggest))
 		}
 	}
 	k.printSizes(to)
@@ -152,17 +153,17 @@ func (k *keyStats) print(to io.Writer, total int64, top uint64) {
 		}
 		all, each := " - ", " - "
 		if l := length[i]; l.command != "" {
-			all, each = l.amount(l.total), fmt.Sprintf("%.2f", ratio(l.total, l.count))
+			all, each = l.formatLength(l.total), fmt.Sprintf("%.2f", ratio(l.total, l.count))
 			if l.unit == "bytes" {
-				each = human(int64(math.Round(ratio(l.total, l.count))))
+				each = formatBytes(int64(math.Round(ratio(l.total, l.count))))
 			}
 		}
 		fmt.Fprintf(to, "%-10s %11d %6.2f%% %8s %8s %18s %11s\n", t.name, t.count, 100*ratio(t.count, sampled),
-			human(t.total), human(t.total/t.count), all, each)
+			formatBytes(t.total), formatBytes(t.total/t.count), all, each)
 	}
 }
 
-// printSizes shows how many keys take up to how much memory.
+// printSizes writes the cumulative distribution of memory usage per key.
 func (k *keyStats) printSizes(to io.Writer) {
 	if k.sizes.TotalCount() == 0 {
 		fmt.Fprint(to, "\nNo key size samples collected\n")
@@ -173,20 +174,23 @@ func (k *keyStats) printSizes(to io.Writer) {
 	for _, step := range k.sizes.CumulativeDistribution() {
 		if step.Count != shown {
 			shown = step.Count
-			fmt.Fprintf(to, "%8s %9.4f%% %11d\n", human(step.ValueAt), 100*ratio(shown, k.sizes.TotalCount()), shown)
+			fmt.Fprintf(to, "%8s %9.4f%% %11d\n", formatBytes(step.ValueAt), 100*ratio(shown, k.sizes.TotalCount()),
+				shown)
 		}
 	}
-	fmt.Fprintf(to, "Note: 0.01%% size precision, Mean: %s, StdDeviation: %s\n", human(int64(k.sizes.Mean())), human(int64(k.sizes.StdDev())))
+	fmt.Fprintf(to, "Note: 0.01%% size precision, Mean: %s, StdDeviation: %s\n", formatBytes(int64(k.sizes.Mean())),
+		formatBytes(int64(k.sizes.StdDev())))
 }
 
-// printNames shows how many keys have names of up to which length.
+// printNames writes the cumulative distribution of key name lengths.
 func (k *keyStats) printNames(to io.Writer) {
 	fmt.Fprint(to, "\nKey name length Percentile Total keys\n--------------- ---------- -----------\n")
 	sampled, shown := k.memory.sampled, int64(0)
 	for i, length := range nameLengths {
 		if k.names[i] > 0 {
 			shown += k.names[i]
-			fmt.Fprintf(to, "%15s %9.4f%% %11d\n", human(min(length, k.longest)), 100*ratio(shown, sampled), shown)
+			fmt.Fprintf(to, "%15s %9.4f%% %11d\n", formatBytes(min(length, k.longest)), 100*ratio(shown, sampled),
+				shown)
 		}
 	}
 	if shown < sampled {
@@ -194,17 +198,17 @@ func (k *keyStats) printNames(to io.Writer) {
 	}
 	average := "0"
 	if sampled > 0 {
-		average = human(k.nameLen / sampled)
+		average = formatBytes(k.nameLen / sampled)
 	}
-	fmt.Fprintf(to, "Total key length is %s (%s avg)\n", human(k.nameLen), average)
+	fmt.Fprintf(to, "Total key length is %s (%s avg)\n", formatBytes(k.nameLen), average)
 }
 
-// amount is a number of elements, or bytes, of a type.
-func (t *keyType) amount(n int64) string {
+// formatLength formats n in the type's unit: bytes or elements.
+func (t *keyType) formatLength(n int64) string {
 	if t.unit == "bytes" {
-		return human(n)
+		return formatBytes(n)
 	}
 	return fmt.Sprintf("%d %s", n, t.unit)
 }
 
-func human(bytes int64) string { return string(num.AppendHumanBytes(nil, uint64(bytes))) }
+func formatBytes(bytes int64) string { return string(num.AppendHumanBytes(nil, uint64(bytes))) }

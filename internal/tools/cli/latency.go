@@ -8,7 +8,7 @@ import (
 // samplePause is the time between two PINGs.
 const samplePause = 10 * time.Millisecond
 
-// pingUs returns how long a PING takes, in microseconds of the clock.
+// pingUs returns the round-trip time of a PING, in microseconds.
 func (c *CLI) pingUs() (int64, error) {
 	start := time.Now()
 	if _, err := c.doReconnecting("PING"); err != nil {
@@ -17,8 +17,9 @@ func (c *CLI) pingUs() (int64, error) {
 	return time.Since(start).Microseconds(), nil
 }
 
-// latencyMode prints the least, the most and the average latency in milliseconds: on a terminal for ever in one line,
-// which with --latency-history is left standing now and then; otherwise once, or with --latency-history for ever.
+// latencyMode implements --latency and --latency-history. It prints the minimum, maximum and average latency in
+// milliseconds. On a terminal it updates one line until interrupted; otherwise it prints one result and returns. With
+// --latency-history it always keeps running, and starts a new line for each time window.
 func (c *CLI) latencyMode() error {
 	interval, window := time.Second, 15*time.Second
 	if c.opt.IntervalUs != 0 {
@@ -54,7 +55,7 @@ func (c *CLI) latencyMode() error {
 	}
 }
 
-// latencyStats are of samples in milliseconds.
+// latencyStats summarizes latency samples, in milliseconds.
 type latencyStats struct{ min, max, sum, count int64 }
 
 func (s *latencyStats) add(ms int64) {
@@ -82,7 +83,7 @@ func (s *latencyStats) line(how Output) string {
 	return fmt.Sprintf(format, s.min, s.max, avg, s.count)
 }
 
-// doReconnecting is conn.do that, when the connection breaks, tries once a second until there is a new one.
+// doReconnecting is like conn.do, but if the connection fails it reconnects once a second until it succeeds.
 func (c *CLI) doReconnecting(args ...string) (string, error) {
 	for tries := 0; ; {
 		if c.conn != nil {
@@ -105,7 +106,7 @@ func (c *CLI) doReconnecting(args ...string) (string, error) {
 		if err := c.flush(); err != nil {
 			return "", err
 		}
-		c.connect(anew | quietly) // failing is what the next turn finds out
+		c.connect(forceReconnect | quietConnect) // the next iteration detects a failure
 		if c.conn == nil || tries > 1 {
 			time.Sleep(time.Second)
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// distBuckets are the bounds of the buckets of --latency-dist in microseconds, and the letter each one is shown by. The
-// last one has no bound.
+// distBuckets holds the upper bound, in microseconds, and the letter of each --latency-dist bucket. The last bucket is
+// unbounded.
 var distBuckets = [...]struct {
 	maxUs  int64
 	letter byte
@@ -20,13 +20,14 @@ var distBuckets = [...]struct {
 	{math.MaxInt64, '?'},
 }
 
-// Colours of a terminal with 256 of them, from none of the samples to all.
+// The palettes hold 256-color terminal codes, ordered from 0% to 100% of the samples.
 var (
 	paletteColor = []int{0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 144, 143, 142, 184, 226, 214, 208, 202, 196}
 	paletteMono  = []int{0, 233, 234, 235, 237, 239, 241, 243, 245, 247, 249, 251, 253}
 )
 
-// latencyDistMode prints a line of letters a second, whose background shows how many samples fell into each bucket.
+// latencyDistMode implements --latency-dist. Every second it prints one letter per bucket, with a background color that
+// shows the bucket's share of the samples.
 func (c *CLI) latencyDistMode() error {
 	interval := time.Second
 	if c.opt.IntervalUs != 0 {

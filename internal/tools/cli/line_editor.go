@@ -13,40 +13,42 @@ import (
 	"golang.org/x/term"
 )
 
-// lineEditor edits lines on a terminal. A term.Terminal does so, which knows few keys and takes every character for one
-// column wide; lineEditor stands between it and the real terminal and adds the rest.
+// lineEditor is the Editor for terminals. It wraps a term.Terminal, which supports few keys and assumes that every
+// character is one column wide. lineEditor filters the Terminal's input and output to add the missing features.
 //
 //	keyboard ─▶ Read ─▶ term ─▶ Write ─▶ screen
-//	  keys, one by one   │ ▲      and a hint behind the cursor
+//	  one key per call   │ ▲      adds a hint after the cursor
 //	                     ▼ │
-//	                     key   completion, search, paste, wide characters
+//	                  handleKey   completion, search, paste, wide characters
 //
-// Keys that are for key and no characters pass through term as such of Unicode's private area. So do blank, which fills
-// the second column of a wide character in term's lines and is not printed; rowEnd, a column that such a character
-// leaves free at the end of a row; and what stands for characters that are made of several.
+// Unicode private-use code points carry extra information through the Terminal:
+//   - editing keys that handleKey implements;
+//   - blank, which occupies the second column of a wide character and is not printed;
+//   - rowEnd, which pads the last column of a row when a wide character wraps;
+//   - placeholders for grapheme clusters of several code points.
 type lineEditor struct {
 	cli     *CLI
 	in      *os.File
 	out     io.Writer
 	term    *term.Terminal
 	history history
-	piped   bool // in is a pipe, which is treated like a terminal
+	piped   bool // in is a pipe that is treated as a terminal
 
-	arrival *arrival // what is being read; nil if nothing is
-	typed   []byte   // what was read and is not yet with term
-	pasting bool     // between the marks that the terminal puts around a paste
-	pasted  string   // what keyPaste inserts
-	joined  []string // characters that are made of several; see single
-	empty   bool     // nothing is typed
+	pending  *pendingRead
+	typed    []byte   // input not yet passed to term
+	pasting  bool     // inside a bracketed paste
+	pasted   string   // the text that keyPaste inserts
+	clusters []string // grapheme clusters, indexed by placeholder; see clusterPlaceholder
+	empty    bool     // the input line is empty
 
-	prompt string // as shown
-	width  int    // of the terminal
-	hint   string // to show behind the cursor
+	prompt string // as displayed
+	width  int    // terminal width, in columns
+	hint   string // displayed after the cursor
 	hinted bool   // a hint is on the screen
 
-	offers []string // lines that Tab offers in turn, what was typed last
-	offer  int      // the one that is shown
-	search search
+	candidates []string // the lines that Tab cycles through; the last is the original input
+	candidate  int      // index of the displayed candidate
+	search     historySearch
 }
 
 func newLineEditor(c *CLI) *lineEditor {
@@ -58,10 +60,10 @@ func newLineEditor(c *CLI) *lineEditor {
 	return e
 }
 
-// What makes a terminal mark the beginning and the end of a paste, and no longer.
+// Escape sequences that turn bracketed paste mode on and off.
 const (
-	markPastes  = "\x1b[?2004h"
-	leavePastes = "\x1b[?2004l"
+	bracketedPasteOn  = "\x1b[?2004h"
+	bracketedPasteOff = "\x1b[?2004l"
 )
 
 func (e *lineEditor) ReadLine(prompt string) (string, error) {
@@ -73,50 +75,50 @@ func (e *lineEditor) ReadLine(prompt string) (string, error) {
 		}
 		defer term.Restore(fd, before)
 	}
-	fmt.Fprint(e.out, markPastes)
-	defer fmt.Fprint(e.out, leavePastes)
+	fmt.Fprint(e.out, bracketedPasteOn)
+	defer fmt.Fprint(e.out, bracketedPasteOff)
 	e.begin(prompt, e.columns())
 	line, err := e.term.ReadLine()
 	if err != nil && line == "" {
 		fmt.Fprint(e.out, "\r\n")
 	}
-	return e.plain(line), err
+	return e.decodeLine(line), err
 }
 
-// begin prepares for a line.
+// begin resets the editor for a new line.
 func (e *lineEditor) begin(prompt string, width int) {
-	e.prompt, e.width, e.empty, e.offers, e.search.on = prompt, width, true, nil, false
-	e.term = term.NewTerminal(e, prompt) // one that was interrupted is of no more use
+	e.prompt, e.width, e.empty, e.candidates, e.search.on = prompt, width, true, nil, false
+	e.term = term.NewTerminal(e, prompt) // an interrupted Terminal cannot be reused
 	e.term.History = e
-	e.term.AutoCompleteCallback = e.key
-	e.term.SetSize(width, 24) // of which only the width matters
+	e.term.AutoCompleteCallback = e.handleKey
+	e.term.SetSize(width, 24) // only the width matters
 }
 
-// showPrompt replaces the prompt. The line has to be empty meanwhile: its blanks are made for the prompt before.
+// showPrompt replaces the prompt. The input line must be empty, because its padding depends on the prompt's width.
 func (e *lineEditor) showPrompt(prompt string) {
 	e.prompt = ""
-	e.prompt, _ = e.withBlanks(prompt, "")
+	e.prompt, _ = e.encodeLine(prompt, "")
 	e.term.SetPrompt(e.prompt)
 	e.term.Write(nil)
 }
 
-// Len, At and Add are the history as term sees it. Only Remember decides which lines are kept.
+// Len, At and Add implement term.History. Add does nothing, because addHistory decides which lines are kept.
 func (e *lineEditor) Len() int { return len(e.history.lines) }
 
 func (e *lineEditor) At(i int) string {
-	line, _ := e.withBlanks(e.history.at(i), "")
+	line, _ := e.encodeLine(e.history.at(i), "")
 	return line
 }
 
 func (e *lineEditor) Add(string) {}
 
-func (e *lineEditor) remember(line string) { e.history.remember(line) }
-func (e *lineEditor) Close()               {}
+func (e *lineEditor) addHistory(line string) { e.history.add(line) }
+func (e *lineEditor) Close()                 {}
 
-// columns is the width of the terminal now.
+// columns returns the current width of the terminal.
 func (e *lineEditor) columns() int { return terminalWidth(e.in) }
 
-// terminalWidth returns how many characters a line of a terminal has.
+// terminalWidth returns the width of a terminal in columns, or 80 if it is unknown.
 func terminalWidth(terminal *os.File) int {
 	if width, _, err := term.GetSize(int(terminal.Fd())); err == nil && width > 0 {
 		return width
@@ -124,25 +126,25 @@ func terminalWidth(terminal *os.File) int {
 	return 80
 }
 
-// arrival is a read from the terminal, which may begin before ReadLine is called.
-type arrival struct {
-	done chan struct{} // closed at its end
+// pendingRead is an asynchronous read from the terminal. watch can start it before ReadLine is called.
+type pendingRead struct {
+	done chan struct{} // closed when the read completes
 	keys []byte
 	err  error
 }
 
-func (e *lineEditor) arriving() *arrival {
-	if e.arrival == nil {
-		a := &arrival{done: make(chan struct{})}
+func (e *lineEditor) startRead() *pendingRead {
+	if e.pending == nil {
+		a := &pendingRead{done: make(chan struct{})}
 		go func() {
 			buf := make([]byte, 4096)
 			n, err := e.in.Read(buf)
 			a.keys, a.err = buf[:n], err
 			close(a.done)
 		}()
-		e.arrival = a
+		e.pending = a
 	}
-	return e.arrival
+	return e.pending
 }
 
 func (e *lineEditor) watch() (typed <-chan struct{}, leave func()) {
@@ -155,24 +157,24 @@ func (e *lineEditor) watch() (typed <-chan struct{}, leave func()) {
 	if before, err := term.MakeRaw(int(e.in.Fd())); err == nil {
 		leave = func() { term.Restore(int(e.in.Fd()), before) }
 	}
-	return e.arriving().done, leave
+	return e.startRead().done, leave
 }
 
-// Read gives term the next key.
+// Read implements io.Reader for term.Terminal. Each call returns one key.
 func (e *lineEditor) Read(p []byte) (int, error) {
 	for {
 		var key string
 		key, e.typed = cutKey(e.typed)
 		if key == "" {
-			a := e.arriving()
+			a := e.startRead()
 			<-a.done
-			e.arrival = nil
+			e.pending = nil
 			if a.err != nil {
 				return 0, a.err
 			}
 			e.typed = append(e.typed, a.keys...)
 			if width := e.columns(); width != e.width {
-				io.WriteString(e.out, "\x1b[J") // a hint may have become several rows
+				io.WriteString(e.out, "\x1b[J") // erase the hint, which may have wrapped onto several rows
 				e.width = width
 				e.term.SetSize(width, 24)
 			}
@@ -180,28 +182,28 @@ func (e *lineEditor) Read(p []byte) (int, error) {
 		}
 		key = e.translate(key)
 		if key != "" {
-			return copy(p, key+string(rune(keySettled))), nil
+			return copy(p, key+string(rune(keyDone))), nil
 		}
 	}
 }
 
-// translate returns what term has to get for a key.
+// translate returns the input to pass to term.Terminal for a key, or "" to drop the key.
 func (e *lineEditor) translate(key string) string {
 	first, _ := utf8.DecodeRuneInString(key)
 	switch {
-	case isOurs(first), e.piped && key == "\n":
+	case isReserved(first), e.piped && key == "\n":
 		return ""
 	case key == "\x1b[200~" || key == "\x1b[201~":
 		e.pasting = key == "\x1b[200~"
 		return ""
 	case key == "\r":
-		e.typed = bytes.TrimPrefix(e.typed, []byte("\n")) // two characters for one end of a line
+		e.typed = bytes.TrimPrefix(e.typed, []byte("\n")) // CRLF is one line ending
 	case e.pasting && key != "\n":
 		end := bytes.IndexAny(e.typed, "\r\n\x1b")
 		if end < 0 {
 			end = len(e.typed)
 		}
-		e.pasted, e.typed = strings.Map(withoutControls, key+string(e.typed[:end])), e.typed[end:]
+		e.pasted, e.typed = strings.Map(dropControl, key+string(e.typed[:end])), e.typed[end:]
 		key = string(keyPaste)
 	case key == "\x04" && !e.empty:
 		key = string(keyDelete)
@@ -214,89 +216,91 @@ func (e *lineEditor) translate(key string) string {
 	first, _ = utf8.DecodeRuneInString(key)
 	switch {
 	case e.search.on && first == keyTab:
-		return string(keyHide) + string(keyFound)
+		return string(keyHide) + string(keyAccept)
 	case e.search.on && !isSearchKey(first):
-		return string(keyHide) + string(keyFound) + key
+		return string(keyHide) + string(keyAccept) + key
 	case e.search.on || beginsSearch(first):
 		return string(keyHide) + key
 	}
 	return key
 }
 
-// withoutControls drops what would upset the terminal or term.
-func withoutControls(r rune) rune {
-	if r < ' ' && r != '\t' || isOurs(r) {
+// dropControl is a strings.Map function that removes control characters (except tab) and reserved code points.
+func dropControl(r rune) rune {
+	if r < ' ' && r != '\t' || isReserved(r) {
 		return -1
 	}
 	return r
 }
 
-// key is told of each key that term does not know, with its line and the cursor's place, and may return others instead.
-func (e *lineEditor) key(line string, pos int, key rune) (string, int, bool) {
-	before, behind := e.plain(line[:pos]), e.plain(line[pos:])
+// handleKey is the Terminal's AutoCompleteCallback, which receives every key that the Terminal does not handle. It
+// returns the new line and cursor position, and whether they replace the current ones.
+func (e *lineEditor) handleKey(line string, pos int, key rune) (string, int, bool) {
+	before, after := e.decodeLine(line[:pos]), e.decodeLine(line[pos:])
 	switch {
-	case key == keySettled:
-		e.settled(before, behind)
-		if e.piped { // there is no terminal that follows the cursor
+	case key == keyDone:
+		e.updateHint(before, after)
+		if e.piped { // no terminal tracks the cursor, so redraw the line
 			e.term.Write(nil)
 		}
-		shown, at := e.withBlanks(before, behind)
+		shown, at := e.encodeLine(before, after)
 		return shown, at, shown != line
 	case key == keyHide:
 		if !e.search.on {
-			e.search.typed = before + behind
+			e.search.typed = before + after
 		}
-		before, behind = "", ""
+		before, after = "", ""
 	case e.search.on || beginsSearch(key):
 		before = e.searchKey(key)
-	case key == keyTab && behind == "":
-		before = e.nextOffer(before)
-	case key == keyCancel: // there is no search
+	case key == keyTab && after == "":
+		before = e.nextCandidate(before)
+	case key == keyCancel: // ignored outside a search
 	case key == keyPaste:
 		before += e.pasted
 	case key == keyLeft:
-		n := lastCharacter(before)
-		before, behind = before[:len(before)-n], before[len(before)-n:]+behind
+		n := lastClusterLen(before)
+		before, after = before[:len(before)-n], before[len(before)-n:]+after
 	case key == keyRight:
-		next, rest, _, _ := uniseg.FirstGraphemeClusterInString(behind, -1)
-		before, behind = before+next, rest
-	case key == keyRubout:
-		n := lastCharacter(before)
+		next, rest, _, _ := uniseg.FirstGraphemeClusterInString(after, -1)
+		before, after = before+next, rest
+	case key == keyBackspace:
+		n := lastClusterLen(before)
 		before = before[:len(before)-n]
 	case key == keyDelete:
-		_, behind, _, _ = uniseg.FirstGraphemeClusterInString(behind, -1)
-	case key == keyRuboutWord:
+		_, after, _, _ = uniseg.FirstGraphemeClusterInString(after, -1)
+	case key == keyDeleteWord:
 		word := strings.TrimRight(before, " ")
 		before = word[:strings.LastIndexByte(word, ' ')+1]
-	case key == keyRuboutAll:
+	case key == keyDeleteToStart:
 		before = ""
-	case key >= combining || key >= ' ' && strings.ContainsFunc(line, isOurs):
-		before += string(key) // it may not take one column, or move what does not
+	case key >= combining || key >= ' ' && strings.ContainsFunc(line, isReserved):
+		before += string(key) // the width of key or of other characters in the line may not be 1
 	default:
 		return "", 0, false
 	}
-	shown, at := e.withBlanks(before, behind)
+	shown, at := e.encodeLine(before, after)
 	return shown, at, true
 }
 
-// settled sees the line after each key.
-func (e *lineEditor) settled(before, behind string) {
-	e.empty = before+behind == ""
+// updateHint recomputes the hint after each key. before and after are the text on either side of the cursor.
+func (e *lineEditor) updateHint(before, after string) {
+	e.empty = before+after == ""
 	e.hint = ""
-	if behind == "" && !e.pasting && !e.search.on {
+	if after == "" && !e.pasting && !e.search.on {
 		e.hint = e.hintFor(before)
 	}
 }
 
-// withBlanks returns the line as term has to see it, and the cursor's place in it, for the columns that the characters
-// take. Several that make one, such as a letter and its accent, are one character there, too.
-func (e *lineEditor) withBlanks(before, behind string) (line string, pos int) {
+// encodeLine returns the line and cursor position in the form that term.Terminal needs: one code point per screen
+// column. Wide characters are padded, and each grapheme cluster, such as a letter with an accent, becomes one
+// placeholder.
+func (e *lineEditor) encodeLine(before, after string) (line string, pos int) {
 	var b strings.Builder
 	column := utf8.RuneCountInString(e.prompt)
-	for _, part := range [2]string{before, behind} {
+	for _, part := range [2]string{before, after} {
 		pos = b.Len()
 		for part != "" {
-			if n := strings.IndexByte(part, 'm') + 1; n > 0 && part[0] == keyEscape { // of a prompt
+			if n := strings.IndexByte(part, 'm') + 1; n > 0 && part[0] == keyEscape { // a color sequence in a prompt
 				b.WriteString(part[:n])
 				part = part[n:]
 				continue
@@ -305,10 +309,10 @@ func (e *lineEditor) withBlanks(before, behind string) (line string, pos int) {
 			var columns int
 			character, part, columns, _ = uniseg.FirstGraphemeClusterInString(part, -1)
 			if columns == 2 && column%e.width == e.width-1 {
-				b.WriteRune(rowEnd) // it begins the next row
+				b.WriteRune(rowEnd) // the wide character wraps to the next row
 				column++
 			}
-			b.WriteString(e.single(character))
+			b.WriteString(e.clusterPlaceholder(character))
 			if columns == 2 {
 				b.WriteRune(blank)
 			}
@@ -318,41 +322,41 @@ func (e *lineEditor) withBlanks(before, behind string) (line string, pos int) {
 	return b.String(), pos
 }
 
-// single returns a character that stands for several that make one.
-func (e *lineEditor) single(character string) string {
+// clusterPlaceholder returns a single code point that represents a grapheme cluster.
+func (e *lineEditor) clusterPlaceholder(character string) string {
 	if utf8.RuneCountInString(character) == 1 {
 		return character
 	}
-	i := slices.Index(e.joined, character)
+	i := slices.Index(e.clusters, character)
 	if i < 0 {
-		i = len(e.joined)
-		e.joined = append(e.joined, character)
+		i = len(e.clusters)
+		e.clusters = append(e.clusters, character)
 	}
-	return string(rune(firstJoined + i))
+	return string(rune(firstCluster + i))
 }
 
-// plain returns the text that a line of term, or a part of it, stands for.
-func (e *lineEditor) plain(line string) string {
-	if !strings.ContainsFunc(line, isOurs) {
+// decodeLine reverses encodeLine for a line or part of a line.
+func (e *lineEditor) decodeLine(line string) string {
+	if !strings.ContainsFunc(line, isReserved) {
 		return line
 	}
 	var b strings.Builder
 	for _, r := range line {
-		switch i := int(r - firstJoined); {
-		case !isOurs(r):
+		switch i := int(r - firstCluster); {
+		case !isReserved(r):
 			b.WriteRune(r)
-		case i >= 0 && i < len(e.joined):
-			b.WriteString(e.joined[i])
+		case i >= 0 && i < len(e.clusters):
+			b.WriteString(e.clusters[i])
 		}
 	}
 	return b.String()
 }
 
-// isOurs reports whether a character has a meaning between term and lineEditor only.
-func isOurs(r rune) bool { return r >= keyLeft }
+// isReserved reports whether r is one of the private-use code points that lineEditor uses internally.
+func isReserved(r rune) bool { return r >= keyLeft }
 
-// lastCharacter returns the length of the last character of s, with all that belongs to it.
-func lastCharacter(s string) (size int) {
+// lastClusterLen returns the length in bytes of the last grapheme cluster of s.
+func lastClusterLen(s string) (size int) {
 	for state := -1; s != ""; {
 		var character string
 		character, s, _, state = uniseg.FirstGraphemeClusterInString(s, state)
@@ -361,19 +365,19 @@ func lastCharacter(s string) (size int) {
 	return size
 }
 
-// spaces are what takes a column without showing anything.
+// spaces replaces tabs and row padding with spaces for display.
 var spaces = strings.NewReplacer("\t", " ", string(rune(rowEnd)), " ")
 
-// Write prints what term prints, with the hint behind it.
+// Write implements io.Writer for term.Terminal. It decodes the output and appends the hint.
 func (e *lineEditor) Write(p []byte) (int, error) {
 	var all []byte
 	if e.hinted {
 		all = append(all, "\x1b[K"...)
 	}
-	all = append(all, e.plain(spaces.Replace(string(p)))...)
+	all = append(all, e.decodeLine(spaces.Replace(string(p)))...)
 	e.hinted = e.hint != ""
 	if e.hinted {
-		all = fmt.Appendf(all, "\x1b7%s\x1b8", paint("90", e.hint))
+		all = fmt.Appendf(all, "\x1b7%s\x1b8", colorize("90", e.hint))
 	}
 	e.hint = ""
 	if _, err := e.out.Write(all); err != nil {
@@ -382,46 +386,46 @@ func (e *lineEditor) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hintFor returns what to show behind a line, as far as there is room in its last row.
+// hintFor returns the hint to show after line, truncated to fit the line's last row.
 func (e *lineEditor) hintFor(line string) string {
 	if !e.cli.hints {
 		return ""
 	}
 	hint := e.cli.hint(line)
-	if e.offering(line) {
-		hint += e.aboutOffer(line)
+	if e.isCompleting(line) {
+		hint += e.describeCandidate(line)
 	}
-	shown, _ := e.withBlanks(line, "")
-	room := e.width - 1 - utf8.RuneCountInString(e.prompt+shown)%e.width
-	if r := []rune(hint); len(r) > room {
-		hint = string(r[:room])
+	shown, _ := e.encodeLine(line, "")
+	space := e.width - 1 - utf8.RuneCountInString(e.prompt+shown)%e.width
+	if r := []rune(hint); len(r) > space {
+		hint = string(r[:space])
 	}
 	return hint
 }
 
-// offering reports whether Tab has offered line, and there are others.
-func (e *lineEditor) offering(line string) bool {
-	return len(e.offers) > 1 && e.offers[e.offer] == line
+// isCompleting reports whether line is the completion candidate that Tab last selected.
+func (e *lineEditor) isCompleting(line string) bool {
+	return len(e.candidates) > 1 && e.candidates[e.candidate] == line
 }
 
-// nextOffer returns the next of the completions of a line; after the last one comes what was typed.
-func (e *lineEditor) nextOffer(line string) string {
-	if e.offering(line) {
-		e.offer = (e.offer + 1) % len(e.offers)
+// nextCandidate returns the next completion of line. After the last completion it returns the original input.
+func (e *lineEditor) nextCandidate(line string) string {
+	if e.isCompleting(line) {
+		e.candidate = (e.candidate + 1) % len(e.candidates)
 	} else {
-		e.offers, e.offer = append(e.cli.completions(line), line), 0
+		e.candidates, e.candidate = append(e.cli.completions(line), line), 0
 	}
-	return e.offers[e.offer]
+	return e.candidates[e.candidate]
 }
 
-// aboutOffer says which of the offers line is, and what its command does.
-func (e *lineEditor) aboutOffer(line string) string {
-	if e.offer == len(e.offers)-1 {
+// describeCandidate returns the summary of the candidate's command and the candidate's position in the list.
+func (e *lineEditor) describeCandidate(line string) string {
+	if e.candidate == len(e.candidates)-1 {
 		return ""
 	}
 	about := ""
 	if entry := e.cli.help.Command(strings.Fields(line)); entry != nil {
 		about = "  " + entry.Summary
 	}
-	return fmt.Sprintf("%s  (%d of %d)", about, e.offer+1, len(e.offers)-1)
+	return fmt.Sprintf("%s  (%d of %d)", about, e.candidate+1, len(e.candidates)-1)
 }

@@ -108,7 +108,7 @@ func edits(t testing.TB, width int, keys string, older ...string) (*screen, stri
 	e := &lineEditor{cli: &CLI{help: ownHelp(), hints: true}, in: in, out: s, typed: []byte(keys), history: history{lines: older}}
 	e.begin("> ", width)
 	line, err := e.term.ReadLine()
-	return s, e.plain(line), err
+	return s, e.decodeLine(line), err
 }
 
 // TestEditing: each key does what it does in other programs.
@@ -210,7 +210,7 @@ func TestHistory(t *testing.T) {
 	var h history
 	h.load(file)
 	for _, line := range []string{"a", "b", "b", "two\nlines", "a b"} {
-		h.remember(line)
+		h.add(line)
 	}
 	var again history
 	again.load(file)
@@ -221,7 +221,7 @@ func TestHistory(t *testing.T) {
 		t.Errorf("found %d, then %d", first, next)
 	}
 	for i := range historyMax + 10 {
-		h.remember(strconv.Itoa(i))
+		h.add(strconv.Itoa(i))
 	}
 	if len(h.lines) != historyMax || h.at(historyMax-1) != "10" {
 		t.Errorf("%d lines, the oldest %q", len(h.lines), h.at(historyMax-1))

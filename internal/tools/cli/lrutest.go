@@ -9,11 +9,11 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// lruPipeline is how many commands --lru-test sends at once.
+// lruPipeline is the pipeline depth of --lru-test.
 const lruPipeline = 250
 
-// lruTestMode plays a cache: as many writes as reads, of keys of which a fifth is used most, and prints each second how
-// many reads found something.
+// lruTestMode implements --lru-test. It simulates a cache workload with equal numbers of writes and reads and an 80-20
+// key distribution, and prints the hit rate every second.
 func (c *CLI) lruTestMode() error {
 	for {
 		hits, misses := int64(0), int64(0)
@@ -60,8 +60,8 @@ func (c *CLI) lruKey() string {
 	return fmt.Sprintf("lru:%d", powerLaw(rand.Float64(), 1, c.opt.LRUKeys, 6.2))
 }
 
-// powerLaw maps r, from 0 to 1, to an integer from lo to hi by a power law. With alpha 6.2 a fifth of the numbers gets
-// four fifths of all r.
+// powerLaw maps r, which is uniform in [0, 1), to an integer in [lo, hi] with a power-law distribution. With alpha 6.2,
+// 20% of the integers account for 80% of the results.
 func powerLaw(r float64, lo, hi int64, alpha float64) int64 {
 	first, end := math.Pow(float64(lo), alpha+1), math.Pow(float64(hi)+1, alpha+1)
 	x := math.Pow((end-first)*r+first, 1/(alpha+1))

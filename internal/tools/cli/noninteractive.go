@@ -8,14 +8,14 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// noninteractive runs the command of the command line.
+// noninteractive runs the command given on the command line.
 func (c *CLI) noninteractive(args []string) error {
 	if c.opt.QuotedInput {
 		for i, arg := range args {
 			words, ok := words.Strings(arg)
 			if !ok || len(words) != 1 {
 				fmt.Fprint(c.out, "Invalid quoted string\n")
-				return &exit{status: 1}
+				return &exitError{status: 1}
 			}
 			args[i] = string(words[0])
 		}
@@ -24,13 +24,13 @@ func (c *CLI) noninteractive(args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := c.issue(args, c.opt.Repeat); err != nil {
+	if err := c.execute(args, c.opt.Repeat); err != nil {
 		return asExit(err)
 	}
 	return c.readMessages(nil)
 }
 
-// withStdin puts standard input among the arguments where -x or -X want it.
+// withStdin inserts the contents of standard input into args, as -x or -X specifies.
 func (c *CLI) withStdin(args []string) ([]string, error) {
 	at := len(args)
 	switch {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// scanInt reads a decimal integer at the start of s as C's strtol does: white space and a sign may precede it, anything
-// may follow it. What does not fit becomes the nearest number that does, and fits is false. rest is what follows, all
-// of s if there is no number.
+// scanInt parses a decimal integer at the start of s, like C's strtol: it allows leading white space and a sign, and
+// stops at the first non-digit. On overflow, n is the nearest int64 and fits is false. rest is the unparsed suffix, or
+// all of s if there is no number.
 func scanInt(s string) (n int64, rest string, fits bool) {
 	i := 0
 	for i < len(s) && strings.IndexByte(" \t\n\v\f\r", s[i]) >= 0 {
@@ -25,17 +25,17 @@ func scanInt(s string) (n int64, rest string, fits bool) {
 	if i == digits {
 		return 0, s, true
 	}
-	n, err := strconv.ParseInt(s[start:i], 10, 64) // at the limits of int64, n is the nearest
+	n, err := strconv.ParseInt(s[start:i], 10, 64) // on overflow, ParseInt returns the nearest int64
 	return n, s[i:], err == nil
 }
 
-// atoi is C's: the integer at the start of s, cut to 32 bits; 0 if there is none.
+// atoi mimics C's atoi. It returns the integer at the start of s, truncated to 32 bits, or 0 if there is none.
 func atoi(s string) int {
 	n, _, _ := scanInt(s)
 	return int(int32(n))
 }
 
-// atof is C's: the decimal number at the start of s; 0 if there is none.
+// atof mimics C's atof. It returns the number at the start of s, or 0 if there is none.
 func atof(s string) float64 {
 	s = strings.TrimLeft(s, " \t\n\v\f\r")
 	for end := len(s); end > 0; end-- {
@@ -46,7 +46,7 @@ func atof(s string) float64 {
 	return 0
 }
 
-// micros converts seconds to microseconds without leaving the range of int64.
+// micros converts seconds to microseconds, clamped to the range of int64.
 func micros(seconds float64) int64 {
 	us := seconds * 1e6
 	switch {

@@ -8,17 +8,17 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// optionTable has every option.
+// optionTable defines the options that take at most one argument.
 var optionTable = map[string]option{
 	"--help": {false, func(*Options, string) error { return &usageRequest{0} }},
 
-	// Where the server is, and how to log in.
+	// Connection and authentication.
 	"-h":                {true, text(func(o *Options) *string { return &o.Host })},
 	"-p":                {true, number(func(o *Options) *int { return &o.Port })},
 	"-t":                {true, setTimeout},
-	"-4":                {false, flag(func(o *Options) *bool { return &o.Reach.IPv4 })},
-	"-6":                {false, flag(func(o *Options) *bool { return &o.Reach.IPv6 })},
-	"--mptcp":           {false, flag(func(o *Options) *bool { return &o.Reach.MPTCP })},
+	"-4":                {false, flag(func(o *Options) *bool { return &o.Dial.IPv4 })},
+	"-6":                {false, flag(func(o *Options) *bool { return &o.Dial.IPv6 })},
+	"--mptcp":           {false, flag(func(o *Options) *bool { return &o.Dial.MPTCP })},
 	"--name":            {true, text(func(o *Options) *string { return &o.Name })},
 	"-s":                {true, text(func(o *Options) *string { return &o.Socket })},
 	"-n":                {true, number(func(o *Options) *int { return &o.DB })},
@@ -40,7 +40,7 @@ var optionTable = map[string]option{
 		return &o.TLS.CipherSuites
 	})},
 
-	// How commands are sent.
+	// Sending commands.
 	"-2": {false, flag(func(o *Options) *bool { return &o.RESP2 })},
 	"-3": {set: func(o *Options, _ string) error { o.RESP3 = 1; return nil }},
 	"-c": {false, flag(func(o *Options) *bool { return &o.FollowRedirect })},
@@ -53,14 +53,14 @@ var optionTable = map[string]option{
 		return &o.QuotedInput
 	})},
 
-	// How replies are printed.
+	// Output format.
 	"--raw":         {false, output(Raw)},
 	"--no-raw":      {false, output(Standard)},
 	"--csv":         {false, output(CSV)},
 	"--json":        {false, output(JSON)},
 	"--quoted-json": {false, output(QuotedJSON)},
-	"-d":            {true, text(func(o *Options) *string { return &o.ElementEnd })},
-	"-D":            {true, text(func(o *Options) *string { return &o.ReplyEnd })},
+	"-d":            {true, text(func(o *Options) *string { return &o.ElementDelimiter })},
+	"-D":            {true, text(func(o *Options) *string { return &o.ReplyDelimiter })},
 	"--show-pushes": {true, setPushes},
 	"--mono":        {false, flag(func(o *Options) *bool { return &o.Mono })},
 	"--verbose":     {false, flag(func(o *Options) *bool { return &o.Verbose })},
@@ -91,12 +91,12 @@ var optionTable = map[string]option{
 	"--keystats-samples": {true, samples("--keystats-samples", func(o *Options) *bool {
 		return &o.KeyStats
 	})},
-	"--top":     {true, natural("--top", func(o *Options) *uint64 { return &o.Top })},
-	"--cursor":  {true, natural("--cursor", func(o *Options) *uint64 { return &o.Cursor })},
+	"--top":     {true, unsigned("--top", func(o *Options) *uint64 { return &o.Top })},
+	"--cursor":  {true, unsigned("--cursor", func(o *Options) *uint64 { return &o.Cursor })},
 	"--count":   {true, number(func(o *Options) *int { return &o.Count })},
 	"--hotkeys": {false, flag(func(o *Options) *bool { return &o.HotKeys })},
 	"--hotkeys-count": {true, func(o *Options, arg string) error {
-		o.HotKeys, o.HotShown = true, atoi(arg)
+		o.HotKeys, o.HotKeysCount = true, atoi(arg)
 		return nil
 	}},
 	"--stat":           {false, flag(func(o *Options) *bool { return &o.Stat })},
@@ -112,20 +112,23 @@ var optionTable = map[string]option{
 	"--version": {false, flag(func(o *Options) *bool { return &o.Version })},
 	"-v":        {false, flag(func(o *Options) *bool { return &o.Version })},
 
-	// The cluster manager's: they mean nothing without --cluster.
-	"--cluster-only-masters":           {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyMasters })},
-	"--cluster-only-replicas":          {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyReplicas })},
-	"--cluster-replicas":               {true, number(func(o *Options) *int { return &o.Cluster.Replicas })},
-	"--cluster-master-id":              {true, text(func(o *Options) *string { return &o.Cluster.MasterID })},
-	"--cluster-from":                   {true, text(func(o *Options) *string { return &o.Cluster.From })},
-	"--cluster-to":                     {true, text(func(o *Options) *string { return &o.Cluster.To })},
-	"--cluster-from-user":              {true, text(func(o *Options) *string { return &o.Cluster.FromUser })},
-	"--cluster-from-pass":              {true, text(func(o *Options) *string { return &o.Cluster.FromPass })},
-	"--cluster-from-askpass":           {false, flag(func(o *Options) *bool { return &o.Cluster.FromAskPass })},
-	"--cluster-slots":                  {true, number(func(o *Options) *int { return &o.Cluster.Slots })},
-	"--cluster-timeout":                {true, number(func(o *Options) *int { return &o.Cluster.TimeoutMs })},
-	"--cluster-pipeline":               {true, number(func(o *Options) *int { return &o.Cluster.Pipeline })},
-	"--cluster-threshold":              {true, func(o *Options, arg string) error { o.Cluster.Threshold = atof(arg); return nil }},
+	// Cluster manager options, which are ignored without --cluster.
+	"--cluster-only-masters":  {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyMasters })},
+	"--cluster-only-replicas": {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyReplicas })},
+	"--cluster-replicas":      {true, number(func(o *Options) *int { return &o.Cluster.Replicas })},
+	"--cluster-master-id":     {true, text(func(o *Options) *string { return &o.Cluster.MasterID })},
+	"--cluster-from":          {true, text(func(o *Options) *string { return &o.Cluster.From })},
+	"--cluster-to":            {true, text(func(o *Options) *string { return &o.Cluster.To })},
+	"--cluster-from-user":     {true, text(func(o *Options) *string { return &o.Cluster.FromUser })},
+	"--cluster-from-pass":     {true, text(func(o *Options) *string { return &o.Cluster.FromPass })},
+	"--cluster-from-askpass":  {false, flag(func(o *Options) *bool { return &o.Cluster.FromAskPass })},
+	"--cluster-slots":         {true, number(func(o *Options) *int { return &o.Cluster.Slots })},
+	"--cluster-timeout":       {true, number(func(o *Options) *int { return &o.Cluster.TimeoutMs })},
+	"--cluster-pipeline":      {true, number(func(o *Options) *int { return &o.Cluster.Pipeline })},
+	"--cluster-threshold": {true, func(o *Options, arg string) error {
+		o.Cluster.Threshold = atof(arg)
+		return nil
+	}},
 	"--cluster-yes":                    {false, flag(func(o *Options) *bool { return &o.Cluster.Yes })},
 	"--cluster-simulate":               {false, flag(func(o *Options) *bool { return &o.Cluster.Simulate })},
 	"--cluster-replace":                {false, flag(func(o *Options) *bool { return &o.Cluster.Replace })},
@@ -136,17 +139,18 @@ var optionTable = map[string]option{
 	"--cluster-fix-with-unreachable-masters": {false, flag(func(o *Options) *bool {
 		return &o.Cluster.FixUnreachable
 	})},
-	"--cluster-use-atomic-slot-migration": {false, flag(func(o *Options) *bool { return &o.Cluster.OnlyWhole })},
+	"--cluster-use-atomic-slot-migration": {false, flag(func(o *Options) *bool { return &o.Cluster.AtomicOnly })},
 
 	"--by":                  {true, setRebalanceBy},
 	"--cluster-by":          {true, setRebalanceBy},
 	"--cluster-sample-time": {true, number(func(o *Options) *int { return &o.Cluster.SampleMs })},
 }
 
-// listTable has the options that take any number of arguments. They return how many of those behind them are theirs.
+// listTable defines the options that take any number of arguments. Each function returns how many arguments it
+// consumed.
 var listTable = map[string]func(o *Options, args []string) (taken int, err error){
-	"--cluster":        (*Options).startCluster,
-	"--cluster-weight": (*Options).clusterWeights,
+	"--cluster":        (*Options).parseClusterCommand,
+	"--cluster-weight": (*Options).parseClusterWeights,
 }
 
 func flag(field func(*Options) *bool) func(*Options, string) error {
@@ -161,7 +165,7 @@ func number(field func(*Options) *int) func(*Options, string) error {
 	return func(o *Options, arg string) error { *field(o) = atoi(arg); return nil }
 }
 
-// file is text for the name of a file, which also turns on the mode and so must not be empty.
+// file returns the setter of a file name option. The name must not be empty, because a non-empty name selects the mode.
 func file(name string, field func(*Options) *string) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		if arg == "" {
@@ -172,7 +176,7 @@ func file(name string, field func(*Options) *string) func(*Options, string) erro
 	}
 }
 
-// samples is an option that asks for a mode and says how many elements of each key it looks at.
+// samples returns the setter of an option that selects a mode and sets the number of elements to sample per key.
 func samples(name string, mode func(*Options) *bool) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		n, err := strconv.ParseInt(arg, 10, 64)
@@ -187,8 +191,8 @@ func samples(name string, mode func(*Options) *bool) func(*Options, string) erro
 	}
 }
 
-// natural is an option that takes a number of 0 and more.
-func natural(name string, field func(*Options) *uint64) func(*Options, string) error {
+// unsigned returns the setter of an option that takes a non-negative integer.
+func unsigned(name string, field func(*Options) *uint64) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		digits, negative := strings.CutPrefix(arg, "-")
 		n, err := strconv.ParseUint(digits, 10, 64)
@@ -208,14 +212,14 @@ func setTimeout(o *Options, arg string) error {
 	if err != nil || !(seconds >= 0) {
 		return fail("Invalid connection timeout for -t.\n")
 	}
-	o.Reach.Timeout = time.Duration(seconds * float64(time.Second))
+	o.Dial.Timeout = time.Duration(seconds * float64(time.Second))
 	return nil
 }
 
 func output(how Output) func(*Options, string) error {
 	return func(o *Options, _ string) error {
 		o.Output = how
-		// JSON tells maps from lists, so it wants RESP3, but does not take back an explicit -3.
+		// JSON output prefers RESP3, which distinguishes maps from arrays. An explicit -3 stays mandatory.
 		if (how == JSON || how == QuotedJSON) && o.RESP3 == 0 {
 			o.RESP3 = 2
 		}

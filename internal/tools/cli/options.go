@@ -10,58 +10,58 @@ import (
 	"vermilion/internal/tools/clustermanager"
 )
 
-// version is the version of redis-cli that this one behaves as.
+// version is the Redis version whose redis-cli this program is compatible with.
 const version = config.RedisVersion
 
-// Output is a way to print replies.
+// Output is a reply format.
 type Output int
 
-// The ways to print replies.
+// The reply formats.
 const (
-	Standard   Output = iota // for people: numbered, quoted, types shown
-	Raw                      // bytes as they are, a delimiter between elements
+	Standard   Output = iota // human-readable, with numbering, quotes and types
+	Raw                      // unmodified bytes, with a delimiter between elements
 	CSV                      // one line, elements separated by commas
-	JSON                     // bytes above 127 as they are
-	QuotedJSON               // everything that is not printable ASCII escaped
+	JSON                     // bytes above 127 are not escaped
+	QuotedJSON               // everything except printable ASCII is escaped
 )
 
-// Options is what the command line and the environment ask for.
+// Options holds the settings from the command line and the environment.
 type Options struct {
 	Host   string
 	Port   int
-	Socket string // path of a unix socket, which goes before Host and Port
+	Socket string // path of a unix socket; overrides Host and Port
 	DB     int
-	Name   string // CLIENT SETNAME
-	Reach  Reach
+	Name   string // argument of CLIENT SETNAME
+	Dial   DialOptions
 
 	User    string
-	HasUser bool // User was given, perhaps empty
+	HasUser bool // User was given, even if empty
 	Pass    string
-	HasPass bool // Pass was given, perhaps empty
+	HasPass bool // Pass was given, even if empty
 	AskPass bool
 	NoWarn  bool // do not warn about a password on the command line
 
 	TLS TLSOptions
 
 	RESP2          bool
-	RESP3          int // 1: asked for; 2: wanted because of JSON, not insisted on
+	RESP3          int // 1 if required by -3; 2 if only preferred, for JSON output
 	FollowRedirect bool
 
-	Output      Output
-	ShowPushes  bool
-	ElementEnd  string // -d
-	ReplyEnd    string // -D
-	ExitOnError bool
-	QuotedInput bool
-	Mono        bool
+	Output           Output
+	ShowPushes       bool
+	ElementDelimiter string // -d
+	ReplyDelimiter   string // -D
+	ExitOnError      bool
+	QuotedInput      bool
+	Mono             bool
 
-	Repeat     int64 // negative: for ever
+	Repeat     int64 // negative means forever
 	IntervalUs int64
 	StdinLast  bool   // -x
 	StdinTag   string // -X
 	HasTag     bool
 
-	Eval    string // file of a script
+	Eval    string // path of a Lua script
 	LDB     bool
 	LDBSync bool
 
@@ -75,36 +75,37 @@ type Options struct {
 	Pipe                                 bool
 	PipeTimeoutSec                       int
 	BigKeys, MemKeys, KeyStats, HotKeys  bool
-	MemSamples                           int64  // elements to look at, 0: all; -1: as many as the server likes
-	Top                                  uint64 // keys that KeyStats lists, 0: all
-	HotShown                             int    // keys that HotKeys finds
+	MemSamples                           int64  // elements to sample per key; 0 for all, -1 for the server's default
+	Top                                  uint64 // number of keys that --keystats lists; 0 for all
+	HotKeysCount                         int    // number of keys that --hotkeys lists
 	Stat, Scan                           bool
 	Pattern                              string
 	HasPattern                           bool
-	Count                                int    // of SCAN
-	Cursor                               uint64 // where KeyStats begins
+	Count                                int    // COUNT argument of SCAN
+	Cursor                               uint64 // initial SCAN cursor of --keystats
 	Verbose                              bool
 	Version                              bool
 
-	Cluster clustermanager.Options // what it lacks of the command line is set by clusterMode
+	Cluster clustermanager.Options // clusterMode fills in the remaining fields
 }
 
-// usageRequest is the error of an argument that asks for the usage text.
+// usageRequest is the error with which an argument requests the usage text.
 type usageRequest struct{ status int }
 
 func (*usageRequest) Error() string { return "usage" }
 
-// option is what one option does: set is called with the argument behind it, or, if needsArg is false, with "".
+// option defines a command-line option. set receives the option's argument, or "" if needsArg is false.
 type option struct {
 	needsArg bool
 	set      func(o *Options, arg string) error
 }
 
-// parseOptions reads the options at the start of args[1:] and returns them with the arguments behind them. formatted
-// says that replies are printed for people unless an option says otherwise. Warnings go to warn.
+// parseOptions parses the options at the start of args[1:] and returns them with the remaining arguments. formatted
+// makes human-readable output the default. Warnings are written to warn.
 func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, rest []string, err error) {
-	o = Options{Host: "127.0.0.1", Port: 6379, Repeat: 1, ElementEnd: "\n", ReplyEnd: "\n", PipeTimeoutSec: 30,
-		MemSamples: -1, Top: 10, HotShown: 16, Count: 10, Cluster: clustermanager.Defaults}
+	o = Options{Host: "127.0.0.1", Port: 6379, Repeat: 1, ElementDelimiter: "\n", ReplyDelimiter: "\n",
+		PipeTimeoutSec: 30,
+		MemSamples:     -1, Top: 10, HotKeysCount: 16, Count: 10, Cluster: clustermanager.Defaults}
 	o.ShowPushes = formatted
 	if !formatted {
 		o.Output = Raw
@@ -131,7 +132,7 @@ func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, res
 		case strings.HasPrefix(name, "-"):
 			err = fail("Unrecognized option or bad number of args for: '%s'\n", name)
 		case o.Cluster.Command != "":
-			i += o.clusterArgs(args[i:]) - 1
+			i += o.parseClusterArgs(args[i:]) - 1
 		default:
 			return o, args[i:], o.check(args[0], warn)
 		}
@@ -152,7 +153,7 @@ type warning string
 
 func (w warning) Error() string { return string(w) }
 
-// check refuses options that contradict each other.
+// check rejects conflicting options, and warns about a password on the command line.
 func (o *Options) check(program string, warn io.Writer) error {
 	switch {
 	case o.Socket != "" && o.FollowRedirect:
@@ -163,21 +164,22 @@ func (o *Options) check(program string, warn io.Writer) error {
 		return fail("Options --ldb and --ldb-sync-mode require --eval.\nTry %s --help for more information.\n", program)
 	}
 	if !o.NoWarn && o.HasPass {
-		io.WriteString(warn, "Warning: Using a password with '-a' or '-u' option on the command line interface may not be safe.\n")
+		io.WriteString(warn, "Warning: Using a password with '-a' or '-u' option on the command line interface may "+
+			"not be safe.\n")
 	}
 	switch {
 	case o.RDB != "" && o.FunctionsRDB != "":
 		return fail("Option --functions-rdb and --rdb are mutually exclusive.\n")
 	case o.StdinLast && o.HasTag:
 		return fail("Options -x and -X are mutually exclusive.\n")
-	case o.Reach.IPv4 && o.Reach.IPv6:
+	case o.Dial.IPv4 && o.Dial.IPv6:
 		return fail("Options -4 and -6 are mutually exclusive.\n")
 	}
 	return nil
 }
 
-// fromEnvironment fills in what the command line left open.
-func (o *Options) fromEnvironment() {
+// applyEnvironment sets options from environment variables, unless the command line has set them.
+func (o *Options) applyEnvironment() {
 	for _, program := range []string{"REDISCLI", "VALKEYCLI"} {
 		if auth, set := os.LookupEnv(program + "_AUTH"); set && !o.HasPass {
 			o.Pass, o.HasPass = auth, true
@@ -188,8 +190,8 @@ func (o *Options) fromEnvironment() {
 	}
 }
 
-// dotfile returns the path of a file of the user's: the value of the environment variable override, or else name in the
-// home directory. It is "" if there is none, or none is wanted.
+// dotfile returns the path of a per-user file: the value of the environment variable override, or else name in the home
+// directory. It returns "" if neither is available or the override is /dev/null.
 func dotfile(override, name string) string {
 	path := os.Getenv(override)
 	switch home := os.Getenv("HOME"); {
@@ -203,7 +205,7 @@ func dotfile(override, name string) string {
 	return ""
 }
 
-// setPushes is --show-pushes.
+// setPushes handles --show-pushes.
 func setPushes(o *Options, arg string) error {
 	switch {
 	case strings.HasPrefix(arg, "n"), strings.HasPrefix(arg, "N"):

@@ -12,23 +12,24 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// magicLen is the length of the random text that is echoed last, so that its reply tells that all others have arrived.
+// magicLen is the length of the random string that is sent last with ECHO. Its reply marks the end of the replies.
 const magicLen = 20
 
-// pipeMode sends standard input to the server, reading replies at the same time.
+// pipeMode implements --pipe (mass insertion). It sends standard input to the server while reading the replies.
 //
-//	stdin ─▶ feed ─▶ server ─▶ collect ─▶ counts
+//	stdin ─▶ feed ─▶ server ─▶ collect ─▶ count
 func (c *CLI) pipeMode() error {
 	magic := make([]byte, magicLen)
 	rand.Read(magic)
-	p := &pipe{cli: c, magic: string(magic), sent: make(chan error), replies: make(chan resp.Value, 1024), lost: make(chan error, 1)}
+	p := &pipe{cli: c, magic: string(magic), sent: make(chan error), replies: make(chan resp.Value, 1024),
+		lost: make(chan error, 1)}
 	c.bar.Start(progress.Bytes, inputSize(c.stdin))
 	go p.feed()
 	go p.collect()
 	return p.count()
 }
 
-// inputSize is the size of the file that is read, -1 if that is not known.
+// inputSize returns the size of f, or -1 if f is not a regular file.
 func inputSize(f *os.File) int64 {
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
 		return info.Size()
@@ -37,26 +38,26 @@ func inputSize(f *os.File) int64 {
 }
 
 type pipe struct {
-	cli     *CLI
-	magic   string
-	sending atomic.Int64    // bytes sent so far
-	sent    chan error      // nil when all was sent; or why it could not be
-	replies chan resp.Value // as they come
-	lost    chan error      // why there are no more
+	cli       *CLI
+	magic     string
+	bytesSent atomic.Int64    // bytes sent so far
+	sent      chan error      // receives nil when all input is sent, or the error
+	replies   chan resp.Value // replies in order of arrival
+	lost      chan error      // receives the error that ended reading
 }
 
-// feed sends standard input, and the echo.
+// feed sends standard input, followed by the final ECHO.
 func (p *pipe) feed() {
-	_, err := io.Copy(io.MultiWriter(p.cli.conn.Conn, counter{&p.sending}), p.cli.in)
-	p.sent <- err // and not behind the echo, whose reply could overtake it
+	_, err := io.Copy(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.in)
+	p.sent <- err // report before sending ECHO, whose reply could otherwise be handled first
 	if err == nil {
-		// The empty line in front ends what a truncated input may have begun; otherwise it means nothing. If it cannot
-		// be sent, collect finds out.
+		// The leading empty line terminates a truncated last command and is otherwise ignored. If the write fails,
+		// collect sees the error.
 		p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
 	}
 }
 
-// counter adds up what is written.
+// counter is an io.Writer that counts bytes.
 type counter struct{ n *atomic.Int64 }
 
 func (c counter) Write(b []byte) (int, error) {
@@ -75,7 +76,7 @@ func (p *pipe) collect() {
 	}
 }
 
-// count counts replies until the echo comes.
+// count counts replies and errors until the reply to the final ECHO arrives.
 func (p *pipe) count() error {
 	c := p.cli
 	var errorCount, replyCount int64
@@ -86,10 +87,10 @@ func (p *pipe) count() error {
 		select {
 		case err := <-p.sent:
 			if err != nil {
-				// If the server closed, its last replies say why, and collect finds out.
+				// If the server closed the connection, its last replies give the reason.
 				text := errText(err)
 				if p.drain(&errorCount) {
-					return &exit{status: 1}
+					return &exitError{status: 1}
 				}
 				return fail("Error writing to the server: %s\n", text)
 			}
@@ -108,7 +109,7 @@ func (p *pipe) count() error {
 				continue
 			}
 			replyCount++
-			c.bar.Set(p.sending.Load())
+			c.bar.Set(p.bytesSent.Load())
 		case err := <-p.lost:
 			p.drain(&errorCount)
 			return fail("Error reading replies from server: %s\n", err)
@@ -123,12 +124,12 @@ func (p *pipe) count() error {
 	}
 	fmt.Fprintf(c.out, "errors: %d, replies: %d\n", errorCount, replyCount)
 	if errorCount > 0 {
-		return &exit{status: 1}
+		return &exitError{status: 1}
 	}
 	return nil
 }
 
-// drain prints the errors among the replies that have arrived, and reports whether there were any.
+// drain prints the errors among the replies received so far, and reports whether any error has occurred.
 func (p *pipe) drain(errorCount *int64) bool {
 	for {
 		select {

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// rdbMode fetches a snapshot into a file.
+// rdbMode implements --rdb and --functions-rdb, which download a snapshot.
 func (c *CLI) rdbMode() error {
 	if _, err := c.replconf("capa", "eof"); err != nil {
 		return err
@@ -31,7 +31,7 @@ func (c *CLI) rdbMode() error {
 	return c.saveRDB(name)
 }
 
-// saveRDB fetches a snapshot into a file, or to standard output if name is "-".
+// saveRDB downloads a snapshot to the named file, or to standard output if name is "-".
 func (c *CLI) saveRDB(name string) error {
 	s, err := c.startSync("SYNC")
 	if err != nil {
@@ -53,14 +53,14 @@ func (c *CLI) saveRDB(name string) error {
 		file.discard()
 		return err
 	}
-	if err := file.keep(); err != nil {
+	if err := file.commit(); err != nil {
 		file.discard()
 		return fail("Fail to fsync '%s': %s\n", name, errText(err))
 	}
 	return nil
 }
 
-// fetch writes the snapshot to w and tells how it went.
+// fetch copies the snapshot to w and prints the outcome.
 func (c *CLI) fetch(s snapshot, w io.Writer) error {
 	c.bar.Start(progress.Bytes, s.size)
 	length, err := s.receive(c.conn.br, w, c.bar.Set)
@@ -79,13 +79,14 @@ func (c *CLI) fetch(s snapshot, w io.Writer) error {
 	return nil
 }
 
-// rdbFile is a file that gets its name when it is complete, so that a part of it is not taken for a snapshot.
+// rdbFile is written under a temporary name and renamed when complete, so that a partial download is never mistaken for
+// a snapshot.
 type rdbFile struct {
 	*os.File
-	final string // "": the file has its name already
+	final string // the name after commit; "" if the file is written in place
 }
 
-// createRDB opens a file to write to. What exists and is no regular file, such as a pipe, is written to as it is.
+// createRDB opens the output file. An existing file that is not a regular file, such as a pipe, is written in place.
 func createRDB(name string) (*rdbFile, error) {
 	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 		f, err := os.OpenFile(name, os.O_WRONLY, 0)
@@ -95,8 +96,8 @@ func createRDB(name string) (*rdbFile, error) {
 	return &rdbFile{f, name}, err
 }
 
-// keep makes sure that the file is on the disk, under its name.
-func (f *rdbFile) keep() error {
+// commit syncs and closes the file, and renames it to its final name.
+func (f *rdbFile) commit() error {
 	if f.final == "" {
 		return f.Close()
 	}

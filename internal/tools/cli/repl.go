@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// refreshPrompt computes the prompt: where we are connected, the database, and whether a transaction is open.
+// refreshPrompt rebuilds the prompt from the server address, the database, and the transaction and subscription state.
 func (c *CLI) refreshPrompt() {
 	prompt := "redis " + c.opt.Socket
 	switch {
@@ -34,7 +34,7 @@ func (c *CLI) refreshPrompt() {
 	c.prompt = prompt + "> "
 }
 
-// currentPrompt is the prompt to show now.
+// currentPrompt returns the prompt to display.
 func (c *CLI) currentPrompt() string {
 	switch {
 	case c.conn == nil:
@@ -45,7 +45,7 @@ func (c *CLI) currentPrompt() string {
 	return c.prompt
 }
 
-// repl reads and runs lines until there are no more.
+// repl reads and runs lines until the end of input.
 func (c *CLI) repl() error {
 	c.interactive = true
 	editor := c.newEditor()
@@ -55,16 +55,16 @@ func (c *CLI) repl() error {
 		c.out.Flush()
 		line, err := editor.ReadLine(c.currentPrompt())
 		switch {
-		case err == io.EOF && c.pubsub && c.connect(anew) == nil:
-			continue // to where no messages come
+		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
+			continue // reconnecting has left subscribed mode
 		case err == io.EOF:
-			return success
+			return errExitOK
 		case err != nil:
 			return fail("Reading from standard input: %s\n", errText(err))
 		}
-		line = c.continued(editor, line)
+		line = c.readContinuation(editor, line)
 		if line != "" {
-			if err := c.runLine(editor, line); err != nil && !errors.Is(err, errLost) {
+			if err := c.runLine(editor, line); err != nil && !errors.Is(err, errConnLost) {
 				return err
 			}
 		}
@@ -84,29 +84,29 @@ func (c *CLI) split(line string) (args []string, ok bool) {
 	return words.Strings(line)
 }
 
-// runLine runs one line. Its error ends the loop, unless it is errLost.
+// runLine runs one input line. Any error other than errConnLost ends the REPL.
 func (c *CLI) runLine(editor Editor, line string) error {
 	line, shell := c.cutShell(line)
 	args, ok := c.split(line)
 	if !ok {
 		fmt.Fprint(c.out, "Invalid argument(s)\n")
-		editor.remember(line)
+		editor.addHistory(line)
 		return nil
 	}
 	if len(args) == 0 {
 		return nil
 	}
-	command, repeat, ok := repetition(args)
+	command, repeat, ok := cutRepeatCount(args)
 	if !ok {
 		fmt.Fprint(c.out, "Invalid redis-cli repeat command option value.\n")
 		return nil
 	}
 	if !isSensitive(command) {
-		editor.remember(line + shell)
+		editor.addHistory(line + shell)
 	}
 	switch word := strings.ToLower(args[0]); {
 	case word == "quit" || word == "exit":
-		return success
+		return errExitOK
 	case strings.HasPrefix(word, ":"):
 		c.setPreference(args, "")
 	case word == "restart" && c.opt.Eval != "":
@@ -115,22 +115,22 @@ func (c *CLI) runLine(editor Editor, line string) error {
 		fmt.Fprint(c.out, "Use 'restart' only in Lua debugging mode.\n")
 	case word == "connect" && len(args) == 3:
 		c.host, c.port = args[1], atoi(args[2])
-		return c.connect(anew)
+		return c.connect(forceReconnect)
 	case word == "clear" && len(args) == 1:
 		fmt.Fprint(c.out, "\x1b[H\x1b[2J")
 	default:
-		if !c.guard(editor, command) {
+		if !c.confirmDangerous(editor, command) {
 			return nil
 		}
-		return c.through(shell, func() error { return c.runTimed(command, repeat) })
+		return c.withShellPipe(shell, func() error { return c.runTimed(command, repeat) })
 	}
 	return nil
 }
 
-// runTimed runs a command and, if it took long, says how long.
+// runTimed runs a command and prints the elapsed time if the command was slow.
 func (c *CLI) runTimed(command []string, repeat int64) error {
 	start := time.Now()
-	err := c.issue(command, repeat)
+	err := c.execute(command, repeat)
 	if c.ldb.ended {
 		c.ldb.ended = false
 		if c.conn != nil {
@@ -142,7 +142,7 @@ func (c *CLI) runTimed(command []string, repeat int64) error {
 		}
 		fmt.Fprintf(c.out, "\n(Lua debugging session ended%s)\n\n", undone)
 		if err == nil {
-			err = c.connect(anew) // the server has closed the session's connection, or is about to
+			err = c.connect(forceReconnect) // the server closes the connection after a debugging session
 		}
 	}
 	if took := time.Since(start); took >= 500*time.Millisecond && c.output == Standard {
@@ -151,8 +151,8 @@ func (c *CLI) runTimed(command []string, repeat int64) error {
 	return err
 }
 
-// repetition takes the number of times in front of a command off it: "5 INCR n".
-func repetition(args []string) (command []string, times int64, ok bool) {
+// cutRepeatCount removes a leading repeat count from a command, as in "5 INCR n". ok is false if the count is invalid.
+func cutRepeatCount(args []string) (command []string, times int64, ok bool) {
 	n, rest, fits := scanInt(args[0])
 	if len(args) == 1 || rest != "" {
 		return args, 1, true
@@ -160,7 +160,7 @@ func repetition(args []string) (command []string, times int64, ok bool) {
 	return args[1:], n, fits && n > 0
 }
 
-// isSensitive reports whether a command may carry a password, so that it is not kept in the history.
+// isSensitive reports whether a command may contain a password. Such commands are not added to the history.
 func isSensitive(args []string) bool {
 	is := func(i int, name string) bool { return i < len(args) && strings.EqualFold(args[i], name) }
 	switch {
@@ -191,7 +191,7 @@ func isSensitive(args []string) bool {
 	return false
 }
 
-// setPreference runs a command of redis-cli itself; origin is put in front of complaints.
+// setPreference runs a ":set" command. origin is the prefix for error messages.
 func (c *CLI) setPreference(args []string, origin string) {
 	if !strings.EqualFold(args[0], ":set") || len(args) < 2 {
 		fmt.Fprintf(c.out, "%sunknown redis-cli internal command '%s'\n", origin, args[0])
@@ -203,9 +203,9 @@ func (c *CLI) setPreference(args []string, origin string) {
 	case "nohints":
 		c.hints = false
 	case "warnings":
-		c.noGuard = false
+		c.noConfirm = false
 	case "nowarnings":
-		c.noGuard = true
+		c.noConfirm = true
 	default:
 		fmt.Fprintf(c.out, "%sunknown redis-cli preference '%s'\n", origin, args[1])
 	}

@@ -14,12 +14,12 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// scanner walks over all keys.
+// scanner iterates over the keyspace with SCAN.
 type scanner struct {
 	cli    *CLI
 	cursor string
 	steps  int
-	seen   int64 // keys
+	seen   int64 // number of keys returned so far
 }
 
 func (c *CLI) newScanner() *scanner {
@@ -27,7 +27,7 @@ func (c *CLI) newScanner() *scanner {
 	return &scanner{cli: c, cursor: strconv.FormatUint(c.opt.Cursor, 10)}
 }
 
-// next returns some keys.
+// next sends one SCAN and returns its keys.
 func (s *scanner) next() ([]resp.Value, error) {
 	args := []string{"SCAN", s.cursor}
 	if s.cli.opt.HasPattern {
@@ -52,9 +52,9 @@ func (s *scanner) next() ([]resp.Value, error) {
 	return v.Elems[1].Elems, nil
 }
 
-// more pauses, if that is wanted every so many steps, and reports whether there are keys left to walk over.
-func (s *scanner) more(every int) bool {
-	if us := s.cli.opt.IntervalUs; us > 0 && s.steps%every == 0 {
+// more reports whether the scan should continue. If -i is set, it first sleeps once per sleepEvery calls of SCAN.
+func (s *scanner) more(sleepEvery int) bool {
+	if us := s.cli.opt.IntervalUs; us > 0 && s.steps%sleepEvery == 0 {
 		s.cli.out.Flush()
 		time.Sleep(time.Duration(us) * time.Microsecond)
 	}
@@ -65,7 +65,7 @@ func (s *scanner) more(every int) bool {
 	return true
 }
 
-// showProgress starts the bar of a walk over size keys; size < 1 if that is not known.
+// showProgress starts the progress bar for a scan of size keys. A size below 1 means unknown.
 func (c *CLI) showProgress(size int64) {
 	if c.opt.HasPattern {
 		size = -1
@@ -73,14 +73,14 @@ func (c *CLI) showProgress(size int64) {
 	c.bar.Start("keys", size)
 }
 
-// pagerPause is the shortest wait for output that means a pager. Other programs read the keys faster.
+// pagerPause is the output delay above which the reader is assumed to be a pager. Other programs consume keys faster.
 const pagerPause = 50 * time.Millisecond
 
-// scanMode prints all keys.
+// scanMode implements --scan, which prints all keys.
 func (c *CLI) scanMode() error {
-	// On a terminal the keys themselves show that it goes on.
+	// If the keys are printed to the terminal, no progress bar is needed.
 	if progress.Visible() && !term.IsTerminal(int(os.Stdout.Fd())) {
-		size, _ := c.dbSize() // a user may be allowed to SCAN only
+		size, _ := c.dbSize() // an ACL may allow SCAN but not DBSIZE
 		c.showProgress(size)
 	}
 	for s := c.newScanner(); ; {
@@ -98,7 +98,7 @@ func (c *CLI) scanMode() error {
 			}
 		}
 		if time.Since(start) > pagerPause {
-			c.bar.End() // the output is read in a pager, whose screen is not ours
+			c.bar.End() // do not draw over the pager's screen
 		}
 		if !s.more(1) {
 			return nil
@@ -120,8 +120,8 @@ func (c *CLI) dbSize() (int64, error) {
 	return v.Int, nil
 }
 
-// survey begins a walk that reads all keys: it returns their number, and makes a replica of a cluster serve them.
-func (c *CLI) survey() (keys int64, err error) {
+// prepareScan returns the number of keys, and sends READONLY so that a cluster replica serves reads.
+func (c *CLI) prepareScan() (keys int64, err error) {
 	if keys, err = c.dbSize(); err != nil {
 		return 0, err
 	}
@@ -129,14 +129,15 @@ func (c *CLI) survey() (keys int64, err error) {
 	switch {
 	case err != nil:
 		return 0, fail("\nI/O error\n")
-	case v.IsError() && v.Str != "ERR This instance has cluster support disabled" && !strings.HasPrefix(v.Str, "ERR unknown command"):
+	case v.IsError() && v.Str != "ERR This instance has cluster support disabled" &&
+		!strings.HasPrefix(v.Str, "ERR unknown command"):
 		return 0, fail("Error: %s\n", v.Str)
 	}
 	return keys, nil
 }
 
-// announce says what a walk over all keys is for, of which there are size.
-func (c *CLI) announce(what string, size int64) {
+// printScanHeader prints the purpose of a scan and starts the progress bar for size keys.
+func (c *CLI) printScanHeader(what string, size int64) {
 	c.showProgress(size)
 	fmt.Fprintf(c.out, "\n# Scanning the entire keyspace to find %s keys as well as\n"+
 		"# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"+

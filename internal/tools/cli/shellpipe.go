@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// cutShell takes " | shell command" off the end of a line typed at a terminal. A bar in quotes does not count.
+// cutShell splits a trailing " | shell command" from a line typed at a terminal. A "|" inside quotes is ignored.
 func (c *CLI) cutShell(line string) (command, shell string) {
-	if !c.human || c.ldb.active {
+	if !c.atTerminal || c.ldb.active {
 		return line, ""
 	}
 	for from := 0; ; {
@@ -27,8 +27,8 @@ func (c *CLI) cutShell(line string) (command, shell string) {
 	}
 }
 
-// through runs a command whose output goes to a shell command, if there is one.
-func (c *CLI) through(shell string, run func() error) error {
+// withShellPipe calls run with the output piped to the shell command. If shell is "", the output is not redirected.
+func (c *CLI) withShellPipe(shell string, run func() error) error {
 	if shell == "" {
 		return run()
 	}
@@ -55,6 +55,6 @@ func (c *CLI) through(shell string, run func() error) error {
 	}
 	c.out, c.piping = terminal, false
 	pipe.Close()
-	command.Wait() // its status is its own affair
+	command.Wait() // the shell command's exit status is ignored
 	return runErr
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// statMode prints a line on the server's load at every interval.
+// statMode implements --stat, which prints one line of server statistics per interval.
 func (c *CLI) statMode() error {
 	interval := time.Second
 	if c.opt.IntervalUs != 0 {
@@ -31,7 +31,7 @@ func (c *CLI) statMode() error {
 	}
 }
 
-// statLine prints one line; before is the number of requests at the last one, and the result the number now.
+// statLine prints one line and returns the server's total request count. before is the count at the previous line.
 func (c *CLI) statLine(info map[string]string, before int64) int64 {
 	field := func(name string) int64 {
 		n, _, _ := scanInt(info[name])
@@ -67,7 +67,7 @@ func infoFields(info string) map[string]string {
 	return fields
 }
 
-// humanBytes is a size with two decimals of the unit that suits it.
+// humanBytes formats a size in B, K, M or G, with two decimals for the larger units.
 func humanBytes(n int64) string {
 	switch {
 	case n < 1<<10:

@@ -10,18 +10,19 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// A server confirms each channel of these commands with a message, and may send others before and between.
+// The server confirms each channel of these commands separately. Other messages can arrive before and between the
+// confirmations.
 var (
 	subscribes   = []string{"subscribe", "psubscribe", "ssubscribe"}
 	unsubscribes = []string{"unsubscribe", "punsubscribe", "sunsubscribe"}
 )
 
-// exchange sends a command and prints its reply, and what a subscriber is told meanwhile.
+// exchange sends a command and prints its reply, along with any pub/sub messages that arrive first.
 func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 	confirmations := 0
 	if slices.Contains(subscribes, name) || slices.Contains(unsubscribes, name) {
 		confirmations = max(1, len(args)-1)
-		c.conn.push = nil // messages are what is wanted here
+		c.conn.push = nil // in RESP3, the confirmations are push messages
 	}
 	c.conn.send(args...)
 	for {
@@ -44,22 +45,22 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 			continue
 		}
 		if !c.pubsub {
-			c.showPushes()
+			c.installPushHandler()
 		}
 		return nil
 	}
 }
 
-// readMessages prints what a subscriber is told until editor has something to read, or an interrupt. With no editor it
-// goes on until the connection ends.
+// readMessages prints pub/sub messages until editor has input or the user interrupts. If editor is nil, it runs until
+// the connection closes.
 func (c *CLI) readMessages(editor Editor) error {
-	return c.stream(func() error {
+	return c.interruptible(func() error {
 		for c.pubsub {
 			if editor != nil && c.conn.br.Buffered() == 0 && !c.awaitMessage(editor) {
 				return nil
 			}
 			if err := c.readReply(false); err != nil {
-				c.tellWhyLost()
+				c.printConnError()
 				return asExit(err)
 			}
 		}
@@ -67,7 +68,7 @@ func (c *CLI) readMessages(editor Editor) error {
 	})
 }
 
-// awaitMessage waits for the server and editor, and says whether the server was first.
+// awaitMessage waits for data from the server or input from editor, and reports whether the server has data.
 func (c *CLI) awaitMessage(editor Editor) bool {
 	if c.formatted && c.output != Raw {
 		fmt.Fprint(c.out, "Reading messages... (press Ctrl-C to quit or any key to type command)\r")
@@ -83,7 +84,7 @@ func (c *CLI) awaitMessage(editor Editor) bool {
 	}()
 	select {
 	case <-arrived:
-		return true // also an error, which reading meets again
+		return true // after an error, the next read fails too
 	case <-typed:
 	}
 	c.conn.SetReadDeadline(time.Unix(1, 0))

@@ -9,30 +9,31 @@ import (
 	"time"
 )
 
-// eofMarkLen is the length of the mark behind a snapshot whose size the master did not know when it began to send.
+// eofMarkLen is the length of the delimiter that ends a snapshot in diskless replication, where the size is not known
+// in advance.
 const eofMarkLen = 40
 
-// snapshot is a snapshot on its way from a master.
+// snapshot describes the framing of an RDB payload that a master is sending.
 type snapshot struct {
-	size int64  // in bytes; -1 if a mark ends it
-	mark []byte // the mark; nil if the size is known
+	size int64  // in bytes; -1 if the payload ends with mark
+	mark []byte // the EOF delimiter; nil if the size is known
 }
 
-// replconf tells the master something about the replica we pretend to be. It reports whether the master understood.
+// replconf sends a REPLCONF option to the master and reports whether the master accepted it.
 func (c *CLI) replconf(name, value string) (bool, error) {
 	fmt.Fprintf(c.stderr, "sending REPLCONF %s %s\n", name, value)
 	v, err := c.conn.do("REPLCONF", name, value)
 	switch {
 	case err != nil:
 		return false, fail("\nI/O error\n")
-	case v.IsError(): // an older master: it can do without
+	case v.IsError(): // older masters reject the option, but SYNC still works
 		fmt.Fprintf(c.stderr, "REPLCONF %s error: %s\n", name, v.Str)
 		return false, nil
 	}
 	return true, nil
 }
 
-// startSync sends a request for replication and returns what the master says about the snapshot it sends.
+// startSync sends SYNC or PSYNC and reads the header of the snapshot.
 func (c *CLI) startSync(request ...string) (snapshot, error) {
 	c.conn.send(request...)
 	if c.conn.flush() != nil {
@@ -42,13 +43,13 @@ func (c *CLI) startSync(request ...string) (snapshot, error) {
 		line, err := c.conn.br.ReadString('\n')
 		if err != nil {
 			if c.aborted.CompareAndSwap(true, false) {
-				return snapshot{}, errLost
+				return snapshot{}, errConnLost
 			}
 			return snapshot{}, fail("Error reading bulk length while SYNCing\n")
 		}
 		line = strings.TrimRight(line, "\r\n")
 		switch {
-		case line == "" || line[0] == '+': // it is still alive; or the reply to PSYNC
+		case line == "" || line[0] == '+': // a keep-alive newline, or the reply to PSYNC
 			if strings.HasPrefix(line, "+CONTINUE") {
 				return snapshot{}, nil
 			}
@@ -68,7 +69,7 @@ func (c *CLI) startSync(request ...string) (snapshot, error) {
 	}
 }
 
-// snapshotError says which side of receive failed.
+// snapshotError is an error from receive. reading distinguishes read errors from write errors.
 type snapshotError struct {
 	reading bool
 	err     error
@@ -76,18 +77,19 @@ type snapshotError struct {
 
 func (e *snapshotError) Error() string { return e.err.Error() }
 
-// receive writes the snapshot to w and returns its length without the mark. progress is told the bytes so far.
+// receive copies the snapshot to w and returns its length without the EOF mark. It calls progress with the number of
+// bytes copied so far.
 func (s snapshot) receive(from io.Reader, w io.Writer, progress func(bytes int64)) (length int64, err error) {
 	buf := make([]byte, 64<<10)
-	kept := 0 // bytes at the start of buf that may be the beginning of the mark
+	kept := 0 // bytes at the start of buf that are held back because they may begin the mark
 	for s.mark != nil || length < s.size {
-		// With a mark this may read what follows it, which is not ours. But a master sends nothing there before it is
-		// told that the snapshot has arrived.
-		room := buf[kept:]
+		// With a mark, this read could consume data after the snapshot. That is safe, because the master sends nothing
+		// more until the snapshot is acknowledged.
+		space := buf[kept:]
 		if s.mark == nil {
-			room = room[:min(int64(len(room)), s.size-length)]
+			space = space[:min(int64(len(space)), s.size-length)]
 		}
-		n, err := from.Read(room)
+		n, err := from.Read(space)
 		if n == 0 && err != nil {
 			return length, &snapshotError{true, err}
 		}
@@ -110,7 +112,7 @@ func (s snapshot) receive(from io.Reader, w io.Writer, progress func(bytes int64
 	return length, nil
 }
 
-// replicaMode prints the commands that a master sends to its replicas, as CSV.
+// replicaMode implements --replica, which prints the master's replication stream as CSV.
 func (c *CLI) replicaMode() error {
 	if _, err := c.replconf("capa", "eof"); err != nil {
 		return err
@@ -118,24 +120,24 @@ func (c *CLI) replicaMode() error {
 	if _, err := c.replconf("rdb-filter-only", ""); err != nil {
 		return err
 	}
-	return asExit(c.stream(func() error { return c.printStream("SYNC") }))
+	return asExit(c.interruptible(func() error { return c.printStream("SYNC") }))
 }
 
-// becomeReplica is SYNC and PSYNC as commands.
+// becomeReplica handles SYNC and PSYNC when they are entered as commands.
 func (c *CLI) becomeReplica(request []string) error {
 	fmt.Fprint(c.out, "Entering replica output mode...  (press Ctrl-C to quit)\n")
 	c.out.Flush()
-	err := c.stream(func() error { return c.printStream(request...) })
+	err := c.interruptible(func() error { return c.printStream(request...) })
 	if c.conn != nil && c.conn.err == nil {
 		c.conn.err = &connError{text: "Server closed the connection"}
 	}
 	if err == nil {
-		err = errLost
+		err = errConnLost
 	}
 	return err
 }
 
-// printStream asks for replication, passes over the snapshot and prints what follows.
+// printStream starts replication, discards the snapshot and prints the commands that follow.
 func (c *CLI) printStream(request ...string) error {
 	s, err := c.startSync(request...)
 	if err != nil {
@@ -149,7 +151,7 @@ func (c *CLI) printStream(request ...string) error {
 	length, err := s.receive(c.conn.br, io.Discard, func(int64) {})
 	if err != nil {
 		if c.aborted.CompareAndSwap(true, false) {
-			return errLost
+			return errConnLost
 		}
 		return fail("Error reading RDB payload while SYNCing\n")
 	}
@@ -157,7 +159,8 @@ func (c *CLI) printStream(request ...string) error {
 		fmt.Fprint(c.stderr, "SYNC done. Logging commands from master.\n")
 	} else {
 		fmt.Fprintf(c.stderr, "SYNC done after %d bytes. Logging commands from master.\n", length+eofMarkLen)
-		// The master sends the stream once the snapshot is acknowledged, and needs a moment before it listens for that.
+		// The master starts the stream after the snapshot is acknowledged, but needs a moment before it is ready for
+		// the ACK.
 		time.Sleep(time.Second)
 		fmt.Fprint(c.stderr, "sending REPLCONF ACK 0\n")
 		c.conn.send("REPLCONF", "ACK", "0")
@@ -170,7 +173,7 @@ func (c *CLI) printStream(request ...string) error {
 		if err := c.readReply(false); err != nil {
 			return err
 		}
-		if c.conn != connected { // an interrupt
+		if c.conn != connected { // an interrupt caused a reconnect
 			return nil
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/net/tlsconf"
 )
 
-// TLSOptions says whether and how the connection is encrypted.
+// TLSOptions holds the TLS settings of the connection.
 type TLSOptions struct{ tlsconf.Client }
 
-// tlsError says what is wrong with the options, in the words of redis-cli.
+// tlsError describes invalid TLS options, in redis-cli's wording.
 type tlsError = tlsconf.OptionError
 
-// client encrypts a connection. The error is a tlsError if the options are at fault, and not the server.
+// client performs the TLS handshake on raw. Invalid options yield a tlsError.
 func (o *TLSOptions) client(raw net.Conn) (net.Conn, error) {
 	config, err := o.Config()
 	if err != nil {

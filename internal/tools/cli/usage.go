@@ -5,17 +5,18 @@ import (
 	"io"
 )
 
-// usage prints the options, to standard output if status is 0, and ends the program with status.
+// usage prints the usage text, to standard output if status is 0 and otherwise to standard error. It returns an
+// exitError with that status.
 func (c *CLI) usage(status int) error {
 	to := io.Writer(c.out)
 	if status != 0 {
 		to = c.stderr
 	}
 	fmt.Fprintf(to, "redis-cli %s\n\nUsage: redis-cli [OPTIONS] [cmd [arg [arg ...]]]\n%s", version, usageText)
-	return &exit{status: status}
+	return &exitError{status: status}
 }
 
-// printGeneralHelp is "help" without a topic.
+// printGeneralHelp implements "help" without a topic.
 func (c *CLI) printGeneralHelp() {
 	fmt.Fprintf(c.out, `redis-cli %s
 Help on commands:

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// backup is the command: a snapshot of each master goes into a directory, with a description of the cluster.
+// backup implements the backup subcommand. It saves an RDB snapshot of each master and a description of the cluster in
+// a directory.
 func (m *Manager) backup() error {
 	dir := m.Args[1]
 	if err := m.load(m.Args[:1]); err != nil {
@@ -25,26 +26,26 @@ func (m *Manager) backup() error {
 		if n.IsReplica() {
 			continue
 		}
-		m.say(plan.Info, ">>> Node %s -> Saving RDB...\n", n.Addr())
+		m.logf(plan.Info, ">>> Node %s -> Saving RDB...\n", n.Addr())
 		m.Out.Flush()
 		name := fmt.Sprintf("redis-node-%s-%d-%s.rdb", n.Host, n.Port, n.ID)
 		if !m.SaveRDB(m.conns[n], filepath.Join(dir, name)) {
-			return errTold
+			return errReported
 		}
 	}
 	path := strings.TrimSuffix(dir, "/") + "/nodes.json"
-	m.say(plan.Info, "Saving cluster configuration to: %s\n", path)
+	m.logf(plan.Info, "Saving cluster configuration to: %s\n", path)
 	if err := os.WriteFile(path, []byte("[\n"+strings.Join(nodes, ",\n")+"\n]"), 0o644); err != nil {
 		return failf("Could not save nodes to: %s\n[ERR] Failed to back cluster!", path)
 	}
 	if problems > 0 {
-		m.say(plan.Warning, "*** The cluster has problems: mind them before you restore this backup.\n")
+		m.logf(plan.Warning, "*** The cluster has problems: mind them before you restore this backup.\n")
 	}
-	m.say(plan.Success, "[OK] Backup created into: %s\n", dir)
+	m.logf(plan.Success, "[OK] Backup created into: %s\n", dir)
 	return nil
 }
 
-// nodeJSON describes a node; problems is the number of problems of the cluster.
+// nodeJSON returns a node's entry in nodes.json. problems is the number of problems that the cluster check found.
 func nodeJSON(n *plan.Node, problems int) string {
 	master := "null"
 	if n.IsReplica() {

@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// call is the command: it sends a command to all nodes and prints their replies.
+// call implements the call subcommand. It sends a command to all nodes and prints their replies.
 func (m *Manager) call() error {
 	if err := m.load(m.Args[:1]); err != nil {
 		return err
 	}
 	command := m.Args[1:]
-	m.say(plan.Info, ">>> Calling")
+	m.logf(plan.Info, ">>> Calling")
 	fmt.Fprintf(m.Out, " %s\n", strings.Join(command, " "))
 	for _, n := range m.nodes {
 		if m.OnlyMasters && n.IsReplica() || m.OnlyReplicas && !n.IsReplica() {
@@ -30,16 +30,17 @@ func (m *Manager) call() error {
 	return nil
 }
 
-// setTimeout is the command set-timeout: it sets cluster-node-timeout in all nodes and their configuration files.
+// setTimeout implements the set-timeout subcommand. It sets cluster-node-timeout on all nodes and rewrites their
+// configuration files.
 func (m *Manager) setTimeout() error {
-	const leastMs = 100
-	if ms, _ := strconv.Atoi(m.Args[1]); ms < leastMs {
-		return asidef("Setting a node timeout of less than %d milliseconds is a bad idea.", leastMs)
+	const minMs = 100
+	if ms, _ := strconv.Atoi(m.Args[1]); ms < minMs {
+		return stderrf("Setting a node timeout of less than %d milliseconds is a bad idea.", minMs)
 	}
 	if err := m.load(m.Args[:1]); err != nil {
 		return err
 	}
-	m.say(plan.Info, ">>> Reconfiguring node timeout in every cluster node...\n")
+	m.logf(plan.Info, ">>> Reconfiguring node timeout in every cluster node...\n")
 	failed := 0
 	for _, n := range m.nodes {
 		_, err := m.do(n, "CONFIG", "SET", "cluster-node-timeout", m.Args[1])
@@ -47,12 +48,12 @@ func (m *Manager) setTimeout() error {
 			_, err = m.do(n, "CONFIG", "REWRITE")
 		}
 		if err != nil {
-			m.say(plan.Error, "ERR setting node-timeout for %s: %s\n", n.Addr(), reason(err))
+			m.logf(plan.Error, "ERR setting node-timeout for %s: %s\n", n.Addr(), errorText(err))
 			failed++
 			continue
 		}
-		m.say(plan.Warning, "*** New timeout set for %s\n", n.Addr())
+		m.logf(plan.Warning, "*** New timeout set for %s\n", n.Addr())
 	}
-	m.say(plan.Info, ">>> New node timeout set. %d OK, %d ERR.\n", len(m.nodes)-failed, failed)
+	m.logf(plan.Info, ">>> New node timeout set. %d OK, %d ERR.\n", len(m.nodes)-failed, failed)
 	return nil
 }

@@ -12,84 +12,85 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// runCheck is the command check.
+// runCheck implements the check subcommand.
 func (m *Manager) runCheck() error {
 	if err := m.load(m.Args); err != nil {
 		return err
 	}
 	if err := m.showMasters(); err != nil {
-		m.tell(err)
+		m.printError(err)
 	}
 	return m.check(true)
 }
 
-// fix is the command: a check that mends what it finds.
+// fix implements the fix subcommand, which is a check that also repairs the problems it finds.
 func (m *Manager) fix() error {
-	m.mend = true
+	m.repair = true
 	return m.runCheck()
 }
 
-// problem tells and counts something that is wrong with the cluster.
+// problem prints and counts a problem with the cluster.
 func (m *Manager) problem(format string, args ...any) {
 	m.problems++
-	m.say(plan.Error, format, args...)
+	m.logf(plan.Error, format, args...)
 }
 
-// check looks for what is wrong with the cluster, and mends it if that is wanted. It returns errTold if something is
-// left. It may list the nodes, too.
+// check checks the cluster, and repairs it if m.repair is set. It returns errReported if problems remain. If list is
+// set, it also prints the nodes.
 func (m *Manager) check(list bool) error {
-	m.say(plan.Info, ">>> Performing Cluster Check (using node %s)\n", m.nodes[0].Addr())
+	m.logf(plan.Info, ">>> Performing Cluster Check (using node %s)\n", m.nodes[0].Addr())
 	if list {
 		m.showNodes()
 	}
-	healthy := m.settled(3 * time.Second)
+	healthy := m.awaitConsistent(3 * time.Second)
 	if healthy {
-		m.say(plan.Success, "[OK] All nodes agree about slots configuration.\n")
+		m.logf(plan.Success, "[OK] All nodes agree about slots configuration.\n")
 	} else {
 		m.problem("[ERR] Nodes don't agree about configuration!\n")
 	}
 
-	m.say(plan.Info, ">>> Check for open slots...\n")
+	m.logf(plan.Info, ">>> Check for open slots...\n")
 	closed := true
 	if open := m.findOpen(); len(open) > 0 {
-		closed = m.mend && m.mended(m.closeSlots(open))
+		closed = m.repair && m.succeeded(m.closeSlots(open))
 		healthy = closed
 		if closed {
-			m.settled(3 * time.Second) // else what comes next is planned for a cluster that is changing
+			m.awaitConsistent(3 * time.Second) // so that the next repair is planned on a stable configuration
 		}
 	}
 
-	m.say(plan.Info, ">>> Check slots coverage...\n")
+	m.logf(plan.Info, ">>> Check slots coverage...\n")
 	if uncovered := plan.Uncovered(m.nodes); uncovered.Len() == 0 {
-		m.say(plan.Success, "[OK] All %d slots covered.\n", crc.Slots)
+		m.logf(plan.Success, "[OK] All %d slots covered.\n", crc.Slots)
 	} else {
 		m.problem("[ERR] Not all %d slots are covered by nodes.\n\n", crc.Slots)
-		healthy = m.mend && m.mended(m.cover(uncovered))
-		if healthy && !closed { // Nodes refuse to move keys while a slot is not covered.
-			healthy = m.mended(m.closeAgain())
+		healthy = m.repair && m.succeeded(m.cover(uncovered))
+		if healthy && !closed { // retry, because nodes refuse to migrate keys while a slot is uncovered
+			healthy = m.succeeded(m.closeAgain())
 		}
 	}
 
 	if m.SearchOwners {
-		m.say(plan.Info, ">>> Check for multiple slot owners...\n")
-		healthy = m.mended(m.searchOwners()) && healthy
+		m.logf(plan.Info, ">>> Check for multiple slot owners...\n")
+		healthy = m.succeeded(m.searchOwners()) && healthy
 	}
 	if !healthy {
-		return errTold
+		return errReported
 	}
 	return nil
 }
 
-// mended tells err, if there is one.
-func (m *Manager) mended(err error) bool {
-	if err != nil && err != errTold {
-		m.tell(err)
+// succeeded reports whether err is nil. It prints err unless it has already been reported.
+func (m *Manager) succeeded(err error) bool {
+	if err != nil && err != errReported {
+		m.printError(err)
 	}
 	return err == nil
 }
 
-// settle waits until ok is true, or the limit has passed. Nodes need a moment to tell each other what has changed.
-func (m *Manager) settle(limit time.Duration, ok func() bool) bool {
+// poll waits until ok returns true or limit elapses, and reports whether ok returned true. Configuration changes need
+// time to spread through the cluster.
+func (m *Manager) poll(limit time.Duration, ok func() bool) bool {
 	m.Out.Flush()
 	for start := time.Now(); !ok(); time.Sleep(100 * time.Millisecond) {
 		if time.Since(start) > limit {
@@ -99,17 +100,17 @@ func (m *Manager) settle(limit time.Duration, ok func() bool) bool {
 	return true
 }
 
-// settled waits until all nodes agree, or the limit has passed, and reports whether they do.
-func (m *Manager) settled(limit time.Duration) bool {
-	return m.settle(limit, func() bool { agree, _ := m.agree(); return agree })
+// awaitConsistent waits up to limit for all nodes to agree on the slot owners, and reports whether they do.
+func (m *Manager) awaitConsistent(limit time.Duration) bool {
+	return m.poll(limit, func() bool { agree, _ := m.isConsistent(); return agree })
 }
 
-// agree reports whether all nodes name the same owners of slots.
-func (m *Manager) agree() (bool, error) {
+// isConsistent reports whether all nodes agree on the slot owners.
+func (m *Manager) isConsistent() (bool, error) {
 	return m.compareViews(func([]*plan.Node) bool { return true })
 }
 
-// joined is agree among nodes that also have met each other.
+// joined reports whether all nodes know each other and agree on the slot owners.
 func (m *Manager) joined() (bool, error) {
 	return m.compareViews(func(view []*plan.Node) bool { return plan.Knows(view, m.nodes) })
 }
@@ -129,7 +130,7 @@ func (m *Manager) compareViews(accept func(view []*plan.Node) bool) (bool, error
 	return true, nil
 }
 
-// findOpen tells and returns the slots that are on their way between nodes.
+// findOpen prints and returns the open slots: those in migrating or importing state.
 func (m *Manager) findOpen() []int {
 	for _, n := range m.nodes {
 		for _, list := range []struct {
@@ -143,17 +144,17 @@ func (m *Manager) findOpen() []int {
 			for _, o := range list.open {
 				slots = append(slots, o.Slot)
 			}
-			m.problem("[WARNING] Node %s has slots in %s state %s.\n", n.Addr(), list.state, join(slots))
+			m.problem("[WARNING] Node %s has slots in %s state %s.\n", n.Addr(), list.state, joinInts(slots))
 		}
 	}
 	open := plan.Open(m.nodes)
 	if len(open) > 0 {
-		m.say(plan.Error, "[WARNING] The following slots are open: %s.\n", join(open))
+		m.logf(plan.Error, "[WARNING] The following slots are open: %s.\n", joinInts(open))
 	}
 	return open
 }
 
-func join(slots []int) string {
+func joinInts(slots []int) string {
 	var list []string
 	for _, slot := range slots {
 		list = append(list, strconv.Itoa(slot))
@@ -161,22 +162,23 @@ func join(slots []int) string {
 	return strings.Join(list, ",")
 }
 
-// safe refuses to mend while masters are missing, whose slots and keys are unknown.
-func (m *Manager) safe() error {
+// checkFixable refuses repairs while masters are unreachable, because their slots and keys are unknown.
+func (m *Manager) checkFixable() error {
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
 		return failf("[ERR] No master can be reached. Impossible to fix.")
 	case m.unreachable > 0 && !m.FixUnreachable:
-		m.say(plan.Warning, "*** %d masters cannot be reached. Fixing now would give their slots to others, and their data could be lost.\n"+
+		m.logf(plan.Warning, "*** %d masters cannot be reached. Fixing now would give their slots to others, and "+
+			"their data could be lost.\n"+
 			"*** If that is what you want, use --cluster-fix-with-unreachable-masters.\n", m.unreachable)
-		return errTold
+		return errReported
 	}
 	return nil
 }
 
-// closeSlots mends slots that were left open.
+// closeSlots repairs slots that were left open.
 func (m *Manager) closeSlots(open []int) error {
-	if err := m.safe(); err != nil {
+	if err := m.checkFixable(); err != nil {
 		return err
 	}
 	holders, err := m.countKeys(open...)
@@ -185,44 +187,44 @@ func (m *Manager) closeSlots(open []int) error {
 	}
 	repairs := make([][]plan.Step, len(open))
 	for i, slot := range open {
-		repairs[i] = plan.MendOpen(slot, holders[slot])
+		repairs[i] = plan.FixOpen(slot, holders[slot])
 	}
 	if err := m.review(slices.Concat(repairs...)); err != nil {
 		return err
 	}
 	for i, slot := range open {
-		if err := m.next(); err != nil {
+		if err := m.checkCanceled(); err != nil {
 			return err
 		}
-		m.say(plan.Info, ">>> Fixing open slot %d\n", slot)
-		if err := m.carryOut(repairs[i]); err != nil {
+		m.logf(plan.Info, ">>> Fixing open slot %d\n", slot)
+		if err := m.runSteps(repairs[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// closeAgain is closeSlots for the slots that are still open after others were covered. A node moves no keys until it
-// has heard that every slot is covered, which at the latest comes with a ping after half of cluster-node-timeout.
+// closeAgain retries closeSlots after the uncovered slots have been assigned. A node migrates no keys until it sees
+// every slot covered, which can take until the next ping, up to half of cluster-node-timeout.
 func (m *Manager) closeAgain() error {
-	m.settled(30 * time.Second)
+	m.awaitConsistent(30 * time.Second)
 	if err := m.load(m.Args); err != nil {
 		return err
 	}
 	return m.closeSlots(plan.Open(m.nodes))
 }
 
-// cover gives slots without an owner to masters, as far as the user agrees.
+// cover assigns uncovered slots to masters, after confirmation by the user.
 func (m *Manager) cover(uncovered plan.Slots) error {
-	if err := m.safe(); err != nil {
+	if err := m.checkFixable(); err != nil {
 		return err
 	}
-	m.say(plan.Info, ">>> Fixing slots coverage...\n")
+	m.logf(plan.Info, ">>> Fixing slots coverage...\n")
 	holders, err := m.countKeys(slices.Collect(uncovered.All())...)
 	if err != nil {
 		return err
 	}
-	// By how many masters have keys in them: none, one, several.
+	// Group the slots by how many masters have keys in them: none, one or several.
 	var kinds [3]plan.Slots
 	for slot, masters := range holders {
 		kinds[min(2, len(plan.Owners(slot, masters)))].Add(slot)
@@ -246,36 +248,36 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			continue
 		}
 		for _, s := range steps {
-			if s.Action == plan.Own && i < 2 { // the keys of other slots have to follow
-				if err := m.next(); err != nil {
+			if s.Action == plan.Own && i < 2 { // do not stop in the third group, whose keys must still be moved
+				if err := m.checkCanceled(); err != nil {
 					return err
 				}
 			}
-			if err := m.step(s); err != nil {
+			if err := m.runStep(s); err != nil {
 				return err
 			}
 		}
 		fixed += kinds[i].Len()
 	}
 	if fixed == 0 {
-		return errTold
+		return errReported
 	}
 	return nil
 }
 
-// coverAll gives slots to masters: neighbouring slots without keys go to the same one.
+// coverAll plans the assignment of slots to masters. Adjacent slots without keys go to the same random master.
 func (m *Manager) coverAll(slots *plan.Slots, holders map[int][]plan.Holder) []plan.Step {
 	masters := plan.Masters(m.nodes)
 	var chosen *plan.Node
 	return plan.Cover(slots, holders, func(slot int) *plan.Node {
-		if chosen == nil || !slots.Has(slot-1) { // neighbours stay together
+		if chosen == nil || !slots.Has(slot-1) { // a new range begins
 			chosen = masters[rand.IntN(len(masters))]
 		}
 		return chosen
 	})
 }
 
-// searchOwners looks at every slot in every master for slots that several have, or have keys in.
+// searchOwners checks all slots on all masters for slots that several masters own or have keys in.
 func (m *Manager) searchOwners() error {
 	all := make([]int, crc.Slots)
 	for slot := range all {
@@ -291,22 +293,22 @@ func (m *Manager) searchOwners() error {
 		if len(owners) < 2 {
 			continue
 		}
-		m.say(plan.Error, "[WARNING] Slot %d has %d owners:\n", slot, len(owners))
+		m.logf(plan.Error, "[WARNING] Slot %d has %d owners:\n", slot, len(owners))
 		for _, n := range owners {
-			m.say(plan.Error, "    %s\n", n.Addr())
+			m.logf(plan.Error, "    %s\n", n.Addr())
 		}
-		if !m.mend {
+		if !m.repair {
 			found++
 			continue
 		}
-		if err := m.carryOut(plan.MendOwners(slot, holders[slot])); err != nil {
-			m.say(plan.Error, "Failed to fix multiple owners for slot %d\n", slot)
+		if err := m.runSteps(plan.FixOwners(slot, holders[slot])); err != nil {
+			m.logf(plan.Error, "Failed to fix multiple owners for slot %d\n", slot)
 			return err
 		}
 	}
 	if found > 0 {
-		return errTold
+		return errReported
 	}
-	m.say(plan.Success, "[OK] No multiple owners found.\n")
+	m.logf(plan.Success, "[OK] No multiple owners found.\n")
 	return nil
 }

@@ -8,37 +8,39 @@ import (
 // command is a subcommand of --cluster.
 type command struct {
 	name     string
-	min, max int // number of arguments; max -1: any
+	min, max int // number of arguments; max is -1 for no limit
 	args     string
-	options  string // of --cluster-..., separated by commas
+	options  string // comma-separated options, without the "--cluster-" prefix
 	run      func(m *Manager) error
 }
 
 const (
-	member = "host:port | host port" // of any node of the cluster
-	moving = "timeout <ms>,pipeline <keys>,replace"
+	anyNodeArgs    = "host:port | host port" // the address of any node of the cluster
+	migrateOptions = "timeout <ms>,pipeline <keys>,replace"
 )
 
 func commands() []command {
 	return []command{
 		{"create", 1, -1, "host:port host:port ...", "replicas <n>", (*Manager).create},
-		{"check", 1, -1, member, "search-multiple-owners", (*Manager).runCheck},
-		{"info", 1, -1, member, "", (*Manager).info},
-		{"fix", 1, -1, member, "search-multiple-owners,fix-with-unreachable-masters,replace", (*Manager).fix},
-		{"reshard", 1, -1, member, "from <IDs or all>,to <ID>,slots <n>,yes," + moving, (*Manager).reshard},
-		{"rebalance", 1, -1, member, "weight <ID=weight> ...,use-empty-masters,threshold <percent>,simulate," +
-			"by <cpu|memory|network|keys>,sample-time <ms>," + moving, (*Manager).rebalance},
+		{"check", 1, -1, anyNodeArgs, "search-multiple-owners", (*Manager).runCheck},
+		{"info", 1, -1, anyNodeArgs, "", (*Manager).info},
+		{"fix", 1, -1, anyNodeArgs, "search-multiple-owners,fix-with-unreachable-masters,replace", (*Manager).fix},
+		{"reshard", 1, -1, anyNodeArgs, "from <IDs or all>,to <ID>,slots <n>,yes," + migrateOptions,
+			(*Manager).reshard},
+		{"rebalance", 1, -1, anyNodeArgs, "weight <ID=weight> ...,use-empty-masters,threshold <percent>,simulate," +
+			"by <cpu|memory|network|keys>,sample-time <ms>," + migrateOptions, (*Manager).rebalance},
 		{"add-node", 2, 2, "new_host:port host:port", "slave,master-id <ID>", (*Manager).addNode},
 		{"del-node", 2, 2, "host:port ID", "", (*Manager).delNode},
 		{"call", 2, -1, "host:port command [arg ...]", "only-masters,only-replicas", (*Manager).call},
 		{"set-timeout", 2, 2, "host:port milliseconds", "", (*Manager).setTimeout},
-		{"import", 1, 1, "host:port", "from <host:port>,from-user <name>,from-pass <password>,from-askpass,copy,replace", (*Manager).importKeys},
+		{"import", 1, 1, "host:port",
+			"from <host:port>,from-user <name>,from-pass <password>,from-askpass,copy,replace", (*Manager).importKeys},
 		{"backup", 2, 2, "host:port directory", "", (*Manager).backup},
 		{"help", 0, -1, "", "", (*Manager).help},
 	}
 }
 
-// help is the command. Like that of Redis it ends with status 1.
+// help implements the help subcommand. As in Redis, it exits with status 1.
 func (m *Manager) help() error {
 	const column = "                 "
 	m.Out.WriteString("Cluster Manager Commands:\n")
@@ -57,5 +59,5 @@ Where a command takes a node of the cluster, any one that works will do.
 rebalance evens out the number of slots, or with --cluster-by (also --by) the load that
 CLUSTER SLOT-STATS reports. cpu and network are measured for --cluster-sample-time (6000).
 `)
-	return errTold
+	return errReported
 }

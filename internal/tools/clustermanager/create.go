@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// create is the command: it makes a cluster of empty nodes.
+// create implements the create subcommand, which forms a cluster from empty nodes.
 func (m *Manager) create() error {
 	for _, addr := range m.Args {
 		host, port, _, ok := plan.ParseAddr(addr)
 		if !ok {
-			return asidef("Invalid address format: %s", addr)
+			return stderrf("Invalid address format: %s", addr)
 		}
-		n, err := m.enterEmpty(host, port)
+		n, err := m.openEmptyNode(host, port)
 		if err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (m *Manager) create() error {
 			"*** This is not possible with %d nodes and %d replicas per node.\n"+
 			"*** At least %d nodes are required.", len(m.nodes), replicas, 3*(replicas+1))
 	}
-	m.say(plan.Info, ">>> Performing hash slots allocation on %d nodes...\n", len(m.nodes))
+	m.logf(plan.Info, ">>> Performing hash slots allocation on %d nodes...\n", len(m.nodes))
 	placed := plan.Place(m.nodes, replicas)
 	m.showPlacement(placed)
 	if !m.Yes && !m.confirm("Can I set the above configuration?") {
@@ -54,13 +54,14 @@ func (m *Manager) create() error {
 	if err := m.loadFrom(m.nodes[0].Host, m.nodes[0].Port); err != nil {
 		return err
 	}
-	m.check(true) // it tells what it finds; the cluster was created
+	m.check(true) // prints any problems, which do not fail the creation
 	return nil
 }
 
-// enterEmpty is enter for a node that is to join a cluster. It must not know other nodes nor have keys.
-func (m *Manager) enterEmpty(host string, port int) (*plan.Node, error) {
-	n, view, err := m.enter(host, port)
+// openEmptyNode is like openNode for a node that will join a cluster. The node must have no keys and know no other
+// nodes.
+func (m *Manager) openEmptyNode(host string, port int) (*plan.Node, error) {
+	n, view, err := m.openNode(host, port)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,8 @@ func (m *Manager) enterEmpty(host string, port int) (*plan.Node, error) {
 		return nil, err
 	}
 	if len(view) > 1 || keys.Int > 0 {
-		return nil, failf("[ERR] Node %s is not empty. It knows other nodes (CLUSTER NODES lists them) or has keys in database 0.", n.Addr())
+		return nil, failf("[ERR] Node %s is not empty. It knows other nodes (CLUSTER NODES lists them) or has keys "+
+			"in database 0.", n.Addr())
 	}
 	return n, nil
 }
@@ -81,22 +83,22 @@ func (m *Manager) showPlacement(p plan.Placement) {
 		fmt.Fprintf(m.Out, "Master[%d] -> Slots %d - %d\n", i, first, next-1)
 		first = next
 	}
-	for i, f := range p.Follows {
-		if i == len(p.Follows)-p.Extra {
+	for i, f := range p.Assignments {
+		if i == len(p.Assignments)-p.Extra {
 			m.Out.WriteString("Adding extra replicas...\n")
 		}
 		fmt.Fprintf(m.Out, "Adding replica %s to %s\n", f.Replica.Addr(), f.Master.Addr())
 	}
-	before, after := plan.Separate(m.nodes)
-	if before != plan.Apart {
-		m.say(plan.Info, ">>> Trying to optimize slaves allocation for anti-affinity\n")
+	before, after := plan.OptimizeAntiAffinity(m.nodes)
+	if before != plan.NotColocated {
+		m.logf(plan.Info, ">>> Trying to optimize slaves allocation for anti-affinity\n")
 		switch after {
-		case plan.Apart:
-			m.say(plan.Success, "[OK] Perfect anti-affinity obtained!\n")
+		case plan.NotColocated:
+			m.logf(plan.Success, "[OK] Perfect anti-affinity obtained!\n")
 		case plan.WithReplica:
-			m.say(plan.Warning, "[WARNING] Some slaves of the same master are in the same host\n")
+			m.logf(plan.Warning, "[WARNING] Some slaves of the same master are in the same host\n")
 		case plan.WithMaster:
-			m.say(plan.Warning, "[WARNING] Some slaves are in the same host as their master\n")
+			m.logf(plan.Warning, "[WARNING] Some slaves are in the same host as their master\n")
 		}
 	}
 	for _, n := range m.nodes {
@@ -108,7 +110,7 @@ func (m *Manager) showPlacement(p plan.Placement) {
 	}
 }
 
-// configure gives the masters their slots, and each node an epoch of its own, so that none has to win one later.
+// configure assigns the slots to the masters, and gives each node a distinct config epoch to avoid epoch collisions.
 func (m *Manager) configure(masters []*plan.Node) error {
 	for _, n := range masters {
 		args := []string{"CLUSTER", "ADDSLOTS"}
@@ -119,20 +121,20 @@ func (m *Manager) configure(masters []*plan.Node) error {
 			return err
 		}
 	}
-	m.say(plan.Info, ">>> Nodes configuration updated\n")
-	m.say(plan.Info, ">>> Assign a different config epoch to each node\n")
+	m.logf(plan.Info, ">>> Nodes configuration updated\n")
+	m.logf(plan.Info, ">>> Assign a different config epoch to each node\n")
 	for i, n := range m.nodes {
-		// Refused if the node has an epoch already, and then it has one.
-		if _, err := m.do(n, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1)); err != nil && refusal(err) == "" {
+		// The node rejects this if it already has an epoch, which is harmless.
+		if _, err := m.do(n, "CLUSTER", "SET-CONFIG-EPOCH", strconv.Itoa(i+1)); err != nil && errorReply(err) == "" {
 			return err
 		}
 	}
 	return nil
 }
 
-// join makes all nodes meet the first one, and waits until they all know each other.
+// join sends CLUSTER MEET with the first node's address to all other nodes, and waits until all nodes know each other.
 func (m *Manager) join() error {
-	m.say(plan.Info, ">>> Sending CLUSTER MEET messages to join the cluster\n")
+	m.logf(plan.Info, ">>> Sending CLUSTER MEET messages to join the cluster\n")
 	for _, n := range m.nodes[1:] {
 		if err := m.meet(n, m.nodes[0]); err != nil {
 			return err
@@ -141,27 +143,28 @@ func (m *Manager) join() error {
 	return m.awaitJoin(nil)
 }
 
-// meet introduces a node to a member of the cluster.
+// meet sends CLUSTER MEET with member's address to n.
 func (m *Manager) meet(n, member *plan.Node) error {
-	// CLUSTER MEET takes no names.
+	// CLUSTER MEET does not accept host names.
 	ip, err := m.Resolve(member.Host)
 	if err != nil {
-		return asidef("Invalid IP address or hostname specified: %s", member.Host)
+		return stderrf("Invalid IP address or hostname specified: %s", member.Host)
 	}
 	args := []string{"CLUSTER", "MEET", ip.String(), strconv.Itoa(member.Port)}
-	if member.BusPort != 0 && member.BusPort != member.Port+10000 { // servers before 4.0 know no other one
+	// servers before 4.0 do not accept a bus port argument
+	if member.BusPort != 0 && member.BusPort != member.Port+10000 {
 		args = append(args, strconv.Itoa(member.BusPort))
 	}
-	m.introduced = time.Now()
+	m.lastMeet = time.Now()
 	_, err = m.do(n, args...)
 	return err
 }
 
-// awaitJoin waits until all nodes know each other and agree on the slots. They have all the time that it takes to open
-// their bus ports, but for a single newcomer, which may be nil.
+// awaitJoin waits until all nodes know each other and agree on the slots. If newcomer is nil, there is no time limit,
+// so that the user can fix blocked bus ports. Otherwise it waits at most two minutes for that node to join.
 func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 	const (
-		limit   = 2 * time.Minute // a node that was just removed is refused for a minute
+		limit   = 2 * time.Minute // a removed node is blacklisted for one minute
 		pause   = 100 * time.Millisecond
 		perDot  = 10
 		perHint = 200
@@ -169,7 +172,7 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 	m.Out.WriteString("Waiting for the cluster to join\n")
 	start := time.Now()
 	for tries := 1; ; tries++ {
-		if err := m.next(); err != nil {
+		if err := m.checkCanceled(); err != nil {
 			return err
 		}
 		joined, err := m.joined()
@@ -197,9 +200,9 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 	}
 }
 
-// showMissing tells which nodes others have no connection to.
+// showMissing prints the nodes that other nodes cannot reach over the cluster bus.
 func (m *Manager) showMissing() {
-	from := make(map[string][]string) // by address: the nodes that cannot reach it
+	from := make(map[string][]string) // maps each unreachable node to the nodes that cannot reach it
 	var missing []string
 	for _, n := range m.nodes {
 		view, myself, err := m.view(n)
@@ -207,7 +210,7 @@ func (m *Manager) showMissing() {
 			continue
 		}
 		for _, seen := range view {
-			if seen == myself || seen.Linked && !seen.Is("handshake") {
+			if seen == myself || seen.Linked && !seen.HasFlag("handshake") {
 				continue
 			}
 			at := fmt.Sprintf("The port %d of node %s", seen.BusPort, seen.Host)
@@ -220,12 +223,12 @@ func (m *Manager) showMissing() {
 	if len(missing) == 0 {
 		return
 	}
-	m.say(plan.Error, "\nWarning: %d node(s) may be unreachable\n", len(missing))
+	m.logf(plan.Error, "\nWarning: %d node(s) may be unreachable\n", len(missing))
 	for _, at := range missing {
-		m.say(plan.Error, " - %s may be unreachable from:\n", at)
+		m.logf(plan.Error, " - %s may be unreachable from:\n", at)
 		for _, addr := range from[at] {
-			m.say(plan.Error, "   %s\n", addr)
+			m.logf(plan.Error, "   %s\n", addr)
 		}
 	}
-	m.say(plan.Error, "Nodes talk to each other on their bus ports, by default 10000 above the ports for clients.\n")
+	m.logf(plan.Error, "Nodes talk to each other on their bus ports, by default 10000 above the ports for clients.\n")
 }

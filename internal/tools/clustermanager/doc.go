@@ -1,12 +1,13 @@
-// Package clustermanager is redis-cli --cluster: it creates Redis clusters, looks after them and moves their slots.
+// Package clustermanager implements redis-cli --cluster, which creates, checks, repairs and reshards Redis clusters.
 //
-//	options ─▶ Manager.Run ─▶ a command ──▶ load ─▶ the picture: []*plan.Node, with a connection to each
+//	options ─▶ Manager.Run ─▶ subcommand ──▶ load ─▶ topology: []*plan.Node, with a connection to each
 //	                             │            │
-//	                             │            └▶ check ─▶ what is wrong, and for fix: closeSlots, cover, searchOwners
-//	                             └▶ plan: which master gets what ─▶ carryOut, moveSlot ─▶ CLUSTER SETSLOT, MIGRATE
+//	                             │            └▶ check ─▶ problems; for fix: closeSlots, cover, searchOwners
+//	                             └▶ plan: slot assignment ─▶ runSteps, moveSlot ─▶ CLUSTER SETSLOT, MIGRATE
 //
-// What is to be done is decided by package plan, which knows no connections. This package asks nodes, tells the user,
-// and carries plans out.
+// Package plan makes the decisions and does no I/O. This package queries the nodes, talks to the user and executes the
+// plans.
 //
-// Facts are printed in the words and the order of redis-cli 7.0.15, since scripts read them; hints are in our own.
+// Results are printed with the wording and order of redis-cli 7.0.15 (src/redis-cli.c), because scripts parse them.
+// Hints use our own wording.
 package clustermanager

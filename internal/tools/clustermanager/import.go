@@ -8,20 +8,20 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// importKeys is the command import: the keys of a server that is no cluster node move into the cluster.
+// importKeys implements the import subcommand, which migrates the keys of a standalone server into the cluster.
 func (m *Manager) importKeys() error {
-	clusterHost, clusterPort, err := address(m.Args)
+	clusterHost, clusterPort, err := parseAddress(m.Args)
 	if err != nil {
 		return err
 	}
 	if m.From == "" {
-		return asidef("[ERR] Option '--cluster-from' is required for subcommand 'import'.")
+		return stderrf("[ERR] Option '--cluster-from' is required for subcommand 'import'.")
 	}
-	host, port, err := address([]string{m.From})
+	host, port, err := parseAddress([]string{m.From})
 	if err != nil {
-		return asidef("[ERR] Invalid --cluster-from host: it must be host:port, as in 10.0.0.1:6379")
+		return stderrf("[ERR] Invalid --cluster-from host: it must be host:port, as in 10.0.0.1:6379")
 	}
-	m.say(plan.Info, ">>> Importing data from %s:%d to cluster %s:%d\n", host, port, clusterHost, clusterPort)
+	m.logf(plan.Info, ">>> Importing data from %s:%d to cluster %s:%d\n", host, port, clusterHost, clusterPort)
 	if err := m.loadFrom(clusterHost, clusterPort); err != nil {
 		return err
 	}
@@ -43,18 +43,18 @@ func (m *Manager) importKeys() error {
 	if err != nil {
 		return err
 	}
-	m.say(plan.Warning, "*** Importing %d keys from DB 0\n", keys.Int)
+	m.logf(plan.Warning, "*** Importing %d keys from DB 0\n", keys.Int)
 	return m.importFrom(source)
 }
 
 func (m *Manager) importFrom(source *plan.Node) error {
 	var owners [crc.Slots]*plan.Node
-	for _, n := range m.nodes { // check has found an owner for each slot among them
+	for _, n := range m.nodes { // check has verified that every slot has an owner
 		for slot := range n.Slots.All() {
 			owners[slot] = n
 		}
 	}
-	options := m.migrateLogin()
+	options := m.migrateAuth()
 	if m.Copy {
 		options = append(options, "COPY")
 	}
@@ -69,14 +69,15 @@ func (m *Manager) importFrom(source *plan.Node) error {
 		if len(page.Elems) != 2 {
 			return failf("[ERR] Node %s sent no reply to SCAN", source.Addr())
 		}
-		for _, key := range texts(page.Elems[1]) {
+		for _, key := range stringsOf(page.Elems[1]) {
 			target := owners[crc.Slot([]byte(key))]
 			fmt.Fprintf(m.Out, "Migrating %s to %s: ", key, target.Addr())
-			args := []string{"MIGRATE", knownAs(target), strconv.Itoa(target.Port), key, "0", strconv.Itoa(m.TimeoutMs)}
+			args := []string{"MIGRATE", announcedHost(target), strconv.Itoa(target.Port), key, "0",
+				strconv.Itoa(m.TimeoutMs)}
 			if _, err := m.do(source, append(args, options...)...); err != nil {
 				return err
 			}
-			m.say(plan.Success, "OK\n")
+			m.logf(plan.Success, "OK\n")
 		}
 		m.Out.Flush()
 		cursor = page.Elems[0].Str

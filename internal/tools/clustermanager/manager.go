@@ -14,109 +14,109 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// Options are what the command line says behind --cluster and in --cluster-... options.
+// Options holds the arguments of --cluster and the --cluster-* options.
 type Options struct {
-	Command string // "": the cluster manager is not wanted
+	Command string // the subcommand; "" if --cluster was not given
 	Args    []string
 
-	Replicas  int    // create: of each master
-	AsReplica bool   // add-node: the new node follows a master
-	MasterID  string // that master; "": the one that has fewest replicas
+	Replicas  int    // create: replicas per master
+	AsReplica bool   // add-node: add the node as a replica
+	MasterID  string // add-node: the replica's master; "" for the master with the fewest replicas
 
-	From      string // reshard: IDs with commas, or "all"; import: host:port; "": not given
-	To        string // reshard: ID; "": not given
-	Slots     int    // reshard; 0: not given
+	From      string // reshard: comma-separated IDs, or "all"; import: host:port
+	To        string // reshard: ID of the target; "" to prompt for it
+	Slots     int    // reshard: number of slots; 0 to prompt for it
 	Weights   []string
 	Threshold float64 // rebalance: percent
-	UseEmpty  bool    // rebalance: masters without slots get some
+	UseEmpty  bool    // rebalance: include masters that have no slots
 	Simulate  bool
-	By        string // rebalance: the kind of load to even out; "": the number of slots
-	SampleMs  int    // rebalance: for how long rates are measured
+	By        string // rebalance: the load metric; "" to balance the number of slots
+	SampleMs  int    // rebalance: how long rates are sampled
 
-	TimeoutMs int // of MIGRATE
-	Pipeline  int // keys in one MIGRATE
-	Replace   bool
-	Copy      bool
-	OnlyWhole bool // reshard, rebalance: slots move whole or not at all
-	OneByOne  bool // likewise: they move key by key, and the watcher can end the run behind each
+	TimeoutMs  int // timeout of MIGRATE
+	Pipeline   int // keys per MIGRATE
+	Replace    bool
+	Copy       bool
+	AtomicOnly bool // reshard, rebalance: fail if atomic slot migration is not possible
+	KeyByKey   bool // reshard, rebalance: migrate key by key, so that the Watcher can stop after each slot
 
-	FromUser, FromPass string // import: of the source; no password if FromPass is ""
+	FromUser, FromPass string // import: credentials of the source; no AUTH if FromPass is ""
 	FromAskPass        bool
 
-	SearchOwners   bool // check and fix: look at every slot of every master
-	FixUnreachable bool // fix although masters cannot be reached
+	SearchOwners   bool // check, fix: search all masters for slots with several owners
+	FixUnreachable bool // fix: proceed even if masters are unreachable
 
-	OnlyMasters, OnlyReplicas bool // call
+	OnlyMasters, OnlyReplicas bool // call: the nodes to send the command to
 	Yes, Verbose              bool
 }
 
-// Defaults are the options that are not given.
+// Defaults holds the default options.
 var Defaults = Options{TimeoutMs: 60000, Pipeline: 10, Threshold: 2, SampleMs: 6000}
 
 // Conn is a connection to a server, ready for commands.
 type Conn interface {
-	// Send buffers a command, which goes out with the next Flush or Reply.
+	// Send buffers a command until the next Flush or Reply.
 	Send(args ...string)
 	Flush() error
 	Reply() (resp.Value, error)
 	Close() error
 }
 
-// Manager is one run of the cluster manager. The fields that begin with a capital letter are to be set.
+// Manager is one run of the cluster manager. The caller sets the exported fields and calls Run.
 type Manager struct {
 	Options
 	In  *bufio.Reader
 	Out *bufio.Writer
 	Err io.Writer
-	// Terminal says that Err is a terminal, on which progress is updated in place.
+	// Terminal is set if Err is a terminal, where progress is updated in place.
 	Terminal bool
 
-	User, Pass string // of all nodes; no password if Pass is "", the default user if User is ""
+	User, Pass string // credentials for all nodes; no AUTH if Pass is "", the default user if User is ""
 
 	// Dial connects to a node.
 	Dial func(host string, port int) (Conn, error)
-	// DialSource is Dial for the server that import takes data from, which uses no TLS.
+	// DialSource connects to the source server of import, without TLS.
 	DialSource func(host string, port int) (Conn, error)
-	// Resolve finds the address of a host.
+	// Resolve looks up the IP address of a host.
 	Resolve func(host string) (*net.IPAddr, error)
-	// SaveRDB writes a snapshot of the server into a file, after which the connection is of no use. It tells itself if
-	// it fails.
+	// SaveRDB downloads a snapshot of the server to a file, which leaves the connection unusable. It prints its own
+	// errors.
 	SaveRDB func(c Conn, file string) (ok bool)
-	// Format prints a reply of call.
+	// Format formats a reply for the call subcommand.
 	Format func(v resp.Value) []byte
-	// Paint returns text with a terminal's attributes; nil: without colours.
-	Paint func(attributes, text string) string
-	// Watcher steers the run; nil: the user does, reading Out and answering on In.
+	// Colorize wraps text in ANSI attributes. If it is nil, the output has no colors.
+	Colorize func(attributes, text string) string
+	// Watcher controls the run programmatically. If it is nil, the user answers prompts through Out and In.
 	Watcher Watcher
 
-	nodes       []*plan.Node // nodes that were reached; the first is the one that the user named
+	nodes       []*plan.Node // the reachable nodes; the first is the one that the user named
 	conns       map[*plan.Node]Conn
-	introduced  time.Time // when a node was told to meet another one last
-	unreachable int       // masters that were not reached
-	problems    int       // that check has found
-	mend        bool      // check mends them
+	lastMeet    time.Time // when CLUSTER MEET was last sent
+	unreachable int       // number of unreachable masters
+	problems    int       // number of problems that check has found
+	repair      bool      // check repairs the problems it finds
 
-	keyByKey map[*plan.Node]bool // masters whose slots can't move whole
-	inSigns  bool                // the last line of Out has signs for moved slots, and no end yet
+	keyByKey map[*plan.Node]bool // source masters for which atomic slot migration is unavailable
+	inMarks  bool                // the last line of Out is an unterminated row of '#' progress marks
 }
 
-// A message is an error in the words for the user. It goes to standard output, where scripts look for it, or is an
-// aside.
+// message is an error worded for the user. It is printed to standard output, where scripts expect it, unless stderr is
+// set.
 type message struct {
-	text  string
-	aside bool // for standard error
+	text   string
+	stderr bool // print to standard error
 }
 
 func (e *message) Error() string { return e.text }
 
 func failf(format string, args ...any) error { return &message{text: fmt.Sprintf(format, args...)} }
 
-func asidef(format string, args ...any) error { return &message{fmt.Sprintf(format, args...), true} }
+func stderrf(format string, args ...any) error { return &message{fmt.Sprintf(format, args...), true} }
 
-// errTold ends a command that has already told why.
-var errTold = errors.New("failed")
+// errReported fails a subcommand whose error has already been printed.
+var errReported = errors.New("failed")
 
-// Run carries out the command and reports whether it succeeded.
+// Run executes the subcommand and reports whether it succeeded.
 func (m *Manager) Run() bool {
 	defer m.Out.Flush()
 	m.conns, m.keyByKey = make(map[*plan.Node]Conn), make(map[*plan.Node]bool)
@@ -126,24 +126,24 @@ func (m *Manager) Run() bool {
 		}
 	}()
 	err := m.run()
-	if err != nil && err != errTold {
-		m.tell(err)
+	if err != nil && err != errReported {
+		m.printError(err)
 	}
 	return err == nil
 }
 
-// tell prints an error.
-func (m *Manager) tell(err error) {
+// printError prints an error.
+func (m *Manager) printError(err error) {
 	var aside *message
-	if errors.As(err, &aside) && aside.aside {
+	if errors.As(err, &aside) && aside.stderr {
 		if m.Watcher != nil {
-			m.Watcher.Tell(err.Error())
+			m.Watcher.Report(err.Error())
 		}
 		m.Out.Flush()
 		fmt.Fprintln(m.Err, err)
 		return
 	}
-	m.say(plan.Error, "%s\n", err)
+	m.logf(plan.Error, "%s\n", err)
 }
 
 func (m *Manager) run() error {
@@ -152,47 +152,47 @@ func (m *Manager) run() error {
 			continue
 		}
 		if len(m.Args) < c.min || c.max >= 0 && len(m.Args) > c.max {
-			return asidef("[ERR] Wrong number of arguments for specified --cluster sub command")
+			return stderrf("[ERR] Wrong number of arguments for specified --cluster sub command")
 		}
 		return c.run(m)
 	}
-	return asidef("Unknown --cluster subcommand")
+	return stderrf("Unknown --cluster subcommand")
 }
 
-// colors are the attributes of each tone.
+// colors holds the ANSI attributes for each level.
 var colors = [...]string{plan.Info: "29;1", plan.Warning: "33;1", plan.Error: "31;1", plan.Success: "32;1"}
 
-// say prints a text.
-func (m *Manager) say(tone plan.Tone, format string, args ...any) {
+// logf prints a message, colored by level. Warnings and errors are also passed to the Watcher.
+func (m *Manager) logf(level plan.Level, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	if m.Watcher != nil && (tone == plan.Warning || tone == plan.Error) {
-		m.Watcher.Tell(text)
+	if m.Watcher != nil && (level == plan.Warning || level == plan.Error) {
+		m.Watcher.Report(text)
 	}
-	if tone != plan.Plain && m.Paint != nil {
-		text = m.Paint(colors[tone], text)
+	if level != plan.Plain && m.Colorize != nil {
+		text = m.Colorize(colors[level], text)
 	}
 	m.Out.WriteString(text)
 }
 
-// ask prints a question and returns the line of the answer, without its end. It fails if there is none.
-func (m *Manager) ask(question string) (string, error) {
+// prompt prints a question and returns the answer without its line terminator. It fails at the end of input.
+func (m *Manager) prompt(question string) (string, error) {
 	m.Out.WriteString(question)
 	m.Out.Flush()
 	line, err := m.In.ReadString('\n')
 	if err != nil && line == "" {
-		return "", asidef("\n*** No answer, operation aborted.")
+		return "", stderrf("\n*** No answer, operation aborted.")
 	}
 	return strings.TrimRight(line, "\r\n"), nil
 }
 
-// confirm asks for a "yes".
+// confirm prompts the user and reports whether the answer is "yes".
 func (m *Manager) confirm(question string) bool {
-	answer, err := m.ask(question + " (type 'yes' to accept): ")
+	answer, err := m.prompt(question + " (type 'yes' to accept): ")
 	return err == nil && answer == "yes"
 }
 
-// address reads "host:port" or "host" "port".
-func address(args []string) (host string, port int, err error) {
+// parseAddress parses either one "host:port" argument or separate host and port arguments.
+func parseAddress(args []string) (host string, port int, err error) {
 	if len(args) == 1 {
 		host, port, _, _ = plan.ParseAddr(args[0])
 	} else {
@@ -200,7 +200,8 @@ func address(args []string) (host string, port int, err error) {
 		port, _ = strconv.Atoi(args[1])
 	}
 	if host == "" || port == 0 {
-		return "", 0, asidef("[ERR] Invalid arguments: the address of a node is host:port or host port, as in 10.0.0.1:7000")
+		return "", 0, stderrf("[ERR] Invalid arguments: the address of a node is host:port or host port, as in " +
+			"10.0.0.1:7000")
 	}
 	return host, port, nil
 }

@@ -90,7 +90,7 @@ func TestMoveBreaksOff(t *testing.T) {
 	if !from.Slots.Has(7) || to.Slots.Has(7) {
 		t.Error("the slot has moved")
 	}
-	err = m.step(plan.Step{Action: plan.MoveKeys, Slot: 7, Node: from, To: to})
+	err = m.runStep(plan.Step{Action: plan.MoveKeys, Slot: 7, Node: from, To: to})
 	if err == nil || !strings.Contains(err.Error(), "IOERR") {
 		t.Errorf("a step that moves keys: %v", err)
 	}
@@ -211,7 +211,7 @@ func TestMoveWhole(t *testing.T) {
 		}}
 		var out strings.Builder
 		m := Manager{
-			Options: Options{OnlyWhole: c.only}, Out: bufio.NewWriter(&out), nodes: []*plan.Node{from, to},
+			Options: Options{AtomicOnly: c.only}, Out: bufio.NewWriter(&out), nodes: []*plan.Node{from, to},
 			conns: map[*plan.Node]Conn{from: node, to: node}, keyByKey: map[*plan.Node]bool{},
 		}
 		var steps []plan.Step

@@ -15,19 +15,19 @@ const (
 	migrationAttempts = 3
 	retryPause        = time.Second
 
-	// How long a migration runs before its progress is shown, and between two updates.
+	// The delay before a migration's progress is first shown, and the interval between updates.
 	terminalPeriod = 200 * time.Millisecond
 	logPeriod      = 2 * time.Second
 )
 
-// migration is an atomic slot migration that this run asks for.
+// migration is an atomic slot migration requested by this run.
 type migration struct {
 	from, to *plan.Node
 	slots    plan.Slots
 	accepted bool // the target has taken part in an attempt, so both nodes support atomic migration
 }
 
-// ranges returns the slots as CLUSTER GETSLOTMIGRATIONS names them.
+// ranges returns the slots in the format of CLUSTER GETSLOTMIGRATIONS.
 func (g *migration) ranges() string {
 	var ranges []string
 	for first, last := range g.slots.Ranges() {
@@ -36,11 +36,12 @@ func (g *migration) ranges() string {
 	return strings.Join(ranges, " ")
 }
 
-// migrateAtomically runs a migration to its end. If the nodes cannot do it at all, the error is the source's refusal.
+// migrateAtomically runs a migration to completion. If the nodes do not support atomic migration, it returns the
+// source's error reply.
 //
 // A failure after the target has accepted the migration may be transient, such as a replica that is slow to
-// acknowledge. The migration is then repeated, and its last error is not a refusal: moving the slots key by key instead
-// would bypass the check that has failed.
+// acknowledge, so the migration is retried. The final error is then not returned as an error reply, because the caller
+// would fall back to key-by-key migration and bypass the check that failed.
 func (m *Manager) migrateAtomically(g *migration) error {
 	order := []string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}
 	for first, last := range g.slots.Ranges() {
@@ -52,12 +53,12 @@ func (m *Manager) migrateAtomically(g *migration) error {
 		if err == nil {
 			err = m.awaitMigration(g)
 		}
-		why := refusal(err)
+		why := errorReply(err)
 		if why == "" || !g.accepted {
 			return err
 		}
-		m.endSigns()
-		m.say(plan.Warning, "*** The migration from %s to %s failed (attempt %d of %d): %s\n",
+		m.endMarks()
+		m.logf(plan.Warning, "*** The migration from %s to %s failed (attempt %d of %d): %s\n",
 			g.from.Addr(), g.to.Addr(), attempt, migrationAttempts, why)
 		if attempt == migrationAttempts {
 			return failf("*** Giving up. Slots that have already moved stay with their new owner.")
@@ -67,7 +68,8 @@ func (m *Manager) migrateAtomically(g *migration) error {
 	}
 }
 
-// awaitMigration shows the progress of a migration until it ends. A failure is returned as the source's refusal.
+// awaitMigration shows the progress of a migration until it ends. A failure is returned as an error reply from the
+// source.
 func (m *Manager) awaitMigration(g *migration) error {
 	m.Out.Flush()
 	line := progressLine{m: m, updated: time.Now()}
@@ -79,7 +81,7 @@ func (m *Manager) awaitMigration(g *migration) error {
 			return err
 		}
 		status := findMigration(reply, ranges)
-		g.accepted = g.accepted || status.underWay()
+		g.accepted = g.accepted || status.started()
 		switch status.state {
 		case "success":
 			return nil
@@ -88,7 +90,7 @@ func (m *Manager) awaitMigration(g *migration) error {
 		case "":
 			return failf("*** Node %s does not list the migration of the slots %s any more.", g.from.Addr(), ranges)
 		case "failed":
-			return &nodeError{addr: g.from.Addr(), text: cmp.Or(status.message, "no reason given"), refused: true}
+			return &nodeError{addr: g.from.Addr(), text: cmp.Or(status.message, "no reason given"), isReply: true}
 		}
 		line.show(fmt.Sprintf("Migrating %d slots: %s", g.slots.Len(), status))
 		time.Sleep(wait)
@@ -101,7 +103,7 @@ type migrationStatus struct {
 	keysTotal, keysSent, bytesSent, timeLeftMs int64
 }
 
-// findMigration returns the newest migration of some slot ranges. Its state is "" if there is none.
+// findMigration returns the newest migration of the given slot ranges. Its state is "" if there is none.
 func findMigration(reply resp.Value, ranges string) migrationStatus {
 	for _, entry := range reply.Elems {
 		text := func(name string) string {
@@ -126,8 +128,8 @@ func findMigration(reply resp.Value, ranges string) migrationStatus {
 	return migrationStatus{}
 }
 
-// underWay reports whether the migration has come further than the handshake with the target.
-func (s migrationStatus) underWay() bool {
+// started reports whether the migration has progressed beyond the handshake with the target.
+func (s migrationStatus) started() bool {
 	switch s.state {
 	case "waiting-to-pause", "failover-paused", "failover-granted":
 		return true
@@ -135,7 +137,7 @@ func (s migrationStatus) underWay() bool {
 	return s.keysSent > 0 || s.bytesSent > 0
 }
 
-// String describes the progress, as far as the node reports it.
+// String describes the progress, using the fields that the node reports.
 func (s migrationStatus) String() string {
 	var parts []string
 	if s.keysTotal >= 0 && s.keysSent >= 0 {
@@ -151,14 +153,14 @@ func (s migrationStatus) String() string {
 	return strings.Join(append(parts, s.state), ", ")
 }
 
-// progressLine shows progress on standard error, so that standard output stays what scripts expect.
+// progressLine shows progress on standard error, so that standard output keeps the format that scripts expect.
 type progressLine struct {
 	m       *Manager
 	updated time.Time
-	visible bool // the cursor of a terminal is on the line
+	visible bool // the line is currently displayed on the terminal
 }
 
-// show replaces the line of a terminal, or adds a line to a log, unless it has done so a moment ago.
+// show updates the line on a terminal, or otherwise appends a line. Updates are rate-limited.
 func (p *progressLine) show(text string) {
 	period := logPeriod
 	if p.m.Terminal {
@@ -168,12 +170,12 @@ func (p *progressLine) show(text string) {
 		return
 	}
 	p.updated = time.Now()
-	p.m.endSigns()
+	p.m.endMarks()
 	if !p.m.Terminal {
 		fmt.Fprintln(p.m.Err, text)
 		return
 	}
-	const noWrap, wrap = "\x1b[?7l", "\x1b[?7h" // a line that has wrapped could not be erased
+	const noWrap, wrap = "\x1b[?7l", "\x1b[?7h" // a wrapped line could not be erased
 	fmt.Fprint(p.m.Err, eraseLine, noWrap, text, wrap)
 	p.visible = true
 }
@@ -186,11 +188,11 @@ func (p *progressLine) clear() {
 	}
 }
 
-// endSigns ends the line of the signs that stand for moved slots, if one has begun. It writes to standard error,
-// because scripts expect the signs of a transfer on one line.
-func (m *Manager) endSigns() {
-	if m.inSigns {
+// endMarks terminates the current row of '#' progress marks, if there is one. It writes the newline to standard error,
+// because scripts expect the marks of a transfer on one line of standard output.
+func (m *Manager) endMarks() {
+	if m.inMarks {
 		fmt.Fprintln(m.Err)
-		m.inSigns = false
+		m.inMarks = false
 	}
 }

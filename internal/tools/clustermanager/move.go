@@ -10,22 +10,22 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// carryOut does what a plan says.
-func (m *Manager) carryOut(steps []plan.Step) error {
+// runSteps executes the steps of a plan.
+func (m *Manager) runSteps(steps []plan.Step) error {
 	for _, s := range steps {
-		if err := m.step(s); err != nil {
+		if err := m.runStep(s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Manager) step(s plan.Step) (err error) {
+func (m *Manager) runStep(s plan.Step) (err error) {
 	switch s.Action {
-	case plan.Say:
-		m.say(s.Tone, "%s", s.Text)
+	case plan.Print:
+		m.logf(s.Level, "%s", s.Text)
 	case plan.Own:
-		if err = m.own(s.Node, s.Slot); err == nil {
+		if err = m.forceOwnership(s.Node, s.Slot); err == nil {
 			m.moved(1, 0)
 		}
 	case plan.Assign:
@@ -37,12 +37,12 @@ func (m *Manager) step(s plan.Step) (err error) {
 	case plan.MoveSlot:
 		return m.moveSlot(s.Slot, s.Node, s.To, true)
 	case plan.MoveKeys:
-		var several bool
-		if several, err = m.hasSeveral(s.Node); err != nil {
+		var multiDB bool
+		if multiDB, err = m.isMultiDB(s.Node); err != nil {
 			return err
 		}
-		m.tellMove(s.Slot, s.Node, s.To)
-		if err = m.moveKeys(s.Slot, s.Node, s.To, several, true); err == nil {
+		m.printMove(s.Slot, s.Node, s.To)
+		if err = m.moveKeys(s.Slot, s.Node, s.To, multiDB, true); err == nil {
 			m.moved(1, 0)
 		}
 		m.Out.WriteByte('\n')
@@ -50,8 +50,9 @@ func (m *Manager) step(s plan.Step) (err error) {
 	return err
 }
 
-// own makes a master the owner of a slot, against all that it or others think. Its new epoch convinces the others.
-func (m *Manager) own(n *plan.Node, slot int) error {
+// forceOwnership makes master n the owner of a slot, regardless of any node's current view. Bumping the config epoch
+// makes the other nodes accept the change.
+func (m *Manager) forceOwnership(n *plan.Node, slot int) error {
 	number, conn := strconv.Itoa(slot), m.conns[n]
 	conn.Send("MULTI")
 	conn.Send("CLUSTER", "DELSLOTS", number) // fails if the slot has no owner
@@ -60,7 +61,7 @@ func (m *Manager) own(n *plan.Node, slot int) error {
 	conn.Send("CLUSTER", "BUMPEPOCH")
 	conn.Send("EXEC")
 	for range 5 {
-		if _, err := m.reply(n); err != nil && refusal(err) == "" {
+		if _, err := m.reply(n); err != nil && errorReply(err) == "" {
 			return err
 		}
 	}
@@ -69,16 +70,16 @@ func (m *Manager) own(n *plan.Node, slot int) error {
 		return err
 	}
 	if len(v.Elems) > 1 && v.Elems[1].IsError() {
-		return &nodeError{addr: n.Addr(), text: v.Elems[1].Str, refused: true}
+		return &nodeError{addr: n.Addr(), text: v.Elems[1].Str, isReply: true}
 	}
 	n.Slots.Add(slot)
 	return nil
 }
 
-// yield makes a master give up a slot to its owner, open so that MIGRATE may still take its keys.
+// yield makes n give up a slot to owner. The slot is left in importing state, so that MIGRATE can still move n's keys.
 func (m *Manager) yield(n, owner *plan.Node, slot int) error {
 	_, err := m.do(n, "CLUSTER", "DELSLOTS", strconv.Itoa(slot))
-	if err != nil && !strings.Contains(refusal(err), "already unassigned") {
+	if err != nil && !strings.Contains(errorReply(err), "already unassigned") {
 		return err
 	}
 	if err := m.setSlot(n, slot, "NODE", owner); err != nil {
@@ -88,22 +89,23 @@ func (m *Manager) yield(n, owner *plan.Node, slot int) error {
 	return m.setSlot(n, slot, "IMPORTING", owner)
 }
 
-// tellMove begins the line of a move, to which moveKeys adds a dot for each key.
-func (m *Manager) tellMove(slot int, from, to *plan.Node) {
+// printMove starts the output line for a slot move. moveKeys then appends a dot for each key.
+func (m *Manager) printMove(slot int, from, to *plan.Node) {
 	fmt.Fprintf(m.Out, "Moving slot %d from %s to %s: ", slot, from.Addr(), to.Addr())
 	m.Out.Flush()
 }
 
-// moveSlot moves a slot with its keys, and prints a line about it if tell is set.
-func (m *Manager) moveSlot(slot int, from, to *plan.Node, tell bool) error {
-	several, err := m.hasSeveral(from)
+// moveSlot migrates a slot key by key. If verbose is set, it prints a line for the slot.
+func (m *Manager) moveSlot(slot int, from, to *plan.Node, verbose bool) error {
+	multiDB, err := m.isMultiDB(from)
 	if err != nil {
 		return err
 	}
-	if err := m.handOver(slot, from, to, several, tell); err != nil {
-		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it", err, slot)
+	if err := m.migrateSlot(slot, from, to, multiDB, verbose); err != nil {
+		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it", err,
+			slot)
 	}
-	// The others would hear of it anyway, but until then redirect clients to the old owner.
+	// Gossip would inform the other masters eventually, but until then they would redirect clients to the old owner.
 	var others []*plan.Node
 	for _, n := range plan.Masters(m.nodes) {
 		if n != from && n != to {
@@ -111,7 +113,7 @@ func (m *Manager) moveSlot(slot int, from, to *plan.Node, tell bool) error {
 		}
 	}
 	err = m.doAll(others, "CLUSTER", "SETSLOT", strconv.Itoa(slot), "NODE", to.ID)
-	if err != nil && !strings.Contains(refusal(err), "Unknown node") { // to has just joined
+	if err != nil && !strings.Contains(errorReply(err), "Unknown node") { // the target may have just joined
 		return err
 	}
 	from.Slots.Remove(slot)
@@ -120,15 +122,16 @@ func (m *Manager) moveSlot(slot int, from, to *plan.Node, tell bool) error {
 	return nil
 }
 
-// handOver is the part of moveSlot that concerns its two nodes, which may have several databases.
-func (m *Manager) handOver(slot int, from, to *plan.Node, several, tell bool) error {
-	if tell {
-		m.tellMove(slot, from, to)
+// migrateSlot performs the steps of moveSlot that involve only the source and the target. multiDB is set if they have
+// more than one database.
+func (m *Manager) migrateSlot(slot int, from, to *plan.Node, multiDB, verbose bool) error {
+	if verbose {
+		m.printMove(slot, from, to)
 	}
 	var err error
-	m.settle(30*time.Second, func() bool { // the target may still delete what it had before the slot left it
+	m.poll(30*time.Second, func() bool { // the target may still be deleting keys from when it last owned the slot
 		err = m.setSlot(to, slot, "IMPORTING", from)
-		return !strings.Contains(refusal(err), "are still being deleted")
+		return !strings.Contains(errorReply(err), "are still being deleted")
 	})
 	if err != nil {
 		return err
@@ -136,47 +139,47 @@ func (m *Manager) handOver(slot int, from, to *plan.Node, several, tell bool) er
 	if err := m.setSlot(from, slot, "MIGRATING", to); err != nil {
 		return err
 	}
-	err = m.moveKeys(slot, from, to, several, tell)
-	if tell {
+	err = m.moveKeys(slot, from, to, multiDB, verbose)
+	if verbose {
 		m.Out.WriteByte('\n')
 	}
 	if err != nil {
 		return err
 	}
-	// The new owner first: if the old owner gave the slot away first and then the new one failed, the slot would have
-	// no owner.
+	// Update the target first. If the source gave up the slot first and the target then failed, the slot would have no
+	// owner.
 	if err := m.setSlot(to, slot, "NODE", to); err != nil {
 		return err
 	}
-	// A master whose last slot has left may follow the new owner already, and then refuses.
+	// A master that has lost its last slot may already have become a replica, and then rejects SETSLOT.
 	err = m.setSlot(from, slot, "NODE", to)
-	if strings.Contains(refusal(err), "SETSLOT only with masters") {
+	if strings.Contains(errorReply(err), "SETSLOT only with masters") {
 		return nil
 	}
 	return err
 }
 
-// moveKeys moves all keys of a slot, in several databases or one.
-func (m *Manager) moveKeys(slot int, from, to *plan.Node, several, dots bool) error {
-	return m.eachDatabase([]*plan.Node{from, to}, several, func(db int) error {
+// moveKeys migrates all keys of a slot, in every database if multiDB is set.
+func (m *Manager) moveKeys(slot int, from, to *plan.Node, multiDB, dots bool) error {
+	return m.eachDatabase([]*plan.Node{from, to}, multiDB, func(db int) error {
 		return m.moveKeysOf(db, slot, from, to, dots)
 	})
 }
 
-// moveKeysOf moves the keys of a slot in one database, which is selected.
+// moveKeysOf migrates the keys of a slot in database db, which must be selected.
 func (m *Manager) moveKeysOf(db, slot int, from, to *plan.Node, dots bool) error {
-	count := strconv.Itoa(max(1, m.Pipeline)) // with none the slot would leave without its keys
+	count := strconv.Itoa(max(1, m.Pipeline)) // a count of 0 would move the slot without its keys
 	for {
 		v, err := m.do(from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), count)
 		if err != nil {
 			return err
 		}
-		keys := texts(v)
+		keys := stringsOf(v)
 		if len(keys) == 0 {
 			return nil
 		}
 		err = m.migrate(db, from, to, keys, false)
-		if strings.Contains(refusal(err), "BUSYKEY") {
+		if strings.Contains(errorReply(err), "BUSYKEY") {
 			err = m.replaceKeys(db, from, to, keys)
 		}
 		if err != nil {
@@ -191,22 +194,24 @@ func (m *Manager) moveKeysOf(db, slot int, from, to *plan.Node, dots bool) error
 }
 
 func (m *Manager) migrate(db int, from, to *plan.Node, keys []string, replace bool) error {
-	args := []string{"MIGRATE", knownAs(to), strconv.Itoa(to.Port), "", strconv.Itoa(db), strconv.Itoa(m.TimeoutMs)}
+	args := []string{"MIGRATE", announcedHost(to), strconv.Itoa(to.Port), "", strconv.Itoa(db),
+		strconv.Itoa(m.TimeoutMs)}
 	if replace {
 		args = append(args, "REPLACE")
 	}
-	args = append(append(args, m.migrateLogin()...), "KEYS")
+	args = append(append(args, m.migrateAuth()...), "KEYS")
 	var err error
-	// A cluster whose last slot was just covered needs a moment to find itself up.
-	m.settle(5*time.Second, func() bool {
+	// After the last uncovered slot is assigned, the cluster needs a moment to return to the ok state.
+	m.poll(5*time.Second, func() bool {
 		_, err = m.do(from, append(args, keys...)...)
-		return !strings.Contains(refusal(err), "CLUSTERDOWN The cluster is down") // the target may say so, too
+		// the error may also come from the target
+		return !strings.Contains(errorReply(err), "CLUSTERDOWN The cluster is down")
 	})
 	return err
 }
 
-// migrateLogin returns the options by which MIGRATE logs in at the target.
-func (m *Manager) migrateLogin() []string {
+// migrateAuth returns the AUTH or AUTH2 arguments for MIGRATE.
+func (m *Manager) migrateAuth() []string {
 	switch {
 	case m.Pass == "":
 		return nil
@@ -216,15 +221,15 @@ func (m *Manager) migrateLogin() []string {
 	return []string{"AUTH2", m.User, m.Pass}
 }
 
-// replaceKeys moves keys of which the target has some already, as after a move that was cut short. Unless the user has
-// allowed it, no value is overwritten by another one: keys that both nodes have must have equal values.
+// replaceKeys migrates keys of which some already exist on the target, as after an interrupted move. Unless
+// --cluster-replace is set, a key that exists on both nodes must have the same value on both.
 func (m *Manager) replaceKeys(db int, from, to *plan.Node, keys []string) error {
-	m.say(plan.Warning, "\n*** Target key exists\n")
+	m.logf(plan.Warning, "\n*** Target key exists\n")
 	if !m.Replace {
-		m.say(plan.Warning, "*** Checking key values on both nodes...\n")
+		m.logf(plan.Warning, "*** Checking key values on both nodes...\n")
 		different, err := m.compare(from, to, keys)
 		if err != nil {
-			m.say(plan.Error, "*** Value check failed!\n")
+			m.logf(plan.Error, "*** Value check failed!\n")
 			return err
 		}
 		if len(different) > 0 {
@@ -234,11 +239,11 @@ func (m *Manager) replaceKeys(db int, from, to *plan.Node, keys []string) error 
 				len(different), from.Addr(), to.Addr(), strings.Join(different, "\n    - "))
 		}
 	}
-	m.say(plan.Warning, "*** Replacing target keys...\n")
+	m.logf(plan.Warning, "*** Replacing target keys...\n")
 	return m.migrate(db, from, to, keys, true)
 }
 
-// compare returns the keys that two nodes have with different values.
+// compare returns the keys that exist on both nodes with different values.
 func (m *Manager) compare(a, b *plan.Node, keys []string) (different []string, err error) {
 	for _, read := range []func(*plan.Node, []string) ([]string, error){m.digests, m.dumps} {
 		var ofA, ofB []string
@@ -246,7 +251,7 @@ func (m *Manager) compare(a, b *plan.Node, keys []string) (different []string, e
 			ofB, err = read(b, keys)
 		}
 		if err != nil {
-			continue // DEBUG may be forbidden
+			continue // DEBUG may be disabled
 		}
 		for i, key := range keys {
 			if ofA[i] != "" && ofB[i] != "" && ofA[i] != ofB[i] {
@@ -258,13 +263,13 @@ func (m *Manager) compare(a, b *plan.Node, keys []string) (different []string, e
 	return nil, err
 }
 
-// digests returns a checksum of each value, "" for keys that the node does not have.
+// digests returns the DEBUG DIGEST-VALUE of each key, or "" for a missing key.
 func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
 	v, err := m.do(n, slices.Concat([]string{"DEBUG", "DIGEST-VALUE"}, keys)...)
 	if err != nil {
 		return nil, err
 	}
-	sums := texts(v)
+	sums := stringsOf(v)
 	if len(sums) != len(keys) {
 		return nil, &nodeError{addr: n.Addr(), text: "it sent a wrong number of digests"}
 	}
@@ -274,18 +279,18 @@ func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
 	return sums, nil
 }
 
-// dumps returns each value as DUMP writes it, "" for keys that the node does not have. Equal values may have different
-// dumps, if they are large sets or hashes, but different values never have equal ones.
+// dumps returns the DUMP payload of each key, or "" for a missing key. Equal large sets or hashes may have different
+// payloads, but different values never have equal payloads.
 func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, failed error) {
 	for _, key := range keys {
-		m.conns[n].Send("ASKING") // the slot may be on its way to the node
+		m.conns[n].Send("ASKING") // the node may be importing the slot
 		m.conns[n].Send("DUMP", key)
 	}
 	for range keys {
 		for _, command := range []string{"ASKING", "DUMP"} {
 			v, err := m.reply(n)
-			// With ASK the key has gone to the other node.
-			if failed == nil && !strings.HasPrefix(refusal(err), "ASK ") {
+			// An ASK reply means that the key has already moved to the other node.
+			if failed == nil && !strings.HasPrefix(errorReply(err), "ASK ") {
 				failed = err
 			}
 			switch {

@@ -10,34 +10,34 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// nodeError is a command that a node has refused or not answered.
+// nodeError is an error reply from a node, or a failure to get a reply.
 type nodeError struct {
 	addr, text string
-	refused    bool // text is the node's own
+	isReply    bool // text is the node's error reply
 }
 
 func (e *nodeError) Error() string {
-	if e.refused {
+	if e.isReply {
 		return fmt.Sprintf("Node %s replied with error:\n%s", e.addr, e.text)
 	}
 	return fmt.Sprintf("[ERR] Node %s does not answer: %s", e.addr, e.text)
 }
 
-// refusal returns what a node said when it refused a command, "" if err is something else.
-func refusal(err error) string {
-	if e, ok := err.(*nodeError); ok && e.refused {
+// errorReply returns the text of err if it is an error reply from a node, and "" otherwise.
+func errorReply(err error) string {
+	if e, ok := err.(*nodeError); ok && e.isReply {
 		return e.text
 	}
 	return ""
 }
 
-// isUnknownSubcommand reports whether a node has refused a subcommand because it does not have it.
+// isUnknownSubcommand reports whether err is an "unknown subcommand" error reply.
 func isUnknownSubcommand(err error) bool {
-	return strings.Contains(strings.ToLower(refusal(err)), "unknown subcommand")
+	return strings.Contains(strings.ToLower(errorReply(err)), "unknown subcommand")
 }
 
-// reason is the text of a *nodeError without the node.
-func reason(err error) string { return err.(*nodeError).text }
+// errorText returns the text of a *nodeError without the node's address.
+func errorText(err error) string { return err.(*nodeError).text }
 
 // do sends a command to a node and returns the reply, or a *nodeError.
 func (m *Manager) do(n *plan.Node, args ...string) (resp.Value, error) {
@@ -52,16 +52,16 @@ func (m *Manager) reply(n *plan.Node) (resp.Value, error) {
 	case err != nil:
 		return v, &nodeError{addr: n.Addr(), text: err.Error()}
 	case v.IsError():
-		return v, &nodeError{addr: n.Addr(), text: v.Str, refused: true}
+		return v, &nodeError{addr: n.Addr(), text: v.Str, isReply: true}
 	}
 	return v, nil
 }
 
-// doAll sends a command to several nodes at once. It returns the first error.
+// doAll sends a command to several nodes concurrently and returns the first error.
 func (m *Manager) doAll(nodes []*plan.Node, args ...string) (failed error) {
 	for _, n := range nodes {
 		m.conns[n].Send(args...)
-		m.conns[n].Flush() // Reply tells what went wrong
+		m.conns[n].Flush() // a write error is reported by Reply
 	}
 	for _, n := range nodes {
 		if _, err := m.reply(n); failed == nil {
@@ -71,24 +71,26 @@ func (m *Manager) doAll(nodes []*plan.Node, args ...string) (failed error) {
 	return failed
 }
 
-// view returns the cluster as a node sees it.
+// view returns n's view of the cluster, from CLUSTER NODES.
 func (m *Manager) view(n *plan.Node) (nodes []*plan.Node, myself *plan.Node, err error) {
 	v, err := m.do(n, "CLUSTER", "NODES")
 	if err != nil {
 		return nil, nil, err
 	}
 	if nodes, myself, err = plan.Parse(v.Str); err != nil {
-		return nil, nil, asidef("Error: %s", err)
+		return nil, nil, stderrf("Error: %s", err)
 	}
 	return nodes, myself, nil
 }
 
-// connect connects and logs in to a server. Only its address is known of the node that it returns.
-func (m *Manager) connect(dial func(string, int) (Conn, error), host string, port int, user, pass string) (*plan.Node, error) {
+// connect connects and authenticates to a server. The returned node has only its address set.
+func (m *Manager) connect(
+	dial func(string, int) (Conn, error), host string, port int, user, pass string,
+) (*plan.Node, error) {
 	n := &plan.Node{Host: host, Port: port}
 	c, err := dial(host, port)
 	if err != nil {
-		return nil, asidef("Could not connect to Redis at %s: %s", n.Addr(), err)
+		return nil, stderrf("Could not connect to Redis at %s: %s", n.Addr(), err)
 	}
 	m.conns[n] = c
 	switch {
@@ -101,16 +103,16 @@ func (m *Manager) connect(dial func(string, int) (Conn, error), host string, por
 	return n, err
 }
 
-// enter connects to a node of a cluster and returns it with the cluster as it sees it.
-func (m *Manager) enter(host string, port int) (n *plan.Node, view []*plan.Node, err error) {
+// openNode connects to a cluster node and returns the node and its view of the cluster.
+func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.Node, err error) {
 	at, err := m.connect(m.Dial, host, port, m.User, m.Pass)
 	if err != nil {
 		return nil, nil, err
 	}
 	enabled, err := m.isClusterNode(at)
 	switch {
-	case refusal(err) != "":
-		return nil, nil, failf("[ERR] Node %s %s", at.Addr(), refusal(err))
+	case errorReply(err) != "":
+		return nil, nil, failf("[ERR] Node %s %s", at.Addr(), errorReply(err))
 	case err != nil:
 		return nil, nil, err
 	case !enabled:
@@ -121,8 +123,8 @@ func (m *Manager) enter(host string, port int) (n *plan.Node, view []*plan.Node,
 	}
 	m.conns[n] = m.conns[at]
 	delete(m.conns, at)
-	// The cluster's name for it is where the others reach it; the user's is where we do.
-	n.Known, n.Host, n.Port = n.Host, host, port
+	// Keep using the address that was dialed. Other nodes reach n at its announced address.
+	n.AnnouncedHost, n.Host, n.Port = n.Host, host, port
 	return n, view, nil
 }
 
@@ -131,9 +133,9 @@ func (m *Manager) isClusterNode(n *plan.Node) (bool, error) {
 	return strings.Contains(v.Str, "cluster_enabled:1"), err
 }
 
-// load connects to the node that args name and to all others that it knows.
+// load connects to the node that args specifies, and then to all nodes that it knows.
 func (m *Manager) load(args []string) error {
-	host, port, err := address(args)
+	host, port, err := parseAddress(args)
 	if err != nil {
 		return err
 	}
@@ -141,7 +143,7 @@ func (m *Manager) load(args []string) error {
 }
 
 func (m *Manager) loadFrom(host string, port int) error {
-	first, view, err := m.enter(host, port)
+	first, view, err := m.openNode(host, port)
 	if err != nil {
 		return err
 	}
@@ -150,7 +152,7 @@ func (m *Manager) loadFrom(host string, port int) error {
 		if seen == first {
 			continue
 		}
-		if n := m.reach(seen); n != nil {
+		if n := m.openPeer(seen); n != nil {
 			m.nodes = append(m.nodes, n)
 		} else if !seen.IsReplica() {
 			m.unreachable++
@@ -158,41 +160,42 @@ func (m *Manager) loadFrom(host string, port int) error {
 	}
 	for _, n := range m.nodes {
 		if n.IsReplica() && plan.ByID(m.nodes, n.Master) == nil {
-			m.say(plan.Warning, "*** WARNING: %s claims to be slave of unknown node ID %s.\n", n.Addr(), n.Master)
+			m.logf(plan.Warning, "*** WARNING: %s claims to be slave of unknown node ID %s.\n", n.Addr(), n.Master)
 		}
 	}
 	return nil
 }
 
-// reach connects to a node that another one has seen. It returns nil if that or the other one says that it has failed.
-func (m *Manager) reach(seen *plan.Node) *plan.Node {
+// openPeer connects to a node listed in another node's view. It returns nil if the node is unreachable or is flagged as
+// failed in that view.
+func (m *Manager) openPeer(seen *plan.Node) *plan.Node {
 	if seen.Host == "" || seen.Port == 0 {
 		return nil
 	}
-	n, _, err := m.enter(seen.Host, seen.Port)
+	n, _, err := m.openNode(seen.Host, seen.Port)
 	if err != nil {
-		m.tell(err)
+		m.printError(err)
 		return nil
 	}
-	if seen.Is("noaddr") || seen.Is("fail") {
+	if seen.HasFlag("noaddr") || seen.HasFlag("fail") {
 		return nil
 	}
 	return n
 }
 
-// setSlot tells a node about a slot: that it is IMPORTING it from other, MIGRATING it to other, or that it is the NODE
-// other's.
+// setSlot sends CLUSTER SETSLOT to n. state is IMPORTING, MIGRATING or NODE, and other is the node that the state
+// refers to.
 func (m *Manager) setSlot(n *plan.Node, slot int, state string, other *plan.Node) error {
 	_, err := m.do(n, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, other.ID)
 	return err
 }
 
-// hasDatabase tells whether a node has a database, and leaves it selected if so. It is an error if the user may not
-// SELECT it: its keys would not be found, and a slot that moves would leave them behind.
+// hasDatabase reports whether a node has database db, and if so leaves it selected. Missing permission to SELECT is an
+// error, because a slot migration would leave that database's keys behind.
 func (m *Manager) hasDatabase(n *plan.Node, db int) (bool, error) {
 	_, err := m.do(n, "SELECT", strconv.Itoa(db))
-	switch text := refusal(err); {
-	case strings.HasPrefix(text, "ERR "): // it is out of range, or a cluster has one only
+	switch text := errorReply(err); {
+	case strings.HasPrefix(text, "ERR "): // db is out of range, or the cluster supports only database 0
 		return false, nil
 	case strings.HasPrefix(text, "NOPERM "):
 		return false, fmt.Errorf("%w\n*** A slot may have keys in several databases. "+
@@ -201,20 +204,20 @@ func (m *Manager) hasDatabase(n *plan.Node, db int) (bool, error) {
 	return err == nil, err
 }
 
-// hasSeveral tells whether a node has more than one database; nearly all clusters have one. The first is selected
-// afterwards.
-func (m *Manager) hasSeveral(n *plan.Node) (several bool, err error) {
-	if several, err = m.hasDatabase(n, 1); several {
+// isMultiDB reports whether a node has more than one database, which is rare in clusters. It leaves database 0
+// selected.
+func (m *Manager) isMultiDB(n *plan.Node) (multiDB bool, err error) {
+	if multiDB, err = m.hasDatabase(n, 1); multiDB {
 		_, err = m.do(n, "SELECT", "0")
 	}
-	return several, err
+	return multiDB, err
 }
 
-// eachDatabase calls do for each database that the nodes have, while that is the selected one. several is what
-// hasSeveral says of the first node, which also tells how many there are; that another one has fewer is an error.
-func (m *Manager) eachDatabase(nodes []*plan.Node, several bool, do func(db int) error) error {
+// eachDatabase selects each database on all nodes in turn and calls do. multiDB is the result of isMultiDB for
+// nodes[0], which also determines the number of databases. It is an error if another node has fewer.
+func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, do func(db int) error) error {
 	err := do(0)
-	if !several || err != nil {
+	if !multiDB || err != nil {
 		return err
 	}
 	for db := 1; err == nil; db++ {
@@ -241,11 +244,11 @@ func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, failed
 	if len(masters) == 0 {
 		return holders, nil
 	}
-	several, err := m.hasSeveral(masters[0])
+	multiDB, err := m.isMultiDB(masters[0])
 	if err != nil {
 		return nil, err
 	}
-	return holders, m.eachDatabase(masters, several, func(int) (failed error) {
+	return holders, m.eachDatabase(masters, multiDB, func(int) (failed error) {
 		for i, n := range masters {
 			for _, slot := range slots {
 				m.conns[n].Send("CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot))
@@ -262,10 +265,10 @@ func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, failed
 	})
 }
 
-// knownAs is the host by which other nodes reach n.
-func knownAs(n *plan.Node) string { return cmp.Or(n.Known, n.Host) }
+// announcedHost returns the host at which other nodes reach n.
+func announcedHost(n *plan.Node) string { return cmp.Or(n.AnnouncedHost, n.Host) }
 
-// field returns the value of a name in a map, or in an array that has names and values in turn.
+// field looks up name in a map reply, or in an array of alternating names and values.
 func field(v resp.Value, name string) (value resp.Value, found bool) {
 	for i := 0; i+1 < len(v.Elems); i += 2 {
 		if v.Elems[i].Str == name {
@@ -275,8 +278,8 @@ func field(v resp.Value, name string) (value resp.Value, found bool) {
 	return resp.Value{}, false
 }
 
-// texts returns the elements of an array of strings.
-func texts(v resp.Value) []string {
+// stringsOf returns the elements of an array of strings.
+func stringsOf(v resp.Value) []string {
 	list := make([]string, 0, len(v.Elems))
 	for _, e := range v.Elems {
 		list = append(list, e.Str)

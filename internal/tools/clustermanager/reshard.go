@@ -11,15 +11,15 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// reshard is the command: a number of slots goes from some masters to another one. What the options leave open is asked
-// for.
+// reshard implements the reshard subcommand, which moves a number of slots from some masters to another master. It
+// prompts for missing options.
 func (m *Manager) reshard() error {
 	if err := m.load(m.Args); err != nil {
 		return err
 	}
-	m.check(true) // it counts problems
+	m.check(true) // sets m.problems
 	if m.problems > 0 {
-		return asidef("*** Please fix your cluster problems before resharding")
+		return stderrf("*** Please fix your cluster problems before resharding")
 	}
 	if err := m.askSlots(); err != nil {
 		return err
@@ -33,7 +33,7 @@ func (m *Manager) reshard() error {
 		return err
 	}
 	if len(sources) == 0 {
-		return asidef("*** No source nodes given, operation aborted.")
+		return stderrf("*** No source nodes given, operation aborted.")
 	}
 	moves := plan.Take(sources, m.Slots)
 	m.showReshard(sources, target, moves)
@@ -42,12 +42,12 @@ func (m *Manager) reshard() error {
 		return err
 	}
 	if !m.Yes {
-		answer, err := m.ask("Do you want to proceed with the proposed reshard plan (yes/no)? ")
+		answer, err := m.prompt("Do you want to proceed with the proposed reshard plan (yes/no)? ")
 		if err != nil {
 			return err
 		}
 		if answer != "yes" {
-			return errTold
+			return errReported
 		}
 	}
 	return m.moveSlots(steps, true)
@@ -55,7 +55,7 @@ func (m *Manager) reshard() error {
 
 func (m *Manager) askSlots() error {
 	for m.Slots <= 0 || m.Slots > crc.Slots {
-		answer, err := m.ask(fmt.Sprintf("How many slots do you want to move (from 1 to %d)? ", crc.Slots))
+		answer, err := m.prompt(fmt.Sprintf("How many slots do you want to move (from 1 to %d)? ", crc.Slots))
 		if err != nil {
 			return err
 		}
@@ -66,14 +66,14 @@ func (m *Manager) askSlots() error {
 
 func (m *Manager) askTarget() (target *plan.Node, err error) {
 	for m.To == "" {
-		if m.To, err = m.ask("What is the receiving node ID? "); err != nil {
+		if m.To, err = m.prompt("What is the receiving node ID? "); err != nil {
 			return nil, err
 		}
 	}
 	return m.master(m.To)
 }
 
-// master returns the master with an ID.
+// master returns the master with the given ID.
 func (m *Manager) master(id string) (*plan.Node, error) {
 	n := plan.ByID(m.nodes, id)
 	if n == nil || n.IsReplica() {
@@ -82,7 +82,7 @@ func (m *Manager) master(id string) (*plan.Node, error) {
 	return n, nil
 }
 
-// askSources returns the masters that the user names, or all but the target.
+// askSources returns the source masters that the user specifies. "all" means every master except the target.
 func (m *Manager) askSources(target *plan.Node) (sources []*plan.Node, err error) {
 	given := strings.Split(m.From, ",")
 	if m.From == "" {
@@ -99,7 +99,7 @@ func (m *Manager) askSources(target *plan.Node) (sources []*plan.Node, err error
 		case m.From != "":
 			return sources, nil
 		default:
-			if id, err = m.ask(fmt.Sprintf("Source node #%d: ", len(sources)+1)); err != nil {
+			if id, err = m.prompt(fmt.Sprintf("Source node #%d: ", len(sources)+1)); err != nil {
 				return nil, err
 			}
 		}
@@ -116,7 +116,7 @@ func (m *Manager) askSources(target *plan.Node) (sources []*plan.Node, err error
 		case err != nil:
 			return nil, err
 		case n == target:
-			m.say(plan.Error, "*** It is not possible to use the target node as source node.\n")
+			m.logf(plan.Error, "*** It is not possible to use the target node as source node.\n")
 		case !slices.Contains(sources, n):
 			sources = append(sources, n)
 		}
@@ -137,7 +137,8 @@ func (m *Manager) showReshard(sources []*plan.Node, target *plan.Node, moves []p
 	for _, n := range sources {
 		fmt.Fprintf(m.Out, "%s\n", describe(n, plan.Replicas(m.nodes, n), "    "))
 	}
-	fmt.Fprintf(m.Out, "  Destination node:\n%s\n  Resharding plan:\n", describe(target, plan.Replicas(m.nodes, target), "    "))
+	fmt.Fprintf(m.Out, "  Destination node:\n%s\n  Resharding plan:\n",
+		describe(target, plan.Replicas(m.nodes, target), "    "))
 	for _, move := range moves {
 		fmt.Fprintf(m.Out, "    Moving slot %d from %s\n", move.Slot, move.From.ID)
 	}
@@ -145,7 +146,7 @@ func (m *Manager) showReshard(sources []*plan.Node, target *plan.Node, moves []p
 
 const withinThreshold = "*** No rebalancing needed! All nodes are within the %.2f%% threshold.\n"
 
-// rebalance is the command: every master gets slots in proportion to its weight.
+// rebalance implements the rebalance subcommand. Each master gets slots in proportion to its weight.
 func (m *Manager) rebalance() error {
 	if m.By != "" {
 		return m.rebalanceByLoad()
@@ -156,10 +157,10 @@ func (m *Manager) rebalance() error {
 	}
 	transfers, needed := plan.Balance(shares, float32(m.Threshold))
 	if !needed {
-		m.say(plan.Warning, withinThreshold, m.Threshold)
+		m.logf(plan.Warning, withinThreshold, m.Threshold)
 		return nil
 	}
-	m.say(plan.Info, ">>> Rebalancing across %d nodes. Total weight = %.2f\n", len(shares), total)
+	m.logf(plan.Info, ">>> Rebalancing across %d nodes. Total weight = %.2f\n", len(shares), total)
 	if m.Verbose {
 		for _, s := range shares {
 			fmt.Fprintf(m.Out, "%s balance is %d slots\n", s.Addr(), s.Excess)
@@ -168,7 +169,7 @@ func (m *Manager) rebalance() error {
 	return m.transferAll(plan.Steps(transfers))
 }
 
-// loadShares connects to the cluster and checks it. It returns the masters that take part in a rebalancing, and the sum
+// loadShares connects to the cluster and checks it. It returns the masters that take part in rebalancing, and the sum
 // of their weights.
 func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
 	if err := m.load(m.Args); err != nil {
@@ -178,7 +179,7 @@ func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	m.check(false) // it counts problems
+	m.check(false) // sets m.problems
 	if m.problems > 0 {
 		return nil, 0, failf("*** Please fix your cluster problems before rebalancing")
 	}
@@ -196,7 +197,7 @@ func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
 	return shares, total, nil
 }
 
-// weights reads the arguments of --cluster-weight: ID=weight, where the start of an ID is enough.
+// weights parses the ID=weight arguments of --cluster-weight. ID may be a prefix.
 func (m *Manager) weights() (map[*plan.Node]float32, error) {
 	weights := make(map[*plan.Node]float32)
 	for _, arg := range m.Weights {
@@ -214,7 +215,7 @@ func (m *Manager) weights() (map[*plan.Node]float32, error) {
 	return weights, nil
 }
 
-// transferAll carries out the steps of a rebalancing. Consecutive steps between the same masters are one transfer.
+// transferAll executes the steps of a rebalance. Consecutive steps between the same two masters form one transfer.
 func (m *Manager) transferAll(steps []plan.Step) error {
 	if err := m.review(steps); err != nil {
 		return err
@@ -240,6 +241,6 @@ func (m *Manager) transfer(steps []plan.Step) error {
 		return err
 	}
 	m.Out.WriteByte('\n')
-	m.inSigns = false
+	m.inMarks = false
 	return nil
 }

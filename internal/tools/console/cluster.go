@@ -283,7 +283,7 @@ func (c *clusterJobs) shutdown() {
 // options converts the request to the options of redis-cli --cluster.
 func (q *clusterRequest) options(member string) clustermanager.Options {
 	o := clustermanager.Defaults
-	o.OneByOne = true
+	o.KeyByKey = true
 	o.Command, o.Args, o.Yes = q.Action, []string{member}, true
 	switch q.Action {
 	case "reshard":
@@ -383,7 +383,7 @@ func (r *clusterJob) Review(changes []clustermanager.Change) bool {
 	case <-r.stopping:
 		return false
 	case <-time.After(reviewTimeout):
-		r.Tell("The plan expired before it was accepted. Nothing was changed.")
+		r.Report("The plan expired before it was accepted. Nothing was changed.")
 		return false
 	}
 	r.mu.Lock()
@@ -409,8 +409,8 @@ func (r *clusterJob) Moved(slots, keys int) {
 	r.state.Keys += keys
 }
 
-// Tell records a message for the page.
-func (r *clusterJob) Tell(text string) {
+// Report records a message for the page.
+func (r *clusterJob) Report(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.state.Messages = append(r.state.Messages, strings.TrimSpace(text))

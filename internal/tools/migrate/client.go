@@ -13,54 +13,58 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// client runs commands where the keys are, on a server or the masters of a cluster. What a server cannot do now it
-// tries again, also after the connection was cut or another server has taken over. It serves one goroutine.
+// client routes commands to a standalone server or to the masters of a cluster. It retries after transient errors, lost
+// connections and failovers. It is not safe for concurrent use.
 type client struct {
-	site     *Site
-	name     string        // of its connections, so that a successor can end them; "": none
-	patience time.Duration // for how long nothing may get on
-	say      func(format string, args ...any)
+	endpoint     *Endpoint
+	name         string        // CLIENT SETNAME of the connections, so that a later run can kill them; "" for none
+	retryTimeout time.Duration // how long to retry without progress
+	logf         func(format string, args ...any)
 
-	owned  func() error // if set: fails after a cut if the target has lost data or another process has taken over
-	strict bool         // no server may be restarted, or replaced after a cut: it might have lost keys
+	// optional; called after a lost connection, it fails if the target has lost data or another process has taken over
+	verify func() error
+	strict bool // fail if a server was restarted or replaced, because it may have lost keys
 
-	conns  map[string]*conn
-	slots  []string          // the address of each slot's master; nil: no cluster
-	host   string            // where there is no cluster
-	target                   // what the servers can take
-	runs   map[string]string // the run_id of each server
+	conns        map[string]*conn
+	slots        []string          // the address of each slot's master; nil outside a cluster
+	host         string            // the server's address outside a cluster
+	capabilities                   // the features that all servers support
+	runIDs       map[string]string // the run_id of each server
 }
 
-// retryAfter is the time between two attempts.
+// retryAfter is the delay between attempts.
 const retryAfter = 200 * time.Millisecond
 
-// errRestarted says that a server which had keys may have lost some.
+// errRestarted means that a target server may have lost keys that were already written.
 var errRestarted = errors.New("a server of the target was restarted or replaced")
 
-// unit is commands that belong together: their keys are in one slot, and they are repeated together.
-type unit struct {
+// request is a group of commands for one slot that are sent and retried together.
+type request struct {
 	slot int
 	text []byte // the commands, in RESP
-	n    int    // how many
+	n    int    // number of commands
 
-	// once says that the unit must not run twice: it is a transaction that sets this key to this value. After a cut the
-	// client looks whether it did.
-	once *stamp
+	// once is set if the request must not run twice. The request is then a transaction that sets this marker, and the
+	// client reads the marker before retrying after a lost connection.
+	once *marker
 
-	replies []resp.Value // all of them, if keep is set, else those with an error
-	at      []int        // the number of the command of each of replies
+	replies []resp.Value // all replies if keep is set; otherwise only those that contain an error
+	at      []int        // the command index of each element of replies
 	keep    bool
 
-	doubt bool   // it was sent, and may have run or not
-	host  string // the server that is to run it, whichever has the slot; "": the one that has it
-	ask   bool   // host gets the slot just now, and has to be asked (ASKING)
+	inDoubt bool   // the request was sent, but it is unknown whether it ran
+	host    string // the server to send it to; "" for the slot's owner
+	asking  bool   // host is importing the slot, so send ASKING first
 }
 
-type stamp struct{ key, value string }
+type marker struct{ key, value string }
 
-func newClient(site *Site, name string, patience time.Duration, say func(string, ...any)) (*client, error) {
-	c := &client{site: site, name: name, patience: patience, say: say, conns: map[string]*conn{}, runs: map[string]string{}}
-	if err := c.locate(); err != nil {
+func newClient(
+	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
+) (*client, error) {
+	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf, conns: map[string]*conn{},
+		runIDs: map[string]string{}}
+	if err := c.refreshTopology(); err != nil {
 		return nil, err
 	}
 	for _, host := range c.masters() {
@@ -71,14 +75,14 @@ func newClient(site *Site, name string, patience time.Duration, say func(string,
 	return c, nil
 }
 
-// locate learns where keys are.
-func (c *client) locate() error {
-	ranges, err := c.site.layout()
+// refreshTopology fetches the slot map, or resolves the server's address outside a cluster.
+func (c *client) refreshTopology() error {
+	ranges, err := c.endpoint.slotMap()
 	if err != nil {
 		return err
 	}
 	if ranges == nil {
-		c.host, err = c.site.Resolve()
+		c.host, err = c.endpoint.Resolve()
 		return err
 	}
 	c.slots = make([]string, crc.Slots)
@@ -90,10 +94,10 @@ func (c *client) locate() error {
 	return nil
 }
 
-// cluster says whether keys are in slots.
-func (c *client) cluster() bool { return c.slots != nil }
+// isCluster reports whether the client is connected to a cluster.
+func (c *client) isCluster() bool { return c.slots != nil }
 
-// slot returns where a key is, 0 outside of clusters.
+// slot returns the hash slot of key, or 0 outside a cluster.
 func (c *client) slot(key []byte) int {
 	if c.slots == nil {
 		return 0
@@ -101,7 +105,7 @@ func (c *client) slot(key []byte) int {
 	return crc.Slot(key)
 }
 
-// masters returns the addresses of all servers.
+// masters returns the addresses of all masters.
 func (c *client) masters() []string {
 	if c.slots == nil {
 		return []string{c.host}
@@ -122,22 +126,22 @@ func (c *client) close() {
 	clear(c.conns)
 }
 
-// conn returns a connection to a server in a database.
+// conn returns a connection to host with database db selected.
 func (c *client) conn(host string, db int) (*conn, error) {
 	to := c.conns[host]
 	if to == nil {
 		var err error
-		if to, err = c.site.dial(host); err != nil {
+		if to, err = c.endpoint.dial(host); err != nil {
 			return nil, err
 		}
-		if err = c.greet(host, to); err != nil {
+		if err = c.initConn(host, to); err != nil {
 			to.Close()
 			return nil, err
 		}
 		c.conns[host] = to
 	}
 	if to.db != db {
-		if _, err := to.ask("SELECT", strconv.Itoa(db)); err != nil {
+		if _, err := to.call("SELECT", strconv.Itoa(db)); err != nil {
 			return nil, err
 		}
 		to.db = db
@@ -145,14 +149,15 @@ func (c *client) conn(host string, db int) (*conn, error) {
 	return to, nil
 }
 
-// greet begins a connection to a server.
-func (c *client) greet(host string, to *conn) error {
+// initConn names a new connection, and records the server's run_id and capabilities.
+func (c *client) initConn(host string, to *conn) error {
 	if c.name != "" {
-		err := to.succeed(c.name)
+		err := to.takeOverName(c.name)
 		var refused replyError
 		switch {
 		case errors.As(err, &refused):
-			c.say("%s does not let connections of an earlier run be ended: wait some seconds before you start again after a crash (%v)", host, err)
+			c.logf("%s does not let connections of an earlier run be ended: wait some seconds before you start "+
+				"again after a crash (%v)", host, err)
 			c.name = ""
 		case err != nil:
 			return err
@@ -162,28 +167,29 @@ func (c *client) greet(host string, to *conn) error {
 	if err != nil {
 		return err
 	}
-	if c.strict && c.runs[host] != info["run_id"] {
+	if c.strict && c.runIDs[host] != info["run_id"] {
 		return fmt.Errorf("%w: %s", errRestarted, host)
 	}
-	c.runs[host] = info["run_id"]
-	// The version number does not tell whether members can expire.
-	known, err := to.ask("COMMAND", "INFO", "SPEXPIREAT")
+	c.runIDs[host] = info["run_id"]
+	// The version number does not show whether set members can expire.
+	known, err := to.call("COMMAND", "INFO", "SPEXPIREAT")
 	if refused := (replyError)(""); err != nil && !errors.As(err, &refused) {
 		return err
 	}
 	members := len(known.Elems) == 1 && !known.Elems[0].Null
 	if c.format == 0 {
-		c.target = target{formatOf(info), members}
+		c.capabilities = capabilities{formatOf(info), members}
 	} else {
-		c.target = target{min(c.format, formatOf(info)), c.members && members}
+		c.capabilities = capabilities{min(c.format, formatOf(info)), c.members && members}
 	}
 	return nil
 }
 
-// succeed ends the connections that have the name, also with "/..." behind it, and takes it. Otherwise the server might
-// still find commands on one that was cut, or whose process was killed, after this one has looked how far it got.
-func (c *conn) succeed(name string) error {
-	v, err := c.ask("CLIENT", "LIST")
+// takeOverName kills the connections named name or name/..., and then gives that name to c. This fences off earlier
+// runs: otherwise, the server could still execute commands from a broken connection or a killed process after the
+// checkpoint has been read.
+func (c *conn) takeOverName(name string) error {
+	v, err := c.call("CLIENT", "LIST")
 	if err != nil {
 		return err
 	}
@@ -192,76 +198,79 @@ func (c *conn) succeed(name string) error {
 		if !strings.Contains(fields, " name="+name+" ") && !strings.Contains(fields, " name="+name+"/") {
 			continue
 		}
-		if _, err := c.ask("CLIENT", "KILL", "ID", id); err != nil && !strings.Contains(err.Error(), "No such client") {
+		if _, err := c.call("CLIENT", "KILL", "ID", id); err != nil &&
+			!strings.Contains(err.Error(), "No such client") {
 			return err
 		}
 	}
-	_, err = c.ask("CLIENT", "SETNAME", name)
+	_, err = c.call("CLIENT", "SETNAME", name)
 	return err
 }
 
-// forget closes a connection after which nothing is certain.
-func (c *client) forget(host string) {
+// dropConn closes the connection to host, whose state is unknown after an error.
+func (c *client) dropConn(host string) {
 	if conn := c.conns[host]; conn != nil {
 		conn.Close()
 		delete(c.conns, host)
 	}
 }
 
-// do runs units in a database. It returns when all have run, or with an error that waiting does not cure. Error replies
-// that concern a unit alone are in its replies.
-func (c *client) do(db int, units ...*unit) error {
-	progress, said := time.Now(), false
+// do runs requests in database db, retrying as needed. It returns when all have run, or with an error that retrying
+// does not fix. Error replies that affect only one request are stored in its replies.
+func (c *client) do(db int, reqs ...*request) error {
+	progress, logged := time.Now(), false
 	for {
-		left, why := c.try(db, units)
+		left, why := c.try(db, reqs)
 		if len(left) == 0 {
 			return nil
 		}
-		if len(left) < len(units) {
+		if len(left) < len(reqs) {
 			progress = time.Now()
 		}
-		units = left
+		reqs = left
 		var reply replyError
 		answered := errors.As(why, &reply)
 		redirected := answered && reply.is("MOVED", "ASK")
 		switch {
-		case errors.Is(why, errRestarted) || answered && !reply.passes() && !(reply.is("READONLY") && c.site.Master != ""):
+		case errors.Is(why, errRestarted) ||
+			answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.Master != ""):
 			return why
-		case time.Since(progress) > c.patience:
-			return fmt.Errorf("gave up after %v: %w", c.patience, why)
+		case time.Since(progress) > c.retryTimeout:
+			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, why)
 		case !redirected:
-			if !said {
-				c.say("waiting: %v", why)
-				said = true
+			if !logged {
+				c.logf("waiting: %v", why)
+				logged = true
 			}
 			time.Sleep(retryAfter)
 		case reply.is("MOVED"):
-			time.Sleep(retryAfter / 20) // the nodes hear of it one after the other
+			time.Sleep(retryAfter / 20) // the new owner takes a moment to reach all nodes
 		}
 		if !reply.is("ASK") {
-			c.locate() // as long as that fails, the old places are as good as any
+			c.refreshTopology() // on failure, keep the old slot map
 		}
-		if c.owned != nil && slices.ContainsFunc(units, func(u *unit) bool { return u.doubt }) {
-			if err := c.owned(); err != nil {
+		if c.verify != nil && slices.ContainsFunc(reqs, func(u *request) bool { return u.inDoubt }) {
+			if err := c.verify(); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// passes says whether the error is one that may be gone later, or elsewhere.
-func (e replyError) passes() bool {
-	return e.is("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", "OOM", "MISCONF", "NOREPLICAS")
+// isTransient reports whether a retry may succeed, either later or on another node.
+func (e replyError) isTransient() bool {
+	return e.is("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "BUSY", "MASTERDOWN", "OOM", "MISCONF",
+		"NOREPLICAS")
 }
 
-// hopeless says whether no command will succeed before an operator removes the cause.
-func (e replyError) hopeless() bool { return e.is("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
+// isFatal reports whether all commands will fail until an operator removes the cause.
+func (e replyError) isFatal() bool { return e.is("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
 
-// try runs units and returns those that have to run again, and why.
-func (c *client) try(db int, units []*unit) (left []*unit, why error) {
+// try makes one attempt to run the requests. It returns those that must be retried, and the cause.
+func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 	var hosts []string
-	queues := map[string][]*unit{}
-	for _, u := range units {
+	queues := map[string][]*request{}
+	for _, u := range reqs {
 		host := c.host
 		if c.slots != nil {
 			host = c.slots[u.slot]
@@ -274,9 +283,9 @@ func (c *client) try(db int, units []*unit) (left []*unit, why error) {
 		}
 		queues[host] = append(queues[host], u)
 	}
-	fail := func(host string, units []*unit, err error) {
-		left, why = append(left, units...), err
-		c.forget(host)
+	fail := func(host string, reqs []*request, err error) {
+		left, why = append(left, reqs...), err
+		c.dropConn(host)
 	}
 	for _, host := range hosts {
 		sent, err := c.send(host, db, queues[host])
@@ -291,18 +300,18 @@ func (c *client) try(db int, units []*unit) (left []*unit, why error) {
 			var reply replyError
 			if err != nil && !errors.As(err, &reply) {
 				for _, u := range queues[host][i:] {
-					u.doubt = true
+					u.inDoubt = true
 				}
 				fail(host, queues[host][i:], err)
 				break
 			}
 			if err != nil {
 				left, why = append(left, u), err
-				if u.ask {
-					u.ask, u.host = false, ""
+				if u.asking {
+					u.asking, u.host = false, ""
 				}
 				if reply.is("ASK") {
-					u.ask, u.host = true, string(reply)[strings.LastIndexByte(string(reply), ' ')+1:]
+					u.asking, u.host = true, string(reply)[strings.LastIndexByte(string(reply), ' ')+1:]
 				}
 			}
 		}
@@ -310,15 +319,15 @@ func (c *client) try(db int, units []*unit) (left []*unit, why error) {
 	return left, why
 }
 
-// send sends units to a server, leaves out the ones that have run already, and returns the others.
-func (c *client) send(host string, db int, units []*unit) (sent []*unit, err error) {
+// send writes requests to host, skipping those that have already run, and returns the ones it sent.
+func (c *client) send(host string, db int, reqs []*request) (sent []*request, err error) {
 	to, err := c.conn(host, db)
 	if err != nil {
 		return nil, err
 	}
-	for _, u := range units {
-		if u.doubt && u.once != nil {
-			v, err := to.ask("GET", u.once.key)
+	for _, u := range reqs {
+		if u.inDoubt && u.once != nil {
+			v, err := to.call("GET", u.once.key)
 			if err != nil {
 				return nil, err
 			}
@@ -329,24 +338,24 @@ func (c *client) send(host string, db int, units []*unit) (sent []*unit, err err
 		sent = append(sent, u)
 	}
 	for _, u := range sent {
-		u.replies, u.at, u.doubt = nil, nil, false
-		if u.ask {
+		u.replies, u.at, u.inDoubt = nil, nil, false
+		if u.asking {
 			to.send("ASKING")
 		}
 		to.out = append(to.out, u.text...)
 	}
 	if err := to.flush(); err != nil {
 		for _, u := range sent {
-			u.doubt = true
+			u.inDoubt = true
 		}
 		return nil, err
 	}
 	return sent, nil
 }
 
-// receive reads the replies to a unit. A replyError says that it has to run again.
-func (c *conn) receive(u *unit) error {
-	if u.ask {
+// receive reads the replies to a request. It returns a replyError if the request must be retried.
+func (c *conn) receive(u *request) error {
+	if u.asking {
 		if _, err := c.replies.Read(); err != nil {
 			return err
 		}
@@ -363,7 +372,7 @@ func (c *conn) receive(u *unit) error {
 			if _, cause, ok := strings.Cut(text, "EXECABORT Transaction discarded because of: "); ok {
 				text = cause
 			}
-			if e := replyError(text); again == nil && (e.passes() || e.hopeless()) {
+			if e := replyError(text); again == nil && (e.isTransient() || e.isFatal()) {
 				again = e
 			}
 		}
@@ -374,16 +383,16 @@ func (c *conn) receive(u *unit) error {
 	return again
 }
 
-// command is a unit of one command, whose reply is kept. Its first key, if it has one, says where it runs.
-func (c *client) command(key string, args ...string) *unit {
-	u := &unit{text: resp.AppendCommand(nil, args...), n: 1, keep: true}
+// command returns a request of one command whose reply is kept. key, unless it is empty, selects the slot.
+func (c *client) command(key string, args ...string) *request {
+	u := &request{text: resp.AppendCommand(nil, args...), n: 1, keep: true}
 	if key != "" {
 		u.slot = c.slot([]byte(key))
 	}
 	return u
 }
 
-// run runs one command on the server that has a key. An error reply is a replyError.
+// run runs one command on the server that owns key. An error reply is returned as a replyError.
 func (c *client) run(db int, key string, args ...string) (v resp.Value, err error) {
 	u := c.command(key, args...)
 	if err := c.do(db, u); err != nil {
@@ -396,7 +405,7 @@ func (c *client) run(db int, key string, args ...string) (v resp.Value, err erro
 	return v, err
 }
 
-// info returns the fields of INFO, or of a section of it, of one of the servers.
+// info returns the fields of INFO, or of one INFO section, from host.
 func (c *client) info(host string, section ...string) (fields, error) {
 	u := c.command("", append([]string{"INFO"}, section...)...)
 	u.host = host
@@ -406,8 +415,8 @@ func (c *client) info(host string, section ...string) (fields, error) {
 	return readInfo(u.replies[0].Str), nil
 }
 
-// everywhere runs a command on all servers, one after the other.
-func (c *client) everywhere(db int, args ...string) error {
+// broadcast runs a command on each master in turn.
+func (c *client) broadcast(db int, args ...string) error {
 	for _, host := range c.masters() {
 		u := c.command("", args...)
 		u.host = host
@@ -421,7 +430,7 @@ func (c *client) everywhere(db int, args ...string) error {
 	return nil
 }
 
-// scan passes on the names of all keys of a database, some of them more than once.
+// scan calls each with batches of the keys in database db that match pattern. A key may appear more than once.
 func (c *client) scan(db int, pattern string, each func(keys []string) error) error {
 	args := []string{"SCAN", "0", "COUNT", "1000"}
 	if pattern != "" {
@@ -454,12 +463,12 @@ func (c *client) scan(db int, pattern string, each func(keys []string) error) er
 	return nil
 }
 
-// population is how many keys a database has, and how many of them expire.
-type population struct{ keys, expires int64 }
+// dbSize holds the number of keys in a database, and the number of those that have a TTL.
+type dbSize struct{ keys, expires int64 }
 
-// databases returns the databases that have keys.
-func (c *client) databases() (map[int]population, error) {
-	dbs := map[int]population{}
+// databases returns the sizes of the non-empty databases.
+func (c *client) databases() (map[int]dbSize, error) {
+	dbs := map[int]dbSize{}
 	for _, host := range c.masters() {
 		u := c.command("", "INFO", "keyspace")
 		u.host = host
@@ -468,9 +477,9 @@ func (c *client) databases() (map[int]population, error) {
 		}
 		for line := range strings.Lines(u.replies[0].Str) {
 			var db int
-			var p population
+			var p dbSize
 			if n, _ := fmt.Sscanf(line, "db%d:keys=%d,expires=%d", &db, &p.keys, &p.expires); n == 3 {
-				dbs[db] = population{dbs[db].keys + p.keys, dbs[db].expires + p.expires}
+				dbs[db] = dbSize{dbs[db].keys + p.keys, dbs[db].expires + p.expires}
 			}
 		}
 	}
@@ -483,12 +492,12 @@ func (c *client) remove(db int, keys []string) error {
 	if c.format < 8 {
 		word = "DEL"
 	}
-	units := make([]*unit, len(keys))
+	reqs := make([]*request, len(keys))
 	for i, key := range keys {
-		units[i] = c.command(key, word, key)
+		reqs[i] = c.command(key, word, key)
 	}
-	if len(units) == 0 {
+	if len(reqs) == 0 {
 		return nil
 	}
-	return c.do(db, units...)
+	return c.do(db, reqs...)
 }

@@ -12,50 +12,52 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// Keys that differ are looked at so many times more: a client may just be writing them.
+// Keys that differ are compared again several times, because a client may be writing to them.
 const (
-	compareAgain = 5
-	compareWait  = 200 * time.Millisecond
+	compareRetries = 5
+	compareWait    = 200 * time.Millisecond
 )
 
-// compare reads keys from both sides, all or some, and tells which differ in type, value or time to live.
+// compare reads all keys, or a random sample, from both sides and reports those that differ in type, value or TTL.
 func (m *migration) compare() error {
 	if m.from == nil {
-		m.report.say("files are not compared: redis-check-rdb and redis-check-aof check them")
+		m.report.logf("files are not compared: redis-check-rdb and redis-check-aof check them")
 		return nil
 	}
-	to, err := newClient(m.To, "", m.Patience, m.report.say)
+	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
 	defer to.close()
-	before, done := m.report.troubles(), int64(0)
+	before, done := m.report.problemCount(), int64(0)
 	dbs, err := m.from.databases()
 	for db := range dbs {
 		if _, ok := m.Scope.db(db); !ok {
 			continue
 		}
 		err = errors.Join(err, m.from.scan(db, m.Scope.Match, func(keys []string) error {
-			keys = slices.DeleteFunc(keys, func(key string) bool { return !m.Scope.wants([]byte(key)) || rand.Float64() >= m.Verify })
+			keys = slices.DeleteFunc(keys, func(key string) bool {
+				return !m.Scope.includes([]byte(key)) || rand.Float64() >= m.Verify
+			})
 			done += int64(len(keys))
-			m.report.advance("compares", "keys", done, int64(float64(m.keys)*m.Verify))
+			m.report.showProgress("compares", "keys", done, int64(float64(m.keys)*m.Verify))
 			return m.compareKeys(to, db, keys)
 		}))
 	}
 	if err == nil && !m.Replace {
 		err = m.compareExtra(to)
 	}
-	m.report.next()
+	m.report.endPhase()
 	if err == nil {
-		m.report.say("compared %d keys: %d differ", done, m.report.troubles()-before)
+		m.report.logf("compared %d keys: %d differ", done, m.report.problemCount()-before)
 	}
 	return err
 }
 
-// compareKeys compares keys of a database of the source.
+// compareKeys compares the given keys of source database db with the target.
 func (m *migration) compareKeys(to *client, db int, keys []string) error {
 	var differ map[string]string
-	for range 1 + compareAgain {
+	for range 1 + compareRetries {
 		if len(keys) == 0 {
 			return nil
 		}
@@ -74,39 +76,39 @@ func (m *migration) compareKeys(to *client, db int, keys []string) error {
 	return nil
 }
 
-// differences returns what differs in each of some keys.
+// differences returns a description of the difference for each key that differs.
 func (m *migration) differences(to *client, db int, keys []string) (map[string]string, error) {
 	began := time.Now()
-	read := func(c *client, db int) (units []*unit, err error) {
+	read := func(c *client, db int) (reqs []*request, err error) {
 		for _, key := range keys {
-			units = append(units, c.command(key, "PTTL", key), c.command(key, "DUMP", key))
+			reqs = append(reqs, c.command(key, "PTTL", key), c.command(key, "DUMP", key))
 		}
-		return units, c.do(db, units...)
+		return reqs, c.do(db, reqs...)
 	}
-	there, _ := m.Scope.db(db)
-	var theirs []*unit
-	var errThere error
+	targetDB, _ := m.Scope.db(db)
+	var dst []*request
+	var dstErr error
 	var reading sync.WaitGroup
-	reading.Go(func() { theirs, errThere = read(to, there) })
-	ours, err := read(m.from, db)
+	reading.Go(func() { dst, dstErr = read(to, targetDB) })
+	src, err := read(m.from, db)
 	reading.Wait()
-	if err = errors.Join(err, errThere); err != nil {
+	if err = errors.Join(err, dstErr); err != nil {
 		return nil, err
 	}
-	inexact := time.Since(began).Milliseconds() + 1000
+	toleranceMs := time.Since(began).Milliseconds() + 1000
 	differ := map[string]string{}
 	for i, key := range keys {
-		ttl, theirTTL := ours[2*i].replies[0].Int, theirs[2*i].replies[0].Int
-		if held := theirTTL - grace.Milliseconds(); abs(ttl-held) <= inexact { // it is still followed
-			theirTTL = held
+		ttl, dstTTL := src[2*i].replies[0].Int, dst[2*i].replies[0].Int
+		if held := dstTTL - ttlExtension.Milliseconds(); abs(ttl-held) <= toleranceMs { // the TTL is still extended
+			dstTTL = held
 		}
-		value, their := ours[2*i+1].replies[0], theirs[2*i+1].replies[0]
+		value, dstValue := src[2*i+1].replies[0], dst[2*i+1].replies[0]
 		switch {
-		case value.Null && their.Null || ttl >= 0 && ttl < inexact: // it goes just now
-		case ttl < 0 != (theirTTL < 0) || abs(ttl-theirTTL) > inexact:
-			differ[key] = fmt.Sprintf("expires in %d ms, in the target in %d ms", ttl, theirTTL)
+		case value.Null && dstValue.Null || ttl >= 0 && ttl < toleranceMs: // the key is missing or about to expire
+		case ttl < 0 != (dstTTL < 0) || abs(ttl-dstTTL) > toleranceMs:
+			differ[key] = fmt.Sprintf("expires in %d ms, in the target in %d ms", ttl, dstTTL)
 		}
-		if text := m.valueDiffers(value, their); text != "" && (ttl < 0 || ttl >= inexact) {
+		if text := m.valueDifference(value, dstValue); text != "" && (ttl < 0 || ttl >= toleranceMs) {
 			differ[key] = text
 		}
 	}
@@ -115,45 +117,45 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 
 func abs(n int64) int64 { return max(n, -n) }
 
-// valueDiffers says how two replies to DUMP differ, "" if they stand for the same value.
-func (m *migration) valueDiffers(ours, theirs resp.Value) string {
+// valueDifference describes how two DUMP replies differ. It returns "" if they encode the same value.
+func (m *migration) valueDifference(src, dst resp.Value) string {
 	if m.Scope.Kinds != nil {
-		if r, err := recordOf(0, "", ours.Str); err == nil && !m.Scope.wantsKind(r.Type.Kind()) {
+		if r, err := recordOf(0, "", src.Str); err == nil && !m.Scope.includesKind(r.Type.Kind()) {
 			return ""
 		}
 	}
 	switch {
-	case ours.IsError() || theirs.IsError():
-		return fmt.Sprintf("DUMP replies %s and %s", ours, theirs)
-	case theirs.Null && !ours.Null:
+	case src.IsError() || dst.IsError():
+		return fmt.Sprintf("DUMP replies %s and %s", src, dst)
+	case dst.Null && !src.Null:
 		return "missing in the target"
-	case ours.Null && !theirs.Null:
+	case src.Null && !dst.Null:
 		return "not in the source"
-	case ours.Str == theirs.Str:
+	case src.Str == dst.Str:
 		return ""
 	}
-	a, err := recordOf(0, "", ours.Str)
-	b, errThere := recordOf(0, "", theirs.Str)
-	if err = errors.Join(err, errThere); err != nil {
+	a, err := recordOf(0, "", src.Str)
+	b, dstErr := recordOf(0, "", dst.Str)
+	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
-	kind, theirKind := a.Type.Kind(), b.Type.Kind()
-	if kind != theirKind {
-		return fmt.Sprintf("a %s, in the target a %s", kind, theirKind)
+	kind, dstKind := a.Type.Kind(), b.Type.Kind()
+	if kind != dstKind {
+		return fmt.Sprintf("a %s, in the target a %s", kind, dstKind)
 	}
 	var d rdb.Decoder
 	sum, err := digestOf(kind, func(v rdb.Visitor) error { return d.Record(a, v) })
-	theirSum, errThere := digestOf(kind, func(v rdb.Visitor) error { return d.Record(b, v) })
-	if err = errors.Join(err, errThere); err != nil {
+	dstSum, dstErr := digestOf(kind, func(v rdb.Visitor) error { return d.Record(b, v) })
+	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
-	if sum != theirSum {
+	if sum != dstSum {
 		return fmt.Sprintf("another %s", kind)
 	}
 	return ""
 }
 
-// compareExtra looks for keys that only the target has.
+// compareExtra reports keys that exist only in the target.
 func (m *migration) compareExtra(to *client) error {
 	return m.eachMissing(to, func(db, from int, keys []string) error { return m.compareKeys(to, from, keys) })
 }

@@ -11,38 +11,38 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// silenceMax is how long a server may say nothing where it is to say something. Masters send a sign of life to replicas
-// more often.
-const silenceMax = time.Minute
+// ioTimeout limits each read and write. Masters ping their replicas more often than this.
+const ioTimeout = time.Minute
 
-// conn is a connection to a server. Requests gather until flush. It serves one goroutine.
+// conn is a connection to a server. Requests are buffered until flush. It is not safe for concurrent use.
 type conn struct {
 	net.Conn
 	in      *bufio.Reader
-	replies *resp.Reader // of in
+	replies *resp.Reader // reads from in
 	out     []byte
-	db      int // selected
+	db      int // the selected database
 }
 
-// impatient is a connection whose reads end in an error after a long silence.
-type impatient struct{ net.Conn }
+// deadlineConn is a net.Conn whose reads time out after ioTimeout.
+type deadlineConn struct{ net.Conn }
 
-func (c impatient) Read(p []byte) (int, error) {
-	if err := c.SetReadDeadline(time.Now().Add(silenceMax)); err != nil {
+func (c deadlineConn) Read(p []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(ioTimeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Read(p)
 }
 
-// dial connects to host, and logs in.
-func (s *Site) dial(host string) (*conn, error) {
+// dial connects to host and authenticates.
+func (s *Endpoint) dial(host string) (*conn, error) {
 	raw, err := s.Connect(host)
 	if err != nil {
 		return nil, err
 	}
-	in := bufio.NewReaderSize(impatient{raw}, 64<<10)
+	in := bufio.NewReaderSize(deadlineConn{raw}, 64<<10)
 	c := &conn{Conn: raw, in: in, replies: resp.NewReader(in)}
-	c.replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 1 << 20, MaxValues: math.MaxInt64, MaxDepth: 128}
+	c.replies.Limits = resp.ReadLimits{MaxBulkLen: math.MaxInt64, MaxLine: 1 << 20, MaxValues: math.MaxInt64,
+		MaxDepth: 128}
 	if err := s.login(c); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%s: %w", host, err)
@@ -50,25 +50,25 @@ func (s *Site) dial(host string) (*conn, error) {
 	return c, nil
 }
 
-func (s *Site) login(c *conn) error {
+func (s *Endpoint) login(c *conn) error {
 	switch {
 	case s.Password == "":
-		_, err := c.ask("PING")
+		_, err := c.call("PING")
 		return err
 	case s.User == "":
-		_, err := c.ask("AUTH", s.Password)
+		_, err := c.call("AUTH", s.Password)
 		return err
 	}
-	_, err := c.ask("AUTH", s.User, s.Password)
+	_, err := c.call("AUTH", s.User, s.Password)
 	return err
 }
 
-// replyError is an error that a server replied.
+// replyError is an error reply from a server.
 type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// is says whether the error's first word is one of these.
+// is reports whether the error code (the first word) is one of words.
 func (e replyError) is(words ...string) bool {
 	code, _, _ := strings.Cut(string(e), " ")
 	for _, w := range words {
@@ -85,7 +85,7 @@ func (c *conn) flush() error {
 	if len(c.out) == 0 {
 		return nil
 	}
-	if err := c.SetWriteDeadline(time.Now().Add(silenceMax)); err != nil {
+	if err := c.SetWriteDeadline(time.Now().Add(ioTimeout)); err != nil {
 		return err
 	}
 	_, err := c.Write(c.out)
@@ -96,8 +96,8 @@ func (c *conn) flush() error {
 	return err
 }
 
-// ask runs a command. An error reply is a replyError.
-func (c *conn) ask(args ...string) (resp.Value, error) {
+// call sends a command and returns its reply. An error reply is returned as a replyError.
+func (c *conn) call(args ...string) (resp.Value, error) {
 	c.send(args...)
 	if err := c.flush(); err != nil {
 		return resp.Value{}, err
@@ -111,11 +111,11 @@ func (c *conn) ask(args ...string) (resp.Value, error) {
 
 // info returns the fields of a section of INFO.
 func (c *conn) info(section string) (fields, error) {
-	v, err := c.ask("INFO", section)
+	v, err := c.call("INFO", section)
 	return readInfo(v.Str), err
 }
 
-// fields are the fields of INFO, by name.
+// fields maps the names of INFO fields to their values.
 type fields map[string]string
 
 func readInfo(text string) fields {

@@ -11,62 +11,62 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// copier writes keys with their values. Several workers, each with its own connections, encode and send what one
-// goroutine cuts from a snapshot, or reads with DUMP.
+// copier writes keys to the target. One goroutine reads keys from a snapshot or with DUMP. A pool of workers, each with
+// its own connections, encodes and sends them.
 //
-//	rdb.Reader ──Record──> parcel of 1000 keys ──> worker: commands ──> target
-//	          └──too large to be held─────────────────── parts ──────────^
+//	rdb.Reader ──Record──> keyBatch of 1000 keys ──> worker: commands ──> target
+//	          └──value too large to buffer─────────────── chunks ──────────^
 type copier struct {
-	to     []*client // of the workers; the first is for large values, which do not go through a worker
-	notes  notes
-	scope  *Scope
-	report *report
-	limit  *limiter // of keys
-	read   *limiter // of bytes that DUMP returns
-	hold   bool     // keys get the grace
+	to         []*client // to[0] sends large values directly; the others belong to the workers
+	state      stateKeys
+	scope      *Scope
+	report     *report
+	limit      *limiter // limits keys per second
+	read       *limiter // limits bytes per second read with DUMP
+	extendTTLs bool     // add ttlExtension to expiration times
 
-	parcels chan *parcel
-	used    sync.Pool // of parcels, whose memory serves again
-	current *parcel
+	batches chan *keyBatch
+	pool    sync.Pool // reusable batches
+	current *keyBatch
 	workers sync.WaitGroup
 	mu      sync.Mutex
-	err     error // of the first worker that has failed
+	err     error // the first worker error
 }
 
-// parcel is keys for one database.
-type parcel struct {
+// keyBatch is a batch of keys for one database.
+type keyBatch struct {
 	db   int
 	keys rdb.Batch
 }
 
 const (
-	parcelBytes = 128 << 10
-	parcelKeys  = 1000
+	keyBatchBytes = 128 << 10
+	keyBatchKeys  = 1000
 )
 
-// start begins to copy; end must follow.
+// start starts the workers. The caller must call finish.
 func (c *copier) start() {
-	c.parcels, c.current = make(chan *parcel, len(c.to)), &parcel{}
-	c.used.New = func() any { return &parcel{} }
+	c.batches, c.current = make(chan *keyBatch, len(c.to)), &keyBatch{}
+	c.pool.New = func() any { return &keyBatch{} }
 	for _, to := range c.to[1:] {
 		c.workers.Go(func() {
-			w := &writer{target: to.target}
-			for p := range c.parcels {
-				if c.failed() == nil { // else the sender is to be freed
+			w := &writer{capabilities: to.capabilities}
+			for p := range c.batches {
+				if c.failed() == nil { // after a failure, keep draining so that the sender does not block
 					c.fail(c.write(to, w, p))
 				}
 				p.keys.Reset()
-				c.used.Put(p)
+				c.pool.Put(p)
 			}
-			w.tell(c.report)
+			w.reportLosses(c.report)
 		})
 	}
 }
 
-// end waits until all is written.
-func (c *copier) end() error {
-	c.pass()
-	close(c.parcels)
+// finish waits until all keys are written, and returns the first error.
+func (c *copier) finish() error {
+	c.dispatch()
+	close(c.batches)
 	c.workers.Wait()
 	return c.failed()
 }
@@ -85,46 +85,46 @@ func (c *copier) failed() error {
 	return c.err
 }
 
-// add has a key written, or if it is Streamed writes what read decodes.
+// add queues a key for writing. If r.Streamed is set, it instead decodes the value with read and writes it immediately.
 func (c *copier) add(r *rdb.Record, read func(rdb.Visitor) error) error {
 	db, ok := c.scope.db(int(r.DB))
-	if !ok || !c.scope.wants(r.Name) || !c.scope.wantsKind(r.Type.Kind()) {
+	if !ok || !c.scope.includes(r.Name) || !c.scope.includesKind(r.Type.Kind()) {
 		return nil
 	}
 	c.limit.wait(1)
-	if r.Expire >= 0 && c.hold {
-		r.Expire += grace.Milliseconds()
+	if r.Expire >= 0 && c.extendTTLs {
+		r.Expire += ttlExtension.Milliseconds()
 	}
 	if r.Streamed {
-		return c.large(db, r, read)
+		return c.copyLarge(db, r, read)
 	}
 	if db != c.current.db {
-		c.pass()
+		c.dispatch()
 		c.current.db = db
 	}
 	c.current.keys.Add(r)
-	if c.current.keys.Bytes() >= parcelBytes || c.current.keys.Len() >= parcelKeys {
-		c.pass()
+	if c.current.keys.Bytes() >= keyBatchBytes || c.current.keys.Len() >= keyBatchKeys {
+		c.dispatch()
 	}
 	return c.failed()
 }
 
-// pass gives the parcel to a worker.
-func (c *copier) pass() {
+// dispatch passes the current batch to a worker.
+func (c *copier) dispatch() {
 	if c.current.keys.Len() > 0 {
 		db := c.current.db
-		c.parcels <- c.current
-		c.current = c.used.Get().(*parcel)
+		c.batches <- c.current
+		c.current = c.pool.Get().(*keyBatch)
 		c.current.db = db
 	}
 }
 
-func (c *copier) write(to *client, w *writer, p *parcel) error {
+func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	n := p.keys.Len()
-	units, all := make([]unit, n), make([]*unit, 0, n)
+	reqs, all := make([]request, n), make([]*request, 0, n)
 	w.script.Buf = make([]byte, 0, p.keys.Bytes()+64*n)
 	for i := range n {
-		if u := &units[i]; c.encode(to, w, p.keys.Record(i), u) {
+		if u := &reqs[i]; c.encode(to, w, p.keys.Record(i), u) {
 			all = append(all, u)
 		}
 	}
@@ -132,10 +132,10 @@ func (c *copier) write(to *client, w *writer, p *parcel) error {
 		return err
 	}
 	for i := range n {
-		if len(units[i].replies) == 0 {
+		if len(reqs[i].replies) == 0 {
 			continue
 		}
-		if err := c.retry(to, w, p, i, units[i].replies[0].Str); err != nil {
+		if err := c.retry(to, w, p, i, reqs[i].replies[0].Str); err != nil {
 			return err
 		}
 	}
@@ -144,8 +144,8 @@ func (c *copier) write(to *client, w *writer, p *parcel) error {
 	return nil
 }
 
-// encode makes a unit of a key, and says whether that was possible.
-func (c *copier) encode(to *client, w *writer, r *rdb.Record, u *unit) bool {
+// encode fills in u with the commands that write a key, and reports whether it succeeded.
+func (c *copier) encode(to *client, w *writer, r *rdb.Record, u *request) bool {
 	from, count := len(w.script.Buf), w.script.N
 	err := w.record(r)
 	if err != nil && !errors.Is(err, rdb.ReasonEmptyKey) {
@@ -159,14 +159,15 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, u *unit) bool {
 	return true
 }
 
-// retry writes a key by ordinary commands that the target did not want to RESTORE.
-func (c *copier) retry(to *client, w *writer, p *parcel, i int, reason string) error {
+// retry handles a key that the target rejected. If RESTORE rejected the payload format, it writes the key with ordinary
+// commands; otherwise it reports a problem.
+func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string) error {
 	r := p.keys.Record(i)
 	if strings.Contains(reason, "DUMP payload version") || strings.Contains(reason, "Bad data format") {
-		w.plain = true
-		u := &unit{}
+		w.noRestore = true
+		u := &request{}
 		ok := c.encode(to, w, r, u)
-		w.plain = false
+		w.noRestore = false
 		if !ok {
 			return nil
 		}
@@ -182,15 +183,16 @@ func (c *copier) retry(to *client, w *writer, p *parcel, i int, reason string) e
 	return nil
 }
 
-// large writes a value in parts, each of them once: some commands would add their elements again.
-func (c *copier) large(db int, r *rdb.Record, read func(rdb.Visitor) error) error {
+// copyLarge writes a large value in chunks. Each chunk is applied exactly once, because repeating a command such as
+// RPUSH would duplicate elements.
+func (c *copier) copyLarge(db int, r *rdb.Record, read func(rdb.Visitor) error) error {
 	to := c.to[0]
-	w := &writer{target: to.target}
+	w := &writer{capabilities: to.capabilities}
 	slot := to.slot(r.Name)
-	part := c.notes.part(slot, to.cluster())
+	part := c.state.chunkMarker(slot, to.isCluster())
 	name, refused := string(r.Name), ""
 	err := w.streamed(r, read, func() error {
-		u := &unit{slot: slot, n: w.script.N + 3, once: &stamp{part, newToken()}}
+		u := &request{slot: slot, n: w.script.N + 3, once: &marker{part, newToken()}}
 		u.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
 		u.text = resp.AppendCommand(u.text, "SET", u.once.key, u.once.value)
 		u.text = resp.AppendCommand(u.text, "EXEC")
@@ -207,7 +209,7 @@ func (c *copier) large(db int, r *rdb.Record, read func(rdb.Visitor) error) erro
 	if refused != "" {
 		c.report.problem("%.100q was not copied: %.300s", name, refused)
 	}
-	w.tell(c.report)
+	w.reportLosses(c.report)
 	c.report.keys.Add(1)
 	if errors.Is(err, rdb.ReasonEmptyKey) {
 		err = nil
@@ -218,12 +220,12 @@ func (c *copier) large(db int, r *rdb.Record, read func(rdb.Visitor) error) erro
 	return to.remove(db, []string{part})
 }
 
-// errCommandAmongKeys refuses a file that a replica of a Valkey 9.2 has received from a master that saves without a
-// fork.
+// errCommandAmongKeys rejects an RDB file that contains commands. A Valkey 9.2 replica receives such a file from a
+// master that saves without forking.
 var errCommandAmongKeys = errors.New("the file has commands among its keys: load it into a server and save it anew")
 
-// snapshot copies an RDB file up to its end.
-func (c *copier) snapshot(in *rdb.Reader) error {
+// copySnapshot copies all keys and functions of an RDB file.
+func (c *copier) copySnapshot(in *rdb.Reader) error {
 	for {
 		r, err := in.Next()
 		if err != nil {
@@ -233,7 +235,7 @@ func (c *copier) snapshot(in *rdb.Reader) error {
 		case rdb.RecordKey:
 			err = c.add(r, in.Value)
 		case rdb.RecordFunction:
-			err = c.library(string(r.Aux))
+			err = c.copyLibrary(string(r.Aux))
 		case rdb.RecordCommand:
 			err = errCommandAmongKeys
 		case rdb.RecordEnd:
@@ -245,41 +247,42 @@ func (c *copier) snapshot(in *rdb.Reader) error {
 	}
 }
 
-// library copies a library of functions.
-func (c *copier) library(code string) error {
+// copyLibrary loads a function library into the target.
+func (c *copier) copyLibrary(code string) error {
 	if c.to[0].format < 10 {
 		c.report.problem("a library of functions was not copied: the target is older than Redis 7.0")
 		return nil
 	}
-	err := c.to[0].everywhere(0, "FUNCTION", "LOAD", "REPLACE", code)
-	if reply, ok := err.(replyError); ok && !reply.hopeless() {
+	err := c.to[0].broadcast(0, "FUNCTION", "LOAD", "REPLACE", code)
+	if reply, ok := err.(replyError); ok && !reply.isFatal() {
 		c.report.problem("a library of functions was not copied: %s", reply)
 		return nil
 	}
 	return err
 }
 
-// keys copies keys of a database that are read with DUMP. Keys that no longer exist are removed from the target.
-func (c *copier) keys(from *client, db int, names []string) error {
-	units := make([]*unit, 0, 2*len(names))
+// copyKeys copies the named keys of a database with DUMP. Keys that no longer exist in the source are deleted from the
+// target.
+func (c *copier) copyKeys(from *client, db int, names []string) error {
+	reqs := make([]*request, 0, 2*len(names))
 	for _, name := range names {
-		units = append(units, from.command(name, "DUMP", name), from.command(name, "PTTL", name))
+		reqs = append(reqs, from.command(name, "DUMP", name), from.command(name, "PTTL", name))
 	}
-	if len(units) == 0 {
+	if len(reqs) == 0 {
 		return nil
 	}
-	if err := from.do(db, units...); err != nil {
+	if err := from.do(db, reqs...); err != nil {
 		return err
 	}
 	now := time.Now().UnixMilli()
-	var gone []string
+	var deleted []string
 	for i, name := range names {
-		payload, ttl := units[2*i].replies[0], units[2*i+1].replies[0]
+		payload, ttl := reqs[2*i].replies[0], reqs[2*i+1].replies[0]
 		switch {
 		case payload.IsError():
 			return fmt.Errorf("DUMP %.100q: %w", name, replyError(payload.Str))
 		case payload.Null || ttl.Int == -2:
-			gone = append(gone, name)
+			deleted = append(deleted, name)
 			continue
 		}
 		c.read.wait(len(payload.Str))
@@ -299,10 +302,10 @@ func (c *copier) keys(from *client, db int, names []string) error {
 	if !ok {
 		return nil
 	}
-	return c.to[0].remove(to, gone)
+	return c.to[0].remove(to, deleted)
 }
 
-// recordOf is a key as DUMP returns its value.
+// recordOf converts a DUMP payload to a record.
 func recordOf(db int, name, payload string) (*rdb.Record, error) {
 	value, version, err := rdb.VerifyPayload([]byte(payload), false)
 	if err != nil {
@@ -312,7 +315,8 @@ func recordOf(db int, name, payload string) (*rdb.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &rdb.Record{Kind: rdb.RecordKey, DB: uint64(db), Name: []byte(name), Type: t, Raw: value[1:], Expire: -1, Idle: -1, Freq: -1}, nil
+	return &rdb.Record{Kind: rdb.RecordKey, DB: uint64(db), Name: []byte(name), Type: t, Raw: value[1:], Expire: -1,
+		Idle: -1, Freq: -1}, nil
 }
 
 // close closes the connections.

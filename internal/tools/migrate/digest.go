@@ -12,27 +12,26 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// digest is a number that two values have in common only if they are equal to a client, whatever their encodings. It is
-// a rdb.Visitor. What older versions do not know, such as when a field expires or how many entries a stream has had,
-// does not count.
+// digest is an rdb.Visitor that hashes the logical content of a value, independent of its encoding. It ignores metadata
+// that older versions lack, such as field expiration times and a stream's entries-added counter.
 type digest struct {
 	kind  rdb.Kind
 	sum   uint64
-	group uint64 // the digest of a stream's group
-	owner uint64 // the digest of the group's consumer that the next entries belong to
+	group uint64 // hash of the current consumer group
+	owner uint64 // hash of the current consumer, which owns the pending entries that follow
 }
 
 var digestSeed = maphash.MakeSeed()
 
-// digestOf returns the digest of what read decodes, and its kind.
+// digestOf returns the hash of the value that read decodes, including its kind.
 func digestOf(kind rdb.Kind, read func(rdb.Visitor) error) (uint64, error) {
 	d := digest{kind: kind, sum: uint64(kind)}
 	err := read(&d)
 	return d.sum, err
 }
 
-// together is the digest of parts in their order.
-func together(parts ...[]byte) uint64 {
+// hashParts hashes a sequence of byte strings.
+func hashParts(parts ...[]byte) uint64 {
 	var h maphash.Hash
 	h.SetSeed(digestSeed)
 	for _, p := range parts {
@@ -42,16 +41,18 @@ func together(parts ...[]byte) uint64 {
 	return h.Sum64()
 }
 
-func number(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
+func uint64Bytes(n uint64) []byte { return binary.LittleEndian.AppendUint64(nil, n) }
 
-// next adds what has a place in an order, as elements of lists.
-func (d *digest) next(parts ...[]byte) { d.sum = together(number(d.sum), number(together(parts...))) }
+// addOrdered adds an element whose position matters, such as a list element.
+func (d *digest) addOrdered(parts ...[]byte) {
+	d.sum = hashParts(uint64Bytes(d.sum), uint64Bytes(hashParts(parts...)))
+}
 
-// any adds what has none.
-func (d *digest) any(parts ...[]byte) { d.sum += together(parts...) }
+// addUnordered adds an element whose position does not matter, such as a set member.
+func (d *digest) addUnordered(parts ...[]byte) { d.sum += hashParts(parts...) }
 
 // Text implements rdb.Visitor.
-func (d *digest) Text(b []byte) error { d.next(b); return nil }
+func (d *digest) Text(b []byte) error { d.addOrdered(b); return nil }
 
 // Listpack implements rdb.Visitor.
 func (d *digest) Listpack(pack []byte) error {
@@ -60,19 +61,19 @@ func (d *digest) Listpack(pack []byte) error {
 		first := listpack.GetBytes(pack, pos, digits[0][:])
 		switch d.kind {
 		case rdb.KindList:
-			d.next(first)
+			d.addOrdered(first)
 			continue
 		case rdb.KindSet:
-			d.any(first)
+			d.addUnordered(first)
 			continue
 		}
 		pos = listpack.Next(pack, pos)
 		second := listpack.GetBytes(pack, pos, digits[1][:])
 		if d.kind == rdb.KindHash {
-			d.any(first, second)
+			d.addUnordered(first, second)
 			continue
 		}
-		score, _ := num.ParseFloat(second) // a listpack of a sorted set has numbers there
+		score, _ := num.ParseFloat(second) // a sorted set's listpack always has a valid score here
 		d.Member(first, score)
 	}
 	return nil
@@ -84,7 +85,7 @@ func (d *digest) ExpiringPack(pack []byte) error { return rdb.EachExpiring(pack,
 // Intset implements rdb.Visitor.
 func (d *digest) Intset(set []byte) error {
 	for i := range intset.Len(set) {
-		d.any(num.AppendInt(nil, intset.Get(set, i)))
+		d.addUnordered(num.AppendInt(nil, intset.Get(set, i)))
 	}
 	return nil
 }
@@ -95,16 +96,16 @@ func (d *digest) Elements(int) error { return nil }
 // Element implements rdb.Visitor.
 func (d *digest) Element(b []byte) error {
 	if d.kind == rdb.KindList {
-		d.next(b)
+		d.addOrdered(b)
 	} else {
-		d.any(b)
+		d.addUnordered(b)
 	}
 	return nil
 }
 
 // Member implements rdb.Visitor.
 func (d *digest) Member(member []byte, score float64) error {
-	d.any(member, number(math.Float64bits(score+0))) // -0 is 0
+	d.addUnordered(member, uint64Bytes(math.Float64bits(score+0))) // adding 0 turns -0 into 0
 	return nil
 }
 
@@ -113,28 +114,31 @@ func (d *digest) Field(name, value []byte, _ int64) error {
 	if d.kind == rdb.KindSet {
 		return d.Element(name)
 	}
-	d.any(name, value)
+	d.addUnordered(name, value)
 	return nil
 }
 
 // Module implements rdb.Visitor.
 func (d *digest) Module(m *rdb.Module) error {
 	name, _ := m.Type()
-	d.next([]byte(name))
+	d.addOrdered([]byte(name))
 	for {
 		part, ok, err := m.Next()
 		if !ok {
 			return err
 		}
-		d.next(part)
+		d.addOrdered(part)
 	}
 }
 
 // ArrayLast implements rdb.Visitor.
-func (d *digest) ArrayLast(i uint64) error { d.any(number(i)); return nil }
+func (d *digest) ArrayLast(i uint64) error { d.addUnordered(uint64Bytes(i)); return nil }
 
 // ArrayValue implements rdb.Visitor.
-func (d *digest) ArrayValue(i uint64, value []byte) error { d.any(number(i), value); return nil }
+func (d *digest) ArrayValue(i uint64, value []byte) error {
+	d.addUnordered(uint64Bytes(i), value)
+	return nil
+}
 
 // StreamPack implements rdb.Visitor.
 func (d *digest) StreamPack(master rdb.StreamID, pack []byte) error {
@@ -142,47 +146,47 @@ func (d *digest) StreamPack(master rdb.StreamID, pack []byte) error {
 		if it.Deleted {
 			continue
 		}
-		d.next(it.ID.AppendText(nil))
+		d.addOrdered(it.ID.AppendText(nil))
 		for p := it.Pairs(); p.Next(); {
-			d.next(p.Name(), p.Value())
+			d.addOrdered(p.Name(), p.Value())
 		}
 	}
 	return nil
 }
 
 // StreamInfo implements rdb.Visitor.
-func (d *digest) StreamInfo(i rdb.StreamInfo) error { d.next(i.Last.AppendText(nil)); return nil }
+func (d *digest) StreamInfo(i rdb.StreamInfo) error { d.addOrdered(i.Last.AppendText(nil)); return nil }
 
 // StreamGroup implements rdb.Visitor.
 func (d *digest) StreamGroup(g rdb.StreamGroup) error {
-	d.group = together(g.Name)
-	d.any(g.Name, g.Last.AppendText(nil))
+	d.group = hashParts(g.Name)
+	d.addUnordered(g.Name, g.Last.AppendText(nil))
 	return nil
 }
 
 // StreamPending implements rdb.Visitor.
 func (d *digest) StreamPending(id rdb.StreamID, _ int64, count uint64) error {
-	d.any(number(d.group), id.AppendText(nil), number(count))
+	d.addUnordered(uint64Bytes(d.group), id.AppendText(nil), uint64Bytes(count))
 	return nil
 }
 
 // StreamConsumer implements rdb.Visitor.
 func (d *digest) StreamConsumer(c rdb.StreamConsumer) error {
-	d.owner = together(number(d.group), c.Name)
+	d.owner = hashParts(uint64Bytes(d.group), c.Name)
 	return nil
 }
 
 // StreamOwned implements rdb.Visitor.
 func (d *digest) StreamOwned(id rdb.StreamID) error {
-	d.any(number(d.owner), id.AppendText(nil))
+	d.addUnordered(uint64Bytes(d.owner), id.AppendText(nil))
 	return nil
 }
 
 // StreamReleased implements rdb.Visitor.
 func (d *digest) StreamReleased(id rdb.StreamID) error {
-	d.any(number(d.group), id.AppendText(nil))
+	d.addUnordered(uint64Bytes(d.group), id.AppendText(nil))
 	return nil
 }
 
-// StreamIdempotency implements rdb.Visitor: what a stream remembers of its producers changes by itself.
+// StreamIdempotency implements rdb.Visitor. The idempotency state is ignored, because it expires on its own.
 func (d *digest) StreamIdempotency(rdb.StreamIdempotency) error { return nil }

@@ -1,29 +1,31 @@
-// Package migrate is the body of redis-migrate: it moves a live data set from any Redis to any other.
+// Package migrate implements redis-migrate, which moves a live data set between Redis-compatible servers or clusters.
+// It copies a snapshot and then replays the source's replication stream until the cutover.
 //
-//	          snapshot, changes           keys                commands
-//	master ──link──> spool ──┬─ rdb.Reader ──> copier ──┬─> client ──> target: server or cluster
-//	files ───────────────────┴─ aof.Reader ──> follower ┘
-//	SCAN, DUMP ────────────────────────────> copier
+//	          snapshot, changes               keys                commands
+//	master ──replLink──> spool ──┬─ rdb.Reader ──> copier ──┬─> client ──> target: server or cluster
+//	files ───────────────────────┴─ aof.Reader ──> follower ┘
+//	SCAN, DUMP ────────────────────────────────> copier
 //
-// A source is a snapshot with commands behind it, whether it comes from a master, which is followed as by a replica, or
-// from files. The spool takes what the target is too slow for, so that no master has to keep it.
+// The input is a snapshot followed by commands. It comes either from a master, to which the tool connects as a replica
+// (PSYNC), or from RDB and AOF files. The spool buffers the input on disk, so that a slow target does not fill the
+// master's output buffer.
 //
-// # Once and only once
+// # Exactly-once delivery
 //
-// An INCR that is applied twice, or not at all, is damage that goes unnoticed. So the place in the stream of changes is
-// kept in the target, and set in the same transaction as the changes before it: see place and follower. After a crash
-// the next process reads it there, having first ended the connections of the crashed one, on which changes might still
-// be under way (conn.succeed). The source then sends what follows. If it cannot, the copy begins again, into an empty
-// target.
+// An INCR that is applied twice or skipped corrupts data silently. The replication offset is therefore stored in the
+// target as a checkpoint, in the same transaction as the changes that it covers (see checkpoint and follower). After a
+// crash, the next run first kills the old run's connections, which may still have commands in flight
+// (conn.takeOverName). It then reads the checkpoint and requests a partial resynchronization. If the source cannot
+// provide one, the copy restarts into an empty target.
 //
-// Copying needs no such care: a key is written as a whole and can be written again. Only the parts of large values are
-// counted.
+// The initial copy needs no checkpoints, because writing a whole key is idempotent. Only the chunks of large values use
+// a marker to prevent duplicates.
 //
-// # What cannot be followed
+// # Commands that cannot be replayed
 //
-// In a cluster a transaction has one slot, and so has each command. One with keys in several slots, or one that the
-// target refuses, is not applied; its keys are noted in the target, in the place of the change, and copied again after
-// the last change.
+// In a cluster, each command and each transaction must stay within one slot. A command with keys in several slots, or
+// one that the target rejects, is not applied. Its keys are instead recorded as dirty in the target, and are copied
+// again after the last change.
 //
-// The target must not decide itself that a key has expired: see grace.
+// The target must not expire keys on its own during the migration; see ttlExtension.
 package migrate

@@ -25,9 +25,9 @@ func (k kinds) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// dryRun tells what there is to move, and what the target cannot take, and changes nothing.
+// dryRun reports what would be migrated and what the target does not support, without changing anything.
 func (m *migration) dryRun() error {
-	to, err := newClient(m.To, "", m.Patience, m.report.say)
+	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
@@ -37,17 +37,17 @@ func (m *migration) dryRun() error {
 		return err
 	}
 	for db, has := range dbs {
-		there, ok := m.Scope.db(db)
+		targetDB, ok := m.Scope.db(db)
 		if !ok {
-			m.report.say("database %d: %d keys stay", db, has.keys)
+			m.report.logf("database %d: %d keys stay", db, has.keys)
 			continue
 		}
-		m.report.say("database %d: %d keys, into database %d", db, has.keys, there)
-		if _, err := to.run(there, "", "PING"); err != nil {
+		m.report.logf("database %d: %d keys, into database %d", db, has.keys, targetDB)
+		if _, err := to.run(targetDB, "", "PING"); err != nil {
 			m.report.problem("database %d has no place in the target: %v", db, err)
 		}
 	}
-	taken, err := m.taken(to)
+	taken, err := m.nonEmptyDBs(to)
 	if err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (m *migration) dryRun() error {
 	return m.result(m.unknownCommands(to))
 }
 
-// countKinds tells how many values of each type there are.
-func (m *migration) countKinds(to *client, dbs map[int]population) error {
+// countKinds reports the number of values of each type.
+func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
 	var n kinds
 	limit := limiter{perSecond: m.KeysPerSecond}
 	for db := range dbs {
@@ -70,15 +70,15 @@ func (m *migration) countKinds(to *client, dbs map[int]population) error {
 		}
 		err := m.from.scan(db, m.Scope.Match, func(keys []string) error {
 			limit.wait(len(keys))
-			units := make([]*unit, len(keys))
+			reqs := make([]*request, len(keys))
 			for i, key := range keys {
-				units[i] = m.from.command(key, "TYPE", key)
+				reqs[i] = m.from.command(key, "TYPE", key)
 			}
-			if len(units) == 0 {
+			if len(reqs) == 0 {
 				return nil
 			}
-			err := m.from.do(db, units...)
-			for _, u := range units {
+			err := m.from.do(db, reqs...)
+			for _, u := range reqs {
 				if len(u.replies) > 0 {
 					n.add(u.replies[0].Str)
 				}
@@ -89,12 +89,12 @@ func (m *migration) countKinds(to *client, dbs map[int]population) error {
 			return err
 		}
 	}
-	m.report.say("keys by type: %s", n)
-	m.judge(n, to.format)
+	m.report.logf("keys by type: %s", n)
+	m.reportUnsupported(n, to.format)
 	return nil
 }
 
-// add counts a value of a type as TYPE replies it.
+// add counts one value, given its TYPE reply.
 func (k *kinds) add(name string) {
 	for kind := range rdb.Kind(rdb.KindModule) {
 		if kind.String() == name {
@@ -107,8 +107,8 @@ func (k *kinds) add(name string) {
 	}
 }
 
-// judge tells which types the target does not have.
-func (m *migration) judge(n kinds, format int) {
+// reportUnsupported reports the types that the target does not support.
+func (m *migration) reportUnsupported(n kinds, format int) {
 	if n[rdb.KindStream] > 0 && format < 9 {
 		m.report.problem("%d streams: the target is older than Redis 5.0", n[rdb.KindStream])
 	}
@@ -120,7 +120,7 @@ func (m *migration) judge(n kinds, format int) {
 	}
 }
 
-// unknownCommands tells which commands that change data were used at the source, and are unknown to the target.
+// unknownCommands reports the write commands that have been used on the source but are unknown to the target.
 func (m *migration) unknownCommands(to *client) error {
 	v, err := m.from.run(0, "", "INFO", "commandstats")
 	if err != nil {
@@ -130,7 +130,8 @@ func (m *migration) unknownCommands(to *client) error {
 	for field := range readInfo(v.Str) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(field, "cmdstat_"), "|")
 		row := cmdtable.Lookup([]byte(name))
-		if strings.HasPrefix(field, "cmdstat_") && (row == nil || row.Flags&cmdtable.Write != 0 || name == "function") && !slices.Contains(names, name) {
+		if strings.HasPrefix(field, "cmdstat_") &&
+			(row == nil || row.Flags&cmdtable.Write != 0 || name == "function") && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -150,9 +151,9 @@ func (m *migration) unknownCommands(to *client) error {
 	return nil
 }
 
-// dryRunFiles is dryRun for files, of which snapshots are read.
+// dryRunFiles is dryRun for a file source. It examines only the snapshots.
 func (m *migration) dryRunFiles(names []string) error {
-	to, err := newClient(m.To, "", m.Patience, m.report.say)
+	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
@@ -167,7 +168,7 @@ func (m *migration) dryRunFiles(names []string) error {
 		defer file.Close()
 		in := bufio.NewReader(file)
 		if !isRDB(in) {
-			m.report.say("%s: commands", name)
+			m.report.logf("%s: commands", name)
 			continue
 		}
 		r := rdb.NewReader(in, rdb.ReadOptions{})
@@ -185,15 +186,15 @@ func (m *migration) dryRunFiles(names []string) error {
 				libraries++
 			case rec.Kind == rdb.RecordCommand:
 				return fmt.Errorf("%s: %w", name, errCommandAmongKeys)
-			case rec.Kind == rdb.RecordKey && wanted && m.Scope.wants(rec.Name):
+			case rec.Kind == rdb.RecordKey && wanted && m.Scope.includes(rec.Name):
 				n[rec.Type.Kind()]++
 			}
 		}
-		m.report.say("%s: %s", name, n)
+		m.report.logf("%s: %s", name, n)
 	}
 	if libraries > 0 && to.format < 10 {
 		m.report.problem("%d libraries of functions: the target is older than Redis 7.0", libraries)
 	}
-	m.judge(n, to.format)
+	m.reportUnsupported(n, to.format)
 	return m.result(nil)
 }

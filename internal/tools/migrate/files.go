@@ -14,9 +14,8 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// parts returns the files that a site's path stands for, in the order in which they are read: the file itself, or the
-// files that the manifest of an append-only file names.
-func (s *Site) parts() ([]string, error) {
+// fileNames returns the files to read for s.Path, in order: the file itself, or the files listed in an AOF manifest.
+func (s *Endpoint) fileNames() ([]string, error) {
 	manifest := s.Path
 	if info, err := os.Stat(s.Path); err != nil {
 		return nil, err
@@ -48,11 +47,11 @@ func (s *Site) parts() ([]string, error) {
 	return names, nil
 }
 
-// input is files one after the other, as far as they are read.
+// input reads one of the source files and reports the overall progress.
 type input struct {
 	*bufio.Reader
 	file   *os.File
-	read   *int64 // bytes of all files so far
+	read   *int64 // bytes read from all files so far
 	total  int64
 	report *report
 }
@@ -60,38 +59,38 @@ type input struct {
 func (in input) Read(p []byte) (int, error) {
 	n, err := in.Reader.Read(p)
 	*in.read += int64(n)
-	in.report.advance("reads", progress.Bytes, *in.read, in.total)
+	in.report.showProgress("reads", progress.Bytes, *in.read, in.total)
 	return n, err
 }
 
-// isRDB says whether an RDB file begins here.
+// isRDB reports whether the input starts with an RDB header.
 func isRDB(in *bufio.Reader) bool {
 	magic, _ := in.Peek(6)
 	return aof.BeginsWithRDB(magic)
 }
 
-// files moves what is in files. An interrupted run begins again.
-func (m *migration) files() error {
-	names, err := m.From.parts()
+// migrateFiles migrates from RDB or AOF files. An interrupted run starts over.
+func (m *migration) migrateFiles() error {
+	names, err := m.From.fileNames()
 	if err != nil {
 		return err
 	}
 	if m.DryRun {
 		return m.dryRunFiles(names)
 	}
-	sh := shard{site: m.From}
-	s := &stream{shard: sh, notes: notesOf(sh, m.Scope)}
+	sh := shard{endpoint: m.From}
+	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}
-	if s.to, err = newClient(m.To, string(s.notes), m.Patience, m.report.say); err != nil {
+	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
 	defer s.close()
 	if err := m.begin(false); err != nil {
 		return err
 	}
-	s.place.Held = true
+	s.checkpoint.TTLExtended = true
 	f := m.newFollower(s)
-	s.to.owned = f.owned
+	s.to.verify = f.verifyTarget
 	var read, total int64
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil {
@@ -103,18 +102,18 @@ func (m *migration) files() error {
 		if err != nil {
 			return err
 		}
-		err = m.file(s, f, input{bufio.NewReaderSize(file, 256<<10), file, &read, total, m.report})
+		err = m.migrateFile(s, f, input{bufio.NewReaderSize(file, 256<<10), file, &read, total, m.report})
 		file.Close()
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	m.report.next()
+	m.report.endPhase()
 	return m.finish()
 }
 
-// file moves what is in one file: a snapshot, commands, or both.
-func (m *migration) file(s *stream, f *follower, in input) error {
+// migrateFile migrates one file, which holds a snapshot, commands, or both.
+func (m *migration) migrateFile(s *stream, f *follower, in input) error {
 	var rest io.Reader = in
 	if isRDB(in.Reader) {
 		r := rdb.NewReader(in, rdb.ReadOptions{})
@@ -123,7 +122,7 @@ func (m *migration) file(s *stream, f *follower, in input) error {
 		}
 		rest = r.Rest()
 	}
-	err := f.run(aof.NewReader(rest, f.place.Offset))
+	err := f.run(aof.NewReader(rest, f.checkpoint.Offset))
 	if errors.Is(err, aof.ErrTruncated) {
 		m.report.problem("%s ends in the middle of a command: all before it was moved", in.file.Name())
 		return nil

@@ -16,58 +16,59 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// follower applies a stream of changes to the target, each exactly once. It gathers them by slot, outside of clusters
-// in one lane, and runs each lane as a transaction that also sets the lane's place.
+// follower applies a replication stream to the target, each change exactly once. It queues the changes by slot, or in a
+// single queue outside a cluster. Each queue is sent as a transaction that also updates the queue's checkpoint.
 //
 //	INCR a  SET b 1  INCR a     MULTI  INCR a  INCR a  SET redis-migrate:src{tag of a} 17  EXEC
 //	                            MULTI  SET b 1         SET redis-migrate:src{tag of b} 17  EXEC
 //
-// What has keys in several slots, or has failed, cannot be followed so: the keys that it changes are copied again at
-// the end.
+// A command that spans several slots, or that fails, cannot be replayed this way. The keys that it modifies are marked
+// dirty and copied again at the end.
 type follower struct {
-	to     *client
-	shard  shard
-	scope  *Scope
-	notes  notes
-	report *report
-	link   *link // where the stream comes from; nil: a file
-	place  place // after the last whole transaction that was taken
+	to         *client
+	shard      shard
+	scope      *Scope
+	state      stateKeys
+	report     *report
+	link       *replLink  // the source of the stream; nil for a file
+	checkpoint checkpoint // position after the last complete command or transaction that was queued
 
-	db    int // that the stream has selected
-	inTx  bool
-	asked bool  // the source wants to know how far the target is
-	at    int64 // where the command ends that is being taken
-	lanes map[int]*lane
-	order []int // the slots of lanes
-	bytes int   // in lanes
-	count int   // changes in lanes
-	saved int64 // the place that the target has
+	db           int // the database that the stream has selected
+	inTx         bool
+	ackRequested bool  // the source has sent REPLCONF GETACK
+	at           int64 // end offset of the current command
+	queues       map[int]*slotQueue
+	order        []int // the slots in queues, in order of creation
+	bytes        int   // total size of the queued changes
+	count        int   // number of queued changes
+	saved        int64 // the offset stored in the target
 
-	dbs    map[int]bool      // that the target has
-	stamps map[string]string // the places that the target has said to have, by key
-	seen   map[int]int64     // after an interruption: slots whose place was further than the common one
-	stale  map[string]bool   // notes of keys that are to be copied again: what the target has under them is of no use
+	dbs         map[int]bool      // databases known to exist in the target
+	acked       map[string]string // the checkpoint values that the target has acknowledged, by key
+	slotOffsets map[int]int64     // after a resume, the offsets of slots that are ahead of the global checkpoint
+	dirty       map[string]bool   // dirty keys, in dirtyEntry format; their values in the target are invalid
 }
 
-// lane is changes to one slot that wait.
-type lane struct {
-	text []byte // commands, in RESP
-	all  []change
+// slotQueue holds the pending changes for one slot.
+type slotQueue struct {
+	text    []byte // commands, in RESP
+	changes []change
 }
 
-// change is one command of a lane.
+// change describes one command in a slotQueue.
 type change struct {
 	from, db int // the database in the source and in the target
-	size     int // bytes of text
+	size     int // length in slotQueue.text
 }
 
-// A batch ends after so many bytes or changes, though more are there.
+// A batch is flushed when it reaches either limit, even if more input is available.
 const (
 	batchBytes   = 1 << 20
 	batchChanges = 2000
 )
 
-// run follows a stream to its end: io.EOF, or aof.ErrTruncated in the middle of a command.
+// run applies a stream until it ends. It returns io.EOF at a clean end, and aof.ErrTruncated if the stream ends inside
+// a command.
 func (f *follower) run(in *aof.Reader) error {
 	for {
 		args, err := in.Next()
@@ -80,45 +81,46 @@ func (f *follower) run(in *aof.Reader) error {
 		case err != nil:
 			return fmt.Errorf("changes up to byte %d: %w", in.Offset(), err)
 		}
-		if err := f.take(args, in.Offset()); err != nil {
+		if err := f.process(args, in.Offset()); err != nil {
 			return err
 		}
 	}
 }
 
-// recall learns what the last run has noted: keys to be copied again, and from a cluster which slots were further than
-// the common place.
-func (f *follower) recall() error {
-	f.seen = map[int]int64{}
-	all, err := f.to.again(f.notes)
-	for _, note := range all {
-		f.stale[note] = true
+// loadState reads the state that an earlier run left in the target: the dirty keys and, in a cluster, the per-slot
+// checkpoints that are ahead of the global one.
+func (f *follower) loadState() error {
+	f.slotOffsets = map[int]int64{}
+	all, err := f.to.dirtyKeys(f.state)
+	for _, entry := range all {
+		f.dirty[entry] = true
 	}
-	if err != nil || !f.to.cluster() {
+	if err != nil || !f.to.isCluster() {
 		return err
 	}
-	units := make([]*unit, crc.Slots)
-	for slot := range units {
-		name := f.notes.slot(slot)
-		units[slot] = f.to.command(name, "GET", name)
+	reqs := make([]*request, crc.Slots)
+	for slot := range reqs {
+		name := f.state.slot(slot)
+		reqs[slot] = f.to.command(name, "GET", name)
 	}
-	err = f.to.do(0, units...)
-	for slot, u := range units {
+	err = f.to.do(0, reqs...)
+	for slot, u := range reqs {
 		var copied string
 		var offset int64
 		if len(u.replies) == 0 {
 			continue
 		}
-		if n, _ := fmt.Sscan(u.replies[0].Str, &copied, &offset); n == 2 && copied == f.place.Copy && offset > f.place.Offset {
-			f.seen[slot] = offset
+		if n, _ := fmt.Sscan(u.replies[0].Str, &copied, &offset); n == 2 && copied == f.checkpoint.Copy &&
+			offset > f.checkpoint.Offset {
+			f.slotOffsets[slot] = offset
 		}
 	}
 	return err
 }
 
-// take takes a command, which ends at an offset.
-func (f *follower) take(args [][]byte, offset int64) error {
-	name := "" // of a command that is not known
+// process handles one command of the stream, which ends at offset.
+func (f *follower) process(args [][]byte, offset int64) error {
+	name := "" // stays empty for an unknown command
 	row := cmdtable.Lookup(args[0])
 	if row != nil && row.Accepts(args) {
 		name = row.Name
@@ -130,34 +132,34 @@ func (f *follower) take(args [][]byte, offset int64) error {
 	case "exec":
 		f.inTx = false
 	case "select":
-		f.db, _ = strconv.Atoi(string(args[1])) // the source has executed it, so it is a number
+		f.db, _ = strconv.Atoi(string(args[1])) // valid, because the source executed it
 	case "ping":
 	case "replconf":
-		f.asked = true
+		f.ackRequested = true
 	default:
-		if err := f.change(row, name, args); err != nil {
+		if err := f.processWrite(row, name, args); err != nil {
 			return err
 		}
 	}
 	if f.inTx {
 		return nil
 	}
-	f.place.Offset, f.place.DB = offset, f.db
+	f.checkpoint.Offset, f.checkpoint.DB = offset, f.db
 	if f.bytes >= batchBytes || f.count >= batchChanges {
 		return f.flush()
 	}
 	return nil
 }
 
-// change takes a command that may change data.
-func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
+// processWrite handles a command that may modify data.
+func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) error {
 	switch name {
 	case "flushall", "flushdb":
-		return f.wipe(name == "flushall")
+		return f.processFlush(name == "flushall")
 	case "function", "script":
-		return f.library(name, args)
+		return f.processFunction(name, args)
 	case "swapdb":
-		f.swap(args)
+		f.processSwapDB(args)
 		return nil
 	case "xadd":
 		args = withoutIdempotency(args)
@@ -169,7 +171,7 @@ func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
 	if !ok {
 		return nil
 	}
-	if !f.dbs[db] { // a SELECT that fails in a transaction would have the rest of it change another database
+	if !f.dbs[db] { // if SELECT failed inside a transaction, the remaining commands would modify the wrong database
 		if _, err := f.to.run(db, "", "PING"); err != nil {
 			return fmt.Errorf("the target has no database %d: %w", db, err)
 		}
@@ -177,26 +179,26 @@ func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
 	}
 	var waited time.Duration
 	if f.link != nil {
-		waited = f.link.waited(f.at)
+		waited = f.link.age(f.at)
 	}
-	prolong(name, args, waited)
-	if !f.otherDB(name, args) {
-		f.again(row, args)
+	extendTTL(name, args, waited)
+	if !f.remapDBArg(name, args) {
+		f.markDirty(row, args)
 		return nil
 	}
-	var room [8]cmdtable.KeyRef
-	keys := keysOf(row, args, room[:0])
+	var buf [8]cmdtable.KeyRef
+	keys := keysOf(row, args, buf[:0])
 	if len(keys) == 0 {
-		f.keyless(db, name, args)
+		f.processKeyless(db, name, args)
 		return nil
 	}
-	if f.usesStale(keys, args) {
-		f.again(row, args)
+	if f.usesDirty(keys, args) {
+		f.markDirty(row, args)
 		return nil
 	}
 	slot, wanted := -1, 0
 	for _, k := range keys {
-		if !f.scope.wants(args[k.Pos]) {
+		if !f.scope.includes(args[k.Pos]) {
 			continue
 		}
 		wanted++
@@ -224,8 +226,8 @@ func (f *follower) change(row *cmdtable.Row, name string, args [][]byte) error {
 	return nil
 }
 
-// withoutPXAT makes two commands of SET key value PXAT time: Redis 7.0 sends every SET with a time so, and servers
-// before 6.2 do not know it.
+// withoutPXAT splits SET key value PXAT time into SET and PEXPIREAT. Redis 7.0 propagates every SET with a TTL in that
+// form, which servers before 6.2 do not support.
 func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	at := len(args) - 2
 	if at < 3 || !bytes.EqualFold(args[at], []byte("PXAT")) {
@@ -234,8 +236,9 @@ func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	return args[:at], [][]byte{[]byte("PEXPIREAT"), args[1], args[at+1]}
 }
 
-// withoutIdempotency removes IDMP or IDMPAUTO from a replicated XADD, because only a master may send these with an ID.
-// It returns nil if the ID is still "*": then the source has recognized a duplicate and added nothing.
+// withoutIdempotency removes IDMP or IDMPAUTO from a replicated XADD, because only a master may send these options with
+// an explicit ID. It returns nil if the ID is still "*", which means that the source detected a duplicate and added
+// nothing.
 func withoutIdempotency(args [][]byte) [][]byte {
 	from, to := 0, 0
 	for i := 2; i < len(args); i++ {
@@ -265,66 +268,69 @@ func withoutIdempotency(args [][]byte) [][]byte {
 	return args
 }
 
-// keysOf returns the keys of a command. One that is not known is taken to have one, as most have.
-func keysOf(row *cmdtable.Row, args [][]byte, room []cmdtable.KeyRef) []cmdtable.KeyRef {
+// keysOf appends the keys of a command to buf. For an unknown command, it assumes that the first argument is the only
+// key.
+func keysOf(row *cmdtable.Row, args [][]byte, buf []cmdtable.KeyRef) []cmdtable.KeyRef {
 	switch {
 	case row != nil && row.Accepts(args):
-		return row.RoutingKeys(args, room)
+		return row.RoutingKeys(args, buf)
 	case len(args) > 1:
-		return append(room, cmdtable.KeyRef{Pos: 1, Flags: cmdtable.RW})
+		return append(buf, cmdtable.KeyRef{Pos: 1, Flags: cmdtable.RW})
 	}
 	return nil
 }
 
-// split takes apart a command whose keys are not in one slot, or not all wanted.
+// split handles a command whose keys span several slots or are only partly in scope. DEL, UNLINK and MSET are split by
+// key; the keys of other commands are marked dirty.
 func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) {
 	step := map[string]int{"del": 1, "unlink": 1, "mset": 2}[name]
 	if step == 0 {
-		f.again(row, args)
+		f.markDirty(row, args)
 		return
 	}
 	for i := 1; i+step <= len(args); i += step {
-		if f.scope.wants(args[i]) {
+		if f.scope.includes(args[i]) {
 			f.add(f.to.slot(args[i]), db, append([][]byte{args[0]}, args[i:i+step]...))
 		}
 	}
 }
 
-// keyless takes a command without keys.
-func (f *follower) keyless(db int, name string, args [][]byte) {
+// processKeyless handles a command without keys.
+func (f *follower) processKeyless(db int, name string, args [][]byte) {
 	switch {
 	case name == "publish":
 		f.add(f.to.slot(args[1]), db, args)
-	case !f.to.cluster() && f.scope.Match == "":
+	case !f.to.isCluster() && f.scope.Match == "":
 		f.add(0, db, args)
 	default:
 		f.report.problem("%s has no keys, nobody knows what it changes: not followed", args[0])
 	}
 }
 
-// swap follows SWAPDB.
-func (f *follower) swap(args [][]byte) {
-	var there [2]int
+// processSwapDB handles SWAPDB.
+func (f *follower) processSwapDB(args [][]byte) {
+	var targetDB [2]int
 	wanted := 0
-	for i := range there {
-		from, _ := strconv.Atoi(string(args[i+1])) // the source has executed it
+	for i := range targetDB {
+		from, _ := strconv.Atoi(string(args[i+1])) // valid, because the source executed it
 		db, ok := f.scope.db(from)
-		there[i] = db
+		targetDB[i] = db
 		if ok {
 			wanted++
 		}
 	}
 	switch wanted {
 	case 2:
-		f.add(0, 0, [][]byte{args[0], strconv.AppendInt(nil, int64(there[0]), 10), strconv.AppendInt(nil, int64(there[1]), 10)})
+		f.add(0, 0, [][]byte{args[0], strconv.AppendInt(nil, int64(targetDB[0]), 10),
+			strconv.AppendInt(nil, int64(targetDB[1]), 10)})
 	case 1:
 		f.report.problem("SWAPDB %s %s: only one of them is moved, and has the keys from before", args[1], args[2])
 	}
 }
 
-// otherDB changes the number of a second database among the arguments to that of the target. It returns false if that
-// is not wanted.
-func (f *follower) otherDB(name string, args [][]byte) bool {
+// remapDBArg rewrites the destination database of MOVE or COPY to the target's numbering. It returns false if that
+// database is out of scope.
+func (f *follower) remapDBArg(name string, args [][]byte) bool {
 	at := 0
 	switch name {
 	case "move":
@@ -339,56 +345,58 @@ func (f *follower) otherDB(name string, args [][]byte) bool {
 	if at == 0 {
 		return true
 	}
-	from, _ := strconv.Atoi(string(args[at])) // the source has executed it
+	from, _ := strconv.Atoi(string(args[at])) // valid, because the source executed it
 	db, ok := f.scope.db(from)
 	args[at] = strconv.AppendInt(nil, int64(db), 10)
 	return ok
 }
 
-// add puts a command into a slot's lane.
+// add queues a command for a slot, unless an earlier run has already applied it.
 func (f *follower) add(slot, db int, args [][]byte) {
-	if f.at <= f.seen[slot] {
+	if f.at <= f.slotOffsets[slot] {
 		return
 	}
-	l := f.lanes[slot]
+	l := f.queues[slot]
 	if l == nil {
-		l = &lane{}
-		f.lanes[slot] = l
+		l = &slotQueue{}
+		f.queues[slot] = l
 		f.order = append(f.order, slot)
 	}
 	before := len(l.text)
 	l.text = resp.AppendCommandArgs(l.text, args)
 	size := len(l.text) - before
-	l.all = append(l.all, change{f.db, db, size})
+	l.changes = append(l.changes, change{f.db, db, size})
 	f.bytes += size
 	f.count++
 }
 
-// again notes the keys that a command changes, to be copied again.
-func (f *follower) again(row *cmdtable.Row, args [][]byte) {
+// markDirty records the keys that a command modifies, so that they are copied again at the end.
+func (f *follower) markDirty(row *cmdtable.Row, args [][]byte) {
 	for _, k := range keysOf(row, args, nil) {
 		key := args[k.Pos]
-		note := againNote(f.db, key)
-		if k.Flags&(cmdtable.RO|cmdtable.NotKey) != 0 || !f.scope.wants(key) || f.stale[note] {
+		entry := dirtyEntry(f.db, key)
+		if k.Flags&(cmdtable.RO|cmdtable.NotKey) != 0 || !f.scope.includes(key) || f.dirty[entry] {
 			continue
 		}
-		f.stale[note] = true
+		f.dirty[entry] = true
 		slot := f.to.slot(key)
-		f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.notes.again(slot, f.to.cluster())), []byte(note)})
+		f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.to.isCluster())), []byte(entry)})
 	}
 }
 
-func againNote(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
+func dirtyEntry(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }
 
-// usesStale says whether a command has to do with a key that is to be copied again: what it changes then has to be,
-// too.
-func (f *follower) usesStale(keys []cmdtable.KeyRef, args [][]byte) bool {
-	return len(f.stale) > 0 && slices.ContainsFunc(keys, func(k cmdtable.KeyRef) bool { return f.stale[againNote(f.db, args[k.Pos])] })
+// usesDirty reports whether a command accesses a dirty key. If so, the keys that it modifies become dirty too.
+func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
+	return len(f.dirty) > 0 && slices.ContainsFunc(keys, func(k cmdtable.KeyRef) bool {
+		return f.dirty[dirtyEntry(f.db, args[k.Pos])]
+	})
 }
 
-// wipe follows FLUSHDB and FLUSHALL. It deletes keys one by one: the target may have others. Should it be interrupted,
-// it comes again, and whatever was changed before it is gone then, too.
-func (f *follower) wipe(all bool) error {
+// processFlush handles FLUSHDB and FLUSHALL. It deletes keys individually, because the target may hold keys from other
+// sources. It is safe to interrupt: the next run repeats the flush, which also removes any earlier changes that are
+// replayed.
+func (f *follower) processFlush(all bool) error {
 	if !f.inTx {
 		if err := f.flush(); err != nil {
 			return err
@@ -400,10 +408,10 @@ func (f *follower) wipe(all bool) error {
 		if !ok || !all && from != f.db {
 			continue
 		}
-		for _, l := range f.lanes {
+		for _, l := range f.queues {
 			l.drop(from)
 		}
-		clear(f.seen) // of what those slots had, nothing is left
+		clear(f.slotOffsets) // the changes that those slots had already applied are deleted too
 		err := f.to.scan(db, f.scope.Match, func(keys []string) error {
 			return f.to.remove(db, slices.DeleteFunc(keys, func(key string) bool { return !f.owns(key) }))
 		})
@@ -414,26 +422,27 @@ func (f *follower) wipe(all bool) error {
 	return err
 }
 
-// owns says whether a key of the target comes from this source.
+// owns reports whether a key in the target belongs to this source.
 func (f *follower) owns(key string) bool {
-	return f.scope.wants([]byte(key)) && f.shard.has([]byte(key))
+	return f.scope.includes([]byte(key)) && f.shard.has([]byte(key))
 }
 
-// drop removes the changes to a database of the source.
-func (l *lane) drop(db int) {
+// drop removes the queued changes to source database db.
+func (l *slotQueue) drop(db int) {
 	old, at := *l, 0
-	*l = lane{}
-	for _, c := range old.all {
+	*l = slotQueue{}
+	for _, c := range old.changes {
 		if c.from != db {
 			l.text = append(l.text, old.text[at:at+c.size]...)
-			l.all = append(l.all, c)
+			l.changes = append(l.changes, c)
 		}
 		at += c.size
 	}
 }
 
-// library follows FUNCTION and SCRIPT, which concern every server. They may come twice after an interruption.
-func (f *follower) library(name string, args [][]byte) error {
+// processFunction handles FUNCTION and SCRIPT, which are sent to every master. They may be repeated after an
+// interruption.
+func (f *follower) processFunction(name string, args [][]byte) error {
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = string(a)
@@ -441,9 +450,9 @@ func (f *follower) library(name string, args [][]byte) error {
 	if name == "function" && strings.EqualFold(words[1], "load") && len(words) == 3 {
 		words = []string{"FUNCTION", "LOAD", "REPLACE", words[2]}
 	}
-	err := f.to.everywhere(0, words...)
-	if reply, ok := err.(replyError); ok && !reply.hopeless() {
-		if !strings.Contains(string(reply), "not found") { // deleted already
+	err := f.to.broadcast(0, words...)
+	if reply, ok := err.(replyError); ok && !reply.isFatal() {
+		if !strings.Contains(string(reply), "not found") { // "not found" means already deleted
 			f.report.problem("%s %s: %s", words[0], words[1], reply)
 		}
 		return nil

@@ -12,105 +12,105 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// flush runs what waits and saves the place, unless the stream is in the middle of a transaction.
+// flush sends the queued changes and saves the checkpoint, unless the stream is inside a transaction.
 func (f *follower) flush() error {
-	if f.inTx || f.place.Offset == f.saved {
+	if f.inTx || f.checkpoint.Offset == f.saved {
 		return nil
 	}
 	if f.link != nil {
-		f.place.ID, _ = f.link.position()
+		f.checkpoint.ID, _ = f.link.position()
 	}
-	if !f.to.cluster() && f.lanes[0] == nil {
-		f.lanes[0], f.order = &lane{}, []int{0} // the place alone
+	if !f.to.isCluster() && f.queues[0] == nil {
+		f.queues[0], f.order = &slotQueue{}, []int{0} // an empty queue still saves the checkpoint
 	}
 	for len(f.order) > 0 {
 		batches := make([]*batch, len(f.order))
-		units := make([]*unit, len(f.order))
+		reqs := make([]*request, len(f.order))
 		for i, slot := range f.order {
-			batches[i] = f.batch(slot, f.lanes[slot])
-			units[i] = &batches[i].unit
+			batches[i] = f.newBatch(slot, f.queues[slot])
+			reqs[i] = &batches[i].request
 		}
-		if err := f.to.do(0, units...); err != nil {
+		if err := f.to.do(0, reqs...); err != nil {
 			return err
 		}
 		f.report.changes.Add(int64(f.count))
-		clear(f.lanes)
+		clear(f.queues)
 		f.order, f.bytes, f.count = f.order[:0], 0, 0
 		for _, b := range batches {
-			f.stamps[b.once.key] = b.once.value
+			f.acked[b.once.key] = b.once.value
 			if err := f.repair(b); err != nil {
 				return err
 			}
 		}
 	}
-	if f.to.cluster() {
-		if err := f.savePlace(); err != nil {
+	if f.to.isCluster() {
+		if err := f.saveCheckpoint(); err != nil {
 			return err
 		}
 	}
-	f.saved = f.place.Offset
+	f.saved = f.checkpoint.Offset
 	if f.link != nil {
-		f.link.apply(f.saved)
-		if f.asked {
-			f.asked = false
+		f.link.setApplied(f.saved)
+		if f.ackRequested {
+			f.ackRequested = false
 			f.link.ack()
 		}
 	}
 	return nil
 }
 
-// savePlace writes the place alone.
-func (f *follower) savePlace() error {
-	key, value := f.notes.place(), f.place.String()
+// saveCheckpoint writes the global checkpoint by itself.
+func (f *follower) saveCheckpoint() error {
+	key, value := f.state.checkpoint(), f.checkpoint.String()
 	_, err := f.to.run(0, key, "SET", key, value)
-	f.stamps[key] = value
+	f.acked[key] = value
 	return err
 }
 
-// owned returns an error if another process has taken over, or if the target no longer has all that it had: a server
-// was restarted with older data, or a replica that had not got everything has taken over. Then its place tells where to
-// go on; in a cluster, of which the other servers are further, the copy begins again.
-func (f *follower) owned() error {
-	f.to.owned = nil
-	defer func() { f.to.owned = f.owned }()
-	keys := slices.Collect(maps.Keys(f.stamps))
-	units := make([]*unit, len(keys))
+// verifyTarget returns an error if another process has taken over or the target has lost acknowledged writes. Writes
+// are lost when a server restarts from older data or fails over to a lagging replica. A standalone target can then
+// resume from its own checkpoint. A cluster must be copied again, because its other masters are further ahead.
+func (f *follower) verifyTarget() error {
+	f.to.verify = nil
+	defer func() { f.to.verify = f.verifyTarget }()
+	keys := slices.Collect(maps.Keys(f.acked))
+	reqs := make([]*request, len(keys))
 	for i, key := range keys {
-		units[i] = f.to.command(key, "GET", key)
+		reqs[i] = f.to.command(key, "GET", key)
 	}
-	if err := f.to.do(0, units...); err != nil {
+	if err := f.to.do(0, reqs...); err != nil {
 		return err
 	}
 	lost := false
 	for i, key := range keys {
-		now := units[i].replies[0].Str
-		if p, ok := readPlace(now); ok && p.Owner != f.place.Owner {
-			return errTaken
+		now := reqs[i].replies[0].Str
+		if p, ok := parseCheckpoint(now); ok && p.Owner != f.checkpoint.Owner {
+			return errTakenOver
 		}
-		lost = lost || turn(now) < turn(f.stamps[key])
+		lost = lost || parseSeq(now) < parseSeq(f.acked[key])
 	}
 	if !lost {
 		return nil
 	}
-	if f.to.cluster() {
-		f.place.Copied = false
-		if err := f.savePlace(); err != nil {
+	if f.to.isCluster() {
+		f.checkpoint.Copied = false
+		if err := f.saveCheckpoint(); err != nil {
 			return err
 		}
 	}
 	return errRestarted
 }
 
-// batch is a lane as a transaction.
+// batch is a slotQueue encoded as a transaction.
 type batch struct {
-	unit
-	lane  *lane
-	reply []int // for each reply the number of its change, or -1
+	request
+	queue *slotQueue
+	reply []int // for each command, its index in the queue, or -1 for commands that the follower added
 }
 
-// batch makes a transaction of a lane. It begins and ends in database 0, where the notes are.
-func (f *follower) batch(slot int, l *lane) *batch {
-	b := &batch{lane: l}
+// newBatch encodes a queue as a transaction. The transaction starts and ends in database 0, which holds the state keys.
+func (f *follower) newBatch(slot int, l *slotQueue) *batch {
+	b := &batch{queue: l}
 	add := func(change int, text []byte) {
 		b.text = append(b.text, text...)
 		b.reply = append(b.reply, change)
@@ -118,7 +118,7 @@ func (f *follower) batch(slot int, l *lane) *batch {
 	}
 	add(-1, resp.AppendCommand(nil, "MULTI"))
 	db, at := 0, 0
-	for i, c := range l.all {
+	for i, c := range l.changes {
 		if c.db != db {
 			db = c.db
 			add(-1, resp.AppendCommand(nil, "SELECT", strconv.Itoa(db)))
@@ -129,22 +129,23 @@ func (f *follower) batch(slot int, l *lane) *batch {
 	if db != 0 {
 		add(-1, resp.AppendCommand(nil, "SELECT", "0"))
 	}
-	f.place.Turn++
-	b.slot, b.once = slot, &stamp{f.notes.place(), f.place.String()}
-	if f.to.cluster() {
-		b.once = &stamp{f.notes.slot(slot), fmt.Sprint(f.place.Copy, " ", f.place.Offset, " ", f.place.Turn)}
+	f.checkpoint.Seq++
+	b.slot, b.once = slot, &marker{f.state.checkpoint(), f.checkpoint.String()}
+	if f.to.isCluster() {
+		b.once = &marker{f.state.slot(slot),
+			fmt.Sprint(f.checkpoint.Copy, " ", f.checkpoint.Offset, " ", f.checkpoint.Seq)}
 	}
 	add(-1, resp.AppendCommand(nil, "SET", b.once.key, b.once.value))
 	add(-1, resp.AppendCommand(nil, "EXEC"))
 	return b
 }
 
-// repair looks for changes that the target has refused. Their keys are to be copied again; if that has prevented the
-// others in the transaction, these come once more.
+// repair marks the keys of rejected changes as dirty. If a rejection aborted the whole transaction, the other changes
+// are queued again.
 func (f *follower) repair(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
-	note := func(reply int, v resp.Value) {
+	entry := func(reply int, v resp.Value) {
 		if v.IsError() {
 			failed[b.reply[reply]] = v.Str
 		}
@@ -152,16 +153,16 @@ func (f *follower) repair(b *batch) error {
 	for i, v := range b.replies {
 		switch {
 		case b.at[i] < b.n-1:
-			note(b.at[i], v)
+			entry(b.at[i], v)
 		case v.IsError():
 			aborted = v.Str
 		default:
 			for j, e := range v.Elems {
-				note(j+1, e)
+				entry(j+1, e)
 			}
 		}
 	}
-	if text, ours := failed[-1]; ours || aborted != "" && len(failed) == 0 {
+	if text, src := failed[-1]; src || aborted != "" && len(failed) == 0 {
 		return fmt.Errorf("the target refuses a transaction: %s%s", text, aborted)
 	}
 	if len(failed) == 0 {
@@ -169,8 +170,8 @@ func (f *follower) repair(b *batch) error {
 	}
 	stream, at := f.db, 0
 	defer func() { f.db = stream }()
-	for i, c := range b.lane.all {
-		text := b.lane.text[at : at+c.size]
+	for i, c := range b.queue.changes {
+		text := b.queue.text[at : at+c.size]
 		at += c.size
 		reason, bad := failed[i]
 		if !bad && aborted == "" {
@@ -192,11 +193,11 @@ func (f *follower) repair(b *batch) error {
 			continue
 		}
 		key := args[keys[0].Pos]
-		if bytes.HasPrefix(key, []byte(notesPrefix)) {
+		if bytes.HasPrefix(key, []byte(stateKeyPrefix)) {
 			return fmt.Errorf("the target refuses %s %s: %s", args[0], key, reason)
 		}
-		f.report.remark("%s %.100q: %s; the key will be copied again", args[0], key, reason)
-		f.again(row, args)
+		f.report.notice("%s %.100q: %s; the key will be copied again", args[0], key, reason)
+		f.markDirty(row, args)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func waiting(t *testing.T, scope *Scope, cluster bool, lines ...string) []string
 	if cluster {
 		to.slots = make([]string, crc.Slots)
 	}
-	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{to: to, notes: "n"})
+	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{to: to, state: "n"})
 	f.dbs = map[int]bool{0: true, 1: true, 2: true}
 	var text []byte
 	for _, line := range lines {
@@ -31,17 +31,17 @@ func waiting(t *testing.T, scope *Scope, cluster bool, lines ...string) []string
 	for range lines {
 		args, err := in.Next()
 		if err == nil {
-			err = f.take(args, in.Offset())
+			err = f.process(args, in.Offset())
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if f.inTx == (f.place.Offset == int64(len(text))) {
-		t.Errorf("the place is %d", f.place.Offset)
+	if f.inTx == (f.checkpoint.Offset == int64(len(text))) {
+		t.Errorf("the place is %d", f.checkpoint.Offset)
 	}
 	var got []string
-	for slot, l := range f.lanes {
+	for slot, l := range f.queues {
 		for in := aof.NewReader(bytes.NewReader(l.text), 0); ; {
 			args, err := in.Next()
 			if err != nil {
@@ -89,7 +89,7 @@ func TestChanges(t *testing.T) {
 // Keys live longer while they are followed, whatever the unit of the time. A relative one has begun when the source
 // sent it.
 func TestProlong(t *testing.T) {
-	ms, s := grace.Milliseconds(), int64(grace.Seconds())
+	ms, s := ttlExtension.Milliseconds(), int64(ttlExtension.Seconds())
 	for line, want := range map[string]string{
 		"pexpireat k 5":     fmt.Sprint("pexpireat k ", ms+5),
 		"expireat k 5":      fmt.Sprint("expireat k ", s+5),
@@ -102,7 +102,7 @@ func TestProlong(t *testing.T) {
 		"persist k":         "persist k",
 	} {
 		args := bytes.Fields([]byte(line))
-		prolong(string(args[0]), args, 3*time.Second)
+		extendTTL(string(args[0]), args, 3*time.Second)
 		if got := string(bytes.Join(args, []byte(" "))); got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
 		}

@@ -37,15 +37,15 @@ Options:
 
 // Exit codes.
 const (
-	exitError    = 1 // what went wrong was told; the same command goes on
+	exitError    = 1 // the error was printed; running the same command again resumes
 	exitUsage    = 2
-	exitProblems = 3 // some keys are not as in the source; which was told
+	exitProblems = 3 // some keys differ from the source; they were listed
 	exitStopped  = 130
 )
 
-// Main runs the tool with the arguments after its name and returns its exit code.
+// Main runs redis-migrate and returns its exit code. args does not include the program name.
 func Main(args []string, stdout, stderr io.Writer) int {
-	o, err := parse(args, stderr)
+	o, err := parseOptions(args, stderr)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -61,13 +61,13 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	go func() {
 		for s := range signals {
 			if s == os.Interrupt || s == syscall.SIGTERM {
-				// Nothing is to be tidied up: being killed is all right at any moment.
+				// No cleanup is needed, because the tool is safe to kill at any time.
 				fmt.Fprintln(stderr, "\nredis-migrate: stopped. The same command goes on.")
 				os.Exit(exitStopped)
 			}
 			select {
 			case cutover <- struct{}{}:
-			default: // was asked already
+			default: // a cutover is already pending
 			}
 		}
 	}()
@@ -84,9 +84,9 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// parse reads the options.
-func parse(args []string, stderr io.Writer) (*Options, error) {
-	o := &Options{CutoverLag: -1, Patience: time.Minute}
+// parseOptions parses the command line.
+func parseOptions(args []string, stderr io.Writer) (*Options, error) {
+	o := &Options{CutoverLag: -1, RetryTimeout: time.Minute}
 	f := flag.NewFlagSet("redis-migrate", flag.ContinueOnError)
 	f.SetOutput(stderr)
 	f.Usage = func() {
@@ -94,11 +94,17 @@ func parse(args []string, stderr io.Writer) (*Options, error) {
 		f.PrintDefaults()
 	}
 	f.BoolVar(&o.Once, "once", false, "end after the copy, without following changes")
-	f.BoolVar(&o.Scan, "scan", false, "read with SCAN and DUMP, where the source serves no replicas (PSYNC is blocked). It passes over all keys until nobody has written meanwhile: from the cut-over on applications must not write")
-	f.Func("cutover", "cut over as soon as no more than so many `bytes` of changes are missing", func(s string) error { return size(s, &o.CutoverLag) })
-	f.DurationVar(&o.Pause, "pause", 0, "hold back writes at the source (CLIENT PAUSE, Redis 6.2) from the cut-over until this `duration` after the target is complete, e.g. 30s")
+	f.BoolVar(&o.Scan, "scan", false, "read with SCAN and DUMP, where the source serves no replicas (PSYNC is "+
+		"blocked). It passes over all keys until nobody has written meanwhile: from the cut-over on applications "+
+		"must not write")
+	f.Func("cutover", "cut over as soon as no more than so many `bytes` of changes are missing", func(s string) error {
+		return parseSize(s, &o.CutoverLag)
+	})
+	f.DurationVar(&o.Pause, "pause", 0, "hold back writes at the source (CLIENT PAUSE, Redis 6.2) from the "+
+		"cut-over until this `duration` after the target is complete, e.g. 30s")
 	f.BoolVar(&o.Flush, "flush", false, "the target's databases may be emptied, whenever a copy begins")
-	f.BoolVar(&o.Replace, "replace", false, "the target may have keys: those of the same name are replaced, others stay")
+	f.BoolVar(&o.Replace, "replace", false,
+		"the target may have keys: those of the same name are replaced, others stay")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only tell what there is to move, and what the target cannot take")
 	verify := f.Float64("verify", 0, "in the end compare so many `percent` of the keys, 100 for all")
 	compare := f.Float64("compare", 0, "only compare so many `percent` of the keys")
@@ -106,11 +112,15 @@ func parse(args []string, stderr io.Writer) (*Options, error) {
 	f.StringVar(&o.Scope.Match, "match", "", "move only keys that match a `pattern`, as SCAN has it")
 	f.Func("type", "copy only values of `types`: string,list,set,zset,hash,stream. Needs --once", o.Scope.parseKinds)
 	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy no more than so many keys per second")
-	f.Func("max-bytes", "read no more than so many `bytes` per second from the source, e.g. 20mb", func(s string) error { return size(s, &o.BytesPerSecond) })
-	f.StringVar(&o.Spool, "spool", "", "`directory` for what waits for the target: up to the size of the source's snapshot and the changes during the copy (default: that for temporary files)")
-	f.DurationVar(&o.Patience, "patience", o.Patience, "the `duration` for which a server may be away, full or loading before the tool gives up")
+	f.Func("max-bytes", "read no more than so many `bytes` per second from the source, e.g. 20mb",
+		func(s string) error { return parseSize(s, &o.BytesPerSecond) })
+	f.StringVar(&o.Spool, "spool", "", "`directory` for what waits for the target: up to the size of the source's "+
+		"snapshot and the changes during the copy (default: that for temporary files)")
+	f.DurationVar(&o.RetryTimeout, "patience", o.RetryTimeout,
+		"the `duration` for which a server may be away, full or loading before the tool gives up")
 	var encryption tlsconf.Client
-	f.StringVar(&encryption.CACert, "cacert", "", "`file` of the authorities that certificates are verified by (default: the system's)")
+	f.StringVar(&encryption.CACert, "cacert", "",
+		"`file` of the authorities that certificates are verified by (default: the system's)")
 	f.StringVar(&encryption.CACertDir, "cacertdir", "", "`directory` of such files")
 	f.StringVar(&encryption.Cert, "cert", "", "`file` of the certificate to show to servers that want one")
 	f.StringVar(&encryption.Key, "key", "", "`file` of its private key")
@@ -122,10 +132,10 @@ func parse(args []string, stderr io.Writer) (*Options, error) {
 		return nil, errors.New("needs SOURCE and TARGET; --help tells more")
 	}
 	var err error
-	if o.From, err = parseSite(f.Arg(0)); err != nil {
+	if o.From, err = parseEndpoint(f.Arg(0)); err != nil {
 		return nil, fmt.Errorf("the source: %w", err)
 	}
-	if o.To, err = parseSite(f.Arg(1)); err != nil {
+	if o.To, err = parseEndpoint(f.Arg(1)); err != nil {
 		return nil, fmt.Errorf("the target: %w", err)
 	}
 	if o.To.Path != "" {
@@ -154,8 +164,8 @@ func parse(args []string, stderr io.Writer) (*Options, error) {
 	return o, nil
 }
 
-// size reads a number of bytes such as 20mb.
-func size(text string, into *int64) error {
+// parseSize parses a number of bytes, such as 20mb.
+func parseSize(text string, into *int64) error {
 	n, ok := num.ParseMemory([]byte(text))
 	if !ok {
 		return errors.New("not a number of bytes")

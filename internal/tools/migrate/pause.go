@@ -7,25 +7,25 @@ import (
 	"time"
 )
 
-// pause has the source hold back all writes (CLIENT PAUSE) for as long as the end of a migration takes, and then for a
-// while in which applications are to turn to the target. Each request to the source is for that while only, and comes
-// again long before it is over: should the tool be killed, the source goes on by itself.
+// pause blocks writes on the source with CLIENT PAUSE during the cutover, and for a further period in which
+// applications switch to the target. It works like a lease: each CLIENT PAUSE covers one period and is renewed well
+// before it expires, so the source resumes by itself if the tool is killed.
 type pause struct {
 	from   *client
 	length time.Duration
 	report *report
 
-	until   time.Time // the source takes no writes before
+	until   time.Time // the source is paused at least until this time
 	stop    chan struct{}
 	renewal sync.WaitGroup
 }
 
-// pauseSource begins to hold back writes, if that is wanted and was not done already.
+// pauseSource pauses writes on the source, if --pause is set and they are not paused yet.
 func (m *migration) pauseSource() error {
 	if m.Pause == 0 || m.pause != nil {
 		return nil
 	}
-	from, err := newClient(m.From, "", m.Patience, m.report.say)
+	from, err := newClient(m.From, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return err
 	}
@@ -34,22 +34,24 @@ func (m *migration) pauseSource() error {
 		from.close()
 		return err
 	}
-	m.report.say("the source takes no writes")
+	m.report.logf("the source takes no writes")
 	p.renewal.Go(p.renew)
 	m.pause = p
 	return nil
 }
 
-// extend has the source hold back writes for the whole length from now on.
+// extend pauses writes for one full period from now.
 func (p *pause) extend() error {
-	asked := time.Now()
-	if err := p.from.everywhere(0, "CLIENT", "PAUSE", strconv.FormatInt(p.length.Milliseconds(), 10), "WRITE"); err != nil {
+	requested := time.Now()
+	if err := p.from.broadcast(0, "CLIENT", "PAUSE", strconv.FormatInt(p.length.Milliseconds(), 10),
+		"WRITE"); err != nil {
 		return fmt.Errorf("CLIENT PAUSE: %w", err)
 	}
 	if late := time.Since(p.until); !p.until.IsZero() && late > 0 {
-		p.report.problem("the source took writes for %v during the cut-over: compare both sides", late.Round(time.Millisecond))
+		p.report.problem("the source took writes for %v during the cut-over: compare both sides",
+			late.Round(time.Millisecond))
 	}
-	p.until = asked.Add(p.length)
+	p.until = requested.Add(p.length)
 	return nil
 }
 
@@ -62,14 +64,14 @@ func (p *pause) renew() {
 			return
 		case <-tick.C:
 			if err := p.extend(); err != nil {
-				p.report.say("%v", err) // should it be too late the next time, extend tells
+				p.report.logf("%v", err) // if the pause lapses, the next extend reports it
 			}
 		}
 	}
 }
 
-// turnOver leaves applications the whole length to turn to the target, which is complete.
-func (m *migration) turnOver() error {
+// finishPause stops renewing the pause after one last full period, in which applications switch to the target.
+func (m *migration) finishPause() error {
 	p := m.pause
 	if p == nil {
 		return nil
@@ -80,12 +82,12 @@ func (m *migration) turnOver() error {
 	if err := p.extend(); err != nil {
 		return err
 	}
-	m.report.say("the source takes no writes for another %v: applications are to turn to the target now", m.Pause)
+	m.report.logf("the source takes no writes for another %v: applications are to turn to the target now", m.Pause)
 	return nil
 }
 
-// dropPause lets the source go on when the present time is over, because the target is not complete.
-func (m *migration) dropPause() {
+// abortPause stops renewing the pause after a failed cutover. The source resumes when the current period ends.
+func (m *migration) abortPause() {
 	if p := m.pause; p != nil {
 		m.pause = nil
 		p.endRenewal()

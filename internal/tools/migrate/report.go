@@ -11,27 +11,27 @@ import (
 )
 
 const (
-	problemsShown = 20              // one by one; more are only counted
-	tellEvery     = 5 * time.Second // how far the work is, where no bar can be shown
+	problemsShown    = 20              // further problems are only counted
+	progressInterval = 5 * time.Second // interval between progress lines if there is no progress bar
 )
 
-// report counts what happens, and tells it. Any goroutine may use it.
+// report collects statistics and prints progress and problems. It is safe for concurrent use.
 type report struct {
-	keys, bytes atomic.Int64 // copied
-	changes     atomic.Int64 // followed
+	keys, bytes atomic.Int64 // copied so far
+	changes     atomic.Int64 // replayed so far
 
-	mu       sync.Mutex // guards the rest
+	mu       sync.Mutex // guards the fields below
 	out      io.Writer
 	bar      progress.Bar
 	barShown bool
 	problems int
-	remarks  int
-	told     time.Time // when a line last told the progress
-	done     int64     // what it said
+	notices  int
+	lastLine time.Time // time of the last progress line
+	done     int64     // amount done at the last progress line
 }
 
-// say writes a line with the time.
-func (r *report) say(format string, args ...any) {
+// logf prints a line with a timestamp.
+func (r *report) logf(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.line(format, args...)
@@ -41,7 +41,7 @@ func (r *report) line(format string, args ...any) {
 	fmt.Fprintf(r.bar.Wrap(r.out), "%s %s\n", time.Now().Format(time.DateTime), fmt.Sprintf(format, args...))
 }
 
-// problem tells what is not as in the source.
+// problem counts and prints a difference between the target and the source.
 func (r *report) problem(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,24 +54,24 @@ func (r *report) problem(format string, args ...any) {
 	}
 }
 
-// remark tells what is taken care of, as long as there is not too much of it.
-func (r *report) remark(format string, args ...any) {
+// notice prints a condition that the tool handles by itself. Only the first problemsShown notices are printed.
+func (r *report) notice(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.remarks++
-	if r.remarks <= problemsShown {
+	r.notices++
+	if r.notices <= problemsShown {
 		r.line(format, args...)
 	}
 }
 
-func (r *report) troubles() int {
+func (r *report) problemCount() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.problems
 }
 
-// advance shows how much of some work is done: a bar for people, else a line now and then.
-func (r *report) advance(work, unit string, done, total int64) {
+// showProgress shows the progress of a phase, as a bar on a terminal and otherwise as periodic lines.
+func (r *report) showProgress(work, unit string, done, total int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if progress.Visible() {
@@ -87,8 +87,8 @@ func (r *report) advance(work, unit string, done, total int64) {
 	}
 }
 
-// follows shows how much is behind, now and then.
-func (r *report) follows(lag int64) {
+// showLag periodically prints the replay rate and the replication lag.
+func (r *report) showLag(lag int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if rate, ok := r.due(r.changes.Load()); ok {
@@ -96,25 +96,25 @@ func (r *report) follows(lag int64) {
 	}
 }
 
-// due says whether it is time for a line about progress, and how much was done per second since the last.
+// due reports whether a progress line is due, and returns the rate per second since the previous line.
 func (r *report) due(done int64) (rate float64, ok bool) {
-	since := time.Since(r.told)
-	if since < tellEvery {
+	since := time.Since(r.lastLine)
+	if since < progressInterval {
 		return 0, false
 	}
-	if !r.told.IsZero() {
+	if !r.lastLine.IsZero() {
 		rate = float64(done-r.done) / since.Seconds()
 		ok = true
 	}
-	r.told, r.done = time.Now(), done
+	r.lastLine, r.done = time.Now(), done
 	return rate, ok
 }
 
-// next ends a kind of work: the bar goes, and rates begin anew.
-func (r *report) next() {
+// endPhase removes the progress bar and resets the rate measurement.
+func (r *report) endPhase() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bar.End()
 	r.barShown = false
-	r.told = time.Time{}
+	r.lastLine = time.Time{}
 }

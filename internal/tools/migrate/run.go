@@ -12,69 +12,70 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// Options say what to move, and how.
+// Options configures a migration.
 type Options struct {
-	From, To *Site
+	From, To *Endpoint
 	Scope    Scope
 
-	Scan    bool // read with SCAN and DUMP instead of following as a replica
-	Once    bool // end after the copy
+	Scan    bool // read with SCAN and DUMP instead of replication
+	Once    bool // exit after the initial copy
 	Flush   bool // the target may be emptied before a copy
-	Replace bool // the target may have keys already
+	Replace bool // the target may already have keys
 	DryRun  bool
-	Verify  float64 // the part of the keys to compare in the end, 0 to 1
-	Compare bool    // nothing but that
+	Verify  float64 // fraction of the keys to compare at the end, from 0 to 1
+	Compare bool    // only compare; do not migrate
 
-	CutoverLag int64         // cut over as soon as no more bytes are missing; -1: when asked to
-	Pause      time.Duration // for how long the source's clients may not write from the cut-over on
+	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for Cutover
+	Pause      time.Duration // how long writes on the source stay paused after the cutover
 
-	KeysPerSecond, BytesPerSecond int64         // 0: no limit
-	Spool                         string        // the directory for what waits; "": the system's for temporary files
-	Patience                      time.Duration // for how long a server may be away
+	KeysPerSecond, BytesPerSecond int64         // 0 means no limit
+	Spool                         string        // directory for the spool; "" for the system's temporary directory
+	RetryTimeout                  time.Duration // how long to wait for an unavailable server
 
-	Cutover <-chan struct{} // a value asks to cut over
-	Out     io.Writer       // for what is to be told
+	Cutover <-chan struct{} // a value on this channel requests the cutover
+	Out     io.Writer       // receives progress and problem reports
 }
 
 const copyWorkers = 3
 
-// migration is a run of the tool.
+// migration is the state of one run of the tool.
 type migration struct {
 	*Options
 	report  *report
-	from    *client // nil: files
+	from    *client // nil if the source is a file
 	owner   string
 	streams []*stream
-	keys    int64  // that the source had at the beginning
-	empty   bool   // the target had none
-	pause   *pause // nil: the source takes writes
+	keys    int64  // number of keys in the source at the start
+	empty   bool   // the target was empty at the start
+	pause   *pause // nil unless the source is paused
 }
 
-// stream is what moves the data of one master.
+// stream migrates the data of one source master.
 type stream struct {
 	shard
-	notes  notes
-	to     *client // of the follower
-	link   *link
-	place  place
-	copied chan struct{} // closed when changes are followed
+	state      stateKeys
+	to         *client // the follower's client
+	link       *replLink
+	checkpoint checkpoint
+	copied     chan struct{} // closed when the initial copy is complete
 }
 
-// ErrProblems says that the target is not, or would not be, as the source. Each problem was told.
+// ErrProblems means that the target differs from the source or, in a dry run, would differ. Each problem has been
+// reported.
 var ErrProblems = errors.New("not all is as in the source")
 
-// Run moves the data.
+// Run performs the migration that o describes.
 func Run(o *Options) error {
 	m := &migration{Options: o, report: &report{out: o.Out}, owner: newToken()}
 	if o.From.Path != "" {
-		return m.result(m.files())
+		return m.result(m.migrateFiles())
 	}
 	var err error
-	if m.from, err = newClient(o.From, "", o.Patience, m.report.say); err != nil {
+	if m.from, err = newClient(o.From, "", o.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("the source: %w", err)
 	}
 	defer m.from.close()
-	if err := m.count(); err != nil {
+	if err := m.countKeys(); err != nil {
 		return err
 	}
 	switch {
@@ -88,31 +89,31 @@ func Run(o *Options) error {
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
 		err := m.follow()
-		if time.Since(began) > o.Patience {
-			attempt = 1 // it had been going well
+		if time.Since(began) > o.RetryTimeout {
+			attempt = 1 // reset the count after a long healthy run
 		}
 		again := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) || errors.Is(err, errHistory) && o.Flush
-		if !again || attempt == attemptsMax {
+		if !again || attempt == maxAttempts {
 			return m.result(err)
 		}
-		m.report.say("%v", err)
+		m.report.logf("%v", err)
 		time.Sleep(time.Second)
 	}
 }
 
-// attemptsMax is how often in a row a migration begins again, or goes on, by itself.
-const attemptsMax = 10
+// maxAttempts limits how many consecutive times a migration restarts or resumes automatically.
+const maxAttempts = 10
 
-// result is ErrProblems if all went well but for some keys.
+// result returns err, or ErrProblems if err is nil and problems were reported.
 func (m *migration) result(err error) error {
-	if n := m.report.troubles(); err == nil && n > 0 {
+	if n := m.report.problemCount(); err == nil && n > 0 {
 		return fmt.Errorf("%w: %d problems, told above", ErrProblems, n)
 	}
 	return err
 }
 
-// count learns how many keys there are to move.
-func (m *migration) count() error {
+// countKeys counts the source's keys in the selected databases.
+func (m *migration) countKeys() error {
 	dbs, err := m.from.databases()
 	if err != nil {
 		return err
@@ -125,23 +126,23 @@ func (m *migration) count() error {
 	return nil
 }
 
-// follow copies what the source has, and then follows its changes.
+// follow copies the source's data and then replays its changes until the cutover.
 func (m *migration) follow() error {
 	shards, err := m.From.shards()
 	if err != nil {
 		return err
 	}
 	m.streams = nil
-	defer m.dropPause()
+	defer m.abortPause()
 	defer func() {
 		for _, s := range m.streams {
 			s.close()
 		}
 	}()
 	for _, sh := range shards {
-		s := &stream{shard: sh, notes: notesOf(sh, m.Scope), copied: make(chan struct{})}
+		s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope), copied: make(chan struct{})}
 		m.streams = append(m.streams, s)
-		if s.to, err = newClient(m.To, string(s.notes), m.Patience, m.report.say); err != nil {
+		if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 			return fmt.Errorf("the target: %w", err)
 		}
 	}
@@ -158,11 +159,11 @@ func (m *migration) follow() error {
 	}
 	done := make(chan struct{})
 	var watching sync.WaitGroup
-	watching.Go(func() { m.watch(done) })
+	watching.Go(func() { m.monitor(done) })
 	for range m.streams {
 		if e := <-ends; e != nil && err == nil {
 			err = e
-			for _, s := range m.streams { // the others are of no use alone
+			for _, s := range m.streams { // one failed stream stops all streams
 				s.link.close()
 			}
 		}
@@ -185,53 +186,55 @@ func (s *stream) close() {
 	}
 }
 
-// resume goes on with an earlier migration, if the target has one that the source can continue.
+// resume continues an earlier migration if the target has a checkpoint that the source can resume from.
 func (m *migration) resume() (ok bool, err error) {
 	ok = true
 	for _, s := range m.streams {
-		v, err := s.to.run(0, s.notes.place(), "GET", s.notes.place())
+		v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 		if err != nil {
 			return false, err
 		}
 		known := false
-		s.place, known = readPlace(v.Str)
-		s.place.Owner = m.owner
+		s.checkpoint, known = parseCheckpoint(v.Str)
+		s.checkpoint.Owner = m.owner
 		if known {
-			if _, err := s.to.run(0, s.notes.place(), "SET", s.notes.place(), s.place.String()); err != nil {
+			if _, err := s.to.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
+				s.checkpoint.String()); err != nil {
 				return false, err
 			}
 		}
-		ok = ok && known && s.place.Copied
+		ok = ok && known && s.checkpoint.Copied
 	}
 	for _, s := range m.streams {
 		if !ok {
 			return false, nil
 		}
 		s.link = m.newLink(s)
-		s.link.id, s.link.received = s.place.ID, s.place.Offset
+		s.link.id, s.link.received = s.checkpoint.ID, s.checkpoint.Offset
 		if ok, err = s.link.open(); err != nil {
 			return false, err
 		}
 	}
 	if ok {
-		m.report.say("goes on with the changes since the last run")
+		m.report.logf("goes on with the changes since the last run")
 	}
 	return ok, nil
 }
 
-func (m *migration) newLink(s *stream) *link {
+func (m *migration) newLink(s *stream) *replLink {
 	if s.link != nil {
 		s.link.close()
 		s.link.spool.close()
 	}
-	return &link{shard: s.shard, spool: newSpool(m.Spool), limit: &limiter{perSecond: m.BytesPerSecond}, patience: m.Patience, say: m.report.say}
+	return &replLink{shard: s.shard, spool: newSpool(m.Spool), limit: &limiter{perSecond: m.BytesPerSecond},
+		retryTimeout: m.RetryTimeout, logf: m.report.logf}
 }
 
-// begin asks the source for a copy, if it is a server, and prepares the target, which is not touched before that is
-// known to work.
+// begin starts a new copy. If live is set, it first requests a snapshot from each source master, so that the target is
+// not modified unless replication works.
 func (m *migration) begin(live bool) error {
 	to := m.streams[0].to
-	full, err := m.check(to)
+	full, err := m.checkTarget(to)
 	if err != nil {
 		return err
 	}
@@ -245,7 +248,7 @@ func (m *migration) begin(live bool) error {
 		}
 	}
 	for _, db := range full {
-		if err := to.everywhere(db, "FLUSHDB"); err != nil {
+		if err := to.broadcast(db, "FLUSHDB"); err != nil {
 			return fmt.Errorf("FLUSHDB: %w", err)
 		}
 	}
@@ -254,8 +257,8 @@ func (m *migration) begin(live bool) error {
 		return err
 	}
 	for _, s := range m.streams {
-		s.place = place{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.empty, Evicted: evicted}
-		if _, err := s.to.run(0, s.notes.place(), "SET", s.notes.place(), s.place.String()); err != nil {
+		s.checkpoint = checkpoint{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.empty, Evicted: evicted}
+		if _, err := s.to.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(), s.checkpoint.String()); err != nil {
 			return err
 		}
 	}
@@ -263,28 +266,29 @@ func (m *migration) begin(live bool) error {
 }
 
 func (m *migration) newFollower(s *stream) *follower {
-	return &follower{to: s.to, shard: s.shard, scope: &m.Scope, notes: s.notes, report: m.report, link: s.link,
-		place: s.place, db: s.place.DB, saved: s.place.Offset, lanes: map[int]*lane{}, dbs: map[int]bool{}, stamps: map[string]string{}, stale: map[string]bool{}}
+	return &follower{to: s.to, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
+		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, queues: map[int]*slotQueue{},
+		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}}
 }
 
-// run moves the data of one master, to the end of its link.
+// run migrates the data of one master until its link is closed.
 func (m *migration) run(s *stream) error {
 	var changes io.Reader = s.link.spool
-	if !s.place.Copied {
+	if !s.checkpoint.Copied {
 		in := rdb.NewReader(s.link.spool, rdb.ReadOptions{})
 		if err := m.copy(s, in); err != nil {
 			return err
 		}
-		if err := s.stillThere(); err != nil {
+		if err := s.verifyCopy(); err != nil {
 			return err
 		}
-		s.place.Copied, s.place.Held = true, !m.Once
-		s.place.ID, s.place.Offset = s.link.position()
+		s.checkpoint.Copied, s.checkpoint.TTLExtended = true, !m.Once
+		s.checkpoint.ID, s.checkpoint.Offset = s.link.position()
 		changes = in.Rest()
 	}
 	f := m.newFollower(s)
-	s.to.owned = f.owned
-	if err := f.savePlace(); err != nil {
+	s.to.verify = f.verifyTarget
+	if err := f.saveCheckpoint(); err != nil {
 		return err
 	}
 	close(s.copied)
@@ -292,48 +296,49 @@ func (m *migration) run(s *stream) error {
 		s.link.close()
 		return nil
 	}
-	if err := f.recall(); err != nil {
+	if err := f.loadState(); err != nil {
 		return err
 	}
 	s.link.spool.idle = f.flush
-	err := f.run(aof.NewReader(changes, s.place.Offset))
+	err := f.run(aof.NewReader(changes, s.checkpoint.Offset))
 	if err == io.EOF {
 		return nil
 	}
 	return err
 }
 
-// stillThere makes sure that the target still has what was copied, and that no other process copies to it.
-func (s *stream) stillThere() error {
-	v, err := s.to.run(0, s.notes.place(), "GET", s.notes.place())
+// verifyCopy checks that the target has not lost the copied data and that no other process has taken over.
+func (s *stream) verifyCopy() error {
+	v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 	if err != nil {
 		return err
 	}
-	switch p, ok := readPlace(v.Str); {
+	switch p, ok := parseCheckpoint(v.Str); {
 	case !ok:
-		return cmp.Or(s.complete(), errRestarted)
-	case p.Owner != s.place.Owner:
-		return errTaken
+		return cmp.Or(s.checkEvictions(), errRestarted)
+	case p.Owner != s.checkpoint.Owner:
+		return errTakenOver
 	}
 	return nil
 }
 
 // copy copies a snapshot.
 func (m *migration) copy(s *stream, in *rdb.Reader) error {
-	c, err := m.newCopier(s.notes, !m.Once)
+	c, err := m.newCopier(s.state, !m.Once)
 	if err != nil {
 		return err
 	}
 	defer c.close()
-	err = c.snapshot(in)
-	return errors.Join(err, c.end())
+	err = c.copySnapshot(in)
+	return errors.Join(err, c.finish())
 }
 
 // newCopier starts a copier to the target.
-func (m *migration) newCopier(n notes, hold bool) (*copier, error) {
-	c := &copier{notes: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond}, read: &limiter{perSecond: m.BytesPerSecond}, hold: hold}
+func (m *migration) newCopier(n stateKeys, extendTTLs bool) (*copier, error) {
+	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
+		read: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs}
 	for i := range 1 + copyWorkers {
-		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.Patience, m.report.say)
+		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {
 			c.close()
 			return nil, fmt.Errorf("the target: %w", err)

@@ -7,61 +7,61 @@ import (
 	"time"
 )
 
-// scan copies with SCAN and DUMP, for sources that serve no replicas. The source does not tell which keys have changed,
-// but whether any has. So it passes over all keys until nothing was written during a whole pass: then the target is as
-// the source.
+// scan migrates with SCAN and DUMP, for sources that do not allow replication. INFO shows whether any key has changed,
+// but not which. scan therefore repeats full passes until one completes without writes on the source; the target is
+// then identical.
 func (m *migration) scan() error {
-	sh := shard{site: m.From}
-	s := &stream{shard: sh, notes: notesOf(sh, m.Scope)}
+	sh := shard{endpoint: m.From}
+	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}
 	var err error
-	if s.to, err = newClient(m.To, string(s.notes), m.Patience, m.report.say); err != nil {
+	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("the target: %w", err)
 	}
 	defer s.close()
-	defer m.dropPause()
-	v, err := s.to.run(0, s.notes.place(), "GET", s.notes.place())
+	defer m.abortPause()
+	v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 	if err != nil {
 		return err
 	}
-	if p, known := readPlace(v.Str); known && p.Empty {
-		s.place, m.empty = p, true // a pass corrects what an earlier run has left
+	if p, known := parseCheckpoint(v.Str); known && p.Empty {
+		s.checkpoint, m.empty = p, true // the next pass corrects what the earlier run left behind
 	} else if err := m.begin(false); err != nil {
 		return err
 	}
-	has := "" // the state of the source when the last pass began
-	for asked := m.Once; ; {
-		now, err := m.state()
+	lastFingerprint := "" // the source's fingerprint at the start of the last pass
+	for requested := m.Once; ; {
+		now, err := m.sourceFingerprint()
 		if err != nil {
 			return err
 		}
-		written := has != "" && now != has
+		written := lastFingerprint != "" && now != lastFingerprint
 		switch {
 		case written && m.Once:
 			m.report.problem("applications have written during the copy: what they have changed may be missing")
 			return m.finish()
-		case now == has && asked:
+		case now == lastFingerprint && requested:
 			return m.finish()
-		case written && asked:
-			m.report.say("the source was written to: another pass. The last is the one during which nobody writes")
+		case written && requested:
+			m.report.logf("the source was written to: another pass. The last is the one during which nobody writes")
 		}
-		if now != has {
-			if err := m.pass(s); err != nil {
+		if now != lastFingerprint {
+			if err := m.scanPass(s); err != nil {
 				return err
 			}
-			has = now
+			lastFingerprint = now
 		}
-		if !asked {
-			if asked, err = m.awaitCutover(); err != nil {
+		if !requested {
+			if requested, err = m.awaitCutover(); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// awaitCutover waits a moment before the next pass. It says whether it is time to cut over, and then holds back writes
-// if it is to.
-func (m *migration) awaitCutover() (asked bool, err error) {
+// awaitCutover waits briefly before the next pass and reports whether it is time to cut over. If so, it also pauses the
+// source, if --pause is set.
+func (m *migration) awaitCutover() (requested bool, err error) {
 	select {
 	case <-m.Cutover:
 	case <-time.After(time.Second):
@@ -72,8 +72,8 @@ func (m *migration) awaitCutover() (asked bool, err error) {
 	return true, m.pauseSource()
 }
 
-// state is a text that is another one after each change of the source's data, expired and evicted keys aside.
-func (m *migration) state() (string, error) {
+// sourceFingerprint returns a string that changes with every write to the source, except for expiration and eviction.
+func (m *migration) sourceFingerprint() (string, error) {
 	var all strings.Builder
 	for _, host := range m.from.masters() {
 		info, err := m.from.info(host)
@@ -82,17 +82,18 @@ func (m *migration) state() (string, error) {
 		}
 		changes, known := info["rdb_changes_since_last_save"]
 		if !known {
-			return "", errors.New("the source does not tell whether it is written to: INFO has no rdb_changes_since_last_save")
+			return "", errors.New("the source does not tell whether it is written to: INFO has no " +
+				"rdb_changes_since_last_save")
 		}
 		fmt.Fprintln(&all, host, info["run_id"], changes, info["rdb_last_save_time"], info["rdb_saves"])
 	}
 	return all.String(), nil
 }
 
-// pass copies all keys, and removes from the target what the source no longer has.
-func (m *migration) pass(s *stream) error {
+// scanPass copies all keys and deletes from the target those that the source no longer has.
+func (m *migration) scanPass(s *stream) error {
 	began, before := time.Now(), m.report.keys.Load()
-	c, err := m.newCopier(s.notes, false)
+	c, err := m.newCopier(s.state, false)
 	if err != nil {
 		return err
 	}
@@ -103,23 +104,24 @@ func (m *migration) pass(s *stream) error {
 			continue
 		}
 		err = errors.Join(err, m.from.scan(db, m.Scope.Match, func(keys []string) error {
-			m.report.advance("copies", "keys", m.report.keys.Load()-before, m.keys)
-			return c.keys(m.from, db, keys)
+			m.report.showProgress("copies", "keys", m.report.keys.Load()-before, m.keys)
+			return c.copyKeys(m.from, db, keys)
 		}))
 	}
-	err = errors.Join(err, m.libraries(c), c.end())
+	err = errors.Join(err, m.copyLibraries(c), c.finish())
 	if err == nil && m.empty {
 		err = m.prune(s.to)
 	}
-	m.report.next()
+	m.report.endPhase()
 	if err == nil {
-		m.report.say("a pass over %d keys took %v", m.report.keys.Load()-before, time.Since(began).Round(time.Millisecond))
+		m.report.logf("a pass over %d keys took %v", m.report.keys.Load()-before,
+			time.Since(began).Round(time.Millisecond))
 	}
 	return err
 }
 
-// libraries copies the source's libraries of functions.
-func (m *migration) libraries(c *copier) error {
+// copyLibraries copies the source's function libraries.
+func (m *migration) copyLibraries(c *copier) error {
 	v, err := m.from.run(0, "", "FUNCTION", "LIST", "WITHCODE")
 	var refused replyError
 	switch {
@@ -134,7 +136,7 @@ func (m *migration) libraries(c *copier) error {
 	for _, library := range v.Elems {
 		for i := 0; i+1 < len(library.Elems); i += 2 {
 			if library.Elems[i].Str == "library_code" {
-				err = errors.Join(err, c.library(library.Elems[i+1].Str))
+				err = errors.Join(err, c.copyLibrary(library.Elems[i+1].Str))
 			}
 		}
 	}
@@ -146,8 +148,8 @@ func (m *migration) prune(to *client) error {
 	return m.eachMissing(to, func(db, _ int, keys []string) error { return to.remove(db, keys) })
 }
 
-// eachMissing calls do with the keys of the target that the source does not have, some at a time: they are in database
-// db, and would be in the source's database from.
+// eachMissing calls do with batches of keys that exist only in the target. db is the target database, and from is the
+// corresponding source database.
 func (m *migration) eachMissing(to *client, do func(db, from int, keys []string) error) error {
 	dbs, err := to.databases()
 	for db := range dbs {
@@ -166,21 +168,21 @@ func (m *migration) eachMissing(to *client, do func(db, from int, keys []string)
 	return err
 }
 
-// missing returns the keys that a database of the source does not have.
+// missing returns those of keys that do not exist in source database db.
 func (m *migration) missing(db int, keys []string) (missing []string, err error) {
 	var names []string
-	var units []*unit
+	var reqs []*request
 	for _, key := range keys {
-		if m.Scope.wants([]byte(key)) {
+		if m.Scope.includes([]byte(key)) {
 			names = append(names, key)
-			units = append(units, m.from.command(key, "EXISTS", key))
+			reqs = append(reqs, m.from.command(key, "EXISTS", key))
 		}
 	}
-	if len(units) == 0 {
+	if len(reqs) == 0 {
 		return nil, nil
 	}
-	err = m.from.do(db, units...)
-	for i, u := range units {
+	err = m.from.do(db, reqs...)
+	for i, u := range reqs {
 		if err == nil && u.replies[0].Int == 0 && !u.replies[0].IsError() {
 			missing = append(missing, names[i])
 		}

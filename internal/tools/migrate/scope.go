@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// Scope is what is to be moved. Its zero value is everything.
+// Scope selects the data to migrate. The zero value selects everything.
 type Scope struct {
-	DBs   map[int]int       // databases of the source, and what they are in the target; nil: all, the same
-	Match string            // a pattern of keys; "": all
-	Kinds map[rdb.Kind]bool // types of values; nil: all
+	DBs   map[int]int       // maps source databases to target databases; nil for all, with unchanged numbers
+	Match string            // glob pattern for keys; "" for all
+	Kinds map[rdb.Kind]bool // value types; nil for all
 }
 
-// db returns the target's number of a database of the source.
+// db returns the target database for a source database, and whether it is in scope.
 func (s *Scope) db(from int) (db int, wanted bool) {
 	if s.DBs == nil {
 		return from, true
@@ -25,7 +25,7 @@ func (s *Scope) db(from int) (db int, wanted bool) {
 	return db, wanted
 }
 
-// source returns the source's number of a database of the target.
+// source returns the source database for a target database, and whether it is in scope.
 func (s *Scope) source(db int) (from int, wanted bool) {
 	if s.DBs == nil {
 		return db, true
@@ -38,18 +38,18 @@ func (s *Scope) source(db int) (from int, wanted bool) {
 	return 0, false
 }
 
-// wants says whether a key is to be moved. What migrations note is not.
-func (s *Scope) wants(key []byte) bool {
-	return (s.Match == "" || glob.Match([]byte(s.Match), key, false)) && !bytes.HasPrefix(key, []byte(notesPrefix))
+// includes reports whether a key is in scope. The state keys of migrations never are.
+func (s *Scope) includes(key []byte) bool {
+	return (s.Match == "" || glob.Match([]byte(s.Match), key, false)) && !bytes.HasPrefix(key, []byte(stateKeyPrefix))
 }
 
-// mark tells scopes apart in names. That of everything is "".
-func (s *Scope) mark() string {
+// suffix returns a hash that identifies the scope in key names, or "" if the scope is everything.
+func (s *Scope) suffix() string {
 	if s.DBs == nil && s.Match == "" && s.Kinds == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%v %v %q", s.DBs, s.Kinds, s.Match) // maps come in order
+	text := fmt.Sprintf("%v %v %q", s.DBs, s.Kinds, s.Match) // fmt prints maps in key order
 	return fmt.Sprintf(":%016x", crc.CRC64(0, []byte(text)))
 }
 
-func (s *Scope) wantsKind(k rdb.Kind) bool { return s.Kinds == nil || s.Kinds[k] }
+func (s *Scope) includesKind(k rdb.Kind) bool { return s.Kinds == nil || s.Kinds[k] }

@@ -4,5 +4,5 @@ package migrate
 
 import "os"
 
-// cutoverSignals is empty where there are no such signals: --cutover does it.
+// cutoverSignals is empty on systems without SIGUSR1, where only --cutover triggers the cutover.
 var cutoverSignals []os.Signal

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// cutoverSignals ask to cut over.
+// cutoverSignals lists the signals that request the cutover.
 var cutoverSignals = []os.Signal{syscall.SIGUSR1}

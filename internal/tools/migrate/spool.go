@@ -8,33 +8,33 @@ import (
 	"sync"
 )
 
-// spool is a pipe that holds any amount of bytes, in files, which are gone when they have been read. So a source is
-// never held up by a slow target: a master drops a replica that lets more than client-output-buffer-limit wait, and
-// until a snapshot is fetched it keeps a process for it. One goroutine writes, one reads.
+// spool is an unbounded FIFO buffer on disk, stored in segment files that are deleted once they have been read. It
+// decouples the source from a slow target. Without it, the master would drop the link at client-output-buffer-limit,
+// and would keep its snapshot process alive longer. It supports one writer and one reader goroutine.
 type spool struct {
-	dir     string
-	segment int64        // the size of the files
-	idle    func() error // if set, the reader calls it before it waits
+	dir         string
+	segmentSize int64        // size of each file, in bytes
+	idle        func() error // optional; Read calls it before blocking
 
 	mu       sync.Mutex
 	more     sync.Cond
-	segments []*os.File // the first has what is read next
+	segments []*os.File // oldest first
 	written  int64
 	read     int64
-	err      error // what comes after the last byte
+	err      error // returned by Read after the last byte
 	closed   bool
 }
 
-// errSpool says that what waits cannot be kept.
+// errSpool means that writing to the spool failed.
 var errSpool = errors.New("what waits for the target needs room on a disk (--spool)")
 
 func newSpool(dir string) *spool {
-	s := &spool{dir: dir, segment: 64 << 20}
+	s := &spool{dir: dir, segmentSize: 64 << 20}
 	s.more.L = &s.mu
 	return s
 }
 
-// Write adds bytes.
+// Write appends p to the spool.
 func (s *spool) Write(p []byte) (n int, err error) {
 	for len(p) > 0 {
 		s.mu.Lock()
@@ -42,7 +42,7 @@ func (s *spool) Write(p []byte) (n int, err error) {
 			s.mu.Unlock()
 			return n, io.ErrClosedPipe
 		}
-		at, room := s.written%s.segment, s.segment-s.written%s.segment
+		at, free := s.written%s.segmentSize, s.segmentSize-s.written%s.segmentSize
 		if at == 0 {
 			if err = s.grow(); err != nil {
 				s.mu.Unlock()
@@ -51,7 +51,7 @@ func (s *spool) Write(p []byte) (n int, err error) {
 		}
 		f := s.segments[len(s.segments)-1]
 		s.mu.Unlock()
-		part, err := f.WriteAt(p[:min(int64(len(p)), room)], at)
+		part, err := f.WriteAt(p[:min(int64(len(p)), free)], at)
 		n += part
 		if err != nil {
 			return n, fmt.Errorf("%w: %w", errSpool, err)
@@ -70,20 +70,20 @@ func (s *spool) grow() error {
 	if err != nil {
 		return err
 	}
-	os.Remove(f.Name()) // where an open file can be removed, a killed process leaves nothing behind
+	os.Remove(f.Name()) // where open files can be unlinked, a killed process leaves no files behind
 	s.segments = append(s.segments, f)
 	return nil
 }
 
-// drop removes the first segment, which was read.
+// drop closes and deletes the oldest segment.
 func (s *spool) drop() {
 	f := s.segments[0]
 	s.segments = s.segments[1:]
 	f.Close()
-	os.Remove(f.Name()) // fails where it was removed while it was open
+	os.Remove(f.Name()) // fails harmlessly if grow has already unlinked the file
 }
 
-// Read returns what was written. It waits for bytes while there are none.
+// Read reads the next bytes, blocking while the spool is empty.
 func (s *spool) Read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,14 +101,14 @@ func (s *spool) Read(p []byte) (int, error) {
 	if s.read == s.written {
 		return 0, s.err
 	}
-	at := s.read % s.segment
-	most := min(int64(len(p)), s.written-s.read, s.segment-at)
+	at := s.read % s.segmentSize
+	size := min(int64(len(p)), s.written-s.read, s.segmentSize-at)
 	f := s.segments[0]
 	s.mu.Unlock()
-	n, err := f.ReadAt(p[:most], at)
+	n, err := f.ReadAt(p[:size], at)
 	s.mu.Lock()
 	s.read += int64(n)
-	if n > 0 && s.read%s.segment == 0 {
+	if n > 0 && s.read%s.segmentSize == 0 {
 		s.drop()
 	}
 	if errors.Is(err, io.EOF) && n > 0 {
@@ -117,7 +117,7 @@ func (s *spool) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// end has the reader get an error after all that was written.
+// end makes Read return err after all written bytes have been read.
 func (s *spool) end(err error) {
 	s.mu.Lock()
 	if s.err == nil {
@@ -127,7 +127,7 @@ func (s *spool) end(err error) {
 	s.more.Signal()
 }
 
-// close removes the files. The reader has ended; further writes return an error.
+// close deletes the files. The reader must have finished. Later writes return an error.
 func (s *spool) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // What is written comes out, through more segments than one, and nothing is left of it.
 func TestSpool(t *testing.T) {
 	s := newSpool(t.TempDir())
-	s.segment = 1000
+	s.segmentSize = 1000
 	var want []byte
 	for i := range 50000 {
 		want = append(want, byte(i*i))

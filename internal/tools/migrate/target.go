@@ -10,40 +10,41 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// check makes sure that a copy can begin: the target has the databases, and no keys in them but with the user's
-// consent. It returns the databases that are to be emptied.
-func (m *migration) check(to *client) (full []int, err error) {
-	if err := m.fits(to); err != nil {
+// checkTarget verifies that a copy can start: the target has the required databases, and they are empty unless --flush
+// or --replace is set. It returns the databases to flush.
+func (m *migration) checkTarget(to *client) (full []int, err error) {
+	if err := m.checkDatabases(to); err != nil {
 		return nil, err
 	}
-	taken, err := m.taken(to)
+	taken, err := m.nonEmptyDBs(to)
 	if err != nil {
 		return nil, err
 	}
-	// An earlier copy was interrupted, or was followed up to a point from which the source can't continue.
-	half, lost := false, false
+	// Check whether an earlier copy was interrupted, or reached an offset from which the source can no longer resume.
+	interrupted, lost := false, false
 	for _, s := range m.streams {
-		half = half || s.place.Copy != "" && !s.place.Copied && s.place.Empty
-		lost = lost || s.place.Copied
+		interrupted = interrupted || s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty
+		lost = lost || s.checkpoint.Copied
 	}
-	m.empty = len(taken) == 0 || half || m.Flush
+	m.empty = len(taken) == 0 || interrupted || m.Flush
 	switch {
 	case len(taken) == 0 || m.Replace && !m.Flush:
 		return nil, nil
-	case half && !lost:
-		m.report.say("an earlier copy was interrupted: the target is emptied, and the copy begins again")
+	case interrupted && !lost:
+		m.report.logf("an earlier copy was interrupted: the target is emptied, and the copy begins again")
 	case m.Flush:
-		m.report.say("the target is emptied")
+		m.report.logf("the target is emptied")
 	case lost:
 		return nil, errHistory
 	default:
-		return nil, fmt.Errorf("the target has keys in database %d: --flush removes them, --replace keeps those that the source does not have", taken[0])
+		return nil, fmt.Errorf("the target has keys in database %d: --flush removes them, --replace keeps those "+
+			"that the source does not have", taken[0])
 	}
 	return taken, nil
 }
 
-// fits makes sure that the target has the databases that the source uses.
-func (m *migration) fits(to *client) error {
+// checkDatabases verifies that the target has the databases that the source uses.
+func (m *migration) checkDatabases(to *client) error {
 	if m.from == nil {
 		return nil
 	}
@@ -54,21 +55,22 @@ func (m *migration) fits(to *client) error {
 			continue
 		}
 		if _, err := to.run(db, "", "PING"); err != nil {
-			return fmt.Errorf("database %d of the source has no place in the target: %w. Choose others with --db", from, err)
+			return fmt.Errorf("database %d of the source has no place in the target: %w. Choose others with --db", from,
+				err)
 		}
 	}
 	return err
 }
 
-// taken returns the databases of the target that are to get keys and have some, beside what migrations note.
-func (m *migration) taken(to *client) (taken []int, err error) {
+// nonEmptyDBs returns the target databases in scope that contain keys other than state keys.
+func (m *migration) nonEmptyDBs(to *client) (taken []int, err error) {
 	dbs, err := to.databases()
 	for db := range dbs {
 		if _, ok := m.Scope.source(db); !ok {
 			continue
 		}
 		err := to.scan(db, "", func(keys []string) error {
-			if slices.ContainsFunc(keys, func(key string) bool { return !strings.HasPrefix(key, notesPrefix) }) {
+			if slices.ContainsFunc(keys, func(key string) bool { return !strings.HasPrefix(key, stateKeyPrefix) }) {
 				return errFound
 			}
 			return nil
@@ -83,28 +85,29 @@ func (m *migration) taken(to *client) (taken []int, err error) {
 	return taken, err
 }
 
-// errFound ends a search.
+// errFound stops a scan early.
 var errFound = errors.New("found")
 
-// finish completes the target after the last change, so that applications can use it, gives keys their right times,
-// compares, and removes the notes.
+// finish runs after the last change. It copies the dirty keys again, after which applications can use the target. It
+// then restores the TTLs, compares the keys if requested, and deletes the state keys.
 func (m *migration) finish() error {
 	held := false
 	for _, s := range m.streams {
-		held = held || s.place.Held
-		if err := m.copyAgain(s); err != nil {
+		held = held || s.checkpoint.TTLExtended
+		if err := m.recopyDirty(s); err != nil {
 			return err
 		}
 	}
 	var lost errEvicted
-	if err := m.streams[0].complete(); errors.As(err, &lost) {
+	if err := m.streams[0].checkEvictions(); errors.As(err, &lost) {
 		m.report.problem("%v", lost)
 	} else if err != nil {
 		return err
 	}
-	m.report.say("the target is complete: %d keys copied, %d changes followed", m.report.keys.Load(), m.report.changes.Load())
+	m.report.logf("the target is complete: %d keys copied, %d changes followed", m.report.keys.Load(),
+		m.report.changes.Load())
 	if held {
-		if err := m.settle(m.streams[0].to); err != nil {
+		if err := m.restoreTTLs(m.streams[0].to); err != nil {
 			return err
 		}
 	}
@@ -114,48 +117,48 @@ func (m *migration) finish() error {
 		}
 	}
 	for _, s := range m.streams {
-		if err := s.to.forgetNotes(s.notes); err != nil {
+		if err := s.to.deleteState(s.state); err != nil {
 			return err
 		}
 	}
-	return m.turnOver()
+	return m.finishPause()
 }
 
-// errEvicted is how many keys the target has removed to stay below its maxmemory.
+// errEvicted is the number of keys that the target has evicted to stay below maxmemory.
 type errEvicted int64
 
 func (e errEvicted) Error() string {
 	return fmt.Sprintf("the target has evicted %d keys to stay below its maxmemory: they are missing", int64(e))
 }
 
-// complete returns errEvicted if the target has evicted keys since the copy began.
-func (s *stream) complete() error {
+// checkEvictions returns errEvicted if the target has evicted keys since the copy began.
+func (s *stream) checkEvictions() error {
 	evicted, err := s.to.evicted()
-	if n := evicted - s.place.Evicted; err == nil && n > 0 {
+	if n := evicted - s.checkpoint.Evicted; err == nil && n > 0 {
 		return errEvicted(n)
 	}
 	return err
 }
 
-// evicted is how many keys the servers have removed to stay below maxmemory, since they were started.
+// evicted returns the sum of evicted_keys over all masters.
 func (c *client) evicted() (n int64, err error) {
 	for _, host := range c.masters() {
 		info, err := c.info(host, "stats")
 		if err != nil {
 			return 0, err
 		}
-		keys, _ := strconv.ParseInt(info["evicted_keys"], 10, 64) // no such field: 0
+		keys, _ := strconv.ParseInt(info["evicted_keys"], 10, 64) // 0 if the field is missing
 		n += keys
 	}
 	return n, nil
 }
 
-// settle gives the keys of all databases the times that they should have.
-func (m *migration) settle(to *client) error {
+// restoreTTLs removes ttlExtension from the keys of all databases in scope.
+func (m *migration) restoreTTLs(to *client) error {
 	dbs, err := to.databases()
 	for db, has := range dbs {
 		if _, ok := m.Scope.source(db); ok && has.expires > 0 {
-			if err := to.settle(db); err != nil {
+			if err := to.restoreTTLs(db); err != nil {
 				return err
 			}
 		}
@@ -163,21 +166,21 @@ func (m *migration) settle(to *client) error {
 	return err
 }
 
-// again returns the notes about keys to be copied again.
-func (c *client) again(n notes) (all []string, err error) {
+// dirtyKeys returns the members of all dirty sets.
+func (c *client) dirtyKeys(n stateKeys) (all []string, err error) {
 	slots := 1
-	if c.cluster() {
+	if c.isCluster() {
 		slots = crc.Slots
 	}
-	units := make([]*unit, slots)
-	for slot := range units {
-		name := n.again(slot, c.cluster())
-		units[slot] = c.command(name, "SMEMBERS", name)
+	reqs := make([]*request, slots)
+	for slot := range reqs {
+		name := n.dirtySet(slot, c.isCluster())
+		reqs[slot] = c.command(name, "SMEMBERS", name)
 	}
-	if err := c.do(0, units...); err != nil {
+	if err := c.do(0, reqs...); err != nil {
 		return nil, err
 	}
-	for _, u := range units {
+	for _, u := range reqs {
 		for _, e := range u.replies[0].Elems {
 			all = append(all, e.Str)
 		}
@@ -185,51 +188,53 @@ func (c *client) again(n notes) (all []string, err error) {
 	return all, nil
 }
 
-// copyAgain copies the keys that could not be followed.
-func (m *migration) copyAgain(s *stream) error {
-	all, err := s.to.again(s.notes)
+// recopyDirty copies the dirty keys from the source again.
+func (m *migration) recopyDirty(s *stream) error {
+	all, err := s.to.dirtyKeys(s.state)
 	names := map[int][]string{}
-	for _, note := range all {
-		number, name, _ := strings.Cut(note, " ")
-		db, _ := strconv.Atoi(number) // as againNote wrote it
+	for _, entry := range all {
+		number, name, _ := strings.Cut(entry, " ")
+		db, _ := strconv.Atoi(number) // written by dirtyEntry
 		names[db] = append(names[db], name)
 	}
 	if err != nil {
 		return err
 	}
 	if m.from == nil && len(all) > 0 {
-		m.report.problem("%d keys are wrong: they were changed by commands that cannot be followed, and files have nothing to copy again", len(all))
+		m.report.problem("%d keys are wrong: they were changed by commands that cannot be followed, and files have "+
+			"nothing to copy again", len(all))
 		return nil
 	}
 	if len(names) == 0 {
 		return nil
 	}
-	c, err := m.newCopier(s.notes, false)
+	c, err := m.newCopier(s.state, false)
 	if err != nil {
 		return err
 	}
 	defer c.close()
 	for db, all := range names {
-		m.report.say("%d keys of database %d were changed by commands that cannot be followed: they are copied again", len(all), db)
+		m.report.logf("%d keys of database %d were changed by commands that cannot be followed: they are copied again",
+			len(all), db)
 		for some := range slices.Chunk(all, 100) {
-			err = errors.Join(err, c.keys(m.from, db, some))
+			err = errors.Join(err, c.copyKeys(m.from, db, some))
 		}
 	}
-	return errors.Join(err, c.end())
+	return errors.Join(err, c.finish())
 }
 
-// forgetNotes removes what a migration has noted in the target.
-func (c *client) forgetNotes(n notes) error {
-	if c.cluster() {
+// deleteState deletes the migration's state keys from the target.
+func (c *client) deleteState(n stateKeys) error {
+	if c.isCluster() {
 		names := make([]string, 0, 3*crc.Slots+1)
 		for slot := range crc.Slots {
-			names = append(names, n.slot(slot), n.again(slot, true), n.part(slot, true))
+			names = append(names, n.slot(slot), n.dirtySet(slot, true), n.chunkMarker(slot, true))
 		}
-		return c.remove(0, append(names, n.place()))
+		return c.remove(0, append(names, n.checkpoint()))
 	}
 	dbs, err := c.databases()
 	for db := range dbs { // SWAPDB may have moved them
-		if err := c.remove(db, []string{n.again(0, false), n.part(0, false), n.place()}); err != nil {
+		if err := c.remove(db, []string{n.dirtySet(0, false), n.chunkMarker(0, false), n.checkpoint()}); err != nil {
 			return err
 		}
 	}

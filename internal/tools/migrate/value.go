@@ -11,12 +11,11 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// writer makes the commands that write a key. Strings are SET. Other values are RESTORE with what the source has
-// written, if the target's version knows that encoding, else they are made by ordinary commands. It serves one
-// goroutine.
+// writer generates the commands that recreate a key. Strings use SET. Other types use RESTORE with the source's payload
+// if the target supports that encoding, and ordinary commands otherwise. A writer is not safe for concurrent use.
 type writer struct {
-	target      // where the keys go
-	plain  bool // ordinary commands for all
+	capabilities      // the features that the target supports
+	noRestore    bool // never use RESTORE
 
 	script  commands.Buffer
 	value   commands.Value
@@ -26,25 +25,25 @@ type writer struct {
 	kind    rdb.Kind
 	old     bool // the stream was written by Redis 5 or 6
 	pending map[rdb.StreamID]delivery
-	spill   func() error // if set: takes what is in the script, which has become large
+	spill   func() error // optional; called to send and reset script when it has grown large
 
-	lost // what the target cannot take
+	losses // data that the target cannot represent
 }
 
-// target is what servers can take. In a cluster that is what all of them can.
-type target struct {
-	format  int  // the version of RDB payloads
-	members bool // members of sets can expire
+// capabilities lists the features that a server supports, or that all masters of a cluster support.
+type capabilities struct {
+	format  int  // RDB version
+	members bool // set members can expire
 }
 
-// lost counts what was left out because the target is too old.
-type lost struct {
-	fields   int64 // times at which fields of hashes expire
-	members  int64 // times at which members of sets expire
+// losses counts the data that was dropped because the target does not support it.
+type losses struct {
+	fields   int64 // expiration times of hash fields
+	members  int64 // expiration times of set members
 	released int64 // pending entries without a consumer
 }
 
-func (l *lost) tell(r *report) {
+func (l *losses) reportLosses(r *report) {
 	for _, part := range []struct {
 		count int64
 		text  string
@@ -64,10 +63,10 @@ type delivery struct {
 	count uint64
 }
 
-// spillSize is how much of a large value is gathered before it is sent.
+// spillSize is the chunk size for large values, in bytes.
 const spillSize = 1 << 20
 
-// formatOf is the version of payloads that a server of a version takes, as INFO has it.
+// formatOf returns the RDB version that a server supports, derived from the version in INFO.
 func formatOf(info fields) int {
 	if major, _ := versionOf(info["valkey_version"]); major >= 9 {
 		return rdb.VersionValkey
@@ -100,23 +99,24 @@ func versionOf(text string) (major, minor int) {
 		for end < len(digits) && digits[end] >= '0' && digits[end] <= '9' {
 			end++
 		}
-		parts[i], _ = strconv.Atoi(digits[:end]) // no digits: 0
+		parts[i], _ = strconv.Atoi(digits[:end]) // 0 if there are no digits
 		digits = digits[min(end+1, len(digits)):]
 	}
 	return parts[0], parts[1]
 }
 
-// payloadMin is the version of the oldest payloads that are restored. Before Redis 3.2 not every server can replace a
-// key.
-const payloadMin = 7
+// minRestoreFormat is the oldest RDB version for which RESTORE is used. Before Redis 3.2, not every server supports
+// RESTORE with REPLACE.
+const minRestoreFormat = 7
 
-// restorable says whether the target understands a type in a payload.
+// restorable reports whether the target can RESTORE a payload of type t.
 func (w *writer) restorable(t rdb.Type) bool {
 	expiring := t == rdb.TypeSetTTL || t == rdb.TypeSetPackTTL
-	return !w.plain && w.format >= payloadMin && t.In(w.format) && (w.target.members || !expiring)
+	return !w.noRestore && w.format >= minRestoreFormat && t.In(w.format) && (w.capabilities.members || !expiring)
 }
 
-// record appends the commands for a key to the script. With whole set they may be repeated: they replace what there is.
+// record appends the commands for a key to script. The commands replace any existing value, so they are idempotent as a
+// group.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
 	if r.Type.Kind() == rdb.KindString || !w.restorable(r.Type) {
@@ -128,7 +128,7 @@ func (w *writer) record(r *rdb.Record) error {
 		return nil
 	}
 	payload := append(make([]byte, 0, len(r.Raw)+11), r.Type.Byte())
-	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), payloadMin-1))
+	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), minRestoreFormat-1))
 	switch {
 	case r.Expire < 0:
 		w.script.Add("RESTORE", r.Name, []byte("0"), payload, []byte("REPLACE"))
@@ -141,7 +141,8 @@ func (w *writer) record(r *rdb.Record) error {
 	return nil
 }
 
-// streamed writes a value that is too large to be held, which read decodes. It is passed to spill in parts.
+// streamed encodes a value that is too large to buffer. It decodes the value with read, and calls spill for each chunk
+// of commands.
 func (w *writer) streamed(r *rdb.Record, read func(rdb.Visitor) error, spill func() error) error {
 	w.begin(r)
 	w.clear()
@@ -161,14 +162,14 @@ func (w *writer) begin(r *rdb.Record) {
 	w.value.Begin(&w.script, w.key, w.kind)
 }
 
-// clear removes what the target has under the key, which commands would add to.
+// clear appends a DEL, because the commands that follow would add to an existing value.
 func (w *writer) clear() {
 	if w.kind != rdb.KindString {
 		w.script.Add("DEL", w.key)
 	}
 }
 
-// end writes what waits, and when the key expires.
+// end appends the buffered elements and the key's expiration time.
 func (w *writer) end() {
 	w.value.End()
 	if w.expire >= 0 {
@@ -176,10 +177,10 @@ func (w *writer) end() {
 	}
 }
 
-// visitor is a writer as it gets the parts of a value.
+// visitor adapts writer to rdb.Visitor.
 type visitor writer
 
-func (v *visitor) full() error {
+func (v *visitor) spillIfFull() error {
 	if v.spill == nil || len(v.script.Buf) < spillSize {
 		return nil
 	}
@@ -213,7 +214,7 @@ func (v *visitor) Listpack(pack []byte) error {
 		}
 		v.value.AddElement(first, second)
 	}
-	return v.full()
+	return v.spillIfFull()
 }
 
 // ExpiringPack implements rdb.Visitor.
@@ -233,7 +234,7 @@ func (v *visitor) Elements(int) error { return nil }
 // Element implements rdb.Visitor.
 func (v *visitor) Element(b []byte) error {
 	v.value.AddElement(b)
-	return v.full()
+	return v.spillIfFull()
 }
 
 // ArrayLast implements rdb.Visitor.
@@ -248,31 +249,31 @@ func (v *visitor) ArrayLast(i uint64) error {
 // ArrayValue implements rdb.Visitor.
 func (v *visitor) ArrayValue(i uint64, value []byte) error {
 	v.value.Item(i, value)
-	return v.full()
+	return v.spillIfFull()
 }
 
 // Member implements rdb.Visitor.
 func (v *visitor) Member(member []byte, score float64) error {
 	v.value.Member(member, score)
-	return v.full()
+	return v.spillIfFull()
 }
 
-// Field implements rdb.Visitor. A target that knows elements which expire gets their time as well.
+// Field implements rdb.Visitor. The element's expiration time is kept if the target supports it.
 func (v *visitor) Field(name, value []byte, expireMs int64) error {
 	if v.kind == rdb.KindSet {
-		if expireMs != 0 && !v.target.members {
-			v.lost.members++
+		if expireMs != 0 && !v.capabilities.members {
+			v.losses.members++
 			expireMs = 0
 		}
 		v.value.Element(name, expireMs)
-		return v.full()
+		return v.spillIfFull()
 	}
 	if expireMs != 0 && v.format < rdb.TypeHashTTL.Since() {
 		v.fields++
 		expireMs = 0
 	}
 	v.value.Field(name, value, expireMs)
-	return v.full()
+	return v.spillIfFull()
 }
 
 // Module implements rdb.Visitor.
@@ -281,7 +282,7 @@ func (v *visitor) Module(m *rdb.Module) error {
 	return errModule(name)
 }
 
-// errModule names the module whose value ordinary commands cannot make.
+// errModule is the error for a module value, which ordinary commands cannot recreate. It holds the type's name.
 type errModule string
 
 func (e errModule) Error() string { return "a value of the module " + string(e) }
@@ -289,7 +290,7 @@ func (e errModule) Error() string { return "a value of the module " + string(e) 
 // StreamPack implements rdb.Visitor.
 func (v *visitor) StreamPack(master rdb.StreamID, pack []byte) error {
 	v.value.Entries(master, pack)
-	return v.full()
+	return v.spillIfFull()
 }
 
 // StreamInfo implements rdb.Visitor.
@@ -322,7 +323,7 @@ func (v *visitor) StreamConsumer(c rdb.StreamConsumer) error {
 func (v *visitor) StreamOwned(id rdb.StreamID) error {
 	d := v.pending[id]
 	v.value.Owned(id, d.ms, d.count)
-	return v.full()
+	return v.spillIfFull()
 }
 
 // StreamReleased implements rdb.Visitor.
@@ -331,9 +332,8 @@ func (v *visitor) StreamReleased(id rdb.StreamID) error {
 		v.released++
 	}
 	v.value.Released(id, v.pending[id].count)
-	return v.full()
+	return v.spillIfFull()
 }
 
-// StreamIdempotency implements rdb.Visitor. What a stream remembers of its producers for some seconds only comes along
-// in payloads.
+// StreamIdempotency implements rdb.Visitor. The short-lived idempotency state is preserved only by RESTORE.
 func (v *visitor) StreamIdempotency(rdb.StreamIdempotency) error { return nil }

@@ -99,7 +99,7 @@ func TestOrdinaryCommands(t *testing.T) {
 		{value(rdb.TypeZSet2, func(w *rdb.Writer) { w.Len(1); texts(w, "m"); w.Score(-2) }), 6, "DEL k; ZADD k -2 m"},
 		{value(rdb.TypeStream2, oneEntry), 9, "DEL k; XADD k 5-1 a b; XSETID k 5-1; XGROUP CREATE k g 5-1; XCLAIM k g me 0 5-1 TIME 77 RETRYCOUNT 3 JUSTID FORCE"},
 	} {
-		w := &writer{target: target{format: c.format}}
+		w := &writer{capabilities: capabilities{format: c.format}}
 		if err := w.record(c.r); err != nil {
 			t.Errorf("%s: %v", c.r.Type, err)
 		}
@@ -107,7 +107,7 @@ func TestOrdinaryCommands(t *testing.T) {
 			t.Errorf("%s for format %d:\n%s\nwant\n%s", c.r.Type, c.format, got, c.want)
 		}
 	}
-	w := &writer{target: target{format: 10}}
+	w := &writer{capabilities: capabilities{format: 10}}
 	if err := w.record(hash); err != nil || !strings.HasPrefix(script(t, w), "RESTORE k 0 ") {
 		t.Errorf("%v, %q", err, script(t, w))
 	}
@@ -122,7 +122,7 @@ func TestLargeValue(t *testing.T) {
 			texts(w, fmt.Sprintf("member %040d", i))
 		}
 	})
-	w, parts, count := &writer{target: target{format: 10}}, 0, 0
+	w, parts, count := &writer{capabilities: capabilities{format: 10}}, 0, 0
 	var d rdb.Decoder
 	err := w.streamed(r, func(v rdb.Visitor) error { return d.Record(r, v) }, func() error {
 		parts++

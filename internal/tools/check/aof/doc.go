@@ -1,14 +1,14 @@
-// Package aof is the body of redis-check-aof: it checks the files of an AOF and cuts off what can't be loaded.
+// Package aof implements redis-check-aof, which validates append-only files and truncates a damaged tail.
 //
 //	manifest ------ its base and incr files, in order     (multi part)
-//	file ---------- one old AOF                           (old style)
-//	   RDB preamble | commands and annotations ... | torn tail
-//	                                               ^ ok_up_to, where --fix cuts
+//	file ---------- a single AOF                          (old style)
+//	   RDB preamble | commands and annotations ... | damaged tail
+//	                                               ^ ok_up_to, where --fix truncates
 //
-// What it prints, its prompts and its exit codes are those of redis-check-aof 7.0, since scripts read them. It is
-// stricter than the loader of a server: numbers must end in \r\n and arguments as well, and MULTI and EXEC must
-// match. Only the last file may be cut.
+// The output, prompts and exit codes match redis-check-aof 7.0, because scripts depend on them. The check is stricter
+// than the server's loader: numbers and arguments must end in \r\n, and MULTI and EXEC must be balanced. Only the last
+// file may be truncated.
 //
-// Counterpart: redis 7.0 src/redis-check-aof.c. Where that reads beyond its buffer, or ends for lack of memory
-// because a length is a lie, this program reports what is in the file.
+// Source: Redis 7.0 src/redis-check-aof.c. Where Redis reads past its buffer or runs out of memory because of a corrupt
+// length, this program reports the actual contents of the file.
 package aof

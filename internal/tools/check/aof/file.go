@@ -13,7 +13,7 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// result is how the check of a file ended, if it did not end the program.
+// result is the outcome of a file check that did not abort the program.
 type result int
 
 const (
@@ -23,35 +23,35 @@ const (
 	truncatedToTime
 )
 
-// source is the file being checked.
+// source reads the file being checked and tracks the offset.
 type source struct {
 	in     *bufio.Reader
 	offset int64
-	eof    bool // a read has met the end, as feof tells
+	eof    bool // a read has reached the end of the file, like C's feof
 }
 
-// scan is the check of one file.
+// scan is the state of the check of one file.
 type scan struct {
 	*checker
 	source
-	name  string // as most messages show it
-	path  string // as the other messages show it
-	last  bool   // the only file that may be cut
-	file  *os.File
-	place int64 // offset of what was read last, in messages
-	multi int   // transactions that are open: 0, 1, or -1 after an EXEC too many
-	good  int64 // offset up to which the file is well-formed
+	name       string // the file name used in most messages
+	path       string // the full path, used in the other messages
+	last       bool   // this is the last file, the only one that may be truncated
+	file       *os.File
+	itemOffset int64 // offset of the item being parsed, for error messages
+	multi      int   // MULTI nesting depth: 0, 1, or -1 after an unmatched EXEC
+	good       int64 // offset up to which the file is well-formed
 }
 
 func (c *checker) checkFile(name, path string, last, preamble bool) (result, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
-		return 0, stopf("Cannot open file %s: %s, aborting...\n", path, logfile.Strerror(err))
+		return 0, fatalf("Cannot open file %s: %s, aborting...\n", path, logfile.Strerror(err))
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return 0, stopf("Cannot stat file: %s, aborting...\n", name)
+		return 0, fatalf("Cannot stat file: %s, aborting...\n", name)
 	}
 	if info.Size() == 0 {
 		return empty, nil
@@ -75,26 +75,26 @@ func (c *checker) checkFile(name, path string, last, preamble bool) (result, err
 	return s.conclude(info.Size())
 }
 
-// preamble checks the RDB file that the file begins with and goes behind it.
+// preamble checks the RDB preamble and seeks past it.
 func (s *scan) preamble() error {
 	if s.CheckPreamble == nil {
-		return stopf("AOF %s begins with an RDB file, which this program cannot check\n", s.name)
+		return fatalf("AOF %s begins with an RDB file, which this program cannot check\n", s.name)
 	}
 	end, err := s.CheckPreamble(s.path, s.file, s.out, s.bar.Set)
 	if err != nil {
-		return stop("RDB preamble of AOF file is not sane, aborting.\n")
+		return fatalError("RDB preamble of AOF file is not sane, aborting.\n")
 	}
 	s.printf("RDB preamble is OK, proceeding with AOF tail...\n")
 	if _, err := s.file.Seek(end, io.SeekStart); err != nil {
-		return stopf("Failed to fseek in AOF %s: %s", s.name, logfile.Strerror(err))
+		return fatalf("Failed to fseek in AOF %s: %s", s.name, logfile.Strerror(err))
 	}
 	s.offset = end
 	return nil
 }
 
-// records reads commands and annotations until the end of the file or something bad, which good and failure tell.
-// cut tells that the file was cut at a timestamp.
-func (s *scan) records() (cut bool, err error) {
+// records reads commands and annotations until the end of the file or the first error, which it records in s.good and
+// s.failure. truncated reports whether the file was truncated at a timestamp.
+func (s *scan) records() (truncated bool, err error) {
 	for {
 		if s.multi == 0 {
 			s.good = s.offset
@@ -106,12 +106,12 @@ func (s *scan) records() (cut bool, err error) {
 			return false, nil
 		}
 		if err != nil {
-			return false, stopf("Failed to read from AOF %s, aborting...\n", s.name)
+			return false, fatalf("Failed to read from AOF %s, aborting...\n", s.name)
 		}
 		switch first[0] {
 		case '#':
-			if cut, err := s.annotation(); cut || err != nil {
-				return cut, err
+			if truncated, err := s.annotation(); truncated || err != nil {
+				return truncated, err
 			}
 		case '*':
 			if !s.command() {
@@ -124,16 +124,16 @@ func (s *scan) records() (cut bool, err error) {
 	}
 }
 
-// annotationLimit is how much of an annotation is read.
+// annotationLimit is the maximum number of bytes read for an annotation.
 const annotationLimit = 1023
 
-// annotation reads an annotation. A time after the wanted one cuts the file.
-func (s *scan) annotation() (cut bool, err error) {
+// annotation reads an annotation. It truncates the file at the first timestamp after --truncate-to-timestamp.
+func (s *scan) annotation() (truncated bool, err error) {
 	at := s.offset
-	s.place = at
+	s.itemOffset = at
 	line := s.readLine(annotationLimit)
 	if line == nil {
-		return false, stopf("Failed to read annotations from AOF %s, aborting...\n", s.path)
+		return false, fatalf("Failed to read annotations from AOF %s, aborting...\n", s.path)
 	}
 	stamp, isTime := strings.CutPrefix(string(line), "#TS:")
 	if s.until == 0 || !isTime {
@@ -141,26 +141,27 @@ func (s *scan) annotation() (cut bool, err error) {
 	}
 	time, rest, inRange := strtol(stamp)
 	if !inRange || !strings.HasPrefix(rest, "\r") {
-		return false, stop("Invalid timestamp annotation\n")
+		return false, fatalError("Invalid timestamp annotation\n")
 	}
 	switch {
 	case time <= s.until:
 		return false, nil
 	case at == 0:
-		return false, stopf("AOF %s has nothing before timestamp %d, aborting...\n", s.path, s.until)
+		return false, fatalf("AOF %s has nothing before timestamp %d, aborting...\n", s.path, s.until)
 	case !s.last:
-		return false, stopf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last file.\n"+
+		return false, fatalf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last "+
+			"file.\n"+
 			"If you insist, please delete all files after this file according to the manifest "+
 			"file and delete the corresponding records in manifest file manually. Then re-run redis-check-aof.\n",
 			s.path, s.until, at)
 	}
 	if s.file.Truncate(at) != nil {
-		return false, stopf("Failed to truncate AOF %s to timestamp %d\n", s.path, s.until)
+		return false, fatalf("Failed to truncate AOF %s to timestamp %d\n", s.path, s.until)
 	}
 	return true, nil
 }
 
-// conclude prints the verdict and cuts the file if that is wanted.
+// conclude prints the result, and truncates the file if --fix is set and the user confirms.
 func (s *scan) conclude(size int64) (result, error) {
 	if s.eof && s.multi != 0 && s.failure == "" {
 		s.fail("Reached EOF before reading EXEC for MULTI")
@@ -179,29 +180,29 @@ func (s *scan) conclude(size int64) (result, error) {
 	case bad <= 0:
 		return valid, nil
 	case !s.fix:
-		return 0, stopf("AOF %s is not valid. Use the --fix option to try fixing it.\n", s.name)
+		return 0, fatalf("AOF %s is not valid. Use the --fix option to try fixing it.\n", s.name)
 	case !s.last:
-		return 0, stopf("Failed to truncate AOF %s because it is not the last file\n", s.name)
+		return 0, fatalf("Failed to truncate AOF %s because it is not the last file\n", s.name)
 	}
 	s.printf("This will shrink the AOF %s from %d bytes, with %d bytes, to %d bytes\n", s.name, size, bad, s.good)
 	s.printf("Continue? [y/N]: ")
 	var answer [1]byte
 	if _, err := io.ReadFull(s.In, answer[:]); err != nil || answer[0]|0x20 != 'y' {
-		return 0, stop("Aborting...\n")
+		return 0, fatalError("Aborting...\n")
 	}
 	if s.file.Truncate(s.good) != nil {
-		return 0, stopf("Failed to truncate AOF %s\n", s.name)
+		return 0, fatalf("Failed to truncate AOF %s\n", s.name)
 	}
 	return truncated, nil
 }
 
-// maxFailure is how much of a message is kept, as in Redis.
+// maxFailure is the maximum length of an error message, as in Redis.
 const maxFailure = 1023
 
-// fail notes what is wrong at the current place. As in Redis the text ends at a zero byte.
+// fail records an error at the current offset. As in Redis, the text ends at the first NUL byte.
 func (c *scan) fail(format string, args ...any) {
 	text, _, _ := strings.Cut(fmt.Sprintf(format, args...), "\x00")
-	c.failure = fmt.Sprintf("0x%16x: %s", c.place, text[:min(len(text), maxFailure)])
+	c.failure = fmt.Sprintf("0x%16x: %s", c.itemOffset, text[:min(len(text), maxFailure)])
 }
 
 // command reads one command and reports whether it is well-formed.
@@ -215,15 +216,16 @@ func (s *scan) command() bool {
 		if !ok {
 			return false
 		}
-		if i == 0 && !s.transaction(head) {
+		if i == 0 && !s.trackMulti(head) {
 			return false
 		}
 	}
 	return true
 }
 
-// transaction follows MULTI and EXEC, of which head is the name.
-func (s *scan) transaction(head []byte) bool {
+// trackMulti updates the MULTI nesting depth for a command, and reports whether the nesting is valid. head is the start
+// of the command name.
+func (s *scan) trackMulti(head []byte) bool {
 	name, _, _ := bytes.Cut(head, []byte{0})
 	switch {
 	case bytes.EqualFold(name, []byte("multi")):
@@ -242,12 +244,12 @@ func (s *scan) transaction(head []byte) bool {
 	return true
 }
 
-// numberLimit is how much of a number's line is read.
+// numberLimit is the maximum number of bytes read for a line that holds a number.
 const numberLimit = 127
 
-// number reads a line of a prefix and a number.
+// number reads a line that consists of prefix and a number.
 func (s *scan) number(prefix byte) (n int64, ok bool) {
-	s.place = s.offset
+	s.itemOffset = s.offset
 	line := s.readLine(numberLimit)
 	if line == nil {
 		return 0, false
@@ -257,27 +259,27 @@ func (s *scan) number(prefix byte) (n int64, ok bool) {
 		return 0, false
 	}
 	n, rest, _ := strtol(string(line[1:]))
-	return n, s.newline([]byte(rest))
+	return n, s.expectCRLF([]byte(rest))
 }
 
-// newline wants b to begin with \r\n.
-func (s *scan) newline(b []byte) bool {
+// expectCRLF reports whether b starts with \r\n, and records an error if not.
+func (s *scan) expectCRLF(b []byte) bool {
 	if bytes.HasPrefix(b, []byte("\r\n")) {
 		s.line++
 		return true
 	}
 	var got [2]int8
 	for i := range min(2, len(b)) {
-		got[i] = int8(b[i]) // C prints its signed characters as such
+		got[i] = int8(b[i]) // Redis prints signed chars, which are sign-extended
 	}
 	s.fail("Expected \\r\\n, got: %02x%02x", uint32(got[0]), uint32(got[1]))
 	return false
 }
 
-// headLength is how much of an argument is kept: enough to know MULTI and EXEC.
+// headLength is the number of bytes kept of each argument, enough to recognize MULTI and EXEC.
 const headLength = 8
 
-// argument reads an argument and returns its beginning.
+// argument reads an argument and returns its first headLength bytes.
 func (s *scan) argument() (head []byte, ok bool) {
 	length, ok := s.number('$')
 	if !ok {
@@ -287,7 +289,7 @@ func (s *scan) argument() (head []byte, ok bool) {
 		s.fail("Expected to read string of %d bytes, which is not in the suitable range", length)
 		return nil, false
 	}
-	s.place = s.offset
+	s.itemOffset = s.offset
 	if peeked, _ := s.in.Peek(int(min(headLength, length))); len(peeked) > 0 {
 		head = append(head, peeked...)
 	}
@@ -305,10 +307,10 @@ func (s *scan) argument() (head []byte, ok bool) {
 		s.fail("Expected to read %d bytes, got %d bytes", length+2, got+len(tail))
 		return nil, false
 	}
-	return head, s.newline(tail)
+	return head, s.expectCRLF(tail)
 }
 
-// readLine reads a line of at most limit bytes; nil at the end of the file.
+// readLine reads a line of at most limit bytes. It returns nil at the end of the file.
 func (s *source) readLine(limit int) []byte {
 	line, err := readLine(s.in, limit)
 	s.offset += int64(len(line))
@@ -319,7 +321,7 @@ func (s *source) readLine(limit int) []byte {
 	return line
 }
 
-// strtol reads a number as C's strtol does, up to a zero byte, and returns what follows it.
+// strtol parses a decimal number like C's strtol, stopping at a NUL byte, and returns the unparsed rest.
 func strtol(s string) (n int64, rest string, inRange bool) {
 	s, _, _ = strings.Cut(s, "\x00")
 	digits := strings.TrimLeft(s, " \t\n\v\f\r")
@@ -331,7 +333,7 @@ func strtol(s string) (n int64, rest string, inRange bool) {
 	inRange = true
 	for ; i < len(digits) && digits[i] >= '0' && digits[i] <= '9'; i++ {
 		d := int64(digits[i] - '0')
-		if n < (math.MinInt64+d)/10 { // counts down, because there is one more negative number
+		if n < (math.MinInt64+d)/10 { // accumulate negatively, because the negative range is larger by one
 			inRange = false
 		}
 		n = 10*n - d

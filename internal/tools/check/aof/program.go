@@ -17,12 +17,12 @@ import (
 
 // Program is one run of redis-check-aof.
 type Program struct {
-	Args []string // with the program's name
+	Args []string // includes the program name
 	In   io.Reader
 	Out  io.Writer
-	// CheckPreamble checks the RDB file that r begins with, prints its findings to out as redis-check-rdb does for a
-	// file of this name, and returns where the RDB file ends; progress is told how far it is. Nil: files with a
-	// preamble are refused.
+	// CheckPreamble checks the RDB data at the start of r and returns the offset where it ends. It writes
+	// redis-check-rdb's output for the named file to out, and calls progress with the number of bytes checked. If
+	// CheckPreamble is nil, files with a preamble are rejected.
 	CheckPreamble func(name string, r io.Reader, out io.Writer, progress func(int64)) (end int64, err error)
 }
 
@@ -37,21 +37,21 @@ func (p *Program) Run() (code int) {
 	return 0
 }
 
-// stop is an error that ends the program; its text is printed as it is.
-type stop string
+// fatalError is an error that ends the program. Its text is printed verbatim.
+type fatalError string
 
-func (s stop) Error() string { return string(s) }
+func (s fatalError) Error() string { return string(s) }
 
-func stopf(format string, args ...any) error { return stop(fmt.Sprintf(format, args...)) }
+func fatalf(format string, args ...any) error { return fatalError(fmt.Sprintf(format, args...)) }
 
 // checker is the state of a run.
 type checker struct {
 	*Program
 	out     io.Writer
 	fix     bool
-	until   int64  // --truncate-to-timestamp; 0: none
-	line    int64  // lines of commands seen in all files, and one
-	failure string // what is wrong with the file that is being checked
+	until   int64  // --truncate-to-timestamp; 0 if not given
+	line    int64  // current line number, starting at 1 and counted across all files
+	failure string // the error found in the current file
 	bar     progress.Bar
 }
 
@@ -60,7 +60,7 @@ func (c *checker) printf(format string, args ...any) {
 }
 
 func (c *checker) run() error {
-	name, err := c.arguments()
+	name, err := c.parseArgs()
 	if err != nil {
 		return err
 	}
@@ -78,8 +78,8 @@ func (c *checker) run() error {
 	return c.checkOldStyle(name, preamble)
 }
 
-// arguments reads the command line and returns the file's name.
-func (c *checker) arguments() (name string, err error) {
+// parseArgs parses the command line and returns the file name.
+func (c *checker) parseArgs() (name string, err error) {
 	switch args := c.Args[1:]; {
 	case len(args) == 1:
 		return args[0], nil
@@ -89,30 +89,30 @@ func (c *checker) arguments() (name string, err error) {
 	case len(args) == 3 && args[0] == "--truncate-to-timestamp":
 		n, rest, inRange := strtol(args[1])
 		if rest != "" || !inRange {
-			return "", stop("Invalid timestamp, aborting...\n")
+			return "", fatalError("Invalid timestamp, aborting...\n")
 		}
 		c.until = n
 		return args[2], nil
 	}
-	return "", stopf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", c.Args[0])
+	return "", fatalf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", c.Args[0])
 }
 
-// open opens a file to find out what it is.
+// open opens a file for reading and returns its size.
 func open(name string) (f *os.File, size int64, err error) {
 	f, err = os.Open(name)
 	if err != nil {
-		return nil, 0, stopf("Cannot open file %s: %s\n", name, logfile.Strerror(err))
+		return nil, 0, fatalf("Cannot open file %s: %s\n", name, logfile.Strerror(err))
 	}
 	info, err := f.Stat()
 	if err != nil {
 		f.Close()
-		return nil, 0, stopf("Cannot stat file: %s\n", name)
+		return nil, 0, fatalf("Cannot stat file: %s\n", name)
 	}
 	return f, info.Size(), nil
 }
 
-// isManifest reports whether the file's first line that is no comment begins like a line of a manifest. Like Redis's it
-// reads lines in pieces of 1024 bytes.
+// isManifest reports whether the first non-comment line of the file looks like a manifest line. Like Redis, it reads
+// lines in chunks of 1024 bytes.
 func isManifest(name string) (bool, error) {
 	f, size, err := open(name)
 	if err != nil {
@@ -129,7 +129,7 @@ func isManifest(name string) (bool, error) {
 		case err == io.EOF:
 			return false, nil
 		case err != nil:
-			return false, stopf("Cannot read file: %s\n", name)
+			return false, fatalf("Cannot read file: %s\n", name)
 		case line[0] != '#':
 			return bytes.HasPrefix(line, []byte("file")), nil
 		}
@@ -154,14 +154,14 @@ func readLine(in *bufio.Reader, limit int) (line []byte, err error) {
 	return line, nil
 }
 
-// isRDB reports whether the file begins as an RDB file.
+// isRDB reports whether the file starts with an RDB header.
 func isRDB(name string) (bool, error) {
 	f, _, err := open(name)
 	if err != nil {
 		return false, err
 	}
 	defer f.Close()
-	var header [8]byte // a file that is shorter has no room for the header
+	var header [8]byte // a shorter file cannot hold an RDB header
 	if _, err := io.ReadFull(f, header[:]); err != nil {
 		return false, nil
 	}
@@ -178,7 +178,7 @@ func (c *checker) checkOldStyle(name string, preamble bool) error {
 	return nil
 }
 
-// report prints how the check of a file ended.
+// report prints the outcome of a file check.
 func (c *checker) report(kind, name string, result result) {
 	switch result {
 	case valid:
@@ -231,7 +231,7 @@ func (c *checker) checkMultiPart(name string) error {
 	return nil
 }
 
-// loadManifest reads the manifest; what is wrong with it looks like lines of a server's log.
+// loadManifest parses the manifest. As in Redis, errors are formatted as server log lines.
 func loadManifest(name string) (persist.Manifest, error) {
 	f, _, err := open(name)
 	if err != nil {
@@ -247,10 +247,10 @@ func loadManifest(name string) (persist.Manifest, error) {
 	for _, line := range bad.LogLines() {
 		fmt.Fprintf(&text, "%d:C %s # %s\n", os.Getpid(), time.Now().Format("02 Jan 2006 15:04:05.000"), line)
 	}
-	return m, stop(text.String())
+	return m, fatalError(text.String())
 }
 
-// dirname is the C library's: the part before the last slash that is not at the end.
+// dirname mimics C's dirname. It returns the part before the last slash, ignoring trailing slashes.
 func dirname(name string) string {
 	name = strings.TrimRight(name, "/")
 	slash := strings.LastIndexByte(name, '/')

@@ -17,23 +17,24 @@ import (
 
 type checker struct {
 	out      io.Writer
-	progress func(int64) // is told how many bytes are checked
+	progress func(int64) // receives the number of bytes checked
 	reader   *file.Reader
 	visitor  *duplicates
-	names    *duplicates // of the keys, with their databases
+	names    *duplicates // detects duplicate keys within a database
 	loader   *snapshot.Validator
 
-	// duplicateKey is reported only at the end of the file: other damage may look like keys until it is found.
+	// duplicateKey is reported only at the end of the file, because other corruption can look like duplicate keys
+	// before it is detected.
 	duplicateKey error
 
 	keys, expires, expired, subexpires uint64
 
-	typed bool // no key was read to its end yet: Redis's tool takes it for one of type 0
+	noKeyRead bool // no key has been read completely; Redis's tool then reports type 0
 }
 
-const messageMax = 1023 // bytes of a message; Redis's tool has no more room
+const maxMessage = 1023 // maximum message length in bytes; the buffer size in Redis's tool
 
-// cString is what C prints of b: what is before a zero byte.
+// cString returns b up to the first NUL byte, as C would print it.
 func cString(b []byte) []byte {
 	if i := bytes.IndexByte(b, 0); i >= 0 {
 		return b[:i]
@@ -41,7 +42,7 @@ func cString(b []byte) []byte {
 	return b
 }
 
-func cut(b []byte) []byte { return b[:min(len(b), messageMax)] }
+func truncateMessage(b []byte) []byte { return b[:min(len(b), maxMessage)] }
 
 func (c *checker) offset() int64 {
 	if c.reader == nil {
@@ -51,7 +52,7 @@ func (c *checker) offset() int64 {
 }
 
 func (c *checker) info(text string) {
-	fmt.Fprintf(c.out, "[offset %d] %s\n", c.offset(), cut([]byte(text)))
+	fmt.Fprintf(c.out, "[offset %d] %s\n", c.offset(), truncateMessage([]byte(text)))
 }
 
 func (c *checker) looksOK() {
@@ -64,7 +65,7 @@ func (c *checker) counts() {
 		c.keys, c.expires, c.expired, c.subexpires)
 }
 
-// check reads the file and prints what Redis's tool prints. The error, if there is one, is printed, too.
+// check reads the file and prints the same output as Redis's tool. A returned error has already been printed.
 func (c *checker) check(in io.Reader) error {
 	loader, err := snapshot.NewValidator()
 	if err != nil {
@@ -74,7 +75,7 @@ func (c *checker) check(in io.Reader) error {
 	defer loader.Close()
 	c.loader, c.names = loader, newDuplicates()
 	now := time.Now().UnixMilli()
-	c.reader, c.typed = file.NewReader(in, readOptions), true
+	c.reader, c.noKeyRead = file.NewReader(in, readOptions), true
 	for {
 		rec, err := c.reader.Next()
 		if err == io.EOF {
@@ -83,9 +84,9 @@ func (c *checker) check(in io.Reader) error {
 		if err == nil {
 			err = c.record(rec, now)
 		}
-		var damage *file.Error
-		if errors.As(err, &damage) {
-			c.damage(damage)
+		var corruption *file.Error
+		if errors.As(err, &corruption) {
+			c.printCorruption(corruption)
 		}
 		if err != nil {
 			return err
@@ -118,7 +119,7 @@ func (c *checker) record(rec *file.Record, now int64) error {
 				c.expired++
 			}
 		}
-		c.typed = false
+		c.noKeyRead = false
 	case file.RecordEnd:
 		switch {
 		case c.duplicateKey != nil:
@@ -133,9 +134,8 @@ func (c *checker) record(rec *file.Record, now int64) error {
 	return nil
 }
 
-// checkKey reads the value of a key and applies the checks of the server's loader. Streams and the values of module
-// types are built as the loader builds them. Of the other types it checks only the encoding, which the reader does
-// too, and that there are no duplicates.
+// checkKey reads a key's value and applies the same checks as the server's loader. Streams and module values are fully
+// built by the loader. For other types, the reader validates the encoding and c.visitor checks for duplicates.
 func (c *checker) checkKey(rec *file.Record) error {
 	var err error
 	switch kind := rec.Type.Kind(); kind {
@@ -149,8 +149,8 @@ func (c *checker) checkKey(rec *file.Record) error {
 	if !c.names.isNew(append(binary.AppendUvarint(nil, rec.DB), rec.Name...)) && c.duplicateKey == nil {
 		c.duplicateKey = c.invalid(rec, "the database has this key twice")
 	}
-	var damage *file.Error
-	if err == nil || errors.As(err, &damage) {
+	var corruption *file.Error
+	if err == nil || errors.As(err, &corruption) {
 		return err
 	}
 	return c.invalid(rec, err.Error())
@@ -164,7 +164,8 @@ func (c *checker) invalid(rec *file.Record, why string) error {
 	}
 }
 
-// knownModules skips the values of module types that Vermilion does not have, as Redis's tool skips all of them.
+// knownModules skips the values of module types that Vermilion does not implement. Redis's tool skips all module
+// values.
 type knownModules struct{ file.Visitor }
 
 // Module implements file.Visitor.
@@ -176,52 +177,55 @@ func (v knownModules) Module(m *file.Module) error {
 	return err
 }
 
-// damage prints what is wrong.
-func (c *checker) damage(e *file.Error) {
+// printCorruption prints the error report for a corrupt file.
+func (c *checker) printCorruption(e *file.Error) {
 	text := []byte(e.Text())
-	line := c.line(e)
+	line := c.sourceLine(e)
 	switch {
 	case line > 0:
-		text = fmt.Appendf(nil, "Internal error in RDB reading offset 0, function at rdb.c:%d -> %s", line, cString(text))
+		text = fmt.Appendf(nil, "Internal error in RDB reading offset 0, function at rdb.c:%d -> %s", line,
+			cString(text))
 	case !reported[e.Reason]:
 		text = []byte("Unexpected EOF reading RDB file")
 	}
-	fmt.Fprintf(c.out, "--- RDB ERROR DETECTED ---\n[offset %d] %s\n[additional info] While doing: %s\n", e.Offset, cut(text), e.Doing)
+	fmt.Fprintf(c.out, "--- RDB ERROR DETECTED ---\n[offset %d] %s\n[additional info] While doing: %s\n", e.Offset,
+		truncateMessage(text), e.Doing)
 	if e.HasKey {
 		fmt.Fprintf(c.out, "[additional info] Reading key '%s'\n", cString([]byte(e.Key)))
 	}
-	if c.typed || e.HasKey || e.Doing == file.DoingReadKey {
+	if c.noKeyRead || e.HasKey || e.Doing == file.DoingReadKey {
 		fmt.Fprintf(c.out, "[additional info] Reading type %d (%s)\n", e.Type.Byte(), e.Type)
 	}
 	c.counts()
 	if line > 0 {
-		fmt.Fprintf(c.out, "%d:C %s # Terminating server after rdb file reading failure.\n", os.Getpid(), time.Now().Format("02 Jan 2006 15:04:05.000"))
+		fmt.Fprintf(c.out, "%d:C %s # Terminating server after rdb file reading failure.\n", os.Getpid(),
+			time.Now().Format("02 Jan 2006 15:04:05.000"))
 	}
 }
 
-// duplicates is a Visitor that looks for duplicate members and fields. It remembers 128 bits of each.
+// duplicates is a Visitor that detects duplicate members and fields, using a 128-bit hash of each.
 type duplicates struct {
 	file.Ignore
 	seeds [2]maphash.Seed
 	seen  map[[2]uint64]struct{}
 	typ   file.Type
 	n     int
-	small bool // Redis would have a listpack or an intset so far
+	small bool // Redis would still be using a listpack or an intset for this value
 
-	expiring bool // there is a field that expires
+	expiring bool // the value has a field with a TTL
 }
 
 func newDuplicates() *duplicates {
 	return &duplicates{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: map[[2]uint64]struct{}{}}
 }
 
-// Up to these Redis makes an intset, or a listpack, of what is in a file element by element.
+// Up to these limits, Redis loads an element-by-element encoding into an intset or a listpack.
 const (
 	smallElements = 512 // set-max-intset-entries, hash-max-listpack-entries
 	smallBytes    = 64  // hash-max-listpack-value
 )
 
-// begin gets ready for a value.
+// begin resets the visitor for a new value.
 func (v *duplicates) begin(t file.Type) {
 	if len(v.seen) > 1<<16 {
 		v.seen = map[[2]uint64]struct{}{}

@@ -1,8 +1,8 @@
-// Package rdb is the body of redis-check-rdb: it checks an RDB file as Redis 7.0's tool does, with the same output and
-// exit codes, and tells what is in a file of any version (--stats).
+// Package rdb implements redis-check-rdb. It validates an RDB file with the same output and exit codes as Redis 7.0's
+// tool (src/redis-check-rdb.c). With --stats, it summarizes the contents of a file of any RDB version.
 //
-// Checking walks every blob, as sanitize-dump-payload would, and looks for duplicate members. Redis's tool ends in two
-// ways when it finds damage: with a report, or, where its loader gives up, with a report that names a line of its
-// source, and a line of its log. Scripts may look for either, so both are printed as there; the lines are those of
-// Debian's 7.0.15.
+// The check validates every encoded blob in depth, like sanitize-dump-payload, and detects duplicate members. Redis's
+// tool reports corruption in two formats: a plain report, or, when its loader aborts, a report with a line number in
+// rdb.c followed by a log line. Scripts may match either, so both are reproduced. The line numbers are those of
+// Debian's Redis 7.0.15.
 package rdb

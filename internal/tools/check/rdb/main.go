@@ -18,10 +18,10 @@ const usage = `Usage: %s <rdb-file-name>
        %[1]s --stats [--json] [--prefix-separator S] [--top N] <rdb-file-name>
 `
 
-// Main runs the tool with the arguments after its name and returns its exit code.
+// Main runs redis-check-rdb and returns its exit code. name is the program name, and args are the arguments after it.
 func Main(name string, args []string, stdout, stderr *os.File) int {
 	var out io.Writer = stdout
-	if !term.IsTerminal(int(stdout.Fd())) { // at a terminal each line appears at once
+	if !term.IsTerminal(int(stdout.Fd())) { // output to a terminal stays unbuffered
 		buffered := bufio.NewWriter(stdout)
 		defer buffered.Flush()
 		out = buffered
@@ -43,7 +43,7 @@ func Main(name string, args []string, stdout, stderr *os.File) int {
 	c.info("Checking RDB file " + args[0])
 	f, size, err := open(args[0])
 	if err != nil {
-		return 1 // as Redis's tool, without a word
+		return 1 // silently, like Redis's tool
 	}
 	defer f.Close()
 	bar.Start(progress.Bytes, size)
@@ -54,7 +54,7 @@ func Main(name string, args []string, stdout, stderr *os.File) int {
 	return 0
 }
 
-// open opens a file and tells its size, 0 if that is not known.
+// open opens a file and returns its size, or 0 if the size is unknown.
 func open(name string) (f *os.File, size int64, err error) {
 	if f, err = os.Open(name); err != nil {
 		return nil, 0, err
@@ -65,9 +65,9 @@ func open(name string) (f *os.File, size int64, err error) {
 	return f, size, nil
 }
 
-// Check checks a file that is the beginning of an input, such as the preamble of an AOF, prints to out what
-// redis-check-rdb prints, and returns where it ends. Damage has been printed when it returns an error. Meanwhile
-// progress is told how many bytes are checked.
+// Check validates the RDB data at the start of in, such as an AOF preamble, and returns the offset where it ends. It
+// writes redis-check-rdb's output to out, including any error that it returns. It calls progress with the number of
+// bytes checked.
 func Check(out io.Writer, name string, in io.Reader, progress func(int64)) (end int64, err error) {
 	c := checker{out: out, progress: progress, visitor: newDuplicates()}
 	c.info("Checking RDB file " + name)
@@ -78,8 +78,8 @@ func Check(out io.Writer, name string, in io.Reader, progress func(int64)) (end 
 	return c.reader.Consumed(), nil
 }
 
-// options reads the arguments after --stats.
-func (o *statsOptions) options(args []string) error {
+// parse parses the arguments after --stats.
+func (o *statsOptions) parse(args []string) error {
 	for len(args) > 0 {
 		arg := args[0]
 		args = args[1:]
@@ -117,7 +117,7 @@ func (o *statsOptions) options(args []string) error {
 
 func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 	o := statsOptions{separator: ":", top: 10}
-	if err := o.options(args); err != nil {
+	if err := o.parse(args); err != nil {
 		fmt.Fprintf(stderr, "%s: %v\n"+usage, name, err, name)
 		return 1
 	}
@@ -131,7 +131,7 @@ func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 	bar.Start(progress.Bytes, size)
 	s, err := collect(f, o, bar.Set)
 	bar.End()
-	if err != nil { // what was there up to the damage is worth knowing
+	if err != nil { // still print the statistics collected before the error
 		fmt.Fprintf(stderr, "%s: %s: %v\n", name, o.file, err)
 	}
 	s.report(out)
@@ -141,5 +141,5 @@ func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 	return 0
 }
 
-// readOptions are for checking: values are read as they come, so that damage is found where Redis finds it.
+// readOptions disables value buffering, so that corruption is detected at the same offset as in Redis.
 var readOptions = file.ReadOptions{Deep: true, MaxBuffered: -1}

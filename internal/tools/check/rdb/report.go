@@ -10,10 +10,10 @@ import (
 	"text/tabwriter"
 )
 
-// reportedPrefixes is how many prefixes the text shows; JSON has all.
+// reportedPrefixes is the number of prefixes in the text report. The JSON report has all prefixes.
 const reportedPrefixes = 20
 
-// report prints what is in the file.
+// report prints the statistics as text or JSON.
 func (s *stats) report(out io.Writer) {
 	if s.opt.json {
 		e := json.NewEncoder(out)
@@ -48,10 +48,10 @@ func (s *stats) report(out io.Writer) {
 	s.bigTable(out)
 }
 
-func (s *stats) table(out io.Writer, title string, rows []named) {
+func (s *stats) table(out io.Writer, title string, rows []namedTotals) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(w, "\nkeys\tbytes\t%%\tbytes/key\telements\texpiring\texpired\t  %s\n", title)
-	line := func(name string, a amount) {
+	line := func(name string, a totals) {
 		fmt.Fprintf(w, "%d\t%d\t%.1f\t%d\t%d\t%d\t%d\t  %s\n", a.Keys, a.Bytes, 100*float64(a.Bytes)/float64(max(s.Total.Bytes, 1)), a.Bytes/max(a.Keys, 1), a.Elements, a.Expiring, a.Expired, name)
 	}
 	for _, r := range rows {
@@ -59,7 +59,7 @@ func (s *stats) table(out io.Writer, title string, rows []named) {
 		if name == "" {
 			name = "(none)"
 		}
-		line(name, r.amount)
+		line(name, r.totals)
 	}
 	line("total", s.Total)
 	w.Flush()
@@ -74,7 +74,7 @@ func (s *stats) bigTable(out io.Writer) {
 	w.Flush()
 }
 
-// printable is a text as it is if a terminal can show it, quoted otherwise.
+// printable returns s unchanged if it needs no escaping, and quoted otherwise.
 func printable(s string) string {
 	if q := strconv.Quote(s); q[1:len(q)-1] != s {
 		return q

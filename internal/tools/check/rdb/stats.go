@@ -21,21 +21,21 @@ type statsOptions struct {
 	file      string
 }
 
-// prefixesMax is how many prefixes are told apart; keys with others are counted together.
-const prefixesMax = 100_000
+// maxPrefixes is the maximum number of distinct prefixes. Keys with further prefixes are counted together.
+const maxPrefixes = 100_000
 
 const otherPrefixes = "(other prefixes)"
 
-// amount is what there is of something.
-type amount struct {
+// totals holds the counters for a group of keys.
+type totals struct {
 	Keys     uint64 `json:"keys"`
-	Bytes    uint64 `json:"bytes"`    // in the file
-	Elements uint64 `json:"elements"` // members, fields, entries; bytes of strings don't count
-	Expiring uint64 `json:"expiring"` // keys that expire
-	Expired  uint64 `json:"expired"`  // of these, keys that already have
+	Bytes    uint64 `json:"bytes"`    // size in the file
+	Elements uint64 `json:"elements"` // members, fields or entries; strings count as 0
+	Expiring uint64 `json:"expiring"` // keys with a TTL
+	Expired  uint64 `json:"expired"`  // keys that have already expired
 }
 
-func (a *amount) add(b amount) {
+func (a *totals) add(b totals) {
 	a.Keys += b.Keys
 	a.Bytes += b.Bytes
 	a.Elements += b.Elements
@@ -43,10 +43,10 @@ func (a *amount) add(b amount) {
 	a.Expired += b.Expired
 }
 
-// named is an amount with what it is of.
-type named struct {
+// namedTotals holds the name and counters of a group.
+type namedTotals struct {
 	Name string `json:"name"`
-	amount
+	totals
 }
 
 // bigKey is one of the largest keys.
@@ -59,24 +59,24 @@ type bigKey struct {
 	Elements uint64 `json:"elements"`
 }
 
-// stats is what is in a file.
+// stats holds the statistics of a file.
 type stats struct {
 	Version   int               `json:"rdb_version"`
 	Aux       map[string]string `json:"aux"`
 	Functions int               `json:"functions"`
 	FileBytes int64             `json:"file_bytes"`
-	Complete  bool              `json:"complete"` // it was read to its end
-	Total     amount            `json:"total"`
-	Types     []named           `json:"types"`
-	Encodings []named           `json:"encodings"`
-	DBs       []named           `json:"dbs"`
-	Expiry    []named           `json:"expiry"`
-	Prefixes  []named           `json:"prefixes"`
+	Complete  bool              `json:"complete"` // the whole file was read
+	Total     totals            `json:"total"`
+	Types     []namedTotals     `json:"types"`
+	Encodings []namedTotals     `json:"encodings"`
+	DBs       []namedTotals     `json:"dbs"`
+	Expiry    []namedTotals     `json:"expiry"`
+	Prefixes  []namedTotals     `json:"prefixes"`
 	Biggest   []bigKey          `json:"biggest"`
 
 	opt      statsOptions
 	now      int64 // unix time in ms
-	groups   [groupings]map[string]*amount
+	groups   [groupings]map[string]*totals
 	elements elementCounter
 }
 
@@ -90,11 +90,11 @@ const (
 	groupings
 )
 
-// collect reads a file. With an error the result is what was there before the damage.
+// collect reads a file and returns its statistics. On error, they cover the part before the error.
 func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error) {
 	s := &stats{Aux: map[string]string{}, opt: o, now: time.Now().UnixMilli(), Biggest: []bigKey{}}
 	for i := range s.groups {
-		s.groups[i] = map[string]*amount{}
+		s.groups[i] = map[string]*totals{}
 	}
 	r := file.NewReader(in, file.ReadOptions{Deep: true, MaxBuffered: -1})
 	var err error
@@ -112,7 +112,7 @@ func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error)
 		case file.RecordKey:
 			s.elements = elementCounter{kind: rec.Type.Kind()}
 			if err = r.Value(&s.elements); err == nil || errors.Is(err, file.ReasonEmptyKey) {
-				s.key(rec, uint64(r.Offset()-start))
+				s.addKey(rec, uint64(r.Offset()-start))
 				err = nil
 			}
 		}
@@ -126,9 +126,9 @@ func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error)
 	return s, err
 }
 
-// key counts a key that takes size bytes of the file.
-func (s *stats) key(rec *file.Record, size uint64) {
-	a := amount{Keys: 1, Bytes: size, Elements: s.elements.n}
+// addKey counts a key that occupies size bytes in the file.
+func (s *stats) addKey(rec *file.Record, size uint64) {
+	a := totals{Keys: 1, Bytes: size, Elements: s.elements.n}
 	if rec.Expire != -1 {
 		a.Expiring = 1
 		if rec.Expire <= s.now {
@@ -141,36 +141,37 @@ func (s *stats) key(rec *file.Record, size uint64) {
 	s.group(byDB, strconv.FormatUint(rec.DB, 10), a)
 	s.group(byExpiry, s.expiry(rec.Expire), a)
 	s.group(byPrefix, s.prefix(rec.Name), a)
-	s.big(rec, size)
+	s.addBigKey(rec, size)
 }
 
-func (s *stats) group(by int, name string, a amount) {
+func (s *stats) group(by int, name string, a totals) {
 	g := s.groups[by][name]
 	if g == nil {
-		g = &amount{}
+		g = &totals{}
 		s.groups[by][name] = g
 	}
 	g.add(a)
 }
 
-// prefix is a key up to its first separator, or "" if it has none.
+// prefix returns the key up to and including its first separator, or "" if it has none.
 func (s *stats) prefix(name []byte) string {
 	i := bytes.Index(name, []byte(s.opt.separator))
 	if i < 0 {
 		return ""
 	}
 	p := string(name[:i+len(s.opt.separator)])
-	if s.groups[byPrefix][p] == nil && len(s.groups[byPrefix]) >= prefixesMax {
+	if s.groups[byPrefix][p] == nil && len(s.groups[byPrefix]) >= maxPrefixes {
 		return otherPrefixes
 	}
 	return p
 }
 
-// expirySpans are the groups of keys by the time they have left.
+// expirySpans defines the groups of keys by remaining TTL.
 var expirySpans = []struct {
 	name string
 	ms   int64
-}{{"expired", 0}, {"within a minute", 60e3}, {"within an hour", 3600e3}, {"within a day", 86400e3}, {"within a week", 7 * 86400e3}, {"within a month", 30 * 86400e3}, {"within a year", 365 * 86400e3}}
+}{{"expired", 0}, {"within a minute", 60e3}, {"within an hour", 3600e3}, {"within a day", 86400e3},
+	{"within a week", 7 * 86400e3}, {"within a month", 30 * 86400e3}, {"within a year", 365 * 86400e3}}
 
 const (
 	expiryLater = "later"
@@ -189,8 +190,8 @@ func (s *stats) expiry(at int64) string {
 	return expiryLater
 }
 
-// big keeps a key if it is among the largest so far.
-func (s *stats) big(rec *file.Record, size uint64) {
+// addBigKey records a key if it is among the largest so far.
+func (s *stats) addBigKey(rec *file.Record, size uint64) {
 	full := len(s.Biggest) == s.opt.top
 	if full && (s.opt.top == 0 || size <= s.Biggest[len(s.Biggest)-1].Bytes) {
 		return
@@ -198,31 +199,36 @@ func (s *stats) big(rec *file.Record, size uint64) {
 	if full {
 		s.Biggest = s.Biggest[:len(s.Biggest)-1]
 	}
-	i, _ := slices.BinarySearchFunc(s.Biggest, size, func(k bigKey, size uint64) int { return cmp.Compare(size, k.Bytes+1) })
-	s.Biggest = slices.Insert(s.Biggest, i, bigKey{rec.DB, string(rec.Name), rec.Type.Kind().String(), rec.Type.String(), size, s.elements.n})
+	i, _ := slices.BinarySearchFunc(s.Biggest, size, func(k bigKey, size uint64) int {
+		return cmp.Compare(size, k.Bytes+1)
+	})
+	s.Biggest = slices.Insert(s.Biggest, i,
+		bigKey{rec.DB, string(rec.Name), rec.Type.Kind().String(), rec.Type.String(), size, s.elements.n})
 }
 
-// finish puts the groups into order.
+// finish sorts the groups.
 func (s *stats) finish() {
 	s.Types, s.Encodings, s.Prefixes = s.sorted(byType), s.sorted(byEncoding), s.sorted(byPrefix)
 	s.DBs, s.Expiry = s.sorted(byDB), s.sorted(byExpiry)
-	slices.SortFunc(s.DBs, func(a, b named) int {
-		return cmp.Or(cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name)) // numbers
+	slices.SortFunc(s.DBs, func(a, b namedTotals) int {
+		return cmp.Or(cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name)) // numeric order
 	})
 	order := map[string]int{expiryLater: len(expirySpans), expiryNever: len(expirySpans) + 1}
 	for i, span := range expirySpans {
 		order[span.name] = i
 	}
-	slices.SortFunc(s.Expiry, func(a, b named) int { return order[a.Name] - order[b.Name] })
+	slices.SortFunc(s.Expiry, func(a, b namedTotals) int { return order[a.Name] - order[b.Name] })
 }
 
-// sorted is a group, the largest first.
-func (s *stats) sorted(by int) []named {
-	list := make([]named, 0, len(s.groups[by]))
+// sorted returns the groups of one grouping, largest first.
+func (s *stats) sorted(by int) []namedTotals {
+	list := make([]namedTotals, 0, len(s.groups[by]))
 	for name, a := range s.groups[by] {
-		list = append(list, named{name, *a})
+		list = append(list, namedTotals{name, *a})
 	}
-	slices.SortFunc(list, func(a, b named) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(list, func(a, b namedTotals) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name))
+	})
 	return list
 }
 

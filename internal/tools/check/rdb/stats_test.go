@@ -74,16 +74,16 @@ func TestStats(t *testing.T) {
 	if s.Total.Keys != 7 || s.Total.Elements != 3+1+3+2 || s.Total.Expiring != 2 || s.Total.Expired != 1 {
 		t.Errorf("total %+v", s.Total)
 	}
-	for name, list := range map[string][]named{"types": s.Types, "encodings": s.Encodings, "dbs": s.DBs, "expiry": s.Expiry, "prefixes": s.Prefixes} {
-		var sum amount
+	for name, list := range map[string][]namedTotals{"types": s.Types, "encodings": s.Encodings, "dbs": s.DBs, "expiry": s.Expiry, "prefixes": s.Prefixes} {
+		var sum totals
 		for _, n := range list {
-			sum.add(n.amount)
+			sum.add(n.totals)
 		}
 		if sum != s.Total {
 			t.Errorf("%s add up to %+v, not %+v", name, sum, s.Total)
 		}
 	}
-	names := func(list []named) (s string) {
+	names := func(list []namedTotals) (s string) {
 		for _, n := range list {
 			s += fmt.Sprintf("%s=%d,", n.Name, n.Keys)
 		}
@@ -112,7 +112,7 @@ func TestBiggest(t *testing.T) {
 		for range 60 {
 			size := uint64(r.IntN(30))
 			sizes = append(sizes, size)
-			s.big(&file.Record{}, size)
+			s.addBigKey(&file.Record{}, size)
 		}
 		if len(s.Biggest) != min(top, len(sizes)) {
 			t.Fatalf("top %d: %d keys", top, len(s.Biggest))

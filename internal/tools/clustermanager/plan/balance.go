@@ -15,17 +15,17 @@ type LoadPlan struct {
 	Steps []Step
 	// Masters has an entry for each share, in the same order.
 	Masters []MasterLoad
-	// Hot are the slots that keep a master above its share wherever they are, the heaviest first.
+	// Hot lists the slots that would overload any master that owns them, heaviest first.
 	Hot []HotSlot
 }
 
-// MasterLoad is a master before and after a LoadPlan.
+// MasterLoad describes a master before and after a LoadPlan.
 type MasterLoad struct {
 	*Node
-	Before, After float64 // its load
+	Before, After float64 // the master's load
 	SlotsAfter    int
-	Share         float64 // the load that its weight entitles it to
-	Noise         float64 // how far sampling alone may have put Before from its target
+	Share         float64 // the load that corresponds to the master's weight
+	Noise         float64 // sampling margin of error of the difference between Before and the target
 }
 
 // HotSlot is a slot that is too heavy to be balanced, with its owner after the plan.
@@ -34,15 +34,16 @@ type HotSlot struct {
 	Owner *Node
 }
 
-// BalanceLoad plans moves that give each master load in proportion to its weight. The shares must own all slots that
-// have load, and at least one weight must be positive. The nodes are not changed.
+// BalanceLoad plans moves that give each master load in proportion to its weight, using a greedy bin-packing heuristic.
+// The masters in shares must own all slots that have load, and at least one weight must be positive. The nodes are not
+// modified.
 //
-// A master with weight 0 gives away all its slots. A slot with more load than any master's share is hot: it moves only
-// away from another hot slot or to a master with more weight, and the other slots make room for it. If a master is then
-// more than threshold percent away from its target, the heaviest slots that fit move until all masters are within half
-// of that, so that a small change of the load does not cause new moves.
+// A master with weight 0 gives away all its slots. A slot with more load than any master's share is hot. A hot slot
+// moves only away from another hot slot or to a master with more weight; other slots move to compensate for it. If a
+// master is then more than threshold percent away from its target, the heaviest slots that fit move until all masters
+// are within half the threshold. This hysteresis keeps small changes in load from causing new moves.
 //
-// Planning ends only when no further move is possible or needed. So a second plan for the same load is empty.
+// Planning ends only when no further move is possible or needed, so a second plan for the same load is empty.
 func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
 	b := newBalancer(shares, load, threshold/100)
 	drained := b.drain()
@@ -65,18 +66,18 @@ func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
 	return result
 }
 
-// bin is a master while a plan is made.
+// bin is the state of a master during planning.
 type bin struct {
 	node         *Node
-	index        int // among the shares
+	index        int // index in shares
 	weight       float64
 	slots        []int // sorted by balancer.compare
 	before, load float64
 	hot          float64 // the part of load that is in hot slots
 
-	share     float64 // of the total load, by weight
+	share     float64 // the master's part of the total load, by weight
 	target    float64 // share, corrected for hot slots
-	tolerance float64 // the threshold as a load
+	tolerance float64 // the threshold in units of load
 	noise     float64
 }
 
@@ -95,7 +96,7 @@ func (m *bin) changed() bool { return math.Abs(m.load-m.before) > m.tolerance/2+
 type balancer struct {
 	load      *Load
 	total     float64
-	weight    float64 // of all masters
+	weight    float64 // total weight of all masters
 	threshold float64 // as a fraction
 	hotAbove  float64 // a slot with more load is hot
 	bins      []*bin
@@ -128,7 +129,8 @@ func newBalancer(shares []Share, load *Load, threshold float64) *balancer {
 	return b
 }
 
-// compare orders slots by load. Equal slots leave from the end, the lowest first, so that they form ranges.
+// compare orders slots by ascending load, then by descending number. Slots are taken from the end, so equally loaded
+// slots move lowest first and form contiguous ranges.
 func (b *balancer) compare(x, y int) int {
 	return cmp.Or(cmp.Compare(b.load.Slots[x], b.load.Slots[y]), cmp.Compare(y, x))
 }
@@ -174,7 +176,8 @@ func (b *balancer) drain() bool {
 	}
 	drained := len(loaded)+len(idle) > 0
 
-	// The heaviest slots go first. A master keeps receiving while they fit, so that equal slots stay in ranges.
+	// Assign the heaviest slots first. A master keeps receiving slots while they fit, so that equally loaded slots stay
+	// contiguous.
 	slices.SortFunc(loaded, b.compare)
 	var to *bin
 	for _, slot := range slices.Backward(loaded) {
@@ -254,8 +257,8 @@ func (b *balancer) level() {
 	}
 }
 
-// pass makes the moves that pick finds for each pair of masters, beginning with those furthest from their targets. It
-// reports whether there were any.
+// pass makes the moves that pick finds for each pair of masters, starting with the masters furthest from their targets.
+// It reports whether any slot moved.
 func (b *balancer) pass(pick func(from, to *bin) (slot int, ok bool)) (moved bool) {
 	bins := slices.Clone(b.active)
 	slices.SortStableFunc(bins, func(x, y *bin) int { return cmp.Compare(x.excess(), y.excess()) })
@@ -297,7 +300,7 @@ func (b *balancer) oversized(from, to *bin) (slot int, ok bool) {
 	slot = from.slots[idle]
 	load := b.load.Slots[slot]
 	improves := load+from.tolerance+from.noise < (from.excess()-to.excess())*minGain
-	// The same excess is harder on a master with less weight.
+	// The same excess load matters more on a master with less weight.
 	bearable := (to.load+load)/to.weight < from.load/from.weight
 	return slot, improves && bearable && b.hotLoad(slot) == 0
 }
@@ -326,7 +329,7 @@ func (b *balancer) steps() []Step {
 	return append(steps, last...)
 }
 
-// hotSlots returns the hot slots, and those that are more than half the share of a master that remains overloaded.
+// hotSlots returns the hot slots, plus any slot that exceeds half the share of a master that remains overloaded.
 func (b *balancer) hotSlots() (hot []HotSlot) {
 	for slot, m := range b.owner {
 		if m == nil {

@@ -7,7 +7,8 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// Signature is a text of the owners of all slots, as one node sees them. Nodes agree if their signatures are equal.
+// Signature returns a canonical string of the slot owners in one node's view. Nodes agree if their signatures are
+// equal.
 func Signature(view []*Node) string {
 	var owners []string
 	for _, n := range view {
@@ -19,16 +20,16 @@ func Signature(view []*Node) string {
 	return strings.Join(owners, "|")
 }
 
-// Knows reports whether a node whose view this is has met all nodes.
+// Knows reports whether view contains all of nodes with a completed handshake.
 func Knows(view, nodes []*Node) bool {
 	met := make(map[string]bool)
 	for _, n := range view {
-		met[n.ID] = !n.Is("handshake")
+		met[n.ID] = !n.HasFlag("handshake")
 	}
 	return !slices.ContainsFunc(nodes, func(n *Node) bool { return !met[n.ID] })
 }
 
-// Open returns the slots that some node has open, in ascending order.
+// Open returns the slots that are in migrating or importing state on any node, in ascending order.
 func Open(nodes []*Node) (slots []int) {
 	for _, n := range nodes {
 		for _, open := range slices.Concat(n.Migrating, n.Importing) {
@@ -49,7 +50,7 @@ func Uncovered(nodes []*Node) (slots Slots) {
 	return slots
 }
 
-// Masters returns the nodes that follow no other.
+// Masters returns the nodes that are not replicas.
 func Masters(nodes []*Node) (masters []*Node) {
 	for _, n := range nodes {
 		if !n.IsReplica() {
@@ -69,24 +70,23 @@ func Replicas(nodes []*Node, master *Node) (count int) {
 	return count
 }
 
-// FewestReplicas returns the master that has fewest replicas, the first if there are several; nil if there is no
-// master.
+// FewestReplicas returns the first master with the fewest replicas, or nil if there is no master.
 func FewestReplicas(nodes []*Node) (fewest *Node) {
-	least := 0
+	minCount := 0
 	for _, n := range Masters(nodes) {
-		if count := Replicas(nodes, n); fewest == nil || count < least {
-			fewest, least = n, count
+		if count := Replicas(nodes, n); fewest == nil || count < minCount {
+			fewest, minCount = n, count
 		}
 	}
 	return fewest
 }
 
-// ByID returns the node with an ID, in small or capital letters, or nil.
+// ByID returns the node with the given ID, ignoring case, or nil.
 func ByID(nodes []*Node, id string) *Node {
 	return find(nodes, func(n *Node) bool { return strings.EqualFold(n.ID, id) })
 }
 
-// ByPrefix returns the first node whose ID starts with prefix, in small or capital letters, or nil.
+// ByPrefix returns the first node whose ID starts with prefix, ignoring case, or nil.
 func ByPrefix(nodes []*Node, prefix string) *Node {
 	prefix = strings.ToLower(prefix)
 	return find(nodes, func(n *Node) bool { return strings.HasPrefix(n.ID, prefix) })

@@ -1,13 +1,12 @@
-// Package plan decides what the cluster manager of redis-cli does: it looks at a picture of a cluster and says what is
-// wrong with it, which master gets which slots, which replica follows which master, and by which steps a slot is
-// mended. It has no connections.
+// Package plan contains the decision logic of redis-cli --cluster, without any I/O. Given a cluster topology, it finds
+// problems, plans repairs, assigns slots to masters and assigns replicas to masters.
 //
-//	CLUSTER NODES ─▶ Parse ─▶ []*Node ─┬▶ Open, Uncovered, Signature   what is wrong
-//	                                   ├▶ MendOpen, Cover, MendOwners  how it is mended, as Steps
-//	                                   ├▶ Take, Balance                which slots move
-//	                                   ├▶ Estimate, BalanceLoad        which slots move to even out the load
-//	                                   └▶ Place                        a new cluster
+//	CLUSTER NODES ─▶ Parse ─▶ []*Node ─┬▶ Open, Uncovered, Signature   find problems
+//	                                   ├▶ FixOpen, Cover, FixOwners    plan repairs, as Steps
+//	                                   ├▶ Take, Balance                choose slots to move, by count
+//	                                   ├▶ Estimate, BalanceLoad        choose slots to move, by load
+//	                                   └▶ Place                        lay out a new cluster
 //
-// Where the result is a fact that scripts read (which master gets which slots), it is that of redis-cli 7.0.15, down to
-// the rounding of its 32-bit floats. What Redis leaves to chance is the same every time here.
+// Results that scripts can observe, such as the slot assignment, match redis-cli 7.0.15 (src/redis-cli.c), including
+// its float32 rounding. Choices that Redis makes at random are deterministic here.
 package plan

@@ -36,20 +36,20 @@ const (
 	// Intervals is the number of consecutive intervals in which a rate is sampled.
 	Intervals = 6
 
-	// confidence is the number of standard errors that chance exceeds in 1% of all samples: the quantile of Student's
-	// t distribution with Intervals-1 degrees of freedom.
+	// confidence is the critical value of Student's t distribution for a two-sided 99% interval with Intervals-1
+	// degrees of freedom.
 	confidence = 4.03
 )
 
 // Rates are the rates of all slots in each sampling interval.
 type Rates [Intervals][crc.Slots]float64
 
-// Estimate returns the load that the slots of masters can be expected to have after rates were sampled.
+// Estimate returns the expected load of the masters' slots, given sampled rates.
 //
-// The mean of each slot would be a biased estimate. In a short sample the busiest slots are partly those that were
-// lucky, so a plan that picks them moves less load than it expects (the winner's curse). Therefore the even intervals
-// only rank the slots of a master, and the odd intervals say how much load the slots of each rank have. A slot that is
-// busy in both keeps its load, and slots that differ only by chance get the same.
+// Using each slot's mean would give a biased plan. In a short sample, the busiest slots are partly busy by chance, so a
+// plan that picks them moves less load than expected (the winner's curse). Estimate therefore splits the sample: the
+// even intervals rank a master's slots, and the odd intervals measure the load at each rank. A slot that is busy in
+// both halves keeps its load, while slots that differ only by chance get equal estimates.
 func Estimate(masters []*Node, rates *Rates) *Load {
 	load := &Load{intervals: make(map[*Node][]float64)}
 	for _, n := range masters {
@@ -123,8 +123,9 @@ func isotonic(samples []slotSample) (pools []pool) {
 	return pools
 }
 
-// noise returns by how much the load of a master may differ from a fraction of the total by chance alone. It is the
-// margin of a paired t-test, so traffic that rises and falls on all masters together does not count as noise.
+// noise returns the sampling margin of error of the difference between a master's load and the given fraction of the
+// total. It is the margin of a paired t-test, so traffic that rises and falls on all masters together does not count as
+// noise.
 func (l *Load) noise(n *Node, fraction float64) float64 {
 	differences := slices.Clone(l.intervals[n])
 	if differences == nil {

@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// Move is a slot that leaves a node.
+// Move is a slot to be moved away from a node.
 type Move struct {
 	Slot int
 	From *Node
 }
 
-// Take chooses count slots of the sources, from each in proportion to what it has, the lowest ones first.
+// Take chooses count slots from the sources, in proportion to each source's number of slots, lowest slots first.
 func Take(sources []*Node, count int) (moves []Move) {
 	total := 0
 	for _, n := range sources {
@@ -34,7 +34,7 @@ func Take(sources []*Node, count int) (moves []Move) {
 		shares[i] = min(int(share), n.Slots.Len(), left)
 		left -= shares[i]
 	}
-	// What rounding has left goes around, beginning behind the source whose share was rounded up.
+	// Distribute the rounding remainder round-robin, starting after the source whose share was rounded up.
 	for i := 0; left > 0; {
 		i = (i + 1) % len(sources)
 		if shares[i] < sources[i].Slots.Len() {
@@ -58,16 +58,16 @@ func Take(sources []*Node, count int) (moves []Move) {
 type Share struct {
 	*Node
 	Weight float32
-	Excess int // slots that it has and others should; negative: that it lacks
+	Excess int // number of slots above the master's target; negative if below
 }
 
-// Transfer is a number of slots that go from one master to another.
+// Transfer is a number of slots to move from one master to another.
 type Transfer struct {
 	From, To *Node
 	Slots    int
 }
 
-// MoveSteps are the steps that bring slots to a master.
+// MoveSteps returns the steps that move the given slots to a master.
 func MoveSteps(moves []Move, to *Node) (steps []Step) {
 	for _, move := range moves {
 		steps = append(steps, Step{Action: MoveSlot, Slot: move.Slot, Node: move.From, To: to})
@@ -75,21 +75,21 @@ func MoveSteps(moves []Move, to *Node) (steps []Step) {
 	return steps
 }
 
-// Steps are the moves of the slots of transfers, the lowest slots of each master first. No master both gives and gets
+// Steps expands transfers into slot moves, taking each master's lowest slots first. No master may both give and receive
 // slots.
 func Steps(transfers []Transfer) (steps []Step) {
-	gone := map[*Node]int{} // how many of its slots have a new owner already
+	taken := map[*Node]int{} // number of slots already taken from each master
 	for _, t := range transfers {
-		moves := Take([]*Node{t.From}, gone[t.From]+t.Slots)
-		steps = append(steps, MoveSteps(moves[gone[t.From]:], t.To)...)
-		gone[t.From] += t.Slots
+		moves := Take([]*Node{t.From}, taken[t.From]+t.Slots)
+		steps = append(steps, MoveSteps(moves[taken[t.From]:], t.To)...)
+		taken[t.From] += t.Slots
 	}
 	return steps
 }
 
-// Balance computes what each share has too much, sorts the shares by that, and returns the transfers that give each
-// master slots in proportion to its weight. needed is false if no master is further off than threshold percent of what
-// it has.
+// Balance returns the transfers that give each master slots in proportion to its weight. It sets Excess in each share
+// and sorts shares by Excess. needed is false if every master is within threshold percent of its target, relative to
+// its current number of slots.
 func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bool) {
 	var weight float32
 	for _, s := range shares {
@@ -116,7 +116,7 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bo
 	if !needed {
 		return nil, false
 	}
-	// Expected numbers were rounded down: what that left over goes to masters that get slots anyway.
+	// The targets were rounded down. Give the remainder to masters that receive slots anyway.
 	for before := 0; sum > 0 && sum != before; {
 		before = sum
 		for i := range shares {
@@ -130,7 +130,7 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bo
 	return match(shares), true
 }
 
-// match pairs the masters that lack most slots with the ones that have most to spare.
+// match pairs the masters with the largest deficit with the masters with the largest surplus.
 func match(shares []Share) (transfers []Transfer) {
 	lacks, spare := make([]int, len(shares)), make([]int, len(shares))
 	for i, s := range shares {

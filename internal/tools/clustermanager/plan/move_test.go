@@ -91,16 +91,16 @@ func transfers(t *testing.T, nodes []*Node, weights []float32) string {
 // TestBalanceEnds looks at clusters of any size: afterwards no master's number of slots is further off than the number
 // of masters.
 func TestBalanceEnds(t *testing.T) {
-	chance := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	for range 300 {
 		var shares []Share
 		var total float32
-		counts := make([]int, 2+chance.IntN(20))
+		counts := make([]int, 2+rng.IntN(20))
 		for range crc.Slots {
-			counts[chance.IntN(1+chance.IntN(len(counts)))]++
+			counts[rng.IntN(1+rng.IntN(len(counts)))]++
 		}
 		for _, n := range split(counts...) {
-			weight := float32(chance.IntN(5)) / 2
+			weight := float32(rng.IntN(5)) / 2
 			total += weight
 			shares = append(shares, Share{Node: n, Weight: weight})
 		}

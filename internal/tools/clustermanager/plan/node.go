@@ -12,38 +12,38 @@ import (
 
 // Node is a node of a cluster.
 type Node struct {
-	ID      string
-	Host    string // "" if the cluster does not know it
-	Known   string // by which host the other nodes reach it, if that is not Host
-	Port    int
-	BusPort int      // where nodes talk to each other; 0: unknown
-	Flags   []string // as CLUSTER NODES has them, without "myself"
-	Master  string   // the ID of a replica's master, "-" if it has none; "" in a master
-	Epoch   uint64   // of its configuration
-	Linked  bool     // the node that was asked has a connection to this one
-	Slots   Slots
+	ID            string
+	Host          string // "" if unknown
+	AnnouncedHost string // the host at which other nodes reach this node, if it is not Host
+	Port          int
+	BusPort       int      // cluster bus port; 0 if unknown
+	Flags         []string // flags from CLUSTER NODES, without "myself"
+	Master        string   // a replica's master ID, or "-" if it has none; "" for a master
+	Epoch         uint64   // config epoch
+	Linked        bool     // the queried node is connected to this node
+	Slots         Slots
 
-	// Slots on their way, in ascending order.
+	// Migrating and Importing list the open slots in ascending order.
 	Migrating, Importing []OpenSlot
 }
 
-// OpenSlot is a slot whose keys move between two nodes.
+// OpenSlot is a slot that is being migrated between two nodes.
 type OpenSlot struct {
 	Slot  int
 	Other string // the ID of the other node
 }
 
-// Addr is host:port.
+// Addr returns host:port.
 func (n *Node) Addr() string { return fmt.Sprintf("%s:%d", n.Host, n.Port) }
 
-// IsReplica reports whether the node follows a master.
+// IsReplica reports whether the node is a replica.
 func (n *Node) IsReplica() bool { return n.Master != "" }
 
-// Is reports whether the node has a flag.
-func (n *Node) Is(flag string) bool { return slices.Contains(n.Flags, flag) }
+// HasFlag reports whether the node has a flag.
+func (n *Node) HasFlag(flag string) bool { return slices.Contains(n.Flags, flag) }
 
-// openTo returns the other node of slot if it is among open.
-func openTo(open []OpenSlot, slot int) (other string, found bool) {
+// openPeer returns the ID of the other node in slot's migration, if slot is in open.
+func openPeer(open []OpenSlot, slot int) (other string, found bool) {
 	i := slices.IndexFunc(open, func(o OpenSlot) bool { return o.Slot == slot })
 	if i < 0 {
 		return "", false
@@ -51,10 +51,10 @@ func openTo(open []OpenSlot, slot int) (other string, found bool) {
 	return open[i].Other, true
 }
 
-// ErrReply says that a text is no reply to CLUSTER NODES.
+// ErrReply is returned for a malformed CLUSTER NODES reply.
 var ErrReply = errors.New("invalid CLUSTER NODES reply")
 
-// Parse reads a reply to CLUSTER NODES. myself is the node that gave it, one of nodes.
+// Parse parses a CLUSTER NODES reply. myself is the element of nodes that sent the reply.
 func Parse(reply string) (nodes []*Node, myself *Node, err error) {
 	for line := range strings.Lines(reply) {
 		n, isMyself, err := parseNode(strings.Fields(line))
@@ -72,7 +72,7 @@ func Parse(reply string) (nodes []*Node, myself *Node, err error) {
 	return nodes, myself, nil
 }
 
-// parseNode reads a line: ID, address, flags, master, times of the last ping and pong, epoch, link, and then slots.
+// parseNode parses the fields of a line: ID, address, flags, master, ping time, pong time, epoch, link state, slots.
 func parseNode(fields []string) (n *Node, myself bool, err error) {
 	if len(fields) < 8 {
 		return nil, false, ErrReply
@@ -89,7 +89,7 @@ func parseNode(fields []string) (n *Node, myself bool, err error) {
 		}
 		n.Flags = append(n.Flags, flag)
 	}
-	if n.Is("slave") {
+	if n.HasFlag("slave") {
 		n.Master = fields[3]
 	}
 	n.Epoch, _ = strconv.ParseUint(fields[6], 10, 64)
@@ -101,7 +101,7 @@ func parseNode(fields []string) (n *Node, myself bool, err error) {
 	return n, myself, nil
 }
 
-// parseSlots reads "7", "0-5460", "[7->-ID]" of a slot that goes to a node, or "[7-<-ID]" of one that comes from there.
+// parseSlots parses a slot ("7"), a range ("0-5460"), a migrating slot ("[7->-ID]") or an importing slot ("[7-<-ID]").
 func (n *Node) parseSlots(text string) bool {
 	if open, isOpen := strings.CutPrefix(text, "["); isOpen {
 		open = strings.TrimSuffix(open, "]")
@@ -130,7 +130,7 @@ func (n *Node) parseSlots(text string) bool {
 	return true
 }
 
-// ParseAddr reads host:port, host:port@busPort or host:port@busPort,hostname. The host may be an IPv6 address.
+// ParseAddr parses host:port, host:port@busPort or host:port@busPort,hostname. The host may be an IPv6 address.
 func ParseAddr(text string) (host string, port, busPort int, ok bool) {
 	if at := strings.LastIndexByte(text, '@'); at >= 0 {
 		bus, _, _ := strings.Cut(text[at+1:], ",")

@@ -21,7 +21,7 @@ func TestParse(t *testing.T) {
 	if replica.Addr() != "127.0.0.1:30004" || replica.BusPort != 31004 || replica.Master != "e7d1" || !replica.Linked {
 		t.Errorf("%+v", replica)
 	}
-	if other.IsReplica() || other.Linked || !other.Is("fail?") || other.Slots.Len() != 5462 || other.Epoch != 2 {
+	if other.IsReplica() || other.Linked || !other.HasFlag("fail?") || other.Slots.Len() != 5462 || other.Epoch != 2 {
 		t.Errorf("%+v", other)
 	}
 	if myself.Host != "::1" || !slices.Equal(myself.Flags, []string{"master"}) || myself.Slots.String() != "[0-5460],[6000]" {

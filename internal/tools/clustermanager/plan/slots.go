@@ -14,13 +14,13 @@ type Slots [crc.Slots / 64]uint64
 // Has reports whether slot is in the set.
 func (s *Slots) Has(slot int) bool { return s[slot/64]>>(slot%64)&1 != 0 }
 
-// Add puts slot into the set.
+// Add adds slot to the set.
 func (s *Slots) Add(slot int) { s[slot/64] |= 1 << (slot % 64) }
 
-// Remove takes slot out of the set.
+// Remove removes slot from the set.
 func (s *Slots) Remove(slot int) { s[slot/64] &^= 1 << (slot % 64) }
 
-// Len is the number of slots in the set.
+// Len returns the number of slots in the set.
 func (s *Slots) Len() (count int) {
 	for _, word := range s {
 		count += bits.OnesCount64(word)

@@ -2,16 +2,17 @@ package rdb
 
 import file "vermilion/internal/persist/rdb"
 
-// reported are the reasons that Redis's tool reports itself, in the words of file.Reason. What is neither here nor in
-// lines is an unexpected end of the file to it.
+// reported lists the reasons that Redis's tool reports directly, with the text of file.Reason. It reports any reason
+// that is in neither this map nor sourceLines as an unexpected EOF.
 var reported = map[file.Reason]bool{
-	file.ReasonEOF: true, file.ReasonSignature: true, file.ReasonVersion: true, file.ReasonChecksum: true, file.ReasonType: true, file.ReasonFunction: true, file.ReasonModuleAux: true,
+	file.ReasonEOF: true, file.ReasonSignature: true, file.ReasonVersion: true, file.ReasonChecksum: true,
+	file.ReasonType: true, file.ReasonFunction: true, file.ReasonModuleAux: true,
 	file.ReasonModuleOpcode: true, file.ReasonValue: true,
 }
 
-// lines are where in the source of Redis 7.0.15, as Debian patched it, the loader gives up, for the reasons for which
-// it does. Other builds are a few lines off.
-var lines = map[file.Reason]int{
+// sourceLines maps each reason for which Redis's loader aborts to its line number in rdb.c of Debian's Redis 7.0.15.
+// Other builds differ by a few lines.
+var sourceLines = map[file.Reason]int{
 	file.ReasonLength:                  236,
 	file.ReasonLZF:                     413,
 	file.ReasonStringEncoding:          529,
@@ -66,9 +67,9 @@ var lines = map[file.Reason]int{
 	file.ReasonModuleID:                2622,
 	file.ReasonModulePreGA:             2636,
 
-	file.ReasonSetListpack: 2650, // of Redis 8.0
+	file.ReasonSetListpack: 2650, // from Redis 8.0
 
-	// Of Redis 8.8: older loaders do not look at this.
+	// From Redis 8.8; older loaders do not check these.
 	file.ReasonStreamAdded:           3413,
 	file.ReasonStreamRead:            3464,
 	file.ReasonStreamActiveTime:      3557,
@@ -81,8 +82,9 @@ var lines = map[file.Reason]int{
 	file.ReasonStreamRecords:         3704,
 }
 
-// line is the line of Redis's source for an error, 0 if there is none. Some reasons have two.
-func (c *checker) line(e *file.Error) int {
+// sourceLine returns the line number in rdb.c for an error, or 0 if there is none. For some reasons, the line depends
+// on the value's type or encoding.
+func (c *checker) sourceLine(e *file.Error) int {
 	if e.Reason == file.ReasonTooMany {
 		switch e.Type.Kind() {
 		case file.KindZSet:
@@ -94,5 +96,5 @@ func (c *checker) line(e *file.Error) int {
 	if e.Reason == file.ReasonDuplicateMember && c.visitor.small {
 		return 1809
 	}
-	return lines[e.Reason]
+	return sourceLines[e.Reason]
 }

@@ -13,18 +13,18 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// Site is where data live: a server, what Sentinels watch, a cluster, or files.
-type Site struct {
-	Path string // of an RDB file, an AOF, or the directory of one; "": not files
+// Endpoint is a source or target: a server, a Sentinel-managed master, a cluster, or files.
+type Endpoint struct {
+	Path string // an RDB file, an AOF or an AOF directory; "" for a server
 	remote.Server
 }
 
-// parseSite reads where data live: what remote.Parse reads, without a database, or the path of files.
-func parseSite(text string) (*Site, error) {
+// parseEndpoint parses a file path, or an address in the syntax of remote.Parse without a database number.
+func parseEndpoint(text string) (*Endpoint, error) {
 	if !strings.Contains(text, "://") {
 		info, err := os.Stat(text)
 		if err == nil && info.Mode()&os.ModeSocket == 0 || err != nil && strings.ContainsAny(text, `/\`) {
-			return &Site{Path: text}, err
+			return &Endpoint{Path: text}, err
 		}
 	}
 	server, err := remote.Parse(text)
@@ -34,25 +34,25 @@ func parseSite(text string) (*Site, error) {
 	if server.DB != 0 {
 		return nil, fmt.Errorf("/%d: databases are chosen by --db", server.DB)
 	}
-	return &Site{Server: *server}, nil
+	return &Endpoint{Server: *server}, nil
 }
 
-// String names the site without its password.
-func (s *Site) String() string {
+// String returns the path or the address, without the password.
+func (s *Endpoint) String() string {
 	if s.Path != "" {
 		return s.Path
 	}
 	return s.Server.String()
 }
 
-// slotRange is slots of a cluster that one master has.
+// slotRange is a range of slots and the address of its master.
 type slotRange struct {
 	first, last int
 	host        string
 }
 
-// layout returns which master has which slots, or nil if the site is no cluster. Any node that answers will do.
-func (s *Site) layout() (ranges []slotRange, err error) {
+// slotMap returns the slot ranges from the first reachable host, or nil if the endpoint is not a cluster.
+func (s *Endpoint) slotMap() (ranges []slotRange, err error) {
 	if s.Master != "" {
 		return nil, nil
 	}
@@ -66,7 +66,7 @@ func (s *Site) layout() (ranges []slotRange, err error) {
 		if err != nil || info["cluster_enabled"] != "1" {
 			return nil, err
 		}
-		v, err := c.ask("CLUSTER", "SLOTS")
+		v, err := c.call("CLUSTER", "SLOTS")
 		if err != nil {
 			return nil, err
 		}
@@ -75,40 +75,39 @@ func (s *Site) layout() (ranges []slotRange, err error) {
 	return nil, err
 }
 
-// readSlots parses the reply to CLUSTER SLOTS of the node at the address asked, and returns the masters' ranges in
-// slot order.
-func readSlots(v resp.Value, asked string) (ranges []slotRange, err error) {
-	askedHost, _, _ := net.SplitHostPort(asked)
-	entries, err := remote.ParseSlots(v, askedHost)
+// readSlots parses the CLUSTER SLOTS reply from the node at addr, and returns the masters' ranges in slot order.
+func readSlots(v resp.Value, addr string) (ranges []slotRange, err error) {
+	addrHost, _, _ := net.SplitHostPort(addr)
+	entries, err := remote.ParseSlots(v, addrHost)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
 		master := e.Nodes[0]
 		if master.Host == "?" {
-			master.Host = askedHost
+			master.Host = addrHost
 		}
 		ranges = append(ranges, slotRange{e.First, e.Last, net.JoinHostPort(master.Host, fmt.Sprint(master.Port))})
 	}
 	if ranges == nil {
-		return nil, fmt.Errorf("%s: the cluster has no slots", asked)
+		return nil, fmt.Errorf("%s: the cluster has no slots", addr)
 	}
 	slices.SortFunc(ranges, func(a, b slotRange) int { return a.first - b.first })
 	return ranges, nil
 }
 
-// shard is a part of the source that one master has: all of it, or some slots of a cluster. After a failover that is
-// another server.
+// shard is the part of the source that one master serves: all keys, or some slots of a cluster. It keeps its identity
+// across failovers.
 type shard struct {
-	site  *Site
-	slots string // "0-5460 ..."; "": all keys
+	endpoint *Endpoint
+	slots    string // slot ranges such as "0-5460 ..."; "" for all keys
 }
 
-// shards returns the parts of a site.
-func (s *Site) shards() ([]shard, error) {
-	ranges, err := s.layout()
+// shards returns the shards of the endpoint.
+func (s *Endpoint) shards() ([]shard, error) {
+	ranges, err := s.slotMap()
 	if err != nil || ranges == nil {
-		return []shard{{site: s}}, err
+		return []shard{{endpoint: s}}, err
 	}
 	var all []shard
 	for _, slots := range slotsByHost(ranges) {
@@ -126,15 +125,15 @@ func slotsByHost(ranges []slotRange) map[string]string {
 	return slots
 }
 
-// errMoved is what find returns when slots went to another master: their changes are no longer in one stream.
+// errMoved means that a shard's slots have moved between masters, so its changes are no longer in one stream.
 var errMoved = errors.New("slots of the source have moved to other masters: end resharding there, then start again")
 
-// find returns the address of the shard's master now.
-func (s shard) find() (string, error) {
+// masterAddr returns the address of the shard's current master.
+func (s shard) masterAddr() (string, error) {
 	if s.slots == "" {
-		return s.site.Resolve()
+		return s.endpoint.Resolve()
 	}
-	ranges, err := s.site.layout()
+	ranges, err := s.endpoint.slotMap()
 	if err != nil {
 		return "", err
 	}
@@ -148,12 +147,12 @@ func (s shard) find() (string, error) {
 
 func (s shard) String() string {
 	if s.slots == "" {
-		return s.site.String()
+		return s.endpoint.String()
 	}
-	return s.site.String() + " slots " + s.slots
+	return s.endpoint.String() + " slots " + s.slots
 }
 
-// has says whether the shard has a key's slot.
+// has reports whether the slot of key belongs to the shard.
 func (s shard) has(key []byte) bool {
 	if s.slots == "" {
 		return true

@@ -31,11 +31,11 @@ func requests(t *testing.T, batch []byte) (lines [][]string) {
 }
 
 func TestFeederReplacesKeys(t *testing.T) {
-	src := &source{
+	src := &workload{
 		commands: []command{{args: []string{"MSET", "a:__rand_int__", "v", "b:__rand_int__:c", "__data__"}}},
-		pipeline: 3, random: true, keys: distribution{}.over(1000), data: []byte("value"), dataMin: 5,
+		pipeline: 3, random: true, keys: distribution{}.withSpace(1000), data: []byte("value"), dataMin: 5,
 	}
-	f, other, seen := src.feeder(""), src.feeder("").clone(), map[string]bool{}
+	f, other, seen := src.newGenerator(""), src.newGenerator("").clone(), map[string]bool{}
 	rng := seeded()
 	for range 20 {
 		lines := requests(t, f.next(rng))
@@ -66,13 +66,13 @@ func TestFeederReplacesKeys(t *testing.T) {
 // TestFeederCounts has counters that two connections share, and placeholders that mean the same in all of a command.
 func TestFeederCounts(t *testing.T) {
 	for _, mixed := range []bool{false, true} {
-		src := &source{
+		src := &workload{
 			commands: []command{{args: strings.Fields(
 				"ZADD __rand_int__ __rand_1st__ __rand_1st__:__rand_int__ __rand_9th__ __rand_0th__")}},
-			pipeline: 2, random: true, keys: distribution{}.over(5), mixed: mixed,
+			pipeline: 2, random: true, keys: distribution{}.withSpace(5), mixed: mixed,
 			counters: new([len(placeholders)]atomic.Uint64),
 		}
-		a, b := src.feeder("").clone(), src.feeder("").clone()
+		a, b := src.newGenerator("").clone(), src.newGenerator("").clone()
 		lines := append(requests(t, a.next(nil)), requests(t, b.next(nil))...)
 		var got string
 		for _, l := range lines {
@@ -86,24 +86,24 @@ func TestFeederCounts(t *testing.T) {
 }
 
 func TestFeederLeavesPlaceholders(t *testing.T) {
-	src := &source{commands: []command{{args: []string{"SET", "k:__rand_int__", "__data__", "{tag}"}}}, pipeline: 1}
-	if got := requests(t, src.feeder("").next(nil))[0]; strings.Join(got, " ") != "SET k:__rand_int__ __data__ {tag}" {
+	src := &workload{commands: []command{{args: []string{"SET", "k:__rand_int__", "__data__", "{tag}"}}}, pipeline: 1}
+	if got := requests(t, src.newGenerator("").next(nil))[0]; strings.Join(got, " ") != "SET k:__rand_int__ __data__ {tag}" {
 		t.Errorf("%q", got)
 	}
-	if got := requests(t, src.feeder("{06S}").next(nil))[0]; got[3] != "{06S}" {
+	if got := requests(t, src.newGenerator("{06S}").next(nil))[0]; got[3] != "{06S}" {
 		t.Errorf("%q in a cluster", got)
 	}
 }
 
 func TestFeederMixes(t *testing.T) {
-	src := &source{
+	src := &workload{
 		commands: []command{
 			{args: []string{"GET", "k:__rand_int__"}, weight: 8},
 			{args: []string{"SET", "k:__rand_int__", "__data__"}, weight: 2},
 		},
-		pipeline: 50, random: true, keys: distribution{}.over(10), data: bytes.Repeat([]byte("x"), 20), dataMin: 5, mixed: true,
+		pipeline: 50, random: true, keys: distribution{}.withSpace(10), data: bytes.Repeat([]byte("x"), 20), dataMin: 5, mixed: true,
 	}
-	f, rng := src.feeder("").clone(), seeded()
+	f, rng := src.newGenerator("").clone(), seeded()
 	gets, sizes := 0, map[int]int{}
 	for range 200 {
 		for i, l := range requests(t, f.next(rng)) {
@@ -126,14 +126,14 @@ func TestFeederMixes(t *testing.T) {
 }
 
 func TestFeederDoesNotAllocate(t *testing.T) {
-	src := &source{
+	src := &workload{
 		commands: []command{{args: []string{"GET", "k:__rand_int__"}, weight: 1}, {args: []string{"SET", "k", "__data__"}, weight: 1}},
-		pipeline: 16, random: true, keys: distribution{}.over(10), data: []byte("xyz"), dataMin: 3, mixed: true,
+		pipeline: 16, random: true, keys: distribution{}.withSpace(10), data: []byte("xyz"), dataMin: 3, mixed: true,
 	}
 	rng := seeded()
 	for _, mixed := range []bool{false, true} {
 		src.mixed = mixed
-		f := src.feeder("").clone()
+		f := src.newGenerator("").clone()
 		if n := testing.AllocsPerRun(100, func() { f.next(rng) }); n != 0 {
 			t.Errorf("mixed %v: %v allocations per batch", mixed, n)
 		}
@@ -152,17 +152,17 @@ func TestSlotTagsLeadToTheirSlots(t *testing.T) {
 }
 
 func BenchmarkFeeder(b *testing.B) {
-	keys := distribution{}.over(1_000_000)
+	keys := distribution{}.withSpace(1_000_000)
 	zipfKeys, _ := parseShape("zipf")
 	get := []command{{args: []string{"GET", "key:__rand_int__"}, weight: 9}, {args: []string{"SET", "key:__rand_int__", "__data__"}, weight: 1}}
-	for name, src := range map[string]*source{
+	for name, src := range map[string]*workload{
 		"fixed": {commands: get[:1], pipeline: 16},
 		"keys":  {commands: get[:1], pipeline: 16, random: true, keys: keys},
-		"zipf":  {commands: get[:1], pipeline: 16, random: true, keys: zipfKeys.over(1_000_000)},
+		"zipf":  {commands: get[:1], pipeline: 16, random: true, keys: zipfKeys.withSpace(1_000_000)},
 		"mix":   {commands: get, pipeline: 16, random: true, keys: keys, data: make([]byte, 100), dataMin: 10, mixed: true},
 	} {
 		b.Run(name, func(b *testing.B) {
-			f, rng := src.feeder("").clone(), seeded()
+			f, rng := src.newGenerator("").clone(), seeded()
 			b.ReportAllocs()
 			for b.Loop() {
 				f.next(rng)

@@ -19,18 +19,18 @@ import (
 const (
 	eventsPerWait = 512
 	readSize      = 64 << 10
-	rawWaitMs     = 10  // how long a wait may hold the loop's P
-	longWaitMs    = 100 // how long a loop waits before it looks whether the load was stopped
-	timerSlot     = -1  // in place of a connection's index
+	rawWaitMs     = 10  // timeout of a raw wait, during which the loop holds its P
+	longWaitMs    = 100 // timeout of an idle wait, after which the loop checks whether the load has stopped
+	timerSlot     = -1  // identifies the timer in epoll events, in place of a connection index
 )
 
-// newEngine returns the engine for the load: event loops over epoll, or what all systems have if it must be TLS.
+// newEngine returns the epoll engine, or the portable engine if TLS is enabled.
 func newEngine(l *load) (engine, error) {
 	if l.opt.tls.On || l.opt.portable {
-		return newStreams(l), nil
+		return newNetEngine(l), nil
 	}
 	e := &epollEngine{load: l}
-	for _, n := range l.lanes {
+	for _, n := range l.workers {
 		lp, err := newLoop(n)
 		if err != nil {
 			e.close()
@@ -41,22 +41,23 @@ func newEngine(l *load) (engine, error) {
 	return e, nil
 }
 
-// epollEngine is one event loop per lane, each on its own thread with raw system calls.
+// epollEngine runs one event loop per worker, each on its own thread and using raw system calls.
 type epollEngine struct {
 	load  *load
 	loops []*loop
 }
 
 func (e *epollEngine) connect() error {
-	feeders := map[*node]*feeder{}
+	generators := map[*node]*generator{}
 	prefix, commands := e.load.opt.prefix()
 	for i := range e.load.opt.clients {
 		t := i % len(e.loops)
 		n := e.load.nodeFor(i, t)
-		if feeders[n] == nil {
-			feeders[n] = e.load.src.feeder(n.tag)
+		if generators[n] == nil {
+			generators[n] = e.load.src.newGenerator(n.tag)
 		}
-		c := &conn{loop: e.loops[t], slot: len(e.loops[t].conns), node: n, feeder: feeders[n].clone(), prefix: prefix, prefixed: commands}
+		c := &conn{loop: e.loops[t], slot: len(e.loops[t].conns), node: n, gen: generators[n].clone(), prefix: prefix,
+			prefixed: commands}
 		if e.load.cluster != nil {
 			c.slotsSeen = e.load.cluster.version.Load()
 		}
@@ -76,7 +77,7 @@ func (e *epollEngine) run() {
 	var done sync.WaitGroup
 	for _, lp := range e.loops {
 		done.Go(func() {
-			runtime.LockOSThread() // and never unlocked: the thread ends with the loop
+			runtime.LockOSThread() // never unlocked, so the thread exits with the loop
 			if err := lp.run(); err != nil {
 				e.load.fail(err)
 			}
@@ -95,20 +96,20 @@ func (e *epollEngine) close() {
 	}
 }
 
-// loop drives the connections of one lane.
+// loop is the event loop for the connections of one worker.
 type loop struct {
-	*lane
+	*worker
 	epfd, timer int
 	conns       []*conn
-	busy        int     // connections that have a batch under way or waiting for its time
-	waiting     []*conn // connections whose batch is not due yet, the earliest first
-	armed       int64   // what the timer is set to; 0: nothing
-	quiet       bool    // the last wait ended by the clock alone
+	busy        int     // number of connections with a batch in flight or scheduled
+	waiting     []*conn // connections whose batch is not due yet, earliest first
+	armed       int64   // the timer's deadline; 0 if it is not set
+	quiet       bool    // the last wait returned no events
 	events      [eventsPerWait]unix.EpollEvent
 	buf         [readSize]byte
 }
 
-func newLoop(n *lane) (*loop, error) {
+func newLoop(n *worker) (*loop, error) {
 	epfd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("epoll: %w", err)
@@ -122,7 +123,7 @@ func newLoop(n *lane) (*loop, error) {
 		unix.Close(epfd)
 		return nil, fmt.Errorf("timer: %w", err)
 	}
-	return &loop{lane: n, epfd: epfd, timer: timer}, nil
+	return &loop{worker: n, epfd: epfd, timer: timer}, nil
 }
 
 func (lp *loop) run() error {
@@ -153,7 +154,7 @@ func (lp *loop) run() error {
 	return nil
 }
 
-// sendDue sends the batches whose time has come and sets the timer for the next one.
+// sendDue sends the batches that are due and sets the timer for the next one.
 func (lp *loop) sendDue() error {
 	for len(lp.waiting) > 0 {
 		c := lp.waiting[0]
@@ -173,8 +174,8 @@ func (lp *loop) sendDue() error {
 	return nil
 }
 
-// wait returns the number of events. Short waits do not tell the scheduler, which saves much of their cost; when
-// nothing happens the P is left to others.
+// wait waits for events and returns their number. While the loop is busy, it uses a raw system call, which avoids the
+// scheduler's overhead. An idle loop uses a normal system call, which releases its P.
 func (lp *loop) wait() int {
 	var n uintptr
 	var errno syscall.Errno
@@ -185,39 +186,40 @@ func (lp *loop) wait() int {
 		n, _, errno = syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(lp.epfd),
 			uintptr(unsafe.Pointer(&lp.events[0])), eventsPerWait, rawWaitMs, 0, 0)
 	}
-	if errno != 0 { // EINTR: the scheduler wants something of this thread
+	if errno != 0 { // EINTR, from the scheduler's preemption signal
 		n = 0
 	}
 	lp.quiet = n == 0
 	return int(n)
 }
 
-// conn is one connection of a load. Its descriptor is edge-triggered: what is readable is read to its end.
+// conn is one connection of a load. Its descriptor is edge-triggered, so all readable data must be read after each
+// event.
 type conn struct {
 	loop      *loop
 	fd        int
 	slot      int // index in loop.conns
 	node      *node
-	feeder    *feeder
-	slotsSeen uint64 // version of the cluster's slots in feeder
+	gen       *generator
+	slotsSeen uint64 // the slot map version that gen was built for
 
-	prefix   []byte // sent before the first batch
-	prefixed int    // commands in it
+	prefix   []byte // setup commands, sent before the first batch
+	prefixed int    // number of commands in prefix that are not sent yet
 
-	replies   replies
-	out       []byte // what the kernel has not taken yet
+	replies   replyCounter
+	out       []byte // bytes not yet written
 	start     int64  // when the batch was sent, or was due, on the load's clock
-	latency   int64  // nanoseconds to the first byte of a reply; -1: none has come
-	pending   int    // replies that are still to come, those to the prefix included
-	skip      int    // of these, replies to the prefix
+	latency   int64  // nanoseconds until the first reply byte; -1 until it arrives
+	pending   int    // outstanding replies, including those to prefix
+	skip      int    // outstanding replies to prefix
 	connected bool
-	watched   bool // EPOLLOUT is asked for
-	parked    bool // there is nothing left to send
-	stale     bool // without keep-alive: one batch was sent on it
+	watched   bool // EPOLLOUT is enabled
+	parked    bool // the connection has no more batches to send
+	stale     bool // keep-alive is off and the connection has been used
 }
 
-// open makes the socket. Before the load begins it waits for the connection; later (without keep-alive) the loop
-// hears of it by EPOLLOUT.
+// open creates and connects the socket. It blocks if wait is set, as before the load starts. Otherwise, when
+// reconnecting without keep-alive, EPOLLOUT signals that the connection is established.
 func (c *conn) open(wait bool) error {
 	domain, sa := c.node.sockaddr()
 	fd, err := unix.Socket(domain, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
@@ -225,7 +227,7 @@ func (c *conn) open(wait bool) error {
 		return cannotConnect(c.node.endpoint, err)
 	}
 	c.fd = fd
-	wait = wait || domain == unix.AF_UNIX // is immediate, unless the backlog is full: then it would fail
+	wait = wait || domain == unix.AF_UNIX // a non-blocking connect would fail if the backlog is full
 	if !wait {
 		unix.SetNonblock(fd, true)
 	}
@@ -269,7 +271,7 @@ func (c *conn) watch(op int, extra uint32) error {
 	return unix.EpollCtl(c.loop.epfd, op, c.fd, &ev)
 }
 
-// begin takes the next batch, and sends it if it is due.
+// begin claims the next batch, and sends it if it is due.
 func (c *conn) begin() error {
 	due, ok := c.loop.load.claim()
 	if !ok {
@@ -285,21 +287,21 @@ func (c *conn) begin() error {
 	return c.send()
 }
 
-// send writes the batch, on a new connection if the old one has served.
+// send writes the batch. If keep-alive is off and the connection has been used, it reconnects first.
 func (c *conn) send() error {
 	if c.stale {
 		return c.reopen()
 	}
 	l := c.loop.load
-	c.feeder = l.cluster.refresh(c.feeder, c.node, &c.slotsSeen)
-	c.out = c.feeder.next(c.loop.rng)
+	c.gen = l.cluster.refresh(c.gen, c.node, &c.slotsSeen)
+	c.out = c.gen.next(c.loop.rng)
 	c.pending, c.latency = l.src.batch(), -1
 	if c.prefixed > 0 {
 		c.out = append(c.prefix[:len(c.prefix):len(c.prefix)], c.out...)
 		c.skip, c.pending = c.prefixed, c.pending+c.prefixed
 		c.prefixed = 0
 	}
-	if l.interval == 0 || l.opt.limited {
+	if l.interval == 0 || l.opt.rateIsLimit {
 		c.start = l.now()
 	}
 	return c.flush()
@@ -319,7 +321,7 @@ func (c *conn) flush() error {
 			}
 			return c.watch(unix.EPOLL_CTL_MOD, unix.EPOLLOUT)
 		default:
-			return sayf("Error writing to the server: %s", logfile.Strerror(errno))
+			return messagef("Error writing to the server: %s", logfile.Strerror(errno))
 		}
 	}
 	if c.watched {
@@ -328,7 +330,7 @@ func (c *conn) flush() error {
 	return nil
 }
 
-// ready handles events of the connection.
+// ready handles epoll events for the connection.
 func (c *conn) ready(events uint32) error {
 	if !c.connected {
 		if v, err := unix.GetsockoptInt(c.fd, unix.SOL_SOCKET, unix.SO_ERROR); err == nil && v != 0 {
@@ -354,7 +356,8 @@ func (c *conn) ready(events uint32) error {
 	return c.read(events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
 }
 
-// read takes everything that has arrived. toEnd says that the connection's end may be among it.
+// read consumes all available data. toEnd forces reading until EAGAIN or EOF, because the peer may have closed the
+// connection.
 func (c *conn) read(toEnd bool) error {
 	for buf := &c.loop.buf; ; {
 		fd := c.fd
@@ -367,27 +370,27 @@ func (c *conn) read(toEnd bool) error {
 		case c.parked && (errno != 0 || n == 0):
 			return nil
 		case errno != 0:
-			return lost(errno, logfile.Strerror(errno))
+			return connLostError(errno, logfile.Strerror(errno))
 		case n == 0:
-			return lost(io.EOF, "")
+			return connLostError(io.EOF, "")
 		}
-		if err := c.take(buf[:n]); err != nil {
+		if err := c.consume(buf[:n]); err != nil {
 			return err
 		}
-		// Less than there was room for is all there was. A descriptor that changed is another connection.
+		// A short read has drained the socket. A different descriptor means that the connection was replaced.
 		if n < readSize && !toEnd || c.fd != fd {
 			return nil
 		}
 	}
 }
 
-// take counts the replies in b and goes on when the batch is complete.
-func (c *conn) take(b []byte) error {
+// consume counts the replies in b, and starts the next batch when the current one is complete.
+func (c *conn) consume(b []byte) error {
 	n, err := c.replies.feed(b)
 	l := c.loop.load
 	if text := c.replies.err; text != "" {
 		c.replies.err = ""
-		if err := l.refused(c.node, &c.slotsSeen, text); err != nil {
+		if err := l.handleErrorReply(c.node, &c.slotsSeen, text); err != nil {
 			return err
 		}
 	}
@@ -395,22 +398,22 @@ func (c *conn) take(b []byte) error {
 		return err
 	}
 	if n > c.pending {
-		return errSurplus
+		return errExtraReply
 	}
 	c.skip = max(0, c.skip-n)
 	c.pending -= n
 	if c.pending > 0 || n == 0 {
 		return nil
 	}
-	c.loop.record(c.latency, l.now(), c.feeder.kinds)
+	c.loop.record(c.latency, l.now(), c.gen.kinds)
 	c.stale = l.opt.keepAlive == 0
 	return c.begin()
 }
 
-// reopen replaces the connection. The batch is sent when it stands.
+// reopen replaces the connection. The batch is sent once the new connection is established.
 func (c *conn) reopen() error {
 	unix.Close(c.fd)
-	c.stale, c.replies, c.watched = false, replies{}, false
+	c.stale, c.replies, c.watched = false, replyCounter{}, false
 	_, c.prefixed = c.loop.load.opt.prefix()
 	if err := c.open(false); err != nil {
 		return err

@@ -37,7 +37,7 @@ func (w *world) carryOut(steps []Step) {
 	for _, s := range steps {
 		n, to := s.Node, s.To
 		switch s.Action {
-		case Say:
+		case Print:
 		case Own:
 			for _, other := range w.nodes { // which hears of it, and deletes the keys of a slot that it has lost
 				w.must(other == n || !other.Slots.Has(slot) || w.keys[other] == 0, s)
@@ -120,7 +120,7 @@ func TestMendOpen(t *testing.T) {
 		if len(Open(w.nodes)) == 0 {
 			return
 		}
-		steps := MendOpen(slot, w.holders())
+		steps := FixOpen(slot, w.holders())
 		w.carryOut(steps)
 		w.check(keys, steps)
 	})
@@ -138,7 +138,7 @@ func TestMendOwnersAndCover(t *testing.T) {
 			slots.Add(slot)
 			steps = Cover(&slots, map[int][]Holder{slot: w.holders()}, func(int) *Node { return w.nodes[1] })
 		case len(Owners(slot, w.holders())) > 1:
-			steps = MendOwners(slot, w.holders())
+			steps = FixOwners(slot, w.holders())
 		default:
 			return
 		}

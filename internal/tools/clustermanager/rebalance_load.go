@@ -17,14 +17,14 @@ import (
 // metric is a kind of load that rebalance can even out.
 type metric struct {
 	name   string   // the argument of --cluster-by
-	fields []string // of CLUSTER SLOT-STATS; their sum is the load
+	fields []string // the CLUSTER SLOT-STATS fields whose sum is the load
 	// cumulative is set for counters. They restart at zero when a slot moves, so only their rates can be compared.
 	cumulative bool
-	hint       string // how to make a node report the fields
+	hint       string // tells the user how to enable the fields
 	format     func(load float64) string
 }
 
-// enableStats does not suggest "yes", which includes the memory and can only be set at the start.
+// enableStats does not suggest "yes", because that includes memory statistics, which can only be enabled at startup.
 const enableStats = `Run CONFIG SET cluster-slot-stats-enabled "cpu net" on all masters (Valkey: yes).`
 
 var metrics = []metric{
@@ -57,21 +57,21 @@ const (
 	maxSampleMs = 3_600_000
 )
 
-// chosenMetric checks the options of a rebalancing by load and returns its metric.
+// chosenMetric validates the options of a load-based rebalance and returns the selected metric.
 func (m *Manager) chosenMetric() (metric, error) {
 	i := slices.IndexFunc(metrics, func(by metric) bool { return by.name == m.By })
 	switch {
 	case i < 0:
-		return metric{}, asidef("[ERR] Invalid --cluster-by '%s': use cpu, memory, network or keys", m.By)
+		return metric{}, stderrf("[ERR] Invalid --cluster-by '%s': use cpu, memory, network or keys", m.By)
 	case !(m.Threshold > 0) || math.IsInf(m.Threshold, 0):
-		return metric{}, asidef("[ERR] With --cluster-by, --cluster-threshold must be a number greater than 0")
+		return metric{}, stderrf("[ERR] With --cluster-by, --cluster-threshold must be a number greater than 0")
 	case m.SampleMs < minSampleMs || m.SampleMs > maxSampleMs:
-		return metric{}, asidef("[ERR] --cluster-sample-time must be from %d to %d ms", minSampleMs, maxSampleMs)
+		return metric{}, stderrf("[ERR] --cluster-sample-time must be from %d to %d ms", minSampleMs, maxSampleMs)
 	}
 	return metrics[i], nil
 }
 
-// rebalanceByLoad is rebalance with --cluster-by: every master gets load in proportion to its weight.
+// rebalanceByLoad implements rebalance with --cluster-by. Each master gets load in proportion to its weight.
 func (m *Manager) rebalanceByLoad() error {
 	by, err := m.chosenMetric()
 	if err != nil {
@@ -90,7 +90,7 @@ func (m *Manager) rebalanceByLoad() error {
 	}
 	p := plan.BalanceLoad(shares, load, m.Threshold)
 	if len(p.Steps) > 0 {
-		m.say(plan.Info, ">>> Rebalancing by %s across %d nodes. Total weight = %.2f\n", by.name, len(shares), weight)
+		m.logf(plan.Info, ">>> Rebalancing by %s across %d nodes. Total weight = %.2f\n", by.name, len(shares), weight)
 	}
 	m.showLoad(by, load, p)
 	m.explain(by, load, p)
@@ -114,7 +114,7 @@ func (m *Manager) measure(by metric, shares []plan.Share) (*plan.Load, error) {
 		return &plan.Load{Slots: before.values}, nil
 	}
 	period := time.Duration(m.SampleMs) * time.Millisecond
-	m.say(plan.Info, ">>> Measuring %s load for %s...\n", by.name, period)
+	m.logf(plan.Info, ">>> Measuring %s load for %s...\n", by.name, period)
 	m.Out.Flush()
 	rates := new(plan.Rates)
 	for i := range rates {
@@ -135,18 +135,18 @@ func (m *Manager) measure(by metric, shares []plan.Share) (*plan.Load, error) {
 	return plan.Estimate(masters, rates), nil
 }
 
-// slotStats are the values of a metric at one time.
+// slotStats holds the per-slot values of a metric at one point in time.
 type slotStats struct {
 	time   time.Time
 	values [crc.Slots]float64
 }
 
-// readStats asks all masters at once, so that their values belong to the same moment.
+// readStats queries all masters concurrently, so that their values are from the same moment.
 func (m *Manager) readStats(by metric, masters []*plan.Node) (*slotStats, error) {
 	stats := &slotStats{time: time.Now()}
 	for _, n := range masters {
 		m.conns[n].Send("CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", strconv.Itoa(crc.Slots-1))
-		m.conns[n].Flush() // Reply reports what went wrong
+		m.conns[n].Flush() // a write error is reported by Reply
 	}
 	for _, n := range masters {
 		reply, err := m.reply(n)
@@ -164,7 +164,8 @@ func (m *Manager) readStats(by metric, masters []*plan.Node) (*slotStats, error)
 	return stats, nil
 }
 
-// add records a master's reply to CLUSTER SLOT-STATS, which must be about exactly the slots that it is known to own.
+// add records a master's reply to CLUSTER SLOT-STATS. The reply must cover exactly the slots that the master is known
+// to own.
 func (s *slotStats) add(by metric, n *plan.Node, reply resp.Value) error {
 	var reported plan.Slots
 	for _, entry := range reply.Elems {
@@ -187,7 +188,7 @@ func (s *slotStats) add(by metric, n *plan.Node, reply resp.Value) error {
 	return nil
 }
 
-// showLoad prints each master's slots and load, as they are and as they are expected to be after the plan.
+// showLoad prints each master's current slot count and load, and the values expected after the plan.
 func (m *Manager) showLoad(by metric, load *plan.Load, p plan.LoadPlan) {
 	total := load.Total()
 	table := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
@@ -207,11 +208,11 @@ func percent(part, total float64) string {
 	return fmt.Sprintf("%.1f%%", 100*part/total)
 }
 
-// explain names the hot slots, and says why the plan is empty or leaves masters outside the threshold.
+// explain lists the hot slots, and explains why the plan is empty or leaves masters outside the threshold.
 func (m *Manager) explain(by metric, load *plan.Load, p plan.LoadPlan) {
 	total := load.Total()
 	for _, hot := range p.Hot {
-		m.say(plan.Warning, "*** Slot %d is hot: it alone has %s of the load (%s), and no master has room for it.\n"+
+		m.logf(plan.Warning, "*** Slot %d is hot: it alone has %s of the load (%s), and no master has room for it.\n"+
 			"    CLUSTER GETKEYSINSLOT %[1]d 10 on %[4]s lists some of its keys.\n",
 			hot.Slot, percent(load.Slots[hot.Slot], total), by.format(load.Slots[hot.Slot]), hot.Owner.Addr())
 	}
@@ -225,16 +226,17 @@ func (m *Manager) explain(by metric, load *plan.Load, p plan.LoadPlan) {
 	}
 	switch {
 	case len(p.Steps) > 0 && beyondNoise:
-		m.say(plan.Warning, "*** Some nodes remain outside the %.2f%% threshold: a slot cannot be split.\n", m.Threshold)
+		m.logf(plan.Warning, "*** Some nodes remain outside the %.2f%% threshold: a slot cannot be split.\n",
+			m.Threshold)
 	case len(p.Steps) > 0:
 	case total == 0:
-		m.say(plan.Warning, "*** No rebalancing needed! No slot has any load.\n")
+		m.logf(plan.Warning, "*** No rebalancing needed! No slot has any load.\n")
 	case !outside:
-		m.say(plan.Warning, withinThreshold, m.Threshold)
+		m.logf(plan.Warning, withinThreshold, m.Threshold)
 	case beyondNoise || len(p.Hot) > 0:
-		m.say(plan.Warning, "*** No slots to move: no move would noticeably improve the balance.\n")
+		m.logf(plan.Warning, "*** No slots to move: no move would noticeably improve the balance.\n")
 	default:
-		m.say(plan.Warning, "*** No rebalancing needed! The differences are within the noise of the measurement.\n"+
+		m.logf(plan.Warning, "*** No rebalancing needed! The differences are within the noise of the measurement.\n"+
 			"    A longer --cluster-sample-time measures more precisely.\n")
 	}
 }

@@ -11,50 +11,49 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-var errSurplus = message("Error: the server sent more replies than there were requests")
+var errExtraReply = message("Error: the server sent more replies than there were requests")
 
-// concurrentWrite is the size from which a batch is written beside the reading, because a server may want its
-// replies taken before it takes more.
+// concurrentWrite is the batch size from which writing and reading run concurrently, because a server may stop reading
+// until its replies are consumed.
 const concurrentWrite = 32 << 10
 
-// streams is the engine of systems without epoll, and of TLS: a goroutine per connection, on the connections of
-// package net.
-type streams struct {
+// netEngine is the portable engine, used for TLS and on systems without epoll. It runs one goroutine per net.Conn.
+type netEngine struct {
 	load  *load
-	conns []*stream
-	mu    sync.Mutex // guards stream.nc where it changes while others may end the load
+	conns []*netConn
+	mu    sync.Mutex // guards netConn.nc, which reopen replaces while wake may use it
 }
 
-type stream struct {
-	engine    *streams
-	lane      *lane
+type netConn struct {
+	engine    *netEngine
+	worker    *worker
 	node      *node
 	nc        net.Conn
-	feeder    *feeder
+	gen       *generator
 	slotsSeen uint64
 	rng       *rand.Rand
-	replies   replies
-	prefixed  bool // the prefix was sent
+	replies   replyCounter
+	prefixed  bool // the setup commands have been sent
 	buf       []byte
 }
 
-func newStreams(l *load) *streams { return &streams{load: l} }
+func newNetEngine(l *load) *netEngine { return &netEngine{load: l} }
 
-func (e *streams) connect() error {
-	feeders := map[*node]*feeder{}
+func (e *netEngine) connect() error {
+	generators := map[*node]*generator{}
 	l := e.load
 	for i := range l.opt.clients {
-		t := i % len(l.lanes)
+		t := i % len(l.workers)
 		n := l.nodeFor(i, t)
 		nc, err := l.opt.connect(n.endpoint)
 		if err != nil {
 			return err
 		}
-		if feeders[n] == nil {
-			feeders[n] = l.src.feeder(n.tag)
+		if generators[n] == nil {
+			generators[n] = l.src.newGenerator(n.tag)
 		}
-		s := &stream{
-			engine: e, lane: l.lanes[t], node: n, nc: nc, feeder: feeders[n].clone(),
+		s := &netConn{
+			engine: e, worker: l.workers[t], node: n, nc: nc, gen: generators[n].clone(),
 			rng: l.opt.rng(maxThreads + i), buf: make([]byte, 16<<10),
 		}
 		if l.cluster != nil {
@@ -66,7 +65,7 @@ func (e *streams) connect() error {
 	return nil
 }
 
-func (e *streams) run() {
+func (e *netEngine) run() {
 	var done sync.WaitGroup
 	for _, s := range e.conns {
 		done.Go(func() {
@@ -79,8 +78,8 @@ func (e *streams) run() {
 	done.Wait()
 }
 
-// wake ends the waiting of all connections when the load has failed.
-func (e *streams) wake() {
+// wake interrupts blocked I/O on all connections after the load has failed.
+func (e *netEngine) wake() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.conns {
@@ -88,14 +87,14 @@ func (e *streams) wake() {
 	}
 }
 
-func (e *streams) close() {
+func (e *netEngine) close() {
 	for _, s := range e.conns {
 		s.nc.Close()
 	}
 }
 
-func (s *stream) run() error {
-	l := s.lane.load
+func (s *netConn) run() error {
+	l := s.worker.load
 	if l.opt.idle {
 		return s.await(1, nil)
 	}
@@ -107,8 +106,8 @@ func (s *stream) run() error {
 		if due > 0 {
 			time.Sleep(time.Duration(due - l.now()))
 		}
-		if l.opt.limited {
-			due = 0 // its latency counts from when it is sent
+		if l.opt.rateIsLimit {
+			due = 0 // with --rps, latency is measured from the actual send time
 		}
 		if stale {
 			if err := s.reopen(); err != nil {
@@ -121,25 +120,25 @@ func (s *stream) run() error {
 	}
 }
 
-// reopen replaces the connection, which has served without keep-alive.
-func (s *stream) reopen() error {
+// reopen replaces the connection when keep-alive is off.
+func (s *netConn) reopen() error {
 	s.nc.Close()
-	nc, err := s.lane.load.opt.connect(s.node.endpoint)
+	nc, err := s.worker.load.opt.connect(s.node.endpoint)
 	if err != nil {
 		return err
 	}
 	s.engine.mu.Lock()
 	s.nc = nc
 	s.engine.mu.Unlock()
-	s.replies, s.prefixed = replies{}, false
+	s.replies, s.prefixed = replyCounter{}, false
 	return nil
 }
 
 // batch sends one batch and waits for its replies.
-func (s *stream) batch(start int64) error {
-	l := s.lane.load
-	s.feeder = l.cluster.refresh(s.feeder, s.node, &s.slotsSeen)
-	out, pending := s.feeder.next(s.rng), l.src.batch()
+func (s *netConn) batch(start int64) error {
+	l := s.worker.load
+	s.gen = l.cluster.refresh(s.gen, s.node, &s.slotsSeen)
+	out, pending := s.gen.next(s.rng), l.src.batch()
 	if !s.prefixed {
 		prefix, commands := l.opt.prefix()
 		out, pending, s.prefixed = append(prefix, out...), pending+commands, true
@@ -171,21 +170,21 @@ func (s *stream) batch(start int64) error {
 			return message("Error writing to the server: " + logfile.Strerror(err))
 		}
 	}
-	s.lane.mu.Lock()
-	s.lane.record(latency, l.now(), s.feeder.kinds)
-	s.lane.mu.Unlock()
+	s.worker.mu.Lock()
+	s.worker.record(latency, l.now(), s.gen.kinds)
+	s.worker.mu.Unlock()
 	return nil
 }
 
-// await reads until pending replies have come. arrived is called after each read.
-func (s *stream) await(pending int, arrived func()) error {
+// await reads until pending replies have arrived. It calls arrived after each read.
+func (s *netConn) await(pending int, arrived func()) error {
 	for pending > 0 {
 		n, err := s.nc.Read(s.buf)
 		if n == 0 && err != nil {
 			if errors.Is(err, io.ErrUnexpectedEOF) {
 				err = io.EOF
 			}
-			return lost(err, logfile.Strerror(err))
+			return connLostError(err, logfile.Strerror(err))
 		}
 		if arrived != nil {
 			arrived()
@@ -193,7 +192,7 @@ func (s *stream) await(pending int, arrived func()) error {
 		got, err := s.replies.feed(s.buf[:n])
 		if text := s.replies.err; text != "" {
 			s.replies.err = ""
-			if err := s.lane.load.refused(s.node, &s.slotsSeen, text); err != nil {
+			if err := s.worker.load.handleErrorReply(s.node, &s.slotsSeen, text); err != nil {
 				return err
 			}
 		}
@@ -201,7 +200,7 @@ func (s *stream) await(pending int, arrived func()) error {
 			return err
 		}
 		if got > pending {
-			return errSurplus
+			return errExtraReply
 		}
 		pending -= got
 	}

@@ -23,22 +23,22 @@ func TestPlace(t *testing.T) {
 	for _, c := range []struct {
 		on       []int
 		replicas int
-		crowding Crowding // that cannot be avoided
+		crowding Colocation // that cannot be avoided
 	}{
-		{[]int{3}, 0, Apart},
+		{[]int{3}, 0, NotColocated},
 		{[]int{6}, 1, WithMaster},
-		{[]int{2, 2, 2}, 1, Apart},
-		{[]int{3, 3}, 1, Apart},
-		{[]int{3, 3, 3}, 2, Apart},
+		{[]int{2, 2, 2}, 1, NotColocated},
+		{[]int{3, 3}, 1, NotColocated},
+		{[]int{3, 3, 3}, 2, NotColocated},
 		{[]int{9, 9}, 2, WithReplica},
 		{[]int{5, 1}, 1, WithMaster},
-		{[]int{3, 3, 2}, 1, Apart},
+		{[]int{3, 3, 2}, 1, NotColocated},
 		{[]int{5, 4, 4, 3, 3}, 5, WithReplica},
-		{[]int{40, 40, 40}, 2, Apart},
+		{[]int{40, 40, 40}, 2, NotColocated},
 	} {
 		nodes := hosts(c.on...)
 		p := Place(nodes, c.replicas)
-		_, crowding := Separate(nodes)
+		_, crowding := OptimizeAntiAffinity(nodes)
 		name := fmt.Sprintf("%v with %d replicas", c.on, c.replicas)
 		if crowding != c.crowding {
 			t.Errorf("%s: crowding %d, want %d", name, crowding, c.crowding)
@@ -48,15 +48,15 @@ func TestPlace(t *testing.T) {
 }
 
 func TestPlaceAnywhere(t *testing.T) {
-	chance := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
+	rng := rand.New(rand.NewPCG(campaign.Seed(t)+3, 4))
 	for range 50 {
-		counts, replicas := make([]int, 1+chance.IntN(6)), chance.IntN(4)
-		for range 3*(replicas+1) + chance.IntN(20) {
-			counts[chance.IntN(len(counts))]++
+		counts, replicas := make([]int, 1+rng.IntN(6)), rng.IntN(4)
+		for range 3*(replicas+1) + rng.IntN(20) {
+			counts[rng.IntN(len(counts))]++
 		}
 		nodes := hosts(counts...)
 		p := Place(nodes, replicas)
-		before, after := Separate(nodes)
+		before, after := OptimizeAntiAffinity(nodes)
 		name := fmt.Sprintf("%v with %d replicas", counts, replicas)
 		if after > before {
 			t.Errorf("%s: crowding %d became %d", name, before, after)
@@ -87,7 +87,7 @@ func checkPlacement(t *testing.T, name string, nodes []*Node, p Placement, repli
 			t.Errorf("%s: node %s is neither master nor replica: %s, follows %q", name, n.ID, n.Slots.String(), n.Master)
 		}
 	}
-	if len(p.Masters)+len(p.Follows) != len(nodes) || p.Extra != len(nodes)-len(p.Masters)*(replicas+1) {
-		t.Errorf("%s: %d masters, %d replicas, %d of them extra", name, len(p.Masters), len(p.Follows), p.Extra)
+	if len(p.Masters)+len(p.Assignments) != len(nodes) || p.Extra != len(nodes)-len(p.Masters)*(replicas+1) {
+		t.Errorf("%s: %d masters, %d replicas, %d of them extra", name, len(p.Masters), len(p.Assignments), p.Extra)
 	}
 }

@@ -18,7 +18,7 @@ func TestLinkClosedWhileCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer master.Close()
-	l := &link{shard: shard{site: &Site{Server: remote.Server{Hosts: []string{master.Addr().String()}}}}, id: "id", patience: time.Minute, say: t.Logf}
+	l := &replLink{shard: shard{endpoint: &Endpoint{Server: remote.Server{Hosts: []string{master.Addr().String()}}}}, id: "id", retryTimeout: time.Minute, logf: t.Logf}
 	ended := make(chan struct{})
 	go func() {
 		conn, err := master.Accept()
@@ -47,14 +47,14 @@ func TestLinkClosedWhileCut(t *testing.T) {
 
 // The link knows how long each change has waited to be applied.
 func TestLinkWaited(t *testing.T) {
-	l := &link{}
-	l.arrived(100)
+	l := &replLink{}
+	l.recordArrival(100)
 	l.arrivals[0].at = time.Now().Add(-time.Hour)
-	l.arrived(50)
-	if old, late := l.waited(100), l.waited(101); old < time.Hour || late >= time.Hour {
+	l.recordArrival(50)
+	if old, late := l.age(100), l.age(101); old < time.Hour || late >= time.Hour {
 		t.Errorf("waited %v and %v", old, late)
 	}
-	l.apply(100)
+	l.setApplied(100)
 	if len(l.arrivals) != 1 {
 		t.Errorf("%d arrivals are kept", len(l.arrivals))
 	}

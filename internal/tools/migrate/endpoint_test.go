@@ -21,7 +21,7 @@ func TestParseSite(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	for text, want := range map[string]*Site{
+	for text, want := range map[string]*Endpoint{
 		socket:                           {Server: remote.Server{Hosts: []string{socket}}},
 		"db":                             {Server: remote.Server{Hosts: []string{"db:6379"}}},
 		"db:7000":                        {Server: remote.Server{Hosts: []string{"db:7000"}}},
@@ -35,7 +35,7 @@ func TestParseSite(t *testing.T) {
 		"http://db":                      nil,
 		"./missing.rdb":                  nil,
 	} {
-		got, err := parseSite(text)
+		got, err := parseEndpoint(text)
 		if (err != nil) != (want == nil) || want != nil && !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v", text, got, err)
 		}
@@ -54,16 +54,16 @@ func TestVersions(t *testing.T) {
 }
 
 func TestPlace(t *testing.T) {
-	p := place{Owner: newToken(), Copy: newToken(), ID: "abc", Offset: 1 << 40, DB: 3, Copied: true, Turn: 7}
-	if got, ok := readPlace(p.String()); !ok || got != p {
+	p := checkpoint{Owner: newToken(), Copy: newToken(), ID: "abc", Offset: 1 << 40, DB: 3, Copied: true, Seq: 7}
+	if got, ok := parseCheckpoint(p.String()); !ok || got != p {
 		t.Errorf("%+v, want %+v", got, p)
 	}
 	for text, want := range map[string]int{p.String(): 7, "copy 100 9": 9, "": -1} {
-		if got := turn(text); got != want {
+		if got := parseSeq(text); got != want {
 			t.Errorf("%q: turn %d, want %d", text, got, want)
 		}
 	}
-	if _, ok := readPlace("something else"); ok {
+	if _, ok := parseCheckpoint("something else"); ok {
 		t.Error("something else is a place")
 	}
 }

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// watch shows how far the work is, and cuts over when it is time. It returns when done is closed.
-func (m *migration) watch(done <-chan struct{}) {
-	defer m.report.next()
+// monitor reports progress and starts the cutover when it is due. It returns after the cutover or when done is closed.
+func (m *migration) monitor(done <-chan struct{}) {
+	defer m.report.endPhase()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	asked, following := false, false
+	requested, following := false, false
 	for cut := m.Cutover; ; {
 		select {
 		case <-done:
 			return
 		case <-cut:
-			asked, cut = true, nil
-			m.report.say("cuts over as soon as all is copied")
+			requested, cut = true, nil
+			m.report.logf("cuts over as soon as all is copied")
 		case <-tick.C:
 		}
 		if !m.allCopied() {
-			m.report.advance("copies", "keys", m.report.keys.Load(), m.keys)
+			m.report.showProgress("copies", "keys", m.report.keys.Load(), m.keys)
 			continue
 		}
 		if m.Once {
@@ -30,11 +30,11 @@ func (m *migration) watch(done <-chan struct{}) {
 		}
 		if !following {
 			following = true
-			m.report.next()
+			m.report.endPhase()
 			if keys := m.report.keys.Load(); keys > 0 {
-				m.report.say("copied %d keys", keys)
+				m.report.logf("copied %d keys", keys)
 			}
-			m.report.say("follows the changes")
+			m.report.logf("follows the changes")
 			tick.Reset(time.Second)
 		}
 		lag, err := m.lag()
@@ -46,19 +46,19 @@ func (m *migration) watch(done <-chan struct{}) {
 			return
 		}
 		if err != nil {
-			m.report.say("nobody knows how far the source is: %v", err)
-			time.Sleep(tellEvery)
+			m.report.logf("nobody knows how far the source is: %v", err)
+			time.Sleep(progressInterval)
 			continue
 		}
-		m.report.follows(lag)
-		if asked || m.CutoverLag >= 0 && lag <= m.CutoverLag {
+		m.report.showLag(lag)
+		if requested || m.CutoverLag >= 0 && lag <= m.CutoverLag {
 			err := m.cutOver(done)
 			if err == nil {
 				return
 			}
-			m.dropPause()
-			m.report.say("cannot cut over: %v", err)
-			asked, m.CutoverLag = false, -1
+			m.abortPause()
+			m.report.logf("cannot cut over: %v", err)
+			requested, m.CutoverLag = false, -1
 		}
 	}
 }
@@ -74,9 +74,9 @@ func (m *migration) allCopied() bool {
 	return true
 }
 
-// offset is how many bytes of changes the master of a stream has made.
+// offset returns the current replication offset of the stream's master.
 func (m *migration) offset(s *stream) (int64, error) {
-	host, err := s.shard.find()
+	host, err := s.shard.masterAddr()
 	if err != nil {
 		return 0, err
 	}
@@ -87,7 +87,7 @@ func (m *migration) offset(s *stream) (int64, error) {
 	return strconv.ParseInt(info["master_repl_offset"], 10, 64)
 }
 
-// lag is how many bytes of changes the target does not have yet.
+// lag returns the total replication lag in bytes.
 func (m *migration) lag() (lag int64, err error) {
 	for _, s := range m.streams {
 		offset, err := m.offset(s)
@@ -100,7 +100,7 @@ func (m *migration) lag() (lag int64, err error) {
 	return lag, nil
 }
 
-// cutOver ends the streams when the target has all that the source has now.
+// cutOver waits until the target has reached the source's current offsets, and then closes the links.
 func (m *migration) cutOver(done <-chan struct{}) error {
 	if err := m.pauseSource(); err != nil {
 		return err

@@ -1,0 +1,288 @@
+package benchmark
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"vermilion/internal/base/num"
+	"vermilion/internal/cmdtable"
+	"vermilion/internal/net/resp"
+)
+
+// Placeholders in commands.
+const (
+	randInt = "__rand_int__" // replaced by 12 random digits at each occurrence if -r is set
+	dataArg = "__data__"     // replaced by a value; with variable sizes, it must be a whole argument
+	slotTag = "{tag}"        // in cluster mode, replaced by a hash tag that maps to the node
+)
+
+// placeholders lists the numeric placeholders. Except for randInt, each has the same value everywhere within one
+// command.
+var placeholders = [...]string{
+	randInt, "__rand_1st__", "__rand_2nd__", "__rand_3rd__", "__rand_4th__",
+	"__rand_5th__", "__rand_6th__", "__rand_7th__", "__rand_8th__", "__rand_9th__",
+}
+
+// placeholderRef is an occurrence of a numeric placeholder in an encoded command.
+type placeholderRef struct {
+	at     int   // byte offset
+	which  uint8 // index in placeholders
+	repeat bool  // reuse the value of an earlier occurrence in the same command
+}
+
+// nextPlaceholder returns the first numeric placeholder in b at or after offset from. n.at is -1 if there is none. seen
+// records which placeholders have already occurred in the command.
+func nextPlaceholder(b []byte, from int, seen *[len(placeholders)]bool) (n placeholderRef) {
+	for n.at = from; ; n.at++ {
+		i := bytes.Index(b[n.at:], []byte("__rand_"))
+		n.at += i
+		if i < 0 || n.at+len(randInt) > len(b) {
+			return placeholderRef{at: -1}
+		}
+		if which := slices.Index(placeholders[:], string(b[n.at:n.at+len(randInt)])); which >= 0 {
+			n.which, n.repeat = uint8(which), which != 0 && seen[which]
+			seen[which] = true
+			return n
+		}
+	}
+}
+
+// command is one command of a workload, or a sequence of commands.
+type command struct {
+	args   []string
+	rest   [][]string // the remaining commands of a sequence
+	inline bool       // send args[0] verbatim, as an inline command
+	kind   string     // label in the report of a mixed workload
+	weight int        // relative frequency in a mixed workload
+}
+
+// workload describes the requests of one test. It is read-only while connections use it.
+type workload struct {
+	commands []command
+	pipeline int
+	random   bool // substitute numeric placeholders
+	keys     distribution
+	data     []byte // the value, at its maximum size; if nil, __data__ is sent literally
+	dataMin  int    // minimum value size; len(data) if the size is fixed
+	mixed    bool   // each request is assembled separately, because commands or value sizes vary
+
+	counters *[len(placeholders)]atomic.Uint64 // per-placeholder counters for --sequential; nil for random numbers
+}
+
+// lines returns the arguments of each command in the sequence.
+func (c *command) lines() [][]string { return append([][]string{c.args}, c.rest...) }
+
+// firstWrite returns the name of the first write command, or "" if there is none.
+func (s *workload) firstWrite() string {
+	for _, c := range s.commands {
+		for _, line := range c.lines() {
+			if row := cmdtable.Lookup([]byte(line[0])); row != nil && row.Flags&cmdtable.Write != 0 {
+				return strings.ToUpper(line[0])
+			}
+		}
+	}
+	return ""
+}
+
+// batch returns the number of requests that are sent together. Each command of a sequence counts as one request.
+func (s *workload) batch() int { return s.pipeline * (1 + len(s.commands[0].rest)) }
+
+// expand substitutes the node's hash tag into a command, and also the value if its size is fixed.
+func (s *workload) expand(line []string, tag string) [][]byte {
+	args := make([][]byte, len(line))
+	for i, a := range line {
+		if tag != "" {
+			a = strings.ReplaceAll(a, slotTag, tag)
+		}
+		args[i] = []byte(a)
+		if s.data != nil && s.dataMin == len(s.data) {
+			args[i] = bytes.ReplaceAll(args[i], []byte(dataArg), s.data)
+		}
+	}
+	return args
+}
+
+// generator produces the request batches of one connection.
+type generator struct {
+	src   *workload
+	buf   []byte                    // the encoded batch; shared by all connections to a node if it never changes
+	keys  []placeholderRef          // the numeric placeholders in buf
+	drawn [len(placeholders)]uint64 // latest value of each placeholder
+
+	mix   []template // the commands of a mixed workload
+	total int        // sum of the weights in mix
+	kinds []uint8    // index in mix of each command in the last batch
+}
+
+// template is an encoded command, split at its variable parts.
+type template struct {
+	weight int
+	list   []piece
+}
+
+// piece is literal text followed by an optional part that is generated for each request.
+type piece struct {
+	text []byte
+	end  pieceEnd
+	key  placeholderRef // used if end is endKey; key.at is ignored
+}
+
+type pieceEnd uint8
+
+const (
+	endNothing pieceEnd = iota
+	endKey
+	endValue // a whole bulk string, including its header
+)
+
+// newGenerator returns a generator for a connection to a node with the given hash tag ("" outside cluster mode).
+func (s *workload) newGenerator(tag string) *generator {
+	f := &generator{src: s}
+	if s.mixed {
+		for i := range s.commands {
+			c := &s.commands[i]
+			one, seen := template{weight: c.weight}, new([len(placeholders)]bool)
+			for _, line := range c.lines() {
+				one.list = append(one.list, s.encodePieces(s.expand(line, tag), seen)...)
+			}
+			f.mix = append(f.mix, one)
+			f.total += c.weight
+		}
+		f.kinds = make([]uint8, s.pipeline)
+		return f
+	}
+	var one []byte
+	if c := &s.commands[0]; c.inline {
+		one = []byte(c.args[0])
+	} else {
+		for _, line := range c.lines() {
+			one = resp.AppendCommandArgs(one, s.expand(line, tag))
+		}
+	}
+	f.buf = bytes.Repeat(one, s.pipeline)
+	if s.random {
+		f.keys = findPlaceholders(one, s.pipeline)
+	}
+	return f
+}
+
+// clone returns an independent generator for the same workload.
+func (f *generator) clone() *generator {
+	c := *f
+	if len(f.keys) > 0 {
+		c.buf = bytes.Clone(f.buf)
+	}
+	if f.mix != nil {
+		c.buf, c.kinds = nil, make([]uint8, len(f.kinds))
+	}
+	return &c
+}
+
+// findPlaceholders returns the numeric placeholders in a buffer that repeats command the given number of times.
+func findPlaceholders(command []byte, times int) (list []placeholderRef) {
+	var seen [len(placeholders)]bool
+	for n := nextPlaceholder(command, 0, &seen); n.at >= 0; n = nextPlaceholder(command, n.at+len(randInt), &seen) {
+		list = append(list, n)
+	}
+	once := list
+	for i := 1; i < times; i++ {
+		for _, n := range once {
+			n.at += i * len(command)
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// encodePieces encodes a command and splits it at its variable parts. seen records the placeholders that occurred in
+// earlier commands of the sequence.
+func (s *workload) encodePieces(args [][]byte, seen *[len(placeholders)]bool) (list []piece) {
+	text := resp.AppendArray(nil, len(args))
+	for _, a := range args {
+		if string(a) == dataArg && s.data != nil {
+			list = append(list, piece{text: text, end: endValue})
+			text = nil
+			continue
+		}
+		at := len(text)
+		text = resp.AppendBulk(text, a)
+		for s.random {
+			n := nextPlaceholder(text, at, seen)
+			if n.at < 0 {
+				break
+			}
+			list = append(list, piece{text[:n.at], endKey, n})
+			text, at = text[n.at+len(randInt):], 0
+		}
+	}
+	return append(list, piece{text: text, end: endNothing})
+}
+
+// next returns the next batch. It is valid until the next call.
+func (f *generator) next(r *rand.Rand) []byte {
+	if f.mix == nil {
+		for _, n := range f.keys {
+			putKey(f.buf[n.at:], f.value(n, r))
+		}
+		return f.buf
+	}
+	f.buf = f.buf[:0]
+	for i := range f.kinds {
+		k := f.pick(r)
+		f.kinds[i] = uint8(k)
+		f.append(f.mix[k].list, r)
+	}
+	return f.buf
+}
+
+// value returns the number to substitute for a placeholder.
+func (f *generator) value(n placeholderRef, r *rand.Rand) uint64 {
+	switch s := f.src; {
+	case n.repeat:
+	case s.counters != nil:
+		f.drawn[n.which] = (s.counters[n.which].Add(1) - 1) % s.keys.space
+	default:
+		f.drawn[n.which] = s.keys.draw(r)
+	}
+	return f.drawn[n.which]
+}
+
+// pick returns the index of a random command, chosen in proportion to its weight.
+func (f *generator) pick(r *rand.Rand) int {
+	if len(f.mix) == 1 {
+		return 0
+	}
+	at := r.IntN(f.total)
+	for k := range f.mix {
+		at -= f.mix[k].weight
+		if at < 0 {
+			return k
+		}
+	}
+	panic("BUG: loadgen: weights do not add up")
+}
+
+func (f *generator) append(list []piece, r *rand.Rand) {
+	for i := range list {
+		p := &list[i]
+		f.buf = append(f.buf, p.text...)
+		switch p.end {
+		case endKey:
+			f.buf = append(f.buf, randInt...)
+			putKey(f.buf[len(f.buf)-len(randInt):], f.value(p.key, r))
+		case endValue:
+			size := len(f.src.data)
+			if smallest := f.src.dataMin; smallest < size {
+				size = smallest + r.IntN(size-smallest+1)
+			}
+			f.buf = append(f.buf, '$')
+			f.buf = num.AppendInt(f.buf, int64(size))
+			f.buf = append(f.buf, '\r', '\n')
+			f.buf = append(f.buf, f.src.data[:size]...)
+			f.buf = append(f.buf, '\r', '\n')
+		}
+	}
+}

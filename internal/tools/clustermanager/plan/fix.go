@@ -1,0 +1,250 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Action is what a step does.
+type Action int
+
+// The actions of a Step. Node and To refer to the fields of Step.
+const (
+	Print    Action = iota // print Text
+	Own                    // Node takes the slot with a new highest epoch; other owners then delete their keys
+	Assign                 // set the slot's owner to To in Node's view
+	Yield                  // Node gives up the slot to To, leaving it open so that its keys can be moved
+	MoveSlot               // migrate the slot and its keys from Node to To
+	MoveKeys               // migrate only the keys from Node to To
+	Close                  // set the slot to stable on Node
+)
+
+// Level is the severity of a message.
+type Level int
+
+// The message levels.
+const (
+	Plain Level = iota
+	Info
+	Warning
+	Error
+	Success
+)
+
+// Step is one operation of a plan.
+type Step struct {
+	Action   Action
+	Slot     int
+	Node, To *Node
+	Text     string
+	Level    Level
+}
+
+// Holder is a master and the number of keys that it has in a particular slot.
+type Holder struct {
+	*Node
+	Keys int
+}
+
+// largestHolder returns the first holder with the most keys.
+func largestHolder(holders []Holder) *Node {
+	return slices.MaxFunc(holders, func(a, b Holder) int { return a.Keys - b.Keys }).Node
+}
+
+// steps accumulates the plan for one slot.
+type steps struct {
+	slot int
+	list []Step
+}
+
+func (s *steps) printf(level Level, format string, args ...any) {
+	s.list = append(s.list, Step{Action: Print, Slot: s.slot, Level: level, Text: fmt.Sprintf(format, args...)})
+}
+
+func (s *steps) add(action Action, node, to *Node) {
+	s.list = append(s.list, Step{Action: action, Slot: s.slot, Node: node, To: to})
+}
+
+// Cover plans the assignment of uncovered slots. Each slot goes to the master with the most keys in it, and the other
+// masters' keys move there. If a slot has no keys, fallback chooses the master. The key moves come last, because nodes
+// refuse to migrate keys while any slot is uncovered.
+func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) (cover []Step) {
+	var move []Step
+	for slot := range slots.All() {
+		s := &steps{slot: slot}
+		holders := slices.DeleteFunc(slices.Clone(masters[slot]), func(h Holder) bool { return h.Keys == 0 })
+		if len(holders) == 0 {
+			holders = []Holder{{Node: fallback(slot)}}
+		}
+		owner := largestHolder(holders)
+		if len(holders) > 1 {
+			s.printf(Info, ">>> Covering slot %d moving keys to %s\n", slot, owner.Addr())
+		} else {
+			s.printf(Info, ">>> Covering slot %d with %s\n", slot, owner.Addr())
+		}
+		s.add(Own, owner, nil)
+		cover = append(cover, s.list...)
+		s.list = nil
+		for _, h := range holders {
+			if h.Node != owner {
+				s.add(Yield, h.Node, owner)
+				s.gather(h, owner)
+			}
+		}
+		move = append(move, s.list...)
+	}
+	return append(cover, move...)
+}
+
+// gather moves the keys of a master that has given up the slot to owner, and closes the slot on that master.
+func (s *steps) gather(from Holder, owner *Node) {
+	if from.Keys > 0 {
+		s.add(MoveKeys, from.Node, owner)
+	}
+	s.add(Close, from.Node, nil)
+}
+
+// FixOwners plans the repair of a slot that several masters own or have keys in. The master with the most keys becomes
+// the owner.
+func FixOwners(slot int, masters []Holder) []Step {
+	s := &steps{slot: slot}
+	s.printf(Info, ">>> Fixing multiple owners for slot %d...\n", slot)
+	owner := largestHolder(Owners(slot, masters))
+	s.printf(Info, ">>> Setting slot %d owner: %s\n", slot, owner.Addr())
+	for _, m := range masters {
+		if m.Node != owner {
+			s.add(Yield, m.Node, owner)
+		}
+	}
+	s.add(Own, owner, nil)
+	for _, m := range masters {
+		if m.Node != owner {
+			s.gather(m, owner)
+		}
+	}
+	return s.list
+}
+
+// Owners returns the masters that own the slot or have keys in it.
+func Owners(slot int, masters []Holder) []Holder {
+	return slices.DeleteFunc(slices.Clone(masters), func(m Holder) bool { return !m.Slots.Has(slot) && m.Keys == 0 })
+}
+
+// FixOpen plans the repair of a slot that was left open. It completes or rolls back the migration, depending on where
+// the keys are.
+func FixOpen(slot int, masters []Holder) []Step {
+	s := &steps{slot: slot}
+	owners := Owners(slot, masters)
+	for _, m := range owners {
+		if !m.Slots.Has(slot) {
+			s.printf(Warning, "*** Found keys about slot %d in non-owner node %s!\n", slot, m.Addr())
+		}
+	}
+	var owner *Node // nil unless the owner is unambiguous
+	if len(owners) == 1 && owners[0].Slots.Has(slot) {
+		owner = owners[0].Node
+	}
+	migrating, importing := s.classifyOpen(masters, owner)
+	if owner == nil {
+		s.printf(Info, ">>> No single clear owner for the slot, selecting an owner by # of keys...\n")
+		owner = largestHolder(masters)
+		s.printf(Warning, "*** Configuring %s as the slot owner\n", owner.Addr())
+		migrating, importing = nil, without(importing, owner)
+		for _, m := range owners {
+			if m.Node != owner {
+				s.add(Yield, m.Node, owner)
+				importing = append(without(importing, m.Node), m.Node)
+			}
+		}
+		s.add(Own, owner, nil)
+	}
+	// Only an owner can be migrating, so migrating now holds at most the owner.
+	switch {
+	case len(migrating) == 0 && len(importing) > 0:
+		s.printf(Info, ">>> Case 2: Moving all the %d slot keys to its owner %s\n", slot, owner.Addr())
+		s.returnKeys(importing, masters, owner)
+	case len(importing) == 1:
+		s.printf(Info, ">>> Case 1: Moving slot %d from %s to %s\n", slot, owner.Addr(), importing[0].Addr())
+		s.add(MoveSlot, owner, importing[0])
+	case len(importing) > 1:
+		s.chooseTarget(owner, importing)
+	case len(migrating) == 1:
+		s.printf(Info, ">>> Case 4: Closing slot %d on %s\n", slot, owner.Addr())
+		s.add(Close, owner, nil)
+	}
+	return s.list
+}
+
+// classifyOpen returns and prints the masters on which the slot is migrating or importing. Two more cases count as
+// importing: a master with stray keys in the slot, and a master that marks the slot as migrating but no longer owns it.
+func (s *steps) classifyOpen(masters []Holder, owner *Node) (migrating, importing []*Node) {
+	for _, m := range masters {
+		_, isMigrating := openPeer(m.Migrating, s.slot)
+		_, isImporting := openPeer(m.Importing, s.slot)
+		switch {
+		case isMigrating && m.Slots.Has(s.slot):
+			migrating = append(migrating, m.Node)
+		case isMigrating || isImporting:
+			importing = append(importing, m.Node)
+		case m.Node != owner && m.Keys > 0:
+			s.printf(Warning, "*** Found keys about slot %d in node %s!\n", s.slot, m.Addr())
+			importing = append(importing, m.Node)
+		}
+	}
+	if len(migrating) > 0 {
+		s.printf(Plain, "Set as migrating in: %s\n", addrs(migrating))
+	}
+	if len(importing) > 0 {
+		s.printf(Plain, "Set as importing in: %s\n", addrs(importing))
+	}
+	return migrating, importing
+}
+
+// returnKeys moves the keys on the importing masters back to the owner.
+func (s *steps) returnKeys(importing []*Node, masters []Holder, owner *Node) {
+	for _, n := range importing {
+		if n != owner {
+			s.add(MoveKeys, n, owner)
+		}
+		s.printf(Info, ">>> Setting %d as STABLE in %s\n", s.slot, n.Addr())
+		s.add(Close, n, nil)
+	}
+	for _, m := range masters {
+		if m.Node != owner {
+			s.add(Assign, m.Node, owner)
+		}
+	}
+}
+
+// chooseTarget handles several importing masters. It completes the migration if the owner is migrating to one of them,
+// and otherwise rolls it back.
+func (s *steps) chooseTarget(owner *Node, importing []*Node) {
+	target, _ := openPeer(owner.Migrating, s.slot)
+	to := ByID(importing, target)
+	if to != nil {
+		s.printf(Info, ">>> Case 3: Moving slot %d from %s to %s and closing it on all the other importing nodes.\n",
+			s.slot, owner.Addr(), to.Addr())
+		s.add(MoveSlot, owner, to)
+	} else {
+		s.printf(Info, ">>> Case 3: Closing slot %d on both migrating and importing nodes.\n", s.slot)
+		s.add(Close, owner, nil)
+	}
+	for _, n := range importing {
+		if n != to {
+			s.add(Close, n, nil)
+		}
+	}
+}
+
+func without(nodes []*Node, n *Node) []*Node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(m *Node) bool { return m == n })
+}
+
+func addrs(nodes []*Node) string {
+	var list []string
+	for _, n := range nodes {
+		list = append(list, n.Addr())
+	}
+	return strings.Join(list, ",")
+}

@@ -1,0 +1,156 @@
+package clustermanager
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"vermilion/internal/tools/clustermanager/plan"
+)
+
+// Watcher lets a program control a run in place of a user at a terminal.
+type Watcher interface {
+	// Review receives the planned changes and reports whether to proceed. fix calls it once for each kind of problem.
+	Review(changes []Change) bool
+	// Next is called at points where the run can stop safely: before each slot, and while waiting for nodes to join.
+	// Returning an error stops the run.
+	Next() error
+	// Moved receives the number of slots and keys that have just reached their new owner. Each slot of a Change with
+	// Counted set is reported.
+	Moved(slots, keys int)
+	// Report receives warnings, errors and the reason why there is nothing to do.
+	Report(text string)
+}
+
+// Change is one action of a plan, applied to a set of slots. A change that concerns a whole node has no slots.
+type Change struct {
+	Text     string     // describes the action, as in "gives up"
+	From, To string     // node addresses; From is the subject of Text, and To is "" if no other node is involved
+	Slots    plan.Slots // the affected slots
+	Moves    bool       // the slots' keys move from From to To
+	Counted  bool       // each slot is reported to Watcher.Moved
+	Keys     int        // number of keys to move
+}
+
+// actionText holds the Change.Text of each action.
+var actionText = [...]string{
+	plan.Own:      "becomes the owner of",
+	plan.Assign:   "learns the owner of",
+	plan.Yield:    "gives up",
+	plan.MoveSlot: "hands over",
+	plan.MoveKeys: "hands over the keys of",
+	plan.Close:    "closes",
+}
+
+// review submits steps to the Watcher, if there is one, before they are executed.
+func (m *Manager) review(steps []plan.Step) error {
+	if m.Watcher == nil {
+		return nil
+	}
+	changes, err := m.changes(steps)
+	if err != nil {
+		return err
+	}
+	return m.reviewChanges(changes...)
+}
+
+// reviewChanges submits changes to the Watcher, which may take minutes to answer. It fails if the topology has changed
+// meanwhile, because the plan is then stale. For example, an uncovered slot may have gained an owner, whose keys the
+// plan would destroy.
+func (m *Manager) reviewChanges(changes ...Change) error {
+	if m.Watcher == nil {
+		return nil
+	}
+	planned, err := m.topology()
+	if err != nil {
+		return err
+	}
+	if !m.Watcher.Review(changes) {
+		return errReported
+	}
+	now, err := m.topology()
+	if err == nil && now != planned {
+		err = failf("The cluster has changed since the plan was made, so nothing of it was done. Make a new one.")
+	}
+	return err
+}
+
+// topology returns a fingerprint of the state that a plan depends on, as seen by each node: the failure flags, each
+// replica's master and each node's slots.
+func (m *Manager) topology() (string, error) {
+	var all strings.Builder
+	for _, n := range m.nodes {
+		view, _, err := m.view(n)
+		if err != nil {
+			return "", err
+		}
+		slices.SortFunc(view, func(a, b *plan.Node) int { return strings.Compare(a.ID, b.ID) })
+		for _, n := range view {
+			fmt.Fprintln(&all, n.ID, n.HasFlag("fail"), n.Master, n.Slots.String(), n.Migrating, n.Importing)
+		}
+	}
+	return all.String(), nil
+}
+
+// changes groups steps that have the same action and nodes, and counts the keys to move.
+func (m *Manager) changes(steps []plan.Step) (changes []Change, err error) {
+	type kind struct {
+		action   plan.Action
+		node, to *plan.Node
+	}
+	var moving plan.Slots
+	indexes := map[kind]int{}
+	for _, s := range steps {
+		if s.Action == plan.Print {
+			continue
+		}
+		k := kind{s.Action, s.Node, s.To}
+		index, known := indexes[k]
+		if !known {
+			index = len(changes)
+			indexes[k] = index
+			moves := s.Action == plan.MoveSlot || s.Action == plan.MoveKeys
+			c := Change{Text: actionText[s.Action], From: s.Node.Addr(), Moves: moves}
+			c.Counted = moves || s.Action == plan.Own
+			if s.To != nil {
+				c.To = s.To.Addr()
+			}
+			changes = append(changes, c)
+		}
+		changes[index].Slots.Add(s.Slot)
+		if changes[index].Moves {
+			moving.Add(s.Slot)
+		}
+	}
+	holders, err := m.countKeys(slices.Collect(moving.All())...)
+	if err != nil {
+		return nil, err
+	}
+	for k, index := range indexes {
+		if !changes[index].Moves {
+			continue
+		}
+		for slot := range changes[index].Slots.All() {
+			for _, h := range holders[slot] {
+				if h.Node == k.node {
+					changes[index].Keys += h.Keys
+				}
+			}
+		}
+	}
+	return changes, nil
+}
+
+// checkCanceled returns an error if the Watcher wants to stop the run.
+func (m *Manager) checkCanceled() error {
+	if m.Watcher == nil {
+		return nil
+	}
+	return m.Watcher.Next()
+}
+
+func (m *Manager) moved(slots, keys int) {
+	if m.Watcher != nil {
+		m.Watcher.Moved(slots, keys)
+	}
+}

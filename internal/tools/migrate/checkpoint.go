@@ -1,0 +1,99 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"vermilion/internal/base/crc"
+)
+
+// checkpoint records the progress of a migration. It is stored in the target and updated in the same transaction as the
+// data, so the two stay consistent across crashes, disconnects and restores from a backup.
+//
+//	redis-migrate:<source>              global checkpoint; all changes up to its offset are applied
+//	redis-migrate:<source>{tag}         per-slot checkpoint in a cluster: "<copy> <offset> <seq>"; may be ahead
+//	redis-migrate:<source>:again{tag}   set of dirty keys; see follower.markDirty
+//
+// If the migration is limited to some databases or keys, Scope.suffix follows <source>.
+type checkpoint struct {
+	Owner       string // token of the writing process; a process that takes over replaces it
+	Copy        string // token of the initial copy; per-slot checkpoints are valid only with the same token
+	ID          string // the source's replication ID
+	Offset      int64  // replication offset
+	DB          int    // the database that the stream has selected at Offset
+	Copied      bool   // the snapshot has been copied completely
+	TTLExtended bool   // TTLs include ttlExtension
+	Empty       bool   // the target was empty when the copy began
+	Evicted     int64  // the target's evicted_keys counter before the copy
+	Seq         int    // transaction sequence number, which makes each checkpoint value unique
+}
+
+const checkpointFormat = "%s %s %s %d %d %t %t %t %d %d"
+
+func (p checkpoint) String() string {
+	return fmt.Sprintf(checkpointFormat, p.Owner, p.Copy, p.ID, p.Offset, p.DB, p.Copied, p.TTLExtended, p.Empty,
+		p.Evicted, p.Seq)
+}
+
+// parseCheckpoint parses the output of checkpoint.String. ok is false for any other text.
+func parseCheckpoint(text string) (p checkpoint, ok bool) {
+	_, err := fmt.Sscanf(text, checkpointFormat, &p.Owner, &p.Copy, &p.ID, &p.Offset, &p.DB, &p.Copied, &p.TTLExtended,
+		&p.Empty, &p.Evicted, &p.Seq)
+	return p, err == nil
+}
+
+// parseSeq returns the sequence number of a global or per-slot checkpoint, or -1 if text has none.
+func parseSeq(text string) int {
+	n, err := strconv.Atoi(text[strings.LastIndexByte(text, ' ')+1:])
+	if err != nil {
+		return -1
+	}
+	return n
+}
+
+// newToken returns a random identifier.
+func newToken() string { return fmt.Sprintf("%016x", rand.Uint64()) }
+
+// stateKeys is the common prefix of the keys in which a migration stores its state in the target.
+type stateKeys string
+
+const stateKeyPrefix = "redis-migrate:"
+
+// stateKeysFor returns the state key prefix for a source. The prefix depends on the scope, so that other processes can
+// migrate other databases or keys concurrently. It also serves as the connection name, so it contains no spaces, and it
+// contains no hash tag.
+func stateKeysFor(s shard, scope Scope) stateKeys {
+	return stateKeys(stateKeyPrefix + strings.Map(func(r rune) rune {
+		if r <= ' ' || r > '~' || r == '{' || r == '}' || r == '/' {
+			return '_'
+		}
+		return r
+	}, s.String()) + scope.suffix())
+}
+
+func (n stateKeys) checkpoint() string { return string(n) }
+
+func (n stateKeys) slot(slot int) string { return string(n) + "{" + crc.SlotTag(slot) + "}" }
+
+// chunkMarker returns the key that records the last applied chunk of a large value.
+func (n stateKeys) chunkMarker(slot int, cluster bool) string {
+	if !cluster {
+		return string(n) + ":part"
+	}
+	return string(n) + ":part{" + crc.SlotTag(slot) + "}"
+}
+
+// dirtySet returns the key of the set of dirty keys. A cluster has one set per slot.
+func (n stateKeys) dirtySet(slot int, cluster bool) string {
+	if !cluster {
+		return string(n) + ":again"
+	}
+	return string(n) + ":again{" + crc.SlotTag(slot) + "}"
+}
+
+// errTakenOver means that this process no longer owns the checkpoint.
+var errTakenOver = errors.New("another redis-migrate has taken over, or the place of this one was removed from " +
+	"the target")

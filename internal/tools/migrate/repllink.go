@@ -1,0 +1,282 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/replication"
+)
+
+// replLink is a replication connection to a source master. It writes the snapshot and then the replication stream to a
+// spool. After a disconnect, it resumes with a partial resynchronization.
+type replLink struct {
+	shard        shard
+	spool        *spool
+	limit        *limiter
+	retryTimeout time.Duration
+	logf         func(format string, args ...any)
+
+	mu       sync.Mutex
+	conn     *conn // nil while disconnected
+	id       string
+	received int64     // replication offset written to the spool
+	applied  int64     // replication offset applied to the target
+	arrivals []arrival // arrival times of the data that is not applied yet
+	closed   bool
+}
+
+// arrival records when the stream up to offset was received.
+type arrival struct {
+	offset int64
+	at     time.Time
+}
+
+// arrivalResolution is the granularity of the recorded arrival times.
+const arrivalResolution = 100 * time.Millisecond
+
+// errHistory means that the source cannot resume from the checkpoint, because its replication ID has changed or its
+// backlog no longer covers the offset.
+var errHistory = errors.New("the source no longer has the changes that follow: a new copy is needed, for which " +
+	"--flush empties the target")
+
+// errSnapshot means that the snapshot transfer failed.
+var errSnapshot = errors.New("the snapshot was interrupted")
+
+// errClosed means that the link has been closed.
+var errClosed = errors.New("the link was closed")
+
+// errNoPSYNC means that the source does not allow replication.
+type errNoPSYNC string
+
+func (e errNoPSYNC) Error() string {
+	return "the source does not let itself be followed (" + string(e) + "): read it with --scan"
+}
+
+// open starts replication and a goroutine that receives the data. It requests a partial resynchronization from l.id and
+// l.received, or a full one if l.id is "". partial reports which kind the master granted.
+func (l *replLink) open() (partial bool, err error) {
+	o, err := l.connect()
+	if err != nil {
+		return false, err
+	}
+	if !o.Partial {
+		l.id, l.received = o.ID, o.Offset
+	}
+	l.applied = l.received
+	go l.receive(!o.Partial)
+	return o.Partial, nil
+}
+
+// connect performs the replication handshake with the master.
+func (l *replLink) connect() (o replication.Outcome, err error) {
+	host, err := l.shard.masterAddr()
+	if err != nil {
+		return o, err
+	}
+	c, err := l.shard.endpoint.dial(host)
+	if err != nil {
+		return o, err
+	}
+	var logged string
+	h := replication.Handshake{
+		User: l.shard.endpoint.User, Password: l.shard.endpoint.Password, CanResume: l.id != "", ID: l.id,
+		Offset:     l.received,
+		RDBVersion: rdb.Version,
+		Logf:       func(_ logfile.Level, format string, args ...any) { logged = fmt.Sprintf(format, args...) },
+	}
+	for send := h.Begin(); !o.Done; {
+		for _, words := range send {
+			c.send(words...)
+		}
+		if err = c.flush(); err != nil {
+			break
+		}
+		var line string
+		if line, err = c.in.ReadString('\n'); err != nil {
+			break
+		}
+		if h.SentPSYNC() && strings.HasPrefix(line, "-") && !replyError(line[1:]).is("NOMASTERLINK", "LOADING") {
+			err = errNoPSYNC(strings.TrimSpace(line[1:]))
+			break
+		}
+		if send, o, err = h.Reply(strings.TrimRight(line, "\r\n")); err != nil {
+			err = fmt.Errorf("%s: %s", host, logged)
+			break
+		}
+	}
+	if err == nil && o.Offset < 0 {
+		err = errNoPSYNC(logged)
+	}
+	if err != nil {
+		c.Close()
+		return o, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed { // close was called during the handshake and did not see this connection
+		c.Close()
+		return o, errClosed
+	}
+	l.conn = c
+	if o.ID != "" && o.Partial {
+		l.id = o.ID
+	}
+	return o, nil
+}
+
+// receive fills the spool until the link is closed or fails permanently.
+func (l *replLink) receive(snapshot bool) {
+	if snapshot {
+		if err := l.fetch(); err != nil {
+			if !errors.Is(err, errSpool) {
+				err = fmt.Errorf("%w: %s: %w", errSnapshot, l.shard, err)
+			}
+			l.spool.end(err)
+			return
+		}
+	}
+	go l.ackLoop() // not earlier, because an ACK tells the master that the snapshot has arrived
+	buf := make([]byte, 64<<10)
+	for {
+		n, err := l.conn.in.Read(buf)
+		l.limit.wait(n)
+		if _, full := l.spool.Write(buf[:n]); full != nil {
+			l.spool.end(full)
+			return
+		}
+		l.recordArrival(n)
+		if err == nil {
+			continue
+		}
+		if err := l.reconnect(err); err != nil {
+			l.spool.end(err)
+			return
+		}
+	}
+}
+
+// recordArrival records that n more bytes of the stream are in the spool.
+func (l *replLink) recordArrival(n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.received += int64(n)
+	now, last := time.Now(), len(l.arrivals)-1
+	if last >= 0 && now.Sub(l.arrivals[last].at) < arrivalResolution {
+		l.arrivals[last].offset = l.received
+		return
+	}
+	l.arrivals = append(l.arrivals, arrival{l.received, now})
+}
+
+// age returns the time since the command that ends at offset was received.
+func (l *replLink) age(offset int64) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, a := range l.arrivals {
+		if offset <= a.offset {
+			return time.Since(a.at)
+		}
+	}
+	return 0
+}
+
+// fetch copies the snapshot to the spool.
+func (l *replLink) fetch() error {
+	line := ""
+	for line == "" { // skip keep-alive newlines
+		text, err := l.conn.in.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		line = strings.TrimRight(text, "\r\n")
+	}
+	payload, ok := replication.ParsePayload(line)
+	if !ok {
+		return fmt.Errorf("the master sent %q", line)
+	}
+	_, err := io.Copy(l.spool, &limitedReader{payload.Reader(l.conn.in), l.limit})
+	return err
+}
+
+// reconnect resumes replication from the master, or from its successor after a failover.
+func (l *replLink) reconnect(why error) error {
+	l.mu.Lock()
+	l.conn.Close()
+	l.conn = nil
+	l.mu.Unlock()
+	if l.isClosed() {
+		return io.EOF
+	}
+	l.logf("%s: the link was cut (%v)", l.shard, why)
+	for began := time.Now(); !l.isClosed(); time.Sleep(retryAfter) {
+		o, err := l.connect()
+		switch {
+		case err == nil && o.Partial:
+			l.logf("%s: goes on where it was", l.shard)
+			return nil
+		case err == nil:
+			l.close()
+			return errHistory
+		case time.Since(began) > l.retryTimeout || errors.Is(err, errMoved):
+			return err
+		}
+	}
+	return io.EOF
+}
+
+// isClosed reports whether the link has been closed.
+func (l *replLink) isClosed() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.closed
+}
+
+// ackLoop sends the applied offset to the master every second.
+func (l *replLink) ackLoop() {
+	for l.ack() {
+		time.Sleep(time.Second)
+	}
+}
+
+// ack sends REPLCONF ACK and reports whether the link is still open.
+func (l *replLink) ack() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn != nil && !l.closed {
+		l.conn.send("REPLCONF", "ACK", fmt.Sprint(l.applied))
+		l.conn.flush() // if this fails, the next read fails, too
+	}
+	return !l.closed
+}
+
+// position returns the replication ID and the offset applied to the target.
+func (l *replLink) position() (id string, applied int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.id, l.applied
+}
+
+// setApplied records that the target has applied the stream up to offset.
+func (l *replLink) setApplied(offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.applied = offset
+	for len(l.arrivals) > 0 && l.arrivals[0].offset <= offset {
+		l.arrivals = l.arrivals[1:]
+	}
+}
+
+func (l *replLink) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closed = true
+	if l.conn != nil {
+		l.conn.Close()
+	}
+}
