@@ -13,8 +13,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// measureApps writes the table of applications. The servers run as users start them: on TCP, with the event loops that
-// they choose themselves, on all cores.
+// measureApps writes the table of application workloads. The servers run with their default settings: over TCP, on all
+// cores, with the default number of event loops.
 func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n := 10_000
 	if s.quick {
@@ -27,7 +27,9 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		if !s.wants(name) {
 			continue
 		}
-		rounds, err := inTurns(binaries, s.rounds, func(srv *server) (sample, error) { return a.drive(srv, n) })
+		rounds, err := measureInRotation(binaries, s.rounds, func(srv *server) (sample, error) {
+			return a.drive(srv, n)
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -43,15 +45,18 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		head += fmt.Sprintf(" %s us | **ratio** | %s p50 / p99 ms | **ratio** |", bin.Name, bin.Name)
 		line += "--:|--:|--:|--:|"
 	}
-	fmt.Fprintf(w, "\n## Applications\n\nDialogues as job queues, caches and the like lead them, c workers at a time. "+
-		"Medians of %d rounds of %d operations, most of several commands. CPU is the server's own, in microseconds "+
-		"for an operation; the times are how long a worker took for one. The servers run with their default settings, "+
-		"but without persistence. The ratios are ours / the other's, of CPU and of p50.\n\n%s\n%s\n%s",
+	fmt.Fprintf(w, "\n## Application workloads\n\n"+
+		"Command sequences of job queues, caches and similar applications, with c concurrent workers. "+
+		"Medians of %d rounds of %d operations; most operations consist of several commands. The us "+
+		"columns are the server's CPU time per operation in microseconds, and p50 and p99 are the latency "+
+		"of one operation. The servers use their default settings, without persistence. The ratios "+
+		"compare our CPU time and our p50 with the other server's.\n\n"+
+		"%s\n%s\n%s",
 		s.rounds, n, head, line, rows)
 	return nil
 }
 
-// appRow has the medians of the rounds, in which ours is the first server.
+// appRow formats the medians over all rounds as table cells. In each round, our server's sample comes first.
 func appRow(rounds [][]sample) (row string) {
 	of := func(figure func(round []sample) float64) float64 { return medianOf(rounds, figure) }
 	for i := range rounds[0] {
@@ -68,7 +73,7 @@ func appRow(rounds [][]sample) (row string) {
 	return row
 }
 
-// medianOf is the median of a figure of each round.
+// medianOf returns the median of figure over all rounds.
 func medianOf[Round any](rounds []Round, figure func(Round) float64) float64 {
 	var all []float64
 	for _, round := range rounds {
@@ -77,8 +82,11 @@ func medianOf[Round any](rounds []Round, figure func(Round) float64) float64 {
 	return median(all)
 }
 
-// inTurns starts servers and measures them in turn, another one first in each round. The result is by round and server.
-func inTurns[T any](binaries []oracle.Binary, rounds int, measure func(srv *server) (T, error)) ([][]T, error) {
+// measureInRotation starts the servers and measures one at a time, rotating the order in each round. The result is
+// indexed by round, then by server.
+func measureInRotation[T any](
+	binaries []oracle.Binary, rounds int, measure func(srv *server) (T, error),
+) ([][]T, error) {
 	var servers []*server
 	defer func() { stopAll(servers) }()
 	for _, bin := range binaries {
@@ -102,7 +110,7 @@ func inTurns[T any](binaries []oracle.Binary, rounds int, measure func(srv *serv
 	return all, nil
 }
 
-// drive leads n operations, shared by the workers.
+// drive runs n operations, divided among the workers.
 func (a *app) drive(srv *server, n int) (sample, error) {
 	if _, err := srv.do("FLUSHALL"); err != nil {
 		return sample{}, err
@@ -116,7 +124,7 @@ func (a *app) drive(srv *server, n int) (sample, error) {
 	for i := range workers {
 		workers[i] = &appWorker{srv: srv, number: i, conns: map[string]*oracle.Client{}}
 		defer workers[i].close()
-		if err := workers[i].take(a.first); err != nil {
+		if err := workers[i].runSteps(a.setup); err != nil {
 			return sample{}, err
 		}
 	}
@@ -143,18 +151,18 @@ func (a *app) drive(srv *server, n int) (sample, error) {
 		}
 		times = append(times, w.times...)
 	}
-	return summary(after-before, elapsed, len(times), times), nil
+	return summarize(after-before, elapsed, len(times), times), nil
 }
 
-// appWorker is one of an application's threads, with its connections.
+// appWorker simulates one application thread and owns its connections.
 type appWorker struct {
 	srv       *server
 	number    int
 	operation int
 	conns     map[string]*oracle.Client
-	heard     []byte // the last reply
+	lastReply []byte // raw bytes of the last reply
 	out       []byte
-	times     []float64 // of its operations, in milliseconds
+	times     []float64 // duration of each operation, in milliseconds
 }
 
 func (w *appWorker) close() {
@@ -167,7 +175,7 @@ func (w *appWorker) work(steps []step, operations int) error {
 	for range operations {
 		w.operation++
 		began := time.Now()
-		if err := w.take(steps); err != nil {
+		if err := w.runSteps(steps); err != nil {
 			return err
 		}
 		w.times = append(w.times, ms(time.Since(began)))
@@ -175,40 +183,40 @@ func (w *appWorker) work(steps []step, operations int) error {
 	return nil
 }
 
-func (w *appWorker) take(steps []step) (err error) {
+func (w *appWorker) runSteps(steps []step) (err error) {
 	for _, st := range steps {
-		c := w.conns[st.on]
+		c := w.conns[st.conn]
 		if c == nil {
 			if c, err = w.srv.Dial(); err != nil {
 				return err
 			}
-			w.conns[st.on] = c
+			w.conns[st.conn] = c
 		}
-		if st.say != "" {
-			if err := c.Write(w.compose(st.say)); err != nil {
+		if st.send != "" {
+			if err := c.Write(w.compose(st.send)); err != nil {
 				return err
 			}
 		}
 		for range st.replies {
 			r, err := c.Read()
 			if err != nil || r.IsError() || slices.ContainsFunc(r.Elems, oracle.Reply.IsError) {
-				return fmt.Errorf("%s, %q: %s, %w", st.on, st.say, r, err)
+				return fmt.Errorf("%s, %q: %s, %w", st.conn, st.send, r, err)
 			}
-			w.heard = r.Raw
+			w.lastReply = r.Raw
 		}
-		if st.say == "QUIT" {
+		if st.send == "QUIT" {
 			c.Close()
-			delete(w.conns, st.on)
+			delete(w.conns, st.conn)
 		}
 	}
 	return nil
 }
 
-// compose writes commands as clients send them. What stands for a value is replaced after the text was cut into words,
-// so that it can have spaces.
-func (w *appWorker) compose(say string) []byte {
+// compose encodes the commands of a step as RESP. Variables are expanded after the text is split into words, so their
+// values may contain spaces.
+func (w *appWorker) compose(commands string) []byte {
 	w.out = w.out[:0]
-	for command := range strings.SplitSeq(say, " ; ") {
+	for command := range strings.SplitSeq(commands, " ; ") {
 		argv := strings.Fields(command)
 		for i := range argv {
 			argv[i] = os.Expand(argv[i], w.value)
@@ -218,9 +226,9 @@ func (w *appWorker) compose(say string) []byte {
 	return w.out
 }
 
-// value is what stands in a command for the name after a dollar.
+// value returns the expansion of the variable $name.
 func (w *appWorker) value(name string) string {
-	number := w.operation*1000 + w.number // no other worker has it
+	number := w.operation*1000 + w.number // unique across workers
 	switch name {
 	case "n":
 		return strconv.Itoa(number)
@@ -236,14 +244,14 @@ func (w *appWorker) value(name string) string {
 		return w.lastID()
 	}
 	if script, found := appScripts[name]; found {
-		return checksum(script)
+		return scriptSHA(script)
 	}
 	return appTexts[name]
 }
 
-// lastID is the last text of the last reply that begins with a digit.
+// lastID returns the last line of the last reply that begins with a digit.
 func (w *appWorker) lastID() string {
-	for _, line := range slices.Backward(bytes.Split(w.heard, []byte("\r\n"))) {
+	for _, line := range slices.Backward(bytes.Split(w.lastReply, []byte("\r\n"))) {
 		if len(line) > 0 && '0' <= line[0] && line[0] <= '9' {
 			return string(line)
 		}

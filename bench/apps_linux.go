@@ -1,28 +1,32 @@
 package main
 
-// app is a dialogue that an application leads with its server. Each worker repeats the steps, and one round of them is
-// an operation.
+// app is a workload that imitates an application. Each worker repeats the steps; one pass through them counts as one
+// operation.
 type app struct {
 	name    string
 	workers int
-	first   []step // what each worker does once, before it is measured
+	setup   []step // run once by each worker before the measurement
 	steps   []step
 }
 
-// step is what a worker does on one of its connections: it sends commands, " ; " between them, in one write, and waits
-// for some replies. A later step waits for the others.
+// step is one action of a worker on one of its connections. The worker sends the commands, which are separated by " ;
+// ", in a single write, and then reads the given number of replies. A later step reads any remaining replies.
 //
-// In commands $n is the number of the operation and $w the number of the worker, $some one of a thousand numbers, $now
-// the time in milliseconds and $ago a second before. $id is the ID that the worker heard last: of a job, or of an entry
-// of a stream. All else with a dollar is a text of appTexts or the checksum of a script of appScripts.
+// Commands may contain these variables:
+//   - $n: the operation number
+//   - $w: the worker number
+//   - $some: a pseudo-random number below 1000
+//   - $now, $ago: the current time and the time one second earlier, in Unix milliseconds
+//   - $id: the job ID or stream entry ID in the worker's last reply
+//   - any other name: a text in appTexts, or the SHA-1 of a script in appScripts
 type step struct {
-	on      string // the connection, which is opened when it is first used; QUIT ends it
-	say     string
+	conn    string // connection name; opened on first use and closed by QUIT
+	send    string
 	replies int
 }
 
-// apps send what the libraries of these names send for the usual case. Workers wait for a job before there is one, as
-// they do when there is little work.
+// apps lists the workloads. A workload named after a library sends that library's commands for the common case. Queue
+// workers block before a job arrives, as they do on a lightly loaded system.
 var apps = []app{
 	{name: "BullMQ", workers: 5, steps: []step{
 		{"worker", "BZPOPMIN bull:marker 5", 0},
@@ -81,17 +85,17 @@ var apps = []app{
 		{"game", "ZREVRANGE board 0 9 WITHSCORES", 1},
 		{"game", "ZREVRANK board player:$some", 1},
 	}},
-	// Each worker sends a message and receives the messages of all.
-	{name: "chat_by_channel", workers: 20, first: []step{{"listener", "SUBSCRIBE chat", 1}}, steps: []step{
+	// Each worker publishes one message and receives the messages of all workers.
+	{name: "chat_by_channel", workers: 20, setup: []step{{"listener", "SUBSCRIBE chat", 1}}, steps: []step{
 		{"speaker", "PUBLISH chat $json", 1},
 		{"listener", "", 20},
 	}},
-	{name: "chat_by_stream", workers: 5, first: []step{{"speaker", "XADD chat * text $json", 1}}, steps: []step{
+	{name: "chat_by_stream", workers: 5, setup: []step{{"speaker", "XADD chat * text $json", 1}}, steps: []step{
 		{"listener", "XREAD BLOCK 5000 STREAMS chat $id", 0},
 		{"speaker", "XADD chat MAXLEN ~ 1000 * text $json", 1},
 		{"listener", "", 1},
 	}},
-	{name: "work_group", workers: 5, first: []step{{"worker", "XGROUP CREATE work:$w g $ MKSTREAM", 1}}, steps: []step{
+	{name: "work_group", workers: 5, setup: []step{{"worker", "XGROUP CREATE work:$w g $ MKSTREAM", 1}}, steps: []step{
 		{"worker", "XREADGROUP GROUP g me COUNT 10 BLOCK 5000 STREAMS work:$w >", 0},
 		{"client", "XADD work:$w MAXLEN ~ 1000 * text $json", 1},
 		{"worker", "", 1},
@@ -105,7 +109,8 @@ var appTexts = map[string]string{
 	"packed": "\x82\xa5token\xa8worker:1\xa4lock\xcd\x75\x30", // {"token": "worker:1", "lock": 30000} as MessagePack
 }
 
-// appScripts do the work of a library's scripts. As theirs do, those about jobs make the names of keys from a prefix.
+// appScripts imitate the Lua scripts of the libraries. Like the originals, the job scripts build key names from a
+// prefix.
 var appScripts = map[string]string{
 	"limit": limitScript,
 	"takeDue": `
@@ -115,12 +120,12 @@ return due[1]`,
 	"addJob": `
 local id = redis.call('INCR', KEYS[1])
 local job, options = ARGV[1] .. id, cmsgpack.unpack(ARGV[4])
-local most = redis.call('HGET', KEYS[2], 'events') or 10000
+local limit = redis.call('HGET', KEYS[2], 'events') or 10000
 redis.call('HSET', job, 'name', 'mail', 'data', ARGV[3], 'opts', cjson.encode(options), 'timestamp', ARGV[2])
 redis.call('XADD', KEYS[4], '*', 'event', 'added', 'jobId', id, 'name', 'mail')
 redis.call('LPUSH', KEYS[3], id)
 redis.call('ZADD', KEYS[5], 0, '0')
-redis.call('XADD', KEYS[4], 'MAXLEN', '~', most, '*', 'event', 'waiting', 'jobId', id)
+redis.call('XADD', KEYS[4], 'MAXLEN', '~', limit, '*', 'event', 'waiting', 'jobId', id)
 return id .. ''`,
 	"takeJob": `
 local options = cmsgpack.unpack(ARGV[3])

@@ -11,21 +11,21 @@ import (
 	"vermilion/test/oracle"
 )
 
-// benchmark is a command of the table: redis-benchmark's tests by their names,
-// and for tests that need data the load that makes it.
+// benchmark describes a redis-benchmark test and, if the test needs data, the prefill run that creates the data.
 type benchmark struct {
 	name    string
-	needs   []string // commands, as COMMAND LIST has them
+	needs   []string // required commands, as named by COMMAND LIST
 	args    []string
 	prefill []string
-	short   bool // part of a -quick run
+	short   bool // included in a -quick run
 }
 
 var benchmarks = []benchmark{
 	{name: "PING_INLINE", needs: []string{"ping"}, args: []string{"-t", "ping_inline"}},
 	{name: "PING", needs: []string{"ping"}, args: []string{"-t", "ping_mbulk"}},
 	{name: "SET", needs: []string{"set"}, args: []string{"-t", "set"}, short: true},
-	{name: "GET", needs: []string{"get", "set"}, args: []string{"-t", "get"}, prefill: []string{"-t", "set"}, short: true},
+	{name: "GET", needs: []string{"get", "set"}, args: []string{"-t", "get"}, prefill: []string{"-t", "set"},
+		short: true},
 	{name: "INCR", needs: []string{"incr"}, args: []string{"-t", "incr"}, short: true},
 	{name: "HSET", needs: []string{"hset"}, args: []string{"-t", "hset"}, short: true},
 	{name: "MSET", needs: []string{"mset"}, args: []string{"-t", "mset"}, short: true},
@@ -36,37 +36,43 @@ var benchmarks = []benchmark{
 	{name: "SADD", needs: []string{"sadd"}, args: []string{"-t", "sadd"}},
 	{name: "SPOP", needs: []string{"spop", "sadd"}, args: []string{"-t", "spop"}, prefill: []string{"-t", "sadd"}},
 	{name: "ZADD", needs: []string{"zadd"}, args: []string{"-t", "zadd"}},
-	{name: "ZPOPMIN", needs: []string{"zpopmin", "zadd"}, args: []string{"-t", "zpopmin"}, prefill: []string{"-t", "zadd"}},
-	{name: "LRANGE_100", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "99"}, prefill: []string{"-t", "lpush"}},
-	{name: "LRANGE_300", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "299"}, prefill: []string{"-t", "lpush"}},
-	{name: "LRANGE_500", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "499"}, prefill: []string{"-t", "lpush"}},
-	{name: "LRANGE_600", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "599"}, prefill: []string{"-t", "lpush"}},
+	{name: "ZPOPMIN", needs: []string{"zpopmin", "zadd"}, args: []string{"-t", "zpopmin"},
+		prefill: []string{"-t", "zadd"}},
+	{name: "LRANGE_100", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "99"},
+		prefill: []string{"-t", "lpush"}},
+	{name: "LRANGE_300", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "299"},
+		prefill: []string{"-t", "lpush"}},
+	{name: "LRANGE_500", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "499"},
+		prefill: []string{"-t", "lpush"}},
+	{name: "LRANGE_600", needs: []string{"lrange", "lpush"}, args: []string{"LRANGE", "mylist", "0", "599"},
+		prefill: []string{"-t", "lpush"}},
 	evalsha("EVALSHA_unlock", unlockScript, "x"),
 	evalsha("EVALSHA_limit", limitScript, "60"),
 }
 
-// What scripts are used for most: to give a lock back, and to count up to a limit in a time.
+// Two typical scripts: a lock release and a fixed-window rate limiter.
 const (
 	unlockScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
-	limitScript  = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) end return n"
+	limitScript  = "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('EXPIRE', KEYS[1], ARGV[1]) " +
+		"end return n"
 )
 
-// evalsha is a script of one key and one argument.
+// evalsha returns a benchmark that runs script with one key and one argument.
 func evalsha(name, script, arg string) benchmark {
 	return benchmark{
 		name: name, needs: []string{"evalsha"}, prefill: []string{"SCRIPT", "LOAD", script},
-		args: []string{"EVALSHA", checksum(script), "1", "key:__rand_int__", arg},
+		args: []string{"EVALSHA", scriptSHA(script), "1", "key:__rand_int__", arg},
 	}
 }
 
-// checksum is the name by which EVALSHA knows a script.
-func checksum(script string) string {
+// scriptSHA returns the SHA-1 digest that identifies script in EVALSHA.
+func scriptSHA(script string) string {
 	sum := sha1.Sum([]byte(script))
 	return hex.EncodeToString(sum[:])
 }
 
-// runLength is the number of commands of a run: enough for about a second at
-// the speed that the pipeline allows, fewer for the commands of many keys.
+// runLength returns the number of commands in a run, chosen so that the run takes about a second at the given pipeline
+// depth. Commands that touch many keys or elements get shorter runs.
 func runLength(b benchmark, pipeline int, quick bool) int {
 	n := 100_000
 	switch {
@@ -87,10 +93,10 @@ func runLength(b benchmark, pipeline int, quick bool) int {
 	return n
 }
 
-// measureCommands writes the table of CPU, throughput and latency, each
-// server on one core.
+// measureCommands writes the table of CPU time, throughput and latency per command, with each server pinned to one
+// core.
 func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	t := table{head: "| row | ours us | real us | **ratio** | ours rps | real rps | ours p50 / p99 / p99.9 ms | real p50 / p99 / p99.9 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"}
+	t := newTable("ours", "baseline", "rps")
 	servers, err := startPair(pair)
 	if err != nil {
 		return err
@@ -111,7 +117,8 @@ func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 				if !s.wants(name) || s.quick && conns == 200 && b.name != "GET" && b.name != "SET" {
 					continue
 				}
-				l := load{args: b.args, n: runLength(b, pipeline, s.quick), pipeline: pipeline, conns: conns, serverCPUs: serverCPU}
+				l := load{args: b.args, n: runLength(b, pipeline, s.quick), pipeline: pipeline, conns: conns,
+					serverCPUs: serverCPU}
 				example = "redis-benchmark " + strings.Join(l.argv("-s", "SOCKET"), " ")
 				rounds, err := measurePair(servers, b, l, s.rounds)
 				if err != nil {
@@ -123,8 +130,13 @@ func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 	}
 	if t.rows != "" {
-		fmt.Fprintf(w, "\n## CPU per command, one core for the server\n\nMedians of %d rounds, both servers with `--io-threads 1` on core 0, `%s` (and the like) on core 1. "+
-			"CPU is the server's own, in microseconds per command; the ratio is ours / real.\n\n%s%s", s.rounds, example, t.head, t.rows)
+		fmt.Fprintf(w, "\n## CPU time per command\n\n"+
+			"Medians of %d rounds. Each server runs on core 0 with `--io-threads 1`. The load generator runs "+
+			"on core 1, for example as `%s`. Row names give the command, the pipeline depth (P) and the "+
+			"number of connections (c). The us columns are the server's CPU time per command in microseconds. "+
+			"The ratio is ours / baseline, so lower is better.\n\n"+
+			"%s%s",
+			s.rounds, example, t.head, t.rows)
 	}
 	return nil
 }
@@ -186,7 +198,14 @@ func hasAll(known map[string]bool, names []string) bool {
 // table collects the rows of a Markdown table.
 type table struct{ head, rows string }
 
-// add appends the row of the rounds' medians and returns it.
+// newTable returns an empty table that compares the setups a and b. The argument rate is the unit of throughput.
+func newTable(a, b, rate string) table {
+	const head = "| row | %[1]s us | %[2]s us | **ratio** | %[1]s %[3]s | %[2]s %[3]s | " +
+		"%[1]s p50 / p99 / p99.9 ms | %[2]s p50 / p99 / p99.9 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"
+	return table{head: fmt.Sprintf(head, a, b, rate)}
+}
+
+// add appends a row with the medians over all rounds, and returns the row.
 func (t *table) add(name string, rounds [][2]sample) string {
 	of := func(f func([2]sample) float64) float64 {
 		v := make([]float64, len(rounds))

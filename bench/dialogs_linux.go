@@ -14,56 +14,53 @@ import (
 	"vermilion/test/oracle"
 )
 
-// dialog is an exchange between clients and a server that redis-benchmark
-// cannot lead. Its figures are per exchange.
+// dialog is a workload of multi-command exchanges that redis-benchmark cannot generate. Results are per exchange.
 //
-// All partners of the server speak in turn: each sends its requests, then
-// each reads its replies. The load runs on the server's core and gives way to
-// it, so the server has its turn when everything was asked, and goes on until
-// everything is answered. On another core it would run beside the load, and the
-// faster it is, the fewer requests it would find at a time and the more often
-// it would sleep and be woken: at its own cost.
+// In each round, all participants first send their requests and then read their replies. The load generator runs on the
+// server's core at idle priority, so the server is scheduled once all requests are sent and runs until it has answered
+// them. If the load generator ran on another core, a faster server would find fewer requests per wakeup and would be
+// charged for sleeping and waking more often.
 type dialog struct {
 	name     string
 	needs    []string
-	requests func(partner int) [][]byte // of each connection that a partner has; it sends the first one first
-	replies  int                        // to each request
+	requests func(participant int) [][]byte // one request per connection of the participant, in sending order
+	replies  int                            // replies per request
 }
 
 var dialogs = []dialog{
-	{name: "BLPOP_hand-over", needs: []string{"blpop"}, requests: handOver, replies: 1},
+	{name: "BLPOP_hand-over", needs: []string{"blpop"}, requests: blockingPop, replies: 1},
 	{name: "MULTI_EXEC_of_10", needs: []string{"multi"}, requests: transaction, replies: 12},
 }
 
 const dialogValue = "0123456789abcdef0123456789abcdef"
 
-// handOver lets one client wait for a key and another one push to it.
-func handOver(partner int) [][]byte {
-	key := fmt.Sprint("queue:", partner)
+// blockingPop returns a BLPOP for one client and the RPUSH with which a second client unblocks it.
+func blockingPop(participant int) [][]byte {
+	key := fmt.Sprint("queue:", participant)
 	return [][]byte{oracle.AppendCommand(nil, "BLPOP", key, "0"), oracle.AppendCommand(nil, "RPUSH", key, dialogValue)}
 }
 
-// transaction is ten commands at once.
-func transaction(partner int) [][]byte {
+// transaction returns a MULTI/EXEC block of ten commands as a single request.
+func transaction(participant int) [][]byte {
 	out := oracle.AppendCommand(nil, "MULTI")
 	for n := range 5 {
-		key := fmt.Sprintf("key:%d:%d", partner, n)
+		key := fmt.Sprintf("key:%d:%d", participant, n)
 		out = oracle.AppendCommand(out, "SET", key, dialogValue)
 		out = oracle.AppendCommand(out, "GET", key)
 	}
 	return [][]byte{oracle.AppendCommand(out, "EXEC")}
 }
 
-// measureDialogs writes the table of exchanges.
+// measureDialogs writes the table of CPU time per exchange.
 func measureDialogs(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	t := table{head: "| row | ours us | real us | **ratio** | ours per s | real per s | ours p50 / p99 / p99.9 ms | real p50 / p99 / p99.9 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"}
-	const partners = 50
+	t := newTable("ours", "baseline", "per s")
+	const participants = 50
 	n := 50_000
 	if s.quick {
 		n /= 5
 	}
 	for _, d := range dialogs {
-		name := fmt.Sprintf("dialogs/%s/c%d", d.name, partners)
+		name := fmt.Sprintf("dialogs/%s/c%d", d.name, participants)
 		if !s.wants(name) {
 			continue
 		}
@@ -71,7 +68,7 @@ func measureDialogs(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		if err != nil {
 			return err
 		}
-		rounds, err := d.measure(servers, n, partners, s.rounds)
+		rounds, err := d.measure(servers, n, participants, s.rounds)
 		stopAll(servers[:])
 		if err != nil {
 			return err
@@ -80,20 +77,25 @@ func measureDialogs(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		progress("%s", row)
 	}
 	if t.rows != "" {
-		fmt.Fprintf(w, "\n## CPU per exchange, one core for the server\n\nMedians of %d rounds of %d exchanges. BLPOP_hand-over: one of two clients waits, the other "+
-			"one pushes. MULTI_EXEC_of_10: MULTI, ten commands and EXEC at once. CPU is the server's own, in microseconds per exchange; the ratio is ours / real. The times are those of a round, one exchange of each partner.\n\n%s%s",
+		fmt.Fprintf(w, "\n## Blocking commands and transactions\n\n"+
+			"Medians of %d rounds of %d exchanges, with one core for the server. In BLPOP_hand-over, one "+
+			"client blocks and a second client pushes an element. In MULTI_EXEC_of_10, a client sends MULTI, "+
+			"ten commands and EXEC in one write. The us columns are the server's CPU time per exchange in "+
+			"microseconds, and the ratio is ours / baseline. A latency is the time in which all 50 "+
+			"participants complete one exchange each.\n\n"+
+			"%s%s",
 			s.rounds, n, t.head, t.rows)
 	}
 	return nil
 }
 
-func (d *dialog) measure(servers [2]*server, n, partners, rounds int) ([][2]sample, error) {
+func (d *dialog) measure(servers [2]*server, n, participants, rounds int) ([][2]sample, error) {
 	all := make([][2]sample, rounds)
 	for round := range rounds {
 		for turn := range 2 {
 			which := (round + turn) % 2
 			var err error
-			if all[round][which], err = d.lead(servers[which], n, partners); err != nil {
+			if all[round][which], err = d.run(servers[which], n, participants); err != nil {
 				return nil, fmt.Errorf("%s with %s: %w", d.name, servers[which].Name, err)
 			}
 		}
@@ -101,15 +103,15 @@ func (d *dialog) measure(servers [2]*server, n, partners, rounds int) ([][2]samp
 	return all, nil
 }
 
-// line is a connection of a dialog. Its socket blocks: one that Go's own poller watched would wake the load at each
-// read of the server, at the server's cost.
-type line struct {
+// blockingConn is a connection with a blocking socket. With a socket registered in Go's network poller, every read by
+// the server would wake the load generator, and the server would be charged for the wakeup.
+type blockingConn struct {
 	socket  *os.File
 	in      *bufio.Reader
 	request []byte
 }
 
-func dialLine(path string, request []byte) (*line, error) {
+func dialBlocking(path string, request []byte) (*blockingConn, error) {
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
@@ -119,20 +121,20 @@ func dialLine(path string, request []byte) (*line, error) {
 		socket.Close()
 		return nil, err
 	}
-	return &line{socket, bufio.NewReader(socket), request}, nil
+	return &blockingConn{socket, bufio.NewReader(socket), request}, nil
 }
 
-// setPolicy sets how the system schedules this thread.
+// setPolicy sets the scheduling policy of the calling thread.
 func setPolicy(policy uint32) error {
 	return unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: policy}, 0)
 }
 
-// lead leads n exchanges, shared by some partners.
-func (d *dialog) lead(s *server, n, partners int) (sample, error) {
-	var turns [][]*line // what is sent first, by all partners, then what is sent second
-	for i := range partners {
+// run performs n exchanges, divided among the participants.
+func (d *dialog) run(s *server, n, participants int) (sample, error) {
+	var turns [][]*blockingConn // turns[k] holds the k-th connection of every participant
+	for i := range participants {
 		for k, request := range d.requests(i) {
-			l, err := dialLine(s.Addr, request)
+			l, err := dialBlocking(s.Addr, request)
 			if err != nil {
 				return sample{}, err
 			}
@@ -144,7 +146,7 @@ func (d *dialog) lead(s *server, n, partners int) (sample, error) {
 		}
 	}
 	lines := slices.Concat(turns...)
-	release, err := moveTo(serverCPU)
+	release, err := pinThread(serverCPU)
 	if err != nil {
 		return sample{}, err
 	}
@@ -159,7 +161,7 @@ func (d *dialog) lead(s *server, n, partners int) (sample, error) {
 	}
 	began := time.Now()
 	var times []float64 // milliseconds
-	for range n / partners {
+	for range n / participants {
 		start := time.Now()
 		if err := d.round(lines); err != nil {
 			return sample{}, err
@@ -171,11 +173,11 @@ func (d *dialog) lead(s *server, n, partners int) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
-	return summary(after-before, elapsed, n, times), nil
+	return summarize(after-before, elapsed, n, times), nil
 }
 
-// summary is the sample of n operations. The times are in milliseconds.
-func summary(cpu, elapsed time.Duration, n int, times []float64) sample {
+// summarize computes the sample for n operations. The times are in milliseconds.
+func summarize(cpu, elapsed time.Duration, n int, times []float64) sample {
 	slices.Sort(times)
 	at := func(share float64) float64 { return times[int(share*float64(len(times)))] }
 	return sample{
@@ -184,8 +186,8 @@ func summary(cpu, elapsed time.Duration, n int, times []float64) sample {
 	}
 }
 
-// round is one exchange of every partner.
-func (d *dialog) round(lines []*line) error {
+// round performs one exchange for every participant.
+func (d *dialog) round(lines []*blockingConn) error {
 	for _, l := range lines {
 		if _, err := l.socket.Write(l.request); err != nil {
 			return err

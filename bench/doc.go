@@ -1,37 +1,38 @@
-// Bench measures our server beside the real redis-server, on this machine and
-// in the same run, and writes docs/benchmarks.md.
+// Bench compares Vermilion with a baseline server on the same machine in the same run, and writes a Markdown report. A
+// complete run writes the report to docs/benchmarks.md.
 //
-//	go run ./bench                        everything, about an hour
-//	go run ./bench -quick                 few rounds of few commands, about two minutes
-//	go run ./bench -only '^GET/'          some rows; names are as in the tables
+//	go run ./bench                        all rows, about an hour
+//	go run ./bench -quick                 fewer rows and rounds, about two minutes
+//	go run ./bench -only '^GET/'          rows whose names match
 //	go run ./bench -only memory -rounds 1
+//	go run ./bench -against valkey9=/path/to/valkey-server
 //	go run ./bench -only '^app/' -server redis8=/path/to/redis-server
 //
-// The figure that matters is the server's CPU time per command. It is read
-// from the kernel's clock of the process (nanoseconds, ended threads
-// included) before and after a run of redis-benchmark, so neither the load
-// generator nor a waiting server disturbs it.
+// The baseline is Redis 7.0, found in PATH, unless -against names another server. The flag -server adds further servers
+// to the rows app/, values/, vectors/ and search/.
+//
+// The main metric is the server's CPU time per command. Bench reads the kernel's CPU clock for the server process
+// before and after each run of redis-benchmark. The clock has nanosecond resolution and includes threads that have
+// exited. It excludes the load generator and the server's idle time.
 //
 //	core 0             core 1
 //	+--------+  unix   +-----------------+
-//	| server | <-----> | redis-benchmark |     one server works at a time,
-//	+--------+ socket  +-----------------+     the other one sleeps
+//	| server | <-----> | redis-benchmark |     one server is under load at a time;
+//	+--------+ socket  +-----------------+     the other is idle
 //
-// A round runs both servers one after the other, the order turned at each
-// round. The ratio of a row is the median of the rounds' own ratios: what
-// disturbs the machine for longer than a round disturbs both alike.
+// Each round measures both servers, one after the other, and the order alternates between rounds. The ratio in a row is
+// the median of the per-round ratios, so noise that lasts longer than a round affects both servers equally.
 //
-// The rows app/... are dialogues as applications lead them: job queues, sessions, chats. There the servers have all
-// cores and their default settings, and what a client waits for matters as much as CPU.
-//
-// The rows values/... are large values, a full cache and many keys: what shows only with size.
-//
-// The rows quiet/... are servers with little to do, as most are.
-//
-// The rows floor/... compare with a server that only reads and writes: what the kernel costs, which no server can
-// avoid. The rows time/... are commands that run for long, from one client; pause/... is what a second client waits for
-// meanwhile, save/... what files cost.
-//
-// The rows vectors/... are vector sets, which Redis has since version 8: -server names such a server. It also
-// names one with search for the rows search/...: FT.SEARCH, and what an index costs.
+// The prefix of a row's name selects the kind of measurement:
+//   - floor/: overhead above a minimal server that only reads and writes, which shows the unavoidable kernel cost
+//   - dialogs/: blocking commands and transactions
+//   - app/: application workloads such as job queues, sessions and chat, with default settings and all cores
+//   - quiet/: idle and lightly loaded servers
+//   - loops/: the cost of sharing a keyspace between two event loops
+//   - time/: long-running commands from a single client
+//   - values/: large values, eviction and many keys
+//   - memory/: bytes per element
+//   - latency/, pause/, large/: the latency of a second client while the server loads or processes much data
+//   - vectors/, search/: vector sets and FT.SEARCH; Redis 7.0 has neither, so use -against or -server to compare
+//   - save/: the cost of writing and loading RDB and AOF files
 package main

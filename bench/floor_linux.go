@@ -15,13 +15,14 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The floor is a server that does nothing: one epoll loop reads, counts commands, and writes +OK for each. So it costs
-// what the kernel costs, which no server can avoid, and the rows floor/... show what lies above that.
+// The floor is a minimal server: one epoll loop that reads requests, counts the commands and writes +OK for each. Its
+// CPU time is the kernel cost that no server can avoid. The floor/ rows show each server's overhead above that cost.
 
-// floorArg makes this program the floor, so that it is a process whose CPU time can be read.
+// floorArg is the argument that runs this program as the floor server. The floor needs its own process so that its CPU
+// time can be read separately.
 const floorArg = "serve-floor"
 
-// serveFloor prints its port and serves until it is killed.
+// serveFloor prints its port and serves clients until the process is killed.
 func serveFloor() error {
 	runtime.LockOSThread()
 	listener, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
@@ -71,8 +72,8 @@ func serveFloor() error {
 	}
 }
 
-// answer reads once, and replies to each command that has begun there: the load has a '*' nowhere else. Go's runtime is
-// not told of the system calls.
+// answer reads once and replies to each command that starts in the data read. It counts '*' bytes, which occur nowhere
+// else in the benchmark's requests. Raw system calls bypass the Go scheduler.
 func answer(fd uintptr, in, out []byte) {
 	n, _, err := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&in[0])), uintptr(len(in)))
 	if err != 0 || n == 0 {
@@ -84,7 +85,7 @@ func answer(fd uintptr, in, out []byte) {
 	}
 }
 
-// startFloor starts it where servers run.
+// startFloor starts the floor server on the servers' core.
 func startFloor() (cmd *exec.Cmd, port string, err error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -103,7 +104,7 @@ func startFloor() (cmd *exec.Cmd, port string, err error) {
 	return cmd, strings.TrimSpace(port), err
 }
 
-// measureFloor writes the table of what GET and SET cost above the floor, over TCP.
+// measureFloor writes the table of the overhead of GET and SET above the floor, over TCP.
 func measureFloor(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	var rows string
 	for _, command := range []string{"get", "set"} {
@@ -123,8 +124,13 @@ func measureFloor(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Above the floor\n\nCPU in microseconds per command over TCP, one core for the server, 50 clients, medians of %d rounds. The floor is a server "+
-			"that only reads, counts commands and writes `+OK`.\n\n| row | floor us | ours us | **ours / floor** | real us | real / floor |\n|---|--:|--:|--:|--:|--:|\n%s", s.rounds, rows)
+		fmt.Fprintf(w, "\n## Overhead above the kernel cost\n\n"+
+			"CPU time per command in microseconds, over TCP, with 50 clients and one core for the server. "+
+			"Medians of %d rounds. The floor is a minimal server that only reads requests, counts the "+
+			"commands and writes `+OK`. It shows the kernel cost that no server can avoid.\n\n"+
+			"| row | floor us | ours us | **ours / floor** | baseline us | baseline / floor |\n"+
+			"|---|--:|--:|--:|--:|--:|\n%s",
+			s.rounds, rows)
 	}
 	return nil
 }
@@ -165,5 +171,6 @@ func (l load) aboveFloor(name string, rounds int, pair [2]oracle.Binary) (row st
 			cpu[i], ratio[i] = append(cpu[i], r.cpu), append(ratio[i], r.cpu/round[0].cpu)
 		}
 	}
-	return fmt.Sprintf("| %s | %.3f | %.3f | **%.2f** | %.3f | %.2f |", name, median(cpu[0]), median(cpu[1]), median(ratio[1]), median(cpu[2]), median(ratio[2])), nil
+	return fmt.Sprintf("| %s | %.3f | %.3f | **%.2f** | %.3f | %.2f |", name, median(cpu[0]), median(cpu[1]),
+		median(ratio[1]), median(cpu[2]), median(ratio[2])), nil
 }

@@ -9,7 +9,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// largeData is data of a size that few tests have, and what is done to it while another client wants answers.
+// largeData describes a very large data set and the operations to run on it while a probe client measures latency.
 type largeData struct {
 	name  string
 	load  func(c *oracle.Client, n int) error
@@ -17,7 +17,8 @@ type largeData struct {
 	steps []largeStep
 }
 
-// largeStep is one thing that is done to the data. It returns when the work is done or at least begun.
+// largeStep is one operation on the data set. The function do returns once the operation has finished or is running in
+// the background.
 type largeStep struct {
 	name string
 	do   func(srv *server, c *oracle.Client) error
@@ -48,7 +49,7 @@ func onLarge(argv ...string) func(*server, *oracle.Client) error {
 
 func saveLarge(_ *server, c *oracle.Client) error { return saveInBackground(c) }
 
-// syncLarge copies everything as a new replica does.
+// syncLarge requests a full synchronization, as a new replica does.
 func syncLarge(srv *server, _ *oracle.Client) error {
 	cli := exec.Command("redis-cli", "-s", srv.Addr, "--rdb", filepath.Join(srv.dir, "copy.rdb"))
 	if out, err := cli.CombinedOutput(); err != nil {
@@ -64,7 +65,7 @@ func expireLarge(_ *server, c *oracle.Client) error {
 	return waitForEmpty(c, 0)
 }
 
-// measureLarge writes the table of the longest waits of another client beside very large data.
+// measureLarge writes the table of the probe client's maximum latency during operations on very large data sets.
 func measureLarge(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	var rows string
 	for _, data := range largeRows {
@@ -77,7 +78,7 @@ func measureLarge(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		var longest [2][]float64
 		for i, bin := range pair {
 			var err error
-			if longest[i], err = data.waits(bin); err != nil {
+			if longest[i], err = data.maxLatencies(bin); err != nil {
 				return fmt.Errorf("%s: %s: %w", bin.Name, data.name, err)
 			}
 		}
@@ -88,11 +89,14 @@ func measureLarge(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Very large data\n\nThe longest time in milliseconds that a second client waits for a "+
-			"GET, sent every %.1f ms, while a server works on 20 million keys or one collection of 10 million "+
-			"elements, and for %.0f s afterwards, without the time in which a core of the machine stood still. "+
-			"One round.\n\n| row | ours | real |\n|---|--:|--:|\n%s",
-			ms(probePause), aftermath.Seconds(), rows)
+		fmt.Fprintf(w, "\n## Latency with very large data sets\n\n"+
+			"Maximum latency in milliseconds of a GET that a second client sends every %.1f ms, while the "+
+			"server processes 20 million keys or one collection of 10 million elements, and for %.0f s "+
+			"afterward. Time during which a CPU core was stalled is excluded. The results are from a single "+
+			"round.\n\n"+
+			"| row | ours | baseline |\n"+
+			"|---|--:|--:|\n%s",
+			ms(probeInterval), cooldown.Seconds(), rows)
 	}
 	return nil
 }
@@ -105,9 +109,9 @@ func (d *largeData) stepNames() []string {
 	return names
 }
 
-// waits returns the longest wait in ms of the second client during the load and each step.
-func (d *largeData) waits(bin oracle.Binary) (longest []float64, err error) {
-	srv, err := startFirst(bin, nil, "--repl-diskless-sync-delay", "0")
+// maxLatencies returns the probe client's maximum latency, in milliseconds, during the load and during each step.
+func (d *largeData) maxLatencies(bin oracle.Binary) (longest []float64, err error) {
+	srv, err := startHighPriority(bin, nil, "--repl-diskless-sync-delay", "0")
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +124,7 @@ func (d *largeData) waits(bin oracle.Binary) (longest []float64, err error) {
 	load := largeStep{"load", func(_ *server, c *oracle.Client) error { return d.load(c, d.n) }}
 	steps := append([]largeStep{load}, d.steps...)
 	for _, step := range steps {
-		seen, err := urgentWaits(withAftermath(func() error { return step.do(srv, c) }), srv.Addr, 1)
+		seen, err := probeLatencies(withCooldown(func() error { return step.do(srv, c) }), srv.Addr, 1)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
 		}

@@ -16,9 +16,9 @@ const (
 	loadKeys   = 10_000_000
 )
 
-// measureLatency loads many keys with one client at a steady pipeline while a second one asks for one key every
-// millisecond. The load shares its core with the probe, the server has its own, so what the probe sees is the server's
-// queue and its pauses: table growth, memory from the system, the collector.
+// measureLatency loads many keys at a constant pipeline depth while a probe client sends a GET every millisecond. The
+// load generator shares a core with the probe and the server has its own, so the probe measures the server's queueing
+// delay and its pauses for table growth, memory mapping and garbage collection.
 func measureLatency(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if !s.wants("latency/load") {
 		return nil
@@ -27,9 +27,13 @@ func measureLatency(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if s.quick {
 		keys /= 10
 	}
-	fmt.Fprintf(w, "\n## Latency while %d keys are loaded\n\nredis-benchmark loads random keys of 16 bytes with values of 32 (pipeline 16, 10 connections, the server "+
-		"on one core, the load on the other); a second client sends GET every millisecond.\n\n"+
-		"| server | probes | p50 ms | p99 ms | p99.9 ms | max ms | keys afterwards |\n|---|--:|--:|--:|--:|--:|--:|\n", keys)
+	fmt.Fprintf(w, "\n## Latency during a bulk load\n\n"+
+		"redis-benchmark writes %d random keys of 16 bytes with values of 32 bytes, at pipeline depth 16 "+
+		"over 10 connections. The server and redis-benchmark each have one core. A second client sends a "+
+		"GET every millisecond and measures its latency.\n\n"+
+		"| server | probes | p50 ms | p99 ms | p99.9 ms | max ms | final key count |\n"+
+		"|---|--:|--:|--:|--:|--:|--:|\n",
+		keys)
 	for _, bin := range pair {
 		row, err := probeDuringLoad(bin, keys)
 		if err != nil {
@@ -56,7 +60,8 @@ func probeDuringLoad(bin oracle.Binary, keys int) (row string, err error) {
 		return "", err
 	}
 	defer probe.Close()
-	cmd := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", strconv.Itoa(keys), "-r", "1000000000", "-d", "32",
+	cmd := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", strconv.Itoa(keys), "-r", "1000000000",
+		"-d", "32",
 		"-P", "16", "-c", "10", "-q")
 	if err := startOn(loadCPU, cmd); err != nil {
 		return "", fmt.Errorf("start redis-benchmark: %w", err)
@@ -76,7 +81,8 @@ func probeDuringLoad(bin oracle.Binary, keys int) (row string, err error) {
 			}
 			slices.Sort(seen)
 			at := func(q float64) float64 { return ms(seen[min(len(seen)-1, int(q*float64(len(seen))))]) }
-			return fmt.Sprintf("| %s | %d | %.3f | %.3f | %.3f | %.3f | %s |", bin.Name, len(seen), at(0.5), at(0.99), at(0.999), at(1), size.Text), nil
+			return fmt.Sprintf("| %s | %d | %.3f | %.3f | %.3f | %.3f | %s |", bin.Name, len(seen), at(0.5), at(0.99),
+				at(0.999), at(1), size.Text), nil
 		case <-tick.C:
 			began := time.Now()
 			if _, err := probe.Do("GET", "key:000000000000"); err != nil {

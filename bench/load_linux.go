@@ -14,22 +14,22 @@ import (
 	"vermilion/test/oracle"
 )
 
-// keySpace is the number of different keys of the load (-r).
+// keySpace is the number of distinct keys that redis-benchmark uses (-r).
 const keySpace = 100_000
 
-// server is a started server and where it runs.
+// server is a running server with its working directory and start options.
 type server struct {
 	*oracle.Server
 	dir  string
 	opts oracle.Options
 }
 
-// start starts bin on the given CPUs, with a unix socket.
+// start starts bin on the given CPUs, listening on a Unix socket.
 func start(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
 	return startWith(bin, set, oracle.Options{Args: args})
 }
 
-// startTCP is start with a port.
+// startTCP is like start, but the server listens on a TCP port.
 func startTCP(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
 	return startWith(bin, set, oracle.Options{Args: args, TCP: true})
 }
@@ -48,7 +48,7 @@ func startWith(bin oracle.Binary, set *unix.CPUSet, opts oracle.Options) (*serve
 	return &server{s, dir, opts}, nil
 }
 
-// restart ends the server and starts it anew with the files that it has.
+// restart stops the server and starts it again with the same data files.
 func (s *server) restart() error {
 	if err := s.Stop(); err != nil {
 		return err
@@ -60,13 +60,13 @@ func (s *server) restart() error {
 	return err
 }
 
-// stop ends the server and removes its directory.
+// stop stops the server and removes its directory.
 func (s *server) stop() error {
 	defer os.RemoveAll(s.dir)
 	return s.Stop()
 }
 
-// do runs one command on a connection of its own.
+// do runs one command on a new connection.
 func (s *server) do(argv ...string) (oracle.Reply, error) {
 	c, err := s.Dial()
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *server) do(argv ...string) (oracle.Reply, error) {
 	return r, err
 }
 
-// infoField is a number that INFO tells.
+// infoField returns the value of an integer field of INFO.
 func infoField(c *oracle.Client, name string) (int64, error) {
 	r, err := c.Do("INFO", "everything")
 	if err != nil {
@@ -94,7 +94,7 @@ func infoField(c *oracle.Client, name string) (int64, error) {
 	return 0, fmt.Errorf("INFO has no %s: %s", name, r)
 }
 
-// commands is the set of command names that the server knows.
+// commands returns the lowercase names of the commands that the server supports.
 func (s *server) commands() (map[string]bool, error) {
 	r, err := s.do("COMMAND", "LIST")
 	if err != nil {
@@ -109,15 +109,15 @@ func (s *server) commands() (map[string]bool, error) {
 
 // load is one run of redis-benchmark.
 type load struct {
-	args       []string // what to run: "-t", "get", or a command
-	n          int      // commands
+	args       []string // a test, such as "-t", "get", or a literal command
+	n          int      // number of commands
 	pipeline   int
 	conns      int
 	threads    int
 	serverCPUs *unix.CPUSet
 }
 
-// argv are the arguments of redis-benchmark; at says where the server is.
+// argv returns the arguments for redis-benchmark. The arguments in at give the server's address.
 func (l load) argv(at ...string) []string {
 	argv := append(at, "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline),
 		"-c", strconv.Itoa(l.conns), "-r", strconv.Itoa(keySpace), "-d", "32", "--precision", "3")
@@ -127,9 +127,9 @@ func (l load) argv(at ...string) []string {
 	return append(argv, l.args...)
 }
 
-// sample is what one run showed.
+// sample is the result of one run.
 type sample struct {
-	cpu             float64 // microseconds of the server per command
+	cpu             float64 // server CPU time per command, in microseconds
 	rps             float64
 	p50, p99, p99_9 float64 // milliseconds
 }
@@ -147,7 +147,7 @@ func (l load) drive(s *server) (sample, error) {
 	return result, err
 }
 
-// driveProcess runs the load against the server of a process.
+// driveProcess runs the load against the server with the given process ID.
 func (l load) driveProcess(pid int, at ...string) (sample, error) {
 	before, err := cpuTime(pid)
 	if err != nil {
@@ -178,11 +178,11 @@ func (l load) driveProcess(pid int, at ...string) (sample, error) {
 	return result, nil
 }
 
-// parseBenchmark reads the long report of redis-benchmark, which alone has
-// p99.9: as the first step of its distribution at or above 99.9 %.
+// parseBenchmark parses redis-benchmark's verbose report, the only format that includes p99.9. It takes p99.9 from the
+// first step of the latency distribution at or above 99.9%.
 func parseBenchmark(text string) (sample, error) {
 	if at := strings.Index(text, "Error"); at >= 0 {
-		return sample{}, fmt.Errorf("it reports %q", text[at:min(len(text), at+200)])
+		return sample{}, fmt.Errorf("benchmark failed: %q", text[at:min(len(text), at+200)])
 	}
 	var s sample
 	lines := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
@@ -203,7 +203,7 @@ func parseBenchmark(text string) (sample, error) {
 		}
 	}
 	if s.rps == 0 {
-		return s, fmt.Errorf("no throughput in its report:\n%s", text)
+		return s, fmt.Errorf("no throughput in the report:\n%s", text)
 	}
 	return s, nil
 }

@@ -7,7 +7,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The report of redis-benchmark is meant to be read by humans; this is what is taken from it.
+// TestParseBenchmark checks the values extracted from redis-benchmark's human-readable report.
 func TestParseBenchmark(t *testing.T) {
 	const text = "====== SET ======\r\n  100000 requests completed in 0.12 seconds\n  50 parallel clients\n" +
 		"Latency by percentile distribution:\n0.000% <= 0.271 milliseconds (cumulative count 64)\n" +
@@ -39,8 +39,7 @@ func TestMedian(t *testing.T) {
 	}
 }
 
-// A run against the real server has a plausible cost: a command takes CPU
-// time, and far less than a millisecond of it.
+// TestDrive checks that a run against Redis reports a plausible CPU time per command: between zero and 1 ms.
 func TestDrive(t *testing.T) {
 	oracletest.Program(t, "redis-benchmark")
 	s, err := start(oracle.Real(t), serverCPU)
@@ -57,7 +56,7 @@ func TestDrive(t *testing.T) {
 	}
 }
 
-// The real server finds nothing wrong in what applications say.
+// TestApps checks that Redis runs every application workload without an error.
 func TestApps(t *testing.T) {
 	srv, err := startTCP(oracle.Real(t), nil)
 	if err != nil {

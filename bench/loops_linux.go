@@ -9,12 +9,12 @@ import (
 	"vermilion/test/oracle"
 )
 
-// measureLoops compares one server with two event loops, which share a keyspace, with two servers of one loop each,
-// which share nothing. Both get the same load on the same cores at the same time, so the ratio of CPU per command is
-// the price of sharing. On a machine of two cores, throughput mostly shows what the load generator leaves.
+// measureLoops compares one server whose two event loops share a keyspace with two separate single-loop servers. Both
+// setups get the same load on the same cores, so the ratio of CPU time per command is the cost of sharing. On a
+// two-core machine, throughput is limited mostly by the load generator's own CPU use.
 func measureLoops(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
-	t := table{head: "| row | shared us | apart us | **ratio** | shared rps | apart rps | shared p50 / p99 / p99.9 ms | apart p50 / p99 / p99.9 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"}
-	var servers []*server // one of two loops, then two of one
+	t := newTable("shared", "separate", "rps")
+	var servers []*server // the two-loop server, then the two single-loop servers
 	defer func() { stopAll(servers) }()
 	for _, b := range benchmarks {
 		if !b.short {
@@ -40,15 +40,18 @@ func measureLoops(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 	}
 	if t.rows != "" {
-		fmt.Fprintf(w, "\n## Two event loops\n\nOne server with `--io-threads 2` (shared) beside two servers with `--io-threads 1` loaded at the same time (apart), none bound to "+
-			"a core of the %d: the ratio of CPU per command is the price of sharing a keyspace. Throughput includes the load's own use of the cores.\n\n%s%s",
+		fmt.Fprintf(w, "\n## Scaling to two event loops\n\n"+
+			"One Vermilion server with `--io-threads 2` (shared) is compared with two Vermilion servers with "+
+			"`--io-threads 1` that are loaded concurrently (separate). The ratio of CPU time per command is "+
+			"the cost of sharing a keyspace. No process is pinned, and the load generator competes for the "+
+			"same %d cores, which limits throughput.\n\n"+
+			"%s%s",
 			runtime.NumCPU(), t.head, t.rows)
 	}
 	return nil
 }
 
-// measureSharing runs the rounds of one row: the first of servers alone with the whole load, the two others with half
-// of it each.
+// measureSharing runs the rounds of one row. The first server gets the whole load; then the other two each get half.
 func measureSharing(servers []*server, b benchmark, n, pipeline, rounds int) ([][2]sample, error) {
 	all := make([][2]sample, rounds)
 	for round := range rounds {
@@ -78,7 +81,7 @@ func measureSharing(servers []*server, b benchmark, n, pipeline, rounds int) ([]
 	return all, nil
 }
 
-// driveAll runs the load against all servers at once: CPU and latencies are averages, throughput is the sum.
+// driveAll runs the load against all servers concurrently. It averages CPU time and latencies, and sums throughput.
 func driveAll(l load, servers []*server) (total sample, err error) {
 	samples, errs := make([]sample, len(servers)), make([]error, len(servers))
 	var done sync.WaitGroup

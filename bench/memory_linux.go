@@ -8,24 +8,27 @@ import (
 	"vermilion/test/oracle"
 )
 
-// dataset is a row of the memory table: n elements of one shape.
+// dataset describes a row of the memory table: n elements of the same shape.
 type dataset struct {
 	name  string
 	needs []string
-	// argv appends the command that adds element i, or nothing where a
-	// command before has added it.
+	// argv returns the command that adds element i.
 	argv func(i int) []string
 }
 
 func key16(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// letters is a text of n bytes that no encoding takes for a number, another
-// one for each i below a thousand million, in no order.
+// letters returns a non-numeric string of n bytes. The strings are distinct for i below one billion, and are not
+// ordered by i.
 func letters(n, i int) string { return fmt.Sprintf("v%0*d", n-1, i*2654435761%1_000_000_007) }
 
 var datasets = []dataset{
-	{"string, key 16, value 32", []string{"set"}, func(i int) []string { return []string{"SET", key16(i), letters(32, i)} }},
-	{"string, key 16, integer", []string{"set"}, func(i int) []string { return []string{"SET", key16(i), strconv.Itoa(1_000_000_000 + i)} }},
+	{"string, key 16, value 32", []string{"set"}, func(i int) []string {
+		return []string{"SET", key16(i), letters(32, i)}
+	}},
+	{"string, key 16, integer", []string{"set"}, func(i int) []string {
+		return []string{"SET", key16(i), strconv.Itoa(1_000_000_000 + i)}
+	}},
 	{"string, key 16, value 32, TTL", []string{"set"}, func(i int) []string {
 		return []string{"SET", key16(i), letters(32, i), "EX", strconv.Itoa(100_000 + i%1000)}
 	}},
@@ -39,21 +42,24 @@ var datasets = []dataset{
 		}
 		return argv
 	}},
-	{"member of one big set, 16", []string{"sadd"}, func(i int) []string { return []string{"SADD", "set", letters(16, i)} }},
+	{"member of one big set, 16", []string{"sadd"}, func(i int) []string {
+		return []string{"SADD", "set", letters(16, i)}
+	}},
 	{"member of one big zset, 16", []string{"zadd"}, func(i int) []string {
 		return []string{"ZADD", "zset", strconv.Itoa(i), fmt.Sprintf("m:%014d", i)}
 	}},
-	{"item of one list, 16", []string{"rpush"}, func(i int) []string { return []string{"RPUSH", "list", letters(16, i)} }},
+	{"item of one list, 16", []string{"rpush"}, func(i int) []string {
+		return []string{"RPUSH", "list", letters(16, i)}
+	}},
 	{"entry of one stream, 2 fields", []string{"xadd"}, func(i int) []string {
 		return []string{"XADD", "stream", "*", "f1", strconv.Itoa(i), "f2", strconv.Itoa(i)}
 	}},
 }
 
-// footprint is a server's memory at one moment.
+// footprint is a server's used_memory and resident set size, in bytes.
 type footprint struct{ used, rss int64 }
 
-// measureMemory writes the table of bytes per element and the size of an
-// empty server.
+// measureMemory writes the tables of bytes per element and of an empty server's memory use.
 func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n := 1_000_000
 	if s.quick {
@@ -64,10 +70,10 @@ func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		if !s.wants("memory/" + d.name) {
 			continue
 		}
-		var per [2][2]float64 // ours and real: by used_memory, by RSS
+		var per [2][2]float64 // indexed by server (ours, baseline), then by metric (used_memory, RSS)
 		skip := false
 		for i, bin := range pair {
-			grown, known, err := fillAndWeigh(bin, d, n)
+			grown, known, err := measureGrowth(bin, d, n)
 			if err != nil {
 				return err
 			}
@@ -86,8 +92,13 @@ func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		rows += row
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Bytes per element\n\n%d elements each, in a fresh server; growth of `used_memory` and of the process's RSS.\n\n"+
-			"| element | ours used | real used | **ratio** | ours RSS | real RSS | **ratio** |\n|---|--:|--:|--:|--:|--:|--:|\n%s", n, rows)
+		fmt.Fprintf(w, "\n## Memory per element\n\n"+
+			"Each row adds %d elements to a new server. The columns show the growth of `used_memory` and of "+
+			"the resident set size (RSS), in bytes per element. The numbers in a row name are sizes in bytes, "+
+			"except for counts of fields.\n\n"+
+			"| element | ours used | baseline used | **ratio** | ours RSS | baseline RSS | **ratio** |\n"+
+			"|---|--:|--:|--:|--:|--:|--:|\n%s",
+			n, rows)
 	}
 	if !s.wants("memory/empty") {
 		return nil
@@ -96,13 +107,15 @@ func measureMemory(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 }
 
 func measureEmpty(w *bytes.Buffer, pair [2]oracle.Binary) error {
-	fmt.Fprintf(w, "\n## Empty server\n\n| | used_memory KiB | RSS MiB |\n|---|--:|--:|\n")
+	fmt.Fprintf(w, "\n## Memory of an empty server\n\n"+
+		"| server | used_memory KiB | RSS MiB |\n"+
+		"|---|--:|--:|\n")
 	for _, bin := range pair {
 		srv, err := start(bin, nil)
 		if err != nil {
 			return err
 		}
-		f, err := weigh(srv)
+		f, err := readFootprint(srv)
 		if stopErr := srv.stop(); err == nil {
 			err = stopErr
 		}
@@ -114,9 +127,9 @@ func measureEmpty(w *bytes.Buffer, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// fillAndWeigh says by how much n elements make a fresh server grow. known is
-// false where the server lacks the commands.
-func fillAndWeigh(bin oracle.Binary, d dataset, n int) (grown footprint, known bool, err error) {
+// measureGrowth returns the memory that a new server needs for n elements. The result known is false if the server
+// lacks a required command.
+func measureGrowth(bin oracle.Binary, d dataset, n int) (grown footprint, known bool, err error) {
 	srv, err := start(bin, nil)
 	if err != nil {
 		return grown, false, err
@@ -130,18 +143,18 @@ func fillAndWeigh(bin oracle.Binary, d dataset, n int) (grown footprint, known b
 	if err != nil || !hasAll(names, d.needs) {
 		return grown, false, err
 	}
-	before, err := weigh(srv)
+	before, err := readFootprint(srv)
 	if err != nil {
 		return grown, true, err
 	}
 	if err := fill(srv, d, n); err != nil {
 		return grown, true, err
 	}
-	after, err := weigh(srv)
+	after, err := readFootprint(srv)
 	return footprint{after.used - before.used, after.rss - before.rss}, true, err
 }
 
-// fill sends the elements in batches, each answered before the next one.
+// fill sends the elements in batches, and reads each batch's replies before sending the next.
 func fill(srv *server, d dataset, n int) error {
 	c, err := srv.Dial()
 	if err != nil {
@@ -173,7 +186,7 @@ func fill(srv *server, d dataset, n int) error {
 	return nil
 }
 
-func weigh(srv *server) (f footprint, err error) {
+func readFootprint(srv *server) (f footprint, err error) {
 	c, err := srv.Dial()
 	if err != nil {
 		return f, err

@@ -10,12 +10,12 @@ import (
 	"vermilion/test/oracle"
 )
 
-// pauseRow is work that a server does in the background, or in many small commands, while another client wants an
-// answer.
+// pauseRow describes work that the server does in the background, or in many small commands, while a probe client
+// measures latency.
 type pauseRow struct {
 	name    string
-	prepare func(c *oracle.Client, n int) error // nil for nothing
-	work    func(c *oracle.Client, n int) error // returns when the work is done or at least begun
+	prepare func(c *oracle.Client, n int) error // may be nil
+	work    func(c *oracle.Client, n int) error // returns once the work has finished or is running in the background
 }
 
 var pauseRows = []pauseRow{
@@ -32,12 +32,12 @@ var pauseRows = []pauseRow{
 }
 
 const (
-	probePause = 200 * time.Microsecond
-	aftermath  = time.Second // how long the probe goes on after the work: then memory goes back to the system
-	smallBatch = 20          // elements or keys per command or pipeline: other clients have their turn in between
+	probeInterval = 200 * time.Microsecond
+	cooldown      = time.Second // how long the probe continues after the work, while the server releases memory
+	smallBatch    = 20          // elements per command or commands per pipeline, small enough to let other clients run
 )
 
-// collectionOf loads a collection named key in many small commands.
+// collectionOf returns a function that loads a collection named "key" with many small commands.
 func collectionOf(verb string, element func(int) []string) func(*oracle.Client, int) error {
 	return func(c *oracle.Client, n int) error {
 		return collection{"key", verb, n, element}.load(c, smallBatch)
@@ -63,7 +63,7 @@ func deleteKeys(c *oracle.Client, n int) error {
 	return pipeline(c, n, func(i int) []string { return []string{"DEL", key16(i)} })
 }
 
-// expiringKeys adds keys that all expire at the same moment, soon after the last of them was added.
+// expiringKeys adds keys that all expire at the same time, shortly after the last key is added.
 func expiringKeys(c *oracle.Client, n int) error {
 	if err := addKeys(c, n); err != nil {
 		return err
@@ -85,7 +85,7 @@ func waitForEmpty(c *oracle.Client, _ int) error {
 	}
 }
 
-// pipeline sends n commands, some at a time.
+// pipeline sends n commands in batches of smallBatch.
 func pipeline(c *oracle.Client, n int, argv func(i int) []string) error {
 	var out []byte
 	for i := 0; i < n; {
@@ -107,7 +107,7 @@ func pipeline(c *oracle.Client, n int, argv func(i int) []string) error {
 	return nil
 }
 
-// measurePauses writes the table of the longest times that a second client had to wait.
+// measurePauses writes the table of the probe client's tail latencies.
 func measurePauses(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n := 1_000_000
 	if s.quick {
@@ -130,22 +130,27 @@ func measurePauses(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 				longest[which] = append(longest[which], ms(seen[len(seen)-1]))
 			}
 		}
-		line := fmt.Sprintf("| pause/%s | %.3f | %.3f | %.3f | %.3f | %.3f | %.3f |", row.name, median(p99_9[0]), median(p99_9[1]),
+		line := fmt.Sprintf("| pause/%s | %.3f | %.3f | %.3f | %.3f | %.3f | %.3f |", row.name, median(p99_9[0]),
+			median(p99_9[1]),
 			median(longest[0]), median(longest[1]), slices.Min(longest[0]), slices.Min(longest[1]))
 		progress("%s", line)
 		rows += line + "\n"
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Pauses\n\nA second client sends GET every %.1f ms while a server works on %d elements or keys and for %.0f s afterwards, "+
-			"without the time in which a core of the machine stood still. "+
-			"Medians over %d rounds, in milliseconds, and the least of the rounds' longest waits: what else runs on the machine can only add to it.\n\n"+
-			"| row | ours p99.9 | real p99.9 | ours max | real max | ours least max | real least max |\n|---|--:|--:|--:|--:|--:|--:|\n%s",
-			ms(probePause), n, aftermath.Seconds(), s.rounds, rows)
+		fmt.Fprintf(w, "\n## Latency during growth, deletion and expiration\n\n"+
+			"A second client sends a GET every %.1f ms while the server processes %d elements or keys, and "+
+			"for %.0f s afterward. Time during which a CPU core was stalled is excluded. Latencies are in "+
+			"milliseconds and are medians of %d rounds. The best max columns show the lowest maximum of any "+
+			"round, because other activity on the machine can only increase latency.\n\n"+
+			"| row | ours p99.9 | baseline p99.9 | ours max | baseline max | ours best max | "+
+			"baseline best max |\n"+
+			"|---|--:|--:|--:|--:|--:|--:|\n%s",
+			ms(probeInterval), n, cooldown.Seconds(), s.rounds, rows)
 	}
 	return nil
 }
 
-// probeDuring returns the second client's waits, sorted.
+// probeDuring runs the row's work on a new server and returns the probe client's latencies, sorted.
 func probeDuring(bin oracle.Binary, row pauseRow, n int) (seen []time.Duration, err error) {
 	srv, err := start(bin, nil)
 	if err != nil {
@@ -166,15 +171,15 @@ func probeDuring(bin oracle.Binary, row pauseRow, n int) (seen []time.Duration, 
 			return nil, err
 		}
 	}
-	return urgentWaits(withAftermath(func() error { return row.work(worker, n) }), srv.Addr, 1)
+	return probeLatencies(withCooldown(func() error { return row.work(worker, n) }), srv.Addr, 1)
 }
 
-// withAftermath does some work on a goroutine of its own and tells what came of it when the aftermath is over.
-func withAftermath(work func() error) <-chan error {
+// withCooldown runs work on a new goroutine. It sends the result on the returned channel after the cooldown period.
+func withCooldown(work func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() {
 		err := work()
-		time.Sleep(aftermath)
+		time.Sleep(cooldown)
 		done <- err
 	}()
 	return done

@@ -8,10 +8,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-// quietRates are requests in a second. Most servers hear no more.
+// quietRates are request rates per second. Most deployed servers receive no more than this.
 var quietRates = []int{0, 5, 20, 100, 500}
 
-// measureQuiet writes the table of servers that have little to do, as users start them.
+// measureQuiet writes the table of idle and lightly loaded servers with default settings.
 func measureQuiet(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	var servers []*server
 	defer func() { stopAll(servers) }()
@@ -45,22 +45,25 @@ func measureQuiet(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		rows += row + "\n"
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Little to do\n\nOne client sends a PING so many times in a second; 0 is an idle server. "+
-			"CPU is the server's, in milliseconds per second, p50 that of a reply in microseconds: "+
-			"medians of %d rounds of a second.\n\n"+
-			"| row | ours CPU | real CPU | ours p50 | real p50 |\n|---|--:|--:|--:|--:|\n%s", s.rounds, rows)
+		fmt.Fprintf(w, "\n## Idle and lightly loaded servers\n\n"+
+			"One client sends PING at the rate per second given in the row name; 0 is an idle server. CPU is "+
+			"the server's CPU time in milliseconds per second, and p50 is the median latency in microseconds. "+
+			"Medians of %d rounds of one second each.\n\n"+
+			"| row | ours CPU | baseline CPU | ours p50 | baseline p50 |\n"+
+			"|---|--:|--:|--:|--:|\n%s",
+			s.rounds, rows)
 	}
 	return nil
 }
 
-// trickle sends PING for a second, rate times.
+// trickle sends rate PINGs, evenly spread over one second.
 func (s *server) trickle(rate int) (cpuMs, p50us float64, err error) {
 	client, err := s.Dial()
 	if err != nil {
 		return 0, 0, err
 	}
 	defer client.Close()
-	time.Sleep(100 * time.Millisecond) // the connection's own cost is over
+	time.Sleep(100 * time.Millisecond) // exclude the cost of accepting the connection
 	before, err := cpuTime(s.PID())
 	if err != nil {
 		return 0, 0, err

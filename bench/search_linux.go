@@ -13,25 +13,25 @@ import (
 	"vermilion/test/oracle"
 )
 
-// searchData is documents with a text of 20 words, a tag and a number, of which there are 1000 each. The first ones
-// have a vector, too. As in languages, few words are in most texts, and most words in few.
+// searchData is a synthetic corpus. Each document has a text of 20 words, one of 1000 tags and one of 1000 numbers. The
+// first documents also have a vector. Word frequencies follow a Zipf distribution, as in natural language.
 type searchData struct {
-	words   []string // the most common first
+	words   []string // in order of decreasing frequency
 	texts   []string
 	vectors vectorData
 }
 
 const (
-	commonWords = 20  // of them nearly every text has some
-	usualWords  = 500 // with the common ones: words that people look for
+	commonWords  = 20  // nearly every text contains some of these
+	typicalWords = 500 // words of a lower rank than this are typical query terms
 
-	mostWithVectors = 100_000 // documents
+	maxWithVectors = 100_000 // maximum number of documents with a vector
 )
 
 func newSearchData(n int) *searchData {
 	r := rand.New(rand.NewPCG(1, 0))
 	d := &searchData{
-		words: make([]string, 100_000), texts: make([]string, n), vectors: newVectorData(min(n/2, mostWithVectors), 3),
+		words: make([]string, 100_000), texts: make([]string, n), vectors: newVectorData(min(n/2, maxWithVectors), 3),
 	}
 	syllables := strings.Fields("ba con der el fi gra hos in jo kur lan mi nor ol pre qua ri ser tra un ver wi ex ya")
 	endings := []string{"", "s", "ing", "ed", "ation", "er", "ly", ""}
@@ -52,7 +52,7 @@ func newSearchData(n int) *searchData {
 	return d
 }
 
-// put is the command that writes a document.
+// put returns the command that writes document i.
 func (d *searchData) put(prefix string, i int) []string {
 	attribute := strconv.Itoa(i * 7919 % 1000)
 	argv := []string{"HSET", prefix + strconv.Itoa(i), "text", d.texts[i], "tag", "t" + attribute, "number", attribute}
@@ -62,25 +62,25 @@ func (d *searchData) put(prefix string, i int) []string {
 	return argv
 }
 
-// searchRow is a query of the table.
+// searchRow describes one kind of query.
 type searchRow struct {
-	name  string
-	query func(d *searchData, i int) string
-	near  bool // it has a vector, $v, and a distance
+	name      string
+	query     func(d *searchData, i int) string
+	hasVector bool // the query takes the vector $v and yields a distance
 }
 
-// word is one of some words, each i another one.
+// word returns a word whose frequency rank is in [from, to), chosen by i.
 func (d *searchData) word(from, to, i int) string { return d.words[from+i*7919%(to-from)] }
 
 var searchRows = []searchRow{
 	{"two_common_words", func(d *searchData, i int) string {
 		return d.word(0, commonWords, i) + " " + d.word(0, commonWords, i+1)
 	}, false},
-	{"two_usual_words", func(d *searchData, i int) string {
-		return d.word(commonWords, usualWords, i) + " " + d.word(commonWords, usualWords, i+1)
+	{"two_typical_words", func(d *searchData, i int) string {
+		return d.word(commonWords, typicalWords, i) + " " + d.word(commonWords, typicalWords, i+1)
 	}, false},
 	{"prefix", func(d *searchData, i int) string {
-		return (d.word(commonWords, usualWords, i) + "a")[:3] + "*"
+		return (d.word(commonWords, typicalWords, i) + "a")[:3] + "*"
 	}, false},
 	{"tag", func(_ *searchData, i int) string { return fmt.Sprintf("@tag:{t%d}", i%1000) }, false},
 	{"number", func(_ *searchData, i int) string { return fmt.Sprintf("@number:[%d %[1]d]", i%1000) }, false},
@@ -93,17 +93,16 @@ func always(query string) func(*searchData, int) string {
 	return func(*searchData, int) string { return query }
 }
 
-// command is the search number i of a row.
+// command returns the row's i-th search command.
 func (r *searchRow) command(d *searchData, i int) []string {
-	if r.near {
+	if r.hasVector {
 		return []string{"FT.SEARCH", "index", r.query(d, i), "PARAMS", "2", "v", d.vectors.blob(i * 7),
 			"SORTBY", "distance", "RETURN", "1", "distance", "DIALECT", "2"}
 	}
 	return []string{"FT.SEARCH", "index", r.query(d, i), "VERBATIM", "NOCONTENT", "DIALECT", "2"}
 }
 
-// measureSearch writes the table of search. The real server of the other rows has none, so others are measured beside
-// ours if -server names them.
+// measureSearch writes the table of search results for the servers that searchServers selects.
 func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n, queries := 1_000_000, 500
 	if s.quick {
@@ -113,13 +112,17 @@ func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		return nil
 	}
 	data := newSearchData(n)
-	fmt.Fprintf(w, "\n## Search\n\n%d hashes with a text of 20 words, a tag and a number, %d of them with a "+
-		"vector of %d dimensions; one client, %d searches of a kind, 10 hits each. CPU is the server's in "+
-		"microseconds for a command, with what it does in the background; bytes are what the index adds to "+
-		"`used_memory` for a document. The last rows are a GET every %.1f ms, alone and beside %d clients that "+
-		"search and one that writes, at last while a second index begins to be filled with as many hashes.\n\n"+
-		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n|---|---|--:|--:|--:|--:|\n",
-		n, len(data.vectors), vectorDim, queries, ms(probePause), len(searchRows))
+	fmt.Fprintf(w, "\n## Search\n\n"+
+		"The index covers %d hashes, each with a text of 20 words, a tag and a number; %d of them also "+
+		"have a vector of %d dimensions. One client runs %d searches of each kind, with 10 results per "+
+		"search. CPU is the server's CPU time per command in microseconds, including background work. The "+
+		"bytes column is the index's share of `used_memory` per document. The GET rows show the latency "+
+		"of a GET sent every %.1f ms: first on an idle server, then while %d clients search and one "+
+		"client writes, and finally while a second index of the same number of hashes also starts its "+
+		"backfill.\n\n"+
+		"| row | server | CPU us | p50 ms | p99 ms | bytes |\n"+
+		"|---|---|--:|--:|--:|--:|\n",
+		n, len(data.vectors), vectorDim, queries, ms(probeInterval), len(searchRows))
 	for _, bin := range s.searchServers(pair[0]) {
 		if err := measureIndex(w, bin, data, queries); err != nil {
 			return fmt.Errorf("%s: search: %w", bin.Name, err)
@@ -139,18 +142,18 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 		return err
 	}
 	defer c.Close()
-	row := func(name, cpu string, waits []time.Duration, size string) {
+	row := func(name, cpu string, latencies []time.Duration, size string) {
 		line := fmt.Sprintf("| search/%s | %s | %s | | | %s |", name, bin.Name, cpu, size)
-		if len(waits) > 0 {
-			slices.Sort(waits)
+		if len(latencies) > 0 {
+			slices.Sort(latencies)
 			line = fmt.Sprintf("| search/%s | %s | %s | %.3f | %.3f | %s |", name, bin.Name, cpu,
-				ms(waits[len(waits)/2]), ms(waits[len(waits)*99/100]), size)
+				ms(latencies[len(latencies)/2]), ms(latencies[len(latencies)*99/100]), size)
 		}
 		progress("%s", line)
 		w.WriteString(line + "\n")
 	}
 	if r, err := c.Do("FT._LIST"); err != nil || r.IsError() {
-		progress("%s has no search: %s", bin.Name, r)
+		progress("%s does not support search: %s", bin.Name, r)
 		return err
 	}
 	if err := srv.fillIndex(c, data, row); err != nil {
@@ -160,31 +163,31 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 	for _, r := range searchRows {
 		search := func(c *oracle.Client, i int) error { return must(c.Do(r.command(data, i)...)) }
 		others = append(others, search)
-		cpu, waits, err := srv.each(queries, func(i int) error { return search(c, i) })
+		cpu, latencies, err := srv.timeCalls(queries, func(i int) error { return search(c, i) })
 		if err != nil {
 			return err
 		}
-		row(r.name, cpu, waits, "")
+		row(r.name, cpu, latencies, "")
 	}
 	others = append(others, func(c *oracle.Client, i int) error {
 		return must(c.Do(data.put("document:", i*31%len(data.texts))...))
 	})
-	if err := srv.rowsOfGet(row, others); err != nil {
+	if err := srv.writeGetRows(row, others); err != nil {
 		return err
 	}
 	create := "FT.CREATE second PREFIX 1 other: SCHEMA text TEXT tag TAG number NUMERIC"
 	if err := must(c.Do(strings.Fields(create)...)); err != nil {
 		return err
 	}
-	waits, err := srv.getBeside(others)
+	latencies, err := srv.probeDuringWork(others)
 	if err == nil {
-		row("GET_beside_indexing_too", "", waits, "")
+		row("GET_during_backfill", "", latencies, "")
 	}
 	return err
 }
 
-// fillIndex makes the index and writes the documents twice: with keys that it does not cover, and with keys that it
-// does.
+// fillIndex creates the index and writes the documents twice: first under a key prefix that is not indexed, then under
+// the indexed prefix.
 func (s *server) fillIndex(
 	c *oracle.Client, data *searchData, row func(_, _ string, _ []time.Duration, _ string),
 ) error {
@@ -211,7 +214,8 @@ func (s *server) fillIndex(
 	return nil
 }
 
-// write writes some documents, and returns the microseconds of CPU and the bytes for one.
+// write writes the documents in [from, to). It returns the CPU time in microseconds and the memory in bytes, both per
+// document.
 func (s *server) write(c *oracle.Client, data *searchData, prefix string, from, to int) (string, int64, error) {
 	before, err := infoField(c, "used_memory")
 	began, cpuErr := cpuTime(s.PID())
@@ -222,7 +226,7 @@ func (s *server) write(c *oracle.Client, data *searchData, prefix string, from, 
 	if err := pipeline(c, n, func(i int) []string { return data.put(prefix, from+i) }); err != nil {
 		return "", 0, err
 	}
-	time.Sleep(aftermath) // there is something left to be done in the background
+	time.Sleep(cooldown) // let background indexing finish
 	after, err := infoField(c, "used_memory")
 	ended, cpuErr := cpuTime(s.PID())
 	cpu := fmt.Sprintf("%.1f", float64((ended-began).Microseconds())/float64(n))

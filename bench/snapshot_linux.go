@@ -16,11 +16,11 @@ import (
 	"vermilion/test/oracle"
 )
 
-// backgroundFile is a file that a server writes while clients change its data.
+// backgroundFile describes a file that the server writes in the background while clients modify the data.
 type backgroundFile struct {
-	command string   // that begins it
-	running string   // field of INFO that is 1 meanwhile
-	args    []string // of the server
+	command string   // command that starts the write
+	running string   // INFO field that is 1 during the write
+	args    []string // server arguments
 }
 
 var backgroundFiles = []backgroundFile{
@@ -28,18 +28,18 @@ var backgroundFiles = []backgroundFile{
 	{"BGREWRITEAOF", "aof_rewrite_in_progress", []string{"--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"}},
 }
 
-// stretch is what was seen of a server under load for some time.
-type stretch struct {
-	took   time.Duration
-	rps    float64         // commands per second
-	waits  []time.Duration // of a second client, sorted
-	memory int64           // the most bytes that the server and its child had, each page counted once
+// observation holds measurements of a loaded server over a period of time.
+type observation struct {
+	took      time.Duration
+	rps       float64         // commands per second
+	latencies []time.Duration // latencies of the probe client, sorted
+	memory    int64           // peak bytes of the server and its child process, with shared pages counted once
 }
 
-// underLoad is a file that was written under load, and the time before.
-type underLoad struct{ before, during stretch }
+// underLoad holds the observations before and during a background write.
+type underLoad struct{ before, during observation }
 
-// measureBackgroundFiles writes the table of what a file in the background costs the clients and the machine.
+// measureBackgroundFiles writes the table of how background saves affect throughput, latency and memory.
 func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	keys := 10_000_000
 	if s.quick {
@@ -65,17 +65,26 @@ func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) 
 		}
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Files written under load\n\n%d keys of 16 bytes with values of 32 are overwritten at random by redis-benchmark (pipeline 16, 50 connections) while the file is "+
-			"written; a second client sends GET every %.1f ms. The server, and the child that it may have, are on one core, both clients on the other one. Medians of %d rounds; of the longest waits also the least, because what else runs on the machine "+
-			"can only add to them; time in which a core of the machine stood still does not count. Memory is resident memory, with the pages that a forked child has for itself.\n\n"+
-			"| row | server | s | SETs per s before | meanwhile | MiB before | meanwhile | p99.9 before, ms | meanwhile | longest wait before, ms: median / least | meanwhile |\n|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n%s", keys, ms(probePause), s.rounds, rows)
+		fmt.Fprintf(w, "\n## Background saves under load\n\n"+
+			"The server holds %d keys of 16 bytes with values of 32 bytes. While it writes the file, "+
+			"redis-benchmark overwrites random keys (pipeline depth 16, 50 connections) and a second client "+
+			"sends a GET every %.1f ms. The server and any child process share one core, and the two clients "+
+			"share the other. Values are medians of %d rounds. Maximum latency is also given for the best "+
+			"round, because other activity on the machine can only increase it. Time during which a CPU core "+
+			"was stalled is excluded. Memory is resident memory, including the private pages of a forked "+
+			"child.\n\n"+
+			"| row | server | duration s | SET/s before | SET/s during | MiB before | memory during | "+
+			"p99.9 ms before | p99.9 ms during | max ms before (median / best) | "+
+			"max ms during (median / best) |\n"+
+			"|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n%s",
+			keys, ms(probeInterval), s.rounds, rows)
 	}
 	return nil
 }
 
-// row is the table's line for some rounds with a server.
+// row formats the table row for one server's rounds.
 func (f *backgroundFile) row(bin oracle.Binary, rounds []underLoad) string {
-	of := func(figure func(*underLoad) float64) (median_, least float64) {
+	of := func(figure func(*underLoad) float64) (median_, best float64) {
 		var all []float64
 		for i := range rounds {
 			all = append(all, figure(&rounds[i]))
@@ -89,20 +98,21 @@ func (f *backgroundFile) row(bin oracle.Binary, rounds []underLoad) string {
 	more, _ := of(func(u *underLoad) float64 { return 100 * (float64(u.during.memory)/float64(u.before.memory) - 1) })
 	p99Before, _ := of(func(u *underLoad) float64 { return u.before.quantile(0.999) })
 	p99, _ := of(func(u *underLoad) float64 { return u.during.quantile(0.999) })
-	maxBefore, leastBefore := of(func(u *underLoad) float64 { return u.before.quantile(1) })
-	longest, least := of(func(u *underLoad) float64 { return u.during.quantile(1) })
-	return fmt.Sprintf("| save/%s under load | %s | %.1f | %.0f | **%.0f %%** | %.0f | **%+.0f %%** | %.2f | %.2f | %.2f / %.2f | %.2f / %.2f |",
-		f.command, bin.Name, took, rps, left, memory, more, p99Before, p99, maxBefore, leastBefore, longest, least)
+	maxBefore, bestBefore := of(func(u *underLoad) float64 { return u.before.quantile(1) })
+	longest, best := of(func(u *underLoad) float64 { return u.during.quantile(1) })
+	return fmt.Sprintf("| save/%s under load | %s | %.1f | %.0f | **%.0f %%** | %.0f | **%+.0f %%** | %.2f | %.2f "+
+		"| %.2f / %.2f | %.2f / %.2f |",
+		f.command, bin.Name, took, rps, left, memory, more, p99Before, p99, maxBefore, bestBefore, longest, best)
 }
 
-func (st *stretch) quantile(q float64) float64 {
-	return ms(st.waits[min(len(st.waits)-1, int(q*float64(len(st.waits))))])
+func (st *observation) quantile(q float64) float64 {
+	return ms(st.latencies[min(len(st.latencies)-1, int(q*float64(len(st.latencies))))])
 }
 
-// measure returns what was seen of a server of so many keys for some seconds before the file is begun, and until it is
-// done.
+// measure fills a server with the given number of keys and puts it under load. It observes the server for five seconds,
+// then starts the background write and observes the server until the write finishes.
 func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, err error) {
-	srv, err := startFirst(bin, serverCPU, f.args...)
+	srv, err := startHighPriority(bin, serverCPU, f.args...)
 	if err != nil {
 		return seen, err
 	}
@@ -114,17 +124,20 @@ func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, e
 	if err := fill(srv, datasets[0], keys); err != nil {
 		return seen, err
 	}
-	load := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", "2000000000", "-r", strconv.Itoa(keys), "-d", "32", "-P", "16", "-c", "50", "-q")
+	load := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", "2000000000", "-r", strconv.Itoa(keys),
+		"-d", "32", "-P", "16", "-c", "50", "-q")
 	if err := startOn(loadCPU, load); err != nil {
 		return seen, err
 	}
 	defer func() {
 		_ = load.Process.Kill()
-		_ = load.Wait() // it was killed
+		_ = load.Wait() // the error only reports the kill
 	}()
 	time.Sleep(time.Second)
 	began := time.Now()
-	if seen.before, err = observe(srv, keys, func(*oracle.Client) (bool, error) { return time.Since(began) > 5*time.Second, nil }); err != nil {
+	if seen.before, err = observe(srv, keys, func(*oracle.Client) (bool, error) {
+		return time.Since(began) > 5*time.Second, nil
+	}); err != nil {
 		return seen, err
 	}
 	begun := false
@@ -139,9 +152,9 @@ func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, e
 	return seen, err
 }
 
-// startFirst starts a server that comes before all else that wants its cores: the machine's own business is none of its
-// pauses.
-func startFirst(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
+// startHighPriority starts a server at nice level -20, so that other processes on the machine do not add to its
+// latency.
+func startHighPriority(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := unix.Setpriority(unix.PRIO_PROCESS, 0, -20); err != nil {
@@ -151,8 +164,8 @@ func startFirst(bin oracle.Binary, set *unix.CPUSet, args ...string) (*server, e
 	return start(bin, set, args...)
 }
 
-// observe looks at a server until done says so, which is asked now and then.
-func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st stretch, err error) {
+// observe measures a server until done, which it polls every 100 ms, returns true.
+func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st observation, err error) {
 	c, err := srv.Dial()
 	if err != nil {
 		return st, err
@@ -167,18 +180,18 @@ func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st
 		for {
 			memory, err := machineMemory(srv)
 			st.memory = max(st.memory, memory)
-			over := false
+			stopped := false
 			if err == nil {
-				over, err = done(c)
+				stopped, err = done(c)
 			}
-			if over || err != nil {
+			if stopped || err != nil {
 				end <- err
 				return
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
 	}()
-	if st.waits, err = urgentWaits(end, srv.Addr, keys); err != nil {
+	if st.latencies, err = probeLatencies(end, srv.Addr, keys); err != nil {
 		return st, err
 	}
 	st.took = time.Since(began)
@@ -187,7 +200,7 @@ func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st
 	return st, err
 }
 
-// machineMemory is the resident memory of a server, and of a child that it has forked what both do not share.
+// machineMemory returns the server's resident memory plus the private pages of its forked children, in bytes.
 func machineMemory(srv *server) (int64, error) {
 	total, err := srv.RSS()
 	if err != nil {
@@ -200,7 +213,7 @@ func machineMemory(srv *server) (int64, error) {
 	for _, pid := range strings.Fields(string(children)) {
 		maps, err := os.ReadFile("/proc/" + pid + "/smaps_rollup")
 		if err != nil {
-			continue // it has just ended
+			continue // the child has just exited
 		}
 		for line := range strings.Lines(string(maps)) {
 			if strings.HasPrefix(line, "Private_") {
@@ -215,18 +228,20 @@ func machineMemory(srv *server) (int64, error) {
 	return total, nil
 }
 
-// fileServer is a server whose files are timed.
+// fileServer is a server whose save and load times are measured.
 type fileServer struct {
 	name    string
-	program int // 0 for ours, 1 for the real one
+	program int // 0 for our server, 1 for the baseline
 	cores   int
 	srv     *server
 	took    map[string][]float64 // seconds
 }
 
-// measureFileSpeed writes the table of how long it takes to write and to load a file while no client wants anything.
+// measureFileSpeed writes the table of the time that an idle server needs to save and load an RDB file.
 func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err error) {
-	rows := slices.DeleteFunc([]string{"SAVE", "BGSAVE", "load"}, func(row string) bool { return !s.wants("save/" + row) })
+	rows := slices.DeleteFunc([]string{"SAVE", "BGSAVE", "load"}, func(row string) bool {
+		return !s.wants("save/" + row)
+	})
 	if len(rows) == 0 {
 		return nil
 	}
@@ -234,7 +249,8 @@ func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err e
 	if s.quick {
 		keys /= 10
 	}
-	servers := []*fileServer{{name: "real", program: 1, cores: 1}, {name: "ours, one core", cores: 1}, {name: "ours, two cores", cores: 2}}
+	servers := []*fileServer{{name: "baseline", program: 1, cores: 1}, {name: "ours, one core", cores: 1},
+		{name: "ours, two cores", cores: 2}}
 	defer func() {
 		for _, f := range servers {
 			if f.srv != nil {
@@ -267,18 +283,24 @@ func measureFileSpeed(w *bytes.Buffer, s settings, pair [2]oracle.Binary) (err e
 			}
 		}
 	}
-	fmt.Fprintf(w, "\n## Time to write and load a file\n\n%d keys: strings, numbers with a time to live, small hashes, lists, sets and sorted sets. Seconds, medians of %d rounds; the ratio is "+
-		"to the real server, which has one core.\n\n| row | real | ours, one core | **ratio** | ours, two cores | **ratio** |\n|---|--:|--:|--:|--:|--:|\n", keys, s.rounds)
+	fmt.Fprintf(w, "\n## RDB save and load times\n\n"+
+		"The data set has %d keys: strings, integers with a TTL, and small hashes, lists, sets and sorted "+
+		"sets. Times are in seconds and are medians of %d rounds. The ratios are relative to the "+
+		"baseline, which runs on one core.\n\n"+
+		"| row | baseline | ours, one core | **ratio** | ours, two cores | **ratio** |\n"+
+		"|---|--:|--:|--:|--:|--:|\n",
+		keys, s.rounds)
 	for _, row := range rows {
-		real, one, two := median(servers[0].took[row]), median(servers[1].took[row]), median(servers[2].took[row])
-		line := fmt.Sprintf("| save/%s | %.2f | %.2f | **%.2f** | %.2f | **%.2f** |\n", row, real, one, one/real, two, two/real)
+		base, one, two := median(servers[0].took[row]), median(servers[1].took[row]), median(servers[2].took[row])
+		line := fmt.Sprintf("| save/%s | %.2f | %.2f | **%.2f** | %.2f | **%.2f** |\n", row, base, one, one/base, two,
+			two/base)
 		progress("%s", strings.TrimSuffix(line, "\n"))
 		w.WriteString(line)
 	}
 	return nil
 }
 
-// mixed has keys of all types.
+// mixed is a data set of strings, hashes, lists, sets and sorted sets.
 var mixed = dataset{name: "mixed", argv: func(i int) []string {
 	k := key16(i)
 	switch i % 10 {
@@ -296,7 +318,7 @@ var mixed = dataset{name: "mixed", argv: func(i int) []string {
 	return []string{"SET", k, letters(32, i)}
 }}
 
-// round times one SAVE, one BGSAVE and one start with the file.
+// round times one SAVE, one BGSAVE and one restart that loads the file.
 func (f *fileServer) round() error {
 	c, err := f.srv.Dial()
 	if err != nil {
@@ -320,13 +342,13 @@ func (f *fileServer) round() error {
 	_, loaded, _ := strings.Cut(f.srv.Log.String(), "DB loaded from disk: ")
 	seconds, err := strconv.ParseFloat(strings.Fields(loaded + " ?")[0], 64)
 	if err != nil {
-		return fmt.Errorf("its log does not tell how long it loaded: %w", err)
+		return fmt.Errorf("read the load time from the log: %w", err)
 	}
 	f.took["load"] = append(f.took["load"], seconds)
 	return nil
 }
 
-// saveInBackground returns when BGSAVE is done.
+// saveInBackground runs BGSAVE and waits for it to finish.
 func saveInBackground(c *oracle.Client) error {
 	if err := must(c.Do("BGSAVE")); err != nil {
 		return err

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The first core is the server's and the second one the load's, where there
-// are two. A machine of one core has them share it.
+// The server runs on the first core and the load generator on the second. On a single-core machine they share the core.
 var serverCPU, loadCPU = cpus(0), cpus(min(1, runtime.NumCPU()-1))
 
 func cpus(n int) *unix.CPUSet {
@@ -22,14 +21,13 @@ func cpus(n int) *unix.CPUSet {
 	return &set
 }
 
-// startOn starts cmd on the given CPUs: a child inherits the affinity of the
-// thread that makes it, and all its threads inherit it in turn. A nil set
-// means all CPUs.
+// startOn starts cmd on the given CPUs, or on all CPUs if set is nil. A child process inherits the affinity of the
+// thread that creates it, and passes the affinity on to all of its threads.
 func startOn(set *unix.CPUSet, cmd *exec.Cmd) error {
 	if set == nil {
 		return cmd.Start()
 	}
-	release, err := moveTo(set)
+	release, err := pinThread(set)
 	if err != nil {
 		return err
 	}
@@ -37,9 +35,8 @@ func startOn(set *unix.CPUSet, cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-// moveTo keeps the goroutine on one thread, and that on the given CPUs, until
-// it is released.
-func moveTo(set *unix.CPUSet) (release func(), err error) {
+// pinThread locks the goroutine to its thread and pins the thread to the given CPUs until release is called.
+func pinThread(set *unix.CPUSet) (release func(), err error) {
 	runtime.LockOSThread()
 	var before unix.CPUSet
 	if err = unix.SchedGetaffinity(0, &before); err == nil {
@@ -51,15 +48,15 @@ func moveTo(set *unix.CPUSet) (release func(), err error) {
 	}
 	return func() {
 		if unix.SchedSetaffinity(0, &before) == nil {
-			runtime.UnlockOSThread() // else the thread ends with the goroutine
+			runtime.UnlockOSThread() // if restoring failed, the thread stays locked and exits with the goroutine
 		}
 	}, nil
 }
 
-// cpuTime is the CPU time that a process has used, all its threads, the ended
-// ones too. The kernel derives the number of a process's CPU clock from its PID.
+// cpuTime returns the CPU time used by all threads of a process, including threads that have exited. The ID of a
+// process's CPU clock is derived from its PID.
 func cpuTime(pid int) (time.Duration, error) {
-	const schedClock = 2 // the one that counts scheduled time in nanoseconds
+	const schedClock = 2 // CPUCLOCK_SCHED, which counts run time in nanoseconds
 	var ts unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|schedClock), &ts); err != nil {
 		return 0, fmt.Errorf("CPU clock of process %d: %w", pid, err)
@@ -67,7 +64,7 @@ func cpuTime(pid int) (time.Duration, error) {
 	return time.Duration(ts.Nano()), nil
 }
 
-// machine describes the computer in a line.
+// machine returns a one-line description of the computer.
 func machine() string {
 	cpu := "unknown CPU"
 	if f, err := os.Open("/proc/cpuinfo"); err == nil {

@@ -12,62 +12,63 @@ import (
 	"vermilion/test/oracle"
 )
 
-// collection is data of the table of long commands: n elements under one key.
+// collection describes test data for long-running commands: n elements under one key.
 type collection struct {
 	key, command string
 	n            int
 	element      func(i int) []string // arguments that add element i
 }
 
-// longRow is a command whose time is measured. A command too short to be timed alone runs several times.
+// longRow describes a command to time. A command that is too fast to time in one run is repeated.
 type longRow struct {
 	name    string
-	before  string // command that makes what the measured one uses up; "" for none
-	command string // words; K/2 is the middle of the first collection, +n the element n after that
-	script  string // takes the place of command: EVAL runs it without keys
-	times   int    // runs per measurement, 0 for 1
+	before  string // optional setup command, run before each measurement
+	command string // K/2 expands to the first collection's middle index, and +n to that index plus n
+	script  string // if set, run with EVAL and no keys instead of command
+	times   int    // runs per measurement; 0 means 1
 }
 
-// scene is a set of long commands over the same data.
-type scene struct {
+// scenario is a group of long-running commands that use the same data.
+type scenario struct {
 	data func(n int) []collection
 	rows []longRow
 }
 
-// member is element i of a collection, in no order.
+// member returns element i of a collection. The elements are not ordered by i.
 func member(i int) string { return fmt.Sprintf("m:%014d", i*2654435761%1_000_000_007) }
 
-func spread(i int) string { return strconv.Itoa(i * 2654435761 % 1_000_000_007) }
+func scatteredNumber(i int) string { return strconv.Itoa(i * 2654435761 % 1_000_000_007) }
 
 func members(from int) func(int) []string {
 	return func(i int) []string { return []string{member(from + i)} }
 }
 
 func numbers(from int) func(int) []string {
-	return func(i int) []string { return []string{spread(from + i)} }
+	return func(i int) []string { return []string{scatteredNumber(from + i)} }
 }
 
 func scored(from int) func(int) []string {
-	return func(i int) []string { return []string{spread(3 * i), member(from + i)} }
+	return func(i int) []string { return []string{scatteredNumber(3 * i), member(from + i)} }
 }
 
-// inTown finds a sixth of the places.
+// inTown is a query that matches a sixth of the geo points.
 const inTown = "GEOSEARCH places FROMLONLAT 2.4 48.9 BYRADIUS 2 km"
 
-// place is a member of a town of 7 by 11 km.
-func place(i int) []string {
+// geoPoint returns the longitude, latitude and name of point i in an area of 7 by 11 km.
+func geoPoint(i int) []string {
 	at := func(from float64, step int) string {
 		return strconv.FormatFloat(from+float64(i*step%100_003)/1_000_030, 'f', 6, 64)
 	}
 	return []string{at(2.35, 61_803), at(48.85, 41_421), member(i)}
 }
 
-// scenes measure n elements per collection, lists ten times as many.
-var scenes = []scene{
+// scenarios use n elements per collection, and 10n for the long list.
+var scenarios = []scenario{
 	{
 		data: func(n int) []collection {
 			return []collection{
-				{"a", "SADD", n, members(0)}, {"b", "SADD", n, members(n / 2)}, {"few", "SADD", n / 100, members(n / 3)},
+				{"a", "SADD", n, members(0)}, {"b", "SADD", n, members(n / 2)},
+				{"few", "SADD", n / 100, members(n / 3)},
 				{"x", "SADD", n, numbers(0)}, {"y", "SADD", n, numbers(n / 2)},
 			}
 		},
@@ -140,7 +141,9 @@ var scenes = []scene{
 			return []collection{
 				{"numbers", "RPUSH", n, numbers(0)}, {"words", "RPUSH", n, members(0)}, {"set", "SADD", n, numbers(0)},
 				{"few", "RPUSH", n / 10, func(i int) []string { return []string{strconv.Itoa(i)} }},
-				{"", "MSET", n / 10, func(i int) []string { return []string{"w_" + strconv.Itoa(i), spread(i)} }},
+				{"", "MSET", n / 10, func(i int) []string {
+					return []string{"w_" + strconv.Itoa(i), scatteredNumber(i)}
+				}},
 			}
 		},
 		rows: []longRow{
@@ -157,9 +160,10 @@ var scenes = []scene{
 	{
 		data: func(int) []collection {
 			return []collection{
-				{"a", "SADD", 1000, members(0)}, {"b", "SADD", 1000, members(500)}, {"places", "GEOADD", 3000, place},
+				{"a", "SADD", 1000, members(0)}, {"b", "SADD", 1000, members(500)},
+				{"places", "GEOADD", 3000, geoPoint},
 				{"log", "PFADD", 100, members(0)}, {"list", "RPUSH", 100, numbers(0)},
-				{"", "MSET", 100, func(i int) []string { return []string{"w_" + spread(i), strconv.Itoa(i)} }},
+				{"", "MSET", 100, func(i int) []string { return []string{"w_" + scatteredNumber(i), strconv.Itoa(i)} }},
 			}
 		},
 		rows: []longRow{
@@ -179,47 +183,59 @@ var scenes = []scene{
 			{name: "GET/5MB", before: "SETRANGE text 4999999 x", command: "GET text", times: 20},
 			{name: "Lua/loop", script: "local s = 0 for i = 1, 1e7 do s = s + i end return s"},
 			{name: "Lua/remainder", script: "local s = 0 for i = 1, 5e6 do s = s + i % 7 end return s"},
-			{name: "Lua/recursion", script: "local function f(n) if n < 2 then return n end return f(n-1) + f(n-2) end return f(30)"},
-			{name: "Lua/list", script: "local t, s = {}, 0 for i = 1, 1e6 do t[i] = i end for i = 1, #t do s = s + t[i] end return s"},
-			{name: "Lua/fields", script: "local t = {a = 1, b = 2} for i = 1, 2e6 do t.a = t.b + i t.b = t.a - i end return t.a"},
-			{name: "Lua/text", script: "local n = 0 for i = 1, 3e5 do n = n + #('id:' .. i):upper():sub(2, 5) end return n"},
-			{name: "Lua/pattern", script: "local s, n = ('k=v; '):rep(1e4), 0 for k, v in s:gmatch('(%w+)=(%w+)') do n = n + #k end return n", times: 10},
-			{name: "Lua/cjson", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end return #cjson.decode(cjson.encode(t))"},
-			{name: "Lua/cmsgpack", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end return #cmsgpack.unpack(cmsgpack.pack(t))"},
-			{name: "Lua/redis.call", script: "local n = 0 for i = 1, 2e5 do n = n + #redis.call('echo', 'hello') end return n"},
+			{name: "Lua/recursion", script: "local function f(n) if n < 2 then return n end return f(n-1) + f(n-2) " +
+				"end return f(30)"},
+			{name: "Lua/list", script: "local t, s = {}, 0 for i = 1, 1e6 do t[i] = i end for i = 1, #t do s = s + " +
+				"t[i] end return s"},
+			{name: "Lua/fields", script: "local t = {a = 1, b = 2} for i = 1, 2e6 do t.a = t.b + i t.b = t.a - i " +
+				"end return t.a"},
+			{name: "Lua/text", script: "local n = 0 for i = 1, 3e5 do n = n + #('id:' .. i):upper():sub(2, 5) end " +
+				"return n"},
+			{name: "Lua/pattern", script: "local s, n = ('k=v; '):rep(1e4), 0 for k, v in s:gmatch('(%w+)=(%w+)') " +
+				"do n = n + #k end return n", times: 10},
+			{name: "Lua/cjson", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end " +
+				"return #cjson.decode(cjson.encode(t))"},
+			{name: "Lua/cmsgpack", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end " +
+				"return #cmsgpack.unpack(cmsgpack.pack(t))"},
+			{name: "Lua/redis.call",
+				script: "local n = 0 for i = 1, 2e5 do n = n + #redis.call('echo', 'hello') end return n"},
 		},
 	},
 }
 
-// measureTimes writes the table of commands that work on a million elements, and of scripts that calculate.
+// measureTimes writes the table of commands that process a million elements, and of CPU-bound scripts.
 func measureTimes(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n := 1_000_000
 	if s.quick {
 		n /= 5
 	}
 	var rows string
-	for _, sc := range scenes {
+	for _, sc := range scenarios {
 		wanted := slices.DeleteFunc(slices.Clone(sc.rows), func(r longRow) bool { return !s.wants("time/" + r.name) })
 		if len(wanted) == 0 {
 			continue
 		}
-		more, err := measureScene(sc.data(n), wanted, s.rounds, pair)
+		more, err := measureScenario(sc.data(n), wanted, s.rounds, pair)
 		if err != nil {
 			return err
 		}
 		rows += more
 	}
 	if rows != "" {
-		fmt.Fprintf(w, "\n## Time of long commands\n\n"+
-			"Collections of %d elements of 16 bytes (`long` has ten times as many, those of `small` 100 to 3000), "+
-			"medians of %d rounds. Time is from sending the command to the last byte of its reply; CPU is the "+
-			"server's, with what it does in the background.\n\n"+
-			"| row | command | ours ms | real ms | **ratio** | ours CPU ms | real CPU ms | **ratio** |\n|---|---|--:|--:|--:|--:|--:|--:|\n%s", n, s.rounds, rows)
+		fmt.Fprintf(w, "\n## Long-running commands and scripts\n\n"+
+			"Collections have %d elements of 16 bytes. The list `long` has ten times as many, and the "+
+			"collections in the `small` rows have 100 to 3000. Medians of %d rounds. Elapsed time runs from "+
+			"sending the command to receiving the last byte of the reply. CPU time is the server's, including "+
+			"background work.\n\n"+
+			"| row | command | ours ms | baseline ms | **ratio** | ours CPU ms | baseline CPU ms | "+
+			"**ratio** |\n"+
+			"|---|---|--:|--:|--:|--:|--:|--:|\n%s",
+			n, s.rounds, rows)
 	}
 	return nil
 }
 
-func measureScene(data []collection, rows []longRow, rounds int, pair [2]oracle.Binary) (text string, err error) {
+func measureScenario(data []collection, rows []longRow, rounds int, pair [2]oracle.Binary) (text string, err error) {
 	servers, err := startPair(pair)
 	if err != nil {
 		return "", err
@@ -254,7 +270,7 @@ func measureScene(data []collection, rows []longRow, rounds int, pair [2]oracle.
 	return text, nil
 }
 
-// load adds the elements, batch at a time.
+// load adds the elements, batch elements per command.
 func (d collection) load(c *oracle.Client, batch int) error {
 	var out []byte
 	for i := 0; i < d.n; {
@@ -276,10 +292,10 @@ func (d collection) load(c *oracle.Client, batch int) error {
 	return nil
 }
 
-// span is what one run of a command took.
+// span holds the elapsed time and CPU time of one run of a command.
 type span struct{ wall, cpu time.Duration }
 
-// line is the row's line of the table.
+// line formats the table row.
 func (row longRow) line(rounds [][2]span) string {
 	of := func(f func([2]span) float64) float64 {
 		var v []float64
@@ -288,7 +304,8 @@ func (row longRow) line(rounds [][2]span) string {
 		}
 		return median(v)
 	}
-	return fmt.Sprintf("| time/%s | `%s` | %.3f | %.3f | **%.2f** | %.3f | %.3f | **%.2f** |", row.name, cmp.Or(row.script, row.command),
+	return fmt.Sprintf("| time/%s | `%s` | %.3f | %.3f | **%.2f** | %.3f | %.3f | **%.2f** |", row.name,
+		cmp.Or(row.script, row.command),
 		of(func(r [2]span) float64 { return ms(r[0].wall) }), of(func(r [2]span) float64 { return ms(r[1].wall) }),
 		of(func(r [2]span) float64 { return float64(r[0].wall) / float64(r[1].wall) }),
 		of(func(r [2]span) float64 { return ms(r[0].cpu) }), of(func(r [2]span) float64 { return ms(r[1].cpu) }),
@@ -310,8 +327,8 @@ func newTimer(srv *server) (*timer, error) {
 	return &timer{srv: srv, c: c, buf: make([]byte, 256<<10)}, nil
 }
 
-// settle is how long a server is left alone after a command, so that the CPU of what it does in the background counts
-// for that command and not for the next one.
+// settle is how long the server stays idle after a command, so that background work is charged to that command and not
+// to the next.
 const settle = 30 * time.Millisecond
 
 // run measures one run of a row on a collection of n elements.
@@ -322,7 +339,7 @@ func (t *timer) run(row longRow, n int) (sp span, err error) {
 		}
 	}
 	time.Sleep(settle)
-	if _, err := t.c.Do("PING"); err != nil { // or else half of a short command's time is that of waking up
+	if _, err := t.c.Do("PING"); err != nil { // wake the server, or the wakeup would be half of a short command's time
 		return sp, err
 	}
 	argv := expand(row.command, n)
@@ -346,7 +363,7 @@ func (t *timer) run(row longRow, n int) (sp span, err error) {
 	return span{sp.wall / time.Duration(times), (after - before) / time.Duration(times)}, err
 }
 
-// expand replaces the words that depend on the number of elements: see longRow.
+// expand splits command into words and expands the placeholders described at longRow.command.
 func expand(command string, n int) []string {
 	argv := strings.Fields(command)
 	for i, word := range argv {
@@ -361,8 +378,8 @@ func expand(command string, n int) []string {
 	return argv
 }
 
-// once sends a command with a PING behind it and reads until the answer to that, without looking at the reply's parts:
-// taking them apart would cost as much as making them.
+// once sends a command followed by a PING, and reads until the PING's reply arrives. It does not parse the replies,
+// because parsing would cost as much as generating them.
 func (t *timer) once(argv []string) error {
 	const end = "$16\r\nthe end of reply\r\n"
 	out := oracle.AppendCommand(oracle.AppendCommand(nil, argv...), "PING", "the end of reply")
@@ -372,7 +389,7 @@ func (t *timer) once(argv []string) error {
 	if err := t.c.Conn.SetReadDeadline(time.Now().Add(t.c.Timeout)); err != nil {
 		return err
 	}
-	kept := 0 // bytes at the start of buf that may begin the end
+	kept := 0 // bytes at the start of buf that may be a prefix of the end marker
 	for first := true; ; first = false {
 		n, err := t.c.Conn.Read(t.buf[kept:])
 		if err != nil {

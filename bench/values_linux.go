@@ -11,11 +11,11 @@ import (
 	"vermilion/test/oracle"
 )
 
-// valueRow is a cost that shows only with large values or many keys. The server is the same in all rounds of a row:
-// prepare is called before the first one.
+// valueRow describes a cost that appears only with large values or many keys. All rounds of a row use the same server
+// process, and prepare is called before the first round.
 type valueRow struct {
 	name    string
-	prepare func(c *oracle.Client) error // or nil
+	prepare func(c *oracle.Client) error // may be nil
 	measure func(srv *server, c *oracle.Client) (float64, error)
 }
 
@@ -47,7 +47,7 @@ func setValue(size int) func(c *oracle.Client) error {
 
 func getValue(int) []string { return []string{"GET", "value"} }
 
-// newKeys is how many keys setNewKey has named.
+// newKeys counts the keys that setNewKey has generated.
 var newKeys int
 
 func setNewKey(int) []string {
@@ -62,7 +62,8 @@ func fillCache(c *oracle.Client) error {
 	return pipeline(c, 400_000, setNewKey)
 }
 
-// cpuOf measures the server's microseconds for one of n commands, of which the client sends depth at a time.
+// cpuOf returns a function that sends n commands at the given pipeline depth and measures the server's CPU time per
+// command, in microseconds.
 func cpuOf(n, depth int, argv func(i int) []string) func(*server, *oracle.Client) (float64, error) {
 	return func(srv *server, c *oracle.Client) (float64, error) {
 		before, err := cpuTime(srv.PID())
@@ -74,7 +75,7 @@ func cpuOf(n, depth int, argv func(i int) []string) func(*server, *oracle.Client
 	}
 }
 
-// slowReaders measures the MiB of the process while 50 clients have asked for 20 MB each and read nothing.
+// slowReaders measures the server's RSS in MiB after 50 clients have each requested 20 MB without reading the replies.
 func slowReaders(srv *server, _ *oracle.Client) (float64, error) {
 	for range 50 {
 		c, err := srv.Dial()
@@ -89,7 +90,8 @@ func slowReaders(srv *server, _ *oracle.Client) (float64, error) {
 	return srv.mibAfter(2 * time.Second)
 }
 
-// afterAllSizes measures the MiB of the process when 20 MB of values of each size from 1 to 64 KB have come and gone.
+// afterAllSizes writes and deletes 20 MB of values at each of a range of sizes from 1 to 64 KB, and then measures the
+// server's RSS in MiB.
 func afterAllSizes(srv *server, c *oracle.Client) (float64, error) {
 	for size := 1000; size <= 64_000; size += size / 8 {
 		n := 20_000_000 / size
@@ -107,7 +109,7 @@ func (s *server) mibAfter(wait time.Duration) (float64, error) {
 	return float64(rss) / (1 << 20), err
 }
 
-// measureValues writes the table of what shows only with size.
+// measureValues writes the table of large values and many keys.
 func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	binaries, rows := append(pair[:], s.extra...), ""
 	for _, r := range valueRows {
@@ -129,9 +131,13 @@ func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if rows == "" {
 		return nil
 	}
-	fmt.Fprintf(w, "\n## Large values and many keys\n\nOne client over TCP; medians of %d rounds. The server's CPU in "+
-		"microseconds for a command, or the MiB of its process: while 50 clients have asked for 20 MB each and read "+
-		"nothing, and 10 s after values of all sizes have come and gone.\n\n| row |", s.rounds)
+	fmt.Fprintf(w, "\n## Large values and many keys\n\n"+
+		"One client over TCP; medians of %d rounds. Most rows show the server's CPU time per command in "+
+		"microseconds. The MiB rows show its resident memory: once after 50 clients have each requested "+
+		"20 MB without reading the replies, and once 10 s after values of many sizes were written and "+
+		"deleted.\n\n"+
+		"| row |",
+		s.rounds)
 	for _, bin := range binaries {
 		fmt.Fprintf(w, " %s |", bin.Name)
 	}
@@ -139,10 +145,10 @@ func measureValues(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// medians returns the row's figure for each server.
+// medians returns the row's median result for each server.
 func (r *valueRow) medians(binaries []oracle.Binary, rounds int) ([]float64, error) {
 	prepared := map[*server]bool{}
-	all, err := inTurns(binaries, rounds, func(srv *server) (float64, error) {
+	all, err := measureInRotation(binaries, rounds, func(srv *server) (float64, error) {
 		c, err := srv.Dial()
 		if err != nil {
 			return 0, err

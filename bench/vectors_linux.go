@@ -18,14 +18,14 @@ import (
 const (
 	vectorDim       = 128
 	vectorSearchers = 4
-	vectorNear      = 10 // elements that a search asks for
+	vectorNeighbors = 10 // number of neighbors that a search requests
 )
 
-// vectorWait is for how long GET is measured alone, and for how long beside searches.
-const vectorWait = 3 * time.Second
+// probeDuration is how long GET latency is measured, both on an idle server and during searches.
+const probeDuration = 3 * time.Second
 
-// vectorData are vectors as models make them: all in one cloud, some directions more important than others. Their
-// neighbours are harder to find than those of vectors in clusters.
+// vectorData holds unit vectors that resemble embeddings: they form a single cloud whose variance differs by dimension.
+// Nearest-neighbor search is harder on such data than on clustered data.
 type vectorData [][]float32
 
 func newVectorData(n int, seed uint64) vectorData {
@@ -45,7 +45,7 @@ func newVectorData(n int, seed uint64) vectorData {
 	return all
 }
 
-// blob is a vector as clients send it.
+// blob returns vector i in the FP32 wire format.
 func (d vectorData) blob(i int) string {
 	var b []byte
 	for _, x := range d[i%len(d)] {
@@ -58,23 +58,23 @@ func (d vectorData) add(c *oracle.Client, i int) error {
 	return must(c.Do("VADD", "vectors", "FP32", d.blob(i), strconv.Itoa(i), "SETATTR", fmt.Sprintf(`{"n":%d}`, i%1000)))
 }
 
-// nearest are the names of those that are truly the nearest.
+// nearest returns the names of the exact nearest neighbors of to, found by brute force.
 func (d vectorData) nearest(to []float32) (names []string) {
 	type near struct {
 		i       int
 		product float32
 	}
-	var best []near // the nearest first
+	var best []near // nearest first
 	for i, v := range d {
 		n := near{i: i}
 		for j, x := range v {
 			n.product += x * to[j]
 		}
-		if len(best) == vectorNear && n.product <= best[vectorNear-1].product {
+		if len(best) == vectorNeighbors && n.product <= best[vectorNeighbors-1].product {
 			continue
 		}
 		at, _ := slices.BinarySearchFunc(best, n, func(a, b near) int { return cmp.Compare(b.product, a.product) })
-		best = slices.Insert(best, at, n)[:min(len(best)+1, vectorNear)]
+		best = slices.Insert(best, at, n)[:min(len(best)+1, vectorNeighbors)]
 	}
 	for _, n := range best {
 		names = append(names, strconv.Itoa(n.i))
@@ -82,8 +82,7 @@ func (d vectorData) nearest(to []float32) (names []string) {
 	return names
 }
 
-// measureVectors writes the table of vector sets. The real server of the other rows has none, so others are measured
-// beside ours if -server names them.
+// measureVectors writes the table of vector set results for the servers that searchServers selects.
 func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	n, queries := 50_000, 1000
 	if s.quick {
@@ -92,22 +91,25 @@ func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if !s.wants("vectors/") {
 		return nil
 	}
-	data, asked := newVectorData(n, 1), newVectorData(queries, 2)
-	fmt.Fprintf(w, "\n## Vector sets\n\n%d vectors of %d dimensions with Q8, one client, %d searches for the "+
-		"nearest %d. FILTER lets one of 1000 elements through. CPU is the server's in microseconds for a command, "+
-		"with what it does in the background. The last rows are a GET every %.1f ms, alone and beside %d clients that "+
-		"search and one that replaces vectors.\n\n"+
-		"| row | server | CPU us | p50 ms | p99 ms | recall |\n|---|---|--:|--:|--:|--:|\n",
-		n, vectorDim, queries, vectorNear, ms(probePause), vectorSearchers)
+	data, queryVectors := newVectorData(n, 1), newVectorData(queries, 2)
+	fmt.Fprintf(w, "\n## Vector sets\n\n"+
+		"The set has %d vectors of %d dimensions with Q8 quantization. One client runs %d searches for "+
+		"the %d nearest neighbors. The FILTER expression matches one element in 1000. CPU is the server's "+
+		"CPU time per command in microseconds, including background work. The GET rows show the latency "+
+		"of a GET sent every %.1f ms: first on an idle server, then while %d clients search and one "+
+		"client replaces vectors.\n\n"+
+		"| row | server | CPU us | p50 ms | p99 ms | recall |\n"+
+		"|---|---|--:|--:|--:|--:|\n",
+		n, vectorDim, queries, vectorNeighbors, ms(probeInterval), vectorSearchers)
 	for _, bin := range s.searchServers(pair[0]) {
-		if err := measureVectorSets(w, bin, data, asked); err != nil {
+		if err := measureVectorSets(w, bin, data, queryVectors); err != nil {
 			return fmt.Errorf("%s: vector sets: %w", bin.Name, err)
 		}
 	}
 	return nil
 }
 
-func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, asked vectorData) error {
+func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors vectorData) error {
 	srv, err := start(bin, nil)
 	if err != nil {
 		return err
@@ -126,48 +128,50 @@ func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, asked vectorDat
 		return err
 	}
 	defer c.Close()
-	row := func(name, cpu string, waits []time.Duration, recall string) {
-		slices.Sort(waits)
+	row := func(name, cpu string, latencies []time.Duration, recall string) {
+		slices.Sort(latencies)
 		line := fmt.Sprintf("| vectors/%s | %s | %s | %.3f | %.3f | %s |", name, bin.Name, cpu,
-			ms(waits[len(waits)/2]), ms(waits[len(waits)*99/100]), recall)
+			ms(latencies[len(latencies)/2]), ms(latencies[len(latencies)*99/100]), recall)
 		progress("%s", line)
 		w.WriteString(line + "\n")
 	}
-	cpu, waits, err := srv.each(len(data), func(i int) error {
+	cpu, latencies, err := srv.timeCalls(len(data), func(i int) error {
 		if i == len(data)-1 {
-			defer time.Sleep(aftermath / 2) // there is something left to be done in the background
+			defer time.Sleep(cooldown / 2) // let background indexing finish
 		}
 		return data.add(c, i)
 	})
 	if err != nil {
 		return err
 	}
-	row("VADD", cpu, waits, "")
+	row("VADD", cpu, latencies, "")
 
-	found := make([]oracle.Reply, len(asked))
-	cpu, waits, err = srv.each(len(asked), func(i int) (err error) {
-		found[i], err = c.Do("VSIM", "vectors", "FP32", asked.blob(i), "COUNT", strconv.Itoa(vectorNear))
+	found := make([]oracle.Reply, len(queryVectors))
+	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) (err error) {
+		found[i], err = c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "COUNT", strconv.Itoa(vectorNeighbors))
 		return must(found[i], err)
 	})
 	if err != nil {
 		return err
 	}
-	row("VSIM", cpu, waits, fmt.Sprintf("%.3f", data.recall(asked, found)))
+	row("VSIM", cpu, latencies, fmt.Sprintf("%.3f", data.recall(queryVectors, found)))
 
-	cpu, waits, err = srv.each(len(asked), func(i int) error {
-		return must(c.Do("VSIM", "vectors", "FP32", asked.blob(i), "FILTER", ".n == 7"))
+	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) error {
+		return must(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "FILTER", ".n == 7"))
 	})
 	if err != nil {
 		return err
 	}
-	row("VSIM_FILTER", cpu, waits, "")
+	row("VSIM_FILTER", cpu, latencies, "")
 
-	search := func(c *oracle.Client, i int) error { return must(c.Do("VSIM", "vectors", "FP32", asked.blob(i))) }
-	return srv.rowsOfGet(row, append(slices.Repeat([]work{search}, vectorSearchers), data.add))
+	search := func(c *oracle.Client, i int) error {
+		return must(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i)))
+	}
+	return srv.writeGetRows(row, append(slices.Repeat([]work{search}, vectorSearchers), data.add))
 }
 
-// each calls do n times and returns the server's time for one call in microseconds, and how long each took.
-func (s *server) each(n int, do func(i int) error) (cpu string, waits []time.Duration, err error) {
+// timeCalls calls do n times. It returns the server's CPU time per call in microseconds, and the latency of each call.
+func (s *server) timeCalls(n int, do func(i int) error) (cpu string, latencies []time.Duration, err error) {
 	before, err := cpuTime(s.PID())
 	if err != nil {
 		return "", nil, err
@@ -177,47 +181,49 @@ func (s *server) each(n int, do func(i int) error) (cpu string, waits []time.Dur
 		if err := do(i); err != nil {
 			return "", nil, err
 		}
-		waits = append(waits, time.Since(began))
+		latencies = append(latencies, time.Since(began))
 	}
 	after, err := cpuTime(s.PID())
-	return fmt.Sprintf("%.1f", float64((after-before).Microseconds())/float64(n)), waits, err
+	return fmt.Sprintf("%.1f", float64((after-before).Microseconds())/float64(n)), latencies, err
 }
 
-// recall is how many of the true nearest were found.
-func (d vectorData) recall(asked vectorData, found []oracle.Reply) float64 {
+// recall returns the fraction of the exact nearest neighbors that the searches found.
+func (d vectorData) recall(queryVectors vectorData, found []oracle.Reply) float64 {
 	hits := 0
 	for i, r := range found {
-		truth := d.nearest(asked[i])
+		truth := d.nearest(queryVectors[i])
 		for _, name := range r.Elems {
 			if slices.Contains(truth, string(name.Text)) {
 				hits++
 			}
 		}
 	}
-	return float64(hits) / float64(vectorNear*len(found))
+	return float64(hits) / float64(vectorNeighbors*len(found))
 }
 
-// work is what a client does again and again.
+// work is an operation that a client repeats.
 type work func(c *oracle.Client, i int) error
 
-// rowsOfGet writes how long GET takes alone, and beside clients that write and search.
-func (s *server) rowsOfGet(row func(name, cpu string, waits []time.Duration, recall string), beside []work) error {
+// writeGetRows writes the latency of GET on an idle server, and while other clients write and search.
+func (s *server) writeGetRows(
+	row func(name, cpu string, latencies []time.Duration, recall string), concurrent []work,
+) error {
 	for _, busy := range []bool{false, true} {
 		name, others := "GET_alone", []work(nil)
 		if busy {
-			name, others = "GET_beside_searches", beside
+			name, others = "GET_during_searches", concurrent
 		}
-		waits, err := s.getBeside(others)
+		latencies, err := s.probeDuringWork(others)
 		if err != nil {
 			return err
 		}
-		row(name, "", waits, "")
+		row(name, "", latencies, "")
 	}
 	return nil
 }
 
-// getBeside is how long GET takes, with a client at each work.
-func (s *server) getBeside(all []work) (waits []time.Duration, err error) {
+// probeDuringWork returns the latencies of GET while one client runs each of the given operations in a loop.
+func (s *server) probeDuringWork(all []work) (latencies []time.Duration, err error) {
 	var end atomic.Bool
 	workers := 0
 	failed := make(chan error, len(all))
@@ -245,6 +251,6 @@ func (s *server) getBeside(all []work) (waits []time.Duration, err error) {
 		}()
 	}
 	done := make(chan error, 1)
-	time.AfterFunc(vectorWait, func() { done <- nil })
-	return urgentWaits(done, s.Addr, 1)
+	time.AfterFunc(probeDuration, func() { done <- nil })
+	return probeLatencies(done, s.Addr, 1)
 }

@@ -1,3 +1,3 @@
-// Package cluster tests nodes of ours in one cluster with real redis-server nodes, in every role, as separate
-// processes.
+// Package cluster tests mixed clusters of Vermilion and Redis nodes, with each implementation in every role. Every node
+// is a separate process.
 package cluster

@@ -1,6 +1,5 @@
-// Package clustermanager lets our redis-cli --cluster build and change a cluster of real servers, and compares what it
-// says about the cluster with what the real redis-cli does.
+// Package clustermanager tests Vermilion's redis-cli --cluster. The tests create and modify a cluster of Redis servers,
+// and compare the tool's reports with those of Redis's own redis-cli.
 //
-// News travels through a cluster at its own pace. So nothing is expected at a certain time: what must come is waited
-// for.
+// Gossip propagates at an unpredictable speed, so the tests poll for each expected state instead of assuming a delay.
 package clustermanager

@@ -122,7 +122,7 @@ func sentinel(t *testing.T, config string) *oracle.Server {
 // startKillable starts a server that the test may kill. Cleanup kills it instead of checking for a clean exit.
 func startKillable(t *testing.T, bin oracle.Binary, options oracle.Options) *oracle.Server {
 	t.Helper()
-	s, err := oracle.Begin(bin, t.TempDir(), options)
+	s, err := oracle.Spawn(bin, t.TempDir(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

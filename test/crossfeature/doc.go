@@ -1,22 +1,21 @@
-// Package crossfeature runs generated commands on a server while many of its features are in use, and checks the
-// promises that every command must keep.
+// Package crossfeature runs generated commands on a server while many of its features are active, and checks invariants
+// that must hold for every command.
 //
-// The commands come from the server's own COMMAND DOCS, so a new command is covered without a change here. Arguments
-// are valid, extreme, repeated or not UTF-8. They are sent directly, in transactions and from scripts, by an
-// unrestricted user, a client with tracking and a restricted user, while there are indexes, blocked clients, eviction,
-// a replica and snapshots. Each seed concentrates on a few families of commands, which finds more than a uniform choice
-// does (Groce et al., "Swarm Testing", ISSTA 2012).
+// The commands are generated from the server's own COMMAND DOCS, so new commands are covered automatically. Arguments
+// can be valid, extreme, repeated or invalid UTF-8. Commands are sent directly, in transactions and from scripts. They
+// come from an unrestricted user, a client with tracking enabled and a user restricted by ACL rules. Meanwhile the
+// server has search indexes, blocked clients, eviction, a replica and running snapshots. Each seed focuses on a few
+// command families, which finds more bugs than uniform sampling (Groce et al., "Swarm Testing", ISSTA 2012).
 //
-// A sequence fails if
+// A sequence fails if any of the following happens:
+//   - The server or its replica exits, logs a panic, stops responding or uses too much memory.
+//   - The restricted user reads or modifies a key without permission.
+//   - A propagated command returns an error on the replica or during AOF loading.
+//   - Keys, index definitions or functions differ on the replica, or after loading the RDB file, the AOF or the DUMP
+//     payload of each key.
 //
-//   - the server or its replica ends, logs a panic, stops answering or uses too much memory;
-//   - the restricted user sees or changes a key that it has no right to;
-//   - a propagated command replies an error on the replica or while the append-only file is loaded;
-//   - keys, index definitions or functions differ on the replica, or after loading the RDB file, the append-only file
-//     or the DUMP of each key.
-//
-// A failing sequence is shrunk and printed as a script. Scripts in testdata are regression tests.
+// A failing sequence is shrunk and printed as a script. The scripts in testdata are regression tests.
 //
 //	VERMILION_SEED=random VERMILION_SCALE=10 go test ./test/crossfeature    a long run with new seeds
-//	go test ./test/crossfeature -run TestScripts -scripts FILE              the script of a report
+//	go test ./test/crossfeature -run TestScripts -scripts FILE              replay a script from a report
 package crossfeature

@@ -18,7 +18,7 @@ func (loaded) Restart() error { return nil }
 func (loaded) Dead() bool     { return false }
 
 // load starts both servers, the real one being of this name, with the files of an append-only file.
-func load(t *testing.T, name string, files map[string][]byte) *World {
+func load(t *testing.T, name string, files map[string][]byte) *Harness {
 	t.Helper()
 	var both [sides]Side
 	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: oracle.Newer(t, name)} {
@@ -39,13 +39,13 @@ func load(t *testing.T, name string, files map[string][]byte) *World {
 		t.Cleanup(func() { _ = s.Abort() })
 		both[i] = loaded{s}
 	}
-	w := newWorld(both, 2)
-	t.Cleanup(w.hangUp)
+	w := newHarness(both, 2)
+	t.Cleanup(w.closeConns)
 	return w
 }
 
 // sameData compares what both servers have, then their replies to a script.
-func sameData(t *testing.T, w *World, after string) {
+func sameData(t *testing.T, w *Harness, after string) {
 	t.Helper()
 	if left, right, err := w.CompareState(); err != nil || left != right {
 		t.Errorf("%v\nours:\n%s\nreal:\n%s", err, left, right)

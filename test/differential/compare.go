@@ -8,7 +8,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Same says whether two replies agree as far as the step's mode asks.
+// Same reports whether two replies match under the step's comparison mode.
 func (s Step) Same(a, b oracle.Reply) bool {
 	if bytes.Equal(a.Raw, b.Raw) {
 		return true
@@ -36,18 +36,18 @@ func (s Step) Same(a, b oracle.Reply) bool {
 	return false
 }
 
-// code is the first word of an error.
+// code returns the first word of an error reply.
 func code(r oracle.Reply) string {
 	word, _, _ := strings.Cut(string(r.Text), " ")
 	return word
 }
 
-// isFlat says whether pairs stand one behind the other, not in arrays of two.
+// isFlat reports whether r holds pairs as alternating elements rather than as two-element arrays.
 func isFlat(r oracle.Reply) bool {
 	return r.Type == '%' || len(r.Elems) > 0 && len(r.Elems[0].Elems) == 0
 }
 
-// elements is the sorted list of an aggregate's elements, or of its pairs.
+// elements returns an aggregate's elements, or its pairs if paired is set, in sorted order.
 func elements(r oracle.Reply, paired bool) []string {
 	var list []string
 	for i := 0; i < len(r.Elems); i++ {
@@ -62,12 +62,12 @@ func elements(r oracle.Reply, paired bool) []string {
 	return list
 }
 
-func near(a, b oracle.Reply, most int64) bool {
+func near(a, b oracle.Reply, tolerance int64) bool {
 	if a.Type != b.Type || len(a.Elems) != len(b.Elems) {
 		return false
 	}
 	for i := range a.Elems {
-		if !near(a.Elems[i], b.Elems[i], most) {
+		if !near(a.Elems[i], b.Elems[i], tolerance) {
 			return false
 		}
 	}
@@ -76,19 +76,18 @@ func near(a, b oracle.Reply, most int64) bool {
 	}
 	m, ok1 := a.Int()
 	n, ok2 := b.Int()
-	// A negative number is never a time to live: it says that there is none.
-	return ok1 && ok2 && (m < 0) == (n < 0) && max(m-n, n-m) <= most
+	// A negative result means that there is no TTL, so it is never near an actual TTL.
+	return ok1 && ok2 && (m < 0) == (n < 0) && max(m-n, n-m) <= tolerance
 }
 
 func sameShape(a, b oracle.Reply) bool {
 	return a.Type == b.Type && a.Null == b.Null && slices.EqualFunc(a.Elems, b.Elems, sameShape)
 }
 
-// newerStats are the names in MEMORY STATS that came after Redis 8.0.
+// newerStats lists the MEMORY STATS fields that were added after Redis 8.0.
 var newerStats = []string{"clients.normal.shared", "clients.normal.unshared"}
 
-// names is the list of what a reply gives values to: the keys of a map in any
-// order, or the fields of a text in their order.
+// names returns the field names of a reply: the keys of a map, sorted, or the fields of a text such as INFO, in order.
 func names(r oracle.Reply) []string {
 	var list []string
 	if r.Elems != nil {

@@ -9,7 +9,7 @@ import (
 // connection.
 func TestDebugger(t *testing.T) {
 	const body = "local n = redis.call('incr', KEYS[1])\nlocal t = {1, 'two'}\nredis.debug('n', n)\nreturn n"
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	sessions := [][][]string{
 		{{"EVAL", body, "1", "n"}, {"step"}, {"next"}, {"print"}, {"p", "t"}, {"list"}, {"trace"}, {"redis", "get", "n"}, {"eval", "n + 1"}, {"continue"}, nil},
 		{{"EVAL", body, "1", "n"}, {"break", "4"}, {"continue"}, {"print", "n"}, {"whole"}, {"nosuch"}, {"continue"}, nil},

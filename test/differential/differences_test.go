@@ -40,7 +40,7 @@ var wantedParameters = map[string]bool{
 
 // INFO server has the extra field vermilion_version, because redis_version must name the compatible Redis release.
 func TestDiffVermilionVersion(t *testing.T) {
-	pair, err := NewWorld(t, 2).conn("")
+	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func TestDiffVermilionVersion(t *testing.T) {
 // io-threads is the number of event loops, all of which run commands; its
 // default follows the machine. In Redis it counts helpers of one thread.
 func TestDiffIOThreads(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +90,7 @@ func TestDiffReplicaKnownTwice(t *testing.T) {
 // client gets an element. Redis leaves it waiting, with the list there, until
 // the key is deleted and made again.
 func TestDiffOverwrittenKeyIsReady(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	for i, side := range w.sides {
 		dial := func() *oracle.Client {
 			c, err := side.Dial()
@@ -116,7 +116,7 @@ func TestDiffOverwrittenKeyIsReady(t *testing.T) {
 // The lines of HELP replies are written in our own words. There is one for
 // each subcommand, in Redis's order.
 func TestDiffHelp(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	specs, err := ReadSpecs(w.sides[real])
 	if err != nil {
 		t.Fatal(err)
@@ -158,7 +158,7 @@ func TestDiffHelp(t *testing.T) {
 // The sentences of COMMAND DOCS and the notes of COMMAND INFO are our own as
 // well; all the rest is compared by package cmdtable.
 func TestDiffDocs(t *testing.T) {
-	w := NewWorld(t, 3)
+	w := NewHarness(t, 3)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -295,7 +295,7 @@ func streamWithTwins() string {
 // that Redis's would have, and beyond that about the number: to count them takes time in which others wait.
 func TestDiffRadixTreeNodes(t *testing.T) {
 	const blocks = 6000
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -322,7 +322,7 @@ func TestDiffRadixTreeNodes(t *testing.T) {
 // sanitize-dump-payload says. The first value has no room for its last byte, the second a score that is no number, the
 // third a field twice, the fourth an entry of a stream twice.
 func TestDiffDamagedPayload(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -352,7 +352,7 @@ func TestDiffDamagedPayload(t *testing.T) {
 // C library. So few distances differ, and by their last digit. It shows where a distance is kept in full: as a score.
 func TestDiffStoredDistance(t *testing.T) {
 	const members, searches = 1000, 10
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -397,7 +397,7 @@ func TestDiffStoredDistance(t *testing.T) {
 
 // TestDiffLuaDump: functions have no form in which they could be stored.
 func TestDiffLuaDump(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -415,7 +415,7 @@ func TestDiffLuaDump(t *testing.T) {
 // finalizer.
 func TestDiffLuaDeprecated(t *testing.T) {
 	const finalizer = "local n = 0 getmetatable(newproxy(true)).__gc = function() n = 1 end collectgarbage() return n"
-	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: judge(t)} {
+	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		c := oracle.Start(t, bin, oracle.Options{Args: []string{"--lua-enable-deprecated-api", "yes"}}).Client(t)
 		for _, step := range []struct {
 			script string
@@ -435,7 +435,7 @@ func TestDiffLuaDeprecated(t *testing.T) {
 // TestDiffLuaLastDigit: functions that can't be computed exactly are rounded otherwise now and then, by a few units of
 // the last place.
 func TestDiffLuaLastDigit(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -465,7 +465,7 @@ func TestDiffLuaLastDigit(t *testing.T) {
 
 // TestDiffSlowlogOfScripts: a slow command of a script is remembered with the client that runs the script.
 func TestDiffSlowlogOfScripts(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -484,7 +484,7 @@ func TestDiffSlowlogOfScripts(t *testing.T) {
 
 // TestDiffExpiredField: a field whose time has come is not there, even if it has not been removed yet.
 func TestDiffExpiredField(t *testing.T) {
-	w := NewWorldOf(t, 2, Script{Real: oracletest.Redis8})
+	w := NewScriptHarness(t, 2, Script{Real: oracletest.Redis8})
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -503,7 +503,7 @@ func TestDiffExpiredField(t *testing.T) {
 
 // TestDiffMigrateToStranger: a server that does not speak the protocol has not taken a key, whatever it says.
 func TestDiffMigrateToStranger(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -550,7 +550,7 @@ func startTLS(t *testing.T, args ...string) (control [sides]*oracle.Client, port
 	a := certtest.NewAuthority(t)
 	p := a.IssueRSA("server")
 	args = append([]string{"--tls-cert-file", p.Cert, "--tls-key-file", p.Key, "--tls-auth-clients", "no"}, args...)
-	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: judge(t)} {
+	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		port, err := oracletest.FreePort()
 		if err != nil {
 			t.Fatal(err)
@@ -800,7 +800,7 @@ func TestDiffModules(t *testing.T) {
 		t.Fatalf("gcc: %v\n%s", err, text)
 	}
 	want := [sides]string{ours: "-ERR Error loading the extension. Please check the server logs.", real: "+OK"}
-	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: judge(t)} {
+	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		c := oracle.Start(t, bin, oracle.Options{Args: []string{"--enable-module-command", "yes"}}).Client(t)
 		if r, err := c.Do("MODULE", "LOAD", module); err != nil || r.String() != want[i] {
 			t.Errorf("%s: %s, %v", sideNames[i], r, err)
@@ -820,14 +820,14 @@ func TestDiffLoadedScriptStays(t *testing.T) {
 		r, err := c.Do("EVALSHA", sha, "0")
 		return err != nil || r.IsError()
 	}
-	if !evicted(judge(t)) || evicted(oracle.Ours(t)) {
+	if !evicted(defaultReference(t)) || evicted(oracle.Ours(t)) {
 		t.Error("the servers do not differ as expected")
 	}
 }
 
 // TestDiffClientFilters: CLIENT LIST takes several filters, as in Valkey.
 func TestDiffClientFilters(t *testing.T) {
-	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: judge(t)} {
+	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
 		id := string(c.Must(t, "CLIENT", "ID").Raw[1:])
 		r, err := c.Do("CLIENT", "LIST", "TYPE", "normal", "ID", strings.TrimSpace(id))

@@ -1,69 +1,66 @@
-// Package differential plays the same commands to our server and to the real
-// redis-server and compares every reply, then everything that is stored.
+// Package differential implements differential testing (McKeeman, "Differential Testing for Software", 1998). It sends
+// the same commands to Vermilion and to a reference server, and compares every reply and then all stored data.
 //
 //	testdata/<family>/*.txt --+
-//	                          +--> []Step --> World --> differences --> Shrink --> report
-//	COMMAND DOCS, a seed -----+              /     \
-//	                                      ours     real
+//	                          +--> []Step --> Harness --> differences --> Shrink --> report
+//	COMMAND DOCS, a seed -----+               /     \
+//	                                       ours     real
 //
-// No expected reply is written down anywhere: the real server is asked each
-// time. A difference is shrunk to the shortest script that still shows it,
-// and printed so that redis-cli can replay it.
+// The scripts contain no expected replies; the reference server provides them in each run. A difference is shrunk to
+// the shortest script that reproduces it, and printed in a form that redis-cli can replay.
 //
-//	go test -count=1 ./test/differential                     scripts, tables and generated sequences of commands
-//	go test ./test/differential -run TestScripts/hashes      one family
-//	go test ./test/differential -run 'Generated$' -only '^(h|ar)' -real /path/to/server    with another server
-//	go test ./test/differential -run 'Generated$' -real valkey9    with our server as it is for users of Valkey
-//	go test ./test/differential -report FILE                 appends all differences to FILE, the shortest first
+//	go test -count=1 ./test/differential                     scripts, tables and generated command sequences
+//	go test ./test/differential -run TestScripts/hashes      one command family
+//	go test ./test/differential -run 'Generated$' -only '^(h|ar)' -real /path/to/server    another reference server
+//	go test ./test/differential -run 'Generated$' -real valkey9    compare Vermilion's Valkey mode with Valkey
+//	go test ./test/differential -report FILE                 append all differences to FILE, shortest first
 //
-// Package campaign explains how to get more sequences, other ones, or one again.
+// Package campaign explains how to run more sequences, choose new seeds or replay a seed.
 //
-// The results depend on a server that go test knows nothing of, so that it
-// would call them cached: -count=1 prevents it.
+// Use -count=1 to disable test caching, because go test does not notice changes to the servers.
 //
 // # Scripts
 //
-// A script has a command per line, quoted as for redis-cli. Empty lines and
-// lines that start with "# " are comments. Each script is played twice, with
-// RESP2 and with RESP3, to a pair of fresh servers. What stands before a
-// command changes what is done with it:
+// A script has one command per line, quoted as for redis-cli. Empty lines and lines that start with "# " are ignored.
+// Each script runs twice on a new pair of servers, with RESP2 and with RESP3. A prefix changes how a command is sent or
+// compared:
 //
-//	@2              on another connection (of this name)
-//	!unordered      elements in any order
-//	!pairs          elements, two by two, in any order (a map in RESP2)
-//	!near=N         integers may differ by N
-//	!names          only names: the fields of INFO or CLIENT LIST, the keys of a map
-//	!kind           the same error, or no error on both sides
-//	!code           the same first word of the error
-//	!shape          the same types and numbers of elements
-//	!ignore         play it, do not compare
+//	@2              use the connection with this name
+//	!unordered      elements may be in any order
+//	!pairs          pairs of elements may be in any order (a map in RESP2)
+//	!near=N         integers may differ by up to N
+//	!names          compare only field names: those of INFO or CLIENT LIST, or the keys of a map
+//	!kind           both replies are the same error, or neither is an error
+//	!code           errors need only have the same first word
+//	!shape          compare only types and element counts
+//	!ignore         run the command, but do not compare the replies
 //	!noreply        do not wait for a reply
-//	!blocks         do not wait for a reply; go on when the client is blocked
-//	!scan           follow the cursor to its end, compare all that was seen
-//	!repeat=N       N times; @{i} is 0, 1, ... N-1
+//	!blocks         do not wait for a reply; continue once the client is blocked
+//	!scan           iterate the cursor to the end and compare all returned elements
+//	!repeat=N       run N times, with @{i} set to 0, 1, ... N-1
 //
-// Whole lines:
+// These directives take a whole line:
 //
-//	!wait-expired K  until key K is gone on both sides
-//	!raw "..."       these bytes on a connection of their own, until it is closed; all answers compared
-//	@2 !read         the next reply of connection 2
-//	!flush           FLUSHALL on both sides, new connections
-//	!logged          what the append-only files got since the last such line
-//	!only resp2      leave the script out of the other protocol
-//	!real redis7     compare with this server: redis8 (also without this line), redis7 or valkey9
-//	!recorded        compare with recorded replies: see "Recorded replies"
-//	!cluster         the servers are nodes of a cluster: see testdata/cluster/nodes.conf
+//	!wait-expired K  wait until key K has expired on both servers
+//	!raw "..."       send these bytes on a new connection and compare all output until it closes
+//	@2 !read         read the next reply on connection 2
+//	!flush           run FLUSHALL on both servers and open new connections
+//	!logged          compare the commands appended to the AOFs since the last !logged
+//	!only resp2      run the script only with this protocol
+//	!real redis7     choose the reference server: redis8 (the default), redis7 or valkey9
+//	!recorded        compare with recorded replies; see "Recorded replies"
+//	!cluster         run the servers as cluster nodes; see testdata/cluster/nodes.conf
 //
-// In arguments, @{x*100} is x a hundred times, @{now+10} the time in seconds
-// and @{ms+10} in milliseconds, plus 10.
+// In arguments, @{x*100} expands to x repeated 100 times. @{now+10} expands to the Unix time in seconds plus 10, and
+// @{ms+10} to the Unix time in milliseconds plus 10.
 //
 // # Recorded replies
 //
-// Some commands exist only in servers that no package installs. A script with such commands is played once to a server
-// that was built for it, and the replies are kept beside the script, a line per step:
+// Some commands exist only in server versions that are not available as a package. A script with such commands is run
+// once against a server built from source, and the replies are stored next to the script, one line per step:
 //
 //	go test -count=1 ./test/differential -run TestScripts/arrays -args -record /path/to/redis-server
 //
-// What a script leaves stored must not depend on chance: delete what SPOP and
-// its like were tried on.
+// The data that a script leaves behind must be deterministic, so delete any key that was modified by a random command
+// such as SPOP.
 package differential

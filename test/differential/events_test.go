@@ -71,7 +71,7 @@ var withoutEvents = []string{"flushall", "flushdb", "swapdb", "function", "migra
 // TestEvents compares the events that each writing command causes, also for new keys and for misses, with each type of
 // value that it may find.
 func TestEvents(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	payloads := strings.NewReplacer("@text", Quote(dumped(t, w, "SET", "k", "v")), "@list", Quote(dumped(t, w, "RPUSH", "k", "1", "2")))
 	if _, err := w.Play([]Step{{Argv: []string{"CONFIG", "SET", "notify-keyspace-events", "KEAmn"}}}); err != nil {
 		t.Fatal(err)
@@ -113,7 +113,7 @@ func TestEvents(t *testing.T) {
 }
 
 // dumped is the payload of a key k that a command makes.
-func dumped(t *testing.T, w *World, argv ...string) string {
+func dumped(t *testing.T, w *Harness, argv ...string) string {
 	t.Helper()
 	pair, err := w.conn("")
 	if err != nil {
@@ -126,7 +126,7 @@ func dumped(t *testing.T, w *World, argv ...string) string {
 
 // sameEvents plays a command to servers with the sources and one destination, and says whether the replies and the
 // events agree.
-func sameEvents(t *testing.T, w *World, listeners [sides]*oracle.Client, destination string, argv []string) bool {
+func sameEvents(t *testing.T, w *Harness, listeners [sides]*oracle.Client, destination string, argv []string) bool {
 	t.Helper()
 	pair, err := w.conn("")
 	if err != nil {

@@ -18,25 +18,25 @@ type Spec struct {
 	Arity int
 	Flags map[string]bool
 	Args  []ArgSpec
-	// FirstKey is the position of the first key, 0 if the command has none.
+	// FirstKey is the index of the first key argument, or 0 if the command takes no keys.
 	FirstKey int
 }
 
-// ArgSpec is a node of the tree of arguments.
+// ArgSpec is a node in a command's argument tree.
 type ArgSpec struct {
 	Name        string
 	Type        string // "key", "integer", "oneof", "block" ...
-	Token       string // the keyword in front of the argument, if there is one
+	Token       string // keyword that precedes the argument, if any
 	Optional    bool
 	Multiple    bool
 	RepeatToken bool      // the token is repeated with the argument
-	Args        []ArgSpec // of a oneof or a block
+	Args        []ArgSpec // children of a oneof or a block
 }
 
-// ReadSpecs is ReadAllSpecs without the commands of modules, even if the module comes with the server.
+// ReadSpecs is like ReadAllSpecs, but omits module commands, including those of bundled modules.
 func ReadSpecs(server Dialer) ([]Spec, error) { return readSpecs(server, false) }
 
-// ReadAllSpecs asks a server to describe all its commands. Containers are replaced by their subcommands.
+// ReadAllSpecs returns the specs of all of a server's commands. Container commands are replaced by their subcommands.
 func ReadAllSpecs(server Dialer) ([]Spec, error) { return readSpecs(server, true) }
 
 func readSpecs(server Dialer, withModules bool) ([]Spec, error) {
@@ -72,7 +72,7 @@ func collectDocs(m oracle.Reply, docs map[string]oracle.Reply) {
 	}
 }
 
-// field returns a map's value.
+// field looks up name in a map reply.
 func field(m oracle.Reply, name string) (oracle.Reply, bool) {
 	for i := 0; i+1 < len(m.Elems); i += 2 {
 		if string(m.Elems[i].Text) == name {
@@ -82,7 +82,7 @@ func field(m oracle.Reply, name string) (oracle.Reply, bool) {
 	return oracle.Reply{}, false
 }
 
-// appendSpecs adds a command of COMMAND's reply, or its subcommands.
+// appendSpecs appends the spec for one entry of the COMMAND reply, or the specs of its subcommands.
 func appendSpecs(specs []Spec, info oracle.Reply, docs map[string]oracle.Reply) []Spec {
 	const name, arity, flags, firstKey, subcommands = 0, 1, 2, 3, 9
 	if subs := info.Elems[subcommands].Elems; len(subs) > 0 {
@@ -134,25 +134,25 @@ func readArgs(list oracle.Reply) []ArgSpec {
 	return args
 }
 
-// Generator makes commands from their specs and a seed.
+// Generator generates pseudo-random commands from their specs. The output is determined by a seed.
 type Generator struct {
-	// Value, if not nil, is asked first for an argument of a name and type. "" leaves the choice to the generator.
+	// Value, if not nil, chooses the value of an argument with the given name and type. If it returns "", the generator
+	// chooses.
 	Value func(name, typ string) string
 
 	rng  *rand.Rand
 	now  int64
-	keys []string // the pool
-	// While one command is made: where its numkeys stands, and how many keys
-	// have followed.
+	keys []string // keys to choose from
+	// The index of the numkeys argument in the command being generated, and the number of keys generated after it.
 	numKeysAt, numKeys int
-	countAt            int // where the number of what may be repeated next stands, such as numfields; 0: nowhere
+	countAt            int // index of a count, such as numfields, for the next repeated argument; 0 if none
 }
 
-// The pool has keys of each type and some that do not exist; few, so that
-// commands meet.
-var keyPool = []string{"str", "num", "float", "bits", "hash", "bighash", "list", "set", "intset", "zset", "stream", "none1", "none2"}
+// keyPool has keys of each type and two that do not exist. It is small, so that commands often use the same keys.
+var keyPool = []string{"str", "num", "float", "bits", "hash", "bighash", "list", "set", "intset", "zset", "stream",
+	"none1", "none2"}
 
-// prelude makes the keys of the pool.
+// prelude creates the keys in keyPool.
 const prelude = `
 SET str "hello world"
 SET num 10
@@ -168,8 +168,8 @@ ZADD zset 1 m1 2 m2 3.5 m3
 XADD stream 1-1 f v
 `
 
-// NewGenerator makes a generator. The times it writes lie about an hour
-// after now; its keys are those of the pool, or others if there are any.
+// NewGenerator returns a generator that uses the given keys, or the default key pool if there are none. Generated
+// timestamps that should lie in the near future are about an hour after now.
 func NewGenerator(seed uint64, now time.Time, keys ...string) *Generator {
 	if len(keys) == 0 {
 		keys = keyPool
@@ -179,11 +179,10 @@ func NewGenerator(seed uint64, now time.Time, keys ...string) *Generator {
 
 func pick[T any](g *Generator, list []T) T { return list[g.rng.IntN(len(list))] }
 
-// chance is true in n of 100 cases.
+// chance returns true with a probability of n percent.
 func (g *Generator) chance(n int) bool { return g.rng.IntN(100) < n }
 
-// Command makes one call of s. Most are valid; one in twenty has something
-// wrong with it.
+// Command generates one invocation of s. One in twenty is deliberately malformed.
 func (g *Generator) Command(s Spec) []string {
 	name, sub, contained := strings.Cut(s.Name, "|")
 	argv := []string{strings.ToUpper(name)}
@@ -196,12 +195,12 @@ func (g *Generator) Command(s Spec) []string {
 		argv[g.numKeysAt] = strconv.Itoa(g.numKeys)
 	}
 	if g.chance(5) {
-		argv = g.spoil(argv)
+		argv = g.corrupt(argv)
 	}
 	return argv
 }
 
-func (g *Generator) spoil(argv []string) []string {
+func (g *Generator) corrupt(argv []string) []string {
 	at := g.rng.IntN(len(argv))
 	switch {
 	case at == 0:
@@ -267,8 +266,8 @@ func required(a ArgSpec) ArgSpec {
 	return a
 }
 
-// value makes an argument of a simple type. Times are either long past or far
-// away, so that it does not matter when exactly a command is run.
+// value generates an argument of a scalar type. Times are far in the past or future, so that the result does not depend
+// on exactly when the command runs.
 func (g *Generator) value(a ArgSpec) string {
 	switch a.Type {
 	case "integer":
@@ -309,20 +308,21 @@ func (g *Generator) value(a ArgSpec) string {
 	if g.chance(3) {
 		return strings.Repeat(pick(g, []string{"a", "\x00", "\xff7"}), 20+g.rng.IntN(100))
 	}
-	return pick(g, []string{"", "a", "hello", "10", "-5", "3.0", "0010", " 1", "9223372036854775807", "\x00\xff", "abcabc"})
+	return pick(g, []string{"", "a", "hello", "10", "-5", "3.0", "0010", " 1", "9223372036854775807", "\x00\xff",
+		"abcabc"})
 }
 
-// Prelude is the steps that make the keys of the pool.
+// Prelude returns the steps that create the keys of the default key pool.
 func Prelude() []Step {
 	script, err := ParseScript(prelude)
 	if err != nil {
-		panic(err) // it is a constant of this file
+		panic(err) // unreachable: prelude is a valid constant
 	}
 	return script.Steps
 }
 
-// Sequence makes the steps of one seed: the pool's keys, then n commands.
-// Some have times in them, which lie about an hour after now.
+// Sequence generates the steps for one seed: the prelude, then up to n commands. The argument now is passed to
+// NewGenerator.
 func Sequence(seed uint64, specs []Spec, n int, now time.Time) ([]Step, error) {
 	if len(specs) == 0 {
 		return nil, fmt.Errorf("no commands to choose from")
@@ -352,10 +352,9 @@ func repliesTwice(argv []string) bool {
 	return at+1 == len(argv) || len(argv[at+1]) != digestLength
 }
 
-// modes says how the replies of commands are compared that are not the same
-// each time.
+// modes gives the comparison mode for commands whose replies are not deterministic or vary by version.
 var modes = map[string]Step{
-	// Newer versions than 8.0 have other words for what stands in a wrong place, and for a wrong number of fields.
+	// Versions after 8.0 use different error messages for misplaced arguments and for a wrong field count.
 	"hexpire":             {Mode: Code},
 	"hexpireat":           {Mode: Code},
 	"hgetex":              {Mode: Code},
@@ -370,7 +369,7 @@ var modes = map[string]Step{
 	"sinter":              {Mode: Unordered},
 	"sunion":              {Mode: Unordered},
 	"sdiff":               {Mode: Unordered},
-	"arinfo":              {Mode: Kind}, // TestDiffArrayDirectory
+	"arinfo":              {Mode: Kind}, // see TestDiffArrayDirectory
 	"hotkeys|get":         {Mode: Kind},
 	"hrandfield":          {Mode: Kind},
 	"srandmember":         {Mode: Kind},
@@ -382,15 +381,15 @@ var modes = map[string]Step{
 	"zscan":               {Mode: Kind},
 	"sort":                {Mode: Kind},
 	"sort_ro":             {Mode: Kind},
-	"dbsize":              {Mode: Near, Near: 20}, // keys that have expired count until they are deleted
+	"dbsize":              {Mode: Near, Near: 20}, // expired keys are counted until they are deleted
 	"time":                {Mode: Shape},
 	"ttl":                 {Mode: Near, Near: 2},
 	"pttl":                {Mode: Near, Near: 2000},
 	"expiretime":          {Mode: Near, Near: 2},
 	"pexpiretime":         {Mode: Near, Near: 2000},
-	"object|idletime":     {Mode: Kind}, // Redis 8.0 says anything of a key that INCR has made
+	"object|idletime":     {Mode: Kind}, // Redis 8.0 returns an arbitrary value for a key created by INCR
 	"object|refcount":     {Mode: Kind},
-	"acl|cat":             {Mode: Kind}, // the server has more commands than the real one
+	"acl|cat":             {Mode: Kind}, // Vermilion has more commands than the reference server
 	"module|list":         {Mode: Kind},
 	"memory|usage":        {Mode: Kind},
 	"client|id":           {Mode: Kind},
@@ -416,27 +415,26 @@ var modes = map[string]Step{
 	"spop":                {Mode: Shape},
 }
 
-// modeOf goes by what is really called: a spoiled command may have become
-// another one.
+// modeOf returns the comparison mode for argv. It uses argv rather than the spec, because a malformed command may have
+// turned into a different command.
 func modeOf(argv []string) Step {
 	name := strings.ToLower(argv[0])
 	if len(argv) > 1 {
 		if strings.EqualFold(argv[1], "help") {
-			return Step{Mode: Kind} // TestDiffHelp
+			return Step{Mode: Kind} // see TestDiffHelp
 		}
 		if step, ok := modes[name+"|"+strings.ToLower(argv[1])]; ok {
 			return step
 		}
 	}
 	if name[0] == 'h' && slices.ContainsFunc(argv, func(arg string) bool { return strings.EqualFold(arg, "FIELDS") }) {
-		return Step{Mode: Code} // Redis 8.0 has other error texts than later versions
+		return Step{Mode: Code} // the error messages changed after Redis 8.0
 	}
 	return modes[name]
 }
 
-// excluded are commands that are not generated: they change or end the
-// server or the connection, wait, or make something that depends on chance or
-// on the time. Scripted cases test them.
+// excluded lists the commands that are never generated, because they reconfigure or terminate the server or the
+// connection, block, or produce random or time-dependent data. The scripts test them instead.
 var excluded = func() map[string]bool {
 	m := map[string]bool{}
 	for name := range strings.FieldsSeq(`
@@ -458,16 +456,17 @@ var excluded = func() map[string]bool {
 	return m
 }()
 
-// Generable are the commands of a server that may be played in random order:
-// all but the excluded and the blocking ones.
+// Generable returns the server's commands that are safe to run in random order: all except the excluded and the
+// blocking commands.
 func Generable(server Dialer) ([]Spec, error) {
 	specs, err := ReadSpecs(server)
 	return slices.DeleteFunc(specs, func(s Spec) bool { return excluded[s.Name] || s.Flags["blocking"] }), err
 }
 
-// Unreplicated says whether Redis may change its data by a command and tell
-// its replicas nothing: a BITFIELD makes the string longer first, and then
-// OVERFLOW FAIL may leave nothing that counts as a change.
+// Unreplicated reports whether argv may change Redis's data without being propagated to replicas. BITFIELD first
+// extends the string, and with OVERFLOW FAIL it may then make no change that triggers propagation.
 func Unreplicated(argv []string) bool {
-	return strings.EqualFold(argv[0], "BITFIELD") && slices.ContainsFunc(argv, func(arg string) bool { return strings.EqualFold(arg, "FAIL") })
+	return strings.EqualFold(argv[0], "BITFIELD") && slices.ContainsFunc(argv, func(arg string) bool {
+		return strings.EqualFold(arg, "FAIL")
+	})
 }

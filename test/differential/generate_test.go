@@ -50,7 +50,7 @@ func playGenerated(t *testing.T, server, only string, fullSize int) {
 
 // generatedWorld compares with a server that package oracletest names, or that is a program. For Valkey ours replies as
 // Valkey does.
-func generatedWorld(t *testing.T, server string) *World {
+func generatedWorld(t *testing.T, server string) *Harness {
 	ours, theirs := oracle.Ours(t), oracle.Binary{Name: "real", Path: server}
 	switch server {
 	case oracletest.Valkey9:
@@ -63,7 +63,7 @@ func generatedWorld(t *testing.T, server string) *World {
 }
 
 // playSequence plays the sequence of one seed, and reports the first difference of each command.
-func playSequence(t *testing.T, w *World, server string, specs []Spec, seed uint64) {
+func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed uint64) {
 	t.Helper()
 	steps, err := Sequence(seed, specs, sequenceLength, time.Now())
 	if err != nil {
@@ -142,7 +142,7 @@ func replayCommand(t *testing.T, seed uint64) string {
 // replayed. The specs are the real server's, so this needs no server of ours.
 func TestSequenceIsReplayable(t *testing.T) {
 	honest := newLiar(t, "", nil)
-	w := newWorld([sides]Side{ours: honest, real: honest}, 2)
+	w := newHarness([sides]Side{ours: honest, real: honest}, 2)
 	specs, err := Generable(w.sides[real])
 	if err != nil {
 		t.Fatal(err)

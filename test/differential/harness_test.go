@@ -100,11 +100,11 @@ func (l *liar) serve(conn net.Conn) {
 }
 
 // worldWith pairs a liar, in the place of ours, with the real server.
-func worldWith(t testing.TB, l *liar) *World {
+func worldWith(t testing.TB, l *liar) *Harness {
 	t.Helper()
 	honest := newLiar(t, "", nil)
-	w := newWorld([sides]Side{ours: l, real: honest}, 2)
-	t.Cleanup(w.hangUp)
+	w := newHarness([sides]Side{ours: l, real: honest}, 2)
+	t.Cleanup(w.closeConns)
 	return w
 }
 
@@ -168,8 +168,8 @@ func TestHarnessTellsWhatPasses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d.Once != (again == 0) {
-			t.Errorf("with %d more lies: Once is %v", again, d.Once)
+		if d.Flaky != (again == 0) {
+			t.Errorf("with %d more lies: Once is %v", again, d.Flaky)
 		}
 		lies = 1
 		if err := w.Reset(); err != nil {

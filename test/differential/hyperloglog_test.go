@@ -11,7 +11,7 @@ import (
 
 // TestDamagedHyperLogLogs compares what commands make of values that clients have cut, changed or put together.
 func TestDamagedHyperLogLogs(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)

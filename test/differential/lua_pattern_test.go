@@ -40,7 +40,7 @@ return out`
 
 // TestLuaPatterns compares what random patterns find.
 func TestLuaPatterns(t *testing.T) {
-	pair, err := NewWorld(t, 2).conn("")
+	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,22 +6,21 @@ import (
 	"strings"
 )
 
-// luaProgram writes programs of Lua that come to an end, whatever they compute. Most do little that makes sense, and
-// many fail: what counts is that both interpreters do the same. Addresses of tables and functions are kept out of what
-// can be seen.
+// luaProgram generates random Lua programs that always terminate. Most are meaningless and many raise errors; the test
+// only checks that both interpreters behave the same. The programs never expose the addresses of tables or functions.
 type luaProgram struct {
 	*rand.Rand
 	text     strings.Builder
-	names    []string // the local variables in sight
+	names    []string // local variables in scope
 	depth    int
-	loops    int  // around the present statement
-	varargs  bool // the present function has them
-	lengthen bool // the present expression may give a text longer than those in it
-	yields   bool // the present function runs in a coroutine
+	loops    int  // number of loops around the current statement
+	varargs  bool // the current function is variadic
+	lengthen bool // the current expression may yield a string longer than its operands
+	yields   bool // the current function runs in a coroutine
 }
 
-// luaPrelude is what each program begins with: N ends loops and recursion, cut keeps texts short, key and show keep
-// addresses out.
+// luaPrelude starts every program. The counter N bounds loops and recursion, cut truncates strings, and key and show
+// hide addresses.
 const luaPrelude = `local N = 0
 local function cut(...) local v = {...} for i = 1, select('#', ...) do if type(v[i]) == 'string' then v[i] = v[i]:sub(1, 40) end end return unpack(v, 1, select('#', ...)) end
 local function copy(...) N = N + 10 if N > 60 then return end return cmsgpack.unpack(cmsgpack.pack(...)) end
@@ -29,7 +28,7 @@ local function key(v) local t = type(v) if t == 'table' or t == 'function' or t 
 local function show(v) return tostring(key(v)) end
 `
 
-// newLuaProgram returns the program that a seed stands for.
+// newLuaProgram returns the program for a seed.
 func newLuaProgram(seed uint64) string {
 	p := &luaProgram{Rand: rand.New(rand.NewPCG(seed, 1)), varargs: true, names: []string{"a", "b", "t"}}
 	p.text.WriteString(luaPrelude)
@@ -47,7 +46,7 @@ func (p *luaProgram) name() string { return p.names[p.IntN(len(p.names))] }
 
 func (p *luaProgram) newName() string { return p.pick("a", "b", "c", "d", "e", "f", "g", "t", "u") }
 
-// block writes so many statements with variables of their own.
+// block writes n statements in a new scope.
 func (p *luaProgram) block(n int) {
 	outer := len(p.names)
 	p.depth++
@@ -108,7 +107,7 @@ func (p *luaProgram) declaration() {
 	p.names = append(p.names, names...)
 }
 
-// short is what f writes, cut if it may be long.
+// short returns the expression that f generates, wrapped in a call of cut if it may yield a long string.
 func (p *luaProgram) short(f func() string) string {
 	before := p.lengthen
 	p.lengthen = false
@@ -159,7 +158,7 @@ func (p *luaProgram) condition() {
 	p.write("end")
 }
 
-// loop writes a loop that turns until N is too large, if nothing ends it before.
+// loop writes a loop that ends, at the latest, when N exceeds its limit.
 func (p *luaProgram) loop() {
 	if p.loops > 1 {
 		p.assignment()
@@ -170,7 +169,8 @@ func (p *luaProgram) loop() {
 	switch p.IntN(7) {
 	case 0, 1:
 		name := p.newName()
-		p.write("for %s = %s, %s%s do ", name, p.pick("1", "0", "3", "'2'", "a", "-1.5"), p.pick("3", "5", "1", "'4'", "b", "#t"), p.pick("", "", ", 1", ", 2", ", -1", ", 0.5"))
+		p.write("for %s = %s, %s%s do ", name, p.pick("1", "0", "3", "'2'", "a", "-1.5"),
+			p.pick("3", "5", "1", "'4'", "b", "#t"), p.pick("", "", ", 1", ", 2", ", -1", ", 0.5"))
 		p.names = append(p.names, name)
 	case 2, 3:
 		k, v := p.newName(), p.newName()
@@ -178,7 +178,7 @@ func (p *luaProgram) loop() {
 		p.names = append(p.names, k, v)
 	case 4:
 		v := p.newName()
-		p.write("for %s in (%s):gmatch(%s) do ", v, p.text1(), p.pattern())
+		p.write("for %s in (%s):gmatch(%s) do ", v, p.sampleText(), p.pattern())
 		p.names = append(p.names, v)
 	case 5:
 		p.write("while %s do ", p.value())
@@ -233,7 +233,7 @@ func (p *luaProgram) body() {
 	p.names, p.varargs, p.loops = p.names[:outer], varargs, loops
 }
 
-// inline is a function as an expression.
+// inline returns an anonymous function expression.
 func (p *luaProgram) inline() string {
 	text := p.text
 	p.text = strings.Builder{}
@@ -258,9 +258,10 @@ func (p *luaProgram) coroutine() {
 	}
 }
 
-// handler is a field of a metatable.
+// handler returns a metamethod field for a metatable.
 func (p *luaProgram) handler() string {
-	event := p.pick("index", "newindex", "call", "add", "sub", "mul", "div", "mod", "pow", "unm", "concat", "len", "eq", "lt", "le", "tostring", "metatable")
+	event := p.pick("index", "newindex", "call", "add", "sub", "mul", "div", "mod", "pow", "unm", "concat", "len", "eq",
+		"lt", "le", "tostring", "metatable")
 	if p.IntN(4) == 0 {
 		return "__" + event + " = " + p.pick("t", "{x = 5}", "5", "nil")
 	}
@@ -280,19 +281,22 @@ func (p *luaProgram) literal() string {
 	case 0:
 		return p.pick("nil", "true", "false")
 	case 1, 2, 3:
-		return p.pick("0", "1", "2", "3", "7", "-1", "1.5", "0.1", "1e15", "1e300", "0x10", "100", "-0", "3.7", "255", "1e-5", "123456789012")
+		return p.pick("0", "1", "2", "3", "7", "-1", "1.5", "0.1", "1e15", "1e300", "0x10", "100", "-0", "3.7", "255",
+			"1e-5", "123456789012")
 	case 4:
 		return p.pick("'10'", "'0x1f'", "' 5 '", "'1e2'", "'-3'", "'5x'", "'0x'", "'.5'", "'5.'", "'010'", "'1e'")
 	}
-	return p.pick("''", "'a'", "'abc'", "'hello world'", "'x=1, y=2'", `'a\0b'`, `"q\"\n"`, "[[\nlong]]", "'%d'", "'Zz'", "'a text of more than thirty-two bytes'")
+	return p.pick("''", "'a'", "'abc'", "'hello world'", "'x=1, y=2'", `'a\0b'`, `"q\"\n"`, "[[\nlong]]", "'%d'",
+		"'Zz'", "'a text of more than thirty-two bytes'")
 }
 
-func (p *luaProgram) text1() string {
+func (p *luaProgram) sampleText() string {
 	return p.pick("'hello world'", "'key=1 b=22'", "show("+p.name()+")", "'aXbXc'")
 }
 
 func (p *luaProgram) pattern() string {
-	return p.pick("'%a+'", "'(%w+)=(%w+)'", "'l+'", "'.'", "'()%s*'", "'[^%s]+'", "'%d*'", "'o?'", "'.-'", "'^h'", "'%f[%w]%w'", "'(.)(.)'", "'X'", "'[a-f]'", "'%b=b'", "'(a)%1'", "'$'")
+	return p.pick("'%a+'", "'(%w+)=(%w+)'", "'l+'", "'.'", "'()%s*'", "'[^%s]+'", "'%d*'", "'o?'", "'.-'", "'^h'",
+		"'%f[%w]%w'", "'(.)(.)'", "'X'", "'[a-f]'", "'%b=b'", "'(a)%1'", "'$'")
 }
 
 func (p *luaProgram) table() string {
@@ -310,7 +314,7 @@ func (p *luaProgram) table() string {
 	return "{" + strings.Join(fields, p.pick(", ", "; ")) + "}"
 }
 
-// value is an expression.
+// value returns a random expression.
 func (p *luaProgram) value() string {
 	if p.depth > 7 {
 		return p.pick(p.name(), p.literal())
@@ -383,27 +387,31 @@ func (p *luaProgram) libraryCall() string {
 	case 9:
 		return "math." + p.pick("max", "min", "fmod") + "(" + v() + ", " + w() + ")"
 	case 10:
-		return "(" + p.text1() + "):" + p.pick("upper", "lower", "len", "reverse") + "()"
+		return "(" + p.sampleText() + "):" + p.pick("upper", "lower", "len", "reverse") + "()"
 	case 11:
-		return "(" + p.text1() + "):sub(" + p.values() + ")"
+		return "(" + p.sampleText() + "):sub(" + p.values() + ")"
 	case 12:
-		return "(" + p.text1() + "):byte(" + p.pick("", "2", "1, 3", "-2, -1") + ")"
+		return "(" + p.sampleText() + "):byte(" + p.pick("", "2", "1, 3", "-2, -1") + ")"
 	case 13:
-		return "(" + p.text1() + "):rep(" + p.pick("0", "1", "3", "-1") + ")"
+		return "(" + p.sampleText() + "):rep(" + p.pick("0", "1", "3", "-1") + ")"
 	case 14:
-		return "(" + p.text1() + "):find(" + p.pattern() + p.pick("", "", ", 3", ", -4", ", 1, true") + ")"
+		return "(" + p.sampleText() + "):find(" + p.pattern() + p.pick("", "", ", 3", ", -4", ", 1, true") + ")"
 	case 15:
-		return "(" + p.text1() + "):match(" + p.pattern() + ")"
+		return "(" + p.sampleText() + "):match(" + p.pattern() + ")"
 	case 16:
-		return "(" + p.text1() + "):gsub(" + p.pattern() + ", " + p.pick("'<%0>'", "'%1'", "'%%'", "{hello = 'x', l = 5, o = false}", p.inline()) + p.pick("", ", 1", ", 2") + ")"
+		return "(" + p.sampleText() + "):gsub(" + p.pattern() + ", " + p.pick("'<%0>'", "'%1'", "'%%'",
+			"{hello = 'x', l = 5, o = false}", p.inline()) + p.pick("", ", 1", ", 2") + ")"
 	case 17:
-		return "string.format(" + p.pick("'%d'", "'%5.2f|%s'", "'%x'", "'%q'", "'%-5s|'", "'%05d'", "'%g'", "'%c'", "'%s %s'", "'%i%%'", "'%e'", "'%.3s'", "'%+d'", "'%#x'", "'% d'") + ", " + p.values() + ")"
+		return "string.format(" + p.pick("'%d'", "'%5.2f|%s'", "'%x'", "'%q'", "'%-5s|'", "'%05d'", "'%g'", "'%c'",
+			"'%s %s'", "'%i%%'", "'%e'", "'%.3s'", "'%+d'", "'%#x'", "'% d'") + ", " + p.values() + ")"
 	case 18:
 		return "table.concat(" + p.pick("t", p.table()) + p.pick("", ", ','", ", '', 2", ", ' ', 1, 2") + ")"
 	case 19:
-		return "table." + p.pick("insert", "insert", "remove") + "(t" + p.pick("", ", 1", ", ("+v()+")", ", 2, "+v(), ", 1, 2, 3") + ")"
+		return "table." + p.pick("insert", "insert", "remove") + "(t" +
+			p.pick("", ", 1", ", ("+v()+")", ", 2, "+v(), ", 1, 2, 3") + ")"
 	case 20:
-		return "table.sort(t" + p.pick("", ", function(a, b) return a > b end", ", function(a, b) return show(a) < show(b) end") + ")"
+		return "table.sort(t" + p.pick("", ", function(a, b) return a > b end",
+			", function(a, b) return show(a) < show(b) end") + ")"
 	case 21:
 		return p.pick("#t", "table.getn(t)", "table.maxn(t)")
 	case 22:
@@ -415,13 +423,15 @@ func (p *luaProgram) libraryCall() string {
 	case 25:
 		return "setmetatable(" + p.table() + ", {" + p.handler() + "})"
 	case 26:
-		return "cut(cjson.encode(" + v() + "))" // quotes in quotes would double a text again and again
+		return "cut(cjson.encode(" + v() + "))" // repeated escaping of quotes would grow a string exponentially
 	case 27:
-		return "cjson.decode(" + p.pick(`'[1,2,{"a":null}]'`, `'{"x":[],"y":"z"}'`, `'5'`, `'[1,'`, "show("+v()+")") + ")"
+		return "cjson.decode(" + p.pick(`'[1,2,{"a":null}]'`, `'{"x":[],"y":"z"}'`, `'5'`, `'[1,'`, "show("+v()+")") +
+			")"
 	case 28:
 		return "copy(" + p.values() + ")"
 	case 29:
-		return "struct.unpack(" + p.pick("'>i4'", "'<I2'", "'bb'", "'d'") + ", struct.pack(" + p.pick("'>i4'", "'<I2'", "'bb'", "'d'") + ", " + p.values() + "))"
+		return "struct.unpack(" + p.pick("'>i4'", "'<I2'", "'bb'", "'d'") + ", struct.pack(" +
+			p.pick("'>i4'", "'<I2'", "'bb'", "'d'") + ", " + p.values() + "))"
 	case 30:
 		return "bit." + p.pick("band", "bor", "bxor", "lshift", "rshift", "tohex") + "(" + v() + ", " + w() + ")"
 	case 31:

@@ -38,7 +38,7 @@ return out`
 
 // TestLuaPrograms compares what generated programs return, with all errors' texts.
 func TestLuaPrograms(t *testing.T) {
-	pair, err := NewWorld(t, 2).conn("")
+	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
 		t.Fatal(err)
 	}

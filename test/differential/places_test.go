@@ -53,7 +53,7 @@ func (r region) fill(t *testing.T, random *rand.Rand, pair *[sides]*oracle.Clien
 // TestPlaces asks for random places and their distances, in every form but that of scores (TestDiffStoredDistance).
 func TestPlaces(t *testing.T) {
 	const members, searches = 500, 20
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 // not repeat.
 func TestRandomFields(t *testing.T) {
 	const fields, draws = 100, 20_000 // 200 times each, give or take 14
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +52,7 @@ func TestRandomFields(t *testing.T) {
 // TestRandomKey draws keys in the same way.
 func TestRandomKey(t *testing.T) {
 	const keys, draws = 50, 10_000
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)

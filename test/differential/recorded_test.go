@@ -47,7 +47,7 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 
 // record writes a line for each step: the reply's bytes, quoted; or the text that stands for them, such as that the
 // connection was closed.
-func record(t *testing.T, path string, w *World, steps []Step) {
+func record(t *testing.T, path string, w *Harness, steps []Step) {
 	t.Helper()
 	var out strings.Builder
 	for _, s := range steps {

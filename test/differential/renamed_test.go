@@ -94,7 +94,7 @@ LATENCY HISTOGRAM config
 // TestRenamedCommands starts both servers with rename-command lines.
 func TestRenamedCommands(t *testing.T) {
 	var clients [sides]*oracle.Client
-	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: judge(t)} {
+	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		clients[i] = oracle.Start(t, bin, oracle.Options{ConfigFile: renamedConfig}).Client(t)
 	}
 	script, err := ParseScript(renamedSteps)

@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// String writes the difference as a script with the answers as comments.
+// String formats the difference as a script, with the two replies as comments.
 func (d Difference) String() string {
 	var b strings.Builder
-	most := 60
-	if d.Once {
-		most = 10 // the way to it is unknown: all of them would tell no more
+	maxSteps := 60
+	if d.Flaky {
+		maxSteps = 10 // the cause is unknown, so more steps would not help
 	}
 	for i, s := range d.Steps {
-		if len(d.Steps) > most && i >= most/2 && i < len(d.Steps)-most/2 {
-			if i == most/2 {
-				fmt.Fprintf(&b, "# ... %d more steps\n", len(d.Steps)-most)
+		if len(d.Steps) > maxSteps && i >= maxSteps/2 && i < len(d.Steps)-maxSteps/2 {
+			if i == maxSteps/2 {
+				fmt.Fprintf(&b, "# ... %d more steps\n", len(d.Steps)-maxSteps)
 			}
 			continue
 		}
@@ -30,8 +30,8 @@ func (d Difference) String() string {
 	if d.State {
 		what = "stored "
 	}
-	if d.Once {
-		fmt.Fprintf(&b, "# seen once; playing the same steps %d times did not show it again\n", replays)
+	if d.Flaky {
+		fmt.Fprintf(&b, "# seen once; not reproduced in %d replays\n", replays)
 	}
 	for i, text := range [sides]string{ours: d.Ours, real: d.Real} {
 		text = strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n#      ")
@@ -40,30 +40,28 @@ func (d Difference) String() string {
 	return b.String()
 }
 
-// collected are the differences of all tests of the run, for the report file.
+// collected holds the differences from all tests in the run, for the report file.
 var collected struct {
 	sync.Mutex
-	list []string
-	once int // differences that did not come again
+	list  []string
+	flaky int // number of differences that could not be reproduced
 }
 
-// mostOnce is how many differences that do not come again a run may have. Two
-// servers never read the clock at the same moment, so now and then one of
-// them counts a millisecond, or a second, more; a fault comes again.
-const mostOnce = 3
+// maxFlaky is the number of irreproducible differences that a run tolerates. Two servers never read the clock at the
+// same instant, so their results occasionally differ by a millisecond or a second. A real bug is reproducible.
+const maxFlaky = 3
 
-// Report fails the test with the differences, the shortest first. replay says
-// how to see them again.
+// Report fails the test with the differences, shortest first. The argument replay describes how to reproduce them.
 func Report(t testing.TB, found []Difference, replay string) {
 	t.Helper()
 	slices.SortStableFunc(found, func(a, b Difference) int { return len(a.Steps) - len(b.Steps) })
 	for _, d := range found {
-		text := fmt.Sprintf("%s, again with: %s\n%s", t.Name(), replay, d)
+		text := fmt.Sprintf("%s, reproduce with: %s\n%s", t.Name(), replay, d)
 		complain := t.Errorf
 		collected.Lock()
-		if d.Once {
-			collected.once++
-			if collected.once <= mostOnce {
+		if d.Flaky {
+			collected.flaky++
+			if collected.flaky <= maxFlaky {
 				complain = t.Logf
 			}
 		}
@@ -73,8 +71,7 @@ func Report(t testing.TB, found []Difference, replay string) {
 	}
 }
 
-// writeReport appends all differences of the run to a file, the shortest
-// first.
+// writeReport appends all differences of the run to a file, shortest first.
 func writeReport(path string) error {
 	collected.Lock()
 	defer collected.Unlock()
@@ -83,7 +80,8 @@ func writeReport(path string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(f, "\n===== %s: %d differences =====\n\n", time.Now().Format("2006-01-02 15:04:05"), len(collected.list))
+	fmt.Fprintf(f, "\n===== %s: %d differences =====\n\n", time.Now().Format("2006-01-02 15:04:05"),
+		len(collected.list))
 	for _, text := range collected.list {
 		fmt.Fprintln(f, text)
 	}

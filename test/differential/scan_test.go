@@ -12,7 +12,7 @@ import (
 // TestScanPages: the pages of a scan have as many elements as COUNT asks for, or somewhat more, but not more than the
 // real server's. The real server's depend on chance, so the largest of many is what counts.
 func TestScanPages(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	for _, scan := range []struct {
 		command, add []string
 		width        int // elements of the reply per element that was added

@@ -12,10 +12,10 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// Mode says how the replies of a step are compared.
+// Mode determines how the replies to a step are compared.
 type Mode string
 
-// The modes are explained in the package's documentation.
+// The package documentation describes the modes.
 const (
 	Exact     Mode = ""
 	Unordered Mode = "unordered"
@@ -28,10 +28,10 @@ const (
 	Ignore    Mode = "ignore"
 )
 
-// Action says what a step does.
+// Action is the kind of a step.
 type Action string
 
-// Command is the usual action; the others are the directives of their names.
+// Command is the default action. The others correspond to the script directives of the same names.
 const (
 	Command     Action = ""
 	NoReply     Action = "noreply"
@@ -44,18 +44,17 @@ const (
 	Logged      Action = "logged"
 )
 
-// Step is one thing to do on both sides.
+// Step is one action to perform on both servers.
 type Step struct {
-	Line   int // in its file, 0 if generated
+	Line   int // line number in the script; 0 if generated
 	Conn   string
 	Action Action
 	Mode   Mode
-	Near   int64 // for Mode Near
+	Near   int64 // tolerance for the mode Near
 	Argv   []string
 }
 
-// String writes the step as a line of a script, one that redis-cli takes if
-// it is a plain command.
+// String formats the step as a script line. For a plain command, the line is also valid input for redis-cli.
 func (s Step) String() string {
 	var b strings.Builder
 	if s.Conn != "" {
@@ -80,14 +79,15 @@ func (s Step) String() string {
 	return strings.TrimRight(b.String(), " ")
 }
 
-// Script is a parsed file.
+// Script is a parsed script file.
 type Script struct {
 	Steps   []Step
-	Only    int    // 2 or 3: the only protocol it is for; 0: both
-	Cluster bool   // it is for nodes of a cluster
-	Real    string // the server to compare with, as package oracletest names it
-	Logs    bool   // the servers have append-only files, because a step reads them
-	// Recorded says that the replies of the real server stand in files beside the script: no package has that server.
+	Only    int    // 2 or 3 to run with only that RESP version; 0 for both
+	Cluster bool   // run the servers as cluster nodes
+	Real    string // the reference server, by its name in package oracletest
+	Logs    bool   // enable AOF, because a step reads the file
+	// Recorded is set if the reference replies are stored in files next to the script, because no package provides the
+	// reference server.
 	Recorded bool
 }
 
@@ -104,7 +104,7 @@ func ReadScript(path string) (Script, error) {
 	return s, err
 }
 
-// ParseScript parses a script. An error starts with the line's number.
+// ParseScript parses a script. An error message starts with the line number.
 func ParseScript(text string) (Script, error) {
 	script := Script{Real: oracletest.Redis8}
 	for i, line := range strings.Split(text, "\n") {
@@ -145,7 +145,7 @@ func ParseScript(text string) (Script, error) {
 	return script, nil
 }
 
-// parseLine makes the steps of a line: one, or as many as it repeats.
+// parseLine returns the steps for one line: a single step, or several if the line has !repeat.
 func parseLine(line string) ([]Step, error) {
 	words, err := SplitArgs(line)
 	if err != nil {
@@ -209,7 +209,7 @@ func (s *Step) directive(name string, repeat *int) error {
 
 var macro = regexp.MustCompile(`@\{(?s:(i|now|ms)([+-]\d+)?|(.*?)\*(\d+))\}`)
 
-// expand replaces the macros of a word.
+// expand expands the macros in word. The argument i is the value of @{i}.
 func expand(word string, i int) string {
 	if !strings.Contains(word, "@{") {
 		return word
@@ -256,7 +256,7 @@ func splitWord(line string, i int) (string, int, error) {
 	for i < len(line) && strings.IndexByte(" \t\r\n", line[i]) < 0 {
 		switch c := line[i]; c {
 		case '"', '\'':
-			end, err := quoted(&b, line, i+1, c)
+			end, err := readQuoted(&b, line, i+1, c)
 			if err != nil {
 				return "", 0, err
 			}
@@ -272,8 +272,8 @@ func splitWord(line string, i int) (string, int, error) {
 	return b.String(), i, nil
 }
 
-// quoted reads up to the closing quote and returns the position behind it.
-func quoted(b *strings.Builder, line string, i int, quote byte) (int, error) {
+// readQuoted decodes a quoted string into b and returns the index after the closing quote.
+func readQuoted(b *strings.Builder, line string, i int, quote byte) (int, error) {
 	for i < len(line) {
 		c := line[i]
 		switch {
@@ -316,8 +316,8 @@ func unescape(c byte) byte {
 	return c
 }
 
-// Quote writes s so that SplitArgs and redis-cli read it back. Long runs of
-// one byte become a macro, so that a report stays readable.
+// Quote quotes s for SplitArgs and redis-cli. In a string that needs no quotes, long runs of one byte are replaced by a
+// macro to keep reports readable.
 func Quote(s string) string {
 	if s != "" && strings.IndexFunc(s, func(r rune) bool {
 		return !(r > ' ' && r < 0x7f) || strings.ContainsRune(`"'\`, r)
@@ -348,13 +348,13 @@ func Quote(s string) string {
 }
 
 func shorten(s string) string {
-	const least = 64
+	const minRun = 64
 	for at := 0; at < len(s); {
 		end := at + 1
 		for end < len(s) && s[end] == s[at] {
 			end++
 		}
-		if end-at >= least {
+		if end-at >= minRun {
 			return s[:at] + fmt.Sprintf("@{%c*%d}", s[at], end-at) + shorten(s[end:])
 		}
 		at = end

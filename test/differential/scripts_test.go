@@ -18,7 +18,7 @@ func TestScripts(t *testing.T) {
 				playRecorded(t, c.file, c.proto, c.script)
 				return
 			}
-			playScript(t, NewWorldOf(t, c.proto, c.script), c.script.Steps)
+			playScript(t, NewScriptHarness(t, c.proto, c.script), c.script.Steps)
 		})
 	}
 }
@@ -45,7 +45,7 @@ func TestScriptsRedis88(t *testing.T) {
 		}
 		c.script.Real = oracletest.Redis88
 		c.run(t, func(t *testing.T) {
-			w := NewWorldOf(t, c.proto, c.script)
+			w := NewScriptHarness(t, c.proto, c.script)
 			if reason, known := differsFromRedis88[c.name]; known {
 				wantDifference(t, w, c.script.Steps, reason)
 				return
@@ -56,7 +56,7 @@ func TestScriptsRedis88(t *testing.T) {
 }
 
 // wantDifference fails the test if a script that is listed as different no longer is.
-func wantDifference(t *testing.T, w *World, steps []Step, reason string) {
+func wantDifference(t *testing.T, w *Harness, steps []Step, reason string) {
 	t.Helper()
 	found, err := w.Play(steps)
 	if err != nil {
@@ -113,7 +113,7 @@ func scriptCases(t *testing.T) []scriptCase {
 }
 
 // playScript plays all of a script, then shrinks and reports what differed.
-func playScript(t *testing.T, w *World, steps []Step) {
+func playScript(t *testing.T, w *Harness, steps []Step) {
 	t.Helper()
 	found, err := w.Play(steps)
 	if err != nil {

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// mostPlays and mostTime bound the work of one shrinking.
+// maxShrinkPlays and maxShrinkTime bound the work of one call to Shrink.
 const (
-	mostPlays = 250
-	mostTime  = 20 * time.Second
+	maxShrinkPlays = 250
+	maxShrinkTime  = 20 * time.Second
 )
 
-// Shrink removes steps while fails stays true of the rest (delta debugging):
-// halves first, then smaller pieces, down to single steps. The keep last steps
-// are never removed. fails(steps) must be true to begin with.
+// Shrink minimizes a failing sequence by delta debugging (Zeller and Hildebrandt, 2002). It removes chunks of steps as
+// long as fails remains true, starting with halves and ending with single steps. The last keep steps are never removed.
+// Initially, fails(steps) must be true.
 func Shrink(steps []Step, keep int, fails func([]Step) bool) []Step {
-	return ShrinkWithin(mostPlays, mostTime, steps, keep, fails)
+	return ShrinkWithin(maxShrinkPlays, maxShrinkTime, steps, keep, fails)
 }
 
 // ShrinkWithin is Shrink for steps of any type. It gives up after maxPlays calls of fails, or after maxTime.
@@ -42,11 +42,11 @@ func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keep in
 	}
 }
 
-// replays is how often steps are played to see their difference again.
+// replays is the number of attempts to reproduce a difference.
 const replays = 5
 
-// once says that replaying steps does not show their difference again.
-func once(steps []Step, fails func([]Step) bool) bool {
+// isFlaky reports whether all attempts to reproduce the difference fail.
+func isFlaky(steps []Step, fails func([]Step) bool) bool {
 	for range replays {
 		if fails(steps) {
 			return false
@@ -55,19 +55,19 @@ func once(steps []Step, fails func([]Step) bool) bool {
 	return true
 }
 
-// ShrinkReply shortens the way to a reply that differs.
-func (w *World) ShrinkReply(d Difference) (Difference, error) {
+// ShrinkReply minimizes the steps that lead to a differing reply.
+func (h *Harness) ShrinkReply(d Difference) (Difference, error) {
 	var err error
 	fails := func(steps []Step) bool {
 		if err != nil {
 			return false
 		}
-		if err = w.Reset(); err != nil {
+		if err = h.Reset(); err != nil {
 			return false
 		}
-		found, playErr := w.Play(steps)
+		found, playErr := h.Play(steps)
 		if playErr != nil || len(found) == 0 {
-			return false // a wait that cannot end is no way to the difference
+			return false // for example, a wait timed out; that does not reproduce the difference
 		}
 		last := found[len(found)-1]
 		if len(last.Steps) != len(steps) {
@@ -76,35 +76,35 @@ func (w *World) ShrinkReply(d Difference) (Difference, error) {
 		d.Ours, d.Real = last.Ours, last.Real
 		return true
 	}
-	d.Once = once(d.Steps, fails)
-	if !d.Once {
+	d.Flaky = isFlaky(d.Steps, fails)
+	if !d.Flaky {
 		d.Steps = Shrink(d.Steps, 1, fails)
 	}
 	return d, err
 }
 
-// ShrinkState shortens the way to a stored state that differs.
-func (w *World) ShrinkState(d Difference) (Difference, error) {
+// ShrinkState minimizes the steps that lead to differing stored data.
+func (h *Harness) ShrinkState(d Difference) (Difference, error) {
 	var err error
 	fails := func(steps []Step) bool {
 		if err != nil {
 			return false
 		}
-		if err = w.Reset(); err != nil {
+		if err = h.Reset(); err != nil {
 			return false
 		}
-		if _, playErr := w.Play(steps); playErr != nil {
+		if _, playErr := h.Play(steps); playErr != nil {
 			return false
 		}
-		a, b, stateErr := w.CompareState()
+		a, b, stateErr := h.CompareState()
 		if stateErr != nil || a == b {
 			return false
 		}
 		d.Ours, d.Real = a, b
 		return true
 	}
-	d.Once = once(d.Steps, fails)
-	if !d.Once {
+	d.Flaky = isFlaky(d.Steps, fails)
+	if !d.Flaky {
 		d.Steps = Shrink(d.Steps, 0, fails)
 	}
 	return d, err

@@ -10,25 +10,25 @@ import (
 	"vermilion/test/oracle"
 )
 
-// databases is the number of databases of a server with default parameters.
+// databases is the default number of databases.
 const databases = 16
 
-// listNode is the most bytes that a list's node has with default parameters.
+// listNode is the default maximum size of a quicklist node, in bytes.
 const listNode = 8 << 10
 
-// State is all that a server stores: a line per key, by database and key.
+// State describes all data on a server. It maps a database and key to a one-line description of the value.
 type State map[string]string
 
-// CompareState reads both sides' whole state and describes how they differ;
-// both texts are empty if they do not.
-func (w *World) CompareState() (oursText, realText string, err error) {
+// CompareState reads all data from both servers and describes the differences. Both texts are empty if the data is
+// equal.
+func (h *Harness) CompareState() (oursText, realText string, err error) {
 	var states [sides]State
-	for i, side := range w.sides {
+	for i, side := range h.sides {
 		c, err := side.Dial()
 		if err != nil {
 			return "", "", err
 		}
-		states[i], err = w.readState(c)
+		states[i], err = h.readState(c)
 		c.Close()
 		if err != nil {
 			return "", "", fmt.Errorf("read the state of %s: %w", sideNames[i], err)
@@ -81,7 +81,7 @@ func sorted(set map[string]bool) []string {
 }
 
 // readState reads every key of every database, in RESP2.
-func (w *World) readState(c *oracle.Client) (State, error) {
+func (h *Harness) readState(c *oracle.Client) (State, error) {
 	state := State{}
 	for db := range databases {
 		replies, err := pipeline(c, []string{"SELECT", strconv.Itoa(db)}, []string{"DBSIZE"}, []string{"KEYS", "*"})
@@ -89,14 +89,14 @@ func (w *World) readState(c *oracle.Client) (State, error) {
 			return nil, err
 		}
 		size, _ := replies[1].Int()
-		// KEYS leaves out what has expired and DBSIZE counts it until it is
-		// deleted, so only a size that is too small is an error for sure.
+		// KEYS omits expired keys, but DBSIZE counts them until they are deleted. So DBSIZE is certainly wrong only if
+		// it is too small.
 		if keys := int64(len(replies[2].Elems)); size < keys {
 			state[fmt.Sprintf("db%d size", db)] = fmt.Sprintf("DBSIZE %d, KEYS finds %d", size, keys)
 		}
 		for _, e := range replies[2].Elems {
 			key := string(e.Text)
-			text, err := w.readKey(c, key)
+			text, err := h.readKey(c, key)
 			if err != nil {
 				return nil, err
 			}
@@ -108,8 +108,8 @@ func (w *World) readState(c *oracle.Client) (State, error) {
 	return state, nil
 }
 
-// contents are the commands that read a whole value, by type, and how to
-// write the answer independently of the order it comes in.
+// contents gives, for each type, the command that reads a whole value and a function that formats the reply in a
+// canonical order.
 var contents = map[string]struct {
 	argv  func(key string) []string
 	order func(oracle.Reply) string
@@ -129,8 +129,8 @@ var contents = map[string]struct {
 	},
 }
 
-// readKey describes a key in a line, or returns "" if it expired meanwhile.
-func (w *World) readKey(c *oracle.Client, key string) (string, error) {
+// readKey returns a one-line description of a key, or "" if the key has expired in the meantime.
+func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
 	ask := [][]string{{"TYPE", key}, {"PTTL", key}, {"OBJECT", "ENCODING", key}}
 	replies, err := pipeline(c, ask...)
 	if err != nil {
@@ -141,7 +141,7 @@ func (w *World) readKey(c *oracle.Client, key string) (string, error) {
 	if typ == "none" || ttl == -2 {
 		return "", nil
 	}
-	if encoding == "embstr" { // up to which length depends on the version
+	if encoding == "embstr" { // the length limit for embstr depends on the version
 		encoding = "raw"
 	}
 	text := fmt.Sprintf("%s %s ttl=%v", typ, encoding, ttl >= 0)
@@ -156,20 +156,23 @@ func (w *World) readKey(c *oracle.Client, key string) (string, error) {
 		longElement = typ == "list" &&
 			slices.ContainsFunc(r.Elems, func(e oracle.Reply) bool { return len(e.Text) > listNode })
 	}
-	// The payload of a hash table has its elements in the table's own order, a stream's has the times when its
-	// consumers were seen, and a listpackex's a time at which a field was to expire once. A small set's has the type
-	// that old servers can load, which Redis does not choose. An element longer than a list's node has a node of its
-	// own in Redis 8, as it had not in Redis 7. The elements of a vector set have levels by chance.
+	// Compare DUMP payloads, except where they legitimately differ:
+	//   - A hash table's elements are in table order.
+	//   - A stream includes the times when its consumers were last seen.
+	//   - A listpackex includes a field expiration time that may be stale.
+	//   - Vermilion writes a small set with an RDB type that old servers can load; Redis does not.
+	//   - A list element larger than a node gets its own node in Redis 8, but not in Redis 7.
+	//   - The HNSW levels of a vector set's elements are random.
 	smallSet := typ == "set" && encoding == "listpack"
-	byChance := typ == "stream" || typ == "vectorset"
-	if encoding != "hashtable" && encoding != "listpackex" && !byChance && !smallSet && !longElement {
+	nondeterministic := typ == "stream" || typ == "vectorset"
+	if encoding != "hashtable" && encoding != "listpackex" && !nondeterministic && !smallSet && !longElement {
 		r, err := c.Do("DUMP", key)
 		if err != nil {
 			return "", err
 		}
-		const footer = 10    // the version of the format and a checksum, which are not the value's
-		const most = 1 << 20 // to be shown: SETBIT makes half a gigabyte
-		if payload := r.Text[:max(0, len(r.Text)-footer)]; len(payload) > most {
+		const footer = 10        // RDB version and checksum, which are not part of the value
+		const maxShown = 1 << 20 // hash longer payloads; SETBIT can create 512 MB
+		if payload := r.Text[:max(0, len(r.Text)-footer)]; len(payload) > maxShown {
 			text += fmt.Sprintf(" dump=%x", sha256.Sum256(payload))
 		} else {
 			text += fmt.Sprintf(" dump=%q", payload)
@@ -178,7 +181,7 @@ func (w *World) readKey(c *oracle.Client, key string) (string, error) {
 	return text, nil
 }
 
-// pipeline sends commands together and reads their replies.
+// pipeline sends the commands in one write and reads their replies.
 func pipeline(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
 	var out []byte
 	for _, argv := range commands {

@@ -120,7 +120,7 @@ func TestGeneratedStreamsRedis88(t *testing.T) {
 
 func playStreams(t *testing.T, server string, choices []string) {
 	const commands = 80
-	w := NewWorldOf(t, 2, Script{Real: server})
+	w := NewScriptHarness(t, 2, Script{Real: server})
 	for seed := range campaign.Seeds(t, 300) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		script := []string{fmt.Sprintf("CONFIG SET stream-node-max-entries %d", []int{3, 5, 100}[seed%3]), "XADD future 9000000000000-0 f v"}

@@ -15,7 +15,7 @@ import (
 // TestCommandList looks for commands of the real server that ours lacks. Package cmdtable compares how each is
 // described.
 func TestCommandList(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	specs, err := ReadSpecs(w.sides[real])
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestCommandList(t *testing.T) {
 
 // TestArity calls every command with too few arguments and with too many.
 func TestArity(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	specs, err := ReadSpecs(w.sides[real])
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func padded(words []string, n int) []string {
 
 // playTable plays independent steps, each one a case of its own, after a
 // common way to them.
-func playTable(t *testing.T, w *World, steps, before []Step) {
+func playTable(t *testing.T, w *Harness, steps, before []Step) {
 	t.Helper()
 	if _, err := w.Play(before); err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func playTable(t *testing.T, w *World, steps, before []Step) {
 // works on one of them and gives WRONGTYPE, or something else of its own, on
 // the others.
 func TestWrongType(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	specs, err := Generable(w.sides[real])
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func hasKey(a ArgSpec) bool { return a.Type == "key" || slices.ContainsFunc(a.Ar
 // TestInfoFields compares the names of all fields of INFO, by section and in
 // their order.
 func TestInfoFields(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	var steps []Step
 	for _, section := range []string{
 		"", "default", "all", "everything", "server", "clients", "memory", "persistence", "stats", "replication", "cpu",
@@ -238,7 +238,7 @@ vset-force-single-threaded-execution
 
 // TestConfigDefaults compares the names and default values of all parameters.
 func TestConfigDefaults(t *testing.T) {
-	w := NewWorld(t, 2)
+	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,3 @@
-// Package encryption tests TLS from outside: which clients can connect and how, what CONFIG SET changes, and links
-// between servers. Every scene is played to the real redis-server too, which shows that the test asks for the right
-// thing.
+// Package encryption contains black-box tests of TLS: which clients can connect and how, the effect of CONFIG SET, and
+// connections between servers. Every scenario also runs against Redis, which validates the test's expectations.
 package encryption

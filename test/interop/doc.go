@@ -1,16 +1,15 @@
-// Package interop drives our server with common clients: go-redis, redis-py,
-// ioredis, node-redis, and Debian's redis-cli and redis-benchmark.
+// Package interop tests the server with common clients: go-redis, redis-py, ioredis, node-redis, and Debian's redis-cli
+// and redis-benchmark.
 //
-// BullMQ, Sidekiq and asynq are queues whose rules are scripts of Lua: they
-// run with all states that a job can have.
+// The job queues BullMQ, Sidekiq and asynq implement their logic in Lua scripts. Their tests take jobs through every
+// possible state.
 //
-// Each client's program is run against a real server as well, which shows that
-// what it expects is right: Redis 7.0, or Redis 8 for commands newer than that. The outputs of redis-cli are not
-// written down: those of both servers must be the same.
+// Each client program also runs against Redis, which validates its expectations: Redis 7.0, or Redis 8 for newer
+// commands. The expected output of redis-cli is not stored; it must be the same for both servers.
 //
-// LangChain, LangGraph and redis-om search. Their programs are in frameworks/, apart from the others: they want
-// an older node-redis.
+// LangChain, LangGraph and redis-om exercise search. Their programs are in a separate directory, frameworks/, because
+// they require an older node-redis.
 //
-// The modules of node are installed by the test itself into a temporary
-// directory, with npm, as package-lock.json beside the programs says.
+// The tests install the Node.js modules into a temporary directory with npm, using the package-lock.json next to the
+// programs.
 package interop

@@ -1,19 +1,18 @@
-// Package lifecycle asks what happens in between: to a server that has not loaded its data yet, that saves, that is
-// about to end, that turns into a replica. It brings real processes into each state of a server's life, has each event
-// happen there, and looks at what is on disk afterwards.
+// Package lifecycle tests durability in a server's transitional states, such as loading, saving, shutting down and
+// becoming a replica. It holds a server process in each state, triggers each event there, and then checks the data on
+// disk.
 //
-//	data on disk ──> start ──> state, held ──> event ──> state let go ──> end ──> start ──> is all of it there?
-//	                             │  a reader: a value or an error, never nothing
-//	                             └─ a writer: what it was told is done has to be there
+//	data on disk ──> start ──> hold a state ──> event ──> release the state ──> stop ──> start ──> check the data
+//	                             │  a reader must get a value or an error, never nil
+//	                             └─ a writer's acknowledged writes must survive
 //
-// Whatever the state and the event:
+// These invariants hold for every combination of state and event:
+//   - Acknowledged writes survive the next start, to the extent that the configured persistence guarantees.
+//   - Data on disk is never replaced by a subset, unless the event is a command that deletes data.
+//   - No server crashes, and no client is served from a partial data set.
 //
-//   - what was acknowledged is there after the next start, as far as the persistence that is configured promises it;
-//   - what was on disk is never replaced by less, unless the event is a command that removes data;
-//   - no server crashes, and no client is answered from a part of the data.
-//
-// TestStarts does the same for the first moments of a process, in which nothing can be held: it touches servers at a
-// random time after their start, again and again.
+// TestStarts checks the same invariants for early startup, where the process cannot be held. It starts servers
+// repeatedly and triggers an event after a random delay.
 //
 //	VERMILION_SCALE=15 go test ./test/lifecycle -run Matrix -parallel 6 -timeout 2h    all states with all events
 //	VERMILION_SCALE=15 go test ./test/lifecycle -run Starts -timeout 3h                9,000 starts

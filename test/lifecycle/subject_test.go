@@ -48,7 +48,7 @@ func (s *subject) killLater() { s.t.Cleanup(s.srv.Kill) }
 func (s *subject) begin() {
 	s.t.Helper()
 	var err error
-	if s.srv, err = oracle.Begin(oracle.Ours(s.t), s.dir, s.options()); err != nil {
+	if s.srv, err = oracle.Spawn(oracle.Ours(s.t), s.dir, s.options()); err != nil {
 		s.t.Fatal(err)
 	}
 	s.killLater()

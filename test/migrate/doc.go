@@ -1,8 +1,8 @@
-// Package migrate moves live data sets with redis-migrate, between the real redis-server and ours, while clients write,
-// and compares all keys.
+// Package migrate tests redis-migrate. It migrates data sets between Redis and Vermilion while clients write, and then
+// compares all keys.
 //
 //	writer ──all kinds of commands──> source ──redis-migrate──> target
-//	                                              ^ kill -9, and again
+//	                                              ^ kill -9 and restart
 //
-// The tool is this test's own binary, started with REDIS_MIGRATE_TEST_TOOL set.
+// The test binary acts as redis-migrate when it is started with REDIS_MIGRATE_TEST_TOOL set.
 package migrate

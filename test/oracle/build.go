@@ -15,7 +15,7 @@ import (
 
 const versionWanted = "v=7.0."
 
-// Real returns the redis-server of Redis 7.0. Without it the test ends: see [oracletest.Missing].
+// Real returns the Redis 7.0 server. If it is not installed, the test is skipped or fails; see [oracletest.Missing].
 func Real(t testing.TB) Binary {
 	t.Helper()
 	bin, err := FindReal()
@@ -41,13 +41,13 @@ func FindReal() (Binary, error) {
 	return Binary{Name: "real", Path: path}, nil
 }
 
-// Newer returns one of the real servers that are newer than Redis 7.0: oracletest.Redis8 or oracletest.Valkey9.
+// Newer returns a reference server newer than Redis 7.0: oracletest.Redis8 or oracletest.Valkey9.
 func Newer(t testing.TB, server string) Binary {
 	t.Helper()
 	return Binary{Name: server, Path: oracletest.Need(t, server, "redis-server")}
 }
 
-// Named returns the server that a flag names: ours, real, redis8 or valkey9.
+// Named returns the server with the given name: ours, real, redis8 or valkey9.
 func Named(t testing.TB, name string) Binary {
 	t.Helper()
 	switch name {
@@ -59,7 +59,7 @@ func Named(t testing.TB, name string) Binary {
 	return Newer(t, name)
 }
 
-// Ours returns our own server, built on first use.
+// Ours returns the Vermilion server, and builds it on first use.
 func Ours(t testing.TB) Binary {
 	t.Helper()
 	bin, err := BuildOurs()
@@ -76,7 +76,7 @@ var build struct {
 	err  error
 }
 
-// BuildOurs builds our server once per process; RemoveBuild removes it again.
+// BuildOurs builds the Vermilion server once per process. RemoveBuild deletes the binary.
 func BuildOurs() (Binary, error) {
 	build.once.Do(func() {
 		build.bin.Name = "ours"
@@ -102,7 +102,7 @@ func goBuild(out string, flags []string) error {
 	}
 	cmd.Env = append(os.Environ(), cgo)
 	if text, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build of our server: %w\n%s", err, text)
+		return fmt.Errorf("build Vermilion: %w\n%s", err, text)
 	}
 	return nil
 }
@@ -111,11 +111,11 @@ func goBuild(out string, flags []string) error {
 func SkipUnderRaceDetector(t testing.TB, reason string) {
 	t.Helper()
 	if slices.Contains(strings.Fields(os.Getenv("VERMILION_BUILD")), "-race") {
-		t.Skipf("not with the race detector: %s", reason)
+		t.Skipf("skipped under the race detector: %s", reason)
 	}
 }
 
-// RemoveBuild removes what BuildOurs made.
+// RemoveBuild deletes the binary that BuildOurs created.
 func RemoveBuild() {
 	if build.dir != "" {
 		os.RemoveAll(build.dir)

@@ -2,8 +2,7 @@ package oracle
 
 import "syscall"
 
-// childAttr lets the kernel end a server when the test process dies, so that
-// a test that was killed leaves none behind.
+// childAttr makes the kernel kill a server when the test process dies, so that a killed test leaves no servers running.
 func childAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

@@ -11,14 +11,13 @@ import (
 	"time"
 )
 
-// defaultTimeout is how long a client waits before it calls the server
-// stuck. It is far above anything a healthy server needs.
+// defaultTimeout is how long a client waits before it considers the server hung. A healthy server needs far less.
 const defaultTimeout = time.Minute
 
-// Client is one connection to a server. It is not for concurrent use.
+// Client is a connection to a server. It is not safe for concurrent use.
 type Client struct {
 	Conn    net.Conn
-	Timeout time.Duration // of one read or write
+	Timeout time.Duration // limit for a single read or write
 	r       *bufio.Reader
 	out     []byte
 }
@@ -28,8 +27,7 @@ func NewClient(conn net.Conn) *Client {
 	return &Client{Conn: conn, Timeout: defaultTimeout, r: bufio.NewReaderSize(conn, 64<<10)}
 }
 
-// Dial opens a connection to s. While its queue of new connections is full,
-// which a unix socket says at once, it tries again.
+// Dial opens a connection to s. It retries while the listen backlog is full, which a Unix socket reports as EAGAIN.
 func (s *Server) Dial() (*Client, error) {
 	for limit := time.Now().Add(defaultTimeout); ; <-time.After(time.Millisecond) {
 		conn, err := net.DialTimeout(s.Network, s.Addr, defaultTimeout)
@@ -56,7 +54,7 @@ func (s *Server) Client(t testing.TB) *Client {
 // Close closes the connection.
 func (c *Client) Close() error { return c.Conn.Close() }
 
-// AppendCommand appends argv to dst in the form clients send.
+// AppendCommand appends argv to dst as a RESP array of bulk strings.
 func AppendCommand[S ~string | ~[]byte](dst []byte, argv ...S) []byte {
 	dst = append(dst, '*')
 	dst = strconv.AppendInt(dst, int64(len(argv)), 10)
@@ -77,7 +75,7 @@ func (c *Client) Send(argv ...string) error {
 	return c.Write(c.out)
 }
 
-// Write sends bytes as they are.
+// Write sends raw bytes.
 func (c *Client) Write(b []byte) error {
 	if err := c.Conn.SetWriteDeadline(time.Now().Add(c.Timeout)); err != nil {
 		return err
@@ -94,8 +92,8 @@ func (c *Client) Read() (Reply, error) {
 	return ReadReply(c.r)
 }
 
-// Do sends one command and waits for its reply. An error reply is a Reply;
-// the error is about the connection.
+// Do sends one command and waits for its reply. An error reply is returned as a Reply; the error result reports only
+// connection and protocol failures.
 func (c *Client) Do(argv ...string) (Reply, error) {
 	if err := c.Send(argv...); err != nil {
 		return Reply{}, err
@@ -103,8 +101,7 @@ func (c *Client) Do(argv ...string) (Reply, error) {
 	return c.Read()
 }
 
-// Must is Do for commands that a test takes for granted: it fails the test
-// when the connection breaks or the reply is an error.
+// Must is like Do, but fails the test if the connection breaks or the reply is an error.
 func (c *Client) Must(t testing.TB, argv ...string) Reply {
 	t.Helper()
 	r, err := c.Do(argv...)

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// Digest is a digest of all data of a server, the same for servers of all versions. That of DEBUG DIGEST is not: Redis
-// 8 spells scores there in another way than the others, and Valkey does not count whether a field expires.
+// Digest returns a hash of all data on the server that is comparable across server versions. DEBUG DIGEST is not
+// comparable: Redis 8 formats scores differently from the other servers, and Valkey ignores whether a hash field has a
+// TTL.
 func (c *Client) Digest(t testing.TB) string {
 	t.Helper()
 	selected := regexp.MustCompile(` db=(\d+)`).FindSubmatch(c.Must(t, "CLIENT", "INFO").Text)
@@ -27,10 +28,10 @@ func (c *Client) Digest(t testing.TB) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(list, "\n"))))
 }
 
-// values describes each key of the selected database.
+// values returns a description of each key in the selected database.
 func (c *Client) values(t testing.TB) (list []string) {
 	t.Helper()
-	read := map[string]string{} // keys that are not left to DEBUG DIGEST-VALUE, with their types
+	read := map[string]string{} // types of the keys to read directly instead of with DEBUG DIGEST-VALUE
 	for _, kind := range []string{"zset", "hash"} {
 		for _, key := range c.Must(t, "SCAN", "0", "COUNT", "1000000000", "TYPE", kind).Elems[1].Elems {
 			read[string(key.Text)] = kind
@@ -65,7 +66,7 @@ func (c *Client) values(t testing.TB) (list []string) {
 	return list
 }
 
-// members are the members of a sorted set with their scores.
+// members returns the members of a sorted set with their scores.
 func (c *Client) members(t testing.TB, key string) (list []string) {
 	t.Helper()
 	members := c.Must(t, "ZRANGE", key, "0", "-1", "WITHSCORES").Elems

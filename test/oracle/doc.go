@@ -1,27 +1,25 @@
-// Package oracle starts servers for black-box tests and speaks raw RESP with them.
+// Package oracle starts server processes for black-box tests and provides a minimal RESP client.
 //
-// Two programs can be started: the real redis-server found in PATH, which is
-// the judge of every question about behaviour (hence the name), and ours,
-// built once per test run from cmd/redis-server. Both get the same options,
-// and a test that talks to both needs no list of expected replies.
+// It can start Vermilion ("ours"), which is built once per test run from cmd/redis-server, and reference servers
+// ("real"): Redis 7.0 from PATH, Redis 8 and Valkey 9. A reference server is the test oracle: it defines the correct
+// behavior. Both servers get the same options, so a test that compares them needs no list of expected replies.
 //
 //	        test
 //	      /      \
-//	 Client      Client       raw bytes out, Reply (bytes and tree) in
+//	 Client      Client       sends raw bytes, receives a Reply (bytes and parse tree)
 //	    |           |
-//	Server(real) Server(ours) process, directory, log, unix socket or port
+//	Server(real) Server(ours) process, directory, log, Unix socket or port
 //
-// A Server belongs to the test that started it: at the end of the test it is
-// stopped, and the test fails, with the tail of the log, if the process died
-// by itself or if its log holds a bug report, a panic or a data race.
+// A Server is stopped at the end of the test that started it. The test fails and prints the end of the log if the
+// process exited unexpectedly, or if the log contains a bug report, a panic or a data race.
 //
-// Environment:
+// Environment variables:
 //
-//	VERMILION_REQUIRE_PROGRAMS  if set, an absent real server fails a test instead of skipping it
-//	VERMILION_SERVERS           folder of the newer real servers, see test/install-servers
-//	VERMILION_SERVER            path of the binary to use as ours, instead of building one
-//	VERMILION_BUILD             flags for the build of ours, such as "-race -tags invariants"
+//	VERMILION_REQUIRE_PROGRAMS  if set, a missing reference server fails a test instead of skipping it
+//	VERMILION_SERVERS           directory of the newer reference servers; see test/install-servers
+//	VERMILION_SERVER            path of a Vermilion binary to use instead of building one
+//	VERMILION_BUILD             flags for building Vermilion, such as "-race -tags invariants"
 //
-// The reader of replies is this package's own on purpose: with the project's
-// package resp on both ends of the wire, a mistake in it could hide itself.
+// This package deliberately has its own reply parser. If both ends of the connection used the server's resp package, a
+// bug in that package could go unnoticed.
 package oracle

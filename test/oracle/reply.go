@@ -9,38 +9,38 @@ import (
 	"strings"
 )
 
-// Reply is one reply as it stood on the wire, and the tree of its parts.
-// It stays valid for ever: its slices are not reused.
+// Reply is a RESP reply, both as raw bytes and as a parse tree. Its slices are never reused, so it stays valid
+// indefinitely.
 type Reply struct {
-	Type  byte    // the first byte of the protocol: + - : $ * _ # , ( ! = % ~ >
-	Raw   []byte  // every byte, elements included, and an attribute that came before
+	Type  byte    // RESP type byte: + - : $ * _ # , ( ! = % ~ >
+	Raw   []byte  // the complete reply, including its elements and any preceding attribute
 	Text  []byte  // the line of a simple type, or the body of a bulk type
 	Null  bool    // $-1, *-1 or _
-	Elems []Reply // of aggregates; a map has its keys and values in turn
-	Attr  *Reply  // the attribute that came before, if one did
+	Elems []Reply // elements of an aggregate; in a map, keys and values alternate
+	Attr  *Reply  // the preceding attribute, or nil
 }
 
-// maxReplyBytes bounds what a test is ready to hold of one reply.
+// maxReplyBytes limits the size of a single reply.
 const maxReplyBytes = 1 << 30
 
-// IsError says whether the reply is an error, in either protocol's form.
+// IsError reports whether the reply is a simple error or a RESP3 bulk error.
 func (r Reply) IsError() bool { return r.Type == '-' || r.Type == '!' }
 
-// Int returns the number of an integer reply, or of a text that is a number.
+// Int returns the value of an integer reply or of a numeric string, and reports whether the reply was either.
 func (r Reply) Int() (int64, bool) {
 	n, err := strconv.ParseInt(string(r.Text), 10, 64)
 	return n, err == nil && !r.Null && r.Elems == nil
 }
 
-// mostShown is how long a reply on one line may be, in bytes.
-const mostShown = 2000
+// maxShownBytes is the length at which String truncates a reply.
+const maxShownBytes = 2000
 
-// String writes the reply on one line, short enough for a report.
+// String formats the reply on one line, truncated for use in reports.
 func (r Reply) String() string {
 	var b strings.Builder
 	r.write(&b)
-	if s := b.String(); len(s) > mostShown {
-		return fmt.Sprintf("%s... (%d bytes)", s[:mostShown], len(r.Raw))
+	if s := b.String(); len(s) > maxShownBytes {
+		return fmt.Sprintf("%s... (%d bytes)", s[:maxShownBytes], len(r.Raw))
 	}
 	return b.String()
 }
@@ -63,9 +63,9 @@ func (r Reply) write(b *strings.Builder) {
 		}
 		b.WriteByte(']')
 	case isBulk(r.Type):
-		fmt.Fprintf(b, "%c%q", r.Type, r.Text[:min(len(r.Text), mostShown)]) // it may have half a gigabyte
+		fmt.Fprintf(b, "%c%q", r.Type, r.Text[:min(len(r.Text), maxShownBytes)]) // a bulk string can be 512 MB long
 	default:
-		// Quoted, for the sake of control characters, but without the quotes.
+		// Escape control characters, but omit the surrounding quotes.
 		text := strconv.Quote(string(r.Text))
 		fmt.Fprintf(b, "%c%s", r.Type, strings.ReplaceAll(text[1:len(text)-1], `\"`, `"`))
 	}
@@ -85,8 +85,7 @@ func ReadReply(r *bufio.Reader) (Reply, error) {
 	return reply, nil
 }
 
-// appendReply reads the bytes of one reply behind dst and checks their form,
-// so that parse need not.
+// appendReply reads one reply, appends its bytes to dst and validates its syntax, so that parse needs no checks.
 func appendReply(dst []byte, r *bufio.Reader) ([]byte, error) {
 	start := len(dst)
 	line, err := r.ReadBytes('\n')
@@ -98,14 +97,14 @@ func appendReply(dst []byte, r *bufio.Reader) ([]byte, error) {
 		return dst, err
 	}
 	if len(line) < 3 || line[len(line)-2] != '\r' {
-		return dst, fmt.Errorf("reply line is not ended by CRLF: %q", line)
+		return dst, fmt.Errorf("reply line does not end with CRLF: %q", line)
 	}
 	t := line[0]
 	if isSimple(t) {
 		return dst, nil
 	}
 	if !isBulk(t) && !isAggregate(t) {
-		return dst, fmt.Errorf("no reply starts like %q", line)
+		return dst, fmt.Errorf("invalid reply type in %q", line)
 	}
 	n, err := strconv.Atoi(string(line[1 : len(line)-2]))
 	if err != nil || n < -1 || n > maxReplyBytes {
@@ -144,13 +143,13 @@ func appendBody(dst []byte, r *bufio.Reader, n int) ([]byte, error) {
 		return dst, io.ErrUnexpectedEOF
 	}
 	if !bytes.HasSuffix(dst, []byte("\r\n")) {
-		return dst, fmt.Errorf("bulk of %d bytes is not ended by CRLF", n)
+		return dst, fmt.Errorf("bulk of %d bytes does not end with CRLF", n)
 	}
 	return dst, nil
 }
 
-// parse makes the tree of the reply at the start of b, which appendReply has
-// checked, and returns how many bytes it has.
+// parse builds the tree of the reply at the start of b, which appendReply has validated. It also returns the reply's
+// length in bytes.
 func parse(b []byte) (Reply, int) {
 	end := bytes.IndexByte(b, '\n') + 1
 	r := Reply{Type: b[0], Text: b[1 : end-2]}

@@ -26,28 +26,27 @@ const (
 	stopTimeout  = time.Minute
 	logTailLines = 40
 
-	// readyLine is common to the line for TCP, "Ready to accept connections",
-	// and the one for a unix socket, "... is now ready to accept connections at".
+	// readyLine is a substring of both the TCP log line, "Ready to accept connections", and the Unix socket log line,
+	// "... is now ready to accept connections at".
 	readyLine = "eady to accept connections"
 )
 
 // Binary is a server program that can be started.
 type Binary struct {
-	Name string // "real" or "ours", for reports
+	Name string // name used in reports, such as "real" or "ours"
 	Path string
-	// Args come before Options.Args, for programs that need some.
+	// Args are fixed arguments that precede all others.
 	Args []string
 }
 
-// Options say how to start a server.
+// Options configure how a server is started.
 type Options struct {
-	// Args are command-line options of redis-server, after the harness's own
-	// (which Args may override): no save rules, DEBUG and protected
-	// parameters allowed.
+	// Args are redis-server options. They follow, and can override, the harness's defaults, which disable save points
+	// and enable DEBUG and protected parameters.
 	Args []string
-	// ConfigFile, if not empty, is the text of a configuration file given first.
+	// ConfigFile, if not empty, is the content of a configuration file to pass before the options.
 	ConfigFile string
-	// TCP asks for a free port of 127.0.0.1 instead of a unix socket.
+	// TCP makes the server listen on a free port of 127.0.0.1 instead of a Unix socket.
 	TCP bool
 	// Env is added to the environment.
 	Env []string
@@ -59,17 +58,17 @@ type Options struct {
 // Server is a running server process.
 type Server struct {
 	Binary
-	Dir     string // its working directory
+	Dir     string // working directory
 	Network string // "unix" or "tcp"
 	Addr    string // path of the socket, or host:port
 	Log     *Log
 
 	cmd    *exec.Cmd
-	exited chan struct{} // closed when the process has ended
-	err    error         // of Wait; read after exited
+	exited chan struct{} // closed when the process has exited
+	err    error         // result of Wait; valid once exited is closed
 }
 
-// Start starts bin for the length of a test.
+// Start starts bin and stops it at the end of the test.
 func Start(t testing.TB, bin Binary, opts Options) *Server {
 	t.Helper()
 	s, err := Launch(bin, t.TempDir(), opts)
@@ -85,8 +84,7 @@ func Start(t testing.TB, bin Binary, opts Options) *Server {
 	return s
 }
 
-// Launch starts bin in the directory dir and waits until it accepts
-// connections. The caller has to Stop it.
+// Launch starts bin in the directory dir and waits until it accepts connections. The caller must call Stop.
 func Launch(bin Binary, dir string, opts Options) (*Server, error) {
 	for attempt := 0; ; attempt++ {
 		s, err := launchOnce(bin, dir, opts)
@@ -99,15 +97,15 @@ func Launch(bin Binary, dir string, opts Options) (*Server, error) {
 }
 
 func launchOnce(bin Binary, dir string, opts Options) (*Server, error) {
-	s, err := Begin(bin, dir, opts)
+	s, err := Spawn(bin, dir, opts)
 	if err != nil {
 		return nil, err
 	}
 	return s, s.AwaitReady()
 }
 
-// Begin is Launch without the wait: the process has just begun, and listens soon.
-func Begin(bin Binary, dir string, opts Options) (*Server, error) {
+// Spawn is like Launch, but does not wait until the server accepts connections.
+func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 	s := &Server{Binary: bin, Dir: dir, Log: &Log{ready: make(chan struct{})}, exited: make(chan struct{})}
 	args := slices.Clone(bin.Args)
 	if opts.ConfigFile != "" {
@@ -127,8 +125,8 @@ func Begin(bin Binary, dir string, opts Options) (*Server, error) {
 		s.Network, s.Addr = "tcp", fmt.Sprintf("127.0.0.1:%d", port)
 		args = append(args, "--bind", "127.0.0.1", "--port", fmt.Sprint(port))
 	} else {
-		// Not in dir: the path of a test's directory can be longer than the
-		// 107 bytes that a socket address holds.
+		// The socket is not in dir, because a test directory's path can exceed the 107 bytes that a socket address
+		// holds.
 		sockDir, err := os.MkdirTemp("", "vs")
 		if err != nil {
 			return nil, err
@@ -148,7 +146,7 @@ func Begin(bin Binary, dir string, opts Options) (*Server, error) {
 	return s, nil
 }
 
-// run starts the process and the goroutines that follow its log and its end.
+// run starts the process, and a goroutine that collects its log and waits for it to exit.
 func (s *Server) run(wrap func(*exec.Cmd) error) error {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -173,7 +171,7 @@ func (s *Server) run(wrap func(*exec.Cmd) error) error {
 	return nil
 }
 
-// AwaitReady waits until the server accepts connections. One that does not come so far has ended when it returns.
+// AwaitReady waits until the server accepts connections. If it returns an error, the process has exited.
 func (s *Server) AwaitReady() error {
 	limit := time.NewTimer(startTimeout)
 	defer limit.Stop()
@@ -182,7 +180,7 @@ func (s *Server) AwaitReady() error {
 		return nil
 	case <-s.exited:
 		s.removeSocket()
-		return fmt.Errorf("%s ended before it was ready (%v); its log:\n%s", s.Name, s.err, s.Log.Tail())
+		return fmt.Errorf("%s exited before it was ready (%v); its log:\n%s", s.Name, s.err, s.Log.Tail())
 	case <-limit.C:
 		s.cmd.Process.Kill()
 		<-s.exited
@@ -191,19 +189,19 @@ func (s *Server) AwaitReady() error {
 	}
 }
 
-// PID is the process's number.
+// PID returns the process ID.
 func (s *Server) PID() int { return s.cmd.Process.Pid }
 
-// HostPort is the address of a server on TCP as two words, the way REPLICAOF wants it.
+// HostPort returns a TCP server's address as "host port", the form that REPLICAOF takes.
 func (s *Server) HostPort() string { return strings.Replace(s.Addr, ":", " ", 1) }
 
-// Exited is closed when the process has ended.
+// Exited returns a channel that is closed when the process has exited.
 func (s *Server) Exited() <-chan struct{} { return s.exited }
 
-// Stop ends the process by SIGTERM and reports what was wrong with its life:
-// that it had ended before, did not end when told, or logged a bug.
+// Stop terminates the process with SIGTERM. It returns an error if the process had already exited, did not exit
+// cleanly, or logged a bug.
 func (s *Server) Stop() error {
-	if err := s.aliveStill(); err != nil {
+	if err := s.checkAlive(); err != nil {
 		return err
 	}
 	defer s.removeSocket()
@@ -219,50 +217,49 @@ func (s *Server) Stop() error {
 		return fmt.Errorf("%s ignored SIGTERM for %v; its log:\n%s", s.Name, stopTimeout, s.Log.Tail())
 	}
 	if code := s.cmd.ProcessState.ExitCode(); code != 0 {
-		return fmt.Errorf("%s ended with exit code %d after SIGTERM; its log:\n%s", s.Name, code, s.Log.LastWords())
+		return fmt.Errorf("%s exited with code %d after SIGTERM; its log:\n%s", s.Name, code, s.Log.FailureExcerpt())
 	}
 	return s.Check()
 }
 
-// Abort is Stop without an orderly end: it kills the process.
+// Abort is like Stop, but kills the process instead of shutting it down gracefully.
 func (s *Server) Abort() error {
-	if err := s.aliveStill(); err != nil {
+	if err := s.checkAlive(); err != nil {
 		return err
 	}
 	s.Kill()
 	return s.Check()
 }
 
-// aliveStill returns an error if the process has ended by itself.
-func (s *Server) aliveStill() error {
+// checkAlive returns an error if the process has already exited.
+func (s *Server) checkAlive() error {
 	select {
 	case <-s.exited:
 		s.removeSocket()
-		return fmt.Errorf("%s died by itself (%v); its log:\n%s", s.Name, s.err, s.Log.LastWords())
+		return fmt.Errorf("%s exited unexpectedly (%v); its log:\n%s", s.Name, s.err, s.Log.FailureExcerpt())
 	default:
 		return nil
 	}
 }
 
-// Kill ends the process at once and waits for its end.
+// Kill sends SIGKILL and waits for the process to exit.
 func (s *Server) Kill() {
 	s.cmd.Process.Kill()
 	<-s.exited
 	s.removeSocket()
 }
 
-// Wait waits until the process ends by itself and returns its exit code.
+// Wait waits for the process to exit and returns its exit code.
 func (s *Server) Wait() int {
 	<-s.exited
 	s.removeSocket()
 	return s.cmd.ProcessState.ExitCode()
 }
 
-// Check returns an error if the log holds a bug report, a data race or the
-// end of a Go program by a panic.
+// Check returns an error if the log contains a bug report, a data race or a Go panic.
 func (s *Server) Check() error {
-	if text, found := s.Log.trouble(); found {
-		return fmt.Errorf("the log of %s has:\n%s", s.Name, text)
+	if text, found := s.Log.bugReport(); found {
+		return fmt.Errorf("the log of %s contains a bug report:\n%s", s.Name, text)
 	}
 	return nil
 }
@@ -273,11 +270,11 @@ func (s *Server) removeSocket() {
 	}
 }
 
-// Log collects what a server writes on its standard output and error.
+// Log collects a server's standard output and standard error.
 type Log struct {
 	mu    sync.Mutex
 	text  []byte
-	ready chan struct{} // closed by the first line with readyLine
+	ready chan struct{} // closed when a line first contains readyLine
 }
 
 func (l *Log) follow(r io.Reader) {
@@ -298,20 +295,20 @@ func (l *Log) follow(r io.Reader) {
 	}
 }
 
-// String returns all that was logged so far.
+// String returns the complete log so far.
 func (l *Log) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return string(l.text)
 }
 
-// Tail returns the last lines.
+// Tail returns the last lines of the log.
 func (l *Log) Tail() string {
 	lines := strings.SplitAfter(l.String(), "\n")
 	return strings.Join(lines[max(0, len(lines)-logTailLines):], "")
 }
 
-// RSS is the resident memory of the process in bytes. It needs Linux's /proc.
+// RSS returns the resident set size of the process in bytes. It requires Linux's /proc.
 func (s *Server) RSS() (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
 	if err != nil {
@@ -326,15 +323,15 @@ func (s *Server) RSS() (int64, error) {
 	return 0, fmt.Errorf("process %d has no VmRSS", s.PID())
 }
 
-// OpenFiles is the number of the process's open files. It needs Linux's /proc.
+// OpenFiles returns the number of the process's open file descriptors. It requires Linux's /proc.
 func (s *Server) OpenFiles() (int, error) {
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", s.PID()))
 	return len(list), err
 }
 
-// RunToEnd runs bin with exactly these arguments and waits for its end, for
-// starts that are to fail. It returns the exit code and all the output; a
-// program that does not end is killed and has exit code -1.
+// RunToEnd runs bin with exactly the given arguments and waits for it to exit. It is meant for starts that are expected
+// to fail. It returns the exit code and the combined output. A program that does not exit in time is killed, and its
+// exit code is -1.
 func RunToEnd(bin Binary, dir string, stdin string, args ...string) (exit int, output string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -349,21 +346,21 @@ func RunToEnd(bin Binary, dir string, stdin string, args ...string) (exit int, o
 	return 0, string(text), err
 }
 
-// LastWords returns what tells most about the end of a server: the start of a
-// bug report if there is one, otherwise the last lines.
-func (l *Log) LastWords() string {
-	if text, found := l.trouble(); found {
+// FailureExcerpt returns the part of the log that best explains a failure: the start of a bug report if there is one,
+// and otherwise the last lines.
+func (l *Log) FailureExcerpt() string {
+	if text, found := l.bugReport(); found {
 		return text
 	}
 	return l.Tail()
 }
 
-// trouble looks for the reports of bugs, and returns the start of the first.
-func (l *Log) trouble() (string, bool) {
+// bugReport returns the start of the first bug report in the log, and reports whether there is one.
+func (l *Log) bugReport() (string, bool) {
 	text := l.String()
 	first := -1
-	for _, sign := range []string{"REDIS BUG REPORT", "DATA RACE", "\npanic: ", "\nfatal error: "} {
-		if at := strings.Index(text, sign); at >= 0 && (first < 0 || at < first) {
+	for _, marker := range []string{"REDIS BUG REPORT", "DATA RACE", "\npanic: ", "\nfatal error: "} {
+		if at := strings.Index(text, marker); at >= 0 && (first < 0 || at < first) {
 			first = at
 		}
 	}

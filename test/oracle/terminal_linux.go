@@ -11,12 +11,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is how long a program may take to show its prompt again. It only ends tests that have failed.
-const patience = time.Minute
+// promptTimeout is how long a program may take to show its prompt again. Only a failing test reaches it.
+const promptTimeout = time.Minute
 
-// ReadUntil adds what the terminal shows to shown, until what it has added ends in text.
+// ReadUntil appends the terminal's output to shown until the newly appended output ends with text.
 func ReadUntil(terminal *os.File, shown *strings.Builder, text string) error {
-	if err := terminal.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := terminal.SetReadDeadline(time.Now().Add(promptTimeout)); err != nil {
 		return err
 	}
 	var buf [4096]byte
@@ -30,16 +30,16 @@ func ReadUntil(terminal *os.File, shown *strings.Builder, text string) error {
 	return nil
 }
 
-// OpenTerminal makes a terminal and returns both of its ends: the user's and the program's.
-func OpenTerminal(t testing.TB) (near, far *os.File) {
+// OpenTerminal creates a pseudoterminal. It returns the master side for the test and the slave side for the program.
+func OpenTerminal(t testing.TB) (master, slave *os.File) {
 	t.Helper()
-	// Not os.OpenFile: a terminal that is to be read with a deadline must be opened without blocking.
+	// Read deadlines require a non-blocking descriptor, so open the terminal with unix.Open instead of os.OpenFile.
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	near = os.NewFile(uintptr(fd), "/dev/ptmx")
-	t.Cleanup(func() { near.Close() })
+	master = os.NewFile(uintptr(fd), "/dev/ptmx")
+	t.Cleanup(func() { master.Close() })
 	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -47,8 +47,8 @@ func OpenTerminal(t testing.TB) (near, far *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if far, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|syscall.O_NOCTTY, 0); err != nil {
+	if slave, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|syscall.O_NOCTTY, 0); err != nil {
 		t.Fatal(err)
 	}
-	return near, far
+	return master, slave
 }

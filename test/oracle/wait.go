@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Eventually waits until ok is true. What it waits for must be certain to come: the time limit only ends a test that
-// has failed.
+// Eventually polls until ok returns true. The condition must be certain to occur: the timeout exists only to end a
+// failing test. The argument what describes the condition in the failure message.
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	const limit = time.Minute
@@ -16,10 +16,10 @@ func Eventually(t testing.TB, what string, ok func() bool) {
 			return
 		}
 	}
-	t.Fatalf("after %v: %s has not happened", limit, what)
+	t.Fatalf("timed out after %v waiting for: %s", limit, what)
 }
 
-// Info returns a field of INFO, "" if there is none.
+// Info returns the value of an INFO field, or "" if the field is absent.
 func (c *Client) Info(t testing.TB, field string) string {
 	t.Helper()
 	for line := range strings.Lines(string(c.Must(t, "INFO", "everything").Text)) {

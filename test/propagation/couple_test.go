@@ -99,7 +99,7 @@ func (w *couple) play(steps []differential.Step) string {
 			})
 		default:
 			if _, err := w.clients[w.master].Do(s.Argv...); err != nil {
-				w.t.Fatalf("%s: %v\n%s", s, err, w.servers[w.master].Log.LastWords())
+				w.t.Fatalf("%s: %v\n%s", s, err, w.servers[w.master].Log.FailureExcerpt())
 			}
 		}
 	}

@@ -1,15 +1,16 @@
-// Package propagation asks whether a command leaves the same data everywhere it is passed on to: in a replica, in that
-// replica when it has become the master, and in the server itself when it was killed and has read its append-only file.
+// Package propagation checks that commands are propagated correctly. The master's data must match the data on a
+// replica, on that replica after its promotion, and on the master itself after it is killed and reloads its AOF.
 //
 //	commands ──> master ──┬──> replica ──────────── the master is killed ──> master
-//	                      └──> append-only file ──────────────────────────> the old master, started again
+//	                      └──> append-only file ──────────────────────────> the old master, restarted
 //
-// A follower applies a command later, and to data in which keys, fields and members may still be there that had
-// expired when the master ran it. So the commands are random ones, many of them about expiry, and nothing that has
-// expired is removed unless a command meets it. A difference is shrunk to the shortest script that still shows it.
+// A replica or AOF loader applies a command later than the master did. Its data may still contain keys, fields and
+// members that had already expired when the master ran the command. The tests therefore generate random commands, many
+// of which involve expiration, and disable active expiration so that expired data is removed only on access. A
+// difference is shrunk to the shortest script that reproduces it.
 //
-//	VERMILION_SEED=random VERMILION_SCALE=20 go test ./test/propagation    10,000 new sequences of commands
-//	go test ./test/propagation -run Script -script FILE                    the script of a report
+//	VERMILION_SEED=random VERMILION_SCALE=20 go test ./test/propagation    10,000 new command sequences
+//	go test ./test/propagation -run Script -script FILE                    replay a script from a report
 //
-// In a script FAILOVER stands for the death of the master: the replica takes over, and the old master follows it.
+// In a script, FAILOVER kills the master and promotes the replica. The old master then restarts as a replica.
 package propagation

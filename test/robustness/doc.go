@@ -1,10 +1,8 @@
-// Package robustness tests what a server does with bad input, bad clients and
-// too much of everything: the table "Bad input and failure" of the design,
-// and the price of connections.
+// Package robustness tests how the server handles invalid input, misbehaving clients and resource exhaustion, and what
+// each connection costs.
 //
-// Where a scene has one right outcome, it is played to the real redis-server
-// too, which shows that the test asks for the right thing.
+// A scenario with a single correct outcome also runs against Redis, which validates the test's expectations.
 //
-//	VERMILION_SCALE=10 go test ./test/robustness -run 'RandomBytes|GoneWaiters'
+//	VERMILION_SCALE=10 go test ./test/robustness -run 'RandomBytes|DisconnectedWaiters'
 //	VERMILION_BUILD="-race -tags invariants" go test ./test/robustness -run MixedLoad
 package robustness

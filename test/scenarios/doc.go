@@ -1,13 +1,12 @@
-// Package scenarios holds what an operator does with a server, one folder a scene: real processes, real files, real
-// sockets, and Debian's redis-cli in the operator's hands.
+// Package scenarios contains end-to-end tests of operator tasks, one directory per scenario. They use real processes,
+// files and sockets, and Debian's redis-cli.
 //
 //	install   configure, start and stop a server
-//	backup    dumps that go from one server to another
-//	sentinel  a master that is killed, and the replica that takes its place
-//	types     a session in redis-cli with every data type that has one
-//	packages  a Debian machine that gets our package, in place of Debian's Redis, and gives it back
+//	backup    restore an RDB file on another server
+//	sentinel  fail over from a killed master to a replica
+//	types     use the data types in a redis-cli session
+//	packages  replace Debian's Redis package with Vermilion's, and switch back
 //
-// Each scene but the last is played with our server and with the real one, and both must pass the same assertions: that
-// is what shows that a scene is Redis's, and not ours alone. The scenes need Linux, for they look at processes through
-// /proc.
+// Every scenario except packages runs against both Vermilion and Redis with the same assertions, which shows that the
+// expected behavior is Redis's. The scenarios require Linux, because they inspect processes through /proc.
 package scenarios

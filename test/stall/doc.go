@@ -1,11 +1,11 @@
-// Package stall pauses masters while clients write to them, for long enough that replicas take over, and looks
-// whether everything is there that clients were told is done.
+// Package stall tests for lost writes after a process stall. It pauses a master under write load for long enough to
+// trigger a failover, and then checks that all acknowledged writes exist.
 //
-//	SIGSTOP ──> a replica takes over ──> SIGCONT ──> the old master finds what clients have sent meanwhile
+//	SIGSTOP ──> a replica is promoted ──> SIGCONT ──> the old master reads the commands sent during the pause
 //
-// That is what a suspended or migrating virtual machine goes through, and one that swaps. A write that was acknowledged
-// over a connection from the time of the pause must never be lost.
+// Such stalls occur when a virtual machine is suspended, migrated or swapping. A write acknowledged on a connection
+// that was open during the pause must never be lost.
 //
 //	VERMILION_SCALE=7 go test ./test/stall -timeout 1h    210 pauses, in a cluster and with Sentinel
-//	go test ./test/stall -of redis8 -v                    what another server loses: real, redis8, valkey9
+//	go test ./test/stall -of redis8 -v                    test another server: real, redis8 or valkey9
 package stall

@@ -19,7 +19,7 @@ func startSentinel(t *testing.T, bin oracle.Binary, master *oracle.Server) *orac
 	config := "sentinel monitor mymaster " + master.HostPort() + " 2\nsentinel down-after-milliseconds mymaster 700\n" +
 		"sentinel failover-timeout mymaster 1000\nsentinel parallel-syncs mymaster 2\n"
 	options := oracle.Options{TCP: true, ConfigFile: config, Args: []string{"--sentinel"}}
-	s, err := oracle.Begin(bin, t.TempDir(), options)
+	s, err := oracle.Spawn(bin, t.TempDir(), options)
 	if err != nil {
 		t.Fatal(err)
 	}

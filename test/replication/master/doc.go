@@ -1,2 +1,2 @@
-// Package master has real replicas follow our server, and compares their data with ours.
+// Package master tests Vermilion as the master of Redis replicas, and compares the replicas' data with the master's.
 package master

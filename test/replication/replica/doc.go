@@ -1,7 +1,8 @@
-// Package replica runs our server as a replica of the real redis-server: the data has to be the same at the end,
-// whatever happened to the link meanwhile. Where a replica answers clients differently, a real one is asked the same.
+// Package replica tests Vermilion as a replica of Redis. Both must end up with the same data, regardless of
+// interruptions to the replication link. Replica-specific replies to clients are compared with those of a Redis
+// replica.
 //
 //	go test ./test/replication/replica
 //
-// What a master must not do, and the real one does not, stands in the tests of internal/server/replica.
+// The tests in internal/server/replica cover masters that violate the protocol, which Redis never does.
 package replica

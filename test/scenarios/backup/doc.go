@@ -1,4 +1,4 @@
-// Package backup is the scene of a dump that is made on one server and comes up on another: the real server and ours,
-// in all four directions, with every way of making the dump that an operator has. Sixteen keys of every type and
-// encoding are compared value by value.
+// Package backup tests creating an RDB file on one server and restoring it on another. It covers all four combinations
+// of Redis and Vermilion, and every way in which an operator can create the file. Sixteen keys that cover every type
+// and encoding are compared by value.
 package backup

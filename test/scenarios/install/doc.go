@@ -1,9 +1,9 @@
-// Package install is the scene in which a server is configured, started, asked and stopped.
+// Package install tests configuring, starting, querying and stopping a server.
 //
-// The server finds the directories that an operator makes, and is started in the first of them by relative paths:
+// The tests create a typical directory layout, and start the server from src with relative paths:
 //
 //	src/redis-server    ./redis-server ../redis.conf
 //	redis.conf
 //	conf.d/*.conf       included by redis.conf
-//	data/               "dir": the log, the dump, the file with the process's number
+//	data/               "dir": the log, the RDB file and the PID file
 package install

@@ -1,6 +1,6 @@
-// Package packages is the scene in which a Debian machine gets Vermilion's package, over Debian's Redis or over
-// nothing, and gives it back.
+// Package packages tests installing and removing Vermilion's Debian package, both on a clean machine and on one that
+// has Debian's Redis.
 //
-// The machine is a small Debian in a folder, which test/install-debian makes. systemd-nspawn boots it with a systemd
-// and a network of its own; what is written there is gone when it ends.
+// The machine is a minimal Debian directory tree created by test/install-debian. It boots under systemd-nspawn with its
+// own systemd and network, and all changes are discarded at shutdown.
 package packages

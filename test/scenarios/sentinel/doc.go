@@ -1,8 +1,8 @@
-// Package sentinel is the scene in which two Sentinels watch a master with two replicas, all of them with a password,
+// Package sentinel tests Sentinel failover. Two Sentinels monitor a master with two replicas, all password-protected,
 // and the master is killed.
 //
-//	client that knows Sentinels only ──> where is mymaster? ──> Sentinel 0, Sentinel 1    quorum 2
-//	    └── writes ──> master, replicas 1 and 2 <── watched by ──┘
+//	client with only the Sentinels' addresses ──> look up mymaster ──> Sentinel 0, Sentinel 1    quorum 2
+//	    └── writes ──> master, replicas 1 and 2 <── monitored by ───────┘
 //
-// It is played by our programs, by the real ones, and by both together in several casts.
+// The scenario runs with Vermilion only, with Redis only, and with several mixtures of the two.
 package sentinel

@@ -1,11 +1,11 @@
-// Package types is the scene of a session in redis-cli: hashes, lists, sorted sets and their unions and intersections,
-// strings, sets, and the errors in between.
+// Package types tests a redis-cli session that uses strings, hashes, lists, sets and sorted sets, including unions,
+// intersections and error replies.
 //
-// The commands are in testdata/session.cli. They are given to redis-cli as arguments, on standard input and at a
-// terminal, and what it prints must be, byte for byte, what testdata/*.golden has, with our server and with the real
-// one. The golden files are recorded from the real server:
+// The commands are in testdata/session.cli. They are passed to redis-cli as arguments, on standard input and through a
+// terminal. With both Vermilion and Redis, the output must match testdata/*.golden byte for byte. The golden files are
+// recorded from Redis:
 //
 //	go test ./test/scenarios/types -update
 //
-// A port in the output is written as 6379, and the line ends of a terminal as those of a file.
+// Before the comparison, port numbers are normalized to 6379 and terminal line endings to newlines.
 package types

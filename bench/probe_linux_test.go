@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// intervals makes intervals of pairs of milliseconds since some time.
+// intervals builds intervals from pairs of millisecond offsets.
 func intervals(ms ...int) (list []interval) {
 	var zero time.Time
 	for i := 0; i < len(ms); i += 2 {
@@ -16,13 +16,13 @@ func intervals(ms ...int) (list []interval) {
 	return list
 }
 
-// A core stood still where its witness slept too long, and only that time is taken from what a client waited.
-func TestWaitsWithoutStandstills(t *testing.T) {
-	stood := either(intervals(5, 10, 25, 28, 40, 50), intervals(6, 8, 27, 30))
-	if want := intervals(5, 10, 25, 30, 40, 50); !slices.Equal(stood, want) {
-		t.Fatalf("a core stood still in %v, want %v", stood, want)
+// Stalls seen on either core are merged, and only their overlap with a request is subtracted from its latency.
+func TestStallsAreSubtracted(t *testing.T) {
+	stalls := union(intervals(5, 10, 25, 28, 40, 50), intervals(6, 8, 27, 30))
+	if want := intervals(5, 10, 25, 30, 40, 50); !slices.Equal(stalls, want) {
+		t.Fatalf("stalls are %v, want %v", stalls, want)
 	}
-	got := without(intervals(0, 6, 7, 8, 8, 20, 22, 60, 70, 80), stood)
+	got := subtract(intervals(0, 6, 7, 8, 8, 20, 22, 60, 70, 80), stalls)
 	want := []time.Duration{5, 0, 10, 23, 10}
 	for i := range want {
 		want[i] *= time.Millisecond

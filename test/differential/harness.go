@@ -19,7 +19,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The two sides, as indexes.
+// Indexes of the two servers.
 const (
 	ours = iota
 	real
@@ -28,53 +28,53 @@ const (
 
 var sideNames = [sides]string{ours: "ours", real: "real"}
 
-// Dialer is a server that connections can be opened to.
+// Dialer opens connections to a server.
 type Dialer interface {
 	Dial() (*oracle.Client, error)
 }
 
-// Side is one of the two servers of a World.
+// Side is one of the two servers of a Harness.
 type Side interface {
 	Dialer
-	// Restart makes the server as new: its data, parameters and statistics.
+	// Restart resets the server's data, configuration and statistics.
 	Restart() error
-	// Dead says that the server has ended by itself.
+	// Dead reports whether the server has exited unexpectedly.
 	Dead() bool
 }
 
-// World is a pair of servers that the same steps are played to.
-type World struct {
+// Harness runs the same steps on a pair of servers.
+type Harness struct {
 	sides   [sides]Side
-	proto   int // 2 or 3
+	proto   int // RESP version: 2 or 3
 	conns   map[string]*[sides]*oracle.Client
-	tainted bool // steps were played whose effects FLUSHALL does not undo
-	broken  bool // a server does not answer; no more steps until Reset
+	tainted bool // a step had effects that FLUSHALL does not undo
+	broken  bool // a server is unresponsive; no steps can run until Reset
 }
 
-// replyTimeout is how long a reply may take before the server counts as stuck.
+// replyTimeout is how long a reply may take before the server is considered hung.
 const replyTimeout = time.Minute
 
-// baseArgs are the options of both servers. Compression of strings in DUMP
-// payloads is off, because two compressors may differ and still both be right.
+// baseArgs are passed to both servers. They disable string compression in DUMP payloads, because two correct
+// compressors can produce different output.
 var baseArgs = []string{"--rdbcompression", "no"}
 
-// process is the Side of a server process.
+// process implements Side with a server process.
 type process struct {
 	t   testing.TB
 	bin oracle.Binary
 	*oracle.Server
-	mourned bool   // its death was reported: one report is enough
-	nodes   []byte // the nodes.conf that it starts with; nil: it is in no cluster
-	logs    bool   // it has an append-only file
-	seen    int    // how much of that file was compared
+	crashReported bool   // a crash was already reported; further crashes are not
+	nodes         []byte // initial nodes.conf; nil outside cluster mode
+	logs          bool   // AOF is enabled
+	seen          int    // number of AOF bytes already compared
 }
 
-// Restart reports the death of the server before as a failure of the test, and
-// goes on with a new one, so that the way to that death can be shrunk.
+// Restart starts a new server process. If the previous process had crashed, Restart marks the test as failed but
+// continues, so that the steps that caused the crash can be shrunk.
 func (p *process) Restart() error {
 	if p.Server != nil {
-		if err := p.Abort(); err != nil && !p.mourned {
-			p.mourned = true
+		if err := p.Abort(); err != nil && !p.crashReported {
+			p.crashReported = true
 			p.t.Error(err)
 		}
 	}
@@ -87,8 +87,9 @@ func (p *process) Restart() error {
 		if err := os.WriteFile(filepath.Join(dir, "nodes.conf"), p.nodes, 0o600); err != nil {
 			return err
 		}
-		args = append(slices.Clone(args), "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus), "--cluster-announce-bus-port", "1",
-			// The other nodes of the file never answer.
+		args = append(slices.Clone(args), "--cluster-enabled", "yes", "--cluster-port", strconv.Itoa(bus),
+			"--cluster-announce-bus-port", "1",
+			// The other nodes in nodes.conf never respond.
 			"--cluster-node-timeout", "3600000", "--cluster-require-full-coverage", "no")
 	}
 	if p.logs {
@@ -97,13 +98,13 @@ func (p *process) Restart() error {
 	s, err := oracle.Launch(p.bin, dir, oracle.Options{Args: args})
 	p.Server, p.seen = s, 0
 	if err == nil && p.nodes != nil {
-		err = p.joined()
+		err = p.awaitClusterOK()
 	}
 	return err
 }
 
-// joined waits until a node serves its slots: two seconds after its start.
-func (p *process) joined() error {
+// awaitClusterOK waits until the node serves its slots, which it does two seconds after starting.
+func (p *process) awaitClusterOK() error {
 	c, err := p.Dial()
 	if err != nil {
 		return err
@@ -117,8 +118,7 @@ func (p *process) joined() error {
 	return errors.New("the node does not serve its slots")
 }
 
-// Dead asks the server, because the end of a process shows later than the end
-// of its connections.
+// Dead sends a PING instead of checking the process, because connections close before the process's exit is visible.
 func (p *process) Dead() bool {
 	c, err := p.Dial()
 	if err != nil {
@@ -129,27 +129,27 @@ func (p *process) Dead() bool {
 	return err != nil
 }
 
-// judge is the real server that ours is compared with where a test doesn't say another one.
-func judge(t testing.TB) oracle.Binary {
+// defaultReference returns the reference server for tests that do not choose one.
+func defaultReference(t testing.TB) oracle.Binary {
 	t.Helper()
 	return oracle.Newer(t, oracletest.Redis8)
 }
 
-// NewWorld starts both servers for the length of a test.
-func NewWorld(t testing.TB, proto int) *World {
+// NewHarness starts both servers and stops them at the end of the test.
+func NewHarness(t testing.TB, proto int) *Harness {
 	t.Helper()
-	return newProcesses(t, proto, oracle.Ours(t), judge(t), nil, false)
+	return newProcesses(t, proto, oracle.Ours(t), defaultReference(t), nil, false)
 }
 
-// NewWorldOf is NewWorld with the servers that a script wants. The servers of a cluster script are the same node of the
-// same cluster, whose other nodes don't answer.
-func NewWorldOf(t testing.TB, proto int, script Script) *World {
+// NewScriptHarness is like NewHarness, but starts the servers as the script specifies. For a cluster script, both
+// servers act as the same node of the same cluster, whose other nodes are unreachable.
+func NewScriptHarness(t testing.TB, proto int, script Script) *Harness {
 	t.Helper()
 	real := oracle.Newer(t, script.Real)
 	return newProcesses(t, proto, oracle.Ours(t), real, script.nodes(t), script.Logs)
 }
 
-// nodes is the file of the cluster in which the script's servers are, or nil.
+// nodes returns the nodes.conf for a cluster script, and nil for any other script.
 func (s *Script) nodes(t testing.TB) []byte {
 	t.Helper()
 	if !s.Cluster {
@@ -162,7 +162,7 @@ func (s *Script) nodes(t testing.TB) []byte {
 	return nodes
 }
 
-func newProcesses(t testing.TB, proto int, ourServer, realServer oracle.Binary, nodes []byte, logs bool) *World {
+func newProcesses(t testing.TB, proto int, ourServer, realServer oracle.Binary, nodes []byte, logs bool) *Harness {
 	t.Helper()
 	var both [sides]Side
 	for i, bin := range [sides]oracle.Binary{ours: ourServer, real: realServer} {
@@ -172,29 +172,30 @@ func newProcesses(t testing.TB, proto int, ourServer, realServer oracle.Binary, 
 		}
 		t.Cleanup(func() {
 			if p.Server == nil {
-				return // it could not be started again
+				return // the restart failed
 			}
-			if err := p.Stop(); err != nil && !p.mourned {
+			if err := p.Stop(); err != nil && !p.crashReported {
 				t.Error(err)
 			}
 		})
 		both[i] = p
 	}
-	w := newWorld(both, proto)
-	t.Cleanup(w.hangUp)
-	return w
+	h := newHarness(both, proto)
+	t.Cleanup(h.closeConns)
+	return h
 }
 
-func newWorld(both [sides]Side, proto int) *World {
-	return &World{sides: both, proto: proto, conns: map[string]*[sides]*oracle.Client{}}
+func newHarness(both [sides]Side, proto int) *Harness {
+	return &Harness{sides: both, proto: proto, conns: map[string]*[sides]*oracle.Client{}}
 }
 
-// taints are the commands whose effects FLUSHALL does not undo: whole ones, or
-// some of their subcommands.
+// taints lists the commands whose effects FLUSHALL does not undo. The value lists the affected subcommands; an empty
+// value means the whole command.
 var taints = map[string]string{
 	"acl":    "setuser deluser setrole delrole load log",
 	"client": "pause unpause no-evict", "cluster": "", "config": "set resetstat",
-	"debug": "", "function": "load delete flush restore", "latency": "reset", "replicaof": "", "script": "load flush debug",
+	"debug": "", "function": "load delete flush restore", "latency": "reset", "replicaof": "",
+	"script":   "load flush debug",
 	"shutdown": "", "slaveof": "", "slowlog": "reset", "save": "", "bgsave": "", "bgrewriteaof": "", "eval": "",
 }
 
@@ -203,24 +204,24 @@ func taint(argv []string) bool {
 	return ok && (subs == "" || len(argv) > 1 && slices.Contains(strings.Fields(subs), strings.ToLower(argv[1])))
 }
 
-// Reset makes the world as it was at the start.
-func (w *World) Reset() error {
-	w.hangUp()
-	if w.tainted || w.broken {
-		w.tainted, w.broken = false, false
-		for _, side := range w.sides {
+// Reset returns both servers to their initial state.
+func (h *Harness) Reset() error {
+	h.closeConns()
+	if h.tainted || h.broken {
+		h.tainted, h.broken = false, false
+		for _, side := range h.sides {
 			if err := side.Restart(); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	return w.flush()
+	return h.flush()
 }
 
-func (w *World) flush() error {
-	w.hangUp()
-	for _, side := range w.sides {
+func (h *Harness) flush() error {
+	h.closeConns()
+	for _, side := range h.sides {
 		c, err := side.Dial()
 		if err != nil {
 			return err
@@ -234,27 +235,27 @@ func (w *World) flush() error {
 	return nil
 }
 
-func (w *World) hangUp() {
-	for name, pair := range w.conns {
+func (h *Harness) closeConns() {
+	for name, pair := range h.conns {
 		for _, c := range pair {
 			c.Close()
 		}
-		delete(w.conns, name)
+		delete(h.conns, name)
 	}
 }
 
-// conn returns the pair of connections of this name.
-func (w *World) conn(name string) (*[sides]*oracle.Client, error) {
-	if pair := w.conns[name]; pair != nil {
+// conn returns the named pair of connections, and opens it on first use.
+func (h *Harness) conn(name string) (*[sides]*oracle.Client, error) {
+	if pair := h.conns[name]; pair != nil {
 		return pair, nil
 	}
 	var pair [sides]*oracle.Client
-	for i, side := range w.sides {
+	for i, side := range h.sides {
 		c, err := side.Dial()
 		if err == nil {
 			c.Timeout = replyTimeout
 			pair[i] = c
-			if w.proto == 3 {
+			if h.proto == 3 {
 				_, err = c.Do("HELLO", "3")
 			}
 		}
@@ -265,25 +266,25 @@ func (w *World) conn(name string) (*[sides]*oracle.Client, error) {
 			return nil, err
 		}
 	}
-	w.conns[name] = &pair
+	h.conns[name] = &pair
 	return &pair, nil
 }
 
-// Difference is one disagreement of the two sides.
+// Difference describes one mismatch between the two servers.
 type Difference struct {
-	Steps []Step // what to play to see it; a reply differs at the last one
-	State bool   // the replies agree, what is stored afterwards does not
-	Once  bool   // playing the same steps again and again did not show it again
+	Steps []Step // steps that reproduce it; unless State is set, the last step's replies differ
+	State bool   // the replies match, but the stored data differs afterward
+	Flaky bool   // replaying the steps did not reproduce it
 	Ours  string
 	Real  string
 }
 
-// Play plays steps and returns where the replies differed. The error is about
-// the harness itself, never about a server's answers.
-func (w *World) Play(steps []Step) ([]Difference, error) {
+// Play runs the steps and returns the differences in the replies. An error indicates a failure of the harness, never a
+// wrong reply.
+func (h *Harness) Play(steps []Step) ([]Difference, error) {
 	var found []Difference
 	for i, s := range steps {
-		replies, err := w.step(s)
+		replies, err := h.step(s)
 		if err != nil {
 			return found, fmt.Errorf("line %d: %s: %w", s.Line, s, err)
 		}
@@ -292,25 +293,25 @@ func (w *World) Play(steps []Step) ([]Difference, error) {
 				Steps: slices.Clone(steps[:i+1]), Ours: replies[ours].String(), Real: replies[real].String(),
 			})
 		}
-		if w.broken {
+		if h.broken {
 			break
 		}
 	}
 	return found, nil
 }
 
-// step does one step on both sides.
-func (w *World) step(s Step) (replies [sides]oracle.Reply, err error) {
+// step performs one step on both servers.
+func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 	switch s.Action {
 	case Flush:
-		return replies, w.flush()
+		return replies, h.flush()
 	case Raw:
-		return w.raw(s)
+		return h.raw(s)
 	case Logged:
-		return w.logged()
+		return h.logged()
 	}
-	w.tainted = w.tainted || s.Action != ReadReply && taint(s.Argv)
-	pair, err := w.conn(s.Conn)
+	h.tainted = h.tainted || s.Action != ReadReply && taint(s.Argv)
+	pair, err := h.conn(s.Conn)
 	if err != nil {
 		return replies, err
 	}
@@ -324,7 +325,7 @@ func (w *World) step(s Step) (replies [sides]oracle.Reply, err error) {
 		return replies, nil
 	case Blocks:
 		for i, c := range pair {
-			if err := block(w.sides[i], c, s.Argv); err != nil {
+			if err := block(h.sides[i], c, s.Argv); err != nil {
 				return replies, fmt.Errorf("%s: %w", sideNames[i], err)
 			}
 		}
@@ -337,12 +338,12 @@ func (w *World) step(s Step) (replies [sides]oracle.Reply, err error) {
 		}
 		return replies, nil
 	}
-	return w.ask(s, pair), nil
+	return h.roundTrip(s, pair), nil
 }
 
-// ask sends a step's command to both sides at once and waits for the replies.
-// The end of a connection is a reply too, and ends the connection of both.
-func (w *World) ask(s Step, pair *[sides]*oracle.Client) (replies [sides]oracle.Reply) {
+// roundTrip sends a step's command to both servers and then reads the replies. A closed connection counts as a reply,
+// and closes the connection to the other server as well.
+func (h *Harness) roundTrip(s Step, pair *[sides]*oracle.Client) (replies [sides]oracle.Reply) {
 	var errs [sides]error
 	if s.Action == Scan {
 		for i, c := range pair {
@@ -355,7 +356,7 @@ func (w *World) ask(s Step, pair *[sides]*oracle.Client) (replies [sides]oracle.
 			}
 		}
 		for i, c := range pair {
-			// What the server said before it hung up may still be there to read.
+			// Even if the send failed, a reply written before the server closed the connection may still be readable.
 			if r, err := c.Read(); err != nil {
 				errs[i] = err
 			} else {
@@ -365,53 +366,54 @@ func (w *World) ask(s Step, pair *[sides]*oracle.Client) (replies [sides]oracle.
 	}
 	for i, err := range errs {
 		if err != nil {
-			replies[i] = w.lost(s.Conn, err)
+			replies[i] = h.dropFailed(s.Conn, err)
 		}
 	}
 	return replies
 }
 
-// lost drops a pair of connections one of which has failed, and returns what
-// stands for the reply.
-func (w *World) lost(conn string, err error) oracle.Reply {
+// dropFailed closes a pair of connections after one has failed, and returns a placeholder reply that describes the
+// failure.
+func (h *Harness) dropFailed(conn string, err error) oracle.Reply {
 	text := "(connection closed)"
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		text = "(no reply)"
-		w.broken = true
-	} else if !isHangUp(err) {
+		h.broken = true
+	} else if !isDisconnect(err) {
 		text = "(broken reply: " + err.Error() + ")"
 	}
-	if pair := w.conns[conn]; pair != nil {
-		delete(w.conns, conn)
+	if pair := h.conns[conn]; pair != nil {
+		delete(h.conns, conn)
 		for _, c := range pair {
 			c.Close()
 		}
 	}
-	for _, side := range w.sides {
-		w.broken = w.broken || side.Dead()
+	for _, side := range h.sides {
+		h.broken = h.broken || side.Dead()
 	}
 	return oracle.Reply{Type: '?', Raw: []byte(text), Text: []byte(text)}
 }
 
-func isHangUp(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(err.Error(), "connection reset") ||
+func isDisconnect(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		strings.Contains(err.Error(), "connection reset") ||
 		strings.Contains(err.Error(), "broken pipe")
 }
 
-// raw sends bytes on a connection of its own and collects all that comes back.
-func (w *World) raw(s Step) (replies [sides]oracle.Reply, err error) {
-	for i, side := range w.sides {
+// raw sends the step's bytes on a new connection to each server and collects all output.
+func (h *Harness) raw(s Step) (replies [sides]oracle.Reply, err error) {
+	for i, side := range h.sides {
 		c, err := side.Dial()
 		if err != nil {
 			return replies, err
 		}
 		var got bytes.Buffer
-		if err := c.Write([]byte(strings.Join(s.Argv, ""))); err == nil || isHangUp(err) {
+		if err := c.Write([]byte(strings.Join(s.Argv, ""))); err == nil || isDisconnect(err) {
 			if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 				half.CloseWrite()
 			}
 			c.Conn.SetReadDeadline(time.Now().Add(5 * time.Second))
-			if _, err := io.Copy(&got, c.Conn); err != nil && !isHangUp(err) {
+			if _, err := io.Copy(&got, c.Conn); err != nil && !isDisconnect(err) {
 				got.WriteString("(" + err.Error() + ")")
 			}
 		}
@@ -421,13 +423,13 @@ func (w *World) raw(s Step) (replies [sides]oracle.Reply, err error) {
 	return replies, nil
 }
 
-// moments are times near the present one in milliseconds.
-var moments = regexp.MustCompile(`^[12]\d{12}$`)
+// timestampPattern matches Unix times in milliseconds that are within a few decades of the present.
+var timestampPattern = regexp.MustCompile(`^[12]\d{12}$`)
 
-// logged is the commands that the append-only files got since the last time, a line for each. Present times count as
-// equal.
-func (w *World) logged() (replies [sides]oracle.Reply, err error) {
-	for i, side := range w.sides {
+// logged returns the commands appended to each AOF since the last call, one per line. Timestamps are replaced by a
+// placeholder so that they compare equal.
+func (h *Harness) logged() (replies [sides]oracle.Reply, err error) {
+	for i, side := range h.sides {
 		p := side.(*process)
 		files, err := filepath.Glob(filepath.Join(p.Dir, "appendonlydir", "*.incr.aof"))
 		if err != nil || len(files) != 1 {
@@ -444,7 +446,7 @@ func (w *World) logged() (replies [sides]oracle.Reply, err error) {
 				break
 			}
 			for _, word := range command.Elems {
-				text := moments.ReplaceAllString(string(word.Text), "(now)")
+				text := timestampPattern.ReplaceAllString(string(word.Text), "(now)")
 				lines = append(append(lines, Quote(text)...), ' ')
 			}
 			lines[len(lines)-1] = '\n'
@@ -455,7 +457,7 @@ func (w *World) logged() (replies [sides]oracle.Reply, err error) {
 	return replies, nil
 }
 
-// waitExpired waits until the key is gone. EXISTS expires it if it is due.
+// waitExpired polls until the key no longer exists. EXISTS deletes a key whose TTL has elapsed.
 func waitExpired(c *oracle.Client, key string) error {
 	for limit := time.Now().Add(replyTimeout); time.Now().Before(limit); {
 		r, err := c.Do("EXISTS", key)
@@ -469,8 +471,8 @@ func waitExpired(c *oracle.Client, key string) error {
 	return fmt.Errorf("key %s does not expire", key)
 }
 
-// block sends a command and waits until the server says that its client is
-// blocked. Nothing that was sent before may be unanswered.
+// block sends a command and waits until CLIENT LIST shows the client as blocked. The connection must have no pending
+// replies.
 func block(side Dialer, c *oracle.Client, argv []string) error {
 	id, err := c.Do("CLIENT", "ID")
 	if err != nil {
@@ -498,8 +500,8 @@ func block(side Dialer, c *oracle.Client, argv []string) error {
 	return fmt.Errorf("%q does not block", argv)
 }
 
-// scanAll follows a cursor to its end and returns what it saw, sorted and
-// without doubles, as one array; or the first error.
+// scanAll iterates a cursor to the end. It returns a single reply with the sorted, deduplicated elements, or the first
+// error.
 func scanAll(c *oracle.Client, argv []string) (oracle.Reply, error) {
 	at := 2
 	if strings.EqualFold(argv[0], "scan") {
@@ -511,8 +513,8 @@ func scanAll(c *oracle.Client, argv []string) (oracle.Reply, error) {
 	argv = slices.Clone(argv)
 	paired := !strings.EqualFold(argv[0], "scan") && !strings.EqualFold(argv[0], "sscan")
 	seen := map[string]bool{}
-	const mostTurns = 100_000
-	for range mostTurns {
+	const maxIterations = 100_000
+	for range maxIterations {
 		r, err := c.Do(argv...)
 		if err != nil || r.IsError() {
 			return r, err

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"vermilion/test/oracle"
+)
+
+// The probe client measures how long a server keeps other clients waiting. It runs at high priority, so that almost
+// none of the measured time is spent waiting for a core on the client's side.
+//
+// CPU stalls are subtracted from the measured times. Many virtual machines have a CPU quota per 100 ms and stop a core
+// once it has used its quota. Any request then waits 30 ms or more, regardless of the server. To detect these stalls, a
+// watchdog thread on each of the two cores sleeps for short periods and records late wakeups. A server thread can also
+// delay a watchdog, but by at most one scheduler time slice.
+
+// stallThreshold is the delay that counts as a CPU stall. It is longer than a scheduler time slice.
+const stallThreshold = 4 * time.Millisecond
+
+// probeArg is the argument that runs this program as the probe client. The server's socket path and the number of keys
+// follow it. The probe is a separate process so that the load generator's garbage collector does not delay it.
+const probeArg = "probe-client"
+
+// probeLatencies sends GETs for random keys until done delivers a result, and returns their latencies, sorted.
+func probeLatencies(done <-chan error, addr string, keys int) (seen []time.Duration, err error) {
+	path, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(path, probeArg, addr, strconv.Itoa(keys))
+	cmd.Stderr = os.Stderr
+	stop, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	workErr := <-done
+	stop.Close()
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		ns, err := strconv.ParseInt(lines.Text(), 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("read the probe client's output: %w", err)
+		}
+		seen = append(seen, time.Duration(ns))
+	}
+	if err := cmp.Or(workErr, cmd.Wait()); err != nil {
+		return nil, err
+	}
+	if len(seen) == 0 {
+		return nil, errors.New("the probe client received no reply")
+	}
+	slices.Sort(seen)
+	return seen, nil
+}
+
+// runProbe is the probe client's main function. It sends requests until its standard input is closed, and then prints
+// each latency in nanoseconds.
+func runProbe(addr, keys string) error {
+	debug.SetGCPercent(-1)
+	runtime.GOMAXPROCS(8) // enough that no goroutine waits for the Go scheduler
+	n, err := strconv.Atoi(keys)
+	if err != nil {
+		return err
+	}
+	probe, err := dialBlocking(addr, nil)
+	if err != nil {
+		return err
+	}
+	var (
+		stopped   atomic.Bool
+		stalls    [2][]interval // stalls seen by each watchdog
+		latencies []interval
+		errs      [3]error
+		all       sync.WaitGroup
+	)
+	for i, core := range []*unix.CPUSet{serverCPU, loadCPU} {
+		all.Go(func() {
+			errs[i] = runHighPriority(core, func() error {
+				stalls[i] = detectStalls(&stopped)
+				return nil
+			})
+		})
+	}
+	all.Go(func() {
+		errs[2] = runHighPriority(loadCPU, func() (err error) {
+			latencies, err = timeGets(probe, n, &stopped)
+			return err
+		})
+	})
+	_, _ = io.Copy(io.Discard, os.Stdin) // a read error stops the probe just as EOF does
+	stopped.Store(true)
+	all.Wait()
+	if err := cmp.Or(errs[0], errs[1], errs[2]); err != nil {
+		return err
+	}
+	out := bufio.NewWriter(os.Stdout)
+	for _, d := range subtract(latencies, union(stalls[0], stalls[1])) {
+		fmt.Fprintln(out, int64(d))
+	}
+	return out.Flush()
+}
+
+// runHighPriority runs f on the given core at the highest priority of the normal scheduling class. It avoids real-time
+// scheduling, because a real-time thread can deadlock with the Go runtime.
+func runHighPriority(core *unix.CPUSet, f func() error) error {
+	if _, err := pinThread(core); err != nil {
+		return err
+	}
+	// Since Linux 6.12, a thread that requests short time slices is also scheduled sooner.
+	attr := unix.SchedAttr{Size: unix.SizeofSchedAttr, Nice: -20, Runtime: uint64(100 * time.Microsecond)}
+	if err := unix.SchedSetAttr(0, &attr, 0); err != nil {
+		return fmt.Errorf("raise the probe client's priority: %w", err)
+	}
+	return f()
+}
+
+// timeGets sends GETs for random keys, one at a time, and returns the time interval of each.
+func timeGets(probe *blockingConn, keys int, stopped *atomic.Bool) (latencies []interval, err error) {
+	for !stopped.Load() {
+		probe.request = oracle.AppendCommand(probe.request[:0], "GET", key16(rand.IntN(keys)))
+		began := time.Now()
+		if _, err := probe.socket.Write(probe.request); err != nil {
+			return nil, err
+		}
+		if _, err := oracle.ReadReply(probe.in); err != nil {
+			return nil, err
+		}
+		latencies = append(latencies, interval{began, time.Now()})
+		sleepShortly()
+	}
+	return latencies, nil
+}
+
+// detectStalls repeatedly sleeps for a short time and returns the sleeps that lasted longer than stallThreshold.
+func detectStalls(stopped *atomic.Bool) (stalls []interval) {
+	for from := time.Now(); !stopped.Load(); {
+		sleepShortly()
+		to := time.Now()
+		if to.Sub(from) > stallThreshold {
+			stalls = append(stalls, interval{from, to})
+		}
+		from = to
+	}
+	return stalls
+}
+
+func sleepShortly() {
+	pause := unix.NsecToTimespec(int64(probeInterval))
+	_ = unix.Nanosleep(&pause, nil) // a signal may interrupt the sleep
+}
+
+// interval is a period of time.
+type interval struct{ from, to time.Time }
+
+// intersect returns the overlap of two intervals. If they do not overlap, the result ends before it begins.
+func (i interval) intersect(o interval) interval {
+	if o.from.After(i.from) {
+		i.from = o.from
+	}
+	if o.to.Before(i.to) {
+		i.to = o.to
+	}
+	return i
+}
+
+// union merges the intervals of a and b into a sorted list of disjoint intervals.
+func union(a, b []interval) (all []interval) {
+	both := slices.Concat(a, b)
+	slices.SortFunc(both, func(a, b interval) int { return a.from.Compare(b.from) })
+	for _, i := range both {
+		if last := len(all) - 1; last >= 0 && !i.from.After(all[last].to) {
+			if i.to.After(all[last].to) {
+				all[last].to = i.to
+			}
+		} else {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+// subtract returns the length of each interval of a, minus its overlap with the intervals of b. Both lists must be
+// sorted.
+func subtract(a, b []interval) (left []time.Duration) {
+	for _, i := range a {
+		for len(b) > 0 && !b[0].to.After(i.from) {
+			b = b[1:]
+		}
+		d := i.to.Sub(i.from)
+		for _, o := range b {
+			c := i.intersect(o)
+			if !c.from.Before(c.to) {
+				break
+			}
+			d -= c.to.Sub(c.from)
+		}
+		left = append(left, d)
+	}
+	return left
+}
