@@ -96,7 +96,9 @@ func (s *selector) allowsCommand(row *cmdtable.Row, argv [][]byte) bool {
 	if s.allCommands || row.Flags&cmdtable.NoAuth != 0 || s.commands.has(row.ID) {
 		return true
 	}
-	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[row.ID], func(a string) bool { return strings.EqualFold(a, string(argv[1])) })
+	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[row.ID], func(a string) bool {
+		return strings.EqualFold(a, string(argv[1]))
+	})
 }
 
 // accessOf returns the ACL permissions that a key with these flags requires.

@@ -136,7 +136,8 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 		}
 	}
 	if errs.Len() != 0 {
-		return nil, errors.New(errs.String() + "WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+		return nil, errors.New(errs.String() +
+			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
 	if next.byName[DefaultName] == nil {
 		next.byName[DefaultName] = next.newDefault()

@@ -16,12 +16,15 @@ func (e RuleError) Error() string { return string(e) }
 
 // Errors for invalid rules. The texts match Redis and Valkey.
 const (
-	ErrSyntax        RuleError = "Syntax error"
-	ErrUnknown       RuleError = "Unknown command or category name in ACL"
-	ErrAfterAllKeys  RuleError = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
-	ErrAfterChannels RuleError = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
-	ErrNoPassword    RuleError = "The password you are trying to remove from the user does not exist"
-	ErrHash          RuleError = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
+	ErrSyntax       RuleError = "Syntax error"
+	ErrUnknown      RuleError = "Unknown command or category name in ACL"
+	ErrAfterAllKeys RuleError = "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and " +
+		"does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
+	ErrAfterChannels RuleError = "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid " +
+		"and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
+	ErrNoPassword RuleError = "The password you are trying to remove from the user does not exist"
+	ErrHash       RuleError = "The password hash must be exactly 64 characters and contain only lowercase " +
+		"hexadecimal characters"
 	ErrSubcommandArg RuleError = "Allowing first-arg of a subcommand is not supported"
 	ErrDatabase      RuleError = "The provided database ID is out of range"
 	ErrNoRole        RuleError = "The specified ACL role does not exist"

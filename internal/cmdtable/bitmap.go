@@ -4,8 +4,8 @@ package cmdtable
 var bitmapRows = []*Row{
 	{Name: "bitcount", Arity: -2, Syntax: "key [range: start end [unit@7.0.0: BYTE | BIT]]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "2.6.0", Summary: "Count the one bits of a string, or of a part of it",
-		Complexity: "O(N), N bytes looked at",
+		Since: "2.6.0", Summary: "Count the set bits in a string or a range of it",
+		Complexity: "O(N), N bytes examined",
 		History:    []Change{{"7.0.0", "`BYTE` and `BIT` choose the unit of the range"}}},
 	{Name: "bitfield", Arity: -2, Syntax: `key [operation: GET <get-block: encoding offset> |
 			<write: [OVERFLOW <overflow-block: WRAP | SAT | FAIL>]
@@ -31,18 +31,18 @@ var bitmapRows = []*Row{
 	{Name: "bitpos", Arity: -3, Syntax: `key bit:integer [range: start [end-unit-block: end
 			[unit@7.0.0: BYTE | BIT]]]`,
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "2.8.7", Summary: "Find the first one bit, or zero bit, of a string",
-		Complexity: "O(N), N bytes looked at",
+		Since: "2.8.7", Summary: "Find the first set or clear bit in a string",
+		Complexity: "O(N), N bytes examined",
 		History:    []Change{{"7.0.0", "`BYTE` and `BIT` choose the unit of the range"}}},
 	{Name: "bitrangeintarray", Arity: -4, Syntax: "key start end [unit: BYTE | BIT] [LIMIT count] [ZEROS]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "8.12.0", Summary: "List the one bits, or zero bits, in a part of a string",
-		Complexity: "O(N+M), N bytes looked at, M numbers returned"},
+		Since: "8.12.0", Summary: "List the set or clear bits in a range of a string",
+		Complexity: "O(N+M), N bytes examined, M numbers returned"},
 	{Name: "getbit", Arity: 3, Syntax: "key offset",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
 		Since: "2.2.0", Summary: "Read one bit of a string", Complexity: "O(1)"},
 	{Name: "setbit", Arity: 4, Syntax: "key offset value:integer",
 		Flags: Write | DenyOOM, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim,
-		Since: "2.2.0", Summary: "Write one bit of a string, growing it if needed, and return what the bit was",
+		Since: "2.2.0", Summary: "Set one bit of a string, growing it if needed, and return the old bit",
 		Complexity: "O(1)"},
 }

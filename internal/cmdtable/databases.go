@@ -6,11 +6,11 @@ import "strconv"
 // nothing gets DBSelected if its categories say that it is about data, or else DBOfKeys if it locks keys.
 type DBUse uint8
 
-// The ways to reach a database.
+// Ways in which a command accesses databases.
 const (
 	DBSelected DBUse = 1 << iota // the selected database
 	DBOfKeys                     // the selected database, in command lines that have keys: EXEC with conditions
-	DBZero                       // database 0 whichever is selected, because only that one is indexed
+	DBZero                       // always database 0, the only one that is indexed
 	DBArg1                       // the database whose number is argument 1
 	DBArg2                       // the database whose number is argument 2
 	DBOption                     // the databases named by DB options, from argument 3 on
@@ -23,8 +23,8 @@ type DBRef struct {
 	Pos int // index in argv of its number, or 0 if the command line does not name it
 }
 
-// Databases appends to dst the databases that a command line reaches while the database selected is selected. hasKeys
-// is whether the line has keys. An argument that is not a number is skipped, because the command will refuse it. The
+// Databases appends the databases that a command line accesses to dst. selected is the current database, and hasKeys is
+// true if the line has keys. Non-numeric database arguments are skipped, because the command will reject them. The
 // caller must handle DBAll itself. argv must have passed Accepts.
 func (r *Row) Databases(argv [][]byte, selected int, hasKeys bool, dst []DBRef) []DBRef {
 	if r.DBs&DBArg1 != 0 {

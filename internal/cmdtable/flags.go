@@ -8,7 +8,7 @@ const (
 	Write            Flags = 1 << iota // may change the keyspace
 	ReadOnly                           // reads keys and changes nothing
 	DenyOOM                            // refused when over maxmemory
-	Module                             // a module of Redis has brought it
+	Module                             // provided by a module in Redis
 	Admin                              // for operators: SAVE, SHUTDOWN
 	PubSub                             // belongs to publish/subscribe
 	NoScript                           // not callable from scripts
@@ -32,7 +32,7 @@ const (
 	Protected                          // off by default: enable-debug-command, enable-module-command
 	TouchesArbitrary                   // may touch, hence expire, keys that are not arguments
 	AllowSubscribed                    // allowed on a RESP2 connection that has subscriptions
-	Prepares                           // has work that can be done before its keys are locked
+	Prepares                           // has a preparation step that runs before its keys are locked
 	RunsTask                           // may suspend itself while a task runs without locks
 	MayPostpone                        // a subsystem may postpone it until the data that it needs is ready (computed)
 	Broadcast                          // in a cluster, the node that receives it runs it on all masters (computed)
@@ -73,8 +73,8 @@ const (
 	CatScripting
 	CatCMS
 	CatJSON
-	CatSearch // such a command declares all categories that it has: none follows from its flags
-	CatNone   // in place of any: the command belongs to none, not even to those that follow from its flags
+	CatSearch // search commands declare all of their categories; none is implied by flags
+	CatNone   // the command has no categories, not even implied ones
 )
 
 var categoryNames = []string{
@@ -83,11 +83,11 @@ var categoryNames = []string{
 	"transaction", "scripting", "cms", "json", "search",
 }
 
-// CategoryNames returns the names of all ACL categories; the name at i belongs to Category 1<<i.
-// The caller must not change it.
+// CategoryNames returns the names of all ACL categories; element i is the name of Category 1<<i. The caller must not
+// modify the slice.
 func CategoryNames() []string { return categoryNames }
 
-// LookupCategory returns the category of that name, in any case, or 0.
+// LookupCategory returns the category with the given name, ignoring case, or 0.
 func LookupCategory(name []byte) Category {
 	for i, s := range categoryNames {
 		if equalFold(name, s) {
@@ -97,8 +97,8 @@ func LookupCategory(name []byte) Category {
 	return 0
 }
 
-// implied returns the categories that follow from a command's flags. Scripting commands are an
-// exception: EVAL_RO is flagged readonly, yet what it runs is not known to be a plain read.
+// implied returns the declared categories plus those implied by the flags. Scripting commands do not get CatRead:
+// EVAL_RO is flagged readonly, but the script need not be a simple read.
 func implied(f Flags, declared Category) Category {
 	if declared == CatNone {
 		return 0
@@ -131,18 +131,17 @@ func implied(f Flags, declared Category) Category {
 	return c
 }
 
-// KeyFlags says what a command does with a key. The first four are about the value and its metadata,
-// exactly one of them is set; the next four are about the user's data in it. The order is the order of
-// printing.
+// KeyFlags describes how a command uses a key. Exactly one of the first four flags, which concern the value and its
+// metadata, is set. The next four concern the user data in the value. COMMAND prints the flags in this order.
 type KeyFlags uint16
 
 const (
 	RO            KeyFlags = 1 << iota // reads the value or its metadata
 	RW                                 // changes the value or its metadata
-	OW                                 // replaces the value whatever it was
+	OW                                 // overwrites the value
 	RM                                 // deletes the key
 	Access                             // user data is returned, copied or used
-	Update                             // user data is changed, perhaps depending on what it was
+	Update                             // user data is changed, possibly based on its old value
 	Insert                             // user data is added, nothing existing is changed
 	Delete                             // user data is removed
 	NotKey                             // routed like a key in a cluster, but not a key: shard channels
@@ -187,13 +186,13 @@ var argTypeNames = []string{
 // String returns the name that COMMAND DOCS prints.
 func (t ArgType) String() string { return argTypeNames[t] }
 
-// ArgFlags says how often an argument may occur. The order is the order of printing.
+// ArgFlags says how often an argument may occur. COMMAND DOCS prints the flags in this order.
 type ArgFlags uint8
 
 const (
 	Optional      ArgFlags = 1 << iota
 	Multiple               // may be repeated
-	MultipleToken          // and its token is repeated with it
+	MultipleToken          // the token is repeated with each value
 )
 
 var argFlagNames = []string{"optional", "multiple", "multiple_token"}
@@ -207,32 +206,32 @@ const (
 	Spec2
 )
 
-// LockClass says what must be held before a handler may run. It is about the keyspace only; the state
-// of a connection needs no lock, and subsystems (pub/sub, ACL users, cluster state) have their own.
+// LockClass specifies the keyspace locks that a handler needs. Connection state needs no lock, and subsystems such as
+// Pub/Sub and the cluster have their own.
 type LockClass uint8
 
 const (
-	// LockNone: the handler does not look at the keyspace.
+	// LockNone takes no lock. The handler does not use the keyspace.
 	LockNone LockClass = iota
-	// LockKeys: the shards of the keys that RoutingKeys returns, all or none. A command that turns out
-	// to have no keys takes none. Rows with keys have this class if they declare none.
+	// LockKeys locks the shards of all keys that RoutingKeys returns. It is the default for rows with keys.
 	LockKeys
-	// LockSelf: the handler walks the shards itself, one at a time; what it returns is no moment's truth.
+	// LockSelf lets the handler lock one shard at a time, so its result is not a point-in-time view.
 	LockSelf
-	// LockWorld: the gate is closed; nothing else runs.
+	// LockWorld holds the gate exclusively, so no other command runs.
 	LockWorld
 )
 
-// Propagation says what a command that took effect leaves in the log that feeds the AOF and replicas.
-// Commands without effect leave nothing, whatever their rule.
+// Propagation specifies what a command writes to the propagation log, which feeds the AOF and replicas. A command that
+// changes nothing propagates nothing.
 type Propagation uint8
 
 const (
-	// PropagateNone: nothing of its own. Scripts and EXEC are here: what they run propagates itself.
+	// PropagateNone propagates nothing. Scripts and EXEC use it, because the commands that they run are propagated
+	// individually.
 	PropagateNone Propagation = iota
-	// PropagateVerbatim: its own arguments, as the client sent them.
+	// PropagateVerbatim propagates the command as the client sent it.
 	PropagateVerbatim
-	// PropagateRewrite: the handler names one or more other commands, because the arguments depend on
-	// the clock, on chance, on the content of keys, or on what blocks. The row's comment says which.
+	// PropagateRewrite lets the handler propagate other commands instead, because the effect depends on the clock,
+	// randomness, key contents or blocking. A comment on the row names those commands.
 	PropagateRewrite
 )

@@ -1,6 +1,6 @@
 package cmdtable
 
-// geoRows are the commands on positions, kept in sorted sets.
+// geoRows are the geospatial commands, which store their data in sorted sets.
 var geoRows = []*Row{
 	{Name: "geoadd", Arity: -5, Syntax: `key [condition@6.2.0: NX | XX] [change: CH@6.2.0]
 			<data: longitude latitude member>...`,
@@ -11,14 +11,14 @@ var geoRows = []*Row{
 		History:    []Change{{"6.2.0", "Options `CH`, `NX` and `XX`"}}},
 	{Name: "geodist", Arity: -4, Syntax: "key member1 member2 [unit: M | KM | FT | MI]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "3.2.0", Summary: "Compute how far two members are apart", Complexity: "O(log(N))"},
+		Since: "3.2.0", Summary: "Return the distance between two members", Complexity: "O(log(N))"},
 	{Name: "geohash", Arity: -2, Syntax: "key [member...]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "3.2.0", Summary: "Return the positions of members as geohash texts",
 		Complexity: "O(log(N)) per member, N members in the sorted set"},
 	{Name: "geopos", Arity: -2, Syntax: "key [member...]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "3.2.0", Summary: "Return where members are, as longitude and latitude",
+		Since: "3.2.0", Summary: "Return the longitude and latitude of members",
 		Complexity: "O(N), N members asked for"},
 	{Name: "georadius", Arity: -6, Syntax: `key longitude latitude radius <unit: M | KM | FT | MI> [WITHCOORD]
 			[WITHDIST] [WITHHASH] [count-block: COUNT count [ANY@6.2.0]] [order: ASC | DESC]

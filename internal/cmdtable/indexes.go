@@ -2,8 +2,8 @@ package cmdtable
 
 import "bytes"
 
-// searchRow is a command on the indexes of FT.CREATE. Redis's module says of none how many arguments it has: the
-// commands look for themselves, and those that read need nothing locked.
+// searchRow returns the row of a search index command. As in RediSearch, the arity is -1 and the handler checks the
+// arguments. Read-only commands take their own locks.
 func searchRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Cats: CatSearch | cats, Lock: LockSelf, DBs: DBZero,
@@ -15,14 +15,14 @@ func searchRow(name, syntax string, flags Flags, cats Category, summary, complex
 	return r
 }
 
-// DefinesIndexes reports whether a command makes, changes or removes an index, or what belongs to indexes. The
-// commands that nodes send each other for that are flagged Admin, and do not count.
+// DefinesIndexes reports whether a command creates, changes or drops an index, alias or dictionary. The internal
+// commands between nodes, which are flagged Admin, do not count.
 func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0
 }
 
-// LookupPropagated is Lookup for a name that is not in the table, and comes from a master or an append-only file.
-// Redis 8.8 propagates the commands that define indexes under internal names, with an underscore in front.
+// LookupPropagated resolves a name from a master or an AOF that Lookup did not find. Redis 8.8 propagates the commands
+// that define indexes under internal names with a leading underscore.
 func (t *Table) LookupPropagated(name []byte) *Row {
 	public, ok := bytes.CutPrefix(name, []byte("_"))
 	if row := t.Lookup(public); ok && row != nil && row.DefinesIndexes() {
@@ -96,7 +96,7 @@ const (
 // hybridRow is FT.HYBRID.
 var hybridRow = func() *Row {
 	r := searchRow("ft.hybrid", hybridSyntax, ReadOnly, CatRead,
-		"Find documents by words and by vectors at the same time", "O(N), N documents that are found")
+		"Run a hybrid full-text and vector search", "O(N), N matching documents")
 	r.Since = "8.4.0"
 	return r
 }()
@@ -108,7 +108,8 @@ var aliasListRow = func() *Row {
 	return r
 }()
 
-// catalogRow is a command by which the nodes of a cluster keep their definitions the same. Redis has none of these.
+// catalogRow returns the row of an internal command that synchronizes index definitions between cluster nodes. Redis
+// does not have these commands.
 func catalogRow(name string, flags Flags, summary string) *Row {
 	r := searchRow(name, "subcommand [argument]...", flags|Admin|NoScript, CatAdmin|CatSlow|CatDangerous, summary,
 		"O(N), N definitions")
@@ -116,18 +117,18 @@ func catalogRow(name string, flags Flags, summary string) *Row {
 	return r
 }
 
-// documentRow is a command from the time when documents went through an index.
+// documentRow returns the row of a deprecated RediSearch 1.x command, which accesses documents through an index.
 func documentRow(name, syntax string, flags Flags, cats Category, keys KeySpec, instead, summary string) *Row {
 	r := searchRow(name, syntax, flags, cats, summary, "O(N), N fields")
 	r.Keys, r.DeprecatedSince, r.ReplacedBy = []KeySpec{keys}, "8.0.0", instead
 	r.DBs |= DBSelected
-	if flags&DenyOOM == 0 { // what adds documents may change the index
+	if flags&DenyOOM == 0 { // commands that add documents keep LockWorld, since they may change the index
 		r.Lock = LockKeys
 	}
 	return r
 }
 
-// watchRow is a command by which a client hears of changes. Redis has none of these.
+// watchRow returns the row of a live query command. Redis does not have these commands.
 func watchRow(name, syntax, summary, complexity string) *Row {
 	r := searchRow(name, syntax, ReadOnly|NoScript|AllowSubscribed, CatRead|CatPubSub, summary, complexity)
 	r.Since = "8.12.0"
@@ -137,7 +138,7 @@ func watchRow(name, syntax, summary, complexity string) *Row {
 const addSyntax = `index key score:double [REPLACE] [PARTIAL] [NOCREATE] [LANGUAGE language] [PAYLOAD payload]
 		[IF expression] <FIELDS> <fields: field value>...`
 
-// addedKey is the key of FT.ADD. The command reads it, because the reply tells the result of the expression behind IF.
+// addedKey is the key spec of FT.ADD. It includes Access, because the reply reveals the result of the IF expression.
 var addedKey = KeySpec{Flags: RW | Access | Update, Index: 2}
 
 // configRow is FT.CONFIG, which Redis has under two names.
@@ -148,21 +149,21 @@ func configRow(name string) *Row {
 	return r
 }
 
-// cursorRow is a subcommand of FT.CURSOR. The tip request_policy:special tells a cluster client that it has to
-// choose the node itself: the one that has the cursor.
+// cursorRow returns the row of an FT.CURSOR subcommand. The tip request_policy:special makes a cluster client route the
+// command itself, to the node that holds the cursor.
 func cursorRow(name, syntax, tips, summary, complexity string) *Row {
 	r := searchRow(name, syntax, ReadOnly, CatRead, summary, complexity)
 	r.Arity, r.Tips = -2, tips
 	return r
 }
 
-// searchRows are the commands on indexes. Redis sends those that begin with ft._ to its replicas.
+// searchRows are the search index commands. Redis uses those that begin with "ft._" for replication.
 var searchRows = []*Row{
-	catalogRow("_ft.apply", Write, "Change the definitions of indexes for another node of the cluster"),
-	catalogRow("_ft.catalog", ReadOnly, "Show the versions of the definitions of indexes to another node"),
+	catalogRow("_ft.apply", Write, "Apply index definitions sent by another cluster node"),
+	catalogRow("_ft.catalog", ReadOnly, "Return the versions of index definitions to another node"),
 	configRow("_ft.config"),
 	searchRow("_ft.debug", "subcommand [index] [argument]", ReadOnly|Protected, CatSlow|CatAdmin,
-		"Show what an index has in memory", "O(N), N documents"),
+		"Inspect the internal structures of an index", "O(N), N documents"),
 	searchRow("ft._aliasaddifnx", "alias index", Write|DenyOOM, 0,
 		"Add an alias, unless there is one of that name", "O(1)").defining(DefinesAlias),
 	searchRow("ft._aliasdelifx", "alias", Write, 0, "Delete an alias, if it is there", "O(1)"),
@@ -177,14 +178,14 @@ var searchRows = []*Row{
 	searchRow("ft._list", "", ReadOnly, CatSlow|CatAdmin, "List the names of all indexes", "O(N), N indexes"),
 	documentRow("ft.add", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
 		"Add a document"),
-	searchRow("ft.aggregate", aggregateSyntax, ReadOnly, CatRead, "Find documents, and group, sort and calculate",
-		"O(N), N documents that are found"),
-	searchRow("ft.aliasadd", "alias index", Write|DenyOOM, 0, "Give an index one more name", "O(1)").
+	searchRow("ft.aggregate", aggregateSyntax, ReadOnly, CatRead, "Run a query and aggregate the results",
+		"O(N), N matching documents"),
+	searchRow("ft.aliasadd", "alias index", Write|DenyOOM, 0, "Add an alias to an index", "O(1)").
 		defining(DefinesAlias),
-	searchRow("ft.aliasdel", "alias", Write, 0, "Take a name from an index", "O(1)"),
+	searchRow("ft.aliasdel", "alias", Write, 0, "Delete an alias", "O(1)"),
 	aliasListRow,
 	searchRow("ft.aliasupdate", "alias index", Write|DenyOOM, 0,
-		"Give an index a name that another one may have had", "O(1)").defining(DefinesAlias),
+		"Add an alias to an index, or move it from another index", "O(1)").defining(DefinesAlias),
 	searchRow("ft.alter", "index [SKIPINITIALSCAN] <SCHEMA> <ADD> "+schemaSyntax, Write|DenyOOM, 0,
 		"Add fields to an index",
 		"O(N), N keys, in the background"),
@@ -209,36 +210,36 @@ var searchRows = []*Row{
 		"O(N), N documents").defining(DropsDocuments),
 	searchRow("ft.dropindex", "index [DD]", Write, CatWrite|CatSlow|CatDangerous, "Delete an index",
 		"O(1), O(N) with DD, N documents").defining(DropsIndex),
-	searchRow("ft.explain", "index query [DIALECT dialect:integer]", ReadOnly, 0, "Show how a query is understood",
+	searchRow("ft.explain", "index query [DIALECT dialect:integer]", ReadOnly, 0, "Show the execution plan of a query",
 		"O(1)"),
 	searchRow("ft.explaincli", "index query [DIALECT dialect:integer]", ReadOnly, 0,
-		"Show how a query is understood, line by line", "O(1)"),
+		"Show the execution plan of a query, line by line", "O(1)"),
 	hybridRow,
 	documentRow("ft.get", "index key", ReadOnly, CatRead, KeySpec{Flags: RO | Access, Index: 2}, "`HGETALL`",
 		"Read a document"),
-	searchRow("ft.info", "index", ReadOnly, 0, "Tell what an index is like, and how much it has", "O(1)"),
+	searchRow("ft.info", "index", ReadOnly, 0, "Return the definition and statistics of an index", "O(1)"),
 	documentRow("ft.mget", "index key...", ReadOnly, CatRead, KeySpec{Flags: RO | Access, Index: 2, Last: -1, Step: 1},
 		"`HGETALL`", "Read several documents"),
 	searchRow("ft.profile",
 		"index <querytype: SEARCH | AGGREGATE | HYBRID> [LIMITED] <QUERY> query [option]...", ReadOnly, CatRead,
-		"Run FT.SEARCH, FT.AGGREGATE or FT.HYBRID, and tell what each part has done",
-		"O(N), N documents that are found"),
+		"Run FT.SEARCH, FT.AGGREGATE or FT.HYBRID with profiling",
+		"O(N), N matching documents"),
 	documentRow("ft.safeadd", addSyntax, Write|DenyOOM, CatWrite, addedKey, "`HSET`",
 		"Add a document"),
-	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Find documents", "O(N), N documents that are found"),
+	searchRow("ft.search", searchSyntax, ReadOnly, CatRead, "Search an index", "O(N), N matching documents"),
 	searchRow("ft.spellcheck", `index query [DISTANCE distance:integer]
 		[terms: TERMS <inclusion: INCLUDE | EXCLUDE> dictionary [terms...]]...
 		[params: PARAMS <nargs:integer <values: name value>...>] [DIALECT dialect:integer]`, ReadOnly, 0,
-		"Find words that may have been meant by those of a query", "O(N), N words of the index"),
-	searchRow("ft.synadd", "", Write, 0, "Does nothing any more: see FT.SYNUPDATE", "O(1)"),
-	searchRow("ft.syndump", "index", ReadOnly, 0, "List words that mean the same, with the groups that they belong to",
+		"Suggest spelling corrections for the terms of a query", "O(N), N words of the index"),
+	searchRow("ft.synadd", "", Write, 0, "No longer supported; use FT.SYNUPDATE", "O(1)"),
+	searchRow("ft.syndump", "index", ReadOnly, 0, "List the synonym groups of an index",
 		"O(N), N words"),
-	searchRow("ft.synupdate", "index group [SKIPINITIALSCAN] word...", Write|DenyOOM, 0, "Say that words mean the same",
+	searchRow("ft.synupdate", "index group [SKIPINITIALSCAN] word...", Write|DenyOOM, 0, "Add terms to a synonym group",
 		"O(N), N keys, in the background"),
 	searchRow("ft.tagvals", "index field", ReadOnly, CatRead|CatSlow|CatDangerous, "List the values of a TAG field",
 		"O(N), N values"),
-	watchRow("ft.unwatch", "[watch]...", "Hear of no more documents", "O(N), N watches that end"),
+	watchRow("ft.unwatch", "[watch]...", "Cancel live queries", "O(N), N watches that end"),
 	watchRow("ft.watch", `index query [params: PARAMS <nargs:integer <values: name value>...>]
-		[DIALECT dialect:integer]`, "Hear which documents begin and cease to match a query",
+		[DIALECT dialect:integer]`, "Subscribe to changes in the documents that match a query",
 		"O(N), N documents that match; then O(1) for each change of a document"),
 }

@@ -12,7 +12,7 @@ type KeyRef struct {
 	Flags KeyFlags // how the command uses it
 }
 
-// Error is an error whose text clients or operators see as it is.
+// Error is an error whose text is shown to clients or operators unchanged.
 type Error string
 
 func (e Error) Error() string { return string(e) }
@@ -25,13 +25,13 @@ const (
 	ErrInvalidArguments Error = "Invalid arguments specified for command"
 )
 
-// KeyIndexes appends to dst the keys of a command line, argv[0] being the command's name, with their
-// flags. It is what COMMAND GETKEYS shows: key specs are believed where their flags are
-// reliable, and keys in a line that fits no spec have no flags. In odd but valid lines, such as GEORADIUS
-// with several STORE options, that is not exactly what the command touches; RoutingKeys is.
+// KeyIndexes appends the keys of a command line, with their flags, to dst. argv[0] is the command name. The result is
+// that of COMMAND GETKEYS: key specs take precedence if their flags are reliable, and keys in a line that fits no spec
+// have no flags. For unusual lines, such as GEORADIUS with several STORE options, the result can differ from the keys
+// that the command touches; use RoutingKeys for those.
 //
-// It fails, leaving dst as it was, if the command never has keys, if argv has a wrong length, or if it
-// needs keys and argv has none. It does not allocate if dst has room.
+// KeyIndexes returns dst unchanged and an error if the command never has keys, if the arity is wrong, or if required
+// keys are missing. It does not allocate if dst has enough capacity.
 func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	argc := len(argv)
 	if r.plain.first > 0 && r.Accepts(argv) {
@@ -54,8 +54,8 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	if !ok {
 		dst = r.keysBySearch(argv, dst)
 		if !r.Search.knowsFlags() {
-			// The specs would have known, but do not fit: the line is malformed, and nothing will be
-			// done with its keys.
+			// The flags come from the specs, which do not fit. The line is malformed, so the command will not use its
+			// keys.
 			for i := base; i < len(dst); i++ {
 				dst[i].Flags = 0
 			}
@@ -67,10 +67,9 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	return dst, nil
 }
 
-// RoutingKeys appends to dst the keys that the command will touch, with their flags: what must be locked,
-// what decides about the cluster slot, what client tracking remembers. Channels of sharded pub/sub are
-// included, they are routed by slot too. A line that the command will refuse as malformed may have none.
-// argv must have passed Accepts. It does not allocate if dst has room.
+// RoutingKeys appends the keys that the command will touch, with their flags, to dst. They are used for locking,
+// cluster routing and client tracking. Shard channels are included, because they are also routed by slot. A malformed
+// line may have no keys. argv must have passed Accepts. RoutingKeys does not allocate if dst has enough capacity.
 func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	if r.Search != SearchSpecs {
 		return r.keysBySearch(argv, dst)
@@ -92,9 +91,9 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// CheckedKeys appends to dst the keys that the ACL must allow: those that the handler gets (RoutingKeys), and those
-// that Redis checks (KeyIndexes), so that nothing is allowed here that Redis denies. A key may be appended twice.
-// It does not allocate if dst has room for both lists.
+// CheckedKeys appends the keys that the ACL must allow to dst. These are the keys that the handler uses (RoutingKeys)
+// and the keys that Redis checks (KeyIndexes), so nothing that Redis denies is allowed. A key may be appended twice.
+// CheckedKeys does not allocate if dst has capacity for both lists.
 func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
 	dst, _ = r.KeyIndexes(argv, dst) // a line without keys is no error here
@@ -109,8 +108,8 @@ func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// FixedKeys is FirstLastStep for rows that touch these keys and no others, whatever the arguments are. ok is false for
-// all other rows.
+// FixedKeys is like FirstLastStep for commands that touch exactly these keys regardless of their arguments. ok is false
+// for all other commands.
 func (r *Row) FixedKeys() (first, last, step int, ok bool) {
 	return r.plain.first, r.plain.last, r.plain.step, r.plain.first > 0 && r.Lock == LockKeys
 }
@@ -131,7 +130,7 @@ func (r *Row) plainKeys(argc int, dst []KeyRef) []KeyRef {
 // the end if negative.
 type keyRange struct{ first, last, step int }
 
-// lastIn returns the index of the last key in a command line of argc words. It may be outside of it.
+// lastIn returns the index of the last key in a command line of argc words. The index may be out of range.
 func (k keyRange) lastIn(argc int) int {
 	if k.last < 0 {
 		return argc + k.last
@@ -147,8 +146,8 @@ func (s *KeySpec) keyRange() keyRange {
 	return keyRange{s.Index, s.Index + s.Last, s.Step}
 }
 
-// legacyOf condenses key specs to one range and reports whether keys are left out. Ranges count as long as
-// each begins where the one before ended; everything else is left out.
+// legacyOf merges key specs into a single first/last/step range. Only adjacent plain ranges are merged. movable reports
+// whether any keys were left out.
 func legacyOf(specs []KeySpec) (l keyRange, movable bool) {
 	if len(specs) == 1 && specs[0].plainRange() {
 		s := &specs[0]
@@ -166,14 +165,14 @@ func legacyOf(specs []KeySpec) (l keyRange, movable bool) {
 		if next := s.keyRange(); l.first == 0 {
 			l = next
 		} else if next.last < 0 || l.last >= 0 && next.last > l.last {
-			// A place counted from the end is behind all that are counted from the beginning.
+			// A position counted from the end comes after any position counted from the beginning.
 			l.last = next.last
 		}
 	}
 	return l, movable
 }
 
-// specsReliable reports whether the specs may be believed before the search by code is asked.
+// specsReliable reports whether the specs take precedence over the KeySearch.
 func (r *Row) specsReliable() bool {
 	real := false
 	for i := range r.Keys {
@@ -185,8 +184,8 @@ func (r *Row) specsReliable() bool {
 	return real
 }
 
-// keysBySpecs appends what the key specs find. ok is false, and dst as it was, if one of them is unknown,
-// incomplete, or does not fit argv; a keyword that is absent is no failure.
+// keysBySpecs appends the keys that the specs find. If a spec is unknown, incomplete or does not fit argv, it returns
+// dst unchanged and false. A missing keyword is not a failure.
 func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) {
 	base := len(dst)
 	for i := range r.Keys {
@@ -223,8 +222,7 @@ func (s *KeySpec) begin(argv [][]byte) int {
 	if s.Index > 0 {
 		return s.Index
 	}
-	// The last argument is not looked at: a keyword there has nothing behind it. Nor is, from the end
-	// downwards, argument 1.
+	// A forward search skips the last argument, since no key could follow it. A backward search skips argument 1.
 	argc := len(argv)
 	from, to, step := s.From, argc-1, 1
 	if s.From < 0 {
@@ -238,8 +236,8 @@ func (s *KeySpec) begin(argv [][]byte) int {
 	return 0
 }
 
-// span returns the first and the last key of the spec. The caller checks that they fit argv; where there
-// is no sensible answer, last < first.
+// span returns the indexes of the spec's first and last key. The caller must check them against argv. If the arguments
+// are invalid, last < first.
 func (s *KeySpec) span(argv [][]byte, begin int) (first, last int) {
 	argc := len(argv)
 	switch {

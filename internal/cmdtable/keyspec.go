@@ -1,19 +1,19 @@
 package cmdtable
 
-// KeySpec says where some of a command's keys are: where to begin, and how to go on from there.
+// KeySpec is a Redis key specification. It describes where a group of keys begins and how far it extends.
 //
 //	begin  Index > 0        at that argument
-//	       Keyword != ""    after the first argument equal to it, in any case, searching from From
-//	                        upwards, or, if From is negative, from argc+From downwards
-//	       neither          unknown: only code can tell, see KeySearch
+//	       Keyword != ""    after the first argument equal to Keyword, ignoring case; the search runs forward
+//	                        from From or, if From is negative, backward from argc+From
+//	       neither          unknown; see KeySearch
 //
-//	then   FirstKey == 0    a range up to Last: relative to the beginning, or, if negative, to the end of
-//	                        the command line (-1 is the last argument); with Limit n > 1 only the first
-//	                        n-th of the remaining arguments are keys (XREAD: keys, then as many IDs)
-//	       FirstKey > 0     the argument NumIdx after the beginning is the number of keys, the first key
-//	                        is FirstKey after the beginning
+//	then   FirstKey == 0    a range up to Last, which is relative to the beginning or, if negative, to the end
+//	                        of the command line (-1 is the last argument); with Limit n > 1, only the first
+//	                        1/n of the remaining arguments are keys (XREAD has as many IDs as keys)
+//	       FirstKey > 0     the argument at offset NumIdx is the number of keys, and the first key is at
+//	                        offset FirstKey
 //
-// Step is the distance from one key to the next, 1 if it is not declared.
+// Step is the distance between keys. It defaults to 1.
 type KeySpec struct {
 	Flags    KeyFlags
 	Index    int
@@ -24,10 +24,10 @@ type KeySpec struct {
 	NumIdx   int
 	FirstKey int
 	Step     int
-	Notes    string // for the reader of COMMAND INFO
+	Notes    string // shown by COMMAND INFO
 }
 
-// keysAt returns the specs of keys side by side, the first at the given argument, each with its flags.
+// keysAt returns specs for consecutive single keys starting at argument index, one for each element of flags.
 func keysAt(index int, flags ...KeyFlags) []KeySpec {
 	specs := make([]KeySpec, len(flags))
 	for i, f := range flags {
@@ -39,20 +39,20 @@ func keysAt(index int, flags ...KeyFlags) []KeySpec {
 // known reports whether the spec can find keys without code.
 func (s *KeySpec) known() bool { return s.Index > 0 || s.Keyword != "" }
 
-// plainRange reports whether the keys are at places that do not depend on the content of arguments.
+// plainRange reports whether the key positions are independent of the argument values.
 func (s *KeySpec) plainRange() bool { return s.Index > 0 && s.FirstKey == 0 }
 
-// KeySearch names the code that finds keys which specs cannot describe, or whose flags depend on
-// other arguments.
+// KeySearch selects a function that finds keys which specs cannot describe, or whose flags depend on other arguments.
+// It corresponds to getkeys_proc in Redis.
 type KeySearch uint8
 
 const (
-	SearchSpecs     KeySearch = iota // no code: the specs say it all
+	SearchSpecs     KeySearch = iota // no function; the specs are sufficient
 	SearchNumKeys1                   // cmd numkeys key ...
 	SearchNumPairs1                  // cmd numkeys key value ...
 	SearchNumKeys2                   // cmd x numkeys key ...: EVAL, BLMPOP
 	SearchStore                      // cmd destination numkeys key ...: ZUNIONSTORE
-	SearchInto                       // the same for a destination that is looked at first: CMS.MERGE
+	SearchInto                       // like SearchStore, but the destination comes first: CMS.MERGE
 	SearchSort                       // first argument, and the last STORE
 	SearchSortRO                     // first argument
 	SearchMigrate                    // third argument, or all after KEYS
@@ -61,10 +61,10 @@ const (
 	SearchSet                        // first argument; read as well if GET or a condition on the value is there
 	SearchDelex                      // first argument; read as well if there is a condition on the value
 	SearchBitField                   // first argument; only read if all operations are GET
-	SearchExec                       // those of the conditions
+	SearchExec                       // the keys of EXEC's conditions
 )
 
-// knowsFlags reports whether the search is the authority on flags, not only on positions.
+// knowsFlags reports whether the search also determines the key flags, not only the positions.
 func (k KeySearch) knowsFlags() bool {
 	switch k {
 	case SearchSort, SearchSortRO, SearchMigrate, SearchSet, SearchDelex, SearchBitField, SearchExec:
@@ -83,8 +83,8 @@ const (
 	ChannelPublish                              // publishes to it
 )
 
-// Channels says which arguments are channels: Count of them from First on, all that follow if Count
-// is -1, none if First is 0.
+// Channels describes the channel arguments: Count arguments starting at First. Count is -1 for all remaining arguments,
+// and First is 0 if there are no channels.
 type Channels struct {
 	Flags ChannelFlags
 	First int

@@ -12,8 +12,8 @@ type name24 struct {
 	n                int
 }
 
-// maxName is the longest name that can be packed. The longest of the table has as many
-// bytes (get-primary-addr-by-name).
+// maxName is the maximum length of a packed name. The longest name in the table, get-primary-addr-by-name, has this
+// length.
 const maxName = 24
 
 // pack returns the packed name. ok is false if it is empty or too long to be in any table.
@@ -39,7 +39,7 @@ func pack(b []byte) (p name24, ok bool) {
 }
 
 // foldWord turns the bytes A-Z of a word to lower case, all eight at once: the carry into the top bit of
-// each byte says whether it is at least 'A', and whether it is above 'Z'.
+// each byte shows whether it is at least 'A', and whether it is above 'Z'.
 func foldWord(w uint64) uint64 {
 	const ones = 0x0101010101010101
 	low7 := w & (0x7f * ones)
@@ -67,8 +67,7 @@ type indexEntry struct {
 	row  *Row
 }
 
-// newIndex indexes rows by the names given beside them. It panics on a name that occurs twice or cannot
-// be packed: such a table must not be used.
+// newIndex builds an index that maps names[i] to rows[i]. It panics if a name is duplicated or cannot be packed.
 func newIndex(names []string, rows []*Row) index {
 	size := 4
 	for size < 4*len(names) {
@@ -90,7 +89,7 @@ func newIndex(names []string, rows []*Row) index {
 	return x
 }
 
-// lookup returns the row of that name in any case, or nil.
+// lookup returns the row with the given name, ignoring case, or nil.
 func (x *index) lookup(name []byte) *Row {
 	p, ok := pack(name)
 	if !ok || len(x.slots) == 0 {
@@ -108,7 +107,7 @@ func (x *index) lookup(name []byte) *Row {
 	}
 }
 
-// equalFold reports whether b and s are the same but for the case of ASCII letters.
+// equalFold reports whether b and s are equal, ignoring ASCII case.
 func equalFold(b []byte, s string) bool {
 	if len(b) != len(s) {
 		return false

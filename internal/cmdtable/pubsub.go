@@ -9,11 +9,11 @@ var pubsubRows = []*Row{
 		Complexity: "O(N), N patterns the client has"},
 	{Name: "publish", Arity: 3, Syntax: "channel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate | Sentinel, Channels: Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // to replicas; not in a cluster: its bus does it
+		Propagate: PropagateVerbatim, // to replicas; a cluster uses its bus instead
 		Since:     "2.0.0", Summary: "Send a message to the subscribers of a channel",
 		Complexity: "O(N+M), N subscribers of the channel, M patterns of all clients"},
 	{Name: "pubsub", Arity: -2,
-		Since: "2.8.0", Summary: "Commands about who listens to what", Complexity: "See the subcommands"},
+		Since: "2.8.0", Summary: "Commands that inspect Pub/Sub", Complexity: "See the subcommands"},
 	{Name: "pubsub|channels", Arity: -2, Syntax: "[pattern]",
 		Flags: PubSub | Loading | Stale,
 		Since: "2.8.0", Summary: "List the channels that have subscribers",
@@ -40,7 +40,7 @@ var pubsubRows = []*Row{
 	{Name: "spublish", Arity: 3, Syntax: "shardchannel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate, Keys: keysAt(1, NotKey),
 		Channels:  Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // to replicas; not in a cluster: its bus does it
+		Propagate: PropagateVerbatim, // to replicas; a cluster uses its bus instead
 		Since:     "7.0.0", Summary: "Send a message to the subscribers of a shard channel",
 		Complexity: "O(N), N subscribers"},
 	{Name: "ssubscribe", Arity: -2, Syntax: "shardchannel...",
@@ -56,9 +56,9 @@ var pubsubRows = []*Row{
 		Flags: PubSub | NoScript | Loading | Stale | AllowSubscribed,
 		Keys:  []KeySpec{{Flags: NotKey, Index: 1, Last: -1}}, Channels: Channels{ChannelUnsubscribe, 1, -1},
 		Since: "7.0.0", Summary: "Cancel subscriptions to shard channels",
-		Complexity: "O(N), N subscriptions cancelled"},
+		Complexity: "O(N), N subscriptions canceled"},
 	{Name: "unsubscribe", Arity: -1, Syntax: "[channel...]",
 		Flags:    PubSub | NoScript | Loading | Stale | Sentinel | AllowSubscribed,
 		Channels: Channels{ChannelUnsubscribe, 1, -1},
-		Since:    "2.0.0", Summary: "Cancel subscriptions to channels", Complexity: "O(N), N subscriptions cancelled"},
+		Since:    "2.0.0", Summary: "Cancel subscriptions to channels", Complexity: "O(N), N subscriptions canceled"},
 }

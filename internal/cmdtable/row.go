@@ -1,29 +1,29 @@
 package cmdtable
 
-// Row is everything Vermilion knows about one command or subcommand except its code.
+// Row holds the metadata of one command or subcommand.
 //
-// The upper three parts are written by hand in the family files; the rest is computed once, when the
-// package is initialised. Rows are read-only afterwards and shared by all goroutines.
+// The first three groups of fields are declared in the family files. The rest are computed during package
+// initialization. After that, rows are read-only and shared by all goroutines.
 type Row struct {
-	Name      string     // lower case; of a subcommand only its own part ("list" of CLIENT LIST)
+	Name      string     // lower case; for a subcommand, only its own name ("list" for CLIENT LIST)
 	Arity     int        // number of arguments including the name; -n means n or more
-	Flags     Flags      // declared ones, plus MovableKeys where the key specs demand it
+	Flags     Flags      // declared flags, plus computed ones such as MovableKeys
 	Cats      Category   // declared ACL categories, or that of the family, plus those that follow from Flags
 	Keys      []KeySpec  // where the keys are; nil if the command has none
-	Search    KeySearch  // search by code where Keys alone cannot say it
+	Search    KeySearch  // finds the keys where Keys is insufficient
 	Channels  Channels   // which arguments are pub/sub channels
 	Lock      LockClass  // LockKeys need not be declared
-	DBs       DBUse      // which databases it reaches
+	DBs       DBUse      // the databases that the command accesses
 	Defines   Definition // what it changes, if DefinesIndexes reports true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
-	// Extension reports whether the arguments beyond a fixed Arity are an option that Redis does not have. With any
-	// others the command is rejected before it runs or is queued, as in Redis. It is nil for most rows.
+	// Extension reports whether the arguments beyond a fixed Arity form an option that Redis does not have. If not, the
+	// command is rejected before it runs or is queued, as in Redis. Extension is nil for most rows.
 	Extension func(extra [][]byte) bool
 
-	// What only COMMAND DOCS and the tools' help show.
-	Syntax          string // the arguments, in the notation that the package's documentation explains
+	// Documentation, for COMMAND DOCS and the help of the tools.
+	Syntax          string // the arguments; see the package comment for the notation
 	Summary         string // one line, no full stop
 	Since           string // version of Redis that introduced the command
 	Complexity      string
@@ -39,7 +39,7 @@ type Row struct {
 
 	fullName   string
 	legacy     keyRange // what FirstLastStep returns
-	plain      keyRange // the keys, if they are one range and nothing else; else zero
+	plain      keyRange // the keys if they form a single plain range, otherwise zero
 	plainFlags KeyFlags
 	ambiguous  bool  // KeyIndexes may miss a key that RoutingKeys finds
 	sub        index // of Sub
@@ -54,11 +54,11 @@ type Change struct {
 // Arg is a node of the argument tree: a value, a bare token, or a group of arguments.
 type Arg struct {
 	Name            string
-	Shown           string // the name in syntax that users read, if that is another one
+	Shown           string // the display name, if it differs from Name
 	Type            ArgType
 	Key             SpecRef // which key spec finds this argument; zero if none
 	Token           string  // literal word in front of the value; the whole of a TokenArg
-	Since           string  // set if the argument is younger than its command
+	Since           string  // set if the argument was added after its command
 	DeprecatedSince string
 	Flags           ArgFlags
 	Args            []Arg // alternatives of a OneOf, sequence of a Block
@@ -70,8 +70,8 @@ const EmptyToken = `""`
 // FullName returns the name as COMMAND, ACL and INFO commandstats write it: "get", "client|list".
 func (r *Row) FullName() string { return r.fullName }
 
-// FirstLastStep returns the key positions as COMMAND reports them for clients older than key specs:
-// last counts from the end if negative. All are 0 if no key has a fixed place.
+// FirstLastStep returns the legacy key positions that COMMAND reports for clients that predate key specs. A negative
+// last counts from the end. All are 0 if no key has a fixed position.
 func (r *Row) FirstLastStep() (first, last, step int) {
 	return r.legacy.first, r.legacy.last, r.legacy.step
 }

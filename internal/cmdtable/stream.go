@@ -4,20 +4,20 @@ package cmdtable
 var streamRows = []*Row{
 	{Name: "xack", Arity: -4, Syntax: "key group id...",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim,
-		Since: "5.0.0", Summary: "Acknowledge entries: they are pending no longer; count those that were",
+		Since: "5.0.0", Summary: "Acknowledge pending entries of a consumer group",
 		Complexity: "O(1) per ID"},
 	{Name: "xackdel", Arity: -6, Syntax: "key group [condition: KEEPREF | DELREF | ACKED] IDS <numids id...>",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Update|Delete), Propagate: PropagateVerbatim,
-		Since: "8.2.0", Summary: "Acknowledge entries and delete them, if other groups need them no longer",
+		Since: "8.2.0", Summary: "Acknowledge entries and delete them, depending on references from other groups",
 		Complexity: "O(1) per ID"},
 	{Name: "xadd", Arity: -5, Syntax: `key [NOMKSTREAM@6.2.0] [condition: KEEPREF | DELREF | ACKED]
 			[idmp@8.6.0: IDMPAUTO pid | IDMP <pid iid>] [trim: <strategy: MAXLEN | MINID@6.2.0>
 			[operator: <equal: => | <approximately: ~>] threshold [LIMIT@6.2.0 count]]
 			<id_or_auto: <auto_id: *> | id> <field_value: field value>...`,
 		Flags: Write | DenyOOM | Fast,
-		Keys:  []KeySpec{{Flags: RW | Update, Index: 1, Notes: "Trimming, if asked for, removes entries as well"}},
-		Tips:  "nondeterministic_output", Propagate: PropagateRewrite, // the ID given out, trimming made exact
-		Since: "5.0.0", Summary: "Append an entry to a stream, and trim it if asked to",
+		Keys:  []KeySpec{{Flags: RW | Update, Index: 1, Notes: "Trimming, if requested, removes entries as well"}},
+		Tips:  "nondeterministic_output", Propagate: PropagateRewrite, // the generated ID, trimming made exact
+		Since: "5.0.0", Summary: "Append an entry to a stream, and optionally trim it",
 		Complexity: "O(1), and O(N) for N entries trimmed",
 		History: []Change{
 			{"6.2.0", "`NOMKSTREAM`, trimming by `MINID`, and `LIMIT`"},
@@ -27,19 +27,19 @@ var streamRows = []*Row{
 	{Name: "xautoclaim", Arity: -6, Syntax: "key group consumer min-idle-time start:string [COUNT count] [JUSTID]",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete),
 		Tips: "nondeterministic_output", Propagate: PropagateRewrite, // XCLAIM of each entry with absolute times
-		Since: "6.2.0", Summary: "Hand pending entries that were idle too long over to a consumer",
+		Since: "6.2.0", Summary: "Transfer idle pending entries to a consumer",
 		Complexity: "O(1) for a small COUNT",
-		History:    []Change{{"7.0.0", "The reply lists entries that were dropped because the stream has lost them"}}},
+		History:    []Change{{"7.0.0", "The reply lists pending entries that no longer exist in the stream"}}},
 	{Name: "xcfgset", Arity: -2, Syntax: `key [IDMP-DURATION idmp-duration:integer]
 			[IDMP-MAXSIZE idmp-maxsize:integer]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim,
-		Since: "8.6.0", Summary: "Choose what a stream remembers of its producers; a change makes it forget",
+		Since: "8.6.0", Summary: "Set the idempotency parameters of a stream; a change clears the stored IDs",
 		Complexity: "O(1)"},
 	{Name: "xclaim", Arity: -6, Syntax: `key group consumer min-idle-time id... [IDLE ms:integer]
 			[TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Update), Tips: "nondeterministic_output",
 		Propagate: PropagateRewrite, // XCLAIM of each entry with absolute times, XGROUP SETID
-		Since:     "5.0.0", Summary: "Hand the given pending entries over to a consumer",
+		Since:     "5.0.0", Summary: "Transfer the given pending entries to a consumer",
 		Complexity: "O(log N), N entries pending in the group"},
 	{Name: "xdel", Arity: -3, Syntax: "key id...",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete), Propagate: PropagateVerbatim,
@@ -47,21 +47,21 @@ var streamRows = []*Row{
 		Complexity: "O(1) per entry"},
 	{Name: "xdelex", Arity: -5, Syntax: "key [condition: KEEPREF | DELREF | ACKED] IDS <numids id...>",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete), Propagate: PropagateVerbatim,
-		Since: "8.2.0", Summary: "Remove entries from a stream by ID, if groups need them no longer",
+		Since: "8.2.0", Summary: "Remove entries from a stream by ID, depending on references from groups",
 		Complexity: "O(1) per ID"},
 	{Name: "xgroup", Arity: -2,
-		Since: "5.0.0", Summary: "Commands about consumer groups", Complexity: "See the subcommands"},
+		Since: "5.0.0", Summary: "Commands for consumer groups", Complexity: "See the subcommands"},
 	{Name: "xgroup|create", Arity: -5, Syntax: `key group <id-selector: id | <new-id: $>> [MKSTREAM]
 			[entriesread: ENTRIESREAD entries-read]`,
 		Flags: Write | DenyOOM, Keys: keysAt(2, RW|Insert), Propagate: PropagateVerbatim,
-		Since: "5.0.0", Summary: "Start a consumer group on a stream", Complexity: "O(1)",
+		Since: "5.0.0", Summary: "Create a consumer group", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Option `ENTRIESREAD`"}}},
 	{Name: "xgroup|createconsumer", Arity: 5, Syntax: "key group consumer",
 		Flags: Write | DenyOOM, Keys: keysAt(2, RW|Insert), Propagate: PropagateVerbatim,
 		Since: "6.2.0", Summary: "Add a consumer to a group", Complexity: "O(1)"},
 	{Name: "xgroup|delconsumer", Arity: 5, Syntax: "key group consumer",
 		Flags: Write, Keys: keysAt(2, RW|Delete), Propagate: PropagateVerbatim,
-		Since: "5.0.0", Summary: "Remove a consumer from a group, with what it has pending", Complexity: "O(1)"},
+		Since: "5.0.0", Summary: "Remove a consumer and its pending entries from a group", Complexity: "O(1)"},
 	{Name: "xgroup|destroy", Arity: 4, Syntax: "key group",
 		Flags: Write, Keys: keysAt(2, RW|Delete), Propagate: PropagateVerbatim,
 		Since: "5.0.0", Summary: "Remove a consumer group", Complexity: "O(N), N entries pending in the group"},
@@ -70,11 +70,11 @@ var streamRows = []*Row{
 	{Name: "xgroup|setid", Arity: -5, Syntax: `key group <id-selector: id | <new-id: $>>
 			[entriesread: ENTRIESREAD entries-read]`,
 		Flags: Write, Keys: keysAt(2, RW|Update), Propagate: PropagateVerbatim,
-		Since: "5.0.0", Summary: "Choose the entry after which a consumer group goes on", Complexity: "O(1)",
+		Since: "5.0.0", Summary: "Set the last delivered ID of a consumer group", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Option `ENTRIESREAD`"}}},
 	{Name: "xidmprecord", Arity: 5, Syntax: "key pid iid stream-id",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim, Since: "8.6.2",
-		Summary:    "Note which producer has added an entry, and with which idempotent ID; for append-only files",
+		Summary:    "Record the producer and idempotent ID of an entry; used in append-only files",
 		Complexity: "O(1)"},
 	{Name: "xinfo", Arity: -2,
 		Since: "5.0.0", Summary: "Commands that describe streams", Complexity: "See the subcommands"},
@@ -90,7 +90,7 @@ var streamRows = []*Row{
 		Since: "5.0.0", Summary: "List the subcommands of XINFO", Complexity: "O(1)"},
 	{Name: "xinfo|stream", Arity: -3, Syntax: "key [full-block: FULL [COUNT count]]",
 		Flags: ReadOnly, Keys: keysAt(2, RO|Access),
-		Since: "5.0.0", Summary: "Describe a stream, if asked to with all groups", Complexity: "O(1)",
+		Since: "5.0.0", Summary: "Describe a stream, optionally with all groups", Complexity: "O(1)",
 		History: []Change{
 			{"6.0.0", "Option `FULL`"},
 			{"7.0.0", "Fields `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` " +
@@ -110,20 +110,20 @@ var streamRows = []*Row{
 	{Name: "xpending", Arity: -3, Syntax: `key group [filters: [IDLE@6.2.0 min-idle-time:integer] start:string
 			end:string count [consumer]]`,
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Tips: "nondeterministic_output",
-		Since: "5.0.0", Summary: "Show what a consumer group has read and not acknowledged",
-		Complexity: "O(N), N entries returned or, with IDLE, looked at; the summary is O(N) for N consumers",
-		History:    []Change{{"6.2.0", "Option `IDLE`, and ranges that leave out an end"}}},
+		Since: "5.0.0", Summary: "List the pending entries of a consumer group",
+		Complexity: "O(N), N entries returned or, with IDLE, examined; the summary is O(N) for N consumers",
+		History:    []Change{{"6.2.0", "Option `IDLE`, and exclusive ranges"}}},
 	{Name: "xrange", Arity: -4, Syntax: "key start:string end:string [COUNT count]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "5.0.0", Summary: "Return the entries in a range of IDs",
 		Complexity: "O(N), N entries returned, which COUNT limits",
-		History:    []Change{{"6.2.0", "Ranges that leave out an end"}}},
+		History:    []Change{{"6.2.0", "Exclusive ranges"}}},
 	{Name: "xread", Arity: -4, Syntax: `[COUNT count] [MAXCOUNT@8.10.0 maxcount] [MAXSIZE@8.10.0 maxsize]
 			[BLOCK milliseconds] STREAMS <key... id...>`,
 		Flags: ReadOnly | Blocking,
 		Keys:  []KeySpec{{Flags: RO | Access, Keyword: "STREAMS", From: 1, Last: -1, Limit: 2}}, Search: SearchXRead,
-		Since: "5.0.0", Summary: "Return entries after given IDs from several streams, waiting for some if asked to",
-		Complexity: "O(N) per stream, N entries returned; whoever adds an entry pays O(M) for M waiting clients",
+		Since: "5.0.0", Summary: "Return entries after given IDs from several streams, optionally blocking",
+		Complexity: "O(N) per stream, N entries returned; XADD takes O(M) for M blocked clients",
 		History:    []Change{{"8.10.0", "`MAXCOUNT` and `MAXSIZE`"}}},
 	{Name: "xreadgroup", Arity: -7, Syntax: `GROUP <group_consumer: group consumer> [COUNT count]
 			[MAXCOUNT@8.10.0 maxcount] [MAXSIZE@8.10.0 maxsize] [BLOCK milliseconds]
@@ -131,13 +131,13 @@ var streamRows = []*Row{
 		Flags: Write | Blocking, Keys: []KeySpec{{Flags: RO | Access, Keyword: "STREAMS", From: 4, Last: -1, Limit: 2}},
 		Search: SearchXRead, Propagate: PropagateRewrite, // XCLAIM of each entry, XGROUP SETID, XGROUP CREATECONSUMER
 		Since: "5.0.0", Summary: "Read streams as a consumer of a group: new entries, or its own pending ones",
-		Complexity: "O(M) per stream, M entries returned; whoever adds an entry pays O(N) for N waiting clients",
+		Complexity: "O(M) per stream, M entries returned; XADD takes O(N) for N blocked clients",
 		History:    []Change{{"8.4.0", "`CLAIM`"}, {"8.10.0", "`MAXCOUNT` and `MAXSIZE`"}}},
 	{Name: "xrevrange", Arity: -4, Syntax: "key end:string start:string [COUNT count]",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "5.0.0", Summary: "Return the entries in a range of IDs, newest first",
 		Complexity: "O(N), N entries returned, which COUNT limits",
-		History:    []Change{{"6.2.0", "Ranges that leave out an end"}}},
+		History:    []Change{{"6.2.0", "Exclusive ranges"}}},
 	{Name: "xsetid", Arity: -3, Syntax: `key last-id [ENTRIESADDED@7.0.0 entries-added:integer]
 			[MAXDELETEDID@7.0.0 max-deleted-id]`,
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Update), Propagate: PropagateVerbatim,
@@ -148,7 +148,7 @@ var streamRows = []*Row{
 			[condition: KEEPREF | DELREF | ACKED]>`,
 		Flags: Write, Keys: keysAt(1, RW|Delete),
 		Tips: "nondeterministic_output", Propagate: PropagateRewrite, // trimming made exact
-		Since: "5.0.0", Summary: "Remove the oldest entries of a stream, exactly or as far as is cheap",
+		Since: "5.0.0", Summary: "Remove the oldest entries of a stream, exactly or approximately",
 		Complexity: "O(N), N entries removed; cheap, because whole blocks of entries are released",
 		History: []Change{
 			{"6.2.0", "Trimming by `MINID`, and `LIMIT`"},

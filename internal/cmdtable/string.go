@@ -5,7 +5,7 @@ var stringRows = []*Row{
 	{Name: "append", Arity: 3, Syntax: "key value",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Insert), Propagate: PropagateVerbatim,
 		Since: "2.0.0", Summary: "Append to a string, creating it if needed",
-		Complexity: "O(1) amortized, as strings grow with spare room"},
+		Complexity: "O(1) amortized, because strings grow with spare capacity"},
 	{Name: "decr", Arity: 2, Syntax: "key",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim,
 		Since: "1.0.0", Summary: "Subtract one from a number", Complexity: "O(1)"},
@@ -16,34 +16,34 @@ var stringRows = []*Row{
 			IFDNE ifdne-digest]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete|VariableFlags),
 		Search: SearchDelex, Propagate: PropagateRewrite, // with a condition DEL
-		Since: "8.4.0", Summary: "Delete a key, if asked to only while its value or the value's digest is as expected",
+		Since: "8.4.0", Summary: "Delete a key, optionally only if its value or digest matches a condition",
 		Complexity: "O(1), with IFDEQ and IFDNE O(N), N bytes of the string"},
 	{Name: "delifeq", Arity: 3, Syntax: "key value",
 		Flags: Write | Fast, Keys: keysAt(1, RM|Delete), Propagate: PropagateRewrite, // DEL
-		Since: "9.0.0", Summary: "Delete a string if it is as expected, as in Valkey", Complexity: "O(1)"},
+		Since: "9.0.0", Summary: "Delete a string if it equals a value, as in Valkey", Complexity: "O(1)"},
 	{Name: "digest", Arity: 2, Syntax: "key",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
 		Since: "8.4.0", Summary: "Hash a string with XXH3", Complexity: "O(N), N bytes of the string"},
 	{Name: "get", Arity: 2, Syntax: "key",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
-		Since: "1.0.0", Summary: "Fetch a string", Complexity: "O(1)"},
+		Since: "1.0.0", Summary: "Get a string", Complexity: "O(1)"},
 	{Name: "getdel", Arity: 2, Syntax: "key",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete), Propagate: PropagateRewrite, // DEL or UNLINK
-		Since: "6.2.0", Summary: "Fetch a string and delete it", Complexity: "O(1)"},
+		Since: "6.2.0", Summary: "Get a string and delete it", Complexity: "O(1)"},
 	{Name: "getex", Arity: -2, Syntax: `key [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds |
 			PXAT unix-time-milliseconds | PERSIST]`,
 		Flags: Write | Fast, Keys: []KeySpec{
 			{Flags: RW | Access | Update, Index: 1,
-				Notes: "A write as far as the expiry is concerned, which it may set or remove"},
+				Notes: "Counts as a write because it may set or remove the expiry"},
 		},
 		Propagate: PropagateRewrite, // PEXPIREAT, PERSIST, or DEL/UNLINK if past; else nothing
-		Since:     "6.2.0", Summary: "Fetch a string and set or remove its expiry", Complexity: "O(1)"},
+		Since:     "6.2.0", Summary: "Get a string and set or remove its expiry", Complexity: "O(1)"},
 	{Name: "getrange", Arity: 4, Syntax: "key start end",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "2.4.0", Summary: "Fetch a part of a string", Complexity: "O(N), N bytes returned"},
+		Since: "2.4.0", Summary: "Get a part of a string", Complexity: "O(N), N bytes returned"},
 	{Name: "getset", Arity: 3, Syntax: "key value",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // SET
-		Since: "1.0.0", Summary: "Set a string and return what it was", Complexity: "O(1)",
+		Since: "1.0.0", Summary: "Set a string and return its old value", Complexity: "O(1)",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument"},
 	{Name: "incr", Arity: 2, Syntax: "key",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateVerbatim,
@@ -60,7 +60,7 @@ var stringRows = []*Row{
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]`,
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update),
 		Propagate: PropagateRewrite, // SET key result, or DEL if its expiry is past
-		Since:     "8.8.0", Summary: "Add to a number, within bounds if asked to, and set or remove its expiry",
+		Since:     "8.8.0", Summary: "Increment a number, optionally within bounds, and set or remove its expiry",
 		Complexity: "O(1)"},
 	{Name: "lcs", Arity: -3, Syntax: `key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len:integer]
 			[WITHMATCHLEN]`,
@@ -70,7 +70,7 @@ var stringRows = []*Row{
 	{Name: "mget", Arity: -2, Syntax: "key...",
 		Flags: ReadOnly | Fast, Keys: []KeySpec{{Flags: RO | Access, Index: 1, Last: -1}},
 		Tips:  "request_policy:multi_shard",
-		Since: "1.0.0", Summary: "Fetch several strings", Complexity: "O(N), N keys"},
+		Since: "1.0.0", Summary: "Get several strings", Complexity: "O(N), N keys"},
 	{Name: "mset", Arity: -3, Syntax: "<data: key value>...",
 		Flags: Write | DenyOOM, Keys: []KeySpec{{Flags: OW | Update, Index: 1, Last: -1, Step: 2}},
 		Tips: "request_policy:multi_shard response_policy:all_succeeded", Propagate: PropagateVerbatim,
@@ -81,7 +81,7 @@ var stringRows = []*Row{
 		Flags: Write | DenyOOM, Keys: []KeySpec{{Flags: OW | Update, Index: 1, FirstKey: 1, Step: 2}},
 		Search: SearchNumPairs1, Tips: "request_policy:multi_shard response_policy:all_succeeded",
 		Propagate: PropagateRewrite, // with PXAT instead of EX or PX
-		Since:     "8.4.0", Summary: "Set several strings at once; with conditions and a common expiry if asked to",
+		Since:     "8.4.0", Summary: "Set several strings at once, with optional conditions and a common expiry",
 		Complexity: "O(N), N keys"},
 	{Name: "msetnx", Arity: -3, Syntax: "<data: key value>...",
 		Flags: Write | DenyOOM,
@@ -90,7 +90,7 @@ var stringRows = []*Row{
 		Complexity: "O(N), N keys"},
 	{Name: "psetex", Arity: 4, Syntax: "key milliseconds value",
 		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite, // SET key value PXAT ms
-		Since: "2.6.0", Summary: "Set a string that expires in so many milliseconds", Complexity: "O(1)",
+		Since: "2.6.0", Summary: "Set a string with a TTL in milliseconds", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `PX` argument"},
 	{Name: "set", Arity: -3, Syntax: `key value [condition@2.6.12: NX | XX | IFEQ@8.4.0 ifeq-value |
 			IFNE@8.4.0 ifne-value | IFDEQ@8.4.0 ifdeq-digest | IFDNE@8.4.0 ifdne-digest] [GET@6.2.0]
@@ -101,18 +101,18 @@ var stringRows = []*Row{
 				Notes: "The key is read only if GET or a condition on its value is given"},
 		},
 		Search: SearchSet, Propagate: PropagateRewrite, // with an expiry SET key value PXAT ms; GET is left out
-		Since: "1.0.0", Summary: "Set a string, whatever the key held; with conditions and an expiry if asked to",
+		Since: "1.0.0", Summary: "Set a string, with optional conditions and expiry",
 		Complexity: "O(1)",
 		History: []Change{
 			{"2.6.12", "Options `EX`, `PX`, `NX` and `XX`"},
 			{"6.0.0", "Option `KEEPTTL`"},
 			{"6.2.0", "Options `GET`, `EXAT` and `PXAT`"},
-			{"7.0.0", "`NX` and `GET` go together"},
+			{"7.0.0", "`NX` and `GET` can be combined"},
 			{"8.4.0", "Options `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE`"},
 		}},
 	{Name: "setex", Arity: 4, Syntax: "key seconds value",
 		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite, // SET key value PXAT ms
-		Since: "2.0.0", Summary: "Set a string that expires in so many seconds", Complexity: "O(1)",
+		Since: "2.0.0", Summary: "Set a string with a TTL in seconds", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `EX` argument"},
 	{Name: "setnx", Arity: 3, Syntax: "key value",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, OW|Insert), Propagate: PropagateVerbatim,
@@ -124,9 +124,9 @@ var stringRows = []*Row{
 		Complexity: "O(N), N bytes given, and the copy if the string must move"},
 	{Name: "strlen", Arity: 2, Syntax: "key",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO),
-		Since: "2.2.0", Summary: "Measure a string in bytes", Complexity: "O(1)"},
+		Since: "2.2.0", Summary: "Return the length of a string in bytes", Complexity: "O(1)"},
 	{Name: "substr", Arity: 4, Syntax: "key start end",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
-		Since: "1.0.0", Summary: "Old name of GETRANGE", Complexity: "O(N), N bytes returned",
+		Since: "1.0.0", Summary: "Deprecated alias of GETRANGE", Complexity: "O(N), N bytes returned",
 		DeprecatedSince: "2.0.0", ReplacedBy: "`GETRANGE`"},
 }

@@ -1,6 +1,6 @@
 package cmdtable
 
-// suggestionRow is a command on what FT.SUGADD makes. Redis's module says of none how many arguments it has.
+// suggestionRow returns the row of an autocomplete command. As in RediSearch, the arity is -1.
 func suggestionRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Keys: keysAt(1, RW|Access|Update), Cats: CatSearch | cats,
@@ -12,12 +12,13 @@ func suggestionRow(name, syntax string, flags Flags, cats Category, summary, com
 	return r
 }
 
-// suggestionRows are the commands that complete what somebody types.
+// suggestionRows are the autocomplete commands.
 var suggestionRows = []*Row{
 	suggestionRow("ft.sugadd", "key string score:double [INCR] [PAYLOAD payload]", Write|DenyOOM, CatWrite,
-		"Add a text to those that are suggested", "O(N), N letters"),
-	suggestionRow("ft.sugdel", "key string", Write, CatWrite, "Delete a text that is suggested", "O(N), N letters"),
+		"Add a string to an autocomplete dictionary", "O(N), N letters"),
+	suggestionRow("ft.sugdel", "key string", Write, CatWrite, "Delete a string from an autocomplete dictionary",
+		"O(N), N letters"),
 	suggestionRow("ft.sugget", "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX max:integer]", ReadOnly, CatRead,
-		"Suggest texts that begin with some letters", "O(N), N texts that are returned"),
-	suggestionRow("ft.suglen", "key", ReadOnly, CatRead, "Count the texts that are suggested", "O(1)"),
+		"Return autocomplete suggestions for a prefix", "O(N), N texts that are returned"),
+	suggestionRow("ft.suglen", "key", ReadOnly, CatRead, "Count the strings in an autocomplete dictionary", "O(1)"),
 }

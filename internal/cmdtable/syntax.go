@@ -8,8 +8,7 @@ import (
 	"sync"
 )
 
-// wordTypes lists the words that stand for the same type of value in every syntax. All others are strings, unless the
-// syntax says something else.
+// wordTypes lists the argument names that imply a type. Other arguments are strings unless the syntax gives a type.
 var wordTypes = map[ArgType]string{
 	IntegerArg: "client-id count cursor db destination-db end end-slot entries-read frequency increment index limit " +
 		"maxcount maxsize milliseconds num-vertices numfields numids numkeys nummembers numreplicas offset port " +
@@ -31,7 +30,7 @@ var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	return types
 })
 
-// args returns the arguments that the row's syntax describes. It parses them anew: only COMMAND DOCS and its like ask.
+// args parses the row's syntax. The result is not cached, because only documentation commands need it.
 func (r *Row) args() []Arg {
 	args, err := parseSyntax(r.Syntax, len(r.Keys))
 	if err != nil {
@@ -40,8 +39,7 @@ func (r *Row) args() []Arg {
 	return args
 }
 
-// parseSyntax returns the arguments that a syntax describes, in the notation that the package's documentation explains.
-// specs is how many key specs the command has.
+// parseSyntax parses the notation described in the package comment. specs is the command's number of key specs.
 func parseSyntax(syntax string, specs int) ([]Arg, error) {
 	if syntax == "" {
 		return nil, nil
@@ -57,11 +55,11 @@ func parseSyntax(syntax string, specs int) ([]Arg, error) {
 type syntaxParser struct {
 	rest  string
 	specs int // key specs of the command
-	found int // the last of them that an argument has referred to, counted from 1
+	found int // 1-based index of the key spec referenced last
 	err   error
 }
 
-// fail notes the first error and ends the parsing.
+// fail records the first error and stops parsing.
 func (p *syntaxParser) fail(text string) {
 	if p.err == nil {
 		p.err = errors.New(text + " before " + `"` + p.rest + `"`)
@@ -71,7 +69,7 @@ func (p *syntaxParser) fail(text string) {
 
 const blanks = " \t\n"
 
-// peek returns the next character that is no blank, 0 at the end.
+// peek skips white space and returns the next character, or 0 at the end.
 func (p *syntaxParser) peek() byte {
 	p.rest = strings.TrimLeft(p.rest, blanks)
 	if p.rest == "" {
@@ -87,7 +85,7 @@ func (p *syntaxParser) accept(s string) (ok bool) {
 	return ok
 }
 
-// nextWord returns the word that comes next, "" if it is none. It does not skip the word.
+// nextWord returns the next word without consuming it, or "" if there is none.
 func (p *syntaxParser) nextWord() string {
 	p.peek()
 	word := p.rest
@@ -134,12 +132,12 @@ func (p *syntaxParser) argument() (a Arg) {
 	return a
 }
 
-// isToken says whether a word stands for itself.
+// isToken reports whether word is a literal token, that is, has no lower-case letters.
 func isToken(word string) bool {
 	return word != "" && !strings.ContainsFunc(word, func(c rune) bool { return 'a' <= c && c <= 'z' })
 }
 
-// token parses a word that stands for itself, with the value or the group that belongs to it.
+// token parses a literal token and the value or group that belongs to it.
 func (p *syntaxParser) token() Arg {
 	word := p.nextWord()
 	p.rest = p.rest[len(word):]
@@ -155,14 +153,14 @@ func (p *syntaxParser) token() Arg {
 	return a
 }
 
-// cutVersions takes the versions off the end of a word: word@since, or word@since-deprecated.
+// cutVersions removes the suffix @since or @since-deprecated from word and stores the versions in a.
 func (a *Arg) cutVersions(word string) string {
 	word, versions, _ := strings.Cut(word, "@")
 	a.Since, a.DeprecatedSince, _ = strings.Cut(versions, "-")
 	return word
 }
 
-// value parses a word that stands for a value: word:type#spec@since.
+// value parses a value of the form name:type#spec@since.
 func (p *syntaxParser) value() (a Arg) {
 	word := p.nextWord()
 	p.rest = p.rest[len(word):]
@@ -188,8 +186,8 @@ func (p *syntaxParser) value() (a Arg) {
 	return a
 }
 
-// group parses what stands between brackets, the closing one included. "name: a b" is a block, "name: a | b" a choice
-// of one, and a single argument is just itself, renamed if there is a name.
+// group parses the contents of brackets and the closing bracket. "name: a b" is a Block and "name: a | b" is a OneOf. A
+// single argument is returned as it is, renamed if the group has a name.
 func (p *syntaxParser) group(closing string) Arg {
 	var group Arg
 	if label, ok := strings.CutSuffix(p.nextWord(), ":"); ok {
@@ -206,7 +204,7 @@ func (p *syntaxParser) group(closing string) Arg {
 	if !p.accept(closing) {
 		p.fail(closing + " is missing")
 	}
-	// A block may consist of one value. An argument with a token is none.
+	// A named group with a single plain value remains a Block.
 	if len(group.Args) == 1 && (group.Name == "" || group.Args[0].Token != "") {
 		return group.Args[0].renamed(group)
 	}

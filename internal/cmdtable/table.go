@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Table is a set of commands with their names: those of a server, or those of a Sentinel.
+// Table maps names to the commands of a server or of a Sentinel.
 type Table struct {
 	rows    []*Row
 	idx     index
@@ -20,21 +20,21 @@ const (
 	ErrRenameTaken   Error = "Target command name already exists"
 )
 
-// family is the rows of one file. group is how COMMAND DOCS calls it; cats is what its rows have that declare none.
+// family holds the rows of one file. group is its name in COMMAND DOCS, and cats is the default ACL category.
 type family struct {
 	group string
 	cats  Category
 	rows  []*Row
 }
 
-// all holds every row, Sentinel's own included; server is what a server offers of them. They are built
-// by a variable's initialiser, so that the table is complete before any other package can look at it.
+// all holds every top-level row, including Sentinel's. It is built by a variable initializer, so the table is complete
+// before other packages can use it.
 var all, count = build([]family{
 	{"array", CatArray, arrayRows},
 	{"bitmap", CatBitmap, bitmapRows},
 	{"cluster", 0, clusterRows},
 	{"connection", CatConnection, connectionRows},
-	{"module", 0, filterRows},
+	{"module", 0, probabilisticRows},
 	{"module", 0, jsonRows},
 	{"module", CatNone, vectorSetRows},
 	{"module", CatSearch, searchRows},
@@ -68,14 +68,14 @@ var sentinel = sync.OnceValue(func() *Table {
 	return newTable(rows, func(*Row) bool { return true })
 })
 
-// Lookup returns the server's row of that name in any case, or nil. It does not allocate. Commands that
-// only exist in Sentinel mode are not found here, see SentinelTable.
+// Lookup returns the server's row with the given name, ignoring case, or nil. It does not allocate. For commands that
+// exist only in Sentinel mode, see SentinelTable.
 func Lookup(name []byte) *Row { return server.Lookup(name) }
 
 // All returns the server's top-level rows, sorted by name. The caller must not change the slice.
 func All() []*Row { return server.rows }
 
-// Count returns how many rows there are in all, subcommands and Sentinel's included: IDs are below it.
+// Count returns the total number of rows, including subcommands and Sentinel commands. All IDs are less than Count.
 func Count() int { return count }
 
 // ServerTable returns the commands of a server.
@@ -85,8 +85,7 @@ func ServerTable() *Table { return server }
 // that are flagged Sentinel; a container has only the subcommands that are flagged as well.
 func SentinelTable() *Table { return sentinel() }
 
-// Lookup returns the row of that name in any case, or nil. It does not allocate, but
-// in a Renamed table.
+// Lookup returns the row with the given name, ignoring case, or nil. It allocates only in a Renamed table.
 func (t *Table) Lookup(name []byte) *Row {
 	if t.renamed != nil {
 		return t.renamed[asciiLower(string(name))]
@@ -97,8 +96,8 @@ func (t *Table) Lookup(name []byte) *Row {
 // All returns the top-level rows sorted by name. The caller must not change the slice.
 func (t *Table) All() []*Row { return t.rows }
 
-// Resolve returns the row that would run a command line: of a container with at least one argument the
-// subcommand, else the command itself. It is nil for an unknown command or subcommand or an empty line.
+// Resolve returns the row that handles a command line: the subcommand's row if the command is a container with an
+// argument, otherwise the command's row. It returns nil for an unknown command or subcommand, or an empty line.
 func (t *Table) Resolve(argv [][]byte) *Row {
 	if len(argv) == 0 {
 		return nil
@@ -110,7 +109,7 @@ func (t *Table) Resolve(argv [][]byte) *Row {
 	return r.LookupSub(argv[1])
 }
 
-// LookupFullName returns the row of a name as FullName writes it, in any case: "get", "client|list".
+// LookupFullName returns the row with a full name such as "get" or "client|list", ignoring case, or nil.
 func (t *Table) LookupFullName(name []byte) *Row {
 	container, sub, isSub := bytes.Cut(name, []byte{'|'})
 	r := t.Lookup(container)
@@ -120,12 +119,12 @@ func (t *Table) LookupFullName(name []byte) *Row {
 	return r.LookupSub(sub)
 }
 
-// LookupSub returns the subcommand of that name in any case, or nil. It does not allocate.
+// LookupSub returns the subcommand with the given name, ignoring case, or nil. It does not allocate.
 func (r *Row) LookupSub(name []byte) *Row { return r.sub.lookup(name) }
 
-// Renamed returns a table in which commands answer to other names (rename-command). names has pairs of
-// old and new name, applied in order; an empty new name takes the command away. The rows keep their own
-// names. The errors are the texts that end a server's start.
+// Renamed returns a table with rename-command applied. names holds pairs of old and new name, which are applied in
+// order; an empty new name removes the command. The rows keep their original names. The error is ErrRenameUnknown or
+// ErrRenameTaken.
 func (t *Table) Renamed(names [][2]string) (*Table, error) {
 	renamed := make(map[string]*Row, len(t.rows))
 	for _, r := range t.rows {
@@ -177,7 +176,8 @@ func newTable(rows []*Row, keep func(*Row) bool) *Table {
 	return t
 }
 
-// build completes the rows of all families and returns the top-level ones sorted by name, with the number of IDs given.
+// build computes the derived fields of all rows. It returns the top-level rows, sorted by name, and the number of IDs
+// assigned.
 func build(families []family) (rows []*Row, ids int) {
 	containers := map[string]*Row{}
 	for _, f := range families {
@@ -198,7 +198,7 @@ func build(families []family) (rows []*Row, ids int) {
 			if r.Cats == 0 && r.Sub == nil {
 				r.Cats = f.cats
 			}
-			if r.Cats&(CatNone|CatSearch) != 0 { // the modules have registered them in capitals
+			if r.Cats&(CatNone|CatSearch) != 0 { // these modules register their commands in upper case
 				r.fullName = strings.ToUpper(r.fullName)
 			}
 		}
@@ -210,8 +210,8 @@ func build(families []family) (rows []*Row, ids int) {
 	return rows, ids
 }
 
-// complete computes what follows from the declared half of a row and of its subcommands. It gives them
-// the IDs from id on and returns the next free one.
+// complete computes the derived fields of a row and its subcommands. It assigns IDs starting at id and returns the next
+// unused ID.
 func (r *Row) complete(id int) int {
 	r.ID = id
 	id++

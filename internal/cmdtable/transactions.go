@@ -3,22 +3,22 @@ package cmdtable
 // transactionsRows are the commands of transactions.
 var transactionsRows = []*Row{
 	{Name: "discard", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
-		Since: "2.0.0", Summary: "Give up a transaction and what was queued for it",
+		Since: "2.0.0", Summary: "Discard a transaction and its queued commands",
 		Complexity: "O(N), N commands queued"},
 	{Name: "exec", Arity: 1, Syntax: `[condition@9.2.0: IFEQ <key value> | IFNE <key value> |
 			NX nonexisting-key:key | XX existing-key:key]...`,
 		Extension: beginsWithCondition,
 		Flags:     NoScript | Loading | Stale | SkipSlowlog | NoMandatoryKeys,
 		Keys:      []KeySpec{{Flags: RO | Access, Notes: "Each condition has its key"}}, Search: SearchExec,
-		// The keys of the queued commands are locked, too, all before the first runs. One queued command of LockSelf or
-		// LockWorld makes it LockWorld.
+		// The keys of all queued commands are also locked before the first one runs. If any queued command has
+		// LockSelf or LockWorld, EXEC uses LockWorld.
 		Lock:  LockKeys,
 		Since: "1.2.0", Summary: "Run the queued commands, unless a watched key has changed or a condition fails",
 		Complexity: "The sum of the commands, and O(1) per condition", History: []Change{{"9.2.0", "Conditions"}}},
 	{Name: "multi", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
 		Since: "1.2.0", Summary: "Begin a transaction: what follows is queued until EXEC", Complexity: "O(1)"},
 	{Name: "unwatch", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
-		Since: "2.2.0", Summary: "Watch no key any longer", Complexity: "O(1)"},
+		Since: "2.2.0", Summary: "Stop watching all keys", Complexity: "O(1)"},
 	{Name: "watch", Arity: -2, Syntax: "key...",
 		Flags: NoScript | Loading | Stale | Fast | AllowBusy, Keys: []KeySpec{{Flags: RO, Index: 1, Last: -1}},
 		Since: "2.2.0", Summary: "Let the next EXEC fail if one of these keys changes before it",

@@ -110,7 +110,8 @@ func (e *enumValue[T]) listed() (list []string) {
 func (e *enumValue[T]) set(args []string) (bool, error) {
 	v, ok := e.names.parse(args, e.bits)
 	if !ok {
-		return false, reason(e.errPrefix + "argument(s) must be one of the following: " + strings.Join(e.listed(), ", "))
+		return false, reason(e.errPrefix + "argument(s) must be one of the following: " +
+			strings.Join(e.listed(), ", "))
 	}
 	if e.check != nil {
 		if err := e.check(v); err != nil {
@@ -275,7 +276,7 @@ var disklessLoadNames = enumNames[DisklessLoad]{
 	{"flushdb", DisklessLoadFlushdb},
 }
 
-// TLSAuthClients says whether clients must present a certificate.
+// TLSAuthClients specifies whether clients must present a certificate.
 type TLSAuthClients int
 
 // Values of tls-auth-clients.

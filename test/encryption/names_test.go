@@ -100,7 +100,7 @@ func TestCertificateIsReloaded(t *testing.T) {
 	}
 	put([]byte("nonsense"), file("tls-cert-file"))
 	oracle.Eventually(t, "the log tells of nonsense", func() bool {
-		return strings.Contains(s.Log.String(), "Certificates have changed and can't be used: ")
+		return strings.Contains(s.Log.String(), "Failed to reload the changed TLS certificates: ")
 	})
 	if got := shown(); got != "server" {
 		t.Errorf("the server shows %s", got)

@@ -77,14 +77,14 @@ func TestReport(t *testing.T) {
 		t.Error(text)
 	}
 	cfg.LatencyMonitorThreshold, cfg.SlowlogLogSlowerThan = 1, -1
-	if text := string(Report(nil, cfg, 0)); !strings.Contains(text, "So far nothing was slow") {
+	if text := string(Report(nil, cfg, 0)); !strings.Contains(text, "No latency spikes have been recorded") {
 		t.Error(text)
 	}
 	events := []Event{{"command", 30, []Sample{{100, 10}, {110, 20}}}, {"fast-command", 5, []Sample{{1, 5}}}}
 	text := string(Report(events, cfg, 120))
 	for _, want := range []string{
-		"1. command: 2 times, once in 10.00 s; 15 ms on average (mean deviation 5 ms), at worst 30 ms.",
-		"2. fast-command: 1 times", "- fast-command: ", "slowlog-log-slower-than",
+		"1. command: 2 spikes, one every 10.00 s; average 15 ms, mean deviation 5 ms, maximum 30 ms.",
+		"2. fast-command: 1 spikes", "- fast-command: ", "slowlog-log-slower-than",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in\n%s", want, text)

@@ -99,39 +99,43 @@ func age(sec int64) string {
 
 // advice is what LATENCY DOCTOR says about an event.
 var advice = map[string]string{
-	Command: "Commands of more than constant time were slow. SLOWLOG GET shows which, if slowlog-log-slower-than is not above the " +
-		"latency threshold. Large keys are better split, and removed with UNLINK.",
-	FastCommand: "Commands that do little were slow, so the process itself had to wait: for a processor, for memory that was " +
-		"swapped out, or for another command on the same keys. Look at the load of the machine and of its neighbours; " +
-		"redis-cli --intrinsic-latency measures it.",
-	ExpireCycle: "Removing expired keys took long. Large values among them can be freed in the background: lazyfree-lazy-expire yes.",
-	EvictionCycle: "Making room for new data took long: much had to be evicted at once. Large values can be freed in the background " +
-		"(lazyfree-lazy-eviction yes), and a lower maxmemory-eviction-tenacity shortens each pause.",
+	Command: "Some non-constant-time commands were slow. SLOWLOG GET lists them, provided that " +
+		"slowlog-log-slower-than is not above the latency threshold. Split large keys, and delete them with UNLINK.",
+	FastCommand: "Constant-time commands were slow, so the server was waiting for a CPU, for swapped-out memory, " +
+		"or for another command on the same keys. Check the load of the machine and of its host; " +
+		"redis-cli --intrinsic-latency measures the baseline latency.",
+	ExpireCycle: "Deleting expired keys was slow. To free large values in the background, " +
+		"set lazyfree-lazy-expire yes.",
+	EvictionCycle: "Eviction was slow because many keys had to be evicted at once. To free large values in the " +
+		"background, set lazyfree-lazy-eviction yes. A lower maxmemory-eviction-tenacity shortens each pause.",
 }
 
 // Report returns the text of LATENCY DOCTOR. now is in Unix seconds.
 func Report(events []Event, cfg *config.Config, now int64) []byte {
 	if len(events) == 0 {
 		if cfg.LatencyMonitorThreshold == 0 {
-			return []byte("Latency monitoring is disabled; CONFIG SET latency-monitor-threshold <milliseconds> enables it.\n")
+			return []byte("Latency monitoring is disabled; CONFIG SET latency-monitor-threshold <milliseconds> " +
+				"enables it.\n")
 		}
-		return []byte("So far nothing was slow.\n")
+		return []byte("No latency spikes have been recorded.\n")
 	}
-	text := []byte("These events were slow:\n\n")
+	text := []byte("Latency spikes were recorded for these events:\n\n")
 	for i := range events {
 		e := &events[i]
 		s := e.stats(now)
-		text = fmt.Appendf(text, "%d. %s: %d times, once in %.2f s; %d ms on average (mean deviation %d ms), at worst %d ms.\n",
+		text = fmt.Appendf(text, "%d. %s: %d spikes, one every %.2f s; "+
+			"average %d ms, mean deviation %d ms, maximum %d ms.\n",
 			i+1, e.Name, len(e.Samples), float64(s.period)/float64(len(e.Samples)), s.avg, s.deviation, e.Worst)
 	}
-	text = append(text, "\nWhat may help:\n\n"...)
+	text = append(text, "\nAdvice:\n\n"...)
 	for i := range events {
 		if a := advice[events[i].Name]; a != "" {
 			text = fmt.Appendf(text, "- %s: %s\n", events[i].Name, a)
 		}
 	}
 	if cfg.SlowlogLogSlowerThan < 0 {
-		text = append(text, "- The slow log is off; CONFIG SET slowlog-log-slower-than <microseconds> switches it on.\n"...)
+		text = append(text, "- The slow log is disabled; "+
+			"CONFIG SET slowlog-log-slower-than <microseconds> enables it.\n"...)
 	}
 	return text
 }

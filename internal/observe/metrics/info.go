@@ -102,8 +102,11 @@ func (r *infoParser) errors(word, value string) bool {
 }
 
 func (r *infoParser) cluster(name, value string) bool {
-	if value == "ok" || value == "fail" { // cluster_state
-		value = strconv.Itoa(strings.Count(value, "ok"))
+	switch value { // cluster_state
+	case "ok":
+		value = "1"
+	case "fail":
+		value = "0"
 	}
 	r.Add("redis_cluster_"+name, Gauge, value)
 	return true
@@ -136,8 +139,9 @@ func (r *infoParser) instance() {
 		}
 		return labels
 	}
-	r.Add("redis_instance_info", Gauge, "1", texts("role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port",
-		"run_id", "process_id", "master_replid")...)
+	r.Add("redis_instance_info", Gauge, "1",
+		texts("role", "redis_version", "redis_build_id", "redis_mode", "os", "maxmemory_policy", "tcp_port",
+			"run_id", "process_id", "master_replid")...)
 	if r.fields["role"] == "slave" {
 		labels := texts("master_host", "master_port", "slave_read_only")
 		labels[4] = "read_only"

@@ -19,7 +19,8 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 	for _, t := range []struct {
 		table string
 		metricSpec
-	}{{gauges, metricSpec{kind: Gauge}}, {counters, metricSpec{kind: Counter}}, {masterLinkGauges, metricSpec{kind: Gauge, master: true}}} {
+	}{{gauges, metricSpec{kind: Gauge}}, {counters, metricSpec{kind: Counter}},
+		{masterLinkGauges, metricSpec{kind: Gauge, master: true}}} {
 		for line := range strings.Lines(t.table) {
 			if words := strings.Fields(line); len(words) != 0 {
 				all[words[0]] = metricSpec{words[len(words)-1], t.kind, t.master}

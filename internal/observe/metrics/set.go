@@ -46,8 +46,10 @@ func (s *Set) add(name, suffix string, kind Kind, value string, labels []string)
 		s.byName[name] = m
 	}
 	b := append(append(m.text, name...), suffix...)
+	separator := byte('{')
 	for i := 0; i < len(labels); i += 2 {
-		b = append(b, "{,"[min(i, 1)])
+		b = append(b, separator)
+		separator = ','
 		b = append(append(append(b, labels[i]...), `="`...), labelText(labels[i+1])...)
 		b = append(b, '"')
 	}

@@ -72,7 +72,7 @@ func (a *Admin) disconnectUser(me *engine.Session, u *acl.User) {
 
 var (
 	errUserDeleted        = errors.New("its user was deleted")
-	errSubscriptionDenied = errors.New("its user may no longer use what it is subscribed to")
+	errSubscriptionDenied = errors.New("the ACL no longer allows one of its subscriptions")
 )
 
 func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
@@ -198,7 +198,7 @@ func aclList(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aclDigest is ACL DIGEST: the checksum of what ACL LIST replies.
+// aclDigest implements ACL DIGEST: the checksum of what ACL LIST replies.
 func aclDigest(s *engine.Session, c *command.Ctx) {
 	c.BulkString(s.Loop.Engine.Users.Digest(c.Cfg.Compatibility == config.ValkeyCompatible))
 }
@@ -211,7 +211,7 @@ func aclUsers(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aclCat is ACL CAT [category].
+// aclCat implements ACL CAT [category].
 func aclCat(s *engine.Session, c *command.Ctx) {
 	var names []string
 	switch len(c.Args) {
@@ -236,7 +236,7 @@ func aclCat(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aclGenPass is ACL GENPASS [bits].
+// aclGenPass implements ACL GENPASS [bits].
 func aclGenPass(_ *engine.Session, c *command.Ctx) {
 	const maxBits = 4096
 	bits := int64(256)
@@ -251,7 +251,8 @@ func aclGenPass(_ *engine.Session, c *command.Ctx) {
 		}
 	}
 	if bits <= 0 || bits > maxBits {
-		c.Error(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxBits))
+		c.Error(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a "+
+			"positive number up to %d", maxBits))
 		return
 	}
 	digits := (bits + 3) / 4
@@ -260,8 +261,10 @@ func aclGenPass(_ *engine.Session, c *command.Ctx) {
 	c.BulkString(hex.EncodeToString(random)[:digits])
 }
 
-const errNoAclFile = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then " +
-	"issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration."
+const errNoAclFile = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users " +
+	"via the ACL SETUSER command and then " +
+	"issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the " +
+	"Redis configuration."
 
 func (a *Admin) aclLoad(s *engine.Session, c *command.Ctx) {
 	if c.Cfg.Aclfile == "" {
@@ -277,13 +280,14 @@ func (a *Admin) aclLoad(s *engine.Session, c *command.Ctx) {
 
 var (
 	aclReasons = map[acl.Verdict]string{
-		acl.DeniedDatabase: "database", acl.DeniedCommand: "command", acl.DeniedKey: "key", acl.DeniedChannel: "channel",
-		acl.DeniedLogin: "auth", acl.DeniedCertificate: "tls-cert",
+		acl.DeniedDatabase: "database", acl.DeniedCommand: "command", acl.DeniedKey: "key",
+		acl.DeniedChannel: "channel",
+		acl.DeniedLogin:   "auth", acl.DeniedCertificate: "tls-cert",
 	}
 	aclContexts = map[acl.Context]string{acl.TopLevel: "toplevel", acl.InMulti: "multi", acl.InScript: "lua"}
 )
 
-// aclLog is ACL LOG [count | RESET].
+// aclLog implements ACL LOG [count | RESET].
 func aclLog(s *engine.Session, c *command.Ctx) {
 	log, n := &s.Loop.Engine.Diagnostics.ACLLog, int64(10)
 	switch {
@@ -306,7 +310,8 @@ func aclLog(s *engine.Session, c *command.Ctx) {
 		c.Map(10)
 		c.BulkString("count")
 		c.Int(e.Count)
-		for _, text := range [...]string{"reason", aclReasons[e.Verdict], "context", aclContexts[e.Context], "object", e.Object, "username", e.User, "age-seconds"} {
+		for _, text := range [...]string{"reason", aclReasons[e.Verdict], "context", aclContexts[e.Context], "object",
+			e.Object, "username", e.User, "age-seconds"} {
 			c.BulkString(text)
 		}
 		c.Double(float64(now-e.TimeMs) / 1000)
@@ -321,7 +326,7 @@ func aclLog(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aclDryRun is ACL DRYRUN username command [arg ...].
+// aclDryRun implements ACL DRYRUN username command [arg ...].
 func aclDryRun(s *engine.Session, c *command.Ctx) {
 	u := s.Loop.Engine.Users.Get(string(c.Args[2]))
 	if u == nil {
@@ -355,21 +360,21 @@ func aclDryRun(s *engine.Session, c *command.Ctx) {
 
 func aclHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"CAT [<category>]", "Name the categories, or the commands of one.",
-		"DELROLE <rolename> [<rolename> ...]", "Delete roles that no user has.",
+		"CAT [<category>]", "List the categories, or the commands in a category.",
+		"DELROLE <rolename> [<rolename> ...]", "Delete roles that are not assigned to any user.",
 		"DELUSER <username> [<username> ...]", "Delete users and close their connections.",
-		"DIGEST", "Tell a checksum of the rules of all users and roles.",
-		"DRYRUN <username> <command> [<arg> ...]", "Tell whether a user may run a command, without running it.",
-		"GETROLE <rolename>", "Show what a role allows, and who has it.",
-		"GETUSER <username>", "Show what a user is and may do.",
-		"GENPASS [<bits>]", "Make up a password, of 256 bits unless told otherwise.",
-		"LIST", "Show the rules of all roles and users, as a file has them.",
-		"LOAD", "Read the users and roles from the ACL file.",
-		"LOG [<count> | RESET]", "Show what was denied lately, or forget it.",
-		"ROLES", "Name all roles.",
-		"SAVE", "Write the users and roles into the ACL file.",
-		"SETROLE <rolename> <rule> [<rule> ...]", "Change a role by rules, or make it.",
-		"SETUSER <username> <attribute> [<attribute> ...]", "Change a user by rules, or make it.",
-		"USERS", "Name all users.",
-		"WHOAMI", "Name the user of this connection.")
+		"DIGEST", "Return a checksum of the rules of all users and roles.",
+		"DRYRUN <username> <command> [<arg> ...]", "Check whether a user may run a command, without running it.",
+		"GETROLE <rolename>", "Return the permissions and the users of a role.",
+		"GETUSER <username>", "Return the flags, passwords and permissions of a user.",
+		"GENPASS [<bits>]", "Generate a random password. The default length is 256 bits.",
+		"LIST", "List all roles and users in the ACL file format.",
+		"LOAD", "Reload the users and roles from the ACL file.",
+		"LOG [<count> | RESET]", "Return the recent denials, or clear the log.",
+		"ROLES", "List the names of all roles.",
+		"SAVE", "Save the users and roles to the ACL file.",
+		"SETROLE <rolename> <rule> [<rule> ...]", "Create or modify a role.",
+		"SETUSER <username> <attribute> [<attribute> ...]", "Create or modify a user.",
+		"USERS", "List the names of all users.",
+		"WHOAMI", "Return the user name of this connection.")
 }

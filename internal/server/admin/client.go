@@ -82,7 +82,7 @@ func clientCapa(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// clientSetInfo is CLIENT SETINFO LIB-NAME|LIB-VER value.
+// clientSetInfo implements CLIENT SETINFO LIB-NAME|LIB-VER value.
 func clientSetInfo(s *engine.Session, c *command.Ctx) {
 	field := &s.Settings.Lib.Name
 	switch {
@@ -140,32 +140,35 @@ func switchArg(c *command.Ctx, set func(on bool)) {
 
 func clientHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"CACHING (YES|NO)", "Remember, or do not remember, the keys of the next command, for tracking with OPTIN or OPTOUT.",
-		"CAPA <capability> [<capability> ...]", "Say what the client can do. REDIRECT: it goes where -REDIRECT says.",
-		"GETREDIR", "Show the number of the connection to which invalidations are sent instead.",
-		"GETNAME", "Show the name that this connection was given.",
-		"ID", "Show the number of this connection.",
-		"IMPORT-SOURCE (ON|OFF)", "With import-mode, let expired keys be there for this connection.",
-		"INFO", "Show this connection's line of CLIENT LIST.",
-		"KILL <ip:port>", "Close the connection that comes from an address.",
-		"KILL <option> <value> [<option> <value> [...]]", "Close all connections to which every option applies: "+
-			"ID <client-id> [<client-id> ...], ADDR <ip:port>, LADDR <ip:port>, IP <ip>, "+
-			"TYPE NORMAL|MASTER|REPLICA|PUBSUB, USER <username>, NAME <name>, LIB-NAME <name>, LIB-VER <version>, "+
-			"DB <number>, FLAGS <letters>, CAPA <letters>, MAXAGE <seconds>, IDLE <seconds>. "+
-			"NOT- before any but the last two denies it. SKIPME NO includes this connection.",
-		"LIST [<option> <value> [...]]", "Show a line for each connection, or for those to which all options apply. "+
-			"They are those of KILL.",
-		"UNPAUSE", "End what PAUSE began.",
-		"PAUSE <timeout> [WRITE|ALL]", "Let all clients' commands wait for some milliseconds, or only those that write.",
-		"REPLY (ON|OFF|SKIP)", "Reply to all commands, to none, or not to the next one.",
-		"SETNAME <name>", "Name this connection.",
-		"SETINFO (LIB-NAME|LIB-VER) <value>", "Say which library, or which version of it, this connection is made by.",
-		"UNBLOCK <client-id> [TIMEOUT|ERROR]", "End the wait of a blocked client as if its time were up, or with an error.",
+		"CACHING (YES|NO)", "Enable or disable tracking of the next command's keys, in OPTIN or OPTOUT mode.",
+		"CAPA <capability> [<capability> ...]",
+		"Declare client capabilities. REDIRECT means that the client follows -REDIRECT errors.",
+		"GETREDIR", "Return the ID of the client that receives this connection's invalidation messages.",
+		"GETNAME", "Return the name of this connection.",
+		"ID", "Return the ID of this connection.",
+		"IMPORT-SOURCE (ON|OFF)", "In import-mode, let this connection access expired keys.",
+		"INFO", "Return this connection's line of CLIENT LIST.",
+		"KILL <ip:port>", "Close the connection from the given address.",
+		"KILL <option> <value> [<option> <value> [...]]",
+		"Close all connections that match every filter: ID <client-id> [<client-id> ...], ADDR <ip:port>, "+
+			"LADDR <ip:port>, IP <ip>, TYPE NORMAL|MASTER|REPLICA|PUBSUB, USER <username>, NAME <name>, LIB-NAME "+
+			"<name>, LIB-VER <version>, DB <number>, FLAGS <letters>, CAPA <letters>, MAXAGE <seconds>, IDLE "+
+			"<seconds>. The prefix NOT- negates any filter except MAXAGE and IDLE. SKIPME NO includes this "+
+			"connection.",
+		"LIST [<option> <value> [...]]",
+		"List all connections, or those that match every filter. The filters are the same as for KILL.",
+		"UNPAUSE", "Resume the clients paused by PAUSE.",
+		"PAUSE <timeout> [WRITE|ALL]", "Pause all commands, or only writes, for <timeout> milliseconds.",
+		"REPLY (ON|OFF|SKIP)", "Turn replies on or off, or skip the reply to the next command.",
+		"SETNAME <name>", "Set the name of this connection.",
+		"SETINFO (LIB-NAME|LIB-VER) <value>", "Set the name or version of this connection's client library.",
+		"UNBLOCK <client-id> [TIMEOUT|ERROR]",
+		"Unblock a blocked client, either as if it had timed out or with an error.",
 		"TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]] [OPTIN] [OPTOUT] [NOLOOP]",
-		"Tell this connection which keys that it has read were changed.",
-		"TRACKINGINFO", "Show how tracking is set up.",
-		"NO-EVICT (ON|OFF)", "Spare this connection when clients use too much memory.",
-		"NO-TOUCH (ON|OFF)", "Let what this connection reads look as unused as before.")
+		"Enable or disable invalidation messages for client-side caching.",
+		"TRACKINGINFO", "Return the tracking settings of this connection.",
+		"NO-EVICT (ON|OFF)", "Protect this connection from client eviction.",
+		"NO-TOUCH (ON|OFF)", "Stop this connection's commands from updating the LRU and LFU data of keys.")
 }
 
 func clientInfo(s *engine.Session, c *command.Ctx) {

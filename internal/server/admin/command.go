@@ -99,7 +99,7 @@ func (a *Admin) cmdDocs(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// cmdList is COMMAND LIST [FILTERBY (MODULE name | ACLCAT category | PATTERN pattern)].
+// cmdList implements COMMAND LIST [FILTERBY (MODULE name | ACLCAT category | PATTERN pattern)].
 func (a *Admin) cmdList(s *engine.Session, c *command.Ctx) {
 	keep, ok := listFilter(c)
 	if !ok {
@@ -140,7 +140,7 @@ func listFilter(c *command.Ctx) (keep func(*cmdtable.Row) bool, ok bool) {
 	return nil, false
 }
 
-// cmdKeys is COMMAND GETKEYS and COMMAND GETKEYSANDFLAGS.
+// cmdKeys implements COMMAND GETKEYS and COMMAND GETKEYSANDFLAGS.
 func cmdKeys(s *engine.Session, c *command.Ctx, flags bool) {
 	argv := c.Args[2:]
 	row := s.Loop.Engine.Commands.Resolve(argv)
@@ -167,11 +167,13 @@ func cmdKeys(s *engine.Session, c *command.Ctx, flags bool) {
 
 func cmdHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"(no subcommand)", "Describe every command.",
-		"COUNT", "Count the commands of this server.",
-		"LIST [FILTERBY (MODULE <module-name>|ACLCAT <category>|PATTERN <pattern>)]", "Name the commands and their subcommands.",
-		"INFO [<command-name> ...]", "Describe some commands: arity, flags, where their keys are; every one if none is named.",
-		"DOCS [<command-name> ...]", "Show the documentation of some commands, or of every one.",
-		"GETKEYS <full-command>", "Show which arguments of a command line are keys.",
-		"GETKEYSANDFLAGS <full-command>", "Show the keys of a command line and what the command does with them.")
+		"(no subcommand)", "Return details about all commands.",
+		"COUNT", "Return the number of commands.",
+		"LIST [FILTERBY (MODULE <module-name>|ACLCAT <category>|PATTERN <pattern>)]",
+		"List the names of commands and subcommands.",
+		"INFO [<command-name> ...]",
+		"Return the arity, flags and key positions of the given commands, or of all commands.",
+		"DOCS [<command-name> ...]", "Return the documentation of the given commands, or of all commands.",
+		"GETKEYS <full-command>", "Return the keys of a command line.",
+		"GETKEYSANDFLAGS <full-command>", "Return the keys of a command line and their access flags.")
 }

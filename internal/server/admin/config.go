@@ -34,7 +34,8 @@ type Admin struct {
 // New returns an Admin and registers its command handlers.
 func New(subsystems Subsystems) *Admin {
 	a := &Admin{Subsystems: subsystems}
-	a.Bind(a.aclHandlers(), clientHandlers, a.commandHandlers(), a.configHandlers(), connectionHandlers, a.debugHandlers(), lolwutHandlers)
+	a.Bind(a.aclHandlers(), clientHandlers, a.commandHandlers(), a.configHandlers(), connectionHandlers,
+		a.debugHandlers(), lolwutHandlers)
 	return a
 }
 
@@ -67,7 +68,7 @@ func configGet(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// configInfo is CONFIG INFO pattern [pattern ...].
+// configInfo implements CONFIG INFO pattern [pattern ...].
 func configInfo(s *engine.Session, c *command.Ctx) {
 	list := c.Cfg.Describe(asStrings(c.Args[2:])...)
 	c.Array(len(list))
@@ -128,9 +129,9 @@ func configResetStat(s *engine.Session, c *command.Ctx) {
 
 func configHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"GET <pattern>", "Show the parameters whose names match a pattern, with their values.",
-		"INFO <pattern>", "Tell what values such parameters take, and what may be done with them.",
-		"SET <directive> <value>", "Change parameters of the running server; all that are given, or none.",
-		"RESETSTAT", "Set the statistics that INFO shows back to zero.",
-		"REWRITE", "Write the present values into the configuration file.")
+		"GET <pattern>", "Return the parameters that match a pattern, and their values.",
+		"INFO <pattern>", "Return the types, flags and valid values of the parameters that match a pattern.",
+		"SET <directive> <value>", "Set one or more parameters atomically.",
+		"RESETSTAT", "Reset the statistics reported by INFO.",
+		"REWRITE", "Write the current configuration to the configuration file.")
 }

@@ -114,7 +114,8 @@ func timeNow(s *engine.Session, c *command.Ctx) {
 
 const (
 	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
-	errNoPass    = "ERR AUTH <password> called without any password configured for the default user. Are you sure your " +
+	errNoPass    = "ERR AUTH <password> called without any password configured for the default user. Are you " +
+		"sure your " +
 		"configuration is correct?"
 	// An internal connection must not become a client: it has not passed the checks of the client port.
 	errInternalUser = "NOPERM An internal connection cannot change its user"
@@ -231,7 +232,8 @@ func hello(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if !s.Auth.Authenticated {
-		c.Error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
+		c.Error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> " +
+			"AUTH <user> <pass> " +
 			"option can be used to authenticate the client and select the RESP protocol version at the same time")
 		return
 	}

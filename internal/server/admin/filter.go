@@ -189,7 +189,8 @@ func lettersCondition(word, letters, known string, of func(s *engine.Session) st
 			where = strings.ToUpper(word)
 		}
 		what := strings.TrimPrefix(word, "not-")
-		return nil, fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where, engine.ArgText([]byte(letters)))
+		return nil, fmt.Sprintf("ERR Unknown %s found in the %s filter: %s", what, where,
+			engine.ArgText([]byte(letters)))
 	}
 	return func(s *engine.Session) bool {
 		has := of(s)

@@ -30,7 +30,10 @@ func lolwut(_ *engine.Session, c *command.Ctx) {
 		}
 	}
 	name, number := c.Cfg.Identity()
-	title := map[string]string{"redis": "Redis", "valkey": "Valkey"}[name]
+	title := "Redis"
+	if name == "valkey" {
+		title = "Valkey"
+	}
 	c.Verbatim("txt", append(text, title+" ver. "+number+"\n"...))
 }
 

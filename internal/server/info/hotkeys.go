@@ -26,10 +26,12 @@ func (o *Observer) hotKeysActive(now int64) bool {
 	return o.Diagnostics.HotKeys != nil && o.Diagnostics.HotKeys.Active(now)
 }
 
-// startHotKeys is HOTKEYS START METRICS n metric ... [COUNT n] [DURATION seconds] [SAMPLE n] [SLOTS n slot ...].
+// startHotKeys implements HOTKEYS START METRICS n metric ... [COUNT n] [DURATION seconds] [SAMPLE n] [SLOTS n slot
+// ...].
 func (o *Observer) startHotKeys(c *command.Ctx) {
 	if o.Diagnostics.KeyUses != nil {
-		c.Error("ERR hot keys are tracked all the time: see hotkeys-top-k")
+		c.Error("ERR continuous hot key tracking is enabled; " +
+			"set hotkeys-top-k to 0 to use HOTKEYS START")
 		return
 	}
 	if o.hotKeysActive(c.Now()) {
@@ -293,11 +295,11 @@ func (o *Observer) replySlots(c *command.Ctx, slots []int) {
 
 func hotkeysHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] "+
-			"[SLOTS <count> <slot> ...]",
-		"Begin to search for the k keys, 10 if nothing is said, that take most processor time or most bytes of "+
-			"requests and replies. SAMPLE looks at the keys of one in so many commands only.",
-		"STOP", "End the search. GET still shows what it has found.",
-		"GET", "Show what the search has found so far, or, with hotkeys-top-k, the keys used most in the last window.",
-		"RESET", "Forget what the search has found.")
+		"START METRICS <count> [CPU] [NET] [COUNT <k>] [DURATION <seconds>] [SAMPLE <ratio>] [SLOTS <count> "+
+			"<slot> ...]",
+		"Start tracking the <k> keys (default 10) that use the most CPU time or network bytes. SAMPLE tracks "+
+			"only one in <ratio> commands.",
+		"STOP", "Stop tracking. The results remain available to GET.",
+		"GET", "Return the results so far or, with hotkeys-top-k, the most accessed keys of the last window.",
+		"RESET", "Discard the results.")
 }

@@ -19,7 +19,7 @@ func TestTrackedUses(t *testing.T) {
 	}
 	c.Want("select 3", "OK")
 	c.Want("eval \"for i = 1, 900 do redis.call('get', KEYS[1]) end\" 1 hot", "null")
-	c.Want("hotkeys start metrics 1 cpu", "-ERR hot keys are tracked all the time: see hotkeys-top-k")
+	c.Want("hotkeys start metrics 1 cpu", "-ERR continuous hot key tracking is enabled; set hotkeys-top-k to 0 to use HOTKEYS START")
 	ts.Space.SetClockOffset(5 * time.Minute)
 	const both = "*[*[$key $hot $db :3 $qps :3 ] *[$key $none $db :0 $qps :1 ] ]"
 	c.Await("the loop's clock", func() bool { return servertest.Flat(c.Line("hotkeys get")) != "*[]" })

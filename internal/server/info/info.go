@@ -103,7 +103,9 @@ func (o *Observer) infoSections() []Section {
 		{Title: "Replication", standard: true, write: o.infoReplication},
 		{Title: "CPU", standard: true, write: o.infoCPU},
 		{Title: "Hotkeys", standard: true, write: o.infoHotKeys},
-		{Title: "Modules", standard: true, write: func(i *infotext.Writer) { i.Text = append(i.Text, modules.Text...) }},
+		{Title: "Modules", standard: true, write: func(i *infotext.Writer) {
+			i.Text = append(i.Text, modules.Text...)
+		}},
 		{Title: "Commandstats", write: o.infoCommandStats},
 		{Title: "Errorstats", standard: true, write: o.infoErrorStats},
 		{Title: "Latencystats", write: o.infoLatencyStats},

@@ -73,10 +73,10 @@ func latencyDoctor(s *engine.Session, c *command.Ctx) {
 
 func latencyHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"DOCTOR", "Explain the delays that were noticed, and advise.",
-		"GRAPH <event>", "Draw the delays of an event.",
-		"HISTORY <event>", "Show the delays of an event with their times.",
-		"LATEST", "Show the last and the worst delay of each event.",
-		"RESET [<event> ...]", "Forget the delays of the events that are given, or of all.",
-		"HISTOGRAM [COMMAND ...]", "Show how long commands took, as a cumulative histogram; of all commands, or of those given.")
+		"DOCTOR", "Return an analysis of the recorded latency spikes, with advice.",
+		"GRAPH <event>", "Return an ASCII graph of an event's latency.",
+		"HISTORY <event>", "Return the time and latency of each sample of an event.",
+		"LATEST", "Return the latest and the maximum latency of each event.",
+		"RESET [<event> ...]", "Discard the samples of the given events, or of all events.",
+		"HISTOGRAM [COMMAND ...]", "Return cumulative latency histograms of the given commands, or of all commands.")
 }

@@ -21,11 +21,11 @@ func (o *Observer) memoryHandlers() map[string]engine.Handler {
 
 func memoryHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"DOCTOR", "Look for problems with memory and advise.",
-		"MALLOC-STATS", "Show what the arenas and the heap hold.",
-		"PURGE", "Give memory that is not needed back to the system.",
-		"STATS", "Show where the memory is.",
-		"USAGE <key> [SAMPLES <count>]", "Show the memory of a key and its value, in bytes.")
+		"DOCTOR", "Return a report of memory problems, with advice.",
+		"MALLOC-STATS", "Return statistics of the arenas and the Go heap.",
+		"PURGE", "Release free memory to the operating system.",
+		"STATS", "Return a breakdown of memory usage.",
+		"USAGE <key> [SAMPLES <count>]", "Return the memory usage of a key and its value, in bytes.")
 }
 
 // memoryPurge implements MEMORY PURGE. It returns the free memory of the arenas and the Go heap to the system.
@@ -112,7 +112,7 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 	space, h := s.Loop.Engine.Space, engine.ReadHeap()
 	c.Verbatim("txt", fmt.Appendf(nil, "___ Arenas ___\nshards: %d\nblocks: %d bytes\nslabs: %d bytes\n"+
-		"___ Go heap ___\nobjects: %d bytes\nspans: %d bytes\nheld of the system: %d bytes\n",
+		"___ Go heap ___\nobjects: %d bytes\nspans: %d bytes\nobtained from the OS: %d bytes\n",
 		space.Shards(), space.UsedMemory(), space.MappedMemory(), h.Objects, h.Spans, h.Held))
 }
 
@@ -129,25 +129,26 @@ const (
 
 var findings = []finding{
 	{func(m *memoryReport, _ int) bool { return ratio(m.peak, m.used) > 1.5 },
-		"Peak: once this server used more than one and a half times the memory that it uses now. That does no harm; memory " +
-			"that is free goes back to the system."},
+		"Peak memory: the peak was more than 1.5 times the current usage. This is harmless, because free " +
+			"memory is returned to the operating system."},
 	{func(m *memoryReport, _ int) bool { return ratio(m.rss, m.used) > 1.4 && m.rss-m.used > doctorWaste },
-		"Resident memory: the process holds more than 1.4 times what it uses. If the peak is not the reason, the data " +
-			"leaves gaps in the arenas; MEMORY MALLOC-STATS shows how much."},
+		"Resident memory: RSS is more than 1.4 times the used memory. Unless a past peak explains this, " +
+			"the arenas are fragmented; see MEMORY MALLOC-STATS."},
 	{func(m *memoryReport, _ int) bool {
 		return ratio(m.active, m.allocated) > 1.1 && m.active-m.allocated > doctorWaste
-	}, "Fragmentation: more than a tenth of the slabs and spans in use is empty. Much was deleted, or values change their " +
-		"sizes often."},
+	}, "Fragmentation: more than 10% of the active slabs and spans is unused. This happens after many " +
+		"deletions, or when values often change size."},
 	{func(m *memoryReport, _ int) bool {
 		return ratio(m.resident, m.active) > 1.1 && m.resident-m.active > doctorWaste
-	}, "Held memory: more than a tenth of what the server holds of the system is free. MEMORY PURGE gives it back."},
+	}, "Retained memory: more than 10% of the allocator's resident memory is free. " +
+		"MEMORY PURGE releases it."},
 	{func(m *memoryReport, _ int) bool {
 		return ratio(m.rss, m.resident) > 1.1 && m.rss-m.resident > doctorWaste
 	},
-		"Other memory: the process has more than a tenth beside arenas and heap."},
+		"Other memory: more than 10% of RSS is outside the arenas and the Go heap."},
 	{func(m *memoryReport, clients int) bool { return m.clients/int64(max(1, clients)) > 200<<10 },
-		"Client buffers: more than 200 KiB per client on average. Clients send large commands, or do not read their " +
-			"replies; CLIENT LIST shows which."},
+		"Client buffers: more than 200 KiB per client on average. Some clients send large commands or do not " +
+			"read their replies; use CLIENT LIST to find them."},
 }
 
 // memoryDoctor implements MEMORY DOCTOR. It runs with the gate held exclusively.
@@ -158,7 +159,8 @@ func (o *Observer) memoryDoctor(s *engine.Session, c *command.Ctx) {
 
 func diagnose(m *memoryReport, clients int) []byte {
 	if m.used-m.startup < doctorMin {
-		return []byte("Hi Sam, this instance is empty or uses very little memory: there is nothing to examine yet.\n")
+		return []byte("Hi Sam, this instance is empty or uses very little memory: " +
+			"there is nothing to examine yet.\n")
 	}
 	var text []byte
 	for _, f := range findings {

@@ -40,7 +40,8 @@ func (o *Observer) ListenMetrics() (err error) {
 	if err != nil {
 		m.listener = nil // ensure that the interface value is nil
 		o.Log.Warningf("Warning: Could not create the listening socket for metrics: %v", err)
-		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (metrics), aborting.", o.Cfg.MetricsPort)}
+		return &listen.ListenError{Text: fmt.Sprintf("Failed listening on port %d (metrics), aborting.",
+			o.Cfg.MetricsPort)}
 	}
 	go o.serveMetrics(m.listener)
 	return nil
@@ -104,7 +105,8 @@ func (o *Observer) answerHTTP(conn net.Conn) {
 		status, body = o.page(path)
 	}
 	conn.SetDeadline(time.Now().Add(httpTimeout))
-	fmt.Fprintf(conn, "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s",
+	fmt.Fprintf(conn, "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: "+
+		"%d\r\nConnection: close\r\n\r\n%s",
 		status, len(body), body)
 }
 
@@ -215,13 +217,17 @@ func (f *metricsSnapshot) text() []byte {
 		set.Add("redis_config_"+strings.ReplaceAll(p.Name, "-", "_"), metrics.Gauge, p.Value)
 	}
 	for limit := strings.Fields(f.limits); len(limit) >= 4; limit = limit[4:] {
-		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[1], "class", limit[0], "limit", "hard")
-		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[2], "class", limit[0], "limit", "soft")
-		set.Add("redis_config_client_output_buffer_limit_overcome_seconds", metrics.Gauge, limit[3], "class", limit[0], "limit", "soft")
+		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[1], "class", limit[0], "limit",
+			"hard")
+		set.Add("redis_config_client_output_buffer_limit_bytes", metrics.Gauge, limit[2], "class", limit[0], "limit",
+			"soft")
+		set.Add("redis_config_client_output_buffer_limit_overcome_seconds", metrics.Gauge, limit[3], "class", limit[0],
+			"limit", "soft")
 	}
 	f.commands.Each(func(row *cmdtable.Row, t *engine.RowStats) {
 		if t.Hist != nil {
-			set.AddHistogram("redis_commands_latencies_usec", distribution(t.Hist), t.Hist.TotalCount(), t.Ns/1000, "cmd", row.FullName())
+			set.AddHistogram("redis_commands_latencies_usec", distribution(t.Hist), t.Hist.TotalCount(), t.Ns/1000,
+				"cmd", row.FullName())
 		}
 	})
 	for _, e := range f.events {
@@ -234,7 +240,8 @@ func (f *metricsSnapshot) text() []byte {
 	seconds("redis_last_slow_execution_duration_seconds", time.Duration(f.slow.Value)*time.Microsecond)
 	for i, l := range f.loops {
 		gauge("vermilion_event_loop_clients", l.clients, "loop", strconv.Itoa(i))
-		set.Add("vermilion_event_loop_commands_total", metrics.Counter, strconv.FormatInt(l.commands, 10), "loop", strconv.Itoa(i))
+		set.Add("vermilion_event_loop_commands_total", metrics.Counter, strconv.FormatInt(l.commands, 10), "loop",
+			strconv.Itoa(i))
 	}
 	for _, ix := range f.indexes {
 		gauge("vermilion_search_documents", int64(ix.Documents), "index", ix.Index)

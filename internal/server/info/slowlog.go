@@ -12,9 +12,11 @@ var slowlogHandlers = map[string]engine.Handler{
 	"commandlog|reset": onLog(emptyLog),
 	"commandlog|help":  commandlogHelp,
 	"slowlog|get":      slowlogGet,
-	"slowlog|len":      func(s *engine.Session, c *command.Ctx) { c.Int(int64(s.Loop.Engine.Diagnostics.SlowLog.Len())) },
-	"slowlog|reset":    func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Diagnostics.SlowLog) },
-	"slowlog|help":     slowlogHelp,
+	"slowlog|len": func(s *engine.Session, c *command.Ctx) {
+		c.Int(int64(s.Loop.Engine.Diagnostics.SlowLog.Len()))
+	},
+	"slowlog|reset": func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Diagnostics.SlowLog) },
+	"slowlog|help":  slowlogHelp,
 }
 
 // logArg returns the log named by argument i. If there is none, it writes an error reply and returns nil.
@@ -46,7 +48,7 @@ func emptyLog(c *command.Ctx, g *slowlog.Log) {
 	c.OK()
 }
 
-// slowlogGet is SLOWLOG GET [count].
+// slowlogGet implements SLOWLOG GET [count].
 func slowlogGet(s *engine.Session, c *command.Ctx) {
 	n, ok := int64(10), true
 	switch len(c.Args) {
@@ -62,7 +64,7 @@ func slowlogGet(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// commandlogGet is COMMANDLOG GET count type.
+// commandlogGet implements COMMANDLOG GET count type.
 func commandlogGet(s *engine.Session, c *command.Ctx) {
 	n, ok := countArg(c)
 	if !ok {
@@ -116,17 +118,19 @@ func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, full bool) {
 
 func slowlogHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"GET [<count>]", "Show the newest entries, 10 if no count is given, all with -1. An entry is: number, Unix time, "+
-			"microseconds, command line, the client's address and name; with off-cpu-tracking also the number of "+
-			"arguments and the microseconds in which the command had a CPU, 0 if that is not known.",
-		"LEN", "Count the entries.",
+		"GET [<count>]",
+		"Return the newest <count> entries (default 10, -1 for all). Each entry has an ID, a Unix time, the "+
+			"duration in microseconds, the arguments, and the client's address and name. With off-cpu-tracking, "+
+			"it also has the argument count and the CPU time in microseconds (0 if unknown).",
+		"LEN", "Return the number of entries.",
 		"RESET", "Remove all entries.")
 }
 
 func commandlogHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Show the newest entries of a log, all with -1. An entry is: "+
-			"number, Unix time, microseconds or bytes, command line, the client's address and name.",
-		"LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Count the entries of a log.",
+		"GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)",
+		"Return the newest <count> entries of a log (-1 for all). Each entry has an ID, a Unix time, the "+
+			"duration in microseconds or size in bytes, the arguments, and the client's address and name.",
+		"LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Return the number of entries in a log.",
 		"RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)", "Remove all entries of a log.")
 }

@@ -30,8 +30,9 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 	}
 	overReserved := others < 1
 	if before := p.limits.Load(); overReserved && (before == nil || !before.overReserved) {
-		p.Log.Warningf("maxclients-reserved (%d) takes all places of maxclients (%d): only one client that does not "+
-			"come from priority-subnets gets in. Reserve fewer.", p.Cfg.MaxclientsReserved, p.Cfg.Maxclients)
+		p.Log.Warningf("maxclients-reserved (%d) reserves all of maxclients (%d), so only one client from "+
+			"outside priority-subnets can connect. Lower maxclients-reserved.", p.Cfg.MaxclientsReserved,
+			p.Cfg.Maxclients)
 	}
 	p.limits.Store(&acceptLimits{
 		maxclients:   int64(p.Cfg.Maxclients),
@@ -101,7 +102,8 @@ func (p *Ports) checkProtectedMode(lim *acceptLimits, info *netpoll.Info) bool {
 	return true
 }
 
-const protectedModeReply = "-DENIED Redis is running in protected mode: no password is set for the default user, so only " +
-	"connections from the loopback interface are accepted. To let other hosts in: set a password (requirepass, or an ACL " +
-	"user), or run CONFIG SET protected-mode no from this host and make sure that no stranger can reach the port, or " +
-	"set protected-mode no in the configuration file and restart.\r\n"
+const protectedModeReply = "-DENIED Redis is running in protected mode: no password is set for the default user, " +
+	"so only connections from the loopback interface are accepted. To accept other hosts, either set a password " +
+	"(requirepass or an ACL user), or disable protected mode after making sure that untrusted clients cannot reach " +
+	"the port. To disable it, run CONFIG SET protected-mode no from this host, or set protected-mode no in the " +
+	"configuration file and restart.\r\n"

@@ -105,7 +105,9 @@ func (p *Ports) bindPort(port *tcpPort) (err error) {
 
 // BindAll opens a listener for each address. It skips unsupported address families, and unavailable addresses that are
 // marked optional by a leading '-'. On any other error it closes all listeners.
-func BindAll[L io.Closer](log *logfile.Logger, addrs []string, port int, listen func(network, addr string) (L, error)) (lns []L, err error) {
+func BindAll[L io.Closer](
+	log *logfile.Logger, addrs []string, port int, listen func(network, addr string) (L, error),
+) (lns []L, err error) {
 	for _, addr := range addrs {
 		host, optional := strings.CutPrefix(addr, "-")
 		network := "tcp4"
@@ -198,7 +200,8 @@ func (p *Ports) WatchConfig() {
 		"tls-alt-cert-file", "tls-alt-key-file", "tls-alt-key-file-pass",
 		"tls-client-cert-file", "tls-client-key-file", "tls-client-key-file-pass",
 		"tls-ca-cert-file", "tls-ca-cert-dir", "tls-dh-params-file", "tls-replication", "tls-cluster",
-		"tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-groups", "tls-prefer-server-ciphers", "tls-session-caching",
+		"tls-protocols", "tls-ciphers", "tls-ciphersuites", "tls-groups", "tls-prefer-server-ciphers",
+		"tls-session-caching",
 		"tls-session-cache-size", "tls-session-cache-timeout")
 	cfg.OnChange(func() error {
 		if err := p.configureTLS(); err != nil { // the files may have changed while TLS was not in use

@@ -37,10 +37,10 @@ func (p *Ports) refresh(old *tlsconf.Endpoint, o *tlsconf.Options) {
 	}
 	e, err := tlsconf.New(o)
 	if err != nil {
-		p.Log.Warningf("Certificates have changed and can't be used: %v", err)
+		p.Log.Warningf("Failed to reload the changed TLS certificates: %v", err)
 		return
 	}
 	if p.endpoint.CompareAndSwap(old, e) { // fails if CONFIG SET replaced the endpoint meanwhile
-		p.Log.Noticef("Certificates have changed and were read anew.")
+		p.Log.Noticef("Reloaded the changed TLS certificates.")
 	}
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"os"
-	"strconv"
 
 	"golang.org/x/term"
 
@@ -11,12 +10,10 @@ import (
 	"vermilion/internal/config"
 )
 
-func itoa(n int) string { return strconv.Itoa(n) }
-
 // logo is a format string for the version, mode, port and process ID. Tools rely on "PID: " at the end of its line.
 const logo = `
       ,--------.
-    ,'  ,----.  '.       Vermilion, behaving as Redis %s, 64 bit
+    ,'  ,----.  '.       Vermilion, compatible with Redis %s, 64 bit
    /   /      \   \
   |   |   /\   |   |     Running in %s mode
   |   |   \/   |   |     Port: %d

@@ -131,7 +131,7 @@ const usage = `Usage: ./redis-server [/path/to/redis.conf] [options] [-]
        ./redis-server -h or --help
        ./redis-server --check-system
 
-Every parameter of the configuration file is an option too and overrides the file:
+Every configuration parameter can also be given as an option, which overrides the file:
        ./redis-server --port 7777
        ./redis-server /etc/redis/6379.conf --loglevel verbose
        echo 'maxmemory 128mb' | ./redis-server -

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"runtime"
@@ -53,7 +54,8 @@ func (n *node) announce(noConfig bool) {
 	n.log.Noticef("Redis version=%s, bits=64, commit=%s, modified=%s, pid=%d, just started",
 		version.Redis, from.Commit, from.Modified, os.Getpid())
 	if noConfig {
-		n.log.Warningf("Warning: no config file specified, using the default config. In order to specify a config file use "+
+		n.log.Warningf("Warning: no config file specified, using the default config. In order to specify a config "+
+			"file use "+
 			"%s /path/to/redis.conf", n.name)
 	} else {
 		n.log.Noticef("Configuration loaded")
@@ -66,7 +68,7 @@ func (n *node) announce(noConfig bool) {
 func (n *node) reduceClients(allowed int) {
 	if reserved := n.cfg.MaxclientsReserved; reserved != 0 && allowed < n.cfg.Maxclients {
 		n.cfg.MaxclientsReserved = reserved * allowed / n.cfg.Maxclients
-		n.log.Warningf("maxclients-reserved has been reduced to %d with it.", n.cfg.MaxclientsReserved)
+		n.log.Warningf("maxclients-reserved has been reduced in proportion, to %d.", n.cfg.MaxclientsReserved)
 	}
 	n.cfg.Maxclients = allowed
 }
@@ -317,7 +319,7 @@ func (n *node) handleShutdownSignal(sig os.Signal) {
 
 // signalLine logs as Redis's signal handlers do: the time in seconds, no level.
 func (n *node) signalLine(text string) {
-	n.log.Raw(logfile.Warning, strings.Join([]string{itoa(os.Getpid()), ":signal-handler (", itoa(int(time.Now().Unix())), ") ", text, "\n"}, ""))
+	n.log.Raw(logfile.Warning, fmt.Sprintf("%d:signal-handler (%d) %s\n", os.Getpid(), time.Now().Unix(), text))
 }
 
 // finish cleans up after shutdown and returns the exit status.

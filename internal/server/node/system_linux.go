@@ -24,7 +24,8 @@ var checks = []check{
 		if !ok || limit >= cfg.TcpBacklog {
 			return ""
 		}
-		return fmt.Sprintf("The TCP backlog setting of %d cannot be enforced because /proc/sys/net/core/somaxconn is set to "+
+		return fmt.Sprintf("The TCP backlog setting of %d cannot be enforced because /proc/sys/net/core/somaxconn "+
+			"is set to "+
 			"the lower value of %d.", cfg.TcpBacklog, limit)
 	}},
 	{"THP", func(*config.Config) string {
@@ -32,8 +33,9 @@ var checks = []check{
 		if err != nil || !strings.Contains(string(b), "[always]") {
 			return ""
 		}
-		return "Transparent huge pages are enabled for all memory. The data of this server is excluded from them, its " +
-			"other memory may grow by some MiB. To change it: echo madvise > /sys/kernel/mm/transparent_hugepage/enabled"
+		return "Transparent huge pages are enabled for all memory. The data set does not use them, but other " +
+			"memory may grow by a few MiB. To change this, run: " +
+			"echo madvise > /sys/kernel/mm/transparent_hugepage/enabled"
 	}},
 }
 

@@ -30,9 +30,13 @@ func (b *Broker) pubsubHandlers() map[string]engine.Handler {
 		"pubsub|channels":      func(s *engine.Session, c *command.Ctx) { b.listChannels(s, c, channels.Channel) },
 		"pubsub|shardchannels": func(s *engine.Session, c *command.Ctx) { b.listChannels(s, c, channels.ShardChannel) },
 		"pubsub|numsub":        func(s *engine.Session, c *command.Ctx) { b.countSubscribers(s, c, channels.Channel) },
-		"pubsub|shardnumsub":   func(s *engine.Session, c *command.Ctx) { b.countSubscribers(s, c, channels.ShardChannel) },
-		"pubsub|numpat":        func(s *engine.Session, c *command.Ctx) { c.Int(int64(b.Pubsub.Count(channels.Pattern))) },
-		"pubsub|help":          pubsubHelp,
+		"pubsub|shardnumsub": func(s *engine.Session, c *command.Ctx) {
+			b.countSubscribers(s, c, channels.ShardChannel)
+		},
+		"pubsub|numpat": func(s *engine.Session, c *command.Ctx) {
+			c.Int(int64(b.Pubsub.Count(channels.Pattern)))
+		},
+		"pubsub|help": pubsubHelp,
 	}
 }
 
@@ -132,7 +136,7 @@ func (b *Broker) AsSubscriber(s *engine.Session) *subscriber {
 // topicsOf returns the topics of a loop.
 func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 
-// publishCommand is PUBLISH and SPUBLISH. Replicas in a cluster get the message over the bus.
+// publishCommand implements PUBLISH and SPUBLISH. Replicas in a cluster get the message over the bus.
 func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {
@@ -302,7 +306,8 @@ func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	defer l.Leave()
 	l.DrainMailbox() // deliver earlier messages first
 	for _, t := range b.topicsOf(l).byName[channels.ShardChannel] {
-		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) && m.LossCount[slot] == t.lossCount {
+		if slot, m := crc.Slot(t.Name), b.Slots; (m.IsOurs(slot) || m.IsImporting(slot)) &&
+			m.LossCount[slot] == t.lossCount {
 			continue
 		}
 		for len(t.members) != 0 {
@@ -350,7 +355,7 @@ func (ts *topics) drop(t *topic) {
 	}
 }
 
-// listChannels is PUBSUB CHANNELS and SHARDCHANNELS.
+// listChannels implements PUBSUB CHANNELS and SHARDCHANNELS.
 func (b *Broker) listChannels(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	if len(c.Args) > 3 {
 		c.WrongSubcommandArity()
@@ -368,7 +373,7 @@ func (b *Broker) listChannels(s *engine.Session, c *command.Ctx, kind channels.K
 	c.SetArray(mark, n)
 }
 
-// countSubscribers is PUBSUB NUMSUB and SHARDNUMSUB.
+// countSubscribers implements PUBSUB NUMSUB and SHARDNUMSUB.
 func (b *Broker) countSubscribers(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	c.Array(2 * (len(c.Args) - 2))
 	for _, name := range c.Args[2:] {
@@ -379,9 +384,10 @@ func (b *Broker) countSubscribers(s *engine.Session, c *command.Ctx, kind channe
 
 func pubsubHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"CHANNELS [<pattern>]", "List the channels that somebody subscribes to by name; those that match, if a pattern is given.",
-		"NUMPAT", "Count the different patterns that somebody subscribes to.",
-		"NUMSUB [<channel> ...]", "Show how many connections subscribe to each channel by name.",
+		"CHANNELS [<pattern>]", "List the channels that have subscribers, optionally filtered by a pattern.",
+		"NUMPAT", "Return the number of distinct subscribed patterns.",
+		"NUMSUB [<channel> ...]",
+		"Return the number of subscribers of each channel, excluding pattern subscriptions.",
 		"SHARDCHANNELS [<pattern>]", "List the shard channels that have subscribers.",
-		"SHARDNUMSUB [<shardchannel> ...]", "Show how many connections subscribe to each shard channel.")
+		"SHARDNUMSUB [<shardchannel> ...]", "Return the number of subscribers of each shard channel.")
 }

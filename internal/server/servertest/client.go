@@ -21,7 +21,7 @@ func Await[T any](t testing.TB, what string, from <-chan T) {
 	select {
 	case <-from:
 	case <-time.After(Timeout):
-		t.Fatalf("waited in vain: %s", what)
+		t.Fatalf("timed out waiting for: %s", what)
 	}
 }
 
@@ -107,7 +107,7 @@ func (c *Client) Await(what string, ok func() bool) {
 	end := time.Now().Add(Timeout)
 	for polls := 0; !ok(); polls++ {
 		if time.Now().After(end) {
-			c.T.Fatalf("waited in vain: %s", what)
+			c.T.Fatalf("timed out waiting for: %s", what)
 		}
 		if polls > eagerPolls {
 			time.Sleep(time.Millisecond) // let low-priority background work run

@@ -111,7 +111,9 @@ func (k *Tracking) broadcastTurn(l *engine.Loop) {
 // broadcast sends the changed keys of each prefix to its clients and clears turn. l is the calling event loop, which
 // must be inside the gate, or nil for the cron.
 func (k *Tracking) broadcast(l *engine.Loop, turn pending) {
-	for _, p := range slices.SortedFunc(maps.Keys(turn), func(a, b *prefix) int { return cmp.Compare(a.name, b.name) }) {
+	for _, p := range slices.SortedFunc(maps.Keys(turn), func(a, b *prefix) int {
+		return cmp.Compare(a.name, b.name)
+	}) {
 		changed := turn[p]
 		names := slices.Sorted(maps.Keys(changed))
 		all := appendNames(nil, names)

@@ -174,8 +174,8 @@ func oneName(key []byte) []byte {
 
 // Changed implements keyspace.Listener.
 func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.Key, asked bool) {
-	shared, key := k, changed.Name
-	if shared.Clients.Load() == 0 && shared.Table.Keys.Load() == 0 {
+	key := changed.Name
+	if k.Clients.Load() == 0 && k.Table.Keys.Load() == 0 {
 		return
 	}
 	l := k.LoopOf(w)
@@ -183,18 +183,18 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	if l != nil {
 		by = currentWriter(l)
 	}
-	if shared.Prefixes.Count.Load() != 0 {
+	if k.Prefixes.Count.Load() != 0 {
 		pending := k.pending
 		if l != nil {
 			pending = k.loops[l.Index].changed
 		}
 		if asked {
-			shared.Prefixes.recordChange(pending, key, by)
+			k.Prefixes.recordChange(pending, key, by)
 		} else {
-			shared.Prefixes.recordChange(pending, key, nil)
+			k.Prefixes.recordChange(pending, key, nil)
 		}
 	}
-	r, ok := shared.Table.take(key)
+	r, ok := k.Table.take(key)
 	if !ok {
 		return
 	}

@@ -62,19 +62,18 @@ func New(e *engine.Engine) *Tracking {
 // TrackingCron broadcasts the keys that the cron has expired or evicted, and shrinks the tracking table if it exceeds
 // its limit. The eviction effort grows with each run that leaves the table too large.
 func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
-	t := k
-	if len(t.pending) != 0 {
-		k.broadcast(nil, t.pending)
+	if len(k.pending) != 0 {
+		k.broadcast(nil, k.pending)
 	}
-	if t.Clients.Load() == 0 {
+	if k.Clients.Load() == 0 {
 		return
 	}
 	w.Enter()
 	defer w.Leave()
-	if k.limitTracking(nil, k.Cfg.TrackingTableMaxKeys, t.effort) {
-		t.effort = trackingEffort
+	if k.limitTracking(nil, k.Cfg.TrackingTableMaxKeys, k.effort) {
+		k.effort = trackingEffort
 	} else {
-		t.effort += trackingEffort
+		k.effort += trackingEffort
 	}
 }
 
@@ -336,7 +335,8 @@ func clientCaching(s *engine.Session, c *command.Ctx) {
 	m := t.mode.Load()
 	switch {
 	case m == nil:
-		c.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
+		c.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT " +
+			"mode enabled")
 		return
 	case c.Is(2, "yes"):
 		if !m.optin {
@@ -356,7 +356,7 @@ func clientCaching(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// clientTrackingInfo is CLIENT TRACKINGINFO.
+// clientTrackingInfo implements CLIENT TRACKINGINFO.
 func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
 	t, ok := s.Roles.Tracking.(*tracker)
 	if !ok {
@@ -373,7 +373,8 @@ func clientTrackingInfo(s *engine.Session, c *command.Ctx) {
 		set  bool
 		name string
 	}{
-		{true, state}, {m.bcast, "bcast"}, {m.optin, "optin"}, {m.optin && t.caching, "caching-yes"}, {m.optout, "optout"},
+		{true, state}, {m.bcast, "bcast"}, {m.optin, "optin"}, {m.optin && t.caching, "caching-yes"},
+		{m.optout, "optout"},
 		{m.optout && t.caching, "caching-no"}, {m.noloop, "noloop"}, {t.broken.Load(), "broken_redirect"},
 	} {
 		if flag.set {
@@ -475,7 +476,8 @@ func currentWriter(l *engine.Loop) *tracker {
 // route sends a notification to its session's event loop. A notification for the blocked client being served is delayed
 // until after that client's reply.
 func (k *Tracking) route(l *engine.Loop, n *notification) {
-	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) && (n.redirectedFrom == nil || n.redirectedFrom == n.to) {
+	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) &&
+		(n.redirectedFrom == nil || n.redirectedFrom == n.to) {
 		tl := &k.loops[l.Index]
 		tl.afterServed = append(tl.afterServed, n)
 		return

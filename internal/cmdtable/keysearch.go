@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// keysBySearch appends the keys that the row's KeySearch finds. Malformed lines have none, or those that
-// are sure; the command itself will refuse them.
+// keysBySearch appends the keys that the row's KeySearch finds. For a malformed line, which the command will reject, it
+// appends only the keys that are certain.
 func (r *Row) keysBySearch(argv [][]byte, dst []KeyRef) []KeyRef {
 	switch r.Search {
 	case SearchNumKeys1:
@@ -47,7 +47,7 @@ func (r *Row) keysBySearch(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// execKeys: EXEC [IFEQ key value | IFNE key value | NX key | XX key ...].
+// execKeys finds the keys of EXEC [IFEQ key value | IFNE key value | NX key | XX key ...].
 func execKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
 	for i := 1; i < len(argv); {
@@ -67,7 +67,7 @@ func execKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// keysByNumber: the argument at numIdx says how many keys follow it, each step arguments behind the one before.
+// keysByNumber finds the keys that follow the key count at argv[numIdx], spaced step arguments apart.
 func keysByNumber(argv [][]byte, numIdx, step int, flags KeyFlags, dst []KeyRef) []KeyRef {
 	n := atoi(argv[numIdx])
 	first := numIdx + 1
@@ -80,9 +80,8 @@ func keysByNumber(argv [][]byte, numIdx, step int, flags KeyFlags, dst []KeyRef)
 	return dst
 }
 
-// sortKeys: SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] ... [STORE destination]. If STORE
-// is repeated the last one wins, as in the command. What the patterns of BY and GET lead to is not here:
-// it depends on the elements.
+// sortKeys finds the keys of SORT key [BY pattern] [LIMIT offset count] [GET pattern ...] [STORE destination]. If STORE
+// is repeated, the last one wins. Keys reached through BY and GET depend on the data and are not included.
 func sortKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	dst = append(dst, KeyRef{1, RO | Access})
 	store := 0
@@ -103,8 +102,8 @@ func sortKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// LockFor returns what must be held to run a command line: Lock, except that SORT and SORT_RO need LockWorld if a
-// pattern of BY or GET leads to keys which only the elements tell.
+// LockFor returns the lock class for a command line. This is r.Lock, except that SORT and SORT_RO need LockWorld if a
+// BY or GET pattern refers to keys that depend on the data.
 func (r *Row) LockFor(argv [][]byte) LockClass {
 	if (r.Search == SearchSort || r.Search == SearchSortRO) && sortsByPattern(argv) {
 		return LockWorld
@@ -129,7 +128,7 @@ func sortsByPattern(argv [][]byte) bool {
 	return false
 }
 
-// migrateKeys: MIGRATE host port key|"" db timeout [COPY] [REPLACE] [AUTH x] [AUTH2 x y] [KEYS key ...].
+// migrateKeys finds the keys of MIGRATE host port key|"" db timeout [option ...] [KEYS key ...].
 func migrateKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	const flags = RW | Access | Delete
 	for i := 6; i < len(argv); i++ {
@@ -151,7 +150,7 @@ func migrateKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return append(dst, KeyRef{3, flags})
 }
 
-// geoRadiusKeys: GEORADIUS key x y radius unit ... [STORE key] [STOREDIST key]. The last destination wins.
+// geoRadiusKeys finds the keys of GEORADIUS key ... [STORE key] [STOREDIST key]. The last destination wins.
 func geoRadiusKeys(argv [][]byte, specs []KeySpec, dst []KeyRef) []KeyRef {
 	dst = append(dst, KeyRef{1, specs[0].Flags})
 	store := 0
@@ -167,8 +166,8 @@ func geoRadiusKeys(argv [][]byte, specs []KeySpec, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// xreadKeys: XREAD [COUNT n] [BLOCK ms] STREAMS key ... id ..., and XREADGROUP with GROUP, CLAIM and NOACK. The
-// options before STREAMS are parsed because a group or a consumer may be called "streams" as well.
+// xreadKeys finds the keys of XREAD and XREADGROUP. It parses the options before STREAMS, because a group or consumer
+// may also be named "streams".
 func xreadKeys(argv [][]byte, flags KeyFlags, dst []KeyRef) []KeyRef {
 	for i := 1; i < len(argv); i++ {
 		switch a := argv[i]; {
@@ -194,7 +193,7 @@ func xreadKeys(argv [][]byte, flags KeyFlags, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// setKeyFlags: SET reads the key as well if GET or a condition on the value is among its options.
+// setKeyFlags returns the key flags of SET, which also reads the key if it has GET or a condition on the value.
 func setKeyFlags(argv [][]byte) KeyFlags {
 	flags := OW | Update
 	for _, a := range argv[3:] {
@@ -208,7 +207,7 @@ func setKeyFlags(argv [][]byte) KeyFlags {
 	return flags
 }
 
-// delexKeyFlags: DELEX reads the key as well if it has a condition.
+// delexKeyFlags returns the key flags of DELEX, which also reads the key if it has a condition.
 func delexKeyFlags(argv [][]byte) KeyFlags {
 	if slices.ContainsFunc(argv[2:], comparesValue) {
 		return RW | Delete
@@ -216,12 +215,13 @@ func delexKeyFlags(argv [][]byte) KeyFlags {
 	return RM | Delete
 }
 
-// comparesValue says whether an option is a condition on the present value.
+// comparesValue reports whether an option is a condition on the current value.
 func comparesValue(a []byte) bool {
 	return equalFold(a, "ifeq") || equalFold(a, "ifne") || equalFold(a, "ifdeq") || equalFold(a, "ifdne")
 }
 
-// bitFieldKeyFlags: BITFIELD only reads if every operation is GET. What cannot be parsed counts as a write.
+// bitFieldKeyFlags returns the key flags of BITFIELD, which is read-only if every operation is GET. Unparsable
+// arguments count as writes.
 func bitFieldKeyFlags(argv [][]byte) KeyFlags {
 	for i := 2; i < len(argv); i++ {
 		rest := len(argv) - i - 1
@@ -237,10 +237,9 @@ func bitFieldKeyFlags(argv [][]byte) KeyFlags {
 	return RO | Access
 }
 
-// atoi reads a number as C's atoi does on 64-bit machines: leading blanks and a sign are skipped, anything
-// behind the digits is ignored, no digits are 0, and what exceeds 64 bits saturates before it is cut down to
-// 32. Key counts are read this way where a key spec has already given up: such a line will be refused by its
-// command, but COMMAND GETKEYS and cluster redirections come before that.
+// atoi behaves like C's atoi on 64-bit machines. It skips leading white space, ignores trailing text, returns 0 if
+// there are no digits, and saturates at 64 bits before truncating to 32. It matters only for malformed key counts: the
+// command will reject them, but COMMAND GETKEYS and cluster redirection happen first.
 func atoi(b []byte) int {
 	i := 0
 	for i < len(b) && (b[i] == ' ' || b[i] >= '\t' && b[i] <= '\r') {
