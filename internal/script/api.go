@@ -48,11 +48,17 @@ func (m *vm) newRedisTable(server Server) *lua.Table {
 		{"pcall", func(c call) int { return redisCall(c, false) }},
 	})
 	m.addLoadTimeAPI(t, server)
-	m.addFunctions(t, []libraryFunc{{"setresp", setResp}, {"sha1hex", sha1Hex}, {"error_reply", errorReply}, {"status_reply", statusReply}, {"set_repl", setRepl}})
+	m.addFunctions(t, []libraryFunc{
+		{"setresp", setResp}, {"sha1hex", sha1Hex}, {"error_reply", errorReply}, {"status_reply", statusReply},
+		{"set_repl", setRepl},
+	})
 	for _, target := range []struct {
 		name string
 		to   Repl
-	}{{"REPL_NONE", 0}, {"REPL_AOF", ReplAOF}, {"REPL_SLAVE", ReplReplicas}, {"REPL_REPLICA", ReplReplicas}, {"REPL_ALL", ReplAll}} {
+	}{
+		{"REPL_NONE", 0}, {"REPL_AOF", ReplAOF}, {"REPL_SLAVE", ReplReplicas}, {"REPL_REPLICA", ReplReplicas},
+		{"REPL_ALL", ReplAll},
+	} {
 		t.SetField(target.name, lua.Number(float64(target.to)))
 	}
 	m.addFunctions(t, []libraryFunc{{"acl_check_cmd", aclCheckCommand}})

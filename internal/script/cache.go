@@ -166,7 +166,9 @@ func (c *cache) reserve(n int, bytes int64) {
 
 // evict evicts the least recently used evictable script.
 func (c *cache) evict() {
-	oldest := slices.MinFunc(c.evictable, func(a, b *Script) int { return cmp.Compare(a.lastUsed.Load(), b.lastUsed.Load()) })
+	oldest := slices.MinFunc(c.evictable, func(a, b *Script) int {
+		return cmp.Compare(a.lastUsed.Load(), b.lastUsed.Load())
+	})
 	oldest.lastUsed.Store(wasEvicted)
 	c.removeEvictable(oldest)
 	delete(c.scripts, oldest.SHA1)

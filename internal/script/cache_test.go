@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// TestEviction: new scripts evict the ones that ran longest ago, in all interpreters, but never one of SCRIPT LOAD.
+// TestEviction checks that new scripts evict the least recently used scripts from all interpreters, but never a script
+// loaded by SCRIPT LOAD.
 func TestEviction(t *testing.T) {
 	e := New(server, nil, nil)
 	a, b := e.NewInterpreter(), e.NewInterpreter()
@@ -27,7 +28,7 @@ func TestEviction(t *testing.T) {
 	if _, err := e.Load([]byte(number(1))); err != nil {
 		t.Fatal(err)
 	}
-	eval(t, a, &fakeHost{}, number(1000)) // there is room: one stays loaded
+	eval(t, a, &fakeHost{}, number(1000)) // the cache has a free slot, because one script is pinned
 	eval(t, a, &fakeHost{}, number(1001))
 	eval(t, a, &fakeHost{}, number(1002))
 	if !known(0) || !known(1) || known(2) || known(3) || !known(4) || !known(1002) {
@@ -47,7 +48,7 @@ func TestEviction(t *testing.T) {
 	}
 }
 
-// TestEvictionByBytes evicts scripts whose texts are large, but never the last one.
+// TestEvictionByBytes checks that the size limit evicts large scripts, except for the most recent one.
 func TestEvictionByBytes(t *testing.T) {
 	e := New(server, nil, nil)
 	i := e.NewInterpreter()

@@ -44,7 +44,8 @@ const (
 // has run for timeout without stopping.
 func NewDebugger(body string, timeout time.Duration, exchange func([]string) ([]string, bool)) *Debugger {
 	return &Debugger{
-		Exchange: exchange, source: strings.Split(strings.TrimRight(body, "\r\n"), "\n"), step: true, maxLen: defaultMaxLen, timeout: timeout, began: time.Now(),
+		Exchange: exchange, source: strings.Split(strings.TrimRight(body, "\r\n"), "\n"), step: true,
+		maxLen: defaultMaxLen, timeout: timeout, began: time.Now(),
 	}
 }
 
@@ -109,7 +110,8 @@ func (m *vm) repl(d *Debugger) {
 			return
 		}
 		name, args := strings.ToLower(command[0]), command[1:]
-		for _, long := range []string{"step", "next", "continue", "trace", "maxlen", "break", "eval", "abort", "redis", "print", "list", "whole", "help"} {
+		for _, long := range []string{"step", "next", "continue", "trace", "maxlen", "break", "eval", "abort", "redis",
+			"print", "list", "whole", "help"} {
 			if name == long {
 				name = name[:1]
 			}
@@ -394,18 +396,18 @@ func describeReply(v lua.Value) string {
 }
 
 var debuggerHelp = []string{
-	"Commands of the debugger, by their first letter or in full:",
-	"help                 Show this text.",
+	"Debugger commands (each can be abbreviated to its first letter):",
+	"help                 Show this help.",
 	"step, next           Run this line and stop at the next one.",
 	"continue             Run until a breakpoint.",
-	"list [line] [count]  Show the source around a line, 0 being the present one.",
+	"list [line] [count]  Show the source around a line; 0 means the current line.",
 	"whole                Show the whole source.",
 	"print [variable]     Show a local variable, KEYS or ARGV, or all local variables.",
-	"break [line ...]     Show the breakpoints or add some; with -line remove one, with 0 all.",
-	"trace                Show where the running functions were called.",
-	"eval <code>          Run some Lua, which sees no local variables.",
-	"redis <command>      Run a command of Redis.",
-	"maxlen [bytes]       Show no more of a value; 0 is all of it.",
-	"abort                End the script. What it has changed stays.",
+	"break [line ...]     List or add breakpoints; -line removes one, 0 removes all.",
+	"trace                Show a backtrace.",
+	"eval <code>          Run Lua code. It cannot access local variables.",
+	"redis <command>      Run a Redis command.",
+	"maxlen [bytes]       Truncate values to this length; 0 means no limit.",
+	"abort                Stop the script. Its changes are not rolled back.",
 	"A script can call redis.debug(value, ...) to show values here, and redis.breakpoint() to stop.",
 }

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The bridges take arbitrary bytes: they reply or fail, and never panic or hang.
+// fuzzBridge passes arbitrary bytes to a library function through code. The script must reply or fail, and never panic
+// or hang.
 
 func fuzzBridge(f *testing.F, code string, seeds ...string) {
 	for _, s := range seeds {
@@ -43,7 +44,7 @@ func FuzzFormat(f *testing.F) {
 	fuzzBridge(f, "return string.format(ARGV[1], ARGV[2], 3.5, -7, 'x')", "%s %d %i %q", "%-99.99s%5c", "%+.20g%#x%e", "%", "%%%", "%100d", "%.s%o%u")
 }
 
-// FuzzCompile: arbitrary source code compiles or fails.
+// FuzzCompile checks that arbitrary source code either compiles or returns an error.
 func FuzzCompile(f *testing.F) {
 	for _, s := range []string{"return 1", "for i=1,2 do end", "local a <const> = 1", "goto x ::x::", "[[", "--[==[", "return 0x", "x = '\\", "return a.b:c'd'{}", "return ... .. ..."} {
 		f.Add(s)

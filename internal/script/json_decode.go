@@ -61,8 +61,17 @@ const (
 
 // jsonTokenNames holds the token names used in error messages.
 var jsonTokenNames = [...]string{
-	objectBegin: "T_OBJ_BEGIN", objectEnd: "T_OBJ_END", arrayBegin: "T_ARR_BEGIN", arrayEnd: "T_ARR_END", stringToken: "T_STRING",
-	numberToken: "T_NUMBER", boolToken: "T_BOOLEAN", nullToken: "T_NULL", colonToken: "T_COLON", commaToken: "T_COMMA", endToken: "T_END",
+	objectBegin: "T_OBJ_BEGIN",
+	objectEnd:   "T_OBJ_END",
+	arrayBegin:  "T_ARR_BEGIN",
+	arrayEnd:    "T_ARR_END",
+	stringToken: "T_STRING",
+	numberToken: "T_NUMBER",
+	boolToken:   "T_BOOLEAN",
+	nullToken:   "T_NULL",
+	colonToken:  "T_COLON",
+	commaToken:  "T_COMMA",
+	endToken:    "T_END",
 }
 
 // jsonTokenByByte maps the first byte of a token to its kind.

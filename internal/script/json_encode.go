@@ -42,7 +42,8 @@ const (
 )
 
 func newJSONConfig() *jsonConfig {
-	return &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14, keepBuffer: true, decodeInvalid: true}
+	return &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14,
+		keepBuffer: true, decodeInvalid: true}
 }
 
 // openJSON returns a new cjson table with the settings cfg.
@@ -61,7 +62,8 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 			cfg.sparseConvert = c.boolSetting(1, cfg.sparseConvert)
 			cfg.sparseRatio = c.intSetting(2, cfg.sparseRatio, 0, math.MaxInt32)
 			cfg.sparseSafe = c.intSetting(3, cfg.sparseSafe, 0, math.MaxInt32)
-			return c.Return(lua.Bool(cfg.sparseConvert), lua.Number(float64(cfg.sparseRatio)), lua.Number(float64(cfg.sparseSafe)))
+			return c.Return(lua.Bool(cfg.sparseConvert), lua.Number(float64(cfg.sparseRatio)),
+				lua.Number(float64(cfg.sparseSafe)))
 		}},
 		{"encode_max_depth", jsonSetting(&cfg.encodeDepth, math.MaxInt32)},
 		{"decode_max_depth", jsonSetting(&cfg.decodeDepth, math.MaxInt32)},
@@ -186,7 +188,8 @@ func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 		last = maxIndex(last, f)
 		n++
 	}
-	if e.cfg.sparseRatio > 0 && int(last)/e.cfg.sparseRatio >= n && int(last) > n*e.cfg.sparseRatio && int(last) > e.cfg.sparseSafe {
+	if e.cfg.sparseRatio > 0 && int(last)/e.cfg.sparseRatio >= n && int(last) > n*e.cfg.sparseRatio &&
+		int(last) > e.cfg.sparseSafe {
 		if !e.cfg.sparseConvert {
 			e.fail(t.Value(), "excessively sparse array")
 		}
@@ -266,7 +269,8 @@ var jsonEscapes = func() (escapes [256]byte) {
 		escapes[i] = 'u'
 	}
 	escapes[127] = 'u'
-	for i, to := range map[byte]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '\\': '\\', '/': '/'} {
+	for i, to := range map[byte]byte{'\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r', '"': '"', '\\': '\\',
+		'/': '/'} {
 		escapes[i] = to
 	}
 	return escapes

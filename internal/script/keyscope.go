@@ -203,7 +203,8 @@ func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
 	case lua.OpSetField:
 		return r[a].role == plainData && r[i.C()].isData()
 	case lua.OpSetTable:
-		return r[a].role == plainData && c.isDataOperand(r, b, i.D()&lua.ConstantB) && c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC)
+		return r[a].role == plainData && c.isDataOperand(r, b, i.D()&lua.ConstantB) &&
+			c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC)
 	case lua.OpSetList:
 		return r[a].role == plainData && c.areData(r, a+1, b)
 	case lua.OpSelf:
@@ -224,9 +225,12 @@ func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
 	case lua.OpConcat:
 		return c.set(r, a, result, c.areData(r, b, int(i.C())-b+2))
 	case lua.OpAdd, lua.OpSub, lua.OpMul, lua.OpDiv, lua.OpMod, lua.OpPow, lua.OpArith:
-		return c.set(r, a, result, c.isDataOperand(r, b, i.D()&lua.ConstantB) && c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC))
+		return c.set(r, a, result, c.isDataOperand(r, b, i.D()&lua.ConstantB) &&
+			c.isDataOperand(r, int(i.C()), i.D()&lua.ConstantC))
 	case lua.OpAddK, lua.OpSubK, lua.OpMulK, lua.OpDivK, lua.OpModK:
-		if f, _ := c.Constants[i.C()].AsNumber(); (op == lua.OpSubK || op == lua.OpDivK) && r[b].role == argCount && f >= 1 && f <= maxIterations {
+		f, _ := c.Constants[i.C()].AsNumber()
+		shrinks := (op == lua.OpSubK || op == lua.OpDivK) && f >= 1 && f <= maxIterations
+		if shrinks && r[b].role == argCount {
 			result.role = argCount // for example #ARGV - 1 or #ARGV / 2
 		}
 		return c.set(r, a, result, r[b].isData())
@@ -294,17 +298,47 @@ var libraries = []string{"redis", "cjson", "cmsgpack", "struct", "math", "string
 // safeFunctions is the set of functions that a key-scoped script may call. They return no functions, modify no
 // persistent tables and finish quickly.
 var safeFunctions = map[string]bool{
-	"assert": true, "error": true, "next": true, "tonumber": true, "tostring": true, "type": true,
-	"redis.error_reply": true, "redis.log": true, "redis.replicate_commands": true, "redis.sha1hex": true, "redis.status_reply": true,
-	"cjson.decode": true, "cjson.encode": true, "cmsgpack.pack": true, "cmsgpack.unpack": true, "struct.pack": true, "struct.unpack": true,
-	"math.abs": true, "math.ceil": true, "math.floor": true, "math.max": true, "math.min": true, "math.fmod": true, "math.pow": true, "math.sqrt": true,
-	"string.byte": true, "string.char": true, "string.format": true, "string.len": true, "string.lower": true, "string.sub": true, "string.upper": true,
-	"table.concat": true, "table.insert": true, "table.remove": true,
+	"assert":                   true,
+	"error":                    true,
+	"next":                     true,
+	"tonumber":                 true,
+	"tostring":                 true,
+	"type":                     true,
+	"redis.error_reply":        true,
+	"redis.log":                true,
+	"redis.replicate_commands": true,
+	"redis.sha1hex":            true,
+	"redis.status_reply":       true,
+	"cjson.decode":             true,
+	"cjson.encode":             true,
+	"cmsgpack.pack":            true,
+	"cmsgpack.unpack":          true,
+	"struct.pack":              true,
+	"struct.unpack":            true,
+	"math.abs":                 true,
+	"math.ceil":                true,
+	"math.floor":               true,
+	"math.max":                 true,
+	"math.min":                 true,
+	"math.fmod":                true,
+	"math.pow":                 true,
+	"math.sqrt":                true,
+	"string.byte":              true,
+	"string.char":              true,
+	"string.format":            true,
+	"string.len":               true,
+	"string.lower":             true,
+	"string.sub":               true,
+	"string.upper":             true,
+	"table.concat":             true,
+	"table.insert":             true,
+	"table.remove":             true,
 }
 
 // safeConstants is the set of non-function library fields that a key-scoped script may read.
 var safeConstants = map[string]bool{
-	"redis.LOG_DEBUG": true, "redis.LOG_VERBOSE": true, "redis.LOG_NOTICE": true, "redis.LOG_WARNING": true, "math.huge": true, "cjson.null": true,
+	"redis.LOG_DEBUG": true, "redis.LOG_VERBOSE": true, "redis.LOG_NOTICE": true, "redis.LOG_WARNING": true,
+	"math.huge": true, "cjson.null": true,
 }
 
 // globalValue returns the abstract value of a global variable.

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// keyRange knows a command of each kind.
+// keyRange is a KeyRangeFunc with one command for each kind of key layout.
 func keyRange(command string) (first, last, step int, ok bool) {
 	switch strings.ToLower(command) {
 	case "get", "set", "expire", "hset":
@@ -28,7 +28,7 @@ func keyRange(command string) (first, last, step int, ok bool) {
 	return 0, 0, 0, false
 }
 
-var confinedScripts = []string{
+var keyScopedScripts = []string{
 	"",
 	"return 1",
 	"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end",
@@ -120,21 +120,21 @@ var otherScripts = []string{
 	"return ...",
 }
 
-func TestConfined(t *testing.T) {
+func TestKeyScoped(t *testing.T) {
 	e := New(server, keyRange, nil)
-	for want, list := range map[bool][]string{true: confinedScripts, false: otherScripts} {
+	for want, list := range map[bool][]string{true: keyScopedScripts, false: otherScripts} {
 		for _, code := range list {
 			s, err := e.Load([]byte(code))
 			if err != nil {
 				t.Errorf("%s: %v", code, err)
 			} else if s.KeyScoped != want {
-				t.Errorf("%s: confined: %v, want %v", code, s.KeyScoped, want)
+				t.Errorf("%s: key-scoped: %v, want %v", code, s.KeyScoped, want)
 			}
 		}
 	}
 }
 
-// TestNestedCalls: what is looked at is looked at once, or this would never end.
+// TestNestedCalls checks that the analysis of deeply nested calls does not take exponential time.
 func TestNestedCalls(t *testing.T) {
 	e := New(server, keyRange, nil)
 	for _, pair := range [][2]string{
@@ -155,8 +155,8 @@ func TestNestedCalls(t *testing.T) {
 	}
 }
 
-// TestListsAreNew: confined scripts share the tables KEYS and ARGV, but find nothing of each other there.
-func TestListsAreNew(t *testing.T) {
+// TestKeysAndArgvAreReset checks that changes to KEYS and ARGV do not carry over to the next script.
+func TestKeysAndArgvAreReset(t *testing.T) {
 	e := New(server, keyRange, nil).NewInterpreter()
 	code := "return {#KEYS, #ARGV, ARGV[1] or 'none', ARGV[2] or 'none'}"
 	for _, test := range []struct {
@@ -173,7 +173,7 @@ func TestListsAreNew(t *testing.T) {
 	}
 }
 
-// watchedHost notes commands that touch other keys than those that the script was given.
+// watchedHost records commands that access keys outside KEYS.
 type watchedHost struct {
 	fakeHost
 	strange []string
@@ -195,9 +195,9 @@ func (h *watchedHost) Call(args [][]byte, proto int) []byte {
 	return h.fakeHost.Call([][]byte{[]byte("echo"), slices.Concat(args[1:]...)}, proto)
 }
 
-// FuzzConfined: whatever a confined script looks like, it touches its keys only, and ends soon.
-func FuzzConfined(f *testing.F) {
-	for _, code := range slices.Concat(confinedScripts, otherScripts) {
+// FuzzKeyScoped checks that every script classified as key-scoped accesses only its keys and finishes quickly.
+func FuzzKeyScoped(f *testing.F) {
+	for _, code := range slices.Concat(keyScopedScripts, otherScripts) {
 		f.Add(code, "get")
 	}
 	e := New(server, keyRange, nil)
@@ -208,12 +208,12 @@ func FuzzConfined(f *testing.F) {
 		if err != nil || !s.KeyScoped {
 			return
 		}
-		s.KeyScoped = false // so that Interrupt is asked, and finds out whether it ends
+		s.KeyScoped = false // so that Interrupt is polled and can detect a long run
 		out := resp.Writer{Proto: 2}
 		h := &watchedHost{fakeHost: fakeHost{out: &out, killAt: 1000}}
 		i.Eval(s, &Run{Host: h, Out: &out, Keys: [][]byte{[]byte("given:1"), []byte("given:2")}, Args: [][]byte{[]byte(arg), []byte("x"), []byte("5")}})
-		if h.strange != nil || h.asked >= 1000 {
-			t.Errorf("%s\ncalls %s, looks %d", code, h.strange, h.asked)
+		if h.strange != nil || h.interrupts >= 1000 {
+			t.Errorf("%s\ncalls %s, looks %d", code, h.strange, h.interrupts)
 		}
 	})
 }

@@ -47,7 +47,9 @@ const EngineName = "LUA"
 
 // All returns all libraries, sorted by name.
 func (l *Libraries) All() []*Library {
-	return slices.SortedFunc(maps.Values(l.libraries), func(a, b *Library) int { return strings.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(l.libraries), func(a, b *Library) int {
+		return strings.Compare(a.Name, b.Name)
+	})
 }
 
 // LibraryCount returns the number of libraries.
@@ -156,7 +158,8 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 		return "", fmt.Errorf("ERR Library '%s' already exists", name)
 	}
 	lib := &Library{Name: name, Code: code}
-	if err := e.functions.load(&loadContext{lib: lib, began: time.Now(), timeout: o.Timeout, log: o.Log}, body); err != nil {
+	ctx := &loadContext{lib: lib, began: time.Now(), timeout: o.Timeout, log: o.Log}
+	if err := e.functions.load(ctx, body); err != nil {
 		return "", err
 	}
 	if len(lib.Functions) == 0 {
@@ -177,7 +180,8 @@ func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name 
 // NewLibraries returns an empty set. The caller can load libraries into it and then pass it to Merge or Replace.
 func (e *Engine) NewLibraries() *Libraries { return newLibraries() }
 
-const errBadName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
+const errBadName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least " +
+	"one character long"
 
 func validName(name string) bool {
 	for _, b := range []byte(name) {
@@ -309,7 +313,8 @@ func (f *Function) readArguments(c call) (errMsg string) {
 func (f *Function) readTable(c call) (errMsg string) {
 	t := c.Arg(1).AsTable()
 	if t == nil {
-		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
+		return "calling redis.register_function with a single argument is only applicable to Lua table " +
+			"(representing named arguments)."
 	}
 	named := false
 	for k, v := range t.All {

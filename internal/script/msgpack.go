@@ -19,7 +19,8 @@ func (m *vm) openMsgpack() *lua.Table {
 		{"unpack_limit", func(c call) int { return msgpackUnpack(c, c.Int32(2), c.Int32Or(3, 0)) }},
 	})
 	for _, field := range [][2]string{
-		{"_NAME", "cmsgpack"}, {"_VERSION", "lua-cmsgpack 0.4.0"}, {"_COPYRIGHT", "Copyright (C) 2012, Salvatore Sanfilippo"},
+		{"_NAME", "cmsgpack"}, {"_VERSION", "lua-cmsgpack 0.4.0"},
+		{"_COPYRIGHT", "Copyright (C) 2012, Salvatore Sanfilippo"},
 		{"_DESCRIPTION", "MessagePack C implementation for Lua"},
 	} {
 		t.SetField(field[0], lua.String(field[1]))

@@ -9,14 +9,14 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// fakeHost answers ECHO and SET, and remembers what it is told.
+// fakeHost is a Host that implements ECHO and SET and records its calls.
 type fakeHost struct {
-	out    *resp.Writer
-	reply  []byte
-	calls  int
-	asked  int // calls of Interrupt
-	killAt int // the call of Interrupt from which on the script shall end; 0: none
-	repl   Repl
+	out        *resp.Writer
+	reply      []byte
+	calls      int
+	interrupts int // number of Interrupt calls
+	killAt     int // the Interrupt call from which the script is killed; 0 means never
+	repl       Repl
 }
 
 func (h *fakeHost) Call(args [][]byte, proto int) []byte {
@@ -39,8 +39,8 @@ func (h *fakeHost) SetRepl(to Repl)                                  { h.repl = 
 func (h *fakeHost) Log(int, string)                                  {}
 func (h *fakeHost) Error(text string, _ bool)                        { h.out.Error(text) }
 func (h *fakeHost) Interrupt() bool {
-	h.asked++
-	return h.killAt != 0 && h.asked >= h.killAt
+	h.interrupts++
+	return h.killAt != 0 && h.interrupts >= h.killAt
 }
 
 func server() Server { return Server{Redis: "7.0.15"} }
@@ -64,7 +64,7 @@ func eval(t testing.TB, e *Interpreter, h *fakeHost, code string, args ...string
 	return string(out.Buf)
 }
 
-func TestKilledScriptsCatchNothing(t *testing.T) {
+func TestKillCannotBeCaught(t *testing.T) {
 	for _, code := range []string{
 		"while true do end",
 		"while true do pcall(function() while true do end end) end",
@@ -86,8 +86,8 @@ func TestKilledScriptsCatchNothing(t *testing.T) {
 	}
 }
 
-// TestNothingEndsTheProcess: what is too deep or too large is an error.
-func TestNothingEndsTheProcess(t *testing.T) {
+// TestLimitsRaiseErrors checks that excessive depth or size causes an error instead of a crash.
+func TestLimitsRaiseErrors(t *testing.T) {
 	e := newInterpreter()
 	nest := func(open, middle, shut string, n int) string {
 		return strings.Repeat(open, n) + middle + strings.Repeat(shut, n)
@@ -121,13 +121,13 @@ func TestNothingEndsTheProcess(t *testing.T) {
 			if n < 150 then pcall(function() return t[19900] end) end
 			return 0
 		end
-		return t[19900]`) // whatever comes of it
+		return t[19900]`) // any result is acceptable
 	if got := eval(t, e, &fakeHost{}, "return 5"); got != ":5\r\n" {
 		t.Errorf("afterwards: %q", got)
 	}
 }
 
-// TestTablesWithHoles: a high index takes no memory for all below it.
+// TestTablesWithHoles checks that a large index does not allocate slots for all smaller indexes.
 func TestTablesWithHoles(t *testing.T) {
 	e := newInterpreter()
 	code := "local t = {} for i = 1, 100 do t[i * 1000003] = i end t[5] = 1 local n = 0 for k, v in pairs(t) do n = n + v end return {n, t[2000006], #cmsgpack.pack(t)}"
@@ -136,7 +136,7 @@ func TestTablesWithHoles(t *testing.T) {
 	}
 }
 
-func TestLongTextsDoNotNest(t *testing.T) {
+func TestLongStringsDoNotRecurse(t *testing.T) {
 	e := newInterpreter()
 	code := "local s = ('a'):rep(5000000) return {#s:match('.*'), #s:match('a+'), #s:match('.-$'), s:find('b') == nil, #s:gsub('a', 'b')}"
 	if got := eval(t, e, &fakeHost{}, code); got != "*5\r\n:5000000\r\n:5000000\r\n:5000000\r\n:1\r\n:5000000\r\n" {
@@ -144,8 +144,8 @@ func TestLongTextsDoNotNest(t *testing.T) {
 	}
 }
 
-// TestTheHostsPanicsAreItsOwn: a fault of the server must not become an error that a script catches.
-func TestTheHostsPanicsAreItsOwn(t *testing.T) {
+// TestHostPanicsPropagate checks that a panic in the server does not become an error that a script can catch.
+func TestHostPanicsPropagate(t *testing.T) {
 	for _, code := range []string{"redis.call('panic')", "pcall(redis.call, 'panic')", "coroutine.wrap(function() redis.call('panic') end)()"} {
 		func() {
 			defer func() {
@@ -159,8 +159,8 @@ func TestTheHostsPanicsAreItsOwn(t *testing.T) {
 	}
 }
 
-// TestScriptsLeaveNothingBehind: whatever a script does to its environment, the next one finds it as it was.
-func TestScriptsLeaveNothingBehind(t *testing.T) {
+// TestScriptsAreIsolated checks that a script's changes to its environment are invisible to the next script.
+func TestScriptsAreIsolated(t *testing.T) {
 	e := newInterpreter()
 	probe := "return {type(redis.call), #('abc'):rep(2), string.format('%d', 5), type(cjson.encode), ('x'):upper(), KEYS == nil and 1 or 0}"
 	want := eval(t, e, &fakeHost{}, probe)
@@ -178,8 +178,8 @@ func TestScriptsLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-// TestLongFunctionsAsk: a function of the library that takes long asks in the middle whether the script has to end.
-func TestLongFunctionsAsk(t *testing.T) {
+// TestLongFunctionsAreInterruptible checks that long-running library functions poll Interrupt.
+func TestLongFunctionsAreInterruptible(t *testing.T) {
 	const list, text = "local t = {} for i = 1, 3e5 do t[i] = i end ", "local s = ('x'):rep(2e7) "
 	for _, c := range []struct{ before, call string }{
 		{list, "cjson.encode(t)"}, {list + "local s = cjson.encode(t) ", "cjson.decode(s)"}, {text, "cjson.encode(s)"},
@@ -192,7 +192,7 @@ func TestLongFunctionsAsk(t *testing.T) {
 			if reply := eval(t, newInterpreter(), h, code); reply[0] == '-' {
 				t.Errorf("%s: %s", code, reply)
 			}
-			return h.asked
+			return h.interrupts
 		}
 		if without, with := asked(c.before), asked(c.before+c.call); with < without+5 {
 			t.Errorf("%s asks %d times", c.call, with-without)
@@ -211,7 +211,7 @@ func TestLoadTimeout(t *testing.T) {
 	}
 }
 
-// TestShortScriptsAllocateNothing: what they make lies where the next script's values will.
+// TestShortScriptsAllocateNothing checks that short scripts allocate only from the recycled region.
 func TestShortScriptsAllocateNothing(t *testing.T) {
 	for _, code := range []string{
 		"return redis.call('echo', ARGV[1])",
@@ -233,7 +233,7 @@ func TestShortScriptsAllocateNothing(t *testing.T) {
 	}
 }
 
-// TestMemoryIsCounted: what a library keeps is in its interpreter's memory, and what a script has made is not for long.
+// TestMemoryIsCounted checks that memory retained by a library is reported, and that a script's garbage soon is not.
 func TestMemoryIsCounted(t *testing.T) {
 	e := New(server, nil, nil)
 	before := e.Memory().FunctionsVM

@@ -84,7 +84,8 @@ const (
 )
 
 func makeInstruction(op Op, a, b, c, d int) Instruction {
-	return Instruction(op) | Instruction(uint8(a))<<8 | Instruction(uint8(b))<<16 | Instruction(uint8(c))<<24 | Instruction(uint32(d))<<32
+	return Instruction(op) | Instruction(uint8(a))<<8 | Instruction(uint8(b))<<16 | Instruction(uint8(c))<<24 |
+		Instruction(uint32(d))<<32
 }
 
 // Op returns the opcode.
@@ -133,7 +134,8 @@ type Proto struct {
 
 // bytes returns the memory used by the prototype, excluding nested prototypes.
 func (p *Proto) bytes() int {
-	return len(p.Code)*(int(unsafe.Sizeof(Instruction(0)))+4) + len(p.Constants)*(valueBytes+4) + len(p.locals)*int(unsafe.Sizeof(localVariable{}))
+	return len(p.Code)*(int(unsafe.Sizeof(Instruction(0)))+4) + len(p.Constants)*(valueBytes+4) +
+		len(p.locals)*int(unsafe.Sizeof(localVariable{}))
 }
 
 // upvalueDesc describes where a new closure finds an upvalue: in a register of the enclosing function, or among that

@@ -24,12 +24,14 @@ type compiler struct {
 var libraryNames = map[string]string{}
 
 func init() {
-	for _, list := range [][]libraryFunc{baseFunctions, stringFunctions, tableFunctions, mathFunctions, coroutineFunctions} {
+	for _, list := range [][]libraryFunc{baseFunctions, stringFunctions, tableFunctions, mathFunctions,
+		coroutineFunctions} {
 		for _, e := range list {
 			libraryNames[e.name] = e.name
 		}
 	}
-	for _, name := range []string{"string", "table", "math", "pairs", "ipairs", "redis", "call", "KEYS", "ARGV", "cjson", "encode", "decode"} {
+	for _, name := range []string{"string", "table", "math", "pairs", "ipairs", "redis", "call", "KEYS", "ARGV",
+		"cjson", "encode", "decode"} {
 		libraryNames[name] = name
 	}
 }
@@ -62,8 +64,10 @@ func compile(code, source string, levels int, work func(steps int)) (p *Proto, e
 			panic(r)
 		}
 	}()
-	c := &compiler{chunkSource: source, chunkName: chunkName(source, maxChunkName), levels: levels, interned: map[string]string{}}
-	c.lexer = lexer{source: code, name: chunkName(source, maxErrorName), line: 1, lastLine: 1, ahead: lexeme{token: tokenEOF}, work: work}
+	c := &compiler{chunkSource: source, chunkName: chunkName(source, maxChunkName), levels: levels,
+		interned: map[string]string{}}
+	c.lexer = lexer{source: code, name: chunkName(source, maxErrorName), line: 1, lastLine: 1,
+		ahead: lexeme{token: tokenEOF}, work: work}
 	c.builder = newBuilder(c, nil, 0)
 	c.varargs = true
 	c.next()
@@ -107,7 +111,8 @@ func (c *compiler) expectClosing(t, opening token, line int) {
 	case line == c.lexer.line:
 		c.expected(t)
 	default:
-		c.failAtToken("'" + t.String() + "' expected (to close '" + opening.String() + "' at line " + strconv.Itoa(line) + ")")
+		c.failAtToken("'" + t.String() + "' expected (to close '" + opening.String() + "' at line " +
+			strconv.Itoa(line) + ")")
 	}
 }
 

@@ -212,7 +212,8 @@ func (i Instruction) Jumps() bool {
 func (i Instruction) writes(register int) bool {
 	a := int(i.A())
 	switch i.Op() {
-	case OpSetGlobal, OpSetUpvalue, OpSetTable, OpSetField, OpJump, OpStep, OpEq, OpLt, OpLe, OpReturn, OpSetList, OpClose:
+	case OpSetGlobal, OpSetUpvalue, OpSetTable, OpSetField, OpJump, OpStep, OpEq, OpLt, OpLe, OpReturn, OpSetList,
+		OpClose:
 		return false
 	case OpLoadNil:
 		return a <= register && register <= int(i.B())

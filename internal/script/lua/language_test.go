@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// run returns what a program returns, or its error.
+// run runs code and returns its result or its error as a string.
 func run(s *State, code string) string {
 	p, err := Compile(code, "@user_script")
 	if err != nil {
@@ -26,8 +26,8 @@ func newState() *State {
 	return s
 }
 
-// TestPrograms has a program for each part of the language. Whether all is as in Redis is asked by test/differential,
-// with thousands of generated ones.
+// TestPrograms runs one program per language feature. test/differential checks exact agreement with Redis on thousands
+// of generated programs.
 func TestPrograms(t *testing.T) {
 	for _, c := range [][2]string{
 		{"return 1+2*3", "7"},
@@ -68,7 +68,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-// TestMemoryLimit: what a program can reach is limited, not what it makes.
+// TestMemoryLimit checks that the limit applies to reachable memory, not to total allocations.
 func TestMemoryLimit(t *testing.T) {
 	for code, want := range map[string]string{
 		"local t = {} while true do t[#t+1] = {} end":                                                    errNoMemory,
@@ -88,8 +88,8 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// TestPiecesKeepNoText: a short piece of a long text does not keep the long one.
-func TestPiecesKeepNoText(t *testing.T) {
+// TestSubstringDoesNotRetainString checks that a short substring does not keep a long string alive.
+func TestSubstringDoesNotRetainString(t *testing.T) {
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()
@@ -104,7 +104,7 @@ func TestPiecesKeepNoText(t *testing.T) {
 	runtime.KeepAlive(s)
 }
 
-// TestInterrupt: nothing runs for long without asking whether it may, and nothing catches the end.
+// TestInterrupt checks that all long-running code polls Interrupt and that an abort cannot be caught.
 func TestInterrupt(t *testing.T) {
 	long := "local s = ('x'):rep(5000000) "
 	for _, code := range []string{
@@ -133,7 +133,7 @@ func TestInterrupt(t *testing.T) {
 	}
 }
 
-// FuzzProgram: any source code runs or ends with an error, and the state can be used afterwards.
+// FuzzProgram checks that arbitrary source code either runs or fails with an error, and that the state remains usable.
 func FuzzProgram(f *testing.F) {
 	for _, code := range programs {
 		f.Add(code)
@@ -161,7 +161,7 @@ func FuzzProgram(f *testing.F) {
 	})
 }
 
-// TestDeprecated has what Redis's Lua has returned with lua-enable-deprecated-api.
+// TestDeprecated compares results with those recorded from Redis with lua-enable-deprecated-api.
 func TestDeprecated(t *testing.T) {
 	s := newState()
 	s.OpenDeprecated()

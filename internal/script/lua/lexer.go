@@ -43,8 +43,9 @@ const (
 )
 
 var tokenNames = [...]string{
-	"and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local", "nil", "not", "or", "repeat",
-	"return", "then", "true", "until", "while", "..", "...", "==", ">=", "<=", "~=", "<number>", "<name>", "<string>", "<eof>",
+	"and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local", "nil", "not", "or",
+	"repeat", "return", "then", "true", "until", "while",
+	"..", "...", "==", ">=", "<=", "~=", "<number>", "<name>", "<string>", "<eof>",
 }
 
 var reserved = func() map[string]token {

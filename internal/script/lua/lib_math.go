@@ -65,7 +65,8 @@ var mathFunctions = []libraryFunc{
 	{"log10", mathUnaryPositiveNaN(elementary.Log10)}, {"log", mathUnary(elementary.Log)},
 	{"max", func(c Call) int { return mathExtreme(c, func(a, b float64) bool { return a > b }) }},
 	{"min", func(c Call) int { return mathExtreme(c, func(a, b float64) bool { return a < b }) }},
-	{"modf", modf}, {"pow", mathBinary(power)}, {"rad", mathUnary(func(f float64) float64 { return f * (math.Pi / 180) })},
+	{"modf", modf}, {"pow", mathBinary(power)},
+	{"rad", mathUnary(func(f float64) float64 { return f * (math.Pi / 180) })},
 	{"sinh", mathUnary(math.Sinh)}, {"sin", mathUnary(elementary.Sin)}, {"sqrt", mathUnary(math.Sqrt)},
 	{"tanh", mathUnary(math.Tanh)}, {"tan", mathUnary(elementary.Tan)},
 }

@@ -32,7 +32,8 @@ func keyOf(name string) hashedKey { return hashedKey{String(name), hashString(na
 
 var eventKeys = func() (keys [eventMode + 1]hashedKey) {
 	for i, name := range [...]string{
-		"__index", "__newindex", "__eq", "__add", "__sub", "__mul", "__div", "__mod", "__pow", "__unm", "__len", "__lt", "__le", "__concat", "__call", "__mode",
+		"__index", "__newindex", "__eq", "__add", "__sub", "__mul", "__div", "__mod", "__pow", "__unm", "__len", "__lt",
+		"__le", "__concat", "__call", "__mode",
 	} {
 		keys[i] = keyOf(name)
 	}

@@ -59,7 +59,9 @@ func parseNaN(text string) (isNaN bool, sign float64) {
 	text, isNaN = strings.CutPrefix(text, "nan")
 	if text != "" && isNaN {
 		inside, closed := strings.CutSuffix(strings.TrimPrefix(text, "("), ")")
-		isNaN = text[0] == '(' && closed && !strings.ContainsFunc(inside, func(r rune) bool { return r >= 128 || classes[r]&(letter|digit) == 0 })
+		isNaN = text[0] == '(' && closed && !strings.ContainsFunc(inside, func(r rune) bool {
+			return r >= 128 || classes[r]&(letter|digit) == 0
+		})
 	}
 	return isNaN, sign
 }

@@ -11,8 +11,8 @@ import (
 
 var officialFlag = flag.String("official", "", "the folder of the test-suite of Lua 5.1, whose files TestOfficial runs")
 
-// leftOut are the files of the official test-suite that need what this package does not have.
-var leftOut = map[string]string{
+// skippedFiles lists the files of the official test suite that need features that this package omits.
+var skippedFiles = map[string]string{
 	"all.lua":        "it runs the others",
 	"api.lua":        "the interface for C",
 	"attrib.lua":     "modules",
@@ -25,8 +25,9 @@ var leftOut = map[string]string{
 	"main.lua":       "the command line of PUC-Rio's interpreter",
 }
 
-// partsLeftOut are the parts of other files, by how they begin and end, for the same reason.
-var partsLeftOut = map[string][]struct{ begin, end, why string }{
+// skippedSections lists the sections of other files that are skipped for the same reason, identified by their first and
+// last text.
+var skippedSections = map[string][]struct{ begin, end, why string }{
 	"closure.lua": {{"-- coroutine environments", "print'OK'", "debug.setfenv of a coroutine"}},
 	"errors.lua": {
 		{`checkmessage("getmetatable(io.stdin)`, "\n", "files"},
@@ -40,7 +41,7 @@ var partsLeftOut = map[string][]struct{ begin, end, why string }{
 	},
 }
 
-// officialPrelude defines what the tests take from libraries that this package does not have.
+// officialPrelude defines stand-ins for the library functions that the tests use and this package omits.
 const officialPrelude = `
 local files, current = {}, nil
 os = {
@@ -76,7 +77,7 @@ function math.random(low, high)
 	return low + math.floor(f * (high - low + 1))
 end`
 
-// TestOfficial runs the official test-suite, which is available from lua.org.
+// TestOfficial runs the official Lua test suite, which is available from lua.org.
 func TestOfficial(t *testing.T) {
 	if *officialFlag == "" {
 		t.Skip("no folder is given: go test ./internal/script/lua -run Official -official DIR")
@@ -88,7 +89,7 @@ func TestOfficial(t *testing.T) {
 	for _, name := range names {
 		base := filepath.Base(name)
 		t.Run(base, func(t *testing.T) {
-			if why := leftOut[base]; why != "" {
+			if why := skippedFiles[base]; why != "" {
 				t.Skip("left out: " + why)
 			}
 			code, err := os.ReadFile(name)
@@ -96,7 +97,7 @@ func TestOfficial(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := newOfficialState()
-			for i, source := range []string{officialPrelude, withoutParts(t, base, string(code))} {
+			for i, source := range []string{officialPrelude, removeSkippedSections(t, base, string(code))} {
 				p, err := Compile(source, "@"+[]string{"prelude", base}[i])
 				if err != nil {
 					t.Fatal(err)
@@ -109,11 +110,11 @@ func TestOfficial(t *testing.T) {
 	}
 }
 
-func withoutParts(t *testing.T, name, code string) string {
-	for _, part := range partsLeftOut[name] {
+func removeSkippedSections(t *testing.T, name, code string) string {
+	for _, part := range skippedSections[name] {
 		begin := strings.Index(code, part.begin)
 		if begin < 0 {
-			continue // in other editions of the tests
+			continue // the section exists only in other releases of the suite
 		}
 		end := strings.Index(code[begin:], part.end)
 		if end < 0 {
@@ -126,7 +127,7 @@ func withoutParts(t *testing.T, name, code string) string {
 	return code
 }
 
-// newOfficialState has the functions that reach into the interpreter.
+// newOfficialState returns a state with the introspection functions that the suite needs.
 func newOfficialState() *State {
 	s := NewState()
 	s.OpenLibrary()
@@ -140,7 +141,7 @@ func newOfficialState() *State {
 	return s
 }
 
-// getInfo is as much of debug.getinfo as the tests want.
+// getInfo implements the subset of debug.getinfo that the suite uses.
 func getInfo(c Call) int {
 	info, f := NewTable(0, 0), c.Arg(1).AsFunction()
 	if f == nil {

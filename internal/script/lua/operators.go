@@ -25,11 +25,10 @@ func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 			value = t.getString(key, hash)
 			if value.p != nil {
 				return value, true
-			} else {
-				t = t.meta
-				if t == nil {
-					return Value{}, true
-				}
+			}
+			t = t.meta
+			if t == nil {
+				return Value{}, true
 			}
 		}
 		v = t.metamethod(eventIndex)

@@ -32,7 +32,7 @@ func TestScriptsInCluster(t *testing.T) {
 	eval("#!lua flags=allow-cross-slot-keys\nreturn redis.call('get','c')", "", "a")
 }
 
-// The copy of the data in which a script is debugged has as many databases as the cluster.
+// TestDebuggedOnCopyOfCluster checks that the dataset copy used for debugging has as many databases as the cluster.
 func TestDebuggedOnCopyOfCluster(t *testing.T) {
 	c := servertest.StartNodeOf(t, 1, 2, func(s *server.Server) { s.Cfg.Databases = 1 }).Dial()
 	c.Want("select 1", "OK")

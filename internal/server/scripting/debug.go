@@ -34,7 +34,8 @@ func (g *Scripting) IsDebugging() bool { return g.debugging.Load() }
 // is suspended in the same way as a slow script.
 func (l *scriptLoop) debug(s *engine.Session, c *command.Ctx) {
 	e, mark := l.scripts, len(c.Buf)
-	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond, l.coro.exchange)
+	debugger := script.NewDebugger(string(c.Args[1]), time.Duration(c.Cfg.BusyReplyThreshold)*time.Millisecond,
+		l.coro.exchange)
 	if s.Settings.ScriptDebug == engine.ScriptDebugSync {
 		e.Log.Noticef("Redis synchronous debugging eval session started")
 		defer e.Log.Noticef("Redis synchronous debugging eval session ended")

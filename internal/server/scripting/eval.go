@@ -122,7 +122,8 @@ const maxKeyScopedArgs = 1000
 // [script.Script].
 func (g *Scripting) KeyScoped(s *engine.Session, row *cmdtable.Row, argv [][]byte) bool {
 	l := g.forLoop(s.Loop)
-	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff || len(argv) > maxKeyScopedArgs {
+	if l.Worker.GateClosed() || s.Roles.Master != nil || s.Settings.ScriptDebug != engine.ScriptDebugOff ||
+		len(argv) > maxKeyScopedArgs {
 		return false
 	}
 	var code *script.Script
@@ -325,10 +326,10 @@ func (g *Scripting) scriptShow(_ *engine.Session, c *command.Ctx) {
 
 func scriptHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"DEBUG (YES|SYNC|NO)", "Choose whether the next scripts of this connection are debugged.",
-		"EXISTS <sha1> [<sha1> ...]", "Tell which of the scripts are in the cache.",
-		"FLUSH [ASYNC|SYNC]", "Empty the cache of scripts.",
-		"KILL", "Stop the script that is running, unless it has written something.",
-		"LOAD <script>", "Put a script into the cache without running it.",
-		"SHOW <sha1>", "Show the text of a script in the cache.")
+		"DEBUG (YES|SYNC|NO)", "Set the debug mode for subsequent scripts on this connection.",
+		"EXISTS <sha1> [<sha1> ...]", "Report which of the scripts are in the script cache.",
+		"FLUSH [ASYNC|SYNC]", "Empty the script cache.",
+		"KILL", "Stop the running script, unless it has already written data.",
+		"LOAD <script>", "Add a script to the cache without running it.",
+		"SHOW <sha1>", "Show the source code of a cached script.")
 }

@@ -171,7 +171,9 @@ func (g *Scripting) functionList(c *command.Ctx) {
 	}
 	libraries := g.Lua.All()
 	if pattern != nil {
-		libraries = slices.DeleteFunc(libraries, func(l *script.Library) bool { return !glob.Match(pattern, []byte(l.Name), true) })
+		libraries = slices.DeleteFunc(libraries, func(l *script.Library) bool {
+			return !glob.Match(pattern, []byte(l.Name), true)
+		})
 	}
 	c.Array(len(libraries))
 	for _, l := range libraries {
@@ -246,15 +248,18 @@ func (g *Scripting) functionStats(c *command.Ctx) {
 
 func functionHelp(_ *engine.Session, c *command.Ctx) {
 	c.Help(
-		"LOAD [REPLACE] <function-code>", "Load a library from its code, whose first line names it: #!lua name=<library-name>.",
-		"DELETE <library-name>", "Delete a library with its functions.",
-		"LIST [LIBRARYNAME <pattern>] [WITHCODE]", "Show the libraries with their functions, and their code if asked to.",
-		"STATS", "Show the function that is running, and how many there are.",
-		"KILL", "Stop the function that is running, unless it has written something.",
+		"LOAD [REPLACE] <function-code>",
+		"Load a library. The first line of the code must be: #!lua name=<library-name>.",
+		"DELETE <library-name>", "Delete a library and its functions.",
+		"LIST [LIBRARYNAME <pattern>] [WITHCODE]",
+		"List the libraries and their functions. WITHCODE includes the source code.",
+		"STATS", "Show the running function and the number of libraries and functions.",
+		"KILL", "Stop the running function, unless it has already written data.",
 		"FLUSH [ASYNC|SYNC]", "Delete all libraries.",
 		"DUMP", "Return all libraries as a payload for RESTORE.",
-		"RESTORE <payload> [FLUSH|APPEND|REPLACE]", "Load the libraries of a payload beside those that are there (the default), in place of "+
-			"all, or in place of those of the same name.")
+		"RESTORE <payload> [FLUSH|APPEND|REPLACE]",
+		"Load the libraries in a payload. APPEND (the default) adds them, FLUSH first deletes all libraries, "+
+			"and REPLACE overwrites libraries with the same name.")
 }
 
 // LibraryCodes returns the source code of all libraries, for RDB and AOF files.

@@ -73,7 +73,11 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 		c.Int(0)
 	default:
 		// The gate is held exclusively, so the temporary session can use any event loop.
-		r.scripts.SessionHandler(row)(&engine.Session{Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto, User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true}}, c)
+		s := &engine.Session{
+			Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto,
+			User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true},
+		}
+		r.scripts.SessionHandler(row)(s, c)
 	}
 }
 

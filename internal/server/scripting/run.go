@@ -109,14 +109,15 @@ func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
 	case flags&script.NoCluster != 0 && e.Cfg.ClusterEnabled:
 		return "ERR Can not run script on cluster, 'no-cluster' flag is set."
 	case flags&script.AllowStale == 0 && s.RefuseIfStale(setRow) != "":
-		return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' flag is not set on the script."
+		return "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' " +
+			"flag is not set on the script."
 	case flags&script.NoWrites != 0:
 		return ""
 	case s.RefuseIfReadOnly(setRow) != "":
 		return "READONLY Can not run script with write flag on readonly replica"
 	case s.RefuseOnDiskError(setRow) != "":
-		return "MISCONF Redis is configured to persist data, but it's currently unable to persist to disk. Writable scripts are blocked. " +
-			"Use 'no-writes' flag for read only scripts."
+		return "MISCONF Redis is configured to persist data, but it's currently unable to persist to disk. " +
+			"Writable scripts are blocked. Use 'no-writes' flag for read only scripts."
 	case ro:
 		return "ERR Can not execute a script with write flag using *_ro command."
 	case e.Conditions.Any(engine.LacksReplicas):
@@ -261,7 +262,11 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) {
 }
 
 // propagationTargets maps the argument of redis.set_repl to the targets of the script's writes.
-var propagationTargets = [...]keyspace.LogTarget{script.ReplAOF: keyspace.ToAOF, script.ReplReplicas: keyspace.ToReplicas, script.ReplAll: keyspace.ToAll}
+var propagationTargets = [...]keyspace.LogTarget{
+	script.ReplAOF:      keyspace.ToAOF,
+	script.ReplReplicas: keyspace.ToReplicas,
+	script.ReplAll:      keyspace.ToAll,
+}
 
 // Allowed implements script.Host.
 func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
@@ -318,8 +323,9 @@ func (r *scriptRun) Interrupt() (killed bool) {
 		if loading := r.scripts.Lifecycle.Loading.Load(); loading != nil {
 			loading.Slow.Store(true)
 		}
-		r.scripts.Log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try killing the script using the %s command. "+
-			"Script name is: %s.", now.Sub(r.began).Milliseconds(), strings.ToUpper(r.killCommand()), r.name)
+		r.scripts.Log.Warningf("Slow script detected: still in execution after %d milliseconds. You can try "+
+			"killing the script using the %s command. Script name is: %s.",
+			now.Sub(r.began).Milliseconds(), strings.ToUpper(r.killCommand()), r.name)
 	} else if now.Sub(r.yielded) < busyTimeSlice {
 		return r.Killed.Load()
 	}
@@ -344,7 +350,8 @@ func (r *scriptRun) killCommand() string {
 
 // BusyError returns the error for commands that arrive while the script is suspended.
 func (r *scriptRun) BusyError() string {
-	return fmt.Sprintf("BUSY Redis is busy running a script. You can only call %s or SHUTDOWN NOSAVE.", strings.ToUpper(r.killCommand()))
+	return fmt.Sprintf("BUSY Redis is busy running a script. You can only call %s or SHUTDOWN NOSAVE.",
+		strings.ToUpper(r.killCommand()))
 }
 
 // BusyError implements engine.Scripts.
@@ -357,8 +364,8 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 	case r == nil:
 		c.Error("NOTBUSY No scripts in execution right now.")
 	case r.wrote:
-		c.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script " +
-			"termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
+		c.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either " +
+			"wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
 	case r.function != function:
 		c.Error(r.BusyError())
 	default:

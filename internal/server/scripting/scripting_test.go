@@ -19,10 +19,10 @@ import (
 	"vermilion/internal/testutil/faulty"
 )
 
-// quickBusy has others see a script after a millisecond.
+// quickBusy sets busy-reply-threshold to one millisecond.
 func quickBusy(s *server.Server) { s.Cfg.BusyReplyThreshold = 1 }
 
-// awaitBusy waits until the client is told that a script runs.
+// awaitBusy waits until c gets a BUSY error.
 func awaitBusy(c *servertest.Client) {
 	c.T.Helper()
 	for {
@@ -35,7 +35,7 @@ func awaitBusy(c *servertest.Client) {
 	}
 }
 
-// onEachLoop returns a client per event loop; connections are spread evenly.
+// onEachLoop returns one client per event loop. It relies on connections being distributed evenly.
 func onEachLoop(ts *servertest.Server) (clients []*servertest.Client) {
 	for range ts.Loops {
 		clients = append(clients, ts.Dial())
@@ -43,7 +43,8 @@ func onEachLoop(ts *servertest.Server) (clients []*servertest.Client) {
 	return clients
 }
 
-// TestSlowScriptsAreKilled: from whichever loop, that of the script included. Then everything goes on where it was.
+// TestSlowScriptsAreKilled checks that a script can be killed from any event loop, including its own, and that the
+// server then continues normally.
 func TestSlowScriptsAreKilled(t *testing.T) {
 	ts := servertest.Start(t, 2, quickBusy)
 	others := onEachLoop(ts)
@@ -82,8 +83,9 @@ func TestSlowScriptsAreKilled(t *testing.T) {
 	}
 }
 
-// TestWhichScriptsRunAlone: scripts run alone if they may touch more than their keys or would take long.
-func TestWhichScriptsRunAlone(t *testing.T) {
+// TestWhichScriptsRunExclusively checks that a script runs exclusively if it may access undeclared keys or run for
+// long.
+func TestWhichScriptsRunExclusively(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	ts.Dial().Want("PING", "PONG")
 	get, publish := "return redis.call('GET', KEYS[1])", "return redis.call('PUBLISH', KEYS[1], redis.call('TIME')[1])"
@@ -117,9 +119,9 @@ func TestWhichScriptsRunAlone(t *testing.T) {
 	}
 }
 
-// TestDataStandsStillWhileAScriptGivesWay: nothing expires or is evicted, and no blocked client is served, before the
-// script has ended; and all that it did is one unit of the log.
-func TestDataStandsStillWhileAScriptGivesWay(t *testing.T) {
+// TestDataIsUnchangedWhileScriptIsSuspended checks that no keys expire or are evicted and no blocked client is served
+// until the script ends, and that its writes are propagated atomically.
+func TestDataIsUnchangedWhileScriptIsSuspended(t *testing.T) {
 	ts := servertest.Start(t, 2, quickBusy)
 	a, others := ts.Dial(), onEachLoop(ts)
 	a.Want("DEBUG SET-DISABLE-DENY-SCRIPTS 1", "OK")
@@ -141,7 +143,7 @@ func TestDataStandsStillWhileAScriptGivesWay(t *testing.T) {
 			t.Errorf("killed after it has written: %s", v)
 		}
 	}
-	time.Sleep(2 * engine.CronPeriod) // the cron would expire them now
+	time.Sleep(2 * engine.CronPeriod) // long enough for active expiry to run
 	others[1].Do("HELLO", "2", "SETNAME", "enough")
 	if v := a.Receive(); v.Int != 500 {
 		t.Errorf("the script sees %s of its 500 keys", v)
@@ -151,7 +153,7 @@ func TestDataStandsStillWhileAScriptGivesWay(t *testing.T) {
 	}
 }
 
-// TestSlowScriptsInTransactions: the whole EXEC is left and taken up again, and no reply is lost.
+// TestSlowScriptsInTransactions checks that the whole EXEC is suspended and resumed without losing replies.
 func TestSlowScriptsInTransactions(t *testing.T) {
 	ts := servertest.Start(t, 2, quickBusy)
 	c, others := ts.Dial(), onEachLoop(ts)
@@ -178,8 +180,8 @@ func TestSlowScriptsInTransactions(t *testing.T) {
 	}
 }
 
-// TestClientLeavesItsSlowScript: the script ends without a client to reply to.
-func TestClientLeavesItsSlowScript(t *testing.T) {
+// TestClientDisconnectsDuringSlowScript checks that a script finishes after its client has disconnected.
+func TestClientDisconnectsDuringSlowScript(t *testing.T) {
 	ts := servertest.Start(t, 1, quickBusy)
 	other := ts.Dial()
 	other.Want("DEBUG SET-DISABLE-DENY-SCRIPTS 1", "OK")
@@ -209,7 +211,7 @@ func TestShutdownWhileAScriptRuns(t *testing.T) {
 	servertest.Await(t, "the end", ended)
 }
 
-// TestScriptsFromManyClients: each script sees its keys as if it were alone.
+// TestScriptsFromManyClients checks that concurrent scripts are atomic with respect to their keys.
 func TestScriptsFromManyClients(t *testing.T) {
 	ts := servertest.Start(t, 2, quickBusy)
 	const clients, scripts = 4, 200
@@ -241,8 +243,9 @@ func TestScriptsFromManyClients(t *testing.T) {
 	}
 }
 
-// TestScriptsInTheLog: what a script changes is one unit, without what set_repl has left out, and never the script.
-func TestScriptsInTheLog(t *testing.T) {
+// TestScriptPropagation checks that a script's effects are propagated atomically, that set_repl can exclude some of
+// them, and that the script itself is never propagated.
+func TestScriptPropagation(t *testing.T) {
 	var log []string
 	ts := servertest.Start(t, 1, func(s *server.Server) {
 		s.Space.Hooks.Log = func(_ *keyspace.Worker, db int, argv ...[]byte) {
@@ -260,14 +263,14 @@ func TestScriptsInTheLog(t *testing.T) {
 	c.Do("FUNCTION", "DELETE", "l")
 	want := "0 MULTI|0 set a 1|0 incr a|0 EXEC|0 set b 1|0 MULTI|0 set c 1|3 set e 1|3 EXEC|" +
 		"0 FUNCTION LOAD #!lua name=l\nredis.register_function('f', function(k) return redis.call('set', k[1], 1) end)|0 set g 1|0 FUNCTION DELETE l"
-	ts.Stop() // the loop is done with log
+	ts.Stop() // afterwards the event loop no longer accesses log
 	if got := strings.Join(log, "|"); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
 
-// TestScriptsOfOldLogs: an AOF of an older server has scripts in it, and slow ones are reported.
-func TestScriptsOfOldLogs(t *testing.T) {
+// TestScriptsInOldAOF checks that scripts in an AOF written by an older Redis are run, and that slow ones are reported.
+func TestScriptsInOldAOF(t *testing.T) {
 	var log []byte
 	for _, args := range [][]string{
 		{"EVAL", "for i = 1, 1000000 do end redis.call('ping') redis.call('set', KEYS[1], ARGV[1]) redis.call('publish', 'c', 'm')", "1", "a", "5"},
@@ -290,7 +293,8 @@ func TestScriptsOfOldLogs(t *testing.T) {
 	}
 }
 
-// TestDebuggedScripts: a script waits for its client, not the server; and it ends when the client has gone.
+// TestDebuggedScripts checks that a debugged script waits for its client without blocking the event loop, and finishes
+// if the client disconnects.
 func TestDebuggedScripts(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	others := onEachLoop(ts)
@@ -312,7 +316,7 @@ func TestDebuggedScripts(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", step[0], got, step[1])
 			}
 			for _, o := range others {
-				o.Send("PING") // it waits
+				o.Send("PING") // the command waits
 			}
 		}
 		if last != "" {
@@ -327,16 +331,16 @@ func TestDebuggedScripts(t *testing.T) {
 		c.Conn.Close()
 		for _, o := range others {
 			for range 5 {
-				o.Receive() // at the latest when nothing is debugged any more
+				o.Receive() // arrives at the latest when debugging ends
 			}
-			for o.Do("DEL", "n").IsError() { // the script goes on without its debugger, as a slow one
+			for o.Do("DEL", "n").IsError() { // without its debugger, the script continues as a slow script
 			}
 		}
 	}
 }
 
-// TestScriptDebuggedOnCopy: no other client waits for it, and its changes go with the copy; but it has all data, its
-// client's database, and functions.
+// TestScriptDebuggedOnCopy checks SCRIPT DEBUG YES: other clients are not blocked and changes are discarded, but the
+// script sees all data, the selected database and the functions.
 func TestScriptDebuggedOnCopy(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	other := ts.Dial()
@@ -366,7 +370,7 @@ func TestScriptDebuggedOnCopy(t *testing.T) {
 		}
 		other.Want("GET n", "7")
 	}
-	c := ts.Dial() // this one leaves in the middle
+	c := ts.Dial() // this client disconnects during debugging
 	c.Want("SCRIPT DEBUG YES", "OK")
 	c.Send("EVAL", "return 1", "0")
 	c.Receive()
@@ -375,11 +379,12 @@ func TestScriptDebuggedOnCopy(t *testing.T) {
 	}
 }
 
-// TestDebugCopiesAreBounded: the copies of all debugging sessions share one budget, and give it back when they end.
+// TestDebugCopiesAreBounded checks that the dataset copies of all debugging sessions share one memory budget, which is
+// released when a session ends.
 func TestDebugCopiesAreBounded(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	other := ts.Dial()
-	other.Want("CONFIG SET proto-max-bulk-len 1mb", "OK") // which leaves 32 MiB: four empty servers
+	other.Want("CONFIG SET proto-max-bulk-len 1mb", "OK") // leaves a budget of 32 MiB, enough for four empty copies
 	debug := func() (c *servertest.Client, refused bool) {
 		c = ts.Dial()
 		c.Want("SCRIPT DEBUG YES", "OK")
@@ -403,8 +408,9 @@ func TestDebugCopiesAreBounded(t *testing.T) {
 	})
 }
 
-// TestFunctionsAreKept: in the log, in its base of either form, and in an RDB file; and FLUSHALL leaves them alone.
-func TestFunctionsAreKept(t *testing.T) {
+// TestFunctionsArePersisted checks that functions are stored in the AOF, in both formats of its base file, and in RDB
+// files, and that FLUSHALL does not remove them.
+func TestFunctionsArePersisted(t *testing.T) {
 	for name, test := range map[string]struct {
 		preamble bool
 		commands []string
