@@ -17,24 +17,24 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-var linux = []system{{"linux", "amd64"}, {"linux", "arm64"}}
+var linux = []platform{{"linux", "amd64"}, {"linux", "arm64"}}
 
-// testBuilder has a folder with programs, so that nothing is compiled.
+// testBuilder returns a builder that takes its binaries from the directory programs instead of compiling them.
 func testBuilder(t *testing.T, programs string) *builder {
 	t.Helper()
 	src, err := findSource()
 	if err != nil {
 		t.Fatal(err)
 	}
-	src.time, src.version = time.Unix(1e9, 0).UTC(), "8.8.0+1"
-	b := &builder{source: src, out: t.TempDir(), work: t.TempDir(), programs: map[system]string{}}
-	for _, s := range linux {
-		b.programs[s] = programs + "/"
+	src.time, src.version = time.Unix(1e9, 0).UTC(), "0.1.0+1"
+	b := newBuilder(src, t.TempDir(), t.TempDir())
+	for _, p := range linux {
+		b.programs[p] = programs + "/"
 	}
 	return b
 }
 
-// makePackages makes packages with a script as the only program.
+// makePackages builds packages whose only program is a shell script, and returns their directory.
 func makePackages(t *testing.T) (dir string) {
 	t.Helper()
 	programs := t.TempDir()
@@ -45,15 +45,15 @@ func makePackages(t *testing.T) (dir string) {
 		t.Fatal(err)
 	}
 	b := testBuilder(t, programs)
-	for _, s := range linux {
+	for _, p := range linux {
 		manuals := map[string][]byte{"redis-server.1": b.manual("redis-server", "a test", "")}
-		if err := b.linuxPackages(s, manuals); err != nil {
+		if err := b.linuxPackages(p, manuals); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.tarball(s); err != nil {
+		if err := b.tarball(p); err != nil {
 			t.Fatal(err)
 		}
-		if err := b.image(s); err != nil {
+		if err := b.image(p); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,10 +65,10 @@ func makePackages(t *testing.T) (dir string) {
 
 func TestPackages(t *testing.T) {
 	dir := makePackages(t)
-	t.Run("again", func(t *testing.T) {
+	t.Run("reproducible", func(t *testing.T) {
 		defer syscall.Umask(syscall.Umask(0o077)) // a stricter umask than usual
 		if a, b := read(t, dir, "SHA256SUMS"), read(t, makePackages(t), "SHA256SUMS"); a != b {
-			t.Errorf("the second time there are other bytes:\n%s\n%s", a, b)
+			t.Errorf("the second build produced different bytes:\n%s\n%s", a, b)
 		}
 	})
 	t.Run("checksums", func(t *testing.T) {
@@ -78,9 +78,25 @@ func TestPackages(t *testing.T) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
+	t.Run("notices", func(t *testing.T) {
+		const name = "vermilion-0.1.0+1-linux-amd64"
+		notices, err := exec.Command("tar", "-xzOf", filepath.Join(dir, name+".tar.gz"), name+"/"+noticesFile).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, title := range []string{
+			"Go runtime and standard library",
+			"github.com/klauspost/compress/LICENSE",
+			"vermilion/internal/search/analysis/snowball/COPYING",
+		} {
+			if !strings.Contains(string(notices), "\n"+title+"\n") {
+				t.Errorf("the notices lack %s", title)
+			}
+		}
+	})
 	t.Run("image", func(t *testing.T) {
 		unpacked := t.TempDir()
-		untar(t, filepath.Join(dir, "vermilion-8.8.0+1-image-arm64.tar"), unpacked)
+		untar(t, filepath.Join(dir, "vermilion-0.1.0+1-image-arm64.tar"), unpacked)
 		index, err := layout.ImageIndexFromPath(unpacked)
 		if err != nil {
 			t.Fatal(err)
@@ -91,8 +107,8 @@ func TestPackages(t *testing.T) {
 	})
 }
 
-// The parts come from this test's binary, which is a Go program, too.
-func TestParts(t *testing.T) {
+// TestSBOM uses the test binary as the packaged program, since it also has Go build information.
+func TestSBOM(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -102,11 +118,11 @@ func TestParts(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := testBuilder(t, programs)
-	if err := b.parts(linux); err != nil {
+	if err := b.writeSBOM(linux); err != nil {
 		t.Fatal(err)
 	}
 	var doc spdxDocument
-	if err := json.Unmarshal([]byte(read(t, b.out, "vermilion-8.8.0+1.spdx.json")), &doc); err != nil {
+	if err := json.Unmarshal([]byte(read(t, b.out, "vermilion-0.1.0+1.spdx.json")), &doc); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"std", "github.com/google/go-containerregistry"} {
@@ -116,10 +132,11 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// The compiler gives the same bytes for the same source, in whatever folder it lies. One program stands for all.
-func TestSamePrograms(t *testing.T) {
+// TestReproducibleBinaries checks that the same source compiles to the same bytes in different directories. It builds
+// one representative program.
+func TestReproducibleBinaries(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles the standard library again; the full run has it")
+		t.Skip("recompiles the standard library; included in the full test run")
 	}
 	const program = "redis-check-aof"
 	var compiled []string
@@ -142,7 +159,7 @@ func TestSamePrograms(t *testing.T) {
 		compiled = append(compiled, read(t, programs, program))
 	}
 	if compiled[0] != compiled[1] {
-		t.Error("two folders give two programs")
+		t.Error("the binaries built in two directories differ")
 	}
 }
 
@@ -184,13 +201,13 @@ func untar(t *testing.T, file, dir string) {
 	}
 }
 
-func TestChoose(t *testing.T) {
-	got, err := choose("linux/arm64,windows/amd64")
-	if err != nil || !slices.Equal(got, []system{systems[1], systems[4]}) {
+func TestParsePlatforms(t *testing.T) {
+	got, err := parsePlatforms("linux/arm64,windows/amd64")
+	if err != nil || !slices.Equal(got, []platform{platforms[1], platforms[4]}) {
 		t.Errorf("%v, %v", got, err)
 	}
-	if _, err := choose("linux"); err == nil || !strings.Contains(err.Error(), "linux/amd64") {
-		t.Errorf("the error does not say what there is: %v", err)
+	if _, err := parsePlatforms("linux"); err == nil || !strings.Contains(err.Error(), "linux/amd64") {
+		t.Errorf("the error does not list the supported platforms: %v", err)
 	}
 }
 
@@ -201,6 +218,6 @@ func TestSetParameters(t *testing.T) {
 		t.Errorf("%q, %v, want %q", got, err, want)
 	}
 	if _, err := setParameters(text, map[string]string{"hz": "1"}); err == nil {
-		t.Error("a parameter that is not there was set")
+		t.Error("setting a missing parameter did not fail")
 	}
 }

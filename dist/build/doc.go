@@ -1,18 +1,21 @@
-// Build makes everything that an operator installs Vermilion from, out of the working tree:
+// Build creates Vermilion's release artifacts from the working tree:
 //
-//	go -C dist run ./build                      all systems, into bin/packages
+//	go -C dist run ./build                      all platforms, into bin/packages
 //	go -C dist run ./build -only linux/amd64
 //
-//	vermilion_VERSION_amd64.deb           takes the place of Debian's redis-server, redis-tools and redis-sentinel
-//	vermilion-VERSION-1.x86_64.rpm        the same for Fedora and its relatives
-//	vermilion-VERSION-linux-amd64.tar.gz  the programs with their configuration, for each system
-//	vermilion-VERSION-image-amd64.tar     an image for containers, as OCI and Docker have it
-//	vermilion-VERSION.spdx.json           the parts that the programs consist of (SPDX)
+//	vermilion_VERSION_amd64.deb           replaces Debian's redis-server, redis-tools and redis-sentinel
+//	vermilion-VERSION-1.x86_64.rpm        the equivalent for Fedora and related distributions
+//	vermilion-VERSION-linux-amd64.tar.gz  binaries and configuration files, for each platform
+//	vermilion-VERSION-image-amd64.tar     a container image in OCI and Docker format
+//	vermilion-VERSION.spdx.json           the software bill of materials (SBOM), in SPDX format
 //	SHA256SUMS
 //
-// Every folder below cmd is a program and gets into all of them, with a manual page made from its --help. What lies
-// below dist/root gets into the packages at the same place: a new service is a new file there.
+// VERSION is the project's version followed by the commit time, for example 0.1.0+20261222180000.
 //
-// The same commit gives the same bytes, wherever and whenever it is built with the same Go: all times are that of the
-// commit, or SOURCE_DATE_EPOCH where there is no git.
+// Every directory under cmd is a program and is included in all artifacts, together with the license notices of the
+// third-party code that is linked in. The deb and rpm packages also contain manual pages generated from --help, and the
+// files under dist/root at the same paths. To add a systemd service, add its unit there.
+//
+// The build is reproducible: the same commit and Go version produce the same bytes on any machine. All timestamps are
+// the commit time, or SOURCE_DATE_EPOCH if it is set.
 package main

@@ -19,32 +19,33 @@ import (
 	"vermilion/internal/base/version"
 )
 
-// The user redis of the image, with the numbers that it has in Redis's own: volumes can be taken over.
+// imageUser is the UID and GID of the user redis. It matches the official Redis image, so existing volumes can be
+// reused.
 const imageUser = 999
 
-// image writes the image for a kind of processor. It has the programs and nothing else: no shell, no libraries.
-func (b *builder) image(s system) error {
-	img, err := b.imageFor(s)
+// image writes the container image for a platform. The image contains no shell and no shared libraries.
+func (b *builder) image(p platform) error {
+	img, err := b.imageFor(p)
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(b.work, "image-"+s.arch)
+	dir := filepath.Join(b.work, "image-"+p.arch)
 	path, err := layout.Write(dir, empty.Index)
 	if err != nil {
 		return err
 	}
-	name := "vermilion:" + version.Redis
-	if err := path.AppendImage(img, layout.WithPlatform(v1.Platform{OS: s.os, Architecture: s.arch}),
+	name := "vermilion:" + version.Vermilion
+	if err := path.AppendImage(img, layout.WithPlatform(v1.Platform{OS: p.os, Architecture: p.arch}),
 		layout.WithAnnotations(map[string]string{
 			"io.containerd.image.name":          "docker.io/library/" + name,
 			"org.opencontainers.image.ref.name": name,
 		})); err != nil {
 		return err
 	}
-	if err := describeForDocker(dir, name, img); err != nil {
+	if err := writeDockerManifest(dir, name, img); err != nil {
 		return err
 	}
-	file, err := os.Create(filepath.Join(b.out, fmt.Sprintf("vermilion-%s-image-%s.tar", b.version, s.arch)))
+	file, err := os.Create(filepath.Join(b.out, fmt.Sprintf("vermilion-%s-image-%s.tar", b.version, p.arch)))
 	if err != nil {
 		return err
 	}
@@ -59,8 +60,9 @@ func (b *builder) image(s system) error {
 	return file.Close()
 }
 
-// describeForDocker adds the file by which "docker load" finds its way in an image. It does not read OCI's everywhere.
-func describeForDocker(dir, name string, img v1.Image) error {
+// writeDockerManifest adds manifest.json to the OCI layout in dir, because some versions of "docker load" cannot read
+// the OCI index.
+func writeDockerManifest(dir, name string, img v1.Image) error {
 	manifest, err := img.Manifest()
 	if err != nil {
 		return err
@@ -77,8 +79,8 @@ func describeForDocker(dir, name string, img v1.Image) error {
 	return os.WriteFile(filepath.Join(dir, "manifest.json"), text, 0o644)
 }
 
-func (b *builder) imageFor(s system) (v1.Image, error) {
-	files, err := b.imageFiles(s)
+func (b *builder) imageFor(p platform) (v1.Image, error) {
+	files, err := b.imageFiles(p)
 	if err != nil {
 		return nil, err
 	}
@@ -99,9 +101,9 @@ func (b *builder) imageFor(s system) (v1.Image, error) {
 		return nil, err
 	}
 	config = config.DeepCopy()
-	config.OS, config.Architecture, config.Created = s.os, s.arch, v1.Time{Time: b.time}
+	config.OS, config.Architecture, config.Created = p.os, p.arch, v1.Time{Time: b.time}
 	config.Config = v1.Config{
-		// Clients on other hosts reach a container's port only if it is published.
+		// Protected mode can be off, because other hosts can reach the port only if it is published.
 		Cmd:          []string{"redis-server", "--protected-mode", "no"},
 		Env:          []string{"PATH=/usr/bin"},
 		User:         "redis",
@@ -117,9 +119,9 @@ func (b *builder) imageFor(s system) (v1.Image, error) {
 	return mutate.ConfigFile(mutate.ConfigMediaType(img, types.OCIConfigJSON), config)
 }
 
-// imageFiles is a tar file of what is in the image.
-func (b *builder) imageFiles(s system) ([]byte, error) {
-	programs, err := b.compile(s)
+// imageFiles returns the image's single layer as a tar archive.
+func (b *builder) imageFiles(p platform) ([]byte, error) {
+	programs, err := b.compile(p)
 	if err != nil {
 		return nil, err
 	}
@@ -147,5 +149,19 @@ func (b *builder) imageFiles(s system) ([]byte, error) {
 	if err := t.addTree(programs, "usr/bin"); err != nil {
 		return nil, err
 	}
-	return data.Bytes(), t.Close()
+	const docDir = "usr/share/doc/vermilion/"
+	if err := t.addFile(filepath.Join(b.root, "LICENSE"), docDir+"copyright"); err != nil {
+		return nil, err
+	}
+	notices, err := b.thirdPartyNotices(p)
+	if err != nil {
+		return nil, err
+	}
+	if err := t.addBytes(docDir+noticesFile, notices); err != nil {
+		return nil, err
+	}
+	if err := t.Close(); err != nil {
+		return nil, err
+	}
+	return data.Bytes(), nil
 }

@@ -18,10 +18,10 @@ import (
 	"vermilion/internal/base/version"
 )
 
-// linuxPackages makes the packages of a Linux system.
-func (b *builder) linuxPackages(s system, manuals map[string][]byte) error {
-	root := filepath.Join(b.work, "root-"+s.arch)
-	if err := b.installInto(root, s, manuals); err != nil {
+// linuxPackages builds the deb and rpm packages for a Linux platform.
+func (b *builder) linuxPackages(p platform, manuals map[string][]byte) error {
+	root := filepath.Join(b.work, "root-"+p.arch)
+	if err := b.installInto(root, p, manuals); err != nil {
 		return err
 	}
 	for format, details := range map[string]nfpm.Overridables{"deb": b.debian(), "rpm": b.redHat()} {
@@ -32,12 +32,13 @@ func (b *builder) linuxPackages(s system, manuals map[string][]byte) error {
 		details.Contents = contents
 		info := nfpm.WithDefaults(&nfpm.Info{
 			Overridables: details,
-			Name:         "vermilion", Arch: s.arch, Platform: s.os,
+			Name:         "vermilion", Arch: p.arch, Platform: p.os,
 			Version: b.version, VersionSchema: "none",
 			Section: "database", Priority: "optional", License: "BSD-3-Clause",
 			Maintainer: "The Vermilion developers <vermilion@localhost>",
-			Description: "Redis, written in Go: server, Sentinel and tools\n" +
-				"The same commands, protocol, configuration and files as Redis " + version.Redis + ", on all cores.",
+			Description: "Redis-compatible server, Sentinel and tools, written in Go\n" +
+				"A multithreaded server with the commands, protocol, configuration and file formats of Redis " +
+				version.Redis + ".",
 			MTime: b.time, DisableGlobbing: true,
 		})
 		if format == "rpm" {
@@ -65,8 +66,8 @@ func (b *builder) writePackage(format string, info *nfpm.Info) error {
 	return os.WriteFile(filepath.Join(b.out, packager.ConventionalFileName(info)), data.Bytes(), 0o644)
 }
 
-// debian says how the package takes the place of Debian's. It conflicts with them and does not replace their files, so
-// that apt removes them first, and the other way round. The epoch is that of Debian's redis-server.
+// debian returns the metadata that lets the package replace Debian's Redis packages. It declares Conflicts rather than
+// Replaces, so apt removes one before it installs the other. The epoch 5 matches Debian's redis-server.
 func (b *builder) debian() (o nfpm.Overridables) {
 	for _, name := range []string{"redis", "redis-server", "redis-sentinel", "redis-tools"} {
 		o.Conflicts = append(o.Conflicts, name)
@@ -79,7 +80,7 @@ func (b *builder) debian() (o nfpm.Overridables) {
 	return o
 }
 
-// redHat does the same for the package redis of Fedora and its relatives.
+// redHat returns the metadata that lets the package replace the redis package of Fedora and related distributions.
 func (b *builder) redHat() (o nfpm.Overridables) {
 	o.Conflicts = []string{"redis", "valkey-compat-redis"}
 	o.Provides = []string{"redis = " + version.Redis}
@@ -90,14 +91,14 @@ func (b *builder) redHat() (o nfpm.Overridables) {
 	return o
 }
 
-// file is the path of a file below dist.
+// file returns the path of a file under dist.
 func (b *builder) file(name string) string {
 	return filepath.Join(b.root, "dist", filepath.FromSlash(name))
 }
 
-// installInto puts all files of a package into a folder, at the places where they will be.
-func (b *builder) installInto(root string, s system, manuals map[string][]byte) error {
-	programs, err := b.compile(s)
+// installInto copies all files of a package into the staging directory root, at their installed paths.
+func (b *builder) installInto(root string, p platform, manuals map[string][]byte) error {
+	programs, err := b.compile(p)
 	if err != nil {
 		return err
 	}
@@ -114,11 +115,16 @@ func (b *builder) installInto(root string, s system, manuals map[string][]byte) 
 	if err != nil {
 		return err
 	}
-	licence, err := os.ReadFile(filepath.Join(b.root, "LICENSE"))
+	license, err := os.ReadFile(filepath.Join(b.root, "LICENSE"))
 	if err != nil {
 		return err
 	}
-	texts["usr/share/doc/vermilion/copyright"] = licence
+	texts["usr/share/doc/vermilion/copyright"] = license
+	notices, err := b.thirdPartyNotices(p)
+	if err != nil {
+		return err
+	}
+	texts["usr/share/doc/vermilion/"+noticesFile] = notices
 	for name, page := range manuals {
 		texts["usr/share/man/man1/"+name+".gz"] = compress(page)
 	}
@@ -126,7 +132,7 @@ func (b *builder) installInto(root string, s system, manuals map[string][]byte) 
 	if err != nil {
 		return err
 	}
-	// bash looks for a file by the name of the program.
+	// bash-completion loads a script by the name of the program.
 	script := completion(names)
 	for _, name := range names {
 		texts["usr/share/bash-completion/completions/"+name] = script
@@ -146,14 +152,14 @@ func (b *builder) installInto(root string, s system, manuals map[string][]byte) 
 func compress(text []byte) []byte {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	z.Write(text) // into memory: no errors
+	z.Write(text) // writing to a bytes.Buffer cannot fail
 	z.Close()
 	return b.Bytes()
 }
 
-// configurations are redis.conf and sentinel.conf as a service needs them. The package's scripts copy them to
-// /etc/redis where there is none. As files of the package they would make apt ask what to do with the operator's
-// changes.
+// configurations returns redis.conf and sentinel.conf, adapted for the systemd services and keyed by installed path.
+// The maintainer scripts copy them to /etc/redis if they are missing there. They are not conffiles, because apt would
+// then prompt about local changes.
 func (b *builder) configurations() (map[string][]byte, error) {
 	texts := map[string][]byte{}
 	for name, lines := range map[string]map[string]string{
@@ -176,7 +182,8 @@ func (b *builder) configurations() (map[string][]byte, error) {
 	return texts, nil
 }
 
-// setParameters changes the lines "name value" or "#name value" of a configuration file.
+// setParameters sets the given parameters in a configuration file by replacing their "name value" or "#name value"
+// lines.
 func setParameters(text string, values map[string]string) ([]byte, error) {
 	var out bytes.Buffer
 	for line := range strings.Lines(text) {
@@ -188,12 +195,12 @@ func setParameters(text string, values map[string]string) ([]byte, error) {
 		out.WriteString(line)
 	}
 	if len(values) > 0 {
-		return nil, fmt.Errorf("no lines for %v", values)
+		return nil, fmt.Errorf("no line to replace for the parameters %v", values)
 	}
 	return out.Bytes(), nil
 }
 
-// contentsOf lists what lies in a folder as the contents of a package.
+// contentsOf lists the files under root as the contents of a package.
 func contentsOf(root, format string) (contents files.Contents, err error) {
 	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

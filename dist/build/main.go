@@ -11,19 +11,24 @@ import (
 	"strings"
 )
 
-// system is an operating system and a kind of processor, by Go's names.
-type system struct{ os, arch string }
+// platform is a GOOS and GOARCH pair.
+type platform struct{ os, arch string }
 
-func (s system) String() string { return s.os + "/" + s.arch }
+func (p platform) String() string { return p.os + "/" + p.arch }
 
-// systems are the systems that packages are made for.
-var systems = []system{
+// buildEnv returns the environment in which the go command targets p.
+func (p platform) buildEnv() []string {
+	return append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch)
+}
+
+// platforms lists the supported platforms.
+var platforms = []platform{
 	{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}, {"freebsd", "amd64"}, {"windows", "amd64"},
 }
 
 func main() {
-	out := flag.String("o", "", "`folder` for the packages (bin/packages)")
-	only := flag.String("only", "", "`systems` to build for, separated by commas (all)")
+	out := flag.String("o", "", "output `directory` (default bin/packages)")
+	only := flag.String("only", "", "comma-separated `platforms` to build for (default all)")
 	flag.Parse()
 	if err := run(*out, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "build:", err)
@@ -36,14 +41,14 @@ func run(out, only string) error {
 	if err != nil {
 		return err
 	}
-	wanted, err := choose(only)
+	wanted, err := parsePlatforms(only)
 	if err != nil {
 		return err
 	}
 	if out == "" {
 		out = filepath.Join(src.root, "bin", "packages")
 	}
-	// What an earlier build has left would get into the checksums.
+	// Remove the files of earlier builds, which would otherwise be listed in SHA256SUMS.
 	if err := os.RemoveAll(out); err != nil {
 		return err
 	}
@@ -55,56 +60,61 @@ func run(out, only string) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	b := &builder{source: src, out: out, work: work, programs: map[system]string{}}
+	b := newBuilder(src, out, work)
 	if err := b.build(wanted); err != nil {
 		return err
 	}
 	return writeChecksums(out)
 }
 
-func choose(only string) ([]system, error) {
+func parsePlatforms(only string) ([]platform, error) {
 	if only == "" {
-		return systems, nil
+		return platforms, nil
 	}
-	var chosen []system
+	var chosen []platform
 	for name := range strings.SplitSeq(only, ",") {
-		i := slices.IndexFunc(systems, func(s system) bool { return s.String() == name })
+		i := slices.IndexFunc(platforms, func(p platform) bool { return p.String() == name })
 		if i < 0 {
-			return nil, fmt.Errorf("there are no packages for %q, only for %v", name, systems)
+			return nil, fmt.Errorf("unsupported platform %q; the supported platforms are %v", name, platforms)
 		}
-		chosen = append(chosen, systems[i])
+		chosen = append(chosen, platforms[i])
 	}
 	return chosen, nil
 }
 
-// builder makes the packages of one source. Its methods write into the folder out.
+// builder builds the artifacts for one source tree and writes them to the directory out.
 type builder struct {
 	source
 	out, work string
-	programs  map[system]string // folders of compiled programs
+	programs  map[platform]string // directories of the compiled programs
+	notices   map[platform][]byte // cached results of thirdPartyNotices
 }
 
-func (b *builder) build(wanted []system) error {
-	manuals, err := b.manuals(system{runtime.GOOS, runtime.GOARCH})
+func newBuilder(src source, out, work string) *builder {
+	return &builder{source: src, out: out, work: work, programs: map[platform]string{}, notices: map[platform][]byte{}}
+}
+
+func (b *builder) build(wanted []platform) error {
+	manuals, err := b.manuals(platform{runtime.GOOS, runtime.GOARCH})
 	if err != nil {
 		return err
 	}
-	for _, s := range wanted {
-		fmt.Println("building for", s)
-		if err := b.tarball(s); err != nil {
-			return fmt.Errorf("tarball for %s: %w", s, err)
+	for _, p := range wanted {
+		fmt.Println("building for", p)
+		if err := b.tarball(p); err != nil {
+			return fmt.Errorf("tarball for %s: %w", p, err)
 		}
-		if s.os != "linux" {
+		if p.os != "linux" {
 			continue
 		}
-		if err := b.linuxPackages(s, manuals); err != nil {
-			return fmt.Errorf("packages for %s: %w", s, err)
+		if err := b.linuxPackages(p, manuals); err != nil {
+			return fmt.Errorf("packages for %s: %w", p, err)
 		}
-		if err := b.image(s); err != nil {
-			return fmt.Errorf("image for %s: %w", s, err)
+		if err := b.image(p); err != nil {
+			return fmt.Errorf("image for %s: %w", p, err)
 		}
 	}
-	return b.parts(wanted)
+	return b.writeSBOM(wanted)
 }
 
 func writeChecksums(dir string) error {

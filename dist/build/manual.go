@@ -13,10 +13,10 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// manuals are the manual pages of all programs, by file name. The text is what each program says of itself, so the
-// programs of this machine are asked.
-func (b *builder) manuals(here system) (map[string][]byte, error) {
-	dir, err := b.compile(here)
+// manuals returns the manual pages of all programs, keyed by file name. The pages are generated from each program's
+// help output, so manuals compiles and runs the programs for the platform host.
+func (b *builder) manuals(host platform) (map[string][]byte, error) {
+	dir, err := b.compile(host)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (b *builder) manuals(here system) (map[string][]byte, error) {
 	return pages, nil
 }
 
-// summary is the first sentence of a program's documentation, without "Command NAME".
+// summary returns the first sentence of a program's doc comment, without the prefix "Command NAME".
 func (b *builder) summary(name string) (string, error) {
 	path := filepath.Join(b.root, "cmd", name, "main.go")
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments|parser.PackageClauseOnly)
@@ -45,20 +45,20 @@ func (b *builder) summary(name string) (string, error) {
 	text := new(doc.Package).Synopsis(file.Doc.Text())
 	text, ok := strings.CutPrefix(text, "Command "+name+" ")
 	if !ok {
-		return "", fmt.Errorf("%s: the documentation does not begin with %q", path, "Command "+name)
+		return "", fmt.Errorf("%s: the doc comment does not begin with %q", path, "Command "+name)
 	}
 	return strings.TrimSuffix(strings.TrimPrefix(text, "is "), "."), nil
 }
 
-// help is what a program prints when it is asked for help. The check tools take every argument for a file, and print
-// it without one.
+// help returns a program's usage text. The redis-check tools treat every argument as a file name, so they are run
+// without arguments.
 func help(dir, name string) string {
 	cmd := exec.Command("./" + name)
 	if !strings.HasPrefix(name, "redis-check-") {
 		cmd.Args = append(cmd.Args, "--help")
 	}
 	cmd.Dir = dir
-	text, _ := cmd.CombinedOutput() // some end with an error after it
+	text, _ := cmd.CombinedOutput() // some programs exit with an error after printing their usage
 	return strings.ReplaceAll(string(text), "./"+name, name)
 }
 
@@ -67,15 +67,15 @@ func (b *builder) manual(name, summary, help string) []byte {
 	fmt.Fprintf(&page, ".TH %s 1 %s \"Vermilion %s\"\n", strings.ToUpper(name), b.time.Format("2006-01-02"), b.version)
 	fmt.Fprintf(&page, ".SH NAME\n%s \\- %s\n.SH SYNOPSIS\n.nf\n", name, roff(summary))
 	for line := range strings.Lines(help) {
-		page.WriteString(`\&` + roff(line)) // \& hides a dot at the beginning, which would be a request
+		page.WriteString(`\&` + roff(line)) // \& prevents roff from reading a leading dot as a request
 	}
-	page.WriteString(".fi\n.SH FILES\n/usr/share/doc/vermilion has the documentation.\n")
+	page.WriteString(".fi\n.SH FILES\nThe documentation is in /usr/share/doc/vermilion.\n")
 	return page.Bytes()
 }
 
 var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`).Replace
 
-// completion is a script by which bash completes the options of all programs, and the commands of redis-cli.
+// completion returns a bash completion script for the options of all programs and the commands of redis-cli.
 func completion(programs []string) []byte {
 	var commands []string
 	for _, row := range cmdtable.All() {

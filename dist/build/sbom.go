@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The words of SPDX 2.3, as far as they are needed here.
+// The subset of the SPDX 2.3 schema that the SBOM uses.
 type (
 	spdxDocument struct {
 		Version       string             `json:"spdxVersion"`
@@ -48,11 +48,12 @@ type (
 	}
 )
 
-// parts writes which modules the programs of all systems consist of. The compiler has noted that in each of them.
-func (b *builder) parts(built []system) error {
-	modules := map[string]string{} // versions by path
-	for _, s := range built {
-		dir, err := b.compile(s)
+// writeSBOM writes the software bill of materials for the given platforms. It reads the list of modules from the build
+// information embedded in each binary.
+func (b *builder) writeSBOM(built []platform) error {
+	modules := map[string]string{} // module path to version
+	for _, p := range built {
+		dir, err := b.compile(p)
 		if err != nil {
 			return err
 		}

@@ -12,12 +12,12 @@ import (
 	"vermilion/internal/base/version"
 )
 
-// source is what packages are made of.
+// source describes the source tree that is being packaged.
 type source struct {
-	root    string         // the project's folder
-	time    time.Time      // of the commit
-	version string         // Redis's, and the time, by which later builds are newer for package managers
-	built   version.Source // what the programs say of it
+	root    string         // the project's root directory
+	time    time.Time      // the commit time
+	version string         // project version plus commit time, so that package managers order builds by date
+	built   version.Source // the build information that the programs report
 }
 
 func findSource() (source, error) {
@@ -30,7 +30,7 @@ func findSource() (source, error) {
 	if seconds == "" {
 		commit, err := output(root, "git", "log", "-1", "--format=%H %ct")
 		if err != nil {
-			return source{}, fmt.Errorf("time of the commit (SOURCE_DATE_EPOCH can name it instead): %w", err)
+			return source{}, fmt.Errorf("reading the commit time (without git, set SOURCE_DATE_EPOCH): %w", err)
 		}
 		changes, err := output(root, "git", "status", "--porcelain")
 		if err != nil {
@@ -48,10 +48,10 @@ func findSource() (source, error) {
 	}
 	t := time.Unix(n, 0).UTC()
 	built.Time = t.Format("20060102150405")
-	return source{root: root, time: t, version: version.Redis + "+" + built.Time, built: built}, nil
+	return source{root: root, time: t, version: version.Vermilion + "+" + built.Time, built: built}, nil
 }
 
-// output runs a command in a folder and returns what it prints, without the last newline.
+// output runs a command in dir and returns its standard output without the trailing newline.
 func output(dir, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
@@ -63,19 +63,20 @@ func output(dir, name string, args ...string) (string, error) {
 	return strings.TrimSuffix(string(text), "\n"), nil
 }
 
-// compile returns the folder with all programs for a system. Sentinel is the server under another name.
-func (b *builder) compile(s system) (string, error) {
-	if dir := b.programs[s]; dir != "" {
+// compile builds all programs for a platform, once, and returns their directory. redis-sentinel is a link to
+// redis-server.
+func (b *builder) compile(p platform) (string, error) {
+	if dir := b.programs[p]; dir != "" {
 		return dir, nil
 	}
-	dir := filepath.Join(b.work, s.os+"-"+s.arch) + string(filepath.Separator)
+	dir := filepath.Join(b.work, p.os+"-"+p.arch) + string(filepath.Separator)
 	names, err := b.programNames()
 	if err != nil {
 		return "", err
 	}
-	const notes = "-X vermilion/internal/base/version."
-	flags := "-ldflags=-s -w " + notes + "commit=" + b.built.Commit + " " + notes + "modified=" + b.built.Modified +
-		" " + notes + "committed=" + b.built.Time
+	const setVar = "-X vermilion/internal/base/version."
+	flags := "-ldflags=-s -w " + setVar + "commit=" + b.built.Commit + " " + setVar + "modified=" + b.built.Modified +
+		" " + setVar + "committed=" + b.built.Time
 	args := []string{"build", "-trimpath", "-buildvcs=false", flags, "-o", dir}
 	for _, name := range names {
 		if name != "redis-sentinel" {
@@ -84,12 +85,12 @@ func (b *builder) compile(s system) (string, error) {
 	}
 	cmd := exec.Command("go", args...)
 	cmd.Dir = b.root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+s.os, "GOARCH="+s.arch)
+	cmd.Env = p.buildEnv()
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("go build for %s: %w", s, err)
+		return "", fmt.Errorf("go build for %s: %w", p, err)
 	}
-	if s.os == "windows" { // where symbolic links need a privilege
+	if p.os == "windows" { // symbolic links require a privilege on Windows
 		err = os.Link(dir+"redis-server.exe", dir+"redis-sentinel.exe")
 	} else {
 		err = os.Symlink("redis-server", dir+"redis-sentinel")
@@ -97,11 +98,11 @@ func (b *builder) compile(s system) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b.programs[s] = dir
+	b.programs[p] = dir
 	return dir, nil
 }
 
-// programNames are the folders below cmd.
+// programNames returns the names of the directories under cmd.
 func (b *builder) programNames() (names []string, err error) {
 	dirs, err := os.ReadDir(filepath.Join(b.root, "cmd"))
 	for _, d := range dirs {

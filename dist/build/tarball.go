@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// tarball packs the programs of a system with their configuration, all in one folder.
-func (b *builder) tarball(s system) error {
-	programs, err := b.compile(s)
+// tarball writes an archive with one directory that holds a platform's binaries, configuration files and licenses.
+func (b *builder) tarball(p platform) error {
+	programs, err := b.compile(p)
 	if err != nil {
 		return err
 	}
-	folder := fmt.Sprintf("vermilion-%s-%s-%s", b.version, s.os, s.arch)
+	folder := fmt.Sprintf("vermilion-%s-%s-%s", b.version, p.os, p.arch)
 	file, err := os.Create(filepath.Join(b.out, folder+".tar.gz"))
 	if err != nil {
 		return err
@@ -34,6 +34,13 @@ func (b *builder) tarball(s system) error {
 			return err
 		}
 	}
+	notices, err := b.thirdPartyNotices(p)
+	if err != nil {
+		return err
+	}
+	if err := t.addBytes(folder+"/"+noticesFile, notices); err != nil {
+		return err
+	}
 	if err := t.Close(); err != nil {
 		return err
 	}
@@ -43,7 +50,7 @@ func (b *builder) tarball(s system) error {
 	return file.Close()
 }
 
-// archive writes tar files that do not depend on the time and the user.
+// archive writes reproducible tar files, which do not depend on the current time or user.
 type archive struct {
 	*tar.Writer
 	time time.Time
@@ -54,7 +61,16 @@ func (a archive) add(h tar.Header) error {
 	return a.WriteHeader(&h)
 }
 
-// addTree adds the files below a folder, in the order of their names. The folders themselves are not entries.
+// addBytes adds a regular file with the given content.
+func (a archive) addBytes(name string, data []byte) error {
+	if err := a.add(tar.Header{Typeflag: tar.TypeReg, Name: name, Size: int64(len(data)), Mode: 0o644}); err != nil {
+		return err
+	}
+	_, err := a.Write(data)
+	return err
+}
+
+// addTree adds the files under dir in lexical order, with the path prefix name. It writes no entries for directories.
 func (a archive) addTree(dir, name string) error {
 	return filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -93,8 +109,8 @@ func (a archive) addFile(file, name string) error {
 	return err
 }
 
-// permissions are the permissions of a file in a package. In the source they depend on the umask of the user that
-// fetched it.
+// permissions returns the normalized mode of a packaged file. Modes in the source tree depend on the umask of the user
+// who checked it out.
 func permissions(info fs.FileInfo) fs.FileMode {
 	if info.Mode()&0o100 != 0 {
 		return 0o755

@@ -1,5 +1,5 @@
-# A cluster of three masters with a replica each:  kubectl apply -f cluster.yaml
-# The job at the end makes a cluster of the six servers, once. Clients begin at host redis-cluster, port 6379.
+# A cluster of three masters with one replica each:  kubectl apply -f cluster.yaml
+# The Job at the end joins the six servers into a cluster, once. Clients connect to redis-cluster:6379.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -19,7 +19,7 @@ metadata:
   name: redis-cluster
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # nodes are known by their names before the cluster is there
+  publishNotReadyAddresses: true # node names must resolve before the cluster exists
   selector: {app: redis-cluster}
   ports: [{name: redis, port: 6379}, {name: bus, port: 16379}]
 ---
@@ -57,8 +57,8 @@ spec:
               labelSelector: {matchLabels: {app: redis-cluster}}
       containers:
       - name: redis
-        image: vermilion:8.8.0
-        # A pod has another address after each start; the others learn it from the node itself.
+        image: vermilion:0.1.0
+        # A pod's IP address changes on every restart, so the node announces it to its peers.
         command: [redis-server, /config/redis.conf, --cluster-announce-ip, $(POD_IP)]
         env:
         - name: POD_IP
@@ -100,7 +100,7 @@ spec:
       restartPolicy: OnFailure
       containers:
       - name: create
-        image: vermilion:8.8.0
+        image: vermilion:0.1.0
         command:
         - redis-cli
         - --cluster

@@ -1,6 +1,6 @@
-// Package kubernetes holds examples for Kubernetes, and the test that plays them:
+// Package kubernetes contains example Kubernetes manifests and a test that runs their commands locally:
 //
-//	server.yaml     one server that keeps its data
+//	server.yaml     a single server with persistence
 //	sentinel.yaml   a master, two replicas and three Sentinels
-//	cluster.yaml    a cluster of three masters with a replica each
+//	cluster.yaml    a cluster of three masters with one replica each
 package kubernetes

@@ -16,13 +16,15 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"vermilion/internal/base/version"
 )
 
-// object is what the test wants to know of any object of Kubernetes.
+// object holds the fields of a Kubernetes object that the test uses.
 type object struct {
 	Kind     string
 	Metadata struct{ Name string }
-	Data     map[string]string // of a ConfigMap
+	Data     map[string]string // for a ConfigMap
 	Spec     struct {
 		Template struct{ Spec pod }
 	}
@@ -33,6 +35,7 @@ type pod struct {
 }
 
 type container struct {
+	Image                                       string
 	Command                                     []string
 	StartupProbe, ReadinessProbe, LivenessProbe *probe
 }
@@ -56,8 +59,8 @@ func readObjects(t *testing.T, file string) (objects []object) {
 	}
 }
 
-// TestExamples starts what the first two pods of each set run, with the configuration that they get, and asks them as
-// the probes do. Folders and names of hosts are replaced by what this machine has.
+// TestExamples runs the commands of the first two pods of each StatefulSet with their configuration, and then runs
+// their probes. Paths and host names are replaced with local ones.
 func TestExamples(t *testing.T) {
 	bin := t.TempDir()
 	build := exec.Command("go", "build", "-o", bin, "./cmd/redis-server", "./cmd/redis-sentinel", "./cmd/redis-cli")
@@ -78,19 +81,19 @@ func TestExamples(t *testing.T) {
 			case "StatefulSet":
 				for n := range 2 {
 					host := fmt.Sprint(o.Metadata.Name, "-", n)
-					t.Run(file+"/"+host, func(t *testing.T) { playPod(t, bin, host, config, o.Spec.Template.Spec) })
+					t.Run(file+"/"+host, func(t *testing.T) { runPod(t, bin, host, config, o.Spec.Template.Spec) })
 				}
 			}
 		}
 	}
 }
 
-func playPod(t *testing.T, bin, host string, config map[string]string, p pod) {
+func runPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 	dir, port := t.TempDir(), freePort(t)
-	here := strings.NewReplacer("/config", dir+"/config", "/data", dir+"/data", "redis-0.redis", "127.0.0.1",
+	localize := strings.NewReplacer("/config", dir+"/config", "/data", dir+"/data", "redis-0.redis", "127.0.0.1",
 		"$(POD_IP)", "127.0.0.1", "26379", port).Replace
 	for name, text := range config {
-		write(t, filepath.Join(dir, "config", name), here(text))
+		write(t, filepath.Join(dir, "config", name), localize(text))
 	}
 	if err := os.Mkdir(filepath.Join(dir, "data"), 0o755); err != nil {
 		t.Fatal(err)
@@ -98,7 +101,7 @@ func playPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 	command := func(words []string, more ...string) *exec.Cmd {
 		words = append(slices.Clone(words), more...)
 		for i := range words {
-			words[i] = here(words[i])
+			words[i] = localize(words[i])
 		}
 		if strings.HasPrefix(words[0], "redis-") {
 			words[0] = filepath.Join(bin, words[0])
@@ -108,13 +111,16 @@ func playPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 		return cmd
 	}
 	for _, c := range p.InitContainers {
-		for range 2 { // a pod that starts again keeps what it has
+		for range 2 { // the second run simulates a restart, which must keep the existing files
 			if out, err := command(c.Command).CombinedOutput(); err != nil {
 				t.Fatalf("%q: %v\n%s", c.Command, err, out)
 			}
 		}
 	}
 	c := p.Containers[0]
+	if want := "vermilion:" + version.Vermilion; c.Image != want {
+		t.Errorf("image is %s, want %s", c.Image, want)
+	}
 	server := command(c.Command, "--port", port)
 	var log bytes.Buffer
 	server.Stdout, server.Stderr = &log, &log
@@ -132,20 +138,20 @@ func playPod(t *testing.T, bin, host string, config map[string]string, p pod) {
 		if p == nil {
 			continue
 		}
-		ask := p.Exec.Command
-		if !slices.Contains(ask, "-p") {
-			ask = slices.Insert(slices.Clone(ask), 1, "-p", port)
+		probeCmd := p.Exec.Command
+		if !slices.Contains(probeCmd, "-p") {
+			probeCmd = slices.Insert(slices.Clone(probeCmd), 1, "-p", port)
 		}
 		var out []byte
 		var err error
-		for range 600 { // a minute at least
-			if out, err = command(ask).CombinedOutput(); err == nil {
+		for range 600 { // wait for at least a minute
+			if out, err = command(probeCmd).CombinedOutput(); err == nil {
 				break
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
 		if err != nil || string(out) != "PONG\n" {
-			t.Errorf("%q: %v, %q", ask, err, out)
+			t.Errorf("%q: %v, %q", probeCmd, err, out)
 		}
 	}
 }
@@ -160,7 +166,7 @@ func write(t *testing.T, file, text string) {
 	}
 }
 
-// freePort returns a port that is low enough for a cluster's bus 10000 above it.
+// freePort returns an unused port that is low enough for the cluster bus port, which is 10000 higher.
 func freePort(t *testing.T) string {
 	t.Helper()
 	for {

@@ -1,8 +1,8 @@
-# A master with two replicas, and three Sentinels that replace it when it fails:  kubectl apply -f sentinel.yaml
-# Clients ask the Sentinels (host sentinel, port 26379) for the master of the name mymaster.
+# A master with two replicas, and three Sentinels for automatic failover:  kubectl apply -f sentinel.yaml
+# Clients get the address of the master "mymaster" from the Sentinels at sentinel:26379.
 #
-# Servers and Sentinels write what they have learnt into their configuration. So each gets a copy of its own, made when
-# it starts for the first time.
+# Servers and Sentinels save their state by rewriting their configuration files. An init container therefore gives
+# each pod a writable copy on its first start.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -45,7 +45,7 @@ metadata:
   name: redis
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # replicas look for the master before it is ready
+  publishNotReadyAddresses: true # replicas resolve the master's name before it is ready
   selector: {app: redis}
   ports: [{name: redis, port: 6379}]
 ---
@@ -90,7 +90,7 @@ spec:
         - {name: config, mountPath: /config}
       containers:
       - name: redis
-        image: vermilion:8.8.0
+        image: vermilion:0.1.0
         command: [redis-server, /data/redis.conf]
         ports: [{name: redis, containerPort: 6379}]
         startupProbe:
@@ -146,7 +146,7 @@ spec:
         - {name: config, mountPath: /config}
       containers:
       - name: sentinel
-        image: vermilion:8.8.0
+        image: vermilion:0.1.0
         command: [redis-sentinel, /data/sentinel.conf]
         ports: [{name: sentinel, containerPort: 26379}]
         readinessProbe:

@@ -1,5 +1,5 @@
-# One server that keeps its data:  kubectl apply -f server.yaml
-# The image is loaded or pushed from vermilion-VERSION-image-amd64.tar; see docs/install.md.
+# A single server with persistence:  kubectl apply -f server.yaml
+# Load or push the image from vermilion-VERSION-image-amd64.tar; see docs/install.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,7 +9,7 @@ data:
     dir /data
     appendonly yes
     protected-mode no
-    # Below the limit of the container: clients and replicas need memory beside the data.
+    # Lower than the container's limit, because client and replication buffers need memory too.
     maxmemory 768mb
 ---
 apiVersion: v1
@@ -34,13 +34,13 @@ spec:
       labels: {app: redis}
     spec:
       securityContext: {runAsNonRoot: true, runAsUser: 999, runAsGroup: 999, fsGroup: 999}
-      terminationGracePeriodSeconds: 120 # for the last save
+      terminationGracePeriodSeconds: 120 # time for the final save
       containers:
       - name: redis
-        image: vermilion:8.8.0
+        image: vermilion:0.1.0
         command: [redis-server, /config/redis.conf]
         ports: [{name: redis, containerPort: 6379}]
-        # It may load for ten minutes. While it does, it answers with an error, which is status 1 with -e.
+        # Allow ten minutes for loading. Meanwhile PING returns an error, which -e turns into exit status 1.
         startupProbe:
           exec: {command: [redis-cli, -e, ping]}
           failureThreshold: 120
@@ -48,7 +48,7 @@ spec:
         readinessProbe:
           exec: {command: [redis-cli, -e, ping]}
           periodSeconds: 5
-        # A long script is no reason to kill a server: any answer counts.
+        # Any reply counts as alive, so that a slow script (BUSY) does not get the server killed.
         livenessProbe:
           exec: {command: [redis-cli, ping]}
           failureThreshold: 5

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"vermilion/internal/base/version"
 )
 
 const (
@@ -30,8 +32,7 @@ func TestInPlaceOfDebians(t *testing.T) {
 		m.want(t, "active\nactive\nactive", "systemctl is-active redis-server redis redis-sentinel")
 		m.want(t, "PONG", "redis-cli -p 26379 ping")
 	}
-	ours := m.run(t, "dpkg-deb --field /packages/*.deb Version | sed 's/+.*//'")
-	const theirs = "7.0.15"
+	const ours, theirs = version.Redis, "7.0.15"
 	check(theirs)
 
 	m.run(t, installOurs)
@@ -71,7 +72,8 @@ func TestServices(t *testing.T) {
 		`cut -d' ' -f19 /proc/$(systemctl show --value -p MainPID redis-server)/task/*/stat | sort -n | tail -1`)
 	// The server says from which source it was built.
 	m.want(t, m.run(t, "dpkg-deb --field /packages/*.deb Version"),
-		`redis-server --version | sed 's/.* v=\(.*\) sha=[0-9a-f]\{8\}:[01] .* build=/\1+/'`)
+		`redis-server --version | sed 's/.* v=.* sha=[0-9a-f]\{8\}:[01] .* build=/`+version.Vermilion+`+/'`)
+	m.run(t, "dpkg-deb --contents /packages/*.deb | grep /usr/share/doc/vermilion/THIRD-PARTY-NOTICES")
 
 	m.run(t, `cd /etc/redis
 		sed 's/^port .*/port 7001/; s/^dbfilename .*/dbfilename b.rdb/; s/redis-server\.log/redis-server-b.log/
