@@ -122,7 +122,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// A client may end the server; the methods must bear it.
+// The methods must keep working after a client has run SHUTDOWN.
 func TestShutdownByClient(t *testing.T) {
 	t.Parallel()
 	srv := redistest.Run(t)
@@ -222,14 +222,14 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// Nothing is left of a server but its log's text, and a test that goes on with it is told.
+// Close must leave no files or goroutines behind, and later calls must report an error.
 func TestClose(t *testing.T) {
 	srv, err := redistest.Start()
 	if err != nil {
 		t.Fatal(err)
 	}
 	asked := make(chan string)
-	go func() { asked <- srv.Addr() }() // any goroutine may, at any time
+	go func() { asked <- srv.Addr() }() // Addr may be called concurrently at any time
 	if err := srv.Restart(); err != nil {
 		t.Error(err)
 	}
@@ -241,7 +241,7 @@ func TestClose(t *testing.T) {
 	}
 	stacks := make([]byte, 4<<20)
 	for strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "vermilion/internal/") {
-		time.Sleep(time.Millisecond) // a goroutine that never ends has the test time out
+		time.Sleep(time.Millisecond) // a leaked goroutine makes the test time out
 	}
 }
 
@@ -258,7 +258,7 @@ func TestReplica(t *testing.T) {
 	}
 }
 
-// TestDumpSketch: a value that has no commands to make it again is there as what RESTORE takes.
+// TestDumpSketch checks that Dump uses RESTORE for types that no other command can recreate.
 func TestDumpSketch(t *testing.T) {
 	t.Parallel()
 	srv := redistest.Run(t)

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// may asks for a command line.
+// may returns the verdict for a command line.
 func may(u *User, line string) Verdict {
 	var argv [][]byte
 	for _, w := range strings.Fields(line) {
@@ -120,8 +120,8 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// TestSetIsWhole: a rule that cannot be applied leaves the user as it was.
-func TestSetIsWhole(t *testing.T) {
+// TestSetIsAtomic checks that an invalid rule leaves the user unchanged.
+func TestSetIsAtomic(t *testing.T) {
 	us := NewUsers(cmdtable.ServerTable(), false)
 	if err := us.Set("bob", []string{"on", "+get", "~a"}); err != nil {
 		t.Fatal(err)
@@ -138,7 +138,7 @@ func TestSetIsWhole(t *testing.T) {
 	}
 }
 
-// TestRules: a user can be made again from its description, and the description from that.
+// TestRules checks that a user's description round-trips.
 func TestRules(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	choices := []string{"+@all", "-@all", "on", "off", "nopass", ">a", ">b", "~a*", "~b", "%R~c", "%W~c", "%W~d", "&x", "&y", "allkeys", "resetkeys", "allchannels",
@@ -152,7 +152,7 @@ func TestRules(t *testing.T) {
 	}
 	for range 300 {
 		us := NewUsers(cmdtable.ServerTable(), r.IntN(2) == 0)
-		for range r.IntN(20) { // some rules do not go together
+		for range r.IntN(20) { // some combinations are invalid
 			_ = us.Set("bob", []string{choices[r.IntN(len(choices))]})
 			_ = us.SetRole("r", []string{choices[r.IntN(len(choices))]})
 			_ = us.SetRole("s", []string{choices[r.IntN(len(choices))]})
@@ -197,7 +197,7 @@ func TestReplaceRefuses(t *testing.T) {
 	}
 }
 
-// TestReplaceKeepsUsers: sessions keep what they know of a user, unless it is no more.
+// TestReplaceKeepsUsers checks that pointers to users stay valid unless the user is deleted.
 func TestReplaceKeepsUsers(t *testing.T) {
 	us := NewUsers(cmdtable.ServerTable(), false)
 	for _, name := range []string{"stays", "goes"} {

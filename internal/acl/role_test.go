@@ -62,7 +62,7 @@ func TestCheckRoles(t *testing.T) {
 	}
 }
 
-// What a session knows of its user follows each change of the user's roles.
+// A session's user reflects each change to its roles.
 func TestRolesChange(t *testing.T) {
 	us := withRoles(t, "role reader: +get ~*", "bob: role=reader")
 	bob := us.Get("bob")
@@ -177,8 +177,8 @@ func TestLoadRoles(t *testing.T) {
 	}
 }
 
-// TestNormal: the lines of a file are found among the lines of the present state.
-func TestNormal(t *testing.T) {
+// TestNormalize checks that normalized file lines match the output of Lines.
+func TestNormalize(t *testing.T) {
 	us := withRoles(t, "role reader: ~a +get", "bob: role=reader on")
 	before := us.Text()
 	for line, same := range map[string]bool{
@@ -212,7 +212,7 @@ func TestDigest(t *testing.T) {
 	}
 }
 
-// Deleting many roles must not look through all users for each role: all clients wait meanwhile.
+// Deleting many roles must not scan all users once per role, because it blocks all clients.
 func TestDeleteManyRoles(t *testing.T) {
 	us := withRoles(t, "role used: +get", "bob: role=used")
 	var names []string

@@ -133,8 +133,8 @@ func TestKeysDoNotAllocate(t *testing.T) {
 	}
 }
 
-// FuzzKeys gives arguments to any row. Positions must be inside of argv, dst must be kept, and for commands
-// without oddities both functions must agree.
+// FuzzKeys passes arbitrary arguments to every row. Positions must lie within argv, dst must be preserved, and
+// KeyIndexes and RoutingKeys must agree for unambiguous commands.
 func FuzzKeys(f *testing.F) {
 	var rows []*Row
 	everyRow(func(r *Row) { rows = append(rows, r) })

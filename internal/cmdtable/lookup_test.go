@@ -26,9 +26,9 @@ func (m model) lookup(name []byte) *Row {
 	}, string(bytes.ToValidUTF8(name, []byte{0xff})))]
 }
 
-// TestLookupNeighbours looks up every name, in both cases, with every byte replaced by every other, and
+// TestLookupNeighbors looks up every name, in both cases, with every byte replaced by every other, and
 // with bytes cut off and added.
-func TestLookupNeighbours(t *testing.T) {
+func TestLookupNeighbors(t *testing.T) {
 	m := serverModel()
 	check := func(name []byte) {
 		t.Helper()

@@ -86,7 +86,7 @@ func (o *oracle) do(args ...string) resp.Value {
 	return o.read()
 }
 
-// lacks says that the server is older than a command.
+// lacks reports whether the oracle predates a command.
 func (o *oracle) lacks(r *Row) bool { return o.do("COMMAND", "INFO", r.FullName()).Elems[0].Null }
 
 func (o *oracle) read() resp.Value {
@@ -110,7 +110,7 @@ func forProtocols(t *testing.T, o *oracle, f func(t *testing.T, proto int)) {
 	}
 }
 
-// ours returns what write appends, as a client would read it.
+// ours returns the reply that write produces, as a client would parse it.
 func ours(t *testing.T, proto int, write func(w *resp.Writer)) resp.Value {
 	t.Helper()
 	w := &resp.Writer{Proto: proto}
@@ -132,7 +132,7 @@ func entry(m resp.Value, key string) *resp.Value {
 	return nil
 }
 
-// blank replaces a text of prose, which is our own, by a mark.
+// blank replaces a description, for which we use our own text, with a placeholder.
 func blank(v *resp.Value) {
 	if v != nil && v.Str != "" {
 		v.Str = "(prose)"
@@ -180,17 +180,17 @@ func sortPairs(elems []resp.Value) {
 	copy(elems, slices.Concat(pairs...))
 }
 
-// recordFlag names a redis-server whose command table takes the place of the recorded one.
+// recordFlag names a redis-server from which to record the reference command table again.
 var recordFlag = flag.String("record", "", "record what this redis-server `program` says of its commands")
 
-// unfinished are rows that other changes bring up to Redis's.
+// unfinished lists the rows that do not match Redis yet.
 var unfinished = strings.Fields(`
 client cluster hscan increx pfmerge xadd
 hexpire hexpireat hgetdel hgetex hpersist hpexpire hpexpireat hsetex
 vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
 `)
 
-// extended are rows with more than that Redis has: what Valkey, later versions of Redis and its modules have added.
+// extended lists the rows that have additions from Valkey, later Redis versions or modules.
 var extended = strings.Fields(`
 acl bgsave bitrangeintarray bless blmovem bzmove commandlog config delifeq himport lmovem script sentinel zmove
 zmovemember cms.incrby cms.info cms.initbydim cms.initbyprob cms.merge cms.query
@@ -199,15 +199,15 @@ json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultb
 json.resp json.set json.strappend json.strlen json.toggle json.type
 `)
 
-// extended says that a row is one of them, is of a later version, or has a change of one in its history.
+// extended reports whether a row is in that list, or was added or changed in a later Redis version.
 func (r *Row) extended() bool {
 	later := func(version string) bool { return version >= "9" || strings.HasPrefix(version, "8.1") } // 8.10, 8.12
 	return slices.Contains(extended, r.Name) || strings.HasPrefix(strings.TrimPrefix(r.Name, "_"), "ft.") || later(r.Since) ||
 		slices.ContainsFunc(r.History, func(h Change) bool { return later(h.Since) })
 }
 
-// TestRecordedCommands compares COMMAND INFO and COMMAND DOCS of every row, but for prose, with those of a Redis that no
-// package installs: testdata has them. To record them anew:
+// TestRecordedCommands compares COMMAND INFO and COMMAND DOCS of every row, except for descriptions, with replies
+// recorded in testdata from a Redis version that is not packaged. To record them again:
 //
 //	go test ./internal/cmdtable -run TestRecorded -args -record /path/to/redis-server
 func TestRecordedCommands(t *testing.T) {
@@ -268,7 +268,7 @@ func compareRecorded(t *testing.T, file string, table *Table, config ...string) 
 	}
 }
 
-// TestOracleLookup compares which names of commands there are.
+// TestOracleLookup compares the sets of command names.
 func TestOracleLookup(t *testing.T) {
 	o, table := startOracle(t), ServerTable()
 	for _, name := range strings.Split(",|,get|,get|x,config|,config|get,CONFIG|Get,config|get|x,|get,nosuch", ",") {

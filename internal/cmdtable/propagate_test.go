@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// effects has for each row with a propagation rule some lines, the last of which is the command. Their keys
-// do not meet. @dump stands for a serialized value, @functions for serialized libraries, @lib for a
-// library's source.
+// effects maps each row with a propagation rule to setup commands followed by the command under test. The entries use
+// disjoint keys. @dump stands for a serialized value, @functions for serialized libraries, and @lib for a library's
+// source.
 var effects = map[string]string{
 	"append": "append a1 x", "bitfield": "bitfield a2 set u8 0 1", "bitop": "set a3 x;bitop not a4 a3",
 	"blmove":     "rpush b1 x;blmove b1 b2 left right 0",
@@ -78,8 +78,8 @@ var effects = map[string]string{
 // messages go to replicas only.
 var noEffectInAOF = []string{"migrate", "publish", "spublish"}
 
-// TestOraclePropagation runs a command of each row that has a propagation rule on a Redis with an AOF, and
-// looks whether it is found there as it was sent, or rewritten.
+// TestOraclePropagation runs each command that has a propagation rule on Redis, and checks whether the AOF has it
+// verbatim or rewritten.
 func TestOraclePropagation(t *testing.T) {
 	o := startOracle(t, "appendonly yes", "appendfsync no", "enable-debug-command yes")
 	aof := filepath.Join(o.do("CONFIG", "GET", "dir").Elems[1].Str, "appendonlydir", "appendonly.aof.1.incr.aof")

@@ -72,7 +72,7 @@ func TestSyntaxErrors(t *testing.T) {
 	}
 }
 
-// TestSyntaxes parses what the rows say, which panics if it is malformed, and looks for words that no row needs.
+// TestSyntaxes checks that the syntax of every row parses, and that wordTypes has no unused words.
 func TestSyntaxes(t *testing.T) {
 	needed := map[string]bool{}
 	var note func(args []Arg)

@@ -84,8 +84,8 @@ func (a *Arg) minWords() int {
 	return n
 }
 
-// arityDiffers are the commands whose argument tree, as Redis documents it, asks for another number
-// of words than their arity: the value is that number.
+// arityDiffers lists the commands whose documented arguments imply a word count other than their arity. The value is
+// that count.
 var arityDiffers = map[string]int{
 	"cluster|migrateslots":      7,
 	"debug":                     1,
@@ -102,7 +102,7 @@ func TestArityMatchesArguments(t *testing.T) {
 			words++ // the subcommand
 		}
 		want := max(r.Arity, -r.Arity)
-		if r.Cats&CatSearch != 0 { // which look for themselves
+		if r.Cats&CatSearch != 0 { // search commands check their own arguments
 			return
 		}
 		if other, ok := arityDiffers[r.FullName()]; ok {
@@ -175,7 +175,7 @@ func TestKeySpecs(t *testing.T) {
 			if s.Index > 0 && s.Keyword != "" || s.known() && s.Step < 1 {
 				t.Errorf("%s: spec %d is contradictory", r.FullName(), i)
 			}
-			looksItself := r.Name == "json.debug" || r.Cats&CatSearch != 0 // for its arguments
+			looksItself := r.Name == "json.debug" || r.Cats&CatSearch != 0 // the handler checks the arguments
 			if s.Index >= max(r.Arity, -r.Arity) && s.Last != -1 && !looksItself {
 				t.Errorf("%s: spec %d begins at an argument that may be missing", r.FullName(), i)
 			}
@@ -192,7 +192,7 @@ func TestKeySpecs(t *testing.T) {
 	})
 }
 
-// TestSpecRefs checks that arguments refer to specs that exist, and that each spec is some argument's.
+// TestSpecRefs checks that arguments refer only to existing key specs, and that every spec is referenced.
 func TestSpecRefs(t *testing.T) {
 	var walk func(r *Row, args []Arg, used []bool)
 	walk = func(r *Row, args []Arg, used []bool) {

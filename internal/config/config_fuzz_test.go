@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// FuzzLoad reads any configuration, and what was accepted, written and read again, is the same.
+// FuzzLoad checks that any accepted configuration survives a rewrite and reload unchanged.
 func FuzzLoad(f *testing.F) {
 	f.Add([]byte(rewriteInput))
 	f.Add([]byte("save 1 2\nsave \"\"\nbind \"\"\nport 0x\n"))
@@ -17,7 +17,7 @@ func FuzzLoad(f *testing.F) {
 	f.Add([]byte("client-output-buffer-limit normal 99999999999gb 1 1\nsentinel x\nuser a\nreplicaof a 1"))
 	f.Fuzz(func(t *testing.T, conf []byte) {
 		lower := bytes.ToLower(conf)
-		// These open files, whose names are for the fuzzer to choose; escapes can spell them, too.
+		// Skip directives that would open arbitrary files, and escapes that could spell them.
 		for _, w := range []string{"include", "logfile", "\\", "'", "dir"} {
 			if bytes.Contains(lower, []byte(w)) {
 				t.Skip()

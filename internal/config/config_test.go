@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fieldName is the rule by which a parameter's field is named.
+// fieldName returns the name of the Config field for a parameter.
 func fieldName(param string) string {
 	var b strings.Builder
 	for _, word := range strings.FieldsFunc(param, func(r rune) bool { return r == '-' || r == '_' }) {
@@ -22,11 +22,11 @@ func fieldName(param string) string {
 	return b.String()
 }
 
-// TestFields changes every parameter and sees that the field named after it, and no other, has changed.
+// TestFields checks that setting a parameter changes the field named after it and no other.
 func TestFields(t *testing.T) {
 	for _, p := range Params() {
 		switch p.Name {
-		case "dir", "activedefrag", "rdma-bind", "rdma-port": // no field; no value but the default
+		case "dir", "activedefrag", "rdma-bind", "rdma-port": // these have no field, or accept only their default
 			continue
 		}
 		c, untouched := Defaults(), Defaults()
@@ -56,7 +56,7 @@ func field(c *Config, param string) any {
 	if of := reflect.ValueOf(c).Elem().FieldByName(fieldName(param)); of.IsValid() {
 		return of.Interface()
 	}
-	return c.lookup(param).val.get() // one of many without effect, which share a field
+	return c.lookup(param).val.get() // unused parameters share an array field
 }
 
 func TestTable(t *testing.T) {
@@ -306,7 +306,7 @@ func TestRewriteAll(t *testing.T) {
 	for _, p := range c.params {
 		for _, v := range append(append([]string(nil), commonValues...), wordValues[p.Name]...) {
 			switch p.Name {
-			case "dir", "logfile": // the file system's business
+			case "dir", "logfile": // these depend on the file system
 			case "cluster-enabled", "replicaof": // exclude each other
 			case "aclfile": // would drop the users
 			default:
@@ -383,8 +383,8 @@ func TestDebugInfo(t *testing.T) {
 	}
 }
 
-// TestPreloadFile: a server starts from a whole path of a known kind. When it has the data in files of its own, which
-// empties the parameter, CONFIG REWRITE does not have the next start do the same.
+// TestPreloadFile checks that preload-file requires a known type and an absolute path, and that CONFIG REWRITE removes
+// the line once the parameter has been cleared.
 func TestPreloadFile(t *testing.T) {
 	const format, normal, extension = "argument must be in the format '[aof|rdb]:[filename]'",
 		"preload-file path must be a normalized absolute file path", "preload-file must end with an extension"

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A configuration of Valkey 9.2 is accepted. CONFIG GET shows what this server makes of it.
+// Valkey 9.2's values of rdbcompression are accepted and read back as "yes".
 func TestCompressionOfValkey(t *testing.T) {
 	c := Defaults()
 	for value, want := range map[string]string{"no": "no", "LZ4": "yes", "zstd": "yes", "lzf": "no"} {
@@ -18,7 +18,7 @@ func TestCompressionOfValkey(t *testing.T) {
 	}
 }
 
-// The examples of Valkey's documentation, but for what the parameters are here.
+// The cases are adapted from the examples in Valkey's documentation.
 func TestDescribe(t *testing.T) {
 	c := Defaults()
 	c.Compatibility = ValkeyCompatible

@@ -14,16 +14,16 @@ import (
 // defaultFile is the redis.conf that comes with the program.
 const defaultFile = "../../redis.conf"
 
-// A setting is a line of the default file that sets a parameter, or would without its #.
+// A setting is an active or commented-out parameter line of the default file.
 type setting struct {
 	name     string
 	line     string // without the #
 	active   bool
 	block    int  // its paragraph
-	noEffect bool // the remarks above it, or the section's, say so
+	noEffect bool // its comment, or its section's, contains noEffect
 }
 
-// noEffect marks, in the default file and in the documentation, a parameter that is only kept.
+// noEffect is the phrase that marks an unused parameter in the default file and in the documentation.
 const noEffect = "No effect"
 
 func readDoc(t *testing.T, path string) string {
@@ -53,7 +53,7 @@ func readSettings(t *testing.T) (all []setting) {
 				all = append(all, setting{name: name, line: text, active: !out, block: n})
 			}
 		}
-		if first == len(all) { // remarks alone are about the section
+		if first == len(all) { // a paragraph without settings describes the section
 			section += remarks.String()
 		}
 		for i := range all[first:] {
@@ -63,7 +63,7 @@ func readSettings(t *testing.T) (all []setting) {
 	return all
 }
 
-// TestDefaultFile reads the default file: it says nothing but the defaults.
+// TestDefaultFile checks that the default file sets only default values.
 func TestDefaultFile(t *testing.T) {
 	path, err := filepath.Abs(defaultFile)
 	if err != nil {
@@ -85,8 +85,7 @@ func TestDefaultFile(t *testing.T) {
 	}
 }
 
-// TestDefaultFileOracle starts the real servers with the default file. Redis 7.0 is the one that Debian's package goes
-// back to.
+// TestDefaultFileOracle checks that the default file also loads in Redis. Debian's package downgrades to Redis 7.0.
 func TestDefaultFileOracle(t *testing.T) {
 	path, err := filepath.Abs(defaultFile)
 	if err != nil {
@@ -104,7 +103,8 @@ func TestDefaultFileOracle(t *testing.T) {
 	}
 }
 
-// TestDefaultFileComplete finds every parameter in the default file in one place, and tries what is not set there.
+// TestDefaultFileComplete checks that each parameter appears once in the default file, and that the commented-out
+// settings are valid.
 func TestDefaultFileComplete(t *testing.T) {
 	blocks := map[string]int{}
 	var notSet strings.Builder

@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// TestMonitoringPage finds every field of INFO and every log line that the page on monitoring names in the server's
-// code.
+// TestMonitoringPage checks that every INFO field and log line named in docs/monitoring.md occurs in the server's code.
 func TestMonitoringPage(t *testing.T) {
 	var code strings.Builder
 	for _, dir := range []string{"server", "base/process"} {
@@ -41,10 +40,10 @@ func TestMonitoringPage(t *testing.T) {
 
 var (
 	infoName    = regexp.MustCompile("`((?:[a-z]+_)+)([a-zA-Z]+)`")
-	logTableRow = regexp.MustCompile("(?m)^\\| `([^`]* [^`]*)`[^|]* \\|") // alone in having a space
+	logTableRow = regexp.MustCompile("(?m)^\\| `([^`]* [^`]*)`[^|]* \\|") // only log lines contain a space
 )
 
-// fieldsNamed are INFO's fields in a page, in quotes as the code has them, and the texts of log lines.
+// fieldsNamed returns the INFO fields (quoted, as in the code) and the log texts that a page mentions.
 func fieldsNamed(page string) (names []string) {
 	for _, m := range infoName.FindAllStringSubmatch(page, -1) {
 		switch prefix := m[1]; prefix {

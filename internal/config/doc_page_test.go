@@ -58,7 +58,7 @@ func TestPage(t *testing.T) {
 			compare("values", valuesText(p), row.values)
 		}
 		switch p.Name {
-		case "dir", "io-threads": // their defaults are found out at start
+		case "dir", "io-threads": // their defaults are determined at startup
 		default:
 			if got, err := asShown(p.Name, strings.Trim(row.initial, "`")); err != nil || got != p.Default {
 				t.Errorf("%s: default is %s in the page, which is %q (%v), want %q", p.Name, row.initial, got, err, p.Default)
@@ -70,7 +70,7 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// asShown is a value of a file as CONFIG GET shows it.
+// asShown converts a value from file syntax to the form that CONFIG GET shows.
 func asShown(name, value string) (string, error) {
 	c := Defaults()
 	args, ok := words.Strings(value)
@@ -101,7 +101,7 @@ func runtimeText(p *Param) string {
 	return "yes"
 }
 
-// valuesText is what a parameter that is not Compound takes.
+// valuesText describes the valid values of a parameter that is not Compound.
 func valuesText(p *Param) string {
 	switch p.Kind {
 	case Bool:
@@ -156,21 +156,21 @@ func boundText(n int64, format func(int64) string) string {
 	return format(n)
 }
 
-// effectHere are parameters that this package itself gives effect to, so that no other package reads their field.
+// effectHere lists the parameters that take effect within this package, so no other package reads their fields.
 var effectHere = []string{
-	"compatibility", "extended-redis-compatibility", // Identity asks them
+	"compatibility", "extended-redis-compatibility", // used by Identity
 	"debug-context",            // DebugInfo shows it
 	"dir",                      // is the working directory
-	"locale-collate",           // Collate reads it
-	"enable-protected-configs", // Set asks it
+	"locale-collate",           // used by LoadCollation
+	"enable-protected-configs", // used by Set
 	"proc-title-template",      // Title expands it
 }
 
-// readWithoutEffect are parameters whose field others read although nothing follows from it.
+// readWithoutEffect lists the parameters that other packages read only to report them.
 var readWithoutEffect = []string{
 	"list-compress-depth",   // shown by DEBUG OBJECT
 	"hz",                    // shown by INFO
-	"sanitize-dump-payload", // whether INFO counts what is checked in any case
+	"sanitize-dump-payload", // affects only a counter in INFO
 }
 
 // TestEffects compares what the page, the default file and the code say about which parameters have an effect.
@@ -206,8 +206,8 @@ func TestEffects(t *testing.T) {
 	}
 }
 
-// fieldsRead finds where fields of a variable or field named cfg or Cfg are read in the code of other packages: one
-// place for each field.
+// fieldsRead returns, for each Config field that another package reads through a name ending in "cfg", the position of
+// one such read.
 func fieldsRead(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -238,7 +238,7 @@ func fieldsRead(t *testing.T) map[string]string {
 	return found
 }
 
-// configReads are the selectors of a file that read a field of a configuration; a field that is assigned is not read.
+// configReads returns the selector expressions in a file that read a Config field. Assignments do not count.
 func configReads(file *ast.File) (reads []*ast.SelectorExpr) {
 	written := map[ast.Expr]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {

@@ -78,7 +78,7 @@ func filesThatInclude(t *testing.T, rng *rand.Rand, dir string) (path string, po
 			t.Fatal(err)
 		}
 	}
-	// Left out are those whose values are about more than themselves.
+	// Skip parameters that interact with other parameters or with the file system.
 	apart := []string{"dir", "logfile", "cluster-enabled", "aclfile", "bind"}
 	for _, i := range rng.Perm(len(Params()))[:12] {
 		if name := Params()[i].Name; !slices.Contains(apart, name) {

@@ -27,7 +27,7 @@ func write(t *testing.T, dir, name, text string) string {
 	return path
 }
 
-// fatalStarts are configuration files and, with | between words, command lines that no server starts with.
+// fatalStarts lists configuration files and command lines (with | between words) that must fail at startup.
 var fatalStarts = []struct{ conf, args string }{
 	{conf: "port 0\nbogus 1\n"},
 	{conf: "  port\tabc  \r\n"},
@@ -179,7 +179,7 @@ func TestFatalOracle(t *testing.T) {
 	}
 }
 
-// failure is what a server in dir would write to standard error and log before it exits.
+// failure returns the standard error output and log lines of a failed startup in dir.
 func failure(args []string, dir string) (stderr string, log []string) {
 	back, err := os.Getwd()
 	if err != nil {
@@ -264,7 +264,7 @@ func TestCommandLineOracle(t *testing.T) {
 	}
 }
 
-// absoluteFirst gives a configuration file its directory, because Load of a test runs elsewhere.
+// absoluteFirst makes a configuration file argument absolute, because the test's working directory is not dir.
 func absoluteFirst(dir string, args []string) []string {
 	if len(args) > 0 && strings.HasSuffix(args[0], ".conf") {
 		args = append([]string{filepath.Join(dir, args[0])}, args[1:]...)

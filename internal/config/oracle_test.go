@@ -17,14 +17,14 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// oracle is a running redis-server 8.0, to ask how it behaves.
+// oracle is a running redis-server 8.0, used as the reference.
 type oracle struct {
 	*redis.Client
 	t   *testing.T
 	dir string
 }
 
-// later are parameters that Redis has got since the version that these tests ask.
+// later lists the parameters added to Redis after the oracle's version.
 var later = []string{
 	// 8.2
 	"cluster-slot-stats-enabled", "lazyexpire-nested-arbitrary-keys",
@@ -40,19 +40,19 @@ var later = []string{
 	"slowlog-entry-max-string-len",
 }
 
-// laterWords are words that parameters take since then, cut out of the list of words in an error text.
+// laterWords removes values added after the oracle's version from error messages.
 var laterWords = strings.NewReplacer("tmdnocaSTIV", "tmdn", ", flushdb", "", ", volatile-lrm", "", ", allkeys-lrm", "")
 
-// unknownThere reports whether the server that these tests ask does not know the parameter.
-func unknownThere(p *Param) bool {
+// unknownToOracle reports whether the oracle lacks the parameter.
+func unknownToOracle(p *Param) bool {
 	return p.Flags&(Extra|Module|ValkeyOnly) != 0 || slices.Contains(later, p.Name)
 }
 
-// getKnown is getMap without what the server that these tests ask does not know.
+// getKnown is like getMap, but omits the parameters that the oracle lacks.
 func getKnown(c *Config, patterns ...string) map[string]string {
 	m := getMap(c, patterns...)
 	for name := range m {
-		if unknownThere(Lookup(name)) || strings.EqualFold(name, Lookup(name).Valkey) {
+		if unknownToOracle(Lookup(name)) || strings.EqualFold(name, Lookup(name).Valkey) {
 			delete(m, name)
 		}
 	}
@@ -108,7 +108,7 @@ func startServer(t *testing.T, server, dir string, args ...string) *oracle {
 	return nil
 }
 
-// do returns the reply's error text, empty for a reply that is none.
+// do sends a command and returns the error text of its reply, or "".
 func (o *oracle) do(args ...string) string {
 	o.t.Helper()
 	words := make([]any, len(args))
@@ -143,7 +143,7 @@ func (o *oracle) get(patterns ...string) map[string]string {
 	return m
 }
 
-// set is CONFIG SET of names and values in turn.
+// set runs CONFIG SET with alternating names and values.
 func (o *oracle) set(namesAndValues ...string) string {
 	o.t.Helper()
 	return o.do(append([]string{"config", "set"}, namesAndValues...)...)

@@ -50,8 +50,7 @@ some.module 7
 dir .
 `
 
-// sections cuts a rewritten file at the signature: before it the order counts, after it the order is chance
-// in Redis.
+// sections splits a rewritten file at the signature. Redis writes the lines after it in unspecified order.
 func sections(text string) (kept string, appended []string) {
 	kept, rest, _ := strings.Cut(text, signature+"\n")
 	appended = strings.Split(rest, "\n")
@@ -61,8 +60,7 @@ func sections(text string) (kept string, appended []string) {
 
 // TestRewriteOracle rewrites the same file with the same changes on both sides.
 func TestRewriteOracle(t *testing.T) {
-	// Redis would not start from lines it does not know, so the file it starts from has none of them, and they
-	// are put in before the rewrite.
+	// Redis refuses to start with unknown lines, so they are inserted only before the rewrite.
 	startable := input(func(line string) bool {
 		return strings.HasPrefix(line, "unknown") || strings.HasPrefix(line, `port "`) || strings.HasPrefix(line, "loadmodule-not") ||
 			strings.HasPrefix(line, "some.module")

@@ -19,7 +19,7 @@ func TestDefaultsOracle(t *testing.T) {
 	}
 	hidden := map[string]string{}
 	for _, p := range Params() {
-		if p.Flags.Has(Hidden) && !unknownThere(p) {
+		if p.Flags.Has(Hidden) && !unknownToOracle(p) {
 			hidden[p.Name] = p.Default
 			if diff := cmp.Diff(o.get(p.Name), map[string]string{p.Name: p.Default}); diff != "" {
 				t.Errorf("CONFIG GET %s (-redis +ours):\n%s", p.Name, diff)
@@ -109,11 +109,12 @@ func notTried(name, value string) bool {
 		return !slices.Contains([]string{"", "abc", "0", "-1", "1", "10", "+1", "4294967296", "1kb", "9223372036854775808"}, value)
 	case "port", "tls-port":
 		return !slices.Contains([]string{"", "abc", "0", "-1", "65536", "+1", "1kb"}, value)
-	case "cluster-announce-human-nodename", "cluster-announce-ip": // Redis 8.0 takes what it could not read in its file
+	case "cluster-announce-human-nodename", "cluster-announce-ip":
+		// Redis 8.0 accepts values that would corrupt nodes.conf
 		return strings.ContainsAny(value, " %\x00") || slices.Contains([]string{"+1"}, value)
-	case "availability-zone": // the real one looks behind the end of the text, too
+	case "availability-zone": // Valkey does not stop at a zero byte
 		return strings.Contains(value, "\x00")
-	case "slot-migration-max-failover-repl-bytes": // more than 64 bits are the largest number here, as in Redis
+	case "slot-migration-max-failover-repl-bytes": // as in Redis, values beyond 64 bits saturate here
 		return value == "18446744073709551616" || value == "99999999999999999999gb"
 	case "notify-keyspace-events": // Redis 8.0 does not know these classes yet
 		return strings.ContainsAny(value, "aco") || strings.Contains(value, "g$lshzxetd")
@@ -123,7 +124,7 @@ func notTried(name, value string) bool {
 		return value != "" && value != "abc" && value != "-1" && value != "0"
 	case "tls-cluster", "tls-replication": // there is no certificate
 		return value == "yes"
-	case "bind", "dir": // more than the common values would tell only about the network and the disk
+	case "bind", "dir": // other values would only test the network and the disk
 		return slices.Contains(commonValues, value) && value != ""
 	case "oom-score-adj": // the kernel may refuse the change
 		return value == "absolute" || value == "relative" || value == "yes"
@@ -136,14 +137,14 @@ func TestSetOracle(t *testing.T) {
 	o := startOracle(t, dir, "--enable-protected-configs", "yes")
 	c := load(t, dir, "--enable-protected-configs", "yes", "--port", "0", "--unixsocket", o.get("unixsocket")["unixsocket"])
 	for _, name := range slices.Sorted(maps.Keys(c.byName)) {
-		if e := c.byName[name]; unknownThere(e.Param) || name == e.Valkey {
+		if e := c.byName[name]; unknownToOracle(e.Param) || name == e.Valkey {
 			continue
 		}
 		compareSet(t, o, c, name)
 	}
 }
 
-// compareSet sets a parameter to all kinds of values on both sides, and to what it was.
+// compareSet sets a parameter to many values on both servers, compares the results and restores the old value.
 func compareSet(t *testing.T, o *oracle, c *Config, name string) {
 	t.Helper()
 	start := getMap(c, name)[name]

@@ -31,7 +31,7 @@ func TestValkeyOracle(t *testing.T) {
 	}
 }
 
-// A default of Valkey gives way to any line, and what holds at run time holds after CONFIG REWRITE and a start.
+// An explicit line overrides a Valkey default, and run-time values survive CONFIG REWRITE and a restart.
 func TestDefaultsOfValkey(t *testing.T) {
 	dir := t.TempDir()
 	path := write(t, dir, "a.conf", "lazyfree-lazy-expire no\ncompatibility valkey\nlazyfree-lazy-eviction no\n")

@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestRoleOfConnected: a changed role applies at once to clients that are already connected.
-func TestRoleOfConnected(t *testing.T) {
+// TestRoleChangeAffectsConnectedClients: a changed role applies at once to clients that are already connected.
+func TestRoleChangeAffectsConnectedClients(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	admin, c := ts.Dial(), ts.Dial()
 	admin.Want("acl setrole worker ~jobs +blpop +rpush +multi +exec +subscribe &news", "OK")
@@ -51,7 +51,7 @@ func TestRoleOfConnected(t *testing.T) {
 	admin.Want("acl roles", "*[]")
 }
 
-// Clients of Redis see nothing of roles as long as there is none; those of Valkey know them.
+// In Redis mode, replies mention roles only if roles are used. In Valkey mode they always do.
 func TestRoleReplies(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()

@@ -76,7 +76,7 @@ func TestClientListOrderAndSelection(t *testing.T) {
 	}
 }
 
-// TestClientTrafficIsCounted: each number in CLIENT INFO grows by what the client has done since the last one.
+// TestClientTrafficIsCounted checks that the counters in CLIENT INFO grow with the client's traffic.
 func TestClientTrafficIsCounted(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
@@ -140,7 +140,7 @@ func TestClientTrafficIsCounted(t *testing.T) {
 	}
 	other.Do("RPUSH", "list", "x")
 	c.Receive()
-	if got := of("tot-cmds"); got != before+2 { // with the CLIENT ID of of
+	if got := of("tot-cmds"); got != before+2 { // includes the CLIENT ID sent by the helper
 		t.Errorf("tot-cmds=%d in the end, want %d", got, before+2)
 	}
 }
@@ -290,7 +290,7 @@ func TestKilledClientsMemoryIsReturned(t *testing.T) {
 	}
 }
 
-// Each command with subcommands has a HELP, whose lines come in pairs: how to call one, and what it does.
+// Each command with subcommands has a HELP whose lines alternate between usage and description.
 func TestHelp(t *testing.T) {
 	c := servertest.StartNode(t, 1).Dial()
 	texts := 0
@@ -312,7 +312,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// CLIENT LIST shows what waits for a subscriber that reads nothing as it grows, until that is too much.
+// CLIENT LIST shows the growing output buffer of a subscriber that does not read, until the limit is reached.
 func TestOutputMemoryOfSubscriber(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c, subscriber := ts.Dial(), ts.Dial()
@@ -335,7 +335,7 @@ func TestOutputMemoryOfSubscriber(t *testing.T) {
 	}
 }
 
-// TestClientIDsAgainstRedis: IDs begin behind those that Redis needs itself.
+// TestClientIDsAgainstRedis checks that client IDs start after those that Redis uses internally.
 func TestClientIDsAgainstRedis(t *testing.T) {
 	oracle := oracletest.StartReal(t, oracletest.Redis8)
 	ours := servertest.Start(t, 1).Dial()

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-func TestCommandShowsWhatIsThere(t *testing.T) {
+func TestCommandListsImplementedCommands(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
 	all := c.Do("COMMAND").Elems

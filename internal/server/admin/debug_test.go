@@ -28,7 +28,7 @@ func TestDebugProtocolRESP3(t *testing.T) {
 			t.Errorf("%s: type %c, want %c", name, v.Type, want)
 		}
 		if name == "push" {
-			c.Receive() // the push, behind the reply
+			c.Receive() // the push follows the reply
 		}
 	}
 }
@@ -78,7 +78,7 @@ func TestDebugObjectAgainstRedis(t *testing.T) {
 			seen := func(c *servertest.Client) string {
 				c.Do("CONFIG", "SET", "rdbcompression", compress)
 				text := changing.ReplaceAllString(c.Do("DEBUG", "OBJECT", args[1]).Str, "")
-				if args[1] == "s" { // ours is written in the oldest form that can hold it, and that is not a listpack
+				if args[1] == "s" { // we serialize it in the oldest possible format, which is not a listpack
 					text, _, _ = strings.Cut(text, " serializedlength")
 				}
 				return text

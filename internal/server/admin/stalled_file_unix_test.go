@@ -15,9 +15,9 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// Others go on while a file of the operator is replaced, and its client hears in the end whether that went well, in a
-// transaction, too. The file is a pipe here, in which there is nothing to read yet.
-func TestOthersGoOnWhileFilesAreReplaced(t *testing.T) {
+// While the configuration or ACL file is being replaced, other clients are served, and the calling client eventually
+// gets the result, even in a transaction. The test stalls the replacement by making the file an empty pipe.
+func TestFileReplacementDoesNotBlockOthers(t *testing.T) {
 	const bad = "-ERR Rewriting config file: Is a directory"
 	for _, test := range []struct {
 		lines, want string
@@ -25,7 +25,7 @@ func TestOthersGoOnWhileFilesAreReplaced(t *testing.T) {
 	}{
 		{"config rewrite", "+OK", false},
 		{"config rewrite", bad, true},
-		{"acl save", "+OK", false}, // behind the other file
+		{"acl save", "+OK", false}, // waits for the other file
 		{"multi|config rewrite|get k|acl save|config rewrite|exec", "*[+OK $v +OK +OK ]", false},
 		{"multi|set k w|config rewrite|get k|config rewrite|exec", "*[+OK " + bad + " $w " + bad + " ]", true},
 	} {
@@ -46,7 +46,7 @@ func TestOthersGoOnWhileFilesAreReplaced(t *testing.T) {
 			}
 			c.Want("set other v", "OK")
 			w, err := os.OpenFile(pipe, os.O_WRONLY, 0)
-			if err == nil && test.fails { // a directory gets the name
+			if err == nil && test.fails { // put a directory in the file's place
 				err = errors.Join(os.Remove(pipe), os.Mkdir(pipe, 0o700))
 			}
 			if err = errors.Join(err, w.Close()); err != nil {

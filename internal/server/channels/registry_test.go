@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/glob"
 )
 
-// The registry against a map of what every loop has.
+// TestRegistryModel compares the registry with a map of each loop's subscriptions.
 func TestRegistryModel(t *testing.T) {
 	names := []string{"a", "b", "ab", "*", "a*", "?", "[ab]"}
 	type key struct {

@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestTrackedUses lets hotkeys-top-k count a window of five minutes.
-func TestTrackedUses(t *testing.T) {
+// TestContinuousHotKeyTracking lets hotkeys-top-k count a window of five minutes.
+func TestContinuousHotKeyTracking(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	c.Want("hotkeys get", "null")
@@ -25,7 +25,7 @@ func TestTrackedUses(t *testing.T) {
 	c.Await("the loop's clock", func() bool { return servertest.Flat(c.Line("hotkeys get")) != "*[]" })
 	c.Want("hotkeys get", both)
 	c.Want("config set hotkeys-window-seconds 200", "OK")
-	c.Want("hotkeys get", both) // until there is another
+	c.Want("hotkeys get", both) // unchanged until the next window completes
 	c.Want("config set hotkeys-top-k 1", "OK")
 	c.Want("hotkeys get", "*[*[$key $hot $db :3 $qps :3 ] ]")
 	c.Want("flushdb", "OK")

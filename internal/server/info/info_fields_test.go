@@ -135,7 +135,7 @@ func TestStalePercent(t *testing.T) {
 	}
 	c.Want("set there v px 1000000", "OK")
 	c.Line("debug sleep 0.01")
-	ts.Cron.ExpireBehind.Store(true) // as when a search had no time for them
+	ts.Cron.ExpireBehind.Store(true) // as if active expiration had run out of time
 	if got := c.InfoField("expired_stale_perc"); got != "75.00" {
 		t.Errorf("expired_stale_perc:%s, want 75.00", got)
 	}
@@ -169,7 +169,7 @@ func TestAverageTTL(t *testing.T) {
 	}
 }
 
-// Scripts can't fill the memory, and INFO, with errors that they make up.
+// Scripts cannot grow the error statistics without bound by inventing error codes.
 func TestErrorStatsAreLimited(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
@@ -201,7 +201,7 @@ func TestErrorStatsWithoutCode(t *testing.T) {
 	}
 }
 
-// For Valkey a key has expired that is given a past expiry, for Redis it was deleted.
+// A key that is given a past expiry counts as expired in Valkey mode, and as deleted in Redis mode.
 func TestPastExpiryIsCounted(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for server, want := range map[string]string{"redis": "0", "valkey": "3"} {

@@ -26,13 +26,13 @@ var notCompared = strings.Fields(`
 	slowlog_commands_count slowlog_commands_time_ms_max slowlog_commands_time_ms_sum
 	acl_access_denied_tls_cert`)
 
-// newSections takes out the headlines of sections that Redis has got since, which are empty in this test.
+// newSections removes the headings of sections newer than the reference server. They are empty in this test.
 var newSections = strings.NewReplacer("\r\n# Hotkeys\r\n", "", "\r\n# Streams\r\n", "")
 
 func TestInfoFieldsAgainstRedis(t *testing.T) {
 	oracle := oracletest.StartReal(t, oracletest.Redis8)
 	ours := servertest.Start(t, 2).Dial()
-	// Statistics of commands and errors are in no order there.
+	// Redis lists command and error statistics in unspecified order.
 	fields := func(text string) []string {
 		text, _, _ = strings.Cut(text, "\r\n# search_") // Redis has these if its search module is loaded
 		return slices.DeleteFunc(infoFields(newSections.Replace(text)), func(name string) bool {
@@ -50,8 +50,7 @@ func TestInfoFieldsAgainstRedis(t *testing.T) {
 	}
 }
 
-// TestResetStatAgainstRedis gives both servers something to count, and wants CONFIG RESETSTAT to set back what it sets
-// back in Redis.
+// TestResetStatAgainstRedis checks that CONFIG RESETSTAT resets the same fields as in Redis.
 func TestResetStatAgainstRedis(t *testing.T) {
 	values := func(c *servertest.Client) (before, after map[string]string) {
 		big := append([]string{"RPUSH", "big"}, strings.Fields(strings.Repeat("word ", 2000))...)
@@ -95,7 +94,7 @@ func TestResetStatAgainstRedis(t *testing.T) {
 	}
 }
 
-// infoFields are the lines of an INFO text up to their colon, headlines whole.
+// infoFields returns the headings and field names of an INFO text.
 func infoFields(text string) (names []string) {
 	for line := range strings.SplitSeq(text, "\r\n") {
 		name, _, _ := strings.Cut(line, ":")
@@ -129,7 +128,7 @@ func TestMemoryStatsFieldsAgainstRedis(t *testing.T) {
 		}
 	}
 	for i, e := range ours.Do("MEMORY", "STATS").Elems {
-		if i%2 == 0 && !strings.HasPrefix(e.Str, "clients.normal.") { // Redis has got these since
+		if i%2 == 0 && !strings.HasPrefix(e.Str, "clients.normal.") { // newer than the reference server
 			got = append(got, e.Str)
 		}
 	}

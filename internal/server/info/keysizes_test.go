@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// TestKeysizes: INFO tells how large the values of each type are.
+// TestKeysizes checks the size histograms of each type in INFO.
 func TestKeysizes(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, line := range []string{

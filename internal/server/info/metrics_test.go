@@ -33,7 +33,7 @@ func freePort(t testing.TB) metricsPort {
 	return metricsPort(port)
 }
 
-// configure has a server open the port when it starts.
+// configure makes a server listen on the port at startup.
 func (p metricsPort) configure(s *server.Server) { s.Cfg.MetricsPort = int(p) }
 
 func (p metricsPort) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(p))) }
@@ -90,8 +90,8 @@ func families(t *testing.T, text string) map[string]string {
 	return kinds
 }
 
-// TestMetricsAreThoseOfTheExporter compares with what redis_exporter has shown.
-func TestMetricsAreThoseOfTheExporter(t *testing.T) {
+// TestMetricsMatchExporter compares with what redis_exporter has shown.
+func TestMetricsMatchExporter(t *testing.T) {
 	port := freePort(t)
 	ts := servertest.Start(t, 2, port.configure, func(s *server.Server) { s.Cfg.Appendonly = true })
 	c := ts.Dial()
@@ -186,7 +186,7 @@ func TestMetricsPort(t *testing.T) {
 	}
 }
 
-// Silent connections take no more than their share of descriptors, and others are served when they have gone.
+// Idle connections use a bounded number of descriptors, and other clients are served after they close.
 func TestMetricsManyConnections(t *testing.T) {
 	const share = 8
 	port := freePort(t)
@@ -244,8 +244,8 @@ func TestHealthzDespiteIdleConnections(t *testing.T) {
 	}
 }
 
-// BenchmarkMetrics scrapes without a pause. Each scrape then takes 20 times as long as it stops the event loops, which
-// the server sees to.
+// BenchmarkMetrics scrapes continuously. Because of rate limiting, each scrape takes 20 times as long as it pauses the
+// event loops.
 func BenchmarkMetrics(b *testing.B) {
 	port := freePort(b)
 	ts := servertest.Start(b, 2, port.configure)

@@ -64,8 +64,8 @@ func TestSlowlogOfTransactions(t *testing.T) {
 	}
 }
 
-// TestSlowlogTellsWaitingFromWorking has one command that sleeps and one that works: only the second one had a CPU.
-func TestSlowlogTellsWaitingFromWorking(t *testing.T) {
+// TestSlowlogCPUTime runs one command that sleeps and one that computes. Only the second must report CPU time.
+func TestSlowlogCPUTime(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
 	c.Want("config set slowlog-log-slower-than 10000", "OK")

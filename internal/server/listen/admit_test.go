@@ -12,9 +12,9 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// TestReservedPlaces has clients connect, p from priority-subnets and n from elsewhere, and leave (-). Capitals are
-// clients that are refused.
-func TestReservedPlaces(t *testing.T) {
+// TestReservedConnections runs scripts in which p is a client from priority-subnets, n is another client and - is a
+// disconnection. Capital letters mark clients that must be refused.
+func TestReservedConnections(t *testing.T) {
 	for _, c := range []struct {
 		subnets  string
 		reserved int
@@ -38,7 +38,7 @@ func TestReservedPlaces(t *testing.T) {
 				p.Release(last)
 				continue
 			case 'p', 'P':
-				from = "[::ffff:10.1.2.3]:1" // as a socket for both kinds of addresses tells it
+				from = "[::ffff:10.1.2.3]:1" // as a dual-stack socket reports it
 			}
 			info := &netpoll.Info{Remote: netip.MustParseAddrPort(from)}
 			if ok, _ := p.Admit(info); ok != (who >= 'a') {
@@ -53,9 +53,9 @@ func TestReservedPlaces(t *testing.T) {
 	}
 }
 
-// TestCrowded changes maxclients and maxclients-reserved in either order, until nothing is left for clients outside
-// priority-subnets. One of them gets in nevertheless, and the log tells it once.
-func TestCrowded(t *testing.T) {
+// TestAllConnectionsReserved changes maxclients and maxclients-reserved, in either order, until all connections are
+// reserved. One other client must still be admitted, and the warning must be logged once.
+func TestAllConnectionsReserved(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "log")
 	p := &Ports{Cfg: &config.Config{Maxclients: 10, PrioritySubnets: "10.0.0.0/8"}, Log: logfile.New()}
 	p.Log.SetFile(file)

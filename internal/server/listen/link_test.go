@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// serve has a function speak with the first client, and returns where that has to connect.
+// serve listens on a new address, returns it, and passes the first connection to the function.
 func serve(t *testing.T, with func(conn net.Conn)) (address string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -40,7 +40,7 @@ func dialLink(t *testing.T, ctx context.Context, address string, timeout time.Du
 	return l
 }
 
-// TestLinkGivesUp: a server that does not answer is waited for as long as the link says, and its context lasts.
+// TestLinkGivesUp checks that a read from a silent server ends at the link's timeout or when its context is canceled.
 func TestLinkGivesUp(t *testing.T) {
 	silent := func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 	l := dialLink(t, context.Background(), serve(t, silent), time.Minute)
@@ -64,8 +64,8 @@ func TestLinkGivesUp(t *testing.T) {
 	}
 }
 
-// TestLinkWaitsForWhoIsThere: the reply may come much later than a command may take to be sent.
-func TestLinkWaitsForWhoIsThere(t *testing.T) {
+// TestLinkWaitsForLivePeer checks that a reply may take longer than the timeout while the peer is alive.
+func TestLinkWaitsForLivePeer(t *testing.T) {
 	asked := make(chan struct{})
 	l := dialLink(t, context.Background(), serve(t, func(conn net.Conn) {
 		<-asked
@@ -90,7 +90,7 @@ func TestLinkWaitsForWhoIsThere(t *testing.T) {
 	}
 }
 
-func TestLinks(t *testing.T) {
+func TestLinkPool(t *testing.T) {
 	all := LinkPool{MaxIdle: 64}
 	put := func(address string) *Link {
 		conn, _ := net.Pipe()

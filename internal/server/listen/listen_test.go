@@ -19,7 +19,7 @@ type closer func()
 
 func (c closer) Close() error { c(); return nil }
 
-// TestBindAll: an address with a minus may be missing; if another one fails, none stays open.
+// TestBindAll checks that optional addresses may be unavailable, and that any other failure closes all listeners.
 func TestBindAll(t *testing.T) {
 	for _, c := range []struct {
 		bind, open []string
@@ -42,7 +42,7 @@ func TestBindAll(t *testing.T) {
 	}
 }
 
-// TestChangePort: the server listens where CONFIG SET says, or else where it did before.
+// TestChangePort checks that the server listens on the new port after CONFIG SET, or on the old port if that fails.
 func TestChangePort(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	port, err := oracletest.FreePort()

@@ -7,8 +7,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// TestReduceClients: where the limit of open files allows fewer clients, there is still room for those outside
-// priority-subnets.
+// TestReduceClients checks that lowering maxclients leaves connections for clients outside priority-subnets.
 func TestReduceClients(t *testing.T) {
 	for _, c := range []struct{ maxclients, reserved, allowed, want int }{
 		{10000, 1000, 10000, 1000},

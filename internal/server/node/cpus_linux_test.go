@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// All threads of a server keep to the CPUs that it was given; one that the machine does not have is told, and the
-// server starts all the same.
+// All threads respect server-cpulist. A nonexistent CPU is logged, and the server still starts.
 func TestServerCPUs(t *testing.T) {
 	var mine unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &mine); err != nil {

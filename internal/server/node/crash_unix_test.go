@@ -14,7 +14,7 @@ import (
 	"unsafe"
 )
 
-// crashes are ways to end a process from a goroutine that runs no commands, by what the runtime then says.
+// crashes maps runtime error messages to functions that cause them in a background goroutine.
 var crashes = map[string]func(){
 	"panic: something is wrong": func() { panic("something is wrong") },
 	"fatal error: fault":        func() { *unsafe.StringData("constant") = 0 },
@@ -44,7 +44,7 @@ func init() {
 	}()
 }
 
-// Whatever ends the process, its log file tells why and where.
+// The log file must show the cause and location of every kind of crash.
 func TestCrashOutsideOfCommandsIsReported(t *testing.T) {
 	for reason := range crashes {
 		dir := t.TempDir()

@@ -16,7 +16,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// The tests start this test binary again as a server: argument 1 tells it to.
+// TestMain runs this test binary as a server if its first argument requests that.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		os.Exit(Main(append([]string{"redis-server"}, os.Args[2:]...)))
@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// outcome is what a finished process left.
+// outcome is the output and exit status of a finished process.
 type outcome struct {
 	status         int
 	stdout, stderr string
@@ -85,7 +85,7 @@ func TestStartsThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestAnswersWithoutServer(t *testing.T) {
+func TestInfoOptions(t *testing.T) {
 	if got := run(t, "--version"); got.status != 0 || !strings.HasPrefix(got.stdout, "Redis server v="+config.RedisVersion+" ") {
 		t.Errorf("--version: %+v", got)
 	}
@@ -94,7 +94,7 @@ func TestAnswersWithoutServer(t *testing.T) {
 	}
 }
 
-// A server that is told to end by a signal says so, removes its files and exits with status 0.
+// On a shutdown signal, the server logs it, removes its files and exits with status 0.
 func TestSignalEnds(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no signals between processes here")
@@ -128,7 +128,7 @@ func TestSignalEnds(t *testing.T) {
 	}
 }
 
-// A signal that stands for a crash makes the server report what it does, and end.
+// On a crash signal, the server writes a crash report and exits.
 func TestCrashSignalIsReported(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no signals between processes here")
@@ -158,7 +158,7 @@ func TestCrashSignalIsReported(t *testing.T) {
 	}
 }
 
-// SIGALRM makes the server tell what it does, and go on.
+// On SIGALRM, the server logs stack traces and keeps running.
 func TestAlarmSignal(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("no signals between processes here")

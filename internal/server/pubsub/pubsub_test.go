@@ -13,8 +13,8 @@ import (
 	"vermilion/internal/server/servertest"
 )
 
-// spread makes n connections; the server gives them to its loops in turn.
-func spread(ts *servertest.Server, n int) (list []*servertest.Client) {
+// dialMany opens n connections, which the server assigns to its event loops round-robin.
+func dialMany(ts *servertest.Server, n int) (list []*servertest.Client) {
 	for range n {
 		list = append(list, ts.Dial())
 	}
@@ -44,7 +44,7 @@ func wantWords(c *servertest.Client, want ...string) {
 
 func TestMessagesReachEveryLoop(t *testing.T) {
 	ts := servertest.Start(t, 3)
-	subs := spread(ts, 9)
+	subs := dialMany(ts, 9)
 	for i, c := range subs {
 		if i%2 == 1 {
 			c.Do("HELLO", "3")
@@ -89,7 +89,7 @@ func TestMessagesReachEveryLoop(t *testing.T) {
 func TestPublishersKeepTheirOrder(t *testing.T) {
 	ts := servertest.Start(t, 4)
 	const publishers, messages = 4, 60
-	subs := spread(ts, 6)
+	subs := dialMany(ts, 6)
 	for i, c := range subs {
 		if i%2 == 0 {
 			c.Do("SUBSCRIBE", "c")
@@ -141,9 +141,9 @@ func TestPublishersKeepTheirOrder(t *testing.T) {
 
 // Messages of several publishers reach a subscriber in the order in which they were published, even from different
 // loops.
-func TestMessagesKeepTheOrderOfCauses(t *testing.T) {
+func TestMessagesKeepCausalOrder(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	clients := spread(ts, 3)
+	clients := dialMany(ts, 3)
 	a, b, sub := clients[0], clients[1], clients[2]
 	sub.Do("SUBSCRIBE", "c")
 	for i := range 60 {
@@ -156,7 +156,7 @@ func TestMessagesKeepTheOrderOfCauses(t *testing.T) {
 
 func TestEventsOfAKeyKeepTheirOrder(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	clients := spread(ts, 4)
+	clients := dialMany(ts, 4)
 	clients[2].Want("config set notify-keyspace-events K$g", "OK")
 	for _, c := range clients[2:] {
 		c.Do("SUBSCRIBE", "__keyspace@0__:k")
@@ -196,7 +196,7 @@ func TestPushesToOneself(t *testing.T) {
 		t.Errorf("%d receivers", n)
 	}
 	wantWords(c, "pmessage", "*", "x", "1")
-	// The reply is an array; what happens while it is written must not stand in it.
+	// Messages published while the array reply is written must not end up inside it.
 	c.Send("MGET", "a", "b")
 	if v := c.Receive(); len(v.Elems) != 2 {
 		t.Errorf("MGET replied %v", v)
@@ -230,7 +230,7 @@ func TestClientReplyDropsNoMessages(t *testing.T) {
 
 func TestSubscriptionsEnd(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	clients := spread(ts, 4)
+	clients := dialMany(ts, 4)
 	p := clients[0]
 	for _, c := range clients[1:] {
 		c.Do("SUBSCRIBE", "a")
@@ -259,7 +259,7 @@ func TestSubscriptionsEnd(t *testing.T) {
 func TestSlowSubscriberIsDropped(t *testing.T) {
 	for _, loops := range []int{1, 2} {
 		ts := servertest.Start(t, loops)
-		clients := spread(ts, 2)
+		clients := dialMany(ts, 2)
 		p, c := clients[0], clients[1]
 		p.Do("CONFIG", "SET", "client-output-buffer-limit", "pubsub 300kb 0 0")
 		c.Do("SUBSCRIBE", "a")
@@ -272,12 +272,12 @@ func TestSlowSubscriberIsDropped(t *testing.T) {
 	}
 }
 
-// A pipeline that publishes more than memory should hold is run in parts.
+// A pipeline that publishes a large amount of data runs in chunks, to bound memory use.
 func TestLargeFanOut(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	const messages, size = 300, 16 << 10
 	var all sync.WaitGroup
-	for _, c := range spread(ts, 8) {
+	for _, c := range dialMany(ts, 8) {
 		c.Do("SUBSCRIBE", "a")
 		all.Go(func() {
 			for i := range messages {
@@ -308,7 +308,7 @@ func BenchmarkPublish(b *testing.B) {
 		b.Run(strconv.Itoa(subscribers), func(b *testing.B) {
 			ts := servertest.Start(b, 1)
 			var readers sync.WaitGroup
-			for _, c := range spread(ts, subscribers) {
+			for _, c := range dialMany(ts, subscribers) {
 				c.Do("SUBSCRIBE", "channel")
 				readers.Go(func() {
 					buf := make([]byte, 64<<10)

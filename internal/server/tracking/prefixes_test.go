@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestPrefixSetModel compares what the set finds for a key with a look at all prefixes.
+// TestPrefixSetModel compares the set's matches for a key with a linear scan of all prefixes.
 func TestPrefixSetModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var set prefixSet

@@ -15,9 +15,9 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// trackingScenes are lines "connection: command; command ...", each line one write. $a is the ID of connection a. Every
-// scene has connections a, b and w of its own, of which a and w speak RESP3. A client that tracks flushes in a
-// transaction: outside of one, Redis flushes in the background and replies OK behind the messages.
+// trackingScenes holds scenarios as lines of "connection: command; command ...", with one write per line. $a is the ID
+// of connection a. Each scenario has its own connections a, b and w; a and w use RESP3. Tracking clients flush inside a
+// transaction, because otherwise Redis flushes in the background and replies after the invalidations.
 var trackingScenes = map[string]string{
 	"modes": `
 		a: CLIENT TRACKING on; SET k 1; GET k; CLIENT TRACKINGINFO; CLIENT GETREDIR
@@ -134,8 +134,7 @@ func dialWire(t *testing.T, socket string) *wireClient {
 	return &wireClient{conn: conn, in: bufio.NewReader(conn)}
 }
 
-// play sends commands in one write and reads until the echo of a word that it sends behind them, or the end of the
-// connection.
+// play sends commands and an ECHO of word in one write, and reads until the echo arrives or the connection closes.
 func (c *wireClient) play(t *testing.T, lines []string, word string) {
 	t.Helper()
 	var out []byte

@@ -22,7 +22,7 @@ type cachingClient struct {
 	notes int // invalidations received
 }
 
-// do runs a command; whatever comes before its reply is applied to the cache.
+// Do runs a command and applies the invalidations that precede its reply to the cache.
 func (c *cachingClient) Do(args ...string) resp.Value {
 	c.T.Helper()
 	c.Send(args...)
@@ -51,8 +51,8 @@ func dialCaching(ts *servertest.Server, tracking string) *cachingClient {
 	return c
 }
 
-// TestCachesAreNeverStale: once a write was acknowledged, no cache on any loop serves an older value after it has heard
-// from the server. And when all is quiet, the caches hold what the server does, whatever changed it.
+// TestCachesAreNeverStale checks that after a write is acknowledged, no client that has since received a reply serves
+// an older value. At the end, all caches must match the server.
 func TestCachesAreNeverStale(t *testing.T) {
 	for _, modes := range [][]string{
 		{"", "NOLOOP", "BCAST", "BCAST NOLOOP PREFIX k1 PREFIX k2 PREFIX k3"},
@@ -127,7 +127,7 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 		return
 	}
 	w := ts.Dial()
-	w.Want("debug set-active-expire 0", "OK") // so that it is w that finds what has expired, below
+	w.Want("debug set-active-expire 0", "OK") // so that w's reads below trigger the expiry
 	for _, line := range []string{"DEL k1", "RENAME k2 k3", "PEXPIRE k4 1", "SET k5 x PX 1", "APPEND k6 x", "COPY k6 k7 REPLACE", "MOVE k8 1"} {
 		w.Line(line)
 	}
@@ -161,7 +161,8 @@ func staleCaches(t *testing.T, ts *servertest.Server, modes []string) {
 	}
 }
 
-// TestTrackingEnds: when sessions go, they are no longer counted, and what the table knows of them goes with the keys.
+// TestTrackingEnds checks that closed sessions are no longer counted, and that their table entries are removed when the
+// keys change.
 func TestTrackingEnds(t *testing.T) {
 	ts := servertest.Start(t, 2)
 	w := ts.Dial()
@@ -203,8 +204,8 @@ func TestTrackingEnds(t *testing.T) {
 	looking.OpenAndLeave()
 }
 
-// TestTrackingTableLimit: the table keeps to its limit, and for each key that leaves it a message comes, even with
-// NOLOOP.
+// TestTrackingTableLimit checks that the table stays within its limit, and that each evicted key is invalidated, even
+// with NOLOOP.
 func TestTrackingTableLimit(t *testing.T) {
 	for _, mode := range []string{"", "NOLOOP"} {
 		ts := servertest.Start(t, 2)
@@ -228,7 +229,7 @@ func TestTrackingTableLimit(t *testing.T) {
 		if got := w.InfoField("tracking_total_keys"); got != "500" {
 			t.Errorf("%s keys in the table, want 500", got)
 		}
-		w.Do("CONFIG", "SET", "tracking-table-max-keys", "7") // more than the effort of one turn: the cron goes on
+		w.Do("CONFIG", "SET", "tracking-table-max-keys", "7") // more than one call can evict, so the cron must continue
 		w.AwaitField("tracking_total_keys", "7")
 		c.Do("PING")
 		if len(c.cache) != 7 {
@@ -237,7 +238,7 @@ func TestTrackingTableLimit(t *testing.T) {
 	}
 }
 
-// TestEvictedKeysAreInvalidated: before the reply of the command that makes room for itself.
+// TestEvictedKeysAreInvalidated checks that invalidations precede the reply of the command that caused the eviction.
 func TestEvictedKeysAreInvalidated(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := dialCaching(ts, "")
@@ -260,7 +261,7 @@ func TestEvictedKeysAreInvalidated(t *testing.T) {
 	c.Do("CONFIG", "SET", "maxmemory", "0")
 }
 
-// TestTrackingMemory: what the table takes is part of used_memory, prefixes are part of the client's memory.
+// TestTrackingMemory checks that the table counts toward used_memory, and prefixes toward the client's memory.
 func TestTrackingMemory(t *testing.T) {
 	ts := servertest.Start(t, 1)
 	c := dialCaching(ts, "")
