@@ -12,8 +12,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// TestLoadPerCPU wants the same number of requests for no more CPU time than the real redis-benchmark needs. Which
-// is faster by the clock is the server's doing.
+// TestLoadPerCPU checks that a number of requests takes no more CPU time than with Redis's redis-benchmark. It does not
+// compare elapsed time, which depends on the server.
 func TestLoadPerCPU(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has the fast engine")

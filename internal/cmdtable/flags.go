@@ -1,6 +1,6 @@
 package cmdtable
 
-// Flags says how the server treats a command. The order of the constants up to ScriptRunner is the order
+// Flags specifies how the server treats a command. The order of the constants up to ScriptRunner is the order
 // in which COMMAND prints their names; those after it are never printed.
 type Flags uint32
 
@@ -186,7 +186,7 @@ var argTypeNames = []string{
 // String returns the name that COMMAND DOCS prints.
 func (t ArgType) String() string { return argTypeNames[t] }
 
-// ArgFlags says how often an argument may occur. COMMAND DOCS prints the flags in this order.
+// ArgFlags specifies how often an argument may occur. COMMAND DOCS prints the flags in this order.
 type ArgFlags uint8
 
 const (

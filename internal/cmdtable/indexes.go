@@ -31,7 +31,7 @@ func (t *Table) LookupPropagated(name []byte) *Row {
 	return nil
 }
 
-// Definition says what a command that defines indexes changes, and so which arguments name indexes.
+// Definition specifies what a command that defines indexes changes, and so which arguments name indexes.
 type Definition uint8
 
 // The kinds of definitions.

@@ -73,7 +73,7 @@ func (k KeySearch) knowsFlags() bool {
 	return false
 }
 
-// ChannelFlags says what a command does with a pub/sub channel.
+// ChannelFlags specifies what a command does with a pub/sub channel.
 type ChannelFlags uint8
 
 const (

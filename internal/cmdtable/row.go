@@ -14,7 +14,7 @@ type Row struct {
 	Channels  Channels   // which arguments are pub/sub channels
 	Lock      LockClass  // LockKeys need not be declared
 	DBs       DBUse      // the databases that the command accesses
-	Defines   Definition // what it changes, if DefinesIndexes reports true
+	Defines   Definition // the kind of change, if DefinesIndexes is true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
@@ -38,7 +38,7 @@ type Row struct {
 	ID     int    // dense: 0 <= ID < Count(); indexes statistics arrays and ACL bitmaps
 
 	fullName   string
-	legacy     keyRange // what FirstLastStep returns
+	legacy     keyRange // returned by FirstLastStep
 	plain      keyRange // the keys if they form a single plain range, otherwise zero
 	plainFlags KeyFlags
 	ambiguous  bool  // KeyIndexes may miss a key that RoutingKeys finds
@@ -48,7 +48,7 @@ type Row struct {
 // Change is one line of a command's history.
 type Change struct {
 	Since string // version of Redis
-	Text  string // what changed in it
+	Text  string // description of the change
 }
 
 // Arg is a node of the argument tree: a value, a bare token, or a group of arguments.

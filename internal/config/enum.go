@@ -223,7 +223,7 @@ var evictionNames = enumNames[EvictionPolicy]{
 // String returns the policy's name, as shown in INFO.
 func (p EvictionPolicy) String() string { return evictionNames.format(p, false) }
 
-// A FsyncPolicy says when the append only file is synced.
+// A FsyncPolicy specifies when the append only file is synced.
 type FsyncPolicy int
 
 // Values of appendfsync.
@@ -260,7 +260,7 @@ func checkShutdown(f ShutdownFlags) error {
 	return nil
 }
 
-// DisklessLoad says when a replica loads a snapshot straight from its master's connection.
+// DisklessLoad specifies when a replica loads a snapshot straight from its master's connection.
 type DisklessLoad int
 
 // Values of repl-diskless-load.
@@ -290,7 +290,7 @@ var tlsAuthClientsNames = enumNames[TLSAuthClients]{
 	{"no", TLSAuthNo}, {"yes", TLSAuthYes}, {"optional", TLSAuthOptional},
 }
 
-// OomScoreAdj says how oom-score-adj-values are used.
+// OomScoreAdj specifies how oom-score-adj-values are used.
 type OomScoreAdj int
 
 // Values of oom-score-adj. "yes" is a synonym for "relative".
@@ -305,7 +305,7 @@ var oomScoreAdjNames = enumNames[OomScoreAdj]{
 	{"absolute", OomScoreAdjAbsolute},
 }
 
-// AclPubsubDefault says which channels a new ACL user may use.
+// AclPubsubDefault specifies which channels a new ACL user may use.
 type AclPubsubDefault int
 
 // Values of acl-pubsub-default.
@@ -333,7 +333,7 @@ var sanitizeNames = enumNames[SanitizeDump]{{"no", SanitizeNo}, {"yes", Sanitize
 // rdbVersions lists the RDB versions that can be written. "auto" picks the oldest that can represent the data.
 var rdbVersions = enumNames[int]{{"auto", 0}, {"10", 10}, {"11", 11}, {"12", 12}, {"13", 13}, {"14", 14}, {"80", 80}}
 
-// Protection says which clients may use a dangerous feature.
+// Protection specifies which clients may use a dangerous feature.
 type Protection int
 
 // Values of enable-protected-configs, enable-debug-command and enable-module-command.
@@ -352,7 +352,7 @@ func (p Protection) Allows(local bool) bool {
 	return p == ProtectionYes || p == ProtectionLocal && local
 }
 
-// EndpointType says how a cluster node is named in redirections.
+// EndpointType specifies how a cluster node is named in redirections.
 type EndpointType int
 
 // Values of cluster-preferred-endpoint-type.
@@ -366,7 +366,7 @@ var endpointNames = enumNames[EndpointType]{
 	{"ip", EndpointIP}, {"hostname", EndpointHostname}, {"unknown-endpoint", EndpointUnknown},
 }
 
-// PropagationError says what happens when a command from the master or the AOF fails.
+// PropagationError specifies what happens when a command from the master or the AOF fails.
 type PropagationError int
 
 // Values of propagation-error-behavior.
@@ -433,7 +433,7 @@ var logTimestampNames = enumNames[LogTimestamp]{
 	{"legacy", LogTimestampLegacy}, {"iso8601", LogTimestampISO8601}, {"milliseconds", LogTimestampMilliseconds},
 }
 
-// RdbVersionCheck says how to treat an RDB file with an unknown version.
+// RdbVersionCheck specifies how to treat an RDB file with an unknown version.
 type RdbVersionCheck int
 
 // Values of rdb-version-check.
@@ -446,7 +446,7 @@ var rdbVersionCheckNames = enumNames[RdbVersionCheck]{
 	{"strict", RdbVersionCheckStrict}, {"relaxed", RdbVersionCheckRelaxed},
 }
 
-// ReplCompression says how the replication stream is compressed.
+// ReplCompression specifies how the replication stream is compressed.
 type ReplCompression int
 
 // Values of repl-compression.
@@ -476,7 +476,7 @@ var slotStatsNames = enumNames[SlotStats]{
 	{"no", 0}, {"yes", slotStatsAll}, {"cpu", SlotStatsCPU}, {"net", SlotStatsNet}, {"mem", SlotStatsMem},
 }
 
-// ClusterConfigSave says what a node does when it cannot write nodes.conf.
+// ClusterConfigSave specifies what a node does when it cannot write nodes.conf.
 type ClusterConfigSave int
 
 // Values of cluster-config-save-behavior.

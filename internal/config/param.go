@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/collation"
 )
 
-// A Kind says what values a parameter takes.
+// A Kind specifies what values a parameter takes.
 type Kind uint8
 
 // Parameter kinds.

@@ -53,7 +53,7 @@ func TestKeysShareTheCost(t *testing.T) {
 	}
 }
 
-// TestEqualKeys: of keys that cost the same, the result has some of each kind.
+// TestEqualKeys checks that ties are not broken by name, so that the result includes keys with different prefixes.
 func TestEqualKeys(t *testing.T) {
 	s := Session{Options: Options{Net: true, Count: 10}}
 	tally := s.NewTally()

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestUses counts in windows of a second, on two loops.
-func TestUses(t *testing.T) {
+// TestRateTracker counts in windows of a second, on two loops.
+func TestRateTracker(t *testing.T) {
 	const began = 1_700_000_000_000
 	u := NewRateTracker(2, 100, 1, began, 7, []KeyRate{{Name: "a"}, {Name: "b"}, {Name: "c"}})
 	loops := []*RateTally{u.NewTally(), u.NewTally()}

@@ -33,7 +33,7 @@ func TestLogKeepsTheNewest(t *testing.T) {
 	}
 }
 
-func TestShown(t *testing.T) {
+func TestCopyArgs(t *testing.T) {
 	args := slices.Repeat([][]byte{[]byte("x")}, 33)
 	args[1] = slices.Repeat([]byte("y"), 130)
 	got := CopyArgs(cmdtable.Lookup([]byte("del")), args, 32, 128)

@@ -38,7 +38,7 @@ type Ports struct {
 	tlsState
 }
 
-// ListenError says why the server cannot listen; its text is the last line of the log.
+// ListenError specifies why the server cannot listen; its text is the last line of the log.
 type ListenError struct{ Text string }
 
 func (e *ListenError) Error() string { return e.Text }
