@@ -57,7 +57,7 @@ export default {
 					sortBy: ({ size }) => size,
 				},
 				{
-					title: 'Recommendation',
+					title: 'Advice',
 					cell: ({ size, type }) =>
 						size < bigKeyBytes ? '' : (advice[type] ?? 'Split it into several keys.'),
 				},
