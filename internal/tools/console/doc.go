@@ -16,11 +16,11 @@
 // X-Console-Token. With several servers, each has its own sessions and its own path, such as /orders/api/command.
 //
 //	/api/servers     -> the list of servers; see target
-//	/api/session     {commands: ["DEL", "CONFIG SET", ...], begin} -> {token, user, server, db, may: [true, false, ...],
-//	                 open, reading, fixed}, plus {master, sentinels} with Sentinels. may holds the permission for each
-//	                 command, open is true if no password was needed, reading is the read-only mode, and fixed is true
-//	                 if that mode cannot be turned off. Without a session the status is 401, unless begin is set and the
-//	                 server needs no password.
+//	/api/session     {commands: ["DEL", "CONFIG SET", ...], begin} -> {token, user, server, db, may, open, reading,
+//	                 fixed}, plus {master, sentinels} with Sentinels. may holds one boolean for each command, open is
+//	                 true if no password was needed, reading is the read-only mode, and fixed is true if that mode
+//	                 cannot be turned off. Without a session the status is 401, unless begin is set and the server
+//	                 needs no password.
 //	/api/login       {user, password, commands} -> as /api/session
 //	/api/logout      ends the session and closes its connections and streams
 //	/api/reading     {on} turns read-only mode on or off
