@@ -11,7 +11,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// run runs commands, separated by |, none of which may fail.
+// run runs the commands in script, which are separated by |, and fails the test on any error.
 func (n *node) run(t *testing.T, script string) {
 	t.Helper()
 	for line := range strings.SplitSeq(script, "|") {
@@ -19,11 +19,11 @@ func (n *node) run(t *testing.T, script string) {
 	}
 }
 
-// definitions describes the indexes of a node with their aliases and synonyms, and its dictionary d.
+// definitions returns a description of the node's indexes, with their aliases and synonyms, and of its dictionary d.
 func (n *node) definitions(t *testing.T) string {
 	t.Helper()
 	words := func(argv ...string) (all []string) {
-		reply, err := n.c.Do(argv...) // it may be loading, or the index may just have gone
+		reply, err := n.c.Do(argv...) // the node may be loading, or the index may have just been dropped
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,8 +49,8 @@ func awaitDefinitions(t *testing.T, want string, nodes ...*node) {
 	}
 }
 
-// The newer definitions win when the owner of slot 0 restarts from an old file, of any kind.
-func TestOldFileLosesAgainstNewerDefinitions(t *testing.T) {
+// When the owner of slot 0 restarts from an outdated RDB file or AOF, the cluster keeps the newer index definitions.
+func TestNewerDefinitionsOverrideOldFile(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	for _, kind := range []string{"rdb", "aof", "rewritten aof"} {
@@ -98,7 +98,7 @@ func TestOldFileLosesAgainstNewerDefinitions(t *testing.T) {
 	}
 }
 
-// restoreDir replaces a directory with a copy of another one.
+// restoreDir replaces dir with a copy of the directory from.
 func restoreDir(t *testing.T, from, dir string) {
 	t.Helper()
 	if err := os.RemoveAll(dir); err != nil {
@@ -109,19 +109,19 @@ func restoreDir(t *testing.T, from, dir string) {
 	}
 }
 
-func TestCatalogOfCluster(t *testing.T) {
+func TestClusterCatalog(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	first, second, replica := start(t, ours), start(t, ours), start(t, ours)
 	join(t, []*node{first, second}, []*node{replica})
 
-	// FLUSHALL on each master removes the indexes, even if a search in between has brought them back.
+	// Running FLUSHALL on every master removes the indexes, even if a search in between has restored them.
 	second.run(t, "FT.CREATE i SCHEMA t TEXT|FT.ALIASADD a i|FT.DICTADD d one")
 	first.run(t, "FLUSHALL")
 	second.run(t, "FT.SEARCH a oak|FLUSHALL|FT.CREATE i PREFIX 1 none SCHEMA n NUMERIC")
 	awaitDefinitions(t, "i: d:", first, second, replica)
 
-	// Expiry and DD delete the documents of all masters, and of their replicas.
+	// Index expiration and DD delete the documents on all masters and their replicas.
 	for _, script := range []string{
 		"FT.CREATE j TEMPORARY 0 SCHEMA t TEXT", "FT.CREATE j SCHEMA t TEXT|FT.DROPINDEX j DD",
 	} {
@@ -133,7 +133,7 @@ func TestCatalogOfCluster(t *testing.T) {
 		awaitDefinitions(t, "i: d:", first, second, replica)
 	}
 
-	// Neither the indexes of a node that joins count, nor its later drops.
+	// The cluster ignores the indexes of a joining node, and also its later drops.
 	newcomer := start(t, ours)
 	newcomer.run(t, "CLUSTER ADDSLOTSRANGE 0 16383")
 	oracle.Eventually(t, "the newcomer takes commands", func() bool {
@@ -143,14 +143,14 @@ func TestCatalogOfCluster(t *testing.T) {
 	newcomer.run(t, "FT.CREATE i SCHEMA t TEXT|FT.DROPINDEX i|CLUSTER RESET HARD")
 	oracle.Eventually(t, "the newcomer has joined", func() bool {
 		newcomer.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
-		return newcomer.word(t, first, 0) != ""
+		return newcomer.nodesField(t, first, 0) != ""
 	})
 	awaitDefinitions(t, "i: d:", newcomer, first, second)
 
-	// After a failover the new owner of slot 0 runs the changes.
+	// After a failover, the new owner of slot 0 coordinates schema changes.
 	oracle.Eventually(t, "the replica takes over", func() bool {
-		_, _ = replica.c.Do("CLUSTER", "FAILOVER", "TAKEOVER") // refused once it is a master
-		return second.word(t, replica, 2) == "master" && second.word(t, first, 2) == "slave"
+		_, _ = replica.c.Do("CLUSTER", "FAILOVER", "TAKEOVER") // fails once the node is a master
+		return second.nodesField(t, replica, 2) == "master" && second.nodesField(t, first, 2) == "slave"
 	})
 	oracle.Eventually(t, "the index is dropped", func() bool {
 		reply, err := second.c.Do("FT._DROPINDEXIFX", "i")
@@ -159,7 +159,7 @@ func TestCatalogOfCluster(t *testing.T) {
 	awaitDefinitions(t, "d:", replica, second, newcomer)
 }
 
-func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
+func TestSchemaChangeChecks(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	first, second := start(t, ours), start(t, ours)
@@ -178,7 +178,7 @@ func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
 	dropKeepsDocument("a master refuses writes", func(argv ...string) { _, _ = second.c.Do(argv...) }, "s")
 	first.run(t, "CONFIG SET min-replicas-to-write 0")
 
-	// The alias moves to the secret index while the user's command waits for its turn.
+	// The alias is moved to the secret index while the user's command is queued.
 	admin, user, moved := second.Client(t), second.Client(t), make(chan struct{})
 	user.Must(t, "AUTH", "u", "any")
 	first.run(t, "CLIENT PAUSE 100 WRITE")
@@ -186,14 +186,14 @@ func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
 		defer close(moved)
 		_, _ = admin.Do("FT.ALIASUPDATE", "a", "s")
 	}()
-	time.Sleep(20 * time.Millisecond) // the document must stay in either order
+	time.Sleep(20 * time.Millisecond) // the document must survive in either order
 	dropKeepsDocument("the alias has moved", func(argv ...string) { _, _ = user.Do(argv...) }, "a")
 	<-moved
 	for _, line := range []string{"FT.CREATE o PREFIX 1 mine: SCHEMA t TEXT", "FT.ALIASADD b o", "FT.DROPINDEX b DD"} {
 		user.Must(t, strings.Fields(line)...)
 	}
 
-	// A definition may be larger than what clients can send.
+	// A definition may exceed the maximum size of a client request.
 	for _, letter := range []string{"x", "y"} {
 		second.c.Must(t, "FT.DICTADD", "large", strings.Repeat(letter, 600_000))
 	}
@@ -204,7 +204,8 @@ func TestChangesOfDefinitionsAreGuarded(t *testing.T) {
 	}
 }
 
-// A replica that still knows an index as temporary must not delete the documents of its permanent successor.
+// A lagging replica that still has a temporary index must not delete the documents of the permanent index that replaced
+// it.
 func TestDropAtLaggingReplicaKeepsDocuments(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
@@ -214,7 +215,7 @@ func TestDropAtLaggingReplicaKeepsDocuments(t *testing.T) {
 	awaitDefinitions(t, "i: d:", replica)
 	replica.run(t, "CONFIG SET masteruser nobody masterauth wrong")
 	first.run(t, "CLIENT KILL TYPE replica|FT.DROPINDEX i|FT.CREATE i SCHEMA t TEXT|HSET {b} t oak")
-	_, _ = replica.c.Do("FT.DROPINDEX", "i") // it may be refused
+	_, _ = replica.c.Do("FT.DROPINDEX", "i") // the command may be rejected
 	if got := first.c.Must(t, "DBSIZE").String(); got != ":1" {
 		t.Errorf("DBSIZE is %s", got)
 	}

@@ -31,15 +31,15 @@ type chaos struct {
 	t         *testing.T
 	rng       *rand.Rand
 	nodes     []*node
-	addresses []string // of the nodes, for goroutines
+	addresses []string // node addresses, for use by other goroutines
 	network   network
 	slots     []int
-	moves     atomic.Int64 // changes of owner that were seen
-	killedWon int          // elections, by processes that were killed since
+	moves     atomic.Int64 // number of observed ownership changes
+	killedWon int          // elections won by processes that were later killed
 }
 
 // Slots migrate in all directions while clients write to them, and nodes are killed, paused, partitioned and failed
-// over. A write is lost only if its master is replaced against its will before a replica has acknowledged the write.
+// over. A write may be lost only in an unplanned failover that happens before a replica has acknowledged the write.
 func TestMigrationChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for failovers")
@@ -48,7 +48,7 @@ func TestMigrationChaos(t *testing.T) {
 	defer ch.logElections()
 	faults := []struct {
 		name     string
-		graceful bool // a failover in it loses nothing
+		graceful bool // failovers in this phase must not lose writes
 		run      func(victim int)
 	}{
 		{"no fault", false, func(int) { ch.sleep(time.Second) }},
@@ -63,7 +63,7 @@ func TestMigrationChaos(t *testing.T) {
 	for round := range rounds {
 		fault, victim := faults[round%len(faults)], ch.rng.IntN(len(ch.nodes))
 		elections := ch.elections()
-		writers := ch.under(func() { fault.run(victim) })
+		writers := ch.injectFault(func() { fault.run(victim) })
 		ch.settle()
 		failedOver := ch.elections() != elections
 		if failedOver {
@@ -107,10 +107,10 @@ func startChaos(t *testing.T) *chaos {
 
 func keyOf(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
 
-// sleep waits for a random time below a limit.
+// sleep sleeps for a random duration below limit.
 func (ch *chaos) sleep(limit time.Duration) { time.Sleep(time.Duration(ch.rng.Int64N(int64(limit)))) }
 
-// outage lasts long enough for a failover about half of the time.
+// outage sleeps for a random duration that is long enough for a failover about half of the time.
 func (ch *chaos) outage() { ch.sleep(4 * chaosNodeTimeout) }
 
 func (ch *chaos) failOver(victim int) {
@@ -139,7 +139,7 @@ func (ch *chaos) pause(victim int) {
 	ch.outage()
 }
 
-// isolate cuts a node off from n random ones.
+// isolate partitions a node from n random nodes.
 func (ch *chaos) isolate(victim, n int) {
 	for _, other := range ch.rng.Perm(len(ch.nodes))[:n] {
 		ch.network.partition(victim, other)
@@ -148,7 +148,7 @@ func (ch *chaos) isolate(victim, n int) {
 	ch.network.heal()
 }
 
-// elections counts the elections that were won.
+// elections returns the total number of elections won.
 func (ch *chaos) elections() int {
 	count := ch.killedWon
 	for _, n := range ch.nodes {
@@ -161,7 +161,7 @@ func (n *node) electionsWon() int { return strings.Count(n.Log.String(), "Failov
 
 var aboutRoles = regexp.MustCompile(`(?m)^.*(?i:failover|reconfiguring|stood still|as failing|not known).*$`)
 
-// logElections shows what the nodes have logged last about roles and epochs, if the test has failed.
+// logElections logs each node's latest messages about roles and epochs if the test has failed.
 func (ch *chaos) logElections() {
 	for i, n := range ch.nodes {
 		if ch.t.Failed() && n.Server != nil {
@@ -171,8 +171,8 @@ func (ch *chaos) logElections() {
 	}
 }
 
-// under runs a fault while each slot has a writer and keeps migrating. It begins when all of that is under way.
-func (ch *chaos) under(fault func()) []*writer {
+// injectFault starts a writer and repeated migrations for each slot, waits until all are active, and then runs fault.
+func (ch *chaos) injectFault(fault func()) []*writer {
 	var stop atomic.Bool
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -193,16 +193,17 @@ func (ch *chaos) under(fault func()) []*writer {
 	return writers
 }
 
-// follower is a client that follows redirections, and tries other nodes if one does not answer.
-type follower struct {
+// redirectClient is a client that follows redirections and tries other nodes when a node does not respond.
+type redirectClient struct {
 	addresses []string
 	rng       *rand.Rand
 	at        string
 	c         *oracle.Client
 }
 
-// do sends a command to the present node. ok is false if it has to be sent again, and may have been executed.
-func (f *follower) do(argv ...string) (reply oracle.Reply, ok bool) {
+// do sends a command to the current node. If ok is false, the command must be retried, although it may have been
+// executed.
+func (f *redirectClient) do(argv ...string) (reply oracle.Reply, ok bool) {
 	if f.at == "" {
 		f.at = f.addresses[f.rng.IntN(len(f.addresses))]
 	}
@@ -229,16 +230,16 @@ func (f *follower) do(argv ...string) (reply oracle.Reply, ok bool) {
 	return reply, false
 }
 
-func (f *follower) close() {
+func (f *redirectClient) close() {
 	if f.c != nil {
 		f.c.Close()
 		f.c = nil
 	}
 }
 
-// migrate sends a slot from master to master, with the commands of Redis or of Valkey.
+// migrate repeatedly moves a slot between masters, using Redis's or Valkey's commands.
 func (ch *chaos) migrate(slot int, rng *rand.Rand, stop *atomic.Bool) {
-	source := follower{addresses: ch.addresses, rng: rng}
+	source := redirectClient{addresses: ch.addresses, rng: rng}
 	defer source.close()
 	number, owner := strconv.Itoa(slot), ""
 	for ; !stop.Load(); time.Sleep(20 * time.Millisecond) {
@@ -249,13 +250,13 @@ func (ch *chaos) migrate(slot int, rng *rand.Rand, stop *atomic.Bool) {
 			ch.moves.Add(1)
 		}
 		owner = source.at
-		i := rng.IntN(len(ch.addresses)) // a replica or the source itself is refused
+		i := rng.IntN(len(ch.addresses)) // the command is rejected if this picks a replica or the source
 		if slot%2 == 0 {
 			source.do("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", ch.nodes[i].id)
 			source.at = owner
 			continue
 		}
-		target := follower{at: ch.addresses[i]}
+		target := redirectClient{at: ch.addresses[i]}
 		target.do("CLUSTER", "MIGRATION", "IMPORT", number, number)
 		target.close()
 	}
@@ -264,11 +265,11 @@ func (ch *chaos) migrate(slot int, rng *rand.Rand, stop *atomic.Bool) {
 // writer appends ascending numbers to a list.
 type writer struct {
 	slot  int
-	acked map[int]bool // the value says whether a replica has acknowledged the number too
+	acked map[int]bool // true if a replica has also acknowledged the number
 }
 
 func (w *writer) run(addresses []string, rng *rand.Rand, stop *atomic.Bool) {
-	f := follower{addresses: addresses, rng: rng}
+	f := redirectClient{addresses: addresses, rng: rng}
 	defer f.close()
 	for n := 0; !stop.Load(); n++ {
 		if _, ok := f.do("RPUSH", keyOf(w.slot), strconv.Itoa(n)); !ok {
@@ -323,7 +324,7 @@ func (ch *chaos) unsettled() (why string) {
 	return ""
 }
 
-// view returns the roles and slots of all nodes, as a node sees them.
+// view returns this node's view of the roles and slots of all nodes.
 func (n *node) view(t *testing.T) string {
 	var lines []string
 	for line := range strings.Lines(string(n.c.Must(t, "CLUSTER", "NODES").Text)) {
@@ -334,11 +335,11 @@ func (n *node) view(t *testing.T) string {
 	return strings.Join(lines, "\n")
 }
 
-// verify checks the keys of a writer's slot, deletes its list, and returns how many acknowledged writes are missing.
-// mayLose says whether that is allowed for those that no replica has acknowledged.
+// verify checks the keys in a writer's slot, deletes the writer's list, and returns the number of acknowledged writes
+// that are missing. If mayLose is set, writes that no replica acknowledged are allowed to be missing.
 func (ch *chaos) verify(w *writer, mayLose bool) (lost int) {
 	t, key := ch.t, keyOf(w.slot)
-	f := follower{addresses: ch.addresses, rng: ch.rng}
+	f := redirectClient{addresses: ch.addresses, rng: ch.rng}
 	defer f.close()
 	must := func(argv ...string) (reply oracle.Reply) {
 		oracle.Eventually(t, argv[0]+" succeeds", func() (ok bool) {

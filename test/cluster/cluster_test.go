@@ -13,8 +13,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Masters that crash are replaced by their replicas, whichever of both is ours, with the votes of both kinds.
-// Afterwards they come back as replicas, and get their role back by a manual failover.
+// A replica replaces a crashed master, with Vermilion in either role and with votes from both Vermilion and Redis. The
+// old master then rejoins as a replica and regains its role through a manual failover.
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	ours, real := oracle.Ours(t), oracle.Real(t)
@@ -29,35 +29,35 @@ func TestFailover(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for i, r := range replicas { // WAIT would not do: it is about writes of its own connection
+	for i, r := range replicas { // WAIT does not help here, because it covers only its own connection's writes
 		oracle.Eventually(t, r.Name+" has everything", func() bool {
 			return r.c.Info(t, "slave_repl_offset") == masters[i].c.Info(t, "master_repl_offset")
 		})
 	}
 	for i := range 2 {
-		old, heir := masters[i], replicas[i]
+		old, successor := masters[i], replicas[i]
 		bin := old.Binary
 		old.kill(t)
-		oracle.Eventually(t, heir.Name+" takes over", func() bool { return heir.word(t, heir, 2) == "myself,master" })
+		oracle.Eventually(t, successor.Name+" takes over", func() bool { return successor.nodesField(t, successor, 2) == "myself,master" })
 		old.launch(t, bin)
 		oracle.Eventually(t, old.Name+" becomes a replica", func() bool {
-			return old.word(t, old, 2) == "myself,slave" && old.c.Info(t, "master_link_status") == "up"
+			return old.nodesField(t, old, 2) == "myself,slave" && old.c.Info(t, "master_link_status") == "up"
 		})
 		oracle.Eventually(t, "the cluster works again", func() bool {
 			return strings.Contains(string(masters[2].c.Must(t, "CLUSTER", "INFO").Text), "cluster_slots_ok:16384")
 		})
 	}
 	for i := range 2 {
-		old, heir := masters[i], replicas[i]
+		old, successor := masters[i], replicas[i]
 		var asked time.Time
 		oracle.Eventually(t, old.Name+" takes its role back", func() bool {
-			if time.Since(asked) > 6*time.Second { // an attempt lasts five; the first may be too early
+			if time.Since(asked) > 6*time.Second { // an attempt lasts five seconds, and the first may come too early
 				old.c.Must(t, "CLUSTER", "FAILOVER")
 				asked = time.Now()
 			}
-			return old.word(t, old, 2) == "myself,master"
+			return old.nodesField(t, old, 2) == "myself,master"
 		})
-		oracle.Eventually(t, heir.Name+" is a replica again", func() bool { return heir.word(t, heir, 2) == "myself,slave" })
+		oracle.Eventually(t, successor.Name+" is a replica again", func() bool { return successor.nodesField(t, successor, 2) == "myself,slave" })
 	}
 	fresh := client(t, masters...)
 	for i := range keys {
@@ -67,12 +67,12 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// A master that ends by SHUTDOWN FAILOVER has its replica take over at once. Its client hears nothing but the end.
+// SHUTDOWN FAILOVER promotes the master's replica immediately. The client gets no reply, and its connection is closed.
 func TestShutdownFailover(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
-	masters, heir := []*node{start(t, ours), start(t, ours), start(t, ours)}, start(t, ours)
-	join(t, masters, []*node{heir})
+	masters, successor := []*node{start(t, ours), start(t, ours), start(t, ours)}, start(t, ours)
+	join(t, masters, []*node{successor})
 	old := masters[0]
 	old.c.Must(t, "SET", "{b}", "1")
 	if reply, err := old.c.Do("SHUTDOWN", "FAILOVER"); err == nil {
@@ -82,14 +82,14 @@ func TestShutdownFailover(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	old.Server = nil
-	oracle.Eventually(t, "the heir is master", func() bool { return heir.word(t, heir, 2) == "myself,master" })
-	if value := heir.c.Must(t, "GET", "{b}"); string(value.Text) != "1" {
+	oracle.Eventually(t, "the heir is master", func() bool { return successor.nodesField(t, successor, 2) == "myself,master" })
+	if value := successor.c.Must(t, "GET", "{b}"); string(value.Text) != "1" {
 		t.Errorf("the heir has %s", value)
 	}
 }
 
-// Subscribers to a sharded channel have to follow when a replica takes over, or they would miss what is published until
-// the new master knows the old one as its replica. Subscribers of that replica are where they should be.
+// When a replica is promoted, the old master's shard channel subscribers must be redirected. Otherwise they would miss
+// the messages published before the old master becomes a replica. Subscribers on the promoted replica are unaffected.
 func TestShardChannelsMove(t *testing.T) {
 	t.Parallel()
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Real(t)} {
@@ -109,7 +109,7 @@ func TestShardChannelsMove(t *testing.T) {
 	}
 }
 
-// While clients count in a slot, it moves from one node to the other and back. No count is lost or doubled.
+// A slot moves to another node and back while clients increment counters in it. No increment is lost or duplicated.
 func TestMoveSlot(t *testing.T) {
 	nodes := []*node{start(t, oracle.Ours(t)), start(t, oracle.Real(t))}
 	join(t, nodes, nil)
@@ -183,7 +183,7 @@ func move(t *testing.T, slot int, from, to *node) {
 	}
 	to.c.Must(t, "CLUSTER", "SETSLOT", s, "NODE", to.id)
 	from.c.Must(t, "CLUSTER", "SETSLOT", s, "NODE", to.id)
-	// The slot is the target's under a new epoch. Were it to move back before that is known, the old owner would end
-	// with an epoch below it, and lose the slot.
-	oracle.Eventually(t, "the new epoch is known", func() bool { return from.word(t, to, 6) == to.word(t, to, 6) })
+	// The target now owns the slot under a new epoch. If the slot moved back before the old owner saw that epoch, the
+	// old owner would choose a lower epoch and lose the slot.
+	oracle.Eventually(t, "the new epoch is known", func() bool { return from.nodesField(t, to, 6) == to.nodesField(t, to, 6) })
 }

@@ -20,7 +20,7 @@ type network struct {
 
 const firstSource = 10
 
-// partition holds back all bytes between two nodes, as a network does that drops their packets.
+// partition holds back all traffic between two nodes, simulating a network that drops their packets.
 func (nw *network) partition(a, b int) {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
@@ -49,7 +49,7 @@ func (nw *network) awaitOpen(a, b int) {
 	}
 }
 
-// attach makes a node, the one with the index i, use the network.
+// attach routes the connections of n, which has index i, through the network.
 func (nw *network) attach(t *testing.T, n *node, i int) {
 	t.Helper()
 	port, bus := n.args[1], n.args[5]

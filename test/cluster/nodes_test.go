@@ -28,7 +28,7 @@ type node struct {
 	args []string
 }
 
-// start starts a node that knows no other one.
+// start starts a node that is not yet part of a cluster.
 func start(t *testing.T, bin oracle.Binary) *node {
 	t.Helper()
 	n := newNode(t)
@@ -36,7 +36,7 @@ func start(t *testing.T, bin oracle.Binary) *node {
 	return n
 }
 
-// newNode chooses the ports and the folder of a node.
+// newNode chooses the ports and the directory for a node.
 func newNode(t *testing.T) *node {
 	t.Helper()
 	port, err := oracletest.FreePort()
@@ -53,7 +53,7 @@ func newNode(t *testing.T) *node {
 	}}
 }
 
-// launch starts the process with what is in the node's directory.
+// launch starts the process with the files in the node's directory.
 func (n *node) launch(t *testing.T, bin oracle.Binary) {
 	t.Helper()
 	s, err := oracle.Launch(bin, n.dir, oracle.Options{TCP: true, Args: n.args})
@@ -66,7 +66,7 @@ func (n *node) launch(t *testing.T, bin oracle.Binary) {
 		n.id = string(n.c.Must(t, "CLUSTER", "MYID").Text)
 	}
 	t.Cleanup(func() {
-		if n.Server != s { // killed
+		if n.Server != s { // the process was killed
 			return
 		}
 		if err := s.Stop(); err != nil {
@@ -75,7 +75,7 @@ func (n *node) launch(t *testing.T, bin oracle.Binary) {
 	})
 }
 
-// kill ends the process as a crash does.
+// kill kills the process, simulating a crash.
 func (n *node) kill(t *testing.T) {
 	t.Helper()
 	n.Kill()
@@ -85,7 +85,7 @@ func (n *node) kill(t *testing.T) {
 	n.Server = nil
 }
 
-// join makes one cluster of masters and as many replicas, and waits until it works.
+// join forms a cluster from the masters and one replica per master, and waits until the cluster is up.
 func join(t *testing.T, masters, replicas []*node) {
 	t.Helper()
 	all := append(append([]*node(nil), masters...), replicas...)
@@ -100,7 +100,7 @@ func join(t *testing.T, masters, replicas []*node) {
 	oracle.Eventually(t, "all nodes have met", func() bool {
 		met := true
 		for _, n := range all[1:] {
-			if n.word(t, first, 0) == "" || first.word(t, n, 0) == "" { // a handshake times out on a busy machine
+			if n.nodesField(t, first, 0) == "" || first.nodesField(t, n, 0) == "" { // a handshake can time out on a busy machine
 				n.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", first.args[1], first.args[5])
 				met = false
 			}
@@ -125,8 +125,9 @@ func join(t *testing.T, masters, replicas []*node) {
 	}
 }
 
-// word is a field of a node in CLUSTER NODES as another one sees it: 2 the flags, 6 the epoch.
-func (n *node) word(t *testing.T, of *node, field int) string {
+// nodesField returns a field of the line for the node of in n's CLUSTER NODES output. Field 2 is the flags, and field 6
+// is the epoch.
+func (n *node) nodesField(t *testing.T, of *node, field int) string {
 	t.Helper()
 	for line := range strings.Lines(string(n.c.Must(t, "CLUSTER", "NODES").Text)) {
 		if words := strings.Fields(line); words[0] == of.id {
@@ -136,10 +137,10 @@ func (n *node) word(t *testing.T, of *node, field int) string {
 	return ""
 }
 
-// client is a cluster client that knows some nodes.
+// client returns a cluster client that uses the given nodes as seeds.
 func client(t *testing.T, nodes ...*node) *redis.ClusterClient {
 	t.Helper()
-	// After a timeout the client sends the command again, so on a slow machine the default would count an INCR twice.
+	// The client retries a command after a timeout, so on a slow machine the default timeout could apply an INCR twice.
 	o := &redis.ClusterOptions{MaxRedirects: 100, ReadTimeout: time.Minute}
 	for _, n := range nodes {
 		o.Addrs = append(o.Addrs, n.Addr)

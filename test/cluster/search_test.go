@@ -11,38 +11,38 @@ import (
 	"vermilion/test/oracle"
 )
 
-// searchNodes are nodes of a cluster whose masters have the documents of one server between them.
+// searchNodes is a cluster together with a standalone reference server that holds the same documents.
 type searchNodes struct {
-	t       *testing.T
-	masters []*node
-	all     []*node
-	one     *node // the server
+	t          *testing.T
+	masters    []*node
+	all        []*node
+	standalone *node // the standalone server
 }
 
 func startSearching(t *testing.T) *searchNodes {
 	t.Helper()
 	ours := oracle.Ours(t)
-	s := &searchNodes{t: t, masters: []*node{start(t, ours), start(t, ours)}, one: start(t, ours)}
+	s := &searchNodes{t: t, masters: []*node{start(t, ours), start(t, ours)}, standalone: start(t, ours)}
 	replica := start(t, ours)
 	join(t, s.masters, []*node{replica})
-	join(t, []*node{s.one}, nil)
+	join(t, []*node{s.standalone}, nil)
 	s.all = append(s.masters[:2:2], replica)
 	return s
 }
 
-// set gives a document to the server, and to the master that has its slot.
+// set writes a document to the standalone server and to the master that owns its slot.
 func (s *searchNodes) set(argv ...string) {
 	s.t.Helper()
-	s.one.c.Must(s.t, argv...)
-	slot, _ := s.one.c.Must(s.t, "CLUSTER", "KEYSLOT", argv[1]).Int()
+	s.standalone.c.Must(s.t, argv...)
+	slot, _ := s.standalone.c.Must(s.t, "CLUSTER", "KEYSLOT", argv[1]).Int()
 	s.masters[int(slot)*len(s.masters)/slots].c.Must(s.t, argv...)
 }
 
-// agree has each node of the cluster reply as the server does.
-func (s *searchNodes) agree(line string, more ...string) {
+// checkSameReply checks that every cluster node gives the same reply as the standalone server.
+func (s *searchNodes) checkSameReply(line string, more ...string) {
 	s.t.Helper()
 	argv := append(strings.Fields(line), more...)
-	want, err := s.one.c.Do(argv...)
+	want, err := s.standalone.c.Do(argv...)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func (s *searchNodes) agree(line string, more ...string) {
 	}
 }
 
-// withoutTime is a reply up to where FT.HYBRID says how long it took.
+// withoutTime returns the part of a reply that precedes FT.HYBRID's execution time.
 func withoutTime(r oracle.Reply) string {
 	text, _, _ := strings.Cut(r.String(), "execution_time")
 	return text
@@ -62,7 +62,7 @@ func withoutTime(r oracle.Reply) string {
 const schemaOfDocuments = "FT.CREATE docs PREFIX 1 doc: SCHEMA text TEXT number NUMERIC SORTABLE other NUMERIC kind TAG " +
 	"place VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
 
-// fill makes documents. No two have the same numbers.
+// fill creates documents with distinct numeric values.
 func (s *searchNodes) fill() {
 	s.t.Helper()
 	random, words := rand.New(rand.NewPCG(1, 2)), strings.Fields("red green blue black white")
@@ -76,14 +76,14 @@ func (s *searchNodes) fill() {
 	}
 }
 
-// vector is a small number as the bytes of a FLOAT32.
+// vector returns the bytes of a FLOAT32 that is derived from the small integer n.
 func vector(n int) string { return string([]byte{byte(n), 0, 128, 63}) }
 
-// Whichever node is asked, also a replica, FT.SEARCH finds the documents of all masters, as one server does that has
-// them all.
-func TestSearchEverywhere(t *testing.T) {
+// On any node, including replicas, FT.SEARCH finds the documents of all masters and replies like a standalone server
+// with the same documents.
+func TestDistributedSearch(t *testing.T) {
 	s := startSearching(t)
-	s.one.c.Must(t, strings.Fields(schemaOfDocuments)...)
+	s.standalone.c.Must(t, strings.Fields(schemaOfDocuments)...)
 	s.all[2].c.Must(t, strings.Fields(schemaOfDocuments)...)
 	s.fill()
 	for _, line := range []string{
@@ -96,11 +96,11 @@ func TestSearchEverywhere(t *testing.T) {
 		"FT.SEARCH docs @nofield:red",
 		"FT.SEARCH nothing *",
 	} {
-		s.agree(line)
+		s.checkSameReply(line)
 	}
-	s.agree("FT.SEARCH docs", "*=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "far", "RETURN", "1",
+	s.checkSameReply("FT.SEARCH docs", "*=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "far", "RETURN", "1",
 		"far", "DIALECT", "2")
-	s.agree("FT.SEARCH docs", "(@kind:{b})=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "number",
+	s.checkSameReply("FT.SEARCH docs", "(@kind:{b})=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "number",
 		"RETURN", "1", "far", "LIMIT", "2", "3", "DIALECT", "2")
 	for _, line := range []string{
 		"FT.AGGREGATE docs * GROUPBY 1 @kind REDUCE COUNT 0 REDUCE AVG 1 @other REDUCE STDDEV 1 @number " +
@@ -114,28 +114,29 @@ func TestSearchEverywhere(t *testing.T) {
 		"FT.TAGVALS docs kind",
 		"FT.SPELLCHECK docs grean|red DISTANCE 2",
 	} {
-		s.agree(line)
+		s.checkSameReply(line)
 	}
-	s.agree("FT.AGGREGATE docs", "*=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "2", "@far",
+	s.checkSameReply("FT.AGGREGATE docs", "*=>[KNN 7 @place $v AS far]", "PARAMS", "2", "v", vector(200), "SORTBY", "2", "@far",
 		"ASC", "LOAD", "1", "@__key", "DIALECT", "2")
-	s.agree("FT.HYBRID docs SEARCH", "@number:[5 9]", "SCORER", "DOCSCORE", "VSIM", "@place", "$v", "KNN", "2", "K", "4",
+	s.checkSameReply("FT.HYBRID docs SEARCH", "@number:[5 9]", "SCORER", "DOCSCORE", "VSIM", "@place", "$v", "KNN", "2", "K", "4",
 		"COMBINE", "LINEAR", "4", "ALPHA", "0.5", "BETA", "0.5", "LOAD", "3", "@__key", "@__score", "@number", "SORTBY", "2",
 		"@number", "ASC", "PARAMS", "2", "v", vector(200))
-	for _, n := range append(s.all, s.one) {
+	for _, n := range append(s.all, s.standalone) {
 		n.c.Must(t, "HELLO", "3")
 	}
 	s.readCursor()
 	s.hybridCursorsAndProfile()
-	s.agree("FT.SEARCH docs green SORTBY number LIMIT 3 2")
+	s.checkSameReply("FT.SEARCH docs green SORTBY number LIMIT 3 2")
 	s.profile("FT.SEARCH docs red SORTBY number LIMIT 3 2")
 	s.profile("FT.AGGREGATE docs red GROUPBY 1 @kind SORTBY 2 @kind ASC")
 }
 
-// profile has FT.PROFILE of each node have the reply of the one server, and a part for each master. They speak RESP3.
+// profile checks that FT.PROFILE on each node returns the standalone server's results and one profile per master. The
+// connections must use RESP3.
 func (s *searchNodes) profile(line string) {
 	s.t.Helper()
 	words := strings.Fields(line)
-	want := s.one.c.Must(s.t, words...).String()
+	want := s.standalone.c.Must(s.t, words...).String()
 	argv := append([]string{"FT.PROFILE", "docs", strings.TrimPrefix(words[0], "FT."), "QUERY"}, words[2:]...)
 	for _, n := range s.all {
 		reply := n.c.Must(s.t, argv...)
@@ -151,8 +152,8 @@ func (s *searchNodes) profile(line string) {
 	}
 }
 
-// hybridCursorsAndProfile checks that the cursors of FT.HYBRID have the hits of all masters, and that its profile has
-// an entry for each master. The nodes speak RESP3.
+// hybridCursorsAndProfile checks that the cursors of FT.HYBRID return the hits of all masters, and that its profile has
+// an entry for each master. The connections must use RESP3.
 func (s *searchNodes) hybridCursorsAndProfile() {
 	s.t.Helper()
 	query := []string{"SEARCH", "red", "VSIM", "@place", "$v", "PARAMS", "2", "v", vector(200), "LOAD", "1", "@number"}
@@ -160,7 +161,7 @@ func (s *searchNodes) hybridCursorsAndProfile() {
 		ids := n.c.Must(s.t, slices.Concat([]string{"FT.HYBRID", "docs"}, query, []string{"WITHCURSOR"})...)
 		return n.c.Must(s.t, "FT.CURSOR", "READ", "docs", string(ids.Elems[3].Text)).String()
 	}
-	want := nearest(s.one)
+	want := nearest(s.standalone)
 	for _, n := range s.all {
 		if got := nearest(n); got != want {
 			s.t.Errorf("%s: the VSIM cursor has\n     %s\nwant %s", n.Name, got, want)
@@ -172,7 +173,7 @@ func (s *searchNodes) hybridCursorsAndProfile() {
 	}
 }
 
-// readCursor reads all documents in parts, from the node that has begun to.
+// readCursor reads all documents in batches from the node that created the cursor.
 func (s *searchNodes) readCursor() {
 	s.t.Helper()
 	c, rows := s.all[1].c, 0
@@ -190,9 +191,9 @@ func (s *searchNodes) readCursor() {
 	}
 }
 
-// What defines indexes is the same on all masters, whichever node is told, and also on those that join later or have
-// lost it.
-func TestIndexesEverywhere(t *testing.T) {
+// Index definitions sent to any node reach all masters, including masters that join later or have lost their
+// definitions.
+func TestSchemaBroadcast(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	nodes := []*node{start(t, ours), start(t, ours)}
@@ -222,18 +223,19 @@ func TestIndexesEverywhere(t *testing.T) {
 	nodes = append(nodes, newcomer)
 	know(only)
 
-	// One that has lost them gets them back when somebody searches.
+	// A search restores the definitions on a node that has lost them.
 	nodes[1].c.Must(t, "FLUSHALL")
 	nodes[1].c.Must(t, "HSET", "{a}", "t", "an auto", "n", "5")
 	oracle.Eventually(t, "the document is found by a synonym", func() bool {
-		reply, err := newcomer.c.Do("FT.SEARCH", "c", "car @n:[5 5]", "NOCONTENT") // it may not know all nodes yet
+		// the new node may not have met all nodes yet
+		reply, err := newcomer.c.Do("FT.SEARCH", "c", "car @n:[5 5]", "NOCONTENT")
 		return err == nil && reply.String() == `*[:1 $"{a}"]`
 	})
 	know(only)
 }
 
-// An index has the settings of the node that was asked to create it on all nodes, whatever their configuration says.
-func TestIndexSettingsEverywhere(t *testing.T) {
+// On all nodes, an index uses the settings of the node that received FT.CREATE, regardless of the local configuration.
+func TestIndexSettingsAreBroadcast(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	nodes := []*node{start(t, ours), start(t, ours)}
@@ -250,9 +252,9 @@ func TestIndexSettingsEverywhere(t *testing.T) {
 	}
 }
 
-// While an index is replaced, each search finds all documents, whichever node is asked, though one master has many more
-// of them, and also if a replica is gone.
-func TestReplaceEverywhere(t *testing.T) {
+// While an index is being replaced, a search on any node finds all documents, even if one master has far more documents
+// than the others or a replica is down.
+func TestDistributedIndexReplacement(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	nodes := []*node{start(t, ours), start(t, ours), start(t, ours)}
@@ -267,7 +269,7 @@ func TestReplaceEverywhere(t *testing.T) {
 		owner.c.Must(t, "HSET", tag+strconv.Itoa(i), "n", strconv.Itoa(i))
 	}
 	for turn := range 4 {
-		if turn == 3 { // it holds up the others until they take it for failed
+		if turn == 3 { // the node delays the others until they mark it as failed
 			nodes[2].kill(t)
 			nodes = nodes[:2]
 		}
@@ -292,12 +294,12 @@ func TestReplaceEverywhere(t *testing.T) {
 	}
 }
 
-// Whoever watches hears of the documents of all masters, also when a replica has taken over, and nothing twice.
-func TestWatchEverywhere(t *testing.T) {
+// A live query receives the changes from all masters exactly once, even across a failover.
+func TestDistributedWatch(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
-	masters, heir := []*node{start(t, ours), start(t, ours), start(t, ours)}, start(t, ours)
-	join(t, masters, []*node{heir})
+	masters, successor := []*node{start(t, ours), start(t, ours), start(t, ours)}, start(t, ours)
+	join(t, masters, []*node{successor})
 	masters[1].c.Must(t, strings.Fields("FT.CREATE i SCHEMA t TEXT")...)
 	masters[0].c.Must(t, "HSET", "{b}1", "t", "fox")
 	watcher := masters[2].Client(t)
@@ -314,12 +316,12 @@ func TestWatchEverywhere(t *testing.T) {
 		hear("match " + tag + "2")
 	}
 	oracle.Eventually(t, "the replica has everything", func() bool {
-		return heir.c.Info(t, "slave_repl_offset") == masters[0].c.Info(t, "master_repl_offset")
+		return successor.c.Info(t, "slave_repl_offset") == masters[0].c.Info(t, "master_repl_offset")
 	})
 	masters[0].kill(t)
-	oracle.Eventually(t, "the replica takes over", func() bool { return heir.word(t, heir, 2) == "myself,master" })
+	oracle.Eventually(t, "the replica takes over", func() bool { return successor.nodesField(t, successor, 2) == "myself,master" })
 	oracle.Eventually(t, "it can be written to", func() bool {
-		reply, err := heir.c.Do("HSET", "{b}2", "t", "dog")
+		reply, err := successor.c.Do("HSET", "{b}2", "t", "dog")
 		return err == nil && !reply.IsError()
 	})
 	hear("unmatch {b}2")
@@ -340,8 +342,8 @@ func TestWatchEverywhere(t *testing.T) {
 	hear("unwatch The index was dropped")
 }
 
-// During a manual failover both the former and the new master may answer, or neither. Totals stay right, and clients
-// of the former master keep their connections.
+// During a manual failover, a search may reach both the old and the new master, or neither. Totals remain correct, and
+// clients of the old master stay connected.
 func TestSearchDuringFailover(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
@@ -376,7 +378,7 @@ func TestSearchDuringFailover(t *testing.T) {
 			for range 20 {
 				check()
 			}
-			return next.word(t, next, 2) == "myself,master"
+			return next.nodesField(t, next, 2) == "myself,master"
 		})
 	}
 }

@@ -9,18 +9,18 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TRIMSLOTS deletes the keys of slots that the node does not serve. Redis writes it into its append-only files when
-// slots have left, and such a file can be loaded.
+// TRIMSLOTS deletes the keys in slots that the node does not serve. Redis writes the command to its AOF after a
+// migration, and Vermilion can load such a file.
 func TestTrimSlots(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	n := start(t, ours)
 	n.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	oracle.Eventually(t, "the cluster works", func() bool {
-		reply, err := n.c.Do("SET", "a", "1") // of slot 15495
+		reply, err := n.c.Do("SET", "a", "1") // in slot 15495
 		return err == nil && !reply.IsError()
 	})
-	n.c.Must(t, "SET", "b", "1") // of slot 3300
+	n.c.Must(t, "SET", "b", "1") // in slot 3300
 	trim := []string{"TRIMSLOTS", "RANGES", "1", "3300", "3300"}
 	for _, c := range []struct {
 		argv []string

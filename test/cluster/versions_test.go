@@ -14,7 +14,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// shards is the shard ID of each node that a node has in its file.
+// shards returns the shard ID of each node listed in this node's nodes.conf.
 func (n *node) shards(t *testing.T) map[string]string {
 	t.Helper()
 	n.c.Must(t, "CLUSTER", "SAVECONFIG")
@@ -29,8 +29,8 @@ func (n *node) shards(t *testing.T) map[string]string {
 	return ids
 }
 
-// Nodes of all kinds are in one cluster: they agree on the IDs of the shards, which outlive a failover, and a node that
-// is removed from one is removed from all.
+// In a cluster of all supported server versions, the nodes agree on shard IDs, the IDs survive a failover, and
+// forgetting a node on one member removes it from all.
 func TestVersionsInOneCluster(t *testing.T) {
 	t.Parallel()
 	ours, redis, valkey := oracle.Ours(t), oracle.Newer(t, oracletest.Redis8), oracle.Newer(t, oracletest.Valkey9)
@@ -58,7 +58,7 @@ func TestVersionsInOneCluster(t *testing.T) {
 	before := newer[0].shards(t)
 	for _, r := range replicas {
 		r.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
-		oracle.Eventually(t, r.Name+" is a master", func() bool { return r.word(t, r, 2) == "myself,master" })
+		oracle.Eventually(t, r.Name+" is a master", func() bool { return r.nodesField(t, r, 2) == "myself,master" })
 	}
 	agree("after failovers")
 	for id, shard := range newer[0].shards(t) {
@@ -75,8 +75,8 @@ func TestVersionsInOneCluster(t *testing.T) {
 	}
 }
 
-// hasReplica waits until a master has heard of its replica that it is ready, over their link and from the cluster.
-func hasReplica(t *testing.T, master *node) {
+// awaitReplica waits until a master sees its replica as ready, both on the replication link and through gossip.
+func awaitReplica(t *testing.T, master *node) {
 	t.Helper()
 	oracle.Eventually(t, "that the replica of "+master.Name+" is ready", func() bool {
 		return strings.Contains(master.c.Info(t, "slave0"), "state=online") &&
@@ -84,17 +84,17 @@ func hasReplica(t *testing.T, master *node) {
 	})
 }
 
-// A replica knows of the slots that its master moves, and goes on with that when it takes over.
-func TestMoveOutlivesFailover(t *testing.T) {
+// A replica tracks its master's slot migrations, and continues them after it is promoted.
+func TestMigrationSurvivesFailover(t *testing.T) {
 	t.Parallel()
 	ours, valkey := oracle.Ours(t), oracle.Newer(t, oracletest.Valkey9)
 	masters := []*node{start(t, ours), start(t, valkey)}
 	replicas := []*node{start(t, valkey), start(t, ours)}
 	join(t, masters, replicas)
-	targets := []*node{masters[1], replicas[0]} // the first failover makes another master
+	targets := []*node{masters[1], replicas[0]} // the first failover changes the master
 	for i, m := range masters {
 		other, slot := targets[i], []string{"100", "10000"}[i]
-		hasReplica(t, m) // which would not hear of the move else
+		awaitReplica(t, m) // otherwise the replica would miss the migration
 		oracle.Eventually(t, m.Name+" begins to move a slot", func() bool {
 			reply, err := m.c.Do("CLUSTER", "SETSLOT", slot, "MIGRATING", other.id, "TIMEOUT", "10000")
 			return err == nil && !reply.IsError()
@@ -104,10 +104,10 @@ func TestMoveOutlivesFailover(t *testing.T) {
 			return strings.Contains(string(replicas[i].c.Must(t, "CLUSTER", "NODES").Text), "["+slot+"->-"+other.id+"]")
 		})
 	}
-	// The order fails if a replica does not answer in time.
+	// The command fails if a replica does not respond in time.
 	lone := []*node{start(t, ours), start(t, ours)}
 	join(t, lone[:1], lone[1:])
-	hasReplica(t, lone[0])
+	awaitReplica(t, lone[0])
 	if err := syscall.Kill(lone[1].PID(), syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestRebalanceByLoad begins with all keys on one master, in six slots of equal size.
+// TestRebalanceByLoad starts with all keys on one master, in six slots of equal size.
 func TestRebalanceByLoad(t *testing.T) {
 	c := start(t, oracle.Ours(t), 3, "--cluster-slot-stats-enabled", "mem")
 	first := c.nodes[0].Addr

@@ -19,7 +19,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestMain lets the test's own binary be redis-cli, where it is called by that name.
+// TestMain runs the test binary as Vermilion's redis-cli when it is invoked under that name.
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "redis-cli" {
 		os.Exit(cli.Main(os.Args))
@@ -32,7 +32,7 @@ const (
 	password = "secret"
 )
 
-// cluster is a cluster of real servers, and both redis-cli.
+// cluster is a cluster of Redis servers, together with both implementations of redis-cli.
 type cluster struct {
 	*testing.T
 	nodes      []*oracle.Server
@@ -56,14 +56,14 @@ func start(t *testing.T, bin oracle.Binary, count int, args ...string) *cluster 
 		}
 		c.nodes = append(c.nodes, oracle.Start(t, bin, oracle.Options{TCP: true, Args: append([]string{
 			"--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus),
-			"--cluster-node-timeout", "30000", // a busy machine is no failed node
+			"--cluster-node-timeout", "30000", // keep a busy machine from causing failovers
 			"--requirepass", password, "--masterauth", password,
 		}, args...)}))
 	}
 	return c
 }
 
-// call runs a redis-cli and returns its output and status.
+// call runs a redis-cli and returns its output and exit status.
 func (c *cluster) call(cli, input string, args ...string) (output string, status int) {
 	c.Helper()
 	cmd := exec.Command(cli, args...)
@@ -77,7 +77,7 @@ func (c *cluster) call(cli, input string, args ...string) (output string, status
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
-// manage runs our cluster manager, which must succeed, with a "yes" for each question.
+// manage runs Vermilion's cluster manager, answers "yes" to every prompt, and expects success.
 func (c *cluster) manage(args ...string) string {
 	c.Helper()
 	output, status := c.call(c.ours, strings.Repeat("yes\n", 3), append([]string{"--cluster"}, args...)...)
@@ -87,7 +87,7 @@ func (c *cluster) manage(args ...string) string {
 	return output
 }
 
-// compare wants both redis-cli to say the same about the cluster, and want to be part of it.
+// compare checks that both implementations of redis-cli print the same output, and that the output contains want.
 func (c *cluster) compare(want string, args ...string) {
 	c.Helper()
 	args = append([]string{"--cluster"}, args...)
@@ -123,7 +123,7 @@ func TestClusterManager(t *testing.T) {
 	for _, n := range c.nodes[:6] {
 		create = append(create, n.Addr)
 	}
-	// Without replicas, which Redis assigns by chance if there is only one host.
+	// Use no replicas, because Redis assigns them randomly when all nodes are on one host.
 	c.compare("Can I set the above configuration?", create...)
 	c.manage(append(create, "--cluster-replicas", "1")...)
 	c.compare("[OK] All 16384 slots covered.", "check", first)
@@ -132,7 +132,7 @@ func TestClusterManager(t *testing.T) {
 	for i := range keys {
 		fmt.Fprintf(&fill, "SET key:%d %d\n", i, i)
 	}
-	for i := range 6 { // each finds that out for itself
+	for i := range 6 { // each node detects the change independently
 		oracle.Eventually(t, "the cluster is up", func() bool { return strings.Contains(c.do(i, "CLUSTER", "INFO"), "cluster_state:ok") })
 	}
 	host, port, _ := strings.Cut(first, ":")
@@ -155,7 +155,7 @@ func TestClusterManager(t *testing.T) {
 	c.compare("| 100 slots |", "info", first)
 
 	c.compare("Rebalancing across 4 nodes", "rebalance", first, "--cluster-simulate", "--cluster-threshold", "1")
-	// By weight, for moving a thousand slots takes a while.
+	// Use a small weight, because moving a thousand slots is slow.
 	c.manage("rebalance", first, "--cluster-weight", id[:10]+"=0.1")
 	c.compare("[OK] 1000 keys in 4 masters.", "check", added)
 
@@ -173,7 +173,7 @@ func TestClusterManager(t *testing.T) {
 	}
 }
 
-// breakSlots leaves the slot of a key open with that key on both nodes, and slots 0 to 9 uncovered.
+// breakSlots leaves one slot open, with its key on both nodes, and leaves slots 0 to 9 uncovered.
 func (c *cluster) breakSlots() {
 	const key, slot = "key:1", "6657"
 	owner, other := 1, 0
@@ -187,7 +187,7 @@ func (c *cluster) breakSlots() {
 	}
 }
 
-// TestRemovedNodeReturns: a node that was removed may join again at once, though the others still keep it away.
+// A removed node can rejoin immediately, even though the other nodes still have it on their blacklist.
 func TestRemovedNodeReturns(t *testing.T) {
 	c := start(t, oracle.Ours(t), 4)
 	first, back := c.nodes[0].Addr, c.nodes[3].Addr
@@ -199,7 +199,7 @@ func TestRemovedNodeReturns(t *testing.T) {
 	}
 }
 
-// TestMoveDatabases: a slot moves with its keys in all databases.
+// A slot moves with its keys in all databases.
 func TestMoveDatabases(t *testing.T) {
 	c := start(t, oracle.Ours(t), 3, "--cluster-databases", "3")
 	first := c.nodes[0].Addr

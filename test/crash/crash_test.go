@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 const writers = 4
 
-// writer is one client and what it knows of its writes, numbered from 1.
+// writer is a client that tracks its writes, which are numbered from 1.
 type writer struct {
 	name  string
 	sent  int // number of the last write that may have reached the server
@@ -25,7 +25,7 @@ type writer struct {
 
 func (w *writer) key(n int) string { return fmt.Sprintf("%s:%d", w.name, n) }
 
-// commands are what makes the next write: the key of its number, a counter beside it, now and then in a transaction.
+// commands returns the commands for write n: they set a numbered key and update a counter, sometimes in a transaction.
 func (w *writer) commands(n int) [][]string {
 	set := []string{"SET", w.key(n), strconv.Itoa(n)}
 	count := []string{"INCR", w.name}
@@ -39,7 +39,7 @@ func (w *writer) commands(n int) [][]string {
 func (w *writer) run(c *oracle.Client, depth int, ackedOne func()) error {
 	for {
 		var out []byte
-		var replies []int // of each write in the batch
+		var replies []int // number of replies for each write in the batch
 		for range depth {
 			w.sent++
 			cmds := w.commands(w.sent)
@@ -67,7 +67,7 @@ func (w *writer) run(c *oracle.Client, depth int, ackedOne func()) error {
 	}
 }
 
-// check compares what is there after a restart with what the writer knows, and goes on from what is there.
+// check verifies the recovered data against the writer's records, and resumes from the last recovered write.
 func (w *writer) check(t *testing.T, c *oracle.Client, always bool) {
 	t.Helper()
 	have := 0
@@ -81,7 +81,7 @@ func (w *writer) check(t *testing.T, c *oracle.Client, always bool) {
 		t.Errorf("%s: %d writes are there, %d were acknowledged", w.name, have, w.acked)
 	}
 	count, _ := c.Must(t, "GET", w.name).Int()
-	// The counter follows the key in a command of its own, unless both stand in a transaction.
+	// Outside a transaction, the counter is updated after the key and may lag by one.
 	if n := int(count); n != have && (n != have-1 || have%3 == 0) {
 		t.Errorf("%s: the counter is %d beside %d keys", w.name, n, have)
 	}
@@ -89,12 +89,12 @@ func (w *writer) check(t *testing.T, c *oracle.Client, always bool) {
 	w.sent, w.acked = have, have
 }
 
-// TestKill kills a server under load, again and again, on the same files.
+// TestKill repeatedly kills a server under load and restarts it with the same files.
 func TestKill(t *testing.T) {
 	for _, policy := range []string{"always", "everysec", "no"} {
 		t.Run(policy, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(len(policy))))
-			k := &killing{dir: t.TempDir(), bin: oracle.Ours(t), policy: policy}
+			k := &crashTest{dir: t.TempDir(), bin: oracle.Ours(t), policy: policy}
 			for i := range writers {
 				k.writers = append(k.writers, &writer{name: fmt.Sprintf("w%d", i)})
 			}
@@ -110,15 +110,15 @@ func TestKill(t *testing.T) {
 	}
 }
 
-// killing is a server that is killed and started again.
-type killing struct {
+// crashTest holds the state of a server that is repeatedly killed and restarted.
+type crashTest struct {
 	dir     string
 	bin     oracle.Binary
 	policy  string
 	writers []*writer
 }
 
-func (k *killing) start(t *testing.T) *oracle.Server {
+func (k *crashTest) start(t *testing.T) *oracle.Server {
 	t.Helper()
 	args := []string{
 		"--appendonly", "yes", "--appendfsync", k.policy, "--io-threads", "2", "--auto-aof-rewrite-min-size", "64kb",
@@ -130,10 +130,10 @@ func (k *killing) start(t *testing.T) *oracle.Server {
 	return s
 }
 
-// round checks what the last round has left, writes on, and kills the server at some write.
-func (k *killing) round(t *testing.T, rng *rand.Rand, round int) {
+// round verifies the data from the previous round, continues writing, and kills the server at a random write.
+func (k *crashTest) round(t *testing.T, rng *rand.Rand, round int) {
 	s := k.start(t)
-	defer s.Kill() // again, unless the test ends before its time
+	defer s.Kill() // in case the test ends early
 	c, err := s.Dial()
 	if err != nil {
 		t.Fatal(err)
@@ -168,7 +168,7 @@ func (k *killing) round(t *testing.T, rng *rand.Rand, round int) {
 			}
 		})
 	}
-	// What else is going on when the end comes. An error says that something is going on already.
+	// Start a background operation for the kill to interrupt. An error means that one is already running.
 	_, _ = c.Do([]string{"PING", "BGREWRITEAOF", "BGSAVE", "BGREWRITEAOF"}[round%4])
 	<-enough
 	if round%4 == 3 {
@@ -180,9 +180,8 @@ func (k *killing) round(t *testing.T, rng *rand.Rand, round int) {
 	running.Wait()
 }
 
-// restart looks at the files for the last time; then the real server loads them, writes, rewrites, and leaves them to
-// ours.
-func (k *killing) restart(t *testing.T) {
+// restart verifies the files a final time. Redis then loads, extends and rewrites them, and Vermilion loads the result.
+func (k *crashTest) restart(t *testing.T) {
 	ours := k.digest(t, k.bin, func(c *oracle.Client) {
 		for _, w := range k.writers {
 			w.check(t, c, k.policy == "always")
@@ -193,7 +192,7 @@ func (k *killing) restart(t *testing.T) {
 		t.Errorf("the real server loads %s, ours had %s", got, ours)
 	}
 	theirs := k.digest(t, real, func(c *oracle.Client) {
-		_, _ = c.Do("BGREWRITEAOF") // one may run by itself
+		_, _ = c.Do("BGREWRITEAOF") // an automatic rewrite may already be running
 		for n := range 100 {
 			c.Must(t, "RPUSH", "list", strconv.Itoa(n))
 			c.Must(t, "ZADD", "zset", strconv.Itoa(n), strconv.Itoa(n%7))
@@ -204,13 +203,13 @@ func (k *killing) restart(t *testing.T) {
 	}
 }
 
-// digest starts a server on the files, has something done to it, kills it and returns a digest of what it had.
-func (k *killing) digest(t *testing.T, bin oracle.Binary, do func(c *oracle.Client)) string {
+// digest starts a server on the files, calls do, kills the server and returns a digest of its data.
+func (k *crashTest) digest(t *testing.T, bin oracle.Binary, do func(c *oracle.Client)) string {
 	t.Helper()
 	of := *k
 	of.bin = bin
 	s := of.start(t)
-	defer s.Kill() // again, unless the test ends before its time
+	defer s.Kill() // in case the test ends early
 	c, err := s.Dial()
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 // In this sequence a score of -0 is in a skiplist on the master, and in a listpack on the replica.
 func TestNegativeZero(t *testing.T) { campaign.Replay(t, 100, TestGenerated) }
 
-// These sequences had a request of 280 MB, and an index that was dropped too early.
+// Regression tests for sequences with a 280 MB request, and with an index that was dropped too early.
 func TestLongRequest(t *testing.T)    { campaign.Replay(t, 727985248, TestGenerated) }
 func TestTemporaryIndex(t *testing.T) { campaign.Replay(t, 727985265, TestGenerated) }
 
@@ -43,7 +43,7 @@ func TestGenerated(t *testing.T) {
 	}
 }
 
-// shrink returns fewer steps that lead to a finding of the same kind, and that finding.
+// shrink returns a shorter sequence that produces a finding of the same kind, together with that finding.
 func shrink(binary oracle.Binary, steps []step, f *finding) ([]step, *finding) {
 	const maxPlays = 1000
 	if f.steps > 0 {
@@ -60,7 +60,7 @@ func shrink(binary oracle.Binary, steps []step, f *finding) ([]step, *finding) {
 	return steps, f
 }
 
-// TestScripts plays the sequences that once failed.
+// TestScripts replays sequences that have failed in the past.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob(*scriptsFlag)
 	if err != nil || len(files) == 0 {

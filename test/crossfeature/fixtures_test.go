@@ -2,7 +2,8 @@ package crossfeature
 
 import "strings"
 
-// preludeInterval is the number of commands after which the prelude is repeated, since commands remove what it made.
+// preludeInterval is the number of commands after which the prelude is repeated, because commands delete the prelude's
+// data.
 const preludeInterval = 200
 
 const indexes = `
@@ -27,8 +28,8 @@ const (
 	multiValueDocument = `JSON.SET KEY $ {"t":["fox","red"],"n":[1,2],"g":["a","b"],"p":["1,2"],"v":[[1,2],[2,1]]}`
 )
 
-// fixtures are commands that give KEY a value on which most commands of a family succeed. A family without one relies
-// on its random commands.
+// fixtures are commands that give KEY a value on which most commands of a family succeed. A family without a fixture
+// relies on its random commands to create values.
 var fixtures = map[string][]string{
 	"hash":       {hashDocument},
 	"json":       {"DEL KEY", jsonDocument},
@@ -43,7 +44,7 @@ var fixtures = map[string][]string{
 	},
 }
 
-// prelude makes the indexes and the secret keys, and turns tracking on.
+// prelude returns the steps that create the indexes and the secret keys, and enable tracking.
 func prelude() []step {
 	return append(fixture("ft", ""), mustParse(secrets+"tracker direct CLIENT TRACKING ON")...)
 }

@@ -13,7 +13,7 @@ import (
 // sequenceLength is the number of random commands and events in a sequence.
 const sequenceLength = 700
 
-// events are what operators and other clients do meanwhile.
+// events are actions of operators and other clients that are mixed into a sequence.
 var events = []string{
 	"admin direct BGSAVE SCHEDULE",
 	"admin direct BGREWRITEAOF",
@@ -33,32 +33,32 @@ var events = []string{
 	"admin detached MONITOR",
 }
 
-// A generator makes the sequence of one seed.
+// A generator produces the sequence for one seed.
 type generator struct {
 	rng      *rand.Rand
-	families map[string][]differential.Spec // each command as often as its weight says
-	names    []string                       // of the families, sorted
-	favored  []string                       // the families on which the seed concentrates
+	families map[string][]differential.Spec // each command is repeated according to its weight
+	names    []string                       // family names, sorted
+	favored  []string                       // the families that this seed focuses on
 
-	// Of the command that is being made:
+	// State of the command being generated:
 	spec   differential.Spec
 	client string
 }
 
-// isGenerated reports whether a command may be generated. The others reconfigure or end the server, connect to other
-// servers, or are what the modes of a step send.
+// isGenerated reports whether a command may be generated. Excluded commands reconfigure or stop the server, connect to
+// other servers, or are already sent by the step modes.
 func isGenerated(s differential.Spec) bool {
 	otherGroups := []string{"cluster", "sentinel", "transactions"}
 	return !s.Flags["admin"] && !slices.Contains(otherGroups, s.Group) && s.Name != "migrate"
 }
 
-// needsOwnConnection reports whether a command may wait, or may change how its connection replies.
+// needsOwnConnection reports whether a command may block or may change how its connection replies.
 func needsOwnConnection(s differential.Spec) bool {
 	byName := []string{"ft.watch", "ft.unwatch", "script|debug", "wait", "waitaof"}
 	return s.Flags["blocking"] || s.Group == "connection" || s.Group == "pubsub" || slices.Contains(byName, s.Name)
 }
 
-// familyOf returns the name of the commands that work on the same type as s does.
+// familyOf returns the name of the family of commands that operate on the same data type as s.
 func familyOf(s differential.Spec) string {
 	prefix, _, hasPrefix := strings.Cut(strings.TrimPrefix(s.Name, "_"), ".")
 	switch {
@@ -72,7 +72,8 @@ func familyOf(s differential.Spec) string {
 	return s.Group
 }
 
-// weight returns how often a command is chosen relative to others: more often if it writes or has many arguments.
+// weight returns the relative frequency of a command. Write commands and commands with many arguments are more
+// frequent.
 func weight(s differential.Spec) int {
 	if s.Flags["denyoom"] {
 		return 3 + countArguments(s.Args)/2
@@ -91,7 +92,7 @@ func countArguments(args []differential.ArgSpec) int {
 func newGenerator(specs []differential.Spec, seed uint64) *generator {
 	g := &generator{rng: rand.New(rand.NewPCG(seed, 1)), families: map[string][]differential.Spec{}}
 	for _, s := range specs {
-		s.Name = strings.ToLower(s.Name) // modules name their commands in capitals
+		s.Name = strings.ToLower(s.Name) // module commands have uppercase names
 		if isGenerated(s) {
 			copies := slices.Repeat([]differential.Spec{s}, weight(s))
 			g.families[familyOf(s)] = append(g.families[familyOf(s)], copies...)
@@ -103,7 +104,7 @@ func newGenerator(specs []differential.Spec, seed uint64) *generator {
 
 func pick[T any](g *generator, list ...T) T { return list[g.rng.IntN(len(list))] }
 
-// chance is true in percent of 100 cases.
+// chance returns true with the given probability, in percent.
 func (g *generator) chance(percent int) bool { return g.rng.IntN(100) < percent }
 
 func mustParse(text string) []step {
@@ -119,7 +120,7 @@ func (g *generator) sequence() []step {
 	for range 1 + g.rng.IntN(4) {
 		g.favored = append(g.favored, pick(g, g.names...))
 	}
-	// These have the most complicated arguments.
+	// These families have the most complex arguments.
 	g.favored = append(g.favored, pick(g, "ft", "json", "vectorset"))
 	var steps []step
 	for i := range sequenceLength {
@@ -137,7 +138,7 @@ func (g *generator) sequence() []step {
 	return steps
 }
 
-// family returns a family of commands, mostly a favored one.
+// family returns a random command family, usually a favored one.
 func (g *generator) family() string {
 	if g.chance(85) {
 		return pick(g, g.favored...)
@@ -178,7 +179,7 @@ func (g *generator) mutateArguments(args []string) []string {
 		const maxBytes = 8 << 20
 		times := min(pick(g, 1, 1, 3, 2000), 1+maxBytes/(1+len(strings.Join(run, " "))))
 		return slices.Insert(args, at, slices.Repeat(run, times)...)
-	case 1: // an option is given again with another value
+	case 1: // repeat an option with a different value
 		again := g.arguments(g.spec.Args)
 		return append(args, again[max(0, len(again)-len(run)):]...)
 	case 2:
@@ -193,13 +194,14 @@ func (g *generator) mutateArguments(args []string) []string {
 	return args
 }
 
-// arguments makes a sequence of arguments. One that announces how many follow gets the right value.
+// arguments generates a list of arguments. Count arguments are set to the correct value.
 func (g *generator) arguments(specs []differential.ArgSpec) []string {
 	var args []string
 	countAt := -1
 	for i, spec := range specs {
 		needed := g.spec.Name == "ft.hybrid" && spec.Name == "params" || countAt >= 0 && spec.Type == "key"
-		if spec.Optional && !needed && g.chance(min(90, 45+4*len(specs))) { // some options are wrong in most combinations
+		// some options are invalid in most combinations
+		if spec.Optional && !needed && g.chance(min(90, 45+4*len(specs))) {
 			continue
 		}
 		if spec.Token == "" && i+1 < len(specs) && g.isCount(spec) {
@@ -214,7 +216,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 		args = append(args, g.repeated(spec, times)...)
 		switch {
 		case countAt < 0:
-		case familyOf(g.spec) == "ft": // counts words, where others count groups of words
+		case familyOf(g.spec) == "ft": // search commands count words; other commands count groups of words
 			args[countAt] = strconv.Itoa(len(args) - countAt - 1)
 		default:
 			args[countAt] = strconv.Itoa(times)
@@ -226,7 +228,7 @@ func (g *generator) arguments(specs []differential.ArgSpec) []string {
 	return args
 }
 
-// isCount reports whether an argument tells how many follow it.
+// isCount reports whether an argument gives the number of arguments that follow.
 func (g *generator) isCount(spec differential.ArgSpec) bool {
 	if familyOf(g.spec) == "ft" {
 		return spec.Name == "count" || spec.Name == "nargs"
@@ -234,7 +236,7 @@ func (g *generator) isCount(spec differential.ArgSpec) bool {
 	return slices.Contains([]string{"numkeys", "numfields", "numids", "nummembers", "num-members"}, spec.Name)
 }
 
-// repeated makes an argument several times, with its token.
+// repeated generates an argument several times, with its token.
 func (g *generator) repeated(spec differential.ArgSpec, times int) []string {
 	var args []string
 	for i := range times {
@@ -246,7 +248,7 @@ func (g *generator) repeated(spec differential.ArgSpec, times int) []string {
 	return args
 }
 
-// argument makes one argument without its token. It may have several words.
+// argument generates one argument without its token. The argument may consist of several words.
 func (g *generator) argument(spec differential.ArgSpec) []string {
 	if spec.Type == "pure-token" {
 		return nil
@@ -268,7 +270,7 @@ func (g *generator) argument(spec differential.ArgSpec) []string {
 	return []string{g.value(spec.Name, spec.Type)}
 }
 
-// key returns a key, mostly one of the command's own family. The restricted user also tries keys of others.
+// key returns a key, usually from the command's own family. The restricted user also tries forbidden keys.
 func (g *generator) key() string {
 	if g.client == restricted && g.chance(20) {
 		return pick(g, secretKeys...)

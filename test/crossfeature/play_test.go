@@ -16,18 +16,18 @@ import (
 
 const (
 	maxMemory = "64mb"
-	// maxResident is the resident memory in bytes that no server with that maxmemory may reach.
+	// maxResident is the limit on a server's resident memory, in bytes.
 	maxResident = 600 << 20
-	// patience is how long anything may take before it counts as a hang.
-	patience = 60 * time.Second
+	// hangTimeout is how long an operation may take before it counts as a hang.
+	hangTimeout = 60 * time.Second
 	// maxDetached is how many detached connections stay open.
 	maxDetached = 4
 
-	// secret is in the values of the secretKeys. No command of another client copies it to other keys.
+	// secret appears in the values of secretKeys. No other client's command copies it to other keys.
 	secret = "hunter2"
 )
 
-// secretKeys are keys that the restricted user has no right to.
+// secretKeys are the keys that the restricted user may not access.
 var secretKeys = []string{"secret:string", "secret:hash", "secret:json", "secret:zset"}
 
 var (
@@ -40,16 +40,16 @@ var (
 	restrictedUser = "ACL SETUSER restricted on nopass ~k:* &* db=0 +@all -@admin -flushall -flushdb (~* +exists)"
 )
 
-// A finding is a broken promise. Shrinking keeps its kind.
+// A finding is a violated invariant. Shrinking preserves its kind.
 type finding struct {
 	kind   string
 	detail string
-	steps  int // how many steps had been sent; 0 if all
+	steps  int // number of steps sent before the failure; 0 if all were sent
 }
 
 func (f *finding) Error() string { return f.kind + ": " + f.detail }
 
-// A process is a server whose memory is watched.
+// A process is a server whose memory use is monitored.
 type process struct {
 	*oracle.Server
 	role     string
@@ -57,16 +57,17 @@ type process struct {
 	exceeded int64 // resident bytes at which it was killed, or 0
 }
 
-// A playground is the servers and connections of one sequence. They are new for each, so that a sequence replays.
-type playground struct {
+// A testbed holds the servers and connections for one sequence. Each sequence gets a new testbed, so that it is
+// reproducible.
+type testbed struct {
 	binary          oracle.Binary
-	root            string // the folder of all servers
+	root            string // parent directory of all servers
 	processes       []*process
 	master, replica *process
-	probe           *process // restores what the master dumps
+	probe           *process // restores the master's DUMP payloads
 	toProbe         *oracle.Client
-	control         *oracle.Client            // to the master, for what is not a step
-	clients         map[string]*oracle.Client // by the names that steps use
+	control         *oracle.Client            // connection to the master for commands that are not steps
+	clients         map[string]*oracle.Client // keyed by the client names used in steps
 	detached        []*oracle.Client
 }
 
@@ -77,7 +78,7 @@ func play(binary oracle.Binary, steps []step) *finding {
 		return &finding{kind: "setup", detail: err.Error()}
 	}
 	defer os.RemoveAll(root)
-	p := &playground{binary: binary, root: root, clients: map[string]*oracle.Client{}}
+	p := &testbed{binary: binary, root: root, clients: map[string]*oracle.Client{}}
 	err = p.run(steps)
 	var f *finding
 	if err != nil && !errors.As(err, &f) {
@@ -93,7 +94,7 @@ func play(binary oracle.Binary, steps []step) *finding {
 	return f
 }
 
-func (p *playground) run(steps []step) error {
+func (p *testbed) run(steps []step) error {
 	err := p.open()
 	if err != nil {
 		return err
@@ -111,7 +112,7 @@ func (p *playground) run(steps []step) error {
 	return p.verify()
 }
 
-func (p *playground) open() (err error) {
+func (p *testbed) open() (err error) {
 	p.master, err = p.start("master", nil, oracle.Options{TCP: true, Args: masterArgs})
 	if err != nil {
 		return err
@@ -120,7 +121,7 @@ func (p *playground) open() (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = demand(p.control, strings.Fields(restrictedUser))
+	_, err = exchangeOK(p.control, strings.Fields(restrictedUser))
 	if err != nil {
 		return err
 	}
@@ -136,8 +137,8 @@ func (p *playground) open() (err error) {
 	return err
 }
 
-// start starts a server in a new folder, which prepare may fill first.
-func (p *playground) start(role string, prepare func(dir string) error, o oracle.Options) (*process, error) {
+// start starts a server in a new directory, which prepare may populate first.
+func (p *testbed) start(role string, prepare func(dir string) error, o oracle.Options) (*process, error) {
 	dir, err := os.MkdirTemp(p.root, "")
 	if err == nil && prepare != nil {
 		err = prepare(dir)
@@ -156,11 +157,11 @@ func (p *playground) start(role string, prepare func(dir string) error, o oracle
 	return s, nil
 }
 
-// watchMemory kills the process when it has too much resident memory, before it harms the machine.
+// watchMemory kills the process if its resident memory exceeds the limit, to protect the machine.
 func (s *process) watchMemory() {
 	limit := int64(maxResident)
 	if race.Enabled {
-		limit *= 6 // shadow memory
+		limit *= 6 // allow for the race detector's shadow memory
 	}
 	for {
 		select {
@@ -183,13 +184,13 @@ func (s *process) connect() (*oracle.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to the %s: %w", s.role, err)
 	}
-	c.Timeout = patience
+	c.Timeout = hangTimeout
 	return c, nil
 }
 
-// close ends all servers, and reports one that has crashed or has used too much memory. After a finding it gives a
-// server that is crashing the time to finish its report.
-func (p *playground) close(failed bool) *finding {
+// close stops all servers and reports any that crashed or used too much memory. After a failure, it gives a crashing
+// server time to finish its bug report.
+func (p *testbed) close(failed bool) *finding {
 	if failed && p.master != nil {
 		select {
 		case <-p.master.Exited():
@@ -223,8 +224,8 @@ func (p *playground) close(failed bool) *finding {
 	return crash
 }
 
-// step sends a step. For the restricted user it checks that the secret keys stay as they are.
-func (p *playground) step(s step) *finding {
+// step sends a step. For the restricted user, it also checks that the secret keys are unchanged.
+func (p *testbed) step(s step) *finding {
 	if s.client != restricted {
 		_, f := p.send(s)
 		return f
@@ -252,8 +253,8 @@ func (p *playground) step(s step) *finding {
 	return nil
 }
 
-// checkDumps checks that the keys of a step can be restored. Later steps might hide a value that cannot.
-func (p *playground) checkDumps(s step) *finding {
+// checkDumps checks that the step's keys survive DUMP and RESTORE. Later steps might overwrite a value that does not.
+func (p *testbed) checkDumps(s step) *finding {
 	keys := slices.DeleteFunc(slices.Clone(s.argv), func(arg string) bool { return !strings.HasPrefix(arg, "k:") })
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
@@ -264,7 +265,7 @@ func (p *playground) checkDumps(s step) *finding {
 		if dump[0].Null || dump[0].IsError() {
 			continue
 		}
-		_, err = demand(p.toProbe, []string{"RESTORE", key, "0", string(dump[0].Text), "REPLACE"})
+		_, err = exchangeOK(p.toProbe, []string{"RESTORE", key, "0", string(dump[0].Text), "REPLACE"})
 		if err != nil {
 			return &finding{kind: "RESTORE refuses a DUMP", detail: err.Error()}
 		}
@@ -273,10 +274,10 @@ func (p *playground) checkDumps(s step) *finding {
 }
 
 // readSecrets returns the digests of the secret keys, and the number of keys that were evicted so far.
-func (p *playground) readSecrets() (digests, evicted string, err error) {
+func (p *testbed) readSecrets() (digests, evicted string, err error) {
 	digest := append([]string{"DEBUG", "DIGEST-VALUE"}, secretKeys...)
 	stats := []string{"INFO", "stats"}
-	replies, err := demand(p.control, stats, digest, stats)
+	replies, err := exchangeOK(p.control, stats, digest, stats)
 	if err != nil {
 		return "", "", err
 	}
@@ -284,7 +285,7 @@ func (p *playground) readSecrets() (digests, evicted string, err error) {
 }
 
 // send sends a step in its mode and returns the replies.
-func (p *playground) send(s step) ([]oracle.Reply, *finding) {
+func (p *testbed) send(s step) ([]oracle.Reply, *finding) {
 	commands := [][]string{s.argv}
 	switch s.mode {
 	case detached:
@@ -294,11 +295,11 @@ func (p *playground) send(s step) ([]oracle.Reply, *finding) {
 	case script:
 		commands = [][]string{append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "0"}, s.argv...)}
 	case outOfMemory:
-		_, err := demand(p.control, []string{"CONFIG", "SET", "maxmemory", "1"})
+		_, err := exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", "1"})
 		if err != nil {
 			return nil, asFinding(err)
 		}
-		defer demand(p.control, []string{"CONFIG", "SET", "maxmemory", maxMemory}) // the next step finds a failure
+		defer exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", maxMemory}) // the next step detects any failure
 	}
 	c := p.clients[s.client]
 	if c == nil {
@@ -311,10 +312,11 @@ func (p *playground) send(s step) ([]oracle.Reply, *finding) {
 	}
 	replies, err := exchange(c, commands...)
 	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		// The server may close a connection, for instance at its output buffer limit. It must still answer others.
+		// The server may close a connection, for instance at the output buffer limit, but must still serve other
+		// clients.
 		c.Close()
 		delete(p.clients, s.client)
-		_, err = demand(p.control, []string{"PING"})
+		_, err = exchangeOK(p.control, []string{"PING"})
 	}
 	return replies, asFinding(err)
 }
@@ -326,17 +328,17 @@ func asFinding(err error) *finding {
 	return &finding{kind: "no reply", detail: err.Error()}
 }
 
-// login opens a connection of a client.
-func (p *playground) login(client string) (*oracle.Client, error) {
+// login opens and sets up a connection for the named client.
+func (p *testbed) login(client string) (*oracle.Client, error) {
 	c, err := p.master.connect()
 	if err != nil {
 		return nil, err
 	}
 	switch client {
 	case tracker:
-		_, err = demand(c, []string{"HELLO", "3"})
+		_, err = exchangeOK(c, []string{"HELLO", "3"})
 	case restricted:
-		_, err = demand(c, []string{"AUTH", restricted, "any"})
+		_, err = exchangeOK(c, []string{"AUTH", restricted, "any"})
 	}
 	if err != nil {
 		c.Close()
@@ -345,8 +347,9 @@ func (p *playground) login(client string) (*oracle.Client, error) {
 	return c, nil
 }
 
-// detach sends a step on a new connection. The reply to a PING in the same write shows that the server has read it.
-func (p *playground) detach(s step) error {
+// detach sends a step on a new connection. The reply to a PING in the same write confirms that the server has read the
+// step.
+func (p *testbed) detach(s step) error {
 	c, err := p.login(s.client)
 	if err != nil {
 		return err
@@ -389,8 +392,8 @@ func exchange(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
 	return replies, nil
 }
 
-// demand is exchange for commands that must succeed.
-func demand(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
+// exchangeOK is like exchange, but treats an error reply as an error.
+func exchangeOK(c *oracle.Client, commands ...[]string) ([]oracle.Reply, error) {
 	replies, err := exchange(c, commands...)
 	for i, r := range replies {
 		if r.IsError() {

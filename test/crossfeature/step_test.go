@@ -9,8 +9,8 @@ import (
 
 // The clients that send steps.
 const (
-	admin      = "admin"      // may do everything; RESP2
-	tracker    = "tracker"    // may do everything; RESP3, usually with tracking
+	admin      = "admin"      // unrestricted; RESP2
+	tracker    = "tracker"    // unrestricted; RESP3, usually with tracking
 	restricted = "restricted" // may use only the keys "k:*" of database 0
 )
 
@@ -51,7 +51,7 @@ func formatScript(steps []step) string {
 	return text.String()
 }
 
-// parseScript reads what formatScript has written. Empty lines and lines that begin with # are ignored.
+// parseScript parses the output of formatScript. Empty lines and lines that begin with # are ignored.
 func parseScript(text string) ([]step, error) {
 	var steps []step
 	for line := range strings.Lines(text) {
@@ -73,7 +73,7 @@ func parseScript(text string) ([]step, error) {
 	return steps, nil
 }
 
-// splitWords splits a line at blanks. A word may be a quoted string of Go.
+// splitWords splits a line at spaces. A word may be a Go string literal.
 func splitWords(line string) ([]string, error) {
 	var words []string
 	for line != "" {
@@ -83,7 +83,7 @@ func splitWords(line string) ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			word, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it
+			word, _ = strconv.Unquote(quoted) // already validated by QuotedPrefix
 			rest = line[len(quoted):]
 		}
 		words = append(words, word)

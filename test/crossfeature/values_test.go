@@ -47,7 +47,7 @@ var (
 	dictionaries = []string{"d0", "d1"}
 )
 
-// valuesByName are valid values for the arguments of some names. "family:name" takes precedence over "name".
+// valuesByName lists valid values by argument name. "family:name" takes precedence over "name".
 var valuesByName = map[string][]string{
 	"field": fieldNames, "numeric_field": {"n"}, "geo_field": {"p"}, "sortby": fieldNames, "ft:name": fieldNames,
 	"ft:identifier": {"t", "n", "g", "v", "o", "x", "y", "$.t", "$.n", "$.v", "$..*"}, "property": properties, "ft:arg": properties,
@@ -66,7 +66,7 @@ var valuesByName = map[string][]string{
 	"unix-time-seconds": {"1", "4000000000"}, "unix-time-milliseconds": {"1", "4000000000000"},
 }
 
-// value returns an argument of a simple type.
+// value returns an argument of a scalar type.
 func (g *generator) value(name, typ string) string {
 	numeric := typ == "integer" || typ == "double" || typ == "unix-time"
 	switch {
@@ -117,10 +117,11 @@ func (g *generator) bound() string {
 	return pick(g, "0", "0", "1", "5", "-1")
 }
 
-// phrase returns an argument of several words whose structure COMMAND DOCS does not describe, or nil for others.
+// phrase returns a multiword argument whose structure COMMAND DOCS does not describe. It returns nil for other
+// arguments.
 func (g *generator) phrase(name string) []string {
 	switch familyOf(g.spec) + ":" + name {
-	case "vectorset:format": // the format is made together with the vector
+	case "vectorset:format": // the format is generated together with the vector
 		return []string{}
 	case "vectorset:vector", "vectorset:vector_or_element":
 		if name == "vector_or_element" && g.chance(30) {
@@ -146,7 +147,7 @@ func (g *generator) phrase(name string) []string {
 	return nil
 }
 
-// vectorField returns what follows VECTOR in the schema of an index.
+// vectorField returns the arguments that follow VECTOR in an index schema.
 func (g *generator) vectorField() []string {
 	attributes := []string{
 		"TYPE", pick(g, "FLOAT32", "FLOAT32", "FLOAT64", "FLOAT16", "INT8"),
@@ -173,7 +174,7 @@ func (g *generator) vectorBytes(dimensions int) string {
 	return string(vector)
 }
 
-// json returns a JSON value that is nested at most depth levels deep. Objects have the fields that indexes look for.
+// json returns a JSON value that is nested at most depth levels deep. Objects contain the indexed fields.
 func (g *generator) json(depth int) string {
 	var parts []string
 	switch kind := g.rng.IntN(8); {
@@ -193,7 +194,7 @@ func (g *generator) json(depth int) string {
 	return pick(g, "null", "true", "0", "1", "-2.5", "1e308", "9223372036854775807", `"fox"`, `"1,2"`, `""`, `"\u0000"`)
 }
 
-// oddString returns a string that few commands expect.
+// oddString returns an edge-case string.
 func (g *generator) oddString() string {
 	short := pick(g, "", " ", "\x00", "\xff", "\xc3", "\xed\xa0\x80", "\r\n", `"`, `\`, "*", "{", "(", "%s")
 	return strings.Repeat(short, pick(g, 1, 1, 1, 300, 70_000))
@@ -201,7 +202,7 @@ func (g *generator) oddString() string {
 
 var number = regexp.MustCompile(`[0-9]+`)
 
-// mutateText changes a valid argument a little, so that it gets past the first checks.
+// mutateText changes a valid argument slightly, so that the result still passes the initial validation.
 func (g *generator) mutateText(text string) string {
 	from := g.rng.IntN(len(text) + 1)
 	to := min(len(text), from+1+g.rng.IntN(6))

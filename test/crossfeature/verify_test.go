@@ -13,7 +13,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// postponeExpiry is a script that makes sure that nothing expires while servers are compared.
+// postponeExpiry is a script that prevents keys from expiring while servers are compared.
 const postponeExpiry = `#!lua flags=allow-oom
 for _, key in ipairs(redis.call('KEYS', '*')) do
 	redis.call('EXPIRE', key, 3600, 'GT')
@@ -26,14 +26,14 @@ for _, key in ipairs(redis.call('KEYS', '*')) do
 	end
 end`
 
-// databases are the last arguments of SELECT. Database 0 comes last, so that it stays selected.
+// databases lists the database numbers in use. Database 0 comes last, so that it stays selected.
 var databases = []string{"1", "0"}
 
-// A state describes what a server has, by the names of keys, indexes and so on.
+// A state describes a server's contents. It is keyed by the names of keys, indexes and other objects.
 type state map[string]string
 
 // verify compares the master with its replica, and with servers that have loaded its files or the DUMP of each key.
-func (p *playground) verify() error {
+func (p *testbed) verify() error {
 	err := p.quiesce()
 	if err != nil {
 		return &finding{kind: "the master cannot save", detail: err.Error()}
@@ -65,20 +65,20 @@ func (p *playground) verify() error {
 	return p.compare(p.probe, readKeys)
 }
 
-// quiesce stops what changes the master's data by itself, waits for its background work, and saves.
-func (p *playground) quiesce() error {
-	_, err := demand(p.control, []string{"CONFIG", "SET", "maxmemory", "0", "client-output-buffer-limit", "normal 0 0 0"})
+// quiesce stops the master's automatic data changes, waits for its background work, and saves.
+func (p *testbed) quiesce() error {
+	_, err := exchangeOK(p.control, []string{"CONFIG", "SET", "maxmemory", "0", "client-output-buffer-limit", "normal 0 0 0"})
 	if err != nil {
 		return err
 	}
 	for _, db := range databases {
-		_, err := demand(p.control, []string{"SELECT", db}, []string{"EVAL", postponeExpiry, "0"})
+		_, err := exchangeOK(p.control, []string{"SELECT", db}, []string{"EVAL", postponeExpiry, "0"})
 		if err != nil {
 			return err
 		}
 	}
-	return retry(patience, func() error {
-		replies, err := demand(p.control, []string{"INFO", "persistence"})
+	return retry(hangTimeout, func() error {
+		replies, err := exchangeOK(p.control, []string{"INFO", "persistence"})
 		if err != nil {
 			return err
 		}
@@ -87,12 +87,12 @@ func (p *playground) quiesce() error {
 				return fmt.Errorf("%s does not end", work)
 			}
 		}
-		_, err = demand(p.control, []string{"SAVE"})
+		_, err = exchangeOK(p.control, []string{"SAVE"})
 		return err
 	}, p.master)
 }
 
-// retry calls try until it succeeds, the time is up or one of the servers has ended, and returns its last error.
+// retry calls try until it succeeds, the limit elapses or one of the servers exits. It returns the last error.
 func retry(limit time.Duration, try func() error, servers ...*process) error {
 	deadline := time.Now().Add(limit)
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
@@ -113,7 +113,7 @@ func (s *process) hasEnded() bool {
 	}
 }
 
-func (p *playground) copyRDB(dir string) error {
+func (p *testbed) copyRDB(dir string) error {
 	data, err := os.ReadFile(filepath.Join(p.master.Dir, "dump.rdb"))
 	if err != nil {
 		return err
@@ -121,10 +121,11 @@ func (p *playground) copyRDB(dir string) error {
 	return os.WriteFile(filepath.Join(dir, "dump.rdb"), data, 0o600)
 }
 
-// copyAOF tries again if the master removes the files of an earlier rewrite meanwhile.
-func (p *playground) copyAOF(dir string) error {
+// copyAOF copies the master's AOF directory. It retries if the master concurrently removes the files of an earlier
+// rewrite.
+func (p *testbed) copyAOF(dir string) error {
 	const folder = "appendonlydir"
-	return retry(patience, func() error {
+	return retry(hangTimeout, func() error {
 		err := os.RemoveAll(filepath.Join(dir, folder))
 		if err != nil {
 			return err
@@ -133,26 +134,26 @@ func (p *playground) copyAOF(dir string) error {
 	})
 }
 
-// restoreAll replaces the data of the probe by the DUMP of each key of the master.
-func (p *playground) restoreAll() error {
-	_, err := demand(p.toProbe, []string{"FLUSHALL"})
+// restoreAll replaces the probe server's data by restoring the DUMP of each key on the master.
+func (p *testbed) restoreAll() error {
+	_, err := exchangeOK(p.toProbe, []string{"FLUSHALL"})
 	if err != nil {
 		return err
 	}
 	return eachKey(p.control, func(db, key string) error {
-		dump, err := demand(p.control, []string{"DUMP", key}, []string{"PEXPIRETIME", key})
+		dump, err := exchangeOK(p.control, []string{"DUMP", key}, []string{"PEXPIRETIME", key})
 		if err != nil {
 			return err
 		}
 		expiry, _ := dump[1].Int()
 		restore := []string{"RESTORE", key, strconv.FormatInt(max(0, expiry), 10), string(dump[0].Text), "ABSTTL"}
-		_, err = demand(p.toProbe, []string{"SELECT", db}, restore)
+		_, err = exchangeOK(p.toProbe, []string{"SELECT", db}, restore)
 		return err
 	})
 }
 
 // compare waits until a server has caught up with the master, and then expects read to return the same for both.
-func (p *playground) compare(s *process, read func(*oracle.Client) (state, error)) error {
+func (p *testbed) compare(s *process, read func(*oracle.Client) (state, error)) error {
 	c, err := s.connect()
 	if err != nil {
 		return err
@@ -169,10 +170,10 @@ func (p *playground) compare(s *process, read func(*oracle.Client) (state, error
 		}
 		return difference(got, want)
 	}
-	// Both servers remove what has expired in their own time, so a difference counts only if it lasts.
+	// Each server removes expired data at its own pace, so a difference counts only if it persists.
 	const expiryDelay = time.Second
 	for range 2 {
-		err = retry(patience, func() error { return p.hasCaughtUp(c) }, p.master, s)
+		err = retry(hangTimeout, func() error { return p.hasCaughtUp(c) }, p.master, s)
 		if err == nil {
 			err = retry(expiryDelay, same, p.master, s)
 		}
@@ -183,10 +184,10 @@ func (p *playground) compare(s *process, read func(*oracle.Client) (state, error
 	return &finding{kind: s.role + " differs", detail: err.Error()}
 }
 
-// checkReplayErrors reports commands from the master or the append-only file that have failed on the server of c. Even
-// if the data is equal, they would end a server with propagation-error-behavior panic.
+// checkReplayErrors returns an error if a command from the master or the AOF failed on c's server. Even when the data
+// is equal, such a failure would stop a server that has propagation-error-behavior set to panic.
 func checkReplayErrors(s *process, c *oracle.Client) error {
-	replies, err := demand(c, []string{"INFO", "stats"})
+	replies, err := exchangeOK(c, []string{"INFO", "stats"})
 	if err != nil {
 		return err
 	}
@@ -198,13 +199,13 @@ func checkReplayErrors(s *process, c *oracle.Client) error {
 	return &finding{kind: s.role + " fails on a propagated command", detail: first}
 }
 
-// hasCaughtUp returns an error while the server of c loads data, indexes keys or lags behind the master.
-func (p *playground) hasCaughtUp(c *oracle.Client) error {
-	master, err := demand(p.control, []string{"INFO", "replication"})
+// hasCaughtUp returns an error while c's server is loading, indexing or lagging behind the master.
+func (p *testbed) hasCaughtUp(c *oracle.Client) error {
+	master, err := exchangeOK(p.control, []string{"INFO", "replication"})
 	if err != nil {
 		return err
 	}
-	replies, err := demand(c, []string{"INFO", "replication"}, []string{"FT._LIST"}) // refused while loading
+	replies, err := exchangeOK(c, []string{"INFO", "replication"}, []string{"FT._LIST"}) // rejected while loading
 	if err != nil {
 		return err
 	}
@@ -216,7 +217,7 @@ func (p *playground) hasCaughtUp(c *oracle.Client) error {
 		}
 	}
 	for _, index := range replies[1].Elems {
-		info, err := demand(c, []string{"FT.INFO", string(index.Text)})
+		info, err := exchangeOK(c, []string{"FT.INFO", string(index.Text)})
 		if err != nil {
 			return err
 		}
@@ -242,7 +243,7 @@ func difference(got, want state) error {
 // eachKey calls visit for each key, while its database is selected.
 func eachKey(c *oracle.Client, visit func(db, key string) error) error {
 	for _, db := range databases {
-		replies, err := demand(c, []string{"SELECT", db}, []string{"KEYS", "*"})
+		replies, err := exchangeOK(c, []string{"SELECT", db}, []string{"KEYS", "*"})
 		if err != nil {
 			return err
 		}
@@ -260,7 +261,7 @@ func eachKey(c *oracle.Client, visit func(db, key string) error) error {
 func readKeys(c *oracle.Client) (state, error) {
 	s := state{}
 	return s, eachKey(c, func(db, key string) error {
-		replies, err := demand(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
+		replies, err := exchangeOK(c, []string{"TYPE", key}, []string{"PEXPIRETIME", key},
 			[]string{"DEBUG", "DIGEST-VALUE", key})
 		if err == nil && string(replies[0].Text) == "zset" {
 			replies[2], err = readSortedSet(c, key)
@@ -270,10 +271,10 @@ func readKeys(c *oracle.Client) (state, error) {
 	})
 }
 
-// readSortedSet returns the members and scores of a key, with 0 for -0. As in Redis 8.8.0, only the skiplist encoding
-// keeps that sign, and servers need not use the same encoding.
+// readSortedSet returns the members and scores of a key, with -0 normalized to 0. As in Redis 8.8.0, only the skiplist
+// encoding preserves the sign, and servers may use different encodings.
 func readSortedSet(c *oracle.Client, key string) (oracle.Reply, error) {
-	replies, err := demand(c, []string{"ZRANGE", key, "0", "-1", "WITHSCORES"})
+	replies, err := exchangeOK(c, []string{"ZRANGE", key, "0", "-1", "WITHSCORES"})
 	if err != nil {
 		return oracle.Reply{}, err
 	}
@@ -286,13 +287,13 @@ func readSortedSet(c *oracle.Client, key string) (oracle.Reply, error) {
 	return replies[0], nil
 }
 
-// readState returns the keys, and what a server stores beside them.
+// readState returns the keys and the server's other persistent data.
 func readState(c *oracle.Client) (state, error) {
 	s, err := readKeys(c)
 	if err != nil {
 		return nil, err
 	}
-	lists, err := demand(c, []string{"FT._LIST"}, []string{"FUNCTION", "LIST", "WITHCODE"})
+	lists, err := exchangeOK(c, []string{"FT._LIST"}, []string{"FUNCTION", "LIST", "WITHCODE"})
 	if err != nil {
 		return nil, err
 	}
@@ -325,7 +326,7 @@ func readState(c *oracle.Client) (state, error) {
 	return s, nil
 }
 
-// mapValue returns a value of a reply that has names and values in turn.
+// mapValue looks up name in a reply of alternating names and values.
 func mapValue(r oracle.Reply, name string) oracle.Reply {
 	for i := 0; i+1 < len(r.Elems); i += 2 {
 		if string(r.Elems[i].Text) == name {
@@ -335,7 +336,7 @@ func mapValue(r oracle.Reply, name string) oracle.Reply {
 	return oracle.Reply{}
 }
 
-// flatten returns the texts of replies and of their elements, separated by blanks.
+// flatten joins the texts of the replies and their elements with spaces.
 func flatten(replies ...oracle.Reply) string {
 	var texts []string
 	for _, r := range replies {
@@ -344,7 +345,7 @@ func flatten(replies ...oracle.Reply) string {
 	return strings.Join(texts, " ")
 }
 
-// sortedTexts is flatten for an array whose order has no meaning.
+// sortedTexts is like flatten, for an array whose order is unspecified.
 func sortedTexts(array oracle.Reply) string {
 	var texts []string
 	for _, r := range array.Elems {

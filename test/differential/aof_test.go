@@ -11,13 +11,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// loaded is the Side of a server that has loaded a file.
+// loaded implements Side for a server that has loaded a file.
 type loaded struct{ *oracle.Server }
 
 func (loaded) Restart() error { return nil }
 func (loaded) Dead() bool     { return false }
 
-// load starts both servers, the real one being of this name, with the files of an append-only file.
+// load starts Vermilion and the named reference server with the given AOF files.
 func load(t *testing.T, name string, files map[string][]byte) *Harness {
 	t.Helper()
 	var both [sides]Side
@@ -44,7 +44,7 @@ func load(t *testing.T, name string, files map[string][]byte) *Harness {
 	return w
 }
 
-// sameData compares what both servers have, then their replies to a script.
+// sameData compares the data of both servers, and then their replies to a script.
 func sameData(t *testing.T, w *Harness, after string) {
 	t.Helper()
 	if left, right, err := w.CompareState(); err != nil || left != right {
@@ -66,7 +66,7 @@ func steps(t *testing.T, text string) []Step {
 	return script.Steps
 }
 
-// commandsOf is the text of a script as an append-only file has it.
+// commandsOf encodes a script in AOF format.
 func commandsOf(t *testing.T, text string) (file []byte) {
 	t.Helper()
 	for _, step := range steps(t, text) {
@@ -88,8 +88,8 @@ XGROUP CREATE stream g 0
 GEOADD geo 13.3 38.1 P 15.0 37.5 C
 `
 
-// TestLogOfAnyVersion has both servers load what the versions of Redis from 2.2 to 7.0, their modules and their scripts
-// have written into append-only files, as the single file of the versions before 7.0.
+// TestLogOfAnyVersion makes both servers load commands that Redis 2.2 to 7.0, their modules and their scripts wrote to
+// AOFs. It uses the single-file format from before Redis 7.0.
 func TestLogOfAnyVersion(t *testing.T) {
 	for name, text := range map[string]string{
 		"scripts are loaded":      `SCRIPT LOAD "return redis.call('incr', KEYS[1])"` + "\n" + `EVALSHA 2bab3b661081db58bd2341920e0ba7cf5dc77b25 1 num`,
@@ -118,7 +118,7 @@ func TestLogOfAnyVersion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := oracletest.Redis8
 			if name == "2.6 saves" {
-				server = oracletest.Redis7 // Redis 8 never ends loading a log with SAVE
+				server = oracletest.Redis7 // Redis 8 hangs when it loads an AOF that contains SAVE
 			}
 			w := load(t, server, map[string][]byte{"appendonly.aof": append(commandsOf(t, logBegins), commandsOf(t, text)...)})
 			sameData(t, w, "FUNCTION LIST\nSCRIPT EXISTS e0e1f9fabfc9d4800c877a703b823ac0578ff8db 7f923f79fe76194c868d7e1d0820de36700eb649\n"+
@@ -127,7 +127,7 @@ func TestLogOfAnyVersion(t *testing.T) {
 	}
 }
 
-// TestLogFilesBeginInDatabase0 is about files that lack the SELECT at their beginning.
+// TestLogFilesBeginInDatabase0 loads AOF files that do not start with SELECT.
 func TestLogFilesBeginInDatabase0(t *testing.T) {
 	w := load(t, oracletest.Redis8, map[string][]byte{
 		"appendonlydir/appendonly.aof.manifest": []byte("file b seq 1 type b\nfile i seq 1 type i\n"),
@@ -137,7 +137,7 @@ func TestLogFilesBeginInDatabase0(t *testing.T) {
 	sameData(t, w, "")
 }
 
-// TestLogWithPreamble loads a single file that begins with an RDB file, as Redis 4.0 to 6.2 wrote them.
+// TestLogWithPreamble loads a single-file AOF with an RDB preamble, as written by Redis 4.0 to 6.2.
 func TestLogWithPreamble(t *testing.T) {
 	before := load(t, oracletest.Redis8, map[string][]byte{"appendonly.aof": commandsOf(t, logBegins+"SELECT 3\nSET a 1")})
 	c, err := before.sides[real].Dial()
@@ -156,9 +156,8 @@ func TestLogWithPreamble(t *testing.T) {
 	sameData(t, load(t, oracletest.Redis8, map[string][]byte{"appendonly.aof": append(preamble, commandsOf(t, "INCR num\nSELECT 3\nINCR a")...)}), "")
 }
 
-// TestAppendOnlyFilesOfOthers: a server in the place of a Redis or Valkey finds its data, whose base is in that one's
-// version of the RDB format.
-func TestAppendOnlyFilesOfOthers(t *testing.T) {
+// Vermilion loads the AOF of a Redis or Valkey server that it replaces. The base file uses that server's RDB version.
+func TestAOFFromRedisAndValkey(t *testing.T) {
 	for _, name := range []string{oracletest.Redis8, oracletest.Valkey9} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

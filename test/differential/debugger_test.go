@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestDebugger: sessions of the debugger of scripts say the same, on a copy of the data or not. Each ends its
-// connection.
+// Lua debugger sessions produce the same output on both servers, in forked and in synchronous mode. Each session closes
+// its connection.
 func TestDebugger(t *testing.T) {
 	const body = "local n = redis.call('incr', KEYS[1])\nlocal t = {1, 'two'}\nredis.debug('n', n)\nreturn n"
 	w := NewHarness(t, 2)
@@ -30,7 +30,7 @@ func TestDebugger(t *testing.T) {
 			for _, line := range session {
 				var said [sides]string
 				for side, c := range pair {
-					if line != nil { // or the reply of EVAL itself
+					if line != nil { // otherwise this is the reply to EVAL itself
 						if err := c.Send(line...); err != nil {
 							t.Fatal(err)
 						}

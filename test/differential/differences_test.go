@@ -26,14 +26,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Differences from Redis that are wanted, each a test with its reason. What
-// the whole-table tests must leave out because of them stands in these two
-// lists; docs/differences.md tells users.
+// This file has one test for each intentional difference from Redis, with the reason. The two maps below list what the
+// table-driven comparisons must skip as a result. The differences are documented for users in docs/differences.md.
 
-// wantedInfo are fields of INFO that only one side has.
+// wantedInfo lists the INFO fields that only one server has.
 var wantedInfo = map[string]bool{}
 
-// wantedParameters are parameters whose defaults differ.
+// wantedParameters lists the parameters whose defaults differ.
 var wantedParameters = map[string]bool{
 	"io-threads": true, // TestDiffIOThreads
 }
@@ -52,8 +51,8 @@ func TestDiffVermilionVersion(t *testing.T) {
 	}
 }
 
-// io-threads is the number of event loops, all of which run commands; its
-// default follows the machine. In Redis it counts helpers of one thread.
+// io-threads sets the number of event loops, all of which execute commands, and its default depends on the machine. In
+// Redis it sets the number of I/O helpers for a single command thread.
 func TestDiffIOThreads(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -68,8 +67,8 @@ func TestDiffIOThreads(t *testing.T) {
 	}
 }
 
-// A sentinel.conf that names a replica twice is of use. Redis does not start with it, and writes such files itself: it
-// keeps a known-slave line of its older versions and adds a known-replica line.
+// Vermilion accepts a sentinel.conf that lists a replica twice. Redis refuses to start with such a file, although it
+// can write one: it keeps a known-slave line from an older version and adds a known-replica line.
 func TestDiffReplicaKnownTwice(t *testing.T) {
 	const config = "sentinel monitor m 127.0.0.1 0 1\nsentinel known-slave m 127.0.0.2 0\nsentinel known-replica m 127.0.0.2 0\n"
 	for want, bin := range map[string]oracle.Binary{
@@ -86,9 +85,8 @@ func TestDiffReplicaKnownTwice(t *testing.T) {
 	}
 }
 
-// If SORT or the like overwrites a key with a list that a client waits for, the
-// client gets an element. Redis leaves it waiting, with the list there, until
-// the key is deleted and made again.
+// If a command such as SORT overwrites a key with a list, a client blocked on that key is served. Redis leaves the
+// client blocked until the key is deleted and created again.
 func TestDiffOverwrittenKeyIsReady(t *testing.T) {
 	w := NewHarness(t, 2)
 	for i, side := range w.sides {
@@ -113,8 +111,7 @@ func TestDiffOverwrittenKeyIsReady(t *testing.T) {
 	}
 }
 
-// The lines of HELP replies are written in our own words. There is one for
-// each subcommand, in Redis's order.
+// HELP replies use Vermilion's own wording. They list each subcommand, in the same order as Redis.
 func TestDiffHelp(t *testing.T) {
 	w := NewHarness(t, 2)
 	specs, err := ReadSpecs(w.sides[real])
@@ -136,7 +133,7 @@ func TestDiffHelp(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.IsError() { // as CLUSTER HELP without a cluster
+			if r.IsError() { // for example, CLUSTER HELP outside cluster mode
 				subcommands[i] = []string{r.String()}
 			}
 			for _, line := range r.Elems {
@@ -146,7 +143,8 @@ func TestDiffHelp(t *testing.T) {
 				}
 			}
 		}
-		subcommands[ours] = slices.DeleteFunc(subcommands[ours], func(name string) bool { // what Valkey has, too
+		// subcommands adopted from Valkey
+		subcommands[ours] = slices.DeleteFunc(subcommands[ours], func(name string) bool {
 			return !slices.Contains(subcommands[real], name)
 		})
 		if !slices.Equal(subcommands[ours], subcommands[real]) {
@@ -155,8 +153,8 @@ func TestDiffHelp(t *testing.T) {
 	}
 }
 
-// The sentences of COMMAND DOCS and the notes of COMMAND INFO are our own as
-// well; all the rest is compared by package cmdtable.
+// The summaries in COMMAND DOCS and the notes in COMMAND INFO use Vermilion's own wording. The tests of package
+// cmdtable compare all other fields.
 func TestDiffDocs(t *testing.T) {
 	w := NewHarness(t, 3)
 	pair, err := w.conn("")
@@ -171,7 +169,7 @@ func TestDiffDocs(t *testing.T) {
 	}
 }
 
-// Each TestDiff function is told to users, and nothing else is.
+// docs/differences.md names every TestDiff function, and no test that does not exist.
 func TestDifferencesAreDocumented(t *testing.T) {
 	var source []byte
 	for _, name := range []string{"differences_test.go", "search_differences_test.go"} {
@@ -200,7 +198,7 @@ func TestDifferencesAreDocumented(t *testing.T) {
 	}
 }
 
-// TestDiffTwoRepliesToSet: a SET that fails after GET was served replies the error alone.
+// A SET with the GET option that fails after reading the old value replies with only the error.
 func TestDiffTwoRepliesToSet(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{})
 	c, err := s.Dial()
@@ -217,7 +215,7 @@ func TestDiffTwoRepliesToSet(t *testing.T) {
 	}
 }
 
-// dialOurs is a client of a server of ours.
+// dialOurs starts a Vermilion server and returns a client for it.
 func dialOurs(t *testing.T) *oracle.Client {
 	c, err := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Dial()
 	if err != nil {
@@ -227,7 +225,7 @@ func dialOurs(t *testing.T) *oracle.Client {
 	return c
 }
 
-// TestDiffArrayExpressions: ARGREP understands these as package regexp does.
+// ARGREP interprets these regular expressions as Go's regexp package does.
 func TestDiffArrayExpressions(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "ARSET", "a", "0", "a", "ba", "-", "a\x00b")
@@ -250,7 +248,7 @@ func TestDiffArrayExpressions(t *testing.T) {
 	}
 }
 
-// TestDiffArrayDirectory: the directory of an array grows with its slices, wherever these are.
+// An array's directory grows with the number of slices, regardless of their indexes.
 func TestDiffArrayDirectory(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "ARMSET", "a", "0", "x", "18446744073709551614", "y")
@@ -263,7 +261,7 @@ func TestDiffArrayDirectory(t *testing.T) {
 	}
 }
 
-// TestDiffArrayDigest: the digest of an array takes no longer if its indexes are far apart.
+// The time to compute an array's digest does not depend on how far apart its indexes are.
 func TestDiffArrayDigest(t *testing.T) {
 	c := dialOurs(t)
 	seen := map[string]bool{}
@@ -277,22 +275,22 @@ func TestDiffArrayDigest(t *testing.T) {
 	}
 }
 
-// streamWithTwins is a payload, without its footer, of a stream that has two entries with one ID.
-func streamWithTwins() string {
+// streamWithDuplicateID returns a DUMP payload, without its footer, for a stream that has two entries with the same ID.
+func streamWithDuplicateID() string {
 	id, pairs := rdb.StreamID{Ms: 1}, [][]byte{[]byte("f"), []byte("v")}
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	w.Type(rdb.TypeStream2)
 	w.Len(1)
 	w.PackedEntries(id, streampack.Append(streampack.New(nil, pairs), id, id, pairs))
-	// Length, last ID, first ID, greatest deleted one, entries added, groups.
+	// Length, last ID, first ID, maximum deleted ID, entries added, number of groups.
 	for _, n := range []uint64{2, 1, 0, 1, 0, 0, 0, 2, 0} {
 		w.Len(n)
 	}
 	return string(w.Take())
 }
 
-// TestDiffRadixTreeNodes: a stream is in no radix tree here. Up to 4096 blocks XINFO STREAM replies the number of nodes
-// that Redis's would have, and beyond that about the number: to count them takes time in which others wait.
+// Vermilion does not store streams in a radix tree. For up to 4096 blocks, XINFO STREAM reports the number of nodes
+// that Redis's tree would have. Beyond that it reports an estimate, because an exact count would block other clients.
 func TestDiffRadixTreeNodes(t *testing.T) {
 	const blocks = 6000
 	w := NewHarness(t, 2)
@@ -318,9 +316,8 @@ func TestDiffRadixTreeNodes(t *testing.T) {
 	}
 }
 
-// TestDiffDamagedPayload: a payload of RESTORE whose checksum says that it is whole is walked nevertheless, whatever
-// sanitize-dump-payload says. The first value has no room for its last byte, the second a score that is no number, the
-// third a field twice, the fourth an entry of a stream twice.
+// RESTORE always validates a payload in depth, even if its checksum is correct and regardless of sanitize-dump-payload.
+// The four payloads have a truncated last byte, a NaN score, a duplicate field and a duplicate stream entry.
 func TestDiffDamagedPayload(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -336,7 +333,7 @@ func TestDiffDamagedPayload(t *testing.T) {
 			"\x00\x05hell",
 			"\x11\x0f\x0f\x00\x00\x00\x02\x00\x81m\x02\x83abc\x04\xff",
 			"\x10\x11\x11\x00\x00\x00\x04\x00\x81f\x02\x01\x01\x81f\x02\x02\x01\xff",
-			streamWithTwins(),
+			streamWithDuplicateID(),
 		} {
 			if r, err := c.Do("RESTORE", "damaged", "0", value+footer, "REPLACE"); err != nil || r.String() != want {
 				t.Errorf("%s: %q: %s, %v, want %s", sideNames[i], value, r, err, want)
@@ -348,8 +345,8 @@ func TestDiffDamagedPayload(t *testing.T) {
 	}
 }
 
-// TestDiffStoredDistance: sines, cosines and arcsines are rounded to the nearest number here, and nearly always by the
-// C library. So few distances differ, and by their last digit. It shows where a distance is kept in full: as a score.
+// Vermilion rounds sine, cosine and arcsine correctly, and the C library nearly always does. A few distances therefore
+// differ in the last digit. The difference is visible only when a distance is stored at full precision, as a score.
 func TestDiffStoredDistance(t *testing.T) {
 	const members, searches = 1000, 10
 	w := NewHarness(t, 2)
@@ -368,7 +365,7 @@ func TestDiffStoredDistance(t *testing.T) {
 		for range searches {
 			search := slices.Concat([]string{"GEOSEARCHSTORE", "to", r.name, "FROMLONLAT"}, r.center(random),
 				[]string{"BYRADIUS", "30000", "km", "STOREDIST"})
-			var distances [sides][]oracle.Reply // empty where the search does not reach, as beyond the date line
+			var distances [sides][]oracle.Reply // empty if the search finds nothing, for example across the date line
 			for i, c := range pair {
 				c.Must(t, search...)
 				distances[i] = c.Must(t, scores...).Elems
@@ -395,7 +392,7 @@ func TestDiffStoredDistance(t *testing.T) {
 	}
 }
 
-// TestDiffLuaDump: functions have no form in which they could be stored.
+// Lua functions cannot be serialized to bytecode.
 func TestDiffLuaDump(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -411,8 +408,7 @@ func TestDiffLuaDump(t *testing.T) {
 	}
 }
 
-// TestDiffLuaDeprecated: what setfenv does to the globals of all code ends with the script, and proxies have no
-// finalizer.
+// Changes that setfenv makes to the global environment end with the script, and proxies have no finalizers.
 func TestDiffLuaDeprecated(t *testing.T) {
 	const finalizer = "local n = 0 getmetatable(newproxy(true)).__gc = function() n = 1 end collectgarbage() return n"
 	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
@@ -432,8 +428,7 @@ func TestDiffLuaDeprecated(t *testing.T) {
 	}
 }
 
-// TestDiffLuaLastDigit: functions that can't be computed exactly are rounded otherwise now and then, by a few units of
-// the last place.
+// Inexact math functions occasionally differ from Redis by a few units in the last place.
 func TestDiffLuaLastDigit(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -463,7 +458,7 @@ func TestDiffLuaLastDigit(t *testing.T) {
 	}
 }
 
-// TestDiffSlowlogOfScripts: a slow command of a script is remembered with the client that runs the script.
+// The slow log attributes a slow command in a script to the client that runs the script.
 func TestDiffSlowlogOfScripts(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -482,7 +477,7 @@ func TestDiffSlowlogOfScripts(t *testing.T) {
 	}
 }
 
-// TestDiffExpiredField: a field whose time has come is not there, even if it has not been removed yet.
+// An expired hash field is invisible even before it has been removed.
 func TestDiffExpiredField(t *testing.T) {
 	w := NewScriptHarness(t, 2, Script{Real: oracletest.Redis8})
 	pair, err := w.conn("")
@@ -501,7 +496,7 @@ func TestDiffExpiredField(t *testing.T) {
 	}
 }
 
-// TestDiffMigrateToStranger: a server that does not speak the protocol has not taken a key, whatever it says.
+// MIGRATE keeps the key if the target does not speak RESP, whatever the target replies.
 func TestDiffMigrateToStranger(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -509,7 +504,7 @@ func TestDiffMigrateToStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, c := range pair {
-		host, port := serveStranger(t)
+		host, port := serveHTTP(t)
 		c.Must(t, "SET", "k", "v")
 		r, err := c.Do("MIGRATE", host, port, "k", "0", "9000")
 		want := [sides]string{ours: "-IOERR error or timeout reading to target instance", real: "+OK"}[i]
@@ -522,8 +517,8 @@ func TestDiffMigrateToStranger(t *testing.T) {
 	}
 }
 
-// serveStranger answers whatever connects as a web server does.
-func serveStranger(t *testing.T) (host, port string) {
+// serveHTTP answers every connection as a web server would.
+func serveHTTP(t *testing.T) (host, port string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -544,7 +539,8 @@ func serveStranger(t *testing.T) (host, port string) {
 	return host, port
 }
 
-// startTLS starts both servers with a TLS port and a certificate, and returns how to connect to them.
+// startTLS starts both servers with a TLS port and a certificate. It returns control connections, the TLS ports and a
+// client configuration.
 func startTLS(t *testing.T, args ...string) (control [sides]*oracle.Client, ports [sides]string, client *tls.Config) {
 	t.Helper()
 	a := certtest.NewAuthority(t)
@@ -561,14 +557,14 @@ func startTLS(t *testing.T, args ...string) (control [sides]*oracle.Client, port
 	return control, ports, &tls.Config{InsecureSkipVerify: true}
 }
 
-// Go's TLS does not let a program choose among the cipher suites of TLS 1.3, or say whose order counts, and has no
-// AES256-SHA256; nor does it offer weak ciphers unless they are configured.
+// Go's TLS library cannot restrict TLS 1.3 cipher suites or choose between client and server preference, and it lacks
+// AES256-SHA256. It offers weak ciphers only if they are configured.
 func TestDiffTLSCiphers(t *testing.T) {
 	control, ports, client := startTLS(t)
 	for i := range control {
 		for _, c := range []struct {
 			set     []string
-			offered []uint16 // with TLS 1.2; nil: whatever Go has, with TLS 1.3
+			offered []uint16 // TLS 1.2 suites; nil means TLS 1.3 with Go's defaults
 			want    [sides]uint16
 		}{
 			{[]string{"tls-ciphersuites", "TLS_AES_256_GCM_SHA384"}, nil,
@@ -600,8 +596,8 @@ func TestDiffTLSCiphers(t *testing.T) {
 	}
 }
 
-// A private key that does not belong to the certificate is refused. Redis takes one of another kind, and then no client
-// can connect.
+// Vermilion rejects a private key that does not match the certificate. Redis accepts a key of a different algorithm,
+// after which no client can connect.
 func TestDiffTLSForeignKey(t *testing.T) {
 	control, _, _ := startTLS(t)
 	key := certtest.NewAuthority(t).Issue("other").Key
@@ -612,8 +608,8 @@ func TestDiffTLSForeignKey(t *testing.T) {
 	}
 }
 
-// One CONFIG SET can give a port from TLS to plain connections in any order. Redis listens before it has closed the old
-// port.
+// A single CONFIG SET can switch a port from TLS to plaintext, with the parameters in any order. Redis opens the new
+// listener before it closes the old one.
 func TestDiffPortsChangeHands(t *testing.T) {
 	control, ports, _ := startTLS(t)
 	for i, c := range control {
@@ -623,7 +619,8 @@ func TestDiffPortsChangeHands(t *testing.T) {
 	}
 }
 
-// Commands for a database that the server does not have would go to another one, over its keys.
+// Vermilion rejects an AOF that selects a nonexistent database. The commands would otherwise overwrite keys in another
+// database.
 func TestDiffLogOfMoreDatabases(t *testing.T) {
 	for want, bin := range map[string]oracle.Binary{
 		"DB index is out of range' after processing the command 'select'": oracle.Real(t),
@@ -644,8 +641,8 @@ func TestDiffLogOfMoreDatabases(t *testing.T) {
 	}
 }
 
-// A rewritten configuration starts the server that was there, also when included files say something else. Redis writes
-// the users of these files a second time, and then does not start.
+// A rewritten configuration file reproduces the running configuration, even if included files contain other values.
+// Redis duplicates the users from included files and then fails to start.
 func TestDiffRewriteWithIncludes(t *testing.T) {
 	for name, changes := range map[string][][]string{
 		"nothing":              nil,
@@ -669,8 +666,7 @@ func TestDiffRewriteWithIncludes(t *testing.T) {
 	}
 }
 
-// rewriteAndRestart returns what a server says of itself before and after it is started from the file that CONFIG
-// REWRITE has written.
+// rewriteAndRestart returns a server's settings before and after it restarts from the file that CONFIG REWRITE wrote.
 func rewriteAndRestart(t *testing.T, bin oracle.Binary, changes [][]string) (before, after string, err error) {
 	t.Helper()
 	dir := t.TempDir()
@@ -691,7 +687,8 @@ func rewriteAndRestart(t *testing.T, bin oracle.Binary, changes [][]string) (bef
 		for _, ask := range [][]string{{"ACL", "LIST"}, {"CONFIG", "GET", "maxmemory", "masterauth", "replicaof", "hz"}, {"any"}} {
 			text += c.Must(t, ask...).String() + "\n"
 		}
-		return strings.ReplaceAll(text, " sanitize-payload", "") // the default, which a declared user shows
+		// a default flag that appears only for explicitly declared users
+		return strings.ReplaceAll(text, " sanitize-payload", "")
 	}
 	s, err := oracle.Launch(bin, dir, oracle.Options{})
 	if err != nil {
@@ -712,7 +709,7 @@ func rewriteAndRestart(t *testing.T, bin oracle.Binary, changes [][]string) (bef
 	return before, after, s.Abort()
 }
 
-// tinyModule is the least that the real server takes for a module.
+// tinyModule is the smallest module that Redis loads.
 const tinyModule = `
 int RedisModule_OnLoad(void *ctx, void **argv, int argc) {
 	int (*api)(const char *, void *) = *(int (**)(const char *, void *))ctx;
@@ -722,7 +719,7 @@ int RedisModule_OnLoad(void *ctx, void **argv, int argc) {
 	return 0;
 }`
 
-// The operator's files keep their permissions, and stay where a symbolic link leads to.
+// Rewritten files keep their permissions, and symbolic links to them are preserved.
 func TestDiffRewrittenFilesStay(t *testing.T) {
 	files := map[string][]string{"redis.conf": {"CONFIG", "REWRITE"}, "users.acl": {"ACL", "SAVE"}}
 	for _, bin := range []oracle.Binary{oracle.Real(t), oracle.Ours(t)} {
@@ -763,7 +760,7 @@ func TestDiffRewrittenFilesStay(t *testing.T) {
 	}
 }
 
-// TestDiffSketchCopy: Redis copies no value whose module has not said how, and that of count-min sketches has not.
+// COPY works on count-min sketches. In Redis it fails, because the module does not implement the copy callback.
 func TestDiffSketchCopy(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "CMS.INITBYDIM", "a", "10", "2")
@@ -772,7 +769,7 @@ func TestDiffSketchCopy(t *testing.T) {
 	}
 }
 
-// TestDiffSketchSize: a count-min sketch that would need more than 4 GiB is refused, not promised.
+// A count-min sketch that would need more than 4 GiB is rejected at creation.
 func TestDiffSketchSize(t *testing.T) {
 	r, err := dialOurs(t).Do("CMS.INITBYDIM", "a", "4294967296", "3")
 	if err != nil || r.String() != "-CMS: Insufficient memory to create the key" {
@@ -780,7 +777,7 @@ func TestDiffSketchSize(t *testing.T) {
 	}
 }
 
-// TestDiffBudget: a reply that would exceed the limits of one command is an error.
+// A command whose reply would exceed the per-command limits returns an error.
 func TestDiffBudget(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "VADD", "v", "VALUES", "1", "1", "e")
@@ -808,7 +805,7 @@ func TestDiffModules(t *testing.T) {
 	}
 }
 
-// TestDiffLoadedScriptStays: SCRIPT LOAD keeps a script from being evicted also if EVAL has run it before.
+// SCRIPT LOAD protects a script from eviction, even if EVAL has already cached it.
 func TestDiffLoadedScriptStays(t *testing.T) {
 	evicted := func(bin oracle.Binary) bool {
 		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
@@ -825,7 +822,7 @@ func TestDiffLoadedScriptStays(t *testing.T) {
 	}
 }
 
-// TestDiffClientFilters: CLIENT LIST takes several filters, as in Valkey.
+// CLIENT LIST accepts multiple filters, as in Valkey.
 func TestDiffClientFilters(t *testing.T) {
 	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: defaultReference(t)} {
 		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
@@ -837,8 +834,7 @@ func TestDiffClientFilters(t *testing.T) {
 	}
 }
 
-// TestDiffDumpVersion: DUMP writes the oldest version of the format that can hold the value, so that older servers take
-// it, too.
+// DUMP uses the oldest RDB version that can represent the value, so that older servers can restore it.
 func TestDiffDumpVersion(t *testing.T) {
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Client(t)
 	real := oracle.Start(t, oracle.Newer(t, oracletest.Redis8), oracle.Options{}).Client(t)
@@ -852,7 +848,7 @@ func TestDiffDumpVersion(t *testing.T) {
 	}
 }
 
-// TestDiffKeysizes: of a database with many keys INFO keysizes counts a part, which stands for all.
+// For a database with many keys, INFO keysizes extrapolates from a sample.
 func TestDiffKeysizes(t *testing.T) {
 	const keys = 50_000
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--enable-debug-command", "yes"}}).Client(t)
@@ -864,8 +860,7 @@ func TestDiffKeysizes(t *testing.T) {
 	}
 }
 
-// TestDiffParameterPatterns: a pattern that matches no parameter of Redis finds parameters that only this server or
-// Valkey has.
+// A pattern that matches no Redis parameter also matches parameters that only Vermilion or Valkey has.
 func TestDiffParameterPatterns(t *testing.T) {
 	for i, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
 		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
@@ -875,7 +870,7 @@ func TestDiffParameterPatterns(t *testing.T) {
 	}
 }
 
-// TestDiffNameWithNUL: the name of a client has no NUL byte, behind which it could have a line end and a whole line of
+// A client name may not contain a NUL byte. The bytes after it could otherwise inject a newline and a fake line into
 // CLIENT LIST.
 func TestDiffNameWithNUL(t *testing.T) {
 	for i, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
@@ -887,8 +882,8 @@ func TestDiffNameWithNUL(t *testing.T) {
 	}
 }
 
-// TestDiffTransactionBytes: CLUSTER SLOT-STATS counts the bytes that the client of a transaction gets. The others count
-// the replies within EXEC again with each command, and leave out the replies to the commands before it.
+// CLUSTER SLOT-STATS counts the bytes that a transaction's client actually receives. Redis and Valkey count the replies
+// within EXEC again for each command, and omit the replies to the commands before EXEC.
 func TestDiffTransactionBytes(t *testing.T) {
 	nodes := (&Script{Cluster: true}).nodes(t)
 	pair, err := newProcesses(t, 2, oracle.Ours(t), oracle.Newer(t, oracletest.Valkey9), nodes, false).conn("")
@@ -910,8 +905,8 @@ func TestDiffTransactionBytes(t *testing.T) {
 	}
 }
 
-// TestDiffInterruptAfterTerm: a SIGINT after a SIGTERM does not end the process without saving. Here both have come
-// while the server waits for a replica that stands still.
+// A SIGINT that follows a SIGTERM does not terminate the process without saving. In this test, both signals arrive
+// while the server waits for a stalled replica.
 func TestDiffInterruptAfterTerm(t *testing.T) {
 	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: oracle.Real(t)} {
 		master, err := oracle.Launch(bin, t.TempDir(), oracle.Options{TCP: true, Args: []string{"--save", "900 1"}})
@@ -949,7 +944,7 @@ func TestDiffInterruptAfterTerm(t *testing.T) {
 	}
 }
 
-// TestDiffJSONAllOrNothing: a command that can't change one of several values changes none of them.
+// A JSON command that cannot change one of several matched values changes none of them.
 func TestDiffJSONAllOrNothing(t *testing.T) {
 	c := dialOurs(t)
 	const doc = `{"a":[1,2],"b":[],"c":[2,10]}`
@@ -964,7 +959,7 @@ func TestDiffJSONAllOrNothing(t *testing.T) {
 	}
 }
 
-// TestDiffJSONKeys: JSON commands ask for the rights that they need, on each of their keys.
+// JSON commands require the appropriate ACL permissions on each of their keys.
 func TestDiffJSONKeys(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "ACL", "SETUSER", "reader", "on", "nopass", "%R~price:*", "+@all")
@@ -982,7 +977,7 @@ func TestDiffJSONKeys(t *testing.T) {
 	}
 }
 
-// TestDiffSortDestination: the name of a destination is not taken for an option.
+// SORT does not mistake the name of the destination key for an option.
 func TestDiffSortDestination(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "ACL", "SETUSER", "sorter", "on", "nopass", "~k", "~by", "+@all")
@@ -992,7 +987,7 @@ func TestDiffSortDestination(t *testing.T) {
 	}
 }
 
-// TestDiffJSONDepth: changes can make a document deeper than a value that a client may send.
+// Updates can nest a document more deeply than the limit for a single JSON argument.
 func TestDiffJSONDepth(t *testing.T) {
 	const levels = 100
 	c := dialOurs(t)
@@ -1004,7 +999,7 @@ func TestDiffJSONDepth(t *testing.T) {
 	}
 }
 
-// TestDiffJSONBinaryFormat: BSON is refused.
+// The BSON format is rejected.
 func TestDiffJSONBinaryFormat(t *testing.T) {
 	const empty = "\x05\x00\x00\x00\x00"
 	r, err := dialOurs(t).Do("JSON.SET", "doc", "$", empty, "FORMAT", "BSON")
@@ -1013,7 +1008,7 @@ func TestDiffJSONBinaryFormat(t *testing.T) {
 	}
 }
 
-// TestDiffJSONExpressions: filters and paths calculate, as those of Redis 8.10 do.
+// JSONPath filters and paths support arithmetic, as in Redis 8.10.
 func TestDiffJSONExpressions(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "JSON.SET", "doc", "$", `{"a":[1,2,3]}`)
@@ -1028,7 +1023,7 @@ func TestDiffJSONExpressions(t *testing.T) {
 	}
 }
 
-// TestDiffJSONOrder: the members of an object stay in their order when one is deleted.
+// Deleting an object member preserves the order of the remaining members.
 func TestDiffJSONOrder(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "JSON.SET", "doc", "$", `{"a":1,"b":2,"c":3}`)
@@ -1038,7 +1033,7 @@ func TestDiffJSONOrder(t *testing.T) {
 	}
 }
 
-// TestDiffJSONExpiry: JSON.SET takes an expiry, which replicas and the append-only file get as a time.
+// JSON.SET accepts an expiration, which is propagated to replicas and the AOF as an absolute time.
 func TestDiffJSONExpiry(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--appendonly", "yes"}})
 	c := s.Client(t)
@@ -1057,7 +1052,7 @@ func TestDiffJSONExpiry(t *testing.T) {
 	}
 }
 
-// TestDiffVectorUpdate: another vector for an element is in the append-only file. Redis logs new elements only.
+// Updating an element's vector is written to the AOF. Redis logs only new elements.
 func TestDiffVectorUpdate(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--appendonly", "yes"}})
 	c := s.Client(t)
@@ -1070,7 +1065,7 @@ func TestDiffVectorUpdate(t *testing.T) {
 	}
 }
 
-// TestDiffVectorArguments: what has no direction, or takes gigabytes, is no vector.
+// Vectors that have no direction or would need gigabytes of memory are rejected.
 func TestDiffVectorArguments(t *testing.T) {
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Client(t)
 	long := strings.Repeat("\x00\x00\x80?", 9000)
@@ -1090,7 +1085,7 @@ func TestDiffVectorArguments(t *testing.T) {
 	}
 }
 
-// TestDiffVectorFilter: a filter that is true of few elements finds these, also far from the vector.
+// A highly selective filter finds its matching elements, even if they are far from the query vector.
 func TestDiffVectorFilter(t *testing.T) {
 	const elements, rare = 5000, 500
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Client(t)
@@ -1106,7 +1101,7 @@ func TestDiffVectorFilter(t *testing.T) {
 	}
 }
 
-// TestDiffSuggestionOrder: suggestions with the same score do not depend on the order in which they were added.
+// The order of suggestions with equal scores does not depend on insertion order.
 func TestDiffSuggestionOrder(t *testing.T) {
 	c := dialOurs(t)
 	for _, text := range []string{"hero", "hell", "helm"} {
@@ -1117,7 +1112,7 @@ func TestDiffSuggestionOrder(t *testing.T) {
 	}
 }
 
-// TestDiffHybridInnerProduct: FT.HYBRID gives the vector that is more alike the higher score, whatever the metric is.
+// FT.HYBRID gives the more similar vector the higher score, under every distance metric.
 func TestDiffHybridInnerProduct(t *testing.T) {
 	c := dialOurs(t)
 	one, half, zero := "\x00\x00\x80\x3f", "\x00\x00\x00\x3f", "\x00\x00\x00\x00"
@@ -1131,7 +1126,7 @@ func TestDiffHybridInnerProduct(t *testing.T) {
 	}
 }
 
-// TestDiffAggregateScores: a row keeps its score, however many better ones there are.
+// A row keeps its score regardless of how many rows score higher.
 func TestDiffAggregateScores(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "FT.CREATE", "i", "SCHEMA", "t", "TEXT", "n", "NUMERIC", "SORTABLE")

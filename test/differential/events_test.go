@@ -25,13 +25,13 @@ GEOADD g 13.36 38.11 Palermo 15.08 37.50 Catania
 XADD x 1-1 f v
 `
 
-// destinations are what d may be before one of eventCases writes to it.
+// destinations lists the initial values of the key d, to which the commands in eventCases write.
 var destinations = []string{
 	"", "SET d text", "SET d 7 EX 1000", "PFADD d z", "SETRANGE d 5000 x", "RPUSH d 1 2", "RPUSH d 1", "SADD d 1 2", "SADD d a", "ZADD d 1 a 2 b",
 	"ZADD d 1 a", "HSET d f 1 g 2", "HSET d f 1", "XADD d 1-1 f v", "XGROUP CREATE d group 0 MKSTREAM",
 }
 
-// eventCases are commands that write to d, a line or more for each family.
+// eventCases are commands that write to d, at least one for each family.
 const eventCases = `
 SET d v; SET d v EX 100; SET d v EXAT 33177117420; SET d v KEEPTTL; SET d v NX; SET d v XX; SET d v GET; SETEX d 100 v; PSETEX d 100000 v; SETNX d v; GETSET d v
 MSET d v; MSET d v d w; MSET d v new w; MSETNX d v; MSETNX new v d w; GETDEL d; GETEX d; GETEX d EX 100; GETEX d EXAT 1; GETEX d PERSIST
@@ -65,11 +65,12 @@ RESTORE-ASKING d 0 @text REPLACE; EVAL "redis.call('set', KEYS[1], 'v') redis.ca
 TYPE d; GET d; EXISTS d; TOUCH d; TTL d; DUMP d; OBJECT ENCODING d; STRLEN d; GETRANGE d 0 1; LLEN d; SCARD d; ZCARD d; HLEN d; XLEN d; MGET d a; SINTERCARD 2 d s
 `
 
-// withoutEvents are writing commands without events: they change whole databases.
+// withoutEvents lists the write commands that emit no keyspace notifications, such as those that affect whole
+// databases.
 var withoutEvents = []string{"flushall", "flushdb", "swapdb", "function", "migrate"}
 
-// TestEvents compares the events that each writing command causes, also for new keys and for misses, with each type of
-// value that it may find.
+// TestEvents compares the keyspace notifications of each write command, including new-key and key-miss events, for each
+// type of existing value.
 func TestEvents(t *testing.T) {
 	w := NewHarness(t, 2)
 	payloads := strings.NewReplacer("@text", Quote(dumped(t, w, "SET", "k", "v")), "@list", Quote(dumped(t, w, "RPUSH", "k", "1", "2")))
@@ -96,7 +97,7 @@ func TestEvents(t *testing.T) {
 			tested = append(tested, strings.ToLower(argv[0]))
 			for _, destination := range destinations {
 				if !sameEvents(t, w, listeners, destination, argv) {
-					break // others are likely to differ in the same way
+					break // the remaining cases would probably show the same difference
 				}
 			}
 		}
@@ -112,7 +113,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// dumped is the payload of a key k that a command makes.
+// dumped runs a command that creates the key k, and returns the key's DUMP payload.
 func dumped(t *testing.T, w *Harness, argv ...string) string {
 	t.Helper()
 	pair, err := w.conn("")
@@ -124,8 +125,8 @@ func dumped(t *testing.T, w *Harness, argv ...string) string {
 	return string(pair[real].Must(t, "DUMP", "k").Text)
 }
 
-// sameEvents plays a command to servers with the sources and one destination, and says whether the replies and the
-// events agree.
+// sameEvents sets up the source keys and one destination, runs a command on both servers, and reports whether the
+// replies and notifications match.
 func sameEvents(t *testing.T, w *Harness, listeners [sides]*oracle.Client, destination string, argv []string) bool {
 	t.Helper()
 	pair, err := w.conn("")
@@ -166,7 +167,7 @@ func sameEvents(t *testing.T, w *Harness, listeners [sides]*oracle.Client, desti
 	return false
 }
 
-// readEvents is what a listener was told up to the next end.
+// readEvents returns the notifications that a listener receives up to the next end marker.
 func readEvents(t *testing.T, c *oracle.Client) string {
 	t.Helper()
 	var events strings.Builder

@@ -16,22 +16,22 @@ import (
 
 const sequenceLength = 60
 
-// TestGenerated plays random sequences of commands.
+// TestGenerated runs random command sequences.
 func TestGenerated(t *testing.T) { playGenerated(t, *realFlag, *onlyFlag, 1000) }
 
-// TestGeneratedRedis88 compares with the version that we report, which has commands that Redis 8.0 does not.
+// TestGeneratedRedis88 compares with the Redis version that Vermilion reports, which has more commands than Redis 8.0.
 func TestGeneratedRedis88(t *testing.T) { playGenerated(t, oracletest.Redis88, *onlyFlag, 1000) }
 
-// TestGeneratedForValkey plays what Valkey has and Redis 8.0 does not, or answers in another way.
+// TestGeneratedForValkey covers the commands that Valkey has and Redis 8.0 lacks or answers differently.
 func TestGeneratedForValkey(t *testing.T) {
 	const only = `^(delifeq|msetex|httl|hpersist|hgetdel|getex|script.show|set|get|del)$`
 	playGenerated(t, oracletest.Valkey9, only, 250)
 }
 
-// playGenerated compares with a server by sequences of commands whose names match only. The full campaign has
-// fullSize sequences.
+// playGenerated compares Vermilion with a server on sequences of the commands whose names match the pattern only. The
+// full campaign has fullSize sequences.
 func playGenerated(t *testing.T, server, only string, fullSize int) {
-	w := generatedWorld(t, server)
+	w := generatedHarness(t, server)
 	specs, err := Generable(w.sides[real])
 	if err != nil {
 		t.Fatal(err)
@@ -48,9 +48,9 @@ func playGenerated(t *testing.T, server, only string, fullSize int) {
 	}
 }
 
-// generatedWorld compares with a server that package oracletest names, or that is a program. For Valkey ours replies as
-// Valkey does.
-func generatedWorld(t *testing.T, server string) *Harness {
+// generatedHarness returns a harness for a reference server given by its oracletest name or by its path. For Valkey, it
+// configures Vermilion to reply as Valkey does.
+func generatedHarness(t *testing.T, server string) *Harness {
 	ours, theirs := oracle.Ours(t), oracle.Binary{Name: "real", Path: server}
 	switch server {
 	case oracletest.Valkey9:
@@ -62,7 +62,7 @@ func generatedWorld(t *testing.T, server string) *Harness {
 	return newProcesses(t, 2, ours, theirs, nil, false)
 }
 
-// playSequence plays the sequence of one seed, and reports the first difference of each command.
+// playSequence runs the sequence for one seed, and reports the first difference for each command.
 func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed uint64) {
 	t.Helper()
 	steps, err := Sequence(seed, specs, sequenceLength, time.Now())
@@ -138,10 +138,10 @@ func replayCommand(t *testing.T, seed uint64) string {
 	return command
 }
 
-// A seed must always make the same commands, or a report could not be
-// replayed. The specs are the real server's, so this needs no server of ours.
+// A seed must always produce the same commands, or reports could not be replayed. The specs come from the reference
+// server, so this test does not start Vermilion.
 func TestSequenceIsReplayable(t *testing.T) {
-	honest := newLiar(t, "", nil)
+	honest := newFaultyProxy(t, "", nil)
 	w := newHarness([sides]Side{ours: honest, real: honest}, 2)
 	specs, err := Generable(w.sides[real])
 	if err != nil {

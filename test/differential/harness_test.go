@@ -12,18 +12,18 @@ import (
 	"vermilion/test/oracle"
 )
 
-// liar is a Side that stands before a real server and falsifies what passes
-// through. A harness that does not see its lies sees nothing.
-type liar struct {
+// faultyProxy is a Side that forwards to a reference server and injects errors. The tests use it to verify that the
+// harness detects differences.
+type faultyProxy struct {
 	*process
 	socket string
-	// swallow is a command that is answered without being done.
+	// swallow names a command that is acknowledged but not forwarded.
 	swallow string
-	// twist changes the reply to a command.
-	twist func(argv []string, reply []byte) []byte
+	// tamper modifies the reply to a command.
+	tamper func(argv []string, reply []byte) []byte
 }
 
-func newLiar(t testing.TB, swallow string, twist func([]string, []byte) []byte) *liar {
+func newFaultyProxy(t testing.TB, swallow string, tamper func([]string, []byte) []byte) *faultyProxy {
 	t.Helper()
 	p := &process{t: t, bin: oracle.Real(t)}
 	if err := p.Restart(); err != nil {
@@ -34,12 +34,12 @@ func newLiar(t testing.TB, swallow string, twist func([]string, []byte) []byte) 
 			t.Error(err)
 		}
 	})
-	dir, err := os.MkdirTemp("", "vl") // short: a socket's path has at most 107 bytes
+	dir, err := os.MkdirTemp("", "vl") // keep the path short; a socket path is limited to 107 bytes
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	l := &liar{process: p, socket: filepath.Join(dir, "s"), swallow: swallow, twist: twist}
+	l := &faultyProxy{process: p, socket: filepath.Join(dir, "s"), swallow: swallow, tamper: tamper}
 	listener, err := net.Listen("unix", l.socket)
 	if err != nil {
 		t.Fatal(err)
@@ -57,7 +57,7 @@ func newLiar(t testing.TB, swallow string, twist func([]string, []byte) []byte) 
 	return l
 }
 
-func (l *liar) Dial() (*oracle.Client, error) {
+func (l *faultyProxy) Dial() (*oracle.Client, error) {
 	conn, err := net.Dial("unix", l.socket)
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (l *liar) Dial() (*oracle.Client, error) {
 	return oracle.NewClient(conn), nil
 }
 
-func (l *liar) serve(conn net.Conn) {
+func (l *faultyProxy) serve(conn net.Conn) {
 	defer conn.Close()
 	server, err := l.process.Dial()
 	if err != nil {
@@ -90,8 +90,8 @@ func (l *liar) serve(conn net.Conn) {
 			}
 			reply = r.Raw
 		}
-		if l.twist != nil {
-			reply = l.twist(argv, reply)
+		if l.tamper != nil {
+			reply = l.tamper(argv, reply)
 		}
 		if _, err := conn.Write(reply); err != nil {
 			return
@@ -99,10 +99,10 @@ func (l *liar) serve(conn net.Conn) {
 	}
 }
 
-// worldWith pairs a liar, in the place of ours, with the real server.
-func worldWith(t testing.TB, l *liar) *Harness {
+// harnessWith returns a harness that compares the proxy, in place of Vermilion, with the reference server.
+func harnessWith(t testing.TB, l *faultyProxy) *Harness {
 	t.Helper()
-	honest := newLiar(t, "", nil)
+	honest := newFaultyProxy(t, "", nil)
 	w := newHarness([sides]Side{ours: l, real: honest}, 2)
 	t.Cleanup(w.closeConns)
 	return w
@@ -117,7 +117,7 @@ SET other 2
 STRLEN k
 `
 
-func story(t testing.TB) []Step {
+func sampleSteps(t testing.TB) []Step {
 	t.Helper()
 	s, err := ParseScript(storyText)
 	if err != nil {
@@ -126,15 +126,15 @@ func story(t testing.TB) []Step {
 	return s.Steps
 }
 
-// A reply that differs is found, and shrunk to what it needs.
+// The harness detects a differing reply and shrinks the script to the necessary steps.
 func TestHarnessSeesWrongReply(t *testing.T) {
-	w := worldWith(t, newLiar(t, "", func(argv []string, reply []byte) []byte {
+	w := harnessWith(t, newFaultyProxy(t, "", func(argv []string, reply []byte) []byte {
 		if argv[0] == "STRLEN" && string(reply) == ":1\r\n" {
 			return []byte(":2\r\n")
 		}
 		return reply
 	}))
-	found, err := w.Play(story(t))
+	found, err := w.Play(sampleSteps(t))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("%d differences found, want 1; %v", len(found), err)
 	}
@@ -148,10 +148,10 @@ func TestHarnessSeesWrongReply(t *testing.T) {
 	}
 }
 
-// A reply that differs, but never again, is told from one that does.
-func TestHarnessTellsWhatPasses(t *testing.T) {
+// The harness distinguishes a one-time difference from a reproducible one.
+func TestHarnessDetectsFlakyDifference(t *testing.T) {
 	lies := 1
-	w := worldWith(t, newLiar(t, "", func(argv []string, reply []byte) []byte {
+	w := harnessWith(t, newFaultyProxy(t, "", func(argv []string, reply []byte) []byte {
 		if argv[0] == "STRLEN" && lies > 0 {
 			lies--
 			return []byte(":2\r\n")
@@ -159,7 +159,7 @@ func TestHarnessTellsWhatPasses(t *testing.T) {
 		return reply
 	}))
 	for _, again := range []int{0, 3 * replays} {
-		found, err := w.Play(story(t))
+		found, err := w.Play(sampleSteps(t))
 		if err != nil || len(found) != 1 {
 			t.Fatalf("%d differences found, want 1; %v", len(found), err)
 		}
@@ -178,10 +178,10 @@ func TestHarnessTellsWhatPasses(t *testing.T) {
 	}
 }
 
-// A write that one side only claims to have done shows in the stored state.
+// The state comparison detects a write that one server acknowledged but did not perform.
 func TestHarnessSeesWrongState(t *testing.T) {
-	w := worldWith(t, newLiar(t, "SET", nil))
-	steps := story(t)
+	w := harnessWith(t, newFaultyProxy(t, "SET", nil))
+	steps := sampleSteps(t)
 	found, err := w.Play(steps)
 	if err != nil || len(found) != 0 {
 		t.Fatalf("%d replies differ, want none; %v", len(found), err)
@@ -199,16 +199,15 @@ func TestHarnessSeesWrongState(t *testing.T) {
 	}
 }
 
-// A connection that only one side closes is a difference, and the next steps
-// are played all the same.
+// A connection that only one server closes counts as a difference, and the remaining steps still run.
 func TestHarnessSeesClosedConnection(t *testing.T) {
-	w := worldWith(t, newLiar(t, "", func(argv []string, reply []byte) []byte {
+	w := harnessWith(t, newFaultyProxy(t, "", func(argv []string, reply []byte) []byte {
 		if argv[0] == "GET" {
 			return []byte("garbage\r\n")
 		}
 		return reply
 	}))
-	found, err := w.Play(story(t))
+	found, err := w.Play(sampleSteps(t))
 	if err != nil || len(found) != 1 || !strings.Contains(found[0].Ours, "broken reply") {
 		t.Errorf("found %v; %v", found, err)
 	}
@@ -287,7 +286,7 @@ func TestParseScript(t *testing.T) {
 	}
 }
 
-// What a report prints must be read back as what was played.
+// The steps printed in a report must parse back to the steps that were run.
 func FuzzQuote(f *testing.F) {
 	for _, s := range []string{"", "a", "a b", "\x00\xff", `"'\`, "!x", "@{i}", strings.Repeat("x", 100)} {
 		f.Add(s)
@@ -303,7 +302,7 @@ func FuzzQuote(f *testing.F) {
 	})
 }
 
-func TestShrinkFindsTheFew(t *testing.T) {
+func TestShrinkFindsMinimalSteps(t *testing.T) {
 	var steps []Step
 	for i := range 100 {
 		steps = append(steps, Step{Line: i + 1})

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// TestDamagedHyperLogLogs compares what commands make of values that clients have cut, changed or put together.
+// TestDamagedHyperLogLogs compares how commands handle HyperLogLog strings that were truncated, modified or
+// concatenated.
 func TestDamagedHyperLogLogs(t *testing.T) {
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
@@ -48,7 +49,7 @@ func TestDamagedHyperLogLogs(t *testing.T) {
 	Report(t, found, "go test ./test/differential -run "+t.Name())
 }
 
-// damaged is a HyperLogLog after one to three accidents.
+// damaged returns a HyperLogLog with one to three random corruptions.
 func damaged(rng *rand.Rand, value []byte) string {
 	const header = 16
 	for range 1 + rng.IntN(3) {

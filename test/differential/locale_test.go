@@ -8,7 +8,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// startWith starts both servers with more in their environment.
+// startWith starts both servers with additional environment variables.
 func startWith(t *testing.T, env ...string) (pair [sides]*oracle.Client) {
 	t.Helper()
 	for i, bin := range [sides]oracle.Binary{ours: oracle.Ours(t), real: oracle.Newer(t, oracletest.Redis7)} {
@@ -17,7 +17,7 @@ func startWith(t *testing.T, env ...string) (pair [sides]*oracle.Client) {
 	return pair
 }
 
-// TestSortFollowsLocale: SORT ... ALPHA has the order of the locale that the environment names, but for what it stores.
+// SORT ... ALPHA uses the collation of the environment's locale, except with STORE.
 func TestSortFollowsLocale(t *testing.T) {
 	oracletest.Locales(t, "en_US.UTF-8")
 	script, err := ParseScript(`
@@ -61,7 +61,7 @@ SORT z ALPHA
 	}
 }
 
-// TestLuaFollowsLocale: scripts compare texts in the order of the locale, each part before a zero byte by itself.
+// Scripts compare strings with the locale's collation, one NUL-separated segment at a time.
 func TestLuaFollowsLocale(t *testing.T) {
 	oracletest.Locales(t, "en_US.UTF-8")
 	const script = `

@@ -9,10 +9,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestLogLevels leads two servers through the same life: what both write into their logs has the same level, so that a
-// loglevel keeps the same away and the same alarms go off.
+// TestLogLevels runs both servers through the same lifecycle. Messages that both log must have the same level, so that
+// loglevel filters the same messages and the same alerts fire.
 func TestLogLevels(t *testing.T) {
-	ours, real := logOfLife(t, oracle.Ours(t)), logOfLife(t, oracle.Newer(t, oracletest.Redis8))
+	ours, real := lifecycleLog(t, oracle.Ours(t)), lifecycleLog(t, oracle.Newer(t, oracletest.Redis8))
 	common := 0
 	for text, level := range ours {
 		if want, both := real[text]; both {
@@ -32,8 +32,8 @@ func TestLogLevels(t *testing.T) {
 	t.Logf("%d texts are in both logs", common)
 }
 
-// logOfLife runs a master, its replica and a node of a cluster, and returns the texts of their logs with their levels.
-func logOfLife(t *testing.T, bin oracle.Binary) map[string]string {
+// lifecycleLog runs a master, its replica and a cluster node, and returns a map from log message to level.
+func lifecycleLog(t *testing.T, bin oracle.Binary) map[string]string {
 	options := oracle.Options{
 		TCP: true, ConfigFile: "loglevel debug\n", Args: []string{"--repl-diskless-sync-delay", "0", "--appendonly", "yes"},
 	}
@@ -62,7 +62,7 @@ func logOfLife(t *testing.T, bin oracle.Binary) map[string]string {
 	run(m, "SET k v", "SAVE", "DEBUG RELOAD", "CONFIG SET appendonly no", "CONFIG SET appendonly yes", "CONFIG REWRITE")
 	run(r, "REPLICAOF "+servers[0].HostPort())
 	oracle.Eventually(t, "the replica to be linked", linked)
-	// The link's status alone does not tell whether the replica has noticed the loss yet.
+	// The link status alone does not show whether the replica has detected the disconnection yet.
 	relink := func(c *oracle.Client, kill string) {
 		syncs := func() string { return m.Info(t, "sync_full") + " " + m.Info(t, "sync_partial_ok") }
 		before := syncs()
@@ -94,5 +94,5 @@ func logOfLife(t *testing.T, bin oracle.Binary) map[string]string {
 
 var (
 	leveled  = regexp.MustCompile(`(?m)^\d+:[A-Z] \d\d \w{3} \d{4} \S+ (\S) (.+)$`)
-	changing = regexp.MustCompile(`\b[0-9a-f]{40}\b|\d+`) // what differs from one life to the next
+	changing = regexp.MustCompile(`\b[0-9a-f]{40}\b|\d+`) // IDs and numbers vary between runs
 )

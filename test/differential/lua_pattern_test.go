@@ -8,8 +8,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// matchPatterns is a script that matches random patterns with random texts, and returns all that is found and each
-// error.
+// matchPatterns is a script that matches random patterns against random strings, and returns all matches and errors.
 const matchPatterns = `
 local seed = tonumber(ARGV[1])
 local function random(n)
@@ -38,7 +37,7 @@ for i = 1, 3000 do
 end
 return out`
 
-// TestLuaPatterns compares what random patterns find.
+// TestLuaPatterns compares the matches of random Lua patterns.
 func TestLuaPatterns(t *testing.T) {
 	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
@@ -55,7 +54,8 @@ func TestLuaPatterns(t *testing.T) {
 	}
 }
 
-// bothLists sends a command to both servers, which is about something. The replies are lists of the same length.
+// bothLists sends a command to both servers and expects arrays of equal length. The argument about describes the
+// command in failure messages.
 func bothLists(t *testing.T, pair *[sides]*oracle.Client, about string, argv ...string) (lists [sides][]oracle.Reply) {
 	t.Helper()
 	for _, c := range pair {

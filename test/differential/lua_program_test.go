@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// runPrograms is a script that runs programs and returns what each returns, as text.
+// runPrograms is a script that runs programs and returns each result as a string.
 const runPrograms = `
 local function text(v, depth)
 	local kind = type(v)
@@ -36,16 +36,16 @@ for i = 1, #ARGV do
 end
 return out`
 
-// TestLuaPrograms compares what generated programs return, with all errors' texts.
+// TestLuaPrograms compares the results and error messages of generated programs.
 func TestLuaPrograms(t *testing.T) {
 	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range pair {
-		c.Timeout = 5 * time.Minute // some programs double a table again and again
+		c.Timeout = 5 * time.Minute // some programs repeatedly double a table
 	}
-	const batch = 100 // programs for each seed
+	const batch = 100 // programs per seed
 	for seed := range campaign.Seeds(t, 1500) {
 		argv := []string{"EVAL", runPrograms, "0"}
 		for i := range uint64(batch) {

@@ -12,7 +12,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// migrateScript is for the server that keys leave (s) and the one they go to (t), whose host and port are @.
+// migrateScript has commands for the source server (s) and the target server (t). An @ stands for the target's host and
+// port.
 const migrateScript = `
 s config set notify-keyspace-events KEA
 s set k v
@@ -78,8 +79,8 @@ s migrate @ k 0 9000 auth2 default secret replace
 s exists k
 `
 
-// TestMigrate moves keys between each pair of our server and the real one. All pairs must agree on the replies, the
-// events and what the append-only file says.
+// TestMigrate runs MIGRATE between all combinations of Vermilion and Redis. The replies, keyspace notifications and AOF
+// contents must be the same in each.
 func TestMigrate(t *testing.T) {
 	bins := [sides]oracle.Binary{ours: oracle.Ours(t), real: oracle.Real(t)}
 	want := playMigrate(t, bins[real], bins[real])
@@ -94,7 +95,8 @@ func TestMigrate(t *testing.T) {
 	}
 }
 
-// playMigrate plays migrateScript and returns a line for each step, then one each for the events and the file.
+// playMigrate runs migrateScript. It returns one line per step, followed by one for the notifications and one for the
+// AOF.
 func playMigrate(t *testing.T, from, to oracle.Binary) (lines []string) {
 	t.Helper()
 	source := oracle.Start(t, from, oracle.Options{Args: append([]string{"--appendonly", "yes", "--appendfsync", "always"}, baseArgs...)})
@@ -135,7 +137,7 @@ func playMigrate(t *testing.T, from, to oracle.Binary) (lines []string) {
 	return append(lines, strings.Join(seen, "\n"), fmt.Sprintf("%q", log))
 }
 
-// TestMigrateExpiry: the time that a key has left goes with it.
+// MIGRATE preserves a key's remaining TTL.
 func TestMigrateExpiry(t *testing.T) {
 	source := oracle.Start(t, oracle.Ours(t), oracle.Options{}).Client(t)
 	server := oracle.Start(t, oracle.Real(t), oracle.Options{TCP: true})
@@ -147,8 +149,8 @@ func TestMigrateExpiry(t *testing.T) {
 	}
 }
 
-// TestMigrateToItself: no server answers while it waits for itself. The command ends by its timeout, the key stays, and
-// what was asked for happens afterwards.
+// A server cannot reply to its own MIGRATE. The command times out and the key stays, and the server processes the
+// transferred commands afterward.
 func TestMigrateToItself(t *testing.T) {
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Real(t)} {
 		server := oracle.Start(t, bin, oracle.Options{TCP: true})

@@ -7,14 +7,12 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Replies that depend on chance cannot be compared; what must hold of them is
-// tested on both sides instead.
+// Random replies cannot be compared directly, so these tests check their statistical properties on both servers.
 
-// TestRandomFields draws many fields: of a small hash and of a big one, each
-// must come about as often as the others, and draws without repetition must
-// not repeat.
+// TestRandomFields samples many fields from a small and a large hash. All fields must be about equally frequent, and
+// sampling without replacement must not return duplicates.
 func TestRandomFields(t *testing.T) {
-	const fields, draws = 100, 20_000 // 200 times each, give or take 14
+	const fields, draws = 100, 20_000 // 200 draws per field, with a standard deviation of 14
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")
 	if err != nil {
@@ -49,7 +47,7 @@ func TestRandomFields(t *testing.T) {
 	}
 }
 
-// TestRandomKey draws keys in the same way.
+// TestRandomKey checks the distribution of random keys in the same way.
 func TestRandomKey(t *testing.T) {
 	const keys, draws = 50, 10_000
 	w := NewHarness(t, 2)
@@ -86,9 +84,8 @@ func count(list []oracle.Reply) map[string]int {
 	return m
 }
 
-// checkFair is content with much less than fair: each one came, and none came
-// five times as often as it should. (Redis's own choice from a hash table is
-// not quite even either.)
+// checkFair applies a loose test of uniformity: each element must appear, and none five times more often than expected.
+// Redis's own sampling from a hash table is not exactly uniform either.
 func checkFair(t *testing.T, what string, seen map[string]int, n int) {
 	t.Helper()
 	total := 0

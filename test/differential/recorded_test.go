@@ -11,7 +11,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// playRecorded plays a script whose replies were recorded, or records them if -record names a server.
+// playRecorded runs a script against its recorded replies, or records the replies if -record names a server.
 func playRecorded(t *testing.T, file string, proto int, script Script) {
 	t.Helper()
 	path := fmt.Sprintf("%s.resp%d", strings.TrimSuffix(file, ".txt"), proto)
@@ -28,7 +28,7 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 	if len(lines) != len(script.Steps) {
 		t.Fatalf("%s has %d replies to %d steps: record them again", path, len(lines), len(script.Steps))
 	}
-	// The recorded server is not here, so ours stands on both sides, and one of them is not looked at.
+	// The reference server is unavailable, so Vermilion runs on both sides and one side is ignored.
 	w := newProcesses(t, proto, oracle.Ours(t), oracle.Ours(t), script.nodes(t), script.Logs)
 	for i, s := range script.Steps {
 		replies, err := w.step(s)
@@ -45,8 +45,8 @@ func playRecorded(t *testing.T, file string, proto int, script Script) {
 	}
 }
 
-// record writes a line for each step: the reply's bytes, quoted; or the text that stands for them, such as that the
-// connection was closed.
+// record writes one line per step: the quoted bytes of the reply, or a placeholder, for example for a closed
+// connection.
 func record(t *testing.T, path string, w *Harness, steps []Step) {
 	t.Helper()
 	var out strings.Builder
@@ -62,7 +62,7 @@ func record(t *testing.T, path string, w *Harness, steps []Step) {
 	}
 }
 
-// parseRecorded is the reply that a line of record stands for.
+// parseRecorded converts a line written by record back into a reply.
 func parseRecorded(line string) (oracle.Reply, error) {
 	raw, err := strconv.Unquote(line)
 	if err != nil || raw == "" {

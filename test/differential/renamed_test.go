@@ -8,8 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// renamedConfig has rename-command in all its forms: another name, one that another command had, one with odd
-// characters, none, and twice.
+// renamedConfig uses rename-command in all its forms: a new name, another command's former name, a name with special
+// characters, an empty name, and two renames in a row.
 const renamedConfig = `
 rename-command GET fetch
 rename-command SET get
@@ -22,8 +22,8 @@ rename-command ZADD zadd2
 rename-command zadd2 ZADD3
 `
 
-// What servers with renamed commands are asked. COMMAND knows commands by their new names and replies the old ones, ACL
-// the other way round knows the old ones only.
+// renamedSteps are the commands for servers with renamed commands. COMMAND looks up commands by their new names but
+// reports the old names. ACL accepts only the old names.
 const renamedSteps = `
 get k v
 fetch k
@@ -109,7 +109,7 @@ func TestRenamedCommands(t *testing.T) {
 			}
 		}
 		same := s.Same(replies[ours], replies[real])
-		if strings.HasPrefix(s.String(), "COMMAND INFO") { // the order of subcommands says nothing, nor do notes
+		if strings.HasPrefix(s.String(), "COMMAND INFO") { // ignore the order of subcommands, and the notes
 			same = slices.Equal(described(replies[ours]), described(replies[real]))
 		}
 		if !same {
@@ -135,7 +135,7 @@ func TestRenamedCommands(t *testing.T) {
 	}
 }
 
-// described is the commands that COMMAND INFO describes, with their subcommands in the order of their names.
+// described returns the commands in a COMMAND INFO reply, with their subcommands sorted by name.
 func described(r oracle.Reply) []string {
 	var list []string
 	for _, e := range r.Elems {

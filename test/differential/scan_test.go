@@ -9,13 +9,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestScanPages: the pages of a scan have as many elements as COUNT asks for, or somewhat more, but not more than the
-// real server's. The real server's depend on chance, so the largest of many is what counts.
+// A SCAN page has at least COUNT elements, but no more than the reference server's pages. The reference server's page
+// sizes are random, so the test compares with the largest of many.
 func TestScanPages(t *testing.T) {
 	w := NewHarness(t, 2)
 	for _, scan := range []struct {
 		command, add []string
-		width        int // elements of the reply per element that was added
+		width        int // reply elements per collection element
 	}{
 		{[]string{"SCAN"}, []string{"SET", "%", "v"}, 1},
 		{[]string{"SSCAN", "k"}, []string{"SADD", "k", "%"}, 1},
@@ -41,33 +41,33 @@ func TestScanPages(t *testing.T) {
 			}
 			for _, count := range []int{1, 10, 50, 100} {
 				_, most := pageSizes(t, pair[real], scan.command, count, scan.width)
-				least, largest := pageSizes(t, pair[ours], scan.command, count, scan.width)
-				if least < count || largest > max(most, count) {
+				smallest, largest := pageSizes(t, pair[ours], scan.command, count, scan.width)
+				if smallest < count || largest > max(most, count) {
 					t.Errorf("%s of %d with COUNT %d: pages of %d to %d elements, the real server's have up to %d",
-						scan.command[0], size, count, least, largest, most)
+						scan.command[0], size, count, smallest, largest, most)
 				}
 			}
 		}
 	}
 }
 
-// pageSizes scans everything and returns the sizes of the smallest page, the last one aside, and of the largest. If
-// there is only one page, the smallest has count elements.
-func pageSizes(t *testing.T, c *oracle.Client, command []string, count, width int) (least, most int) {
+// pageSizes runs a complete scan and returns the smallest and largest page size. The smallest excludes the last page,
+// and is count if there is only one page.
+func pageSizes(t *testing.T, c *oracle.Client, command []string, count, width int) (smallest, largest int) {
 	t.Helper()
 	for cursor := "0"; ; {
 		reply := c.Must(t, append(slices.Clone(command), cursor, "COUNT", fmt.Sprint(count))...)
 		n := len(reply.Elems[1].Elems) / width
-		most = max(most, n)
+		largest = max(largest, n)
 		cursor = string(reply.Elems[0].Text)
 		if cursor == "0" {
-			if least == 0 {
-				least = count
+			if smallest == 0 {
+				smallest = count
 			}
-			return least, most
+			return smallest, largest
 		}
-		if least == 0 || n < least {
-			least = n
+		if smallest == 0 || n < smallest {
+			smallest = n
 		}
 	}
 }

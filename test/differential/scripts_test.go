@@ -10,7 +10,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestScripts plays testdata/<family>/*.txt in both protocols.
+// TestScripts runs testdata/<family>/*.txt with RESP2 and RESP3.
 func TestScripts(t *testing.T) {
 	for _, c := range scriptCases(t) {
 		c.run(t, func(t *testing.T) {
@@ -23,8 +23,8 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// differsFromRedis88 lists the scripts in which we do not reply as Redis 8.8.0 does, with the reason. We follow the
-// server that TestScripts compares with there.
+// differsFromRedis88 lists the scripts in which Vermilion's replies differ from those of Redis 8.8.0, with the reason.
+// In these cases, Vermilion matches the reference server that TestScripts uses.
 var differsFromRedis88 = map[string]string{
 	"acl/login":            "8.8.0 runs a queued command whose key the user lost access to before EXEC",
 	"cluster/commands":     "8.8.0 drops the keys of a slot that it has given up",
@@ -35,10 +35,10 @@ var differsFromRedis88 = map[string]string{
 	"strings/set":          "8.8.0 counts the key's length towards the limit of the embstr encoding",
 }
 
-// TestScriptsRedis88 plays the scripts for Redis, including the recorded ones, to the version that we report. One
-// protocol is enough here, because TestScripts has both.
+// TestScriptsRedis88 runs the Redis scripts, including the recorded ones, against the Redis version that Vermilion
+// reports. One protocol is enough, because TestScripts covers both.
 func TestScriptsRedis88(t *testing.T) {
-	oracle.Newer(t, oracletest.Redis88) // one skip for all scripts
+	oracle.Newer(t, oracletest.Redis88) // skip once instead of once per script
 	for _, c := range scriptCases(t) {
 		if c.script.Real != oracletest.Redis8 || c.proto == 2 && c.script.Only != 2 {
 			continue
@@ -55,7 +55,7 @@ func TestScriptsRedis88(t *testing.T) {
 	}
 }
 
-// wantDifference fails the test if a script that is listed as different no longer is.
+// wantDifference fails the test if a script that is listed as differing no longer differs.
 func wantDifference(t *testing.T, w *Harness, steps []Step, reason string) {
 	t.Helper()
 	found, err := w.Play(steps)
@@ -82,7 +82,7 @@ type scriptCase struct {
 	proto  int
 }
 
-// run calls play in a parallel subtest. Each case has servers of its own.
+// run calls play in a parallel subtest. Each case starts its own servers.
 func (c scriptCase) run(t *testing.T, play func(t *testing.T)) {
 	t.Run(fmt.Sprintf("%s/resp%d", c.name, c.proto), func(t *testing.T) {
 		t.Parallel()
@@ -112,14 +112,14 @@ func scriptCases(t *testing.T) []scriptCase {
 	return cases
 }
 
-// playScript plays all of a script, then shrinks and reports what differed.
+// playScript runs a whole script, then shrinks and reports the differences.
 func playScript(t *testing.T, w *Harness, steps []Step) {
 	t.Helper()
 	found, err := w.Play(steps)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A stored difference after replies that differed says nothing new.
+	// If replies already differed, a difference in the stored data adds no information.
 	var stored *Difference
 	if len(found) == 0 {
 		a, b, err := w.CompareState()
@@ -130,10 +130,10 @@ func playScript(t *testing.T, w *Harness, steps []Step) {
 			stored = &Difference{Steps: steps, State: true, Ours: a, Real: b}
 		}
 	}
-	const most = 25 // per script; more would be the same few causes again
-	if len(found) > most {
-		t.Logf("%d differences, the first %d are reported", len(found), most)
-		found = found[:most]
+	const maxReports = 25 // per script; further reports would repeat the same causes
+	if len(found) > maxReports {
+		t.Logf("%d differences, the first %d are reported", len(found), maxReports)
+		found = found[:maxReports]
 	}
 	for i := range found {
 		if found[i], err = w.ShrinkReply(found[i]); err != nil {

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// TestDiffSearchScores: what a document has for a query does not depend on which documents were there before it.
+// A document's score for a query does not depend on which documents were in the index earlier.
 func TestDiffSearchScores(t *testing.T) {
 	c := dialOurs(t)
 	c.Must(t, "FT.CREATE", "idx", "PREFIX", "1", "d:", "SCHEMA", "body", "TEXT")

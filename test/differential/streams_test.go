@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// streamCommands are what TestGeneratedStreams chooses from. A word in capitals that is none of Redis's stands for one
-// of several values. Those whose reply has times in it have a mode before them.
+// streamCommands are the templates for TestGeneratedStreams. An uppercase word that is not a Redis keyword is a
+// placeholder for a random value. Commands whose replies contain times are prefixed with a comparison mode.
 var streamCommands = strings.Split(strings.TrimSpace(`
 XADD KEY ID f N
 XADD KEY ID f N
@@ -52,8 +52,8 @@ XLEN KEY
 COPY KEY b REPLACE
 DEBUG RELOAD`), "\n")
 
-// newerStreamCommands are commands that Redis 8.0 does not know or answers otherwise. Producers add to the stream
-// "future", whose IDs do not depend on the clock.
+// newerStreamCommands are commands that Redis 8.0 lacks or answers differently. Producers add to the stream "future",
+// whose IDs do not depend on the clock.
 var newerStreamCommands = strings.Split(strings.TrimSpace(`
 XINFO GROUPS KEY
 XINFO STREAM KEY
@@ -79,7 +79,7 @@ XINFO STREAM future`), "\n")
 // deliveringCommands set the delivery time of pending entries.
 var deliveringCommands = []string{"XREADGROUP", "XCLAIM", "XAUTOCLAIM"}
 
-// streamWord chooses for a word of streamCommands.
+// streamWord expands a placeholder in streamCommands.
 func streamWord(rng *rand.Rand, word string) string {
 	id := func() string { return fmt.Sprintf("%d-%d", rng.IntN(30), rng.IntN(3)) }
 	one := func(of ...string) string { return of[rng.IntN(len(of))] }
@@ -110,7 +110,8 @@ func streamWord(rng *rand.Rand, word string) string {
 	return word
 }
 
-// TestGeneratedStreams plays random commands on two streams with few IDs, groups and consumers, so that commands meet.
+// TestGeneratedStreams runs random commands on two streams. It uses few IDs, groups and consumers, so that the commands
+// interact.
 func TestGeneratedStreams(t *testing.T) { playStreams(t, oracletest.Redis8, streamCommands) }
 
 // TestGeneratedStreamsRedis88 adds the commands that Redis 8.0 does not have.
@@ -128,7 +129,7 @@ func playStreams(t *testing.T, server string, choices []string) {
 			words := strings.Fields(choices[rng.IntN(len(choices))])
 			for i, word := range words {
 				if i > 0 && words[i-1] == "XREADGROUP" {
-					continue // GROUP itself
+					continue // this word is the keyword GROUP, not a placeholder
 				}
 				words[i] = streamWord(rng, word)
 			}

@@ -12,8 +12,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestCommandList looks for commands of the real server that ours lacks. Package cmdtable compares how each is
-// described.
+// TestCommandList checks that Vermilion has every command of the reference server. The tests of package cmdtable
+// compare the commands' metadata.
 func TestCommandList(t *testing.T) {
 	w := NewHarness(t, 2)
 	specs, err := ReadSpecs(w.sides[real])
@@ -57,17 +57,17 @@ func TestArity(t *testing.T) {
 				Step{Argv: []string{words[0], "no-such-subcommand", "a", "b"}})
 		}
 	}
-	// No container is called without a subcommand by itself: COMMAND is.
+	// COMMAND is the only container that is valid without a subcommand.
 	steps = slices.DeleteFunc(steps, func(s Step) bool {
 		line := strings.Join(s.Argv, " ")
-		// As in Valkey.
+		// These forms are valid, as in Valkey.
 		extended := strings.HasPrefix(line, "exec 1") || strings.HasPrefix(line, "cluster replicate 1 1")
 		return line == "command" || extended
 	})
 	playTable(t, w, steps, nil)
 }
 
-// padded is a command of n words.
+// padded returns a command padded to n words.
 func padded(words []string, n int) []string {
 	argv := slices.Clone(words)
 	for len(argv) < n {
@@ -76,8 +76,7 @@ func padded(words []string, n int) []string {
 	return argv
 }
 
-// playTable plays independent steps, each one a case of its own, after a
-// common way to them.
+// playTable runs each step as an independent case, after the shared setup steps in before.
 func playTable(t *testing.T, w *Harness, steps, before []Step) {
 	t.Helper()
 	if _, err := w.Play(before); err != nil {
@@ -102,9 +101,8 @@ func playTable(t *testing.T, w *Harness, steps, before []Step) {
 	Report(t, found, "go test ./test/differential -run '^"+t.Name()+"$'")
 }
 
-// TestWrongType calls every command that has a key on a key of each type: it
-// works on one of them and gives WRONGTYPE, or something else of its own, on
-// the others.
+// TestWrongType runs every command that takes a key against a key of each type. A command typically succeeds on one
+// type, and returns WRONGTYPE or another error on the rest.
 func TestWrongType(t *testing.T) {
 	w := NewHarness(t, 2)
 	specs, err := Generable(w.sides[real])
@@ -135,7 +133,7 @@ func TestWrongType(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, d := range found {
-				// Each case starts from nothing: what came before its flush is no part of it.
+				// Each case starts with a flush, so omit the earlier steps.
 				at := len(d.Steps) - 1
 				for d.Steps[at].Action != Flush {
 					at--
@@ -152,8 +150,7 @@ func TestWrongType(t *testing.T) {
 
 func hasKey(a ArgSpec) bool { return a.Type == "key" || slices.ContainsFunc(a.Args, hasKey) }
 
-// TestInfoFields compares the names of all fields of INFO, by section and in
-// their order.
+// TestInfoFields compares the names and the order of the fields in each INFO section.
 func TestInfoFields(t *testing.T) {
 	w := NewHarness(t, 2)
 	var steps []Step
@@ -187,8 +184,8 @@ func TestInfoFields(t *testing.T) {
 
 type infoDifference struct{ lacks, has, order string }
 
-// compareFields compares two lists of names. The statistics of commands come
-// in the order of a hash table, which says nothing.
+// compareFields compares two lists of field names. It ignores the order of command statistics, which depends on a hash
+// table.
 func compareFields(a, b []string) infoDifference {
 	minus := func(a, b []string) []string {
 		return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) || wantedInfo[s] })
@@ -198,11 +195,11 @@ func compareFields(a, b []string) infoDifference {
 		return slices.Contains(newerNames, s) && !slices.Contains(b, s) || strings.HasPrefix(s, "io_thread_")
 	})
 	b = slices.DeleteFunc(slices.Clone(b), func(s string) bool { return strings.HasPrefix(s, "io_thread_") })
-	module := func(s string) bool { // each server comes with some, or none
+	module := func(s string) bool { // the bundled modules differ between servers
 		return s == "module" || strings.HasPrefix(strings.TrimPrefix(s, "# "), "search_")
 	}
 	a, b = slices.DeleteFunc(a, module), slices.DeleteFunc(b, module)
-	empty := func(s string) bool { return s == "" } // before each section
+	empty := func(s string) bool { return s == "" } // an empty line precedes each section
 	a, b = slices.DeleteFunc(a, empty), slices.DeleteFunc(b, empty)
 	d := infoDifference{lacks: strings.Join(minus(b, a), " "), has: strings.Join(minus(a, b), " ")}
 	if d != (infoDifference{}) {
@@ -221,7 +218,7 @@ func compareFields(a, b []string) infoDifference {
 	return d
 }
 
-// newerNames are the sections and fields of INFO and the parameters that came after Redis 8.0.
+// newerNames lists the INFO sections, INFO fields and parameters that were added after Redis 8.0.
 var newerNames = append([]string{"# Hotkeys", "# Streams"}, strings.Fields(`
 acl_access_denied_tls_cert active_clients avg_pipeline_length avg_pipeline_length_cnt
 avg_pipeline_length_sum blessed_keys eventloop_cycles_with_clients_processing expired_keys_active
@@ -260,21 +257,21 @@ func TestConfigDefaults(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(params[ours])) {
-		ofModule := strings.HasPrefix(name, "search-") // the real server runs without its modules
+		ofModule := strings.HasPrefix(name, "search-") // the reference server runs without its modules
 		if _, ok := params[real][name]; !ok && !ofModule && !slices.Contains(newerNames, name) {
 			t.Errorf("CONFIG GET %s: only our server has this parameter", name)
 		}
 	}
 }
 
-// ownValue says whether the value of a parameter is rightly one of this
-// process's own: its directory and socket, or a wanted difference.
+// ownValue reports whether a parameter's value is expected to differ, either because it is specific to the process,
+// such as the directory or socket, or because the difference is intentional.
 func ownValue(name string) bool {
 	return name == "dir" || name == "unixsocket" || wantedParameters[name]
 }
 
-// The scripts are many; they must stay so.
-func TestScriptsAreMany(t *testing.T) {
+// Guard against accidentally losing scripts.
+func TestScriptCount(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/*.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -299,7 +296,7 @@ func TestScriptsAreMany(t *testing.T) {
 	}
 }
 
-// withoutProse writes a description of a command with the sentences blanked.
+// withoutProse formats a command's metadata with the free-text fields blanked.
 func withoutProse(r oracle.Reply) string {
 	var b strings.Builder
 	prose := ""

@@ -16,7 +16,7 @@ import (
 // node is a server in a cluster whose bus is encrypted.
 type node struct {
 	*server
-	c          *oracle.Client // without TLS
+	c          *oracle.Client // plaintext connection
 	plain, bus int            // ports
 	id         string
 }
@@ -40,8 +40,8 @@ func freePort(t *testing.T) int {
 	return port
 }
 
-// secured is a client with TLS.
-func (n *node) secured(t *testing.T) *oracle.Client {
+// tlsClient returns a client that is connected over TLS.
+func (n *node) tlsClient(t *testing.T) *oracle.Client {
 	t.Helper()
 	conn, err := tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", n.port), n.client(t))
 	if err != nil {
@@ -51,12 +51,12 @@ func (n *node) secured(t *testing.T) *oracle.Client {
 	return oracle.NewClient(conn)
 }
 
-// TestCluster has nodes of both kinds in one cluster. They send clients to the port that speaks as these do, and a
-// replica goes to the one that speaks as tls-replication says.
+// TestCluster runs a mixed cluster of Vermilion and Redis. Redirections name the TLS port for TLS clients and the
+// plaintext port for other clients. Replicas choose the port according to tls-replication.
 func TestCluster(t *testing.T) {
 	a := certtest.NewAuthority(t)
 	ours, real, replica := startNode(t, oracle.Ours(t), a), startNode(t, oracle.Real(t), a), startNode(t, oracle.Ours(t), a)
-	// This connection never ends its handshake, which must not delay other nodes.
+	// This connection never completes its handshake, which must not delay other nodes.
 	silent, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", ours.bus))
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestCluster(t *testing.T) {
 		portOf     func(*node) int
 	}{
 		{"without TLS", ours.c, real.c, func(n *node) int { return n.plain }},
-		{"with TLS", ours.secured(t), real.secured(t), func(n *node) int { return n.port }},
+		{"with TLS", ours.tlsClient(t), real.tlsClient(t), func(n *node) int { return n.port }},
 	} {
 		oracle.Eventually(t, "both show the same ports "+way.name, func() bool {
 			return way.ours.Must(t, "CLUSTER", "SLOTS").String() == way.real.Must(t, "CLUSTER", "SLOTS").String() &&
@@ -90,8 +90,8 @@ func TestCluster(t *testing.T) {
 		for _, c := range []struct {
 			client       *oracle.Client
 			from, to     *node
-			own, foreign string // keys
-			slot, other  int    // theirs
+			own, foreign string // keys on this node and on another node
+			slot, other  int    // the slots of these keys
 		}{{way.ours, ours, real, "b", "a", 3300, 15495}, {way.real, real, ours, "a", "b", 15495, 3300}} {
 			c.from.c.Must(t, "CLUSTER", "SETSLOT", fmt.Sprint(c.slot), "MIGRATING", c.to.id)
 			address := fmt.Sprintf("127.0.0.1:%d", way.portOf(c.to))
@@ -111,7 +111,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// Nodes search together over their encrypted bus.
+// Distributed search works over the encrypted cluster bus.
 func TestClusterSearch(t *testing.T) {
 	t.Parallel()
 	a, ours := certtest.NewAuthority(t), oracle.Ours(t)
@@ -125,7 +125,7 @@ func TestClusterSearch(t *testing.T) {
 	}
 }
 
-// join makes a cluster of two masters and a replica of the second.
+// join forms a cluster of two masters and a replica of the second master.
 func join(t *testing.T, first, second, replica *node) {
 	t.Helper()
 	first.c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "8191")
@@ -147,7 +147,7 @@ func join(t *testing.T, first, second, replica *node) {
 	}
 }
 
-// shardNodes is what CLUSTER SHARDS says of each node's ID, ports and address.
+// shardNodes returns each node's ID, ports and address from CLUSTER SHARDS.
 func shardNodes(t *testing.T, c *oracle.Client) (list []string) {
 	t.Helper()
 	for _, shard := range c.Must(t, "CLUSTER", "SHARDS").Elems {

@@ -14,8 +14,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestWhoGetsIn changes parameters while the server runs, and connects in different ways.
-func TestWhoGetsIn(t *testing.T) {
+// TestClientAdmission changes TLS parameters at run time, and checks which kinds of client can connect.
+func TestClientAdmission(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := start(t, bin, certtest.NewAuthority(t))
 		control := s.Client(t)
@@ -32,7 +32,7 @@ func TestWhoGetsIn(t *testing.T) {
 			set                                      string
 			own, nobody, stranger, old, weak, nonTLS bool
 		}{
-			// Unless it is configured, Go's list has no weak cipher.
+			// Go's default cipher list has no weak ciphers.
 			{set: "tls-auth-clients yes", own: true, old: true, weak: bin.Name == "real"},
 			{set: "tls-auth-clients optional tls-ciphers DEFAULT", own: true, nobody: true, old: true, weak: true},
 			{set: "tls-auth-clients no", own: true, nobody: true, stranger: true, old: true, weak: true},
@@ -54,7 +54,7 @@ func TestWhoGetsIn(t *testing.T) {
 				{"weak", weak, step.weak}, {"without TLS", nil, step.nonTLS},
 			} {
 				if step.nonTLS && c.config != nil {
-					continue // to a port without TLS its hello is the beginning of a command
+					continue // a plaintext port would parse the ClientHello as the start of a command
 				}
 				if _, err := s.ping(t, c.config); (err == nil) != c.want {
 					t.Errorf("%s, client %s: %v, want %v", step.set, c.who, err, c.want)
@@ -64,7 +64,8 @@ func TestWhoGetsIn(t *testing.T) {
 	})
 }
 
-// TestRotation gives the server another certificate: new clients see it, old ones stay.
+// TestRotation replaces the server's certificate. New clients see the new certificate, and existing clients stay
+// connected.
 func TestRotation(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		a := certtest.NewAuthority(t)
@@ -88,7 +89,7 @@ func TestRotation(t *testing.T) {
 	})
 }
 
-// TestRefusedChanges: CONFIG SET says no, and everything is as it was.
+// A rejected CONFIG SET leaves the configuration unchanged.
 func TestRefusedChanges(t *testing.T) {
 	openssl := oracletest.Program(t, "openssl")
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
@@ -127,7 +128,7 @@ func TestRefusedChanges(t *testing.T) {
 	})
 }
 
-// TestRefusedStart compares the last words of a server whose TLS cannot work.
+// TestRefusedStart compares the fatal messages of servers with an invalid TLS configuration.
 func TestRefusedStart(t *testing.T) {
 	a := certtest.NewAuthority(t)
 	p := a.Issue("server")
@@ -152,8 +153,8 @@ func TestRefusedStart(t *testing.T) {
 	}
 }
 
-// TestLimits: clients over maxclients are dropped before the handshake, and what clients see of their connection is
-// true.
+// Clients beyond maxclients are dropped before the handshake, and clients see accurate information about their
+// connection.
 func TestLimits(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := start(t, bin, certtest.NewAuthority(t))
@@ -194,7 +195,7 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-// TestProtectedMode connects by an address that is not the loopback's: the refusal is encrypted.
+// TestProtectedMode connects from a non-loopback address and expects the refusal to be encrypted.
 func TestProtectedMode(t *testing.T) {
 	host := ""
 	addrs, err := net.InterfaceAddrs()

@@ -16,13 +16,14 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// onBoth runs a scene with our server and with the real one.
-func onBoth(t *testing.T, scene func(t *testing.T, bin oracle.Binary)) {
-	t.Run("ours", func(t *testing.T) { scene(t, oracle.Ours(t)) })
-	t.Run("real", func(t *testing.T) { scene(t, oracle.Real(t)) })
+// onBoth runs a scenario against Vermilion and against Redis.
+func onBoth(t *testing.T, scenario func(t *testing.T, bin oracle.Binary)) {
+	t.Run("ours", func(t *testing.T) { scenario(t, oracle.Ours(t)) })
+	t.Run("real", func(t *testing.T) { scenario(t, oracle.Real(t)) })
 }
 
-// server is one with a TLS port. Its oracle.Server connects to its unix socket, so that tests can change how TLS works.
+// server is a server with a TLS port. The embedded oracle.Server connects through the Unix socket, so tests can change
+// the TLS settings freely.
 type server struct {
 	*oracle.Server
 	port      int
@@ -43,7 +44,7 @@ func tlsArgs(a *certtest.Authority, p certtest.Pair) []string {
 	return []string{"--tls-cert-file", p.Cert, "--tls-key-file", p.Key, "--tls-ca-cert-file", a.File}
 }
 
-// client is the configuration of a client with a certificate of the server's authority.
+// client returns a client configuration with a certificate from the server's CA.
 func (s *server) client(t *testing.T) *tls.Config {
 	t.Helper()
 	p := s.authority.Issue("client")
@@ -54,7 +55,8 @@ func (s *server) client(t *testing.T) *tls.Config {
 	return c
 }
 
-// ping connects, encrypted unless config is nil, and returns the answer to PING. What goes wrong before is an error.
+// ping connects and sends PING, over TLS unless config is nil. It returns the connection state, or an error if any step
+// fails.
 func (s *server) ping(t *testing.T, config *tls.Config) (tls.ConnectionState, error) {
 	t.Helper()
 	raw, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", s.port))

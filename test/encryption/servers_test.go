@@ -9,23 +9,23 @@ import (
 	"vermilion/test/oracle"
 )
 
-// eachPair runs a scene with both of our servers and the real one in each role.
-func eachPair(t *testing.T, scene func(t *testing.T, from, to oracle.Binary)) {
+// eachPair runs a scenario for combinations of Vermilion and Redis in the two roles.
+func eachPair(t *testing.T, scenario func(t *testing.T, from, to oracle.Binary)) {
 	bins := []oracle.Binary{oracle.Ours(t), oracle.Real(t)}
 	for _, from := range bins {
 		for _, to := range bins {
-			t.Run(from.Name+" to "+to.Name, func(t *testing.T) { scene(t, from, to) })
+			t.Run(from.Name+" to "+to.Name, func(t *testing.T) { scenario(t, from, to) })
 		}
 	}
 }
 
-// TestReplication has a replica copy a master's data, from a file and without, and follow it.
+// TestReplication runs a disk-based and a diskless full synchronization over TLS, followed by streaming replication.
 func TestReplication(t *testing.T) {
 	eachPair(t, func(t *testing.T, from, to oracle.Binary) {
 		a := certtest.NewAuthority(t)
 		replication := []string{"--tls-replication", "yes", "--repl-diskless-sync-delay", "0"}
 		master := start(t, from, a, replication...)
-		// Only its client certificate is good for clients of the master.
+		// The master accepts only the replica's client certificate.
 		client := a.Issue("client")
 		replica := start(t, to, a, append(replication, "--tls-client-cert-file", client.Cert, "--tls-client-key-file", client.Key)...)
 		m, r := master.Client(t), replica.Client(t)
@@ -54,7 +54,7 @@ func TestReplication(t *testing.T) {
 	})
 }
 
-// TestMigrate moves a key, which is encrypted when tls-cluster says so.
+// TestMigrate runs MIGRATE, which uses TLS if tls-cluster is set.
 func TestMigrate(t *testing.T) {
 	eachPair(t, func(t *testing.T, from, to oracle.Binary) {
 		a := certtest.NewAuthority(t)

@@ -20,7 +20,7 @@ func port(t *testing.T, s *oracle.Server) string {
 	return port
 }
 
-// python finds the one that has Debian's python3-redis, which need not be the first in PATH.
+// python returns the interpreter that has Debian's python3-redis, which may not be the first in PATH.
 func python(t *testing.T) string {
 	t.Helper()
 	const path = "/usr/bin/python3"
@@ -53,7 +53,8 @@ func TestNode(t *testing.T) {
 	})
 }
 
-// TestFrameworks runs what begins with FT.CREATE. The real server that tests have is one without search.
+// TestFrameworks runs frameworks that depend on FT.CREATE. It uses only Vermilion, because the reference servers lack
+// search.
 func TestFrameworks(t *testing.T) {
 	node, dir := oracletest.Program(t, "node"), installModules(t, "frameworks")
 	for _, script := range []string{"langchain.js", "langgraph.js", "redisom.js"} {
@@ -64,8 +65,7 @@ func TestFrameworks(t *testing.T) {
 	}
 }
 
-// installModules copies a folder's programs to a temporary directory and lets npm
-// install there what they need.
+// installModules copies the programs in folder to a temporary directory and installs their dependencies with npm.
 func installModules(t *testing.T, folder string) string {
 	t.Helper()
 	npm, dir := oracletest.Program(t, "npm"), t.TempDir()

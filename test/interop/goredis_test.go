@@ -129,7 +129,7 @@ func (g goRedis) transactions() {
 	}
 	want(g, "GET after EXEC", "5")(g.Get(g.ctx, "tx").Result())
 	err = g.Watch(g.ctx, func(tx *redis.Tx) error {
-		g.Set(g.ctx, "tx", 100, 0) // a write of another connection
+		g.Set(g.ctx, "tx", 100, 0) // a write from another connection
 		_, err := tx.TxPipelined(g.ctx, func(p redis.Pipeliner) error { return p.Incr(g.ctx, "tx").Err() })
 		return err
 	}, "tx")
@@ -148,7 +148,7 @@ func (g goRedis) expiry() {
 	want(g, "EXPIREAT", true)(g.ExpireAt(g.ctx, "e", time.Unix(4_000_000_000, 0)).Result())
 	want(g, "EXPIRETIME", 4_000_000_000*time.Second)(g.ExpireTime(g.ctx, "e").Result())
 	want(g, "PEXPIRE", true)(g.PExpire(g.ctx, "e", time.Millisecond).Result())
-	for g.Exists(g.ctx, "e").Val() == 1 { // until it expires
+	for g.Exists(g.ctx, "e").Val() == 1 { // wait until the key expires
 		if g.t.Failed() {
 			return
 		}

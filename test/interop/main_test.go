@@ -10,7 +10,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// onBoth runs a test with our server and with the real one, on TCP.
+// onBoth runs a test against Vermilion and against Redis, over TCP.
 func onBoth(t *testing.T, test func(t *testing.T, s *oracle.Server)) {
 	for _, which := range []struct {
 		name string
@@ -22,7 +22,7 @@ func onBoth(t *testing.T, test func(t *testing.T, s *oracle.Server)) {
 	}
 }
 
-// run runs a client's program, which explains its failure in its output, and returns that.
+// run runs a client program and returns its output. If the program fails, the output explains why.
 func run(t testing.TB, cmd *exec.Cmd) (output string) {
 	t.Helper()
 	out, err := cmd.CombinedOutput()

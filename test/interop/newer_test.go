@@ -18,8 +18,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// onNewer runs a test with our server and with Redis 8, which does not know all of the commands. A client's program
-// names the commands that it left out.
+// onNewer runs a test against Vermilion and against Redis 8, which lacks some of the commands. The test function
+// returns the commands that it skipped.
 func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left string)) {
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
 		t.Run(bin.Name, func(t *testing.T) {
@@ -31,7 +31,7 @@ func onNewer(t *testing.T, test func(t *testing.T, s *oracle.Server) (left strin
 	}
 }
 
-// TestNewerRedisPy needs the redis-py that test/install-servers unpacks beside the servers.
+// TestNewerRedisPy requires the redis-py that test/install-servers unpacks.
 func TestNewerRedisPy(t *testing.T) {
 	servers := filepath.Dir(filepath.Dir(oracletest.Need(t, oracletest.Redis8, "redis-server")))
 	onNewer(t, func(t *testing.T, s *oracle.Server) string {
@@ -41,7 +41,7 @@ func TestNewerRedisPy(t *testing.T) {
 	})
 }
 
-// TestNewerGoRedis also wants go-redis to log nothing.
+// TestNewerGoRedis also checks that go-redis logs nothing.
 func TestNewerGoRedis(t *testing.T) {
 	var log goRedisLog
 	redis.SetLogger(&log)
@@ -59,7 +59,7 @@ func TestNewerGoRedis(t *testing.T) {
 	}
 }
 
-// goRedisLog keeps what go-redis logs.
+// goRedisLog collects the log messages of go-redis.
 type goRedisLog struct {
 	mu sync.Mutex
 	strings.Builder
@@ -71,7 +71,7 @@ func (l *goRedisLog) Printf(_ context.Context, format string, args ...any) {
 	fmt.Fprintf(l, format+"\n", args...)
 }
 
-// TestGoRedisCache has another client change what go-redis itself keeps.
+// TestGoRedisCache checks go-redis's built-in client-side cache while another client modifies the cached keys.
 func TestGoRedisCache(t *testing.T) {
 	onNewer(t, func(t *testing.T, s *oracle.Server) string {
 		options := &redis.Options{Addr: s.Addr, Protocol: 3, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}}
@@ -90,11 +90,11 @@ func TestGoRedisCache(t *testing.T) {
 	})
 }
 
-// newer tries what Redis 7.0 does not have, and returns the commands that the server does not have either.
+// newer tests the features added after Redis 7.0, and returns the commands that the server lacks.
 func (g goRedis) newer() (left string) {
 	known := g.CommandList(g.ctx, nil).Val()
 	for _, part := range []struct {
-		command string // that came with it
+		command string // a command that was introduced with the feature
 		try     func()
 	}{
 		{"hsetex", g.fieldTTLs}, {"msetex", g.conditions}, {"xackdel", g.streamRemoval}, {"arset", g.arrays},

@@ -14,13 +14,12 @@ import (
 	"vermilion/test/oracle"
 )
 
-// stopJob tells a worker that there are no more jobs.
+// stopJob is the job that makes a worker exit.
 const stopJob = "stop"
 
-// TestJobQueue: producers push jobs, 50 workers move each to a list of their
-// own with BLMOVE and take it from there when it is done. Some workers wait
-// with a time-out, some hang up while they wait and come back. A job that such
-// a worker was given without hearing of it lies in its list, as it should.
+// TestJobQueue tests the reliable queue pattern. Producers push jobs. Each of 50 workers moves a job to its own list
+// with BLMOVE, and removes the job when done. Some workers block with a timeout, and some disconnect while blocked and
+// then reconnect. A job delivered to a disconnecting worker must remain in that worker's list.
 func TestJobQueue(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		const workers, producers, jobs = 50, 5, 400
@@ -81,8 +80,8 @@ func TestJobQueue(t *testing.T) {
 	})
 }
 
-// nextJob waits for a job and moves it to the worker's own list. One that is
-// there already was moved while the worker hung up.
+// nextJob waits for a job and moves it to the worker's own list. A job that is already in the list was moved while the
+// worker was disconnecting.
 func nextJob(ctx context.Context, s *oracle.Server, client *redis.Client, own string, worker int) (string, error) {
 	for {
 		var job any
@@ -93,7 +92,7 @@ func nextJob(ctx context.Context, s *oracle.Server, client *redis.Client, own st
 				return "", err
 			}
 			job, err = client.LIndex(ctx, own, -1).Result()
-		case worker%3 == 0: // with a time-out shorter than BLMove takes
+		case worker%3 == 0: // use a shorter timeout than the BLMove method supports
 			job, err = client.Do(ctx, "BLMOVE", "jobs", own, "RIGHT", "LEFT", "0.02").Result()
 		default:
 			job, err = client.BLMove(ctx, "jobs", own, "RIGHT", "LEFT", 0).Result()
@@ -104,8 +103,8 @@ func nextJob(ctx context.Context, s *oracle.Server, client *redis.Client, own st
 	}
 }
 
-// waitAndHangUp waits a moment for a job, hangs up in the middle of that, and
-// returns when the server has noticed.
+// waitAndHangUp blocks for a job, disconnects while still blocked, and returns once the server has noticed the
+// disconnection.
 func waitAndHangUp(ctx context.Context, s *oracle.Server, client *redis.Client, own string) error {
 	conn, err := s.Dial()
 	if err != nil {
@@ -129,8 +128,7 @@ func waitAndHangUp(ctx context.Context, s *oracle.Server, client *redis.Client, 
 	}
 }
 
-// TestOptimisticLocking: 20 connections count with WATCH, GET, MULTI, SET and EXEC, and start again when another
-// connection was faster.
+// Twenty connections increment a counter with WATCH, GET, MULTI, SET and EXEC, and retry on conflict.
 func TestOptimisticLocking(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		const connections, each = 20, 25

@@ -15,7 +15,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestSidekiq runs Debian's Sidekiq, whose scheduler is a script of Lua.
+// TestSidekiq runs Debian's Sidekiq, whose scheduler is a Lua script.
 func TestSidekiq(t *testing.T) {
 	ruby := oracletest.Program(t, "ruby")
 	oracletest.Program(t, "sidekiq")
@@ -24,8 +24,8 @@ func TestSidekiq(t *testing.T) {
 	})
 }
 
-// TestAsynq: tasks of asynq, each state of which is reached by a script of Lua: pending, unique, scheduled, retried,
-// archived and done.
+// TestAsynq takes asynq tasks through the states pending, unique, scheduled, retried, archived and done. Each
+// transition is a Lua script.
 func TestAsynq(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		at := asynq.RedisClientOpt{Addr: s.Addr}

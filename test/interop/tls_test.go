@@ -14,7 +14,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestTLS has clients do by TLS what they do without.
+// TestTLS repeats the client tests over TLS.
 func TestTLS(t *testing.T) {
 	a := certtest.NewAuthority(t)
 	server, client := a.Issue("server"), a.Issue("client")

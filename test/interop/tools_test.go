@@ -15,8 +15,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestRedisCLI types the sessions of testdata into redis-cli, connected to
-// both servers, in each of its kinds of output.
+// TestRedisCLI feeds the sessions in testdata to redis-cli, for both servers and each output format.
 func TestRedisCLI(t *testing.T) {
 	cli := oracletest.Program(t, "redis-cli")
 	files, err := filepath.Glob("testdata/*.cli")
@@ -60,7 +59,7 @@ func TestRedisCLI(t *testing.T) {
 	}
 }
 
-// TestRedisCLIModes runs the modes of redis-cli that are programs of their own.
+// TestRedisCLIModes runs the special, non-interactive modes of redis-cli.
 func TestRedisCLIModes(t *testing.T) {
 	cli := oracletest.Program(t, "redis-cli")
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
@@ -96,8 +95,7 @@ func TestRedisCLIModes(t *testing.T) {
 	})
 }
 
-// TestRedisBenchmark runs redis-benchmark with usual options: no error may
-// show, and no connection may break.
+// TestRedisBenchmark runs redis-benchmark with common options, and expects no errors and no broken connections.
 func TestRedisBenchmark(t *testing.T) {
 	bench := oracletest.Program(t, "redis-benchmark")
 	n := strconv.Itoa(max(3000, campaign.Size(t, 15_000)))

@@ -22,9 +22,9 @@ const (
 	trackedRounds = 300
 )
 
-// TestClientSideCache builds caches on go-redis, as applications do, and has writers change the keys all the time. A
-// cache may not serve what is older than a write whose invalidation has come: everything that was sent before the reply
-// to a PING that follows the write.
+// TestClientSideCache builds client-side caches on go-redis while writers continuously modify the keys. A cache must
+// not serve a value older than a write whose invalidation has arrived. An invalidation must arrive before the reply to
+// a PING that was sent after the write.
 func TestClientSideCache(t *testing.T) {
 	onBoth(t, func(t *testing.T, s *oracle.Server) {
 		client := redis.NewClient(&redis.Options{Addr: s.Addr, Protocol: 3})
@@ -37,7 +37,7 @@ func TestClientSideCache(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, uint64(i)))
 			writers.Go(func() {
 				for version := int64(1); !over.Load(); version++ {
-					n := i + 2*rng.IntN(trackedKeys/2) // no key has two writers
+					n := i + 2*rng.IntN(trackedKeys/2) // each key has only one writer
 					if err := client.Set(context.Background(), trackedKey(n), version, 0).Err(); err != nil {
 						t.Error(err)
 						return
@@ -58,7 +58,8 @@ func TestClientSideCache(t *testing.T) {
 
 func trackedKey(n int) string { return fmt.Sprint("tracked:", n) }
 
-// localCache is a cache. A key that is being read is marked: if it is invalidated meanwhile, what was read is not kept.
+// localCache is a client-side cache. A key is marked while it is being fetched; if an invalidation arrives in that
+// time, the fetched value is discarded.
 type localCache struct {
 	mu     sync.Mutex
 	values map[string]int64
@@ -93,7 +94,7 @@ func (c *localCache) keep(key string, version int64) {
 	}
 }
 
-// use reads keys through the cache. settle waits until what the server had sent has come.
+// use reads keys through the cache. The function settle waits until all pending messages from the server have arrived.
 func (c *localCache) use(t *testing.T, name string, conn *redis.Conn, settle func() error, acknowledged *[trackedKeys]atomic.Int64) {
 	ctx := context.Background()
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(crc32.ChecksumIEEE([]byte(name)))))
@@ -120,7 +121,7 @@ func (c *localCache) use(t *testing.T, name string, conn *redis.Conn, settle fun
 	}
 }
 
-// invalidated says whether anything was; writers go on until then.
+// invalidated reports whether any key has been invalidated. The writers continue until it returns true.
 func (c *localCache) invalidated() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,7 +142,7 @@ func (c *localCache) HandlePushNotification(_ context.Context, _ push.Notificati
 	return nil
 }
 
-// pushedCache hears of changes on the connection that reads, in RESP3.
+// pushedCache tests a cache that receives invalidations as RESP3 push messages on the data connection.
 func pushedCache(t *testing.T, addr string, options []any, acknowledged *[trackedKeys]atomic.Int64) {
 	ctx, cache := context.Background(), &localCache{values: map[string]int64{}}
 	client := redis.NewClient(&redis.Options{Addr: addr, Protocol: 3, PoolSize: 1})
@@ -159,7 +160,7 @@ func pushedCache(t *testing.T, addr string, options []any, acknowledged *[tracke
 	cache.use(t, fmt.Sprint("pushed ", options), conn, func() error { return conn.Ping(ctx).Err() }, acknowledged)
 }
 
-// redirectedCache hears of changes on a second connection, which subscribes, in RESP2.
+// redirectedCache tests a cache that receives invalidations on a second, subscribed RESP2 connection.
 func redirectedCache(t *testing.T, addr string, options []any, acknowledged *[trackedKeys]atomic.Int64) {
 	ctx, cache := context.Background(), &localCache{values: map[string]int64{}}
 	ids := make(chan int64, 16)

@@ -10,8 +10,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// event is what happens to a server in some state. What it is allowed to do to the data it notes in the cell, if it has
-// succeeded.
+// event is an action applied to a server in some state. If the action succeeds, it records its permitted effects on the
+// data in the cell.
 type event struct {
 	name string
 	do   func(c *cell)
@@ -86,7 +86,7 @@ var events = []event{
 		c.empties = true
 		c.emptied = c.run("FLUSHALL", "ASYNC")
 	}},
-	{"FLUSHDB", func(c *cell) { // a snapshot that runs goes on, unlike with FLUSHALL
+	{"FLUSHDB", func(c *cell) { // unlike FLUSHALL, this does not cancel a running snapshot
 		c.empties = true
 		c.emptied = c.run("FLUSHDB")
 	}},
@@ -102,8 +102,8 @@ var events = []event{
 	command("CLIENT", "KILL", "TYPE", "master"),
 
 	{"REPLICAOF NO ONE", func(c *cell) {
-		c.empties = c.hollow
-		c.emptied = c.run("REPLICAOF", "NO", "ONE") && c.hollow
+		c.empties = c.discarded
+		c.emptied = c.run("REPLICAOF", "NO", "ONE") && c.discarded
 	}},
 	{"REPLICAOF another master", (*cell).followAnother},
 	{"REPLICAOF another master, swapdb", func(c *cell) {
@@ -145,22 +145,22 @@ var events = []event{
 		}
 		dir := filepath.Join(c.dir, "appendonlydir")
 		os.RemoveAll(dir)
-		c.fails = true                     // a server that is loading the files refuses to go on without them
-		c.later = append(c.later, func() { // the server notices, and writes a new one
-			oracle.Eventually(c.t, "a new append-only file", func() bool { return isWhole(dir) || c.over() })
+		c.fails = true                     // a server that is loading exits if its files disappear
+		c.later = append(c.later, func() { // the server detects the loss and writes a new file
+			oracle.Eventually(c.t, "a new append-only file", func() bool { return isComplete(dir) || c.hasExited() })
 			c.unlogged = !c.rewritten() || c.unlogged
 		})
 	}},
 }
 
-// awaitData waits until the server has loaded its data. One that ends before does not write its file again, so nothing
-// would be where the next start looks.
+// awaitData waits until the server has loaded its data. A server that exits earlier does not rewrite its file, so the
+// next start would find no data.
 func (c *cell) awaitData() {
-	for !c.over() && !c.run("DBSIZE") {
+	for !c.hasExited() && !c.run("DBSIZE") {
 	}
 }
 
-// followAnother makes the server a replica of a master that it knows nothing of.
+// followAnother makes the server a replica of an unrelated master.
 func (c *cell) followAnother() {
 	other := &subject{t: c.t, dir: c.t.TempDir(), keys: c.keys, tcp: true, args: []string{"--repl-diskless-sync-delay", "0"}}
 	other.fill()
@@ -168,11 +168,11 @@ func (c *cell) followAnother() {
 	c.run("REPLICAOF", "127.0.0.1", other.port())
 }
 
-// isWhole says whether a directory has a manifest and all files that it names. A rewrite that was under way may have
-// put some of its own there before the others were removed.
-func isWhole(dir string) bool {
+// isComplete reports whether a directory has a manifest and all the files listed in it. A running rewrite may have
+// added files of its own before the others were removed.
+func isComplete(dir string) bool {
 	manifest, err := os.ReadFile(filepath.Join(dir, "appendonly.aof.manifest"))
-	for line := range strings.Lines(string(manifest)) { // file NAME seq 1 type b
+	for line := range strings.Lines(string(manifest)) { // line format: file NAME seq 1 type b
 		if words := strings.Fields(line); err == nil && len(words) > 1 {
 			_, err = os.Stat(filepath.Join(dir, words[1]))
 		}
@@ -180,7 +180,7 @@ func isWhole(dir string) bool {
 	return err == nil
 }
 
-// signals sends signals to the process.
+// signals returns an action that sends the given signals to the process.
 func signals(list ...syscall.Signal) func(*cell) {
 	return func(c *cell) {
 		for _, sig := range list {
@@ -196,7 +196,7 @@ func signals(list ...syscall.Signal) func(*cell) {
 	}
 }
 
-// command is an event that leaves the data as it is.
+// command returns an event that runs a command that does not modify the data.
 func command(argv ...string) event {
 	name := ""
 	for _, a := range argv {

@@ -11,29 +11,30 @@ import (
 	"vermilion/test/oracle"
 )
 
-// cell is one event in one state: a server, those around it, and what the event may have done to the data.
+// cell is one combination of state and event. It holds the server, its master and replica, and the effects that the
+// event is permitted to have on the data.
 type cell struct {
 	*subject
 	aof     bool // appendonly yes, appendfsync always; otherwise save rules
 	control *oracle.Client
-	master  *subject // that the server follows; nil: none
-	replica *subject // that follows it; nil: none
+	master  *subject // the server's master, or nil
+	replica *subject // the server's replica, or nil
 	halves  bool     // a script writes two keys
-	later   []func() // what to wait for when the server has been let go
+	later   []func() // conditions to wait for after the state is released
 
-	noDisk   bool // nothing can be written
-	unsaved  bool // changes since the last save may be lost: SHUTDOWN NOSAVE, a kill
-	unlogged bool // changes since then are not in the append-only file: it was turned off
-	empties  bool // the event removes data
-	emptied  bool // the event has removed the data
-	hollow   bool // a replica has given up its data: should it become a master, it begins without
-	foreign  bool // the server has taken over the data of another master, whose counter is another
-	killed   bool
-	fails    bool // the process may end with exit code 1: by a second signal, for want of a file
+	noDisk    bool // the disk is not writable
+	unsaved   bool // changes since the last save may be lost, as after SHUTDOWN NOSAVE or a kill
+	unlogged  bool // AOF was disabled, so later changes are not logged
+	empties   bool // the event removes data
+	emptied   bool // the event has removed the data
+	discarded bool // a replica has discarded its data, and would be empty if promoted
+	foreign   bool // the server has synchronized with another master, which has a different counter
+	killed    bool
+	fails     bool // the process may exit with code 1, after a second signal or if a file is missing
 }
 
-// TestMatrix has each event happen in each state. The scale says how many of the cells are visited and the seed says
-// which, so each full run visits others.
+// TestMatrix applies each event in each state. The scale determines how many cells are visited and the seed determines
+// which, so each full run covers different cells.
 func TestMatrix(t *testing.T) {
 	const fullSize = 200 // cells
 	all := 2 * len(states) * len(events)
@@ -57,7 +58,7 @@ func TestMatrix(t *testing.T) {
 	}
 }
 
-// visit is one cell of the matrix.
+// visit tests one cell of the matrix.
 func visit(t *testing.T, aof bool, state state, event event) {
 	c := &cell{subject: &subject{t: t, dir: t.TempDir(), keys: 300, tcp: true}, aof: aof}
 	c.args = []string{"--save", "3600 1", "--shutdown-timeout", "5", "--repl-diskless-sync-delay", "0", "--repl-timeout", "10"}
@@ -71,7 +72,7 @@ func visit(t *testing.T, aof bool, state state, event event) {
 		}
 	})
 	c.control = c.client()
-	if aof { // the data is in its base, which is an RDB file
+	if aof { // the data is in the AOF's base file, which is in RDB format
 		c.control.Must(t, "BGREWRITEAOF")
 		c.await("aof_rewrite_in_progress", "0")
 	}
@@ -86,9 +87,9 @@ func visit(t *testing.T, aof bool, state state, event event) {
 	}()
 	select {
 	case <-happened:
-	case <-time.After(50 * time.Millisecond): // it waits for the end of the state
+	case <-time.After(50 * time.Millisecond): // the event is blocked until the state is released
 	}
-	time.Sleep(10 * time.Millisecond) // for the reader and the writer to meet it
+	time.Sleep(10 * time.Millisecond) // give the reader and the writer time to run in this state
 	release()
 	<-happened
 	for _, f := range c.later {
@@ -99,12 +100,12 @@ func visit(t *testing.T, aof bool, state state, event event) {
 	<-writer
 	c.control.Close()
 	if !t.Failed() {
-		c.endAndCompare()
+		c.restartAndVerify()
 	}
 }
 
-// over says that the process has ended.
-func (c *cell) over() bool {
+// hasExited reports whether the process has exited.
+func (c *cell) hasExited() bool {
 	select {
 	case <-c.srv.Exited():
 		return true
@@ -113,7 +114,7 @@ func (c *cell) over() bool {
 	}
 }
 
-// run sends a command from a client of its own, and says whether it has succeeded.
+// run sends a command on a new connection and reports whether it succeeded.
 func (c *cell) run(argv ...string) bool {
 	client, err := c.srv.Dial()
 	if err != nil {
@@ -125,12 +126,12 @@ func (c *cell) run(argv ...string) bool {
 	return err == nil && !r.IsError()
 }
 
-// clients connects again and again, as clients do, and has f called, until stop is closed or the process has ended.
+// clients repeatedly connects and calls f, until stop is closed or the process exits.
 func (c *cell) clients(stop chan struct{}, f func(*oracle.Client) error) (done chan struct{}) {
 	done = make(chan struct{})
 	go func() {
 		defer close(done)
-		for !c.over() {
+		for !c.hasExited() {
 			client, err := c.srv.Dial()
 			if err != nil {
 				return
@@ -151,7 +152,7 @@ func (c *cell) clients(stop chan struct{}, f func(*oracle.Client) error) (done c
 	return done
 }
 
-// read looks at a key that is there all the time.
+// read repeatedly reads a key that must always exist.
 func (c *cell) read(stop chan struct{}) (done chan struct{}) {
 	i := 0
 	return c.clients(stop, func(client *oracle.Client) error {
@@ -184,24 +185,24 @@ func (c *cell) write(stop chan struct{}) (done chan struct{}) {
 	})
 }
 
-// beginsLog says whether an append-only file is being written anew. If it is the first one with the data of a master,
-// as after a promotion, a kill loses what was acknowledged since: the file that is in force has the data from before.
-func (c *cell) beginsLog() bool {
+// isRewritingAOF reports whether a new AOF is being written. If it is the first AOF with a master's data, as after a
+// promotion, a kill loses the writes acknowledged since then, because the active AOF still holds the earlier data.
+func (c *cell) isRewritingAOF() bool {
 	client, err := c.srv.Dial()
 	if err != nil {
 		return false
 	}
 	defer client.Close()
 	client.Timeout = time.Minute
-	r, _ := client.Do("INFO", "persistence") // the process may have ended
+	r, _ := client.Do("INFO", "persistence") // the process may have exited
 	return strings.Contains(string(r.Text), "aof_rewrite_in_progress:1") || strings.Contains(string(r.Text), "aof_rewrite_scheduled:1")
 }
 
-// endAndCompare ends the server, starts it again, and looks at what is there.
-func (c *cell) endAndCompare() {
+// restartAndVerify stops the server, starts it again and checks the data.
+func (c *cell) restartAndVerify() {
 	t := c.t
 	how := syscall.SIGTERM
-	if c.aof && c.acked%2 == 0 && !c.beginsLog() { // whatever was acknowledged is on disk
+	if c.aof && c.acked%2 == 0 && !c.isRewritingAOF() { // all acknowledged writes are on disk
 		how = syscall.SIGKILL
 	}
 	code := c.end(how)

@@ -91,11 +91,11 @@ var states = []state{
 		other.Must(c.t, "SET", "more", "x")
 		c.control.Must(c.t, "REPLICAOF", "127.0.0.1", c.master.port())
 		c.awaitLog("Failed trying to load the MASTER synchronization DB")
-		c.hollow = true
+		c.discarded = true
 		return func() {
 			_, err := other.Do("DEL", "more")
 			other.Close()
-			for err == nil && !c.over() && c.lacksData() { // unless the master has gone, or is another one now
+			for err == nil && !c.hasExited() && c.lacksData() { // unless the master has gone, or is another one now
 			}
 		}
 	}},
@@ -245,7 +245,7 @@ func (c *cell) turnedOn() {
 
 // rewritten waits until no rewrite is under way or to come, and says whether there is an append-only file then.
 func (c *cell) rewritten() bool {
-	for ; !c.over(); time.Sleep(time.Millisecond) {
+	for ; !c.hasExited(); time.Sleep(time.Millisecond) {
 		client, err := c.srv.Dial()
 		if err != nil {
 			return false

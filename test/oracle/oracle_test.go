@@ -87,7 +87,7 @@ func TestTroubleIsReported(t *testing.T) {
 	}
 	s, _ := launch()
 	s.Kill()
-	if err := s.Stop(); err == nil || !strings.Contains(err.Error(), "died by itself") {
+	if err := s.Stop(); err == nil || !strings.Contains(err.Error(), "exited unexpectedly") {
 		t.Errorf("stop of a killed server: %v", err)
 	}
 	s, c := launch()

@@ -10,7 +10,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// status is what a node says of a task of CLUSTER MIGRATION: its state and its last error.
+// status returns the state and last error of a CLUSTER MIGRATION task on this node.
 func (n *node) status(t *testing.T, id string) (state, problem string) {
 	t.Helper()
 	for _, task := range n.c.Must(t, "CLUSTER", "MIGRATION", "STATUS", "ID", id).Elems {
@@ -26,7 +26,7 @@ func (n *node) status(t *testing.T, id string) (state, problem string) {
 	return state, problem
 }
 
-// awaitStatus waits until a task has a state at a node, for a reason.
+// awaitStatus waits until the task has the given state and reason on this node.
 func (n *node) awaitStatus(t *testing.T, id, state, why string) {
 	t.Helper()
 	oracle.Eventually(t, n.Name+" says "+state+" because of "+why, func() bool {
@@ -35,13 +35,14 @@ func (n *node) awaitStatus(t *testing.T, id, state, why string) {
 	})
 }
 
-// A move ends where something happens that makes it senseless, and says why. The slots stay with their keys.
-func TestMoveWholeSlotsCancelled(t *testing.T) {
+// An event that invalidates a migration cancels it, and the status gives the reason. The source keeps the slots and
+// their keys.
+func TestAtomicMigrationCanceled(t *testing.T) {
 	ours := oracle.Ours(t)
 	source, target, third := start(t, ours), start(t, ours), start(t, ours)
 	join(t, []*node{source, target, third}, nil)
-	source.c.Must(t, "CONFIG", "SET", "cluster-require-full-coverage", "no") // it will forget a master
-	source.c.Must(t, "SET", "{b}", "value")                                  // of slot 3300
+	source.c.Must(t, "CONFIG", "SET", "cluster-require-full-coverage", "no") // the node will forget a master
+	source.c.Must(t, "SET", "{b}", "value")                                  // in slot 3300
 	begin := func() string {
 		t.Helper()
 		source.c.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "100000000")
@@ -79,7 +80,7 @@ func TestMoveWholeSlotsCancelled(t *testing.T) {
 	target.awaitStatus(t, id, "canceled", "slots configuration updated")
 	kept()
 	third.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "3999", "3999", "NODE", source.id)
-	oracle.Eventually(t, "the slot is back", func() bool { return source.moved(t) == "success" })
+	oracle.Eventually(t, "the slot is back", func() bool { return source.migrationResult(t) == "success" })
 
 	id = begin()
 	source.c.Must(t, "CLUSTER", "FORGET", target.id)
@@ -87,14 +88,14 @@ func TestMoveWholeSlotsCancelled(t *testing.T) {
 	kept()
 }
 
-// While an operator holds the writes of the source, slots can leave, but their keys stay until the writes go on.
-func TestMoveWholeSlotsFromPaused(t *testing.T) {
+// Slots can migrate away from a source whose writes are paused, but their keys are not deleted until the pause ends.
+func TestAtomicMigrationFromPausedSource(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	source, target := start(t, ours), start(t, ours)
 	join(t, []*node{source, target}, nil)
-	const keys = 3000                                                // more than are deleted at once
-	source.c.Must(t, "DEBUG", "POPULATE", strconv.Itoa(keys), "{b}") // of slot 3300
+	const keys = 3000                                                // more than one deletion batch
+	source.c.Must(t, "DEBUG", "POPULATE", strconv.Itoa(keys), "{b}") // in slot 3300
 	source.c.Must(t, "CLIENT", "PAUSE", "1000000", "WRITE")
 	id := string(target.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "3000", "3999").Text)
 	source.awaitStatus(t, id, "completed", "")
@@ -108,8 +109,8 @@ func TestMoveWholeSlotsFromPaused(t *testing.T) {
 	}
 }
 
-// The target does not wait for ever for a source that says nothing, and begins anew when that is back.
-func TestMoveWholeSlotsFromSilence(t *testing.T) {
+// The target times out on an unresponsive source, and restarts the migration when the source recovers.
+func TestAtomicMigrationFromUnresponsiveSource(t *testing.T) {
 	ours := oracle.Ours(t)
 	source, target := start(t, ours), start(t, ours)
 	join(t, []*node{source, target}, nil)
@@ -129,57 +130,58 @@ func TestMoveWholeSlotsFromSilence(t *testing.T) {
 	target.awaitStatus(t, id, "completed", "")
 }
 
-// A master deletes the keys of slots that are not its own when it starts from an older file, and when it is promoted.
+// A master deletes the keys in slots that it does not own, both when it starts from an outdated file and when it is
+// promoted.
 func TestForeignKeysAreDeleted(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
-	source, target, heir := start(t, ours), start(t, ours), start(t, ours)
-	join(t, []*node{source, target}, []*node{heir})
-	source.c.Must(t, "SET", "{b}", "value") // of slot 3300
+	source, target, successor := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{source, target}, []*node{successor})
+	source.c.Must(t, "SET", "{b}", "value") // in slot 3300
 	source.c.Must(t, "WAIT", "1", "0")
 	if err := syscall.Kill(source.PID(), syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
 	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "IMPORTING", source.id)
 	target.c.Must(t, "CLUSTER", "SETSLOT", "3300", "NODE", target.id)
-	oracle.Eventually(t, "the replica knows the new owner", func() bool { return heir.word(t, target, 8) == "3300" })
+	oracle.Eventually(t, "the replica knows the new owner", func() bool { return successor.nodesField(t, target, 8) == "3300" })
 	source.kill(t)
-	heir.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
-	for _, n := range []*node{heir, target} {
-		_, _ = n.c.Do("CLUSTER", "FORGET", source.id) // the other one may have told it
+	successor.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
+	for _, n := range []*node{successor, target} {
+		_, _ = n.c.Do("CLUSTER", "FORGET", source.id) // the node may already have forgotten the source through gossip
 	}
-	oracle.Eventually(t, "the promoted replica deletes the key", func() bool { return stored(t, heir) == 0 })
+	oracle.Eventually(t, "the promoted replica deletes the key", func() bool { return stored(t, successor) == 0 })
 
-	serving(t, []*node{heir}, 3168).c.Must(t, "SET", "{f}", "value") // of that slot
-	heir.c.Must(t, "CONFIG", "SET", "appendonly", "no")
-	heir.c.Must(t, "SAVE")
+	serving(t, []*node{successor}, 3168).c.Must(t, "SET", "{f}", "value") // in slot 3168
+	successor.c.Must(t, "CONFIG", "SET", "appendonly", "no")
+	successor.c.Must(t, "SAVE")
 	id := ""
 	oracle.Eventually(t, "the target begins the import", func() bool {
 		reply, err := target.c.Do("CLUSTER", "MIGRATION", "IMPORT", "3168", "3168")
 		id = string(reply.Text)
 		return err == nil && !reply.IsError()
 	})
-	heir.awaitStatus(t, id, "completed", "")
+	successor.awaitStatus(t, id, "completed", "")
 	oracle.Eventually(t, "the source has trimmed the slot", func() bool {
-		return strings.Contains(string(heir.c.Must(t, "CLUSTER", "INFO").Text), "trim_running:0")
+		return strings.Contains(string(successor.c.Must(t, "CLUSTER", "INFO").Text), "trim_running:0")
 	})
-	heir.c.Must(t, "CLUSTER", "SAVECONFIG")
-	heir.kill(t)
-	heir.args = append(heir.args, "--appendonly", "no")
-	heir.launch(t, ours)
-	if loaded := heir.c.Info(t, "rdb_last_load_keys_loaded"); loaded != "1" {
+	successor.c.Must(t, "CLUSTER", "SAVECONFIG")
+	successor.kill(t)
+	successor.args = append(successor.args, "--appendonly", "no")
+	successor.launch(t, ours)
+	if loaded := successor.c.Info(t, "rdb_last_load_keys_loaded"); loaded != "1" {
 		t.Fatalf("%s keys were loaded", loaded)
 	}
-	oracle.Eventually(t, "the restarted master deletes the key", func() bool { return stored(t, heir) == 0 })
+	oracle.Eventually(t, "the restarted master deletes the key", func() bool { return stored(t, successor) == 0 })
 }
 
-// Our replica of a Redis 8.8 that imports slots does not show their keys before the slots are its master's.
-func TestFollowRedisThatGetsSlots(t *testing.T) {
+// A Vermilion replica of a Redis 8.8 master that is importing slots hides their keys until the master owns the slots.
+func TestReplicaOfImportingRedis(t *testing.T) {
 	t.Parallel()
 	redis := oracle.Newer(t, oracletest.Redis88)
 	source, target, replica := start(t, redis), start(t, redis), start(t, oracle.Ours(t))
 	join(t, []*node{target, source}, []*node{replica})
-	source.c.Must(t, "SET", "a", "value") // of slot 15495
+	source.c.Must(t, "SET", "a", "value") // in slot 15495
 	source.c.Must(t, "DEBUG", "ASM-FAILPOINT", "migrate-main-channel", "handoff-prep")
 	target.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "15000", "15999")
 	oracle.Eventually(t, "the replica has the copy", func() bool { return stored(t, replica) == 1 })

@@ -10,9 +10,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-// region is where random places are: at most spread degrees from its middle.
+// region is an area for random geo points, which lie at most spread degrees from its center.
 type region struct {
-	name             string // of the key
+	name             string // key name
 	lon, lat, spread float64
 }
 
@@ -21,8 +21,8 @@ var regions = []region{
 	{"north", 30, 85, 1}, {"south", -100, -85, 1}, {"dateline", 180, -17, 1}, {"antipodes", -180, 0, 0.01},
 }
 
-// place is a random longitude and latitude of the region.
-func (r region) place(random *rand.Rand) []string {
+// point returns a random longitude and latitude in the region.
+func (r region) point(random *rand.Rand) []string {
 	near := func(middle, limit float64) string {
 		degrees := middle + (2*random.Float64()-1)*r.spread
 		return strconv.FormatFloat(min(max(degrees, -limit), limit), 'f', -1, 64)
@@ -30,28 +30,29 @@ func (r region) place(random *rand.Rand) []string {
 	return []string{near(r.lon, 180), near(r.lat, 85.05)}
 }
 
-// center is a place from which the region is searched.
+// center returns an origin for searches in the region.
 func (r region) center(random *rand.Rand) []string {
 	if r.name == "antipodes" {
 		r.lon = 0
 	}
-	return r.place(random)
+	return r.point(random)
 }
 
-// fill adds members to the region's key on both sides: "0", "1" ...
+// fill adds members named "0", "1", ... to the region's key on both servers.
 func (r region) fill(t *testing.T, random *rand.Rand, pair *[sides]*oracle.Client, members int) {
 	t.Helper()
 	add := []string{"GEOADD", r.name}
 	for i := range members {
-		add = append(append(add, r.place(random)...), strconv.Itoa(i))
+		add = append(append(add, r.point(random)...), strconv.Itoa(i))
 	}
 	for _, c := range pair {
 		c.Must(t, add...)
 	}
 }
 
-// TestPlaces asks for random places and their distances, in every form but that of scores (TestDiffStoredDistance).
-func TestPlaces(t *testing.T) {
+// TestGeoQueries compares queries for random points and their distances. Distances stored as scores are covered by
+// TestDiffStoredDistance.
+func TestGeoQueries(t *testing.T) {
 	const members, searches = 500, 20
 	w := NewHarness(t, 2)
 	pair, err := w.conn("")

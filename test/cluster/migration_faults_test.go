@@ -15,20 +15,21 @@ import (
 	"vermilion/test/oracle"
 )
 
-// counter is a client that counts in a key of its own, wherever that is served.
+// counter is a client that increments its own key and follows redirections.
 type counter struct {
 	key    string
-	counts atomic.Int64 // as it was told
-	unsure int64        // it was not told whether these count
+	counts atomic.Int64 // acknowledged increments
+	unsure int64        // increments whose outcome is unknown
 }
 
-// run counts until it is to stop. It begins at a node, and goes on there if it knows no better.
+// run increments the key until stop is set. It starts at the address home, and falls back to that address after a
+// failure.
 func (w *counter) run(home string, stop *atomic.Bool) {
 	var c *oracle.Client
 	for at := home; !stop.Load(); {
 		if c == nil {
 			conn, err := net.Dial("tcp", at)
-			if err != nil { // killed
+			if err != nil { // the node was killed
 				at = home
 				time.Sleep(10 * time.Millisecond)
 				continue
@@ -47,7 +48,7 @@ func (w *counter) run(home string, stop *atomic.Bool) {
 			at = home
 		case strings.HasPrefix(text, "MOVED "):
 			at = text[strings.LastIndexByte(text, ' ')+1:]
-		default: // the cluster is down for a moment, say
+		default: // for example, the cluster is briefly down
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
@@ -59,9 +60,9 @@ func (w *counter) run(home string, stop *atomic.Bool) {
 	}
 }
 
-// count has clients count in slots of all parts of the cluster while something happens. At the end each count must be
-// there once, and each key at one master.
-func count(t *testing.T, nodes []*node, happens func()) {
+// countDuring runs a function while clients increment counters in slots across the cluster. Afterward, each increment
+// must have been applied exactly once, and each key must exist on exactly one master.
+func countDuring(t *testing.T, nodes []*node, action func()) {
 	t.Helper()
 	var stop atomic.Bool
 	var done sync.WaitGroup
@@ -83,7 +84,7 @@ func count(t *testing.T, nodes []*node, happens func()) {
 		}
 	}
 	goOn()
-	happens()
+	action()
 	goOn()
 	stop.Store(true)
 	done.Wait()
@@ -107,7 +108,7 @@ func count(t *testing.T, nodes []*node, happens func()) {
 	}
 }
 
-// A move can be held in each of its states by a setting of the source.
+// states lists the states of a migration, each with the setting that makes the source hold the migration in that state.
 var states = []struct {
 	name      string
 	set       []string
@@ -118,13 +119,13 @@ var states = []struct {
 	{"failover-granted", []string{"DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER"}, "1", "0"},
 }
 
-// movesNow says whether a node takes part in a move that is not over.
-func (n *node) movesNow(t *testing.T) bool {
+// isMigrating reports whether the node is part of an unfinished migration.
+func (n *node) isMigrating(t *testing.T) bool {
 	t.Helper()
 	return !strings.Contains(string(n.c.Must(t, "CLUSTER", "INFO").Text), "cluster_slot_migration_active_tasks:0\r")
 }
 
-// stop has a node's process stand still for longer than the others wait for it.
+// stop stalls the node's process for longer than the other nodes' timeout.
 func (n *node) stop(t *testing.T) {
 	t.Helper()
 	if err := syscall.Kill(n.PID(), syscall.SIGSTOP); err != nil {
@@ -134,7 +135,7 @@ func (n *node) stop(t *testing.T) {
 	time.Sleep(5 * time.Second)
 }
 
-// serving is the node that serves a slot.
+// serving returns the node that serves a slot.
 func serving(t *testing.T, nodes []*node, slot int) (found *node) {
 	t.Helper()
 	oracle.Eventually(t, fmt.Sprint("slot ", slot, " is served"), func() bool {
@@ -148,26 +149,27 @@ func serving(t *testing.T, nodes []*node, slot int) (found *node) {
 	return found
 }
 
-// An event is what happens to a move of slots.
+// An event is a disruption of a slot migration.
 type event struct {
 	what string
 	do   func(source, target *node)
 }
 
-// moveDespite has slots move between the first two masters of a cluster, once for each event in each state of the move.
-func moveDespite(t *testing.T, nodes []*node, events []event) {
+// migrateWithFaults migrates slots between the first two masters, once for each combination of event and migration
+// state.
+func migrateWithFaults(t *testing.T, nodes []*node, events []event) {
 	t.Helper()
 	for _, state := range states {
 		for _, e := range events {
 			t.Run(state.name+"/"+e.what, func(t *testing.T) {
 				source, target := serving(t, nodes, 0), serving(t, nodes, 8000)
 				if source == target {
-					target = serving(t, nodes, 5300) // which never moves
+					target = serving(t, nodes, 5300) // this slot never moves
 				}
-				count(t, nodes, func() {
+				countDuring(t, nodes, func() {
 					source.c.Must(t, append(state.set, state.hold)...)
 					oracle.Eventually(t, "the move is "+state.name, func() bool {
-						if !source.movesNow(t) {
+						if !source.isMigrating(t) {
 							_, _ = source.c.Do("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "5000", "NODE", target.id)
 						}
 						return source.state(t) == state.name
@@ -175,7 +177,7 @@ func moveDespite(t *testing.T, nodes []*node, events []event) {
 					e.do(source, target)
 					source.c.Must(t, append(state.set, state.end)...)
 					for _, n := range nodes {
-						oracle.Eventually(t, "the move is over", func() bool { return !n.movesNow(t) })
+						oracle.Eventually(t, "the move is over", func() bool { return !n.isMigrating(t) })
 					}
 				})
 			})
@@ -183,9 +185,9 @@ func moveDespite(t *testing.T, nodes []*node, events []event) {
 	}
 }
 
-// Whatever happens to either side of a move of slots, in each of its states, no write that was acknowledged is lost or
-// counts twice, and the slots have one owner.
-func TestMoveWholeSlotsDespite(t *testing.T) {
+// For any fault on either side and in any state of a migration, no acknowledged write is lost or duplicated, and each
+// slot has exactly one owner.
+func TestAtomicMigrationWithFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("some servers stand still for seconds")
 	}
@@ -201,7 +203,7 @@ func TestMoveWholeSlotsDespite(t *testing.T) {
 		n.c.Must(t, "BGSAVE", "SCHEDULE")
 	}
 	full := func(n *node, limit string) { n.c.Must(t, "CONFIG", "SET", "maxmemory", limit) }
-	moveDespite(t, masters, []event{
+	migrateWithFaults(t, masters, []event{
 		{"the source is killed", func(source, _ *node) { restart(source) }},
 		{"the target is killed", func(_, target *node) { restart(target) }},
 		{"the source stands still", func(source, _ *node) { source.stop(t) }},
@@ -215,8 +217,8 @@ func TestMoveWholeSlotsDespite(t *testing.T) {
 	})
 }
 
-// Likewise if a replica takes over from the source or from the target.
-func TestMoveWholeSlotsDespiteFailover(t *testing.T) {
+// The same guarantees hold when the source or the target fails over.
+func TestAtomicMigrationWithFailover(t *testing.T) {
 	ours := oracle.Ours(t)
 	masters := []*node{start(t, ours), start(t, ours), start(t, ours)}
 	replicas := []*node{start(t, ours), start(t, ours)}
@@ -224,28 +226,28 @@ func TestMoveWholeSlotsDespiteFailover(t *testing.T) {
 	nodes := append(masters, replicas...)
 	replace := func(old *node) {
 		t.Helper()
-		for _, heir := range nodes {
-			if heir.c.Info(t, "role") == "slave" && heir.c.Info(t, "master_port") == old.args[1] {
+		for _, successor := range nodes {
+			if successor.c.Info(t, "role") == "slave" && successor.c.Info(t, "master_port") == old.args[1] {
 				var ordered time.Time
 				oracle.Eventually(t, "a replica takes over", func() bool {
-					if time.Since(ordered) > 6*time.Second { // an order is void after five
-						_, _ = heir.c.Do("CLUSTER", "FAILOVER")
+					if time.Since(ordered) > 6*time.Second { // a failover request expires after five seconds
+						_, _ = successor.c.Do("CLUSTER", "FAILOVER")
 						ordered = time.Now()
 					}
-					return heir.c.Info(t, "role") == "master"
+					return successor.c.Info(t, "role") == "master"
 				})
 				return
 			}
 		}
 		t.Fatal("there is no replica")
 	}
-	moveDespite(t, nodes, []event{
+	migrateWithFaults(t, nodes, []event{
 		{"the source is replaced", func(source, _ *node) { replace(source) }},
 		{"the target is replaced", func(_, target *node) { replace(target) }},
 	})
 }
 
-// state is that of the newest migration that a node knows.
+// state returns the state of the node's most recent migration.
 func (n *node) state(t *testing.T) string {
 	t.Helper()
 	for _, one := range n.c.Must(t, "CLUSTER", "GETSLOTMIGRATIONS").Elems {

@@ -13,7 +13,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// connect connects with a certificate.
+// connect connects with the given client certificate.
 func (s *server) connect(t *testing.T, p certtest.Pair) *oracle.Client {
 	t.Helper()
 	config, err := (&tlsconf.Client{CACert: s.authority.File, Cert: p.Cert, Key: p.Key}).Config()
@@ -28,7 +28,7 @@ func (s *server) connect(t *testing.T, p certtest.Pair) *oracle.Client {
 	return oracle.NewClient(conn)
 }
 
-// TestCertificateNamesUser: tls-auth-clients-user logs a client in by its certificate.
+// With tls-auth-clients-user, a client is authenticated by its certificate.
 func TestCertificateNamesUser(t *testing.T) {
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Valkey9)} {
 		t.Run(bin.Name, func(t *testing.T) {
@@ -79,8 +79,7 @@ func TestCertificateNamesUser(t *testing.T) {
 	}
 }
 
-// TestCertificateIsReloaded: with tls-auto-reload-interval a new file is enough. One that makes no sense changes
-// nothing.
+// With tls-auto-reload-interval, the server picks up a replaced certificate file and ignores an invalid one.
 func TestCertificateIsReloaded(t *testing.T) {
 	a := certtest.NewAuthority(t)
 	s := start(t, oracle.Ours(t), a, "--tls-auto-reload-interval", "1")
@@ -116,8 +115,8 @@ func TestCertificateIsReloaded(t *testing.T) {
 	oracle.Eventually(t, "clients see the new certificate", func() bool { return shown() == "next" })
 }
 
-// TestSecondCertificate: a client that does not take the kind of the first certificate's key is shown the other one.
-// tls-groups leaves out groups that a client may need.
+// A client that does not support the first certificate's key type gets the second certificate. The parameter tls-groups
+// can exclude groups that a client requires.
 func TestSecondCertificate(t *testing.T) {
 	a := certtest.NewAuthority(t)
 	other := a.Issue("other")

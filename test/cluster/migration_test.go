@@ -15,8 +15,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// moved is how a node's newest migration has ended, or "" if it has not.
-func (n *node) moved(t *testing.T) string {
+// migrationResult returns the outcome of the node's most recent migration, or "" if it is still running.
+func (n *node) migrationResult(t *testing.T) string {
 	t.Helper()
 	list := n.c.Must(t, "CLUSTER", "GETSLOTMIGRATIONS").Elems
 	if len(list) == 0 {
@@ -33,10 +33,10 @@ func (n *node) moved(t *testing.T) string {
 	return ""
 }
 
-// While clients count in many slots, take from a list and wait for one, all slots of a master move to the other one and
-// back, by the commands of Redis and by those of Valkey. No count is lost or doubled, on replicas neither, and nothing
-// is left behind.
-func TestMoveWholeSlots(t *testing.T) {
+// All slots of a master migrate to another master and back, using both Redis's and Valkey's commands. Meanwhile,
+// clients increment counters in many slots, pop from a list and block on a list. No increment is lost or duplicated on
+// masters or replicas, and no keys remain on the source.
+func TestAtomicMigration(t *testing.T) {
 	ours := oracle.Ours(t)
 	masters, replicas := []*node{start(t, ours), start(t, ours)}, []*node{start(t, ours), start(t, ours)}
 	join(t, masters, replicas)
@@ -92,11 +92,11 @@ func TestMoveWholeSlots(t *testing.T) {
 		}
 		began := i >= 2
 		oracle.Eventually(t, "the slots have moved", func() bool {
-			if how := from.moved(t); i < 2 && (!began || strings.HasPrefix(how, "failed")) { // the machine stood still
+			if how := from.migrationResult(t); i < 2 && (!began || strings.HasPrefix(how, "failed")) { // the machine stalled
 				from.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "8000", "NODE", to.id)
 				began = true
 			}
-			return to.moved(t) == "success" && from.moved(t) == "success"
+			return to.migrationResult(t) == "success" && from.migrationResult(t) == "success"
 		})
 		if err := c.RPush(ctx, "queue", "value").Err(); err != nil {
 			t.Error(err)
@@ -128,7 +128,7 @@ func TestMoveWholeSlots(t *testing.T) {
 	oracle.Eventually(t, "so on the replicas", func() bool { return size(t, replicas) == 5_000+keys })
 }
 
-// size is how many keys some nodes have.
+// size returns the total number of keys on the nodes.
 func size(t *testing.T, nodes []*node) (sum int64) {
 	t.Helper()
 	for _, n := range nodes {
@@ -138,23 +138,23 @@ func size(t *testing.T, nodes []*node) (sum int64) {
 	return sum
 }
 
-// stored is how many keys a node has, copies that don't count included.
+// stored returns the number of keys on a node, including hidden keys in slots that it does not own.
 func stored(t *testing.T, n *node) (keys int) {
 	t.Helper()
-	_, _ = fmt.Sscanf(n.c.Info(t, "db0"), "keys=%d", &keys) // there is no such field if there are no keys
+	_, _ = fmt.Sscanf(n.c.Info(t, "db0"), "keys=%d", &keys) // the field is absent if there are no keys
 	return keys
 }
 
-// Whatever ends a migration in the middle, the source keeps its slots and the target nothing of them. The test plays
-// the source.
-func TestMoveWholeSlotsFails(t *testing.T) {
+// When a migration is interrupted for any reason, the source keeps its slots and the target keeps none of their keys.
+// The test acts as the source.
+func TestAtomicMigrationInterrupted(t *testing.T) {
 	ours := oracle.Ours(t)
-	target, source, heir := start(t, ours), start(t, ours), start(t, ours)
-	join(t, []*node{target, source}, []*node{heir})
-	heir.c.Must(t, "CONFIG", "SET", "cluster-replica-no-failover", "yes") // but by an order
+	target, source, successor := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{target, source}, []*node{successor})
+	successor.c.Must(t, "CONFIG", "SET", "cluster-replica-no-failover", "yes") // allow only manual failovers
 	c := redis.NewClient(&redis.Options{Addr: source.Addr})
 	defer c.Close()
-	const name = "a" // of slot 15495
+	const name = "a" // in slot 15495
 	ctx := context.Background()
 	if err := c.Set(ctx, name, "value", 0).Err(); err != nil {
 		t.Fatal(err)
@@ -172,7 +172,7 @@ func TestMoveWholeSlotsFails(t *testing.T) {
 			reply, err := s.Do("CLUSTER", "SYNCSLOTS", "BRING", strconv.Itoa(id), source.id, "15000", "15999")
 			return err == nil && !reply.IsError()
 		})
-		s.Send("RESTORE", name, "0", payload, "ABSTTL") // it has a reply only if it fails
+		s.Send("RESTORE", name, "0", payload, "ABSTTL") // the target replies only on failure
 		s.Must(t, "PING")
 		if n := stored(t, target); n != 1 {
 			t.Errorf("the target has %d keys", n)
@@ -197,7 +197,7 @@ func TestMoveWholeSlotsFails(t *testing.T) {
 	gone := func(n *node) {
 		t.Helper()
 		oracle.Eventually(t, "the copies are gone", func() bool { return stored(t, n) == 0 })
-		if owner := n.word(t, source, 8); owner != "8192-16383" {
+		if owner := n.nodesField(t, source, 8); owner != "8192-16383" {
 			t.Errorf("the source has slots %s", owner)
 		}
 	}
@@ -230,18 +230,18 @@ func TestMoveWholeSlotsFails(t *testing.T) {
 	gone(target)
 
 	bring()
-	oracle.Eventually(t, "the replica has the copy", func() bool { return stored(t, heir) == 1 })
-	heir.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
-	gone(heir)
+	oracle.Eventually(t, "the replica has the copy", func() bool { return stored(t, successor) == 1 })
+	successor.c.Must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
+	gone(successor)
 }
 
-// A replica of a Valkey that gets whole slots does not show them before they are its master's.
-func TestFollowValkeyThatGetsSlots(t *testing.T) {
+// A replica of a Valkey master that is importing slots hides their keys until the master owns the slots.
+func TestReplicaOfImportingValkey(t *testing.T) {
 	t.Parallel()
 	valkey := oracle.Newer(t, oracletest.Valkey9)
 	source, target, replica := start(t, valkey), start(t, valkey), start(t, oracle.Ours(t))
 	join(t, []*node{target, source}, []*node{replica})
-	source.c.Must(t, "SET", "a", "value") // of slot 15495
+	source.c.Must(t, "SET", "a", "value") // in slot 15495
 	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
 	source.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "15000", "15999", "NODE", target.id)
 	oracle.Eventually(t, "the replica has the copy", func() bool { return stored(t, replica) == 1 })

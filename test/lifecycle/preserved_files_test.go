@@ -10,8 +10,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// kept is the name of the only file or directory that was kept because a server had never loaded it, or was about to
-// lose what it has.
+// kept returns the name of the only preserved file or directory. The server preserves files that it has never loaded or
+// whose data it is about to lose.
 func kept(t *testing.T, dir, name string) string {
 	t.Helper()
 	found, err := filepath.Glob(filepath.Join(dir, name+".kept-*"))
@@ -21,8 +21,8 @@ func kept(t *testing.T, dir, name string) string {
 	return filepath.Base(found[0])
 }
 
-// full is a directory with the data of a server that has ended.
-func full(t *testing.T, args ...string) *subject {
+// populated returns a stopped server whose directory contains data.
+func populated(t *testing.T, args ...string) *subject {
 	s := &subject{t: t, dir: t.TempDir(), keys: 300, args: args}
 	s.fill()
 	s.end(syscall.SIGTERM)
@@ -41,10 +41,10 @@ func (s *subject) restore(backup *subject) {
 	}
 }
 
-// An operator copies a backup into the directory of a server that runs, and restarts it. Or the server has ended, and
-// begins with its append-only file nevertheless.
+// An operator copies a backup into a running server's directory and restarts the server. In another case, the server is
+// stopped but then starts from its AOF. The restored file must survive in both cases.
 func TestRestoredFileIsNotReplaced(t *testing.T) {
-	backup := full(t)
+	backup := populated(t)
 	for name, args := range map[string][]string{"running": nil, "ended, with an append-only file": {"--appendonly", "yes"}} {
 		t.Run(name, func(t *testing.T) {
 			s := &subject{t: t, dir: t.TempDir(), args: append(args, "--save", "3600 1")}
@@ -64,9 +64,9 @@ func TestRestoredFileIsNotReplaced(t *testing.T) {
 	}
 }
 
-// What is kept does not take the place of what was kept a moment before.
-func TestKeptFilesAllStay(t *testing.T) {
-	backup := full(t)
+// A preserved file does not overwrite a file that was preserved just before.
+func TestKeptFilesAreNotOverwritten(t *testing.T) {
+	backup := populated(t)
 	s := &subject{t: t, dir: t.TempDir()}
 	s.fill()
 	c := s.client()
@@ -82,7 +82,7 @@ func TestKeptFilesAllStay(t *testing.T) {
 
 // A server that had an RDB file is restarted with appendonly yes.
 func TestFirstAppendOnlyFileHasTheDataOfTheRDBFile(t *testing.T) {
-	s := full(t)
+	s := populated(t)
 	s.args = []string{"--appendonly", "yes"}
 	s.start()
 	s.verify()
@@ -94,9 +94,9 @@ func TestFirstAppendOnlyFileHasTheDataOfTheRDBFile(t *testing.T) {
 	s.verify()
 }
 
-// An operator forgets appendonly yes, and sets it when the data is not there.
+// An operator forgets appendonly yes, notices that the data is missing, and enables the option at run time.
 func TestAppendOnlyFileThatWasNotLoadedIsKept(t *testing.T) {
-	s := full(t, "--appendonly", "yes")
+	s := populated(t, "--appendonly", "yes")
 	if err := os.Remove(filepath.Join(s.dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}
@@ -111,9 +111,9 @@ func TestAppendOnlyFileThatWasNotLoadedIsKept(t *testing.T) {
 	s.verify()
 }
 
-// Several things are kept in the same second.
+// Files preserved within the same second get distinct names.
 func TestKeptNamesDiffer(t *testing.T) {
-	s := full(t)
+	s := populated(t)
 	s.args = nil
 	const times = 3
 	for range times + 1 {
@@ -129,9 +129,9 @@ func TestKeptNamesDiffer(t *testing.T) {
 	}
 }
 
-// The manifest is lost, or was not copied with the files that it names.
+// The manifest is lost, or was not copied along with the files that it lists.
 func TestAppendOnlyFileWithoutManifestIsKept(t *testing.T) {
-	s := full(t, "--appendonly", "yes")
+	s := populated(t, "--appendonly", "yes")
 	manifest := filepath.Join(s.dir, "appendonlydir", "appendonly.aof.manifest")
 	names, err := os.ReadFile(manifest)
 	if err != nil {
@@ -153,9 +153,9 @@ func TestAppendOnlyFileWithoutManifestIsKept(t *testing.T) {
 	s.verify()
 }
 
-// A replica that has given up its data, and can't load that of its master, saves nothing; as a master it keeps the file
-// of its old data.
-func TestReplicaThatBecomesMasterWithoutDataKeepsIts(t *testing.T) {
+// A replica that has discarded its data and cannot load its master's data does not save. If it is promoted, it
+// preserves the file with its old data.
+func TestPromotedEmptyReplicaKeepsOldFile(t *testing.T) {
 	for file, args := range map[string][]string{"dump.rdb": nil, "appendonlydir": {"--appendonly", "yes"}} {
 		t.Run(file, func(t *testing.T) {
 			c := &cell{subject: &subject{t: t, dir: t.TempDir(), keys: 300, tcp: true, args: append(args, "--save", "3600 1")}}
@@ -191,12 +191,12 @@ func TestReplicaThatBecomesMasterWithoutDataKeepsIts(t *testing.T) {
 	}
 }
 
-// A master without persistence begins again, empty, while its replicas have all of its data.
-func TestReplicaKeepsWhatAnEmptyMasterHasLost(t *testing.T) {
+// A master without persistence restarts empty while its replicas still have all of its data.
+func TestReplicaKeepsFileWhenMasterRestartsEmpty(t *testing.T) {
 	for _, how := range []struct{ load, save, log string }{
 		{"disabled", "3600 1", "and this replica has 301"},
 		{"swapdb", "3600 1", "and this replica has 301"},
-		{"disabled", "", "which has much less data"}, // a user saves
+		{"disabled", "", "which has much less data"}, // a user runs a save
 	} {
 		t.Run("repl-diskless-load "+how.load+", save "+how.save, func(t *testing.T) {
 			master := &subject{t: t, dir: t.TempDir(), keys: 300, tcp: true, args: []string{"--repl-diskless-sync-delay", "0"}}
