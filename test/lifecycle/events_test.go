@@ -24,7 +24,7 @@ var events = []event{
 	{"SIGTERM twice", signals(syscall.SIGTERM, syscall.SIGTERM)},
 	{"SIGINT twice", signals(syscall.SIGINT, syscall.SIGINT)},
 	{"SIGKILL", signals(syscall.SIGKILL)},
-	{"it stands still", func(c *cell) { c.standStill()() }},
+	{"it stands still", func(c *cell) { c.stall()() }},
 
 	command("SHUTDOWN"),
 	command("SHUTDOWN", "SAVE"),

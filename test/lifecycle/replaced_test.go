@@ -2,7 +2,8 @@ package lifecycle
 
 import "testing"
 
-// readers are what reads all data of a server beside its clients: a field of INFO shows it.
+// readers lists the background operations that read a server's entire data set, each with the INFO field that shows it
+// running.
 var readers = []struct {
 	name, field string
 	begin       func(c *cell)
@@ -12,8 +13,8 @@ var readers = []struct {
 	{"a replica's full sync", "rdb_bgsave_in_progress", (*cell).addReplica},
 }
 
-// A replica reads all of its data, of which there is much, when that of a master takes its place, of which there is
-// little.
+// While a replica reads its large data set in the background, a full synchronization replaces that data set with a
+// small one.
 func TestDataIsReplacedWhileItIsRead(t *testing.T) {
 	for _, reader := range readers {
 		for _, load := range []string{"swapdb", "flushdb", "disabled"} {

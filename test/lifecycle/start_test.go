@@ -14,30 +14,31 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// touch is an action on a server that has just been started. It returns whether the process ends by it.
-type touch struct {
+// startupEvent is an action on a server that has just been started. The action reports whether it terminates the
+// process.
+type startupEvent struct {
 	name string
 	do   func(s *subject) (ends bool)
 }
 
-// earliest is when the first touches come: the process is executed, and does not listen yet. The latest come when all
-// data is there.
+// earliest and latest bound the delay before an event. At earliest, the process exists but is not listening yet. At
+// latest, it has loaded all data.
 const earliest, latest = 0, 60 * time.Millisecond
 
-var touches = []touch{
+var startupEvents = []startupEvent{
 	{"SIGTERM", signal(syscall.SIGTERM)},
 	{"SIGINT", signal(syscall.SIGINT)},
 	{"SHUTDOWN", shutdown("SHUTDOWN")},
 	{"SHUTDOWN SAVE", shutdown("SHUTDOWN", "SAVE")},
-	{"SAVE", ask("SAVE")},
-	{"BGSAVE", ask("BGSAVE")},
-	{"BGREWRITEAOF", ask("BGREWRITEAOF")},
-	{"DEBUG RELOAD", ask("DEBUG", "RELOAD")},
-	{"SET of a key on disk", ask("SET", keyName(7), keyValue(7))},
+	{"SAVE", runCommand("SAVE")},
+	{"BGSAVE", runCommand("BGSAVE")},
+	{"BGREWRITEAOF", runCommand("BGREWRITEAOF")},
+	{"DEBUG RELOAD", runCommand("DEBUG", "RELOAD")},
+	{"SET of a key on disk", runCommand("SET", keyName(7), keyValue(7))},
 	{"INCR by six clients", increment},
 	{"GET", get},
 	{"PING", ping},
-	{"PSYNC", func(s *subject) bool { // a replica that returns; it goes when it has heard something
+	{"PSYNC", func(s *subject) bool { // a reconnecting replica, which disconnects after the first reply
 		c := s.client()
 		defer c.Close()
 		if c.Send("PSYNC", "?", "-1") == nil {
@@ -46,23 +47,23 @@ var touches = []touch{
 		return false
 	}},
 	{"REPLICAOF NO ONE", func(s *subject) bool {
-		if s.cluster { // a node of a cluster has another order that changes its file
-			return ask("CLUSTER", "SAVECONFIG")(s)
+		if s.cluster { // a cluster node needs a different command to modify its file
+			return runCommand("CLUSTER", "SAVECONFIG")(s)
 		}
-		return ask("REPLICAOF", "NO", "ONE")(s)
+		return runCommand("REPLICAOF", "NO", "ONE")(s)
 	}},
 }
 
 func signal(sig syscall.Signal) func(*subject) bool {
 	return func(s *subject) bool {
-		s.client().Close() // before it listens a signal ends any process
+		s.client().Close() // wait for the listener; an earlier signal would kill any process
 		_ = syscall.Kill(s.srv.PID(), sig)
 		return true
 	}
 }
 
-// shutdown asks until the server ends: while it writes the initial AOF, as a replica does after a full sync, it
-// refuses.
+// shutdown returns an action that repeats the command until the server exits. The server refuses to shut down while it
+// writes its initial AOF, as a replica does after a full sync.
 func shutdown(argv ...string) func(*subject) bool {
 	return func(s *subject) bool {
 		c := s.client()
@@ -79,8 +80,8 @@ func shutdown(argv ...string) func(*subject) bool {
 	}
 }
 
-// ask has a command answered, or refused because the data is being loaded.
-func ask(argv ...string) func(*subject) bool {
+// runCommand returns an action that sends a command, which must succeed or be rejected because the server is loading.
+func runCommand(argv ...string) func(*subject) bool {
 	return func(s *subject) bool {
 		c := s.client()
 		defer c.Close()
@@ -100,7 +101,7 @@ func get(s *subject) bool {
 	return false
 }
 
-// ping is a probe of readiness: clients connect once the reply is PONG.
+// ping acts as a readiness probe: clients connect once the reply is PONG.
 func ping(s *subject) bool {
 	c := s.client()
 	defer c.Close()
@@ -112,7 +113,7 @@ func ping(s *subject) bool {
 	}
 }
 
-// increment is six clients that come back after a restart and go on with their work.
+// increment simulates six clients that reconnect after a restart and resume writing.
 func increment(s *subject) bool {
 	var clients sync.WaitGroup
 	var acked atomic.Int64
@@ -136,7 +137,7 @@ func increment(s *subject) bool {
 	return false
 }
 
-// TestStarts touches servers that have just been started.
+// TestStarts applies events to servers that have just been started.
 func TestStarts(t *testing.T) {
 	type variant struct {
 		name string
@@ -156,15 +157,15 @@ func TestStarts(t *testing.T) {
 			for _, keys := range sizes {
 				t.Run(fmt.Sprintf("%s, %s, %d keys", role, v.name, keys), func(t *testing.T) {
 					t.Parallel()
-					touchStarts(t, role, &subject{t: t, dir: t.TempDir(), args: v.args, keys: keys}, each)
+					repeatStarts(t, role, &subject{t: t, dir: t.TempDir(), args: v.args, keys: keys}, each)
 				})
 			}
 		}
 	}
 }
 
-// touchStarts starts a server so many times.
-func touchStarts(t *testing.T, role string, s *subject, times int) {
+// repeatStarts starts a server the given number of times and applies an event each time.
+func repeatStarts(t *testing.T, role string, s *subject, times int) {
 	switch role {
 	case "replica":
 		master := &subject{t: t, dir: t.TempDir(), keys: s.keys, tcp: true, args: []string{"--repl-diskless-sync-delay", "0"}}
@@ -179,7 +180,7 @@ func touchStarts(t *testing.T, role string, s *subject, times int) {
 			t.Fatal(err)
 		}
 		s.args = append(slices.Clip(s.args), "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus),
-			"--cluster-allow-reads-when-down", "yes") // a node that has begun again takes no writes for two seconds
+			"--cluster-allow-reads-when-down", "yes") // a restarted node rejects writes for two seconds
 		s.fill([]string{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"})
 	default:
 		s.fill()
@@ -187,7 +188,7 @@ func touchStarts(t *testing.T, role string, s *subject, times int) {
 	s.end(syscall.SIGTERM)
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), uint64(len(t.Name()))))
 	for i := range times {
-		touch := touches[(i+rng.IntN(2))%len(touches)]
+		touch := startupEvents[(i+rng.IntN(2))%len(startupEvents)]
 		delay := earliest + time.Duration(rng.Int64N(int64(latest)))
 		s.begin()
 		time.Sleep(delay)
@@ -196,7 +197,7 @@ func touchStarts(t *testing.T, role string, s *subject, times int) {
 				t.Fatalf("start %d, %s after %v: %v", i, touch.name, delay, err)
 			}
 			s.verify()
-			_ = syscall.Kill(s.srv.PID(), syscall.SIGTERM) // a server that has ended already is told by its exit code
+			_ = syscall.Kill(s.srv.PID(), syscall.SIGTERM) // if the server has already exited, its exit code shows why
 		}
 		if code := s.ended(); code != 0 || t.Failed() {
 			t.Fatalf("start %d, %s after %v: exit code %d; the log:\n%s", i, touch.name, delay, code, s.srv.Log)

@@ -12,53 +12,55 @@ import (
 	"vermilion/test/oracle"
 )
 
-// state is a moment in the life of a server. enter brings a running server into it, with everything that is needed
-// around it, and returns what lets the server go on.
+// state is a phase of a server's lifecycle. The function enter puts a running server into the state, starts any other
+// servers that are needed, and returns a function that releases the server.
 type state struct {
 	name  string
 	enter func(c *cell) (release func())
 }
 
-// possible says whether a state can be made: no disk turns read-only while an append-only file is open on it.
+// possible reports whether the state can be set up. A disk cannot be remounted read-only while an AOF is open on it.
 func (s state) possible(aof bool) bool {
 	return !(aof && s.name == "the disk is read-only" || !aof && s.name == "beginning the append-only file")
 }
 
-// slow is what a key takes, in µs, while a file is written or read that has to last until something else has happened.
+// slow is the delay per key, in microseconds, that keeps a save or load running until the event has been applied.
 const slow = "20000"
 
 var states = []state{
 	{"running", func(*cell) func() { return func() {} }},
-	{"standing still", (*cell).standStill},
+	{"standing still", (*cell).stall},
 	{"loading", loadingState},
-	{"beginning the append-only file", func(c *cell) func() { // from the RDB file, at the start
+	{"beginning the append-only file", func(c *cell) func() { // created from the RDB file at startup
 		return c.restart(func() {
 			if err := os.RemoveAll(filepath.Join(c.dir, "appendonlydir")); err != nil {
 				c.t.Fatal(err)
 			}
 		}, "rdb-key-save-delay", func() bool { return strings.Contains(c.srv.Log.String(), "Creating one from the data in the RDB file") })
 	}},
-	{"saving", func(c *cell) func() { return c.slowly("rdb-key-save-delay", "rdb_bgsave_in_progress", "BGSAVE") }},
-	{"rewriting", func(c *cell) func() { return c.slowly("rdb-key-save-delay", "aof_rewrite_in_progress", "BGREWRITEAOF") }},
+	{"saving", func(c *cell) func() { return c.startSlowly("rdb-key-save-delay", "rdb_bgsave_in_progress", "BGSAVE") }},
+	{"rewriting", func(c *cell) func() {
+		return c.startSlowly("rdb-key-save-delay", "aof_rewrite_in_progress", "BGREWRITEAOF")
+	}},
 	{"backing up", func(c *cell) func() {
-		return c.slowly("rdb-key-save-delay", "backup_in_progress", "BACKUP", "START")
+		return c.startSlowly("rdb-key-save-delay", "backup_in_progress", "BACKUP", "START")
 	}},
 	{"turning the append-only file on", func(c *cell) func() {
 		c.control.Must(c.t, "CONFIG", "SET", "appendonly", "no")
 		c.turnedOn()
-		return c.slowly("rdb-key-save-delay", "aof_rewrite_in_progress", "CONFIG", "SET", "appendonly", "yes")
+		return c.startSlowly("rdb-key-save-delay", "aof_rewrite_in_progress", "CONFIG", "SET", "appendonly", "yes")
 	}},
 	{"sending a full sync", func(c *cell) func() {
 		c.control.Must(c.t, "CONFIG", "SET", "rdb-key-save-delay", slow)
 		c.addReplica()
 		c.await("rdb_bgsave_in_progress", "1")
-		return c.quickly("rdb-key-save-delay")
+		return c.resetDelay("rdb-key-save-delay")
 	}},
 	{"receiving a full sync", func(c *cell) func() {
 		c.addMaster("--rdb-key-save-delay", slow)
 		c.control.Must(c.t, "REPLICAOF", "127.0.0.1", c.master.port())
 		c.await("master_sync_in_progress", "1")
-		return func() { c.master.tell("CONFIG", "SET", "rdb-key-save-delay", "0") }
+		return func() { c.master.try("CONFIG", "SET", "rdb-key-save-delay", "0") }
 	}},
 	{"loading a full sync", func(c *cell) func() { return c.copySlowly("disabled", "loading") }},
 	{"loading a full sync beside the old data", func(c *cell) func() { return c.copySlowly("swapdb", "loading") }},
@@ -71,7 +73,7 @@ var states = []state{
 		c.control.Must(c.t, "CONFIG", "SET", "rdb-key-save-delay", slow)
 		c.addReplica()
 		c.await("rdb_bgsave_in_progress", "1")
-		return c.quickly("rdb-key-save-delay")
+		return c.resetDelay("rdb-key-save-delay")
 	}},
 	{"replica without a master", func(c *cell) func() {
 		c.follow()
@@ -95,7 +97,7 @@ var states = []state{
 		return func() {
 			_, err := other.Do("DEL", "more")
 			other.Close()
-			for err == nil && !c.hasExited() && c.lacksData() { // unless the master has gone, or is another one now
+			for err == nil && !c.hasExited() && c.lacksData() { // stop if the master is gone or has changed
 			}
 		}
 	}},
@@ -124,7 +126,7 @@ var states = []state{
 		if err := script.Send("EVAL", longScript, "0"); err != nil {
 			c.t.Fatal(err)
 		}
-		// On a busy machine the script may be over before any client is told BUSY.
+		// On a busy machine, the script may finish before any client gets BUSY.
 		for start := time.Now(); time.Since(start) < time.Second; {
 			if c.ask(c.control, "PING").IsError() {
 				break
@@ -173,19 +175,19 @@ var states = []state{
 	}},
 }
 
-// standStill stops the process, as the host of a virtual machine does, or a machine that swaps. release lets it go on
-// after a time in which others may have given it up.
-func (c *cell) standStill() (release func()) {
+// stall stops the process, simulating a suspended or swapping virtual machine. The function release resumes the process
+// after a delay long enough for its peers to time out.
+func (c *cell) stall() (release func()) {
 	const least = 1200 * time.Millisecond
 	since := time.Now()
-	_ = syscall.Kill(c.srv.PID(), syscall.SIGSTOP) // it may have ended
+	_ = syscall.Kill(c.srv.PID(), syscall.SIGSTOP) // the process may have exited
 	return func() {
 		time.Sleep(time.Until(since.Add(least)))
 		_ = syscall.Kill(c.srv.PID(), syscall.SIGCONT)
 	}
 }
 
-// lacksData says whether the server still waits for the data of its first master.
+// lacksData reports whether the server is still waiting for the data of its first master.
 func (c *cell) lacksData() bool {
 	client, err := c.srv.Dial()
 	if err != nil {
@@ -197,7 +199,7 @@ func (c *cell) lacksData() bool {
 	return strings.Contains(info, "master_port:"+c.master.port()) && strings.Contains(info, "master_link_status:down")
 }
 
-// longScript writes one half, works for a while, and writes the other.
+// longScript writes one key, runs for a while, and then writes a second key.
 const longScript = `redis.call('SET', 'half:1', 'x')
 local finish = os.clock() + 0.3
 while os.clock() < finish do redis.call('EXISTS', 'half:1') end
@@ -207,8 +209,8 @@ func loadingState(c *cell) func() {
 	return c.restart(func() {}, "key-load-delay", func() bool { return c.control.Info(c.t, "loading_loaded_bytes") != "0" })
 }
 
-// restart ends the server, calls change, and starts it with a parameter that makes it slow, until it has come so far as
-// reached says.
+// restart stops the server, calls change, and starts the server with a parameter that slows it down. It returns once
+// reached returns true.
 func (c *cell) restart(change func(), parameter string, reached func() bool) (release func()) {
 	c.control.Close()
 	c.end(syscall.SIGTERM)
@@ -221,29 +223,29 @@ func (c *cell) restart(change func(), parameter string, reached func() bool) (re
 	for !reached() {
 		time.Sleep(time.Millisecond)
 	}
-	return c.quickly(parameter)
+	return c.resetDelay(parameter)
 }
 
-// slowly has a command begin something that takes long, and waits until a field of INFO shows it.
-func (c *cell) slowly(parameter, field string, argv ...string) (release func()) {
+// startSlowly starts a slowed-down operation with a command, and waits until an INFO field shows it running.
+func (c *cell) startSlowly(parameter, field string, argv ...string) (release func()) {
 	c.control.Must(c.t, "CONFIG", "SET", parameter, slow)
 	c.control.Must(c.t, argv...)
 	c.await(field, "1")
-	return c.quickly(parameter)
+	return c.resetDelay(parameter)
 }
 
-// quickly ends the slowness of a parameter.
-func (c *cell) quickly(parameter string) func() {
-	return func() { _, _ = c.control.Do("CONFIG", "SET", parameter, "0") } // the server may have ended
+// resetDelay returns a function that resets a delay parameter to zero.
+func (c *cell) resetDelay(parameter string) func() {
+	return func() { _, _ = c.control.Do("CONFIG", "SET", parameter, "0") } // the server may have exited
 }
 
-// turnedOn notes that changes are safe again only when the first part of a new append-only file has been written.
+// turnedOn records that AOF was just enabled. Writes are not durable until the new base file is complete.
 func (c *cell) turnedOn() {
 	c.unlogged = true
 	c.later = append(c.later, func() { c.unlogged = !c.rewritten() })
 }
 
-// rewritten waits until no rewrite is under way or to come, and says whether there is an append-only file then.
+// rewritten waits until no rewrite is running or scheduled, and reports whether an AOF then exists.
 func (c *cell) rewritten() bool {
 	for ; !c.hasExited(); time.Sleep(time.Millisecond) {
 		client, err := c.srv.Dial()
@@ -267,16 +269,16 @@ func (c *cell) follow() {
 	c.await("master_link_status", "up")
 }
 
-// copySlowly has the server load what it has got from a master.
+// copySlowly makes the server slowly load the snapshot received from a master.
 func (c *cell) copySlowly(how, field string) (release func()) {
 	c.addMaster()
 	c.control.Must(c.t, "CONFIG", "SET", "key-load-delay", slow, "loading-process-events-interval-bytes", "1024", "repl-diskless-load", how)
 	c.control.Must(c.t, "REPLICAOF", "127.0.0.1", c.master.port())
 	c.await(field, "1")
-	return c.quickly("key-load-delay")
+	return c.resetDelay("key-load-delay")
 }
 
-// stopReplica gives the server a replica that does not answer and lacks a write. release lets the replica go on.
+// stopReplica attaches a replica and stalls it so that it misses a write. The function release resumes the replica.
 func (c *cell) stopReplica() (release func()) {
 	c.addReplica()
 	c.awaitSlave("state=online")
@@ -302,15 +304,15 @@ func (s *subject) port() string {
 	return port
 }
 
-// tell has a command run that may come too late.
-func (s *subject) tell(argv ...string) {
+// try runs a command that may fail because it arrives too late.
+func (s *subject) try(argv ...string) {
 	if c, err := s.srv.Dial(); err == nil {
 		_, _ = c.Do(argv...)
 		c.Close()
 	}
 }
 
-// await waits until a field of INFO has a value.
+// await waits until an INFO field has the given value.
 func (c *cell) await(field, value string) {
 	c.t.Helper()
 	oracle.Eventually(c.t, field+":"+value, func() bool { return c.control.Info(c.t, field) == value })
@@ -326,7 +328,7 @@ func (c *cell) awaitLog(text string) {
 	oracle.Eventually(c.t, "the line "+text, func() bool { return strings.Contains(c.srv.Log.String(), text) })
 }
 
-// disk moves the server to a small disk of its own, and returns where that is.
+// disk moves the server to a small dedicated file system and returns the mount point.
 func (c *cell) disk() string {
 	if runtime.GOOS != "linux" || os.Getuid() != 0 {
 		c.t.Skip("only root can make a disk")

@@ -11,19 +11,19 @@ import (
 	"vermilion/test/oracle"
 )
 
-// subject is a server that is started again and again on the same directory, and what is known of its data: keys that
-// do not change, and a counter.
+// subject is a server that is repeatedly restarted in the same directory, together with its expected data: constant
+// keys and a counter.
 type subject struct {
 	t    *testing.T
 	dir  string
 	args []string
-	tcp  bool // it has a port, for other servers
+	tcp  bool // listen on a TCP port, for other servers
 	srv  *oracle.Server
 
-	cluster bool // it is a node of one
+	cluster bool // run as a cluster node
 
-	keys        int   // key:0 and so on
-	acked, sent int64 // the counter is at least the one and at most the other
+	keys        int   // number of constant keys: key:0, key:1, ...
+	acked, sent int64 // lower and upper bound of the counter
 }
 
 // counter is the key that writers increment.
@@ -41,10 +41,10 @@ func (s *subject) start() {
 	s.killLater()
 }
 
-// killLater has a process that a failed test leaves behind end with the test.
+// killLater kills the process at the end of the test, in case a failure leaves it running.
 func (s *subject) killLater() { s.t.Cleanup(s.srv.Kill) }
 
-// begin starts the process and returns at once.
+// begin starts the process without waiting until it is ready.
 func (s *subject) begin() {
 	s.t.Helper()
 	var err error
@@ -54,7 +54,7 @@ func (s *subject) begin() {
 	s.killLater()
 }
 
-// fill starts the server for the first time and gives it its data, which is on disk then.
+// fill starts the server for the first time, writes its data and persists it.
 func (s *subject) fill(prepare ...[]string) {
 	s.t.Helper()
 	s.start()
@@ -82,7 +82,7 @@ func (s *subject) fill(prepare ...[]string) {
 	c.Must(s.t, "SAVE")
 }
 
-// ask sends a command and returns the reply, which may be an error by which a server says that it does not answer now.
+// ask sends a command and returns the reply, which may be a temporary-unavailability error.
 func (s *subject) ask(c *oracle.Client, argv ...string) oracle.Reply {
 	s.t.Helper()
 	r, err := c.Do(argv...)
@@ -92,7 +92,7 @@ func (s *subject) ask(c *oracle.Client, argv ...string) oracle.Reply {
 	return r
 }
 
-// client connects; a server that has just begun listens soon.
+// client connects to the server, and retries until a newly started server is listening.
 func (s *subject) client() *oracle.Client {
 	s.t.Helper()
 	for limit := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Microsecond) {
@@ -107,14 +107,14 @@ func (s *subject) client() *oracle.Client {
 	}
 }
 
-// end ends the process by a signal, if it has not ended by itself, and returns its exit code.
+// end signals the process unless it has already exited, and returns its exit code.
 func (s *subject) end(sig syscall.Signal) int {
 	s.t.Helper()
-	_ = syscall.Kill(s.srv.PID(), sig) // it may have ended
+	_ = syscall.Kill(s.srv.PID(), sig) // the process may have exited
 	return s.ended()
 }
 
-// ended waits for the end of the process.
+// ended waits for the process to exit.
 func (s *subject) ended() int {
 	s.t.Helper()
 	select {
@@ -130,7 +130,7 @@ func (s *subject) ended() int {
 	return s.srv.Wait()
 }
 
-// get is the answer to a command that reads, when the server gives one.
+// get retries a read command until the server serves it, and returns the reply.
 func (s *subject) get(c *oracle.Client, argv ...string) (r oracle.Reply) {
 	s.t.Helper()
 	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); time.Sleep(time.Millisecond) {
@@ -143,7 +143,7 @@ func (s *subject) get(c *oracle.Client, argv ...string) (r oracle.Reply) {
 	return r
 }
 
-// verify compares the data with what is known of it.
+// verify compares the server's data with the expected data.
 func (s *subject) verify() {
 	s.t.Helper()
 	c := s.client()
@@ -154,7 +154,7 @@ func (s *subject) verify() {
 func (s *subject) verifyBy(c *oracle.Client) {
 	s.t.Helper()
 	for i := range s.keys {
-		if i%(s.keys/100+1) != 0 { // of many keys a hundred, and the number of all
+		if i%(s.keys/100+1) != 0 { // sample about a hundred keys; the total is checked separately
 			continue
 		}
 		if r := s.get(c, "GET", keyName(i)); string(r.Text) != keyValue(i) {
@@ -174,7 +174,7 @@ func (s *subject) verifyBy(c *oracle.Client) {
 func keyName(i int) string  { return fmt.Sprintf("key:%d", i) }
 func keyValue(i int) string { return fmt.Sprintf("value:%d", i) }
 
-// refused says that a reply is an error by which a server says that it does not answer now.
+// refused reports whether a reply is a temporary-unavailability error.
 func refused(r oracle.Reply) bool {
 	if !r.IsError() {
 		return false
@@ -184,7 +184,7 @@ func refused(r oracle.Reply) bool {
 	case "LOADING", "MASTERDOWN", "BUSY", "CLUSTERDOWN", "READONLY", "MISCONF", "NOREPLICAS", "OOM", "MOVED":
 		return true
 	}
-	// The server may have begun a save or a rewrite itself, as a replica does after a full sync.
+	// The server may have started a save or a rewrite on its own, as a replica does after a full sync.
 	text := string(r.Text)
 	return strings.HasSuffix(text, "already in progress") || strings.HasPrefix(text, "ERR Another child process is active")
 }

@@ -7,11 +7,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestOrderOfConnections: while there is little to do, what a client sends over
-// one connection is dealt with before what it sends over another one later,
-// without waiting for a reply, as by a server with one thread. The kernel may
-// deliver in another order now and then; event loops that share the connections
-// do so in one of ten tries.
+// On a lightly loaded server, commands that a client sends on two connections without waiting for replies execute in
+// sending order, as on a single-threaded server. The kernel may occasionally reorder them. Spreading the connections
+// over several event loops would reorder one attempt in ten.
 func TestOrderOfConnections(t *testing.T) {
 	const tries, tolerated = 2000, 20
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{})

@@ -15,16 +15,15 @@ import (
 	"vermilion/test/oracle"
 )
 
-// step is an operation of a history: a command, or one end of a command that
-// may wait.
+// step is an operation in a history: a command, or the start or end of a blocking command.
 type step struct {
 	client int
-	seq    int // among the operations of its client
+	seq    int // index among the client's operations
 	call   *call
-	end    bool // the end of a command that may wait; its begin has no output
+	end    bool // the end of a blocking command; the start has no output
 }
 
-// model is Redis, as porcupine wants it.
+// model is the sequential specification of Redis for porcupine.
 var model = porcupine.Model{
 	Init: func() any {
 		s := &state{}
@@ -54,13 +53,13 @@ var model = porcupine.Model{
 	},
 }
 
-// do takes a step and says whether the output agrees with it.
+// do applies a step and reports whether the model produces the given output.
 func (s *state) do(in step, output string) bool {
 	c := &s.clients[in.client]
 	s.ready = nil
 	switch {
 	case in.end:
-		if c.waiting != nil { // no command has served it: its time was up
+		if c.waiting != nil { // no command served the client, so it timed out
 			c.waiting, c.reply = nil, nilArray
 		}
 		reply := c.reply
@@ -99,11 +98,10 @@ func (s *state) transaction(me int, t *call) string {
 	return array(replies...)
 }
 
-// plan is what the clients of a history are going to send, in groups: the
-// commands of a group are sent at once.
+// plan holds the commands that each client will send. The commands in a group are sent in one write.
 type plan [clients][][]call
 
-// newPlan makes the plan of a seed.
+// newPlan generates the plan for a seed.
 func newPlan(seed uint64) (p plan) {
 	g := generator{rng: rand.New(rand.NewPCG(seed, 1)), keys: keys}
 	g.moves = g.rng.IntN(3) == 0
@@ -124,9 +122,9 @@ func newPlan(seed uint64) (p plan) {
 
 type generator struct {
 	rng    *rand.Rand
-	keys   int // how many of them are used
+	keys   int // number of keys in use
 	values int
-	moves  bool // lists that move about among clients that wait for them, and little else
+	moves  bool // generate mostly list moves between blocked clients
 }
 
 func (g *generator) key() string { return keyNames[g.rng.IntN(g.keys)] }
@@ -136,7 +134,7 @@ func (g *generator) pick(words string) string {
 	return list[g.rng.IntN(len(list))]
 }
 
-// twoKeys are different ones: RENAME of a key to itself is left out.
+// twoKeys returns two distinct keys. Renaming a key to itself is not modeled.
 func (g *generator) twoKeys() (a, b string) {
 	i := g.rng.IntN(g.keys)
 	return keyNames[i], keyNames[(i+1+g.rng.IntN(g.keys-1))%g.keys]
@@ -155,7 +153,7 @@ func (g *generator) newValue() string {
 	return strconv.Itoa(g.values)
 }
 
-// timeout is most often none: what still waits at the end is unblocked.
+// timeout returns a random timeout, usually none. Clients that are still blocked at the end are unblocked.
 func (g *generator) timeout() string {
 	if g.rng.IntN(40) == 0 {
 		return "0.002"
@@ -249,16 +247,16 @@ func (g *generator) plain() []string {
 	return []string{"FLUSHDB"}
 }
 
-// troupe is a server with the clients that make histories on it.
-type troupe struct {
+// driver holds a server and the clients that generate histories on it.
+type driver struct {
 	conns [clients + 1]*oracle.Client
 	ids   [clients + 1]string
 	now   atomic.Int64
-	busy  [clients]atomic.Int64 // odd while the client waits for the reply of a command that may wait
+	busy  [clients]atomic.Int64 // odd while the client waits for the reply to a blocking command
 }
 
-func newTroupe(s *oracle.Server) (*troupe, error) {
-	tr := &troupe{}
+func newDriver(s *oracle.Server) (*driver, error) {
+	tr := &driver{}
 	for i := range tr.conns {
 		c, err := s.Dial()
 		if err != nil {
@@ -273,14 +271,14 @@ func newTroupe(s *oracle.Server) (*troupe, error) {
 	return tr, nil
 }
 
-func (tr *troupe) close() {
+func (tr *driver) close() {
 	for _, c := range tr.conns {
 		c.Close()
 	}
 }
 
-// play makes a history of a plan, on empty databases.
-func (tr *troupe) play(p plan) ([]porcupine.Operation, error) {
+// play runs a plan on empty databases and returns the history.
+func (tr *driver) play(p plan) ([]porcupine.Operation, error) {
 	last := tr.conns[clients]
 	if r, err := last.Do("FLUSHALL"); err != nil || r.IsError() {
 		return nil, fmt.Errorf("FLUSHALL: %s, %w", r, err)
@@ -294,7 +292,7 @@ func (tr *troupe) play(p plan) ([]porcupine.Operation, error) {
 	left.Store(clients)
 	for i := range p {
 		running.Go(func() {
-			histories[i], errs[i] = tr.act(i, p[i])
+			histories[i], errs[i] = tr.runClient(i, p[i])
 			left.Add(-1)
 		})
 	}
@@ -309,10 +307,10 @@ func (tr *troupe) play(p plan) ([]porcupine.Operation, error) {
 	return history, err
 }
 
-// act plays one client's part.
-func (tr *troupe) act(me int, groups [][]call) (history []porcupine.Operation, err error) {
+// runClient runs one client's commands.
+func (tr *driver) runClient(me int, groups [][]call) (history []porcupine.Operation, err error) {
 	c := tr.conns[me]
-	if _, err := c.Do("UNWATCH"); err != nil { // what the history before has left
+	if _, err := c.Do("UNWATCH"); err != nil { // clear watches from the previous history
 		return nil, err
 	}
 	seq := 0
@@ -352,7 +350,7 @@ func (tr *troupe) act(me int, groups [][]call) (history []porcupine.Operation, e
 	return history, nil
 }
 
-// queued is the number of replies before that of EXEC: to MULTI, and to what is queued.
+// queued returns the number of replies before the reply to EXEC: one for MULTI and one for each queued command.
 func (c *call) queued() int {
 	if c.exec == nil || c.script {
 		return 0
@@ -360,7 +358,7 @@ func (c *call) queued() int {
 	return 1 + len(c.exec)
 }
 
-// eval is the script as a command line. Keys are given as Redis wants it.
+// eval returns the EVAL command for the script, with its keys declared as Redis requires.
 func (c *call) eval() []string {
 	var (
 		code        strings.Builder
@@ -382,7 +380,7 @@ func (c *call) eval() []string {
 	return slices.Concat([]string{"EVAL", "return {" + code.String() + "}", strconv.Itoa(len(names))}, names, args)
 }
 
-func (tr *troupe) appendCall(out []byte, c *call) []byte {
+func (tr *driver) appendCall(out []byte, c *call) []byte {
 	switch {
 	case c.script:
 		return oracle.AppendCommand(out, c.eval()...)
@@ -399,9 +397,9 @@ func (tr *troupe) appendCall(out []byte, c *call) []byte {
 	return oracle.AppendCommand(out, c.argv...)
 }
 
-// unblockAll unblocks clients whenever all remaining clients wait. CLIENT
-// UNBLOCK without effect is no part of the history.
-func (tr *troupe) unblockAll(left *atomic.Int64) (history []porcupine.Operation, err error) {
+// unblockAll unblocks clients whenever all remaining clients are blocked. A CLIENT UNBLOCK that has no effect is
+// omitted from the history.
+func (tr *driver) unblockAll(left *atomic.Int64) (history []porcupine.Operation, err error) {
 	c := tr.conns[clients]
 	seq := 0
 	for left.Load() > 0 {
@@ -412,7 +410,7 @@ func (tr *troupe) unblockAll(left *atomic.Int64) (history []porcupine.Operation,
 			}
 		}
 		if int64(len(waiting)) < left.Load() || len(waiting) == 0 {
-			time.Sleep(20 * time.Microsecond) // between looks, not instead of one
+			time.Sleep(20 * time.Microsecond) // polling interval
 			continue
 		}
 		for _, i := range waiting {
@@ -430,7 +428,7 @@ func (tr *troupe) unblockAll(left *atomic.Int64) (history []porcupine.Operation,
 					ClientId: clients, Input: step{clients, seq, cl, false}, Output: string(r.Raw), Call: sent, Return: tr.now.Add(1),
 				})
 				seq++
-				break // others may go on by themselves now
+				break // the other clients may now make progress on their own
 			}
 		}
 	}

@@ -18,14 +18,13 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// histories is the full size of a campaign with our server.
+// histories is the number of histories in a full campaign against Vermilion.
 const histories = 1000
 
-// checkLimit is how long porcupine may search. It needs milliseconds.
+// checkLimit is porcupine's time limit. A check normally takes milliseconds.
 const checkLimit = time.Minute
 
-// TestHistories: what clients of a server with one, two or four loops see
-// could have happened one after the other.
+// Histories from a server with one, two or four event loops are linearizable.
 func TestHistories(t *testing.T) {
 	for _, loops := range []int{1, 2, 4} {
 		t.Run(fmt.Sprintf("%d-loops", loops), func(t *testing.T) {
@@ -35,8 +34,8 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// TestHistoriesOnTheMove: the same while clients change from loop to loop.
-func TestHistoriesOnTheMove(t *testing.T) {
+// Histories remain linearizable while connections migrate between event loops.
+func TestHistoriesWithConnectionMigration(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{})
 	c, done := s.Client(t), make(chan struct{})
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
@@ -59,14 +58,14 @@ func TestHistoriesOnTheMove(t *testing.T) {
 	playMany(t, s, histories)
 }
 
-// TestModel: the model accepts what the real server does.
+// The model accepts the histories of Redis.
 func TestModel(t *testing.T) {
 	playMany(t, oracle.Start(t, oracle.Real(t), oracle.Options{}), histories/3)
 }
 
-// playMany plays a campaign of plans.
+// playMany runs a campaign of plans.
 func playMany(t *testing.T, s *oracle.Server, fullSize int) {
-	tr, err := newTroupe(s)
+	tr, err := newDriver(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +82,7 @@ func playMany(t *testing.T, s *oracle.Server, fullSize int) {
 	t.Logf("%d operations are linearizable", operations)
 }
 
-// show writes a history down, by the times at which the commands were sent.
+// show formats a history, ordered by call time.
 func show(history []porcupine.Operation) string {
 	slices.SortFunc(history, func(a, b porcupine.Operation) int { return int(a.Call - b.Call) })
 	var b strings.Builder

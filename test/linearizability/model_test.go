@@ -16,13 +16,12 @@ var keyNames = [keys]string{"k0", "k1", "k2", "k3"}
 
 func keyIndex(name string) int { return slices.Index(keyNames[:], name) }
 
-// value is what a key has. Its slices are never changed in place: states
-// share them.
+// value is the value of a key. Its slices are shared between states, so they are never modified in place.
 type value struct {
 	kind byte // 0 (nothing), 's', 'l' or 'z'
 	str  string
 	list []string
-	zset []member // by score, then name
+	zset []member // sorted by score, then by name
 }
 
 type member struct {
@@ -30,30 +29,30 @@ type member struct {
 	score int
 }
 
-// client is what the server knows of a client.
+// client is the server-side state of a client.
 type client struct {
 	seq     int // operations so far
 	watched [keys]bool
 	touched bool // a watched key has changed
 	waiting *call
-	since   int    // place in the queues: less is earlier
-	reply   string // of a wait that is over and not yet answered
+	since   int    // arrival order in the wait queues; lower is earlier
+	reply   string // pending reply to a blocking command that has been served
 }
 
-// state is the server.
+// state is the modeled server state.
 type state struct {
 	db      [keys]value
-	clients [clients + 1]client // the last one ends what blocks forever
-	queued  int                 // how many have ever waited
-	text    string              // all of it, to compare and to hash
+	clients [clients + 1]client // the extra client unblocks the others
+	queued  int                 // total number of times that a client has blocked
+	text    string              // serialized state, for comparison and hashing
 
-	ready []int // keys that have become lists or sorted sets by the command being run
+	ready []int // keys that the current command has turned into lists or sorted sets
 }
 
-// call is a command, or several that are one.
+// call is a single command, a transaction or a script.
 type call struct {
 	argv   []string
-	exec   []call // of MULTI ... EXEC, or of a script; argv is nil
+	exec   []call // commands of a transaction or script; argv is nil
 	script bool
 }
 
@@ -71,7 +70,7 @@ func (c call) String() string {
 	return begin + "; " + end
 }
 
-// blocks says whether the call may wait.
+// blocks reports whether the call may block.
 func (c *call) blocks() bool {
 	return c.exec == nil && c.argv[0][0] == 'B'
 }
@@ -100,8 +99,8 @@ func bulks(list []string) string {
 	return array(elems...)
 }
 
-// run is one command as Redis runs it, without serving clients that wait.
-// mayWait is false inside a transaction.
+// run executes one command as Redis does, but does not serve blocked clients. The argument mayWait is false inside a
+// transaction.
 func (s *state) run(me int, argv []string, mayWait bool) string {
 	switch argv[0] {
 	case "RPUSH", "LPUSH":
@@ -158,8 +157,8 @@ func (s *state) read(name string, kind byte, reply func(value) string, absent st
 	return wrongType
 }
 
-// set gives a key a value and marks the clients that watch it. The key becomes
-// ready for clients that wait if its type changes.
+// set assigns a value to a key and marks the clients that watch it. If the key's type changes, the key becomes ready
+// for blocked clients.
 func (s *state) set(k int, v value) {
 	had := s.db[k].kind
 	if v.kind == 'l' && len(v.list) == 0 || v.kind == 'z' && len(v.zset) == 0 {
@@ -223,7 +222,7 @@ func (s *state) move(from, to string, fromLeft, toLeft bool) string {
 	if kind := s.db[dst].kind; kind != 0 && kind != 'l' {
 		return wrongType
 	}
-	if src == dst { // the key does not go in between
+	if src == dst { // the key is never deleted, even briefly
 		list := slices.Clone(s.db[src].list)
 		e, at := list[len(list)-1], len(list)-1
 		if fromLeft {
@@ -249,7 +248,7 @@ func (s *state) incr(k int) string {
 	switch v.kind {
 	case 0:
 	case 's':
-		n, _ = strconv.Atoi(v.str) // nothing else is ever set
+		n, _ = strconv.Atoi(v.str) // strings only ever hold integers
 	default:
 		return wrongType
 	}
@@ -273,7 +272,7 @@ func (s *state) rename(from, to int) string {
 	if v.kind == 0 {
 		return "-ERR no such key\r\n"
 	}
-	s.db[to] = value{} // so that it is ready whatever it had
+	s.db[to] = value{} // clear the target, so that it becomes ready regardless of its old type
 	s.set(to, v)
 	s.set(from, value{})
 	return ok
@@ -312,7 +311,7 @@ func membersOf(zset []member) string {
 	return bulks(names)
 }
 
-// takeMembers removes n members with the least or greatest scores.
+// takeMembers removes the n members with the lowest or highest scores.
 func (s *state) takeMembers(k int, highest bool, n int) (taken []member) {
 	zset := s.db[k].zset
 	n = min(n, len(zset))
@@ -338,8 +337,7 @@ func (s *state) unwatch(me int) {
 	s.clients[me].watched, s.clients[me].touched = [keys]bool{}, false
 }
 
-// unblock is UNBLOCK client TIMEOUT|ERROR, standing for CLIENT UNBLOCK with
-// that client's ID.
+// unblock executes "UNBLOCK client TIMEOUT|ERROR", which stands for CLIENT UNBLOCK with that client's ID.
 func (s *state) unblock(argv []string) string {
 	i, _ := strconv.Atoi(argv[1])
 	c := &s.clients[i]
@@ -353,8 +351,7 @@ func (s *state) unblock(argv []string) string {
 	return integer(1)
 }
 
-// waitsFor is the keys of a command that may wait, in its order, and what kind
-// they must have.
+// waitsFor returns the keys of a blocking command, in order, and the type that they must have.
 func waitsFor(argv []string) (names []string, kind byte) {
 	kind = 'l'
 	if argv[0][1] == 'Z' {
@@ -370,8 +367,7 @@ func waitsFor(argv []string) (names []string, kind byte) {
 	return argv[1 : len(argv)-1], kind
 }
 
-// tryAll runs a command that may wait: on the first of its keys that has
-// something, or it waits.
+// tryAll runs a blocking command on the first of its keys that has data, or blocks if none has.
 func (s *state) tryAll(argv []string, mayWait bool) string {
 	names, kind := waitsFor(argv)
 	for _, name := range names {
@@ -392,7 +388,7 @@ func (s *state) tryAll(argv []string, mayWait bool) string {
 	return nilArray
 }
 
-// serve runs a command that may wait on one key, which has what it needs.
+// serve runs a blocking command on a key that has suitable data.
 func (s *state) serve(argv []string, name string) string {
 	k := keyIndex(name)
 	switch argv[0] {
@@ -419,8 +415,7 @@ func (s *state) serve(argv []string, name string) string {
 	return array(bulk(name), array(pairs...))
 }
 
-// serveReady serves clients that wait for keys that have become ready, and then
-// clients that wait for keys which that made ready.
+// serveReady serves the clients blocked on ready keys, and repeats for any keys that become ready as a result.
 func (s *state) serveReady() {
 	for len(s.ready) != 0 {
 		k := s.ready[0]
@@ -436,7 +431,7 @@ func (s *state) serveReady() {
 	}
 }
 
-// queueOf is the clients that wait for a key, the one that waits longest first.
+// queueOf returns the clients blocked on a key, longest-waiting first.
 func (s *state) queueOf(k int) (queue []int) {
 	for i := range s.clients {
 		if w := s.clients[i].waiting; w != nil {
@@ -449,8 +444,7 @@ func (s *state) queueOf(k int) (queue []int) {
 	return queue
 }
 
-// describe writes down all that makes states different. Of the places in the
-// queues that is their order.
+// describe serializes everything that distinguishes states. For the wait queues, only the relative order is included.
 func (s *state) describe() string {
 	b := make([]byte, 0, 256)
 	for i := range s.db {

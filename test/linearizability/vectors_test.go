@@ -12,11 +12,12 @@ import (
 	"vermilion/test/oracle"
 )
 
-// vectorOwner is a client that alone adds and removes some elements of the vector set v, and so knows which are there.
+// vectorOwner is the only client that adds and removes a certain range of elements in the vector set v, so it can track
+// which of them exist.
 type vectorOwner struct {
 	*rand.Rand
-	first int          // its elements have the numbers from here on as their names and as the attribute n
-	has   map[int]bool // by number
+	first int          // first element number; the number is also the element's name and its attribute n
+	has   map[int]bool // keyed by element number
 }
 
 const ownedVectors = 300
@@ -29,13 +30,13 @@ func (o *vectorOwner) vector() []string {
 	return argv
 }
 
-// add returns the command that adds an element, or gives it another vector.
+// add returns the command that adds an element or replaces its vector.
 func (o *vectorOwner) add(n int) []string {
 	o.has[n] = true
 	return append(append([]string{"VADD", "v"}, o.vector()...), strconv.Itoa(n), "SETATTR", fmt.Sprintf(`{"n":%d}`, n))
 }
 
-// check looks for an element by a filter, and for the neighbours of any vector by the links.
+// check searches for an element with a filter, and runs an unfiltered search that traverses the HNSW graph.
 func (o *vectorOwner) check(c *oracle.Client, n int) error {
 	search := append([]string{"VSIM", "v"}, o.vector()...)
 	one, err := c.Do(append(search, "FILTER", fmt.Sprint(".n == ", n))...)
@@ -51,7 +52,7 @@ func (o *vectorOwner) check(c *oracle.Client, n int) error {
 	return err
 }
 
-// work changes elements, and looks for each one as soon as the change is answered.
+// work modifies elements, and searches for each as soon as the modification is acknowledged.
 func (o *vectorOwner) work(c *oracle.Client, changes int) error {
 	for range changes {
 		n := o.first + o.IntN(ownedVectors)
@@ -69,8 +70,9 @@ func (o *vectorOwner) work(c *oracle.Client, changes int) error {
 	return nil
 }
 
-// Clients add, remove and search while snapshots are written and a replica gets all data again and again. Each finds
-// what it has written; so it does on the replica, and after kill -9 behind a burst of vectors that wait to be linked.
+// Clients add, remove and search while snapshots are written and a replica repeatedly resynchronizes. Each client must
+// read its own writes. The writes must also be visible on the replica, and after a kill -9 that follows a burst of
+// vectors still queued for insertion.
 func TestHistoriesOfVectorSet(t *testing.T) {
 	bin, dir := oracle.Ours(t), t.TempDir()
 	opts := oracle.Options{TCP: true, Args: strings.Fields("--appendonly yes --repl-diskless-sync-delay 0")}
@@ -95,7 +97,7 @@ func TestHistoriesOfVectorSet(t *testing.T) {
 				}
 			})
 		}
-		_, err := c.Do([]string{"BGSAVE", "BGREWRITEAOF"}[round%2]) // which is refused while another one runs
+		_, err := c.Do([]string{"BGSAVE", "BGREWRITEAOF"}[round%2]) // rejected while another save is running
 		c.Must(t, "DEBUG", "CHANGE-REPL-ID")
 		c.Must(t, "CLIENT", "KILL", "TYPE", "replica")
 		all.Wait()
@@ -121,7 +123,8 @@ func TestHistoriesOfVectorSet(t *testing.T) {
 	checkVectors(t, "after kill -9", master.Client(t), owners)
 }
 
-// addBurst adds all elements of an owner in one pipeline: they are answered faster than they are linked.
+// addBurst adds all elements of an owner in one pipeline, so that they are acknowledged faster than they are inserted
+// into the graph.
 func addBurst(t *testing.T, c *oracle.Client, o *vectorOwner) {
 	var burst []byte
 	for n := range ownedVectors {

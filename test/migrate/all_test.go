@@ -11,8 +11,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// All commands that there are, with all their options, in several databases; and the commands for one database into a
-// cluster, which does not take all of them.
+// Migrate while all commands run with all their options, in several databases. Then migrate one database into a
+// cluster, which does not accept every command.
 func TestAllCommands(t *testing.T) {
 	t.Parallel()
 	two, ready := cluster(t, 2)
@@ -35,18 +35,18 @@ func TestAllCommands(t *testing.T) {
 	}
 	write(5000, "")
 	r := start(t, source.address(), target.address())
-	r.says("follows the changes")
+	r.awaitOutput("follows the changes")
 	write(10000, "")
 	r.cutOver()
 	want, got := c.Digest(t), target[0].Client(t).Digest(t)
 	if got != want {
 		t.Errorf("the digest is %s, of the target %s", want, got)
-		start(t, "--compare", "100", source.address(), target.address()).ends(0)
+		start(t, "--compare", "100", source.address(), target.address()).awaitExit(0)
 	}
 
 	ready()
 	r = start(t, "--db", "0", "--verify", "100", source.address(), two.address())
-	r.says("follows the changes")
+	r.awaitOutput("follows the changes")
 	write(10000, "SWAPDB")
 	r.cutOver()
 }

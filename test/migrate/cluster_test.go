@@ -12,7 +12,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// cluster starts masters of the real server that are to share the slots; ready waits until they do.
+// cluster starts Redis masters that divide the slots among themselves. The function ready waits until the cluster is
+// up.
 func cluster(t *testing.T, masters int) (s site, ready func()) {
 	t.Helper()
 	clients := make([]*oracle.Client, masters)
@@ -41,7 +42,7 @@ func cluster(t *testing.T, masters int) (s site, ready func()) {
 	}
 }
 
-// reshard gives slots of the first master to the second.
+// reshard moves slots from the first master to the second.
 func reshard(t *testing.T, s site) {
 	t.Helper()
 	id := func(i int) string { return string(s[i].Client(t).Must(t, "CLUSTER", "MYID").Text) }
@@ -53,7 +54,8 @@ func reshard(t *testing.T, s site) {
 	}
 }
 
-// From a server to a cluster, with commands that a cluster does not take, to a smaller cluster, and to our server.
+// Migrate from a standalone server to a cluster, including commands that a cluster rejects, then to a smaller cluster,
+// and then to Vermilion.
 func TestClusters(t *testing.T) {
 	t.Parallel()
 	three, threeReady := cluster(t, 3)
@@ -66,13 +68,13 @@ func TestClusters(t *testing.T) {
 	w.more(t, 1000)
 	for range 2 {
 		r := start(t, first.address(), three.address())
-		r.says("follows the changes")
+		r.awaitOutput("follows the changes")
 		w.more(t, 1000)
 		r.kill()
 		w.more(t, 300)
 	}
 	r := start(t, first.address(), three.address())
-	r.says("goes on with the changes")
+	r.awaitOutput("goes on with the changes")
 	w.more(t, 1000)
 	reshard(t, three)
 	w.more(t, 1000)
@@ -84,7 +86,7 @@ func TestClusters(t *testing.T) {
 	for i, target := range []site{two, last} {
 		source := sources[i]
 		r := start(t, source.address(), target.address())
-		r.says("follows the changes")
+		r.awaitOutput("follows the changes")
 		var writers []*writer
 		for i, master := range source {
 			writers = append(writers, write(t, master, "{"+crc.SlotTag(i*crc.Slots/len(source)+4000)+"}"))
@@ -94,7 +96,7 @@ func TestClusters(t *testing.T) {
 		}
 		r.kill()
 		r = start(t, source.address(), target.address())
-		r.says("goes on with the changes")
+		r.awaitOutput("goes on with the changes")
 		for _, w := range writers {
 			w.more(t, 500)
 			w.end()
@@ -103,8 +105,8 @@ func TestClusters(t *testing.T) {
 		same(t, source, target)
 	}
 	r = start(t, "--flush", two.address(), last.address())
-	r.says("follows the changes")
+	r.awaitOutput("follows the changes")
 	reshard(t, two)
-	r.ends(1)
-	r.says("slots of the source have moved")
+	r.awaitExit(1)
+	r.awaitOutput("slots of the source have moved")
 }

@@ -8,8 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Applications write until the cut-over holds them back, and are then refused by the source: what it has confirmed is
-// in the target, and nothing else.
+// Applications write until the cutover pauses them, after which the source rejects their writes. The target must
+// contain exactly the acknowledged writes.
 func TestPause(t *testing.T) {
 	for _, mode := range []string{"--scan=false", "--scan"} {
 		t.Run(mode, func(t *testing.T) {
@@ -30,7 +30,7 @@ func TestPause(t *testing.T) {
 				}
 			}()
 			r := start(t, mode, "--cutover", "1mb", "--pause", "5m", source.address(), target.address())
-			r.ends(0)
+			r.awaitExit(0)
 			admin := source[0].Client(t)
 			admin.Must(t, "CONFIG", "SET", "min-replicas-to-write", "9")
 			admin.Must(t, "CLIENT", "UNPAUSE")
@@ -44,7 +44,7 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// A half copy of one database gives no right to empty another.
+// A partial copy of one database must not allow the tool to flush a different database.
 func TestOtherScope(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
@@ -57,8 +57,8 @@ func TestOtherScope(t *testing.T) {
 	oracle.Eventually(t, "copying", func() bool { return strings.Contains(to.Info(t, "db0"), "keys=") })
 	r.kill()
 	r = start(t, "--db", "1", "--once", source.address(), target.address())
-	r.ends(1)
-	r.says("the target has keys in database 1")
+	r.awaitExit(1)
+	r.awaitOutput("the target has keys in database 1")
 	if n, _ := to.Must(t, "EXISTS", "precious").Int(); n != 1 {
 		t.Error("a key of another database is gone")
 	}

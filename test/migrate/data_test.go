@@ -12,13 +12,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// site is the servers of a standalone data set, or the masters of a cluster.
+// site is a standalone server, or the masters of a cluster.
 type site []*oracle.Server
 
-// address is what redis-migrate is told.
+// address returns the address to pass to redis-migrate.
 func (s site) address() string { return s[0].Addr }
 
-// values returns for each key of all databases a digest of its value, and whether it expires.
+// values returns, for each key in every database, a digest of its value and whether it has a TTL.
 func (s site) values(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -43,7 +43,7 @@ func (s site) values(t *testing.T) map[string]string {
 	return all
 }
 
-// same compares two data sets, as soon as the keys are gone that live for moments only.
+// same compares two data sets once the short-lived keys have expired.
 func same(t *testing.T, source, target site) {
 	t.Helper()
 	for _, server := range append(slices.Clone(source), target...) {
@@ -71,8 +71,8 @@ func same(t *testing.T, source, target site) {
 	}
 }
 
-// writer changes data until it is stopped, by commands most of which must not be applied twice. Keys have a tag, so
-// that all can be in one slot.
+// writer modifies data until it is stopped, mostly with non-idempotent commands. Its keys have a hash tag, so that they
+// can share a slot.
 type writer struct {
 	stop    atomic.Bool
 	stopped chan struct{}
@@ -122,7 +122,7 @@ func (w *writer) end() {
 	<-w.stopped
 }
 
-// more waits until so many further changes were made.
+// more waits until the writer has made n more changes.
 func (w *writer) more(t *testing.T, n int64) {
 	t.Helper()
 	from := w.count.Load()
@@ -167,13 +167,13 @@ func change(rng *rand.Rand, tag string) []string {
 	return []string{"LMOVE", key("list"), key("moved"), "LEFT", "RIGHT"}
 }
 
-// fill gives a server keys of all types and encodings that need time to copy.
+// fill writes keys of all types and encodings, enough that copying them takes some time.
 func fill(t *testing.T, s *oracle.Server, keys int) {
 	t.Helper()
 	c := s.Client(t)
 	c.Must(t, "DEBUG", "POPULATE", strconv.Itoa(keys), "key", "40")
 	var out []byte
-	const large = 60000 // elements, so that the value goes in parts
+	const large = 60000 // enough elements that the value is transferred in chunks
 	for i := range large {
 		n := strconv.Itoa(i)
 		out = oracle.AppendCommand(out, "RPUSH", "large:list", "element of the list "+n)

@@ -12,7 +12,8 @@ func serve(t *testing.T, bin oracle.Binary, args ...string) site {
 	return site{oracle.Start(t, bin, oracle.Options{TCP: true, Args: append([]string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "200mb"}, args...)})}
 }
 
-// The tool is killed during the copy and while it follows, and goes on; nothing is missing or there twice.
+// The tool is killed during the initial copy and during streaming, and resumes each time. No write is lost or
+// duplicated.
 func TestLive(t *testing.T) {
 	for name, bins := range map[string][2]func(testing.TB) oracle.Binary{"real to ours": {oracle.Real, oracle.Ours}, "ours to real": {oracle.Ours, oracle.Real}} {
 		t.Run(name, func(t *testing.T) {
@@ -27,13 +28,13 @@ func TestLive(t *testing.T) {
 			r.kill()
 			for range 3 {
 				r = start(t, source.address(), target.address())
-				r.says("follows the changes")
+				r.awaitOutput("follows the changes")
 				w.more(t, 2000)
 				r.kill()
 				w.more(t, 500)
 			}
 			r = start(t, "--verify", "100", source.address(), target.address())
-			r.says("goes on with the changes")
+			r.awaitOutput("goes on with the changes")
 			w.more(t, 1000)
 			w.end()
 			r.cutOver()

@@ -30,7 +30,7 @@ type tool struct {
 	out strings.Builder
 }
 
-// Write takes what the tool prints.
+// Write collects the tool's output.
 func (r *tool) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,27 +62,27 @@ func start(t *testing.T, args ...string) *tool {
 	return r
 }
 
-// says waits until the tool has printed a text.
-func (r *tool) says(text string) {
+// awaitOutput waits until the tool has printed text.
+func (r *tool) awaitOutput(text string) {
 	r.t.Helper()
 	oracle.Eventually(r.t, fmt.Sprintf("that redis-migrate says %q", text), func() bool { return strings.Contains(r.output(), text) })
 }
 
-// kill is kill -9.
+// kill sends SIGKILL to the tool.
 func (r *tool) kill() {
 	r.cmd.Process.Kill()
 	r.cmd.Wait()
 }
 
-// cutOver asks the tool to end, and checks that all went well.
+// cutOver requests the cutover and checks that it succeeds.
 func (r *tool) cutOver() {
 	r.t.Helper()
 	r.cmd.Process.Signal(syscall.SIGUSR1)
-	r.ends(0)
+	r.awaitExit(0)
 }
 
-// ends waits for the end of the tool.
-func (r *tool) ends(code int) {
+// awaitExit waits for the tool to exit with the given code.
+func (r *tool) awaitExit(code int) {
 	r.t.Helper()
 	r.cmd.Wait()
 	if got := r.cmd.ProcessState.ExitCode(); got != code {

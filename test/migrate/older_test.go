@@ -7,7 +7,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// To each version goes what it can take, and what it cannot is told.
+// Each target version receives the values that it supports, and the tool reports the others.
 func TestOlderTargets(t *testing.T) {
 	source := serve(t, oracle.Ours(t))
 	c := source[0].Client(t)
@@ -39,15 +39,15 @@ func TestOlderTargets(t *testing.T) {
 			target := serve(t, to.bin)
 			r, got := start(t, "--once", "--verify", "100", source.address(), target.address()), target[0].Client(t)
 			if len(to.lost) == 0 {
-				r.ends(0)
+				r.awaitExit(0)
 				if reply := got.Must(t, "SPEXPIRETIME", "set", "MEMBERS", "1", "a").String(); reply != "*[:4000000000000]" {
 					t.Errorf("the member expires at %s", reply)
 				}
 				return
 			}
-			r.ends(3)
+			r.awaitExit(3)
 			for _, text := range to.lost {
-				r.says(text)
+				r.awaitOutput(text)
 			}
 			if n, _ := got.Must(t, "SCARD", "set").Int(); n != 2 {
 				t.Errorf("the set has %d members", n)

@@ -13,7 +13,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Where PSYNC is blocked, the pass without writes during it makes the target equal, also in what was deleted.
+// If PSYNC is unavailable, the tool scans repeatedly. A pass with no concurrent writes makes the target equal to the
+// source, including deletions.
 func TestScan(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Real(t), "--rename-command", "PSYNC", ""), serve(t, oracle.Ours(t))
@@ -22,24 +23,24 @@ func TestScan(t *testing.T) {
 	w := write(t, source[0], "")
 	w.more(t, 1000)
 	r := start(t, source.address(), target.address())
-	r.ends(1)
-	r.says("read it with --scan")
+	r.awaitExit(1)
+	r.awaitOutput("read it with --scan")
 
 	r = start(t, "--scan", source.address(), target.address())
-	r.says("a pass over")
+	r.awaitOutput("a pass over")
 	source[0].Client(t).Must(t, "DEL", "key:1", "key:2", "large:list")
 	r.cmd.Process.Signal(syscall.SIGUSR1)
-	r.says("another pass") // as long as a client writes
+	r.awaitOutput("another pass") // passes repeat as long as a client writes
 	w.more(t, 1000)
 	w.end()
-	r.ends(0)
+	r.awaitExit(0)
 	same(t, source, target)
 	if got := target[0].Client(t).Must(t, "FCALL", "answer", "0"); got.String() != ":42" {
 		t.Errorf("a function replies %s", got)
 	}
 }
 
-// Files are a snapshot, commands, or both.
+// A source file can be an RDB snapshot, an AOF of commands, or both.
 func TestFiles(t *testing.T) {
 	t.Parallel()
 	source := serve(t, oracle.Real(t), "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")
@@ -57,7 +58,7 @@ func TestFiles(t *testing.T) {
 	for name, path := range map[string]string{"append-only file": "appendonlydir", "snapshot": "dump.rdb"} {
 		t.Run(name, func(t *testing.T) {
 			target := serve(t, oracle.Ours(t))
-			start(t, filepath.Join(source[0].Dir, path), target.address()).ends(0)
+			start(t, filepath.Join(source[0].Dir, path), target.address()).awaitExit(0)
 			same(t, source, target)
 		})
 	}
@@ -68,15 +69,15 @@ func TestFiles(t *testing.T) {
 		}
 		target := serve(t, oracle.Ours(t))
 		r := start(t, path, target.address())
-		r.ends(3)
-		r.says("ends in the middle of a command")
+		r.awaitExit(3)
+		r.awaitOutput("ends in the middle of a command")
 		if got := string(target[0].Client(t).Must(t, "GET", "a").Text); got != "1" {
 			t.Errorf("the first command was not applied: %q", got)
 		}
 	})
 }
 
-// sentinel answers as a Sentinel that watches one master, whose address it is given.
+// sentinel starts a fake Sentinel that reports the address stored in master.
 func sentinel(t *testing.T, master *atomic.Pointer[string]) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -100,7 +101,8 @@ func sentinel(t *testing.T, master *atomic.Pointer[string]) (address string) {
 					reply := []byte("+PONG\r\n")
 					if string(request.Elems[0].Text) == "SENTINEL" {
 						host, port, _ := net.SplitHostPort(*master.Load())
-						reply = oracle.AppendCommand(nil, host, port) // an array, as requests are
+						// a command has the same encoding as this array reply
+						reply = oracle.AppendCommand(nil, host, port)
 					}
 					if _, err := conn.Write(reply); err != nil {
 						return
@@ -112,28 +114,28 @@ func sentinel(t *testing.T, master *atomic.Pointer[string]) (address string) {
 	return l.Addr().String()
 }
 
-// The source is what a Sentinel watches. Another server becomes the master while it is followed, and has the same
-// history.
+// The source is located through Sentinel. During streaming, a replica with the same replication history becomes the
+// master.
 func TestSentinel(t *testing.T) {
 	t.Parallel()
 	master, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
-	fill(t, master[0], 1000) // before there is a replica, which does not hear of DEBUG POPULATE
+	fill(t, master[0], 1000) // fill first, because DEBUG POPULATE is not propagated to replicas
 	replica := serve(t, oracle.Real(t), "--replicaof", strings.Replace(master.address(), ":", " ", 1))
 	var now atomic.Pointer[string]
 	now.Store(&master[0].Addr)
 	source := "sentinel://" + sentinel(t, &now) + "/mymaster"
 	r := start(t, source, target.address())
-	r.says("follows the changes")
+	r.awaitOutput("follows the changes")
 	w := write(t, master[0], "")
 	w.more(t, 1000)
 	w.end()
 	c := replica[0].Client(t)
 	oracle.Eventually(t, "a replica", func() bool { return c.Info(t, "master_link_status") == "up" })
 	host, port, _ := net.SplitHostPort(replica.address())
-	master[0].Client(t).Must(t, "FAILOVER", "TO", host, port) // else it might choose the tool
+	master[0].Client(t).Must(t, "FAILOVER", "TO", host, port) // name the target, or the master might choose the tool
 	oracle.Eventually(t, "the failover", func() bool { return c.Info(t, "role") == "master" })
 	now.Store(&replica[0].Addr)
-	master[0].Client(t).Must(t, "CLIENT", "KILL", "TYPE", "replica") // a master that has died would cut the link, too
+	master[0].Client(t).Must(t, "CLIENT", "KILL", "TYPE", "replica") // a crashed master would also drop the link
 	w = write(t, replica[0], "")
 	w.more(t, 1000)
 	w.end()

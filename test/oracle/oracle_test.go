@@ -70,9 +70,8 @@ func TestStartBothTransports(t *testing.T) {
 	}
 }
 
-// A server that cannot start, that dies, or that logs a bug must be reported
-// with its log: a harness that overlooks these proves nothing.
-func TestTroubleIsReported(t *testing.T) {
+// The harness must report, with the log, a server that fails to start, crashes or logs a bug.
+func TestFailuresAreReported(t *testing.T) {
 	real := Real(t)
 	_, err := Launch(real, t.TempDir(), Options{Args: []string{"--no-such-option", "1"}})
 	if err == nil || !strings.Contains(err.Error(), "FATAL CONFIG FILE ERROR") {

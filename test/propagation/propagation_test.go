@@ -16,7 +16,7 @@ var scriptFlag = flag.String("script", "", "play the script in this `file`")
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// TestScript plays the script of a report again.
+// TestScript replays a script from a report.
 func TestScript(t *testing.T) {
 	if *scriptFlag == "" {
 		t.Skip("no -script")
@@ -25,12 +25,12 @@ func TestScript(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := newCouple(t).play(script.Steps); d != "" {
+	if d := newReplicatedPair(t).play(script.Steps); d != "" {
 		t.Error(d)
 	}
 }
 
-// cases are commands that name something that has expired, or does not exist, beside something that is there.
+// cases are commands that refer to both existing data and expired or missing data.
 var cases = []string{`
 HSET h old 1 living 2
 HPEXPIRE h 1 FIELDS 1 old
@@ -100,7 +100,7 @@ FT.DROPINDEX other DD`,
 }
 
 func TestCases(t *testing.T) {
-	w := newCouple(t)
+	w := newReplicatedPair(t)
 	for _, text := range cases {
 		script, err := differential.ParseScript(text)
 		if err != nil {
@@ -112,9 +112,9 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// TestGenerated plays random commands.
+// TestGenerated runs random commands.
 func TestGenerated(t *testing.T) {
-	w := newCouple(t)
+	w := newReplicatedPair(t)
 	all, err := differential.ReadSpecs(w.servers[0])
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +126,7 @@ func TestGenerated(t *testing.T) {
 		if d == "" {
 			continue
 		}
-		w = newCouple(t)
+		w = newReplicatedPair(t)
 		steps = differential.Shrink(steps, 0, func(steps []differential.Step) bool {
 			again := w.play(steps)
 			if again != "" {

@@ -11,21 +11,21 @@ import (
 	"vermilion/test/differential"
 )
 
-// choices are the commands that sequences are made of, by their groups.
+// choices holds the commands available for sequences, by command group.
 type choices struct {
 	writing, expiring, reading map[string][]differential.Spec
 }
 
-// unfit are commands that need more than random arguments, or leave nothing to compare. What ZREMRANGEBYLEX removes
-// from among members of different scores depends on the encoding, as in Redis; so does what ZRANGESTORE BYLEX finds.
-var unfit = strings.Fields("flushall flushdb migrate restore restore-asking pfdebug pfselftest zremrangebylex")
+// unsuitable lists commands that need more than random arguments, or that leave nothing to compare. When members have
+// different scores, the results of ZREMRANGEBYLEX and ZRANGESTORE BYLEX depend on the encoding, as in Redis.
+var unsuitable = strings.Fields("flushall flushdb migrate restore restore-asking pfdebug pfselftest zremrangebylex")
 
 func newChoices(all []differential.Spec) *choices {
 	c := &choices{map[string][]differential.Spec{}, map[string][]differential.Spec{}, map[string][]differential.Spec{}}
 	expiring := regexp.MustCompile(`expire|persist|ex$`)
 	for _, s := range all {
 		switch {
-		case slices.Contains(unfit, s.Name) || s.FirstKey == 0 && !s.Flags["movablekeys"]:
+		case slices.Contains(unsuitable, s.Name) || s.FirstKey == 0 && !s.Flags["movablekeys"]:
 		case s.Flags["readonly"]:
 			c.reading[s.Group] = append(c.reading[s.Group], s)
 		case s.Flags["write"] && expiring.MatchString(s.Name):
@@ -37,8 +37,8 @@ func newChoices(all []differential.Spec) *choices {
 	return c
 }
 
-// keys are the keys that the commands of a group are tried on, so that most of them find the type they are for. The
-// other groups get all.
+// keys lists the keys for each command group, so that most commands find a value of the right type. Groups that are not
+// listed use all keys.
 var keys = map[string][]string{
 	"string": {"str", "num", "none1"}, "bitmap": {"str", "none1"}, "hash": {"hash", "hash", "none1"},
 	"list": {"list", "list", "none1"}, "set": {"set", "set", "intset", "none1"}, "geo": {"geo", "geo", "zset"},
@@ -46,7 +46,7 @@ var keys = map[string][]string{
 	"module": {"doc", "doc", "doc", "sketch", "none1"},
 }
 
-// prelude makes the keys.
+// prelude creates the keys.
 const prelude = `
 MSET str "hello world" num 10
 HSET hash f1 v1 f2 2 f3 3.5
@@ -63,12 +63,12 @@ JSON.SET doc $ "{\"a\":1,\"b\":[1,2.5,true],\"c\":{\"a\":\"x\"}}"
 CMS.INITBYDIM sketch 10 3
 `
 
-// sequence makes the steps of a seed. Most commands are of one group, so that they meet.
+// sequence generates the steps for a seed. Most commands come from one group, so that they interact.
 func (c *choices) sequence(seed uint64) []differential.Step {
 	const length = 40
 	script, err := differential.ParseScript(prelude)
 	if err != nil {
-		panic(err) // it is a constant
+		panic(err) // unreachable: the script is a valid constant
 	}
 	steps, rng := script.Steps, rand.New(rand.NewPCG(seed, 7))
 	groups := slices.Sorted(maps.Keys(c.writing))
@@ -86,7 +86,7 @@ func (c *choices) sequence(seed uint64) []differential.Step {
 			generators[group] = differential.NewGenerator(seed, time.Now(), keys[group]...)
 			generators[group].Value = func(name, typ string) string { return value(rng, name, typ) }
 		}
-		return fit(generators[group].Command(of[group][rng.IntN(len(of[group]))]))
+		return adjust(generators[group].Command(of[group][rng.IntN(len(of[group]))]))
 	}
 	for range length {
 		var argv []string
@@ -106,7 +106,7 @@ func (c *choices) sequence(seed uint64) []differential.Step {
 		}
 		steps = append(steps, differential.Step{Argv: argv})
 	}
-	if seed%8 == 0 { // they take longer than all the rest
+	if seed%8 == 0 { // rarely, because these steps take longer than all others together
 		for _, event := range []string{"BGREWRITEAOF", "FAILOVER"} {
 			at := len(steps) - rng.IntN(length)
 			steps = slices.Insert(steps, at, differential.Step{Argv: []string{event}})
@@ -115,7 +115,7 @@ func (c *choices) sequence(seed uint64) []differential.Step {
 	return steps
 }
 
-// value chooses arguments with which most commands have an effect. Every other time to live is over at once.
+// value chooses arguments that make most commands take effect. Half of the TTLs expire immediately.
 func value(rng *rand.Rand, name, typ string) string {
 	one := func(of ...string) string { return of[rng.IntN(len(of))] }
 	switch name {
@@ -149,9 +149,9 @@ func value(rng *rand.Rand, name, typ string) string {
 	return ""
 }
 
-// fit changes a command that would wait for long, or that has another effect elsewhere for a good reason: when a
-// consumer reads its pending entries again, neither server passes that on, so XREADGROUP asks for new ones.
-func fit(argv []string) []string {
+// adjust rewrites a command that would block for long, or whose effect is intentionally not propagated. For example,
+// neither server propagates a consumer's rereading of its pending entries, so XREADGROUP always requests new entries.
+func adjust(argv []string) []string {
 	at := slices.Index(argv, "STREAMS")
 	for i := range argv {
 		switch {

@@ -12,8 +12,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// reader is a script that replies each key of a database with its type, expiry and value. The elements of hashes and
-// sets have their expiries, and an order that does not depend on the encoding.
+// reader is a script that returns each key of a database with its type, expiration and value. Hash fields and set
+// members include their own expirations, and are in an order that does not depend on the encoding.
 const reader = `
 local read = {
 	string = function(key) return redis.call('GET', key) end,
@@ -46,8 +46,8 @@ for _, key in ipairs(redis.call('KEYS', '*')) do
 end
 return state`
 
-// readState describes each key of a server by its name and database, and what each search index finds. Keys of whose
-// value everything has expired are left out.
+// readState describes each key, by database and name, and the contents of each search index. It omits keys whose
+// elements have all expired.
 func readState(t testing.TB, c *oracle.Client) map[string]string {
 	t.Helper()
 	state := map[string]string{}
@@ -68,7 +68,7 @@ func readState(t testing.TB, c *oracle.Client) map[string]string {
 	return state
 }
 
-// documents are the fields of an index and the keys that it has, when those from before it are there, too.
+// documents waits for an index's backfill to finish, and returns its fields and indexed keys.
 func documents(t testing.TB, c *oracle.Client, index string) string {
 	t.Helper()
 	var all strings.Builder
@@ -88,7 +88,8 @@ func documents(t testing.TB, c *oracle.Client, index string) string {
 	return all.String()
 }
 
-// write writes a reply on one line, but not when a consumer was seen, which each server says of itself.
+// write formats a reply on one line. It omits the times at which consumers were last seen, which are local to each
+// server.
 func write(b *strings.Builder, r oracle.Reply) {
 	if r.Elems == nil {
 		b.WriteString(" " + differential.Quote(string(r.Text)))

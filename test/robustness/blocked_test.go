@@ -18,11 +18,10 @@ import (
 
 const waiterCount = 1000
 
-// waitKey is the key for which waiter i waits: a list if i is even, else a
-// sorted set.
+// waitKey returns the key that waiter i blocks on: a list if i is even, and otherwise a sorted set.
 func waitKey(i int) string { return fmt.Sprint("wait:", i) }
 
-// waiters are clients that wait again whenever they were served.
+// waiters is a group of clients that block again each time they are served.
 type waiters struct {
 	s      *oracle.Server
 	mu     sync.Mutex
@@ -33,7 +32,7 @@ type waiters struct {
 	all    sync.WaitGroup
 }
 
-// wait is what waiter i does until all of them are done.
+// wait runs waiter i until the group is stopped.
 func (ws *waiters) wait(i int) error {
 	argv := []string{"BLPOP", waitKey(i), "never", "0"}
 	switch i % 4 {
@@ -47,7 +46,7 @@ func (ws *waiters) wait(i int) error {
 		if err != nil {
 			return err
 		}
-		c.Timeout = time.Hour // the test ends it
+		c.Timeout = time.Hour // the test ends the wait
 		id, err := c.Do("CLIENT", "ID")
 		if err != nil {
 			return err
@@ -75,7 +74,7 @@ func (ws *waiters) wait(i int) error {
 	}
 }
 
-// hangUp closes the connection of a waiter, which will open another one.
+// hangUp closes a waiter's connection. The waiter then reconnects.
 func (ws *waiters) hangUp(i int) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -90,7 +89,7 @@ func (ws *waiters) id(i int) string {
 	return ws.ids[i]
 }
 
-// disturb sends at least n commands that make keys ready, move them about and end waits.
+// disturb sends at least n commands that make keys ready, move keys and unblock clients.
 func (ws *waiters) disturb(seed uint64, n int) error {
 	rng := rand.New(rand.NewPCG(seed, 9))
 	c, err := ws.s.Dial()
@@ -113,7 +112,7 @@ func (ws *waiters) disturb(seed uint64, n int) error {
 	return nil
 }
 
-// disturbTogether has several clients send n commands between them.
+// disturbTogether divides n such commands among several clients.
 func (ws *waiters) disturbTogether(t *testing.T, seed uint64, n int) {
 	const clients = 6
 	var running sync.WaitGroup
@@ -129,7 +128,7 @@ func (ws *waiters) disturbTogether(t *testing.T, seed uint64, n int) {
 
 func (ws *waiters) disturbance(rng *rand.Rand) [][]string {
 	i := rng.IntN(waiterCount)
-	other := (i + 2*rng.IntN(waiterCount/2)) % waiterCount // of the same type
+	other := (i + 2*rng.IntN(waiterCount/2)) % waiterCount // a key of the same type
 	push := func(i int) []string {
 		if i%2 == 0 {
 			return []string{"RPUSH", waitKey(i), "a", "b"}
@@ -165,10 +164,9 @@ func (ws *waiters) disturbance(rng *rand.Rand) [][]string {
 	return [][]string{push(i)}
 }
 
-// TestBlockedLoad: a thousand clients wait for a thousand keys of a server
-// with two loops, while others push, rename, swap databases, hang up and end
-// waits. In the end no client waits for an element that is there, and the
-// server takes no more memory than when it began.
+// A thousand clients block on a thousand keys of a server with two event loops, while other clients push, rename, swap
+// databases, close connections and unblock. At the end, no client may be blocked on a key that has an element, and the
+// server's memory must not have grown.
 func TestBlockedLoad(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--io-threads", "2", "--maxclients", "3000"}})
 	admin := s.Client(t)
@@ -197,7 +195,7 @@ func TestBlockedLoad(t *testing.T) {
 		admin.Must(t, "FLUSHALL")
 		return footprintOf(t, s, admin)
 	}
-	before := disturb(commands / 4) // what a server that works needs anyway
+	before := disturb(commands / 4) // warm up to the server's normal working memory
 	after := disturb(commands * 3 / 4)
 	t.Logf("%d commands, %d waits ended; before %+v, after %+v", commands, ws.served.Load(), before, after)
 	if after.used > before.used+before.used/4+1<<20 {
@@ -205,7 +203,7 @@ func TestBlockedLoad(t *testing.T) {
 	}
 	// The race detector keeps a record of every address that was ever used.
 	raced := strings.Contains(os.Getenv("VERMILION_BUILD"), "-race")
-	if most := before.rss + before.rss/2 + 64<<20; after.rss > most && !raced {
+	if limit := before.rss + before.rss/2 + 64<<20; after.rss > limit && !raced {
 		t.Errorf("RSS was %d and is %d", before.rss, after.rss)
 	}
 
@@ -223,7 +221,7 @@ type footprint struct{ used, rss int64 }
 
 func footprintOf(t *testing.T, s *oracle.Server, admin *oracle.Client) (f footprint) {
 	t.Helper()
-	admin.Must(t, "MEMORY", "PURGE") // garbage is no leak
+	admin.Must(t, "MEMORY", "PURGE") // do not count garbage as a leak
 	used, err := strconv.ParseInt(admin.Info(t, "used_memory"), 10, 64)
 	rss, rssErr := s.RSS()
 	if err := errors.Join(err, rssErr); err != nil {

@@ -12,7 +12,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Words of which random requests are made. Nothing in them ends the server.
+// words is the vocabulary of random requests. It contains no command that stops the server.
 var words = []string{
 	"SET", "GET", "APPEND", "SETRANGE", "GETRANGE", "INCRBYFLOAT", "HSET", "HGETALL", "HINCRBY", "HSCAN", "SCAN", "BITFIELD",
 	"BITOP", "SETBIT", "EXPIRE", "COPY", "RENAME", "MULTI", "EXEC", "HELLO", "AUTH", "CLIENT", "OBJECT", "COMMAND", "PING",
@@ -22,7 +22,7 @@ var words = []string{
 	"#1", "INCRBY", "OVERFLOW", "SAT", "ENCODING", "WITHVALUES", "IDX", "LEN", "DOCS", "\x00", "\xff\xfe", "\r\n", "a b",
 }
 
-// request makes the bytes of a few requests, and then damages some of them.
+// request encodes a few requests and then corrupts some of the bytes.
 func request(rng *rand.Rand) []byte {
 	var b []byte
 	for range 1 + rng.IntN(8) {
@@ -60,13 +60,12 @@ func request(rng *rand.Rand) []byte {
 	return b
 }
 
-// Random and damaged requests on many connections must neither end the server
-// nor make it deaf to a new client.
+// Random and corrupt requests on many connections must not crash the server or keep it from serving a new client.
 func TestRandomBytes(t *testing.T) {
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--io-threads", "2", "--maxmemory", "300mb", "--proto-max-bulk-len", "4mb"}})
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 2))
 	for sent := range campaign.Size(t, 100_000) {
-		if err := throw(s, rng); err != nil {
+		if err := sendGarbage(s, rng); err != nil {
 			t.Fatalf("connection %d: %v", sent, err)
 		}
 		if sent%100 == 0 {
@@ -85,9 +84,9 @@ func TestRandomBytes(t *testing.T) {
 	}
 }
 
-// throw sends random requests in pieces on one connection, and reads what
-// comes back until the server closes it or has no more to say.
-func throw(s *oracle.Server, rng *rand.Rand) error {
+// sendGarbage sends random requests in fragments on one connection, and reads the replies until the server closes the
+// connection or stops sending.
+func sendGarbage(s *oracle.Server, rng *rand.Rand) error {
 	c, err := s.Dial()
 	if err != nil {
 		return err
@@ -97,7 +96,7 @@ func throw(s *oracle.Server, rng *rand.Rand) error {
 		for b := request(rng); len(b) > 0; {
 			n := 1 + rng.IntN(len(b))
 			if err := c.Write(b[:n]); err != nil {
-				return nil // closed after a protocol error: as it should be
+				return nil // the server correctly closed the connection after a protocol error
 			}
 			b = b[n:]
 		}

@@ -43,8 +43,7 @@ func TestMaxClients(t *testing.T) {
 	})
 }
 
-// A client that asks for much and reads nothing is disconnected, and its
-// output's memory is given back.
+// A client that requests large replies and never reads them is disconnected, and its output buffer is freed.
 func TestOutputBufferLimit(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{Args: []string{"--client-output-buffer-limit", "normal 4mb 0 0"}})
@@ -78,7 +77,7 @@ func usedMemory(t *testing.T, c *oracle.Client) int64 {
 	return n
 }
 
-// A request that is never finished is cut off at the query buffer's limit.
+// A client that never completes its request is disconnected at the query buffer limit.
 func TestQueryBufferLimit(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{Args: []string{"--client-query-buffer-limit", "1mb"}})
@@ -98,8 +97,8 @@ func TestQueryBufferLimit(t *testing.T) {
 	})
 }
 
-// A request of a web browser is an attack from another page: it is logged, and
-// what follows in the same connection is not run.
+// An HTTP request is treated as a cross-protocol scripting attack. It is logged, and later commands on the connection
+// are not executed.
 func TestCrossProtocolScripting(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
@@ -123,8 +122,7 @@ func TestCrossProtocolScripting(t *testing.T) {
 	})
 }
 
-// At the memory limit, without eviction, writes are refused and reads served;
-// deleting makes room again.
+// At the memory limit, without eviction, writes are rejected and reads are served. Deleting keys allows writes again.
 func TestOutOfMemory(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{Args: []string{"--maxmemory", "30mb", "--maxmemory-policy", "noeviction"}})
@@ -143,7 +141,7 @@ func TestOutOfMemory(t *testing.T) {
 				break
 			}
 		}
-		// 30 MB hold less than 3,000 values of 10 KB, and no less than half.
+		// 30 MB holds fewer than 3,000 values of 10 KB; allow for overhead.
 		if stored < 1000 || stored > 3200 {
 			t.Errorf("%d values of 10,000 bytes were stored in 30 MB", stored)
 		}
@@ -161,8 +159,9 @@ func TestOutOfMemory(t *testing.T) {
 	})
 }
 
-// A key that is not asked for expires although a client keeps the server busy. Each time the server was idle before.
-func TestExpiryBesideBusyClient(t *testing.T) {
+// Active expiration removes an untouched key even while a client keeps the server busy. Each attempt starts from an
+// idle server.
+func TestExpiryWithBusyClient(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
 		for range 10 {

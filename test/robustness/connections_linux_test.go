@@ -9,7 +9,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// What an idle connection costs. The bound is generous; the figure is logged.
+// Measure and log the memory per idle connection. The asserted bound is generous.
 func TestIdleConnections(t *testing.T) {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
@@ -27,9 +27,9 @@ func TestIdleConnections(t *testing.T) {
 		}
 		each := float64(rss(t, s)-before) / float64(n)
 		t.Logf("%d idle connections: RSS grows by %.0f bytes each", n, each)
-		const most = 24 << 10 // Redis has 16 KiB of reply buffer in each client at first
-		if each > most {
-			t.Errorf("an idle connection costs %.0f bytes, more than %d", each, most)
+		const limit = 24 << 10 // Redis starts each client with a 16 KiB reply buffer
+		if each > limit {
+			t.Errorf("an idle connection costs %.0f bytes, more than %d", each, limit)
 		}
 		for _, c := range clients {
 			c.Must(t, "PING")
@@ -46,7 +46,7 @@ func rss(t *testing.T, s *oracle.Server) int64 {
 	return n
 }
 
-// Connections that come and go leave nothing behind: no file, no memory.
+// Short-lived connections leak neither file descriptors nor memory.
 func TestConnectionsLeakNothing(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
@@ -58,7 +58,7 @@ func TestConnectionsLeakNothing(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				switch i % 4 { // well-behaved; without a request; without waiting; in the middle of a request
+				switch i % 4 { // close normally, before any request, before the reply, or in mid-request
 				case 0:
 					c.Must(t, "GET", "k")
 				case 2:
@@ -70,12 +70,12 @@ func TestConnectionsLeakNothing(t *testing.T) {
 			}
 			oracle.Eventually(t, "the end of all connections", func() bool { return watcher.Info(t, "connected_clients") == "1" })
 		}
-		comeAndGo(1000) // what is kept for reuse is there now
+		comeAndGo(1000) // warm up the pools
 		files, err := s.OpenFiles()
 		if err != nil {
 			t.Fatal(err)
 		}
-		watcher.Must(t, "MEMORY", "PURGE") // garbage is no leak
+		watcher.Must(t, "MEMORY", "PURGE") // do not count garbage as a leak
 		memory := rss(t, s)
 		for range 3 {
 			comeAndGo(1000)

@@ -14,8 +14,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// inTheWay are things that can have the name of a file which a server makes at its start.
-var inTheWay = map[string]func(path string) error{
+// obstacles create file system objects at the path of a file that the server creates at startup.
+var obstacles = map[string]func(path string) error{
 	"nothing": func(string) error { return nil },
 	"a file":  func(path string) error { return os.WriteFile(path, []byte("old"), 0o600) },
 	"a symbolic link": func(path string) error {
@@ -37,13 +37,13 @@ var inTheWay = map[string]func(path string) error{
 	"a full directory": func(path string) error { return os.MkdirAll(path+"/x", 0o700) },
 }
 
-// TestFilesInTheWay starts and ends servers whose socket or pid file has the name of something else, and compares what
-// becomes of that.
-func TestFilesInTheWay(t *testing.T) {
+// TestExistingFiles starts and stops servers whose socket or PID file path is already taken, and compares what happens
+// to the existing object.
+func TestExistingFiles(t *testing.T) {
 	for _, option := range []string{"--unixsocket", "--pidfile"} {
-		for name, prepare := range inTheWay {
+		for name, prepare := range obstacles {
 			t.Run(option[2:]+"/"+name, func(t *testing.T) {
-				got, want := startOver(t, oracle.Ours(t), option, "p", prepare), startOver(t, oracle.Real(t), option, "p", prepare)
+				got, want := runWithObstacle(t, oracle.Ours(t), option, "p", prepare), runWithObstacle(t, oracle.Real(t), option, "p", prepare)
 				if got != want {
 					t.Errorf("ours:\n%s\nreal:\n%s", got, want)
 				}
@@ -52,8 +52,8 @@ func TestFilesInTheWay(t *testing.T) {
 	}
 	t.Run("unixsocket/long", func(t *testing.T) {
 		long := strings.Repeat("x", 200)
-		got := startOver(t, oracle.Ours(t), "--unixsocket", long, inTheWay["nothing"])
-		if want := startOver(t, oracle.Real(t), "--unixsocket", long, inTheWay["nothing"]); got != want {
+		got := runWithObstacle(t, oracle.Ours(t), "--unixsocket", long, obstacles["nothing"])
+		if want := runWithObstacle(t, oracle.Real(t), "--unixsocket", long, obstacles["nothing"]); got != want {
 			t.Errorf("ours:\n%s\nreal:\n%s", got, want)
 		}
 	})
@@ -61,13 +61,14 @@ func TestFilesInTheWay(t *testing.T) {
 
 var (
 	socketRefused = regexp.MustCompile(`Failed opening Unix socket: .*`)
-	length        = regexp.MustCompile(`\(\d+\)`) // of the path, which is not always the same
+	length        = regexp.MustCompile(`\(\d+\)`) // the path length varies
 )
 
-// startOver starts a server with a file named by option, ends it, and describes what there is meanwhile and afterwards.
-func startOver(t *testing.T, bin oracle.Binary, option, name string, prepare func(path string) error) string {
+// runWithObstacle starts and stops a server whose option names the prepared path. It describes the directory during and
+// after the run.
+func runWithObstacle(t *testing.T, bin oracle.Binary, option, name string, prepare func(path string) error) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "way") // short enough for a socket's address
+	dir, err := os.MkdirTemp("", "way") // short enough for a socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +90,7 @@ func startOver(t *testing.T, bin oracle.Binary, option, name string, prepare fun
 
 var pid = regexp.MustCompile(`\d+\n`)
 
-// describe lists what is in a directory.
+// describe lists the contents of a directory.
 func describe(dir string) (text string) {
 	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && path != dir {

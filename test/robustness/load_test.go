@@ -15,8 +15,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// alsoRun are commands that the generator leaves out because their replies
-// cannot be compared; under load they only have to do no harm.
+// alsoRun lists commands that the generator excludes because their replies cannot be compared. Under load they only
+// need to be harmless.
 const alsoRun = `
 SPOP set
 SRANDMEMBER set 2
@@ -63,23 +63,21 @@ EVAL "for i = 1, #KEYS do redis.call('del', KEYS[i]) end" 3 str num hash
 EVAL "return redis.call('set', 'str', redis.call('dbsize'))" 0
 `
 
-// rarely are commands that cost so much that there is no time for others if
-// they come often.
+// rarely lists commands that are so expensive that they would crowd out the others if they ran often.
 var rarely = [][]string{{"FLUSHALL"}, {"FLUSHDB", "ASYNC"}, {"FLUSHALL", "ASYNC"}, {"COMMAND"}, {"COMMAND", "DOCS"}, {"SAVE"}, {"BGSAVE"}}
 
-// TestMixedLoad runs all commands from many clients at once against a server
-// whose clients change between its event loops. It is meant for a server built with -race and
-// -tags invariants (VERMILION_BUILD), where what must not happen is logged
-// and fails the test.
+// TestMixedLoad runs all commands concurrently from many clients, while connections migrate between event loops. It is
+// meant for a server built with -race and -tags invariants (see VERMILION_BUILD), which logs violations and thereby
+// fails the test.
 func TestMixedLoad(t *testing.T) {
-	// Small strings: this is about many commands, not about bytes.
+	// Limit the string size, because this test is about the number of commands.
 	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--proto-max-bulk-len", "1mb"}})
 	specs, err := differential.Generable(s)
 	if err != nil {
 		t.Fatal(err)
 	}
 	specs = slices.DeleteFunc(specs, func(spec differential.Spec) bool {
-		return strings.HasPrefix(spec.Name, "flush") // they come rarely
+		return strings.HasPrefix(spec.Name, "flush") // these are in the list rarely
 	})
 	known := map[string]bool{}
 	for _, e := range s.Client(t).Must(t, "COMMAND", "LIST").Elems {
@@ -147,7 +145,7 @@ func mixedClient(s *oracle.Server, seed uint64, specs []differential.Spec, other
 			}
 			sent++
 		}
-		if rng.IntN(50) == 0 { // some clients come and go
+		if rng.IntN(50) == 0 { // reconnect occasionally
 			c.Close()
 			if c, err = s.Dial(); err != nil {
 				return err

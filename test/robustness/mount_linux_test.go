@@ -10,9 +10,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-// behindMounts is our server in a mount namespace of its own, as a container has one: a shell prepares that in the
-// server's directory, and then becomes the server.
-func behindMounts(t *testing.T, mounts string, args ...string) oracle.Binary {
+// withMounts returns a Binary that runs Vermilion in its own mount namespace, as in a container. A shell sets up the
+// mounts in the server's directory and then executes the server.
+func withMounts(t *testing.T, mounts string, args ...string) oracle.Binary {
 	t.Helper()
 	if text, err := exec.Command("unshare", "-m", "true").CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: nothing can be mounted here: %v %s", err, text)
@@ -34,7 +34,7 @@ func TestRewriteMountedFile(t *testing.T) {
 			write(t, filepath.Join(dir, "real.conf"), "# mine\nhz 20\n"+strings.Repeat("# a long remark\n", 100))
 			write(t, filepath.Join(dir, "etc", "redis.conf"), "")
 			for _, hz := range []string{"30", "40"} {
-				s, err := oracle.Launch(behindMounts(t, mounts, "etc/redis.conf"), dir, oracle.Options{})
+				s, err := oracle.Launch(withMounts(t, mounts, "etc/redis.conf"), dir, oracle.Options{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -56,13 +56,13 @@ func TestRewriteMountedFile(t *testing.T) {
 	}
 }
 
-// TestMountedNodesFile has a cluster node keep its state in a file that can't be replaced.
+// TestMountedNodesFile runs a cluster node whose nodes.conf is a mount point and so cannot be replaced.
 func TestMountedNodesFile(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "nodes.conf"), "")
 	var ids [2]string
 	for i := range ids {
-		s, err := oracle.Launch(behindMounts(t, "mount --bind nodes.conf nodes.conf"), dir, oracle.Options{TCP: true, Args: []string{"--cluster-enabled", "yes"}})
+		s, err := oracle.Launch(withMounts(t, "mount --bind nodes.conf nodes.conf"), dir, oracle.Options{TCP: true, Args: []string{"--cluster-enabled", "yes"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// invalidValues are well-formed values that their data types refuse. Earlier versions wrote the first two.
+// invalidValues are well-formed RDB values that their data types reject. Earlier versions could write the first two.
 var invalidValues = []struct {
 	name    string
 	typ     entry.Type
@@ -26,8 +26,8 @@ var invalidValues = []struct {
 	{"large JSON", entry.JSON, 3, func(w object.Writer) { w.Text(bytes.Repeat([]byte("["), 2<<20)) }},
 }
 
-// TestInvalidKey follows docs/troubleshooting.md: the server and redis-check-rdb name the key, and the other keys can
-// be rescued.
+// TestInvalidKey follows docs/troubleshooting.md: the server and redis-check-rdb name the invalid key, and the other
+// keys can be recovered.
 func TestInvalidKey(t *testing.T) {
 	for _, v := range invalidValues {
 		w := rdb.NewWriter(nil, rdb.WriteOptions{})
@@ -59,8 +59,8 @@ func TestInvalidKey(t *testing.T) {
 	}
 }
 
-// rescue starts a server on a file with an invalid key: as usual, with rdb-skip-invalid-keys, and as usual again after
-// the command save has written the data.
+// rescue starts a server three times on a file with an invalid key: normally, with rdb-skip-invalid-keys, and normally
+// again after the command in save has rewritten the file.
 func rescue(t *testing.T, name string, file []byte, appendOnly, save string) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, name), file, 0o600); err != nil {

@@ -12,8 +12,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestRefusedStarts starts servers that must not start: both have to give the
-// same reason and the exit code 1.
+// TestRefusedStarts starts both servers with invalid configurations. They must report the same reason and exit with
+// code 1.
 func TestRefusedStarts(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -24,7 +24,7 @@ func TestRefusedStarts(t *testing.T) {
 
 	for _, c := range []struct {
 		name  string
-		conf  string // text of redis.conf; none if empty
+		conf  string // contents of redis.conf; no file if empty
 		stdin string
 		args  []string
 	}{
@@ -79,7 +79,7 @@ func TestRefusedStarts(t *testing.T) {
 				}
 				texts[i] = reason(texts[i], dir)
 			}
-			// With port 0 and no socket a start is refused too, but not for what the case is about.
+			// Port 0 without a socket also prevents startup, but that is not the error under test.
 			if exits[1] != 1 || strings.Contains(texts[1], "not listen anywhere") {
 				t.Fatalf("the real server ends with exit code %d, this case is none:\n%s", exits[1], texts[1])
 			}
@@ -94,9 +94,8 @@ var logLine = regexp.MustCompile(`(?m)^\d+:[A-Z] \d\d \w\w\w \d{4} \d\d:\d\d:\d\
 
 var versionInText = regexp.MustCompile(`\(Redis \d+\.\d+\.\d+\)`)
 
-// reason is what a server said about why it does not start: all of its
-// standard error, and the warnings of its log, without the marks of time and
-// place and without what every start says.
+// reason extracts the cause of a failed start from a server's output: all of standard error plus the logged warnings,
+// without timestamps, paths and the messages that every start logs.
 func reason(text, dir string) string {
 	text = strings.ReplaceAll(text, dir, "DIR")
 	text = versionInText.ReplaceAllString(text, "(Redis)")

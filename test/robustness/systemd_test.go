@@ -12,7 +12,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// systemd is the part of it that a service talks to: a socket that takes notes.
+// systemd is a fake notification socket that records a service's sd_notify messages.
 type systemd struct {
 	conn  *net.UnixConn
 	mu    sync.Mutex
@@ -21,7 +21,7 @@ type systemd struct {
 
 func newSystemd(t *testing.T) *systemd {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "sd") // short enough for a socket's address
+	dir, err := os.MkdirTemp("", "sd") // short enough for a socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,15 +52,15 @@ func (d *systemd) messages() []string {
 	return slices.Clone(d.heard)
 }
 
-// await waits for a message with this text in it.
+// await waits for a message that contains text.
 func (d *systemd) await(t *testing.T, text string) {
 	t.Helper()
 	oracle.Eventually(t, "the message "+text, func() bool { return strings.Contains(strings.Join(d.messages(), ""), text) })
 }
 
-// TestSystemd plays scenes of a service's life, and compares what systemd hears of them.
+// TestSystemd runs lifecycle scenarios and compares the notifications that both servers send to systemd.
 func TestSystemd(t *testing.T) {
-	for name, scene := range map[string]struct {
+	for name, scenario := range map[string]struct {
 		args []string
 		play func(t *testing.T, d *systemd, s *oracle.Server)
 	}{
@@ -94,18 +94,18 @@ func TestSystemd(t *testing.T) {
 			for i, bin := range []oracle.Binary{oracle.Ours(t), oracle.Real(t)} {
 				d := newSystemd(t)
 				s, err := oracle.Launch(bin, t.TempDir(), oracle.Options{
-					Args: append([]string{"--supervised", "systemd"}, scene.args...),
+					Args: append([]string{"--supervised", "systemd"}, scenario.args...),
 					Env:  []string{"NOTIFY_SOCKET=" + d.conn.LocalAddr().String()},
 				})
 				if err != nil {
 					t.Fatal(err)
 				}
 				d.await(t, "READY=1")
-				scene.play(t, d, s)
+				scenario.play(t, d, s)
 				if err := s.Stop(); err != nil {
 					t.Error(err)
 				}
-				// What the process has sent waits in the socket, and this comes behind it.
+				// Send an end marker, which is queued after all messages from the process.
 				last, err := net.DialUnix("unixgram", nil, d.conn.LocalAddr().(*net.UnixAddr))
 				if err == nil {
 					_, err = last.Write([]byte("end"))

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	day      = 10 * time.Second // in which sizes go from small to large and back
+	day      = 10 * time.Second // period in which value sizes grow and shrink again
 	smallest = 10
 	largest  = 64 << 10
 	pipeline = 20
 )
 
-// load is what clients do to a server until it ends.
+// load is the client workload for the duration of the test.
 type load struct {
 	server   *oracle.Server
 	began    time.Time
 	ends     time.Time
 	commands atomic.Int64
-	failed   chan error // the first that did
+	failed   chan error // receives the first error
 }
 
 func (l *load) note(err error) {
@@ -40,7 +40,7 @@ func (l *load) note(err error) {
 
 func (l *load) over() bool { return time.Now().After(l.ends) || len(l.failed) > 0 }
 
-// size is how long values are at this time of the day, more or less.
+// size returns a random value size near the typical size for the current time of the simulated day.
 func (l *load) size(rng *rand.Rand) int {
 	noon := (1 - math.Cos(2*math.Pi*time.Since(l.began).Seconds()/day.Seconds())) / 2
 	return int(smallest * math.Pow(largest/smallest, noon) * (0.5 + rng.Float64()))
@@ -78,11 +78,11 @@ func (l *load) write(rng *rand.Rand) error {
 	return nil
 }
 
-// command is one for values of about a size. The first letters of a key's name are its type.
+// command returns a random command for values of about the given size. A key's prefix indicates its type.
 func command(rng *rand.Rand, size int, text string) []string {
-	// There are fewer keys of large values than of small ones, and all would not fit into the memory.
+	// Use fewer keys for large values than for small values. In total they exceed maxmemory.
 	name := strconv.Itoa(rng.IntN(1 + 2**limit<<20/(size+50)))
-	few := strconv.Itoa(rng.IntN(2000)) // collections
+	few := strconv.Itoa(rng.IntN(2000)) // key suffix for collections
 	value := text[rng.IntN(26):][:size]
 	element := "element:" + strconv.Itoa(rng.IntN(1000))
 	soon := strconv.Itoa(1 + rng.IntN(4))
@@ -90,7 +90,7 @@ func command(rng *rand.Rand, size int, text string) []string {
 	switch rng.IntN(24) {
 	default:
 		return []string{"SET", "string:" + name, value}
-	case 1, 2: // storms: all of a time of the day expire in the same second
+	case 1, 2: // mass expiration: keys written at the same time of day expire in the same second
 		return []string{"SET", "string:" + name, value, "EX", soon}
 	case 3:
 		return []string{"APPEND", "string:" + name, small}
@@ -106,7 +106,7 @@ func command(rng *rand.Rand, size int, text string) []string {
 		return []string{"HDEL", "hash:" + few, element}
 	case 10:
 		return []string{"SADD", "set:new:" + few, element, small}
-	case 11: // a new version takes the place of the old one
+	case 11: // replace an old version of a value with a new one
 		return []string{"RENAME", "set:new:" + few, "set:live:" + strconv.Itoa(rng.IntN(200))}
 	case 12:
 		return []string{"ZADD", "zset:" + few, strconv.Itoa(rng.IntN(1000)), element}
@@ -125,9 +125,9 @@ func command(rng *rand.Rand, size int, text string) []string {
 	}
 }
 
-// breakOff is clients that go away in the middle of a command, or while they wait, or before they have read their
+// disconnectAbruptly runs clients that disconnect in the middle of a command, while blocked, or before reading their
 // replies.
-func (l *load) breakOff(rng *rand.Rand) error {
+func (l *load) disconnectAbruptly(rng *rand.Rand) error {
 	requests := []string{
 		"*3\r\n$3\r\nSET\r\n$8\r\nstring:0\r\n$50000\r\nabc",
 		"*3\r\n$5\r\nBLPOP\r\n$7\r\nnothing\r\n$1\r\n0\r\n",
@@ -149,19 +149,21 @@ func (l *load) breakOff(rng *rand.Rand) error {
 	return nil
 }
 
-// cutReplica cuts the link of the replica.
+// cutReplica closes the replication link.
 func (l *load) cutReplica(rng *rand.Rand) error {
-	return l.nowAndThen(rng, 3*time.Second, "CLIENT", "KILL", "TYPE", "replica")
+	return l.periodically(rng, 3*time.Second, "CLIENT", "KILL", "TYPE", "replica")
 }
 
-// save and rewrite have the server write all its data.
+// save and rewrite make the server write its entire data set.
 func (l *load) save(rng *rand.Rand) error {
-	return l.nowAndThen(rng, 4*time.Second, "BGSAVE", "SCHEDULE")
+	return l.periodically(rng, 4*time.Second, "BGSAVE", "SCHEDULE")
 }
-func (l *load) rewrite(rng *rand.Rand) error { return l.nowAndThen(rng, 7*time.Second, "BGREWRITEAOF") }
+func (l *load) rewrite(rng *rand.Rand) error {
+	return l.periodically(rng, 7*time.Second, "BGREWRITEAOF")
+}
 
-// nowAndThen sends a command at random moments.
-func (l *load) nowAndThen(rng *rand.Rand, pause time.Duration, argv ...string) error {
+// periodically sends a command at random intervals.
+func (l *load) periodically(rng *rand.Rand, pause time.Duration, argv ...string) error {
 	c, err := l.server.Dial()
 	if err != nil {
 		return err

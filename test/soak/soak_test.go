@@ -25,8 +25,8 @@ func TestMain(m *testing.M) {
 	os.Exit(oracle.Main(m))
 }
 
-// A process may have this much more memory than a fresh one with the same data: a tenth, and what does not depend on
-// the data, such as a few half empty slabs for each size of blocks in each shard, and buffers for replicas.
+// The allowed memory overhead compared with a new process with the same data: 10% plus a fixed amount. The fixed amount
+// covers a few half-empty slabs per size class and shard, and replica buffers.
 const (
 	moreMemory  = 1.1
 	extraMemory = 24 << 20
@@ -51,7 +51,7 @@ func TestSoak(t *testing.T) {
 	l := &load{server: master, began: time.Now(), ends: time.Now().Add(*lasts), failed: make(chan error, 1)}
 	var actors sync.WaitGroup
 	seed := campaign.Seed(t)
-	acts := []func(*rand.Rand) error{l.write, l.write, l.write, l.breakOff, l.cutReplica, l.save, l.rewrite}
+	acts := []func(*rand.Rand) error{l.write, l.write, l.write, l.disconnectAbruptly, l.cutReplica, l.save, l.rewrite}
 	for i, act := range acts {
 		rng := rand.New(rand.NewPCG(seed, uint64(i)))
 		actors.Go(func() { l.note(act(rng)) })
@@ -77,7 +77,7 @@ func TestSoak(t *testing.T) {
 	if replica.Client(t).Digest(t) != data {
 		t.Error("the replica has other data than its master")
 	}
-	old := restMemory(t, master)
+	old := idleMemory(t, master)
 	if err := master.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -87,18 +87,18 @@ func TestSoak(t *testing.T) {
 	if master.Client(t).Digest(t) != data {
 		t.Error("after a restart the data is not the same")
 	}
-	fresh := restMemory(t, master)
+	fresh := idleMemory(t, master)
 	t.Logf("memory: %d MiB after %v, %d MiB after a restart", old>>20, *lasts, fresh>>20)
 	if float64(old) > moreMemory*float64(fresh)+extraMemory {
 		t.Error("the process has far more memory than a fresh one with the same data")
 	}
 }
 
-// restMemory is the memory of a process that has nothing to do, once it has given back what it needs no more.
-func restMemory(t *testing.T, s *oracle.Server) int64 {
+// idleMemory returns the memory of an idle process after it has released its unused memory.
+func idleMemory(t *testing.T, s *oracle.Server) int64 {
 	t.Helper()
 	least, since := int64(1<<62), time.Now()
-	for time.Since(since) < 12*time.Second { // it looks at the same part of its memory every 10 seconds
+	for time.Since(since) < 12*time.Second { // the server revisits each part of its memory every 10 seconds
 		now, err := s.RSS()
 		if err != nil {
 			t.Fatal(err)

@@ -49,7 +49,7 @@ func startNode(t *testing.T, bin oracle.Binary) *node {
 	return n
 }
 
-// flags are the node's flags, as it sees itself.
+// flags returns the node's own flags from CLUSTER NODES.
 func (n *node) flags(t *testing.T) string {
 	t.Helper()
 	for line := range strings.Lines(string(n.c.Must(t, "CLUSTER", "NODES").Text)) {
@@ -66,7 +66,7 @@ func (n *node) works(t *testing.T) bool {
 	return strings.Contains(string(n.c.Must(t, "CLUSTER", "INFO").Text), "cluster_state:ok")
 }
 
-// Two nodes take turns as the master of a slot, because the present one is paused each time.
+// Two nodes alternate as the master of a slot, because the current master is paused each time.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	bin := oracle.Named(t, *ofFlag)
@@ -114,7 +114,7 @@ func TestCluster(t *testing.T) {
 		}
 		time.Sleep(upTo(rng, 100*time.Millisecond))
 		paused := pause(t, pair[0].PID(), func() {
-			if i%4 == 3 { // it may just be replaced, or not yet
+			if i%4 == 3 { // a shorter pause, which may or may not trigger a failover
 				time.Sleep(time.Second + upTo(rng, 1200*time.Millisecond))
 				return
 			}

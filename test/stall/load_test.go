@@ -15,22 +15,22 @@ import (
 	"vermilion/test/oracle"
 )
 
-// load is clients that write to a master, each key once, and what they were told.
+// load is a group of clients that write unique keys to a master and record the acknowledgments.
 type load struct {
 	t      *testing.T
-	prefix string          // of the keys
-	find   func() string   // where a client that connects looks for the master
-	moved  func(to string) // it is told of another one
+	prefix string          // key prefix
+	find   func() string   // returns the master's address for a new connection
+	moved  func(to string) // called when a client is redirected
 
 	stop    atomic.Bool
 	clients sync.WaitGroup
 	next    atomic.Int64
 
 	mu    sync.Mutex
-	acked []write // since the last look
+	acked []write // acknowledged since the last check
 }
 
-// write is one that was acknowledged.
+// write is an acknowledged write.
 type write struct {
 	key       string
 	connected time.Time
@@ -38,8 +38,8 @@ type write struct {
 }
 
 const (
-	lasting = 12 // clients that keep their connection and wait for as long as it takes
-	fresh   = 12 // clients that connect for each write, and again if there is no reply for a while
+	lasting = 12 // clients that keep their connection and never time out
+	fresh   = 12 // clients that connect for each write, and reconnect after a timeout
 )
 
 // upTo returns a random duration below limit.
@@ -47,7 +47,7 @@ func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
 	return time.Duration(rng.Int64N(int64(limit)))
 }
 
-// begin starts the clients, each with a random source of its own that is seeded from rng.
+// begin starts the clients. Each has its own random source, seeded from rng.
 func (l *load) begin(rng *rand.Rand) {
 	for i := range lasting + fresh {
 		own := rand.New(rand.NewPCG(rng.Uint64(), 0))
@@ -100,14 +100,14 @@ func (l *load) run(rng *rand.Rand, fresh bool) {
 	}
 }
 
-// refusal is an error by which a server says that it does not write now.
+// refusal matches the errors with which a server temporarily rejects writes.
 var refusal = regexp.MustCompile("^(CLUSTERDOWN|NOREPLICAS|READONLY) ")
 
-// losses are acknowledged writes that are not there.
+// losses counts acknowledged writes that are missing.
 type losses struct {
-	before  int // acknowledged before the pause: the replica never got them
-	lasting int // over a connection from before
-	fresh   int // over one from later
+	before  int // acknowledged before the pause, but never replicated
+	lasting int // acknowledged on a connection opened before the master resumed
+	fresh   int // acknowledged on a connection opened later
 }
 
 func (l *losses) add(more losses) {
@@ -116,7 +116,7 @@ func (l *losses) add(more losses) {
 	l.fresh += more.fresh
 }
 
-// lost looks for what was acknowledged until now on the present master.
+// lost counts the writes acknowledged so far that are missing on the current master.
 func (l *load) lost(c *oracle.Client, paused time.Time) (n losses) {
 	l.t.Helper()
 	l.mu.Lock()
@@ -148,7 +148,7 @@ func (l *load) lost(c *oracle.Client, paused time.Time) (n losses) {
 	return n
 }
 
-// pause has a process stand still until f returns.
+// pause suspends a process until f returns.
 func pause(t *testing.T, pid int, f func()) (since time.Time) {
 	t.Helper()
 	since = time.Now()
@@ -160,7 +160,7 @@ func pause(t *testing.T, pid int, f func()) (since time.Time) {
 	return since
 }
 
-// report tells what was lost in all pauses. Over a connection from the time of a pause that is nothing.
+// report logs the losses from all pauses. No write may be lost on a connection that was open during a pause.
 func report(t *testing.T, pauses int, sum losses) {
 	t.Logf("%d pauses; acknowledged and lost: %d writes from before, %d over connections from before, "+
 		"%d over later ones", pauses, sum.before, sum.lasting, sum.fresh)

@@ -8,8 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A master that may only write with a replica stands still. If the replica has gone meanwhile, no new client is told
-// that something was written; if it is there, no client gets NOREPLICAS.
+// A master with min-replicas-to-write stalls. If the replica has left in the meantime, no new client's write may be
+// acknowledged. If the replica is still there, no client may get NOREPLICAS.
 func TestReplicasNeeded(t *testing.T) {
 	t.Parallel()
 	bin := oracle.Named(t, *ofFlag)
@@ -27,7 +27,7 @@ func TestReplicasNeeded(t *testing.T) {
 		goes := i%2 == 0
 		var clients []*oracle.Client
 		pause(t, master.PID(), func() {
-			time.Sleep(1200 * time.Millisecond) // as its system does, too: less is no standstill
+			time.Sleep(1200 * time.Millisecond) // the server does not treat shorter pauses as stalls
 			if goes {
 				replica.Kill()
 			}

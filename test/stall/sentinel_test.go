@@ -13,7 +13,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// startSentinel starts one that watches a master.
+// startSentinel starts a Sentinel that monitors master.
 func startSentinel(t *testing.T, bin oracle.Binary, master *oracle.Server) *oracle.Client {
 	t.Helper()
 	config := "sentinel monitor mymaster " + master.HostPort() + " 2\nsentinel down-after-milliseconds mymaster 700\n" +
@@ -36,7 +36,7 @@ func startSentinel(t *testing.T, bin oracle.Binary, master *oracle.Server) *orac
 	return c
 }
 
-// info is a field of INFO, or "": Sentinels close the connections of clients when a server's role changes.
+// info returns an INFO field, or "" on failure. Sentinels disconnect clients when a server's role changes.
 func info(t *testing.T, s *oracle.Server, field string) string {
 	t.Helper()
 	c := s.Client(t)
@@ -47,16 +47,16 @@ func info(t *testing.T, s *oracle.Server, field string) string {
 	return value
 }
 
-// guarded is a master with two replicas, and the Sentinels that watch them.
-type guarded struct {
+// deployment is a master with two replicas, and the Sentinels that monitor them.
+type deployment struct {
 	t         *testing.T
 	servers   []*oracle.Server
 	sentinels []*oracle.Client
 }
 
-func startGuarded(t *testing.T, bin oracle.Binary) *guarded {
+func startDeployment(t *testing.T, bin oracle.Binary) *deployment {
 	t.Helper()
-	g := &guarded{t: t}
+	g := &deployment{t: t}
 	for i := range 3 {
 		args := []string{"--min-replicas-to-write", "1", "--repl-diskless-sync-delay", "0", "--save", ""}
 		if i > 0 {
@@ -70,8 +70,9 @@ func startGuarded(t *testing.T, bin oracle.Binary) *guarded {
 	return g
 }
 
-// follow reports that so many servers follow one of them, which they and all Sentinels call the master.
-func (g *guarded) follow(master *oracle.Server, replicas int) bool {
+// follow reports whether the given number of replicas replicate from master, and all Sentinels agree that it is the
+// master.
+func (g *deployment) follow(master *oracle.Server, replicas int) bool {
 	_, port, _ := strings.Cut(master.Addr, ":")
 	for _, s := range g.sentinels {
 		r := s.Must(g.t, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
@@ -82,8 +83,8 @@ func (g *guarded) follow(master *oracle.Server, replicas int) bool {
 	return info(g.t, master, "role") == "master" && info(g.t, master, "min_slaves_good_slaves") == fmt.Sprint(replicas)
 }
 
-// master waits until there is one master that all servers follow and all Sentinels know, and returns it.
-func (g *guarded) master() (master *oracle.Server) {
+// master waits until all servers and Sentinels agree on one master, and returns that master.
+func (g *deployment) master() (master *oracle.Server) {
 	g.t.Helper()
 	oracle.Eventually(g.t, "a master whom all others follow", func() bool {
 		for _, master = range g.servers {
@@ -98,12 +99,12 @@ func (g *guarded) master() (master *oracle.Server) {
 	return master
 }
 
-// Sentinels replace a master whenever it is paused. Its clients know nothing of that yet when it goes on. It writes
-// only with a replica, since nothing else tells it that it was replaced: until the last replica has left it, it writes,
-// and loses these writes.
+// Sentinels fail over each time the master is paused. When the master resumes, its clients are still unaware of the
+// failover. The master requires a replica for writes, because losing its replicas is its only sign that it was
+// replaced. Until the last replica has left, it accepts writes that will be lost.
 func TestSentinel(t *testing.T) {
 	t.Parallel()
-	g := startGuarded(t, oracle.Named(t, *ofFlag))
+	g := startDeployment(t, oracle.Named(t, *ofFlag))
 	var present atomic.Pointer[oracle.Server]
 	present.Store(g.master())
 	l := &load{t: t, prefix: "k", find: func() string { return present.Load().Addr }, moved: func(string) {}}

@@ -20,23 +20,23 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// start starts a server with further words of its command line.
+// start starts a server with additional command-line arguments.
 func start(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
 	t.Helper()
 	return oracle.Start(t, bin, oracle.Options{TCP: true, Args: args})
 }
 
-// replicaOf starts a real replica of a server.
+// replicaOf starts a Redis replica of a server.
 func replicaOf(t *testing.T, master *oracle.Server) *oracle.Server {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(master.Addr)
 	return start(t, oracle.Real(t), "--replicaof", host, port, "--repl-diskless-sync-delay", "0")
 }
 
-// sameData waits until both have the same data.
+// sameData waits until both servers have the same data.
 func sameData(t *testing.T, a, b *oracle.Client) {
 	t.Helper()
-	// A value that gets another type while it is read can't be compared.
+	// Wait first, because a value whose type changes while it is being read cannot be compared.
 	oracle.Eventually(t, "that a replica has everything", func() bool {
 		return b.Info(t, "role") == "master" || b.Info(t, "master_link_status") == "up" &&
 			b.Info(t, "slave_repl_offset") == a.Info(t, "master_repl_offset")
@@ -50,7 +50,7 @@ func sameData(t *testing.T, a, b *oracle.Client) {
 	}
 }
 
-// differences names keys that are not alike, with what each server says of them.
+// differences lists the keys that differ, with each server's description of them.
 func differences(t *testing.T, a, b *oracle.Client) (list []string) {
 	t.Helper()
 	for db := range 16 {
@@ -75,12 +75,12 @@ func differences(t *testing.T, a, b *oracle.Client) (list []string) {
 	return list
 }
 
-// notAlike are commands that load leaves out. MIGRATE waits for hosts that there are not. SORT of an empty string,
-// RESTORE of nothing but zeros and LSET at 1<<32 work with some versions of Redis and Valkey and fail with others.
-var notAlike = []string{"migrate", "sort", "restore", "restore-asking", "lset", "swapdb", "flushdb", "flushall"}
+// skippedCommands are commands that load does not send. MIGRATE would wait for nonexistent hosts. SORT on an empty
+// string, RESTORE of all zeros and LSET at index 1<<32 succeed on some versions of Redis and Valkey and fail on others.
+var skippedCommands = []string{"migrate", "sort", "restore", "restore-asking", "lset", "swapdb", "flushdb", "flushall"}
 
-// load sends random commands that change data of every type, on several connections, until the test calls stop. It
-// sends only commands that the other servers have, too, with the options of the last of these.
+// load sends random write commands for every data type on several connections, until the test calls stop. It sends only
+// commands that all the other servers support, with the options of the last of those servers.
 func load(t *testing.T, server *oracle.Server, connections int, others ...*oracle.Server) (stop func()) {
 	t.Helper()
 	specs, err := differential.ReadSpecs(server)
@@ -88,7 +88,7 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 		t.Fatal(err)
 	}
 	specs = slices.DeleteFunc(specs, func(s differential.Spec) bool {
-		return !s.Flags["write"] || s.Flags["blocking"] || slices.Contains(notAlike, s.Name)
+		return !s.Flags["write"] || s.Flags["blocking"] || slices.Contains(skippedCommands, s.Name)
 	})
 	for _, other := range others {
 		theirs, err := differential.ReadSpecs(other)
@@ -131,7 +131,7 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 					t.Errorf("%v", err)
 					return
 				}
-				if race.Enabled { // or the server is never idle, and its snapshots take minutes
+				if race.Enabled { // otherwise the server is never idle, and its snapshots take minutes
 					time.Sleep(time.Duration(connections) * time.Since(began))
 				}
 			}
@@ -143,7 +143,7 @@ func load(t *testing.T, server *oracle.Server, connections int, others ...*oracl
 	}
 }
 
-// send sends commands at once and reads their replies, whatever these are.
+// send pipelines the commands, and reads and discards their replies.
 func send(c *oracle.Client, batch [][]string) error {
 	var out []byte
 	for _, argv := range batch {
@@ -160,15 +160,16 @@ func send(c *oracle.Client, batch [][]string) error {
 	return nil
 }
 
-// TestFullSync has two replicas come while clients change data on all loops, and cuts their links now and then.
+// TestFullSync attaches two replicas while clients write on all event loops, and periodically cuts the replication
+// links.
 func TestFullSync(t *testing.T) {
 	for name, args := range map[string][]string{
 		"disk":     {"--repl-diskless-sync", "no"},
 		"diskless": {"--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Random offsets would make strings of hundreds of megabytes.
-			// The backlog holds all that is written while a link is down, however long that lasts on a busy machine.
+			// Limit strings, because random offsets would create values of hundreds of megabytes. Make the backlog
+			// large enough for all writes during a disconnection, even on a busy machine.
 			master := start(t, oracle.Ours(t), append(args, "--io-threads", "2", "--proto-max-bulk-len", "1mb",
 				"--repl-backlog-size", "100mb")...)
 			m := master.Client(t)

@@ -13,14 +13,14 @@ import (
 	"vermilion/test/oracle"
 )
 
-// follower is a connection that follows a server by SYNC, as the simplest replica does.
+// follower is a minimal replica: a connection that has sent SYNC.
 type follower struct {
 	t *testing.T
 	c *oracle.Client
 	r *bufio.Reader
 }
 
-// follow returns when the snapshot has come.
+// follow sends SYNC and returns once the snapshot has arrived.
 func follow(t *testing.T, server *oracle.Server) *follower {
 	t.Helper()
 	c := server.Client(t)
@@ -48,7 +48,8 @@ func follow(t *testing.T, server *oracle.Server) *follower {
 	return f
 }
 
-// until returns the commands that come before one whose last word is end. Those about the link itself are left out.
+// until returns the commands that precede the first command whose last argument is end. It omits commands that only
+// maintain the link.
 func (f *follower) until(end string) (list []string) {
 	f.t.Helper()
 	for {
@@ -72,7 +73,7 @@ func (f *follower) until(end string) (list []string) {
 
 var aTime = regexp.MustCompile(`("PXAT"|"TIME") "\d+"`)
 
-// streamScript is commands whose traces in the stream are compared with those of Redis.
+// streamScript contains the commands whose propagated form is compared with Redis's.
 const streamScript = `
 set a 1
 select 3
@@ -116,7 +117,7 @@ swapdb 0 1
 flushall
 `
 
-// TestStreamAgainstRedis compares what comes down the stream with what the real server sends.
+// TestStreamAgainstRedis compares Vermilion's replication stream with Redis's.
 func TestStreamAgainstRedis(t *testing.T) {
 	var streams [2][]string
 	for i, bin := range []oracle.Binary{oracle.Ours(t), oracle.Real(t)} {

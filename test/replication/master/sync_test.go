@@ -8,14 +8,14 @@ import (
 	"vermilion/test/oracle"
 )
 
-// logged waits for a line of a server's log.
+// logged waits until the server's log contains text.
 func logged(t *testing.T, server *oracle.Server, text string) {
 	t.Helper()
 	oracle.Eventually(t, "the log says "+text, func() bool { return strings.Contains(server.Log.String(), text) })
 }
 
-// TestOneFileForTwo has a replica come while the file for another one is being written.
-func TestOneFileForTwo(t *testing.T) {
+// TestSharedSnapshotFile attaches a replica while the RDB file for another replica is being written.
+func TestSharedSnapshotFile(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync", "no", "--rdb-version", "10",
 		"--rdb-key-save-delay", "10000", "--rdb-del-sync-files", "yes")
 	m := master.Client(t)
@@ -35,7 +35,7 @@ func TestOneFileForTwo(t *testing.T) {
 	logged(t, master, "Removing the RDB file used to feed replicas")
 }
 
-// TestStuckReplica: one of two replicas that get the same snapshot hangs. It is dropped, and the other one gets all.
+// One of two replicas that share a snapshot hangs. It is dropped, and the other replica completes its synchronization.
 func TestStuckReplica(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "1000", "--repl-diskless-sync-max-replicas", "2", "--repl-timeout", "2",
 		"--rdbcompression", "no", "--rdb-key-save-delay", "100")
@@ -49,7 +49,7 @@ func TestStuckReplica(t *testing.T) {
 	sameData(t, m, works.Client(t))
 }
 
-// TestRestart has a replica go on with a master that was shut down and started again.
+// A replica resumes replication after its master is shut down and restarted.
 func TestRestart(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"--save", "900 1", "--repl-diskless-sync-delay", "0"}
@@ -80,8 +80,8 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestTalkingReplica: the link to a replica has nothing but the stream, so that one that asks for more is dropped.
-func TestTalkingReplica(t *testing.T) {
+// The replication link carries only the stream, so a replica that sends a command that needs a reply is dropped.
+func TestReplicaSendingCommandsIsDropped(t *testing.T) {
 	master := start(t, oracle.Ours(t))
 	for command, want := range map[string]string{
 		"PING":  "Replica generated a reply to command 'ping', disconnecting it",

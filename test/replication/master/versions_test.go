@@ -12,7 +12,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// servers are all real ones that can be on the other end of a link.
+// servers returns all reference servers that can replicate with Vermilion.
 func servers(t *testing.T) map[string]oracle.Binary {
 	return map[string]oracle.Binary{
 		"redis7":  oracle.Real(t),
@@ -21,8 +21,8 @@ func servers(t *testing.T) map[string]oracle.Binary {
 	}
 }
 
-// TestVersions has replicas of all versions follow this server, and it follow them: with a snapshot, and after the link
-// was cut with the rest of the stream, under writes all the time.
+// TestVersions runs Vermilion as the master and as a replica of each reference server, under continuous writes. It
+// covers a full synchronization, and a partial one after the link is cut.
 func TestVersions(t *testing.T) {
 	for name, real := range servers(t) {
 		for _, ourRole := range []string{"master", "replica"} {
@@ -31,7 +31,7 @@ func TestVersions(t *testing.T) {
 				if ourRole == "replica" {
 					first, second = real, first
 				}
-				// A backlog for all that is written while the link is down.
+				// The backlog must hold all writes made while the link is down.
 				master := start(t, first, "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "100mb",
 					"--proto-max-bulk-len", "1mb")
 				m := master.Client(t)
@@ -60,9 +60,9 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// TestWayBack saves data of all types in each version of the format and has the server that it belongs to load the
-// file. What a version can't hold ends the save, and the log names the key.
-func TestWayBack(t *testing.T) {
+// TestDowngrade saves data of all types in each RDB version, and loads the file with the matching server. If a version
+// cannot represent a value, the save fails and the log names the key.
+func TestDowngrade(t *testing.T) {
 	all := servers(t)
 	ours := start(t, oracle.Ours(t), "--proto-max-bulk-len", "1mb")
 	c := ours.Client(t)

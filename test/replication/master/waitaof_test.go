@@ -8,7 +8,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestWaitAOF waits for changes to be on the disks of this server and of a replica, each of which is once the real one.
+// TestWaitAOF waits for writes to be synced on a master and its replica, with Redis in each role in turn.
 func TestWaitAOF(t *testing.T) {
 	ours, real := oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)
 	for name, pair := range map[string][2]oracle.Binary{
@@ -32,8 +32,9 @@ func TestWaitAOF(t *testing.T) {
 	}
 }
 
-// TestWaitAOFWithout ends the append-only file while a client waits for it, and sends WAITAOF where that is refused.
-func TestWaitAOFWithout(t *testing.T) {
+// TestWaitAOFDisabled disables AOF while a client is blocked in WAITAOF, and sends WAITAOF in situations where it is
+// rejected.
+func TestWaitAOFDisabled(t *testing.T) {
 	for _, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis8)} {
 		t.Run(bin.Name, func(t *testing.T) {
 			s := start(t, bin, "--appendonly", "yes", "--appendfsync", "no")

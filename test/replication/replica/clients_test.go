@@ -8,7 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestClients asks a replica of ours and a real one of the same master the same.
+// TestClients sends the same commands to a Vermilion replica and a Redis replica of the same master, and compares the
+// replies.
 func TestClients(t *testing.T) {
 	master, err := oracle.Launch(oracle.Real(t), t.TempDir(), oracle.Options{TCP: true, Args: []string{"--repl-diskless-sync-delay", "0"}})
 	if err != nil {
@@ -105,7 +106,8 @@ DEL own2 gone gone2
 CONFIG SET replica-read-only yes
 `
 
-// Expired keys are not removed in the end: each server would do that at another time, and its stream would be longer.
+// These lines never remove expired keys, because each server would do so at a different time and advance its
+// replication offset.
 const linesWithoutMaster = `
 GET stays
 CONFIG SET replica-serve-stale-data no
@@ -129,14 +131,14 @@ DEBUG SET-ACTIVE-EXPIRE 0
 REPLICAOF NO ONE
 `
 
-// fields compares the names of the fields of INFO replication, and values that do not depend on the time.
+// fields compares the field names in INFO replication, and those values that do not depend on time.
 func fields(when string, t *testing.T, clients [2]*oracle.Client) {
 	t.Helper()
 	changing := regexp.MustCompile(`(seconds\w*|master_replid):[0-9a-f]+`)
 	var texts [2]string
 	for i := len(clients) - 1; i >= 0; i-- {
 		for line := range strings.Lines(changing.ReplaceAllString(string(clients[i].Must(t, "INFO", "replication").Text), "$1")) {
-			// Redis 7.0 lacks some that Redis 8 has.
+			// Redis 7.0 lacks some of the fields of Redis 8.
 			if name, _, _ := strings.Cut(line, ":"); i == 1 || strings.Contains(texts[1], "\n"+name) || name[0] == '#' {
 				texts[i] += line
 			}

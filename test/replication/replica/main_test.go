@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// startMaster starts a real server that replicas can follow.
+// startMaster starts a Redis server that accepts replicas.
 func startMaster(t *testing.T, args ...string) *oracle.Server {
 	t.Helper()
 	args = append([]string{"--repl-diskless-sync-delay", "0", "--repl-diskless-sync", "no"}, args...)
@@ -29,7 +29,7 @@ func startReplica(t *testing.T, master *oracle.Server, args ...string) *oracle.S
 	return oracle.Start(t, oracle.Ours(t), oracle.Options{Args: append([]string{"--replicaof", address(t, master)}, args...)})
 }
 
-// address is host and port of a server, as REPLICAOF takes them.
+// address returns a server's host and port in the form that REPLICAOF takes.
 func address(t *testing.T, s *oracle.Server) string {
 	t.Helper()
 	host, port, err := net.SplitHostPort(s.Addr)
@@ -39,7 +39,7 @@ func address(t *testing.T, s *oracle.Server) string {
 	return host + " " + port
 }
 
-// writer changes a master's data at random, with all commands that there are.
+// writer modifies a master's data with random commands of all kinds.
 type writer struct {
 	t     *testing.T
 	c     *oracle.Client
@@ -80,7 +80,7 @@ func (w *writer) write(n int) {
 	}
 }
 
-// same waits until the replica has everything that master has, and compares the two.
+// same waits until the replica has caught up with the master, and compares their data.
 func same(t *testing.T, master, replica *oracle.Server) {
 	t.Helper()
 	a, b := master.Client(t), replica.Client(t)
@@ -95,13 +95,13 @@ func same(t *testing.T, master, replica *oracle.Server) {
 			logDifferences(t, a, b)
 		}
 	}()
-	// Keys that expire go on the master first.
+	// Keys expire on the master first, so retry.
 	oracle.Eventually(t, "that both have the same data", func() bool {
 		return a.Digest(t) == b.Digest(t)
 	})
 }
 
-// logDifferences names the keys whose values are not the same.
+// logDifferences logs the keys whose values differ.
 func logDifferences(t *testing.T, master, replica *oracle.Client) {
 	for db := range 16 {
 		master.Must(t, "SELECT", strconv.Itoa(db))
@@ -118,7 +118,7 @@ func logDifferences(t *testing.T, master, replica *oracle.Client) {
 	}
 }
 
-// linked waits until the replica follows a master.
+// linked waits until the replica's link to its master is up.
 func linked(t *testing.T, replica *oracle.Server) {
 	t.Helper()
 	c := replica.Client(t)

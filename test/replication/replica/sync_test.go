@@ -7,7 +7,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestCopy copies the master's data in each way while it changes.
+// TestCopy runs each kind of full synchronization while the master's data changes.
 func TestCopy(t *testing.T) {
 	for _, way := range []struct{ diskless, load string }{{"no", "disabled"}, {"yes", "disabled"}, {"yes", "on-empty-db"}, {"yes", "swapdb"}} {
 		t.Run(way.diskless+" "+way.load, func(t *testing.T) {
@@ -24,7 +24,7 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// TestCutLink cuts the link again and again: the replica goes on where it was.
+// TestCutLink repeatedly cuts the link, and expects a partial resynchronization each time.
 func TestCutLink(t *testing.T) {
 	master := startMaster(t, "--repl-backlog-size", "100mb")
 	replica := startReplica(t, master)
@@ -42,7 +42,7 @@ func TestCutLink(t *testing.T) {
 	}
 }
 
-// TestRestart restarts a replica, which goes on where its RDB file ends.
+// A restarted replica resumes from the replication offset in its RDB file.
 func TestRestart(t *testing.T) {
 	master := startMaster(t)
 	dir := t.TempDir()
@@ -56,7 +56,7 @@ func TestRestart(t *testing.T) {
 	replica := start()
 	linked(t, replica)
 	w := newWriter(t, master)
-	w.c.Must(t, "SELECT", "3") // and after the restart no SELECT comes
+	w.c.Must(t, "SELECT", "3") // the stream does not repeat this SELECT after the restart
 	w.c.Must(t, "SET", "k", "before")
 	same(t, master, replica)
 	w.c.Must(t, "SET", "k", "between")
@@ -73,7 +73,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestSwitch follows another replica of the same master that was promoted.
+// TestSwitch points the replica at a promoted replica of the same master.
 func TestSwitch(t *testing.T) {
 	old := startMaster(t)
 	next := startMaster(t, "--replicaof", address(t, old))
@@ -102,7 +102,7 @@ func TestSwitch(t *testing.T) {
 	c.Must(t, "SET", "own", "1")
 }
 
-// TestPassword follows a master that asks for one.
+// TestPassword replicates from a master that requires a password.
 func TestPassword(t *testing.T) {
 	master := startMaster(t, "--requirepass", "secret", "--user", "repl", "on", ">other", "~*", "+@all")
 	replica := startReplica(t, master)

@@ -15,14 +15,14 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A maker has the server write its dump.
-type maker struct {
+// A saveMethod is one way to make the server write its RDB file.
+type saveMethod struct {
 	name  string
-	rules string // save
+	rules string // value of the save parameter
 	make  func(t *testing.T, s *oracle.Server, c *oracle.Client)
 }
 
-var makers = []maker{
+var saveMethods = []saveMethod{
 	{"save", "", func(t *testing.T, _ *oracle.Server, c *oracle.Client) { want(t, c, "+OK", "SAVE") }},
 	{"bgsave", "", func(t *testing.T, _ *oracle.Server, c *oracle.Client) {
 		before := c.Must(t, "LASTSAVE")
@@ -52,7 +52,7 @@ var makers = []maker{
 
 func TestBackupAndRestore(t *testing.T) {
 	directions(t, func(t *testing.T, from, to oracle.Binary) {
-		for _, m := range makers {
+		for _, m := range saveMethods {
 			t.Run(m.name, func(t *testing.T) {
 				source := launch(t, from, t.TempDir(), "--save", m.rules)
 				c := source.Client(t)
@@ -69,7 +69,7 @@ func TestBackupAndRestore(t *testing.T) {
 	})
 }
 
-// A dump goes through both servers and back, and is the same data again.
+// An RDB file that passes through both servers and back yields the same data.
 func TestBackupRoundTrip(t *testing.T) {
 	ours, real := oracle.Ours(t), oracle.Real(t)
 	s := launch(t, real, t.TempDir())
@@ -84,7 +84,7 @@ func TestBackupRoundTrip(t *testing.T) {
 	}
 }
 
-// What has expired by the time a dump is loaded is left out, and counted.
+// Keys that have expired by load time are skipped and counted.
 func TestExpiredKeysAreLeftOut(t *testing.T) {
 	directions(t, func(t *testing.T, from, to oracle.Binary) {
 		source := launch(t, from, t.TempDir())
@@ -107,7 +107,8 @@ func TestExpiredKeysAreLeftOut(t *testing.T) {
 	})
 }
 
-// launch starts a server, which may end before the test does. Ours writes files that the real one can load.
+// launch starts a server that may exit before the test ends. Vermilion is configured to write files that Redis can
+// load.
 func launch(t *testing.T, bin oracle.Binary, dir string, args ...string) *oracle.Server {
 	t.Helper()
 	if bin.Name == "ours" {
@@ -127,7 +128,7 @@ func launch(t *testing.T, bin oracle.Binary, dir string, args ...string) *oracle
 	return s
 }
 
-// copyOf copies the dump in a directory to another one.
+// copyOf copies the RDB file in dir to a new directory, and returns that directory.
 func copyOf(t *testing.T, dir string) string {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(dir, "dump.rdb"))
@@ -141,7 +142,7 @@ func copyOf(t *testing.T, dir string) string {
 	return to
 }
 
-// checkLoadLog looks for the lines of a load, and for what should not be there.
+// checkLoadLog checks that the log has the expected lines for a load, and no unexpected lines.
 func checkLoadLog(t *testing.T, s *oracle.Server) {
 	t.Helper()
 	text := s.Log.String()
@@ -165,7 +166,7 @@ func want(t *testing.T, c *oracle.Client, reply string, argv ...string) {
 	}
 }
 
-// waitInfo waits until INFO has a line.
+// waitInfo waits until INFO contains line.
 func waitInfo(t *testing.T, c *oracle.Client, line string) {
 	t.Helper()
 	for !strings.Contains(string(c.Must(t, "INFO", "persistence").Text), line+"\r\n") {
@@ -175,7 +176,8 @@ func waitInfo(t *testing.T, c *oracle.Client, line string) {
 	}
 }
 
-// shutdown sends a SHUTDOWN that succeeds: the connection ends without a reply, and the process with status 0.
+// shutdown sends a SHUTDOWN that must succeed: the connection closes without a reply, and the process exits with status
+// 0.
 func shutdown(t *testing.T, s *oracle.Server, c *oracle.Client, argv ...string) {
 	t.Helper()
 	if r, err := c.Do(argv...); err == nil {

@@ -15,7 +15,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// prompter is a redis-cli at a terminal.
+// prompter is a redis-cli process attached to a terminal.
 type prompter struct {
 	t        *testing.T
 	terminal *os.File
@@ -36,14 +36,14 @@ func startCLI(t *testing.T, port string) *prompter {
 	far.Close()
 	t.Cleanup(func() {
 		cmd.Process.Kill()
-		_ = cmd.Wait() // it was killed
+		_ = cmd.Wait() // the error only reports the kill
 	})
 	p := &prompter{t, terminal, port}
 	p.until("127.0.0.1:" + port + "> ")
 	return p
 }
 
-// until returns what is shown up to a text.
+// until returns the terminal output up to text.
 func (p *prompter) until(text string) string {
 	p.t.Helper()
 	var shown strings.Builder
@@ -53,7 +53,7 @@ func (p *prompter) until(text string) string {
 	return strings.ReplaceAll(shown.String(), "\r\n", "\n")
 }
 
-// wantLine types a line and compares what is shown, up to the next prompt.
+// wantLine types a line and checks the output up to the next prompt.
 func (p *prompter) wantLine(line, shown, prompt string) {
 	p.t.Helper()
 	if _, err := p.terminal.WriteString(line + "\n"); err != nil {

@@ -13,10 +13,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-// expiry is when a key of the data expires, in the year 2100.
+// expiry is a key's expiration time, in the year 2100.
 const expiry = "4102444800123"
 
-// fill makes eighteen keys: every type in every encoding.
+// fill creates eighteen keys that cover every type and encoding.
 func fill(t *testing.T, c *oracle.Client) {
 	t.Helper()
 	numbers := func(n, from int) (list []string) {
@@ -66,10 +66,10 @@ func words(s string) []string { return strings.Fields(s) }
 
 const keys = 18
 
-// newerStreamFields are fields of XINFO STREAM that Redis 7 does not have or counts in another way, and their number.
+// newerStreamFields matches the XINFO STREAM fields that Redis 7 lacks or computes differently, and the array lengths.
 var newerStreamFields = regexp.MustCompile(`\$\d+\r\n(radix-tree-nodes|active-time|nacked-count|idmp-\w+|pids-\w+|iids-\w+)\r\n:-?\d+\r\n|\*\d+\r\n`)
 
-// describe says of each key its type, its encoding, when it expires and the digest of its value.
+// describe returns each key's type, encoding, expiration time and value digest.
 func describe(t *testing.T, c *oracle.Client) (list []string) {
 	t.Helper()
 	if n, _ := c.Must(t, "DBSIZE").Int(); n != keys {
@@ -78,13 +78,13 @@ func describe(t *testing.T, c *oracle.Client) (list []string) {
 	for _, k := range c.Must(t, "KEYS", "*").Elems {
 		key := string(k.Text)
 		encoding := string(c.Must(t, "OBJECT", "ENCODING", key).Text)
-		if key == "list:short" { // Redis 7 has all lists in the same one
+		if key == "list:short" { // Redis 7 uses one encoding for all lists
 			encoding = "any"
 		}
 		list = append(list, fmt.Sprintf("%q %s %s %s %s", key, c.Must(t, "TYPE", key).Text, encoding,
 			c.Must(t, "PEXPIRETIME", key).Text, c.Must(t, "DEBUG", "DIGEST-VALUE", key).Elems[0].Text))
 	}
-	for _, key := range []string{"stream:small", "stream:large"} { // a digest does not tell of groups
+	for _, key := range []string{"stream:small", "stream:large"} { // the digest does not cover consumer groups
 		list = append(list, newerStreamFields.ReplaceAllString(string(c.Must(t, "XINFO", "STREAM", key, "FULL", "COUNT", "0").Raw), ""))
 	}
 	slices.Sort(list)

@@ -1,4 +1,4 @@
 // Package backup tests creating an RDB file on one server and restoring it on another. It covers all four combinations
-// of Redis and Vermilion, and every way in which an operator can create the file. Sixteen keys that cover every type
+// of Redis and Vermilion, and every way in which an operator can create the file. Eighteen keys that cover every type
 // and encoding are compared by value.
 package backup

@@ -21,30 +21,30 @@ import (
 const (
 	readyLine = "Ready to accept connections"
 
-	// smallest is the least that a redis.conf here needs, see start.
+	// smallest is the minimal redis.conf that start requires.
 	smallest = "port PORT\ndir ../data\nlogfile redis-test.log\n"
 
-	// patience is how long a server may take for anything: far more than a healthy one needs, also when it was
-	// built with -race and the machine is busy. It only ends tests that have failed.
-	patience = time.Minute
+	// waitTimeout limits every wait for the server. It is far longer than a healthy server needs, even with -race on a
+	// busy machine, so only a failing test reaches it.
+	waitTimeout = time.Minute
 )
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-// onBoth plays a scene with our server and with the real one.
-func onBoth(t *testing.T, scene func(t *testing.T, bin oracle.Binary)) {
-	t.Run("ours", func(t *testing.T) { scene(t, oracle.Ours(t)) })
-	t.Run("real", func(t *testing.T) { scene(t, oracle.Real(t)) })
+// onBoth runs a scenario against Vermilion and against Redis.
+func onBoth(t *testing.T, scenario func(t *testing.T, bin oracle.Binary)) {
+	t.Run("ours", func(t *testing.T) { scenario(t, oracle.Ours(t)) })
+	t.Run("real", func(t *testing.T) { scenario(t, oracle.Real(t)) })
 }
 
-// installation is a set of directories with a server and its configuration, see the package's documentation.
+// installation is a directory tree with a server and its configuration; see the package documentation.
 type installation struct {
 	root string
-	port string // of redis.conf, free when it was chosen
+	port string // port in redis.conf; free at the time it was chosen
 }
 
-// install makes the directories and links the server into them. files are the texts of configuration files by name;
-// PORT in them stands for the port.
+// install creates the directories and links the server into them. The map files gives the contents of each
+// configuration file, in which PORT is replaced by the port.
 func install(t *testing.T, bin oracle.Binary, files map[string]string) *installation {
 	t.Helper()
 	port, err := oracletest.FreePort()
@@ -79,11 +79,11 @@ func (i *installation) path(name string) string { return filepath.Join(i.root, n
 type process struct {
 	*installation
 	cmd    *exec.Cmd
-	out    bytes.Buffer  // its standard output and error; to be read after exited
-	exited chan struct{} // closed when it has ended
+	out    bytes.Buffer  // standard output and error; valid once exited is closed
+	exited chan struct{} // closed when the process has exited
 }
 
-// command is "./redis-server args..." in the directory src.
+// command returns the command "./redis-server args...", to be run in the directory src.
 func (i *installation) command(args ...string) *exec.Cmd {
 	cmd := exec.Command("./redis-server", args...)
 	cmd.Dir = i.path("src")
@@ -91,8 +91,8 @@ func (i *installation) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// start starts the server and waits until its log, data/redis-test.log, says that it is ready. A process that is
-// still there at the end of the test is killed.
+// start starts the server and waits for the ready line in data/redis-test.log. The process is killed at the end of the
+// test if it is still running.
 func (i *installation) start(t *testing.T, stdin string, args ...string) *process {
 	t.Helper()
 	before := strings.Count(i.log(t), readyLine)
@@ -103,7 +103,7 @@ func (i *installation) start(t *testing.T, stdin string, args ...string) *proces
 		t.Fatal(err)
 	}
 	go func() {
-		p.cmd.Wait() // how it ended is in cmd.ProcessState
+		p.cmd.Wait() // the result is in cmd.ProcessState
 		close(p.exited)
 	}()
 	t.Cleanup(func() {
@@ -114,7 +114,7 @@ func (i *installation) start(t *testing.T, stdin string, args ...string) *proces
 	return p
 }
 
-// log returns what is in the log file, nothing if there is none yet.
+// log returns the contents of the log file, or "" if the file does not exist yet.
 func (i *installation) log(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(i.path("data/redis-test.log"))
@@ -124,10 +124,10 @@ func (i *installation) log(t *testing.T) string {
 	return string(text)
 }
 
-// waitLog waits until the log has the text that many times.
+// waitLog waits until text occurs the given number of times in the log.
 func (p *process) waitLog(t *testing.T, text string, times int) {
 	t.Helper()
-	poll, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(patience)
+	poll, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(waitTimeout)
 	defer poll.Stop()
 	defer limit.Stop()
 	for ended := false; strings.Count(p.log(t), text) < times; {
@@ -137,9 +137,9 @@ func (p *process) waitLog(t *testing.T, text string, times int) {
 		select {
 		case <-poll.C:
 		case <-p.exited:
-			ended = true // and look at the log once more
+			ended = true // check the log one last time
 		case <-limit.C:
-			t.Fatalf("no %q in the log after %v:\n%s", text, patience, p.log(t))
+			t.Fatalf("no %q in the log after %v:\n%s", text, waitTimeout, p.log(t))
 		}
 	}
 }
@@ -152,13 +152,13 @@ func (p *process) signal(t *testing.T, sig syscall.Signal) {
 	}
 }
 
-// end waits until the process has ended and checks its exit code.
+// end waits for the process to exit and checks its exit code.
 func (p *process) end(t *testing.T, exit int) {
 	t.Helper()
 	select {
 	case <-p.exited:
-	case <-time.After(patience):
-		t.Fatalf("the server has not ended after %v; its log:\n%s", patience, p.log(t))
+	case <-time.After(waitTimeout):
+		t.Fatalf("the server has not ended after %v; its log:\n%s", waitTimeout, p.log(t))
 	}
 	if got := p.cmd.ProcessState; got.ExitCode() != exit {
 		t.Fatalf("the server ended with %v, want exit code %d; its log:\n%s\nits output:\n%s", got, exit, p.log(t), &p.out)
@@ -176,10 +176,10 @@ func (p *process) dial(t *testing.T) *oracle.Client {
 	return oracle.NewClient(conn)
 }
 
-// withPassword are options of redis-cli for a server with the password redis.
+// withPassword holds the redis-cli options for a server whose password is "redis".
 var withPassword = []string{"-a", "redis", "--no-auth-warning"}
 
-// cli runs redis-cli against the server and returns what it prints.
+// cli runs redis-cli against the server and returns its output.
 func (p *process) cli(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	path := oracletest.Program(t, "redis-cli")
@@ -192,7 +192,7 @@ func (p *process) cli(t *testing.T, stdin string, args ...string) string {
 	return string(out)
 }
 
-// wantCLI checks what redis-cli prints.
+// wantCLI checks the output of redis-cli.
 func (p *process) wantCLI(t *testing.T, want, stdin string, args ...string) {
 	t.Helper()
 	if got := p.cli(t, stdin, args...); got != want {

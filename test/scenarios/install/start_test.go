@@ -17,10 +17,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-// firstDay is the configuration that the scene is about. What comes later wins, so timeout is 13; after dir,
-// relative paths of includes are seen from there. The save rules stand before the includes because of them: behind an
-// include, Redis lets each one replace those before it.
-var firstDay = map[string]string{
+// typicalConfig is the configuration under test. Later directives override earlier ones, so timeout is 13. After the
+// dir directive, relative include paths are resolved against that directory. The save rules precede the includes,
+// because after an include Redis lets each save rule replace the earlier ones.
+var typicalConfig = map[string]string{
 	"redis.conf": `# What an operator sets on the first day.
 port PORT
 timeout 11
@@ -42,7 +42,7 @@ include ../conf.d/secret.conf
 
 func TestConfigureAndStart(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
-		p := install(t, bin, firstDay).start(t, "", "../redis.conf")
+		p := install(t, bin, typicalConfig).start(t, "", "../redis.conf")
 		p.checkTitle(t, "./redis-server *:"+p.port)
 		p.checkStartLog(t)
 		p.checkFiles(t)
@@ -60,7 +60,7 @@ func TestConfigureAndStart(t *testing.T) {
 	})
 }
 
-// checkTitle looks at the process as ps does.
+// checkTitle checks the process title that ps shows.
 func (p *process) checkTitle(t *testing.T, want string) {
 	t.Helper()
 	for file, want := range map[string]string{"cmdline": want, "comm": "redis-server"} {
@@ -77,8 +77,8 @@ func (p *process) checkTitle(t *testing.T, want string) {
 // logLine is PID:ROLE DD Mon YYYY hh:mm:ss.mmm LEVEL text.
 var logLine = regexp.MustCompile(`^(\d+):([XCSM]) (\d\d \w{3} \d{4} \d\d:\d\d:\d\d\.\d{3}) ([-.*#]) (.+)$`)
 
-// checkStartLog checks the form of each line of the log, and that it has the lines of a start in their order.
-// Some lines have a higher level in Redis 7.0.
+// checkStartLog checks the format of each log line, and that the startup messages appear in order. Some messages have a
+// higher level in Redis 7.0.
 func (p *process) checkStartLog(t *testing.T) {
 	t.Helper()
 	pid := strconv.Itoa(p.cmd.Process.Pid)
@@ -108,7 +108,7 @@ func (p *process) checkStartLog(t *testing.T) {
 	}
 }
 
-// checkFiles checks that the server writes nothing but its log and its number, and both in dir.
+// checkFiles checks that the server has written only its log and its PID file, both in dir.
 func (p *process) checkFiles(t *testing.T) {
 	t.Helper()
 	for dir, want := range map[string]string{"src": "redis-server", "data": "redis-test.log redis-test.pid"} {
@@ -129,7 +129,7 @@ func (p *process) checkFiles(t *testing.T) {
 	}
 }
 
-// checkPassword is for a server with the password redis.
+// checkPassword checks authentication on a server whose password is "redis".
 func (p *process) checkPassword(t *testing.T) {
 	t.Helper()
 	const noauth = "NOAUTH Authentication required.\n"
@@ -143,7 +143,7 @@ func (p *process) checkPassword(t *testing.T) {
 	p.wantCLI(t, "OK\nhello\n", "auth default redis\nget greeting\n")
 }
 
-// checkConfig asks for parameters through redis-cli, which gets the options given.
+// checkConfig checks parameter values through redis-cli, which is run with the given options.
 func (p *process) checkConfig(t *testing.T, want map[string]string, options ...string) {
 	t.Helper()
 	for name, value := range want {
@@ -168,7 +168,7 @@ tcp-keepalive 3
 		p.checkTitle(t, "./redis-server *:"+i.port)
 		p.signal(t, sigterm)
 		p.end(t, 0)
-		// That it reads standard input is said before it is known where the log is.
+		// This message is logged before the log file has been configured.
 		if m := logLine.FindStringSubmatch(strings.TrimSuffix(p.out.String(), "\n")); m == nil || m[5] != "Reading config from stdin" {
 			t.Errorf("standard output has %q", &p.out)
 		}
@@ -203,9 +203,9 @@ func TestMaxclients(t *testing.T) {
 		if stats := string(clients[1].Must(t, "INFO", "stats").Text); !strings.Contains(stats, "\nrejected_connections:1\r\n") {
 			t.Errorf("INFO does not count the refused client:\n%s", stats)
 		}
-		// The place of a client that left can be taken. That it has left takes the server a moment to see.
+		// A disconnected client frees its slot, once the server has noticed the disconnection.
 		clients[0].Close()
-		poll, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(patience)
+		poll, limit := time.NewTicker(5*time.Millisecond), time.NewTimer(waitTimeout)
 		defer poll.Stop()
 		defer limit.Stop()
 		for {
@@ -215,13 +215,13 @@ func TestMaxclients(t *testing.T) {
 			select {
 			case <-poll.C:
 			case <-limit.C:
-				t.Fatalf("after %v the place of a client that left is still taken", patience)
+				t.Fatalf("after %v the place of a client that left is still taken", waitTimeout)
 			}
 		}
 	})
 }
 
-// A server says what is wrong with the kernel's settings, and only that.
+// A server warns about exactly those kernel settings that are problematic.
 func TestSystemWarnings(t *testing.T) {
 	somaxconn := readNumber(t, "/proc/sys/net/core/somaxconn")
 	hugepages, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
@@ -235,7 +235,7 @@ func TestSystemWarnings(t *testing.T) {
 			true bool
 		}{
 			{"/proc/sys/net/core/somaxconn", tooMany > 0},
-			// Ours does not mind: it never forks.
+			// Vermilion never forks, so this setting does not affect it.
 			{"does not require authentication", true},
 			{"overcommit", readNumber(t, "/proc/sys/vm/overcommit_memory") != 1},
 			{"transparent huge", strings.Contains(string(hugepages), "[always]")},
@@ -279,14 +279,14 @@ func readNumber(t *testing.T, file string) int {
 	return n
 }
 
-// A server with a wrong configuration shows the line at fault, ends with exit code 1, and leaves the port alone.
+// With an invalid configuration, the server prints the offending line, exits with code 1, and never opens the port.
 func TestWrongConfiguration(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		files map[string]string
 		stdin string
 		args  []string
-		want  string // after the headline, whose version may vary
+		want  string // expected output after the header line, whose version may vary
 	}{
 		{
 			name:  "in the file",
@@ -334,7 +334,7 @@ func TestWrongConfiguration(t *testing.T) {
 	})
 }
 
-// wantRefused starts a server that must end with exit code 1 and an output of the given form.
+// wantRefused starts a server that must exit with code 1 and print output of the given form.
 func (i *installation) wantRefused(t *testing.T, stdin string, args []string, form string) {
 	t.Helper()
 	bin := oracle.Binary{Name: "redis-server", Path: i.path("src/redis-server")}

@@ -18,12 +18,13 @@ const (
 	sigint  = syscall.SIGINT
 )
 
-// The first SIGTERM or SIGINT is an orderly end: exit code 0, the final save, no pid file, a free port.
+// The first SIGTERM or SIGINT causes a graceful shutdown: the server saves, removes its PID file, frees the port and
+// exits with code 0.
 func TestSignalShutsDown(t *testing.T) {
 	for name, sig := range map[string]syscall.Signal{"SIGTERM": sigterm, "SIGINT": sigint} {
 		t.Run(name, func(t *testing.T) {
 			onBoth(t, func(t *testing.T, bin oracle.Binary) {
-				i := install(t, bin, firstDay)
+				i := install(t, bin, typicalConfig)
 				p := i.start(t, "", "../redis.conf")
 				p.wantCLI(t, "OK\n", "", append(withPassword, "set", "greeting", "hello")...)
 				p.signal(t, sig)
@@ -45,7 +46,7 @@ func TestSignalShutsDown(t *testing.T) {
 	}
 }
 
-// checkEndLog checks the lines of an orderly end, the last of which is the log's last.
+// checkEndLog checks that the log ends with the messages of a graceful shutdown.
 func (p *process) checkEndLog(t *testing.T, signal string) {
 	t.Helper()
 	form := regexp.MustCompile(`(?s)\n\d+:signal-handler \(\d+\) Received ` + signal + ` scheduling shutdown\.\.\.\n` +
@@ -57,7 +58,7 @@ func (p *process) checkEndLog(t *testing.T, signal string) {
 	}
 }
 
-// checkSaved starts the server again to see the data that the first one left.
+// checkSaved restarts the server and checks the data that the previous process saved.
 func (i *installation) checkSaved(t *testing.T) {
 	t.Helper()
 	if !regexp.MustCompile(`\d \* DB saved on disk\n`).MatchString(i.log(t)) {
@@ -73,13 +74,13 @@ func (i *installation) checkSaved(t *testing.T) {
 	p.wantCLI(t, "hello\n", "", append(withPassword, "get", "greeting")...)
 }
 
-// A second SIGINT, while the server is still busy, ends it at once.
+// A second SIGINT terminates a busy server immediately.
 func TestSecondInterrupt(t *testing.T) {
 	onBoth(t, func(t *testing.T, bin oracle.Binary) {
 		p := install(t, bin, map[string]string{"redis.conf": smallest + "enable-debug-command local\n"}).
 			start(t, "", "../redis.conf")
-		// Many short sleeps in one batch, because a signal cuts one short in the real server, which still runs the rest
-		// of the batch before it looks at the signal. All of them take longer than this test is patient.
+		// Pipeline many short sleeps. In Redis, a signal interrupts one sleep, but the rest of the pipeline runs before
+		// the signal is handled. Together the sleeps exceed the test's timeout.
 		batch := oracle.AppendCommand(nil, "DEBUG", "LOG", "going to sleep")
 		for range 100 {
 			batch = oracle.AppendCommand(batch, "DEBUG", "SLEEP", "1")

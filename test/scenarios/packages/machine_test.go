@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// built is the folder with the packages, made once for all tests.
+// built is the directory with the packages, which are built once for all tests.
 var built string
 
 func TestMain(m *testing.M) {
@@ -43,7 +43,7 @@ func machine(t *testing.T, args ...string) *exec.Cmd {
 		return exec.Command("systemd-nspawn", append([]string{"--quiet", "--register=no", "--keep-unit",
 			"--private-network", "--volatile=overlay", "--directory=" + debian}, args...)...)
 	}
-	// This needs root, and the folder that test/install-debian makes.
+	// This requires root and the directory that test/install-debian creates.
 	if text, err := start("/bin/true").CombinedOutput(); err != nil {
 		oracletest.Missing(t, "systemd-nspawn cannot start the Debian of test/install-debian: %v %s", err, text)
 	}
@@ -53,8 +53,8 @@ func machine(t *testing.T, args ...string) *exec.Cmd {
 	return start(append([]string{"--bind-ro=" + built + ":/packages"}, args...)...)
 }
 
-// buildPackages makes the packages for this processor. The profile is left out: it takes long, and changes nothing in
-// what is tested here.
+// buildPackages builds the packages for this architecture. It disables profile-guided optimization, which is slow and
+// irrelevant to these tests.
 func buildPackages(t *testing.T) {
 	t.Helper()
 	cmd := exec.Command("go", "run", "./build", "-only", "linux/"+runtime.GOARCH, "-o", built)
@@ -65,9 +65,9 @@ func buildPackages(t *testing.T) {
 	}
 }
 
-// booted is a machine that runs.
+// booted is a running machine.
 type booted struct {
-	init string // process ID of its systemd, seen from here
+	init string // host PID of the machine's systemd
 }
 
 func boot(t *testing.T) booted {
@@ -82,7 +82,7 @@ func boot(t *testing.T) booted {
 	t.Cleanup(func() {
 		if pid, err := strconv.Atoi(b.init); err == nil {
 			if p, err := os.FindProcess(pid); err == nil {
-				p.Kill() // and the kernel ends all others of the machine
+				p.Kill() // the kernel then kills all other processes of the machine
 			}
 		} else {
 			cmd.Process.Kill()
@@ -109,7 +109,7 @@ func boot(t *testing.T) booted {
 	return b
 }
 
-// try runs a shell script on the machine and returns what it prints, without spaces around it.
+// try runs a shell script on the machine and returns its trimmed output.
 func (b booted) try(script string) (string, error) {
 	cmd := exec.Command("nsenter", "--target", b.init, "--all", "/bin/sh", "-ec", script)
 	cmd.Env = environment
@@ -121,7 +121,7 @@ var environment = []string{
 	"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C", "HOME=/root",
 }
 
-// run is try for a script that must succeed.
+// run is like try, but fails the test if the script fails.
 func (b booted) run(t *testing.T, script string) string {
 	t.Helper()
 	text, err := b.try(script)
@@ -131,7 +131,7 @@ func (b booted) run(t *testing.T, script string) string {
 	return text
 }
 
-// want runs a script that must print something.
+// want runs a script and checks its output.
 func (b booted) want(t *testing.T, want, script string) {
 	t.Helper()
 	if got := b.run(t, script); got != want {

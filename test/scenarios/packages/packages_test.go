@@ -18,8 +18,9 @@ const (
 	installDebians = "apt-get install -y --no-install-recommends " + debians
 )
 
-// The package takes over the data, the configuration, and which services run, and gives them back.
-func TestInPlaceOfDebians(t *testing.T) {
+// The package takes over the data, configuration and service state of Debian's Redis, and reinstalling Debian's Redis
+// restores them.
+func TestReplacesDebianRedis(t *testing.T) {
 	m := boot(t)
 	m.run(t, installDebians)
 	m.run(t, "echo maxmemory 123mb >>/etc/redis/redis.conf; systemctl restart redis-server; redis-cli set city Rome")
@@ -37,17 +38,17 @@ func TestInPlaceOfDebians(t *testing.T) {
 
 	m.run(t, installOurs)
 	check(ours)
-	m.run(t, installOurs+" --reinstall") // what an upgrade does
+	m.run(t, installOurs+" --reinstall") // equivalent to an upgrade
 	check(ours)
 
-	// The last save is the one that Debian's server reads.
+	// The final save must use an RDB version that Debian's Redis can read.
 	m.run(t, "redis-cli config set rdb-version 10")
 	m.run(t, installDebians)
 	check(theirs)
 	m.run(t, "apt-get purge -y vermilion; systemctl restart redis-server")
 	check(theirs)
 
-	// Debian's packages can be purged when they have been replaced, and the data are still there.
+	// Purging Debian's packages after they have been replaced does not delete the data.
 	m.run(t, installOurs)
 	m.run(t, "dpkg --purge "+debians+"; systemctl restart redis-server")
 	check(ours)
@@ -56,10 +57,10 @@ func TestInPlaceOfDebians(t *testing.T) {
 	m.want(t, "inactive\ninactive", "systemctl is-active redis-server redis-sentinel || true")
 }
 
-// On a machine that never had Redis, the server runs at once, and others beside it.
+// On a machine that never had Redis, the server starts immediately, and further instances can run alongside it.
 func TestServices(t *testing.T) {
 	m := boot(t)
-	// As the packages of Debian 11 leave it when they are removed.
+	// Removing the Debian 11 packages leaves the service masked like this.
 	m.run(t, "DPKG_MAINTSCRIPT_PACKAGE=redis-server deb-systemd-helper mask redis-server.service")
 	m.run(t, installOurs)
 	m.want(t, "OK", "redis-cli set city Rome")
@@ -70,7 +71,7 @@ func TestServices(t *testing.T) {
 	// The service may lower the priority of threads: field 19 of a thread's stat is its nice value.
 	m.want(t, "10",
 		`cut -d' ' -f19 /proc/$(systemctl show --value -p MainPID redis-server)/task/*/stat | sort -n | tail -1`)
-	// The server says from which source it was built.
+	// The server reports the source version that it was built from.
 	m.want(t, m.run(t, "dpkg-deb --field /packages/*.deb Version"),
 		`redis-server --version | sed 's/.* v=.* sha=[0-9a-f]\{8\}:[01] .* build=/`+version.Vermilion+`+/'`)
 	m.run(t, "dpkg-deb --contents /packages/*.deb | grep /usr/share/doc/vermilion/THIRD-PARTY-NOTICES")
@@ -101,8 +102,7 @@ func TestServices(t *testing.T) {
 	m.wantBackups(t)
 }
 
-// wantBackups does what docs/backup.md shows, on the machine of a reader: each way of making a backup brings the data
-// back. The examples are taken in the order of the page.
+// wantBackups runs the examples in docs/backup.md in order, and checks that each backup method restores the data.
 func (m booted) wantBackups(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/backup.md")
 	if err != nil {
@@ -115,9 +115,10 @@ func (m booted) wantBackups(t *testing.T) {
 	}
 	fetch, save, seal, restore, restoreSealed := examples[0], examples[1], examples[2], examples[3], examples[4]
 	for n, way := range [][2]string{{fetch, restore}, {save, restore}, {seal, restoreSealed}} {
-		// A save takes a moment, as it does with more data: a copy that does not wait for it is an old one.
+		// Slow down the save, as a larger data set would, so that a backup that does not wait for it copies a stale
+		// file.
 		m.run(t, fmt.Sprintf("redis-cli config set rdb-key-save-delay 100000; redis-cli mset city Rome%d other %[1]d", n))
-		// A shell as readers have it: there is sudo, and it goes on after an error.
+		// Imitate a reader's shell, which has sudo and continues after errors.
 		const shell = "set +e; sudo() { \"$@\"; }\n"
 		made := m.run(t, shell+way[0])
 		m.run(t, "redis-cli set city Paris; systemctl reset-failed redis-server")
@@ -130,8 +131,8 @@ func (m booted) wantBackups(t *testing.T) {
 	}
 }
 
-// Without systemd, as in most containers, the package installs as well. What it leaves when it is purged is what dpkg
-// and adding a user leave.
+// The package also installs without systemd, as in most containers. Purging it leaves only the traces of dpkg and of
+// adding a user.
 func TestWithoutSystemd(t *testing.T) {
 	const files = `find / -xdev | grep -vE '^/(tmp|proc|var/log|var/cache|var/lib/apt)/' | sort`
 	script := files + " >/tmp/before\n" + installOurs + `

@@ -14,14 +14,15 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Masters at port 0 are never connected to, so nothing happens by itself.
+// quiet is a configuration whose masters have port 0. Sentinel never connects to them, so its state does not change on
+// its own.
 const quiet = "port PORT\nsentinel myid 0123456789012345678901234567890123456789\nsentinel deny-scripts-reconfig no\n" +
 	"sentinel monitor one 127.0.0.1 0 2\nsentinel known-replica one 127.0.0.2 0\nsentinel auth-pass one \"a b\"\n" +
 	"sentinel known-sentinel one 127.0.0.3 0 1111111111111111111111111111111111111111\n" +
 	"sentinel known-sentinel one 127.0.0.4 0\nsentinel rename-command one CONFIG hidden\n"
 
-// questions are command lines that both programs have to answer alike.
-const questions = `
+// queries are commands to which both implementations must give the same replies.
+const queries = `
 PING
 HELLO
 ROLE
@@ -131,16 +132,16 @@ INFO nonsense
 CLIENT GETNAME
 `
 
-// passing are fields of which the value is the time since something, or the number of the connection.
-var passing = regexp.MustCompile(`(\$\d+\r\n(?:last-[a-z-]+|role-reported-time|info-refresh|id)\r\n)(?:\$\d+\r\n|:)\d+`)
+// volatileFields matches the fields whose value is an elapsed time or a connection ID.
+var volatileFields = regexp.MustCompile(`(\$\d+\r\n(?:last-[a-z-]+|role-reported-time|info-refresh|id)\r\n)(?:\$\d+\r\n|:)\d+`)
 
-// version is that of a server, which is not the same on both sides.
+// version matches a server version, which differs between the two implementations.
 var version = regexp.MustCompile(`\b8\.\d+\.\d+\b`)
 
-// info is INFO with its length, and with a field that Redis has since 8.2.
+// info matches an INFO reply, including its length and a field that was added in Redis 8.2.
 var info = regexp.MustCompile(`(?s)^\$\d+(\r\n# Sentinel.*?)(?:sentinel_total_tilt:0\r\n)?(sentinel_running_scripts)`)
 
-// changing are lines of the file that differ between any two Sentinels, or say where they are.
+// changing matches the configuration lines that are specific to one Sentinel process.
 var changing = regexp.MustCompile(`(?m)^(dir|port|logfile|user|save|latency-tracking-info-percentiles|protected-mode) .*\n`)
 
 func TestSameAnswers(t *testing.T) {
@@ -150,14 +151,14 @@ func TestSameAnswers(t *testing.T) {
 		p.start(bin)
 		sides = append(sides, p)
 	}
-	for _, line := range strings.Split(strings.TrimSpace(questions), "\n") {
+	for _, line := range strings.Split(strings.TrimSpace(queries), "\n") {
 		var got [2]string
 		for i, p := range sides {
 			r, err := p.do(strings.Fields(line)...)
 			if err != nil {
 				t.Fatalf("%s: %v", line, err)
 			}
-			got[i] = version.ReplaceAllString(passing.ReplaceAllString(string(r.Raw), "${1}..."), "8")
+			got[i] = version.ReplaceAllString(volatileFields.ReplaceAllString(string(r.Raw), "${1}..."), "8")
 			got[i] = info.ReplaceAllString(got[i], "$1$2")
 		}
 		if got[0] != got[1] {
@@ -175,7 +176,7 @@ func TestSameAnswers(t *testing.T) {
 	}
 }
 
-// A configuration that is refused is so with the same words.
+// Both implementations reject an invalid configuration with the same message.
 func TestRefusedStarts(t *testing.T) {
 	const monitor = "sentinel monitor one 127.0.0.1 0 2\n"
 	for _, config := range []string{

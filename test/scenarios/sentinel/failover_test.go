@@ -21,31 +21,31 @@ import (
 	"vermilion/test/oracle"
 )
 
-// group is the servers and Sentinels of a scene. The first server is the master.
+// group holds the servers and Sentinels of a scenario. The first server is the master.
 type group struct {
 	t         *testing.T
 	servers   []*process
 	sentinels []*process
-	listen    string      // lines of all configurations
-	tls       *tls.Config // for clients, nil: nothing is encrypted
+	listen    string      // lines shared by all configuration files
+	tls       *tls.Config // client configuration; nil without TLS
 }
 
-// TestFailover is run with our programs (o) and the real ones (r): first the servers, then the Sentinels. With "-tls"
-// everything is encrypted.
+// TestFailover runs with combinations of Vermilion (o) and Redis (r). A subtest's name lists the servers, then the
+// Sentinels. The suffix "-tls" enables TLS for all connections.
 func TestFailover(t *testing.T) {
 	programs := map[rune]oracle.Binary{'o': oracle.Ours(t), 'r': oracle.Real(t)}
-	for _, cast := range []string{"ooo-oo", "rrr-rr", "rrr-or", "oro-ro", "oro-ro-tls"} {
-		t.Run(cast, func(t *testing.T) {
+	for _, mix := range []string{"ooo-oo", "rrr-rr", "rrr-or", "oro-ro", "oro-ro-tls"} {
+		t.Run(mix, func(t *testing.T) {
 			t.Parallel()
 			g := &group{t: t, listen: "port PORT\n"}
-			if rest, ok := strings.CutSuffix(cast, "-tls"); ok {
-				cast = rest
+			if rest, ok := strings.CutSuffix(mix, "-tls"); ok {
+				mix = rest
 				g.encrypt()
 			}
-			servers, sentinels, _ := strings.Cut(cast, "-")
+			servers, sentinels, _ := strings.Cut(mix, "-")
 			g.startServers(servers, programs)
 			g.startSentinels(sentinels, programs)
-			g.meet()
+			g.awaitDiscovery()
 			client := g.client()
 			old := g.servers[0]
 			old.kill()
@@ -57,14 +57,15 @@ func TestFailover(t *testing.T) {
 			}
 			old.start(programs[rune(servers[0])])
 			oracle.Eventually(t, "the old master is a replica", func() bool {
-				// Not necessarily of master: on a busy machine the Sentinels may have failed over once more.
+				// The port may not be that of master, because on a busy machine the Sentinels may have failed over
+				// again.
 				port := old.info("master_port")
 				follows := slices.ContainsFunc(g.servers, func(p *process) bool {
 					return p.port == port && p.info("role") == "master"
 				})
 				return follows && old.info("master_link_status") == "up"
 			})
-			g.exchange(sentinels, programs)
+			g.swapImplementation(sentinels, programs)
 		})
 	}
 }
@@ -73,7 +74,7 @@ func TestFailover(t *testing.T) {
 const watcher = "user watcher on >watching allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info " +
 	"+client|setname +client|kill +script|kill\n"
 
-// encrypt has all speak TLS and nothing else.
+// encrypt configures all processes to use only TLS.
 func (g *group) encrypt() {
 	a := certtest.NewAuthority(g.t)
 	server, client := a.Issue("server"), a.Issue("client")
@@ -84,8 +85,8 @@ func (g *group) encrypt() {
 	}
 }
 
-func (g *group) startServers(cast string, programs map[rune]oracle.Binary) {
-	for i, who := range cast {
+func (g *group) startServers(mix string, programs map[rune]oracle.Binary) {
+	for i, who := range mix {
 		config := g.listen + "requirepass " + password + "\nmasterauth " + password + "\nrepl-diskless-sync-delay 0\n" + watcher
 		if i > 0 {
 			config += "replicaof 127.0.0.1 " + g.servers[0].port + "\n"
@@ -97,13 +98,13 @@ func (g *group) startServers(cast string, programs map[rune]oracle.Binary) {
 	}
 }
 
-// script is for notification-script and client-reconfig-script: it notes how it was called.
+// script serves as notification-script and client-reconfig-script, and records its arguments.
 const script = "#!/bin/sh\necho \"$@\" >>\"$0.calls\"\n"
 
-// startSentinels starts one Sentinel by its name and the other by the option.
-func (g *group) startSentinels(cast string, programs map[rune]oracle.Binary) {
+// startSentinels starts one Sentinel through the program name redis-sentinel and the other with --sentinel.
+func (g *group) startSentinels(mix string, programs map[rune]oracle.Binary) {
 	g.t.Helper()
-	for i, who := range cast {
+	for i, who := range mix {
 		dir := g.t.TempDir()
 		config := "# Kept by whoever writes this file.\n" + g.listen + "sentinel monitor mymaster 127.0.0.1 " + g.servers[0].port + " 2\n" +
 			"sentinel auth-user mymaster watcher\nsentinel auth-pass mymaster watching\nsentinel down-after-milliseconds mymaster 2000\n" +
@@ -128,8 +129,8 @@ func (g *group) startSentinels(cast string, programs map[rune]oracle.Binary) {
 	}
 }
 
-// meet waits until the Sentinels know all instances, and looks at what they have written.
-func (g *group) meet() {
+// awaitDiscovery waits until the Sentinels have discovered all instances, and checks their configuration files.
+func (g *group) awaitDiscovery() {
 	g.t.Helper()
 	for _, s := range g.sentinels {
 		want := "name=mymaster,status=ok,address=127.0.0.1:" + g.servers[0].port + ",slaves=2,sentinels=2"
@@ -147,7 +148,7 @@ func (g *group) meet() {
 	}
 }
 
-// client returns one that knows Sentinels only, and has written.
+// client returns a client that is configured with only the Sentinels' addresses and has completed a write.
 func (g *group) client() *redis.Client {
 	var addrs []string
 	for _, s := range g.sentinels {
@@ -168,10 +169,10 @@ func (g *group) write(c *redis.Client) {
 	})
 }
 
-// writeInPython writes by redis-py, which is told of the Sentinels only.
+// writeInPython writes through redis-py, which is given only the Sentinels' addresses.
 func (g *group) writeInPython() {
 	g.t.Helper()
-	const python = "/usr/bin/python3" // Debian's, for which its packages are
+	const python = "/usr/bin/python3" // Debian's interpreter, which can import Debian's packages
 	if err := exec.Command(python, "-c", "import redis").Run(); err != nil {
 		oracletest.Missing(g.t, "python3-redis is not installed: %v", err)
 	}
@@ -184,7 +185,7 @@ func (g *group) writeInPython() {
 	}
 }
 
-// failedOver waits until all agree on a new master, and returns it.
+// failedOver waits until all processes agree on a new master, and returns that master.
 func (g *group) failedOver(old *process) (master *process) {
 	g.t.Helper()
 	oracle.Eventually(g.t, "a new master for all", func() bool {
@@ -223,7 +224,7 @@ func (g *group) failedOver(old *process) (master *process) {
 	return master
 }
 
-// checkScripts looks for the calls that every failover makes.
+// checkScripts checks for the script calls that every failover makes.
 func (g *group) checkScripts(old, master *process) {
 	g.t.Helper()
 	leaders := 0
@@ -252,8 +253,8 @@ func (g *group) checkScripts(old, master *process) {
 	}
 }
 
-// exchange lets the real program go on with the file of our Sentinel, or ours with the real one's.
-func (g *group) exchange(cast string, programs map[rune]oracle.Binary) {
+// swapImplementation restarts a Sentinel with the other implementation and the same configuration file.
+func (g *group) swapImplementation(mix string, programs map[rune]oracle.Binary) {
 	g.t.Helper()
 	s := g.sentinels[0]
 	id, err := s.do("SENTINEL", "MYID")
@@ -262,7 +263,7 @@ func (g *group) exchange(cast string, programs map[rune]oracle.Binary) {
 	}
 	before := s.info("master0")
 	s.kill()
-	s.start(programs[map[byte]rune{'o': 'r', 'r': 'o'}[cast[0]]])
+	s.start(programs[map[byte]rune{'o': 'r', 'r': 'o'}[mix[0]]])
 	oracle.Eventually(g.t, "the other program sees what the first one saw: "+before, func() bool { return s.info("master0") == before })
 	if now, err := s.do("SENTINEL", "MYID"); err != nil || now.String() != id.String() {
 		g.t.Errorf("its ID was %s and is %s", id, now)

@@ -22,19 +22,19 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 const password = "redis"
 
-// process is a server or a Sentinel, with a directory of its own that has its program, configuration file and log.
+// process is a server or a Sentinel. Its directory holds its executable, configuration file and log.
 type process struct {
 	t       *testing.T
 	dir     string
 	port    string
-	program string // its name in dir
+	program string // name of the executable in dir
 	args    []string
-	tls     *tls.Config // for its clients; nil: it is not encrypted
+	tls     *tls.Config // client configuration; nil without TLS
 	cmd     *exec.Cmd
 }
 
-// prepare makes the directory; PORT in the configuration stands for a free port. The process is killed at the end of
-// the test.
+// prepare creates the directory, and replaces PORT in the configuration with a free port. The process is killed at the
+// end of the test.
 func prepare(t *testing.T, program, config string, args ...string) *process {
 	t.Helper()
 	port, err := oracletest.FreePort()
@@ -65,11 +65,11 @@ func (p *process) text(name string) string {
 	return string(b)
 }
 
-// start starts the process with one of the two binaries, and waits until it answers.
+// start starts the process with the given binary, and waits until it responds.
 func (p *process) start(bin oracle.Binary) {
 	p.t.Helper()
 	program := p.path(p.program)
-	os.Remove(program) // of an earlier start
+	os.Remove(program) // left by an earlier start
 	target, err := filepath.Abs(bin.Path)
 	if err == nil {
 		err = os.Symlink(target, program)
@@ -94,12 +94,12 @@ func (p *process) start(bin oracle.Binary) {
 func (p *process) kill() {
 	if p.cmd != nil {
 		p.cmd.Process.Kill()
-		p.cmd.Wait() // its status is that of a killed process
+		p.cmd.Wait() // the error only reports the kill
 		p.cmd = nil
 	}
 }
 
-// do sends a command on a connection of its own: Sentinels close the connections of clients when roles change.
+// do sends a command on a new connection, because Sentinels disconnect clients when roles change.
 func (p *process) do(argv ...string) (oracle.Reply, error) {
 	conn, err := net.DialTimeout("tcp", "127.0.0.1:"+p.port, time.Second)
 	if err != nil {
@@ -118,7 +118,7 @@ func (p *process) do(argv ...string) (oracle.Reply, error) {
 	return c.Do(argv...)
 }
 
-// info returns a field of INFO, "" if there is no answer.
+// info returns an INFO field, or "" if the process does not respond.
 func (p *process) info(field string) string {
 	r, err := p.do("INFO")
 	if err != nil {
@@ -129,7 +129,7 @@ func (p *process) info(field string) string {
 	return value
 }
 
-// table is a reply of names and values.
+// table converts a reply of alternating names and values to a map.
 func table(r oracle.Reply) map[string]string {
 	m := map[string]string{}
 	for i := 0; i+1 < len(r.Elems); i += 2 {

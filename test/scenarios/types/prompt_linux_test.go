@@ -14,12 +14,13 @@ import (
 	"vermilion/test/oracle"
 )
 
-// atPrompt types the session into a redis-cli that sits at a terminal. Each line is typed when the prompt is there, so
-// that the terminal's echo of it stands where a user would see it.
+// atPrompt types the session into a redis-cli that is attached to a terminal. It waits for the prompt before each line,
+// so that the echo appears where a user would see it.
 func atPrompt(t *testing.T, cli, port string, lines []string) string {
 	terminal, far := oracle.OpenTerminal(t)
 	cmd := exec.Command(cli, "-p", port)
-	// A dumb terminal gets no control sequences. The home directory keeps the operator's own history and settings out.
+	// A dumb terminal suppresses control sequences. A temporary home directory excludes the user's history and
+	// settings.
 	cmd.Env = append(os.Environ(), "TERM=dumb", "HOME="+t.TempDir(), "REDISCLI_RCFILE=", "REDISCLI_HISTFILE=/dev/null")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = far, far, far
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Pdeathsig: syscall.SIGKILL}
@@ -40,7 +41,7 @@ func atPrompt(t *testing.T, cli, port string, lines []string) string {
 			t.Fatal(err)
 		}
 	}
-	// When the last program at a terminal has ended, reading gives EIO. No text ends in the prompt after "quit".
+	// No prompt follows "quit", so this reads until EIO, which indicates that the program has closed the terminal.
 	if err := oracle.ReadUntil(terminal, &shown, prompt); !errors.Is(err, unix.EIO) {
 		t.Fatalf("redis-cli does not quit (%v):\n%s", err, shown.String())
 	}

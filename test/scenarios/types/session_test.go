@@ -15,8 +15,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// A way gives the lines of a session to redis-cli and returns all that is printed.
-type way func(t *testing.T, cli, port string, lines []string) string
+// An inputMethod passes the lines of a session to redis-cli and returns all output.
+type inputMethod func(t *testing.T, cli, port string, lines []string) string
 
 func TestSession(t *testing.T) {
 	session, err := os.ReadFile("testdata/session.cli")
@@ -27,7 +27,7 @@ func TestSession(t *testing.T) {
 	cli := oracletest.Program(t, "redis-cli")
 	for _, c := range []struct {
 		name string
-		ask  way
+		ask  inputMethod
 	}{
 		{"arguments", asArguments()},
 		{"arguments-no-raw", asArguments("--no-raw")},
@@ -61,8 +61,8 @@ func TestSession(t *testing.T) {
 	}
 }
 
-// asArguments runs redis-cli once for each line, by the shell, as scripts do.
-func asArguments(options ...string) way {
+// asArguments runs redis-cli through the shell once per line, as scripts do.
+func asArguments(options ...string) inputMethod {
 	command := strings.Join(append([]string{"redis-cli"}, options...), " ") + " "
 	return func(t *testing.T, cli, port string, lines []string) string {
 		var out bytes.Buffer
@@ -79,7 +79,7 @@ func asArguments(options ...string) way {
 }
 
 // asInput runs redis-cli once, with the session on its standard input.
-func asInput(options ...string) way {
+func asInput(options ...string) inputMethod {
 	return func(t *testing.T, cli, port string, lines []string) string {
 		cmd := exec.Command(cli, append([]string{"-p", port}, options...)...)
 		cmd.Stdin = strings.NewReader(strings.Join(lines, "\n") + "\n")
@@ -91,7 +91,7 @@ func asInput(options ...string) way {
 	}
 }
 
-// compare reports the first line that differs, with those around it.
+// compare reports the first differing line, with context.
 func compare(t *testing.T, got, want string) {
 	t.Helper()
 	if got == want {

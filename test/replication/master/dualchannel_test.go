@@ -8,9 +8,9 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestApart has snapshots come over a connection of their own, in Redis's way and in Valkey's, with a password, under
-// writes all the time, while connections break and the replica changes its mind.
-func TestApart(t *testing.T) {
+// TestDualChannel tests dual-channel replication with both Redis's and Valkey's protocol. It uses a password and
+// continuous writes, while connections break and the replica is reconfigured.
+func TestDualChannel(t *testing.T) {
 	redis, valkey := []string{"--repl-rdb-channel", "yes"}, []string{"--dual-channel-replication-enabled", "yes"}
 	ours := oracle.Ours(t)
 	for name, c := range map[string]struct {
@@ -56,7 +56,7 @@ func TestApart(t *testing.T) {
 					if scene[0] == "last" {
 						one = list[len(list)-1]
 					}
-					// It may be gone by now.
+					// The connection may already be closed.
 					_, _ = m.Do("CLIENT", "KILL", "ID", strings.TrimPrefix(strings.Fields(one)[0], "id="))
 				}
 			}

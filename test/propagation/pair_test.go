@@ -10,30 +10,30 @@ import (
 	"vermilion/test/oracle"
 )
 
-// couple is a master and its replica, both with append-only files.
-type couple struct {
+// replicatedPair is a master and its replica, both with AOF enabled.
+type replicatedPair struct {
 	t       testing.TB
 	dirs    [2]string
 	servers [2]*oracle.Server
 	clients [2]*oracle.Client
-	master  int // which of the two it is
+	master  int // index of the current master
 }
 
 const databases = 3
 
-// differences make one of the two keep its values in other encodings than the other one.
+// differences are options that make the two servers use different encodings.
 var differences = [2][]string{{}, {
 	"--hash-max-listpack-entries", "2", "--set-max-listpack-entries", "2", "--set-max-intset-entries", "2",
 	"--list-max-listpack-size", "2",
 }}
 
-func newCouple(t testing.TB) *couple {
-	w := &couple{t: t, dirs: [2]string{t.TempDir(), t.TempDir()}}
+func newReplicatedPair(t testing.TB) *replicatedPair {
+	w := &replicatedPair{t: t, dirs: [2]string{t.TempDir(), t.TempDir()}}
 	w.start(0)
 	w.start(1)
 	t.Cleanup(func() {
 		for _, s := range w.servers {
-			s.Kill() // again, if it was dead
+			s.Kill() // the server may already be dead
 		}
 	})
 	w.follow()
@@ -41,7 +41,7 @@ func newCouple(t testing.TB) *couple {
 }
 
 // start starts a server with the data in its directory.
-func (w *couple) start(i int) {
+func (w *replicatedPair) start(i int) {
 	w.t.Helper()
 	s, err := oracle.Launch(oracle.Ours(w.t), w.dirs[i], oracle.Options{TCP: true, Args: append([]string{
 		"--appendonly", "yes", "--appendfsync", "always", "--databases", strconv.Itoa(databases), "--proto-max-bulk-len", "1mb",
@@ -55,8 +55,8 @@ func (w *couple) start(i int) {
 	w.clients[i].Must(w.t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
 }
 
-// dial gives the server a new connection, without a transaction or a selected database.
-func (w *couple) dial(i int) {
+// dial opens a new connection to the server, with no open transaction and database 0 selected.
+func (w *replicatedPair) dial(i int) {
 	w.t.Helper()
 	c, err := w.servers[i].Dial()
 	if err != nil {
@@ -68,8 +68,9 @@ func (w *couple) dial(i int) {
 	w.clients[i] = c
 }
 
-// follow makes the other server the master's replica, and waits until its append-only file has the master's data, too.
-func (w *couple) follow() {
+// follow makes the other server a replica of the master, and waits until the replica's AOF also contains the master's
+// data.
+func (w *replicatedPair) follow() {
 	w.t.Helper()
 	c := w.clients[1-w.master]
 	c.Must(w.t, append([]string{"REPLICAOF"}, strings.Fields(w.servers[w.master].HostPort())...)...)
@@ -78,9 +79,9 @@ func (w *couple) follow() {
 	})
 }
 
-// play plays a script to the master, which has no data at first, and says where its followers differ from it; "":
-// nowhere.
-func (w *couple) play(steps []differential.Step) string {
+// play runs a script on an empty master. It returns a description of any difference between the master and its replica
+// or AOF, or "" if there is none.
+func (w *replicatedPair) play(steps []differential.Step) string {
 	w.t.Helper()
 	w.dial(w.master)
 	w.clients[w.master].Must(w.t, "FLUSHALL")
@@ -91,7 +92,7 @@ func (w *couple) play(steps []differential.Step) string {
 				return d
 			}
 		case "BGREWRITEAOF":
-			w.dial(w.master) // a transaction would keep it waiting
+			w.dial(w.master) // an open transaction would queue the next commands
 			c := w.clients[w.master]
 			c.Must(w.t, s.Argv...)
 			oracle.Eventually(w.t, "the append-only file is rewritten", func() bool {
@@ -106,10 +107,10 @@ func (w *couple) play(steps []differential.Step) string {
 	return w.compareAll()
 }
 
-// compareAll compares all that the replica has with all that the master has, expired or not.
-func (w *couple) compareAll() string {
+// compareAll compares all data on the replica and the master, including expired data.
+func (w *replicatedPair) compareAll() string {
 	w.t.Helper()
-	w.dial(w.master) // it may be in a transaction
+	w.dial(w.master) // the connection may be in a transaction
 	m := w.clients[w.master]
 	m.Must(w.t, "SET", "last", "command")
 	m.Must(w.t, "WAIT", "1", "0")
@@ -123,9 +124,9 @@ func (w *couple) compareAll() string {
 	return d
 }
 
-// failover kills the master, whose replica takes over, and has the old master follow it. It says how the data of the
-// two differs.
-func (w *couple) failover() string {
+// failover kills the master, promotes the replica and restarts the old master as a replica. It returns a description of
+// any difference in their data.
+func (w *replicatedPair) failover() string {
 	w.t.Helper()
 	if d := w.compareAll(); d != "" {
 		return d
@@ -141,8 +142,8 @@ func (w *couple) failover() string {
 	return d
 }
 
-// compare says how the other server's data differs from the master's.
-func (w *couple) compare(other string) string {
+// compare describes how the other server's data differs from the master's.
+func (w *replicatedPair) compare(other string) string {
 	w.t.Helper()
 	a, b := readState(w.t, w.clients[w.master]), readState(w.t, w.clients[1-w.master])
 	var text strings.Builder

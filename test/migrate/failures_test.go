@@ -10,8 +10,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// What stands in the way is told in a clear line, and changes nothing.
-func TestTroubles(t *testing.T) {
+// The tool reports each obstacle with a clear message, and changes nothing.
+func TestErrorReports(t *testing.T) {
 	t.Parallel()
 	source := serve(t, oracle.Real(t))
 	source[0].Client(t).Must(t, "MSET", "a", "1", "b", "2")
@@ -38,8 +38,8 @@ func TestTroubles(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := start(t, c.args...)
-			r.ends(c.code)
-			r.says(c.says)
+			r.awaitExit(c.code)
+			r.awaitOutput(c.says)
 		})
 	}
 	if got, _ := full[0].Client(t).Must(t, "DBSIZE").Int(); got != 1 {
@@ -47,55 +47,55 @@ func TestTroubles(t *testing.T) {
 	}
 }
 
-// A target without memory is waited for.
+// The tool waits while the target is out of memory.
 func TestFullTarget(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Real(t), "--maxmemory", "3mb")
 	fill(t, source[0], 20000)
 	r := start(t, "--once", source.address(), target.address())
-	r.says("waiting: OOM")
+	r.awaitOutput("waiting: OOM")
 	target[0].Client(t).Must(t, "CONFIG", "SET", "maxmemory", "0")
-	r.ends(0)
+	r.awaitExit(0)
 	same(t, source, target)
 }
 
-// A target that evicts keys is told of, because they are missing.
+// The tool reports a target that evicts keys, because those keys are missing.
 func TestEvictingTarget(t *testing.T) {
 	t.Parallel()
 	source := serve(t, oracle.Real(t))
-	// TempDir's path may be too long.
+	// The path from TempDir may be too long for a socket.
 	socket := filepath.Join(os.TempDir(), "redis-migrate-test-"+strconv.Itoa(os.Getpid()))
 	defer os.Remove(socket)
 	serve(t, oracle.Real(t), "--maxmemory", "3mb", "--maxmemory-policy", "allkeys-lru", "--unixsocket", socket)
 	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "50000", "key", "100")
 	r := start(t, "--once", source.address(), socket)
-	r.says("the target has evicted")
+	r.awaitOutput("the target has evicted")
 	r.cmd.Wait()
 	if r.cmd.ProcessState.Success() {
 		t.Error("exit code 0")
 	}
 }
 
-// A second tool takes over; the first one notices, and leaves the data alone.
+// A second instance of the tool takes over. The first instance detects this and stops modifying the data.
 func TestTakeOver(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
 	fill(t, source[0], 1000)
 	first := start(t, source.address(), target.address())
-	first.says("follows the changes")
+	first.awaitOutput("follows the changes")
 	second := start(t, source.address(), target.address())
-	second.says("follows the changes")
+	second.awaitOutput("follows the changes")
 	w := write(t, source[0], "")
 	w.more(t, 1000)
-	first.ends(1)
-	first.says("another redis-migrate has taken over")
+	first.awaitExit(1)
+	first.awaitOutput("another redis-migrate has taken over")
 	w.end()
 	second.cutOver()
 	same(t, source, target)
 }
 
-// The target is killed and comes back as it was a while ago. Its place in the stream is as old, so nothing is missing
-// in the end.
+// The target is killed and restarts from an older state. The stored replication offset is equally old, so the tool
+// resends the lost changes.
 func TestTargetLosesChanges(t *testing.T) {
 	t.Parallel()
 	source, dir := serve(t, oracle.Real(t)), t.TempDir()
@@ -106,7 +106,7 @@ func TestTargetLosesChanges(t *testing.T) {
 	fill(t, source[0], 1000)
 	w := write(t, source[0], "")
 	r := start(t, source.address(), old.Addr)
-	r.says("follows the changes")
+	r.awaitOutput("follows the changes")
 	w.more(t, 1000)
 	c := old.Client(t)
 	c.Must(t, "SAVE")
@@ -123,8 +123,8 @@ func TestTargetLosesChanges(t *testing.T) {
 	}
 	t.Cleanup(func() { target.Stop() })
 	target.Addr = old.Addr
-	r.says("was restarted")
-	r.says("goes on with the changes")
+	r.awaitOutput("was restarted")
+	r.awaitOutput("goes on with the changes")
 	w.more(t, 1000)
 	w.end()
 	r.cutOver()

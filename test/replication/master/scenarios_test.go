@@ -11,8 +11,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// stop stops a server's process, as if its host or the network hung, until the test calls the result or ends.
-func stop(t *testing.T, server *oracle.Server) (goOn func()) {
+// stop suspends a server's process, simulating a hung host or network, until the test calls resume or ends.
+func stop(t *testing.T, server *oracle.Server) (resume func()) {
 	t.Helper()
 	signal := func(sig syscall.Signal) {
 		if err := syscall.Kill(server.PID(), sig); err != nil {
@@ -20,12 +20,12 @@ func stop(t *testing.T, server *oracle.Server) (goOn func()) {
 		}
 	}
 	signal(syscall.SIGSTOP)
-	goOn = func() { signal(syscall.SIGCONT) }
-	t.Cleanup(goOn)
-	return goOn
+	resume = func() { signal(syscall.SIGCONT) }
+	t.Cleanup(resume)
+	return resume
 }
 
-// online waits until a master has so many replicas that are online.
+// online waits until the master has n online replicas.
 func online(t *testing.T, master *oracle.Client, n int) {
 	t.Helper()
 	oracle.Eventually(t, "all replicas are online", func() bool {
@@ -33,7 +33,7 @@ func online(t *testing.T, master *oracle.Client, n int) {
 	})
 }
 
-// TestChain has a replica follow a replica of ours.
+// TestChain attaches a sub-replica to a Vermilion replica.
 func TestChain(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0")
 	m := master.Client(t)
@@ -51,7 +51,7 @@ func TestChain(t *testing.T) {
 	oracle.Eventually(t, "the expired key is gone", func() bool { n, _ := second.Must(t, "DBSIZE").Int(); return n == 2 })
 }
 
-// TestEviction: what the master evicts goes on its replica, too.
+// Keys that the master evicts are also deleted on its replica.
 func TestEviction(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--maxmemory", "30mb", "--maxmemory-policy", "allkeys-random")
 	m := master.Client(t)
@@ -70,7 +70,7 @@ func TestEviction(t *testing.T) {
 	sameData(t, m, replica)
 }
 
-// TestLaggingReplica: which commands wait for a replica that hangs, and for how long.
+// TestLaggingReplica checks which commands wait for a hung replica, and for how long.
 func TestLaggingReplica(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--min-replicas-to-write", "1")
 	m := master.Client(t)
@@ -79,14 +79,14 @@ func TestLaggingReplica(t *testing.T) {
 	}
 	replica := replicaOf(t, master)
 	online(t, m, 1)
-	goOn := stop(t, replica)
+	resume := stop(t, replica)
 	m.Must(t, "CONFIG", "SET", "min-replicas-to-write", "0")
 	m.Must(t, "SET", "k", "v")
 	if n, _ := m.Must(t, "WAIT", "1", "50").Int(); n != 0 {
 		t.Errorf("%d replicas that hang have the data", n)
 	}
 	waits := master.Client(t)
-	waits.Must(t, "INCR", "n") // or it would wait for nothing
+	waits.Must(t, "INCR", "n") // without a write there is nothing to wait for
 	if err := waits.Send("WAIT", "1", "0"); err != nil {
 		t.Fatal(err)
 	}
@@ -105,14 +105,14 @@ func TestLaggingReplica(t *testing.T) {
 		t.Errorf("the failover is %s", state)
 	}
 	m.Must(t, "FAILOVER", "ABORT")
-	goOn()
+	resume()
 	if r, err := waits.Read(); err != nil || r.String() != ":1" {
 		t.Errorf("WAIT, when the replica has gone on: %s, %v", r, err)
 	}
 	m.Must(t, "SET", "k", "w")
 }
 
-// TestRemoteBackup has redis-cli take a snapshot.
+// TestRemoteBackup fetches a snapshot with redis-cli.
 func TestRemoteBackup(t *testing.T) {
 	cli := oracletest.Program(t, "redis-cli")
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "0", "--rdb-version", "10")

@@ -8,8 +8,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestAddressSpace: a server works in a process that may use little address space (ulimit -v), also when much data is
-// replaced at once, and refuses what has no room.
+// The server works under a low address space limit (ulimit -v), even when much data is replaced at once, and rejects
+// writes that do not fit.
 func TestAddressSpace(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	ours := oracle.Ours(t)

@@ -9,19 +9,18 @@ import (
 	"vermilion/test/oracle"
 )
 
-// TestGoneWaiters: a client waits for an element and closes or resets its
-// connection; right after that another client pushes one. The element stays
-// where it is, also if another event loop than the waiter's serves the push.
-func TestGoneWaiters(t *testing.T) {
-	const together = 100 // waiters at a time
+// A client blocks on a list and then closes or resets its connection, and another client immediately pushes an element.
+// The element must stay in the list, even if a different event loop handles the push.
+func TestDisconnectedWaiters(t *testing.T) {
+	const together = 100 // concurrent waiters
 	for _, threads := range []string{"1", "4"} {
 		t.Run("io-threads "+threads, func(t *testing.T) {
 			s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: []string{"--io-threads", threads}})
-			// Each on the next loop.
+			// Consecutive connections are assigned to different event loops.
 			pushers := []*oracle.Client{s.Client(t), s.Client(t), s.Client(t), s.Client(t)}
 			lost := 0
 			for range campaign.Size(t, 10_000/together) {
-				lost += pushAfterGoing(t, s, pushers, together)
+				lost += pushAfterDisconnect(t, s, pushers, together)
 			}
 			if lost > 0 {
 				t.Errorf("%d elements were given to connections that were closed before", lost)
@@ -30,9 +29,9 @@ func TestGoneWaiters(t *testing.T) {
 	}
 }
 
-// pushAfterGoing has n clients wait and go, pushes an element for each that has gone, and returns how many elements are
-// missing.
-func pushAfterGoing(t *testing.T, s *oracle.Server, pushers []*oracle.Client, n int) (lost int) {
+// pushAfterDisconnect blocks and disconnects n clients, pushes an element for each, and returns the number of missing
+// elements.
+func pushAfterDisconnect(t *testing.T, s *oracle.Server, pushers []*oracle.Client, n int) (lost int) {
 	waiters := make([]*oracle.Client, n)
 	for i := range waiters {
 		waiters[i] = s.Client(t)

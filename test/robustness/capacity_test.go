@@ -13,15 +13,15 @@ import (
 
 const errFull = "-OOM command not allowed when used memory > 'maxmemory'."
 
-// smallShards are eight, with as much data as one test can make.
+// smallShards configures eight shards that are small enough for a test to fill.
 var smallShards = oracle.Options{Args: []string{"--shard-max-size", "16mb", "--io-threads", "1"}}
 
-// otherAllocator is why tests of the limits of a shard cannot use the race detector. It sees only Go's heap, so in that
-// build a shard has a fixed size and large values are stored outside it.
+// otherAllocator is the reason for skipping shard limit tests under the race detector. The detector sees only the Go
+// heap, so in that build a shard has a fixed size and large values are stored outside it.
 const otherAllocator = "that build has another allocator"
 
-// TestFullShards fills a server to the last shard. What needs memory is refused and changes nothing, the rest goes on,
-// and what is deleted makes room again.
+// TestFullShards fills all shards. Commands that need memory are rejected without side effects, other commands keep
+// working, and deletions free capacity.
 func TestFullShards(t *testing.T) {
 	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
 	big := strings.Repeat("x", 100_000)
@@ -36,7 +36,7 @@ func TestFullShards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill := func(prefix, value string) (n int) { // until no shard has room for such a key
+	fill := func(prefix, value string) (n int) { // write until such a key fits in no shard
 		for refused := 0; refused < 200; n++ {
 			if reply := must(t, c, "SET", prefix+strconv.Itoa(n), value); reply == errFull {
 				refused++
@@ -48,7 +48,7 @@ func TestFullShards(t *testing.T) {
 	}
 	n := fill("key:", big[:10_000])
 	c.Must(t, "MEMORY", "PURGE")
-	// Until the server has stopped to make room by its regular work.
+	// Repeat until the server's background work frees no more space.
 	for had, rounds := 0, 0; rounds < 3; time.Sleep(100 * time.Millisecond) {
 		if has := fill("", ""); has == had {
 			rounds++
@@ -98,14 +98,13 @@ func TestFullShards(t *testing.T) {
 	c.Must(t, "SETRANGE", "long", "3000000", "x")
 }
 
-// TestRoomBetweenKeys: full shards take data again when every second key was deleted, though what is free lies between
-// the others.
-func TestRoomBetweenKeys(t *testing.T) {
+// Full shards accept data again after every second key is deleted, even though the free space is fragmented.
+func TestFragmentedFreeSpace(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--shard-max-size", "64mb"}}).Client(t)
 	value := strings.Repeat("x", 40_000)
 	n := 0
-	for refused := 0; refused < 50; n++ { // of as many shards as there are
+	for refused := 0; refused < 50; n++ { // enough rejections to cover all shards
 		if must(t, c, "SET", strconv.Itoa(n), value) == errFull {
 			refused++
 		}
@@ -129,7 +128,7 @@ func must(t *testing.T, c *oracle.Client, argv ...string) string {
 	return reply.String()
 }
 
-// TestTooLargeForAShard: one command may bring more than fits although there is little data.
+// A single command can exceed a shard's capacity even when the server holds little data.
 func TestTooLargeForAShard(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
@@ -160,7 +159,7 @@ func TestTooLargeForAShard(t *testing.T) {
 	}
 }
 
-// TestTooMuchToLoad: a server that has no room for all the data on its disk says so and ends, and the data stays there.
+// If the data on disk does not fit, the server logs an error and exits, leaving its files intact.
 func TestTooMuchToLoad(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	bin := oracle.Ours(t)
@@ -195,7 +194,7 @@ func TestTooMuchToLoad(t *testing.T) {
 	}
 }
 
-// TestLongestString: a string has less than 4 GiB, whatever proto-max-bulk-len allows.
+// A string is limited to less than 4 GiB, regardless of proto-max-bulk-len.
 func TestLongestString(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	c := oracle.Start(t, oracle.Ours(t), smallShards).Client(t)
@@ -219,8 +218,9 @@ func TestLongestString(t *testing.T) {
 	}
 }
 
-// greedyCommands bring much, or need memory for something else. In them s# is one of some keys with strings, and so on
-// with other letters; V is a value, V* are many, N is a number.
+// greedyCommands are templates for commands that store much data or need memory for other purposes. The placeholder s#
+// is one of several string keys, and likewise for other letters and types. V is a value, V* is many values, and N is a
+// number.
 const greedyCommands = `
 SET s# V|APPEND s# V|SETRANGE s# N V|SETBIT s# N 1|BITFIELD s# SET u8 N 7|BITOP OR s# s# s#|COPY s# s# REPLACE|GETDEL s#
 SADD t# V*|SADD t# V*|SUNIONSTORE t# t# t# t#|SUNION t# t#|SDIFFSTORE t# t# t#|SPOP t# N|COPY t# t# REPLACE|SREM t# V*
@@ -230,7 +230,7 @@ RPUSH l# V*|RPUSH l# V*|LPOP l# N|COPY l# l# REPLACE|SORT l# BY nosort STORE l#|
 LINSERT l# BEFORE 5 V|LMOVE l# l# LEFT RIGHT|LTRIM l# 5 -5|XADD x# * V*|XTRIM x# MAXLEN 5|COPY x# x# REPLACE
 RENAME s# s#|RENAME t# t#|RENAME h# h#|PEXPIRE s# N|PEXPIRE t# N|PERSIST h#|DEL s# t# h#|UNLINK z# l# x#|BGSAVE|DUMP t#`
 
-// TestGreedyCommands sends such commands to a server whose shards are full most of the time.
+// TestGreedyCommands sends greedyCommands to a server whose shards are full most of the time.
 func TestGreedyCommands(t *testing.T) {
 	oracle.SkipUnderRaceDetector(t, otherAllocator)
 	s := oracle.Start(t, oracle.Ours(t), smallShards)
@@ -278,7 +278,7 @@ func TestGreedyCommands(t *testing.T) {
 	}
 }
 
-// TestFullSlot: the keys of a hash tag share a shard. When that is full, keys of other slots are still taken.
+// Keys with the same hash tag share a shard. When that shard is full, keys in other slots are still accepted.
 func TestFullSlot(t *testing.T) {
 	o := smallShards
 	o.TCP, o.Args = true, append([]string{"--cluster-enabled", "yes"}, o.Args...)
