@@ -31,7 +31,7 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 	overReserved := others < 1
 	if before := p.limits.Load(); overReserved && (before == nil || !before.overReserved) {
 		p.Log.Warningf("maxclients-reserved (%d) reserves all of maxclients (%d), so only one client from "+
-			"outside priority-subnets can connect. Lower maxclients-reserved.", p.Cfg.MaxclientsReserved,
+			"outside priority-subnets can connect. Reserve fewer connections.", p.Cfg.MaxclientsReserved,
 			p.Cfg.Maxclients)
 	}
 	p.limits.Store(&acceptLimits{
