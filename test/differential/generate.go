@@ -439,18 +439,18 @@ var excluded = func() map[string]bool {
 	m := map[string]bool{}
 	for name := range strings.FieldsSeq(`
 		acl|deluser acl|genpass acl|load acl|log acl|save acl|setuser acl|getuser auth bgrewriteaof bgsave
-		client|kill client|pause client|unpause client|reply client|no-evict client|caching client|tracking client|unblock
-		client|setname client|setinfo client|list
-		cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots
-		cluster|forget cluster|meet cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot
-		config|set config|rewrite config|resetstat config|get debug dump eval eval_ro evalsha evalsha_ro failover fcall fcall_ro
-		function|delete function|flush function|kill function|load function|restore function|dump hello
-		info latency|doctor latency|graph latency|histogram latency|latest lolwut memory|purge memory|malloc-stats migrate module|load module|loadex module|unload monitor
-		pfdebug pfselftest psubscribe psync publish quit readonly readwrite replconf replicaof reset restore restore-asking save
-		script|debug script|flush script|kill script|load shutdown slaveof slowlog|get slowlog|len spop spublish ssubscribe
-		subscribe sunsubscribe sync unsubscribe punsubscribe wait watch xadd xautoclaim xclaim xreadgroup xread xgroup|create
-		xinfo|stream
-		multi exec discard sort`) {
+		client|kill client|pause client|unpause client|reply client|no-evict client|caching client|tracking
+		client|unblock client|setname client|setinfo client|list cluster|addslots cluster|addslotsrange
+		cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots cluster|forget cluster|meet
+		cluster|replicate cluster|reset cluster|saveconfig cluster|set-config-epoch cluster|setslot config|set
+		config|rewrite config|resetstat config|get debug dump eval eval_ro evalsha evalsha_ro failover fcall
+		fcall_ro function|delete function|flush function|kill function|load function|restore function|dump hello
+		info latency|doctor latency|graph latency|histogram latency|latest lolwut memory|purge memory|malloc-stats
+		migrate module|load module|loadex module|unload monitor pfdebug pfselftest psubscribe psync publish quit
+		readonly readwrite replconf replicaof reset restore restore-asking save script|debug script|flush
+		script|kill script|load shutdown slaveof slowlog|get slowlog|len spop spublish ssubscribe subscribe
+		sunsubscribe sync unsubscribe punsubscribe wait watch xadd xautoclaim xclaim xreadgroup xread xgroup|create
+		xinfo|stream multi exec discard sort`) {
 		m[name] = true
 	}
 	return m

@@ -40,11 +40,11 @@ func TestScanPages(t *testing.T) {
 				pair[real].Must(t, argv...)
 			}
 			for _, count := range []int{1, 10, 50, 100} {
-				_, most := pageSizes(t, pair[real], scan.command, count, scan.width)
+				_, realLargest := pageSizes(t, pair[real], scan.command, count, scan.width)
 				smallest, largest := pageSizes(t, pair[ours], scan.command, count, scan.width)
-				if smallest < count || largest > max(most, count) {
+				if smallest < count || largest > max(realLargest, count) {
 					t.Errorf("%s of %d with COUNT %d: pages of %d to %d elements, the real server's have up to %d",
-						scan.command[0], size, count, smallest, largest, most)
+						scan.command[0], size, count, smallest, largest, realLargest)
 				}
 			}
 		}

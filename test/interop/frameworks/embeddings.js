@@ -2,7 +2,7 @@ import { Embeddings } from '@langchain/core/embeddings';
 
 const topics = ['run running runner shoes trail', 'rain wet weather umbrella jacket', 'light lamp dark night'].map((t) => t.split(' '));
 
-// Topics stands for a model, which the tests can't have: a text's vector says how much of it is about each topic.
+// Topics is a fake embedding model. Each component of a text's vector measures how much the text is about one topic.
 export class Topics extends Embeddings {
   constructor() { super({}); }
 

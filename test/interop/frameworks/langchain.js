@@ -1,4 +1,4 @@
-// LangChain's vector store against the server at the port given.
+// Tests LangChain's vector store against the server on the given port.
 import assert from 'node:assert/strict';
 import { FluentRedisVectorStore, Num, RedisVectorStore, Tag, Text } from '@langchain/redis';
 import { createClient } from 'redis';
@@ -34,7 +34,7 @@ for (const [filter, wanted] of [
 await store.delete({ ids: ['2'] });
 assert.deepEqual(contents(await store.similaritySearch('an umbrella for the rain', 1)), ['Shoes that stay dry in rain']);
 
-// Another process opens an index that is there.
+// Open an existing index, as a second process would.
 const again = new RedisVectorStore(new Topics(), { redisClient, indexName: 'products', keyPrefix: 'product:' });
 assert.equal((await again.similaritySearch('night', 10)).length, 3);
 await again.delete({ deleteAll: true });

@@ -1,4 +1,4 @@
-// LangGraph's checkpoints and its store of memories against the server at the port given.
+// Tests LangGraph's checkpointer and memory store against the server on the given port.
 import assert from 'node:assert/strict';
 import './webcrypto.js';
 import { Annotation, Command, END, START, StateGraph, interrupt } from '@langchain/langgraph';
@@ -9,7 +9,7 @@ import { Topics } from './embeddings.js';
 const url = `redis://127.0.0.1:${process.argv[2]}`;
 const State = Annotation.Root({ said: Annotation({ reducer: (all, more) => all.concat(more), default: () => [] }) });
 
-// Each time a graph and a connection of their own, as if the program had been started again.
+// Create a new graph and connection each time, to simulate a restart of the program.
 async function withGraph(use) {
   const checkpointer = await RedisSaver.fromUrl(url, { defaultTTL: 60, refreshOnRead: true });
   const graph = new StateGraph(State)

@@ -1,4 +1,4 @@
-// redis-om's objects, as hashes and as JSON, against the server at the port given.
+// Tests redis-om objects, stored as hashes and as JSON, against the server on the given port.
 import assert from 'node:assert/strict';
 import { createClient } from 'redis';
 import { EntityId, Repository, Schema } from 'redis-om';
@@ -12,7 +12,7 @@ for (const dataStructure of ['HASH', 'JSON']) {
     name: { type: 'string' }, about: { type: 'text' }, age: { type: 'number', sortable: true }, here: { type: 'boolean' },
     born: { type: 'date' }, home: { type: 'point' }, skills: { type: 'string[]' },
   }, { dataStructure }), redis);
-  // It first drops an index that need not exist, and only knows the error of Redis Stack for that, not Redis 8's.
+  // redis-om first drops an index that may not exist. It recognizes only Redis Stack's error for that, not Redis 8's.
   await redis.ft.create(`${name}:index`, { any: 'TEXT' });
   await people.createIndex();
 

@@ -1,4 +1,4 @@
-// BullMQ against the server at the port given: its queues are some fifty scripts of Lua.
+// Tests BullMQ, whose queues consist of about fifty Lua scripts, against the server on the given port.
 import assert from 'node:assert/strict';
 import { FlowProducer, Queue, UnrecoverableError, Worker } from 'bullmq';
 

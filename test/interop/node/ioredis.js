@@ -1,4 +1,4 @@
-// ioredis against the server at the port given.
+// Tests ioredis against the server on the given port.
 import assert from 'node:assert/strict';
 import Redis from 'ioredis';
 

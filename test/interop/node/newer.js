@@ -1,5 +1,5 @@
-// node-redis and ioredis, with commands and options that Redis 7.0 lacks, against the server at the port given. What the
-// server does not know is left out and named.
+// Tests node-redis and ioredis with commands and options newer than Redis 7.0, against the server on the given port.
+// Commands that the server lacks are skipped and listed in the output.
 import assert from 'node:assert/strict';
 import Redis from 'ioredis';
 import { BasicClientSideCache, createClient } from 'redis';
@@ -7,10 +7,10 @@ import { BasicClientSideCache, createClient } from 'redis';
 const socket = { host: '127.0.0.1', port: Number(process.argv[2]), reconnectStrategy: false };
 const ended = async (gone) => { while (!(await gone())) await new Promise((resolve) => setTimeout(resolve, 1)); };
 
-// Some of the hundred seconds that a key has to live may have passed.
+// Part of the key's 100-second TTL may have elapsed.
 const hundred = (ttl) => assert.ok(ttl > 50 && ttl <= 100, `${ttl} seconds are left of 100`);
 
-// Each part has the command that it needs, and gets a client of node-redis.
+// Each test names the command that it requires, and receives a node-redis client.
 const parts = [
   ['hpexpire', async (r) => {
     await r.hSet('h', { a: '1', b: '2' });
@@ -85,7 +85,7 @@ for (const RESP of [2, 3]) {
   r.destroy();
 }
 
-// What a client keeps follows the writes of others.
+// The client-side cache reflects other clients' writes.
 const clientSideCache = new BasicClientSideCache();
 const [cached, writer] = [await connected({ RESP: 3, clientSideCache }), await connected({ RESP: 3 })];
 await writer.set('k', 'old');

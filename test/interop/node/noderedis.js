@@ -1,4 +1,4 @@
-// node-redis against the server at the port given, in both versions of the protocol.
+// Tests node-redis with RESP2 and RESP3 against the server on the given port.
 import assert from 'node:assert/strict';
 import { createClient } from 'redis';
 

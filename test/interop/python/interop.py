@@ -1,4 +1,4 @@
-"""redis-py against the server at the port given: ends with 1 and a traceback at the first thing that is wrong.
+"""Tests redis-py against the server on the given port. Exits with code 1 and a traceback at the first failure.
 
 Files of an authority, a certificate and its key behind the port mean TLS.
 """

@@ -1,4 +1,4 @@
-"""A current redis-py, with commands and options that Redis 7.0 lacks, against the server at the port given.
+"""Tests a current redis-py with commands and options newer than Redis 7.0, against the server on the given port.
 
 Ends with 1 and a traceback at the first thing that is wrong. What the server does not know is left out and named.
 """
@@ -62,7 +62,7 @@ def ranks(r):
 
 
 def caching(r):
-    """Another client's write reaches the values that a client keeps."""
+    """Another client's write invalidates the client-side cache."""
     with redis.Redis(port=port, protocol=3, cache_config=CacheConfig()) as cached:
         r.set("k", "old")
         assert cached.get("k") == b"old"

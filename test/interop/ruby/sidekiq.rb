@@ -1,5 +1,5 @@
-# Sidekiq against the server at the port given: its own command runs the jobs below, among them such that become due, which a script of Lua
-# takes out of a sorted set.
+# Tests Sidekiq against the server on the given port. The sidekiq command runs the jobs below, including scheduled jobs,
+# which a Lua script takes from a sorted set.
 require 'sidekiq'
 
 url = "redis://127.0.0.1:#{ENV['PORT'] || ARGV[0]}/0"
