@@ -189,7 +189,7 @@ func migrateWithFaults(t *testing.T, nodes []*node, events []event) {
 // slot has exactly one owner.
 func TestAtomicMigrationWithFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("some servers stand still for seconds")
+		t.Skip("the test stalls servers for several seconds")
 	}
 	ours := oracle.Ours(t)
 	masters := []*node{start(t, ours), start(t, ours), start(t, ours)}

@@ -308,7 +308,7 @@ func TestDistributedWatch(t *testing.T) {
 		t.Helper()
 		r, err := watcher.Read()
 		if err != nil || len(r.Elems) != 3 || string(r.Elems[0].Text)+" "+string(r.Elems[2].Text) != want {
-			t.Fatalf("heard %s, %v, not %s", r, err, want)
+			t.Fatalf("received %s, %v; want %s", r, err, want)
 		}
 	}
 	for i, tag := range []string{"{b}", "{c}", "{a}"} {

@@ -83,7 +83,7 @@ func (w *writer) check(t *testing.T, c *oracle.Client, always bool) {
 	count, _ := c.Must(t, "GET", w.name).Int()
 	// Outside a transaction, the counter is updated after the key and may lag by one.
 	if n := int(count); n != have && (n != have-1 || have%3 == 0) {
-		t.Errorf("%s: the counter is %d beside %d keys", w.name, n, have)
+		t.Errorf("%s: the counter is %d, but there are %d keys", w.name, n, have)
 	}
 	c.Must(t, "SET", w.name, strconv.Itoa(have))
 	w.sent, w.acked = have, have

@@ -169,7 +169,7 @@ func TestHarnessDetectsFlakyDifference(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d.Flaky != (again == 0) {
-			t.Errorf("with %d more lies: Once is %v", again, d.Flaky)
+			t.Errorf("with %d more wrong replies: Flaky is %v", again, d.Flaky)
 		}
 		lies = 1
 		if err := w.Reset(); err != nil {

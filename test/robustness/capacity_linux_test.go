@@ -31,7 +31,7 @@ func TestAddressSpace(t *testing.T) {
 				copies++
 			}
 			if copies == 0 || gigabytes == 2 && copies == 12 {
-				t.Errorf("there is room for %d copies of 25 MB", copies)
+				t.Errorf("%d copies of 25 MB fit", copies)
 			}
 			c.Must(t, "GETRANGE", "k", "0", "10")
 			c.Must(t, "FLUSHALL")

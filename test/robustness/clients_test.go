@@ -22,7 +22,7 @@ func TestMaxClients(t *testing.T) {
 		late := s.Client(t)
 		text, _ := io.ReadAll(late.Conn)
 		if string(text) != "-ERR max number of clients reached\r\n" {
-			t.Errorf("the sixth client is told %q", text)
+			t.Errorf("the sixth client received %q", text)
 		}
 		if n := clients[0].Info(t, "rejected_connections"); n != "1" {
 			t.Errorf("rejected_connections is %s", n)

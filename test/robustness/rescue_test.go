@@ -52,7 +52,7 @@ func TestInvalidKey(t *testing.T) {
 		var report strings.Builder
 		_, err := check.Check(&report, "dump.rdb", bytes.NewReader(file), func(int64) {})
 		if err == nil || !strings.Contains(report.String(), "Reading key 'culprit'") {
-			t.Errorf("%s: redis-check-rdb says:\n%s", v.name, &report)
+			t.Errorf("%s: redis-check-rdb printed:\n%s", v.name, &report)
 		}
 		t.Run(v.name+" in the RDB file", func(t *testing.T) { rescue(t, "dump.rdb", file, "no", "SAVE") })
 		t.Run(v.name+" in the AOF", func(t *testing.T) { rescue(t, "appendonly.aof", file, "yes", "BGREWRITEAOF") })

@@ -1,6 +1,6 @@
 """Tests redis-py against the server on the given port. Exits with code 1 and a traceback at the first failure.
 
-Files of an authority, a certificate and its key behind the port mean TLS.
+To use TLS, pass the CA, certificate and key files after the port.
 """
 
 import re

@@ -1,6 +1,6 @@
 """Tests a current redis-py with commands and options newer than Redis 7.0, against the server on the given port.
 
-Ends with 1 and a traceback at the first thing that is wrong. What the server does not know is left out and named.
+Exits with code 1 and a traceback at the first failure. Commands that the server lacks are skipped and listed.
 """
 
 import sys

@@ -191,7 +191,7 @@ func TestFullSync(t *testing.T) {
 			}
 			stop()
 			if n, _ := m.Must(t, "WAIT", "2", "0").Int(); n != 2 {
-				t.Errorf("WAIT says %d", n)
+				t.Errorf("WAIT returned %d", n)
 			}
 			for _, r := range replicas {
 				sameData(t, m, r)

@@ -128,7 +128,7 @@ func TestRemoteBackup(t *testing.T) {
 		if option == "--rdb" {
 			sameData(t, m, copied)
 		} else if n, _ := copied.Must(t, "DBSIZE").Int(); n != 0 {
-			t.Errorf("%d keys beside the functions", n)
+			t.Errorf("%d keys in addition to the functions", n)
 		}
 	}
 	oracle.Eventually(t, "nobody follows any more", func() bool { return m.Info(t, "connected_slaves") == "0" })

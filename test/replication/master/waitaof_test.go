@@ -24,7 +24,7 @@ func TestWaitAOF(t *testing.T) {
 				for range 3 {
 					m.Must(t, "INCR", "n")
 					if got := m.Must(t, "WAITAOF", "1", "1", "0").String(); got != "*[:1 :1]" {
-						t.Errorf("WAITAOF says %s", got)
+						t.Errorf("WAITAOF returned %s", got)
 					}
 				}
 			})

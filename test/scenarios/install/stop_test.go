@@ -31,7 +31,7 @@ func TestSignalShutsDown(t *testing.T) {
 				p.end(t, 0)
 				p.checkEndLog(t, name)
 				if p.out.Len() > 0 {
-					t.Errorf("beside the log it wrote %q", &p.out)
+					t.Errorf("unexpected output outside the log: %q", &p.out)
 				}
 				if _, err := os.Stat(p.path("data/redis-test.pid")); !os.IsNotExist(err) {
 					t.Errorf("the pid file is left behind (%v)", err)
