@@ -17,7 +17,7 @@ func (c *Ctx) MayUsePrefixes(prefixes []string, access acl.Access) bool {
 	return c.User == nil || c.User.AllowsPrefixes(c.Row, c.Args, c.DB.Index, prefixes, access)
 }
 
-// readsAllKeys reports whether the user may run the command when the command reads arbitrary keys.
+// readsAllKeys reports whether the user may read every key, as required by commands such as SORT with a BY pattern.
 func (c *Ctx) readsAllKeys() bool {
 	if invariants.Enabled && c.W.Scope() != nil {
 		c.W.Scope().AllKeys = true

@@ -32,7 +32,7 @@ var arrayHandlers = Handlers{
 	"arset":       arset,
 }
 
-// arraySearchHandlers holds the array commands that run within a budget.
+// arraySearchHandlers holds the array commands whose CPU and memory use is limited by a budget; see budget.go.
 var arraySearchHandlers = Handlers{"argrep": argrep}
 
 const (
@@ -59,8 +59,8 @@ func (c *Ctx) arrayIndex(i int) (index uint64, ok bool) {
 	return index, true
 }
 
-// checkArrayIndexes reports whether every step-th argument from i on is a valid index. If not, it replies with an
-// error.
+// checkArrayIndexes reports whether arguments i, i+step, i+2*step and so on are valid indexes. If not, it replies with
+// an error.
 func (c *Ctx) checkArrayIndexes(i, step int) bool {
 	for ; i < len(c.Args); i += step {
 		if _, ok := c.arrayIndex(i); !ok {
@@ -200,9 +200,9 @@ func ardelrange(c *Ctx) {
 	}
 }
 
-// deleteFromArray implements ARDEL (args is 1) and ARDELRANGE (args is 2), and replies with the number of deleted
-// values. It deletes the key if the array becomes empty.
-func deleteFromArray(c *Ctx, event string, args int) {
+// deleteFromArray implements ARDEL and ARDELRANGE, which take one and two arguments per range respectively. It replies
+// with the number of deleted values, and deletes the key if the array becomes empty.
+func deleteFromArray(c *Ctx, event string, argsPerRange int) {
 	e, ok := c.Write(0, entry.Array)
 	if !ok {
 		return
@@ -212,9 +212,9 @@ func deleteFromArray(c *Ctx, event string, args int) {
 		return
 	}
 	x, n := types.ArrayOf(c.DB.Arena(c.Keys[0]), e), 0
-	for i := 2; i < len(c.Args); i += args {
+	for i := 2; i < len(c.Args); i += argsPerRange {
 		from, _ := num.ParseUint(c.Args[i])
-		to, _ := num.ParseUint(c.Args[i+args-1])
+		to, _ := num.ParseUint(c.Args[i+argsPerRange-1])
 		n += x.DeleteRange(min(from, to), max(from, to), c.arrayLimits())
 	}
 	if n > 0 {
@@ -386,7 +386,7 @@ func (c *Ctx) infoNumber(name string, n uint64) {
 	c.replyUint(n)
 }
 
-func (c *Ctx) infoRatio(name string, n, of int) {
+func (c *Ctx) infoRatio(name string, n, total int) {
 	c.BulkString(name)
-	c.Double(float64(n) / float64(max(of, 1)))
+	c.Double(float64(n) / float64(max(total, 1)))
 }

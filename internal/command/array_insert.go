@@ -63,9 +63,9 @@ func arring(c *Ctx) {
 	c.replyUint(i)
 }
 
-// resizeRing rearranges a ring whose size changes, so that the oldest value is at index 0. That is necessary if the
-// ring shrinks, in which case the newest values are kept, or if it grows after having wrapped. Values older than the
-// newest empty index are discarded.
+// resizeRing prepares the ring buffer x for a new size. If the ring shrinks, or grows after having wrapped around, its
+// values are moved so that the oldest is at index 0. The function collects up to size values, going backward from the
+// last insertion and stopping at the first empty index. All other values are discarded.
 func resizeRing(c *Ctx, x types.Array, size uint64) {
 	old, last := x.Len(), x.Last()
 	started := last != types.NoIndex
@@ -132,8 +132,8 @@ func arseek(c *Ctx) {
 	}
 }
 
-// arlastitems implements ARLASTITEMS key count [REV]. It replies with the values at the count indexes that end at the
-// last insertion, or at the end of the array if nothing was inserted.
+// arlastitems implements ARLASTITEMS key count [REV]. It replies with the values at the last count indexes, up to and
+// including the most recent insertion. If nothing was inserted, it counts back from the end of the array.
 func arlastitems(c *Ctx) {
 	count, ok := c.IntArgOr(2, "ERR invalid COUNT")
 	switch {

@@ -61,6 +61,7 @@ func compileByteRegexp(pattern []byte, nocase bool, b *budget.Budget) (*byteRege
 	return x, nil
 }
 
+// runeOf maps a byte to the character that represents it for package regexp.
 func runeOf(c byte) rune {
 	const private = 0xE000 // start of the Unicode private use area
 	if c < utf8.RuneSelf {
@@ -69,6 +70,7 @@ func runeOf(c byte) rune {
 	return private + rune(c)
 }
 
+// match reports whether text contains a match of the expression.
 func (x *byteRegexp) match(text []byte) bool {
 	for i, c := range text {
 		if c >= utf8.RuneSelf {
@@ -124,6 +126,7 @@ type regexpTranslator struct {
 	repeated bool  // the current atom is itself a repetition
 }
 
+// translate translates the whole input and appends the result to t.text.
 func (t *regexpTranslator) translate() error {
 	t.noAtom = true
 	for len(t.rest) > 0 {
@@ -234,6 +237,7 @@ var escapes = [256]string{
 	'<': `\b`, '>': `\b`, 'b': `(?:\b|\A|\z)`, 'B': `\B`,
 }
 
+// escape translates a backslash escape sequence.
 func (t *regexpTranslator) escape() error {
 	c := t.rest[1]
 	t.rest = t.rest[2:]

@@ -28,7 +28,7 @@ type threads struct {
 func (x *byteRegexp) analyzeStart() {
 	x.anchored = x.program.StartCond()&syntax.EmptyBeginText != 0
 	prefix, _ := x.program.Prefix()
-	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // stop at mapped bytes; see runeOf
+	for i := 0; i < len(prefix) && prefix[i] < utf8.RuneSelf; i++ { // stop at the first non-ASCII character; see runeOf
 		x.prefix = append(x.prefix, prefix[i])
 	}
 }
@@ -44,7 +44,7 @@ func (x *byteRegexp) matchCounting(text []byte, b *budget.Budget) bool {
 		t.visited = make([]uint64, len(program.Inst))
 	}
 	t.pending = t.pending[:0]
-	before, ran := rune(-1), 0
+	prevRune, executed := rune(-1), 0
 	for i := 0; i <= len(text); i++ {
 		r := rune(-1)
 		if i < len(text) {
@@ -53,28 +53,28 @@ func (x *byteRegexp) matchCounting(text []byte, b *budget.Budget) bool {
 		if i == 0 || !x.anchored {
 			t.pending = append(t.pending, uint32(program.Start))
 		}
-		matched, n := t.advance(program, syntax.EmptyOpContext(before, r))
-		ran += n
-		if !b.Step(ran / instructionsPerStep) {
+		matched, n := t.advance(program, syntax.EmptyOpContext(prevRune, r))
+		executed += n
+		if !b.Step(executed / instructionsPerStep) {
 			return false
 		}
-		ran %= instructionsPerStep
+		executed %= instructionsPerStep
 		if matched || x.anchored && len(t.waiting) == 0 {
 			return matched
 		}
 		for _, pc := range t.waiting {
-			if in := &program.Inst[pc]; in.MatchRune(r) {
-				t.pending = append(t.pending, in.Out)
+			if inst := &program.Inst[pc]; inst.MatchRune(r) {
+				t.pending = append(t.pending, inst.Out)
 			}
 		}
-		before = r
+		prevRune = r
 	}
 	return false
 }
 
 // advance executes the pending instructions until every thread needs a character. It reports whether the pattern has
 // matched and returns the number of instructions executed.
-func (t *threads) advance(program *syntax.Prog, context syntax.EmptyOp) (matched bool, ran int) {
+func (t *threads) advance(program *syntax.Prog, context syntax.EmptyOp) (matched bool, executed int) {
 	t.round++
 	t.waiting = t.waiting[:0]
 	for len(t.pending) > 0 {
@@ -85,22 +85,22 @@ func (t *threads) advance(program *syntax.Prog, context syntax.EmptyOp) (matched
 			continue
 		}
 		t.visited[pc] = t.round
-		ran++
-		switch in := &program.Inst[pc]; in.Op {
+		executed++
+		switch inst := &program.Inst[pc]; inst.Op {
 		case syntax.InstMatch:
-			return true, ran
+			return true, executed
 		case syntax.InstFail:
 		case syntax.InstAlt, syntax.InstAltMatch:
-			t.pending = append(t.pending, in.Out, in.Arg)
+			t.pending = append(t.pending, inst.Out, inst.Arg)
 		case syntax.InstCapture, syntax.InstNop:
-			t.pending = append(t.pending, in.Out)
+			t.pending = append(t.pending, inst.Out)
 		case syntax.InstEmptyWidth:
-			if syntax.EmptyOp(in.Arg)&^context == 0 {
-				t.pending = append(t.pending, in.Out)
+			if syntax.EmptyOp(inst.Arg)&^context == 0 {
+				t.pending = append(t.pending, inst.Out)
 			}
 		default:
 			t.waiting = append(t.waiting, pc)
 		}
 	}
-	return false, ran
+	return false, executed
 }

@@ -13,8 +13,8 @@ const (
 	maxPredicates = 250  // per ARGREP command
 	maxRegexpLen  = 2048 // in bytes
 
-	// grepStepsPerByte is the number of budget steps that ARGREP gains per byte of each value. It exceeds
-	// budget.StepsPerByte because every predicate reads the value.
+	// grepStepsPerByte is the number of steps (units of CPU work) that ARGREP adds to its budget per byte of each
+	// value. It exceeds budget.StepsPerByte because every predicate reads the value.
 	grepStepsPerByte = 64
 )
 
@@ -50,10 +50,10 @@ func predicateOf(word []byte) predicateKind {
 	}
 }
 
-// parseArrayFilter holds the predicates and options of ARGREP.
+// arrayFilter holds the predicates and options of ARGREP.
 type arrayFilter struct {
 	predicates         []predicate
-	all                bool // AND: all predicates must hold
+	requireAll         bool // AND: all predicates must hold
 	nocase, withValues bool
 	limit              int64 // 0 means no limit
 
@@ -87,7 +87,7 @@ func (c *Ctx) parseArrayFilter(i int) (f arrayFilter, ok bool) {
 		case c.Is(i, "nocase"):
 			f.nocase = true
 		case c.Is(i, "and"), c.Is(i, "or"):
-			f.all = c.Is(i, "and")
+			f.requireAll = c.Is(i, "and")
 		default:
 			c.Error(ErrSyntax)
 			return f, false
@@ -121,7 +121,7 @@ func (f *arrayFilter) prepare(b *budget.Budget) error {
 			instructions += len(p.re.program.Inst)
 		}
 	}
-	// Exact counting is unnecessary if the worst case uses at most half of a value's allowance.
+	// Count the executed instructions only if the worst case could use more than half of the steps allowed per value.
 	f.countsExactly = instructions > grepStepsPerByte*instructionsPerStep/2
 	return nil
 }
@@ -131,13 +131,14 @@ func (f *arrayFilter) matches(value []byte, b *budget.Budget) bool {
 	b.AllowSteps(maxPredicates + len(value)*grepStepsPerByte)
 	f.lowered = f.lowered[:0]
 	for i := range f.predicates {
-		if f.holds(&f.predicates[i], value, b) != f.all {
-			return !f.all
+		if f.holds(&f.predicates[i], value, b) != f.requireAll {
+			return !f.requireAll
 		}
 	}
-	return f.all
+	return f.requireAll
 }
 
+// holds reports whether value satisfies the predicate p, and charges b for the test.
 func (f *arrayFilter) holds(p *predicate, value []byte, b *budget.Budget) bool {
 	switch {
 	case !b.Scan(len(value)):
@@ -257,7 +258,7 @@ func arop(c *Ctx) {
 		c.Error("ERR MATCH requires a value argument")
 		return
 	case s.op == opMatch:
-		s.equal = c.Args[5]
+		s.operand = c.Args[5]
 	case len(c.Args) != 5:
 		c.wrongArity()
 		return
@@ -275,7 +276,7 @@ func arop(c *Ctx) {
 	switch {
 	case s.op == opMatch || s.op == opUsed:
 		c.Int(s.integer)
-	case !s.any:
+	case !s.hasValue:
 		c.Null()
 	case s.op.bitwise():
 		c.Int(s.integer)
@@ -316,11 +317,11 @@ func (op arrayOp) bitwise() bool { return op == opAnd || op == opOr || op == opX
 
 // arrayAggregate accumulates the result of AROP.
 type arrayAggregate struct {
-	op      arrayOp
-	equal   []byte // operand of MATCH
-	any     bool   // at least one value has been accumulated
-	number  num.LongDouble
-	integer int64
+	op       arrayOp
+	operand  []byte // operand of MATCH
+	hasValue bool   // at least one value has been accumulated
+	number   num.LongDouble
+	integer  int64
 }
 
 func (s *arrayAggregate) add(v types.ArrayValue) {
@@ -330,7 +331,7 @@ func (s *arrayAggregate) add(v types.ArrayValue) {
 		return
 	case opMatch:
 		var buf [32]byte
-		if bytes.Equal(v.Text(&buf), s.equal) {
+		if bytes.Equal(v.Text(&buf), s.operand) {
 			s.integer++
 		}
 		return
@@ -344,8 +345,8 @@ func (s *arrayAggregate) add(v types.ArrayValue) {
 		return
 	}
 	switch {
-	case !s.any:
-		s.number, s.any = x, true
+	case !s.hasValue:
+		s.number, s.hasValue = x, true
 	case s.op == opSum:
 		s.number = s.number.Add(x)
 	case s.op == opMin && x.Less(s.number), s.op == opMax && s.number.Less(x):
@@ -358,8 +359,8 @@ func (s *arrayAggregate) addBits(x num.LongDouble) {
 	n, ok := x.Int()
 	switch {
 	case !ok:
-	case !s.any:
-		s.integer, s.any = n, true
+	case !s.hasValue:
+		s.integer, s.hasValue = n, true
 	case s.op == opAnd:
 		s.integer &= n
 	case s.op == opOr:

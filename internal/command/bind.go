@@ -26,8 +26,8 @@ var families = []Handlers{
 	budgeted(dumpHandlers),
 }
 
-// Bind stores every handler in table at the ID of its cmdtable row. It panics if a handler has no row or a name is
-// bound twice; both are bugs that this package's tests catch.
+// Bind stores every handler in table, indexed by the ID of its row (command table entry). It panics if a handler has no
+// row or a name is bound twice; both are bugs that this package's tests catch.
 func Bind(table []Handler) {
 	for _, family := range families {
 		for name, h := range family {
@@ -46,7 +46,7 @@ func Bind(table []Handler) {
 // Module describes a Redis module whose commands are built into this server.
 type Module struct {
 	Name    string
-	Version int64 // module version that has the same commands
+	Version int64 // the version of the Redis module that has the same commands
 }
 
 // BuiltIn lists the built-in modules.

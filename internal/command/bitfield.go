@@ -47,35 +47,36 @@ func bitfield(c *Ctx) { runFieldOps(c, false) }
 
 func bitfieldRO(c *Ctx) { runFieldOps(c, true) }
 
+// runFieldOps implements BITFIELD and BITFIELD_RO.
 func runFieldOps(c *Ctx, readOnly bool) {
 	var buf [8]fieldOp
-	ops, last, ok := parseFieldOps(c, buf[:0])
+	ops, lastBit, ok := parseFieldOps(c, buf[:0])
 	switch {
 	case !ok:
-	case last < 0:
+	case lastBit < 0:
 		readFields(c, ops)
 	case readOnly:
 		c.Error("ERR BITFIELD_RO only supports the GET subcommand")
 	default:
-		changeFields(c, ops, last)
+		changeFields(c, ops, lastBit)
 	}
 }
 
-// parseFieldOps parses the command's operations and appends them to ops. last is the highest bit that any operation may
-// modify, or -1 if all operations are GETs. On failure it replies with an error.
-func parseFieldOps(c *Ctx, ops []fieldOp) (all []fieldOp, last int64, ok bool) {
+// parseFieldOps parses the command's operations and appends them to ops. lastBit is the highest bit that any operation
+// may modify, or -1 if all operations are GETs. On failure it replies with an error.
+func parseFieldOps(c *Ctx, ops []fieldOp) (all []fieldOp, lastBit int64, ok bool) {
 	mode := overflowWrap
-	last = -1
+	lastBit = -1
 	for i := 2; i < len(c.Args); {
 		op := fieldOp{overflow: mode}
 		words := 3
-		switch more := len(c.Args) - i - 1; {
-		case c.Is(i, "get") && more >= 2:
-		case c.Is(i, "set") && more >= 3:
+		switch argsLeft := len(c.Args) - i - 1; {
+		case c.Is(i, "get") && argsLeft >= 2:
+		case c.Is(i, "set") && argsLeft >= 3:
 			op.verb, words = fieldSet, 4
-		case c.Is(i, "incrby") && more >= 3:
+		case c.Is(i, "incrby") && argsLeft >= 3:
 			op.verb, words = fieldIncrby, 4
-		case c.Is(i, "overflow") && more >= 1:
+		case c.Is(i, "overflow") && argsLeft >= 1:
 			if mode, ok = overflowArg(c, i+1); !ok {
 				return nil, 0, false
 			}
@@ -92,12 +93,12 @@ func parseFieldOps(c *Ctx, ops []fieldOp) (all []fieldOp, last int64, ok bool) {
 			if op.operand, ok = c.IntArg(i + 3); !ok {
 				return nil, 0, false
 			}
-			last = max(last, op.offset+int64(op.width)-1)
+			lastBit = max(lastBit, op.offset+int64(op.width)-1)
 		}
 		ops = append(ops, op)
 		i += words
 	}
-	return ops, last, true
+	return ops, lastBit, true
 }
 
 func overflowArg(c *Ctx, i int) (mode fieldOverflow, ok bool) {
@@ -152,11 +153,11 @@ func readFields(c *Ctx, ops []fieldOp) {
 	}
 }
 
-// changeFields executes operations that include writes. It extends the string to cover bit last, even if every write
+// changeFields executes operations that include writes. It extends the string to include lastBit, even if every write
 // fails.
-func changeFields(c *Ctx, ops []fieldOp, last int64) {
+func changeFields(c *Ctx, ops []fieldOp, lastBit int64) {
 	e, ok := c.Write(0, entry.String)
-	if !ok || !checkStringCapacity(c, e, int(last>>3)+1) {
+	if !ok || !checkStringCapacity(c, e, int(lastBit>>3)+1) {
 		return
 	}
 	for i := range ops {
@@ -164,7 +165,7 @@ func changeFields(c *Ctx, ops []fieldOp, last int64) {
 			c.DB.PrepareStringWrite(c.Keys[0], e, int(op.offset>>3), int((op.offset+int64(op.width)+7)>>3))
 		}
 	}
-	b, grown := growBitmap(c, e, last, last)
+	b, grown := growBitmap(c, e, lastBit, lastBit)
 	changes := 0
 	c.Array(len(ops))
 	for i := range ops {
@@ -196,8 +197,8 @@ func changeFields(c *Ctx, ops []fieldOp, last int64) {
 	}
 }
 
-// result returns the value that SET or INCRBY stores in a field that holds old. ok is false if the value overflows in
-// FAIL mode.
+// result returns the value that SET or INCRBY stores in a field whose current value is old. ok is false if the result
+// overflows in FAIL mode.
 func (op *fieldOp) result(old int64) (value int64, ok bool) {
 	base, delta := op.operand, int64(0)
 	if op.verb == fieldIncrby {
@@ -254,8 +255,9 @@ func (f *bitField) wrap(v int64) int64 {
 	return v & (1<<f.width - 1)
 }
 
-// A field spans at most nine bytes, which load and store copy into a window. The first eight bytes form a big-endian
-// word in which the field starts offset mod 8 bits from the top. Any remaining bits are at the top of the ninth byte.
+// A field spans at most nine bytes. The methods load and store copy those bytes into a temporary array, the window. The
+// first eight bytes form a big-endian word, in which the field starts (offset mod 8) bits from the top. Any remaining
+// bits are at the top of the ninth byte.
 
 // load returns the field's value in the bitmap b. Bits beyond the end of b read as zero.
 func (f *bitField) load(b []byte) int64 {

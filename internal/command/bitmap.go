@@ -47,8 +47,8 @@ func bitOffset(c *Ctx, b []byte, width int64) (offset int64, ok bool) {
 	return offset, true
 }
 
-// growBitmap returns the bitmap at c.Keys[0], prepared for writing bits first to last and extended as necessary. e is
-// the key's entry as returned by Write. grown reports whether the string was created or extended.
+// growBitmap returns the bitmap at c.Keys[0], prepared for writing the bit range [first, last] and extended as
+// necessary. e is the key's entry as returned by Write. grown reports whether the string was created or extended.
 func growBitmap(c *Ctx, e entry.Entry, first, last int64) (b []byte, grown bool) {
 	n := int(last>>3) + 1
 	grown = e.IsNil() || n > keyspace.StringLen(e)

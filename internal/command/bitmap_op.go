@@ -50,8 +50,10 @@ func bitOpArg(c *Ctx) (op bitOp, ok bool) {
 	return op, true
 }
 
-// bitop implements BITOP and computes the result directly in the destination's block. An expired destination is always
-// removed as an expired key, whereas Redis treats it as deleted by BITOP if the result is empty.
+// bitop implements BITOP and computes the result directly in the destination's memory.
+//
+// It differs from Redis if the destination has expired and the result is empty: this server removes the destination as
+// an expired key, whereas Redis counts it as deleted by BITOP.
 func bitop(c *Ctx) {
 	op, ok := bitOpArg(c)
 	if !ok {
@@ -155,32 +157,32 @@ func combine(op bitOp, out []byte, sources [][]byte) {
 
 // combineOne implements combine for ONE, which must track the bits that are set in more than one source.
 func combineOne(out []byte, sources [][]byte) {
-	var seen [1024]byte
-	for at := 0; at < len(out); at += len(seen) {
-		once := out[at:min(at+len(seen), len(out))]
-		again := seen[:len(once)]
-		clear(once)
-		clear(again)
+	var buf [1024]byte
+	for at := 0; at < len(out); at += len(buf) {
+		seenOnce := out[at:min(at+len(buf), len(out))]
+		seenTwice := buf[:len(seenOnce)]
+		clear(seenOnce)
+		clear(seenTwice)
 		for _, s := range sources {
 			s = bytesFrom(s, at)
-			s = s[:min(len(s), len(once))]
+			s = s[:min(len(s), len(seenOnce))]
 			i := 0
 			for ; i+8 <= len(s); i += 8 {
-				old, w := loadWord(once[i:]), loadWord(s[i:])
-				storeWord(again[i:], loadWord(again[i:])|old&w)
-				storeWord(once[i:], old|w)
+				old, w := loadWord(seenOnce[i:]), loadWord(s[i:])
+				storeWord(seenTwice[i:], loadWord(seenTwice[i:])|old&w)
+				storeWord(seenOnce[i:], old|w)
 			}
 			for ; i < len(s); i++ {
-				again[i] |= once[i] & s[i]
-				once[i] |= s[i]
+				seenTwice[i] |= seenOnce[i] & s[i]
+				seenOnce[i] |= s[i]
 			}
 		}
-		andNotBytes(once, again)
+		andNotBytes(seenOnce, seenTwice)
 	}
 }
 
-// bytesFrom returns b[at:], or an empty slice if at is past the end.
-func bytesFrom(b []byte, at int) []byte { return b[min(at, len(b)):] }
+// bytesFrom returns b[offset:], or an empty slice if offset is past the end.
+func bytesFrom(b []byte, offset int) []byte { return b[min(offset, len(b)):] }
 
 // andBytes computes dst &= src over the length of src.
 func andBytes(dst, src []byte) {

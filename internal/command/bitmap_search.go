@@ -204,17 +204,17 @@ func bitrangeintarray(c *Ctx) {
 	c.SetArray(mark, int(n))
 }
 
-// findBit returns the offset of the first set bit (or clear bit, if one is false) among bits from..to of b, or -1 if
-// there is no such bit.
-func findBit(b []byte, from, to int64, one bool) int64 {
-	flip := uint64(0) // XOR mask that turns a word without the wanted bit into 0
-	if !one {
+// findBit returns the offset of the first bit in the range [from, to] of b that is set (or clear, if wantSet is false).
+// It returns -1 if there is no such bit.
+func findBit(b []byte, from, to int64, wantSet bool) int64 {
+	flip := uint64(0) // XOR mask that turns the wanted bits into ones
+	if !wantSet {
 		flip = ^flip
 	}
 	b = b[:to>>3+1]
 	i := int(from >> 3)
 	if head := (b[i] ^ byte(flip)) & (0xFF >> (from & 7)); head != 0 {
-		return upTo(i*8+bits.LeadingZeros8(head), to)
+		return posWithin(i*8+bits.LeadingZeros8(head), to)
 	}
 	i++
 	for ; i+32 <= len(b); i += 32 {
@@ -226,20 +226,20 @@ func findBit(b []byte, from, to int64, one bool) int64 {
 	}
 	for ; i+8 <= len(b); i += 8 {
 		if w := binary.BigEndian.Uint64(b[i:]) ^ flip; w != 0 {
-			return upTo(i*8+bits.LeadingZeros64(w), to)
+			return posWithin(i*8+bits.LeadingZeros64(w), to)
 		}
 	}
 	for ; i < len(b); i++ {
 		if x := b[i] ^ byte(flip); x != 0 {
-			return upTo(i*8+bits.LeadingZeros8(x), to)
+			return posWithin(i*8+bits.LeadingZeros8(x), to)
 		}
 	}
 	return -1
 }
 
-// upTo returns pos if it is at most to, and otherwise -1.
-func upTo(pos int, to int64) int64 {
-	if int64(pos) > to {
+// posWithin returns pos if pos <= limit, and otherwise -1.
+func posWithin(pos int, limit int64) int64 {
+	if int64(pos) > limit {
 		return -1
 	}
 	return int64(pos)

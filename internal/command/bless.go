@@ -5,12 +5,14 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// BLESS protects a key from the effects of memory pressure. The only protection is NO-EVICT.
+// BLESS sets per-key flags that protect a key under memory pressure. The only flag is NO-EVICT, which exempts the key
+// from eviction.
 
 func blessSet(c *Ctx) { bless(c, true, "bless") }
 
 func blessClear(c *Ctx) { bless(c, false, "unbless") }
 
+// bless implements BLESS SET and BLESS CLEAR.
 func bless(c *Ctx, on bool, event string) {
 	if !c.Is(3, "no-evict") {
 		c.Error(ErrSyntax)

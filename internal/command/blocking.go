@@ -23,8 +23,8 @@ var blockingHandlers = Handlers{
 	"bzpopmin":   bzpopmin,
 }
 
-// timeoutArg parses argument i as a timeout in seconds and returns the deadline; see deadline. On failure it replies
-// with an error.
+// timeoutArg parses argument i as a timeout in seconds and returns the deadline in Unix ms, or 0 for no timeout. On
+// failure it replies with an error.
 func (c *Ctx) timeoutArg(i int) (deadline int64, ok bool) {
 	seconds, ok := num.ParseLongDouble(c.Args[i])
 	if !ok {
@@ -153,7 +153,8 @@ func brpoplpushServe(c *Ctx) {
 
 var lmoveWord, rpoplpushWord = []byte("LMOVE"), []byte("RPOPLPUSH")
 
-// blockingMove calls serve if the source list exists, and otherwise blocks. Argument i is the timeout.
+// blockingMove implements BLMOVE and BRPOPLPUSH. If the source list exists, it runs the handler serve immediately;
+// otherwise it blocks the client. Argument i is the timeout.
 func blockingMove(c *Ctx, i int, serve Handler) {
 	deadline, ok := c.timeoutArg(i)
 	if !ok {

@@ -23,7 +23,8 @@ func budgeted(handlers Handlers) Handlers {
 	return wrapped
 }
 
-// beginBudget gives the command a fresh budget. Commands that must not be rejected get no budget.
+// beginBudget gives the command a fresh budget. Commands from the master or the AOF must not be rejected, so they run
+// without limits.
 func (c *Ctx) beginBudget() {
 	c.budget, c.inputs = nil, nil
 	if !c.MustObey {
@@ -32,8 +33,8 @@ func (c *Ctx) beginBudget() {
 	}
 }
 
-// smallInput is the value size in bytes up to which a repeated key raises the budget every time. The gain is small
-// compared with the cost of sending the key name.
+// smallInput is the size in bytes up to which allowInput does not check for repeated keys. Repeating a key with such a
+// small value gains little budget compared with the cost of sending the key name.
 const smallInput = 1 << 10
 
 // allowInput raises the budget in proportion to size, the size of a key's value in bytes. A large value counts only

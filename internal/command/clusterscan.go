@@ -11,16 +11,17 @@ import (
 )
 
 // ClusterScan implements CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]. It scans the hash
-// slots in order, across all nodes. last returns the end of the run of consecutive slots that starts at slot and
-// belongs to one node.
+// slots in order, across all nodes. rangeEnd(slot) must return the last of the consecutive slots, starting at slot,
+// that belong to the same node.
 //
 // The initial and final cursors are "0". All other cursors have the form
 //
-//	node fingerprint - {hash tag of the slot} - position in the slot << 14 | slot
+//	<node fingerprint>-{<hash tag of the slot>}-<number>
 //
-// The hash tag makes the cursor hash to its slot, so clients route the next call to the right node. A position is
-// meaningful only on the node that produced it; any other node restarts the slot.
-func ClusterScan(c *Ctx, last func(slot int) int) {
+// where number is position<<14 | slot, and position is the scan position within the slot. The hash tag makes the cursor
+// hash to its slot, so clients route the next call to the right node. A position is meaningful only on the node that
+// produced it; any other node scans the slot from the beginning.
+func ClusterScan(c *Ctx, rangeEnd func(slot int) int) {
 	o, ok := c.parseScanOptions(2, true)
 	if !ok {
 		return
@@ -29,13 +30,13 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 		c.Error(fmt.Sprintf("ERR unknown type name '%s'", o.typeName))
 		return
 	}
-	matched := -1 // the only slot that the pattern can match, or -1
+	matchSlot := -1 // the only slot that the pattern can match, or -1
 	if o.filter {
-		matched = patternSlot(o.pattern)
+		matchSlot = patternSlot(o.pattern)
 	}
-	noMatch := o.slot >= 0 && matched >= 0 && o.slot != matched
+	noMatch := o.slot >= 0 && matchSlot >= 0 && o.slot != matchSlot
 	if string(c.Args[1]) == "0" {
-		c.skipToSlot(max(o.slot, matched, 0), noMatch)
+		c.skipToSlot(max(o.slot, matchSlot, 0), noMatch)
 		return
 	}
 	slot, position, ok := c.parseSlotCursor(c.Args[1])
@@ -46,13 +47,13 @@ func ClusterScan(c *Ctx, last func(slot int) int) {
 	case o.slot >= 0 && slot != o.slot:
 		c.Error("ERR Cursor slot mismatch with SLOT argument")
 		return
-	case matched >= 0 && slot != matched:
-		c.skipToSlot(matched, noMatch || matched < slot)
+	case matchSlot >= 0 && slot != matchSlot:
+		c.skipToSlot(matchSlot, noMatch || matchSlot < slot)
 		return
 	}
-	end, singleSlot := slot, o.slot >= 0 || matched >= 0
+	end, singleSlot := slot, o.slot >= 0 || matchSlot >= 0
 	if !singleSlot {
-		end = last(slot)
+		end = rangeEnd(slot)
 	}
 	keys := keyScan{c: c, o: o, mark: c.Mark()}
 	slot, position = c.DB.ScanSlots(c.W, slot, end, position, min(o.count, maxScanCount), keys.visit)
@@ -81,14 +82,14 @@ func (c *Ctx) skipToSlot(slot int, done bool) {
 
 // parseSlotCursor parses a CLUSTERSCAN cursor other than "0".
 func (c *Ctx) parseSlotCursor(text []byte) (slot int, position uint64, ok bool) {
-	mark, rest, _ := bytes.Cut(text, []byte("-"))
+	fingerprint, rest, _ := bytes.Cut(text, []byte("-"))
 	tag, number, ok := bytes.Cut(rest, []byte("-"))
 	if !ok {
 		return 0, 0, false
 	}
 	position, ok = num.ParseUint(number)
 	position >>= 14
-	if string(mark) != c.scanFingerprint() {
+	if string(fingerprint) != c.scanFingerprint() {
 		position = 0
 	}
 	return crc.Slot(tag), position, ok
@@ -97,9 +98,9 @@ func (c *Ctx) parseSlotCursor(text []byte) (slot int, position uint64, ok bool) 
 // scanFingerprint returns the six characters that identify this process in its cursors. None of them is a cursor
 // delimiter.
 func (c *Ctx) scanFingerprint() string {
-	var mark strings.Builder
+	var fingerprint strings.Builder
 	for shift := 30; shift >= 0; shift -= 6 {
-		mark.WriteByte('0' + byte(c.W.Space().Fingerprint()>>shift&63))
+		fingerprint.WriteByte('0' + byte(c.W.Space().Fingerprint()>>shift&63))
 	}
-	return mark.String()
+	return fingerprint.String()
 }

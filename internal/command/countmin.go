@@ -63,14 +63,14 @@ func (c *Ctx) cmsSize(i int, text string) (n uint64, ok bool) {
 	return uint64(size), true
 }
 
-// cmsInitByProb implements CMS.INITBYPROB key error probability. The sketch is sized so that an estimate exceeds the
-// true count by more than error times the total count with at most the given probability.
+// cmsInitByProb implements CMS.INITBYPROB key error probability. The two arguments determine the size of the count-min
+// sketch: probability bounds the chance that an estimate is too high by more than error * (total count).
 func cmsInitByProb(c *Ctx) {
 	if !c.cmsIsNew() {
 		return
 	}
-	over, ok := num.ParseFloat(c.Args[2])
-	if !ok || !(over > 0 && over < 1) {
+	errorRate, ok := num.ParseFloat(c.Args[2])
+	if !ok || !(errorRate > 0 && errorRate < 1) {
 		c.Error(errCMSError)
 		return
 	}
@@ -80,8 +80,8 @@ func cmsInitByProb(c *Ctx) {
 		return
 	}
 	// Use single precision, as Redis does, because rounding can change the depth.
-	halves := float32(math.Log10(float64(float32(prob)))) / float32(math.Log10(0.5))
-	c.makeCMS(cmsDimension(2/over), cmsDimension(float64(halves)))
+	depth := float32(math.Log10(float64(float32(prob)))) / float32(math.Log10(0.5))
+	c.makeCMS(cmsDimension(2/errorRate), cmsDimension(float64(depth)))
 }
 
 // cmsDimension rounds a width or depth up and clamps it to [1, MaxUint32].
@@ -96,6 +96,7 @@ func (c *Ctx) cmsIsNew() bool {
 	return true
 }
 
+// makeCMS creates an empty sketch at c.Keys[0] and replies.
 func (c *Ctx) makeCMS(width, depth uint64) {
 	size, ok := probabilistic.CountMinSize(width, depth)
 	if !ok || c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], size) {
@@ -131,19 +132,20 @@ func (c *Ctx) cms(i int, e entry.Entry) (s probabilistic.CountMin, ok bool) {
 	return types.Object(c.DB.Arena(c.Keys[i]), e), true
 }
 
-// writeCMS returns the sketch at c.Keys[0] for writing, and a function that must be called before bytes of the sketch
-// are modified.
+// writeCMS returns the sketch at c.Keys[0] for writing. The caller must call beforeWrite for each byte range of the
+// sketch before modifying that range.
 func (c *Ctx) writeCMS() (s probabilistic.CountMin, beforeWrite func(from, to int), ok bool) {
 	e := c.DB.Write(c.W, c.Keys[0])
 	s, ok = c.cms(0, e)
 	return s, func(from, to int) { types.BeforeObjectWrite(c.DB.Arena(c.Keys[0]), e, from, to) }, ok
 }
 
-// freeCMSDepth is the depth up to which hashing is not charged to the budget. CMS.INITBYPROB never exceeds it.
+// freeCMSDepth is the sketch depth up to which hashing is not charged to the budget. CMS.INITBYPROB never creates a
+// deeper sketch.
 const freeCMSDepth = 256
 
-// chargeHashes charges the budget for hashing each argument once per row of the sketch, and reports whether the budget
-// still holds.
+// chargeHashes charges the budget for hashing each argument once per row of the sketch. It returns false if the budget
+// is exceeded.
 func (c *Ctx) chargeHashes(s probabilistic.CountMin) bool {
 	if s.Depth() <= freeCMSDepth {
 		return true
@@ -255,31 +257,31 @@ func cmsMerge(c *Ctx) {
 	if !ok {
 		return
 	}
-	n, first, ok := c.parseCMSMerge()
+	n, firstWeight, ok := c.parseCMSMerge()
 	if !ok {
 		return
 	}
-	from, weights := make([]probabilistic.CountMin, n), make([]int64, n)
-	for i := range from {
+	sources, weights := make([]probabilistic.CountMin, n), make([]int64, n)
+	for i := range sources {
 		weights[i] = 1
-		if first != 0 {
-			if weights[i], ok = c.IntArgOr(first+i, errCMSWeight); !ok {
+		if firstWeight != 0 {
+			if weights[i], ok = c.IntArgOr(firstWeight+i, errCMSWeight); !ok {
 				return
 			}
 		}
-		if from[i], ok = c.cms(1+i, c.DB.Read(c.W, c.Keys[1+i])); !ok {
+		if sources[i], ok = c.cms(1+i, c.DB.Read(c.W, c.Keys[1+i])); !ok {
 			return
 		}
-		if from[i].Width() != dst.Width() || from[i].Depth() != dst.Depth() {
+		if sources[i].Width() != dst.Width() || sources[i].Depth() != dst.Depth() {
 			c.Error(errCMSUnequal)
 			return
 		}
-		c.allowInput(c.Keys[1+i].Name, len(from[i]))
+		c.allowInput(c.Keys[1+i].Name, len(sources[i]))
 		if !c.budget.Step(int(dst.Width() * dst.Depth())) {
 			return
 		}
 	}
-	if !dst.Merge(from, weights, beforeWrite) {
+	if !dst.Merge(sources, weights, beforeWrite) {
 		c.Error(errCMSMerge)
 		return
 	}

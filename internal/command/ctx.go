@@ -24,21 +24,21 @@ type Handler func(c *Ctx)
 // Handlers maps the full names of commands ("get", "object|encoding") to their handlers.
 type Handlers map[string]Handler
 
-// Ctx is the context of one command: its arguments, its locked keys and its reply. The executor, which is the code that
-// calls the handler, fills it in and reuses it for the next command, so a handler must not retain it.
+// Ctx is the context of one command: its arguments, its locked keys and its reply. The code that calls handlers (the
+// executor) fills in the Ctx and reuses it for the next command, so a handler must not retain it.
 type Ctx struct {
 	resp.Writer                  // the reply
 	Args        [][]byte         // including the name; the slices point into the client's input buffer
-	Row         *cmdtable.Row    // the command's row in the command table
-	Keys        []keyspace.Key   // the keys that the row declares, hashed
+	Row         *cmdtable.Row    // the command's entry in the command table
+	Keys        []keyspace.Key   // the command's keys, with their hashes
 	DB          *keyspace.DB     // the selected database
 	W           *keyspace.Worker // holds the locks of the keys
 	Cfg         *config.Config   // read-only
 	User        *acl.User        // the client's user; nil if the server itself runs the command, without ACL checks
 	*Shared                      // state that all commands of the server share
-	Fieldsets   *Fieldsets       // for HIMPORT: those of the session or the script; nil if there is neither
-	// FlushAll, if not nil, replaces the keyspace's own FlushAll, for an executor that also has files to update. It
-	// adds the number of removed keys to w.Dirty.
+	Fieldsets   *Fieldsets       // HIMPORT fieldsets of the connection or script; nil in other contexts
+	// FlushAll, if not nil, is called instead of the keyspace's FlushAll. An executor sets it if FLUSHALL must also
+	// update persistence files. The function must add the number of removed keys to w.Dirty.
 	FlushAll func(w *keyspace.Worker, lazy bool)
 	InScript bool // the command comes from a script
 	MustObey bool // the command comes from the master or the AOF, so no size limits apply
@@ -62,18 +62,19 @@ type Ctx struct {
 	Suspension Suspension // set by suspend
 	Resumed    Task       // the finished task, when the command is resumed after ForTask; otherwise nil
 
-	// If the executor sets ZeroCopy, Bulk pins large strings instead of copying them into the reply. Pinned has one
-	// buffer for each gap in the reply. The executor must unpin the buffers once they are sent.
+	// If the executor sets ZeroCopy, Bulk does not copy a large string into the reply. Instead, it leaves a gap in the
+	// reply and pins the string's memory. Pinned has one buffer for each gap. The executor must unpin the buffers once
+	// they are sent.
 	ZeroCopy bool
 	Pinned   []keyspace.PinnedBuffer
 
-	projected []float32 // see projectBeforeLock
+	projected []float32 // VADD's vector after dimension reduction; see projectBeforeLock
 
-	// These fields are used by handlers that run within a budget.
+	// These fields are used by handlers whose CPU and memory use is limited; see budget.go.
 	budget    *budget.Budget  // nil, or a pointer to ownBudget
 	ownBudget budget.Budget   // kept here to save an allocation
 	replyFrom int             // offset of the reply in Buf
-	inputs    map[string]bool // keys whose values have raised the budget
+	inputs    map[string]bool // keys whose sizes have already been added to the budget
 
 	geoHits geoHits  // scratch for the results of GEOSEARCH
 	scratch [32]byte // the digits of an integer; see stringValue
@@ -83,23 +84,24 @@ type Ctx struct {
 	}
 }
 
-// Shared is the state of handlers that exists once per server.
+// Shared holds the per-server state that all handlers share.
 type Shared struct {
 	Payloads Payloads            // settings and statistics of RESTORE
 	Vectors  *background.Workers // background work on HNSW graphs
 }
 
-// NewShared returns the shared state for a new server. The server must run the goroutines of Shared.Background.
+// NewShared returns the shared state for a new server. The server must also run the functions that Shared.Background
+// returns.
 func NewShared() *Shared { return &Shared{Vectors: background.New()} }
 
-// Background returns the functions that the server must run, each on its own goroutine, until it closes stop.
+// Background returns the background loops. The server must run each on its own goroutine, and close stop to end them.
 func (s *Shared) Background() []func(stop <-chan struct{}) { return s.Vectors.Loops() }
 
 // preparers holds the functions that Prepare calls, by command name.
 var preparers = Handlers{"vadd": (*Ctx).projectBeforeLock}
 
-// Prepare does the part of a command's work that needs no keys. The executor may call it before it locks the keys of a
-// command whose row has the flag cmdtable.Prepares. It never replies; the handler reports any error.
+// Prepare does the part of a command's work that needs no keys. For a command with the flag cmdtable.Prepares, the
+// executor may call Prepare before locking the keys. Prepare never replies; the handler reports any error later.
 func (c *Ctx) Prepare() { preparers[c.Row.Name](c) }
 
 // Reset prepares c for the next command.
@@ -117,7 +119,7 @@ func (c *Ctx) Now() int64 { return c.W.Now }
 // likeValkey reports whether to reply as Valkey does where Valkey and Redis differ.
 func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible }
 
-// Bulk replies b as a bulk string. If b is large and points into the keyspace, the reply may be zero-copy.
+// Bulk replies with b as a bulk string. If b is large and points into the keyspace, the reply may be zero-copy.
 func (c *Ctx) Bulk(b []byte) {
 	if len(b) <= keyspace.PinThreshold || !c.ZeroCopy || !c.pin(b) {
 		c.Buf = resp.AppendBulk(c.Buf, b)
@@ -147,11 +149,12 @@ func (c *Ctx) ReplySize(mark int) int {
 // the handler can stop adding to the reply.
 func (c *Ctx) replyOverLimit() bool { return c.ReplyMax > 0 && c.ReplySize(0) > c.ReplyMax }
 
-// replyInChunks calls reply with chunk sizes that add up to n. It stops early if the reply exceeds the output limit.
-func (c *Ctx) replyInChunks(n int, reply func(n int)) {
+// replyInChunks writes n reply elements by calling writeChunk repeatedly with a number of elements to write. It stops
+// early if the reply exceeds the output buffer limit.
+func (c *Ctx) replyInChunks(n int, writeChunk func(n int)) {
 	const chunk = 1024
 	for ; n > 0 && !c.replyOverLimit(); n -= chunk {
-		reply(min(n, chunk))
+		writeChunk(min(n, chunk))
 	}
 }
 
@@ -162,7 +165,8 @@ func (c *Ctx) Error(text string) {
 	c.Writer.Error(text)
 }
 
-// wrongArity replies with the arity error, for a number of arguments that the row allows but the command does not.
+// wrongArity replies with the arity error. Handlers use it for argument counts that the command table's arity check
+// cannot detect.
 func (c *Ctx) wrongArity() {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
@@ -173,10 +177,12 @@ func (c *Ctx) WrongSubcommandArity() {
 		c.CalledAs() + " HELP.")
 }
 
-// CalledAs returns the name by which the client called the command, in upper case. It may come from rename-command.
+// CalledAs returns the name by which the client called the command, in upper case. With rename-command, this differs
+// from the command's real name.
 func (c *Ctx) CalledAs() string { return string(bytes.ToUpper(c.Args[0])) }
 
-// Propagating reports whether there is a propagation log. If not, a handler need not build arguments for Rewrite.
+// Propagating reports whether writes are propagated to an AOF or to replicas. If not, a handler need not build
+// arguments for Rewrite.
 func (c *Ctx) Propagating() bool { return c.W.Space().Hooks.Log != nil }
 
 // Rewrite propagates argv instead of the command that the client sent. Each further call adds another command. The
@@ -187,11 +193,12 @@ func (c *Ctx) Rewrite(argv ...[]byte) {
 	}
 }
 
-// preventPropagation keeps the command out of the propagation log.
+// preventPropagation keeps the command from being propagated to the AOF and replicas.
 func (c *Ctx) preventPropagation() { c.NoPropagate = true }
 
-// ChecksCapacity reports whether the command is refused if its shard is full. A replica cannot refuse its master's
-// commands, but a slot migration can fail.
+// ChecksCapacity reports whether the command must be rejected if its shard lacks the memory for it. That is false for
+// commands from the master or the AOF, which must be applied. It is true for commands from a slot migration, because
+// the migration can be aborted.
 func (c *Ctx) ChecksCapacity() bool { return !c.MustObey || c.Migrated }
 
 // forcePropagation propagates the command even if it has changed nothing.

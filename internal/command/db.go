@@ -7,7 +7,8 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The commands in this file modify whole databases. They run with the gate held exclusively.
+// The commands in this file modify whole databases. They run with the gate (the global big-reader lock) held
+// exclusively.
 
 const (
 	errFirstDB       = "ERR invalid first DB index"
@@ -29,7 +30,7 @@ func flushdb(c *Ctx) {
 
 // flush implements FLUSHDB and FLUSHALL. The command is propagated even if there were no keys, because a replica may
 // have keys that its master lacks.
-func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
+func flush(c *Ctx, flushFn func(w *keyspace.Worker, lazy bool)) {
 	lazy := c.Cfg.LazyfreeLazyUserFlush
 	switch {
 	case len(c.Args) == 1:
@@ -42,7 +43,7 @@ func flush(c *Ctx, empty func(w *keyspace.Worker, lazy bool)) {
 		return
 	}
 	before := c.W.Dirty
-	empty(c.W, lazy)
+	flushFn(c.W, lazy)
 	if !lazy && c.MayBlock() { // Redis runs a SYNC flush in the background and counts it as lazy freeing
 		c.W.Stats.LazyFreed += c.W.Dirty - before
 	}

@@ -20,7 +20,8 @@ var dumpHandlers = Handlers{
 
 // Payloads holds the server-wide settings and statistics for RESTORE payloads.
 type Payloads struct {
-	SkipChecksum bool            // DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the gate held exclusively
+	// DEBUG SET-SKIP-CHECKSUM-VALIDATION; written with the global lock (gate) held exclusively
+	SkipChecksum bool
 	Sanitized    atomic.Int64    // number of deep validations; see sanitize-dump-payload
 	OnCorrupt    func(err error) // optional; called under the key's lock when a payload is rejected
 }
@@ -49,7 +50,7 @@ func (c *Ctx) Payload(k keyspace.Key, e entry.Entry) []byte {
 	return snapshot.Dump(c.DB.Arena(k), e, rdb.WriteOptions{Compress: c.Cfg.Rdbcompression})
 }
 
-// parseRestoreOptions holds the options of RESTORE.
+// restoreOptions holds the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
 	idle, freq        int64 // -1 if not given
@@ -120,13 +121,13 @@ func restore(c *Ctx) {
 		c.Error(errPayload)
 		return
 	}
-	longest := c.Cfg.ProtoMaxBulkLen // the same limit as for SETBIT
+	maxLen := c.Cfg.ProtoMaxBulkLen // the same limit as for SETBIT
 	if c.MustObey {
-		longest = 0
+		maxLen = 0
 	}
 	c.budget.AllowInput(len(value))
 	// Build the new value before deleting the old value, so that a corrupt payload leaves the key unchanged.
-	restored, err := snapshot.Restore(c.DB.Arena(k), c.Cfg, value, version, longest, c.budget)
+	restored, err := snapshot.Restore(c.DB.Arena(k), c.Cfg, value, version, maxLen, c.budget)
 	if c.budget.Err() != nil {
 		return
 	}
@@ -144,7 +145,7 @@ func restore(c *Ctx) {
 	if c.Cfg.SanitizeDumpPayload != config.SanitizeNo {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
-	blessed := found && c.DB.Blessed(k) // payloads have no BLESS flag, so the key keeps its flag
+	blessed := found && c.DB.Blessed(k) // a payload does not record NO-EVICT, so keep the old key's flag
 	if found {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 	}

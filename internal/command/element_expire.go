@@ -42,8 +42,8 @@ const elementExpiryMax = 1<<46 - 1
 
 // elementArgs holds the element names of a command.
 type elementArgs struct {
-	names [][]byte
-	at    int // argument index of the FIELDS or MEMBERS keyword
+	names        [][]byte
+	keywordIndex int // argument index of the FIELDS or MEMBERS keyword
 }
 
 var setMembers = &elementKind{
@@ -62,39 +62,39 @@ func hexpiretime(c *Ctx)  { hashFields.replyExpiry(c, 0, 1000) }
 func hpexpiretime(c *Ctx) { hashFields.replyExpiry(c, 0, 1) }
 func hpersist(c *Ctx)     { hashFields.removeExpiry(c) }
 
-// elementExpiryArg parses argument i as n and returns the expiry from + n*unit, in Unix ms. If the expiry is invalid or
-// out of range, it replies with an error.
-func elementExpiryArg(c *Ctx, i int, from, unit int64) (ms int64, ok bool) {
+// elementExpiryArg parses argument i as an integer n and returns the expiry baseMs + n*unitMs, in Unix ms. If the
+// expiry is invalid or out of range, it replies with an error.
+func elementExpiryArg(c *Ctx, i int, baseMs, unitMs int64) (ms int64, ok bool) {
 	n, ok := c.IntArg(i)
 	switch {
 	case !ok:
 		return 0, false
 	case n >= 0 && c.MustObey: // a Valkey master may send a later time, so clamp instead of failing
-		return min(max(min(n, elementExpiryMax/unit)*unit+from, 1), elementExpiryMax), true
+		return min(max(min(n, elementExpiryMax/unitMs)*unitMs+baseMs, 1), elementExpiryMax), true
 	case n < 0 && c.Cfg.Compatibility != config.ValkeyCompatible:
 		c.Error("ERR invalid expire time, must be >= 0")
 		return 0, false
-	case n < 0 || n > elementExpiryMax/unit || n*unit > elementExpiryMax-from:
+	case n < 0 || n > elementExpiryMax/unitMs || n*unitMs > elementExpiryMax-baseMs:
 		return 0, badExpiry(c)
 	}
-	return max(n*unit+from, 1), true
+	return max(n*unitMs+baseMs, 1), true
 }
 
-// countedArgs parses argument i as an element count and returns the following arguments, each per element. It replies
-// with the error bad if the count is invalid, and with an arity error if there are too few arguments.
-func (c *Ctx) countedArgs(i, each int, bad string) (args [][]byte, ok bool) {
-	n, ok := c.IntArgOr(i, bad)
+// countedArgs parses argument i as an element count and returns the count*argsPerElement arguments that follow. It
+// replies with errText if the count is invalid, and with an arity error if there are too few arguments.
+func (c *Ctx) countedArgs(i, argsPerElement int, errText string) (args [][]byte, ok bool) {
+	n, ok := c.IntArgOr(i, errText)
 	switch {
 	case !ok:
 		return nil, false
 	case n < 1 || n > math.MaxInt32:
-		c.Error(bad)
+		c.Error(errText)
 		return nil, false
-	case n*int64(each) > int64(len(c.Args)-i-1):
+	case n*int64(argsPerElement) > int64(len(c.Args)-i-1):
 		c.Error("ERR wrong number of arguments")
 		return nil, false
 	}
-	return c.Args[i+1:][:int(n)*each], true
+	return c.Args[i+1:][:int(n)*argsPerElement], true
 }
 
 func (c *Ctx) unknownArgument(i int) {
@@ -102,32 +102,32 @@ func (c *Ctx) unknownArgument(i int) {
 }
 
 // expireArgs parses the arguments of HEXPIRE that follow the time. On failure it replies with an error.
-func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok bool) {
+func (k *elementKind) expireArgs(c *Ctx) (cond expireOptions, el elementArgs, ok bool) {
 	conditions := 0
 	for i := 3; i < len(c.Args); i++ {
 		var flag *bool
 		switch {
 		case c.Is(i, "nx"):
-			flag = &only.nx
+			flag = &cond.nx
 		case c.Is(i, "xx"):
-			flag = &only.xx
+			flag = &cond.xx
 		case c.Is(i, "gt"):
-			flag = &only.gt
+			flag = &cond.gt
 		case c.Is(i, "lt"):
-			flag = &only.lt
+			flag = &cond.lt
 		case !isWord(c.Args[i], k.keyword):
 			c.unknownArgument(i)
-			return only, el, false
-		case el.at != 0:
+			return cond, el, false
+		case el.keywordIndex != 0:
 			c.Error("ERR " + k.keyword + " keyword specified multiple times")
-			return only, el, false
+			return cond, el, false
 		case i >= len(c.Args)-2:
 			c.Error("ERR " + k.keyword + " requires at least num" + k.noun + "s and one " + k.noun + " argument")
-			return only, el, false
+			return cond, el, false
 		default:
-			el.at = i
+			el.keywordIndex = i
 			if el.names, ok = c.countedArgs(i+1, 1, k.badCount()); !ok {
-				return only, el, false
+				return cond, el, false
 			}
 			i += 1 + len(el.names)
 			continue
@@ -138,14 +138,14 @@ func (k *elementKind) expireArgs(c *Ctx) (only expireOptions, el elementArgs, ok
 		*flag = true
 	}
 	switch {
-	case el.at == 0:
+	case el.keywordIndex == 0:
 		c.Error("ERR missing " + k.keyword + " argument")
 	case conditions > 1:
 		c.Error("ERR Multiple condition flags specified")
 	default:
-		return only, el, true
+		return cond, el, true
 	}
-	return only, el, false
+	return cond, el, false
 }
 
 // isWord reports whether arg equals the upper-case word, ignoring case.
@@ -157,34 +157,35 @@ func (k *elementKind) badCount() string {
 	return "ERR Parameter `num" + string(k.keyword[0]) + strings.ToLower(k.keyword[1:]) + "` should be greater than 0"
 }
 
-// lookupAndParse calls access to look up c.Keys[0] and parse to parse the arguments. Redis looks up the key first and
-// Valkey parses first, which determines the error if both fail.
+// lookupAndParse calls lookupFn to look up c.Keys[0] and parseFn to parse the arguments. The order determines which
+// error is reported if both fail: Redis looks up the key first, and Valkey parses first.
 func (k *elementKind) lookupAndParse(
-	c *Ctx, access func(int, entry.Type) (entry.Entry, bool), parse func() bool,
+	c *Ctx, lookupFn func(int, entry.Type) (entry.Entry, bool), parseFn func() bool,
 ) (e entry.Entry, ok bool) {
 	valkey := k.valkey(c)
-	if valkey && !parse() {
+	if valkey && !parseFn() {
 		return e, false
 	}
-	if e, ok = access(0, k.kind); !ok {
+	if e, ok = lookupFn(0, k.kind); !ok {
 		return e, false
 	}
-	return e, valkey || parse()
+	return e, valkey || parseFn()
 }
 
-// setExpiry implements HEXPIRE and its variants. The expiry is from + unit times argument 2, in Unix ms. The command is
-// propagated as HPEXPIREAT with the affected elements, or as one HDEL per element if the time is in the past.
-func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
+// setExpiry implements HEXPIRE and its variants. If argument 2 is n, the expiry is baseMs + n*unitMs, in Unix ms. The
+// command is propagated as HPEXPIREAT with the affected elements, or as one HDEL per element if the time is in the
+// past.
+func (k *elementKind) setExpiry(c *Ctx, baseMs, unitMs int64) {
 	var ms int64
-	var only expireOptions
+	var cond expireOptions
 	var el elementArgs
 	e, ok := k.lookupAndParse(c, c.Write, func() (ok bool) {
 		if k.valkey(c) { // Valkey validates the time last
-			if only, el, ok = k.valkeyExpireArgs(c); ok {
-				ms, ok = elementExpiryArg(c, 2, from, unit)
+			if cond, el, ok = k.valkeyExpireArgs(c); ok {
+				ms, ok = elementExpiryArg(c, 2, baseMs, unitMs)
 			}
-		} else if ms, ok = elementExpiryArg(c, 2, from, unit); ok {
-			only, el, ok = k.expireArgs(c)
+		} else if ms, ok = elementExpiryArg(c, 2, baseMs, unitMs); ok {
+			cond, el, ok = k.expireArgs(c)
 		}
 		return ok
 	})
@@ -200,15 +201,15 @@ func (k *elementKind) setExpiry(c *Ctx, from, unit int64) {
 	}
 	w := k.beginChange(c, e)
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, el.names, 1) {
-		c.Int(w.setExpiry(name, ms, only))
+		c.Int(w.setExpiry(name, ms, cond))
 	}
 	w.finish()
-	if len(w.updated) == 0 || !c.Propagating() || from == 0 && unit == 1 && len(w.updated) == len(el.names) {
+	if len(w.updated) == 0 || !c.Propagating() || baseMs == 0 && unitMs == 1 && len(w.updated) == len(el.names) {
 		return
 	}
-	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.at+1]...)
+	argv := append([][]byte{k.expireAt, c.Args[1], intText(ms)}, c.Args[3:el.keywordIndex+1]...)
 	argv = append(append(argv, intText(int64(len(w.updated)))), w.updated...)
-	c.Rewrite(append(argv, c.Args[el.at+2+len(el.names):]...)...)
+	c.Rewrite(append(argv, c.Args[el.keywordIndex+2+len(el.names):]...)...)
 }
 
 // elementChange accumulates the expiry changes that one command makes to the elements of c.Keys[0].
@@ -222,8 +223,8 @@ type elementChange struct {
 	deleted   [][]byte // elements that were deleted because their new expiry is in the past
 }
 
-// beginChange starts modifying expiries in c.Keys[0], whose entry is e. As in Redis, the value switches to an expiring
-// encoding even if no element gets an expiry.
+// beginChange starts modifying expiries in c.Keys[0], whose entry is e. As in Redis, the value is converted to an
+// encoding that supports expiries even if no element ends up with one.
 func (k *elementKind) beginChange(c *Ctx, e entry.Entry) elementChange {
 	if !k.valkey(c) {
 		types.AllowExpiry(c.DB.Arena(c.Keys[0]), e)
@@ -236,14 +237,14 @@ func (w *elementChange) expiry(name []byte) (ms int64, ok bool) {
 	return types.ElementExpiry(w.c.DB.Arena(w.c.Keys[0]), w.e, name, w.c.W.ElementExpiryTime())
 }
 
-// setExpiry sets an element's expiry to ms, a Unix time in ms, if the conditions in only are met. It returns the
+// setExpiry sets an element's expiry to ms, a Unix time in ms, if the conditions in cond are met. It returns the
 // HEXPIRE reply for the element.
-func (w *elementChange) setExpiry(name []byte, ms int64, only expireOptions) (reply int64) {
+func (w *elementChange) setExpiry(name []byte, ms int64, cond expireOptions) (reply int64) {
 	old, ok := w.expiry(name)
 	switch {
 	case !ok:
 		return elementMissing
-	case !only.allow(old, old != 0, ms):
+	case !cond.allow(old, old != 0, ms):
 		return expiryRefused
 	case w.c.isPast(ms):
 		w.remove(name)
@@ -289,7 +290,7 @@ func (w *elementChange) finish() {
 	if empty {
 		c.DB.Delete(c.W, k, false)
 	} else if n > len(w.persisted) || w.valkey(c) {
-		// after HPERSIST alone, Redis leaves the key's registration unchanged
+		// Reschedule active expiration. Redis skips this step if the command only removed expiries.
 		c.DB.ScheduleElementExpiry(c.W, k)
 	}
 	c.DB.Modified(c.W, k)
@@ -317,23 +318,23 @@ func (k *elementKind) parseElementList(c *Ctx) (names [][]byte, ok bool) {
 			c.Error(ErrSyntax)
 			return nil, false
 		}
-		bad := errFieldCount
+		errText := errFieldCount
 		if c.Row.Flags&cmdtable.ReadOnly != 0 {
-			bad = ErrSyntax
+			errText = ErrSyntax
 		}
-		return c.trailingFields(3, 1, bad)
+		return c.trailingFields(3, 1, errText)
 	}
 	if !isWord(c.Args[2], k.keyword) {
 		c.Error("ERR Mandatory argument " + k.keyword + " is missing or not at the right position")
 		return nil, false
 	}
-	bad := "ERR Number of " + k.noun + "s must be a positive integer"
-	n, ok := c.IntArgOr(3, bad)
+	errText := "ERR Number of " + k.noun + "s must be a positive integer"
+	n, ok := c.IntArgOr(3, errText)
 	switch {
 	case !ok:
 		return nil, false
 	case n < 1:
-		c.Error(bad)
+		c.Error(errText)
 		return nil, false
 	case n != int64(len(c.Args)-4):
 		c.Error("ERR The `num" + k.noun + "s` parameter must match the number of arguments")
@@ -342,9 +343,8 @@ func (k *elementKind) parseElementList(c *Ctx) (names [][]byte, ok bool) {
 	return c.Args[4:], true
 }
 
-// replyExpiry implements HTTL and its variants. For each element it replies with (expiry - from) / unit, where all
-// three are in ms.
-func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
+// replyExpiry implements HTTL and its variants. For each element it replies with (expiry - baseMs) / unitMs.
+func (k *elementKind) replyExpiry(c *Ctx, baseMs, unitMs int64) {
 	var names [][]byte
 	e, ok := k.lookupAndParse(c, c.Read, func() (ok bool) {
 		names, ok = k.parseElementList(c)
@@ -353,9 +353,9 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 	if !ok {
 		return
 	}
-	rounding := unit - 1 // Redis rounds up, and Valkey rounds to nearest
+	rounding := unitMs - 1 // Redis rounds up, and Valkey rounds to nearest
 	if k.valkey(c) {
-		rounding = unit / 2
+		rounding = unitMs / 2
 	}
 	c.Array(len(names))
 	for _, name := range types.Prefetched(c.DB.Arena(c.Keys[0]), e, names, 1) {
@@ -366,7 +366,7 @@ func (k *elementKind) replyExpiry(c *Ctx, from, unit int64) {
 			case ok && ms == 0:
 				reply = elementNoExpiry
 			case ok:
-				reply = (ms - from + rounding) / unit
+				reply = (ms - baseMs + rounding) / unitMs
 			}
 		}
 		c.Int(reply)

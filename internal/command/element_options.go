@@ -3,22 +3,22 @@ package command
 // elementOptions holds the options of HGETEX, HSETEX and SADDEX.
 type elementOptions struct {
 	nx, xx           bool // the key must not exist, or must exist
-	allNew, allExist bool // no element may exist, or all elements must exist
+	allNew, allExist bool // FNX or MNX: none of the elements may exist; FXX or MXX: all must exist
 	ttl              ttlOption
-	time             int   // argument index of the time, if ttl has one
+	time             int   // argument index of the time, for EX, PX, EXAT and PXAT
 	ms               int64 // the expiry in Unix ms
 	elements         [][]byte
 	argsPerElement   int // arguments per element; 2 for field-value pairs
 }
 
-// parseOptions parses the options and elements. forbidden is the TTL option that the command lacks, which is PERSIST
-// for commands that set elements. On failure it replies with an error.
-func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o elementOptions, ok bool) {
-	sets := forbidden == ttlPersist
+// parseOptions parses the options and elements. forbidden is the TTL option that the command does not accept: PERSIST
+// for HSETEX and SADDEX, and KEEPTTL for HGETEX. On failure it replies with an error.
+func (k *elementKind) parseOptions(c *Ctx, argsPerElement int, forbidden ttlOption) (o elementOptions, ok bool) {
+	setsElements := forbidden == ttlPersist
 	if k.valkey(c) {
-		return c.valkeyFieldOptions(each, forbidden)
+		return c.valkeyFieldOptions(argsPerElement, forbidden)
 	}
-	o.argsPerElement = each
+	o.argsPerElement = argsPerElement
 	for i := 2; i < len(c.Args); i++ {
 		ttl := ttlOptionOf(c.Args[i])
 		switch {
@@ -31,11 +31,11 @@ func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o ele
 				c.wrongArity()
 				return o, false
 			}
-			if o.elements, ok = c.countedArgs(i+1, each, "ERR invalid number of "+k.noun+"s"); !ok {
+			if o.elements, ok = c.countedArgs(i+1, argsPerElement, "ERR invalid number of "+k.noun+"s"); !ok {
 				return o, false
 			}
 			i += 1 + len(o.elements)
-		case sets && (isWord(c.Args[i], k.nx) || isWord(c.Args[i], k.xx)):
+		case setsElements && (isWord(c.Args[i], k.nx) || isWord(c.Args[i], k.xx)):
 			if o.allNew || o.allExist {
 				c.Error("ERR Only one of " + k.xx + " or " + k.nx + " arguments can be specified")
 				return o, false
@@ -47,7 +47,7 @@ func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o ele
 			return o, false
 		case o.ttl != ttlDefault:
 			last := "PERSIST"
-			if sets {
+			if setsElements {
 				last = "KEEPTTL"
 			}
 			c.Error("ERR Only one of EX, PX, EXAT, PXAT or " + last + " arguments can be specified")
@@ -77,14 +77,14 @@ func (k *elementKind) parseOptions(c *Ctx, each int, forbidden ttlOption) (o ele
 
 // readExpiry parses the time argument into o.ms. On failure it replies with an error.
 func (o *elementOptions) readExpiry(c *Ctx) (ok bool) {
-	from, unit := int64(0), int64(1)
+	baseMs, unitMs := int64(0), int64(1)
 	if o.ttl == ttlEX || o.ttl == ttlPX {
-		from = c.Now()
+		baseMs = c.Now()
 	}
 	if o.ttl == ttlEX || o.ttl == ttlEXAT {
-		unit = 1000
+		unitMs = 1000
 	}
-	o.ms, ok = elementExpiryArg(c, o.time, from, unit)
+	o.ms, ok = elementExpiryArg(c, o.time, baseMs, unitMs)
 	return ok
 }
 

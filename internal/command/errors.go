@@ -1,6 +1,6 @@
 package command
 
-// Error replies that several commands share, including their error codes.
+// Error replies that several commands share. Each text starts with its error code.
 const (
 	ErrWrongType      = "WRONGTYPE Operation against a key holding the wrong kind of value"
 	ErrSyntax         = "ERR syntax error"

@@ -25,7 +25,7 @@ func (c *Ctx) ExecConditions(first, end int) (hold bool, errText string) {
 				return false, ErrWrongType
 			}
 			d.operand = c.Args[i+2]
-			hold, _ = d.met(c, e)
+			hold, _ = d.holds(c, e)
 			i += 3
 		}
 		if !hold {

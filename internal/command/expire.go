@@ -17,10 +17,10 @@ func pexpire(c *Ctx)   { setExpiry(c, c.Now(), 1) }
 func expireat(c *Ctx)  { setExpiry(c, 0, 1000) }
 func pexpireat(c *Ctx) { setExpiry(c, 0, 1) }
 
-// setExpiry implements EXPIRE and its variants. The expiry is from + unit times argument 2, in Unix ms. The command is
-// propagated as PEXPIREAT with the original options, which evaluate in the same way on replay.
-func setExpiry(c *Ctx, from, unit int64) {
-	only, ok := parseExpireOptions(c, len(c.Args))
+// setExpiry implements EXPIRE and its variants. If argument 2 is n, the expiry is baseMs + n*unitMs, in Unix ms. The
+// command is propagated as PEXPIREAT with the original options, which evaluate in the same way on replay.
+func setExpiry(c *Ctx, baseMs, unitMs int64) {
+	cond, ok := parseExpireOptions(c, len(c.Args))
 	if !ok {
 		return
 	}
@@ -28,17 +28,17 @@ func setExpiry(c *Ctx, from, unit int64) {
 	if !ok {
 		return
 	}
-	if ms > math.MaxInt64/unit || ms < math.MinInt64/unit || ms*unit > math.MaxInt64-from {
+	if ms > math.MaxInt64/unitMs || ms < math.MinInt64/unitMs || ms*unitMs > math.MaxInt64-baseMs {
 		badExpiry(c)
 		return
 	}
-	ms = ms*unit + from
+	ms = ms*unitMs + baseMs
 	e := c.DB.Write(c.W, c.Keys[0])
 	if e.IsNil() {
 		c.Int(0)
 		return
 	}
-	if old, hasExpiry := e.Expiry(); !only.allow(old, hasExpiry, ms) {
+	if old, hasExpiry := e.Expiry(); !cond.allow(old, hasExpiry, ms) {
 		c.Int(0)
 		return
 	}
@@ -49,12 +49,12 @@ func setExpiry(c *Ctx, from, unit int64) {
 	}
 	c.DB.SetExpiry(c.W, c.Keys[0], e, ms)
 	c.Changed(0, config.NotifyGeneric, "expire", 1)
-	if verbatim := from == 0 && unit == 1; c.Propagating() && !verbatim {
+	if verbatim := baseMs == 0 && unitMs == 1; c.Propagating() && !verbatim {
 		c.Rewrite(append([][]byte{pexpireatWord, c.Args[1], intText(ms)}, c.Args[3:]...)...)
 	}
 }
 
-// isPast reports whether a key with the expiry ms would be deleted immediately.
+// isPast reports whether a key that expires at ms, a Unix time in milliseconds, would be deleted immediately.
 func (c *Ctx) isPast(ms int64) bool {
 	return ms <= c.Now() && c.W.Space().ExpiryMode() == keyspace.ExpireDelete && !c.W.FromMaster
 }
@@ -105,7 +105,7 @@ func parseExpireOptions(c *Ctx, end int) (o expireOptions, ok bool) {
 	return o, true
 }
 
-// allow reports whether the conditions permit setting the expiry ms. old is the current expiry if hasExpiry is true.
+// allow reports whether the conditions permit ms as the new expiry. If hasExpiry is true, old is the current expiry.
 func (o expireOptions) allow(old int64, hasExpiry bool, ms int64) bool {
 	if !hasExpiry {
 		return !o.xx && !o.gt
@@ -118,9 +118,9 @@ func pttl(c *Ctx)        { replyExpiry(c, c.Now(), 1) }
 func expiretime(c *Ctx)  { replyExpiry(c, 0, 1000) }
 func pexpiretime(c *Ctx) { replyExpiry(c, 0, 1) }
 
-// replyExpiry implements TTL and its variants. It replies with (expiry - from) / unit, rounded to nearest, where all
-// three are in ms. The reply is -1 if the key has no expiry and -2 if the key does not exist.
-func replyExpiry(c *Ctx, from, unit int64) {
+// replyExpiry implements TTL and its variants. It replies with (expiry - baseMs) / unitMs, rounded to the nearest
+// integer. The reply is -1 if the key has no expiry and -2 if the key does not exist.
+func replyExpiry(c *Ctx, baseMs, unitMs int64) {
 	e := c.DB.Lookup(c.W, c.Keys[0], keyspace.NoTouch)
 	if e.IsNil() {
 		c.Int(-2)
@@ -131,8 +131,8 @@ func replyExpiry(c *Ctx, from, unit int64) {
 		c.Int(-1)
 		return
 	}
-	left := uint64(max(ms-from, 0)) // unsigned, because rounding could overflow an int64
-	c.Int(int64((left + uint64(unit)/2) / uint64(unit)))
+	left := uint64(max(ms-baseMs, 0)) // unsigned, because rounding could overflow an int64
+	c.Int(int64((left + uint64(unitMs)/2) / uint64(unitMs)))
 }
 
 func persist(c *Ctx) {

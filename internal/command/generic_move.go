@@ -33,8 +33,11 @@ func renamenx(c *Ctx) {
 }
 
 // renameKey implements RENAME and RENAMENX. If ok is false, the caller must not reply, because an error was sent or the
-// command was suspended. A large value is not copied to the destination's shard. Instead, with the gate held
-// exclusively, a partition override maps the new name to the value's current shard.
+// command was suspended.
+//
+// The new name may hash to another shard. To avoid copying a large value there, the command acquires the gate (the
+// global big-reader lock) exclusively and adds a partition override, which maps the new name to the value's current
+// shard.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
 	if c.DB.Write(c.W, src).IsNil() {
@@ -48,7 +51,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	if costly && c.suspend(Suspension{For: ForGate}) {
 		return false, false
 	}
-	oldType, free := vacate(c, c.DB, dst, replace)
+	oldType, free := clearDestination(c, c.DB, dst, replace)
 	if !free {
 		return false, true
 	}
@@ -60,9 +63,9 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	return true, true
 }
 
-// vacate deletes k, without a keyspace event, if k exists and replace is true. It reports whether k is now free.
-// oldType is the type that k had, or entry.NumTypes if k did not exist.
-func vacate(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, free bool) {
+// clearDestination deletes k, without a keyspace event, if k exists and replace is true. free reports whether k is
+// absent afterward. oldType is the type that k had, or entry.NumTypes if k did not exist.
+func clearDestination(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, free bool) {
 	e := db.Write(c.W, k)
 	if e.IsNil() {
 		return entry.NumTypes, true
@@ -94,13 +97,14 @@ func (c *Ctx) beforeOverwrite(i int, newType entry.Type) {
 	}
 }
 
-// transfer moves src to the free key dst in db. It reports both keys as modified and publishes the events from and to.
-func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, from, to string) {
+// transfer moves src to dst, which must not exist in db. It reports both keys as modified, and publishes the keyspace
+// events srcEvent and dstEvent.
+func (c *Ctx) transfer(src keyspace.Key, db *keyspace.DB, dst keyspace.Key, srcEvent, dstEvent string) {
 	c.DB.Transfer(c.W, src, db, dst)
 	c.DB.Modified(c.W, src)
 	db.Modified(c.W, dst)
-	c.W.Notify(config.NotifyGeneric, from, c.DB, src.Name)
-	c.W.Notify(config.NotifyGeneric, to, db, dst.Name)
+	c.W.Notify(config.NotifyGeneric, srcEvent, c.DB, src.Name)
+	c.W.Notify(config.NotifyGeneric, dstEvent, db, dst.Name)
 	c.W.Dirty++
 }
 
@@ -124,7 +128,7 @@ func move(c *Ctx) {
 	case c.DB.Write(c.W, k).IsNil():
 		c.Int(0)
 	default:
-		oldType, free := vacate(c, db, k, replace)
+		oldType, free := clearDestination(c, db, k, replace)
 		if !free {
 			c.Int(0)
 			return
@@ -178,7 +182,7 @@ func copyKey(c *Ctx) {
 	case c.ChecksCapacity() && !c.DB.HasCapacityToCopy(c.W, src, dst):
 		c.Error(ErrOOM)
 	default:
-		oldType, free := vacate(c, db, dst, replace)
+		oldType, free := clearDestination(c, db, dst, replace)
 		if !free {
 			c.Int(0)
 			return

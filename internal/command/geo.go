@@ -100,10 +100,10 @@ options:
 		}
 		argv = append(argv, intText(int64(geohash.Encode(p))), c.Args[i+2])
 	}
-	sent := c.Args
+	origArgs := c.Args
 	c.Args = argv
 	zadd(c)
-	c.Args = sent
+	c.Args = origArgs
 	c.Rewrite(argv...)
 }
 
@@ -111,8 +111,9 @@ var zaddWord = []byte("ZADD")
 
 func geopos(c *Ctx) { replyPositions(c, c.replyCoordinates, c.NullArray) }
 
-// replyPositions calls reply with the position of each named member, and calls missing for members that do not exist.
-func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
+// replyPositions replies with an array that has one element per member in the arguments. It calls replyPoint for a
+// member that exists, and replyMissing otherwise.
+func replyPositions(c *Ctx, replyPoint func(geohash.Point), replyMissing func()) {
 	z, ok := c.zsetToRead(0)
 	if !ok {
 		return
@@ -120,9 +121,9 @@ func replyPositions(c *Ctx, reply func(geohash.Point), missing func()) {
 	c.Array(len(c.Args) - 2)
 	for _, member := range c.Args[2:] {
 		if p, ok := positionOf(z, member); ok {
-			reply(p)
+			replyPoint(p)
 		} else {
-			missing()
+			replyMissing()
 		}
 	}
 }

@@ -23,7 +23,7 @@ type geoQuery struct {
 
 	area                          geohash.Area
 	fromMember, fromPoint         bool // FROMMEMBER or FROMLONLAT was given
-	byRadius                      bool // BYRADIUS was given; area records BYBOX and BYPOLYGON
+	byRadius                      bool // BYRADIUS was given; for BYBOX and BYPOLYGON, see area.Box and area.Vertices
 	unit                          float64
 	withCoord, withDist, withHash bool
 	count                         int64 // 0 means no limit
@@ -49,7 +49,7 @@ const (
 
 // geoHit is a member inside the search area.
 type geoHit struct {
-	from, to  int // range in geoHits.names
+	from, to  int // byte range of the member name in geoHits.names
 	score     float64
 	haversine float64 // haversine of the angle to the center; 0 if the results are unsorted
 }
@@ -91,16 +91,16 @@ func searchRadiusByMember(c *Ctx, q geoQuery) {
 	}
 }
 
-// searchArea implements GEOSEARCH and GEOSEARCHSTORE. source is the index of the source key in c.Keys, and first is the
-// argument index of the first option.
-func searchArea(c *Ctx, source, first int, q geoQuery) {
-	z, ok := c.zsetToRead(source)
-	if ok && q.parseOptions(c, first, z) {
+// searchArea implements GEOSEARCH and GEOSEARCHSTORE. srcKey is the index of the source key in c.Keys, and firstOption
+// is the argument index of the first option.
+func searchArea(c *Ctx, srcKey, firstOption int, q geoQuery) {
+	z, ok := c.zsetToRead(srcKey)
+	if ok && q.parseOptions(c, firstOption, z) {
 		q.run(c, z)
 	}
 }
 
-// parseMember sets the center to the position of the member of z that argument i names.
+// parseMember looks up the member in argument i in z, and uses its position as the center of the search.
 func (q *geoQuery) parseMember(c *Ctx, i int, z types.ZSet) (ok bool) {
 	q.area.Center, ok = positionOf(z, c.Args[i])
 	switch {
@@ -148,8 +148,8 @@ func (q *geoQuery) parseBox(c *Ctx, i int) (ok bool) {
 }
 
 // parsePolygon parses a vertex count and the vertices, starting at argument i, and returns the number of arguments
-// consumed. more is the number of remaining arguments, including argument i.
-func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
+// consumed. argsLeft is the number of remaining arguments, including argument i.
+func (q *geoQuery) parsePolygon(c *Ctx, i, argsLeft int) (used int, ok bool) {
 	const badNumber = "ERR invalid number of vertices"
 	n, ok := c.IntArgOr(i, badNumber)
 	switch {
@@ -158,7 +158,7 @@ func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
 	case n > math.MaxInt32:
 		c.Error(badNumber)
 		return 0, false
-	case n < 3 || n > int64(more-1)/2:
+	case n < 3 || n > int64(argsLeft-1)/2:
 		c.Error("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices")
 		return 0, false
 	}
@@ -175,7 +175,7 @@ func (q *geoQuery) parsePolygon(c *Ctx, i, more int) (used int, ok bool) {
 // parseOptions parses the options, starting at argument i. z is the source, which is nil if the key does not exist.
 func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 	for ; i < len(c.Args); i++ {
-		more := len(c.Args) - 1 - i // number of arguments after argument i
+		argsLeft := len(c.Args) - 1 - i // number of arguments after argument i
 		switch {
 		case c.Is(i, "withdist"):
 			q.withDist = true
@@ -189,7 +189,7 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 			q.order = 1
 		case c.Is(i, "desc"):
 			q.order = -1
-		case c.Is(i, "count") && more >= 1:
+		case c.Is(i, "count") && argsLeft >= 1:
 			var ok bool
 			if q.count, ok = c.IntArg(i + 1); !ok {
 				return false
@@ -200,7 +200,7 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 			}
 			i++
 		default:
-			used, ok := q.parseAreaOrStore(c, i, more, z)
+			used, ok := q.parseAreaOrStore(c, i, argsLeft, z)
 			if !ok {
 				return false
 			}
@@ -212,28 +212,29 @@ func (q *geoQuery) parseOptions(c *Ctx, i int, z types.ZSet) bool {
 
 // parseAreaOrStore parses an option that specifies the center, the shape or the destination. It returns the number of
 // operands consumed.
-func (q *geoQuery) parseAreaOrStore(c *Ctx, i, more int, z types.ZSet) (used int, ok bool) {
+func (q *geoQuery) parseAreaOrStore(c *Ctx, i, argsLeft int, z types.ZSet) (used int, ok bool) {
 	switch {
-	case q.canStore && !q.search && more >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
+	case q.canStore && !q.search && argsLeft >= 1 && (c.Is(i, "store") || c.Is(i, "storedist")):
 		q.storeResult, q.storeDist = true, c.Is(i, "storedist")
 		return 1, true
 	case q.canStore && q.search && c.Is(i, "storedist"):
 		q.storeDist = true
 		return 0, true
-	case q.search && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && more >= 2 && c.Is(i, "bypolygon"):
-		return q.parsePolygon(c, i+1, more)
+	case q.search && !q.byRadius && !q.area.Box && !q.fromMember && !q.fromPoint && argsLeft >= 2 &&
+		c.Is(i, "bypolygon"):
+		return q.parsePolygon(c, i+1, argsLeft)
 	case q.area.Vertices != nil: // BYPOLYGON excludes all other center and shape options
-	case q.search && !q.fromPoint && more >= 1 && c.Is(i, "frommember"):
+	case q.search && !q.fromPoint && argsLeft >= 1 && c.Is(i, "frommember"):
 		q.fromMember = true
 		return 1, z.IsNil() || q.parseMember(c, i+1, z)
-	case q.search && !q.fromMember && more >= 2 && c.Is(i, "fromlonlat"):
+	case q.search && !q.fromMember && argsLeft >= 2 && c.Is(i, "fromlonlat"):
 		q.fromPoint = true
 		q.area.Center, ok = c.pointArgs(i + 1)
 		return 2, ok
-	case q.search && !q.area.Box && more >= 2 && c.Is(i, "byradius"):
+	case q.search && !q.area.Box && argsLeft >= 2 && c.Is(i, "byradius"):
 		q.byRadius = true
 		return 2, q.parseRadius(c, i+1)
-	case q.search && !q.byRadius && more >= 3 && c.Is(i, "bybox"):
+	case q.search && !q.byRadius && argsLeft >= 3 && c.Is(i, "bybox"):
 		return 3, q.parseBox(c, i+1)
 	}
 	c.Error(ErrSyntax)
@@ -294,10 +295,12 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	}
 }
 
-// maxPartialSort is the largest COUNT for which sort selects the results by insertion instead of sorting all members.
+// maxPartialSort is the largest COUNT for which geoQuery.sort uses a top-k insertion sort instead of sorting all
+// members.
 const maxPartialSort = 64
 
-// sort moves the first n members in sort order to the front of the slice. Ties keep the order in which they were found.
+// sort stores the n nearest members (the farthest, for DESC) in members[:n], in sorted order. Ties keep the order in
+// which they were found.
 func (q *geoQuery) sort(members []geoHit, n int) {
 	order := func(a, b geoHit) int {
 		switch difference, tolerance := a.haversine-b.haversine, 1e-12*a.haversine; {

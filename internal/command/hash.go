@@ -51,8 +51,8 @@ func (c *Ctx) hashAt(k keyspace.Key, e entry.Entry) types.Hash {
 	return h
 }
 
-// expireNamed deletes those of the named elements of c.Keys[0] that have expired. e is the key's entry. It reports
-// whether the key still exists.
+// expireNamed checks the named elements of c.Keys[0] and deletes any that have expired. e is the key's entry. It
+// reports whether the key still exists.
 func (c *Ctx) expireNamed(e entry.Entry, names [][]byte) (found bool) {
 	return !e.Encoding().Expiring() || c.DB.ExpireNamed(c.W, c.Keys[0], e, names, false)
 }
@@ -69,7 +69,7 @@ func (c *Ctx) dropEmpty() {
 	c.notifyEmptied(0)
 }
 
-// hashToRead looks up the hash at c.Keys[0] and deletes those of the given fields that have expired. found is false if
+// hashToRead looks up the hash at c.Keys[0] and deletes any of the given fields that have expired. found is false if
 // the key does not exist, and ok is false after a WRONGTYPE reply. In Valkey mode, expired fields are left to active
 // expiration, and HLEN counts them until then.
 func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
@@ -80,7 +80,7 @@ func (c *Ctx) hashToRead(fields [][]byte) (h types.Hash, found, ok bool) {
 	return c.hash(e), true, true
 }
 
-// hashToSet returns the hash at c.Keys[0] for writing, after deleting those of the given fields that have expired. It
+// hashToSet returns the hash at c.Keys[0] for writing, after deleting any of the given fields that have expired. It
 // creates the hash if necessary, in which case the caller must set a field. ok is false after a WRONGTYPE reply.
 func (c *Ctx) hashToSet(fields [][]byte) (h types.Hash, ok bool) {
 	e, ok := c.Write(0, entry.Hash)
@@ -300,12 +300,14 @@ func hdel(c *Ctx) {
 }
 
 // deleteFields deletes the given fields and returns the number that existed. It deletes the key if the hash becomes
-// empty. If before is not nil, it is called for each field before the deletion.
-func (c *Ctx) deleteFields(h types.Hash, fields [][]byte, before func(c *Ctx, h types.Hash, field []byte)) (n int) {
+// empty. If beforeDelete is not nil, it is called for each field first.
+func (c *Ctx) deleteFields(
+	h types.Hash, fields [][]byte, beforeDelete func(c *Ctx, h types.Hash, field []byte),
+) (n int) {
 	var names [][]byte
 	for _, field := range h.Prefetched(fields, 1) {
-		if before != nil {
-			before(c, h, field)
+		if beforeDelete != nil {
+			beforeDelete(c, h, field)
 		}
 		if h.Delete(field) {
 			n++
@@ -336,7 +338,7 @@ func (c *Ctx) fieldsDeleted(h types.Hash, event string, n int, names [][]byte) {
 }
 
 func hincrby(c *Ctx) {
-	by, ok := c.IntArg(3)
+	delta, ok := c.IntArg(3)
 	if !ok {
 		return
 	}
@@ -351,8 +353,8 @@ func hincrby(c *Ctx) {
 			return
 		}
 	}
-	sum := old + by
-	if (sum > old) != (by > 0) { // overflow
+	sum := old + delta
+	if (sum > old) != (delta > 0) { // overflow
 		c.Error(ErrOverflow)
 		return
 	}
@@ -363,12 +365,12 @@ func hincrby(c *Ctx) {
 }
 
 func hincrbyfloat(c *Ctx) {
-	by, ok := num.ParseLongDouble(c.Args[3])
+	delta, ok := num.ParseLongDouble(c.Args[3])
 	if !ok {
 		c.Error(ErrNotFloat)
 		return
 	}
-	if by.IsNaNOrInf() {
+	if delta.IsNaNOrInf() {
 		c.Error(errNotFinite)
 		return
 	}
@@ -376,14 +378,14 @@ func hincrbyfloat(c *Ctx) {
 	if !ok {
 		return
 	}
-	sum := by
+	sum := delta
 	if f, found := h.Find(c.Args[2]); found {
 		old, ok := num.ParseLongDouble(f.Value())
 		if !ok {
 			c.Error(errHashNotFloat)
 			return
 		}
-		sum = old.Add(by)
+		sum = old.Add(delta)
 	}
 	if sum.IsNaNOrInf() {
 		c.Error(ErrNaNOrInfinity)

@@ -115,8 +115,8 @@ func hsetex(c *Ctx) {
 			return
 		}
 	}
-	var expired [][]byte  // fields to expire first; the interleaved values are harmless
-	if o.ttl == ttlKeep { // otherwise a replica, which never expires fields itself, would keep a past expiry
+	var expired [][]byte  // fields to delete first if they have expired; also passing the values is harmless
+	if o.ttl == ttlKeep { // KEEPTTL: a replica never expires fields itself, so it would keep an expiry that has passed
 		expired = o.elements
 	}
 	h, ok := c.hashToSet(expired)
@@ -164,8 +164,8 @@ func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 			if o.allExist {
 				c.dropEmpty()
 			} else {
-				// Delete the key so that its expiry is dropped, as on a replica. Publish no event, because the key is
-				// recreated immediately.
+				// Delete the empty key so that the key's own expiry is dropped, as happens on a replica. Publish no
+				// event, because the key is recreated immediately.
 				c.DB.Delete(c.W, c.Keys[0], false)
 			}
 			return o.allNew

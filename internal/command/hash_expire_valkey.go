@@ -14,16 +14,16 @@ func (k *elementKind) valkey(c *Ctx) bool {
 	return k.kind == entry.Hash && c.likeValkey()
 }
 
-// trailingFields parses argument i as a field count and returns the remaining arguments, each per field. It replies
-// with the error bad if the count does not match the number of arguments.
-func (c *Ctx) trailingFields(i, each int, bad string) (fields [][]byte, ok bool) {
+// trailingFields parses argument i as a field count and returns the remaining arguments. It replies with errText unless
+// there are exactly argsPerField arguments for each field.
+func (c *Ctx) trailingFields(i, argsPerField int, errText string) (fields [][]byte, ok bool) {
 	n, ok := c.IntArg(i)
 	if !ok {
 		return nil, false
 	}
 	fields = c.Args[i+1:]
-	if n < 1 || n > int64(len(fields)) || n*int64(each) != int64(len(fields)) {
-		c.Error(bad)
+	if n < 1 || n > int64(len(fields)) || n*int64(argsPerField) != int64(len(fields)) {
+		c.Error(errText)
 		return nil, false
 	}
 	return fields, true
@@ -41,23 +41,23 @@ func (c *Ctx) fieldsAt(i int) int {
 }
 
 // valkeyExpireArgs is the Valkey version of expireArgs.
-func (k *elementKind) valkeyExpireArgs(c *Ctx) (only expireOptions, el elementArgs, ok bool) {
-	el.at = c.fieldsAt(3)
-	if el.at == 0 {
+func (k *elementKind) valkeyExpireArgs(c *Ctx) (cond expireOptions, el elementArgs, ok bool) {
+	el.keywordIndex = c.fieldsAt(3)
+	if el.keywordIndex == 0 {
 		c.Error(errFieldCount)
-		return only, el, false
+		return cond, el, false
 	}
-	if only, ok = parseExpireOptions(c, el.at); !ok {
-		return only, el, false
+	if cond, ok = parseExpireOptions(c, el.keywordIndex); !ok {
+		return cond, el, false
 	}
-	el.names, ok = c.trailingFields(el.at+1, 1, errFieldCount)
-	return only, el, ok
+	el.names, ok = c.trailingFields(el.keywordIndex+1, 1, errFieldCount)
+	return cond, el, ok
 }
 
 // valkeyFieldOptions is the Valkey version of elementKind.parseOptions. Valkey also accepts NX and XX as conditions on
 // the key.
-func (c *Ctx) valkeyFieldOptions(each int, forbidden ttlOption) (o elementOptions, ok bool) {
-	o.argsPerElement = each
+func (c *Ctx) valkeyFieldOptions(argsPerField int, forbidden ttlOption) (o elementOptions, ok bool) {
+	o.argsPerElement = argsPerField
 	end := c.fieldsAt(2)
 	if end == 0 {
 		c.Error(errFieldCount)
@@ -66,13 +66,13 @@ func (c *Ctx) valkeyFieldOptions(each int, forbidden ttlOption) (o elementOption
 	for i := 2; i < end; i++ {
 		ttl := ttlOptionOf(c.Args[i])
 		switch {
-		case each == 2 && c.Is(i, "nx") && !o.xx:
+		case argsPerField == 2 && c.Is(i, "nx") && !o.xx:
 			o.nx = true
-		case each == 2 && c.Is(i, "xx") && !o.nx:
+		case argsPerField == 2 && c.Is(i, "xx") && !o.nx:
 			o.xx = true
-		case each == 2 && c.Is(i, "fnx") && !o.allExist:
+		case argsPerField == 2 && c.Is(i, "fnx") && !o.allExist:
 			o.allNew = true
-		case each == 2 && c.Is(i, "fxx") && !o.allNew:
+		case argsPerField == 2 && c.Is(i, "fxx") && !o.allNew:
 			o.allExist = true
 		case ttl == ttlDefault || ttl == forbidden || o.ttl != ttlDefault && o.ttl != ttl || ttl.timed() && i+1 == end:
 			c.Error(ErrSyntax)
@@ -85,7 +85,7 @@ func (c *Ctx) valkeyFieldOptions(each int, forbidden ttlOption) (o elementOption
 			}
 		}
 	}
-	if o.elements, ok = c.trailingFields(end+1, each, errFieldCount); ok && o.ttl.timed() {
+	if o.elements, ok = c.trailingFields(end+1, argsPerField, errFieldCount); ok && o.ttl.timed() {
 		ok = o.readExpiry(c)
 	}
 	return o, ok

@@ -15,16 +15,16 @@ type Fieldsets struct {
 	Memory int // approximate size of all fieldsets, in bytes
 }
 
-// fieldset is a list of fields sorted by name, which is the order in which they are inserted into a hash. Each field
-// records the position of its value in HIMPORT SET.
+// fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. Each field
+// records the index of its value among the values of HIMPORT SET.
 type fieldset struct {
 	fields []fieldsetField
 	memory int
 }
 
 type fieldsetField struct {
-	name  []byte
-	value int
+	name       []byte
+	valueIndex int
 }
 
 // drop deletes the named fieldset and reports whether it existed.
@@ -96,7 +96,7 @@ func himportSet(c *Ctx) {
 	}
 	pairs := make([][]byte, 0, 2*len(values))
 	for _, field := range set.fields {
-		pairs = append(pairs, field.name, values[field.value])
+		pairs = append(pairs, field.name, values[field.valueIndex])
 	}
 	h, limits := types.NewTempHash(c.DB.Arena(c.Keys[0])), c.hashLimits()
 	h.Prepare(pairs, limits)

@@ -36,7 +36,8 @@ func hllValue(c *Ctx, i int, e entry.Entry) (b []byte, ok bool) {
 }
 
 // hllEdit is a HyperLogLog that is being modified. A dense HyperLogLog has a fixed size and is modified in place. A
-// sparse HyperLogLog starts as a read-only view; copy makes it writable, and store writes the copy back.
+// sparse HyperLogLog starts as a read-only view. The makeWritable method copies it, and the store method writes the
+// copy back.
 type hllEdit struct {
 	value   []byte
 	created bool
@@ -44,7 +45,7 @@ type hllEdit struct {
 	copied  bool
 }
 
-func (h *hllEdit) copy() {
+func (h *hllEdit) makeWritable() {
 	if h.view {
 		const slack = 32 // extra capacity for a few more elements
 		h.value = append(make([]byte, 0, len(h.value)+slack), h.value...)
@@ -91,7 +92,7 @@ func pfadd(c *Ctx) {
 		if h.view && hll.Seen(h.value, element) {
 			continue
 		}
-		h.copy()
+		h.makeWritable()
 		var changed bool
 		var err error
 		if h.value, changed, err = hll.Add(h.value, element, c.Cfg.HllSparseMaxBytes); err != nil {
@@ -185,7 +186,7 @@ func pfmerge(c *Ctx) {
 	if !ok {
 		return
 	}
-	h.copy()
+	h.makeWritable()
 	var err error
 	if dense {
 		h.value, err = hll.ToDense(h.value)

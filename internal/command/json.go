@@ -64,7 +64,8 @@ func (c *Ctx) jsonText(i int) (text []byte, ok bool) {
 	return c.Args[i], true
 }
 
-// parsePath parses a JSONPath or legacy path and charges the budget for parsing.
+// parsePath parses a JSONPath or a legacy (RedisJSON v1) path, and charges the command's CPU and memory budget for
+// parsing.
 func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	if !c.budget.Parse(len(text)) {
 		return nil, c.budget.Err()
@@ -257,7 +258,7 @@ func (c *Ctx) replyMatches(p *json.Path, found []json.Match, l *json.Layout) boo
 
 // replyPaths replies with a JSON object that maps each path to its matches. Malformed paths are omitted.
 func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
-	one := true
+	allLegacy := true
 	var names [][]byte
 	var found [][]json.Match
 	seen := map[string]bool{}
@@ -272,17 +273,17 @@ func (c *Ctx) replyPaths(doc json.Value, paths [][]byte, l *json.Layout) {
 		if s.Err() != nil {
 			return
 		}
-		one = one && p.Legacy
+		allLegacy = allLegacy && p.Legacy
 		names, found = append(names, path), append(found, s.Matches())
 	}
-	if one && slices.ContainsFunc(found, func(v []json.Match) bool { return len(v) == 0 }) {
+	if allLegacy && slices.ContainsFunc(found, func(v []json.Match) bool { return len(v) == 0 }) {
 		c.Error(errJSONPath)
 		return
 	}
 	mark := c.Mark()
 	c.limitText(l)
 	c.Buf = l.AppendNamed(c.Buf, names, func(b []byte, i int) []byte {
-		if one {
+		if allLegacy {
 			return l.Append(b, found[i][0].Value, 1)
 		}
 		return l.AppendList(b, found[i], 1)
@@ -306,11 +307,12 @@ func (c *Ctx) replyExpanded(doc json.Value, paths [][]byte, deep bool) {
 		if !ok {
 			return
 		}
-		c.replyEach(found, func(v json.Value) { c.expand(v, deep) })
+		c.replyEach(found, func(v json.Value) { c.replyNative(v, deep) })
 	}
 }
 
-func (c *Ctx) expand(v json.Value, deep bool) {
+// replyNative replies with v as a RESP3 value. If deep is false, strings and containers are serialized as JSON text.
+func (c *Ctx) replyNative(v json.Value, deep bool) {
 	switch k := v.Kind(); {
 	case k == json.Null:
 		c.Null()
@@ -325,13 +327,13 @@ func (c *Ctx) expand(v json.Value, deep bool) {
 	case k == json.Array:
 		c.Array(v.Len())
 		for it := v.Elements(); it.Next(); {
-			c.expand(it.Value, true)
+			c.replyNative(it.Value, true)
 		}
 	default:
 		c.Map(v.Len())
 		for it := v.Elements(); it.Next(); {
 			c.Bulk(it.Key)
-			c.expand(it.Value, true)
+			c.replyNative(it.Value, true)
 		}
 	}
 }

@@ -14,22 +14,22 @@ type jsonChange struct {
 	wrongKindError string // error suffix for a legacy path that matches no node of the right kind
 	event          string
 	growth         int // maximum growth per match, in bytes
-	// check, if not nil, reports whether match i can be modified. If not, it has replied with an error, and nothing is
-	// modified.
+	// check, if not nil, reports whether match i can be modified. When it returns false, it must have replied with an
+	// error, and the command modifies nothing.
 	check func(ed *json.Editor, i int) (ok bool)
 	// isNoop, if not nil, reports whether the command leaves a node of the right kind unchanged.
 	isNoop func(v json.Value) bool
 	// change modifies match i and returns a function that writes the reply for that match.
 	change func(ed *json.Editor, i int) (reply func())
-	// reply, if not nil, writes the whole reply instead of the per-match functions. last is the index of the last
-	// modified match.
-	reply func(p *json.Path, matches, changed int)
+	// reply, if not nil, writes the whole reply, and the per-match functions are not called. lastChanged is the index
+	// of the last modified match.
+	reply func(p *json.Path, matches, lastChanged int)
 }
 
 func isKind(want json.Kind) func(json.Kind) bool { return func(k json.Kind) bool { return k == want } }
 
-// run modifies the matches of the path in argument i. A legacy path also modifies all of its matches, but replies only
-// for the last one.
+// run modifies the matches of the path in argument i. For a legacy (RedisJSON v1) path, all matches are modified too,
+// but the reply covers only the last one.
 func (ch *jsonChange) run(c *Ctx, i int) {
 	_, p, ed := c.openJSON(i, ch.growth, errorReply(errJSONMissing))
 	if ed == nil {
@@ -79,16 +79,16 @@ func jsonToggle(c *Ctx) {
 	if !c.checkMaxArgs(3) {
 		return
 	}
-	one := json.IsLegacy(c.Args[2])
+	legacy := json.IsLegacy(c.Args[2])
 	(&jsonChange{
 		kind: isKind(json.Bool), wrongKindError: "not a bool", event: "json.toggle",
 		change: func(ed *json.Editor, i int) func() {
-			is := !ed.Node(i).Bool()
-			ed.Replace(i, json.BoolValue(is))
+			toggled := !ed.Node(i).Bool()
+			ed.Replace(i, json.BoolValue(toggled))
 			switch {
-			case one:
-				return func() { c.BulkString(strconv.FormatBool(is)) }
-			case is:
+			case legacy:
+				return func() { c.BulkString(strconv.FormatBool(toggled)) }
+			case toggled:
 				return func() { c.Int(1) }
 			}
 			return func() { c.Int(0) }
@@ -137,9 +137,9 @@ func jsonArrAppend(c *Ctx) {
 		return
 	}
 	c.changeArrays("json.arrappend", len(values), func(ed *json.Editor, i int) func() {
-		have := ed.Node(i).Len()
-		ed.Insert(i, have, values, n)
-		return func() { c.Int(int64(have + n)) }
+		oldLen := ed.Node(i).Len()
+		ed.Insert(i, oldLen, values, n)
+		return func() { c.Int(int64(oldLen + n)) }
 	})
 }
 
@@ -170,9 +170,9 @@ func jsonArrInsert(c *Ctx) {
 			return ok
 		},
 		change: func(ed *json.Editor, i int) func() {
-			have := ed.Node(i).Len()
+			oldLen := ed.Node(i).Len()
 			ed.Insert(i, int(position(ed.Node(i))), values, n)
-			return func() { c.Int(int64(have + n)) }
+			return func() { c.Int(int64(oldLen + n)) }
 		},
 	}).run(c, 2)
 }
@@ -213,7 +213,7 @@ func jsonArrPop(c *Ctx) {
 			if format == "" || format == "STRINGS" {
 				return func() { c.Bulk(popped.AppendText(nil, &json.Layout{})) }
 			}
-			return func() { c.expand(popped, format == "EXPAND") }
+			return func() { c.replyNative(popped, format == "EXPAND") }
 		},
 	}).run(c, path)
 }
@@ -280,18 +280,18 @@ func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
 	if c.MustObey {
 		apply = op.Replay
 	}
-	var by json.Value
+	var operand json.Value
 	results := map[int]json.Value{}
 	latest := map[int]json.Value{} // keyed by position, because a path such as $[0,0] matches a number twice
 	(&jsonChange{
 		kind:           func(k json.Kind) bool { return k == json.Integer || k == json.Number },
 		wrongKindError: "does not contains a number", event: event, growth: 9,
 		check: func(ed *json.Editor, i int) (ok bool) {
-			if by == nil { // parse the operand at the first match
-				if by, ok = c.jsonArg(3, "ERR "); !ok {
+			if operand == nil { // parse the operand at the first match
+				if operand, ok = c.jsonArg(3, "ERR "); !ok {
 					return false
 				}
-				if by.Kind() != json.Integer && by.Kind() != json.Number {
+				if operand.Kind() != json.Integer && operand.Kind() != json.Number {
 					c.Error("bad input number")
 					return false
 				}
@@ -300,7 +300,7 @@ func (c *Ctx) jsonArithmetic(event string, op json.Operation) {
 			if !repeated {
 				v = ed.Node(i)
 			}
-			result, err := apply(v, by, ed.IsElement(i))
+			result, err := apply(v, operand, ed.IsElement(i))
 			if err != nil {
 				c.Error(err.Error())
 				return false

@@ -33,13 +33,13 @@ func jsonType(c *Ctx) {
 type jsonInspector struct {
 	kind  json.Kind
 	reply func(c *Ctx, v json.Value)
-	// Replies for a legacy path.
+	// Replies for a legacy (RedisJSON v1) path.
 	noKey          func(c *Ctx) // the key does not exist
 	noMatch        func(c *Ctx) // the path matches nothing
 	wrongKindError string       // error if the match has another kind
 	// noKeyError is the error for a JSONPath if the key does not exist.
 	noKeyError string
-	// lenient is passed to readJSON.
+	// If lenient is true, a malformed legacy path matches nothing instead of causing an error.
 	lenient bool
 }
 
@@ -236,6 +236,7 @@ func jsonResp(c *Ctx) {
 	}
 }
 
+// replyRESP replies with v in the format of JSON.RESP.
 func (c *Ctx) replyRESP(v json.Value) {
 	switch v.Kind() {
 	case json.Null:

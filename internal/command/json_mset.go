@@ -10,10 +10,10 @@ import (
 
 // jsonAssignment is one key-path-value triple of JSON.MSET.
 type jsonAssignment struct {
-	value   json.Value
-	maxSize int  // upper bound on the resulting document size, in bytes
-	dynamic bool // the path may match several nodes
-	long    bool // the path may be deep enough for the value to exceed the nesting limit
+	value    json.Value
+	maxSize  int  // upper bound on the resulting document size, in bytes
+	dynamic  bool // the path may match several nodes
+	deepPath bool // the path may be deep enough for the value to exceed the nesting limit
 }
 
 // jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
@@ -35,7 +35,7 @@ func jsonMSet(c *Ctx) {
 	if !c.dryRunMSet(all) {
 		return
 	}
-	c.budget = nil // everything has been charged, and the command must not stop halfway
+	c.budget = nil // all work has been charged to the budget, and the command must not stop halfway
 	for i, a := range all {
 		e, changed := c.DB.Write(c.W, c.Keys[i]), false
 		if json.IsRoot(c.Args[2+3*i]) {
@@ -55,7 +55,7 @@ func jsonMSet(c *Ctx) {
 func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	doc, ok := c.document(i, c.DB.Write(c.W, c.Keys[i]))
 	c.budget.AllowSteps(budget.StepsPerItem)
-	at, times := 2+3*i, 1
+	at, numMatches := 2+3*i, 1
 	var found *json.Selection
 	switch {
 	case !ok:
@@ -81,8 +81,8 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 			c.Error(budget.ErrDepth.Error())
 			return a, false
 		}
-		times = max(len(found.Matches()), 1)
-		a.long = len(c.Args[at]) >= json.MaxStoredDepth-json.MaxDepth
+		numMatches = max(len(found.Matches()), 1)
+		a.deepPath = len(c.Args[at]) >= json.MaxStoredDepth-json.MaxDepth
 		a.maxSize, a.dynamic = doc.Size(), !p.IsStatic()
 	}
 	if at+1 == len(c.Args) {
@@ -92,12 +92,12 @@ func (c *Ctx) checkMSet(i int) (a jsonAssignment, ok bool) {
 	if a.value, ok = c.jsonArg(at+1, ""); !ok || found != nil && !found.Charge(len(a.value)) {
 		return a, false
 	}
-	a.maxSize += len(a.value) * times
+	a.maxSize += len(a.value) * numMatches
 	a.maxSize += a.maxSize / 4
 	return a, true
 }
 
-// canAdd reports whether a new node could be created at p, a path without matches. If not, it replies with an error.
+// canAdd reports whether a new node could be created at path p, which has no matches. If not, it replies with an error.
 func (c *Ctx) canAdd(p *json.Path) bool {
 	parent, _, err := p.Parent()
 	if err != nil {
@@ -108,21 +108,24 @@ func (c *Ctx) canAdd(p *json.Path) bool {
 	return err == nil && parent != nil
 }
 
-// dryRunMSet reports whether assignments that depend on each other stay within the limits. A path can also match nodes
-// that earlier assignments to the same key create, which checkMSet does not see. If that is possible, dryRunMSet
-// applies the key's assignments to a copy of the document. The check must happen up front: replicas apply no limits, so
-// the master cannot skip an assignment later.
+// dryRunMSet reports whether the assignments stay within the size, depth and CPU limits when they are applied in
+// sequence.
+//
+// checkMSet validates each assignment on its own, but a path can also match nodes that earlier assignments to the same
+// key create. Where that is possible, dryRunMSet applies the key's assignments to a copy of the document. The check
+// must precede all modifications. Replicas enforce no limits, so they would diverge if the master skipped an
+// assignment.
 func (c *Ctx) dryRunMSet(all []jsonAssignment) bool {
-	isLong := func(a jsonAssignment) bool { return a.long }
+	isDeep := func(a jsonAssignment) bool { return a.deepPath }
 	isDynamic := func(a jsonAssignment) bool { return a.dynamic }
-	if c.budget == nil || !slices.ContainsFunc(all, isLong) && !slices.ContainsFunc(all[1:], isDynamic) {
+	if c.budget == nil || !slices.ContainsFunc(all, isDeep) && !slices.ContainsFunc(all[1:], isDynamic) {
 		return true
 	}
 	c.beginBudget()
 	assigned, copies := map[string]bool{}, map[string]json.Value{}
 	for i, a := range all {
 		key := string(c.Keys[i].Name)
-		if (a.long || a.dynamic && assigned[key]) && copies[key] == nil {
+		if (a.deepPath || a.dynamic && assigned[key]) && copies[key] == nil {
 			doc, _ := c.document(i, c.DB.Peek(c.Keys[i]))
 			copies[key] = slices.Clone(doc[:doc.Size()])
 		}

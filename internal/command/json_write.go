@@ -20,8 +20,8 @@ func (c *Ctx) writeDocument() (e entry.Entry, doc json.Value, ok bool) {
 }
 
 // checkMaxArgs reports whether the command has at most n arguments, including its name. If not, it replies with an
-// error. The row's arity cannot enforce this, because earlier versions ignored extra arguments and their AOFs must
-// still load.
+// error. The arity in the command table cannot enforce this, because earlier versions ignored extra arguments and their
+// AOFs must still load.
 func (c *Ctx) checkMaxArgs(n int) bool {
 	if len(c.Args) > n && !c.MustObey {
 		c.wrongArity()
@@ -30,8 +30,9 @@ func (c *Ctx) checkMaxArgs(n int) bool {
 	return true
 }
 
-// jsonArg parses argument i as JSON. On failure it replies with an error; syntax errors start with prefix.
-func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
+// jsonArg parses argument i as JSON. On failure it replies with an error. errPrefix is prepended to the text of a
+// syntax error.
+func (c *Ctx) jsonArg(i int, errPrefix string) (v json.Value, ok bool) {
 	text := c.Args[i]
 	if uint64(len(text)) > json.MaxSize {
 		c.Error(errJSONSize)
@@ -46,7 +47,7 @@ func (c *Ctx) jsonArg(i int, prefix string) (v json.Value, ok bool) {
 	case errors.Is(err, json.ErrNotUTF8):
 		c.Error(errJSONUTF8)
 	case err != nil:
-		c.Error(prefix + err.Error())
+		c.Error(errPrefix + err.Error())
 	}
 	return v, err == nil
 }
@@ -73,21 +74,21 @@ func (c *Ctx) editJSON(i int, e entry.Entry, p *json.Path, growth int) (ed *json
 	return c.allowGrowth(i, memory, ed, growth)
 }
 
-// allowGrowth returns ed if each of its matches in memory, the document of c.Keys[i], may grow by growth bytes.
-// Otherwise it returns an error text.
-func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, growth int) (_ *json.Editor, err string) {
+// allowGrowth returns ed if each of the editor's matches may grow by growth bytes. Otherwise it returns an error text.
+// docBuf is the memory block that holds the document of c.Keys[i].
+func (c *Ctx) allowGrowth(i int, docBuf []byte, ed *json.Editor, growth int) (_ *json.Editor, err string) {
 	if !ed.Charge(growth) {
 		return nil, ed.Err().Error()
 	}
 	if growth == 0 || !c.ChecksCapacity() {
 		return ed, ""
 	}
-	size := json.Value(memory).Size() + growth*len(ed.Matches())
+	size := json.Value(docBuf).Size() + growth*len(ed.Matches())
 	size += size / 4
 	switch {
 	case uint64(size) > json.MaxSize:
 		return nil, errJSONSize
-	case size > keyspace.PinThreshold && size > len(memory) && !c.DB.HasCapacity(c.Keys[i], size):
+	case size > keyspace.PinThreshold && size > len(docBuf) && !c.DB.HasCapacity(c.Keys[i], size):
 		return nil, ErrOOM
 	case ed.IsDeep():
 		return nil, budget.ErrDepth.Error()
@@ -95,7 +96,7 @@ func (c *Ctx) allowGrowth(i int, memory []byte, ed *json.Editor, growth int) (_ 
 	return ed, ""
 }
 
-// jsonEditor is editJSON bound to one document.
+// jsonEditor is a function like editJSON that operates on one particular document.
 type jsonEditor func(p *json.Path, growth int) (ed *json.Editor, err string)
 
 // editorOf returns the jsonEditor for the document in e, the entry of c.Keys[i].
@@ -227,13 +228,13 @@ func (c *Ctx) expireDocument(o *stringOptions, ms int64) {
 	}
 }
 
-// setJSON replaces the matches of the path that follows c.Keys[i] with v. If there are no matches, it adds v as a new
-// object member. err is the error text to reply with, or "".
+// setJSON sets the matches of a path to v. The path is the argument after the name of c.Keys[i]. If there are no
+// matches, setJSON adds v as a new object member. err is the error text to reply with, or "".
 func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (changed bool, err string) {
-	p, bad := c.parsePath(c.Args[2+3*i])
+	p, pathErr := c.parsePath(c.Args[2+3*i])
 	switch {
-	case bad != nil:
-		return false, bad.Error()
+	case pathErr != nil:
+		return false, pathErr.Error()
 	case p.IsComputed():
 		return false, errJSONReadOnly
 	}
@@ -257,9 +258,9 @@ func (c *Ctx) setJSON(i int, edit jsonEditor, v json.Value, o *stringOptions) (c
 // addJSON adds v as a new member to the objects that the parent of p matches. err is the error text to reply with, or
 // "".
 func addJSON(edit jsonEditor, p *json.Path, v json.Value) (changed bool, err string) {
-	parent, key, bad := p.Parent()
-	if bad != nil {
-		return false, bad.Error()
+	parent, key, pathErr := p.Parent()
+	if pathErr != nil {
+		return false, pathErr.Error()
 	}
 	if parent == nil {
 		ed, err := edit(p, 0)

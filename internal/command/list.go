@@ -220,14 +220,15 @@ const (
 // reserve grows the reply buffer for count elements of about size bytes each, to avoid repeated reallocation.
 func (c *Ctx) reserve(count, size int) { c.Buf = slices.Grow(c.Buf, min(count*size, maxReserve)) }
 
-// replyElements replies with count elements, starting at index from and moving toward one end. The elements must exist.
-func replyElements(c *Ctx, l types.List, from, count int, toward types.ListEnd) {
+// replyElements replies with count elements, starting at index start and moving toward the given end of the list. The
+// elements must exist.
+func replyElements(c *Ctx, l types.List, start, count int, toward types.ListEnd) {
 	c.Array(count)
 	if count > manyElements {
 		c.reserve(count, l.ElementSize()+replyOverhead)
 	}
 	buf := c.Buf // storing to c.Buf for every element would incur GC write barriers
-	for it := l.From(from, toward); count > 0 && it.Next(); count-- {
+	for it := l.From(start, toward); count > 0 && it.Next(); count-- {
 		if b := it.Bytes(); len(b) < keyspace.PinThreshold {
 			buf = resp.AppendBulk(buf, b)
 		} else {
@@ -326,11 +327,11 @@ func linsert(c *Ctx) {
 }
 
 type lposOptions struct {
-	end    types.ListEnd // the end at which the search starts
-	rank   int64         // RANK: the first match to return, starting at 1
-	many   bool          // COUNT was given, so reply with an array
-	count  int64         // maximum number of matches; 0 means all
-	maxLen int           // maximum number of elements to examine
+	end      types.ListEnd // the end at which the search starts
+	rank     int64         // RANK: the first match to return, starting at 1
+	hasCount bool          // COUNT was given, so reply with an array
+	count    int64         // maximum number of matches; 0 means all
+	maxLen   int           // maximum number of elements to examine
 }
 
 // parseLposOptions parses the options of LPOS. On failure it replies with an error.
@@ -353,7 +354,7 @@ func (c *Ctx) parseLposOptions() (o lposOptions, ok bool) {
 			if o.count, ok = c.nonNegativeArg(i+1, errCountNegative); !ok {
 				return o, false
 			}
-			o.many = true
+			o.hasCount = true
 		case c.Is(i, "maxlen"):
 			n, ok := c.nonNegativeArg(i+1, errMaxLenNegative)
 			if !ok {
@@ -401,11 +402,11 @@ func lpos(c *Ctx) {
 			}
 			c.Int(int64(i))
 			n++
-			return o.many && (o.count == 0 || int64(n) < o.count)
+			return o.hasCount && (o.count == 0 || int64(n) < o.count)
 		})
 	}
 	switch {
-	case o.many:
+	case o.hasCount:
 		c.SetArray(mark, n)
 	case n == 0:
 		c.Null()

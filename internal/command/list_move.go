@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// parseListMove is a parsed LMOVEM or BLMOVEM command, which moves elements from one end of c.Keys[0] to one end of
+// listMove is a parsed LMOVEM or BLMOVEM command, which moves elements from one end of c.Keys[0] to one end of
 // c.Keys[1].
 type listMove struct {
 	from, to types.ListEnd

@@ -18,12 +18,12 @@ func rpop(c *Ctx) { pop(c, types.Tail) }
 
 // pop implements LPOP and RPOP key [count].
 func pop(c *Ctx, end types.ListEnd) {
-	many, count := len(c.Args) == 3, int64(1)
+	hasCount, count := len(c.Args) == 3, int64(1)
 	switch {
 	case len(c.Args) > 3:
 		c.wrongArity()
 		return
-	case many:
+	case hasCount:
 		var ok bool
 		if count, ok = c.nonNegativeArg(2, ErrNotPositive); !ok {
 			return
@@ -32,11 +32,11 @@ func pop(c *Ctx, end types.ListEnd) {
 	l, ok := c.listToChange(0)
 	switch {
 	case !ok:
-	case l.IsNil() && many:
+	case l.IsNil() && hasCount:
 		c.NullArray()
 	case l.IsNil():
 		c.Null()
-	case !many:
+	case !hasCount:
 		e := l.End(end)
 		c.Bulk(e.Bytes())
 		l.Drop(end)
@@ -97,12 +97,12 @@ func lmpopOptions(c *Ctx, i int) (end types.ListEnd, count int64, ok bool) {
 		c.Error(ErrSyntax)
 		return 0, 0, false
 	}
-	where := i + 1 + int(numKeys)
-	if end, ok = c.endArg(where); !ok {
+	endIndex := i + 1 + int(numKeys)
+	if end, ok = c.endArg(endIndex); !ok {
 		return 0, 0, false
 	}
 	count, counted := int64(1), false
-	for i := where + 1; i < len(c.Args); i += 2 {
+	for i := endIndex + 1; i < len(c.Args); i += 2 {
 		if counted || !c.Is(i, "count") || i+1 == len(c.Args) {
 			c.Error(ErrSyntax)
 			return 0, 0, false

@@ -110,14 +110,15 @@ func (k *keyScan) expire() {
 	}
 }
 
-// scanElements implements HSCAN, SSCAN and ZSCAN key cursor [MATCH pattern] [COUNT count]. find looks up the value.
-// reply writes the next matching elements of the page in c.scanned and returns the number of reply items written.
-func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
+// scanElements implements HSCAN, SSCAN and ZSCAN key cursor [MATCH pattern] [COUNT count]. It calls lookupFn to look up
+// the value, and then calls replyBatch until the scan page in c.scanned is complete. replyBatch must write the next
+// matching elements and return the number of reply items that it wrote.
+func (c *Ctx) scanElements(lookupFn func() (found, ok bool), replyBatch func() int) {
 	cursor, ok := c.scanCursor(2)
 	if !ok {
 		return
 	}
-	found, ok := find()
+	found, ok := lookupFn()
 	if !ok {
 		return
 	}
@@ -131,7 +132,7 @@ func (c *Ctx) scanElements(find func() (found, ok bool), reply func() int) {
 	mark, replied := c.Mark(), 0
 	c.scanned.page = table.Page{Cursor: cursor, Remaining: c.scanned.count}
 	for more := true; more; more = c.scanned.page.More() {
-		replied += reply()
+		replied += replyBatch()
 	}
 	c.scanReply(mark, c.scanned.page.Cursor, replied)
 }

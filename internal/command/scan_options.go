@@ -11,7 +11,7 @@ import (
 
 var clusterscanRow = cmdtable.Lookup([]byte("clusterscan"))
 
-// parseScanOptions holds the options of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN.
+// scanOptions holds the options of SCAN, HSCAN, SSCAN, ZSCAN and CLUSTERSCAN.
 type scanOptions struct {
 	count     int    // COUNT: the number of elements to examine, at least 1
 	filter    bool   // MATCH was given with a pattern other than *
@@ -26,8 +26,8 @@ func (o *scanOptions) matches(name []byte) bool {
 	return !o.filter || glob.Match(o.pattern, name, false)
 }
 
-// parseScanOptions parses the options, starting at argument i. withType allows TYPE. On failure it replies with an
-// error.
+// parseScanOptions parses the options, starting at argument i. TYPE is accepted only if withType is true. On failure it
+// replies with an error.
 func (c *Ctx) parseScanOptions(i int, withType bool) (o scanOptions, ok bool) {
 	o.count, o.slot = 10, -1
 	for ; i < len(c.Args); i += 2 {

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// The set commands are in set.go (one set), set_random.go, set_expire.go, and set_operations.go and set_cardinality.go
-// (several sets).
+// The commands on a single set are in set.go, set_random.go and set_expire.go. The commands that combine several sets
+// are in set_operations.go and set_cardinality.go.
 var setHandlers = Handlers{
 	"sadd":        sadd,
 	"scard":       scard,
@@ -33,8 +33,8 @@ var setHandlers = Handlers{
 	"sunionstore": sunionstore,
 }
 
-// set returns the set in e, the non-nil entry of key k. Expired members are deleted, or hidden if this server must not
-// delete them. The result is nil if no live members remain.
+// set returns the set in e, the non-nil entry of key k. Expired members are deleted or, if this server must not delete
+// them (on a replica, for example), hidden. The result is nil if no live members remain.
 func (c *Ctx) set(k keyspace.Key, e entry.Entry) types.Set {
 	s := types.SetOf(c.DB.Arena(k), e)
 	if !e.Volatile() {
@@ -74,10 +74,10 @@ func (c *Ctx) setLimits() types.SetLimits {
 	}
 }
 
-// newSet creates the missing key k with an empty set that is encoded to suit n members, starting with first. The caller
-// must then add the members.
-func (c *Ctx) newSet(k keyspace.Key, first []byte, n int) types.Set {
-	enc, root := types.NewSet(c.DB.Arena(k), first, n, c.setLimits())
+// newSet creates the missing key k with an empty set. The encoding is chosen from firstMember and the expected number
+// of members n. The caller must then add the members.
+func (c *Ctx) newSet(k keyspace.Key, firstMember []byte, n int) types.Set {
+	enc, root := types.NewSet(c.DB.Arena(k), firstMember, n, c.setLimits())
 	return c.set(k, c.DB.Add(c.W, k, entry.Set, enc, root))
 }
 

@@ -138,20 +138,20 @@ func sdiffcard(c *Ctx) {
 		return
 	}
 	var buf [inlineOperands]types.Set
-	from, subtract, ok := c.diffOperands(c.Keys, buf[:])
+	base, subtrahends, ok := c.diffOperands(c.Keys, buf[:])
 	switch {
 	case !ok:
-	case from.IsNil():
+	case base.IsNil():
 		c.Int(0)
-	case diffByProbing(from, subtract):
-		f := from.Difference(subtract)
+	case diffByProbing(base, subtrahends):
+		f := base.Difference(subtrahends)
 		c.Int(int64(countFiltered(&f, limit)))
 	default: // building the union of the other sets and probing it once is cheaper
 		union := c.newTempSet(entry.HashTable)
-		for _, s := range subtract {
+		for _, s := range subtrahends {
 			addMembers(c, union, s)
 		}
-		f := from.Difference([]types.Set{union.Set})
+		f := base.Difference([]types.Set{union.Set})
 		c.Int(int64(countFiltered(&f, limit)))
 		union.Free()
 	}

@@ -142,7 +142,7 @@ func sunion(c *Ctx) {
 func isNotIntset(s types.Set) bool { return !s.IsIntset() }
 
 // unionByProbing reports whether looking up each set's members in the preceding sets is cheaper than building the
-// union. Packed sets count twice, because their lookups are slower.
+// union. Intsets and listpacks count twice, because their lookups are slower.
 func unionByProbing(sets []types.Set) bool {
 	n := len(sets)
 	for _, s := range sets {
@@ -191,9 +191,9 @@ func sunionstore(c *Ctx) {
 	storeSet(c, union, "sunionstore")
 }
 
-// diffOperands returns the operands of a set difference. from is the first set, or nil if the result is known to be
-// empty. subtract holds the other sets that exist.
-func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (from types.Set, subtract []types.Set, ok bool) {
+// diffOperands returns the operands of a set difference. base is the first set, or nil if the result is known to be
+// empty. subtrahends holds the other sets that exist.
+func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (base types.Set, subtrahends []types.Set, ok bool) {
 	sets, _, ok := c.operands(keys, buf)
 	if !ok || sets[0].IsNil() || slices.Contains(sets[1:], sets[0]) {
 		return types.Set{}, nil, ok
@@ -201,27 +201,29 @@ func (c *Ctx) diffOperands(keys []keyspace.Key, buf []types.Set) (from types.Set
 	return sets[0], withoutNil(sets[1:]), true
 }
 
-// diffByProbing chooses between the two difference algorithms, using Redis's cost estimate. It returns true to look up
-// each member of from in the other sets, and false to remove the members of the other sets from a copy. The choice can
-// affect the result's encoding, because a copy stays a hashtable even if only integers remain. If it returns true, it
-// sorts subtract so that the largest set, which is the most likely to contain a member, is probed first.
-func diffByProbing(from types.Set, subtract []types.Set) bool {
-	probing, removing := from.Len()*(1+len(subtract))/2, from.Len()
-	for _, s := range subtract {
+// diffByProbing chooses between two algorithms for the set difference, using Redis's cost estimate. True means looking
+// up each member of base in the subtrahends. False means copying base and removing the members of the subtrahends from
+// the copy. The choice can affect the result's encoding, because a copy stays a hashtable even if only integers remain.
+//
+// Before returning true, it sorts the subtrahends so that the largest set, which is the most likely to contain a
+// member, is probed first.
+func diffByProbing(base types.Set, subtrahends []types.Set) bool {
+	probing, removing := base.Len()*(1+len(subtrahends))/2, base.Len()
+	for _, s := range subtrahends {
 		removing += s.Len()
 	}
 	if probing > removing {
 		return false
 	}
-	slices.SortFunc(subtract, largerFirst)
+	slices.SortFunc(subtrahends, largerFirst)
 	return true
 }
 
-// difference returns a copy of from without the members of the other sets.
-func difference(c *Ctx, from types.Set, subtract []types.Set) types.TempSet {
+// difference returns a copy of base without the members of the subtrahends.
+func difference(c *Ctx, base types.Set, subtrahends []types.Set) types.TempSet {
 	result := c.newTempSet(entry.IntSet)
-	addMembers(c, result, from)
-	for _, s := range subtract {
+	addMembers(c, result, base)
+	for _, s := range subtrahends {
 		for it := s.Members(); it.Next() && result.Len() > 0; {
 			result.Remove(it.Bytes())
 		}
@@ -231,16 +233,16 @@ func difference(c *Ctx, from types.Set, subtract []types.Set) types.TempSet {
 
 func sdiff(c *Ctx) {
 	var buf [inlineOperands]types.Set
-	from, subtract, ok := c.diffOperands(c.Keys, buf[:])
+	base, subtrahends, ok := c.diffOperands(c.Keys, buf[:])
 	switch {
 	case !ok:
-	case from.IsNil():
+	case base.IsNil():
 		c.Set(0)
-	case diffByProbing(from, subtract):
-		f := from.Difference(subtract)
+	case diffByProbing(base, subtrahends):
+		f := base.Difference(subtrahends)
 		replyFiltered(c, &f)
 	default:
-		result := difference(c, from, subtract)
+		result := difference(c, base, subtrahends)
 		replyMembers(c, result.Set)
 		result.Free()
 	}
@@ -248,17 +250,17 @@ func sdiff(c *Ctx) {
 
 func sdiffstore(c *Ctx) {
 	var buf [inlineOperands]types.Set
-	from, subtract, ok := c.diffOperands(c.Keys[1:], buf[:])
+	base, subtrahends, ok := c.diffOperands(c.Keys[1:], buf[:])
 	switch {
 	case !ok:
-	case from.IsNil():
+	case base.IsNil():
 		storeSet(c, c.newTempSet(entry.IntSet), "sdiffstore")
-	case diffByProbing(from, subtract):
+	case diffByProbing(base, subtrahends):
 		result := c.newTempSet(entry.IntSet)
-		f := from.Difference(subtract)
+		f := base.Difference(subtrahends)
 		addFiltered(c, result, &f)
 		storeSet(c, result, "sdiffstore")
 	default:
-		storeSet(c, difference(c, from, subtract), "sdiffstore")
+		storeSet(c, difference(c, base, subtrahends), "sdiffstore")
 	}
 }

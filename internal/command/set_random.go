@@ -81,21 +81,21 @@ func spopCount(c *Ctx) {
 	}
 	count := int(n)
 	c.Set(count)
-	if left := size - count; 5*left > count || s.Expiring() || !hasCapacityForSubset(c, left, size) {
+	if numKept := size - count; 5*numKept > count || s.Expiring() || !hasCapacityForSubset(c, numKept, size) {
 		for range count {
 			popRandom(c, s)
 		}
 	} else {
-		popAllBut(c, s, left)
+		popAllBut(c, s, numKept)
 	}
 	c.setMembersRemoved(s, "spop", count)
 }
 
-// hasCapacityForSubset reports whether the shard has capacity for a copy of the given number of members of the set at
-// c.Keys[0], whose cardinality is size.
-func hasCapacityForSubset(c *Ctx, members, size int) bool {
+// hasCapacityForSubset reports whether the shard has enough memory to copy n members of the set at c.Keys[0]. size is
+// the cardinality of the set.
+func hasCapacityForSubset(c *Ctx, n, size int) bool {
 	bytes := types.MemoryUsage(c.DB.Arena(c.Keys[0]), c.DB.Peek(c.Keys[0]), 64) / size
-	return c.DB.HasCapacity(c.Keys[0], 2*members*bytes)
+	return c.DB.HasCapacity(c.Keys[0], 2*n*bytes)
 }
 
 // spopAll replies with the whole set and deletes the key.
@@ -112,12 +112,12 @@ func spopAll(c *Ctx, size int) {
 	c.Rewrite(word, c.Args[1])
 }
 
-// popAllBut pops all but left random members. Because few members remain, it samples those and builds a new set from
-// them, which is an intset only if s is an intset. s must have no expiring members.
-func popAllBut(c *Ctx, s types.Set, left int) {
+// popAllBut pops random members until only numKept remain. Because numKept is small, it samples the members to keep and
+// builds a new set from them. The new set is an intset only if s is an intset. s must have no expiring members.
+func popAllBut(c *Ctx, s types.Set, numKept int) {
 	remaining := c.newTempSet(smallEncoding(s))
 	limits := c.setLimits()
-	s.Sample(c.W.Rng, left, func(member []byte) { remaining.Add(member, limits) })
+	s.Sample(c.W.Rng, numKept, func(member []byte) { remaining.Add(member, limits) })
 	only := [...]types.Set{remaining.Set}
 	for f := s.Difference(only[:]); f.Next(); {
 		c.replyPopped(f.Bytes())

@@ -11,9 +11,9 @@ import (
 // lookups).
 
 const (
-	errSortByCluster  = "ERR BY" + errSortElsewhere
-	errSortGetCluster = "ERR GET" + errSortElsewhere
-	errSortElsewhere  = " option of SORT denied in Cluster mode " +
+	errSortByCluster  = "ERR BY" + errSortCrossSlot
+	errSortGetCluster = "ERR GET" + errSortCrossSlot
+	errSortCrossSlot  = " option of SORT denied in Cluster mode " +
 		"when keys formed by the pattern may be in different slots."
 	errSortNumber = "ERR One or more scores can't be converted into double"
 )
@@ -37,7 +37,7 @@ func sortKey(c *Ctx) { sortElements(c, true) }
 func sortReadOnly(c *Ctx) { sortElements(c, false) }
 
 // parseSortOptions parses the options of SORT. On failure it replies with an error.
-func (c *Ctx) parseSortOptions(stores bool) (o sortOptions, ok bool) {
+func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 	o.count = -1
 	for i := 2; i < len(c.Args); i++ {
 		left := len(c.Args) - i - 1
@@ -56,7 +56,7 @@ func (c *Ctx) parseSortOptions(stores bool) (o sortOptions, ok bool) {
 				return o, false
 			}
 			i += 2
-		case stores && c.Is(i, "store") && left >= 1:
+		case canStore && c.Is(i, "store") && left >= 1:
 			o.store = true
 			i++
 		case c.Is(i, "by") && left >= 1:
@@ -102,8 +102,9 @@ func (c *Ctx) leavesSlot(pattern []byte) bool {
 	return c.Cfg.ClusterEnabled
 }
 
-func sortElements(c *Ctx, stores bool) {
-	o, ok := c.parseSortOptions(stores)
+// sortElements implements SORT and SORT_RO.
+func sortElements(c *Ctx, canStore bool) {
+	o, ok := c.parseSortOptions(canStore)
 	if !ok {
 		return
 	}

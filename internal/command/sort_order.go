@@ -12,20 +12,24 @@ import (
 	"vermilion/internal/base/radix"
 )
 
-// sorter sorts the elements of a SORT command. It copies them into one buffer, each after its length and its original
-// index. It then sorts an array of small items whose 64-bit keys decide most comparisons without touching the buffer.
+// sorter sorts the elements of a SORT command. It copies them into one buffer, where each element is preceded by its
+// length and its original index. It then sorts an array of small items whose 64-bit keys decide most comparisons
+// without touching the buffer.
 //
 //	text   [3][0]foo[6][1]barbaz[4][2]quux
 //	items  {"foo", 0} {"barbaz", 11} {"quux", 25}
 type sorter struct {
 	text  []byte
 	items []sortItem
-	by    [][]byte // sort strings by original index, nil where missing; nil when sorting by the elements or by numbers
-	desc  bool
+	// sortStrings holds the string by which each element is sorted, indexed by the element's original position. An
+	// entry is nil if the BY value is missing. The slice is nil when sorting by numbers or by the elements themselves.
+	sortStrings [][]byte
+	desc        bool
 }
 
-// sortItem represents one element. N is the element's offset in sorter.text. Key is an order-preserving encoding of the
-// element's number, or the first eight bytes of its sort string after the common prefix. Key is inverted for DESC.
+// sortItem represents one element. N is the element's offset in sorter.text. In a numeric sort, Key is an
+// order-preserving encoding of the number. With ALPHA, Key holds the first eight bytes of the sort string, not counting
+// the prefix that all strings share. Key is inverted for DESC.
 type sortItem = radix.Item
 
 const sortHeader = 8 // size of the header before each element, in bytes
@@ -56,10 +60,10 @@ func (s *sorter) at(i int) []byte { return s.element(s.items[i]) }
 
 // key returns the string by which an element is sorted, or nil if its BY value is missing.
 func (s *sorter) key(r sortItem) []byte {
-	if s.by == nil {
+	if s.sortStrings == nil {
 		return s.element(r)
 	}
-	return s.by[s.index(r)]
+	return s.sortStrings[s.index(r)]
 }
 
 // computeKeys computes the sort key of every element. It returns false if a numeric sort encounters a value that is not
@@ -99,10 +103,10 @@ func (s *sorter) computeNumberKeys(c *Ctx, o *sortOptions) (ok bool) {
 
 func (s *sorter) computeStringKeys(c *Ctx, o *sortOptions) {
 	if o.by != nil {
-		s.by = make([][]byte, len(s.items))
+		s.sortStrings = make([][]byte, len(s.items))
 		for i := range s.items {
 			if v, found := o.by.value(c, s.at(i)); found {
-				s.by[i] = append([]byte{}, v.Bytes()...)
+				s.sortStrings[i] = append([]byte{}, v.Bytes()...)
 			}
 		}
 	}
@@ -132,7 +136,7 @@ func (s *sorter) collate(order *collation.Order) {
 			keys[i] = all[from:]
 		}
 	}
-	s.by = keys
+	s.sortStrings = keys
 }
 
 // commonPrefix returns the length of the prefix that all sort strings share.
@@ -204,16 +208,16 @@ func (s *sorter) sort(from, to int) {
 
 // sortAll radix-sorts the items by key, and then sorts each run of equal keys by string.
 func (s *sorter) sortAll() {
-	var by radix.Sorter
-	by.Sort(s.items)
-	by.EachTie(s.items, func(tie []sortItem) { slices.SortFunc(tie, s.compare) })
+	var rs radix.Sorter
+	rs.Sort(s.items)
+	rs.EachTie(s.items, func(tie []sortItem) { slices.SortFunc(tie, s.compare) })
 }
 
 // partialSort sorts positions [from, to) of items with a partial quicksort, which skips partitions outside the range.
-// As in introsort, it falls back to a full sort after limit partitioning steps.
-func (s *sorter) partialSort(items []sortItem, from, to, limit int) {
+// As in introsort, it falls back to a full sort after maxDepth partitioning steps.
+func (s *sorter) partialSort(items []sortItem, from, to, maxDepth int) {
 	const small = 64
-	for ; len(items) > small && (from > 0 || to < len(items)) && limit > 0; limit-- {
+	for ; len(items) > small && (from > 0 || to < len(items)) && maxDepth > 0; maxDepth-- {
 		if from >= to {
 			return
 		}
@@ -224,7 +228,7 @@ func (s *sorter) partialSort(items []sortItem, from, to, limit int) {
 		case from >= m:
 			items, from, to = items[m:], from-m, to-m
 		default:
-			s.partialSort(items[:m], from, m, limit-1)
+			s.partialSort(items[:m], from, m, maxDepth-1)
 			items, from, to = items[m:], 0, to-m
 		}
 	}

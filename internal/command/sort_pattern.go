@@ -59,8 +59,8 @@ func (v *sortValue) Bytes() []byte {
 	return v.text
 }
 
-// value looks up the pattern for an element. found is false if the key or field does not exist, or if the key has the
-// wrong type.
+// value substitutes element into the pattern and looks up the resulting key or hash field. found is false if the key or
+// field does not exist, or if the key has the wrong type.
 func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 	if p.self {
 		return sortValue{text: element}, true

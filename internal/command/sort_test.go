@@ -70,7 +70,7 @@ func TestPartialSort(t *testing.T) {
 	for _, shape := range []string{"random", "ascending", "descending", "equal", "organ pipe"} {
 		for range 40 {
 			n := 1 + rng.IntN(2000)
-			s := &sorter{by: make([][]byte, n), desc: rng.IntN(2) == 0}
+			s := &sorter{sortStrings: make([][]byte, n), desc: rng.IntN(2) == 0}
 			for i := range n {
 				rank := map[string]int{"random": rng.IntN(n), "ascending": i, "descending": n - i, "equal": 7, "organ pipe": min(i, n-i)}[shape]
 				s.items = append(s.items, sortItem{Key: uint64(rank), N: len(s.text)})

@@ -98,9 +98,9 @@ func (c *Ctx) idArg(i int) (id types.StreamID, ok bool) {
 	return id, ok
 }
 
-// rangeBoundArg parses argument i as a range bound: an ID, "-", "+", or "(" followed by an ID for an exclusive bound. A
-// missing sequence number defaults to seq.
-func (c *Ctx) rangeBoundArg(i int, seq uint64) (id types.StreamID, open, ok bool) {
+// rangeBoundArg parses argument i as a range bound: an ID, "-", "+", or "(" followed by an ID for an exclusive bound.
+// If the ID has no sequence number, defaultSeq is used.
+func (c *Ctx) rangeBoundArg(i int, defaultSeq uint64) (id types.StreamID, exclusive, ok bool) {
 	text := c.Args[i]
 	switch {
 	case string(text) == "-":
@@ -108,20 +108,20 @@ func (c *Ctx) rangeBoundArg(i int, seq uint64) (id types.StreamID, open, ok bool
 	case string(text) == "+":
 		return streampack.MaxID, false, true
 	case len(text) > 1 && text[0] == '(':
-		text, open = text[1:], true
+		text, exclusive = text[1:], true
 	}
-	id, auto, ok := streampack.ParseID(text, seq)
+	id, auto, ok := streampack.ParseID(text, defaultSeq)
 	if !ok || auto {
 		c.Error(errStreamID)
 		return id, false, false
 	}
-	return id, open, true
+	return id, exclusive, true
 }
 
 // firstArg parses argument i as the start of a range and returns the first included ID.
 func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
-	id, open, ok := c.rangeBoundArg(i, 0)
-	if ok && open {
+	id, exclusive, ok := c.rangeBoundArg(i, 0)
+	if ok && exclusive {
 		if id, ok = id.Next(); !ok {
 			c.Error("ERR invalid start ID for the interval")
 		}
@@ -131,8 +131,8 @@ func (c *Ctx) firstArg(i int) (id types.StreamID, ok bool) {
 
 // lastArg parses argument i as the end of a range and returns the last included ID.
 func (c *Ctx) lastArg(i int) (id types.StreamID, ok bool) {
-	id, open, ok := c.rangeBoundArg(i, math.MaxUint64)
-	if ok && open {
+	id, exclusive, ok := c.rangeBoundArg(i, math.MaxUint64)
+	if ok && exclusive {
 		if id, ok = id.Prev(); !ok {
 			c.Error("ERR invalid end ID for the interval")
 		}
@@ -164,7 +164,8 @@ func (c *Ctx) replyEntry(e *streampack.Entry) {
 func (c *Ctx) replyIDAndFields(e *streampack.Entry) {
 	c.replyID(e.ID)
 	c.Array(2 * e.Fields)
-	for p := e.Pairs(); p.Next(); { // no zero-copy reply, because other entries of the block are deleted in place
+	// copy instead of pinning, because deleting other entries modifies the block in place
+	for p := e.Pairs(); p.Next(); {
 		c.Writer.Bulk(p.Name())
 		c.Writer.Bulk(p.Value())
 	}
@@ -184,13 +185,14 @@ func xlen(c *Ctx) {
 func xrange(c *Ctx)    { streamRange(c, 2, 3, false) }
 func xrevrange(c *Ctx) { streamRange(c, 3, 2, true) }
 
-// streamRange implements XRANGE and XREVRANGE. from and to are the argument indexes of the lower and upper bounds.
-func streamRange(c *Ctx, from, to int, back bool) {
-	first, ok := c.firstArg(from)
+// streamRange implements XRANGE and XREVRANGE. minArg and maxArg are the argument indexes of the lower and upper
+// bounds.
+func streamRange(c *Ctx, minArg, maxArg int, reverse bool) {
+	first, ok := c.firstArg(minArg)
 	if !ok {
 		return
 	}
-	last, ok := c.lastArg(to)
+	last, ok := c.lastArg(maxArg)
 	if !ok {
 		return
 	}
@@ -212,14 +214,14 @@ func streamRange(c *Ctx, from, to int, back bool) {
 	case count <= 0:
 		c.NullArray()
 	default:
-		c.replyEntries(s, first, last, back, count)
+		c.replyEntries(s, first, last, reverse, count)
 	}
 }
 
-// replyEntries replies with up to count entries with IDs from first to last, and returns their number.
-func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, back bool, count int64) (n int) {
+// replyEntries replies with up to count entries whose IDs are in the range [first, last], and returns their number.
+func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, reverse bool, count int64) (n int) {
 	mark := c.Mark()
-	for it := s.Range(first, last, back); int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
+	for it := s.Range(first, last, reverse); int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
 	}
 	c.SetArray(mark, n)
@@ -232,8 +234,8 @@ func xsetid(c *Ctx) {
 	if !ok {
 		return
 	}
-	added, none := int64(-1), types.StreamID{}
-	maxDeleted := none
+	added, zeroID := int64(-1), types.StreamID{}
+	maxDeleted := zeroID
 	for i := 3; i < len(c.Args); i += 2 {
 		switch more := i+1 < len(c.Args); {
 		case more && c.Is(i, "entriesadded"):
@@ -280,7 +282,7 @@ func xsetid(c *Ctx) {
 	if added >= 0 {
 		info.Added = uint64(added)
 	}
-	if maxDeleted != none {
+	if maxDeleted != zeroID {
 		info.MaxDeleted = maxDeleted
 	}
 	s.SetLast(last, info.MaxDeleted, info.Added)

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// parseTrimArgs holds the options of XADD and XTRIM.
+// trimArgs holds the options of XADD and XTRIM.
 type trimArgs struct {
 	types.StreamTrim
 	trims        bool
@@ -15,19 +15,19 @@ type trimArgs struct {
 	hasLimit     bool
 	noMkStream   bool           // NOMKSTREAM
 	hasRefPolicy bool           // KEEPREF, DELREF or ACKED was given
-	last         types.StreamID // ID of the last trimmed entry; not set with KeepRefs
+	lastTrimmed  types.StreamID // ID of the last trimmed entry; not set with KeepRefs
 	idempotence
 }
 
-// parseTrimArgs parses the options of XADD (if add is true) or XTRIM. For XADD, next is the argument index of the entry
-// ID. On failure it replies with an error.
-func (c *Ctx) parseTrimArgs(add bool) (o trimArgs, next int, ok bool) {
+// parseTrimArgs parses the options of XADD or XTRIM. For XADD, idIndex is the argument index of the entry ID. On
+// failure it replies with an error.
+func (c *Ctx) parseTrimArgs(isXadd bool) (o trimArgs, idIndex int, ok bool) {
 	i := 2
 	for ; i < len(c.Args); i++ {
 		more := i+1 < len(c.Args)
 		switch {
-		case add && string(c.Args[i]) == "*":
-			return o, i, c.checkTrim(&o, add)
+		case isXadd && string(c.Args[i]) == "*":
+			return o, i, c.checkTrim(&o, isXadd)
 		case c.Is(i, "maxlen") && more, c.Is(i, "minid") && more:
 			if i, ok = c.thresholdArg(&o, i); !ok {
 				return o, i, false
@@ -44,13 +44,13 @@ func (c *Ctx) parseTrimArgs(add bool) (o trimArgs, next int, ok bool) {
 			o.hasLimit = true
 		case !o.hasRefPolicy && c.refsArg(i, &o.Refs):
 			o.hasRefPolicy = true
-		case add && (c.Is(i, "idmpauto") && more || c.Is(i, "idmp") && i+2 < len(c.Args)):
+		case isXadd && (c.Is(i, "idmpauto") && more || c.Is(i, "idmp") && i+2 < len(c.Args)):
 			if i, ok = o.idempotence.parse(c, i); !ok {
 				return o, i, false
 			}
-		case add && c.Is(i, "nomkstream"):
+		case isXadd && c.Is(i, "nomkstream"):
 			o.noMkStream = true
-		case add:
+		case isXadd:
 			if _, _, ok := streampack.ParseID(c.Args[i], 0); !ok {
 				c.Error(errStreamID)
 				return o, i, false
@@ -59,13 +59,13 @@ func (c *Ctx) parseTrimArgs(add bool) (o trimArgs, next int, ok bool) {
 				c.Error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
 				return o, i, false
 			}
-			return o, i, c.checkTrim(&o, add)
+			return o, i, c.checkTrim(&o, isXadd)
 		default:
 			c.Error(ErrSyntax)
 			return o, i, false
 		}
 	}
-	return o, i, c.checkTrim(&o, add)
+	return o, i, c.checkTrim(&o, isXadd)
 }
 
 // thresholdArg parses the MAXLEN or MINID option at argument i and returns the index of its last operand.
@@ -95,11 +95,11 @@ func (c *Ctx) thresholdArg(o *trimArgs, i int) (last int, ok bool) {
 }
 
 // checkTrim validates the combination of options and fills in the default LIMIT. On failure it replies with an error.
-func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
+func (c *Ctx) checkTrim(o *trimArgs, isXadd bool) bool {
 	switch {
 	case o.Limit != 0 && !o.trims:
 		c.Error("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
-	case !add && !o.trims:
+	case !isXadd && !o.trims:
 		c.Error("ERR syntax error, XTRIM must be called with a trimming strategy")
 	case c.MustObey:
 		o.Limit = 0
@@ -122,18 +122,18 @@ func (c *Ctx) checkTrim(o *trimArgs, add bool) bool {
 
 // trim trims the stream and returns the number of removed entries.
 func (o *trimArgs) trim(s types.Stream) (removed int64) {
-	removed, o.last = s.Trim(o.StreamTrim)
+	removed, o.lastTrimmed = s.Trim(o.StreamTrim)
 	return removed
 }
 
-// rewriteExact replaces the approximate threshold in argv, a copy of the arguments, with the exact threshold to which s
-// was trimmed. With DELREF or ACKED, earlier entries may have been kept, so the threshold becomes a MINID just after
-// the last removed entry.
+// rewriteExact makes an approximate trim deterministic for replicas. It replaces the threshold in argv, a copy of the
+// arguments, with the exact threshold to which s was trimmed. With DELREF or ACKED, earlier entries may have been kept,
+// so the threshold becomes a MINID just after the last removed entry.
 func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
 	argv[o.threshold-1] = []byte("=")
 	switch {
 	case o.Refs != types.KeepRefs:
-		next, _ := o.last.Next()
+		next, _ := o.lastTrimmed.Next()
 		argv[o.threshold-2], argv[o.threshold] = []byte("MINID"), idText(next)
 	case o.ByID:
 		argv[o.threshold] = idText(s.Start())
@@ -145,17 +145,17 @@ func (o *trimArgs) rewriteExact(argv [][]byte, s types.Stream) {
 // xadd implements XADD key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO producer|IDMP producer iid] [MAXLEN|MINID
 // [=|~] threshold [LIMIT count]] *|id field value [field value ...].
 func xadd(c *Ctx) {
-	o, at, ok := c.parseTrimArgs(true)
+	o, idIndex, ok := c.parseTrimArgs(true)
 	if !ok {
 		return
 	}
-	pairs := c.Args[min(at+1, len(c.Args)):]
+	pairs := c.Args[min(idIndex+1, len(c.Args)):]
 	if len(pairs) == 0 || len(pairs)%2 != 0 {
 		c.wrongArity()
 		return
 	}
-	id, anySeq, given := streampack.ParseID(c.Args[at], 0)
-	if given && !anySeq && id == (types.StreamID{}) {
+	id, anySeq, hasID := streampack.ParseID(c.Args[idIndex], 0)
+	if hasID && !anySeq && id == (types.StreamID{}) {
 		c.Error("ERR The ID specified in XADD must be greater than 0-0")
 		return
 	}
@@ -168,7 +168,7 @@ func xadd(c *Ctx) {
 		return
 	}
 	iid := o.iid(c, pairs)
-	if iid != nil && c.replyIfDuplicate(s, &o.idempotence, iid, given) {
+	if iid != nil && c.replyIfDuplicate(s, &o.idempotence, iid, hasID) {
 		return
 	}
 	var last types.StreamID
@@ -179,12 +179,12 @@ func xadd(c *Ctx) {
 	case !more:
 		c.Error("ERR The stream has exhausted the last possible ID, unable to add more items")
 		return
-	case !given && uint64(c.Now()) > last.Ms:
+	case !hasID && uint64(c.Now()) > last.Ms:
 		id = types.StreamID{Ms: uint64(c.Now())}
 	case anySeq && id.Ms == last.Ms && next.Ms != last.Ms:
 		c.Error(errNotGreater)
 		return
-	case !given, anySeq && id.Ms == last.Ms:
+	case !hasID, anySeq && id.Ms == last.Ms:
 		id = next
 	}
 	switch {
@@ -207,13 +207,13 @@ func xadd(c *Ctx) {
 	if o.trims && o.trim(s) > 0 {
 		c.streamMetadataChanged(0, "xtrim", 0)
 	}
-	if c.Propagating() && (!given || anySeq || o.Approx) {
+	if c.Propagating() && (!hasID || anySeq || o.Approx) {
 		argv := append([][]byte(nil), c.Args...)
 		if o.Approx {
 			o.rewriteExact(argv, s)
 		}
-		if !given || anySeq {
-			argv[at] = idText(id)
+		if !hasID || anySeq {
+			argv[idIndex] = idText(id)
 		}
 		c.Rewrite(argv...)
 	}

@@ -7,13 +7,13 @@ import (
 	"vermilion/internal/types"
 )
 
-// parseClaimOptions holds the options of XCLAIM.
+// claimOptions holds the options of XCLAIM.
 type claimOptions struct {
 	delivered int64 // new delivery time, in Unix ms
 	count     int64 // new delivery count; -1 increments the count
 	force     bool  // also claim entries that are not pending
 	justID    bool
-	last      types.StreamID
+	lastID    types.StreamID
 }
 
 // parseClaimOptions parses the options, starting at argument i. On failure it replies with an error.
@@ -37,7 +37,7 @@ func (c *Ctx) parseClaimOptions(i int) (o claimOptions, ok bool) {
 		case more && c.Is(i, "retrycount"):
 			o.count, ok = c.IntArgOr(i+1, "ERR Invalid RETRYCOUNT option argument for XCLAIM")
 		case more && c.Is(i, "lastid"):
-			o.last, ok = c.idArg(i + 1)
+			o.lastID, ok = c.idArg(i + 1)
 		default:
 			c.Error("ERR Unrecognized XCLAIM option '" + ErrorArg(c.Args[i], math.MaxInt) + "'")
 			ok = false
@@ -69,7 +69,7 @@ func xclaim(c *Ctx) {
 	for i := 5; i < len(c.Args); i++ {
 		id, ok := parseStreamID(c.Args[i])
 		if !ok {
-			break // first option
+			break // the options start here
 		}
 		ids = append(ids, id)
 	}
@@ -78,10 +78,10 @@ func xclaim(c *Ctx) {
 		return
 	}
 	c.upgradeToWrite()
-	to, created := c.consumer(0, g, c.Args[3])
-	moved := g.Last().Less(o.last)
-	if moved {
-		g.SetLast(o.last, g.EntriesRead())
+	consumer, created := c.consumer(0, g, c.Args[3])
+	lastIDPending := g.Last().Less(o.lastID)
+	if lastIDPending {
+		g.SetLast(o.lastID, g.EntriesRead())
 	}
 	mark, n := c.Mark(), 0
 	for _, id := range ids {
@@ -89,29 +89,30 @@ func xclaim(c *Ctx) {
 		switch inStream := s.Has(id); {
 		case !inStream && !p.IsNil():
 			if c.dropDeletedPending(g, p) {
-				moved = false
+				lastIDPending = false
 			}
 		case !inStream, p.IsNil() && !o.force, !p.IsNil() && notIdleEnough(c, p, idle):
 		default:
-			c.claim(s, g, id, p, to, o)
-			moved = false // the propagated XCLAIM includes LASTID
+			c.claim(s, g, id, p, consumer, o)
+			lastIDPending = false // the propagated XCLAIM includes LASTID
 			n++
 		}
 	}
 	c.SetArray(mark, n)
 	if created && n == 0 {
-		c.propagateConsumer(0, g, to)
+		c.propagateConsumer(0, g, consumer)
 	}
-	if moved {
+	if lastIDPending {
 		c.propagateGroupPosition(0, g)
 		c.W.Dirty++
 	}
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
-// claim assigns entry id to a consumer and replies with the entry. p is the pending entry, or nil with FORCE.
+// claim assigns the entry with the given ID to a consumer and replies with the entry. p is the pending entry, or nil if
+// FORCE claims an entry that is not pending.
 func (c *Ctx) claim(
-	s types.Stream, g types.Group, id types.StreamID, p types.Pending, to types.Consumer, o claimOptions,
+	s types.Stream, g types.Group, id types.StreamID, p types.Pending, consumer types.Consumer, o claimOptions,
 ) {
 	count := uint64(1)
 	if !p.IsNil() {
@@ -122,8 +123,8 @@ func (c *Ctx) claim(
 	} else if !o.justID {
 		count = incrDeliveryCount(count)
 	}
-	p = g.Deliver(id, to, o.delivered, count)
-	to.SetActive(c.Now())
+	p = g.Deliver(id, consumer, o.delivered, count)
+	consumer.SetActive(c.Now())
 	if o.justID {
 		c.replyID(id)
 	} else {
@@ -188,7 +189,7 @@ func xautoclaim(c *Ctx) {
 		return
 	}
 	c.upgradeToWrite()
-	to, created := c.consumer(0, g, c.Args[3])
+	consumer, created := c.consumer(0, g, c.Args[3])
 	c.Array(3)
 	mark, n := c.Mark(), 0
 	var deleted []types.StreamID
@@ -203,7 +204,7 @@ func xautoclaim(c *Ctx) {
 			it = g.PendingFrom(id)
 			count--
 		case !notIdleEnough(c, it.Pending, idle):
-			c.claim(s, g, id, it.Pending, to, o)
+			c.claim(s, g, id, it.Pending, consumer, o)
 			n++
 			count--
 		}
@@ -211,7 +212,7 @@ func xautoclaim(c *Ctx) {
 	}
 	c.SetArray(mark, n)
 	if created && n == 0 {
-		c.propagateConsumer(0, g, to)
+		c.propagateConsumer(0, g, consumer)
 	}
 	next := types.StreamID{}
 	if more {
@@ -225,7 +226,7 @@ func xautoclaim(c *Ctx) {
 	c.NoPropagate = len(c.Rewritten) == 0
 }
 
-// notIdleEnough reports whether a pending entry was delivered to its consumer less than idle ms ago.
-func notIdleEnough(c *Ctx, p types.Pending, idle int64) bool {
-	return idle > 0 && !p.Consumer().IsNil() && c.Now()-p.Delivered() < idle
+// notIdleEnough reports whether a pending entry was delivered to its consumer less than minIdle milliseconds ago.
+func notIdleEnough(c *Ctx, p types.Pending, minIdle int64) bool {
+	return minIdle > 0 && !p.Consumer().IsNil() && c.Now()-p.Delivered() < minIdle
 }

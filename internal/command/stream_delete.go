@@ -55,11 +55,11 @@ type deletion struct {
 // deletionArgs parses [KEEPREF|DELREF|ACKED] IDS numids id [id ...], starting at argument i. On failure it replies with
 // an error.
 func (c *Ctx) deletionArgs(i int) (d deletion, ok bool) {
-	given := false
+	hasRefPolicy := false
 	for ; i < len(c.Args); i++ {
 		switch {
-		case !given && c.refsArg(i, &d.refs):
-			given = true
+		case !hasRefPolicy && c.refsArg(i, &d.refs):
+			hasRefPolicy = true
 		case c.Is(i, "ids") && i+1 < len(c.Args):
 			const errCount = "ERR Number of IDs must be a positive integer"
 			n, ok := c.IntArgOr(i+1, errCount)
@@ -145,7 +145,7 @@ func xdelex(c *Ctx) {
 	if deleted > 0 {
 		c.Changed(0, config.NotifyStream, "xdel", deleted)
 	}
-	if d.refs == types.DropRefs { // references to already deleted entries may have been removed
+	if d.refs == types.DropRefs { // propagate even without a deletion, because DELREF may have removed pending entries
 		c.forcePropagation()
 	}
 }

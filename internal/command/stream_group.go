@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// consumer returns the named consumer of group g in the stream at c.Keys[i] and updates its seen time. It creates the
-// consumer if necessary and reports whether it did.
+// consumer returns the named consumer of group g in the stream at c.Keys[i] and updates the consumer's seen-time. It
+// creates the consumer if necessary and reports whether it did.
 func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consumer, created bool) {
 	consumer = g.Consumer(name)
 	if !consumer.IsNil() {
@@ -29,27 +29,27 @@ func inQuotes(name []byte) string { return "'" + ErrorArg(name, math.MaxInt) + "
 
 // groupOptions parses the options that follow the ID in XGROUP CREATE and XGROUP SETID. On failure it replies with an
 // error.
-func (c *Ctx) groupOptions(create bool) (mkstream bool, read int64, ok bool) {
-	read = -1
+func (c *Ctx) groupOptions(create bool) (mkstream bool, entriesRead int64, ok bool) {
+	entriesRead = -1
 	for i := 5; i < len(c.Args); i++ {
 		switch {
 		case create && c.Is(i, "mkstream"):
 			mkstream = true
 		case c.Is(i, "entriesread") && i+1 < len(c.Args):
 			i++
-			if read, ok = c.IntArg(i); !ok {
-				return mkstream, read, false
+			if entriesRead, ok = c.IntArg(i); !ok {
+				return mkstream, entriesRead, false
 			}
-			if read < -1 {
+			if entriesRead < -1 {
 				c.Error("ERR value for ENTRIESREAD must be positive or -1")
-				return mkstream, read, false
+				return mkstream, entriesRead, false
 			}
 		default:
 			c.WrongSubcommandArity()
-			return mkstream, read, false
+			return mkstream, entriesRead, false
 		}
 	}
-	return mkstream, read, true
+	return mkstream, entriesRead, true
 }
 
 // groupStream returns the stream at c.Keys[0] for XGROUP. If the key does not exist and mkstream is false, it replies
@@ -63,7 +63,7 @@ func (c *Ctx) groupStream(mkstream bool) (s types.Stream, ok bool) {
 	return s, ok
 }
 
-// groupToChange returns the group that argument 3 names. On failure it replies with an error.
+// groupToChange returns the consumer group named by argument 3. On failure it replies with an error.
 func (c *Ctx) groupToChange() (g types.Group, ok bool) {
 	s, ok := c.groupStream(false)
 	if !ok {
@@ -81,15 +81,15 @@ func (c *Ctx) noSuchGroup() {
 	c.Error("NOGROUP No such consumer group " + inQuotes(c.Args[3]) + " for key name " + inQuotes(c.Keys[0].Name))
 }
 
-// positionArg parses argument 4 as a group's last delivered ID. "$" means the last ID of s. If ends is true, "-" and
-// "+" are allowed too.
-func (c *Ctx) positionArg(s types.Stream, ends bool) (id types.StreamID, ok bool) {
+// positionArg parses argument 4 as a group's last delivered ID. "$" means the last ID of s. If allowMinMax is true, "-"
+// and "+" are allowed too.
+func (c *Ctx) positionArg(s types.Stream, allowMinMax bool) (id types.StreamID, ok bool) {
 	switch text := string(c.Args[4]); {
 	case text == "$" && !s.IsNil():
 		return s.Info().Last, true
-	case text == "$", text == "-" && ends:
+	case text == "$", text == "-" && allowMinMax:
 		return id, true
-	case text == "+" && ends:
+	case text == "+" && allowMinMax:
 		return streampack.MaxID, true
 	}
 	return c.idArg(4)
@@ -97,7 +97,7 @@ func (c *Ctx) positionArg(s types.Stream, ends bool) (id types.StreamID, ok bool
 
 // xgroupCreate implements XGROUP CREATE key group id|$ [MKSTREAM] [ENTRIESREAD count].
 func xgroupCreate(c *Ctx) {
-	mkstream, read, ok := c.groupOptions(true)
+	mkstream, entriesRead, ok := c.groupOptions(true)
 	if !ok {
 		return
 	}
@@ -106,9 +106,9 @@ func xgroupCreate(c *Ctx) {
 		return
 	}
 	if !s.IsNil() {
-		read = min(read, int64(s.Info().Added))
+		entriesRead = min(entriesRead, int64(s.Info().Added))
 	} else {
-		read = min(read, 0)
+		entriesRead = min(entriesRead, 0)
 	}
 	if len(c.Args) > 8 { // a repeated option
 		c.WrongSubcommandArity()
@@ -125,14 +125,14 @@ func xgroupCreate(c *Ctx) {
 		c.Error("BUSYGROUP Consumer Group name already exists")
 		return
 	}
-	s.NewGroup(c.Args[3], last, read)
+	s.NewGroup(c.Args[3], last, entriesRead)
 	c.OK()
 	c.streamMetadataChanged(0, "xgroup-create", 1)
 }
 
 // xgroupSetid implements XGROUP SETID key group id|$ [ENTRIESREAD count].
 func xgroupSetid(c *Ctx) {
-	_, read, ok := c.groupOptions(false)
+	_, entriesRead, ok := c.groupOptions(false)
 	if !ok {
 		return
 	}
@@ -149,13 +149,13 @@ func xgroupSetid(c *Ctx) {
 	if !ok {
 		return
 	}
-	// Clamp the counter only for clients. On a master it can exceed the number of added entries after an earlier wrong
-	// ENTRIESREAD, and a replica must match the master.
-	if added := int64(s.Info().Added); read > added && !c.MustObey {
+	// Clamp entries-read to the number of added entries, but only for commands from clients. A master's counter can
+	// exceed that number after an earlier incorrect ENTRIESREAD, and a replica must match its master.
+	if added := int64(s.Info().Added); entriesRead > added && !c.MustObey {
 		g.SetLast(last, added)
 		c.propagateGroupPosition(0, g)
 	} else {
-		g.SetLast(last, read)
+		g.SetLast(last, entriesRead)
 	}
 	c.OK()
 	c.streamMetadataChanged(0, "xgroup-setid", 1)

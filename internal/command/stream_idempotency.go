@@ -11,7 +11,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// idempotence is the IDMP or IDMPAUTO option of XADD.
+// idempotence is the IDMP or IDMPAUTO option of XADD. It gives the entry an idempotent ID (IID), by which the stream
+// detects duplicates from the same producer.
 type idempotence struct {
 	producer int  // argument index of the producer ID; 0 if the option is absent
 	auto     bool // IDMPAUTO: derive the IID from the entry; otherwise the IID follows the producer ID
@@ -71,13 +72,13 @@ func contentID(pairs [][]byte) []byte {
 	return binary.LittleEndian.AppendUint64(id, sum.Hi^bits.RotateLeft64(xor.Lo, 1))
 }
 
-// replyIfDuplicate reports whether the entry is a duplicate, and if so replies with the ID of the original entry. given
-// reports whether the command has an explicit entry ID.
+// replyIfDuplicate reports whether the entry is a duplicate, and if so replies with the ID of the original entry. hasID
+// is true if the command has an explicit entry ID.
 //
-// A propagated XADD has an explicit ID if the entry was added, and none if it was a duplicate. Replicas and AOF loading
-// rely on that instead of their own IID records, which may expire at different times.
-func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, given bool) bool {
-	if s.IsNil() || c.MustObey && given {
+// A propagated XADD has an explicit ID if the entry was added, and no ID if the entry was a duplicate. Replicas and AOF
+// loading rely on this distinction instead of their own IID records, which may expire at different times.
+func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, hasID bool) bool {
+	if s.IsNil() || c.MustObey && hasID {
 		return false
 	}
 	id, ok := s.LookupIID(c.Args[o.producer], iid, c.Now())

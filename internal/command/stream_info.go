@@ -147,12 +147,12 @@ func (c *Ctx) replyFullInfo(s types.Stream, count int64) {
 	})
 }
 
-// replyPending replies with up to count pending entries. If names is true, it includes the name of each entry's
+// replyPending replies with up to count pending entries. If withConsumer is true, it includes the name of each entry's
 // consumer.
-func (c *Ctx) replyPending(it types.PendingIterator, count int64, names bool) {
+func (c *Ctx) replyPending(it types.PendingIterator, count int64, withConsumer bool) {
 	mark, n := c.Mark(), 0
 	for ; int64(n) < count && !c.replyOverLimit() && it.Next(); n++ {
-		if names {
+		if withConsumer {
 			c.Array(4)
 			c.replyID(it.ID())
 			c.Bulk(it.Owner())
@@ -242,8 +242,8 @@ func xinfoHelp(c *Ctx) {
 	)
 }
 
-// radixNodes returns the number of nodes in the radix tree that Redis would build for the master IDs of s. It examines
-// up to 4096 IDs and extrapolates.
+// radixNodes returns the number of nodes in the radix tree (rax) in which Redis would store s. The tree's keys are the
+// master IDs, one per listpack. The function examines up to 4096 IDs and extrapolates.
 //
 // The tree has one node per branching point, one per compressed path, and one leaf per key.
 func radixNodes(s types.Stream) int64 {

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// groupToRead returns the stream at c.Keys[0] and its group that argument 2 names. Each is nil if it does not exist. ok
-// is false after a WRONGTYPE reply.
+// groupToRead returns the stream at c.Keys[0] and the consumer group named by argument 2. Each is nil if it does not
+// exist. ok is false after a WRONGTYPE reply.
 func (c *Ctx) groupToRead() (s types.Stream, g types.Group, ok bool) {
 	s, ok = c.streamToRead(0)
 	if ok && !s.IsNil() {
@@ -107,18 +107,18 @@ func xpending(c *Ctx) {
 	}
 	mark, n := c.Mark(), 0
 	for int64(n) < count && !c.replyOverLimit() && it.Next() && !last.Less(it.ID()) {
-		since := int64(-1) // the idle time reported for a released entry
+		elapsed := int64(-1) // the idle time reported for an entry released by XNACK
 		if !it.Consumer().IsNil() {
-			since = c.Now() - it.Delivered()
-			if idle != 0 && since < idle {
+			elapsed = c.Now() - it.Delivered()
+			if idle != 0 && elapsed < idle {
 				continue
 			}
-			since = max(since, 0)
+			elapsed = max(elapsed, 0)
 		}
 		c.Array(4)
 		c.replyID(it.ID())
 		c.Bulk(it.Owner())
-		c.Int(since)
+		c.Int(elapsed)
 		c.Int(int64(it.Count()))
 		n++
 	}
@@ -222,17 +222,17 @@ func (o *releaseOptions) parse(c *Ctx) (ok bool) {
 	return o.ids != nil
 }
 
-// deliveries returns the new delivery count for an entry whose count was before.
-func (o *releaseOptions) deliveries(before uint64) uint64 {
+// deliveries returns the new delivery count for an entry whose current count is oldCount.
+func (o *releaseOptions) deliveries(oldCount uint64) uint64 {
 	switch {
 	case o.count >= 0:
 		return uint64(o.count)
 	case o.mode == releaseFatal:
 		return math.MaxInt64
-	case o.mode == releaseSilent && before > 0:
-		return before - 1
+	case o.mode == releaseSilent && oldCount > 0:
+		return oldCount - 1
 	}
-	return before
+	return oldCount
 }
 
 // xnack implements XNACK key group SILENT|FAIL|FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE].

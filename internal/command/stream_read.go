@@ -13,7 +13,7 @@ import (
 // readArgs holds the options and state of an XREAD or XREADGROUP command.
 type readArgs struct {
 	grouped bool // XREADGROUP
-	group   int  // argument index of the group name, which the consumer name follows
+	group   int  // argument index of the group name; the consumer name is next
 	noAck   bool
 	claims  bool  // CLAIM: also deliver idle pending entries
 	idle    int64 // minimum idle time for CLAIM, in ms
@@ -23,7 +23,7 @@ type readArgs struct {
 	blocks   bool
 	deadline int64
 	streams  int              // argument index of the first key
-	after    []types.StreamID // for each stream, the ID after which to read, or newEntries
+	afterIDs []types.StreamID // for each stream, the ID after which reading starts, or newEntries
 }
 
 // replyLimits holds MAXCOUNT and MAXSIZE, which apply to all streams together. 0 means no limit. The first entry is
@@ -49,42 +49,42 @@ func xreadgroupServe(c *Ctx) { readStreams(c, readArgs{grouped: true}, true) }
 // parse parses the options up to STREAMS. On failure it replies with an error.
 func (o *readArgs) parse(c *Ctx) (ok bool) {
 	for i := 1; i < len(c.Args) && o.streams == 0; i++ {
-		more := len(c.Args) - i - 1
+		argsLeft := len(c.Args) - i - 1
 		switch {
-		case c.Is(i, "block") && more > 0:
+		case c.Is(i, "block") && argsLeft > 0:
 			i++
 			if o.deadline, ok = c.BlockArg(i); !ok {
 				return false
 			}
 			o.blocks = true
-		case c.Is(i, "count") && more > 0:
+		case c.Is(i, "count") && argsLeft > 0:
 			i++
 			if o.count, ok = c.IntArg(i); !ok {
 				return false
 			}
 			o.count = max(o.count, 0)
-		case c.Is(i, "maxcount") && more > 0:
+		case c.Is(i, "maxcount") && argsLeft > 0:
 			i++
 			if o.maxCount, ok = c.limitOption(i); !ok {
 				return false
 			}
-		case c.Is(i, "maxsize") && more > 0:
+		case c.Is(i, "maxsize") && argsLeft > 0:
 			i++
 			if o.maxSize, ok = c.limitOption(i); !ok {
 				return false
 			}
-		case c.Is(i, "streams") && more > 0:
-			if more%2 != 0 {
+		case c.Is(i, "streams") && argsLeft > 0:
+			if argsLeft%2 != 0 {
 				o.unbalanced(c)
 				return false
 			}
 			o.streams = i + 1
-		case c.Is(i, "group") && more > 1 && o.grouped:
+		case c.Is(i, "group") && argsLeft > 1 && o.grouped:
 			o.group = i + 1
 			i += 2
 		case c.Is(i, "noack") && o.grouped:
 			o.noAck = true
-		case c.Is(i, "claim") && more > 0 && o.grouped:
+		case c.Is(i, "claim") && argsLeft > 0 && o.grouped:
 			i++
 			if o.idle, ok = c.IntArgOr(i, "ERR min-idle-time is not an integer or out of range"); !ok {
 				return false
@@ -94,7 +94,7 @@ func (o *readArgs) parse(c *Ctx) (ok bool) {
 				return false
 			}
 			o.claims = true
-		case c.Is(i, "group") && more > 1, c.Is(i, "noack"), c.Is(i, "claim") && more > 0:
+		case c.Is(i, "group") && argsLeft > 1, c.Is(i, "noack"), c.Is(i, "claim") && argsLeft > 0:
 			c.Error("ERR The " + strings.ToUpper(string(c.Args[i])) + " option is only supported by XREADGROUP. " +
 				"You called XREAD instead.")
 			return false
@@ -127,14 +127,14 @@ func (c *Ctx) limitOption(i int) (n int64, ok bool) {
 }
 
 func (o *readArgs) unbalanced(c *Ctx) {
-	what := "ID, '+', or '$'"
+	expected := "ID, '+', or '$'"
 	switch {
 	case o.grouped:
-		what = "ID or '>'"
+		expected = "ID or '>'"
 	case c.likeValkey():
-		what = "ID or '$'"
+		expected = "ID or '$'"
 	}
-	c.Error("ERR Unbalanced '" + c.Row.FullName() + "' list of streams: for each stream key an " + what +
+	c.Error("ERR Unbalanced '" + c.Row.FullName() + "' list of streams: for each stream key an " + expected +
 		" must be specified.")
 }
 
@@ -148,7 +148,7 @@ func (c *Ctx) BlockArg(i int) (deadline int64, ok bool) {
 	return c.deadline(ms)
 }
 
-// resolve parses the ID argument of each stream into o.after. On failure it replies with an error.
+// resolve parses the ID argument of each stream into o.afterIDs. On failure it replies with an error.
 func (o *readArgs) resolve(c *Ctx) (ok bool) {
 	for i := range c.Keys {
 		s, ok := c.streamToRead(i)
@@ -184,7 +184,7 @@ func (o *readArgs) resolve(c *Ctx) (ok bool) {
 				return false
 			}
 		}
-		o.after = append(o.after, id)
+		o.afterIDs = append(o.afterIDs, id)
 	}
 	return true
 }
@@ -192,9 +192,12 @@ func (o *readArgs) resolve(c *Ctx) (ok bool) {
 // idAt returns the argument index of the ID for the stream at c.Keys[i].
 func (o *readArgs) idAt(c *Ctx, i int) int { return o.streams + len(c.Keys) + i }
 
-// readStreams implements XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id
-// ...], and XREADGROUP, which adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed reports that the command
-// was blocked; it stays blocked if there is still nothing to return.
+// readStreams implements XREAD and XREADGROUP:
+//
+//	XREAD [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK ms] STREAMS key [key ...] id [id ...]
+//
+// XREADGROUP adds GROUP group consumer [CLAIM min-idle-time] [NOACK]. resumed is true if the command was blocked. It
+// then stays blocked if there is still nothing to return.
 func readStreams(c *Ctx, o readArgs, resumed bool) {
 	c.preventPropagation() // only the effects are propagated
 	if !o.parse(c) || !o.resolve(c) {
@@ -225,7 +228,7 @@ func readStreams(c *Ctx, o readArgs, resumed bool) {
 	}
 }
 
-// canAddEntry reports whether the limits allow another entry after n entries of the current stream.
+// canAddEntry reports whether the limits allow another entry, given that the reply has n entries of the current stream.
 func (o *readArgs) canAddEntry(c *Ctx, n int) bool {
 	return (o.count == 0 || int64(n) < o.count) && (o.maxCount == 0 || o.sent < o.maxCount) &&
 		(o.maxSize == 0 || o.sent == 0 || int64(c.ReplySize(o.begin)) < o.maxSize)
@@ -243,11 +246,11 @@ func (c *Ctx) beginStreamReply(i int) {
 // any.
 func (o *readArgs) read(c *Ctx, i int) (replied bool) {
 	s, _ := c.streamToRead(i)
-	if s.IsNil() || s.Info().Length == 0 || !o.after[i].Less(s.End()) {
+	if s.IsNil() || s.Info().Length == 0 || !o.afterIDs[i].Less(s.End()) {
 		return false
 	}
 	c.beginStreamReply(i)
-	first, _ := o.after[i].Next()
+	first, _ := o.afterIDs[i].Next()
 	mark, n := c.Mark(), 0
 	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && !c.replyOverLimit() && it.Next(); n++ {
 		c.replyEntry(&it.Entry)
@@ -263,7 +266,7 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	g := s.Group(c.Args[o.group])
 	consumer, created := c.consumer(i, g, c.Args[o.group+1])
 	logged := len(c.Rewritten)
-	switch after := o.after[i]; {
+	switch after := o.afterIDs[i]; {
 	case after != newEntries:
 		c.beginStreamReply(i)
 		first, _ := after.Next()
@@ -290,10 +293,10 @@ func (o *readArgs) readGroup(c *Ctx, i int) (replied bool) {
 	return replied
 }
 
-// history replies with the consumer's pending entries, starting at first, and counts each as delivered again.
-func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, first types.StreamID) {
+// history replies with the consumer's pending entries, starting at firstID, and increments their delivery counts.
+func (o *readArgs) history(c *Ctx, s types.Stream, g types.Group, consumer types.Consumer, firstID types.StreamID) {
 	mark, n := c.Mark(), 0
-	for it := consumer.PendingFrom(first); o.canAddEntry(c, n) && it.Next(); n++ {
+	for it := consumer.PendingFrom(firstID); o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		if e := s.Range(it.ID(), it.ID(), false); e.Next() {
 			c.replyEntry(&e.Entry)
@@ -315,8 +318,8 @@ func incrDeliveryCount(count uint64) uint64 {
 	return count + 1
 }
 
-// claimable returns the IDs of the pending entries that have been idle long enough, oldest first and within the reply
-// limits. If there are none, it updates o.oldest.
+// claimable returns the IDs of the pending entries that have been idle long enough, oldest first. It returns no more
+// IDs than the reply limits allow. If there are none, it updates o.oldest.
 func (o *readArgs) claimable(c *Ctx, s types.Stream, g types.Group) (ids []types.StreamID) {
 	if !o.claims {
 		return nil
@@ -355,7 +358,7 @@ func (o *readArgs) claimableAt(c *Ctx) int64 {
 // claim transfers pending entries to a consumer and replies with each entry, its idle time and its previous delivery
 // count. It returns the number of entries.
 func (o *readArgs) claim(
-	c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, ids []types.StreamID,
+	c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, ids []types.StreamID,
 ) (n int) {
 	for ; n < len(ids) && o.canAddEntry(c, n); n++ {
 		id := ids[n]
@@ -366,17 +369,17 @@ func (o *readArgs) claim(
 		c.replyIDAndFields(&e.Entry)
 		c.Int(c.Now() - p.Delivered())
 		c.Int(int64(p.Count()))
-		to.SetActive(c.Now())
-		c.propagateClaim(i, g, g.Deliver(id, to, c.Now(), incrDeliveryCount(p.Count())), g.Last())
+		consumer.SetActive(c.Now())
+		c.propagateClaim(i, g, g.Deliver(id, consumer, c.Now(), incrDeliveryCount(p.Count())), g.Last())
 	}
 	return n
 }
 
 // deliver replies with the entries that the group has not read yet and, without NOACK, adds them to the consumer's
 // pending entries. n is the number of this stream's entries in the reply so far; deliver returns the new number.
-func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, to types.Consumer, n int) int {
-	before := g.Last()
-	first, _ := before.Next()
+func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, consumer types.Consumer, n int) int {
+	prevLastID := g.Last()
+	first, _ := prevLastID.Next()
 	for it := s.Range(first, streampack.MaxID, false); o.canAddEntry(c, n) && it.Next(); n++ {
 		o.sent++
 		g.Advance(it.ID)
@@ -389,18 +392,18 @@ func (o *readArgs) deliver(c *Ctx, i int, s types.Stream, g types.Group, to type
 			c.replyEntry(&it.Entry)
 		}
 		if !o.noAck {
-			to.SetActive(c.Now())
-			c.propagateClaim(i, g, g.Deliver(it.ID, to, c.Now(), 1), before)
+			consumer.SetActive(c.Now())
+			c.propagateClaim(i, g, g.Deliver(it.ID, consumer, c.Now(), 1), prevLastID)
 		}
 	}
-	if g.Last() != before {
+	if g.Last() != prevLastID {
 		c.propagateGroupPosition(i, g)
 	}
 	return n
 }
 
 // block blocks the client on all streams. When one of them changes, the whole command runs again. Each "$" is therefore
-// replaced by the ID that it means now.
+// replaced by the stream's current last ID.
 func (o *readArgs) block(c *Ctx) {
 	serve := xreadServe
 	if o.grouped {
@@ -411,7 +414,7 @@ func (o *readArgs) block(c *Ctx) {
 		return
 	}
 	c.Suspension.WakeOnDelete, c.Suspension.RetryAt = o.grouped, o.claimableAt(c)
-	for i, id := range o.after {
+	for i, id := range o.afterIDs {
 		if at := o.idAt(c, i); string(c.Args[at]) == "$" {
 			c.Args[at] = idText(id)
 		}
@@ -434,13 +437,13 @@ var (
 	entriesreadWord    = []byte("ENTRIESREAD")
 )
 
-// propagateClaim propagates the delivery of a pending entry of the stream at c.Keys[i] as an XCLAIM. last is a lower
-// bound for the group's last delivered ID.
-func (c *Ctx) propagateClaim(i int, g types.Group, p types.Pending, last types.StreamID) {
+// propagateClaim propagates the delivery of a pending entry of the stream at c.Keys[i] as an XCLAIM. lastID is sent as
+// LASTID, a lower bound for the group's last delivered ID.
+func (c *Ctx) propagateClaim(i int, g types.Group, p types.Pending, lastID types.StreamID) {
 	if c.Propagating() {
 		c.Rewrite(xclaimWord, c.Keys[i].Name, g.Name(), p.Consumer().Name(), zeroWord, idText(p.ID()),
 			timeWord, intText(p.Delivered()), retrycountWord, num.AppendUint(nil, p.Count()),
-			forceWord, justidWord, lastidWord, idText(last))
+			forceWord, justidWord, lastidWord, idText(lastID))
 	}
 }
 

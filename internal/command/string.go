@@ -71,18 +71,18 @@ func storeString(c *Ctx, i int, val []byte, expiry int64) {
 	c.Changed(i, config.NotifyString, "set", 1)
 }
 
-// writableString returns the string at c.Keys[i], raw-encoded and zero-extended to at least n bytes, for modification
-// in place. The caller may modify only bytes [from, n). e is the key's entry as returned by Write; if e is nil, the key
-// is created.
-func writableString(c *Ctx, i int, e entry.Entry, from, n int) []byte {
+// writableString returns the string at c.Keys[i] for modification in place. The string is raw-encoded and padded with
+// zeros to at least n bytes. The caller may modify only bytes [start, n). e is the key's entry as returned by Write; if
+// e is nil, the key is created.
+func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	k := c.Keys[i]
 	if e.IsNil() {
 		return c.DB.Resize(c.W, k, e, n)
 	}
-	c.DB.PrepareStringWrite(k, e, from, n)
-	have := keyspace.StringLen(e)
-	if n > have || e.Encoding() == entry.Int {
-		return c.DB.Resize(c.W, k, e, max(n, have))
+	c.DB.PrepareStringWrite(k, e, start, n)
+	oldLen := keyspace.StringLen(e)
+	if n > oldLen || e.Encoding() == entry.Int {
+		return c.DB.Resize(c.W, k, e, max(n, oldLen))
 	}
 	e.SetEncoding(entry.Raw)
 	return c.DB.String(k, e, nil)
@@ -96,9 +96,9 @@ func maxStringLen(c *Ctx) int64 {
 	return min(int64(c.Cfg.ProtoMaxBulkLen), entry.MaxLen)
 }
 
-// fitsString reports whether a string of size bytes may grow by more bytes. If not, it replies with an error.
-func fitsString(c *Ctx, size, more int64) bool {
-	if total := size + more; total < size || total > maxStringLen(c) {
+// fitsString reports whether size+extra bytes are within the maximum string length. If not, it replies with an error.
+func fitsString(c *Ctx, size, extra int64) bool {
+	if total := size + extra; total < size || total > maxStringLen(c) {
 		c.Error(ErrStringTooLong)
 		return false
 	}
@@ -193,12 +193,12 @@ func appendString(c *Ctx) {
 	if e.IsNil() {
 		c.DB.SetString(c.W, c.Keys[0], tail, keyspace.NoExpiry)
 	} else {
-		have := keyspace.StringLen(e)
-		if !fitsString(c, int64(have), int64(n)) || !checkStringCapacity(c, e, have+n) {
+		oldLen := keyspace.StringLen(e)
+		if !fitsString(c, int64(oldLen), int64(n)) || !checkStringCapacity(c, e, oldLen+n) {
 			return
 		}
-		n += have
-		copy(writableString(c, 0, e, have, n)[have:], tail)
+		n += oldLen
+		copy(writableString(c, 0, e, oldLen, n)[oldLen:], tail)
 	}
 	c.Changed(0, config.NotifyString, "append", 1)
 	c.Int(int64(n))

@@ -26,7 +26,7 @@ const (
 	ifDigestUnequal                     // IFDNE; also holds for a missing key
 )
 
-// valueConditionOf returns the condition that an option word names.
+// valueConditionOf returns the condition for an option such as IFEQ, or noValueCondition for any other word.
 func valueConditionOf(word []byte) valueConditionKind {
 	switch {
 	case EqualFold(word, "ifeq"):
@@ -42,9 +42,9 @@ func valueConditionOf(word []byte) valueConditionKind {
 	}
 }
 
-// met reports whether the condition holds for e, the entry of c.Keys[0] or nil. If the condition cannot be evaluated,
-// it replies with an error.
-func (d valueCondition) met(c *Ctx, e entry.Entry) (met, ok bool) {
+// holds reports whether the condition is true for e, the entry of c.Keys[0] or nil. If the condition cannot be
+// evaluated, it replies with an error.
+func (d valueCondition) holds(c *Ctx, e entry.Entry) (met, ok bool) {
 	if d.kind == noValueCondition {
 		return true, true
 	}
@@ -121,7 +121,7 @@ func delifeq(c *Ctx) { deleteIf(c, c.DB.Write(c.W, c.Keys[0]), valueCondition{if
 
 // deleteIf deletes c.Keys[0], whose entry is e, if the condition holds.
 func deleteIf(c *Ctx, e entry.Entry, d valueCondition) {
-	met, ok := d.met(c, e)
+	met, ok := d.holds(c, e)
 	switch {
 	case !ok:
 	case !met:

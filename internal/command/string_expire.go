@@ -23,7 +23,7 @@ const (
 	ttlPersist
 )
 
-// ttlOptionOf returns the option that a word names, or ttlDefault.
+// ttlOptionOf returns the expiry option for a word such as EX, or ttlDefault for any other word.
 func ttlOptionOf(word []byte) ttlOption {
 	switch {
 	case EqualFold(word, "ex"):
@@ -46,11 +46,11 @@ func ttlOptionOf(word []byte) ttlOption {
 // timed reports whether the option takes a time argument.
 func (o ttlOption) timed() bool { return o >= ttlEX && o <= ttlPXAT }
 
-// optionsOf identifies the command for parseStringOptions, because each command accepts a different set of options.
-type optionsOf uint8
+// optionSet selects the options that parseStringOptions accepts, which differ between commands.
+type optionSet uint8
 
 const (
-	optionsOfSet optionsOf = iota
+	optionsOfSet optionSet = iota
 	optionsOfGetex
 	optionsOfMsetex
 	optionsOfJSON
@@ -66,29 +66,29 @@ type stringOptions struct {
 }
 
 // parseStringOptions parses the options, starting at argument i. On failure it replies with an error.
-func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) {
+func parseStringOptions(c *Ctx, i int, cmd optionSet) (o stringOptions, ok bool) {
 	for ; i < len(c.Args); i++ {
 		word := c.Args[i]
 		switch {
 		case o.condition.kind != noValueCondition && c.likeValkey() && (EqualFold(word, "nx") || EqualFold(word, "xx")):
 			c.Error(ErrSyntax)
 			return o, false
-		case of != optionsOfGetex && !o.xx && EqualFold(word, "nx"):
+		case cmd != optionsOfGetex && !o.xx && EqualFold(word, "nx"):
 			o.nx = true
 			continue
-		case of != optionsOfGetex && !o.nx && EqualFold(word, "xx"):
+		case cmd != optionsOfGetex && !o.nx && EqualFold(word, "xx"):
 			o.xx = true
 			continue
-		case of == optionsOfSet && EqualFold(word, "get"):
+		case cmd == optionsOfSet && EqualFold(word, "get"):
 			o.get = true
 			continue
 		}
 		last := i+1 == len(c.Args)
-		if of == optionsOfJSON && last && (EqualFold(word, "format") || EqualFold(word, "fpha")) {
+		if cmd == optionsOfJSON && last && (EqualFold(word, "format") || EqualFold(word, "fpha")) {
 			c.wrongArity()
 			return o, false
 		}
-		if of == optionsOfJSON && EqualFold(word, "format") {
+		if cmd == optionsOfJSON && EqualFold(word, "format") {
 			i++
 			if !EqualFold(c.Args[i], "json") && !EqualFold(c.Args[i], "string") {
 				c.Error("ERR wrong format")
@@ -96,7 +96,7 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 			}
 			continue
 		}
-		if of == optionsOfJSON && EqualFold(word, "fpha") {
+		if cmd == optionsOfJSON && EqualFold(word, "fpha") {
 			i++
 			o.precision = json.ParsePrecision(c.Args[i])
 			if o.precision == nil {
@@ -105,7 +105,7 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 			}
 			continue
 		}
-		if kind := valueConditionOf(word); kind != noValueCondition && of == optionsOfSet && !last && !o.nx && !o.xx &&
+		if kind := valueConditionOf(word); kind != noValueCondition && cmd == optionsOfSet && !last && !o.nx && !o.xx &&
 			(o.condition.kind == noValueCondition || o.condition.kind == kind) {
 			i++
 			o.condition = valueCondition{kind, c.Args[i]}
@@ -113,7 +113,7 @@ func parseStringOptions(c *Ctx, i int, of optionsOf) (o stringOptions, ok bool) 
 		}
 		ttl := ttlOptionOf(word)
 		if ttl == ttlDefault || ttl.timed() && last || o.ttl != ttlDefault && o.ttl != ttl ||
-			ttl == ttlPersist && of != optionsOfGetex || ttl == ttlKeep && of == optionsOfGetex {
+			ttl == ttlPersist && cmd != optionsOfGetex || ttl == ttlKeep && cmd == optionsOfGetex {
 			c.Error(ErrSyntax)
 			return o, false
 		}
@@ -162,6 +162,7 @@ func expiryArg(c *Ctx, i int, kind ttlOption) (ms int64, ok bool) {
 	return ms, true
 }
 
+// badExpiry replies with the error for an invalid expire time and returns false.
 func badExpiry(c *Ctx) bool {
 	c.Error("ERR invalid expire time in '" + c.Row.FullName() + "' command")
 	return false
@@ -188,6 +189,7 @@ func setex(c *Ctx) { setExpiring(c, ttlEX) }
 
 func psetex(c *Ctx) { setExpiring(c, ttlPX) }
 
+// setExpiring implements SETEX and PSETEX.
 func setExpiring(c *Ctx, kind ttlOption) {
 	ms, ok := expiryArg(c, 2, kind)
 	if !ok {
@@ -197,6 +199,7 @@ func setExpiring(c *Ctx, kind ttlOption) {
 	c.OK()
 }
 
+// setWithOptions implements SET with one or more options.
 func setWithOptions(c *Ctx) {
 	o, ok := parseStringOptions(c, 3, optionsOfSet)
 	if !ok {
@@ -240,7 +243,7 @@ func (o *stringOptions) allow(c *Ctx, e entry.Entry) (allowed, ok bool) {
 	if found := !e.IsNil(); found && o.nx || !found && o.xx {
 		return false, true
 	}
-	return o.condition.met(c, e)
+	return o.condition.holds(c, e)
 }
 
 // withoutGet returns the arguments of a SET without its GET options.

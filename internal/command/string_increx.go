@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// increxOptions holds the options of INCREX. byFloat selects whether integer or float holds the operands.
+// increxOptions holds the options of INCREX. The operands are in the float field if byFloat is true, and in the integer
+// field otherwise.
 type increxOptions struct {
 	byFloat  bool
 	integer  increment[int64]
@@ -18,7 +19,7 @@ type increxOptions struct {
 
 	nx, xx bool // Valkey options: only if the key is missing, or only if it exists
 	ttl    ttlOption
-	expiry int64 // Unix time in ms, if ttl has a time
+	expiry int64 // Unix time in ms, for EX, PX, EXAT and PXAT
 	enx    bool  // set the expiry only if the key has none
 
 	step, lower, upper, time int // argument indexes; 0 if not given
@@ -165,8 +166,8 @@ func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte
 	if !ok {
 		return nil
 	}
-	n, within := addBounded(old, &o.integer)
-	if skip || !within && !o.saturate {
+	n, inBounds := addBounded(old, &o.integer)
+	if skip || !inBounds && !o.saturate {
 		c.Array(2)
 		c.Int(old)
 		c.Int(0)
@@ -182,14 +183,14 @@ func (o *increxOptions) addInteger(c *Ctx, e entry.Entry, skip bool) (sum []byte
 	return intText(n)
 }
 
-// addBounded returns old + by.step. If the sum is out of bounds, it returns the exceeded bound and false.
-func addBounded(old int64, by *increment[int64]) (sum int64, within bool) {
-	sum = old + by.step
-	switch overflow := (sum < old) != (by.step < 0); {
-	case overflow && by.step < 0, !overflow && sum < by.lower:
-		return by.lower, false
-	case overflow, sum > by.upper:
-		return by.upper, false
+// addBounded returns old + inc.step. If the sum is out of bounds, it returns the exceeded bound and false.
+func addBounded(old int64, inc *increment[int64]) (sum int64, inBounds bool) {
+	sum = old + inc.step
+	switch overflow := (sum < old) != (inc.step < 0); {
+	case overflow && inc.step < 0, !overflow && sum < inc.lower:
+		return inc.lower, false
+	case overflow, sum > inc.upper:
+		return inc.upper, false
 	}
 	return sum, true
 }
@@ -204,8 +205,8 @@ func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) 
 		c.Error("ERR value cannot be Infinity")
 		return nil
 	}
-	x, within := addBoundedFloat(old, &o.float)
-	skip = skip || !within && !o.saturate
+	x, inBounds := addBoundedFloat(old, &o.float)
+	skip = skip || !inBounds && !o.saturate
 	if skip {
 		x = old
 	}
@@ -225,13 +226,13 @@ func (o *increxOptions) addFloat(c *Ctx, e entry.Entry, skip bool) (sum []byte) 
 }
 
 // addBoundedFloat is the floating-point version of addBounded. An infinite sum is always out of bounds.
-func addBoundedFloat(old num.LongDouble, by *increment[num.LongDouble]) (sum num.LongDouble, within bool) {
-	sum = old.Add(by.step)
+func addBoundedFloat(old num.LongDouble, inc *increment[num.LongDouble]) (sum num.LongDouble, inBounds bool) {
+	sum = old.Add(inc.step)
 	switch {
-	case sum.Less(by.lower):
-		return by.lower, false
-	case by.upper.Less(sum):
-		return by.upper, false
+	case sum.Less(inc.lower):
+		return inc.lower, false
+	case inc.upper.Less(sum):
+		return inc.upper, false
 	}
 	return sum, !sum.IsNaNOrInf()
 }

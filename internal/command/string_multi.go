@@ -107,7 +107,7 @@ func msetex(c *Ctx) {
 	past := o.ttl.timed() && c.isPast(expiry)
 	if (past || o.ttl == ttlEX || o.ttl == ttlPX || o.ttl == ttlEXAT && c.likeValkey()) && c.Propagating() {
 		argv := withAbsoluteExpiry(c.Args, options, expiry)
-		if past && (o.nx || o.xx) { // a repeated key was deleted in between, so XX would fail on replicas
+		if past && (o.nx || o.xx) { // XX could fail on a replica if a repeated key was deleted as expired
 			argv = append(argv[:options], pxatWord, intText(expiry))
 		}
 		c.Rewrite(argv...)

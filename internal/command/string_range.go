@@ -31,7 +31,7 @@ func getrange(c *Ctx) {
 	if !ok {
 		return
 	}
-	if e.IsNil() || start < 0 && end < 0 && start > end { // otherwise -1 -100 could be clamped to the first byte
+	if e.IsNil() || start < 0 && end < 0 && start > end { // clamping would turn the range -1 -100 into the first byte
 		c.Bulk(nil)
 		return
 	}

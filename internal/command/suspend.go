@@ -11,18 +11,18 @@ import (
 // yet suspends its command, and the executor (the code that calls the handler, normally the engine) resumes it later:
 //
 //  1. The executor sets Ctx.MaySuspend to the conditions that it can wait for.
-//  2. The handler calls Ctx.suspend. If that returns true, the handler returns without a reply and without a change.
-//     Otherwise it has to finish now: BLPOP replies null, and COPY copies the value under the lock.
+//  2. The handler calls Ctx.suspend. If that returns true, the handler returns without replying or changing any data.
+//     Otherwise the handler must finish immediately: BLPOP replies with null, and COPY copies the value under the lock.
 //  3. The executor finds the request in Ctx.Suspension, releases the locks, and waits for the condition.
 //  4. The executor checks that the command may still run, locks the keys, and calls a handler with the same arguments.
 //
-// The conditions are:
+// The following table lists the conditions. The gate is the global big-reader lock.
 //
-//	condition  used by      waits until                         resumes with
-//	ForKeys    BLPOP, ...   a key has data, or the timeout      Suspension.Serve, until it replies
-//	ForGate    RENAME       the gate is held exclusively        the command's handler
-//	ForCopy    COPY         a keyspace.Copier has the copy      the command's handler
-//	ForTask    VSIM         Suspension.Task has run, unlocked   the command's handler, with the task in Ctx.Resumed
+//	condition  used by     waits until                          resumes with
+//	ForKeys    BLPOP, ...  a key has data or the timeout ends   Suspension.Serve, until it replies
+//	ForGate    RENAME      the gate is held exclusively         the command's handler
+//	ForCopy    COPY        a keyspace.Copier has made the copy  the command's handler
+//	ForTask    VSIM        Suspension.Task has finished         the command's handler, with the task in Ctx.Resumed
 //
 // Only ForKeys can suspend a command repeatedly. Any key may have changed while a command was suspended.
 
@@ -36,7 +36,7 @@ const (
 	ForGate
 	// ForCopy waits until the value of Ctx.Keys[0] has been copied in the background for the key Ctx.Keys[1].
 	ForCopy
-	// ForTask waits until Suspension.Task has run. The command's row must have the flag cmdtable.RunsTask.
+	// ForTask waits until Suspension.Task has run. The command must have the flag cmdtable.RunsTask.
 	ForTask
 
 	// ForRerun is the set of conditions after which the command runs again from the start.
@@ -53,7 +53,8 @@ type Suspension struct {
 	Keys         []keyspace.Key // the keys to wait for
 	ExtraKeys    []keyspace.Key // further keys that Serve changes
 	Deadline     int64          // timeout, in Unix ms; 0 for none
-	// RetryAt is a time, in Unix ms, at which Serve runs even if no key has changed, or 0. Serve may set the next one.
+	// RetryAt, if not 0, is a Unix time in ms at which Serve runs even if no key has changed. Serve may set RetryAt
+	// again.
 	RetryAt int64
 	// Serve resumes the command, with Ctx.Keys set to Keys followed by ExtraKeys. It replies as if the command had just
 	// arrived. If it does not reply, the command stays suspended.

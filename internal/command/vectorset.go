@@ -68,7 +68,7 @@ func (c *Ctx) vectorSetIn(e entry.Entry, ok bool) (s types.VectorSet, found, _ b
 	return types.VectorSetOf(c.DB.Arena(c.Keys[0]), e), true, true
 }
 
-// vectorElement looks up the vector set at c.Keys[0] and the node of the element that argument 2 names.
+// vectorElement looks up the vector set at c.Keys[0] and the graph node of the element named by argument 2.
 func (c *Ctx) vectorElement() (s types.VectorSet, n hnsw.Node, found, ok bool) {
 	s, found, ok = c.vectorSet()
 	if found {
@@ -102,8 +102,8 @@ func (c *Ctx) vectorChanged() {
 	c.W.Dirty++
 }
 
-// parseVector parses FP32 blob or VALUES n x ..., starting at argument i, and returns the index of the next argument.
-// ok is false if the vector is malformed; no reply is sent.
+// parseVector parses a vector in the form "FP32 blob" or "VALUES n x ...", starting at argument i, and returns the
+// index of the next argument. ok is false if the vector is malformed; no reply is sent.
 func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	if i+1 >= len(c.Args) {
 		return nil, 0, false
@@ -136,8 +136,8 @@ func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	return v, next, c.finite(v)
 }
 
-// finite reports whether v contains no NaN or infinity. Commands from a master cannot be rejected, so for them it
-// replaces such values with 0 instead.
+// finite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so in that case
+// finite replaces such values with 0 and returns true.
 func (c *Ctx) finite(v []float32) bool {
 	for j, x := range v {
 		if x-x != 0 {
@@ -158,9 +158,9 @@ type vectorOptions struct {
 	attributes     []byte
 }
 
-// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. That is
-// faster than waking a background worker, and elements that are inserted concurrently would not become each other's
-// neighbors.
+// maxInlineLinkSize is the set size up to which VADD inserts an element into the HNSW graph synchronously. For so small
+// a set, that is faster than waking a background worker. It also gives a better graph, because elements that are
+// inserted concurrently cannot become each other's neighbors.
 const maxInlineLinkSize = 16
 
 // vadd implements VADD key [REDUCE dim] FP32 blob|VALUES n x ... element [CAS] [NOQUANT|Q8|BIN] [EF n] [SETATTR json]
@@ -291,14 +291,14 @@ func (c *Ctx) newVectorSet(o *vectorOptions, dim int) types.VectorSet {
 // vectorFits reports whether a vector with dim dimensions can be added to s with the options o. If not, it replies with
 // an error.
 func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
-	has, r := s.Graph().Options(), s.Projection()
+	setOpts, r := s.Graph().Options(), s.Projection()
 	switch {
-	case has.Type != o.Type:
+	case setOpts.Type != o.Type:
 		c.Error(errVectorQuantization)
-	case has.M != o.M:
+	case setOpts.M != o.M:
 		c.Error(errVectorLinks)
-	case r == nil && has.Dim != dim, r != nil && has.Dim != o.reduce:
-		c.wrongDimension(dim, has.Dim)
+	case r == nil && setOpts.Dim != dim, r != nil && setOpts.Dim != o.reduce:
+		c.wrongDimension(dim, setOpts.Dim)
 	case r == nil && o.reduce != 0:
 		c.Error("ERR cannot add projection to existing set without projection")
 	case r != nil && r.From != dim:
@@ -309,8 +309,8 @@ func (c *Ctx) vectorFits(s types.VectorSet, o *vectorOptions, dim int) bool {
 	return false
 }
 
-func (c *Ctx) wrongDimension(got, has int) {
-	c.Error("ERR Vector dimension mismatch - got " + strconv.Itoa(got) + " but set has " + strconv.Itoa(has))
+func (c *Ctx) wrongDimension(got, want int) {
+	c.Error("ERR Vector dimension mismatch - got " + strconv.Itoa(got) + " but set has " + strconv.Itoa(want))
 }
 
 func (c *Ctx) wrongInput(got, expected int) {
@@ -490,7 +490,7 @@ func vlinks(c *Ctx) {
 		return
 	}
 	g := s.Graph()
-	s.Link() // any queued element could become a neighbor
+	s.Link() // finish the queued graph insertions, since any of them could add a neighbor
 	var neighbors []hnsw.Node
 	c.Array(g.Level(n) + 1)
 	for level := g.Level(n); level >= 0; level-- {
@@ -562,7 +562,7 @@ func (c *Ctx) replyRandomElements(s types.VectorSet, n int) {
 
 // parseNameBound parses a VRANGE bound: "[name" (inclusive), "(name" (exclusive), or "-" or "+" (unbounded, for which
 // name is nil).
-func parseNameBound(arg []byte) (name []byte, open, ok bool) {
+func parseNameBound(arg []byte) (name []byte, exclusive, ok bool) {
 	if len(arg) < 2 || arg[0] != '[' && arg[0] != '(' {
 		return nil, false, string(arg) == "-" || string(arg) == "+"
 	}

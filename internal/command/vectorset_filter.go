@@ -14,39 +14,39 @@ const (
 	maxBruteForceMatches = 12000 // up to this many matches are scanned by brute force
 	maxCountedBlocks     = 1024  // matches are counted exactly in up to this many blocks of 64 nodes
 	sampledBlocks        = 64    // number of blocks sampled in a larger set
-	sampledNodes         = 256   // number of nodes sampled if the filter cannot use columns
+	sampledNodes         = 256   // number of nodes sampled if the filter cannot use attribute columns
 )
 
 // search returns the nearest neighbors that pass the filter. It needs no lock.
 func (q *similarityQuery) search(view *types.VectorSearch) []hnsw.Hit {
-	g, to := view.Graph(), hnsw.Float32Bytes(q.vector)
+	g, query := view.Graph(), hnsw.Float32Bytes(q.vector)
 	if q.filter == nil {
 		if q.exact {
-			return g.SearchExact(nil, to, q.count, nil)
+			return g.SearchExact(nil, query, q.count, nil)
 		}
-		return g.Search(nil, to, q.count, q.efSearch, nil)
+		return g.Search(nil, query, q.count, q.efSearch, nil)
 	}
 	if q.filterEF != 0 && q.filterEF < q.efSearch && !q.exact {
-		return q.searchPostFilter(view, to)
+		return q.searchPostFilter(view, query)
 	}
 	if m := q.scan(view); m != nil {
 		if q.exact || m.count() <= maxBruteForceMatches {
-			return g.SearchAmong(nil, to, q.count, m.nodes())
+			return g.SearchAmong(nil, query, q.count, m.nodes())
 		}
-		return g.Search(nil, to, q.count, q.efSearch, m.accept)
+		return g.Search(nil, query, q.count, q.efSearch, m.accept)
 	}
 	accept, few := q.matches(view)
 	if q.exact || few {
-		return g.SearchExact(nil, to, q.count, accept)
+		return g.SearchExact(nil, query, q.count, accept)
 	}
-	return g.Search(nil, to, q.count, q.efSearch, accept)
+	return g.Search(nil, query, q.count, q.efSearch, accept)
 }
 
-// searchPostFilter handles a FILTER-EF below efSearch by filtering only the FILTER-EF nearest elements. Redis applies
-// that limit for every FILTER-EF. Here, larger values have no effect, because the other strategies do not give up on
-// matches.
-func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, to []byte) (hits []hnsw.Hit) {
-	for _, h := range view.Graph().Search(nil, to, q.filterEF, q.efSearch, nil) {
+// searchPostFilter handles a FILTER-EF that is smaller than efSearch: it finds the FILTER-EF nearest elements and then
+// filters them. Redis limits its search in this way for every FILTER-EF. In this server, larger values have no effect,
+// because the other strategies have no limit on the number of candidates.
+func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, query []byte) (hits []hnsw.Hit) {
+	for _, h := range view.Graph().Search(nil, query, q.filterEF, q.efSearch, nil) {
 		if a := view.Attributes(h.Node); len(hits) < q.count && len(a) != 0 && q.matcher.Match(a) {
 			hits = append(hits, h)
 		}
@@ -54,7 +54,8 @@ func (q *similarityQuery) searchPostFilter(view *types.VectorSearch, to []byte) 
 	return hits
 }
 
-// scan returns the filter's matches, evaluated on columns. It returns nil if the filter has no columns.
+// scan returns the filter's matches, evaluated on the attribute columns (per-field arrays of attribute values). It
+// returns nil if the query has no columns.
 func (q *similarityQuery) scan(view *types.VectorSearch) *matchBitset {
 	if q.columns == nil {
 		return nil
@@ -62,12 +63,12 @@ func (q *similarityQuery) scan(view *types.VectorSearch) *matchBitset {
 	attributes := func(row int) []byte { return view.Attributes(hnsw.Node(row)) }
 	s, _ := filter.NewScan(q.matcher, q.columns, attributes) // columns are set only if the filter supports scanning
 	words := view.NodeLimit()/64 + 1
-	return &matchBitset{Scan: s, graph: view.Graph(), words: make([]uint64, words), known: make([]bool, words)}
+	return &matchBitset{Scan: s, graph: view.Graph(), words: make([]uint64, words), computed: make([]bool, words)}
 }
 
-// matches returns a predicate that evaluates the filter on a node's attributes. few reports whether a sample suggests
-// that brute force is the better strategy.
-func (q *similarityQuery) matches(view *types.VectorSearch) (accept func(n hnsw.Node) bool, few bool) {
+// matches returns a predicate that evaluates the filter on a node's attributes. selective is true if a sample suggests
+// that few nodes match, so that brute force is the better strategy.
+func (q *similarityQuery) matches(view *types.VectorSearch) (accept func(n hnsw.Node) bool, selective bool) {
 	accept = func(n hnsw.Node) bool {
 		a := view.Attributes(n)
 		return len(a) != 0 && q.matcher.Match(a)
@@ -84,9 +85,9 @@ func (q *similarityQuery) matches(view *types.VectorSearch) (accept func(n hnsw.
 // matchBitset is a lazily computed bitset of the nodes that match a filter, with 64 nodes per word.
 type matchBitset struct {
 	*filter.Scan
-	graph *hnsw.Graph
-	words []uint64
-	known []bool
+	graph    *hnsw.Graph
+	words    []uint64
+	computed []bool
 }
 
 func (m *matchBitset) accept(n hnsw.Node) bool {
@@ -94,8 +95,8 @@ func (m *matchBitset) accept(n hnsw.Node) bool {
 }
 
 func (m *matchBitset) word(i int) uint64 {
-	if !m.known[i] {
-		m.words[i], m.known[i] = m.Block(i), true
+	if !m.computed[i] {
+		m.words[i], m.computed[i] = m.Block(i), true
 	}
 	return m.words[i]
 }

@@ -41,15 +41,16 @@ type similarityQuery struct {
 	exact      bool
 	noThread   bool            // NOTHREAD
 	filter     *filter.Program // nil if there is no FILTER
-	matcher    *filter.Matcher // evaluates filter
-	// columns for the filter's fields; nil if there are too many fields or the filter cannot use columns
+	matcher    *filter.Matcher // evaluator for the filter program
+	// columns holds the values of the attribute fields that the filter reads, one column per field. It is nil if there
+	// are too many fields or the filter cannot be evaluated on columns.
 	columns []*filter.Column
 }
 
 // vsim implements VSIM key ELE element|FP32 blob|VALUES n x ... [options].
 func vsim(c *Ctx) {
 	flags := keyspace.LookupFlags(0)
-	done, resumed := c.Resumed.(*vectorSearch)
+	task, resumed := c.Resumed.(*vectorSearch)
 	if resumed { // the access was counted before the command was suspended
 		flags = keyspace.NoStats | keyspace.NoTouch
 	}
@@ -62,8 +63,8 @@ func vsim(c *Ctx) {
 		return
 	}
 	q := similarityQuery{count: 10, epsilon: 2}
-	if resumed && done.isCurrent(s) {
-		q = done.query // parsing the arguments again would give the same query
+	if resumed && task.isCurrent(s) {
+		q = task.query // parsing the arguments again would give the same query
 	} else if next, ok := c.parseQueryVector(s, &q); !ok || !c.readSimilarOptions(&q, next) {
 		return
 	}
@@ -71,7 +72,7 @@ func vsim(c *Ctx) {
 		return
 	}
 	q.efSearch = max(q.efSearch, q.count)
-	hits, ok := c.findSimilar(s, &q, done)
+	hits, ok := c.findSimilar(s, &q, task)
 	if !ok {
 		return
 	}
@@ -84,8 +85,8 @@ func vsim(c *Ctx) {
 	c.replySimilar(s, &q, hits)
 }
 
-// chargeFilter charges the budget for evaluating a filter, which may be nil, on every element, and reports whether the
-// budget still holds. It charges this worst case up front because the search may continue after the handler returns.
+// chargeFilter charges the budget for evaluating a filter, which may be nil, on every element. It returns false if the
+// budget is exceeded. This worst case is charged up front because the search may continue after the handler returns.
 func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 	if filter == nil {
 		return true
@@ -100,7 +101,7 @@ func (c *Ctx) chargeFilter(filter *filter.Program, s types.VectorSet) bool {
 // error.
 func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int, ok bool) {
 	g, r := s.Graph(), s.Projection()
-	has := g.Options().Dim
+	dim := g.Options().Dim
 	if c.Is(2, "ele") {
 		n, found := s.Node(c.Args[3])
 		if !found {
@@ -119,15 +120,15 @@ func (c *Ctx) parseQueryVector(s types.VectorSet, q *similarityQuery) (next int,
 		c.Error(errVectorSpec)
 		return 0, false
 	}
-	if r != nil && len(q.vector) != has {
+	if r != nil && len(q.vector) != dim {
 		if len(q.vector) != r.From {
 			c.wrongInput(len(q.vector), r.From)
 			return 0, false
 		}
 		q.vector = r.Apply(q.vector)
 	}
-	if len(q.vector) != has {
-		c.wrongDimension(len(q.vector), has)
+	if len(q.vector) != dim {
+		c.wrongDimension(len(q.vector), dim)
 		return 0, false
 	}
 	return next, true
@@ -198,22 +199,22 @@ func (c *Ctx) readSimilarOptions(q *similarityQuery, i int) (ok bool) {
 // maxLockedSearchSize is the set size up to which a search is fast enough to run under the shard lock.
 const maxLockedSearchSize = 256
 
-// vectorSearch is the Task of a VSIM that searches without the lock of its key.
+// vectorSearch is a Task that runs a VSIM search without holding the key's lock.
 type vectorSearch struct {
 	query similarityQuery
 	view  types.VectorSearch
 	hits  []hnsw.Hit
 }
 
-// Run implements Task. The set cannot be freed until it returns.
+// Run implements Task. The vector set cannot be freed until Run returns.
 func (s *vectorSearch) Run() {
 	s.hits = s.query.search(&s.view)
 	s.view.End()
 }
 
-// isCurrent reports whether set is the set that was searched and has not changed since.
-func (s *vectorSearch) isCurrent(set types.VectorSet) bool {
-	_, unchanged := set.ValidateSearch(&s.view)
+// isCurrent reports whether vset is the vector set that was searched and has not changed since.
+func (s *vectorSearch) isCurrent(vset types.VectorSet) bool {
+	_, unchanged := vset.ValidateSearch(&s.view)
 	return unchanged
 }
 
@@ -235,9 +236,9 @@ func (q *similarityQuery) offload(s types.VectorSet) Offload {
 }
 
 // findSimilar returns the hits of a query. If the search may be slow, it suspends the command instead and returns
-// false, so that other clients can use the shard in the meantime. done is the finished search of a resumed command, or
-// nil.
-func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, done *vectorSearch) (hits []hnsw.Hit, ok bool) {
+// false, so that other clients can use the shard in the meantime. When the command is resumed, task is the finished
+// search; otherwise task is nil.
+func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, task *vectorSearch) (hits []hnsw.Hit, ok bool) {
 	q.count = min(q.count, s.Len())
 	switch q.recall {
 	case 0:
@@ -247,8 +248,8 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, done *vectorSea
 		q.efSearch = s.Graph().EFForRecall(q.recall, q.count)
 	}
 	q.efSearch = min(q.efSearch, s.Len())
-	if done != nil {
-		return q.validatedHits(s, done), true
+	if task != nil {
+		return q.validatedHits(s, task), true
 	}
 	if !c.canSuspend(ForTask) || s.Len() <= maxLockedSearchSize {
 		return q.searchLocked(s), true
@@ -263,12 +264,12 @@ func (c *Ctx) findSimilar(s types.VectorSet, q *similarityQuery, done *vectorSea
 
 // validatedHits returns the hits of a lock-free search, updated for modifications made since the search began. It
 // searches again under the lock if too few hits remain, or if the key or the ELE element has been replaced.
-func (q *similarityQuery) validatedHits(s types.VectorSet, done *vectorSearch) []hnsw.Hit {
-	switch same, unchanged := s.ValidateSearch(&done.view); {
+func (q *similarityQuery) validatedHits(s types.VectorSet, task *vectorSearch) []hnsw.Hit {
+	switch same, unchanged := s.ValidateSearch(&task.view); {
 	case unchanged:
-		return done.hits
-	case same && slices.Equal(q.vector, done.query.vector):
-		if hits, enough := q.refreshHits(s, done.hits); enough {
+		return task.hits
+	case same && slices.Equal(q.vector, task.query.vector):
+		if hits, enough := q.refreshHits(s, task.hits); enough {
 			return hits
 		}
 	case s.Graph().Options().Dim != len(q.vector):
@@ -284,8 +285,8 @@ func (q *similarityQuery) searchLocked(s types.VectorSet) []hnsw.Hit {
 	return q.search(&view)
 }
 
-// attachColumns asks the set to maintain columns for the filter's fields. It skips filters that must read the raw
-// attributes, because each column costs memory and slows down writes.
+// attachColumns makes the set maintain columns for the filter's fields. Each column costs memory and slows down writes,
+// so none are created for a filter that must read the raw attributes anyway.
 func (q *similarityQuery) attachColumns(s types.VectorSet) {
 	if q.filter != nil && q.filter.CanScan() {
 		q.columns, _ = s.Columns(q.filter.Fields())
@@ -310,22 +311,22 @@ func (q *similarityQuery) refreshHits(s types.VectorSet, hits []hnsw.Hit) (curre
 // replySimilar replies with the hits and the requested scores and attributes. In RESP3, the reply is a map if either
 // was requested.
 func (c *Ctx) replySimilar(s types.VectorSet, q *similarityQuery, hits []hnsw.Hit) {
-	per := 1
+	itemsPerHit := 1
 	if q.scores {
-		per++
+		itemsPerHit++
 	}
 	if q.attributes {
-		per++
+		itemsPerHit++
 	}
-	if c.Proto == 3 && per > 1 {
+	if c.Proto == 3 && itemsPerHit > 1 {
 		c.Map(len(hits))
 	} else {
-		c.Array(per * len(hits))
+		c.Array(itemsPerHit * len(hits))
 	}
 	for _, h := range hits {
 		name, attributes, _ := s.Element(h.Node)
 		c.Bulk(name)
-		if c.Proto == 3 && per == 3 {
+		if c.Proto == 3 && itemsPerHit == 3 {
 			c.Array(2)
 		}
 		if q.scores {
@@ -354,12 +355,12 @@ func vrange(c *Ctx) {
 			count = n
 		}
 	}
-	from, after, ok := parseNameBound(c.Args[2])
+	from, fromExclusive, ok := parseNameBound(c.Args[2])
 	if !ok {
 		c.Error(errRangeStart)
 		return
 	}
-	to, before, ok := parseNameBound(c.Args[3])
+	to, toExclusive, ok := parseNameBound(c.Args[3])
 	if !ok {
 		c.Error(errRangeEnd)
 		return
@@ -378,10 +379,10 @@ func vrange(c *Ctx) {
 	}
 	first, end := 0, s.Len()
 	if from != nil {
-		first = s.Rank(from, after)
+		first = s.Rank(from, fromExclusive)
 	}
 	if to != nil {
-		end = s.Rank(to, !before)
+		end = s.Rank(to, !toExclusive)
 	}
 	n := int(min(count, int64(max(end-first, 0))))
 	c.Array(n)

@@ -79,9 +79,9 @@ func (c *Ctx) zsetLimits() types.ZSetLimits {
 	return types.ZSetLimits{Entries: c.Cfg.ZsetMaxListpackEntries, Value: c.Cfg.ZsetMaxListpackValue}
 }
 
-// newZSet creates the missing key c.Keys[i] with an empty sorted set. The caller must then add the member first.
-func (c *Ctx) newZSet(i int, first []byte) types.ZSet {
-	enc, root := types.NewZSet(c.DB.Arena(c.Keys[i]), first, c.zsetLimits())
+// newZSet creates the missing key c.Keys[i] with an empty sorted set. The caller must then add firstMember.
+func (c *Ctx) newZSet(i int, firstMember []byte) types.ZSet {
+	enc, root := types.NewZSet(c.DB.Arena(c.Keys[i]), firstMember, c.zsetLimits())
 	return c.zset(c.Keys[i], c.DB.Add(c.W, c.Keys[i], entry.ZSet, enc, root))
 }
 
@@ -98,7 +98,7 @@ const inlineScores = 32
 // addScores implements ZADD key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...], and ZINCRBY as ZADD with
 // the INCR flag.
 func addScores(c *Ctx, flags types.ZAddFlags) {
-	flags, changed, first := zaddOptions(c, flags)
+	flags, ch, first := zaddOptions(c, flags)
 	pairs := c.Args[first:]
 	if text := zaddConflict(flags, len(pairs)); text != "" {
 		c.Error(text)
@@ -146,7 +146,7 @@ func addScores(c *Ctx, flags types.ZAddFlags) {
 		}
 		c.Changed(0, config.NotifyZset, event, added+updated)
 	}
-	if changed {
+	if ch {
 		added += updated
 	}
 	replyAdded(c, flags, newScore, result, added)
@@ -164,41 +164,42 @@ func replyAdded(c *Ctx, flags types.ZAddFlags, newScore float64, result types.ZA
 	}
 }
 
-// zaddOptions parses the options of ZADD. changed reports whether CH was given, and first is the argument index of the
+// zaddOptions parses the options of ZADD. ch reports whether CH was given, and firstScore is the argument index of the
 // first score.
-func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, changed bool, first int) {
-	for first = 2; first < len(c.Args); first++ {
+func zaddOptions(c *Ctx, flags types.ZAddFlags) (_ types.ZAddFlags, ch bool, firstScore int) {
+	for firstScore = 2; firstScore < len(c.Args); firstScore++ {
 		switch {
-		case c.Is(first, "nx"):
+		case c.Is(firstScore, "nx"):
 			flags |= types.ZAddNX
-		case c.Is(first, "xx"):
+		case c.Is(firstScore, "xx"):
 			flags |= types.ZAddXX
-		case c.Is(first, "ch"):
-			changed = true
-		case c.Is(first, "incr"):
+		case c.Is(firstScore, "ch"):
+			ch = true
+		case c.Is(firstScore, "incr"):
 			flags |= types.ZAddIncr
-		case c.Is(first, "gt"):
+		case c.Is(firstScore, "gt"):
 			flags |= types.ZAddGT
-		case c.Is(first, "lt"):
+		case c.Is(firstScore, "lt"):
 			flags |= types.ZAddLT
 		default:
-			return flags, changed, first
+			return flags, ch, firstScore
 		}
 	}
-	return flags, changed, first
+	return flags, ch, firstScore
 }
 
-// zaddConflict returns the error text for an invalid combination of flags and the number of remaining arguments, or "".
-func zaddConflict(flags types.ZAddFlags, args int) string {
+// zaddConflict validates the flags of ZADD and numArgs, the number of arguments after the options. It returns an error
+// text, or "" if they are valid.
+func zaddConflict(flags types.ZAddFlags, numArgs int) string {
 	nx, gt, lt := flags&types.ZAddNX != 0, flags&types.ZAddGT != 0, flags&types.ZAddLT != 0
 	switch {
-	case args == 0 || args%2 != 0:
+	case numArgs == 0 || numArgs%2 != 0:
 		return ErrSyntax
 	case nx && flags&types.ZAddXX != 0:
 		return errZAddNXXX
 	case nx && (gt || lt), gt && lt:
 		return errZAddGTLT
-	case flags&types.ZAddIncr != 0 && args > 2:
+	case flags&types.ZAddIncr != 0 && numArgs > 2:
 		return errZAddIncr
 	}
 	return ""

@@ -38,8 +38,8 @@ const (
 	allowLimit
 )
 
-// zoperation computes a union, intersection or difference and adds the result to into.
-type zoperation func(q *zcombination, into *types.TempZSet)
+// zoperation computes a union, intersection or difference and adds the result to dst.
+type zoperation func(q *zcombination, dst *types.TempZSet)
 
 func zunion(c *Ctx) { replyCombined(c, allowWeights|allowScores, unite) }
 func zinter(c *Ctx) { replyCombined(c, allowWeights|allowScores, intersect) }
@@ -100,8 +100,8 @@ func storeZSet(c *Ctx, i int, result *types.TempZSet, event string) {
 	c.Int(int64(n))
 }
 
-// parseCombination parses the arguments, starting with numkeys at argument i, and looks up the operands, which are the
-// first numkeys of c.Keys. It uses buf as storage if buf is large enough. On failure it replies with an error.
+// parseCombination parses the arguments, starting with numkeys at argument i. It also looks up the operands,
+// c.Keys[:numkeys], and stores them in buf if buf is large enough. On failure it replies with an error.
 func (c *Ctx) parseCombination(i int, allowed zoptions, buf []zoperand) (q zcombination, ok bool) {
 	numkeys, ok := c.IntArg(i)
 	switch {
@@ -206,31 +206,33 @@ func (q *zcombination) sortBySize() {
 	slices.SortStableFunc(q.operands, func(x, y zoperand) int { return cmp.Compare(x.size, y.size) })
 }
 
-func unite(q *zcombination, into *types.TempZSet) {
+// unite adds the union of the operands to dst.
+func unite(q *zcombination, dst *types.TempZSet) {
 	q.operands = slices.DeleteFunc(q.operands, func(o zoperand) bool { return o.size == 0 })
 	q.sortBySize()
 	last := len(q.operands) - 1
 	for i := range q.operands {
 		o := &q.operands[i]
-		if i == last && into.Len() == 0 { // a single operand needs no merging
+		if i == last && dst.Len() == 0 { // a single operand needs no merging
 			o.Each(func(items []types.ZItem) bool {
 				for j := range items {
-					into.Append(items[j].Member, types.Weighted(items[j].Score, o.weight))
+					dst.Append(items[j].Member, types.Weighted(items[j].Score, o.weight))
 				}
 				return true
 			})
 			return
 		}
 		o.Each(func(items []types.ZItem) bool {
-			into.Merge(items, o.weight, q.aggregate)
+			dst.Merge(items, o.weight, q.aggregate)
 			return true
 		})
 	}
 }
 
-func intersect(q *zcombination, into *types.TempZSet) {
+// intersect adds the intersection of the operands to dst.
+func intersect(q *zcombination, dst *types.TempZSet) {
 	q.eachCommon(func(member []byte, score float64) bool {
-		into.Append(member, score)
+		dst.Append(member, score)
 		return true
 	})
 }
@@ -270,8 +272,8 @@ func (q *zcombination) common(item *types.ZItem) (score float64, ok bool) {
 	return score, true
 }
 
-// subtract adds the members of the first operand that are in no other operand.
-func subtract(q *zcombination, into *types.TempZSet) {
+// subtract adds to dst the members of the first operand that are in no other operand.
+func subtract(q *zcombination, dst *types.TempZSet) {
 	first, others := &q.operands[0], q.operands[1:]
 	if first.size == 0 {
 		return
@@ -284,7 +286,7 @@ func subtract(q *zcombination, into *types.TempZSet) {
 		members += others[i].size
 	}
 	if probes > members { // building the union of the other operands and probing it once is cheaper
-		union := types.NewTempSet(into.Arena(), entry.HashTable)
+		union := types.NewTempSet(dst.Arena(), entry.HashTable)
 		defer union.Free()
 		for i := range others {
 			others[i].Each(func(items []types.ZItem) bool {
@@ -306,7 +308,7 @@ func subtract(q *zcombination, into *types.TempZSet) {
 				return ok
 			}
 			if !slices.ContainsFunc(others, has) {
-				into.Append(items[i].Member, items[i].Score)
+				dst.Append(items[i].Member, items[i].Score)
 			}
 		}
 		return true

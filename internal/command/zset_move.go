@@ -34,7 +34,7 @@ func (m *zsetMove) zmoveEnd(c *Ctx) (ok bool) {
 	return true
 }
 
-// zmoveCount parses the optional trailing COUNT count at argument i. On failure it replies with an error.
+// zmoveCount parses the optional trailing "COUNT n" at argument i. On failure it replies with an error.
 func (m *zsetMove) zmoveCount(c *Ctx, i int) (ok bool) {
 	if len(c.Args) == i {
 		return true
@@ -73,28 +73,28 @@ func zmove(c *Ctx) {
 	}
 }
 
-// movedZSets returns the source and destination of a move. from is nil if the source does not exist or is the
-// destination, and to is nil if the destination does not exist. ok is false after a WRONGTYPE reply.
-func (c *Ctx) movedZSets() (from, to types.ZSet, ok bool) {
-	if from, ok = c.zsetToChange(0); !ok || from.IsNil() {
-		return from, to, ok
+// movedZSets returns the source and destination of a move. src is nil if the source does not exist or is the same key
+// as the destination. dst is nil if the destination does not exist. ok is false after a WRONGTYPE reply.
+func (c *Ctx) movedZSets() (src, dst types.ZSet, ok bool) {
+	if src, ok = c.zsetToChange(0); !ok || src.IsNil() {
+		return src, dst, ok
 	}
-	if to, ok = c.zsetToChange(1); from == to {
-		return types.ZSet{}, to, ok
+	if dst, ok = c.zsetToChange(1); src == dst {
+		return types.ZSet{}, dst, ok
 	}
-	return from, to, ok
+	return src, dst, ok
 }
 
 // run moves the members and replies with them and their scores. It reports whether it has replied, which is false if
 // there is nothing to move.
 func (m *zsetMove) run(c *Ctx) (replied bool) {
-	from, to, ok := c.movedZSets()
-	if !ok || from.IsNil() {
+	src, dst, ok := c.movedZSets()
+	if !ok || src.IsNil() {
 		return !ok
 	}
-	first, last := 0, from.Len()
+	first, last := 0, src.Len()
 	if m.byScore {
-		first, last = from.ByScore(m.scores)
+		first, last = src.ByScore(m.scores)
 	}
 	if n := int(min(m.count, int64(last-first))); m.highest {
 		first = last - n
@@ -106,12 +106,12 @@ func (m *zsetMove) run(c *Ctx) (replied bool) {
 	}
 	c.Array(last - first)
 	changed := 0
-	for it := from.Range(first, last, m.highest); it.Next(); {
-		if c.moveMember(&to, it.Member(), it.Score()) {
+	for it := src.Range(first, last, m.highest); it.Next(); {
+		if c.moveMember(&dst, it.Member(), it.Score()) {
 			changed++
 		}
 	}
-	c.removeRanks(0, from, first, last, m.event)
+	c.removeRanks(0, src, first, last, m.event)
 	if changed > 0 {
 		c.Changed(1, config.NotifyZset, "zadd", changed)
 	}
@@ -119,15 +119,15 @@ func (m *zsetMove) run(c *Ctx) (replied bool) {
 }
 
 // moveMember replies with a member and its score, and adds the member to the destination at c.Keys[1], creating the key
-// if *to is nil. It reports whether the destination changed.
-func (c *Ctx) moveMember(to *types.ZSet, member []byte, score float64) (changed bool) {
+// if *dst is nil. It reports whether the destination changed.
+func (c *Ctx) moveMember(dst *types.ZSet, member []byte, score float64) (changed bool) {
 	c.Array(2)
 	c.Bulk(member)
 	c.Double(score)
-	if to.IsNil() {
-		*to = c.newZSet(1, member)
+	if dst.IsNil() {
+		*dst = c.newZSet(1, member)
 	}
-	_, result := to.Add(member, score, 0, c.zsetLimits())
+	_, result := dst.Add(member, score, 0, c.zsetLimits())
 	return result != types.ZAddSame
 }
 
@@ -177,29 +177,29 @@ func zmovemember(c *Ctx) {
 	if !ok {
 		return
 	}
-	from, to, ok := c.movedZSets()
+	src, dst, ok := c.movedZSets()
 	if !ok {
 		return
 	}
 	mark, moved, changed := c.Mark(), 0, 0
 	for _, member := range members {
-		if from.IsNil() || from.Len() == 0 {
+		if src.IsNil() || src.Len() == 0 {
 			break
 		}
-		score, ok := from.Score(member)
+		score, ok := src.Score(member)
 		if ok && condition != 0 {
 			inDest := false
-			if !to.IsNil() {
-				_, inDest = to.Score(member)
+			if !dst.IsNil() {
+				_, inDest = dst.Score(member)
 			}
 			ok = inDest == (condition == types.ZAddXX)
 		}
 		if !ok {
 			continue
 		}
-		from.Remove(member)
+		src.Remove(member)
 		moved++
-		if c.moveMember(&to, member, score) {
+		if c.moveMember(&dst, member, score) {
 			changed++
 		}
 	}
@@ -208,7 +208,7 @@ func zmovemember(c *Ctx) {
 		return
 	}
 	c.SetArray(mark, moved)
-	c.membersRemoved(from, moved)
+	c.membersRemoved(src, moved)
 	if changed > 0 {
 		c.Changed(1, config.NotifyZset, "zadd", changed)
 	}

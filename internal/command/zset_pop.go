@@ -109,29 +109,29 @@ func zmpopOptions(c *Ctx, i int) (highest bool, count int64, ok bool) {
 		c.Error(errNumkeys)
 		return false, 0, false
 	}
-	where := i + 1 + int(min(numkeys, math.MaxInt32))
-	if where >= len(c.Args) {
+	endIndex := i + 1 + int(min(numkeys, math.MaxInt32))
+	if endIndex >= len(c.Args) {
 		c.Error(ErrSyntax)
 		return false, 0, false
 	}
-	highest = c.Is(where, "max")
-	if !highest && !c.Is(where, "min") {
+	highest = c.Is(endIndex, "max")
+	if !highest && !c.Is(endIndex, "min") {
 		c.Error(ErrSyntax)
 		return false, 0, false
 	}
-	switch rest := len(c.Args) - where - 1; {
+	switch rest := len(c.Args) - endIndex - 1; {
 	case rest == 0:
 		return highest, 1, true
-	case rest == 1 || !c.Is(where+1, "count"):
+	case rest == 1 || !c.Is(endIndex+1, "count"):
 		c.Error(ErrSyntax)
 		return false, 0, false
 	}
-	count, ok = num.ParseInt(c.Args[where+2])
+	count, ok = num.ParseInt(c.Args[endIndex+2])
 	switch {
 	case !ok || count < 1:
 		c.Error(errPopCounts)
 		return false, 0, false
-	case where+3 < len(c.Args):
+	case endIndex+3 < len(c.Args):
 		c.Error(ErrSyntax)
 		return false, 0, false
 	}

@@ -28,13 +28,13 @@ const (
 	byLex
 )
 
-// zrangeQuery is a parsed command of the ZRANGE family. Commands such as ZREVRANGEBYSCORE set by and reverse before
-// parsing.
+// zrangeQuery is a parsed command of the ZRANGE family. For commands such as ZREVRANGEBYSCORE, the kind and reverse
+// fields are set before parsing.
 type zrangeQuery struct {
-	by         zrangeBy
+	kind       zrangeBy
 	reverse    bool
 	withScores bool
-	exists     bool  // XX: reply with a null array if the key does not exist
+	xx         bool  // XX: reply with a null array if the key does not exist
 	start, end int64 // ranks; negative values count from the end
 	scores     types.ScoreRange
 	lex        types.LexRange
@@ -56,7 +56,7 @@ func zrangebylex(c *Ctx)      { replyRange(c, byLex, false) }
 func zrevrangebylex(c *Ctx)   { replyRange(c, byLex, true) }
 
 func replyRange(c *Ctx, by zrangeBy, reverse bool) {
-	q := zrangeQuery{by: by, reverse: reverse}
+	q := zrangeQuery{kind: by, reverse: reverse}
 	if q.parse(c, 1, false) {
 		q.reply(c)
 	}
@@ -68,7 +68,7 @@ func (q *zrangeQuery) reply(c *Ctx) {
 		return
 	}
 	if z.IsNil() {
-		if q.exists {
+		if q.xx {
 			c.NullArray()
 		} else {
 			c.Array(0)
@@ -82,25 +82,25 @@ func (q *zrangeQuery) reply(c *Ctx) {
 	}
 }
 
-// parse parses the bounds and options that follow the source key at argument index key. generic allows BYSCORE, BYLEX
-// and REV. On failure it replies with an error.
-func (q *zrangeQuery) parse(c *Ctx, key int, generic bool) (ok bool) {
-	if !q.parseOptions(c, key+3, generic, key == 1) {
+// parse parses the bounds and options that follow the source key, which is argument keyArg. If generic is true, as for
+// ZRANGE and ZRANGESTORE, it accepts BYSCORE, BYLEX and REV. On failure it replies with an error.
+func (q *zrangeQuery) parse(c *Ctx, keyArg int, generic bool) (ok bool) {
+	if !q.parseOptions(c, keyArg+3, generic, keyArg == 1) {
 		return false
 	}
 	switch {
-	case q.count != -1 && q.by == byRank:
+	case q.count != -1 && q.kind == byRank:
 		c.Error(errLimitByRank)
 		return false
-	case q.withScores && q.by == byLex:
+	case q.withScores && q.kind == byLex:
 		c.Error(errScoresWithLex)
 		return false
 	}
-	minArg, maxArg := key+1, key+2
-	if q.reverse && q.by != byRank {
+	minArg, maxArg := keyArg+1, keyArg+2
+	if q.reverse && q.kind != byRank {
 		minArg, maxArg = maxArg, minArg
 	}
-	switch q.by {
+	switch q.kind {
 	case byScore:
 		q.scores, ok = c.scoreRange(minArg, maxArg)
 	case byLex:
@@ -113,16 +113,16 @@ func (q *zrangeQuery) parse(c *Ctx, key int, generic bool) (ok bool) {
 	return ok
 }
 
-// parseOptions parses the options, starting at argument i. replies allows WITHSCORES and XX.
-func (q *zrangeQuery) parseOptions(c *Ctx, i int, generic, replies bool) (ok bool) {
+// parseOptions parses the options, starting at argument i. If allowReplyOptions is true, it accepts WITHSCORES and XX.
+func (q *zrangeQuery) parseOptions(c *Ctx, i int, generic, allowReplyOptions bool) (ok bool) {
 	q.count = -1
-	fixed := q.by
+	fixed := q.kind
 	for ; i < len(c.Args); i++ {
 		switch {
-		case replies && c.Is(i, "withscores"):
+		case allowReplyOptions && c.Is(i, "withscores"):
 			q.withScores = true
-		case replies && c.Is(i, "xx"):
-			q.exists = true
+		case allowReplyOptions && c.Is(i, "xx"):
+			q.xx = true
 		case c.Is(i, "limit") && i+2 < len(c.Args):
 			if q.offset, ok = c.IntArg(i + 1); !ok {
 				return false
@@ -133,10 +133,10 @@ func (q *zrangeQuery) parseOptions(c *Ctx, i int, generic, replies bool) (ok boo
 			i += 2
 		case generic && !q.reverse && c.Is(i, "rev"):
 			q.reverse = true
-		case generic && q.by == fixed && c.Is(i, "bylex"):
-			q.by = byLex
-		case generic && q.by == fixed && c.Is(i, "byscore"):
-			q.by = byScore
+		case generic && q.kind == fixed && c.Is(i, "bylex"):
+			q.kind = byLex
+		case generic && q.kind == fixed && c.Is(i, "byscore"):
+			q.kind = byScore
 		default:
 			c.Error(ErrSyntax)
 			return false
@@ -149,7 +149,7 @@ func (q *zrangeQuery) parseOptions(c *Ctx, i int, generic, replies bool) (ok boo
 func (q *zrangeQuery) ranks(z types.ZSet) (from, to int) {
 	n := z.Len()
 	switch {
-	case q.by == byRank:
+	case q.kind == byRank:
 		from, to = rankRange(q.start, q.end, n)
 		if q.reverse {
 			from, to = n-to, n-from
@@ -157,7 +157,7 @@ func (q *zrangeQuery) ranks(z types.ZSet) (from, to int) {
 		return from, to
 	case q.offset < 0 || q.offset >= int64(n):
 		return 0, 0
-	case q.by == byScore:
+	case q.kind == byScore:
 		from, to = z.ByScore(q.scores)
 	default:
 		from, to = z.ByLex(q.lex, q.reverse)
@@ -258,8 +258,9 @@ func parseLikeStrtod(b []byte) (score float64, ok bool) {
 // propagateCanonicalBounds rewrites the propagated score bounds in decimal form if they contain white space or are
 // hexadecimal, because a Valkey replica rejects those forms.
 func (c *Ctx) propagateCanonicalBounds(minArg, maxArg int) {
-	const odd = " \t\n\v\f\rxX"
-	if !c.Propagating() || !bytes.ContainsAny(c.Args[minArg], odd) && !bytes.ContainsAny(c.Args[maxArg], odd) {
+	const unusualChars = " \t\n\v\f\rxX"
+	if !c.Propagating() || !bytes.ContainsAny(c.Args[minArg], unusualChars) &&
+		!bytes.ContainsAny(c.Args[maxArg], unusualChars) {
 		return
 	}
 	argv := slices.Clone(c.Args)
@@ -308,13 +309,13 @@ func parseLexBound(b []byte) (bound types.LexBound, ok bool) {
 
 func zcount(c *Ctx) {
 	if r, ok := c.scoreRange(2, 3); ok {
-		c.countRange(&zrangeQuery{by: byScore, scores: r, count: -1})
+		c.countRange(&zrangeQuery{kind: byScore, scores: r, count: -1})
 	}
 }
 
 func zlexcount(c *Ctx) {
 	if r, ok := c.lexRange(2, 3); ok {
-		c.countRange(&zrangeQuery{by: byLex, lex: r, count: -1})
+		c.countRange(&zrangeQuery{kind: byLex, lex: r, count: -1})
 	}
 }
 
@@ -345,13 +346,13 @@ func zremrangebyrank(c *Ctx) {
 func zremrangebyscore(c *Ctx) {
 	if r, ok := c.scoreRange(2, 3); ok {
 		c.propagateCanonicalBounds(2, 3)
-		c.removeRange(&zrangeQuery{by: byScore, scores: r, count: -1}, "zremrangebyscore")
+		c.removeRange(&zrangeQuery{kind: byScore, scores: r, count: -1}, "zremrangebyscore")
 	}
 }
 
 func zremrangebylex(c *Ctx) {
 	if r, ok := c.lexRange(2, 3); ok {
-		c.removeRange(&zrangeQuery{by: byLex, lex: r, count: -1}, "zremrangebylex")
+		c.removeRange(&zrangeQuery{kind: byLex, lex: r, count: -1}, "zremrangebylex")
 	}
 }
 
@@ -394,7 +395,7 @@ func zrangestore(c *Ctx) {
 	if !q.parse(c, 2, true) {
 		return
 	}
-	if q.by == byScore {
+	if q.kind == byScore {
 		c.propagateCanonicalBounds(3, 4)
 	}
 	z, ok := c.zsetToRead(1)

@@ -108,10 +108,10 @@ func (b *arrayRoot) find(a *arena.Arena, id uint64) (c tree.Cursor, ok bool) {
 
 func compareSlice(id uint64) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int {
-		switch have := sliceAt(a, r).id; {
-		case id < have:
+		switch sliceID := sliceAt(a, r).id; {
+		case id < sliceID:
 			return -1
-		case id > have:
+		case id > sliceID:
 			return 1
 		}
 		return 0
@@ -153,7 +153,7 @@ func (x Array) Set(i uint64, value []byte, l ArrayLimits) (isNew bool) {
 	return true
 }
 
-// DeleteRange removes the values at the indexes from..to, inclusive, and returns the number removed.
+// DeleteRange removes the values in the inclusive index range [from, to] and returns the number removed.
 func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 	b := x.root()
 	first, last := from>>b.bits, to>>b.bits
@@ -171,18 +171,18 @@ func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 		if s.id == last {
 			high = b.offsetOf(to)
 		}
-		had := s.count
+		oldCount := s.count
 		if i, j := s.span(low, high); i < j {
 			x.preserveSlice(s.id)
 			s.remove(i, j, func(v slot) { b.freeSlot(x.a, v) })
 		}
-		n += int(had - s.count)
+		n += int(oldCount - s.count)
 		if s.count == 0 {
 			b.slices.Delete(x.a, &c, sliceHint)
 			x.a.Free(r)
 			continue
 		}
-		if had != s.count {
+		if oldCount != s.count {
 			b.slices.SetWeight(x.a, &c, s.count)
 			if smaller := s.toSparse(x.a, l); smaller != 0 {
 				b.slices.Replace(x.a, &c, smaller, sliceHint)
@@ -194,7 +194,8 @@ func (x Array) DeleteRange(from, to uint64, l ArrayLimits) (n int) {
 	return n
 }
 
-// Each visits the values at the indexes from..to, in descending order if from > to, until visit returns false.
+// Each calls visit for the values in the inclusive index range [from, to], until visit returns false. If from > to, the
+// order is descending.
 func (x Array) Each(from, to uint64, visit func(i uint64, v ArrayValue) bool) {
 	b := x.root()
 	low, high := min(from, to), max(from, to)
@@ -250,11 +251,12 @@ type ArrayStats struct {
 	SparseCapacity           int
 }
 
-// Stats returns the array's statistics. The fields after SliceSize require a full scan and are set only if all is true.
-func (x Array) Stats(all bool) ArrayStats {
+// Stats returns the array's statistics. The fields after SliceSize require a scan of all slices and are set only if
+// full is true.
+func (x Array) Stats(full bool) ArrayStats {
 	b := x.root()
 	st := ArrayStats{Slices: b.slices.Len(), Nodes: b.slices.Bytes(), SliceSize: 1 << b.bits}
-	if all {
+	if full {
 		b.slices.Walk(x.a, func(it tree.Item) bool {
 			if s := sliceAt(x.a, it.Ref); s.dense {
 				st.Dense++

@@ -56,7 +56,8 @@ func allocSlice(a *arena.Arena, header slice) (arena.Ref, *slice) {
 	return r, s
 }
 
-// newSlice allocates an empty slice that covers size indexes and has capacity for a value at offset off.
+// newSlice allocates an empty slice that has capacity for a value at offset off. size is the number of indexes per
+// slice.
 func newSlice(a *arena.Arena, id uint64, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	header := slice{id: id, capacity: uint32(min(l.Sparse, 4))}
 	if l.Sparse == 0 {
@@ -84,7 +85,7 @@ func (s *slice) find(off uint32) (i int, ok bool) {
 	return slices.BinarySearch(s.offsets()[:s.count], uint16(off))
 }
 
-// span returns the slot range [i, end) for the offsets from..to, inclusive.
+// span returns the slot range [i, end) for the inclusive offset range [from, to].
 func (s *slice) span(from, to uint32) (i, end int) {
 	if s.dense {
 		i = min(max(int(from)-int(s.base), 0), int(s.capacity))
@@ -110,28 +111,28 @@ func (s *slice) put(i int, off uint32, v slot) {
 	s.count++
 }
 
-// remove removes the values in slots [from, end) and calls free for each.
-func (s *slice) remove(from, end int, free func(v slot)) {
+// remove removes the values in slots [start, end) and calls freeFn for each.
+func (s *slice) remove(start, end int, freeFn func(v slot)) {
 	slots, n := s.slots(), 0
-	for _, v := range slots[from:end] {
+	for _, v := range slots[start:end] {
 		if v != 0 {
-			free(v)
+			freeFn(v)
 			n++
 		}
 	}
 	if s.dense {
-		clear(slots[from:end])
+		clear(slots[start:end])
 	} else {
-		copy(slots[from:], slots[end:s.count])
+		copy(slots[start:], slots[end:s.count])
 		clear(slots[int(s.count)-n : s.count])
 		offsets := s.offsets()
-		copy(offsets[from:], offsets[end:s.count])
+		copy(offsets[start:], offsets[end:s.count])
 	}
 	s.count -= uint32(n)
 }
 
-// reserve ensures capacity for one more value at offset off. It returns r, the block of s, if s has the capacity, and
-// otherwise a larger copy. size is the number of indexes per slice.
+// reserve ensures capacity for one more value at offset off. r is the block that holds s. reserve returns r if s has
+// enough capacity, and otherwise a larger copy. size is the number of indexes per slice.
 func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, size uint32) arena.Ref {
 	header := *s
 	if !s.dense {
@@ -160,28 +161,28 @@ func (s *slice) reserve(a *arena.Arena, r arena.Ref, off uint32, l ArrayLimits, 
 
 // toSparse returns a sparse copy of a dense slice that has few values left, or 0 if converting is not worthwhile.
 func (s *slice) toSparse(a *arena.Arena, l ArrayLimits) arena.Ref {
-	few := min(l.Dense, l.Sparse)
-	if !s.dense || int(s.count) > few || int(s.capacity) < 4*few || s.capacity <= minDenseSlots {
+	maxValues := min(l.Dense, l.Sparse)
+	if !s.dense || int(s.count) > maxValues || int(s.capacity) < 4*maxValues || s.capacity <= minDenseSlots {
 		return 0
 	}
 	header := *s
-	header.dense, header.base, header.capacity = false, 0, uint32(few)
+	header.dense, header.base, header.capacity = false, 0, uint32(maxValues)
 	return s.copyAs(a, header)
 }
 
 // copyAs allocates a slice with the given header and copies the slots of s into it.
 func (s *slice) copyAs(a *arena.Arena, header slice) arena.Ref {
-	r, to := allocSlice(a, header)
+	r, dst := allocSlice(a, header)
 	for i, v := range s.slots() {
 		if v == 0 || !s.dense && i >= int(s.count) {
 			continue
 		}
 		off := s.offset(i)
-		at := int(to.count)
-		if to.dense {
-			at = int(off - to.base)
+		at := int(dst.count)
+		if dst.dense {
+			at = int(off - dst.base)
 		}
-		to.put(at, off, v)
+		dst.put(at, off, v)
 	}
 	return r
 }

@@ -21,28 +21,29 @@ func arrayFreeEffort(a *arena.Arena, root arena.Ref) int {
 	return 1 + b.slices.Len() + int(min(b.slices.Weight(), b.stringBytes/8))
 }
 
-func newArrayCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	src, r := arrayRootAt(from, root), into.Alloc(int(unsafe.Sizeof(arrayRoot{})))
-	*arrayRootAt(into, r) = arrayRoot{last: src.last, bits: src.bits, slices: tree.New(tree.Weighted)}
+// newArrayCopy allocates an empty array with the same settings and insert position as the array at root.
+func newArrayCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
+	src, r := arrayRootAt(srcArena, root), dstArena.Alloc(int(unsafe.Sizeof(arrayRoot{})))
+	*arrayRootAt(dstArena, r) = arrayRoot{last: src.last, bits: src.bits, slices: tree.New(tree.Weighted)}
 	return r
 }
 
 func copyArray(c *IncrementalCopy) (done bool) {
-	src, dst := arrayRootAt(c.from, c.src.Root), arrayRootAt(c.into, c.dst.Root)
+	src, dst := arrayRootAt(c.srcArena, c.src.Root), arrayRootAt(c.dstArena, c.dst.Root)
 	return c.copyItems(&src.slices, &dst.slices, sliceHint, func(r arena.Ref) arena.Ref {
-		return dst.copySlice(c.into, c.from, r)
+		return dst.copySlice(c.dstArena, c.srcArena, r)
 	})
 }
 
 // copySlice copies a slice and its out-of-line strings. The slice may belong to this array or to another array.
-func (b *arrayRoot) copySlice(into, from *arena.Arena, old arena.Ref) arena.Ref {
-	size := sliceAt(from, old).size()
-	r := into.Alloc(size)
-	copy(into.View(r, size), from.View(old, size))
-	slots := sliceAt(into, r).slots()
+func (b *arrayRoot) copySlice(dstArena, srcArena *arena.Arena, old arena.Ref) arena.Ref {
+	size := sliceAt(srcArena, old).size()
+	r := dstArena.Alloc(size)
+	copy(dstArena.View(r, size), srcArena.View(old, size))
+	slots := sliceAt(dstArena, r).slots()
 	for i, v := range slots {
 		if v != 0 && v&slotKind == slotText {
-			slots[i] = b.makeSlot(into, slotBlock(from, v))
+			slots[i] = b.makeSlot(dstArena, slotBlock(srcArena, v))
 		}
 	}
 	return r
@@ -55,9 +56,9 @@ func (b *arrayRoot) freeSlice(a *arena.Arena, r arena.Ref) {
 	a.Free(r)
 }
 
-func arrayUsage(a *arena.Arena, root arena.Ref, samples int) int {
+func arrayUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	b := arrayRootAt(a, root)
-	return treeUsage(a, &b.slices, samples) + int(b.stringBytes)
+	return treeUsage(a, &b.slices, numSamples) + int(b.stringBytes)
 }
 
 func arrayReadCost(a *arena.Arena, root arena.Ref) int {
@@ -83,16 +84,16 @@ func visitArray(a *arena.Arena, e entry.Entry, v Visitor) {
 	})
 }
 
-// frozenArray reads a frozen array. It visits the unmodified slices in order, and then the copies of the slices that
-// were modified before the reader reached them. Each copy is made before the slice's first modification.
+// frozenArray reads an array that is frozen (held by a snapshot). If a slice is modified before the reader reaches it,
+// the slice is copied first. The reader visits the unmodified slices in order, and then the copies.
 type frozenArray struct {
 	last      uint64
 	sentLast  bool   // ArrayLast has been called
 	next      uint64 // ID of the next slice to read
 	ended     bool   // the scan of the live tree is complete
 	bits      uint8
-	preserved map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist at the freeze
-	texts     arrayRoot            // accounts for the string blocks of the copies
+	preserved map[uint64]arena.Ref // copies by slice ID; 0 if the slice did not exist when the snapshot began
+	texts     arrayRoot            // used only to count the bytes of the copies' string blocks
 }
 
 func freezeArray(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader) {
@@ -121,7 +122,8 @@ func (x Array) preserveSlice(id uint64) {
 	}
 }
 
-func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
+// read visits about limit values and reports whether the whole array has been visited.
+func (w *frozenArray) read(f *Frozen, limit int, v Visitor) (done bool) {
 	if !w.sentLast {
 		w.sentLast = true
 		v.ArrayLast(w.last)
@@ -140,7 +142,7 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 	if !w.ended {
 		b := arrayRootAt(f.a, f.value.Root)
 		c := b.slices.SeekGE(f.a, w.next, compareSlice(w.next))
-		for ; n < max; b.slices.Next(f.a, &c) {
+		for ; n < limit; b.slices.Next(f.a, &c) {
 			w.ended = b.slices.AtEnd(f.a, &c)
 			if w.ended {
 				break
@@ -154,7 +156,7 @@ func (w *frozenArray) read(f *Frozen, max int, v Visitor) (done bool) {
 		}
 	}
 	for id, r := range w.preserved {
-		if !w.ended || n >= max {
+		if !w.ended || n >= limit {
 			return false
 		}
 		if r != 0 {
@@ -173,11 +175,12 @@ func (w *frozenArray) freeCopy(a *arena.Arena, id uint64) {
 	delete(w.preserved, id)
 }
 
-func (w *frozenArray) drop(f *Frozen, max int) (done bool) {
+// drop frees up to limit preserved slices and reports whether all are freed.
+func (w *frozenArray) drop(f *Frozen, limit int) (done bool) {
 	w.ended = true
 	for id := range w.preserved {
-		max--
-		if max < 0 {
+		limit--
+		if limit < 0 {
 			return false
 		}
 		w.freeCopy(f.a, id)
@@ -194,5 +197,5 @@ type TempArray struct {
 // NewTempArray returns an empty array in arena a.
 func NewTempArray(a *arena.Arena, l ArrayLimits) TempArray {
 	t := newTempEntry(a, entry.Array, entry.Native, NewArray(a, l))
-	return TempArray{ArrayOf(a, t.at), t}
+	return TempArray{ArrayOf(a, t.holder), t}
 }

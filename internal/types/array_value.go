@@ -12,7 +12,7 @@ import (
 // slot is a tagged 8-byte representation of an array value. Numbers and short strings are stored inline. The zero slot
 // is empty. The two low bits are the tag:
 //
-//	0  ref of a block that holds a 4-byte length and the string
+//	0  arena.Ref of a block that holds a 4-byte length and the string
 //	1  62-bit integer
 //	2  float64 whose two low bits are 0
 //	3  string of up to seven bytes; the length is in the low byte and the data follows

@@ -1,7 +1,7 @@
-// Package types implements the Redis data types in memory: the layout of each type and encoding, and the operations on
-// it.
+// Package types implements the Redis data types: their memory layouts and the operations on them.
 //
-// A value lives in the arena of its key's shard. The key's entry holds the ref of the value's root block:
+// A value lives in the arena of its key's shard. The key's entry holds the ref (arena address) of the value's root
+// block:
 //
 //	type    encoding      root block
 //	hash    listpack      a listpack of field, value, field, value ...
@@ -36,7 +36,7 @@
 // # Field and member expiration
 //
 // A hash or set switches to a different encoding when its first element gets an expiry, so values without expiring
-// elements pay nothing for the feature. The root of such a hashtable holds a table.Table of all elements and a B+tree
+// elements have no overhead. The root of such a hashtable holds a table.Table of all elements and a B+tree
 // of the expiring elements, ordered by expiry. An expiring element stores its expiry before its name:
 //
 //	[0xFE][field length, 4 bytes][expiry in Unix ms, 8 bytes][value length][field][value]

@@ -93,10 +93,10 @@ func (k *elementOps) unschedule(a *arena.Arena, t *expiringRoot, r arena.Ref) {
 	t.order.Delete(a, &c, expiryHint)
 }
 
-// numExpired returns the number of elements that expire before now.
-func (t *expiringRoot) numExpired(a *arena.Arena, now int64) int {
-	c := t.order.SeekGE(a, uint64(now), func(a *arena.Arena, r arena.Ref) int {
-		return cmp.Compare(now, expiryAt(a, r))
+// numExpired returns the number of elements that expire before nowMs.
+func (t *expiringRoot) numExpired(a *arena.Arena, nowMs int64) int {
+	c := t.order.SeekGE(a, uint64(nowMs), func(a *arena.Arena, r arena.Ref) int {
+		return cmp.Compare(nowMs, expiryAt(a, r))
 	})
 	return t.order.Index(a, &c)
 }
@@ -109,20 +109,20 @@ func convertToExpiring(a *arena.Arena, e entry.Entry) {
 	a.Free(old)
 }
 
-// setExpiry sets the expiry of the element at p in e's table. An expiry of 0 makes the element persistent. sum is the
-// hash of the element's name.
-func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, sum uint64, p table.Probe, ms int64) {
+// setExpiry sets the expiry of the element at p in e's table. An expiry of 0 makes the element persistent. nameHash is
+// the hash of the element's name.
+func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, nameHash uint64, p table.Probe, ms int64) {
 	r, t := p.Ref(), expiringRootAt(a, e.Root())
 	if e.Frozen() {
-		preserveElement(a, e, sum, r)
+		preserveElement(a, e, nameHash, r)
 	}
-	had := expiryAt(a, r) != 0
-	if had {
+	hadExpiry := expiryAt(a, r) != 0
+	if hadExpiry {
 		k.unschedule(a, t, r)
 	}
-	if had && ms != 0 {
+	if hadExpiry && ms != 0 {
 		pairAt(a, r).setExpiry(ms)
-	} else if had || ms != 0 {
+	} else if hadExpiry || ms != 0 {
 		n := k.build(a, k.name(a, r), k.value(a, r), ms)
 		p.Replace(n)
 		a.Free(r)
@@ -134,14 +134,14 @@ func (k *elementOps) setExpiry(a *arena.Arena, e entry.Entry, sum uint64, p tabl
 }
 
 // expire implements Expire for a hashtable.
-func (k *elementOps) expire(a *arena.Arena, e entry.Entry, now int64, limit int, onExpire func(name []byte)) (n int) {
+func (k *elementOps) expire(a *arena.Arena, e entry.Entry, nowMs int64, limit int, onExpire func(name []byte)) (n int) {
 	t := expiringRootAt(a, e.Root())
 	for n < limit {
 		var buf [64]arena.Ref
 		refs := buf[:0]
 		for c := t.order.First(a); !t.order.AtEnd(a, &c) && len(refs) < min(limit-n, len(buf)); t.order.Next(a, &c) {
 			r := t.order.Ref(a, &c)
-			if expiryAt(a, r) >= now {
+			if expiryAt(a, r) >= nowMs {
 				break
 			}
 			refs = append(refs, r)
@@ -172,17 +172,17 @@ func (k *elementOps) drop(a *arena.Arena, e entry.Entry, r arena.Ref) {
 
 // copyExpiring copies the expiring elements in expiry order, and then the other elements.
 func (k *elementOps) copyExpiring(c *IncrementalCopy) (done bool) {
-	src, dst := expiringRootAt(c.from, c.src.Root), expiringRootAt(c.into, c.dst.Root)
+	src, dst := expiringRootAt(c.srcArena, c.src.Root), expiringRootAt(c.dstArena, c.dst.Root)
 	copied := func(r arena.Ref) (arena.Ref, uint64) {
-		name := k.name(c.from, r)
-		return k.build(c.into, name, k.value(c.from, r), expiryAt(c.from, r)), hashField(name)
+		name := k.name(c.srcArena, r)
+		return k.build(c.dstArena, name, k.value(c.srcArena, r), expiryAt(c.srcArena, r)), hashField(name)
 	}
 	return c.copyItems(&src.order, &dst.order, expiryHint, func(old arena.Ref) arena.Ref {
 		r, sum := copied(old)
-		dst.elements.Insert(c.into, sum, table.TagOf(sum), r, k.hash)
+		dst.elements.Insert(c.dstArena, sum, table.TagOf(sum), r, k.hash)
 		return r
 	}) && copyEntries(c.currentStep(), k.hash, func(r arena.Ref) (arena.Ref, uint64) {
-		if expiryAt(c.from, r) != 0 {
+		if expiryAt(c.srcArena, r) != 0 {
 			return 0, 0
 		}
 		return copied(r)
@@ -214,14 +214,14 @@ func expiryFeatures(a *arena.Arena, e entry.Entry) Features {
 	return 0
 }
 
-// Expire removes up to limit elements of e's value that expire before now, earliest first, and returns the number
+// Expire removes up to limit elements of e's value that expire before nowMs, earliest first, and returns the number
 // removed. It calls onExpire with each name before removing the element. The caller must delete the key if the value
 // becomes empty.
-func Expire(a *arena.Arena, e entry.Entry, now int64, limit int, onExpire func(name []byte)) (n int) {
+func Expire(a *arena.Arena, e entry.Entry, nowMs int64, limit int, onExpire func(name []byte)) (n int) {
 	if e.Encoding() == entry.ListpackEx {
-		return HashOf(a, e).expireTriples(now, limit, onExpire)
+		return HashOf(a, e).expireTriples(nowMs, limit, onExpire)
 	}
-	return expiringElementOps[e.Type()].expire(a, e, now, limit, onExpire)
+	return expiringElementOps[e.Type()].expire(a, e, nowMs, limit, onExpire)
 }
 
 // AllowExpiry converts the hash or set in e to an encoding that supports expiring elements.
@@ -234,8 +234,8 @@ func AllowExpiry(a *arena.Arena, e entry.Entry) {
 }
 
 // ElementExpiry returns the expiry of the named element in Unix ms, or 0 if the element does not expire. ok is false if
-// the element does not exist or expired before now.
-func ElementExpiry(a *arena.Arena, e entry.Entry, name []byte, now int64) (ms int64, ok bool) {
+// the element does not exist or expired before nowMs.
+func ElementExpiry(a *arena.Arena, e entry.Entry, name []byte, nowMs int64) (ms int64, ok bool) {
 	if e.Type() == entry.Set {
 		ms, ok = SetOf(a, e).expiry(name)
 	} else {
@@ -244,7 +244,7 @@ func ElementExpiry(a *arena.Arena, e entry.Entry, name []byte, now int64) (ms in
 			ms = f.Expiry()
 		}
 	}
-	return ms, ok && (ms == 0 || ms >= now)
+	return ms, ok && (ms == 0 || ms >= nowMs)
 }
 
 // SetElementExpiry sets the expiry of an existing element, in Unix ms. An expiry of 0 makes the element persistent.
@@ -269,6 +269,6 @@ func freeExpiring(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	return expiringRootAt(a, root).order.FreeStep(a, n, nil) && freeEntries(a, root, n)
 }
 
-func expiringUsage(a *arena.Arena, root arena.Ref, samples int) int {
-	return tableUsage(a, root, samples) + expiringRootAt(a, root).order.Bytes()
+func expiringUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
+	return tableUsage(a, root, numSamples) + expiringRootAt(a, root).order.Bytes()
 }

@@ -11,18 +11,18 @@ import (
 )
 
 // Frozen is a copy-on-write view of a large value at the time when a snapshot reached it. The snapshot reads the view
-// in steps while commands modify the value. Before a command modifies unread data, it preserves that data for the
-// snapshot.
+// in steps while commands modify the value. Before a command modifies data that the snapshot has not read yet, it
+// preserves that data for the snapshot.
 //
 //	entry --------> root <-------- Frozen      the key and the snapshot share the value
 //	                root <-------- Frozen      the key was deleted or overwritten; the snapshot frees the value
 //
-// The entry of a frozen value has its frozen flag set, so writes to all other values pay only for a flag check. Writers
+// The entry of a frozen value has its frozen flag set, so writes to all other values cost only a flag check. Writers
 // look up the Frozen by arena and root. The flag may stay set after the snapshot has finished; the next write clears
 // it.
 //
 // See frozenTable, frozenBlocks, frozenGroup and frozenBytes for how each structure tracks unread data. All methods
-// except the accessors for the frozen metadata require the arena's lock.
+// require the arena's lock, except the accessors for metadata such as Key and Len.
 type Frozen struct {
 	a          *arena.Arena
 	value      Detached // Root is 0 once the snapshot no longer refers to the value
@@ -43,11 +43,11 @@ type Frozen struct {
 
 // frozenReader is the type-specific part of a Frozen.
 type frozenReader interface {
-	// read passes about max elements to v and reports whether the whole value has been read.
-	read(f *Frozen, max int, v Visitor) (done bool)
-	// drop frees about max blocks that the snapshot owns, excluding the root, and reports whether all of them are
+	// read passes about limit elements to v and reports whether the whole value has been read.
+	read(f *Frozen, limit int, v Visitor) (done bool)
+	// drop frees about limit blocks that the snapshot owns, excluding the root, and reports whether all of them are
 	// freed.
-	drop(f *Frozen, max int) (done bool)
+	drop(f *Frozen, limit int) (done bool)
 }
 
 // Visitor receives the contents of a value. Arguments are valid only during the call.
@@ -59,10 +59,11 @@ type Visitor interface {
 	Member(member []byte, score float64) // a sorted set member, in unspecified order
 	Block(pack []byte)                   // the next elements of a list, as a listpack
 	Text(chunk []byte)                   // the next bytes of a string or of a large single-block object
-	// Object receives a whole object (see ObjectType). save serializes the object.
-	Object(t entry.Type, save func(to object.Writer))
+	// Object receives a whole value of a module type, such as JSON (see ObjectType). Calling saveFn serializes the
+	// value.
+	Object(t entry.Type, saveFn func(to object.Writer))
 	// ObjectPart receives the next piece of a frozen multi-block object.
-	ObjectPart(save func(to object.Writer))
+	ObjectPart(saveFn func(to object.Writer))
 	StreamVisitor
 	ArrayVisitor
 }
@@ -75,9 +76,10 @@ const (
 	hugeCost            = 1 << 30  // cost of a value that is too large to measure
 )
 
-// ReadCost estimates the work of reading e's value in one step, as the length in bytes of an equally expensive string.
-// large reports that the value is too expensive for one step and must be frozen instead. Packed values are never large.
-func ReadCost(a *arena.Arena, e entry.Entry) (cost int, large bool) {
+// ReadCost estimates the work of reading e's value in one step. The unit is the cost of reading one byte of a string.
+// If tooLarge is true, the value is too expensive for one step and must be frozen instead. Listpacks and intsets are
+// never too large.
+func ReadCost(a *arena.Arena, e entry.Entry) (cost int, tooLarge bool) {
 	switch {
 	case e.Type() == entry.String && !e.OutOfLine():
 		return elementCost, false
@@ -94,8 +96,7 @@ func ReadCost(a *arena.Arena, e entry.Entry) (cost int, large bool) {
 	return cost, cost > maxSingleStepCost
 }
 
-// arenaState holds the state of an arena's values that lives on the Go heap, indexed by root. It is attached to the
-// arena.
+// arenaState holds the Go-heap state of the values in one arena, indexed by root block. It is stored in Arena.Attached.
 type arenaState struct {
 	frozen  map[arena.Ref]*Frozen // frozen values that still belong to their entries
 	vectors map[arena.Ref]*vectors
@@ -140,9 +141,9 @@ func frozenOf(a *arena.Arena, e entry.Entry) *Frozen {
 	return f
 }
 
-// TransferToSnapshot passes ownership of e's value to the snapshot that is reading it. It is called when e, whose
-// frozen flag is set, is about to lose its value. It reports whether there is such a snapshot. If so, the caller must
-// no longer modify or free the value.
+// TransferToSnapshot passes ownership of e's value to the snapshot that is reading it. It is called before the value is
+// deleted or overwritten, if e's frozen flag is set. It reports whether there is such a snapshot. If so, the caller
+// must no longer modify or free the value.
 func TransferToSnapshot(a *arena.Arena, e entry.Entry) bool {
 	f := frozenOf(a, e)
 	if f == nil {
@@ -164,12 +165,12 @@ func (f *Frozen) unregister() {
 	}
 }
 
-// Step passes about max elements to v. After the last element, if the snapshot owns the value, each call frees about
-// max blocks. Step reports whether all work is done.
-func (f *Frozen) Step(max int, v Visitor) (done bool) {
+// Step passes about limit elements to v. After the last element, if the snapshot owns the value, each call frees about
+// limit blocks. Step reports whether all work is done.
+func (f *Frozen) Step(limit int, v Visitor) (done bool) {
 	defer crash.GuardKey(f.key)
 	if f.reader != nil {
-		if !f.reader.read(f, max, v) {
+		if !f.reader.read(f, limit, v) {
 			return false
 		}
 		if f.numRead != f.len {
@@ -179,19 +180,19 @@ func (f *Frozen) Step(max int, v Visitor) (done bool) {
 		f.reader = nil
 		f.unregister()
 	}
-	return FreeStep(f.a, &f.value, max)
+	return FreeStep(f.a, &f.value, limit)
 }
 
-// Cancel stops reading early. It frees about max blocks that the snapshot owns and reports whether all work is done.
-func (f *Frozen) Cancel(max int) (done bool) {
+// Cancel stops reading early. It frees about limit blocks that the snapshot owns and reports whether all work is done.
+func (f *Frozen) Cancel(limit int) (done bool) {
 	if f.reader != nil {
 		f.unregister()
-		if !f.reader.drop(f, max) {
+		if !f.reader.drop(f, limit) {
 			return false
 		}
 		f.reader = nil
 	}
-	return FreeStep(f.a, &f.value, max)
+	return FreeStep(f.a, &f.value, limit)
 }
 
 // Abandon stops reading a value whose arena is about to be released. It frees no blocks and returns immediately.

@@ -8,13 +8,13 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// frozenBlocks reads the listpack blocks of a frozen list or stream. Freezing records the refs of all blocks in order.
-// From then on, each recorded block is in one of four states:
+// frozenBlocks reads the listpack blocks of a list or stream that is frozen (held by a snapshot). Freezing records the
+// refs of all blocks in order. From then on, each recorded block is in one of four states:
 //
 //	read         the snapshot has read the block
 //	unchanged    the value still holds the block, unmodified
 //	preserved    the block was copied before its first modification
-//	taken        the value dropped the whole block, and the snapshot owns it
+//	taken        the block was removed from the value, and the snapshot owns it
 //
 // Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
@@ -23,8 +23,8 @@ type frozenBlocks struct {
 	next      int            // index in refs of the next block to read
 	preserved map[int][]byte // copies, by index in refs
 	taken     []uint64       // bitset over the indexes of refs
-	// slots maps a ref to its index in refs plus one. It is a linear-probing hash table that is at most half full. A Go
-	// map would take five times as long to fill, and all clients wait during that time.
+	// slots maps a ref to 1 + its index in refs. It is a linear-probing hash table that is at most half full. A Go map
+	// would take five times as long to fill, and all clients wait during that time.
 	slots []uint32
 	shift uint8 // right shift that turns a hash into a slot index
 }
@@ -75,8 +75,8 @@ func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
 	}
 }
 
-// take offers the snapshot a block that the value has dropped. It must be called before the block is freed. If take
-// returns true, the snapshot frees the block and the caller must not.
+// take transfers block r, which has been removed from the value, to the snapshot if the snapshot still needs it. It
+// must be called before the block is freed. If take returns true, the snapshot frees the block and the caller must not.
 func (l *frozenBlocks) take(r arena.Ref) bool {
 	i, ok := l.unchanged(r)
 	if ok {
@@ -85,10 +85,10 @@ func (l *frozenBlocks) take(r arena.Ref) bool {
 	return ok
 }
 
-// readBlocks passes blocks to visit until about max elements have been read, and reports whether all blocks have been
-// read. visit returns the number of elements in the block.
-func (l *frozenBlocks) readBlocks(f *Frozen, max int, visit func(b []byte) int) (done bool) {
-	for n, size := 0, 0; n < max && size < stepBytes && l.next < len(l.refs); l.next++ {
+// readBlocks passes blocks to visit until about limit elements have been read, and reports whether all blocks have been
+// read. visit must return the number of elements in the block.
+func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int) (done bool) {
+	for n, size := 0, 0; n < limit && size < stepBytes && l.next < len(l.refs); l.next++ {
 		b, kept := l.preserved[l.next]
 		if !kept {
 			b = l.used(f.a, l.refs[l.next])
@@ -105,12 +105,12 @@ func (l *frozenBlocks) readBlocks(f *Frozen, max int, visit func(b []byte) int) 
 	return l.next == len(l.refs)
 }
 
-func (l *frozenBlocks) drop(f *Frozen, max int) (done bool) {
-	for ; max > 0 && l.next < len(l.refs); l.next++ {
+func (l *frozenBlocks) drop(f *Frozen, limit int) (done bool) {
+	for ; limit > 0 && l.next < len(l.refs); l.next++ {
 		if l.isTaken(l.next) {
 			f.a.Free(l.refs[l.next])
 		}
-		max--
+		limit--
 	}
 	return l.next == len(l.refs)
 }

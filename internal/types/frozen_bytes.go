@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// frozenBytes reads a frozen string or single-block object in chunks of chunkSize bytes. An unread chunk is copied
-// before it is modified. Bytes appended after the freeze are ignored.
+// frozenBytes reads a string or single-block object that is frozen (held by a snapshot), in chunks of chunkSize bytes.
+// An unread chunk is copied before it is modified. Bytes appended after the freeze are ignored.
 type frozenBytes struct {
 	next      int            // index of the next chunk to read
 	preserved map[int][]byte // copies, by chunk index
@@ -16,8 +16,8 @@ type frozenBytes struct {
 
 const chunkSize = stepBytes
 
-// PreserveBytes must be called before bytes [from, to) of the string in e are modified in place, if e's frozen flag is
-// set. The range may extend past the end of the string.
+// PreserveBytes saves bytes [from, to) of the string in e for a running snapshot. If e's frozen flag is set, it must be
+// called before those bytes are modified in place. The range may extend past the end of the string.
 func PreserveBytes(a *arena.Arena, e entry.Entry, from, to int) {
 	f := frozenOf(a, e)
 	if f == nil {

@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// frozenList reads the listpacks of a frozen list.
+// frozenList reads the listpacks of a list that is frozen (held by a snapshot).
 type frozenList struct{ frozenBlocks }
 
 func newFrozenList(a *arena.Arena, root arena.Ref) *frozenList {
@@ -17,8 +17,8 @@ func newFrozenList(a *arena.Arena, root arena.Ref) *frozenList {
 	return &frozenList{newFrozenBlocks(a, t, listBlock)}
 }
 
-func (l *frozenList) read(f *Frozen, max int, v Visitor) (done bool) {
-	return l.readBlocks(f, max, func(b []byte) int {
+func (l *frozenList) read(f *Frozen, limit int, v Visitor) (done bool) {
+	return l.readBlocks(f, limit, func(b []byte) int {
 		v.Block(b)
 		return listpack.NumElements(b)
 	})
@@ -48,7 +48,8 @@ func (l List) frozenOf() *frozenList {
 	return nil
 }
 
-// preserveBlock must be called before the listpack at s is modified, moved or freed.
+// preserveBlock saves the listpack at s for a running snapshot. It must be called before the listpack is modified,
+// moved or freed.
 func (l List) preserveBlock(s *listCursor) {
 	if l.e.Frozen() {
 		l.preserveRef(l.ref(s))
@@ -87,7 +88,8 @@ func (l List) dropBlock(r arena.Ref) {
 	l.a.Free(r)
 }
 
-// preserveLastBlock must be called before the tree is freed. r is the only remaining listpack.
+// preserveLastBlock saves r, the only remaining listpack, for a running snapshot and detaches the list from that
+// snapshot. It must be called before the tree is freed.
 func (l List) preserveLastBlock(r arena.Ref) {
 	if !l.e.Frozen() {
 		return

@@ -22,7 +22,7 @@ type StreamVisitor interface {
 	StreamPack(master StreamID, pack []byte)
 	StreamInfo(info StreamInfo, groups int)
 	StreamGroup(g GroupInfo)
-	StreamPending(p Delivery) // an entry of the group's PEL, in unspecified order
+	StreamPending(p Delivery) // an entry of the group's pending entries list (PEL), in unspecified order
 	StreamConsumers(n int)
 	StreamConsumer(c ConsumerInfo)
 	StreamOwned(p Delivery) // an entry of the consumer's PEL, in unspecified order
@@ -31,7 +31,7 @@ type StreamVisitor interface {
 	StreamIdempotency(i Idempotency)
 }
 
-// GroupInfo is the state of a consumer group at the time of the freeze.
+// GroupInfo is the state of a consumer group at the time when the stream was frozen for a snapshot.
 type GroupInfo struct {
 	Name    []byte
 	Last    StreamID
@@ -54,7 +54,7 @@ type Delivery struct {
 	Count       uint64
 }
 
-// frozenStream reads a frozen stream: first the packs, then the consumer groups.
+// frozenStream reads a frozen stream: first the packs (the listpacks that hold the entries), then the consumer groups.
 type frozenStream struct {
 	frozenBlocks
 	info     StreamInfo
@@ -66,11 +66,11 @@ type frozenStream struct {
 }
 
 // frozenGroup reads a consumer group of a frozen stream. It scans the PEL in ID order, so an entry's ID shows whether
-// the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed,
-// and an entry added ahead of the scan is excluded.
+// the scan has passed the entry. As in frozenTable, an unread entry is copied before it is first modified or removed.
+// An entry that is added ahead of the scan is recorded in the excluded set, so that the scan skips it.
 type frozenGroup struct {
 	ref           arena.Ref
-	taken         bool // the stream dropped the group, and the snapshot owns it
+	taken         bool // the group was deleted from the stream, and the snapshot owns it
 	info          GroupInfo
 	consumers     []frozenConsumer
 	consumerIndex map[arena.Ref]int // index in consumers, by ref
@@ -97,7 +97,7 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, packBlock), info: b.StreamInfo}
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := newFrozenGroup(a, it.Ref)
-		// XSETID may have lowered Added; Redis rejects files with Read > Added
+		// XSETID may have lowered entries-added, and Redis rejects files in which entries-read is greater
 		g.info.Read = min(g.info.Read, int64(b.Added))
 		s.groups = append(s.groups, g)
 		return true
@@ -108,7 +108,7 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 func newFrozenGroup(a *arena.Arena, r arena.Ref) *frozenGroup {
 	b := groupAt(a, r)
 	g := &frozenGroup{ref: r, consumerIndex: map[arena.Ref]int{}, excluded: map[StreamID]struct{}{}}
-	g.info = GroupInfo{append([]byte(nil), nameAt(a, r, groupNameAt)...), b.last, b.read, b.pending.Len()}
+	g.info = GroupInfo{append([]byte(nil), nameAt(a, r, groupNameAt)...), b.lastID, b.entriesRead, b.pending.Len()}
 	b.consumers.Walk(a, func(it tree.Item) bool {
 		c := consumerAt(a, it.Ref)
 		g.consumerIndex[it.Ref] = len(g.consumers)
@@ -219,13 +219,13 @@ func (g *frozenGroup) exclude(id StreamID) bool {
 	return true
 }
 
-func (s *frozenStream) read(f *Frozen, max int, v Visitor) (done bool) {
-	return s.readStream(f, max, v)
+func (s *frozenStream) read(f *Frozen, limit int, v Visitor) (done bool) {
+	return s.readStream(f, limit, v)
 }
 
-func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done bool) {
+func (s *frozenStream) readStream(f *Frozen, limit int, v StreamVisitor) (done bool) {
 	if !s.sentInfo {
-		if !s.readBlocks(f, max, func(b []byte) int { return visitPack(b, v) }) {
+		if !s.readBlocks(f, limit, func(b []byte) int { return visitPack(b, v) }) {
 			return false
 		}
 		v.StreamInfo(s.info, len(s.groups))
@@ -233,7 +233,7 @@ func (s *frozenStream) readStream(f *Frozen, max int, v StreamVisitor) (done boo
 	}
 	for len(s.groups) > 0 {
 		g := s.groups[0]
-		if !g.read(f.a, max, v) {
+		if !g.read(f.a, limit, v) {
 			return false
 		}
 		if g.taken {
@@ -275,14 +275,14 @@ func visitPack(b []byte, v StreamVisitor) int {
 	return int(live)
 }
 
-// read passes about max items to v and reports whether the group is finished. If the snapshot owns the group, read
-// finally frees everything except the group's own block.
-func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool) {
+// read passes about limit items to v and reports whether the group is finished. If the snapshot owns the group, read
+// then frees everything except the group's own block.
+func (g *frozenGroup) read(a *arena.Arena, limit int, v StreamVisitor) (done bool) {
 	if !g.sentInfo {
 		v.StreamGroup(g.info)
 		g.sentInfo = true
 	}
-	max -= g.readPending(a, max, v)
+	limit -= g.readPending(a, limit, v)
 	if !g.scanDone || len(g.preserved) > 0 {
 		return false
 	}
@@ -297,33 +297,33 @@ func (g *frozenGroup) read(a *arena.Arena, max int, v StreamVisitor) (done bool)
 			c.sent = true
 		}
 		for ; len(c.owned) > 0; c.owned = c.owned[1:] {
-			if max <= 0 {
+			if limit <= 0 {
 				return false
 			}
-			max--
+			limit--
 			v.StreamOwned(c.owned[0])
 		}
-		max--
+		limit--
 	}
 	if !g.ended {
 		g.ended = true
 		v.StreamReleased(g.releasedInOrder())
 	}
-	return !g.taken || freeGroup(a, g.ref, max+1)
+	return !g.taken || freeGroup(a, g.ref, limit+1)
 }
 
-// readPending passes up to max pending entries to v and returns the number processed.
-func (g *frozenGroup) readPending(a *arena.Arena, max int, v StreamVisitor) (n int) {
-	for ; n < max && len(g.preserved) > 0; n++ {
+// readPending passes up to limit pending entries to v and returns the number processed.
+func (g *frozenGroup) readPending(a *arena.Arena, limit int, v StreamVisitor) (n int) {
+	for ; n < limit && len(g.preserved) > 0; n++ {
 		last := len(g.preserved) - 1
 		g.visitPending(&g.preserved[last], v)
 		g.preserved = g.preserved[:last]
 	}
-	if g.scanDone || n >= max {
+	if g.scanDone || n >= limit {
 		return n
 	}
 	it := pendingFrom(a, &groupAt(a, g.ref).pending, g.next)
-	for n < max {
+	for n < limit {
 		g.scanDone = !it.Next()
 		if g.scanDone {
 			return n
@@ -358,7 +358,7 @@ func (g *frozenGroup) visitPending(p *pendingBlock, v StreamVisitor) {
 	c.owned = append(c.owned, d)
 }
 
-// releasedInOrder returns the released entries in claim order.
+// releasedInOrder returns the entries that XNACK released from their consumers, in claim order.
 func (g *frozenGroup) releasedInOrder() []Delivery {
 	slices.SortFunc(g.released, func(x, y pendingBlock) int { return cmp.Compare(x.deliveredMs, y.deliveredMs) })
 	all := make([]Delivery, len(g.released))
@@ -368,13 +368,13 @@ func (g *frozenGroup) releasedInOrder() []Delivery {
 	return all
 }
 
-func (s *frozenStream) drop(f *Frozen, max int) (done bool) {
-	if !s.frozenBlocks.drop(f, max) {
+func (s *frozenStream) drop(f *Frozen, limit int) (done bool) {
+	if !s.frozenBlocks.drop(f, limit) {
 		return false
 	}
 	for len(s.groups) > 0 {
 		if g := s.groups[0]; g.taken {
-			if !freeGroup(f.a, g.ref, max) {
+			if !freeGroup(f.a, g.ref, limit) {
 				return false
 			}
 			f.a.Free(g.ref)

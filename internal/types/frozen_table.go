@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// frozenTable reads the hash table of a frozen hash, set or sorted set.
+// frozenTable reads the hash table of a hash, set or sorted set that is frozen (held by a snapshot).
 //
 // It scans the table in bit-reversed hash order, like table.Walk and Redis's SCAN. An element's hash therefore shows
 // whether the scan has passed the element, even if the table is resized:
@@ -18,9 +18,9 @@ import (
 //	                      passed: free to change    pos        unread
 //
 // An unread element is copied before it is first modified or removed, and the copy is read before the scan continues.
-// The element's name is then excluded: the scan skips the name, and further writes to it need no copy. The name of an
-// element that is added ahead of the scan is excluded immediately. As a result, the reader sees exactly the elements
-// that existed at the freeze, once each.
+// The element's name is then added to the excluded set. The scan skips excluded names, and further writes to them need
+// no copy. The name of an element that is added ahead of the scan is excluded immediately. As a result, the reader sees
+// exactly the elements that existed at the freeze, once each.
 type frozenTable struct {
 	ops       *elementOps
 	pos       uint64              // the scan has passed all lower reversed hashes
@@ -54,15 +54,15 @@ func tableReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 
 func (t *frozenTable) passed(sum uint64) bool { return uint64(bits.Reverse32(uint32(sum))) < t.pos }
 
-// preserveElement must be called before the element in block r is modified or removed, if e's frozen flag is set. sum
-// is the hash of the element's name.
-func preserveElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
+// preserveElement saves the element in block r for a running snapshot. If e's frozen flag is set, it must be called
+// before the element is modified or removed. nameHash is the hash of the element's name.
+func preserveElement(a *arena.Arena, e entry.Entry, nameHash uint64, r arena.Ref) {
 	f := frozenOf(a, e)
 	if f == nil {
 		return
 	}
 	t := f.reader.(*frozenTable)
-	if t.passed(sum) {
+	if t.passed(nameHash) {
 		return
 	}
 	name := t.ops.name(a, r)
@@ -72,13 +72,14 @@ func preserveElement(a *arena.Arena, e entry.Entry, sum uint64, r arena.Ref) {
 	}
 }
 
-// excludeElement must be called when an element is added, if e's frozen flag is set.
-func excludeElement(a *arena.Arena, e entry.Entry, sum uint64, name []byte) {
+// excludeElement hides a new element from a running snapshot. If e's frozen flag is set, it must be called when an
+// element is added.
+func excludeElement(a *arena.Arena, e entry.Entry, nameHash uint64, name []byte) {
 	f := frozenOf(a, e)
 	if f == nil {
 		return
 	}
-	if t := f.reader.(*frozenTable); !t.passed(sum) {
+	if t := f.reader.(*frozenTable); !t.passed(nameHash) {
 		t.excluded[string(name)] = struct{}{}
 	}
 }
@@ -100,9 +101,9 @@ func (t *frozenTable) preserve(name, value []byte, expiry int64) {
 	t.preserved[last] = append(b, value...)
 }
 
-// readPreserved passes up to max preserved elements to v and returns the amount of work done.
-func (t *frozenTable) readPreserved(f *Frozen, max int, v Visitor) (n int) {
-	for ; n < max && len(t.preserved) > 0; n++ {
+// readPreserved passes up to limit preserved elements to v and returns the amount of work done.
+func (t *frozenTable) readPreserved(f *Frozen, limit int, v Visitor) (n int) {
+	for ; n < limit && len(t.preserved) > 0; n++ {
 		b := t.preserved[0]
 		if len(b) == 0 {
 			t.preserved = t.preserved[1:]
@@ -119,10 +120,10 @@ func (t *frozenTable) readPreserved(f *Frozen, max int, v Visitor) (n int) {
 	return n
 }
 
-func (t *frozenTable) read(f *Frozen, max int, v Visitor) (done bool) {
-	n := t.readPreserved(f, max, v)
+func (t *frozenTable) read(f *Frozen, limit int, v Visitor) (done bool) {
+	n := t.readPreserved(f, limit, v)
 	members := rootTable(f.a, f.value.Root)
-	for size := 0; n < max && size < stepBytes && t.pos < allPassed; n++ {
+	for size := 0; n < limit && size < stepBytes && t.pos < allPassed; n++ {
 		var next uint64
 		t.refs, next = members.Walk(f.a, uint64(bits.Reverse32(uint32(t.pos))), t.refs[:0])
 		for _, r := range t.refs {

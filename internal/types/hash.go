@@ -16,9 +16,9 @@ type HashLimits struct {
 
 // Hash is a handle to a hash value. Fields may expire individually; see hash_expiry.go.
 type Hash struct {
-	a   *arena.Arena
-	e   entry.Entry
-	now int64 // fields that expire before this Unix time in ms are hidden
+	a     *arena.Arena
+	e     entry.Entry
+	nowMs int64 // fields that expire before this Unix time in ms are hidden
 }
 
 // NewHash allocates an empty listpack-encoded hash and returns its root.
@@ -52,8 +52,8 @@ func (h Hash) mutablePack() []byte {
 	return b[:listpack.Bytes(b)]
 }
 
-// grow ensures that the listpack b has a block of at least size bytes. Size classes are about an eighth apart, so a
-// listpack that grows one field at a time is rarely copied and wastes little space.
+// grow ensures that the listpack b has a block of at least size bytes. Adjacent size classes of the allocator differ by
+// about 12.5%, so a listpack that grows one field at a time is rarely copied and wastes little space.
 func (h Hash) grow(b []byte, size int) []byte {
 	if size <= cap(b) {
 		return b
@@ -124,7 +124,7 @@ func (f *HashField) Expiry() int64 {
 	return f.expiry
 }
 
-// at points f to the field at position pos of the listpack lp.
+// at makes f refer to the field at position pos of the listpack lp.
 func (f *HashField) at(lp []byte, pos int) {
 	f.lp, f.field, f.val = lp, pos, listpack.Next(lp, pos)
 }
@@ -164,9 +164,11 @@ func (h Hash) findPair(sum uint64, name []byte) (table.Probe, bool) {
 	return p, false
 }
 
-// Prepare must be called with a command's field-value pairs before they are passed to Set. It converts the hash to a
-// hashtable if the number of pairs, new or not, exceeds the listpack limit, if an argument is too long, or if the
-// listpack could grow beyond 1 GiB. For an empty listpack, it reserves capacity for all pairs.
+// Prepare must be called with a command's field-value pairs before they are passed to Set. For an empty listpack, it
+// reserves capacity for all pairs. It converts the hash to a hashtable if:
+//   - the number of pairs exceeds the listpack limit, even if some of the fields already exist;
+//   - an argument is too long; or
+//   - the listpack could grow beyond 1 GiB.
 func (h Hash) Prepare(args [][]byte, l HashLimits) {
 	if !h.e.Encoding().Packed() {
 		return
@@ -215,6 +217,7 @@ func (h Hash) Set(name, value []byte, l HashLimits) (created bool) {
 	return created
 }
 
+// setElement implements Set for a listpack.
 func (h Hash) setElement(name, value []byte) (created bool) {
 	b := h.mutablePack()
 	if pos := findField(b, name); pos != listpack.End {
@@ -228,6 +231,7 @@ func (h Hash) setElement(name, value []byte) (created bool) {
 	return true
 }
 
+// setPair implements Set for a hashtable.
 func (h Hash) setPair(name, value []byte) (created bool) {
 	sum := hashField(name)
 	p, found := h.findPair(sum, name)

@@ -13,15 +13,15 @@ import (
 // keepExpiry is an expiry argument that leaves the field's current expiry unchanged.
 const keepExpiry = -1
 
-// AsOf returns a handle that hides the fields that expired before now, a Unix time in ms. The fields remain stored
-// until Expire removes them.
-func (h Hash) AsOf(now int64) Hash {
-	h.now = now
+// AsOf returns a handle that hides the fields that expired before nowMs, a Unix time in milliseconds. The fields remain
+// stored until Expire removes them.
+func (h Hash) AsOf(nowMs int64) Hash {
+	h.nowMs = nowMs
 	return h
 }
 
-// expired reports whether a field with expiry ms is hidden.
-func (h Hash) expired(ms int64) bool { return ms != 0 && ms < h.now }
+// expired reports whether a field with the given expiry has expired and is therefore hidden.
+func (h Hash) expired(ms int64) bool { return ms != 0 && ms < h.nowMs }
 
 // Expiring reports whether the hash has an encoding that supports field expiration.
 func (h Hash) Expiring() bool { return h.e.Encoding().Expiring() }
@@ -56,31 +56,31 @@ func (h Hash) LiveLen() int { return h.Len() - h.numExpired() }
 // numExpired returns the number of expired fields that have not been removed yet.
 func (h Hash) numExpired() (n int) {
 	switch {
-	case h.now == 0:
+	case h.nowMs == 0:
 	case h.e.Encoding() == entry.ListpackEx:
-		_, n = expiredTriples(h.pack(), h.now, h.Len())
+		_, n = expiredTriples(h.pack(), h.nowMs, h.Len())
 	case h.e.Encoding() == entry.HashTableEx:
-		n = expiringRootAt(h.a, h.e.Root()).numExpired(h.a, h.now)
+		n = expiringRootAt(h.a, h.e.Root()).numExpired(h.a, h.nowMs)
 	}
 	return n
 }
 
-// expiredTriples counts the leading triples of lp that expire before now, up to limit. next is the position of the
+// expiredTriples counts the leading triples of lp that expire before nowMs, up to limit. nextPos is the position of the
 // first triple that was not counted.
-func expiredTriples(lp []byte, now int64, limit int) (next, n int) {
-	next = listpack.First(lp)
-	for next != listpack.End && n < limit {
-		t := listpack.Next(lp, listpack.Next(lp, next))
-		if ms, _ := listpack.Int(lp, t); ms == 0 || ms >= now {
+func expiredTriples(lp []byte, nowMs int64, limit int) (nextPos, n int) {
+	nextPos = listpack.First(lp)
+	for nextPos != listpack.End && n < limit {
+		t := listpack.Next(lp, listpack.Next(lp, nextPos))
+		if ms, _ := listpack.Int(lp, t); ms == 0 || ms >= nowMs {
 			break
 		}
-		next = listpack.Next(lp, t)
+		nextPos = listpack.Next(lp, t)
 		n++
 	}
-	return next, n
+	return nextPos, n
 }
 
-// atTriple points f to the triple at pos and returns the position of the next triple.
+// atTriple makes f refer to the triple at pos and returns the position of the next triple.
 func (f *HashField) atTriple(lp []byte, pos int) (next int) {
 	f.at(lp, pos)
 	t := listpack.Next(lp, f.val)
@@ -130,7 +130,8 @@ func (h Hash) SetWithExpiry(name, value []byte, ms int64, l HashLimits) (created
 	return h.setExpiring(name, value, ms, l)
 }
 
-// setExpiring implements Set for the encodings that support expiration. ms is a Unix time in ms, 0 or keepExpiry.
+// setExpiring implements Set for the encodings that support expiration. The expiry is a Unix time in milliseconds, 0
+// for no expiry, or keepExpiry.
 func (h Hash) setExpiring(name, value []byte, ms int64, l HashLimits) (created bool) {
 	if h.e.Encoding() == entry.ListpackEx && max(len(name), len(value)) > l.Value {
 		h.convert()
@@ -204,22 +205,22 @@ func (h Hash) setExpiringPair(name, value []byte, ms int64) (created bool) {
 		return true
 	}
 	r, t := p.Ref(), expiringRootAt(h.a, h.e.Root())
-	had := expiryAt(h.a, r)
-	created = h.expired(had)
+	oldExpiry := expiryAt(h.a, r)
+	created = h.expired(oldExpiry)
 	if created {
 		ms = max(ms, 0)
 	}
 	if ms == keepExpiry {
-		ms = had
+		ms = oldExpiry
 	}
 	if h.e.Frozen() {
 		preserveElement(h.a, h.e, sum, r)
 	}
-	if n := expiringPairSize(name, value, ms); ms == had && h.a.CanReuse(r, n) {
+	if n := expiringPairSize(name, value, ms); ms == oldExpiry && h.a.CanReuse(r, n) {
 		writeExpiringPair(h.a.View(r, n), name, value, ms) // in-place update, common for counters
 		return created
 	}
-	if had != 0 {
+	if oldExpiry != 0 {
 		hashElements.unschedule(h.a, t, r)
 	}
 	n := newExpiringPair(h.a, name, value, ms)
@@ -298,9 +299,9 @@ func (h Hash) convertExpiring() {
 }
 
 // expireTriples implements Expire for a listpackex.
-func (h Hash) expireTriples(now int64, limit int, onExpire func(name []byte)) (n int) {
+func (h Hash) expireTriples(nowMs int64, limit int, onExpire func(name []byte)) (n int) {
 	b := h.mutablePack()
-	_, n = expiredTriples(b, now, limit)
+	_, n = expiredTriples(b, nowMs, limit)
 	if n == 0 {
 		return 0
 	}

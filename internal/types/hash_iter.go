@@ -30,7 +30,7 @@ type HashIterator struct {
 	bucket  int  // index of the next bucket to load
 	batch   int  // length of the current batch, which holds the fields of one bucket
 	refs    [bucketBufSize]arena.Ref
-	rest    []arena.Ref // overflow of refs
+	rest    []arena.Ref // the part of the batch that does not fit in refs
 }
 
 // Fields returns an iterator over all fields. The order is insertion order for a listpack, expiry order for a
@@ -43,15 +43,15 @@ func (h Hash) Fields() (it HashIterator) {
 		it.next = listpack.First(it.lp)
 	case entry.ListpackEx:
 		it.lp, it.triples = h.pack(), true
-		it.next, _ = expiredTriples(it.lp, h.now, math.MaxInt)
+		it.next, _ = expiredTriples(it.lp, h.nowMs, math.MaxInt)
 	default:
 		it.buckets = h.table().Buckets()
 	}
 	return it
 }
 
-// ScanPage returns an iterator over the next fields of an HSCAN page and advances the page's cursor. It covers a whole
-// listpack, or one bucket of a hashtable. The hash may be modified between calls; every field that exists for the
+// ScanPage returns an iterator over the next fields of an HSCAN page and advances the page's cursor. One call covers a
+// whole listpack, or one bucket of a hashtable. The hash may be modified between calls; every field that exists for the
 // entire scan is visited.
 func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 	if h.e.Encoding().Packed() {
@@ -95,7 +95,7 @@ func (it *HashIterator) Next() bool {
 		}
 		it.pair = pairAt(it.h.a, it.ref(it.next))
 		it.next++
-		if it.h.now == 0 || !it.h.expired(it.pair.expiry()) {
+		if it.h.nowMs == 0 || !it.h.expired(it.pair.expiry()) {
 			return true
 		}
 	}
@@ -160,7 +160,7 @@ func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 		}
 		return
 	}
-	// Collect the live fields in one pass. A hashtable needs this only until its expired fields are removed.
+	// Collect the live fields in one pass. For a hashtable, this happens only while it contains expired fields.
 	live := make([]uint32, 0, h.LiveLen())
 	for it := h.Fields(); it.Next(); {
 		if it.lp != nil {
@@ -182,15 +182,15 @@ func (h Hash) sampleLive(rng *rand.Rand, n int, visit func(f *HashField)) {
 // Sample visits n distinct random fields, where 0 <= n <= LiveLen. Every subset of size n is equally likely, but the
 // order is not random.
 func (h Hash) Sample(rng *rand.Rand, n int, visit func(f *HashField)) {
-	left := h.LiveLen()
-	if !h.e.Encoding().Packed() && n <= left/4 && left == h.Len() {
+	remaining := h.LiveLen()
+	if !h.e.Encoding().Packed() && n <= remaining/4 && remaining == h.Len() {
 		h.samplePairs(rng, n, visit)
 		return
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each field with
-	// probability n/left.
-	for it := h.Fields(); n > 0 && it.Next(); left-- {
-		if rng.IntN(left) < n {
+	// probability n/remaining.
+	for it := h.Fields(); n > 0 && it.Next(); remaining-- {
+		if rng.IntN(remaining) < n {
 			visit(&it.HashField)
 			n--
 		}

@@ -28,14 +28,14 @@ func TestFrozenDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := p.Edit(Object(a, temp.at), nil, func(size int) []byte { return ResizeObject(a, temp.at, size) },
-			func(from, to int) { BeforeObjectWrite(a, temp.at, from, to) })
+		e := p.Edit(Object(a, temp.holder), nil, func(size int) []byte { return ResizeObject(a, temp.holder, size) },
+			func(from, to int) { BeforeObjectWrite(a, temp.holder, from, to) })
 		for _, i := range e.Outermost() {
 			change(e, i)
 		}
 		e.Done()
 	}
-	f, got := Freeze(a, temp.at), &objectReader{}
+	f, got := Freeze(a, temp.holder), &objectReader{}
 	long := json.StringValue([]byte(strings.Repeat("long", 10_000)))
 	for i := 0; !f.Step(1, got); i++ {
 		switch i % 4 {

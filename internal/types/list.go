@@ -60,7 +60,7 @@ const (
 )
 
 // List is a handle to a list value. The root block is either a single listpack or a B+tree of listpacks. That choice is
-// internal to this package and independent of the reported encoding. Only an empty list has an empty listpack.
+// internal to this package and independent of what OBJECT ENCODING reports. Only an empty list has an empty listpack.
 type List struct {
 	a *arena.Arena
 	e entry.Entry
@@ -79,7 +79,7 @@ type List struct {
 //
 // All other operations get the tree from syncedTree, which updates the weights and closes the gap.
 type listTree struct {
-	mark  uint32       // always treeMark; a listpack stores its size here
+	mark  uint32       // always treeMark, which distinguishes this block from a listpack (whose size field is here)
 	extra int32        // actual element count minus the tree's total weight
 	ends  [2]arena.Ref // cached first and last blocks; 0 if not cached
 	gap   uint32       // offset of the listpack in ends[Head]; 0 if that block is not cached
@@ -112,8 +112,8 @@ func rootOf(a *arena.Arena, root arena.Ref) *listTree {
 	return (*listTree)(p)
 }
 
-// syncedTree flushes the cached state of a listTree and returns its tree, which stays accurate until the next push or
-// pop. It returns nil if the root block is a listpack.
+// syncedTree updates the weights of the cached blocks, closes the gap, and returns the tree of a listTree. The tree
+// stays accurate until the next push or pop. It returns nil if the root block is a listpack.
 func syncedTree(a *arena.Arena, root arena.Ref) *tree.Tree {
 	p := rootOf(a, root)
 	if p == nil {
@@ -189,8 +189,8 @@ func (p *listTree) push(a *arena.Arena, end ListEnd, val []byte, f ListFill) boo
 	return true
 }
 
-// drop removes the element at one end, unless it is the only element of its listpack. underused reports that the block
-// is now less than half full and should be trimmed.
+// drop removes the element at one end, unless it is the only element of its listpack. underused is true if the block is
+// now less than half full and should be trimmed.
 func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, underused bool) {
 	b := p.pack(a, end)
 	if listpack.NumElements(b) == 1 {
@@ -250,7 +250,8 @@ func (l List) end(end ListEnd) (s listCursor) {
 	return s
 }
 
-// step moves s one listpack toward end and reports whether that listpack exists. If not, s is left undefined.
+// step moves s to the adjacent listpack in the direction of the given end, and reports whether that listpack exists. If
+// not, s is left undefined.
 func (l List) step(s *listCursor, end ListEnd) bool {
 	if s.t == nil {
 		return false
@@ -424,7 +425,7 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 const (
 	newBlockSize = 512     // initial size of a block if the fill limit is in bytes
 	maxEndGrowth = 4 << 10 // a full block grows by a third, but by at most this many bytes
-	manyBlocks   = 16      // from this many blocks on, new blocks are allocated at their full size
+	manyBlocks   = 16      // once a list has this many blocks, new blocks are allocated at their full size
 )
 
 // Drop removes the element at one end of a non-empty list. The caller must delete the key if the list becomes empty.

@@ -36,8 +36,8 @@ func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 	return true
 }
 
-// insert inserts val next to the element at pos in the listpack at s. It produces the same listpacks as Redis, because
-// DUMP exposes them.
+// insert inserts val next to the element at pos in the listpack at s. It splits the list into the same listpacks as
+// Redis does, because DUMP exposes them.
 func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
 	l.preserveBlock(s)
 	b := l.pack(s)
@@ -76,34 +76,34 @@ func (l List) insertBlock(s *listCursor, it tree.Item, side ListEnd) {
 	}
 }
 
-// split splits the listpack at s before or after the element at pos and adds val to the half that does not contain that
-// element. It then merges small listpacks with their neighbors.
+// split splits the listpack at s before or after the element at pos, and adds val to the half that does not contain
+// that element. It then merges small listpacks with their neighbors.
 func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
 	b := l.pack(s)
 	if side == Tail {
 		pos = listpack.Next(b, pos)
 	}
-	before := 0 // number of elements before pos
+	numBefore := 0 // number of elements before pos
 	for at := listpack.First(b); at != pos; at = listpack.Next(b, at) {
-		before++
+		numBefore++
 	}
 	total := listpack.NumElements(b)
-	alone := len(val) >= minPlainSize
+	ownBlock := len(val) >= minPlainSize
 
 	capacity := len(b)
-	if !alone {
+	if !ownBlock {
 		capacity = listpack.InsertSize(b, val)
 	}
 	r := l.a.Alloc(capacity)
 	half := l.a.Bytes(r, len(b))
 	copy(half, b)
 	if side == Tail {
-		half, b = listpack.DeleteRange(half, 0, before), listpack.DeleteRange(b, before, total)
+		half, b = listpack.DeleteRange(half, 0, numBefore), listpack.DeleteRange(b, numBefore, total)
 	} else {
-		half, b = listpack.DeleteRange(half, before, total), listpack.DeleteRange(b, 0, before)
+		half, b = listpack.DeleteRange(half, numBefore, total), listpack.DeleteRange(b, 0, numBefore)
 	}
 	switch {
-	case alone:
+	case ownBlock:
 	case side == Tail:
 		half = listpack.Prepend(half, val)
 	default:
@@ -113,7 +113,7 @@ func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill
 	l.trim(s, b)
 	center := s.t.Index(l.a, &s.c)
 	items := s.t.Len()
-	if alone {
+	if ownBlock {
 		l.insertBlock(s, l.newBlock(val, 0), side)
 	}
 	l.insertBlock(s, tree.Item{Ref: r, Weight: uint32(listpack.NumElements(half))}, side)
@@ -121,7 +121,7 @@ func (l List) split(s *listCursor, pos int, val []byte, side ListEnd, f ListFill
 	if side == Head {
 		center += s.t.Len() - items
 	}
-	if !alone {
+	if !ownBlock {
 		l.mergeAround(s.t, center, f)
 	}
 }
@@ -161,8 +161,8 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 	return true
 }
 
-// Remove removes up to count elements equal to val, starting from end, and returns the number removed. The caller must
-// delete the key if the list becomes empty.
+// Remove removes up to count elements equal to val, starting at the given end of the list, and returns the number
+// removed. The caller must delete the key if the list becomes empty.
 func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
 		b := l.pack(&s)
@@ -195,10 +195,10 @@ func countMatches(b, val []byte) (n int) {
 	return n
 }
 
-// removeMatches skips the first skip elements of b that equal val, and then removes up to limit such elements.
-func removeMatches(b, val []byte, skip, limit int) (_ []byte, removed int) {
+// removeMatches removes up to limit elements of b that equal val. It leaves the first numSkip such elements in place.
+func removeMatches(b, val []byte, numSkip, limit int) (_ []byte, removed int) {
 	pos := listpack.Find(b, listpack.First(b), val, 0)
-	for ; skip > 0; skip-- {
+	for ; numSkip > 0; numSkip-- {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
 	}
 	for pos != listpack.End && removed < limit {
@@ -213,20 +213,20 @@ func removeMatches(b, val []byte, skip, limit int) (_ []byte, removed int) {
 	return b, removed
 }
 
-// DeleteRange removes count elements starting at index from. The range must be within the list. The caller must delete
+// DeleteRange removes count elements starting at index start. The range must be within the list. The caller must delete
 // the key if the list becomes empty. The cost is O(log n) plus one step per deleted listpack.
-func (l List) DeleteRange(from, count int) {
+func (l List) DeleteRange(start, count int) {
 	if count == 0 {
 		return
 	}
 	t := l.tree()
 	if t == nil {
 		s := listCursor{}
-		l.afterRemove(&s, listpack.DeleteRange(l.pack(&s), from, count))
+		l.afterRemove(&s, listpack.DeleteRange(l.pack(&s), start, count))
 		return
 	}
-	first, skip := l.at(from)
-	last, offset := l.at(from + count - 1)
+	first, skip := l.at(start)
+	last, offset := l.at(start + count - 1)
 	i, j := t.Index(l.a, &first.c), t.Index(l.a, &last.c)
 	lastLen := int(t.Item(l.a, &last.c).Weight)
 	switch {

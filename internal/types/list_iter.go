@@ -125,8 +125,8 @@ func (l List) Blocks(visit func(pack []byte)) {
 	}
 }
 
-// Find calls visit with the index of each element equal to val, starting from end, until visit returns false. It
-// examines at most limit elements.
+// Find calls visit with the index of each element equal to val, until visit returns false. It starts at the given end
+// of the list and examines at most limit elements.
 func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	want, isInt := num.ParseInt(val)
 	equal := func(b []byte, pos int) bool {
@@ -150,8 +150,8 @@ func (l List) Find(end ListEnd, val []byte, limit int, visit func(i int) bool) {
 	}
 }
 
-// findIn implements Find for one listpack that starts base elements from end. It reports whether the search should
-// continue.
+// findIn implements Find for one listpack. base is the number of elements between the listpack and the end at which the
+// search started. It reports whether the search should continue.
 func (l List) findIn(b []byte, end ListEnd, base, limit int, equal func([]byte, int) bool, visit func(int) bool) bool {
 	if end == Head {
 		for pos, i := listpack.First(b), base; pos != listpack.End && i < limit; pos, i = listpack.Next(b, pos), i+1 {

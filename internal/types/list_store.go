@@ -21,25 +21,25 @@ func listFreeEffort(a *arena.Arena, root arena.Ref) int {
 	return 1
 }
 
-func copyListpack(into, from *arena.Arena, src arena.Ref) arena.Ref {
-	b := listBlock(from, src)
-	r := into.Alloc(len(b))
-	copy(into.View(r, len(b)), b)
+func copyListpack(dstArena, srcArena *arena.Arena, src arena.Ref) arena.Ref {
+	b := listBlock(srcArena, src)
+	r := dstArena.Alloc(len(b))
+	copy(dstArena.View(r, len(b)), b)
 	return r
 }
 
-func newListCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	if syncedTree(from, root) == nil {
-		return copyListpack(into, from, root)
+func newListCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
+	if syncedTree(srcArena, root) == nil {
+		return copyListpack(dstArena, srcArena, root)
 	}
-	r, _ := newListTree(into)
+	r, _ := newListTree(dstArena)
 	return r
 }
 
 func copyList(c *IncrementalCopy) (done bool) {
-	src := syncedTree(c.from, c.src.Root)
-	return src == nil || c.copyItems(src, syncedTree(c.into, c.dst.Root), nil, func(r arena.Ref) arena.Ref {
-		return copyListpack(c.into, c.from, r)
+	src := syncedTree(c.srcArena, c.src.Root)
+	return src == nil || c.copyItems(src, syncedTree(c.dstArena, c.dst.Root), nil, func(r arena.Ref) arena.Ref {
+		return copyListpack(c.dstArena, c.srcArena, r)
 	})
 }
 
@@ -52,5 +52,5 @@ type TempList struct {
 // NewTempList returns an empty list in arena a.
 func NewTempList(a *arena.Arena) TempList {
 	t := newTempEntry(a, entry.List, entry.QuickList, NewList(a))
-	return TempList{ListOf(a, t.at), t}
+	return TempList{ListOf(a, t.holder), t}
 }

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/types/suggest"
 )
 
-// objects registers the object types: the types that are modules in Redis and are implemented through an object.Type.
+// objects registers the object types. These are the data types that Redis provides as modules, such as JSON. Each is
+// described by an object.Type.
 var objects = [entry.NumTypes]*object.Type{
 	entry.CountMin:    &probabilistic.CountMinType,
 	entry.JSON:        &json.Type,
@@ -55,11 +56,12 @@ func LoadObject(
 
 func isSingleBlockObject(t entry.Type) bool { return objects[t] != nil && objects[t].MultiBlock == nil }
 
-// IsFlat reports whether values of type t are one block of bytes. A frozen flat value is passed to Visitor.Text in
-// chunks.
+// IsFlat reports whether values of type t are stored as one contiguous byte string. A snapshot passes a large value of
+// such a type to Visitor.Text in chunks.
 func IsFlat(t entry.Type) bool { return t == entry.String || isSingleBlockObject(t) }
 
-// VisitFlat passes a flat value to v. The caller has reassembled the value from its chunks.
+// VisitFlat passes a value of a type for which IsFlat is true to v. The caller has reassembled the value from its
+// chunks.
 func VisitFlat(t entry.Type, value []byte, v Visitor) {
 	if t == entry.String {
 		v.Text(value)
@@ -96,7 +98,8 @@ func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
 	return Object(a, e)
 }
 
-// singleBlockOps is the row for all single-block objects. Large ones are frozen in the same way as long strings.
+// singleBlockOps holds the operations for all objects that are stored in one block. A snapshot reads large ones in the
+// same way as long strings.
 var singleBlockOps = typeOps{
 	visit:    func(a *arena.Arena, e entry.Entry, v Visitor) { VisitFlat(e.Type(), Object(a, e), v) },
 	numItems: func(*arena.Arena, entry.Entry) int { return 1 },

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/storage/object"
 )
 
-// multiBlockOps holds the rows for multi-block objects. Row t forwards to the object.MultiBlock of type t, and is used
-// only if the type has one.
+// multiBlockOps holds the operations for objects (module types, such as vector sets) that consist of several blocks.
+// Entry t forwards to the object.MultiBlock of type t, and is used only if the type has one.
 var multiBlockOps = func() (rows [entry.NumTypes]typeOps) {
 	for t, typ := range objects {
 		if typ != nil {
@@ -28,22 +28,22 @@ func newMultiBlockOps(typ *object.Type) typeOps {
 		},
 		free:       func(a *arena.Arena, root arena.Ref, n int) bool { return typ.MultiBlock.FreeStep(a, root, n) },
 		freeEffort: func(a *arena.Arena, root arena.Ref) int { return typ.MultiBlock.FreeEffort(a, root) },
-		usage: func(a *arena.Arena, root arena.Ref, samples int) int {
-			return typ.MultiBlock.MemoryUsage(a, root, samples)
+		usage: func(a *arena.Arena, root arena.Ref, numSamples int) int {
+			return typ.MultiBlock.MemoryUsage(a, root, numSamples)
 		},
 		readCost: func(a *arena.Arena, root arena.Ref) int { return typ.MultiBlock.SaveCost(a, root) },
-		copyRoot: func(into, from *arena.Arena, root arena.Ref) arena.Ref {
-			return typ.MultiBlock.BeginCopy(into, from, root)
+		copyRoot: func(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
+			return typ.MultiBlock.BeginCopy(dstArena, srcArena, root)
 		},
 		copy: func(c *IncrementalCopy) bool { return typ.MultiBlock.ContinueCopy(c.currentStep()) },
 	}
 }
 
-// frozenObject reads a frozen multi-block object through the type's object.Snapshot.
+// frozenObject reads a multi-block object that is frozen (held by a snapshot) through the type's object.Snapshot.
 type frozenObject struct{ snapshot object.Snapshot }
 
-func (o frozenObject) read(f *Frozen, max int, v Visitor) (done bool) {
-	n, done := o.snapshot.SaveStep(f.a, f.value.Root, max, v.ObjectPart)
+func (o frozenObject) read(f *Frozen, limit int, v Visitor) (done bool) {
+	n, done := o.snapshot.SaveStep(f.a, f.value.Root, limit, v.ObjectPart)
 	f.numRead += n
 	if done {
 		o.snapshot.Close()

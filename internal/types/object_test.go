@@ -20,18 +20,18 @@ func TestFrozenObject(t *testing.T) {
 	a := pairsArena(t)
 	before := a.Used()
 	temp := newTempEntry(a, entry.CountMin, entry.Native, NewObject(a, 10*chunkSize))
-	value := Object(a, temp.at)
+	value := Object(a, temp.holder)
 	set := func(at int, c byte) {
-		BeforeObjectWrite(a, temp.at, at, at+1)
+		BeforeObjectWrite(a, temp.holder, at, at+1)
 		value[at] = c
 	}
 	for i := range value {
 		value[i] = byte(i / 1000)
 	}
-	if _, large := ReadCost(a, temp.at); !large {
+	if _, large := ReadCost(a, temp.holder); !large {
 		t.Fatal("the object is not large")
 	}
-	want, f := bytes.Clone(value), Freeze(a, temp.at)
+	want, f := bytes.Clone(value), Freeze(a, temp.holder)
 	got := &objectReader{}
 	for i := 0; !f.Step(1, got); i++ {
 		set(i*chunkSize, 'a') // in the chunk that was just read

@@ -11,14 +11,15 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// typeOps is the dispatch table for the generic operations on one data type: visiting, freezing, freeing, measuring and
-// copying. Each built-in type has a row in builtinOps, and a row in package snapshot that describes its RDB format.
-// Objects use rows that dispatch through their object.Type.
+// typeOps is the dispatch table for the generic operations on one data type: visiting, freezing for a snapshot,
+// freeing, measuring and copying. Each built-in type has an entry in builtinOps; its RDB format is described in package
+// snapshot. The entries for objects (module types, such as JSON) dispatch through their object.Type.
 //
-// Packed values (see entry.Encoding.Packed) are freed and copied as one block, without this table. Hash tables with
-// expiring elements have their own rows in expiringOps.
+// Listpacks and intsets (see entry.Encoding.Packed) are freed and copied as one block, without this table. Hash tables
+// with expiring elements have their own entries in expiringOps.
 type typeOps struct {
-	// visit passes all elements to v. numItems returns the number of elements or blocks that visit passes.
+	// visit passes all elements to v. numItems returns the number of elements, or the number of blocks for a list or
+	// stream.
 	visit    func(a *arena.Arena, e entry.Entry, v Visitor)
 	numItems func(a *arena.Arena, e entry.Entry) int
 	// features returns the optional features that a value uses. It is nil if the type has none.
@@ -29,12 +30,13 @@ type typeOps struct {
 	freeze func(a *arena.Arena, e entry.Entry) (n, blocks int, reader frozenReader)
 
 	// The remaining functions apply to multi-block values and take the root block. They are nil for single-block types.
-	free       func(a *arena.Arena, root arena.Ref, n int) (done bool) // frees about n non-root blocks
-	freeEffort func(a *arena.Arena, root arena.Ref) int                // see FreeEffort
-	usage      func(a *arena.Arena, root arena.Ref, samples int) int   // bytes in non-root blocks; see MemoryUsage
-	readCost   func(a *arena.Arena, root arena.Ref) int                // see ReadCost; 0 for a single block
-	// copyRoot allocates the root of a copy, and copy performs one step. See IncrementalCopy.
-	copyRoot func(into, from *arena.Arena, root arena.Ref) arena.Ref
+	free       func(a *arena.Arena, root arena.Ref, n int) (done bool)  // frees about n non-root blocks
+	freeEffort func(a *arena.Arena, root arena.Ref) int                 // see FreeEffort
+	usage      func(a *arena.Arena, root arena.Ref, numSamples int) int // bytes in non-root blocks; see MemoryUsage
+	readCost   func(a *arena.Arena, root arena.Ref) int                 // see ReadCost; 0 for a single block
+	// copyRoot allocates the root block of a copy. The copy function then performs one step of copying. See
+	// IncrementalCopy.
+	copyRoot func(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref
 	copy     func(c *IncrementalCopy) (done bool)
 }
 
@@ -115,7 +117,7 @@ var builtinOps = [entry.NumTypes]typeOps{
 	},
 }
 
-// expiringOps holds the rows for values with the encoding entry.HashTableEx.
+// expiringOps holds the operations for values with the encoding entry.HashTableEx.
 var expiringOps = [entry.NumTypes]typeOps{
 	entry.Set: {
 		visit:      visitExpiringSet,
@@ -207,13 +209,13 @@ func Visit(a *arena.Arena, e entry.Entry, v Visitor) { opsOf(e.Type(), e.Encodin
 // versions that predate a feature cannot store values that use it.
 type Features uint8
 
-// ExpiringElements is the feature of a hash or set that has at least one element with an expiry.
+// ExpiringElements is set for a hash or set that has at least one element with an expiry.
 const ExpiringElements Features = 1 << iota
 
 // FeaturesOf returns the optional features that e's value uses.
 func FeaturesOf(a *arena.Arena, e entry.Entry) Features {
-	if extras := builtinOps[e.Type()].features; extras != nil {
-		return extras(a, e)
+	if features := builtinOps[e.Type()].features; features != nil {
+		return features(a, e)
 	}
 	return 0
 }
@@ -255,17 +257,17 @@ func visitHash(a *arena.Arena, e entry.Entry, v Visitor) {
 
 func tableFreeEffort(a *arena.Arena, root arena.Ref) int { return rootTable(a, root).Len() }
 
-func tableUsage(a *arena.Arena, root arena.Ref, samples int) int {
-	return rootTable(a, root).Bytes(a) + entriesUsage(a, root, samples)
+func tableUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
+	return rootTable(a, root).Bytes(a) + entriesUsage(a, root, numSamples)
 }
 
-func zsetUsage(a *arena.Arena, root arena.Ref, samples int) int {
-	return tableUsage(a, root, samples) + zsetRootAt(a, root).order.Bytes()
+func zsetUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
+	return tableUsage(a, root, numSamples) + zsetRootAt(a, root).order.Bytes()
 }
 
-func listUsage(a *arena.Arena, root arena.Ref, samples int) int {
+func listUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	if t := syncedTree(a, root); t != nil {
-		return treeUsage(a, t, samples)
+		return treeUsage(a, t, numSamples)
 	}
 	return 0
 }

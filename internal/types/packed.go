@@ -36,7 +36,7 @@ type TempHash struct {
 // NewTempHash returns an empty listpack-encoded hash in arena a.
 func NewTempHash(a *arena.Arena) TempHash {
 	t := newTempEntry(a, entry.Hash, entry.Listpack, NewHash(a))
-	return TempHash{HashOf(a, t.at), t}
+	return TempHash{HashOf(a, t.holder), t}
 }
 
 // AppendNew adds a copy of member unless it is a duplicate, and reports whether it was added. It must not be mixed with

@@ -49,8 +49,8 @@ func putLength(b []byte, n int) int {
 	return 5
 }
 
-// length decodes the length at offset off. next is the offset after the length and the optional expiry.
-func (p pair) length(off int) (n, next int) {
+// length decodes the length at offset off. nextOff is the offset after the length and the optional expiry.
+func (p pair) length(off int) (n, nextOff int) {
 	b := *(*byte)(unsafe.Add(p.p, off))
 	if b < expiryMarker {
 		return int(b), off + 1
@@ -117,7 +117,7 @@ func freeEntries(a *arena.Arena, root arena.Ref, n int) (done bool) {
 
 func copyPairs(c *IncrementalCopy) (done bool) {
 	return copyEntries(c.currentStep(), hashPair, func(r arena.Ref) (arena.Ref, uint64) {
-		p := pairAt(c.from, r)
-		return newPair(c.into, p.field(), p.value()), hashField(p.field())
+		p := pairAt(c.srcArena, r)
+		return newPair(c.dstArena, p.field(), p.value()), hashField(p.field())
 	})
 }

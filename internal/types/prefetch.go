@@ -11,9 +11,9 @@ import (
 // prefetchThreshold is the number of elements at which a table no longer fits in the per-core CPU caches.
 const prefetchThreshold = 4096
 
-// Prefetched returns an iterator over every step-th argument and its index. The arguments are names of elements of e's
-// value. If the value is a large hash table, the iterator prefetches the upcoming elements into the CPU cache. e may be
-// nil.
+// Prefetched returns an iterator over args[0], args[step], args[2*step] and so on, with their indexes. These arguments
+// are names of elements of e's value. If the value is a large hash table, the iterator prefetches the upcoming elements
+// into the CPU cache. e may be nil.
 func Prefetched(a *arena.Arena, e entry.Entry, args [][]byte, step int) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for i := 0; i < len(args); i += step {
@@ -43,17 +43,17 @@ func prefetchNames(t *table.Table, a *arena.Arena, args [][]byte, step int) {
 	t.Prefetch(a, sums)
 }
 
-// Prefetched iterates over members and prefetches them from s. See the function Prefetched.
+// Prefetched is like the function Prefetched with a step of 1, for members of s.
 func (s Set) Prefetched(members [][]byte) iter.Seq2[int, []byte] {
 	return Prefetched(s.a, s.e, members, 1)
 }
 
-// Prefetched iterates over every step-th argument and prefetches those members from z.
+// Prefetched is like the function Prefetched, for members of z.
 func (z ZSet) Prefetched(args [][]byte, step int) iter.Seq2[int, []byte] {
 	return Prefetched(z.a, z.e, args, step)
 }
 
-// Prefetched iterates over every step-th argument and prefetches those fields from h.
+// Prefetched is like the function Prefetched, for fields of h.
 func (h Hash) Prefetched(args [][]byte, step int) iter.Seq2[int, []byte] {
 	return Prefetched(h.a, h.e, args, step)
 }

@@ -7,12 +7,12 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// maxRelocateBlocks is the number of blocks in the largest value that Relocate moves.
+// maxRelocateBlocks is the size limit for Relocate, which skips values that have more blocks.
 const maxRelocateBlocks = 1024
 
-// Relocate defragments e's value: it moves the value's out-of-line blocks if they may be in memory that the arena is
-// evacuating. It returns the approximate number of bytes moved. A multi-block value is moved as a whole, and very large
-// values are skipped. No snapshot may be running.
+// Relocate defragments e's value. It moves the value's out-of-line blocks if any of them might be in memory that the
+// arena is evacuating, and returns the approximate number of bytes moved. A multi-block value is moved as a whole, and
+// very large values are skipped. It must not be called while a snapshot is running.
 func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0
@@ -29,8 +29,8 @@ func Relocate(a *arena.Arena, e entry.Entry) (bytes int) {
 	return bytes
 }
 
-// canStay reports whether the value is known to have no element in memory that is being evacuated. It returns false for
-// multi-block types other than hashes, sets and sorted sets, whose blocks it does not inspect.
+// canStay reports whether the value is known to have no element in memory that is being evacuated. Among multi-block
+// values, it inspects only hashes, sets and sorted sets, and returns false for all other types.
 func canStay(a *arena.Arena, d Detached) bool {
 	switch {
 	case a.ShouldMove(d.Root):

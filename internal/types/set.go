@@ -27,9 +27,9 @@ func (l *SetLimits) fitsIntset(n int) bool { return n <= min(l.Ints, maxIntset) 
 
 // Set is a handle to a set value. The zero Set represents a missing key.
 type Set struct {
-	a   *arena.Arena
-	e   entry.Entry
-	now int64 // members that expire before this Unix time in ms are hidden; 0 if none are hidden
+	a     *arena.Arena
+	e     entry.Entry
+	nowMs int64 // members that expire before this Unix time in ms are hidden; 0 if none are hidden
 }
 
 // NewSet allocates an empty set and returns its encoding and root. The encoding is chosen from the first member and
@@ -93,8 +93,8 @@ func (s Set) Len() int {
 	case entry.Listpack:
 		return listpack.NumElements(s.pack())
 	}
-	if s.now != 0 {
-		return s.table().Len() - expiringRootAt(s.a, s.e.Root()).numExpired(s.a, s.now)
+	if s.nowMs != 0 {
+		return s.table().Len() - expiringRootAt(s.a, s.e.Root()).numExpired(s.a, s.nowMs)
 	}
 	return s.table().Len()
 }
@@ -113,7 +113,7 @@ func (s Set) Has(member []byte) bool {
 
 func (s Set) has(sum uint64, member []byte) bool {
 	p, ok := s.find(sum, member)
-	return ok && (s.now == 0 || !s.isHidden(p.Ref()))
+	return ok && (s.nowMs == 0 || !s.isHidden(p.Ref()))
 }
 
 // Prepare must be called before a command adds n members to an existing set. It converts the set to a hashtable if n
@@ -153,7 +153,7 @@ func (s Set) addInt(n int64, l SetLimits) bool {
 	if found {
 		return false
 	}
-	// Size classes are about an eighth apart, so a growing intset is rarely copied.
+	// Adjacent size classes of the allocator differ by about 12.5%, so a growing intset is rarely copied.
 	if size := intset.InsertSize(b, n); size > cap(b) {
 		r := s.a.Realloc(s.e.Root(), len(b), size)
 		s.e.SetRoot(r)
@@ -266,7 +266,8 @@ func (s Set) convert() {
 	s.a.Free(old)
 }
 
-// In a hashtable-encoded set, each member is a block that holds a length, encoded as in a pair, and the member's bytes.
+// In a hashtable-encoded set, each member is a block that holds a length and the member's bytes. See pairs.go for the
+// encoding of the length.
 
 func hashMember(member []byte) uint64 { return hashField(member) }
 
@@ -308,8 +309,8 @@ func (s Set) insert(sum uint64, member []byte) {
 
 func copyMembers(c *IncrementalCopy) (done bool) {
 	return copyEntries(c.currentStep(), hashMemberAt, func(r arena.Ref) (arena.Ref, uint64) {
-		member := memberAt(c.from, r)
-		return newMember(c.into, member), hashMember(member)
+		member := memberAt(c.srcArena, r)
+		return newMember(c.dstArena, member), hashMember(member)
 	})
 }
 
@@ -331,7 +332,7 @@ func NewTempSet(a *arena.Arena, enc entry.Encoding) TempSet {
 		root = newRootTable(a)
 	}
 	t := newTempEntry(a, entry.Set, enc, root)
-	return TempSet{SetOf(a, t.at), t}
+	return TempSet{SetOf(a, t.holder), t}
 }
 
 // PreferInts converts the set to an intset if all members are integers and their number is within the limit.

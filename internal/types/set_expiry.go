@@ -8,11 +8,11 @@ import (
 // This file implements set member expiration; see expiry.go for the encoding. A set with expiring members is always a
 // hashtable.
 
-// AsOf returns a handle that hides the members that expired before now, a Unix time in ms. The members remain stored
-// until Expire removes them.
-func (s Set) AsOf(now int64) Set {
-	if first, ok := NextExpiry(s.a, s.e); ok && first < now {
-		s.now = now
+// AsOf returns a handle that hides the members that expired before nowMs, a Unix time in milliseconds. The members
+// remain stored until Expire removes them.
+func (s Set) AsOf(nowMs int64) Set {
+	if first, ok := NextExpiry(s.a, s.e); ok && first < nowMs {
+		s.nowMs = nowMs
 	}
 	return s
 }
@@ -20,10 +20,10 @@ func (s Set) AsOf(now int64) Set {
 // Expiring reports whether the set has an encoding that supports member expiration.
 func (s Set) Expiring() bool { return s.e.Encoding().Expiring() }
 
-// isHidden reports whether the member in block r has expired. It is called only if s.now is not 0.
+// isHidden reports whether the member in block r has expired. It is called only if s.nowMs is not 0.
 func (s Set) isHidden(r arena.Ref) bool {
 	ms := expiryAt(s.a, r)
-	return ms != 0 && ms < s.now
+	return ms != 0 && ms < s.nowMs
 }
 
 // nthLive returns the n-th visible member. It takes linear time, but is needed only until the expired members are
@@ -52,8 +52,8 @@ func (s Set) setExpiry(member []byte, ms int64) {
 	setElements.setExpiry(s.a, s.e, sum, p, ms)
 }
 
-// AddWithExpiry is like Add, but also sets the expiry of the member, whether new or not. ms is a Unix time in ms, or 0
-// for no expiry.
+// AddWithExpiry is like Add, but also sets the expiry of the member, whether new or not. The expiry is a Unix time in
+// milliseconds, or 0 for no expiry.
 func (s Set) AddWithExpiry(member []byte, ms int64, l SetLimits) (created bool) {
 	created = s.Add(member, l)
 	if ms != 0 {

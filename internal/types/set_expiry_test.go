@@ -21,10 +21,10 @@ func TestExpiringSet(t *testing.T) {
 		r := a.Alloc(s.Size())
 		e := s.Init(a, r, []byte("k"))
 		e.SetRoot(root)
-		want, now := map[string]int64{}, int64(0)
+		want, nowMs := map[string]int64{}, int64(0)
 		for range rapid.IntRange(0, 60).Draw(t, "steps") {
-			now = stepTimedSet(t, SetOf(a, e).AsOf(now), want, now)
-			checkTimedSet(t, SetOf(a, e).AsOf(now), want, now)
+			nowMs = stepTimedSet(t, SetOf(a, e).AsOf(nowMs), want, nowMs)
+			checkTimedSet(t, SetOf(a, e).AsOf(nowMs), want, nowMs)
 		}
 		Free(a, e)
 		a.Free(r)
@@ -36,20 +36,20 @@ func TestExpiringSet(t *testing.T) {
 
 // stepTimedSet applies one operation to the set and the map, or advances the time. As in a server, nothing is added to
 // a set that hides expired members.
-func stepTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) int64 {
+func stepTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) int64 {
 	member, ms := fmt.Sprint(rapid.IntRange(0, 30).Draw(t, "member")), rapid.Int64Range(0, 30).Draw(t, "time")
 	limits := SetLimits{Ints: 10, Entries: 12, Value: 64}
 	_, had := want[member]
 	switch rapid.IntRange(0, 5).Draw(t, "op") {
 	case 0:
-		if s.now == 0 && s.Add([]byte(member), limits) == had {
+		if s.nowMs == 0 && s.Add([]byte(member), limits) == had {
 			t.Fatalf("Add(%q) does not say %t", member, !had)
 		}
-		if s.now == 0 && !had {
+		if s.nowMs == 0 && !had {
 			want[member] = 0
 		}
 	case 1, 2:
-		if s.now != 0 {
+		if s.nowMs != 0 {
 			break
 		}
 		if s.AddWithExpiry([]byte(member), ms, limits) == had {
@@ -63,30 +63,30 @@ func stepTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) int64 {
 		delete(want, member)
 	case 4:
 		if s.Expiring() {
-			Expire(s.a, s.e, now, 100, func(name []byte) {
-				if ms := want[string(name)]; ms == 0 || ms >= now {
-					t.Fatalf("%q until %d goes at %d", name, ms, now)
+			Expire(s.a, s.e, nowMs, 100, func(name []byte) {
+				if ms := want[string(name)]; ms == 0 || ms >= nowMs {
+					t.Fatalf("%q until %d goes at %d", name, ms, nowMs)
 				}
 				delete(want, string(name))
 			})
 		}
 	case 5:
-		now = max(now, ms)
+		nowMs = max(nowMs, ms)
 	}
-	return now
+	return nowMs
 }
 
-func checkTimedSet(t *rapid.T, s Set, want map[string]int64, now int64) {
+func checkTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) {
 	live, first := 0, int64(0)
 	for member, ms := range want {
-		there := ms == 0 || ms >= now
+		there := ms == 0 || ms >= nowMs
 		if there {
 			live++
 		}
 		if s.Has([]byte(member)) != there {
-			t.Fatalf("%q until %d is there at %d: %t", member, ms, now, !there)
+			t.Fatalf("%q until %d is there at %d: %t", member, ms, nowMs, !there)
 		}
-		if got, ok := ElementExpiry(s.a, s.e, []byte(member), now); ok != there || ok && got != ms {
+		if got, ok := ElementExpiry(s.a, s.e, []byte(member), nowMs); ok != there || ok && got != ms {
 			t.Fatalf("%q expires at %d, %t; want %d", member, got, ok, ms)
 		}
 		if ms != 0 && (first == 0 || ms < first) {

@@ -30,15 +30,15 @@ const (
 // A lookup in a large set causes two cache misses. To overlap the misses, the filter works in batches: it hashes all
 // members, prefetches their buckets, prefetches the entries, and then compares.
 type SetFilter struct {
-	from     SetIterator
-	others   int             // number of other sets
-	inline   [inlineSets]Set // the first of the other sets, stored inline
-	overflow []Set           // overflow of inline
-	all      bool            // true for intersection, false for difference
-	hashed   bool            // at least one other set is a hashtable
-	n        int             // number of members in batch
-	next     int             // index of the next member of batch to return
-	batch    [filterBatchSize]candidate
+	source    SetIterator
+	others    int             // number of other sets
+	inline    [inlineSets]Set // up to inlineSets of the other sets
+	overflow  []Set           // the remaining other sets
+	intersect bool            // true for intersection, false for difference
+	hashed    bool            // at least one other set is a hashtable
+	n         int             // number of members in batch
+	next      int             // index of the next member of batch to return
+	batch     [filterBatchSize]candidate
 }
 
 type candidate struct {
@@ -60,9 +60,10 @@ func (s Set) Difference(others []Set) (f SetFilter) {
 	return f
 }
 
-// init copies others, because retaining the caller's slice would make it escape to the heap.
-func (f *SetFilter) init(s Set, others []Set, all bool) {
-	f.from, f.others, f.all = s.Members(), len(others), all
+// init initializes f. It copies the slice of other sets, because retaining the caller's slice would make it escape to
+// the heap.
+func (f *SetFilter) init(s Set, others []Set, intersect bool) {
+	f.source, f.others, f.intersect = s.Members(), len(others), intersect
 	if n := copy(f.inline[:], others); n < len(others) {
 		f.overflow = slices.Clone(others[n:])
 	}
@@ -96,9 +97,9 @@ func (f *SetFilter) Next() bool {
 // load reads the next batch and reports whether the batch has any members.
 func (f *SetFilter) load() bool {
 	f.n, f.next = 0, 0
-	for f.n < filterBatchSize && f.from.Next() {
+	for f.n < filterBatchSize && f.source.Next() {
 		c := &f.batch[f.n]
-		c.view, c.n, c.size = f.from.view, f.from.n, 0
+		c.view, c.n, c.size = f.source.view, f.source.n, 0
 		if f.hashed {
 			c.sum = hashMember(c.Bytes())
 		}
@@ -118,7 +119,7 @@ func (f *SetFilter) filterBatch(o Set) {
 	}
 	kept := 0
 	for i := range f.n {
-		if o.hasCandidate(&f.batch[i]) != f.all {
+		if o.hasCandidate(&f.batch[i]) != f.intersect {
 			continue
 		}
 		if kept != i {

@@ -16,7 +16,7 @@ import (
 type SetMember struct {
 	view   []byte // nil if the member is stored as an integer
 	n      int64  // the member, if it is stored as an integer
-	size   uint8  // length of n in digits; 0 until Bytes formats n
+	size   uint8  // length of n as text; 0 until Bytes has formatted n
 	digits [20]byte
 }
 
@@ -41,7 +41,7 @@ func (m *SetMember) integer() (n int64, ok bool) {
 
 func (m *SetMember) setInt(n int64) { m.view, m.n, m.size = nil, n, 0 }
 
-// setPacked points m to the element at position pos of the listpack lp.
+// setPacked makes m refer to the element at position pos of the listpack lp.
 func (m *SetMember) setPacked(lp []byte, pos int) {
 	m.view, m.n, _ = listpack.Get(lp, pos)
 	m.size = 0
@@ -64,7 +64,7 @@ type SetIterator struct {
 	bucket  int    // index of the next bucket to load
 	batch   int    // length of the current batch, which holds the members of one bucket
 	refs    [bucketBufSize]arena.Ref
-	rest    []arena.Ref // overflow of refs
+	rest    []arena.Ref // the part of the batch that does not fit in refs
 }
 
 // Members returns an iterator over all members. The order is ascending for an intset, insertion order for a listpack,
@@ -83,9 +83,9 @@ func (s Set) Members() (it SetIterator) {
 	return it
 }
 
-// ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. It covers one
-// bucket of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member that
-// exists for the entire scan is visited.
+// ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. One call covers
+// one bucket of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member
+// that exists for the entire scan is visited.
 func (s Set) ScanPage(p *table.Page) (it SetIterator) {
 	if !s.IsHashtable() {
 		p.Cursor = 0
@@ -103,8 +103,8 @@ func (s Set) Each(visit func(member []byte)) {
 	}
 }
 
-// load makes batch the current batch. The members of a large set are scattered in memory, so load prefetches the whole
-// batch to overlap the cache misses.
+// load starts iterating over a new batch of members. The members of a large set are scattered in memory, so load
+// prefetches the whole batch to overlap the cache misses.
 func (it *SetIterator) load(batch []arena.Ref) {
 	it.next, it.batch = 0, len(batch)
 	copy(it.refs[:], batch) // batch is a separate slice if the bucket did not fit in refs
@@ -144,7 +144,7 @@ func (it *SetIterator) Next() bool {
 		}
 		r := it.ref(it.next)
 		it.next++
-		if it.s.now == 0 || !it.s.isHidden(r) {
+		if it.s.nowMs == 0 || !it.s.isHidden(r) {
 			it.view = memberAt(it.s.a, r)
 			return true
 		}
@@ -173,13 +173,13 @@ func (s Set) randomPosition(rng *rand.Rand) uint32 {
 	case entry.Listpack:
 		return uint32(listpack.Seek(s.pack(), rng.IntN(s.Len())))
 	}
-	if s.now != 0 {
+	if s.nowMs != 0 {
 		return uint32(s.nthLive(rng.IntN(s.Len())))
 	}
 	return uint32(s.table().Random(s.a, rng))
 }
 
-// member points m to the member at a location returned by randomPosition.
+// member makes m refer to the member at a location returned by randomPosition.
 func (s Set) member(m *SetMember, drawn uint32) {
 	switch s.e.Encoding() {
 	case entry.IntSet:
@@ -217,15 +217,15 @@ func (s Set) SampleWithReplacement(rng *rand.Rand, n int, visit func(member []by
 // Sample visits n distinct random members, where 0 <= n <= Len. Every subset of size n is equally likely, but the order
 // is not random.
 func (s Set) Sample(rng *rand.Rand, n int, visit func(member []byte)) {
-	left := s.Len()
-	if n <= left/4 && s.e.Encoding() != entry.Listpack { // each draw from a listpack would take linear time
+	remaining := s.Len()
+	if n <= remaining/4 && s.e.Encoding() != entry.Listpack { // each draw from a listpack would take linear time
 		s.sampleFew(rng, n, visit)
 		return
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
-	// probability n/left.
-	for it := s.Members(); n > 0 && it.Next(); left-- {
-		if rng.IntN(left) < n {
+	// probability n/remaining.
+	for it := s.Members(); n > 0 && it.Next(); remaining-- {
+		if rng.IntN(remaining) < n {
 			visit(it.Bytes())
 			n--
 		}

@@ -18,14 +18,15 @@ type StreamLimits struct {
 	Entries int64 // stream-node-max-entries
 }
 
-// full reports whether the pack b is too full for another entry whose fields and values total text bytes.
-func (l StreamLimits) full(b []byte, text int) bool {
+// full reports whether the pack b is too full for another entry. textSize is the total size of the entry's fields and
+// values.
+func (l StreamLimits) full(b []byte, textSize int) bool {
 	limit := l.Bytes
 	if limit == 0 || limit > streampack.MaxSize {
 		limit = streampack.MaxSize
 	}
 	live, deleted := streampack.Counts(b)
-	return len(b)+text >= limit || l.Entries != 0 && live+deleted >= l.Entries
+	return len(b)+textSize >= limit || l.Entries != 0 && live+deleted >= l.Entries
 }
 
 // Stream is a handle to a stream value: a B+tree of packs that hold the entries, plus the consumer groups. The zero
@@ -51,9 +52,9 @@ type streamRoot struct {
 	StreamInfo
 
 	// Idempotency settings and state.
-	seconds   uint32
-	records   uint32
-	producers arena.Ref // a producersBlock, or 0 if no producer has been recorded
+	iidSeconds uint32
+	maxIIDs    uint32
+	producers  arena.Ref // a producersBlock, or 0 if no producer has been recorded
 }
 
 const masterSize = int(unsafe.Sizeof(StreamID{}))
@@ -256,26 +257,26 @@ func (s Stream) updateFirst() {
 // The iterator is designed to stay on the caller's stack.
 type StreamIterator struct {
 	streampack.Iterator
-	s           Stream
-	c           tree.Cursor // the current pack
-	first, last StreamID
-	back, done  bool
+	s             Stream
+	c             tree.Cursor // the current pack
+	first, last   StreamID
+	reverse, done bool
 }
 
-// Range returns an iterator over the entries with IDs from first to last, inclusive. If back is true, the order is
-// descending.
-func (s Stream) Range(first, last StreamID, back bool) (it StreamIterator) {
-	it.s, it.first, it.last, it.back = s, first, last, back
+// Range returns an iterator over the entries whose IDs are in the inclusive range [first, last]. If reverse is true,
+// the order is descending.
+func (s Stream) Range(first, last StreamID, reverse bool) (it StreamIterator) {
+	it.s, it.first, it.last, it.reverse = s, first, last, reverse
 	from := first
-	if back {
+	if reverse {
 		from = last
 	}
 	c, ok := s.packFor(from)
-	if !ok && !back {
+	if !ok && !reverse {
 		c = s.root().packs.First(s.a)
 	}
 	it.c = c
-	it.done = !ok && back || s.root().packs.Len() == 0
+	it.done = !ok && reverse || s.root().packs.Len() == 0
 	it.open()
 	return it
 }
@@ -287,7 +288,7 @@ func (it *StreamIterator) open() {
 	}
 	r := it.s.root().packs.Ref(it.s.a, &it.c)
 	b, master := packAt(it.s.a, r), *masterAt(it.s.a, r)
-	if it.back {
+	if it.reverse {
 		it.Iterator = streampack.EntriesBack(b, master)
 	} else {
 		it.Iterator = streampack.Entries(b, master)
@@ -299,7 +300,7 @@ func (it *StreamIterator) Next() bool {
 	for !it.done {
 		if !it.Iterator.Next() {
 			packs := &it.s.root().packs
-			if it.back {
+			if it.reverse {
 				it.done = !packs.Prev(it.s.a, &it.c)
 			} else {
 				it.done = !packs.Next(it.s.a, &it.c)
@@ -308,7 +309,7 @@ func (it *StreamIterator) Next() bool {
 			continue
 		}
 		before, after := it.ID.Less(it.first), it.last.Less(it.ID)
-		it.done = before && it.back || after && !it.back
+		it.done = before && it.reverse || after && !it.reverse
 		if !it.done && !before && !after && !it.Deleted {
 			return true
 		}

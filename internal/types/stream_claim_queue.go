@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// The claim queue of a group orders its pending entries for claiming. Released entries come first, in the order of
-// their release. The other entries follow, ordered by delivery time and then by ID. The queue is a third tree over the
-// pendingBlocks, and is built when a consumer first claims in this order.
+// The claim queue of a consumer group orders its pending entries for claiming. Entries that XNACK has released come
+// first, in the order of their release. The other entries follow, ordered by delivery time and then by ID. The queue is
+// a B+tree over the same blocks as the pending entries lists. It is built when XREADGROUP CLAIM first needs it.
 
 // queueHint returns the primary sort key of block r in the claim queue. The ID breaks ties.
 func queueHint(a *arena.Arena, r arena.Ref) uint64 {
@@ -30,17 +30,19 @@ func queueKey(a *arena.Arena, r arena.Ref) (hint uint64, compare tree.Compare) {
 	}
 }
 
-// enqueue must be called after the pending entry in block r is added or modified.
+// enqueue inserts the pending entry in block r into the queue, if the queue exists. It must be called after the entry
+// is added or modified.
 func (g Group) enqueue(r arena.Ref) {
-	if b := g.block(); b.queued {
+	if b := g.block(); b.hasQueue {
 		_, compare := queueKey(g.s.a, r)
 		b.queue.Insert(g.s.a, tree.Item{Ref: r}, compare, queueHint)
 	}
 }
 
-// dequeue must be called before the pending entry in block r is modified or removed.
+// dequeue removes the pending entry in block r from the queue, if the queue exists. It must be called before the entry
+// is modified or removed.
 func (g Group) dequeue(r arena.Ref) {
-	if b := g.block(); b.queued {
+	if b := g.block(); b.hasQueue {
 		hint, compare := queueKey(g.s.a, r)
 		c, ok := b.queue.Find(g.s.a, hint, compare)
 		if !ok {
@@ -53,7 +55,7 @@ func (g Group) dequeue(r arena.Ref) {
 // ClaimQueue returns an iterator over the pending entries in claim order. It builds the queue on first use.
 func (g Group) ClaimQueue() PendingIterator {
 	b, a := g.block(), g.s.a
-	if !b.queued {
+	if !b.hasQueue {
 		all := make([]arena.Ref, 0, b.pending.Len())
 		b.pending.Walk(a, func(it tree.Item) bool {
 			all = append(all, it.Ref)
@@ -67,7 +69,7 @@ func (g Group) ClaimQueue() PendingIterator {
 			all = all[1:]
 			return tree.Item{Ref: r}
 		}, queueHint)
-		b.queued = true
+		b.hasQueue = true
 	}
 	return PendingIterator{Pending: Pending{a: a}, t: &b.queue, c: b.queue.First(a)}
 }

@@ -9,22 +9,22 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// groupBlock is the header of a consumer group's block. The group's name follows the header, as a consumer's name
-// follows its consumerBlock. Each pending entry is a separate block that is referenced by two pending entries lists
-// (PELs): the group's and the consumer's.
+// groupBlock is the header of a consumer group's block, and is followed by the group's name. Similarly, a consumerBlock
+// is followed by the consumer's name. Each pending entry is a separate block that is referenced by two pending entries
+// lists (PELs): the group's and the consumer's.
 
 type groupBlock struct {
-	pending    tree.Tree // the group's PEL: pendingBlocks ordered by ID
-	consumers  tree.Tree // ordered by name
-	queue      tree.Tree // pendingBlocks in claim order; valid only if queued is true
-	last       StreamID
-	read       int64
-	releaseSeq int64 // sequence number of the most recently released entry
-	queued     bool
+	pending     tree.Tree // the group's PEL, ordered by ID
+	consumers   tree.Tree // ordered by name
+	queue       tree.Tree // pending entries in claim order; valid only if hasQueue is true
+	lastID      StreamID
+	entriesRead int64
+	releaseSeq  int64 // sequence number of the entry that XNACK released most recently
+	hasQueue    bool
 }
 
 type consumerBlock struct {
-	pending  tree.Tree // the consumer's PEL: pendingBlocks ordered by ID
+	pending  tree.Tree // the consumer's PEL, ordered by ID
 	seenMs   int64
 	activeMs int64 // -1 if never active
 }
@@ -32,7 +32,7 @@ type consumerBlock struct {
 // pendingBlock is an entry that was delivered but not acknowledged.
 type pendingBlock struct {
 	id          StreamID
-	deliveredMs int64 // for a released entry, holds the release sequence number instead
+	deliveredMs int64 // time of the last delivery; for a released entry, the release sequence number
 	count       uint64
 	consumer    arena.Ref // 0 if the entry was released (XNACK)
 }
@@ -65,11 +65,11 @@ func compareName(off int, name []byte) tree.Compare {
 	return func(a *arena.Arena, r arena.Ref) int { return bytes.Compare(name, nameAt(a, r, off)) }
 }
 
-// newNamed allocates a block with a header of off bytes followed by name.
-func newNamed(a *arena.Arena, off int, name []byte) arena.Ref {
-	size := off + lengthSize(len(name)) + len(name)
+// newNamed allocates a block that holds a header of headerSize bytes, followed by the given name.
+func newNamed(a *arena.Arena, headerSize int, name []byte) arena.Ref {
+	size := headerSize + lengthSize(len(name)) + len(name)
 	r := a.Alloc(size)
-	b := a.View(r, size)[off:]
+	b := a.View(r, size)[headerSize:]
 	copy(b[putLength(b, len(name)):], name)
 	return r
 }
@@ -124,12 +124,12 @@ func (s Stream) Group(name []byte) Group {
 	return Group{s, groups.Ref(s.a, &c)}
 }
 
-// NewGroup creates a group. The name must not be in use. last is the group's last delivered ID, and read is its
-// entries-read counter, or -1 if unknown.
-func (s Stream) NewGroup(name []byte, last StreamID, read int64) Group {
+// NewGroup creates a group. The name must not be in use. lastID is the group's last delivered ID, and entriesRead is
+// its entries-read counter, or -1 if unknown.
+func (s Stream) NewGroup(name []byte, lastID StreamID, entriesRead int64) Group {
 	r := newNamed(s.a, groupNameAt, name)
 	g := Group{s, r}
-	*g.block() = groupBlock{last: last, read: read}
+	*g.block() = groupBlock{lastID: lastID, entriesRead: entriesRead}
 	groups := &s.root().groups
 	groups.Insert(s.a, tree.Item{Ref: r}, func(a *arena.Arena, r arena.Ref) int {
 		return bytes.Compare(name, nameAt(a, r, groupNameAt))
@@ -161,15 +161,16 @@ func (g Group) block() *groupBlock { return groupAt(g.s.a, g.r) }
 func (g Group) Name() []byte { return nameAt(g.s.a, g.r, groupNameAt) }
 
 // Last returns the group's last delivered ID.
-func (g Group) Last() StreamID { return g.block().last }
+func (g Group) Last() StreamID { return g.block().lastID }
 
-// EntriesRead returns the number of entries ever added to the stream up to Last, or -1 if the number is unknown.
-func (g Group) EntriesRead() int64 { return g.block().read }
+// EntriesRead returns the number of entries ever added to the stream up to the last delivered ID, or -1 if the number
+// is unknown.
+func (g Group) EntriesRead() int64 { return g.block().entriesRead }
 
 // SetLast sets the last delivered ID and the entries-read counter.
-func (g Group) SetLast(last StreamID, read int64) {
+func (g Group) SetLast(lastID StreamID, entriesRead int64) {
 	b := g.block()
-	b.last, b.read = last, read
+	b.lastID, b.entriesRead = lastID, entriesRead
 }
 
 // Len returns the number of pending entries.
@@ -300,10 +301,10 @@ func (g Group) Pending(id StreamID) Pending {
 }
 
 // Deliver records a delivery of entry id to a consumer. It creates the pending entry or updates the existing one.
-func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending {
+func (g Group) Deliver(id StreamID, consumer Consumer, ms int64, count uint64) Pending {
 	p := g.Pending(id)
 	if p.IsNil() {
-		return g.addPending(pendingBlock{id, ms, count, to.r})
+		return g.addPending(pendingBlock{id, ms, count, consumer.r})
 	}
 	if g.s.e.Frozen() {
 		g.preservePending(p.r)
@@ -311,12 +312,12 @@ func (g Group) Deliver(id StreamID, to Consumer, ms int64, count uint64) Pending
 	g.dequeue(p.r)
 	b := pendingAt(p.a, p.r)
 	b.deliveredMs, b.count = ms, count
-	if b.consumer != to.r {
+	if b.consumer != consumer.r {
 		if b.consumer != 0 {
 			deletePending(p.a, &consumerAt(p.a, b.consumer).pending, id)
 		}
-		b.consumer = to.r
-		insertPending(p.a, &to.block().pending, p.r)
+		b.consumer = consumer.r
+		insertPending(p.a, &consumer.block().pending, p.r)
 	}
 	g.enqueue(p.r)
 	return p
@@ -344,8 +345,8 @@ func (g Group) Acknowledge(p Pending) {
 	}
 	g.dequeue(p.r)
 	id := p.ID()
-	if to := p.Consumer(); !to.IsNil() {
-		deletePending(p.a, &to.block().pending, id)
+	if consumer := p.Consumer(); !consumer.IsNil() {
+		deletePending(p.a, &consumer.block().pending, id)
 	}
 	deletePending(p.a, &g.block().pending, id)
 	p.a.Free(p.r)

@@ -43,7 +43,7 @@ type ProducerRecord struct {
 
 // producersBlock is the root of a stream's idempotency state.
 type producersBlock struct {
-	producers  tree.Tree // producerBlocks ordered by name
+	producers  tree.Tree // one producerBlock per producer, ordered by name
 	added      uint64
 	duplicates uint64
 }
@@ -79,30 +79,30 @@ func insertNamed(a *arena.Arena, t *tree.Tree, off int, r arena.Ref, hint tree.H
 // IdempotencySettings returns the stream's idempotency settings.
 func (s Stream) IdempotencySettings() IdempotencySettings {
 	root := s.root()
-	return IdempotencySettings{int(root.seconds), int(root.records)}
+	return IdempotencySettings{int(root.iidSeconds), int(root.maxIIDs)}
 }
 
 // SetIdempotency changes the settings and discards all IID records.
 func (s Stream) SetIdempotency(i IdempotencySettings) {
 	s.preserveProducers()
 	root := s.root()
-	root.seconds, root.records = uint32(i.Seconds), uint32(i.Entries)
+	root.iidSeconds, root.maxIIDs = uint32(i.Seconds), uint32(i.Entries)
 	if root.producers != 0 {
 		for !freeProducers(s.a, root.producers, 1<<30) {
 		}
 	}
 }
 
-// recordExpired reports whether the record for entry id is past the retention time at now, a Unix time in ms.
-func (s Stream) recordExpired(id StreamID, now int64) bool {
-	return id.Ms <= uint64(max(now-int64(s.root().seconds)*1000, 0))
+// recordExpired reports whether the record for the entry with the given ID is past the retention time at nowMs.
+func (s Stream) recordExpired(id StreamID, nowMs int64) bool {
+	return id.Ms <= uint64(max(nowMs-int64(s.root().iidSeconds)*1000, 0))
 }
 
-// LookupIID returns the ID of the entry that producer added with iid. ok is false if there is no record or if the
-// record has expired at now, a Unix time in ms.
-func (s Stream) LookupIID(producer, iid []byte, now int64) (id StreamID, ok bool) {
+// LookupIID returns the ID of the entry that the producer added with iid. ok is false if there is no record or if the
+// record has expired at nowMs, a Unix time in milliseconds.
+func (s Stream) LookupIID(producer, iid []byte, nowMs int64) (id StreamID, ok bool) {
 	_, r := s.findRecord(producer, iid)
-	if r == 0 || s.recordExpired(recordAt(s.a, r).id, now) {
+	if r == 0 || s.recordExpired(recordAt(s.a, r).id, nowMs) {
 		return id, false
 	}
 	return recordAt(s.a, r).id, true
@@ -144,18 +144,18 @@ func (s Stream) producers() *producersBlock {
 	return producersAt(s.a, root.producers)
 }
 
-// RecordIID records that producer added entry id with iid. It also evicts records that exceed the limits at now, a Unix
-// time in ms.
-func (s Stream) RecordIID(producer, iid []byte, id StreamID, now int64) {
+// RecordIID records that the producer added the entry with the given ID and iid. It also evicts records that exceed the
+// limits at nowMs, a Unix time in milliseconds.
+func (s Stream) RecordIID(producer, iid []byte, id StreamID, nowMs int64) {
 	s.preserveProducers()
-	all := s.producers()
-	all.added++
-	s.putRecord(all, producer, iid, id)
-	s.evictRecords(all, producer, now)
+	state := s.producers()
+	state.added++
+	s.putRecord(state, producer, iid, id)
+	s.evictRecords(state, producer, nowMs)
 }
 
 // putRecord adds a record, or updates the entry ID of an existing record.
-func (s Stream) putRecord(all *producersBlock, producer, iid []byte, id StreamID) {
+func (s Stream) putRecord(state *producersBlock, producer, iid []byte, id StreamID) {
 	p, r := s.findRecord(producer, iid)
 	if r != 0 {
 		recordAt(s.a, r).id = id
@@ -164,7 +164,7 @@ func (s Stream) putRecord(all *producersBlock, producer, iid []byte, id StreamID
 	if p == 0 {
 		p = newNamed(s.a, producerNameAt, producer)
 		*producerAt(s.a, p) = producerBlock{}
-		insertNamed(s.a, &all.producers, producerNameAt, p, producerHint)
+		insertNamed(s.a, &state.producers, producerNameAt, p, producerHint)
 	}
 	r = newNamed(s.a, recordIIDAt, iid)
 	recordAt(s.a, r).id = id
@@ -172,32 +172,32 @@ func (s Stream) putRecord(all *producersBlock, producer, iid []byte, id StreamID
 	producerAt(s.a, p).byAge.Append(s.a, tree.Item{Ref: r}, nil)
 }
 
-// evictRecords removes the expired and excess records of producer and of the next few producers. Visiting other
-// producers ensures that records of inactive producers are eventually removed too.
-func (s Stream) evictRecords(all *producersBlock, producer []byte, now int64) {
+// evictRecords removes the expired and excess records of the given producer and of the next few producers. Visiting
+// other producers ensures that records of inactive producers are eventually removed too.
+func (s Stream) evictRecords(state *producersBlock, producer []byte, nowMs int64) {
 	const producersPerCall = 3
-	c, _ := findName(s.a, &all.producers, producerNameAt, producer)
+	c, _ := findName(s.a, &state.producers, producerNameAt, producer)
 	for range producersPerCall {
-		if all.producers.AtEnd(s.a, &c) {
-			c = all.producers.First(s.a)
+		if state.producers.AtEnd(s.a, &c) {
+			c = state.producers.First(s.a)
 		}
-		if all.producers.Len() == 0 {
+		if state.producers.Len() == 0 {
 			return
 		}
-		r := all.producers.Ref(s.a, &c)
+		r := state.producers.Ref(s.a, &c)
 		p := producerAt(s.a, r)
 		for p.byAge.Len() > 0 {
 			oldest := recordAt(s.a, oldestRecord(s.a, p)).id
-			if p.byAge.Len() <= int(s.root().records) && !s.recordExpired(oldest, now) {
+			if p.byAge.Len() <= int(s.root().maxIIDs) && !s.recordExpired(oldest, nowMs) {
 				break
 			}
 			dropOldest(s.a, p)
 		}
 		if p.byAge.Len() > 0 {
-			all.producers.Next(s.a, &c)
+			state.producers.Next(s.a, &c)
 			continue
 		}
-		all.producers.Delete(s.a, &c, producerHint)
+		state.producers.Delete(s.a, &c, producerHint)
 		s.a.Free(r)
 	}
 }
@@ -216,16 +216,17 @@ func dropOldest(a *arena.Arena, p *producerBlock) {
 	a.Free(r)
 }
 
-// IdempotencyCounts returns the numbers of producers and records that are unexpired at now, and the lifetime counters.
-func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, duplicates uint64) {
+// IdempotencyCounts returns the numbers of producers and records that have not expired at nowMs. It also returns the
+// lifetime counts of added entries and of duplicates.
+func (s Stream) IdempotencyCounts(nowMs int64) (producers, records int, added, duplicates uint64) {
 	if s.root().producers == 0 {
 		return 0, 0, 0, 0
 	}
-	all := producersAt(s.a, s.root().producers)
-	all.producers.Walk(s.a, func(it tree.Item) bool {
+	state := producersAt(s.a, s.root().producers)
+	state.producers.Walk(s.a, func(it tree.Item) bool {
 		p, n := producerAt(s.a, it.Ref), 0
 		p.byAge.Walk(s.a, func(it tree.Item) bool { // usually stops at the first record
-			if !s.recordExpired(recordAt(s.a, it.Ref).id, now) {
+			if !s.recordExpired(recordAt(s.a, it.Ref).id, nowMs) {
 				return false
 			}
 			n++
@@ -237,18 +238,18 @@ func (s Stream) IdempotencyCounts(now int64) (producers, records int, added, dup
 		}
 		return true
 	})
-	return producers, records, all.added, all.duplicates
+	return producers, records, state.added, state.duplicates
 }
 
 // idempotencyOf returns a copy of a stream's idempotency state.
 func idempotencyOf(a *arena.Arena, root *streamRoot) Idempotency {
-	i := Idempotency{IdempotencySettings: IdempotencySettings{int(root.seconds), int(root.records)}}
+	i := Idempotency{IdempotencySettings: IdempotencySettings{int(root.iidSeconds), int(root.maxIIDs)}}
 	if root.producers == 0 {
 		return i
 	}
-	all := producersAt(a, root.producers)
-	i.Added, i.Duplicates = all.added, all.duplicates
-	all.producers.Walk(a, func(it tree.Item) bool {
+	state := producersAt(a, root.producers)
+	i.Added, i.Duplicates = state.added, state.duplicates
+	state.producers.Walk(a, func(it tree.Item) bool {
 		p := Producer{Name: bytes.Clone(nameAt(a, it.Ref, producerNameAt))}
 		producerAt(a, it.Ref).byAge.Walk(a, func(it tree.Item) bool {
 			id, iid := recordAt(a, it.Ref).id, bytes.Clone(nameAt(a, it.Ref, recordIIDAt))
@@ -264,30 +265,30 @@ func idempotencyOf(a *arena.Arena, root *streamRoot) Idempotency {
 // freeProducers frees about n blocks of the idempotency state in block r and reports whether all are freed. It does not
 // free r.
 func freeProducers(a *arena.Arena, r arena.Ref, n int) (done bool) {
-	all := producersAt(a, r)
-	for all.producers.Len() > 0 {
-		c := all.producers.Last(a)
-		p := all.producers.Ref(a, &c)
+	state := producersAt(a, r)
+	for state.producers.Len() > 0 {
+		c := state.producers.Last(a)
+		p := state.producers.Ref(a, &c)
 		b := producerAt(a, p)
 		if !b.byIID.FreeStep(a, n, nil) || !b.byAge.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) }) {
 			return false
 		}
-		all.producers.Delete(a, &c, producerHint)
+		state.producers.Delete(a, &c, producerHint)
 		a.Free(p)
 	}
 	return true
 }
 
 // producersUsage returns the size of a stream's idempotency state in bytes.
-func producersUsage(a *arena.Arena, r arena.Ref, samples int) int {
+func producersUsage(a *arena.Arena, r arena.Ref, numSamples int) int {
 	if r == 0 {
 		return 0
 	}
-	all := producersAt(a, r)
-	n := a.Size(r) + all.producers.Bytes()
-	all.producers.Walk(a, func(it tree.Item) bool {
+	state := producersAt(a, r)
+	n := a.Size(r) + state.producers.Bytes()
+	state.producers.Walk(a, func(it tree.Item) bool {
 		p := producerAt(a, it.Ref)
-		n += a.Size(it.Ref) + p.byIID.Bytes() + treeUsage(a, &p.byAge, samples)
+		n += a.Size(it.Ref) + p.byIID.Bytes() + treeUsage(a, &p.byAge, numSamples)
 		return true
 	})
 	return n

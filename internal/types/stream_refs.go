@@ -5,10 +5,10 @@ import (
 	"vermilion/internal/storage/tree"
 )
 
-// A consumer group refers to an entry while the entry is in the group's PEL. XDELEX, XACKDEL and trimming have options
-// to check or remove these references. There is no reverse index, because every delivery and acknowledgment would have
-// to maintain it. Instead, each group's PEL is searched, which takes under a microsecond even with a million pending
-// entries.
+// A consumer group refers to an entry while the entry is in the group's pending entries list (PEL). XDELEX, XACKDEL and
+// trimming have options to check or remove these references. There is no reverse index, because every delivery and
+// acknowledgment would have to maintain it. Instead, each group's PEL is searched, which takes under a microsecond even
+// with a million pending entries.
 
 // RefPolicy specifies how deleting an entry treats the consumer groups that refer to it.
 type RefPolicy uint8
@@ -39,11 +39,11 @@ func (s Stream) PrepareDelete(id StreamID, refs RefPolicy) bool {
 	})
 }
 
-// readByAll returns the lowest last delivered ID of all groups.
+// readByAll returns the ID up to which every group has read: the minimum of the groups' last delivered IDs.
 func (s Stream) readByAll() StreamID {
 	last := streampack.MaxID
 	s.root().groups.Walk(s.a, func(it tree.Item) bool {
-		if l := groupAt(s.a, it.Ref).last; l.Less(last) {
+		if l := groupAt(s.a, it.Ref).lastID; l.Less(last) {
 			last = l
 		}
 		return true

@@ -55,87 +55,90 @@ func streamFreeEffort(a *arena.Arena, root arena.Ref) int {
 	return n
 }
 
-func newStreamCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	src, r := streamRootAt(from, root), NewStream(into)
-	dst := streamRootAt(into, r)
-	dst.StreamInfo, dst.seconds, dst.records = src.StreamInfo, src.seconds, src.records
-	dst.producers = copyProducers(into, from, src.producers)
+func newStreamCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
+	src, r := streamRootAt(srcArena, root), NewStream(dstArena)
+	dst := streamRootAt(dstArena, r)
+	dst.StreamInfo, dst.iidSeconds, dst.maxIIDs = src.StreamInfo, src.iidSeconds, src.maxIIDs
+	dst.producers = copyProducers(dstArena, srcArena, src.producers)
 	return r
 }
 
-// copyStream copies the entries and then the groups. Each group is copied in one step, including its PEL.
+// copyStream copies the entries and then the groups. Each group is copied in one step, including its pending entries
+// list (PEL).
 func copyStream(c *IncrementalCopy) (done bool) {
-	src, dst := streamRootAt(c.from, c.src.Root), streamRootAt(c.into, c.dst.Root)
+	src, dst := streamRootAt(c.srcArena, c.src.Root), streamRootAt(c.dstArena, c.dst.Root)
 	return c.copyItems(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
-		return NewPacked(c.into, packBlock(c.from, r))
+		return NewPacked(c.dstArena, packBlock(c.srcArena, r))
 	}) && c.copyItems(&src.groups, &dst.groups, groupHint, func(r arena.Ref) arena.Ref {
-		return copyGroup(c.into, c.from, r)
+		return copyGroup(c.dstArena, c.srcArena, r)
 	})
 }
 
-func copyProducers(into, from *arena.Arena, r arena.Ref) arena.Ref {
+func copyProducers(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
 	if r == 0 {
 		return 0
 	}
-	src, n := producersAt(from, r), into.Alloc(int(unsafe.Sizeof(producersBlock{})))
-	dst := producersAt(into, n)
+	src, n := producersAt(srcArena, r), dstArena.Alloc(int(unsafe.Sizeof(producersBlock{})))
+	dst := producersAt(dstArena, n)
 	*dst = producersBlock{added: src.added, duplicates: src.duplicates}
-	c := src.producers.First(from)
-	dst.producers = tree.Build(into, tree.Plain, src.producers.Len(), func() tree.Item {
-		old := src.producers.Ref(from, &c)
-		src.producers.Next(from, &c)
-		r := newNamed(into, producerNameAt, nameAt(from, old, producerNameAt))
+	c := src.producers.First(srcArena)
+	dst.producers = tree.Build(dstArena, tree.Plain, src.producers.Len(), func() tree.Item {
+		old := src.producers.Ref(srcArena, &c)
+		src.producers.Next(srcArena, &c)
+		r := newNamed(dstArena, producerNameAt, nameAt(srcArena, old, producerNameAt))
 		p := producerBlock{}
-		producerAt(from, old).byAge.Walk(from, func(it tree.Item) bool {
-			r := newNamed(into, recordIIDAt, nameAt(from, it.Ref, recordIIDAt))
-			*recordAt(into, r) = *recordAt(from, it.Ref)
-			insertNamed(into, &p.byIID, recordIIDAt, r, recordHint)
-			p.byAge.Append(into, tree.Item{Ref: r}, nil)
+		producerAt(srcArena, old).byAge.Walk(srcArena, func(it tree.Item) bool {
+			r := newNamed(dstArena, recordIIDAt, nameAt(srcArena, it.Ref, recordIIDAt))
+			*recordAt(dstArena, r) = *recordAt(srcArena, it.Ref)
+			insertNamed(dstArena, &p.byIID, recordIIDAt, r, recordHint)
+			p.byAge.Append(dstArena, tree.Item{Ref: r}, nil)
 			return true
 		})
-		*producerAt(into, r) = p
+		*producerAt(dstArena, r) = p
 		return tree.Item{Ref: r}
 	}, producerHint)
 	return n
 }
 
-func copyGroup(into, from *arena.Arena, r arena.Ref) arena.Ref {
-	src, n := groupAt(from, r), newNamed(into, groupNameAt, nameAt(from, r, groupNameAt))
-	dst := groupAt(into, n)
-	*dst = groupBlock{last: src.last, read: src.read, releaseSeq: src.releaseSeq}
+func copyGroup(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
+	src, n := groupAt(srcArena, r), newNamed(dstArena, groupNameAt, nameAt(srcArena, r, groupNameAt))
+	dst := groupAt(dstArena, n)
+	*dst = groupBlock{lastID: src.lastID, entriesRead: src.entriesRead, releaseSeq: src.releaseSeq}
 	copies := make(map[arena.Ref]arena.Ref, src.consumers.Len())
-	c := src.consumers.First(from)
-	dst.consumers = tree.Build(into, tree.Plain, src.consumers.Len(), func() tree.Item {
-		old := src.consumers.Ref(from, &c)
-		src.consumers.Next(from, &c)
-		r := newNamed(into, consumerNameAt, nameAt(from, old, consumerNameAt))
-		was := consumerAt(from, old)
-		*consumerAt(into, r) = consumerBlock{seenMs: was.seenMs, activeMs: was.activeMs}
+	c := src.consumers.First(srcArena)
+	dst.consumers = tree.Build(dstArena, tree.Plain, src.consumers.Len(), func() tree.Item {
+		old := src.consumers.Ref(srcArena, &c)
+		src.consumers.Next(srcArena, &c)
+		r := newNamed(dstArena, consumerNameAt, nameAt(srcArena, old, consumerNameAt))
+		srcConsumer := consumerAt(srcArena, old)
+		*consumerAt(dstArena, r) = consumerBlock{seenMs: srcConsumer.seenMs, activeMs: srcConsumer.activeMs}
 		copies[old] = r
 		return tree.Item{Ref: r}
 	}, consumerHint)
-	c = src.pending.First(from)
-	dst.pending = tree.Build(into, tree.Plain, src.pending.Len(), func() tree.Item {
-		p := *pendingAt(from, src.pending.Ref(from, &c))
-		src.pending.Next(from, &c)
+	c = src.pending.First(srcArena)
+	dst.pending = tree.Build(dstArena, tree.Plain, src.pending.Len(), func() tree.Item {
+		p := *pendingAt(srcArena, src.pending.Ref(srcArena, &c))
+		src.pending.Next(srcArena, &c)
 		p.consumer = copies[p.consumer] // a released entry maps to 0
-		r := into.Alloc(int(unsafe.Sizeof(p)))
-		*pendingAt(into, r) = p
+		r := dstArena.Alloc(int(unsafe.Sizeof(p)))
+		*pendingAt(dstArena, r) = p
 		if p.consumer != 0 {
-			consumerAt(into, p.consumer).pending.Append(into, tree.Item{Ref: r}, pendingHint)
+			consumerAt(dstArena, p.consumer).pending.Append(dstArena, tree.Item{Ref: r}, pendingHint)
 		}
 		return tree.Item{Ref: r}
 	}, pendingHint)
 	return n
 }
 
-// streamUsage estimates the size of a stream's non-root blocks in bytes, measuring about samples packs.
-func streamUsage(a *arena.Arena, root arena.Ref, samples int) int {
+// streamUsage estimates the size of a stream's non-root blocks in bytes. It measures about numSamples packs (the
+// listpacks that hold the entries) and extrapolates.
+func streamUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	b := streamRootAt(a, root)
-	n := treeUsage(a, &b.packs, samples) + b.groups.Bytes() + producersUsage(a, b.producers, samples)
+	n := treeUsage(a, &b.packs, numSamples) + b.groups.Bytes() + producersUsage(a, b.producers, numSamples)
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := groupAt(a, it.Ref)
-		n += a.Size(it.Ref) + treeUsage(a, &g.pending, samples) + treeUsage(a, &g.consumers, samples) + g.queue.Bytes()
+		n += a.Size(it.Ref) + treeUsage(a, &g.pending, numSamples) + treeUsage(a, &g.consumers, numSamples) +
+			g.queue.Bytes()
 		g.consumers.Walk(a, func(it tree.Item) bool {
 			n += consumerAt(a, it.Ref).pending.Bytes()
 			return true
@@ -158,7 +161,7 @@ type TempStream struct {
 // NewTempStream returns an empty stream in arena a.
 func NewTempStream(a *arena.Arena) TempStream {
 	t := newTempEntry(a, entry.Stream, entry.Native, NewStream(a))
-	return TempStream{Stream: StreamOf(a, t.at), tempEntry: t}
+	return TempStream{Stream: StreamOf(a, t.holder), tempEntry: t}
 }
 
 // AppendPack appends a copy of a pack that has passed streampack.Valid. A pack with only deleted entries is skipped.
@@ -195,18 +198,18 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	return true
 }
 
-// Finish sets the stream's metadata after the last pack has been appended. It returns false if last is lower than the
+// Finish sets the stream's metadata after the last pack has been appended. It returns false if lastID is lower than the
 // ID of an entry.
-func (t *TempStream) Finish(last, maxDeleted StreamID, added uint64) bool {
-	if last.Less(t.last) {
+func (t *TempStream) Finish(lastID, maxDeleted StreamID, added uint64) bool {
+	if lastID.Less(t.last) {
 		return false
 	}
-	t.SetLast(last, maxDeleted, added)
+	t.SetLast(lastID, maxDeleted, added)
 	t.updateFirst()
 	return true
 }
 
-// AddRecord adds the IID record of an idempotent producer.
+// AddRecord adds the record of an idempotent ID (IID) for a producer.
 func (t *TempStream) AddRecord(producer, iid []byte, id StreamID) {
 	t.putRecord(t.Stream.producers(), producer, iid, id)
 }
@@ -224,7 +227,7 @@ func (t *TempStream) AddGroup(name []byte, last StreamID, read int64) {
 	t.group = t.NewGroup(name, last, read)
 }
 
-// AddPending adds an entry to the current group's PEL. The entry counts as released until Own assigns it to a consumer.
+// AddPending adds an entry to the current group's PEL. The entry has no consumer until Own assigns one.
 func (t *TempStream) AddPending(d Delivery) {
 	t.group.addPending(pendingBlock{id: d.ID, deliveredMs: d.DeliveredMs, count: d.Count})
 }
@@ -242,8 +245,8 @@ func (t *TempStream) Own(id StreamID) {
 	insertPending(t.a, &t.consumer.block().pending, p.r)
 }
 
-// Release marks a pending entry as released. The order of the calls is the claim order. The entry must exist and must
-// have no consumer.
+// Release marks a pending entry as released by XNACK. Released entries are later claimed in the order of these calls.
+// The entry must exist and must have no consumer.
 func (t *TempStream) Release(id StreamID) {
 	p := t.group.Pending(id)
 	pendingAt(t.a, p.r).deliveredMs = t.group.nextReleaseSeq()

@@ -214,7 +214,7 @@ func TestStreamCopies(t *testing.T) {
 
 		temp := NewTempStream(a)
 		StreamOf(a, s.e).Visit(&streamBuilder{t: t, to: &temp})
-		if got := (&subject{t: t, a: a, e: temp.at}).content(); !slices.Equal(got, want) {
+		if got := (&subject{t: t, a: a, e: temp.holder}).content(); !slices.Equal(got, want) {
 			t.Fatalf("what was built is %q, want %q", got, want)
 		}
 		temp.Free()

@@ -12,7 +12,7 @@ type StreamTrim struct {
 	ByID   bool
 	MinID  StreamID // if ByID is true, remove the entries with lower IDs
 	MaxLen uint64   // if ByID is false, remove entries until this many remain
-	Approx bool     // remove only whole packs; ignored unless Refs is KeepRefs
+	Approx bool     // remove only whole packs (stream nodes); ignored unless Refs is KeepRefs
 	Limit  int64    // maximum number of entries to remove; 0 means no limit
 	Refs   RefPolicy
 }
@@ -21,16 +21,16 @@ type StreamTrim struct {
 // removed entry.
 func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	root := s.root()
-	read := streampack.MaxID
+	maxReadID := streampack.MaxID
 	if t.Refs == RequireAcked {
-		read = s.readByAll()
+		maxReadID = s.readByAll()
 	}
 	c := root.packs.First(s.a)
 	for !root.packs.AtEnd(s.a, &c) && (t.ByID || root.Length > t.MaxLen) {
 		r := root.packs.Ref(s.a, &c)
 		b, master := packAt(s.a, r), *masterAt(s.a, r)
 		live, _ := streampack.Counts(b)
-		if t.Limit != 0 && removed+live > t.Limit || read.Less(master) {
+		if t.Limit != 0 && removed+live > t.Limit || maxReadID.Less(master) {
 			break
 		}
 		covered := t.covers(root, master, b)
@@ -71,25 +71,25 @@ func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
 }
 
 // trimPack marks the leading entries of the pack at c as deleted. It does not update the stream's length. Unless t.Refs
-// is KeepRefs, it sets last to the ID of the last deleted entry.
-func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, last *StreamID) (removed int64) {
+// is KeepRefs, it sets *lastID to the ID of the last deleted entry.
+func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, lastID *StreamID) (removed int64) {
 	root := s.root()
-	limit, before := int64(math.MaxInt64), t.MinID
+	limit, minID := int64(math.MaxInt64), t.MinID
 	if !t.ByID {
-		limit, before = int64(root.Length-t.MaxLen), streampack.MaxID
+		limit, minID = int64(root.Length-t.MaxLen), streampack.MaxID
 	}
 	var canDelete func(id StreamID) bool
 	if t.Refs != KeepRefs {
 		canDelete = func(id StreamID) bool {
 			ready := s.PrepareDelete(id, t.Refs)
 			if ready {
-				*last = id
+				*lastID = id
 			}
 			return ready
 		}
 	}
 	s.preservePack(root.packs.Ref(s.a, c))
 	b := s.reserveForDelete(c)
-	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, before, canDelete)
+	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, minID, canDelete)
 	return removed
 }

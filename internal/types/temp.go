@@ -5,11 +5,11 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// tempEntry is a keyless entry that holds a value under construction until a key takes the value over.
+// tempEntry is a keyless entry that holds a value under construction, until the value is stored under a key.
 type tempEntry struct {
-	in  *arena.Arena
-	ref arena.Ref
-	at  entry.Entry
+	owner  *arena.Arena
+	ref    arena.Ref
+	holder entry.Entry
 }
 
 func newTempEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.Ref) tempEntry {
@@ -23,13 +23,13 @@ func newTempEntry(a *arena.Arena, t entry.Type, enc entry.Encoding, root arena.R
 // Take returns the encoding and root of the value, for use in an entry of the same arena. t must not be used
 // afterwards.
 func (t tempEntry) Take() (entry.Encoding, arena.Ref) {
-	enc, root := t.at.Encoding(), t.at.Root()
-	t.in.Free(t.ref)
+	enc, root := t.holder.Encoding(), t.holder.Root()
+	t.owner.Free(t.ref)
 	return enc, root
 }
 
 // Free frees the value. t must not be used afterwards.
 func (t tempEntry) Free() {
-	Free(t.in, t.at)
-	t.in.Free(t.ref)
+	Free(t.owner, t.holder)
+	t.owner.Free(t.ref)
 }

@@ -7,24 +7,24 @@ import (
 )
 
 // MemoryUsage returns the number of bytes that e's value occupies outside the entry's own block. For a multi-block
-// value it measures about samples elements (at least 1) and extrapolates.
-func MemoryUsage(a *arena.Arena, e entry.Entry, samples int) int {
+// value it measures about numSamples elements (at least 1) and extrapolates.
+func MemoryUsage(a *arena.Arena, e entry.Entry, numSamples int) int {
 	if e.Type() == entry.String && !e.OutOfLine() {
 		return 0
 	}
 	n := a.Size(e.Root())
 	if isMultiBlock(e.Type(), e.Encoding()) {
-		n += opsOf(e.Type(), e.Encoding()).usage(a, e.Root(), samples)
+		n += opsOf(e.Type(), e.Encoding()).usage(a, e.Root(), numSamples)
 	}
 	return n
 }
 
-// entriesUsage estimates the total size of the entries of a hash table from about samples entries.
-func entriesUsage(a *arena.Arena, root arena.Ref, samples int) int {
+// entriesUsage estimates the total size of the entries of a hash table by measuring about numSamples of them.
+func entriesUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	t := rootTable(a, root)
 	seen, sum := 0, 0
 	var refs [64]arena.Ref
-	for b := 0; b < t.Buckets() && seen < samples; b++ {
+	for b := 0; b < t.Buckets() && seen < numSamples; b++ {
 		for _, r := range t.Bucket(a, b, refs[:0]) {
 			sum += a.Size(r)
 			seen++
@@ -36,13 +36,13 @@ func entriesUsage(a *arena.Arena, root arena.Ref, samples int) int {
 	return int(float64(sum) / float64(seen) * float64(t.Len()))
 }
 
-// treeUsage estimates the size of a tree and of its items' blocks from about samples items.
-func treeUsage(a *arena.Arena, t *tree.Tree, samples int) int {
+// treeUsage estimates the size of a tree and of its items' blocks by measuring about numSamples items.
+func treeUsage(a *arena.Arena, t *tree.Tree, numSamples int) int {
 	seen, sum := 0, 0
 	t.Walk(a, func(it tree.Item) bool {
 		sum += a.Size(it.Ref)
 		seen++
-		return seen < samples
+		return seen < numSamples
 	})
 	if seen < t.Len() {
 		sum = int(float64(sum) / float64(seen) * float64(t.Len()))

@@ -31,21 +31,22 @@ type VectorSet struct {
 	*vectors
 }
 
-// vectors is the part of a vector set that lives outside the arena. arenaState maps the value's root to it.
+// vectors is the part of a vector set that lives outside the arena. It is found in arenaState by the value's root
+// block.
 type vectors struct {
-	graph      *sharedGraph                    // nil while loading, and after the graph has been moved to another value
-	names      tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
-	elements   atomic.Pointer[[]atomic.Uint32] // maps a node to the ref of its pair, or to 0
-	projection *Projection                     // applied to vectors from clients; nil if REDUCE was not used
-	attributes int                             // number of elements that have attributes
-	changes    int                             // incremented by every modification
-	counted    VectorTotals                    // this set's current contribution to the arena's totals
-	id         int                             // unique within the process
-	added      int                             // number of nodes ever added
-	nodeLimit  int                             // exclusive upper bound on the nodes that have ever had an element
-	columns    []*filter.Column                // cached attribute fields for filters, least recently used first
-	scratch    filter.Matcher                  // scratch state for extracting attribute fields
-	searches   searchEpochs
+	graph             *sharedGraph                    // nil while loading, and after the set has been moved or freed
+	names             tree.Tree                       // elements ordered by name; the tree's nodes are in the arena
+	elements          atomic.Pointer[[]atomic.Uint32] // maps a node to the block of its element, or to 0
+	projection        *Projection                     // applied to vectors from clients; nil if REDUCE was not used
+	numWithAttributes int                             // number of elements that have attributes
+	changes           int                             // incremented by every modification
+	counted           VectorTotals                    // this set's current contribution to the arena's totals
+	id                int                             // unique within the process
+	added             int                             // number of nodes ever added
+	nodeLimit         int                             // greater than every node number that has ever had an element
+	columns           []*filter.Column                // cached attribute fields for filters, least recently used first
+	scratch           filter.Matcher                  // scratch state for extracting attribute fields
+	searches          searchEpochs
 
 	attributeBytes int // total size of all attributes
 }
@@ -94,7 +95,7 @@ func (s VectorSet) Projection() *Projection { return s.projection }
 func (s VectorSet) Len() int { return s.table().Len() }
 
 // WithAttributes returns the number of elements that have attributes.
-func (s VectorSet) WithAttributes() int { return s.attributes }
+func (s VectorSet) WithAttributes() int { return s.numWithAttributes }
 
 // AttributeBytes returns the total size of all attributes.
 func (s VectorSet) AttributeBytes() int { return s.attributeBytes }
@@ -142,7 +143,7 @@ func elementAt(a *arena.Arena, r arena.Ref) (name, attributes []byte) {
 	return p.field(), p.value()[nodeSize:]
 }
 
-// element returns the ref of the pair for node n, or 0 if the node has no element.
+// element returns the block of the element at node n, or 0 if the node has no element.
 func (v *vectors) element(n hnsw.Node) arena.Ref {
 	if all := *v.elements.Load(); int(n) < len(all) {
 		return arena.Ref(all[n].Load())
@@ -150,17 +151,18 @@ func (v *vectors) element(n hnsw.Node) arena.Ref {
 	return 0
 }
 
-// setElement maps node n to the pair r, or to no element if r is 0, and updates the filter columns.
+// setElement maps node n to the element in block r, or to no element if r is 0, and updates the filter columns.
 func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 	all := *v.elements.Load()
 	if int(n) >= len(all) {
-		more := make([]atomic.Uint32, max(2*len(all), int(n)+1, 8))
+		grown := make([]atomic.Uint32, max(2*len(all), int(n)+1, 8))
 		for i := range all {
-			more[i].Store(all[i].Load())
+			grown[i].Store(all[i].Load())
 		}
-		// running searches may keep using the old slice; its pairs are freed only after they end
-		v.elements.Store(&more)
-		all = more
+		// Running searches may keep using the old slice. The elements that it refers to are freed only after those
+		// searches end.
+		v.elements.Store(&grown)
+		all = grown
 		for _, c := range v.columns {
 			c.Grow(len(all))
 		}
@@ -177,8 +179,8 @@ func (v *vectors) setElement(a *arena.Arena, n hnsw.Node, r arena.Ref) {
 }
 
 // Add adds an element or replaces the vector of an existing element, and reports whether the element is new. If
-// attributes is nil, an existing element keeps its attributes. The caller must already have applied the projection to
-// vector. efConstruction is the HNSW candidate list size for the insertion.
+// attributes is nil, an existing element keeps its attributes. If the set has a projection, the caller must already
+// have applied it. efConstruction is the HNSW candidate list size for the insertion.
 func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, efConstruction int) (created bool) {
 	p, found := s.find(name)
 	if !found {
@@ -209,7 +211,7 @@ func (s VectorSet) insert(name, attributes []byte, n hnsw.Node) {
 	s.added++
 	s.attributeBytes += len(attributes)
 	if len(attributes) != 0 {
-		s.attributes++
+		s.numWithAttributes++
 	}
 }
 
@@ -218,10 +220,10 @@ func (s VectorSet) replace(p table.Probe, name, attributes []byte, n hnsw.Node) 
 	old := p.Ref()
 	s.attributeBytes += len(attributes) - len(pairAt(s.a, old).value()[nodeSize:])
 	if len(pairAt(s.a, old).value()) > nodeSize {
-		s.attributes--
+		s.numWithAttributes--
 	}
 	if len(attributes) != 0 {
-		s.attributes++
+		s.numWithAttributes++
 	}
 	r := newElement(s.a, name, attributes, n)
 	at, _ := s.names.Find(s.a, radix.Prefix(name), compareElementName(name))
@@ -254,7 +256,7 @@ func (s VectorSet) Remove(name []byte) bool {
 	s.preserve(n)
 	s.attributeBytes -= len(pairAt(s.a, r).value()[nodeSize:])
 	if len(pairAt(s.a, r).value()) > nodeSize {
-		s.attributes--
+		s.numWithAttributes--
 	}
 	s.table().Delete(s.a, hashField(name), p, hashPair)
 	at, _ := s.names.Find(s.a, radix.Prefix(name), compareElementName(name))
@@ -271,8 +273,8 @@ func (s VectorSet) drop(n hnsw.Node) {
 	s.graph.Delete(n)
 }
 
-// SetAttributes replaces the attributes of an element and reports whether the element exists. Empty attributes remove
-// the existing attributes.
+// SetAttributes replaces the attributes of an element and reports whether the element exists. An empty slice removes
+// the attributes.
 func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 	p, ok := s.find(name)
 	if !ok {
@@ -321,7 +323,7 @@ func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
 		taken := make(map[arena.Ref]struct{}, n)
 		for len(all) < n {
 			r := s.table().Random(s.a, rng)
-			if _, twice := taken[r]; !twice {
+			if _, dup := taken[r]; !dup {
 				taken[r] = struct{}{}
 				all = append(all, nodeAt(s.a, r))
 			}
@@ -355,8 +357,8 @@ func (s VectorSet) Names(i int, visit func(name []byte) bool) {
 	}
 }
 
-// Rank returns the number of names that sort before name, which does not have to exist. If inclusive is true, a name
-// equal to name is counted too.
+// Rank returns the number of names that sort before the given name, which does not have to exist. If inclusive is true,
+// an equal name is counted too.
 func (s VectorSet) Rank(name []byte, inclusive bool) int {
 	seek := s.names.SeekGE
 	if inclusive {

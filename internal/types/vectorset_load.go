@@ -28,8 +28,8 @@ import (
 var errVectorParams = errors.New("vector set parameters are out of range")
 
 // Load implements object.MultiBlock.
-func (vectorSetBlocks) Load(a *arena.Arena, from object.BulkReader, _ int, l object.LoadLimits) (arena.Ref, error) {
-	t, err := loadVectorSet(a, from, l.Reserve, l.Budget)
+func (vectorSetBlocks) Load(a *arena.Arena, src object.BulkReader, _ int, l object.LoadLimits) (arena.Ref, error) {
+	t, err := loadVectorSet(a, src, l.Reserve, l.Budget)
 	if err != nil {
 		return 0, err
 	}
@@ -37,17 +37,17 @@ func (vectorSetBlocks) Load(a *arena.Arena, from object.BulkReader, _ int, l obj
 	return root, nil
 }
 
-// loadVectorSet loads a vector set from untrusted input into arena a. reserve and b are described at object.LoadLimits.
-// On success, the caller must call Take or Free on the result.
+// loadVectorSet loads a vector set from untrusted input into arena a. See object.LoadLimits for the meaning of
+// reserveFn and the budget b. On success, the caller must call Take or Free on the result.
 func loadVectorSet(
-	a *arena.Arena, from object.BulkReader, reserve func(size int) error, b *budget.Budget,
+	a *arena.Arena, src object.BulkReader, reserveFn func(size int) error, b *budget.Budget,
 ) (t tempEntry, err error) {
-	f, err := loadVectorHeader(from, b)
+	f, err := loadVectorHeader(src, b)
 	if err != nil {
 		return t, err
 	}
 	t = newTempEntry(a, entry.VectorSet, entry.Native, newVectorRoot(a, &vectors{projection: f.projection}))
-	l := elementLoader{vectorHeader: f, from: from, into: VectorSetOf(a, t.at), reserve: reserve}
+	l := elementLoader{vectorHeader: f, src: src, dst: VectorSetOf(a, t.holder), reserve: reserveFn}
 	l.nodes = newNodeLoader(&f)
 	l.nodes.budget = b
 	defer l.nodes.close()
@@ -57,17 +57,17 @@ func loadVectorSet(
 	return t, err
 }
 
-func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err error) {
+func loadVectorHeader(src object.Reader, b *budget.Budget) (f vectorHeader, err error) {
 	var n [4]uint64
 	for i := range n {
-		if n[i], err = from.Uint(); err != nil {
+		if n[i], err = src.Uint(); err != nil {
 			return f, err
 		}
 	}
 	f.Dim, f.elements, f.attributes = int(uint32(n[0])), int(n[1]), n[3]&withAttributes != 0
 	f.Type, f.M = hnsw.ElementType(n[2]), int(n[2]>>8&0xFFFF)
 	if f.M == 0 {
-		f.M = 16 // written by the first Redis version with vector sets
+		f.M = 16 // the first Redis version with vector sets did not store M
 	}
 	if f.Dim < 1 || f.Dim > maxDimensions || f.Type > hnsw.BIN || f.M > maxLinks ||
 		f.elements < 1 || n[1] > math.MaxUint32 {
@@ -76,7 +76,7 @@ func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err
 	if n[3]&withProjection == 0 {
 		return f, nil
 	}
-	input, err := from.Uint()
+	input, err := src.Uint()
 	if err != nil {
 		return f, err
 	}
@@ -86,7 +86,7 @@ func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err
 	if !b.Alloc(ProjectionBytes(int(input), f.Dim)) {
 		return f, b.Err()
 	}
-	matrix, err := from.Text()
+	matrix, err := src.Text()
 	if err != nil {
 		return f, err
 	}
@@ -101,8 +101,8 @@ func loadVectorHeader(from object.Reader, b *budget.Budget) (f vectorHeader, err
 // elementLoader reads the elements of a vector set.
 type elementLoader struct {
 	vectorHeader
-	from    object.BulkReader
-	into    VectorSet
+	src     object.BulkReader
+	dst     VectorSet
 	reserve func(size int) error
 	nodes   *nodeLoader
 
@@ -129,7 +129,7 @@ func (l *elementLoader) load() error {
 	if err != nil {
 		return err
 	}
-	s := l.into
+	s := l.dst
 	s.graph, s.added = share(g), l.elements
 	s.charge(s.a)
 	return nil
@@ -137,7 +137,7 @@ func (l *elementLoader) load() error {
 
 // readElement reads the element for node n.
 func (l *elementLoader) readElement(n hnsw.Node) error {
-	name, err := l.from.Text()
+	name, err := l.src.Text()
 	if err != nil {
 		return err
 	}
@@ -145,34 +145,34 @@ func (l *elementLoader) readElement(n hnsw.Node) error {
 	if l.attributes {
 		l.name = append(l.name[:0], name...) // the next call to Text invalidates name
 		name = l.name
-		if attributes, err = l.from.Text(); err != nil {
+		if attributes, err = l.src.Text(); err != nil {
 			return err
 		}
 	}
 	if err := l.reserve(len(name) + len(attributes)); err != nil {
 		return err
 	}
-	s := l.into
+	s := l.dst
 	r, sum := newElement(s.a, name, attributes, n), hashField(name)
 	l.order, l.sums = append(l.order, radix.Item{Key: radix.Prefix(name), N: int(r)}), append(l.sums, sum)
-	if arena.CanPeek { // prefetch the name's bucket for flush
+	if arena.CanPeek { // prefetch the name's bucket, which the flush method will write
 		prefetch.Line(s.table().BucketLine(s.a, sum))
 	}
 	s.attributeBytes += len(attributes)
 	if len(attributes) != 0 {
-		s.attributes++
+		s.numWithAttributes++
 	}
-	return l.nodes.read(l.from)
+	return l.nodes.read(l.src)
 }
 
 // flush inserts the most recently read elements into the hash table. It frees elements with duplicate names and reports
 // them as an error.
 func (l *elementLoader) flush() (err error) {
-	s, first := l.into, len(l.order)-len(l.sums)
+	s, first := l.dst, len(l.order)-len(l.sums)
 	for i, sum := range l.sums {
 		r := arena.Ref(l.order[first+i].N)
 		name := pairAt(s.a, r).field()
-		if _, twice := s.findHashed(sum, name); twice {
+		if _, dup := s.findHashed(sum, name); dup {
 			err = fmt.Errorf("duplicate vector set element %.100q", name)
 			s.a.Free(r)
 			continue
@@ -187,7 +187,7 @@ func (l *elementLoader) flush() (err error) {
 // sortNames builds the name index by sorting, which is faster than inserting each name separately.
 func (l *elementLoader) sortNames() error {
 	const chunkLen, bytesEach = 1024, 16
-	s := l.into
+	s := l.dst
 	new(radix.Sorter).SortTexts(l.order, func(r int) []byte { return pairAt(s.a, arena.Ref(r)).field() })
 	for chunk := range slices.Chunk(l.order, chunkLen) {
 		if err := l.reserve(bytesEach * len(chunk)); err != nil {
@@ -219,23 +219,23 @@ const (
 type nodeLoader struct {
 	batch *nodeBatch      // the batch being filled
 	full  chan *nodeBatch // full batches for the goroutine; nil if the goroutine is not running
-	empty chan *nodeBatch // recycled batches; closed when the goroutine exits, which it does early on an error
+	empty chan *nodeBatch // recycled batches; closed when the goroutine exits, either normally or after an error
 
 	// The goroutine owns the following fields while it runs.
-	links  int
-	budget *budget.Budget
-	into   *hnsw.Loader
-	node   hnsw.SavedNode // scratch value that points into a batch
-	err    error
+	m       int
+	budget  *budget.Budget
+	builder *hnsw.Loader
+	node    hnsw.SavedNode // scratch value that points into a batch
+	err     error
 }
 
 func newNodeLoader(f *vectorHeader) *nodeLoader {
-	return &nodeLoader{batch: &nodeBatch{}, links: f.M, into: hnsw.NewLoader(f.Options, f.elements)}
+	return &nodeLoader{batch: &nodeBatch{}, m: f.M, builder: hnsw.NewLoader(f.Options, f.elements)}
 }
 
 // read reads the vector and parameters of the next node. The returned error may belong to an earlier node.
-func (l *nodeLoader) read(from object.BulkReader) error {
-	vector, err := from.Text()
+func (l *nodeLoader) read(src object.BulkReader) error {
+	vector, err := src.Text()
 	if err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (l *nodeLoader) read(from object.BulkReader) error {
 	}
 	b := l.batch
 	b.vectors = append(b.vectors, vector...)
-	count, err := from.Uint()
+	count, err := src.Uint()
 	if err != nil {
 		return err
 	}
@@ -253,7 +253,7 @@ func (l *nodeLoader) read(from object.BulkReader) error {
 	}
 	first := len(b.params)
 	b.params = slices.Grow(b.params, int(count))[:first+int(count)]
-	if err := from.Uints(b.params[first:]); err != nil {
+	if err := src.Uints(b.params[first:]); err != nil {
 		return err
 	}
 	b.ends = append(b.ends, nodeEnd{len(b.vectors), len(b.params)})
@@ -314,31 +314,31 @@ func (l *nodeLoader) graph() (*hnsw.Graph, error) {
 	if err := l.add(l.batch); err != nil {
 		return nil, err
 	}
-	return l.into.Finish()
+	return l.builder.Finish()
 }
 
 // close releases the loader's resources. It does not close a graph that has been returned to the caller.
 func (l *nodeLoader) close() {
 	l.stop()
-	l.into.Close()
+	l.builder.Close()
 }
 
 // add adds the nodes of a batch to the graph.
 func (l *nodeLoader) add(b *nodeBatch) error {
-	var from nodeEnd
+	var src nodeEnd
 	for _, to := range b.ends {
-		l.node.Vector = b.vectors[from.vector:to.vector]
-		if err := l.parseNode(b.params[from.params:to.params]); err != nil {
+		l.node.Vector = b.vectors[src.vector:to.vector]
+		if err := l.parseNode(b.params[src.params:to.params]); err != nil {
 			return err
 		}
 		// The graph reserves capacity for the maximum number of links: 2*M on level 0 and M on the other levels.
-		if !l.budget.Alloc(nodeSize * l.links * (len(l.node.Links) + 1)) {
+		if !l.budget.Alloc(nodeSize * l.m * (len(l.node.Links) + 1)) {
 			return l.budget.Err()
 		}
-		if _, err := l.into.Add(&l.node); err != nil {
+		if _, err := l.builder.Add(&l.node); err != nil {
 			return err
 		}
-		from = to
+		src = to
 	}
 	return nil
 }
@@ -357,7 +357,7 @@ func (l *nodeLoader) parseNode(params []uint64) error {
 		return fmt.Errorf("unsupported vector set element version %d", version)
 	}
 	params = params[2:]
-	maxCapacity := 3 * l.links // Redis allows some nodes to exceed the usual number of links
+	maxCapacity := 3 * l.m // Redis allows some nodes to exceed the usual number of links
 	for range levels {
 		if len(params) < 2 {
 			return errTooFewParams
@@ -371,7 +371,7 @@ func (l *nodeLoader) parseNode(params []uint64) error {
 			return errTooFewParams
 		}
 		n.Links = append(n.Links, params[2:2+count])
-		params, maxCapacity = params[end:], 2*l.links
+		params, maxCapacity = params[end:], 2*l.m
 	}
 	if len(params) == 0 {
 		return errTooFewParams

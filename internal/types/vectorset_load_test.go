@@ -16,7 +16,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	const dim, elements = batchBytes / 64, 2 * batches * 16
 	a := pairsArena(t)
 	temp := newTempEntry(a, entry.VectorSet, entry.Native, NewVectorSet(a, hnsw.Options{Dim: dim, Type: hnsw.FP32}, nil))
-	s, vector := VectorSetOf(a, temp.at), make([]float32, dim)
+	s, vector := VectorSetOf(a, temp.holder), make([]float32, dim)
 	nameOf := func(i int) string { return fmt.Sprint("a long beginning:", i) }
 	for i := range elements {
 		vector[i]++
@@ -24,14 +24,14 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	}
 	s.Link()
 	want, levels, saved := textOf(s), s.graph.Levels(), &partsVisitor{}
-	Visit(a, temp.at, saved)
+	Visit(a, temp.holder, saved)
 	temp.Free()
 	good := saved.parts.list
 	loaded, err := loadVectorSet(a, &partsReader{good}, reserveAlways, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s = VectorSetOf(a, loaded.at)
+	s = VectorSetOf(a, loaded.holder)
 	if textOf(s) != want || s.graph.Levels() != levels || s.WithAttributes() != elements/2 || s.Added() != elements {
 		t.Error("another set was loaded")
 	}

@@ -6,8 +6,8 @@ import (
 	"math/bits"
 )
 
-// Projection reduces the dimensionality of vectors, for VADD REDUCE. By default it multiplies by a scaled Hadamard
-// matrix, which is deterministic, so all servers and files agree on the result:
+// Projection reduces the dimensionality of vectors, for VADD REDUCE. From and To are the input and output dimensions.
+// By default it multiplies by a scaled Hadamard matrix, which is deterministic, so all servers compute the same result:
 //
 //	out[i] = sum over j of ±in[j] / sqrt(From), negative where i AND j has an odd number of set bits
 type Projection struct {
@@ -15,14 +15,16 @@ type Projection struct {
 	matrix   []float32 // row-major matrix loaded from a file; nil for the default matrix
 }
 
-// MaxProjectionSize is the maximum product of From and To. RDB files store a matrix with that many values.
+// MaxProjectionSize is the maximum product of the input and output dimensions. RDB files store a matrix with that many
+// values.
 const MaxProjectionSize = 1 << 26
 
 // ProjectionBytes returns the size in bytes of a projection matrix. The default matrix is not kept in memory, but SAVE
 // and DUMP must generate it, so it counts toward the set's memory, as it does in Redis.
 func ProjectionBytes(from, to int) int { return 4 * from * to }
 
-// IsDefault reports whether the projection uses the default matrix instead of a different matrix loaded from a file.
+// IsDefault reports whether the projection uses the default matrix. It is false only if a different matrix was loaded
+// from a file.
 func (r *Projection) IsDefault() bool { return r.matrix == nil }
 
 func (r *Projection) scale() float32 { return float32(1 / math.Sqrt(float64(r.From))) }
@@ -41,25 +43,25 @@ func (r *Projection) Apply(v []float32) []float32 {
 		}
 		return out
 	}
-	scale, old := r.scale(), make([]uint32, len(v))
+	scale, scaled := r.scale(), make([]uint32, len(v))
 	for j, x := range v {
-		old[j] = math.Float32bits(x * scale)
+		scaled[j] = math.Float32bits(x * scale)
 	}
 	at := 0
 	for ; at+4 <= r.To; at += 4 { // four independent sums can execute in parallel
 		var a, b, c, d float32
-		for j, x := range old {
+		for j, x := range scaled {
 			sign := signBit(at, j) // the next three rows differ only in the two low bits of i&j
-			one, two := uint32(j)&1, uint32(j)>>1&1
+			bit0, bit1 := uint32(j)&1, uint32(j)>>1&1
 			a += math.Float32frombits(x ^ sign<<31)
-			b += math.Float32frombits(x ^ (sign^one)<<31)
-			c += math.Float32frombits(x ^ (sign^two)<<31)
-			d += math.Float32frombits(x ^ (sign^one^two)<<31)
+			b += math.Float32frombits(x ^ (sign^bit0)<<31)
+			c += math.Float32frombits(x ^ (sign^bit1)<<31)
+			d += math.Float32frombits(x ^ (sign^bit0^bit1)<<31)
 		}
 		out[at], out[at+1], out[at+2], out[at+3] = a, b, c, d
 	}
 	for ; at < r.To; at++ {
-		for j, x := range old {
+		for j, x := range scaled {
 			out[at] += math.Float32frombits(x ^ signBit(at, j)<<31)
 		}
 	}

@@ -39,7 +39,7 @@ type vectorHeader struct {
 
 func vectorHeaderOf(a *arena.Arena, root arena.Ref) vectorHeader {
 	v := vectorsAt(a, root)
-	return vectorHeader{v.graph.Options(), v.projection, rootTable(a, root).Len(), v.attributes != 0}
+	return vectorHeader{v.graph.Options(), v.projection, rootTable(a, root).Len(), v.numWithAttributes != 0}
 }
 
 // saveHeader writes the header.

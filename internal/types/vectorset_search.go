@@ -20,7 +20,7 @@ import (
 type VectorSearch struct {
 	a *arena.Arena
 	*vectors
-	graph     *hnsw.Graph // stays usable even if the set gives up the graph
+	graph     *hnsw.Graph // stays usable even if the set is deleted or moved
 	changes   int         // modification counter when the search began
 	nodeLimit int         // node limit when the search began
 	epoch     int
@@ -50,23 +50,23 @@ func (l *VectorSearch) Attributes(n hnsw.Node) []byte {
 	return pairAt(l.a, r).value()[nodeSize:]
 }
 
-// ValidateSearch reports whether s is the set that the search l read, and whether the set is also unmodified since the
-// search began.
-func (s VectorSet) ValidateSearch(l *VectorSearch) (same, unchanged bool) {
-	same = s.vectors == l.vectors
-	return same, same && s.changes == l.changes
+// ValidateSearch checks a finished search against the key's current vector set s. sameSet reports whether s is the set
+// that was searched. unchanged reports whether, in addition, s has not been modified since the search began.
+func (s VectorSet) ValidateSearch(l *VectorSearch) (sameSet, unchanged bool) {
+	sameSet = s.vectors == l.vectors
+	return sameSet, sameSet && s.changes == l.changes
 }
 
-// searchEpochs implements epoch-based reclamation for lock-free searches, with two alternating epochs. A block that the
-// set drops is freed after all searches that began before the drop have ended. Those searches belong to the current
-// epoch or to the previous epoch.
+// searchEpochs implements epoch-based reclamation for lock-free searches, with two alternating epochs. A block that is
+// removed from the set is freed only after all searches that began before the removal have ended. Those searches belong
+// to the current epoch or to the previous epoch.
 //
 //	epoch 0   |begin ... end|  |begin .......... end|
 //	epoch 1                         |begin ... end|
-//	                drop block                      ^ the block can be freed from here on
+//	                remove block                    ^ the block can be freed from here on
 type searchEpochs struct {
 	active  [2]atomic.Int64
-	epoch   int            // epoch of new searches; protected by the shard lock, like dropped
+	epoch   int            // epoch of new searches; this field and the next are protected by the shard lock
 	dropped [2][]arena.Ref // blocks waiting to be freed, by epoch
 }
 

@@ -40,7 +40,7 @@ type VectorTotals struct {
 	Bytes          int // memory outside the arena, mostly HNSW graphs
 }
 
-// Add adds o to t.
+// Add adds the totals in o to t.
 func (t *VectorTotals) Add(o VectorTotals) {
 	t.Sets += o.Sets
 	t.Elements += o.Elements
@@ -52,18 +52,19 @@ func VectorTotalsOf(a *arena.Arena) VectorTotals { return stateOf(a).totals }
 
 // charge updates the arena's memory accounting and totals with the current size of v.
 func (v *vectors) charge(a *arena.Arena) {
-	now := VectorTotals{Sets: 1, Bytes: v.bytes()}
+	totals := VectorTotals{Sets: 1, Bytes: v.bytes()}
 	if v.graph != nil {
-		now.Elements = v.graph.Len()
+		totals.Elements = v.graph.Len()
 		if v.graph.Reclaimable() > 0 {
 			stateOf(a).untrimmed[v] = struct{}{}
 		}
 	}
-	v.count(a, now)
+	v.setTotals(a, totals)
 }
 
-// TrimVectorSets releases the memory of removed elements that searches or snapshots were still using. It processes a
-// few vector sets of arena a and reports whether another call could release more immediately.
+// TrimVectorSets releases the memory of removed elements that could not be freed earlier, because searches or snapshots
+// were still using it. It processes a few vector sets of arena a and reports whether another call could release more
+// immediately.
 func TrimVectorSets(a *arena.Arena) (more bool) {
 	const maxSets = 16
 	untrimmed, seen := stateOf(a).untrimmed, 0
@@ -83,20 +84,21 @@ func TrimVectorSets(a *arena.Arena) (more bool) {
 	return more
 }
 
-func (v *vectors) count(a *arena.Arena, now VectorTotals) {
+// setTotals replaces v's contribution to the arena's totals and memory accounting.
+func (v *vectors) setTotals(a *arena.Arena, totals VectorTotals) {
 	old := v.counted
-	v.counted = now
-	a.Charge(now.Bytes - old.Bytes)
-	now.Sets -= old.Sets
-	now.Elements -= old.Elements
-	now.Bytes -= old.Bytes
-	stateOf(a).totals.Add(now)
+	v.counted = totals
+	a.Charge(totals.Bytes - old.Bytes)
+	totals.Sets -= old.Sets
+	totals.Elements -= old.Elements
+	totals.Bytes -= old.Bytes
+	stateOf(a).totals.Add(totals)
 }
 
 func vectorsAt(a *arena.Arena, root arena.Ref) *vectors { return stateOf(a).vectors[root] }
 
-// FreeStep closes the graph, which makes running searches end soon. After they have ended, each call frees about n
-// elements.
+// FreeStep implements object.MultiBlock. It first closes the graph, which makes running searches end soon. After they
+// have ended, each call frees about n elements.
 func (vectorSetBlocks) FreeStep(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	v := vectorsAt(a, root)
 	v.close()
@@ -109,7 +111,7 @@ func (vectorSetBlocks) FreeStep(a *arena.Arena, root arena.Ref, n int) (done boo
 	}
 	v.searches.freeDropped(a, 0)
 	v.searches.freeDropped(a, 1)
-	v.count(a, VectorTotals{})
+	v.setTotals(a, VectorTotals{})
 	delete(stateOf(a).vectors, root)
 	delete(stateOf(a).untrimmed, v)
 	return true
@@ -141,8 +143,8 @@ func (s *sharedGraph) release() {
 	}
 }
 
-// Release frees the resources that the values of arena a hold outside the arena. It returns false while searches are
-// still reading the arena; they end soon, and the caller must then call Release again. Afterwards the caller must
+// Release frees the resources that the values in the arena hold outside it. While searches are still reading the arena,
+// Release returns false; the searches end soon, and the caller must then call Release again. Afterward the caller must
 // release the arena itself.
 func Release(a *arena.Arena) (done bool) {
 	done = true
@@ -163,9 +165,9 @@ func (vectorSetBlocks) FreeEffort(a *arena.Arena, root arena.Ref) int {
 }
 
 // MemoryUsage implements object.MultiBlock.
-func (vectorSetBlocks) MemoryUsage(a *arena.Arena, root arena.Ref, samples int) int {
+func (vectorSetBlocks) MemoryUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	v := vectorsAt(a, root)
-	return tableUsage(a, root, samples) + v.names.Bytes() + v.bytes()
+	return tableUsage(a, root, numSamples) + v.names.Bytes() + v.bytes()
 }
 
 // SaveCost implements object.MultiBlock.
@@ -174,17 +176,17 @@ func (vectorSetBlocks) SaveCost(a *arena.Arena, root arena.Ref) int {
 	return tableReadCost(a, root) + v.names.Bytes() + v.bytes()
 }
 
-// BeginCopy starts a copy that takes over the graph, after which the source can only be freed. This is safe because
-// vector sets are copied only in order to move them: COPY rejects them, as in Redis.
-func (vectorSetBlocks) BeginCopy(into, from *arena.Arena, root arena.Ref) arena.Ref {
-	old := vectorsAt(from, root) // freed later, when no search is reading it
+// BeginCopy starts a copy of a vector set. The copy takes ownership of the graph, so the source can only be freed
+// afterward. This is safe because vector sets are copied only in order to move them: COPY rejects them, as in Redis.
+func (vectorSetBlocks) BeginCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
+	old := vectorsAt(srcArena, root) // freed later, when no search is reading it
 	v := &vectors{
-		graph: old.graph, projection: old.projection, attributes: old.attributes, added: old.added,
+		graph: old.graph, projection: old.projection, numWithAttributes: old.numWithAttributes, added: old.added,
 		attributeBytes: old.attributeBytes,
 	}
 	old.graph = nil
-	old.charge(from)
-	return newVectorRoot(into, v)
+	old.charge(srcArena)
+	return newVectorRoot(dstArena, v)
 }
 
 // ContinueCopy implements object.MultiBlock.
@@ -213,8 +215,9 @@ func (vectorSetBlocks) Freeze(a *arena.Arena, root arena.Ref) object.Snapshot {
 	}
 }
 
-// frozenVectors reads a frozen vector set in node order. The graph does its own copy-on-write. frozenVectors preserves
-// the name and attributes of each element that is modified or removed before the reader reaches its node.
+// frozenVectors reads a vector set that is frozen (held by a snapshot), in node order. The graph does its own
+// copy-on-write. frozenVectors preserves the name and attributes of each element that is modified or removed before the
+// reader reaches its node.
 type frozenVectors struct {
 	vectorHeader
 	shared      *sharedGraph
@@ -240,7 +243,7 @@ func (z *frozenVectors) preserve(s VectorSet, n hnsw.Node) {
 func (z *frozenVectors) SaveStep(
 	a *arena.Arena, root arena.Ref, limit int, emit func(save func(to object.Writer)),
 ) (n int, done bool) {
-	// Finish only one pending insertion per step, because other clients are waiting for the shard lock.
+	// Finish only one queued graph insertion per step, because other clients are waiting for the shard lock.
 	if z.graph.LinkNext() {
 		return 0, false
 	}

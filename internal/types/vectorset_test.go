@@ -83,7 +83,7 @@ func reserveAlways(int) error { return nil }
 func newTestVectors(a *arena.Arena, projection *Projection) (tempEntry, VectorSet) {
 	root := NewVectorSet(a, hnsw.Options{Dim: vectorDim, Type: hnsw.Q8}, projection)
 	t := newTempEntry(a, entry.VectorSet, entry.Native, root)
-	return t, VectorSetOf(a, t.at)
+	return t, VectorSetOf(a, t.holder)
 }
 
 // textOf returns a description of all elements, sorted by name.
@@ -122,10 +122,10 @@ func TestFrozenVectorSet(t *testing.T) {
 	before := a.Used()
 	temp, s := newTestVectors(a, &Projection{From: 7, To: vectorDim})
 	changeVectors(s, rng, 3000)
-	if _, large := ReadCost(a, temp.at); !large {
+	if _, large := ReadCost(a, temp.holder); !large {
 		t.Fatal("the vector set is not large")
 	}
-	want, f := textOf(s), Freeze(a, temp.at)
+	want, f := textOf(s), Freeze(a, temp.holder)
 	got := &partsVisitor{}
 	for i := 0; !f.Step(64, got); i++ {
 		if i == 10 {
@@ -138,7 +138,7 @@ func TestFrozenVectorSet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := textOf(VectorSetOf(a, loaded.at)); text != want {
+	if text := textOf(VectorSetOf(a, loaded.holder)); text != want {
 		t.Errorf("the snapshot has another state:\n%.300s\nwant:\n%.300s", text, want)
 	}
 	loaded.Free()
@@ -154,12 +154,12 @@ func TestMovedVectorSet(t *testing.T) {
 	changeVectors(s, rand.New(rand.NewPCG(3, 4)), 500)
 	want := textOf(s)
 	moved := newTempEntry(into, entry.VectorSet, entry.Native, 0)
-	Copy(into, moved.at, from, temp.at)
+	Copy(into, moved.holder, from, temp.holder)
 	temp.Free()
 	if from.Used() != 0 {
 		t.Errorf("%d bytes are left", from.Used())
 	}
-	s = VectorSetOf(into, moved.at)
+	s = VectorSetOf(into, moved.holder)
 	if textOf(s) != want {
 		t.Error("the set has changed on its way")
 	}
@@ -214,7 +214,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 		s.Add([]byte{'a' + byte(i)}, []float32{1, 2, float32(i), -1}, []byte(`{}`), 0)
 	}
 	good := &partsVisitor{}
-	Visit(a, temp.at, good)
+	Visit(a, temp.holder, good)
 	temp.Free()
 	for i := range good.parts.list {
 		for _, wrong := range []string{"0", "1", "3", "65537", "4294967295", "18446744073709551615", `"`, `"a`} {
@@ -223,8 +223,8 @@ func TestLoadBadVectorSet(t *testing.T) {
 			loaded, err := loadVectorSet(a, &partsReader{list}, reserveAlways, nil)
 			if err == nil {
 				again := &partsVisitor{}
-				Visit(a, loaded.at, again)
-				VectorSetOf(a, loaded.at).Graph().Search(nil, hnsw.Float32Bytes([]float32{1, 2, 3, 4}), 3, 10, nil)
+				Visit(a, loaded.holder, again)
+				VectorSetOf(a, loaded.holder).Graph().Search(nil, hnsw.Float32Bytes([]float32{1, 2, 3, 4}), 3, 10, nil)
 				loaded.Free()
 			}
 		}
@@ -284,20 +284,20 @@ func FuzzLoadVectorSet(f *testing.F) {
 		temp, s := newTestVectors(a, r)
 		changeVectors(s, rand.New(rand.NewPCG(1, 2)), 5+20*i)
 		good := &partsVisitor{}
-		Visit(a, temp.at, good)
+		Visit(a, temp.holder, good)
 		temp.Free()
 		f.Add(good.parts.packed())
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		loaded, err := loadVectorSet(a, &packedReader{b: b}, reserveAlways, nil)
 		if err == nil {
-			s := VectorSetOf(a, loaded.at)
+			s := VectorSetOf(a, loaded.holder)
 			dim := s.Graph().Options().Dim
 			s.Graph().Search(nil, hnsw.Float32Bytes(make([]float32, dim)), 3, 10, nil)
 			s.Add([]byte("new"), make([]float32, dim), nil, 0)
 			s.Link()
 			saved := &partsVisitor{}
-			Visit(a, loaded.at, saved)
+			Visit(a, loaded.holder, saved)
 			again, err := loadVectorSet(a, &partsReader{saved.parts.list}, reserveAlways, nil)
 			if err != nil {
 				t.Errorf("what was saved is refused: %v", err)
@@ -359,7 +359,7 @@ func TestVectorSetShrinks(t *testing.T) {
 		full := a.Used()
 		var frozen *Frozen
 		if snapshot {
-			frozen = Freeze(a, temp.at)
+			frozen = Freeze(a, temp.holder)
 		}
 		for _, i := range rng.Perm(elements)[elements/20:] {
 			s.Remove(fmt.Append(nil, i))

@@ -154,21 +154,21 @@ func (z ZSet) addToTree(member []byte, score float64, flags ZAddFlags) (newScore
 	return newScore, result
 }
 
-// update applies the flags to an existing member with the score old. It returns the new score and the outcome.
-func (f ZAddFlags) update(old, score float64) (newScore float64, result ZAddResult) {
+// update applies the flags to an existing member whose score is oldScore. It returns the new score and the outcome.
+func (f ZAddFlags) update(oldScore, score float64) (newScore float64, result ZAddResult) {
 	if f&ZAddNX != 0 {
-		return old, ZAddNothing
+		return oldScore, ZAddNothing
 	}
 	if f&ZAddIncr != 0 {
-		score += old
+		score += oldScore
 		if math.IsNaN(score) { // +Inf plus -Inf
-			return old, ZAddNaN
+			return oldScore, ZAddNaN
 		}
 	}
 	switch {
-	case f&ZAddLT != 0 && score >= old, f&ZAddGT != 0 && score <= old:
-		return old, ZAddNothing
-	case score == old:
+	case f&ZAddLT != 0 && score >= oldScore, f&ZAddGT != 0 && score <= oldScore:
+		return oldScore, ZAddNothing
+	case score == oldScore:
 		return score, ZAddSame
 	}
 	return score, ZAddUpdated

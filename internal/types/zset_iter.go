@@ -15,11 +15,11 @@ import (
 
 // ZSetMember is a view of a member and its score. It is valid until the sorted set is modified.
 type ZSetMember struct {
-	lp     []byte // the listpack, or nil for the skiplist encoding
-	pos    int    // positions of the member and the score in lp
-	at     int
-	block  zmember
-	digits [20]byte // buffer for formatting a member that lp stores as an integer
+	lp       []byte // the listpack, or nil for the skiplist encoding
+	pos      int    // positions of the member and the score in lp
+	scorePos int
+	block    zmember
+	digits   [20]byte // buffer for formatting a member that lp stores as an integer
 }
 
 // Member returns the member. The result points into the arena, or into m if the member is stored as an integer.
@@ -35,7 +35,7 @@ func (m *ZSetMember) Score() float64 {
 	if m.lp == nil {
 		return *m.block.score()
 	}
-	return packedScore(m.lp, m.at)
+	return packedScore(m.lp, m.scorePos)
 }
 
 // AppendStoredScore appends the score in the format of ZSCAN replies: the stored text for a listpack, and otherwise up
@@ -48,11 +48,13 @@ func (m *ZSetMember) AppendStoredScore(dst []byte) []byte {
 		return num.AppendDouble(dst, *m.block.score())
 	}
 	var digits [20]byte
-	return append(dst, listpack.GetBytes(m.lp, m.at, digits[:])...)
+	return append(dst, listpack.GetBytes(m.lp, m.scorePos, digits[:])...)
 }
 
-// set points m to the member at position pos of the listpack lp.
-func (m *ZSetMember) set(lp []byte, pos int) { m.lp, m.pos, m.at = lp, pos, listpack.Next(lp, pos) }
+// set makes m refer to the member at position pos of the listpack lp.
+func (m *ZSetMember) set(lp []byte, pos int) {
+	m.lp, m.pos, m.scorePos = lp, pos, listpack.Next(lp, pos)
+}
 
 // zsetBatch is the number of members that an iterator prefetches together. The members of a large sorted set are
 // scattered in memory, so cache misses dominate the cost of iterating.
@@ -75,7 +77,7 @@ type ZSetIterator struct {
 	next    int
 	batch   int // length of the batch
 	refs    [zsetBatch]arena.Ref
-	rest    []arena.Ref // overflow of refs when scanning a hash bucket
+	rest    []arena.Ref // the part of a hash bucket that does not fit in refs
 }
 
 // Members returns an iterator over all members in ascending order.
@@ -100,9 +102,9 @@ func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 	return it
 }
 
-// ScanPage returns an iterator over the next members of a ZSCAN page and advances the page's cursor. It covers a whole
-// listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that exists for
-// the entire scan is visited.
+// ScanPage returns an iterator over the next members of a ZSCAN page and advances the page's cursor. One call covers a
+// whole listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that
+// exists for the entire scan is visited.
 func (z ZSet) ScanPage(p *table.Page) (it ZSetIterator) {
 	if z.isListpack() {
 		p.Cursor = 0
@@ -149,7 +151,7 @@ func (it *ZSetIterator) advance() int {
 	case it.reverse:
 		return listpack.Prev(it.lp, listpack.Prev(it.lp, it.pos))
 	}
-	return listpack.Next(it.lp, it.at)
+	return listpack.Next(it.lp, it.scorePos)
 }
 
 // load reads and prefetches the next batch from the tree. At least one member must remain.
@@ -205,15 +207,15 @@ func (z ZSet) SampleWithReplacement(rng *rand.Rand, n int, visit func(m *ZSetMem
 // Sample visits n distinct random members, where 0 <= n <= Len. Every subset of size n is equally likely, but the order
 // is not random. If n equals Len, the order is descending.
 func (z ZSet) Sample(rng *rand.Rand, n int, visit func(m *ZSetMember)) {
-	left := z.Len()
-	if !z.isListpack() && n <= left/4 {
+	remaining := z.Len()
+	if !z.isListpack() && n <= remaining/4 {
 		z.sampleFew(rng, n, visit)
 		return
 	}
 	// Selection sampling (Knuth, The Art of Computer Programming, vol. 2, 3.4.2, Algorithm S): select each member with
-	// probability n/left.
-	for it := z.Range(0, left, true); n > 0 && it.Next(); left-- {
-		if rng.IntN(left) < n {
+	// probability n/remaining.
+	for it := z.Range(0, remaining, true); n > 0 && it.Next(); remaining-- {
+		if rng.IntN(remaining) < n {
 			visit(&it.ZSetMember)
 			n--
 		}

@@ -75,7 +75,7 @@ func (z ZSet) insertPacked(b, member []byte, score float64) {
 	} else {
 		b = s.putAfter(listpack.Insert(b, pos, member), pos)
 	}
-	z.shrink(b) // the caller may have just removed a longer score
+	z.shrink(b) // an update may have replaced a longer score, leaving the block too large
 }
 
 // packedInsertPos returns the position before which to insert a member with the given score, or listpack.End to append.

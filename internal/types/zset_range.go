@@ -49,15 +49,15 @@ func (z ZSet) rankOfScore(score float64, inclusive bool) int {
 	})
 }
 
-// rankOf returns the number of members that sort before the key described by hint and compare. If inclusive is true, it
-// also counts members equal to the key.
-func (z ZSet) rankOf(hint uint64, inclusive bool, compare tree.Compare) int {
+// rankOf returns the number of members that sort before a search key. The key is given by its tree hint and by
+// compareFn. If inclusive is true, members equal to the key are counted too.
+func (z ZSet) rankOf(hint uint64, inclusive bool, compareFn tree.Compare) int {
 	order := &z.root().order
 	var c tree.Cursor
 	if inclusive {
-		c = order.SeekGT(z.a, hint, compare)
+		c = order.SeekGT(z.a, hint, compareFn)
 	} else {
-		c = order.SeekGE(z.a, hint, compare)
+		c = order.SeekGE(z.a, hint, compareFn)
 	}
 	return order.Index(z.a, &c)
 }
@@ -116,8 +116,9 @@ func (r *LexRange) aboveMax(member []byte) bool {
 	return order < 0 || order == 0 && r.Max.Ex
 }
 
-// ByLex returns the rank range [from, to) of the members in r. If the scores differ, the result is unspecified. For a
-// listpack it still matches Redis, which searches from the end if reverse is true.
+// ByLex returns the rank range [from, to) of the members in r. If the members have different scores, the result is
+// unspecified. For a listpack, the result matches Redis even in that case; this requires searching from the end if
+// reverse is true.
 func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 	if r.isEmpty() {
 		return 0, 0
@@ -135,8 +136,8 @@ func (z ZSet) ByLex(r LexRange, reverse bool) (from, to int) {
 	return from, max(from, to)
 }
 
-// rankOfMember returns the number of members that sort before member, assuming that all scores are equal. If inclusive
-// is true, it also counts member itself.
+// rankOfMember returns the number of members that sort before the given member, assuming that all scores are equal. If
+// inclusive is true, the given member is counted too.
 func (z ZSet) rankOfMember(member []byte, inclusive bool) int {
 	order := &z.root().order
 	first := order.First(z.a)
@@ -147,17 +148,18 @@ func (z ZSet) rankOfMember(member []byte, inclusive bool) int {
 
 func packedByLex(lp []byte, r *LexRange, reverse bool) (from, to int) {
 	var digits [20]byte
-	at := func(pos int) []byte { return listpack.GetBytes(lp, pos, digits[:]) }
-	if listpack.IsEmpty(lp) || r.aboveMax(at(listpack.First(lp))) || r.belowMin(at(listpack.Seek(lp, -2))) {
+	memberAtPos := func(pos int) []byte { return listpack.GetBytes(lp, pos, digits[:]) }
+	if listpack.IsEmpty(lp) || r.aboveMax(memberAtPos(listpack.First(lp))) ||
+		r.belowMin(memberAtPos(listpack.Seek(lp, -2))) {
 		return 0, 0
 	}
 	if reverse {
 		to = listpack.NumElements(lp) / 2
 		pos := listpack.Seek(lp, -2)
-		for ; r.aboveMax(at(pos)); to-- { // stops at the first member at the latest
+		for ; r.aboveMax(memberAtPos(pos)); to-- { // terminates, because the first member is not above the maximum
 			pos = listpack.Prev(lp, listpack.Prev(lp, pos))
 		}
-		for from = to; from > 0 && !r.belowMin(at(pos)); from-- {
+		for from = to; from > 0 && !r.belowMin(memberAtPos(pos)); from-- {
 			if from > 1 {
 				pos = listpack.Prev(lp, listpack.Prev(lp, pos))
 			}
@@ -165,10 +167,10 @@ func packedByLex(lp []byte, r *LexRange, reverse bool) (from, to int) {
 		return from, to
 	}
 	pos := listpack.First(lp)
-	for ; r.belowMin(at(pos)); from++ { // stops at the last member at the latest
+	for ; r.belowMin(memberAtPos(pos)); from++ { // terminates, because the last member is not below the minimum
 		pos = listpack.Next(lp, listpack.Next(lp, pos))
 	}
-	for to = from; pos != listpack.End && !r.aboveMax(at(pos)); to++ {
+	for to = from; pos != listpack.End && !r.aboveMax(memberAtPos(pos)); to++ {
 		pos = listpack.Next(lp, listpack.Next(lp, pos))
 	}
 	return from, to

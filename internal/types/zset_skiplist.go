@@ -175,11 +175,12 @@ func (z ZSet) convert() {
 	z.a.Free(old)
 }
 
-// fillZSet bulk-loads n members into an empty root. next must return the members in sorted order.
-func fillZSet(a *arena.Arena, root arena.Ref, n int, next func() (member []byte, score float64)) {
+// fillZSet bulk-loads n members into an empty root. It calls nextMember n times, which must return the members in
+// sorted order.
+func fillZSet(a *arena.Arena, root arena.Ref, n int, nextMember func() (member []byte, score float64)) {
 	z := zsetRootAt(a, root)
 	z.order = tree.Build(a, tree.Plain, n, func() tree.Item {
-		member, score := next()
+		member, score := nextMember()
 		r, sum := newZMember(a, member, score), hashField(member)
 		z.members.Insert(a, sum, table.TagOf(sum), r, hashZMember)
 		return tree.Item{Ref: r}
@@ -187,11 +188,11 @@ func fillZSet(a *arena.Arena, root arena.Ref, n int, next func() (member []byte,
 }
 
 func copyZSet(c *IncrementalCopy) (done bool) {
-	src, dst := zsetRootAt(c.from, c.src.Root), zsetRootAt(c.into, c.dst.Root)
+	src, dst := zsetRootAt(c.srcArena, c.src.Root), zsetRootAt(c.dstArena, c.dst.Root)
 	return c.copyItems(&src.order, &dst.order, scoreHint, func(old arena.Ref) arena.Ref {
-		m := zmemberAt(c.from, old)
-		r, sum := newZMember(c.into, m.bytes(), *m.score()), hashField(m.bytes())
-		dst.members.Insert(c.into, sum, table.TagOf(sum), r, hashZMember)
+		m := zmemberAt(c.srcArena, old)
+		r, sum := newZMember(c.dstArena, m.bytes(), *m.score()), hashField(m.bytes())
+		dst.members.Insert(c.dstArena, sum, table.TagOf(sum), r, hashZMember)
 		return r
 	})
 }

@@ -9,9 +9,9 @@ import (
 // ZSource is an operand of ZUNION, ZINTER or ZDIFF: either a sorted set, or a set whose members have the score 1. The
 // zero ZSource represents a missing key.
 type ZSource struct {
-	set  Set
-	zset ZSet
-	ones bool // treat all scores of a sorted set as 1
+	set        Set
+	zset       ZSet
+	unitScores bool // treat all scores of a sorted set as 1
 }
 
 // ZSourceOfSet returns a set as an operand.
@@ -22,7 +22,7 @@ func ZSourceOf(z ZSet) ZSource { return ZSource{zset: z} }
 
 // Counting returns s with all scores treated as 1, so that a sum of scores counts the operands that contain a member.
 func (s ZSource) Counting() ZSource {
-	s.ones = true
+	s.unitScores = true
 	return s
 }
 
@@ -65,7 +65,7 @@ func (s ZSource) Each(visit func(items []ZItem) bool) {
 		for it := s.zset.Members(); it.Next(); {
 			batch = batch[:len(batch)+1]
 			batch[len(batch)-1].take(&it.ZSetMember)
-			if s.ones {
+			if s.unitScores {
 				batch[len(batch)-1].Score = 1
 			}
 			if len(batch) == cap(batch) && !flush() {
@@ -141,7 +141,7 @@ func (s ZSource) Score(item *ZItem) (score float64, ok bool) {
 			score = *zmemberAt(s.zset.a, p.Ref()).score()
 		}
 	}
-	if ok && s.ones {
+	if ok && s.unitScores {
 		score = 1
 	}
 	return score, ok

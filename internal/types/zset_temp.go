@@ -60,7 +60,7 @@ type TempZSet struct {
 
 // tempItem refers to a member block in the format of the skiplist encoding.
 type tempItem struct {
-	hint uint64 // sort key of the score; set by sort
+	hint uint64 // order-preserving encoding of the score; set by the sort method
 	ref  arena.Ref
 }
 

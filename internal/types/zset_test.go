@@ -63,18 +63,18 @@ func (m *zsetModel) index(member string) int {
 func (m *zsetModel) add(member string, score float64, flags ZAddFlags) {
 	m.t.Helper()
 	raw := []byte(member)
-	now, result := m.z.Add(raw, score, flags, m.limits)
+	nowMs, result := m.z.Add(raw, score, flags, m.limits)
 	clear(raw) // the sorted set must have stored a copy
 	want := m.expected(member, score, flags)
-	if result != want.result || result != ZAddNothing && result != ZAddNaN && now != want.now {
-		m.t.Fatalf("Add(%q, %g, %b) = %g, %d, want %g, %d", member, score, flags, now, result, want.now, want.result)
+	if result != want.result || result != ZAddNothing && result != ZAddNaN && nowMs != want.now {
+		m.t.Fatalf("Add(%q, %g, %b) = %g, %d, want %g, %d", member, score, flags, nowMs, result, want.now, want.result)
 	}
 	if result == ZAddAdded || result == ZAddUpdated {
 		if i := m.index(member); i >= 0 {
 			m.want = slices.Delete(m.want, i, i+1)
 		}
-		i, _ := slices.BinarySearchFunc(m.want, scored{member, now}, compareScored)
-		m.want = slices.Insert(m.want, i, scored{member, now})
+		i, _ := slices.BinarySearchFunc(m.want, scored{member, nowMs}, compareScored)
+		m.want = slices.Insert(m.want, i, scored{member, nowMs})
 		m.big = m.big || result == ZAddAdded && (len(member) > m.limits.Value || len(m.want) > m.limits.Entries)
 	}
 }

@@ -137,8 +137,8 @@ func (e elements) StreamPack(master types.StreamID, pack []byte) {
 	}
 }
 
-// mixArray adds an array, including a placeholder for each empty index. A very wide gap is added as its length instead,
-// because Redis's method would take hours.
+// mixArray adds an array, including a placeholder for each empty index, as Redis does. For a very wide gap, hashing the
+// placeholders would take hours, so the gap's length is added instead.
 func (d *digest) mixArray(x types.Array) {
 	const maxGap = 1 << 20
 	next := uint64(0)
@@ -159,27 +159,27 @@ func (d *digest) mixArray(x types.Array) {
 
 // addVectorSet adds a vector set. The result does not depend on the order of the elements or on the graph's links.
 func (d *digest) addVectorSet(s types.VectorSet) {
-	var all, one digest
-	one.mix(num.AppendInt(nil, int64(s.Len())))
-	one.mix(num.AppendInt(nil, int64(s.Graph().Options().Dim)))
-	all.add(one[:])
+	var all, item digest
+	item.mix(num.AppendInt(nil, int64(s.Len())))
+	item.mix(num.AppendInt(nil, int64(s.Graph().Options().Dim)))
+	all.add(item[:])
 	var vector []byte
 	s.Names(0, func(name []byte) bool {
 		n, _ := s.Node(name)
 		vector, _ = s.Graph().Raw(vector[:0], n)
-		one = digest{}
-		one.mix(vector)
-		one.mix(name)
+		item = digest{}
+		item.mix(vector)
+		item.mix(name)
 		if _, attributes, _ := s.Element(n); len(attributes) != 0 {
-			one.mix(attributes)
+			item.mix(attributes)
 		}
-		all.add(one[:])
+		all.add(item[:])
 		return true
 	})
 	d.add(all[:])
 }
 
-// ObjectPart is never called, because only frozen objects are visited in pieces.
+// ObjectPart is never called, because objects are visited in pieces only by a snapshot.
 func (elements) ObjectPart(func(object.Writer)) {}
 
 // ArrayLast and ArrayValue are never called; see mixArray.
@@ -197,7 +197,7 @@ func (elements) StreamOwned(types.Delivery)          {}
 func (elements) StreamIdempotency(types.Idempotency) {}
 func (elements) StreamReleased([]types.Delivery)     {}
 
-// Sum returns the digest of all databases in hexadecimal. The gate must be held exclusively.
+// Sum returns the digest of all databases in hexadecimal. The caller must hold the global lock (gate) exclusively.
 func Sum(w *keyspace.Worker) string {
 	var all digest
 	space := w.Space()

@@ -30,48 +30,49 @@ const (
 	errNotNumber = replyError("ERR result is not a number")
 )
 
-// Apply returns the result of the operation on two numbers. Two signed 64-bit integers yield a signed integer or an
-// overflow error. If v is an array element, the operands and the result may also be unsigned, as in RedisJSON's typed
-// integer arrays. All other operands yield a floating-point number.
-func (op Operation) Apply(v, by Value, element bool) (Value, error) {
-	estimate := op.floats(v.Float(), by.Float())
-	integers := v.isInt64() && by.isInt64() || element && v.Kind() == Integer && by.Kind() == Integer
+// Apply returns the result of the operation on v and operand. Two signed 64-bit integers yield a signed integer or an
+// overflow error. If v is an array element (isElement), the operands and the result may also be unsigned, as in
+// RedisJSON's typed integer arrays. All other operands yield a floating-point number.
+func (op Operation) Apply(v, operand Value, isElement bool) (Value, error) {
+	estimate := op.floats(v.Float(), operand.Float())
+	integers := v.isInt64() && operand.isInt64() || isElement && v.Kind() == Integer && operand.Kind() == Integer
 	if !integers {
 		switch {
 		case !math.IsNaN(estimate) && !math.IsInf(estimate, 0):
 			return appendFloat(nil, estimate), nil
-		case element && v.Kind() == Number:
+		case isElement && v.Kind() == Number:
 			return nil, errOverflow
 		}
 		return nil, errNotNumber
 	}
-	if op.power && (by.Float() < 0 || by.Float() > math.MaxUint32) {
+	if op.power && (operand.Float() < 0 || operand.Float() > math.MaxUint32) {
 		return nil, errOverflow
 	}
-	// A result that has wrapped around is off by a multiple of 2^64, far more than the error of the estimate.
+	// Detect overflow by comparing with the floating-point estimate. A result that has wrapped around is off by a
+	// multiple of 2^64, which is far more than the error of the estimate.
 	const tolerance = 1 << 62
-	low := op.ints(v.lowBits(), by.lowBits())
+	low := op.ints(v.lowBits(), operand.lowBits())
 	switch {
 	case math.Abs(float64(low)-estimate) < tolerance:
 		return appendInt(nil, low), nil
-	case element && math.Abs(float64(uint64(low))-estimate) < tolerance:
+	case isElement && math.Abs(float64(uint64(low))-estimate) < tolerance:
 		return binary.LittleEndian.AppendUint64(Value{tagUint64}, uint64(low)), nil
 	}
 	return nil, errOverflow
 }
 
-// Replay is like Apply for a command from a master or an append-only file, which must not be rejected. It reproduces
-// the results of servers without overflow detection: signed integers wrap around, and unsigned integers use floating
-// point.
-func (op Operation) Replay(v, by Value, element bool) (Value, error) {
-	result, err := op.Apply(v, by, element)
+// Replay is like Apply, but is used for commands from a master or an append-only file, which must not be rejected. It
+// reproduces the results of servers without overflow detection: signed integers wrap around, and unsigned integers use
+// floating point.
+func (op Operation) Replay(v, operand Value, isElement bool) (Value, error) {
+	result, err := op.Apply(v, operand, isElement)
 	switch {
 	case err == nil:
 		return result, nil
-	case v.isInt64() && by.isInt64():
-		return appendInt(nil, op.ints(v.lowBits(), by.lowBits())), nil
+	case v.isInt64() && operand.isInt64():
+		return appendInt(nil, op.ints(v.lowBits(), operand.lowBits())), nil
 	}
-	return op.Apply(v, by, false)
+	return op.Apply(v, operand, false)
 }
 
 func (v Value) isInt64() bool { return v.Kind() == Integer && v[0] != tagUint64 }

@@ -26,22 +26,23 @@ func (r chunk) setSize(n int) { binary.LittleEndian.PutUint32(r, uint32(n)) }
 func (r chunk) setEnd(n int)  { binary.LittleEndian.PutUint32(r[4:], uint32(n)) }
 func (r chunk) setLen(n int)  { binary.LittleEndian.PutUint32(r[8:], uint32(n)) }
 
-// chunkSize returns the target size of the elements in a chunk, for a container of the given size in bytes. Small
-// chunks are cheaper to move and to search, and large chunks keep their number low.
-func chunkSize(container int) int { return min(max(container/1024, 8<<10), 32<<10) }
+// chunkSize returns the target number of element bytes per chunk, for a container of the given size in bytes. The
+// choice is a trade-off: small chunks are cheaper to move and to search, but there are more of them to skip.
+func chunkSize(containerSize int) int { return min(max(containerSize/1024, 8<<10), 32<<10) }
 
 // isLarge reports whether the chunk should be split.
 func (r chunk) isLarge(maxSize int) bool { return r.len() > 1 && r.end()-r.begin() > 2*maxSize }
 
-// putInChunks rewrites the object members or array elements in b[from:] as chunks. Each chunk gets up to maxSize bytes
-// of elements, or a single larger element. spare returns the free space for a chunk with size bytes of elements.
-func putInChunks(b []byte, from int, object bool, maxSize int, spare func(size int) int) []byte {
+// putInChunks rewrites the object members or array elements in b[start:] as chunks. Each chunk gets up to maxSize bytes
+// of elements, or a single larger element. spareFn(size) must return the free space to add to a chunk with size bytes
+// of elements.
+func putInChunks(b []byte, start int, object bool, maxSize int, spareFn func(size int) int) []byte {
 	type plan struct{ from, to, n, filter, size int }
 	var plans []plan
 	more := 0
 	end := func(from, to, n int) {
 		p := plan{from: from, to: to, n: n}
-		free := spare(to - from)
+		free := spareFn(to - from)
 		if object {
 			p.filter = min(16+n*(to-from+free)/(to-from), 4<<10) // about one byte per key when the chunk is full
 		}
@@ -49,15 +50,15 @@ func putInChunks(b []byte, from int, object bool, maxSize int, spare func(size i
 		more += p.size - (to - from)
 		plans = append(plans, p)
 	}
-	it, begin, n := Elements{object: object, rest: b[from:]}, 0, 0
+	it, begin, n := Elements{object: object, rest: b[start:]}, 0, 0
 	for ; it.Next(); n++ {
 		if n > 0 && it.next-begin > maxSize {
-			end(begin, it.from, n)
-			begin, n = it.from, 0
+			end(begin, it.keyOff, n)
+			begin, n = it.keyOff, 0
 		}
 	}
 	if n > 0 {
-		end(begin, len(b)-from, n)
+		end(begin, len(b)-start, n)
 	}
 	b = slices.Grow(b, more)[:len(b)+more]
 	at := len(b)
@@ -65,7 +66,7 @@ func putInChunks(b []byte, from int, object bool, maxSize int, spare func(size i
 		at -= p.size
 		r := chunk(b[at : at+p.size])
 		begin := chunkHeader + p.filter
-		copy(r[begin:], b[from+p.from:from+p.to])
+		copy(r[begin:], b[start+p.from:start+p.to])
 		clear(r[:begin])
 		r.setSize(p.size)
 		r.setEnd(begin + p.to - p.from)
@@ -76,15 +77,15 @@ func putInChunks(b []byte, from int, object bool, maxSize int, spare func(size i
 	return b
 }
 
-// closeChunked is closeContainer for a large container.
-func closeChunked(b []byte, from int, baseTag byte, n int) []byte {
-	size, more := len(b)-from-headerSize[width8], headerSize[chunked]-headerSize[width8]
+// closeChunked implements closeContainer for a large container.
+func closeChunked(b []byte, start int, baseTag byte, n int) []byte {
+	size, more := len(b)-start-headerSize[width8], headerSize[chunked]-headerSize[width8]
 	b = append(b, make([]byte, more)...)
-	copy(b[from+headerSize[chunked]:], b[from+headerSize[width8]:len(b)-more])
+	copy(b[start+headerSize[chunked]:], b[start+headerSize[width8]:len(b)-more])
 	spare := func(size int) int { return size / 32 }
-	b = putInChunks(b, from+headerSize[chunked], baseTag == tagObject8, chunkSize(size), spare)
-	putHeader(b[from:], baseTag, chunked, len(b)-from-headerSize[chunked], n)
-	Value(b[from:]).setFree(0)
+	b = putInChunks(b, start+headerSize[chunked], baseTag == tagObject8, chunkSize(size), spare)
+	putHeader(b[start:], baseTag, chunked, len(b)-start-headerSize[chunked], n)
+	Value(b[start:]).setFree(0)
 	return b
 }
 
@@ -98,7 +99,7 @@ func (r chunk) filter() []byte { return r[chunkHeader:r.begin()] }
 // keyBits is the number of Bloom filter bits set per key. With one byte per key, false positives are rare.
 const keyBits = 4
 
-// bloomBit returns the position in filter of bit i of a key.
+// bloomBit returns the byte index and mask of a key's i-th bit in the Bloom filter.
 func bloomBit(hash uint64, i int, filter []byte) (at int, mask byte) {
 	index := int(hash>>(16*i)&0xFFFF) * len(filter) >> 13
 	return index / 8, 1 << (index % 8)
@@ -130,12 +131,12 @@ func (r chunk) mayContain(hash uint64) bool {
 	return true
 }
 
-// findInChunks is find for a chunked object.
+// findInChunks implements Elements.find for a chunked object.
 func (it *Elements) findInChunks(key []byte) bool {
 	for hash := hashOf(key); len(it.chunks) > 0; {
-		may := chunk(it.chunks).mayContain(hash)
+		maybePresent := chunk(it.chunks).mayContain(hash)
 		it.enterChunk()
-		if !may {
+		if !maybePresent {
 			it.rest = nil
 		}
 		for len(it.rest) > 0 {

@@ -11,7 +11,7 @@ const MaxSize = 3 << 30
 
 func (v Value) isContainer() bool { return v[0] >= tagArray8 && v[0] <= tagObjectChunked }
 
-// Container formats: the number of bits in the size field, or chunked.
+// Container formats. The first three are named after the number of bits in their size field.
 const (
 	width8 = iota
 	width16
@@ -79,11 +79,11 @@ type Elements struct {
 	Key   []byte // set only for the members of an object
 	Value Value
 
-	object bool
-	rest   []byte
-	from   int // offset of the current element within the container, including its key
-	at     int // offset of the current element's value
-	next   int
+	object   bool
+	rest     []byte
+	keyOff   int // offset of the current element within the container, including its key
+	valueOff int // offset of the current element's value
+	next     int
 
 	// The following fields are used for chunked containers.
 	chunk     int // offset of the current chunk; 0 before the first chunk
@@ -117,16 +117,16 @@ func (it *Elements) Next() bool {
 		}
 		it.enterChunk()
 	}
-	it.from, it.at = it.next, it.next
+	it.keyOff, it.valueOff = it.next, it.next
 	if it.object {
 		key := Value(it.rest)
 		it.Key = key.Text()
 		n := key.Size()
-		it.rest, it.at = it.rest[n:], it.at+n
+		it.rest, it.valueOff = it.rest[n:], it.valueOff+n
 	}
 	it.Value = Value(it.rest)
 	n := it.Value.Size()
-	it.rest, it.next = it.rest[n:], it.at+n
+	it.rest, it.next = it.rest[n:], it.valueOff+n
 	return true
 }
 
@@ -142,13 +142,13 @@ func (it *Elements) enterChunk() {
 // that chunk.
 func (it *Elements) Skip(n int) {
 	for len(it.chunks) > 0 {
-		in := chunk(it.chunks).len()
+		chunkLen := chunk(it.chunks).len()
 		it.enterChunk()
-		if n < in {
+		if n < chunkLen {
 			break
 		}
 		it.next, it.rest = it.next+len(it.rest), nil
-		n -= in
+		n -= chunkLen
 		if n == 0 {
 			return
 		}
@@ -166,7 +166,7 @@ func (v Value) Member(key []byte) (member Value, ok bool) {
 // fewMembers is the largest number of members for which a linear search is used instead of a map.
 const fewMembers = 16
 
-// members returns a function equivalent to Member that is efficient for many lookups.
+// members returns a lookup function that is equivalent to v.Member, but faster when it is called many times.
 func (v Value) members() func(key []byte) (member Value, ok bool) {
 	if v.Kind() != Object || v.Len() <= fewMembers {
 		return v.Member
@@ -194,19 +194,19 @@ func (it *Elements) find(key []byte) bool {
 	return false
 }
 
-// closeContainer finishes the container that starts at b[from]. The caller must have appended space for the smallest
+// closeContainer finishes the container that starts at b[start]. The caller must have appended space for the smallest
 // header, followed by n elements. baseTag is tagArray8 or tagObject8.
-func closeContainer(b []byte, from int, baseTag byte, n int) []byte {
-	size := len(b) - from - headerSize[width8]
+func closeContainer(b []byte, start int, baseTag byte, n int) []byte {
+	size := len(b) - start - headerSize[width8]
 	width := widthFor(size)
 	if width == width32 {
-		return closeChunked(b, from, baseTag, n)
+		return closeChunked(b, start, baseTag, n)
 	}
 	if extra := headerSize[width] - headerSize[width8]; extra > 0 {
 		b = append(b, make([]byte, extra)...)
-		copy(b[from+headerSize[width]:], b[from+headerSize[width8]:len(b)-extra])
+		copy(b[start+headerSize[width]:], b[start+headerSize[width8]:len(b)-extra])
 	}
-	putHeader(b[from:], baseTag, width, size, n)
+	putHeader(b[start:], baseTag, width, size, n)
 	return b
 }
 

@@ -20,27 +20,28 @@ type Editor struct {
 
 	size  int   // current size of the document
 	freed int   // net number of bytes that the edits have freed in chunks
-	large []int // entries of ancestors (1-based) that may have to be split into chunks
+	large []int // 1-based indexes of the ancestors that may have to be split into chunks
 
 	// The following fields support shiftOffsets.
-	matches, parents int // lengths of found and ancestors before the first edit
+	matches, parents int // lengths of Selection.found and Selection.ancestors before the first edit
 	lastEdit         int // offset of the most recently edited node
 	pending          *pending
 }
 
-// Edit evaluates the path and returns an Editor for the selected nodes. memory holds the document, followed by any
-// spare capacity. Only the selection is charged to the budget, because edits cannot be abandoned halfway. See Charge.
+// Edit evaluates the path and returns an Editor for the selected nodes. docBuf holds the document, followed by any
+// spare capacity. Only the selection is charged to the budget b, because edits cannot be abandoned halfway; use Charge
+// to pay for them in advance.
 func (p *Path) Edit(
-	memory []byte, b *budget.Budget, grow func(size int) []byte, beforeWrite func(from, to int),
+	docBuf []byte, b *budget.Budget, grow func(size int) []byte, beforeWrite func(from, to int),
 ) *Editor {
-	s := p.SelectWithin(memory, b)
+	s := p.SelectWithin(docBuf, b)
 	return &Editor{
-		Selection: s, Grow: grow, BeforeWrite: beforeWrite, size: Value(memory).Size(),
+		Selection: s, Grow: grow, BeforeWrite: beforeWrite, size: Value(docBuf).Size(),
 		matches: len(s.found), parents: len(s.ancestors), lastEdit: math.MaxInt,
 	}
 }
 
-// changeSteps is the fixed cost of editing one node.
+// changeSteps is the fixed cost of editing one node, in budget steps.
 const changeSteps = 8
 
 // Charge charges the budget in advance for editing all selected nodes, each of which may grow by growthPerNode bytes.
@@ -58,7 +59,7 @@ func (s *Selection) Charge(growthPerNode int) bool {
 	// A node that is selected several times is larger each time it is edited.
 	positions := make([]int, len(s.found))
 	for i, m := range s.found {
-		positions[i] = m.at
+		positions[i] = m.valueOff
 		b.Step(changeSteps)
 		b.Scan(m.Size())
 	}
@@ -75,11 +76,11 @@ func (s *Selection) Charge(growthPerNode int) bool {
 	return b.Err() == nil
 }
 
-// begin prepares an edit of node i. Nothing after that node will be modified or read again.
+// begin prepares an edit of node i. Edits proceed backward, so nothing after that node will be modified or read again.
 func (e *Editor) begin(i int) {
-	e.splitLarge(e.found[i].at)
-	e.lastEdit = e.found[i].at
-	for len(e.ancestors) > e.parents && e.ancestors[len(e.ancestors)-1].at > e.lastEdit {
+	e.splitLarge(e.found[i].valueOff)
+	e.lastEdit = e.found[i].valueOff
+	for len(e.ancestors) > e.parents && e.ancestors[len(e.ancestors)-1].offset > e.lastEdit {
 		e.ancestors = e.ancestors[:len(e.ancestors)-1]
 	}
 }
@@ -90,7 +91,7 @@ func (e *Editor) Backwards() []int {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(e.found[b].at, e.found[a].at) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(e.found[b].valueOff, e.found[a].valueOff) })
 	return order
 }
 
@@ -101,10 +102,10 @@ func (e *Editor) Outermost() []int {
 	end := 0
 	order = slices.DeleteFunc(order, func(i int) bool {
 		m := &e.found[i]
-		if m.at < end {
+		if m.valueOff < end {
 			return true
 		}
-		end = m.at + m.Size()
+		end = m.valueOff + m.Size()
 		return false
 	})
 	slices.Reverse(order)
@@ -129,29 +130,31 @@ func (s *Selection) IsDeep() bool {
 }
 
 // Node returns the current value of node i. The value is valid until the next edit.
-func (e *Editor) Node(i int) Value { return Value(e.doc[e.found[i].at:]) }
+func (e *Editor) Node(i int) Value { return Value(e.doc[e.found[i].valueOff:]) }
 
 // IsDocument reports whether node i is the root of the document.
 func (e *Editor) IsDocument(i int) bool { return e.found[i].parent == 0 }
 
 // Position returns the byte offset of node i. Matches with equal positions are the same node.
-func (e *Editor) Position(i int) int { return e.found[i].at }
+func (e *Editor) Position(i int) int { return e.found[i].valueOff }
 
 // IsElement reports whether node i is an element of an array.
-func (e *Editor) IsElement(i int) bool { return !e.IsDocument(i) && e.found[i].from == e.found[i].at }
+func (e *Editor) IsElement(i int) bool {
+	return !e.IsDocument(i) && e.found[i].keyOff == e.found[i].valueOff
+}
 
 // Replace replaces node i with v.
 func (e *Editor) Replace(i int, v Value) {
 	e.begin(i)
 	m := e.found[i]
-	e.splice(m.at, e.Node(i).Size(), v[:v.Size()], m.parent, 0)
+	e.splice(m.valueOff, e.Node(i).Size(), v[:v.Size()], m.parent, 0)
 }
 
 // Remove removes node i, which must not be the root.
 func (e *Editor) Remove(i int) {
 	e.begin(i)
 	m := e.found[i]
-	e.splice(m.from, m.at+e.Node(i).Size()-m.from, nil, m.parent, -1)
+	e.splice(m.keyOff, m.valueOff+e.Node(i).Size()-m.keyOff, nil, m.parent, -1)
 }
 
 // Insert inserts n concatenated encoded elements into the array at node i, before the given index.
@@ -159,7 +162,7 @@ func (e *Editor) Insert(i, index int, elements []byte, n int) {
 	e.begin(i)
 	it := e.Node(i).Elements()
 	it.Skip(index)
-	at, parent := e.found[i].at+it.next, e.asParent(i, it.chunk)
+	at, parent := e.found[i].valueOff+it.next, e.asParent(i, it.chunk)
 	maxSize := chunkSize(e.Node(i).Size())
 	switch {
 	case e.Node(i).width() != chunked:
@@ -167,23 +170,23 @@ func (e *Editor) Insert(i, index int, elements []byte, n int) {
 		e.insertChunks(at, elements, parent, n, maxSize)
 		return
 	default:
-		r := chunk(e.doc[e.found[i].at+it.chunk:])
+		r := chunk(e.doc[e.found[i].valueOff+it.chunk:])
 		if r.len() > 0 && it.chunk+r.end() == it.next && r.end()-r.begin()+len(elements) > maxSize {
-			e.insertChunks(e.found[i].at+it.chunk+r.size(), elements, e.ancestors[parent-1].parent, n, maxSize)
+			e.insertChunks(e.found[i].valueOff+it.chunk+r.size(), elements, e.ancestors[parent-1].parent, n, maxSize)
 			return
 		}
 	}
 	e.splice(at, 0, elements, parent, n)
 	if it.object && it.chunk != 0 {
-		r := chunk(e.doc[e.found[i].at+it.chunk:])
-		e.BeforeWrite(e.found[i].at+it.chunk, e.found[i].at+it.chunk+r.begin())
+		r := chunk(e.doc[e.found[i].valueOff+it.chunk:])
+		e.BeforeWrite(e.found[i].valueOff+it.chunk, e.found[i].valueOff+it.chunk+r.begin())
 		r.addKeys(elements)
 	}
 }
 
 // insertChunks inserts n elements as new chunks, each with a capacity of about maxSize bytes.
 func (e *Editor) insertChunks(at int, elements []byte, parent, n, maxSize int) {
-	object := Value(e.doc[e.ancestors[parent-1].at:]).baseTag() == tagObject8
+	object := Value(e.doc[e.ancestors[parent-1].offset:]).baseTag() == tagObject8
 	spare := func(size int) int { return max(maxSize-size, size/32) }
 	chunks := putInChunks(slices.Clone(elements), 0, object, maxSize, spare)
 	e.splice(at, 0, chunks, parent, n)
@@ -202,7 +205,7 @@ func (e *Editor) RemoveRange(i, from, to int) {
 		for n = 0; n < to-from && len(it.rest) > 0; n++ {
 			it.Next()
 		}
-		e.splice(e.found[i].at+begin, it.next-begin, nil, e.asParent(i, it.chunk), -n)
+		e.splice(e.found[i].valueOff+begin, it.next-begin, nil, e.asParent(i, it.chunk), -n)
 	}
 }
 
@@ -211,12 +214,12 @@ func (e *Editor) Add(i int, key []byte, v Value) {
 	e.Insert(i, e.Node(i).Len(), append(appendText(nil, key), v[:v.Size()]...), 1)
 }
 
-// asParent records node i in e.ancestors, followed by its chunk at the given offset unless that offset is 0. It returns
-// the 1-based index of the last entry.
+// asParent appends node i to e.ancestors. If chunkOffset is not 0, it also appends the node's chunk at that offset. It
+// returns the 1-based index of the last appended entry.
 func (e *Editor) asParent(i, chunkOffset int) (parent int) {
-	e.ancestors = append(e.ancestors, container{at: e.found[i].at, parent: e.found[i].parent})
+	e.ancestors = append(e.ancestors, container{offset: e.found[i].valueOff, parent: e.found[i].parent})
 	if chunkOffset != 0 {
-		e.ancestors = append(e.ancestors, container{e.found[i].at + chunkOffset, len(e.ancestors), true})
+		e.ancestors = append(e.ancestors, container{e.found[i].valueOff + chunkOffset, len(e.ancestors), true})
 	}
 	return len(e.ancestors)
 }

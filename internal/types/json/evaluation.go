@@ -8,24 +8,26 @@ import (
 	"vermilion/internal/base/budget"
 )
 
-// Costs that the evaluation of a path charges to the budget.
+// Costs that the evaluation of a path charges to the command's budget. Memory is measured in bytes, and CPU work in
+// abstract units called steps.
 const (
-	matchSteps   = 4  // recording a match
-	matchBytes   = 48 // size of a Match
-	parentBytes  = 24 // size of a container
-	elementBytes = 32 // a Value in a slice plus a number derived from it
-	skipsPerStep = 4  // elements skipped
-	textPerStep  = 64 // bytes compared
+	matchSteps    = 4  // steps for recording a match
+	matchBytes    = 48 // size of a Match
+	ancestorBytes = 24 // size of the record for one ancestor of a match
+	elementBytes  = 32 // temporary memory per array element: a Value, and its float64 for functions such as sum
+	skipsPerStep  = 4  // number of elements that can be skipped in one step
+	textPerStep   = 64 // number of bytes that can be compared in one step
 
-	unicodeClassBytes  = 8 << 10 // \pL has hundreds of ranges
-	patternByteSteps   = 16      // compiling one byte of a pattern
-	transitionsPerStep = 32      // assumes the worst case, in which every instruction runs for every input byte
+	unicodeClassBytes  = 8 << 10 // memory for a Unicode class such as \pL, which has hundreds of ranges
+	patternByteSteps   = 16      // steps for compiling one byte of a regular expression
+	transitionsPerStep = 32      // regexp instructions per step, assuming that each runs for every input byte
 )
 
-// evaluation is the state that a path shares with the paths in its filters while it is evaluated on one document.
+// evaluation is the state of one JSONPath evaluation on one document. It is shared with the subqueries in the path's
+// filters.
 type evaluation struct {
 	budget    *budget.Budget
-	scratch   int // charged bytes that become garbage when the enclosing filter finishes
+	scratch   int // temporary memory, in bytes, that is refunded when the enclosing filter finishes
 	filters   int // nesting depth of the filters being evaluated
 	constants map[*term]*constant
 	patterns  map[string]pattern
@@ -41,40 +43,40 @@ func (e *evaluation) alloc(n int) bool {
 func (e *evaluation) stopped() bool { return e.budget.Err() != nil }
 
 // passes reports whether the condition of a filter holds for v.
-func (in query) passes(c condition, v Value) bool {
-	before := in.scratch
-	in.filters++
-	holds := c.holds(v, in)
-	in.filters--
-	in.budget.Free(in.scratch - before)
-	in.scratch = before
+func (q query) passes(c condition, v Value) bool {
+	before := q.scratch
+	q.filters++
+	holds := c.holds(v, q)
+	q.filters--
+	q.budget.Free(q.scratch - before)
+	q.scratch = before
 	return holds
 }
 
-// constant is the memoized result of a term in a filter that does not depend on the current element. Without it, a
-// filter such as [?(@.id in $.ids)] would take quadratic time.
+// constant is the memoized result of a filter subexpression that does not use @. Without memoization, a filter such as
+// [?(@.id in $.ids)] would take quadratic time.
 type constant struct {
-	root   *byte // the value of $ when the result was computed; it differs in nested filters
+	root   *byte // identifies the value of $ for which the result was computed; $ differs in nested filters
 	result result
 	set    *valueSet // the result's elements, built on first use
 	bytes  int       // memory charged for the result and the set
 }
 
-// constant returns the result of a term that does not depend on the current element.
-func (in query) constant(t *term) *constant {
-	old := in.constants[t]
-	if old != nil && (old.root == &in.doc[0] || t.value != nil) {
+// constant returns the memoized result of t, a term that does not use @.
+func (q query) constant(t *term) *constant {
+	old := q.constants[t]
+	if old != nil && (old.root == &q.doc[0] || t.value != nil) {
 		return old
 	}
 	if old != nil {
-		in.budget.Free(old.bytes)
+		q.budget.Free(old.bytes)
 	}
-	c := &constant{root: &in.doc[0]}
-	c.bytes = in.retain(func() { c.result = t.evaluate(in.doc, in) })
-	if in.constants == nil {
-		in.constants = map[*term]*constant{}
+	c := &constant{root: &q.doc[0]}
+	c.bytes = q.retain(func() { c.result = t.evaluate(q.doc, q) })
+	if q.constants == nil {
+		q.constants = map[*term]*constant{}
 	}
-	in.constants[t] = c
+	q.constants[t] = c
 	return c
 }
 
@@ -99,21 +101,22 @@ type pattern struct {
 // document, one per element.
 const maxPatterns = 64
 
-// match reports whether text matches a regular expression.
-func (e *evaluation) match(source string, text []byte) bool {
-	if !e.budget.Scan(len(source)) {
+// match reports whether text matches the regular expression expr.
+func (e *evaluation) match(expr string, text []byte) bool {
+	if !e.budget.Scan(len(expr)) {
 		return false
 	}
-	p, known := e.patterns[source]
+	p, known := e.patterns[expr]
 	if !known {
-		p = e.compile(source)
-		e.remember(source, p)
+		p = e.compile(expr)
+		e.cachePattern(expr, p)
 	}
 	steps := budget.Product(len(text)+1, p.instructions) / transitionsPerStep
 	return p.regexp != nil && e.budget.Step(steps) && p.regexp.Match(text)
 }
 
-func (e *evaluation) remember(source string, p pattern) {
+// cachePattern adds a compiled pattern to the cache, which it first empties if the cache is full.
+func (e *evaluation) cachePattern(expr string, p pattern) {
 	if len(e.patterns) == maxPatterns {
 		for _, old := range e.patterns {
 			e.budget.Free(old.bytes)
@@ -123,18 +126,18 @@ func (e *evaluation) remember(source string, p pattern) {
 	if e.patterns == nil {
 		e.patterns = map[string]pattern{}
 	}
-	e.patterns[source] = p
+	e.patterns[expr] = p
 }
 
 // compile compiles a pattern if the budget allows it. It computes the program size first, because a repetition such as
 // x{1000} multiplies the size.
-func (e *evaluation) compile(source string) (p pattern) {
-	classes := strings.Count(source, `\p`) + strings.Count(source, `\P`)
-	p.bytes = budget.Product(len(source)+classes*(unicodeClassBytes/budget.InstructionBytes), budget.InstructionBytes)
-	if !e.budget.Alloc(p.bytes) || !e.budget.Step(budget.Product(len(source), patternByteSteps)) {
+func (e *evaluation) compile(expr string) (p pattern) {
+	classes := strings.Count(expr, `\p`) + strings.Count(expr, `\P`)
+	p.bytes = budget.Product(len(expr)+classes*(unicodeClassBytes/budget.InstructionBytes), budget.InstructionBytes)
+	if !e.budget.Alloc(p.bytes) || !e.budget.Step(budget.Product(len(expr), patternByteSteps)) {
 		return p
 	}
-	tree, err := syntax.Parse(source, syntax.Perl)
+	tree, err := syntax.Parse(expr, syntax.Perl)
 	if err != nil {
 		return p
 	}
@@ -142,7 +145,7 @@ func (e *evaluation) compile(source string) (p pattern) {
 	program := budget.Product(p.instructions, budget.InstructionBytes)
 	p.bytes += program
 	if e.budget.Alloc(program) && e.budget.Scan(program) {
-		p.regexp, _ = regexp.Compile(source)
+		p.regexp, _ = regexp.Compile(expr)
 	}
 	return p
 }
@@ -154,13 +157,15 @@ func CompareSteps(a, b Value) int {
 		return 1
 	case kind == String:
 		return 1 + min(a.Size(), b.Size())/textPerStep
-	case kind == Array: // the comparison stops at the end of the shorter array, unless the arrays contain objects
+	case kind == Array:
+		// The smaller size pays for walking the shorter array. The larger size pays for any nested objects.
 		return 1 + min(a.Size(), b.Size())/skipsPerStep + max(a.Size(), b.Size())/textPerStep
 	}
 	return 1 + (a.Size()+b.Size())/skipsPerStep
 }
 
-// LenSteps returns the cost of Len in budget steps. Only large containers store their length in the header.
+// LenSteps returns the cost of v.Len in budget steps. Large containers store their length in the header, and small ones
+// must be scanned.
 func (v Value) LenSteps() int {
 	if v.width() >= width32 {
 		return 0
@@ -168,10 +173,10 @@ func (v Value) LenSteps() int {
 	return v.Size() / (4 * skipsPerStep)
 }
 
-// chargeCompare charges a comparison of two values and reports whether the evaluation is still within budget.
+// chargeCompare charges the budget for comparing two values. It returns false if the budget is exceeded.
 func (e *evaluation) chargeCompare(a, b Value) bool { return e.budget.Step(CompareSteps(a, b)) }
 
-// chargeSize charges computing the length of r and reports whether the evaluation is still within budget.
+// chargeSize charges the budget for computing the length of r. It returns false if the budget is exceeded.
 func (e *evaluation) chargeSize(r result) bool {
 	switch {
 	case len(r.values) != 1:
@@ -182,8 +187,8 @@ func (e *evaluation) chargeSize(r result) bool {
 	return e.budget.Scan(r.values[0].Size())
 }
 
-// chargeUnpack charges listing the elements of r's values, or copying the values, and reports whether the evaluation is
-// still within budget.
+// chargeUnpack charges the budget for copying the values of r and for expanding the containers among them into lists of
+// elements. It returns false if the budget is exceeded.
 func (e *evaluation) chargeUnpack(r result) bool {
 	for _, v := range r.values {
 		bytes := v.Size()

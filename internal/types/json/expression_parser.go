@@ -40,7 +40,7 @@ func isExpression(path string) bool {
 	return strings.HasPrefix(path, "(") || (&pathParser{text: path}).functionNameLen(0) > 0
 }
 
-// filter parses the condition of a filter selector. It replaces pathParser's own rule.
+// filter parses the condition of a filter selector. It is used in place of pathParser.filter.
 func (x *exprParser) filter() bool {
 	first := len(x.tokens)
 	c, ok := x.condition()
@@ -87,8 +87,8 @@ var operators = []struct {
 	{"sizeof", sizeOf}, {"size", sizeOf}, {"empty", isEmpty},
 }
 
-// comparisonWord returns the word operator at the current position, or 0. Such a word cannot start a path, so that "@
-// in $.a" is a comparison.
+// comparisonWord returns the word operator (such as "in") at the current position, or 0. Such a word is never parsed as
+// a member name at the start of a path, so that "@ in $.a" is a comparison.
 func (g *pathParser) comparisonWord() tokenKind {
 	for _, o := range operators {
 		if rest, ok := strings.CutPrefix(g.text[g.pos:], o.text); ok && o.kind >= isIn &&
@@ -207,16 +207,16 @@ func (x *exprParser) atNumber() bool {
 	return x.integer()
 }
 
-// functionNameLen returns the length of the identifier at offset at if an opening parenthesis follows it, and 0
+// functionNameLen returns the length of the identifier at the given offset if an opening parenthesis follows it, and 0
 // otherwise.
-func (g *pathParser) functionNameLen(at int) int {
-	n := at
-	for n < len(g.text) && (isLetter(g.text[n]) || n > at && isDigit(g.text[n])) {
+func (g *pathParser) functionNameLen(offset int) int {
+	n := offset
+	for n < len(g.text) && (isLetter(g.text[n]) || n > offset && isDigit(g.text[n])) {
 		n++
 	}
 	for end := n; end < len(g.text); end++ {
 		if g.text[end] == '(' {
-			return n - at
+			return n - offset
 		} else if g.text[end] != ' ' {
 			break
 		}
@@ -224,14 +224,14 @@ func (g *pathParser) functionNameLen(at int) int {
 	return 0
 }
 
-// isMethod reports whether a method call, ".name(", follows. Its first argument is the preceding term.
+// isMethod reports whether a method call, ".name(", follows. The first argument of a method is the preceding term.
 func (g *pathParser) isMethod() bool {
 	return g.customFilter != nil && g.pos < len(g.text) && g.text[g.pos] == '.' && g.functionNameLen(g.pos+1) > 0
 }
 
-// function parses a function name and an argument list, using next for each argument. The parsed arguments are appended
-// to the given ones.
-func (x *exprParser) function(next func() (term, bool), arguments ...term) (term, bool) {
+// function parses a function name and an argument list, calling parseArg for each argument. The parsed arguments follow
+// any that the caller passes in.
+func (x *exprParser) function(parseArg func() (term, bool), arguments ...term) (term, bool) {
 	if !x.enter() {
 		return term{}, false
 	}
@@ -241,7 +241,7 @@ func (x *exprParser) function(next func() (term, bool), arguments ...term) (term
 	x.pos += n
 	x.symbol("(")
 	for more := !x.symbol(")"); more; {
-		t, ok := next()
+		t, ok := parseArg()
 		if !ok || t.condition != nil {
 			return term{}, false
 		}

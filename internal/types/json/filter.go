@@ -12,7 +12,7 @@ type condition [][]test
 // A test is a comparison of two terms, an existence test of one term, or a nested condition.
 type test struct {
 	inner    condition // a parenthesized or negated condition, or nil
-	not      bool      // negates inner
+	not      bool      // negates the inner condition
 	operator tokenKind // 0 for an existence test
 	terms    [2]term
 }
@@ -83,11 +83,11 @@ func termOf(tokens []token) (t term) {
 }
 
 // holds reports whether c is true for the current node v.
-func (c condition) holds(v Value, in query) bool {
+func (c condition) holds(v Value, q query) bool {
 	for _, tests := range c {
 		all := true
 		for i := 0; i < len(tests) && all; i++ {
-			all = tests[i].holds(v, in)
+			all = tests[i].holds(v, q)
 		}
 		if all {
 			return true
@@ -96,30 +96,30 @@ func (c condition) holds(v Value, in query) bool {
 	return false
 }
 
-func (t *test) holds(v Value, in query) bool {
-	if !in.budget.Step(1) {
+func (t *test) holds(v Value, q query) bool {
+	if !q.budget.Step(1) {
 		return false
 	}
 	if t.inner != nil {
-		return t.inner.holds(v, in) != t.not
+		return t.inner.holds(v, q) != t.not
 	}
 	if t.operator >= isIn {
-		return t.holdsForSets(v, in)
+		return t.holdsForSets(v, q)
 	}
 	if t.operator == 0 && t.terms[0].call != nil {
-		r := t.terms[0].result(v, in)
+		r := t.terms[0].result(v, q)
 		return len(r.values) > 0 && (r.list || !r.computed || r.values[0].Kind() != Bool || r.values[0].Bool())
 	}
 	var buf [2]Value
-	left := t.terms[0].values(buf[:0:1], v, in)
+	left := t.terms[0].values(buf[:0:1], v, q)
 	if t.operator == 0 {
 		return len(left) > 0
 	}
-	right := t.terms[1].values(buf[1:1], v, in)
+	right := t.terms[1].values(buf[1:1], v, q)
 	if t.operator == unequal {
-		return !t.anyOf(equal, left, right, in)
+		return !t.anyOf(equal, left, right, q)
 	}
-	return t.anyOf(t.operator, left, right, in)
+	return t.anyOf(t.operator, left, right, q)
 }
 
 // isConstant reports whether a term has the same result for every element that a filter tests.
@@ -131,28 +131,28 @@ func (t *term) isConstant() bool {
 }
 
 // isMemoized reports whether the result of a term is cached across the elements that a filter tests.
-func (t *term) isMemoized(in query) bool { return in.filters > 0 && t.value == nil && t.isConstant() }
+func (t *term) isMemoized(q query) bool { return q.filters > 0 && t.value == nil && t.isConstant() }
 
 // values evaluates the term for the current node v. It may use buf for the result.
-func (t *term) values(buf []Value, v Value, in query) []Value {
-	if t.call != nil || t.isMemoized(in) {
-		return t.result(v, in).values
+func (t *term) values(buf []Value, v Value, q query) []Value {
+	if t.call != nil || t.isMemoized(q) {
+		return t.result(v, q).values
 	}
-	return t.appendFound(buf, v, in)
+	return t.appendFound(buf, v, q)
 }
 
 // appendFound appends the value of a literal, or the nodes that a path selects, to buf.
-func (t *term) appendFound(buf []Value, v Value, in query) []Value {
+func (t *term) appendFound(buf []Value, v Value, q query) []Value {
 	switch {
 	case t.value != nil:
 		return append(buf, t.value)
 	case t.fromRoot:
-		v = in.doc
+		v = q.doc
 	}
 	if len(t.steps) == 0 {
 		return append(buf, v)
 	}
-	s := Selection{query: query{v, in.evaluation}}
+	s := Selection{query: query{v, q.evaluation}}
 	s.walk(t.steps, v, location{})
 	for _, m := range s.found {
 		buf = append(buf, m.Value)
@@ -160,33 +160,33 @@ func (t *term) appendFound(buf []Value, v Value, in query) []Value {
 	return buf
 }
 
-// result is like values, but also returns the flags that functions need.
-func (t *term) result(v Value, in query) result {
-	if t.isMemoized(in) {
-		return in.constant(t).result
+// result is like term.values, but also returns the flags that functions need.
+func (t *term) result(v Value, q query) result {
+	if t.isMemoized(q) {
+		return q.constant(t).result
 	}
-	return t.evaluate(v, in)
+	return t.evaluate(v, q)
 }
 
-// evaluate is like result, but bypasses the cache.
-func (t *term) evaluate(v Value, in query) result {
+// evaluate is like term.result, but bypasses the cache.
+func (t *term) evaluate(v Value, q query) result {
 	if t.call != nil {
-		return t.call.result(v, in)
+		return t.call.result(v, q)
 	}
-	return result{values: t.appendFound(nil, v, in), computed: t.value != nil}
+	return result{values: t.appendFound(nil, v, q), computed: t.value != nil}
 }
 
-// anyOf reports whether the comparison holds for any pair of values from left and right.
-func (t *test) anyOf(operator tokenKind, left, right []Value, in query) bool {
+// anyOf reports whether the comparison holds for at least one pair of a left value and a right value.
+func (t *test) anyOf(operator tokenKind, left, right []Value, q query) bool {
 	if len(right) == 0 {
 		return false
 	}
 	for _, a := range left {
 		for _, b := range right {
-			if !in.chargeCompare(a, b) {
+			if !q.chargeCompare(a, b) {
 				return false
 			}
-			if t.compare(operator, a, b, in) {
+			if t.compare(operator, a, b, q) {
 				return true
 			}
 		}
@@ -194,12 +194,12 @@ func (t *test) anyOf(operator tokenKind, left, right []Value, in query) bool {
 	return false
 }
 
-func (t *test) compare(operator tokenKind, a, b Value, in query) bool {
+func (t *test) compare(operator tokenKind, a, b Value, q query) bool {
 	if operator == matches {
 		if a.Kind() != String || b.Kind() != String || t.terms[0].value != nil {
 			return false
 		}
-		return in.match(string(b.Text()), a.Text())
+		return q.match(string(b.Text()), a.Text())
 	}
 	if operator == equal && a.isContainer() && b.isContainer() {
 		return a.Equal(b)

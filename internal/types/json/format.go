@@ -63,15 +63,16 @@ func (l *Layout) AppendList(b []byte, matches []Match, depth int) []byte {
 	return append(l.end(b, len(matches), depth), ']')
 }
 
-// AppendNamed appends a JSON object with the given member names. member must append the value for names[i] at depth 1.
-func (l *Layout) AppendNamed(b []byte, names [][]byte, member func(b []byte, i int) []byte) []byte {
+// AppendNamed appends a JSON object with the given member names. appendValue must append the value for names[i] at
+// depth 1.
+func (l *Layout) AppendNamed(b []byte, names [][]byte, appendValue func(b []byte, i int) []byte) []byte {
 	b = append(b, '{')
 	for i, name := range names {
 		if l.full(b) {
 			break
 		}
 		b = append(append(AppendQuoted(l.begin(b, i, 1), name), ':'), l.Space...)
-		b = member(b, i)
+		b = appendValue(b, i)
 	}
 	return append(l.end(b, len(names), 0), '}')
 }

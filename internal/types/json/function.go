@@ -34,9 +34,9 @@ type funcCall struct {
 // function describes a built-in function.
 type function struct {
 	apply func(arguments []result) result
-	// applyIn replaces apply for functions that need the evaluation state.
+	// applyIn is used instead of apply by functions that need the evaluation state.
 	applyIn func(e *evaluation, arguments []result) result
-	// charge charges the work for one argument. It is nil for constant-time functions.
+	// charge charges the budget for processing one argument. It is nil for constant-time functions.
 	charge           func(e *evaluation, argument result) bool
 	minArgs, maxArgs int // range of the argument count; a maxArgs of 0 means exactly minArgs
 }
@@ -54,21 +54,21 @@ func call(name string, arguments ...term) term {
 	return term{call: c}
 }
 
-func (c *funcCall) result(v Value, in query) result {
-	// A chain such as 1+1+1... parses to a tree whose depth equals its length.
-	if !in.budget.Step(1+len(c.arguments)) || !in.budget.Enter() {
+func (c *funcCall) result(v Value, q query) result {
+	// Limit the recursion depth, because a chain such as 1+1+1... parses to a tree whose depth equals its length.
+	if !q.budget.Step(1+len(c.arguments)) || !q.budget.Enter() {
 		return nothing
 	}
-	defer in.budget.Leave()
+	defer q.budget.Leave()
 	arguments := make([]result, len(c.arguments))
 	for i := range arguments {
-		arguments[i] = c.arguments[i].result(v, in)
-		if in.stopped() || c.charge != nil && !c.charge(in.evaluation, arguments[i]) {
+		arguments[i] = c.arguments[i].result(v, q)
+		if q.stopped() || c.charge != nil && !c.charge(q.evaluation, arguments[i]) {
 			return nothing
 		}
 	}
 	if c.applyIn != nil {
-		return c.applyIn(in.evaluation, arguments)
+		return c.applyIn(q.evaluation, arguments)
 	}
 	return c.apply(arguments)
 }
@@ -212,7 +212,8 @@ func negate(arguments []result) result {
 	return arithmetic('-')([]result{zero, arguments[0]})
 }
 
-// onNumber returns a function that applies f to a number. f may only change the sign. Integers stay integers.
+// onNumber returns a function that applies f to a number. f must not change the magnitude of its argument, only the
+// sign. Integers stay integers.
 func onNumber(f func(float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {
 		v, ok := arguments[0].number()
@@ -288,7 +289,8 @@ func concat(arguments []result) result {
 	return computed(StringValue(all))
 }
 
-// match returns a function that tests a string against a regular expression, wrapped in prefix and suffix.
+// match returns a function that tests a string against a regular expression. The prefix and suffix are added to the
+// expression first.
 func match(prefix, suffix string) func(e *evaluation, arguments []result) result {
 	return func(e *evaluation, arguments []result) result {
 		text, ok := arguments[0].text()
@@ -300,7 +302,7 @@ func match(prefix, suffix string) func(e *evaluation, arguments []result) result
 	}
 }
 
-// aggregate returns a function that applies f to an array of numbers. An empty array, or an array with other values,
+// aggregate returns a function that applies f to an array of numbers. An array that is empty or contains a non-number
 // yields no value.
 func aggregate(f func(numbers []float64) float64) func(arguments []result) result {
 	return func(arguments []result) result {

@@ -19,9 +19,10 @@ const (
 	nodeMember
 )
 
-// appendNode reads one node and appends it to b as JSON text. depth is the remaining nesting allowance.
-func appendNode(b []byte, from object.Reader, depth int) ([]byte, error) {
-	kind, err := from.Uint()
+// appendNode reads one node and appends it to b as JSON text. depth is the number of nesting levels that are still
+// allowed.
+func appendNode(b []byte, src object.Reader, depth int) ([]byte, error) {
+	kind, err := src.Uint()
 	if err != nil {
 		return nil, err
 	}
@@ -29,26 +30,26 @@ func appendNode(b []byte, from object.Reader, depth int) ([]byte, error) {
 	case nodeNull:
 		return append(b, "null"...), nil
 	case nodeString:
-		text, err := from.Text()
+		text, err := src.Text()
 		return AppendQuoted(b, text), err
 	case nodeNumber:
-		f, err := from.Float()
+		f, err := src.Float()
 		return AppendFloat(b, f), err
 	case nodeInteger:
-		n, err := from.Int()
+		n, err := src.Int()
 		return fmt.Append(b, n), err
 	case nodeBool:
-		text, err := from.Text()
+		text, err := src.Text()
 		return fmt.Append(b, string(text) == "1"), err
 	case nodeObject, nodeArray:
-		return appendNodes(b, from, kind == nodeObject, depth-1)
+		return appendNodes(b, src, kind == nodeObject, depth-1)
 	}
 	return nil, fmt.Errorf("JSON document has a node of unknown type %d", kind)
 }
 
-// appendNodes reads an array, or an object if members is set, and appends it to b as JSON text.
-func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte, error) {
-	n, err := from.Uint()
+// appendNodes reads an array or an object and appends it to b as JSON text.
+func appendNodes(b []byte, src object.Reader, isObject bool, depth int) ([]byte, error) {
+	n, err := src.Uint()
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +57,7 @@ func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte,
 		return nil, errors.New("JSON document is nested too deeply")
 	}
 	ends := "[]"
-	if members {
+	if isObject {
 		ends = "{}"
 	}
 	b = append(b, ends[0])
@@ -64,17 +65,17 @@ func appendNodes(b []byte, from object.Reader, members bool, depth int) ([]byte,
 		if i > 0 {
 			b = append(b, ',')
 		}
-		if members {
-			if kind, err := from.Uint(); err != nil || kind != nodeMember {
+		if isObject {
+			if kind, err := src.Uint(); err != nil || kind != nodeMember {
 				return nil, errors.Join(err, errors.New("JSON object contains a node that is not a key-value pair"))
 			}
-			key, err := from.Text()
+			key, err := src.Text()
 			if err != nil {
 				return nil, err
 			}
 			b = append(AppendQuoted(b, key), ':')
 		}
-		if b, err = appendNode(b, from, depth); err != nil {
+		if b, err = appendNode(b, src, depth); err != nil {
 			return nil, err
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Merge applies a JSON merge patch (RFC 7396) to v and appends the result to b. An object patch sets its members and
-// removes those that are null in the patch. Any other patch replaces v.
+// Merge applies a JSON merge patch (RFC 7396) to v and appends the result to b. If the patch is an object, its members
+// are merged into v, and its null members are removed from v. Any other patch replaces v.
 func (v Value) Merge(b []byte, patch Value) []byte {
 	if patch.Kind() != Object {
 		return append(b, patch[:patch.Size()]...)
@@ -25,16 +25,16 @@ func (v Value) Merge(b []byte, patch Value) []byte {
 	if v.Kind() != Object {
 		v = Value{tagObject8, 0}
 	}
-	patched, had := patch.members(), v.members()
+	patchMember, originalMember := patch.members(), v.members()
 	for it := v.Elements(); it.Next(); {
-		if with, ok := patched(it.Key); !ok {
+		if memberPatch, ok := patchMember(it.Key); !ok {
 			add(it.Key, it.Value, nil)
-		} else if with.Kind() != Null {
-			add(it.Key, it.Value, with)
+		} else if memberPatch.Kind() != Null {
+			add(it.Key, it.Value, memberPatch)
 		}
 	}
 	for it := patch.Elements(); it.Next(); {
-		if _, ok := had(it.Key); !ok && it.Value.Kind() != Null {
+		if _, ok := originalMember(it.Key); !ok && it.Value.Kind() != Null {
 			add(it.Key, Value{tagNull}, it.Value)
 		}
 	}
@@ -60,21 +60,21 @@ func (e *Editor) Merge(i int, patch Value) {
 			e.Add(i, it.Key, Value{tagNull}.Merge(nil, it.Value))
 		}
 	}
-	e.splitLarge(e.found[i].at)
+	e.splitLarge(e.found[i].valueOff)
 	first := len(e.found)
 	patches := map[int]Value{} // keyed by the offset of the member
-	for _, with := range existing {
-		it, at := e.Node(i).Elements(), e.found[i].at
-		it.find(with.Key)
-		patches[at+it.at] = with.Value
-		e.found = append(e.found, Match{it.Value, location{at + it.from, at + it.at, e.asParent(i, it.chunk)}})
+	for _, memberPatch := range existing {
+		it, at := e.Node(i).Elements(), e.found[i].valueOff
+		it.find(memberPatch.Key)
+		patches[at+it.valueOff] = memberPatch.Value
+		e.found = append(e.found, Match{it.Value, location{at + it.keyOff, at + it.valueOff, e.asParent(i, it.chunk)}})
 	}
-	slices.SortFunc(e.found[first:], func(a, b Match) int { return cmp.Compare(b.at, a.at) })
+	slices.SortFunc(e.found[first:], func(a, b Match) int { return cmp.Compare(b.valueOff, a.valueOff) })
 	for k := first; k < first+len(existing); k++ {
-		if with := patches[e.found[k].at]; with.Kind() == Null {
+		if memberPatch := patches[e.found[k].valueOff]; memberPatch.Kind() == Null {
 			e.Remove(k)
 		} else {
-			e.Merge(k, with)
+			e.Merge(k, memberPatch)
 		}
 	}
 	e.found = e.found[:first]

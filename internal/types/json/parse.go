@@ -73,7 +73,7 @@ type parser struct {
 	text      []byte
 	pos       int
 	b         []byte // output
-	depthLeft int    // remaining nesting allowance
+	depthLeft int    // number of nesting levels that are still allowed
 	scratch   []byte // scratch buffer for strings with escapes
 }
 
@@ -234,8 +234,8 @@ func (p *parser) object() error {
 
 // keySet detects duplicate keys in an object.
 type keySet struct {
-	n    int
-	many map[string]struct{} // nil while the object is small enough for a linear search
+	n     int
+	index map[string]struct{} // nil while the object is small enough for a linear search
 }
 
 // add adds a key and reports whether it is a duplicate. members holds the encoded members parsed so far.
@@ -245,26 +245,26 @@ func (s *keySet) add(key, members []byte) (duplicate bool) {
 		it := Elements{object: true, rest: members}
 		return it.find(key)
 	}
-	if s.many == nil {
-		s.many = map[string]struct{}{}
+	if s.index == nil {
+		s.index = map[string]struct{}{}
 		for it := (Elements{object: true, rest: members}); it.Next(); {
-			s.many[string(it.Key)] = struct{}{}
+			s.index[string(it.Key)] = struct{}{}
 		}
 	}
-	_, duplicate = s.many[string(key)]
-	s.many[string(key)] = struct{}{}
+	_, duplicate = s.index[string(key)]
+	s.index[string(key)] = struct{}{}
 	return duplicate
 }
 
-// dropDuplicates removes duplicate keys from the object that starts at p.b[from]. Each key keeps its first position and
-// its last value. It returns the number of remaining members.
-func (p *parser) dropDuplicates(from int) (n int) {
-	members := append([]byte(nil), p.b[from+headerSize[0]:]...)
+// dropDuplicates removes duplicate keys from the object that starts at p.b[start]. Each key keeps its first position
+// and its last value. It returns the number of remaining members.
+func (p *parser) dropDuplicates(start int) (n int) {
+	members := append([]byte(nil), p.b[start+headerSize[0]:]...)
 	last := map[string]Value{}
 	for it := (Elements{object: true, rest: members}); it.Next(); {
 		last[string(it.Key)] = it.Value[:it.Value.Size()]
 	}
-	p.b = p.b[:from+headerSize[0]]
+	p.b = p.b[:start+headerSize[0]]
 	for it := (Elements{object: true, rest: members}); it.Next(); {
 		if v, ok := last[string(it.Key)]; ok {
 			p.b = append(appendText(p.b, it.Key), v...)
@@ -328,7 +328,7 @@ func (p *parser) number() error {
 	return nil
 }
 
-// integer appends text as an integer, and reports false if it must be stored as a float instead.
+// integer appends text to the output as an integer. It returns false if the number must be stored as a float instead.
 func (p *parser) integer(text string) bool {
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err == nil && (n != 0 || text[0] != '-') {

@@ -162,7 +162,7 @@ func (e replyError) Error() string { return string(e) }
 // IsStatic reports whether the path consists only of single names and indexes, so that it selects at most one node. RFC
 // 9535 calls this a singular query.
 func (p *Path) IsStatic() bool {
-	for _, s := range p.steps { // a slice has three indexes
+	for _, s := range p.steps { // a slice has three indexes, so it is never static
 		if len(s.names)+len(s.indexes) != 1 {
 			return false
 		}

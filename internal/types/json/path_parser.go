@@ -82,8 +82,8 @@ type token struct {
 // reports whether it matches at the current position, and consumes input only if it does.
 //
 // An error message lists the rules that were expected at the farthest position reached. Clients see these messages, so
-// failures are recorded as in RedisJSON: a rule that fails at its starting position replaces the failures of its
-// subrules, unless exactly one subrule failed.
+// failures are recorded as in RedisJSON. When a rule fails at its starting position, it is listed in place of its
+// failed subrules. The exception is a single failed subrule, which is listed instead of the rule.
 type pathParser struct {
 	text   string
 	pos    int
@@ -91,7 +91,7 @@ type pathParser struct {
 	atomic bool // inside an atomic rule, where subrules produce no tokens and spaces are not skipped
 	depth  int  // nesting depth of filters
 
-	customFilter func() bool // if not nil, replaces the rule filter
+	customFilter func() bool // if not nil, used in place of the filter method
 
 	farthest int
 	expected []tokenKind
@@ -120,15 +120,15 @@ func parsePath(path string) ([]token, error) {
 		g.farthest, strings.Join(names, ", "))
 }
 
-// numExpected returns the number of failures recorded at offset at.
-func (g *pathParser) numExpected(at int) int {
-	if at != g.farthest {
+// numExpected returns the number of failures recorded at the given offset.
+func (g *pathParser) numExpected(offset int) int {
+	if offset != g.farthest {
 		return 0
 	}
 	return len(g.expected)
 }
 
-// production runs rule. It emits a token of kind p on success, and records the failure otherwise.
+// production tries to match a rule. On success it emits a token of kind p, and otherwise it records the failure.
 func (g *pathParser) production(p tokenKind, rule func() bool) bool {
 	from, first, before := g.pos, len(g.tokens), g.numExpected(g.pos)
 	if !g.atomic {
@@ -176,7 +176,7 @@ func (g *pathParser) sequence(rules ...func() bool) bool {
 	return true
 }
 
-// zeroOrMore matches rule any number of times.
+// zeroOrMore matches the rule any number of times.
 func (g *pathParser) zeroOrMore(rule func() bool) bool {
 	for first := true; ; first = false {
 		from := g.pos
@@ -190,7 +190,7 @@ func (g *pathParser) zeroOrMore(rule func() bool) bool {
 	}
 }
 
-// optional returns a rule that tries rule and always succeeds.
+// optional returns a rule that tries the given rule and always succeeds.
 func optional(rule func() bool) func() bool {
 	return func() bool {
 		rule()
@@ -311,7 +311,7 @@ func (g *pathParser) indexRange() bool {
 	})
 }
 
-// list matches one or more comma-separated occurrences of rule.
+// list matches one or more comma-separated occurrences of the rule.
 func (g *pathParser) list(p tokenKind, rule func() bool) bool {
 	return g.production(p, func() bool {
 		next := func() bool { return g.sequence(g.lit(","), rule) }

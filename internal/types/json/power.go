@@ -24,7 +24,7 @@ func power(x, exp float64) float64 {
 		rest := math.FMA(-inverse, result.Hi, 1) - inverse*result.Lo
 		result = dd.Of(math.FMA(inverse, rest, inverse))
 	}
-	// the low word underflows or overflows in this range
+	// Near the limits of float64, the low word underflows or overflows, so fall back to math.Pow.
 	if r := math.Abs(result.Hi); !(r > 1e-290 && r < math.Inf(1)) {
 		return math.Pow(x, exp)
 	}

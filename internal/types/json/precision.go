@@ -94,7 +94,8 @@ func (p *Precision) round(f float64) float64 {
 	return math.RoundToEven(f/unit) * unit
 }
 
-// shortest returns the number with the fewest decimal digits that rounds to f in p, so that 0.1 is read back as 0.1.
+// shortest returns the number with the fewest decimal digits that rounds to f in the format p, so that 0.1 is read back
+// as 0.1.
 func (p *Precision) shortest(f float64) float64 {
 	for digits := range 9 {
 		text := strconv.FormatFloat(f, 'e', digits, 64)

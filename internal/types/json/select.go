@@ -28,14 +28,15 @@ type Match struct {
 
 // location is the position of a value in its document.
 type location struct {
-	from, at int // byte offsets of the member's key and of the value; equal if there is no key
-	parent   int // 1-based index of the parent in Selection.ancestors; 0 for the root
+	keyOff, valueOff int // byte offsets of the member's key and of the value; equal if there is no key
+	parent           int // 1-based index of the parent in Selection.ancestors; 0 for the root
 }
 
+// container locates an array, object or chunk that encloses a match.
 type container struct {
-	at     int  // byte offset
-	parent int  // as in location
-	chunk  bool // this entry is a chunk, and parent is its container
+	offset int  // byte offset
+	parent int  // 1-based index of the parent in Selection.ancestors; 0 for the root
+	chunk  bool // this entry describes a chunk of a large container; its parent is that container
 }
 
 // Select evaluates the path on doc, within a fixed budget that does not depend on the configuration.
@@ -82,7 +83,8 @@ func (s *Selection) compute(t *term) {
 	}
 }
 
-// Release returns the memory of the matches to the budget. Commands that process several documents call it after each.
+// Release refunds the memory of the matches to the budget. Commands that process several documents call it after each
+// document.
 func (s *Selection) Release() {
 	s.query.budget.Free(s.query.scratch)
 	s.query.scratch = 0
@@ -98,39 +100,39 @@ func (s *Selection) record(m Match) {
 	}
 }
 
-// walk applies the remaining steps of a path to v, whose location is at.
-func (s *Selection) walk(steps []pathStep, v Value, at location) {
+// walk applies the remaining steps of a path to v, the value at location loc.
+func (s *Selection) walk(steps []pathStep, v Value, loc location) {
 	if len(steps) == 0 {
-		s.record(Match{v, at})
+		s.record(Match{v, loc})
 		return
 	}
 	if b := s.query.budget; b.Step(1) && b.Enter() {
-		s.follow(steps, v, at)
+		s.follow(steps, v, loc)
 		b.Leave()
 	}
 }
 
-// follow is walk for a non-empty list of steps.
-func (s *Selection) follow(steps []pathStep, v Value, at location) {
+// follow implements walk for a non-empty list of steps.
+func (s *Selection) follow(steps []pathStep, v Value, loc location) {
 	step, rest := &steps[0], steps[1:]
 	if step.kind == descendants {
-		s.walk(rest, v, at)
-		s.descend(rest, v, at)
+		s.walk(rest, v, loc)
+		s.descend(rest, v, loc)
 		return
 	}
 	if !v.isContainer() {
 		return
 	}
-	in, found := s.enter(at), len(s.found)
+	cur, prevMatches := s.enter(loc), len(s.found)
 	switch step.kind {
 	case wildcard:
 		for it := v.Elements(); !s.query.stopped() && it.Next(); {
-			s.walk(rest, it.Value, s.locate(&in, &it))
+			s.walk(rest, it.Value, s.locate(&cur, &it))
 		}
 	case filter:
 		for it := v.Elements(); !s.query.stopped() && it.Next(); {
 			if s.query.passes(step.condition, it.Value) {
-				s.walk(rest, it.Value, s.locate(&in, &it))
+				s.walk(rest, it.Value, s.locate(&cur, &it))
 			}
 		}
 	case name, nameList:
@@ -141,71 +143,72 @@ func (s *Selection) follow(steps []pathStep, v Value, at location) {
 				break
 			}
 			if has {
-				s.walk(rest, it.Value, s.locate(&in, &it))
+				s.walk(rest, it.Value, s.locate(&cur, &it))
 			}
 		}
 	default:
 		if v.Kind() == Array {
-			s.indexed(step, rest, v, in)
+			s.indexed(step, rest, v, cur)
 		}
 	}
-	s.leave(in, found)
+	s.leave(cur, prevMatches)
 }
 
-// chargeLookup charges the elements that an iterator has visited, and reports whether the evaluation is still within
-// budget.
+// chargeLookup charges the budget for the elements that an iterator has visited. It returns false if the budget is
+// exceeded.
 func (s *Selection) chargeLookup(it *Elements) bool {
 	return s.query.budget.Step(1 + it.visited/skipsPerStep)
 }
 
-// A visit identifies the container that the walk is in, and its current chunk, by offset and by index in ancestors.
-type visit struct{ at, index, chunk, chunkIndex int }
+// A visit identifies the container that is being traversed and its current chunk. For each, it holds the byte offset
+// and the 1-based index in Selection.ancestors.
+type visit struct{ offset, index, chunk, chunkIndex int }
 
-func (s *Selection) enter(at location) visit {
-	s.ancestors = append(s.ancestors, container{at: at.at, parent: at.parent})
-	return visit{at: at.at, index: len(s.ancestors)}
+func (s *Selection) enter(loc location) visit {
+	s.ancestors = append(s.ancestors, container{offset: loc.valueOff, parent: loc.parent})
+	return visit{offset: loc.valueOff, index: len(s.ancestors)}
 }
 
-// leave ends the visit of a container. found is the number of matches before the visit. If the visit added no matches,
-// the container is removed from s.ancestors.
-func (s *Selection) leave(in visit, found int) {
-	if len(s.found) == found {
-		s.ancestors = s.ancestors[:in.index-1]
+// leave ends the visit of a container. prevMatches is the number of matches before the visit. If the visit added no
+// matches, the container is removed from s.ancestors.
+func (s *Selection) leave(cur visit, prevMatches int) {
+	if len(s.found) == prevMatches {
+		s.ancestors = s.ancestors[:cur.index-1]
 	} else {
-		s.query.alloc(parentBytes)
+		s.query.alloc(ancestorBytes)
 	}
 }
 
 // locate returns the location of the iterator's current element.
 func (s *Selection) locate(i *visit, it *Elements) location {
-	in := i.index
+	parent := i.index
 	if it.chunk != 0 {
 		if it.chunk != i.chunk {
-			s.ancestors = append(s.ancestors, container{i.at + it.chunk, i.index, true})
+			s.ancestors = append(s.ancestors, container{i.offset + it.chunk, i.index, true})
 			i.chunk, i.chunkIndex = it.chunk, len(s.ancestors)
 		}
-		in = i.chunkIndex
+		parent = i.chunkIndex
 	}
-	return location{i.at + it.from, i.at + it.at, in}
+	return location{i.offset + it.keyOff, i.offset + it.valueOff, parent}
 }
 
 // descend implements the descendant segment (..). It applies steps to every descendant of v.
-func (s *Selection) descend(steps []pathStep, v Value, at location) {
+func (s *Selection) descend(steps []pathStep, v Value, loc location) {
 	if !v.isContainer() || !s.query.budget.Enter() {
 		return
 	}
 	defer s.query.budget.Leave()
-	in, found := s.enter(at), len(s.found)
+	cur, prevMatches := s.enter(loc), len(s.found)
 	for it := v.Elements(); !s.query.stopped() && it.Next(); {
-		at := s.locate(&in, &it)
-		s.walk(steps, it.Value, at)
-		s.descend(steps, it.Value, at)
+		loc := s.locate(&cur, &it)
+		s.walk(steps, it.Value, loc)
+		s.descend(steps, it.Value, loc)
 	}
-	s.leave(in, found)
+	s.leave(cur, prevMatches)
 }
 
-// indexed applies an index list or a slice to the array v, and the remaining steps to the selected elements.
-func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, in visit) {
+// indexed selects elements of the array v by an index list or a slice, and applies the remaining steps to them.
+func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, cur visit) {
 	n := 0
 	if step.indexes[0] < 0 || step.kind == indexRange && step.indexes[1] < 0 || len(step.indexes) > 1 {
 		n = v.Len()
@@ -217,7 +220,7 @@ func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, in visit) 
 		it.Skip(from)
 		for i := from; i < to && !s.query.stopped() && it.Next(); i++ {
 			if (i-from)%step.indexes[2] == 0 {
-				s.walk(rest, it.Value, s.locate(&in, &it))
+				s.walk(rest, it.Value, s.locate(&cur, &it))
 			}
 		}
 		s.chargeLookup(&it)
@@ -230,7 +233,7 @@ func (s *Selection) indexed(step *pathStep, rest []pathStep, v Value, in visit) 
 			return
 		}
 		if it.Next() {
-			s.walk(rest, it.Value, s.locate(&in, &it))
+			s.walk(rest, it.Value, s.locate(&cur, &it))
 		}
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// holdsForSets evaluates a comparison with a word operator, such as @.a in [1,2]. If the left side has several values,
-// the operator must hold for at least one of them.
-func (t *test) holdsForSets(v Value, in query) bool {
+// holdsForSets evaluates a comparison with a set or size operator, such as "@.a in [1,2]". If the left side has several
+// values, the operator must hold for at least one of them.
+func (t *test) holdsForSets(v Value, q query) bool {
 	operator, negated := t.operator, false
 	switch operator {
 	case notIn:
@@ -17,18 +17,18 @@ func (t *test) holdsForSets(v Value, in query) bool {
 	}
 	var holds func(left result) bool
 	if operator == sizeOf || operator == isEmpty {
-		right := t.terms[1].result(v, in)
-		holds = func(left result) bool { return hasSize(operator, left, right, in) }
+		right := t.terms[1].result(v, q)
+		holds = func(left result) bool { return hasSize(operator, left, right, q) }
 	} else {
-		set := t.terms[1].set(v, in)
-		holds = func(left result) bool { return set != nil && set.relates(operator, left, in) }
+		set := t.terms[1].set(v, q)
+		holds = func(left result) bool { return set != nil && set.relates(operator, left, q) }
 	}
-	left := t.terms[0].result(v, in)
+	left := t.terms[0].result(v, q)
 	if left.list || len(left.values) <= 1 {
 		return holds(left) != negated
 	}
 	for i := range left.values {
-		if !in.budget.Step(1) {
+		if !q.budget.Step(1) {
 			return false
 		}
 		if holds(result{values: left.values[i : i+1]}) {
@@ -38,25 +38,25 @@ func (t *test) holdsForSets(v Value, in query) bool {
 	return negated
 }
 
-// hasSize implements the operators sizeof and empty.
-func hasSize(operator tokenKind, left, right result, in query) bool {
-	if !in.chargeSize(left) || !in.budget.Step(len(right.values)) {
+// hasSize implements the "sizeof" and "empty" operators.
+func hasSize(operator tokenKind, left, right result, q query) bool {
+	if !q.chargeSize(left) || !q.budget.Step(len(right.values)) {
 		return false
 	}
-	have, ok := left.size()
+	size, ok := left.size()
 	return ok && slices.ContainsFunc(right.values, func(v Value) bool {
 		if operator == isEmpty {
-			return v.Kind() == Bool && v.Bool() == (have == 0)
+			return v.Kind() == Bool && v.Bool() == (size == 0)
 		}
 		if k := v.Kind(); k != Integer && k != Number {
 			return false
 		}
 		want, ok := toInt(v.Float())
-		return ok && want == int64(have)
+		return ok && want == int64(size)
 	})
 }
 
-// valueSet is the right operand of in, subsetof and anyof.
+// valueSet is the right operand of the "in", "subsetof" and "anyof" operators.
 type valueSet struct {
 	values  []Value
 	buckets map[uint64][]Value // values grouped by hashValue; nil for small sets
@@ -64,35 +64,35 @@ type valueSet struct {
 
 const (
 	fewValues = 16 // sets up to this size are searched linearly
-	hashSteps = 4  // cost of an insert or a lookup
-	hashBytes = 80 // memory per value in buckets
+	hashSteps = 4  // budget steps per insertion or lookup
+	hashBytes = 80 // bytes of memory per value in the hash table
 )
 
 // set returns the elements of a term's result as a set, or nil if the result is not an array or a list of values.
-func (t *term) set(v Value, in query) *valueSet {
+func (t *term) set(v Value, q query) *valueSet {
 	if !t.isConstant() {
-		return newValueSet(t.result(v, in), in)
+		return newValueSet(t.result(v, q), q)
 	}
-	c := in.constant(t)
+	c := q.constant(t)
 	if c.set == nil {
-		c.bytes += in.retain(func() { c.set = newValueSet(c.result, in) })
+		c.bytes += q.retain(func() { c.set = newValueSet(c.result, q) })
 	}
 	return c.set
 }
 
 // chargedElements is like r.elements, but charges the budget.
-func (in query) chargedElements(r result) (elements []Value, ok bool) {
+func (q query) chargedElements(r result) (elements []Value, ok bool) {
 	if !r.list && len(r.values) == 1 && r.values[0].Kind() == Array {
 		n := r.values[0].Len()
-		if !in.budget.Step(n) || !in.alloc(n*elementBytes) {
+		if !q.budget.Step(n) || !q.alloc(n*elementBytes) {
 			return nil, false
 		}
 	}
 	return r.elements()
 }
 
-func newValueSet(r result, in query) *valueSet {
-	values, ok := in.chargedElements(r)
+func newValueSet(r result, q query) *valueSet {
+	values, ok := q.chargedElements(r)
 	if !ok {
 		return nil
 	}
@@ -100,12 +100,12 @@ func newValueSet(r result, in query) *valueSet {
 	if len(values) <= fewValues {
 		return s
 	}
-	if !in.alloc(len(values) * hashBytes) {
+	if !q.alloc(len(values) * hashBytes) {
 		return nil
 	}
 	s.buckets = make(map[uint64][]Value, len(values))
 	for _, v := range values {
-		if !in.chargeHash(v) {
+		if !q.chargeHash(v) {
 			return nil
 		}
 		hash := hashValue(v)
@@ -114,7 +114,7 @@ func newValueSet(r result, in query) *valueSet {
 	return s
 }
 
-// chargeHash charges hashValue and one bucket access, and reports whether the evaluation is still within budget.
+// chargeHash charges the budget for hashing v and accessing one bucket. It returns false if the budget is exceeded.
 func (e *evaluation) chargeHash(v Value) bool {
 	return e.budget.Step(hashSteps) && (v.Kind() != String || e.budget.Scan(v.Size()))
 }
@@ -131,16 +131,16 @@ func hashValue(v Value) uint64 {
 }
 
 // has reports whether v is in the set.
-func (s *valueSet) has(v Value, in query) bool {
+func (s *valueSet) has(v Value, q query) bool {
 	candidates := s.values
 	if s.buckets != nil {
-		if !in.chargeHash(v) {
+		if !q.chargeHash(v) {
 			return false
 		}
 		candidates = s.buckets[hashValue(v)]
 	}
 	for _, other := range candidates {
-		if !in.chargeCompare(v, other) {
+		if !q.chargeCompare(v, other) {
 			return false
 		}
 		if looselyEqual(v, other) {
@@ -150,17 +150,17 @@ func (s *valueSet) has(v Value, in query) bool {
 	return false
 }
 
-// relates implements the operators in, subsetof and anyof, with s as the right operand.
-func (s *valueSet) relates(operator tokenKind, left result, in query) bool {
+// relates implements the "in", "subsetof" and "anyof" operators, with s as the right operand.
+func (s *valueSet) relates(operator tokenKind, left result, q query) bool {
 	if operator == isIn {
-		return len(left.values) == 1 && !left.list && s.has(left.values[0], in)
+		return len(left.values) == 1 && !left.list && s.has(left.values[0], q)
 	}
-	elements, ok := in.chargedElements(left)
+	elements, ok := q.chargedElements(left)
 	for _, v := range elements {
-		if !in.budget.Step(1) {
+		if !q.budget.Step(1) {
 			return false
 		}
-		has := s.has(v, in)
+		has := s.has(v, q)
 		if has && operator == anyOf || !has && operator == subsetOf {
 			return has
 		}

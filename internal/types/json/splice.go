@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// splice replaces the n bytes at offset at with data. parent is the enclosing entry of e.ancestors, whose element count
-// changes by countDelta.
-func (e *Editor) splice(at, n int, data []byte, parent, countDelta int) {
-	e.move(at, n, len(data), parent)
-	copy(e.doc[at:], data)
+// splice replaces the n bytes at offset off with data. parent is the 1-based index in e.ancestors of the enclosing
+// container or chunk, whose element count changes by countDelta.
+func (e *Editor) splice(off, n int, data []byte, parent, countDelta int) {
+	e.move(off, n, len(data), parent)
+	copy(e.doc[off:], data)
 	e.resize(parent, len(data)-n, countDelta)
 }
 
-// move resizes the oldSize bytes at offset at to n bytes. It shifts the following bytes up to the end of the innermost
-// enclosing chunk, or of the document if there is no such chunk.
-func (e *Editor) move(at, oldSize, n, parent int) {
+// move resizes the oldSize bytes at offset off to n bytes. It shifts the following bytes, up to the end of the
+// innermost enclosing chunk. If there is no such chunk, it shifts the rest of the document.
+func (e *Editor) move(off, oldSize, n, parent int) {
 	for parent != 0 && !e.ancestors[parent-1].chunk {
 		parent = e.ancestors[parent-1].parent
 	}
@@ -26,7 +26,7 @@ func (e *Editor) move(at, oldSize, n, parent int) {
 			e.doc = e.Grow(e.size)
 		}
 	} else {
-		from := e.ancestors[parent-1].at
+		from := e.ancestors[parent-1].offset
 		if available := chunk(e.doc[from:]).spare(); delta > available {
 			e.enlarge(parent, delta-available)
 		}
@@ -37,44 +37,44 @@ func (e *Editor) move(at, oldSize, n, parent int) {
 		e.freed -= delta
 	}
 	if delta == 0 {
-		e.BeforeWrite(at, at+n)
+		e.BeforeWrite(off, off+n)
 		return
 	}
-	e.BeforeWrite(at, max(end, end+delta))
-	copy(e.doc[at+n:end+delta], e.doc[at+oldSize:end])
+	e.BeforeWrite(off, max(end, end+delta))
+	copy(e.doc[off+n:end+delta], e.doc[off+oldSize:end])
 }
 
 // enlarge grows a chunk by at least n bytes. It takes free space from a nearby later chunk if possible. Otherwise it
 // shifts everything after the chunk, and adds extra space for future edits.
 func (e *Editor) enlarge(parent, n int) {
 	c := e.ancestors[parent-1]
-	from := c.at + chunk(e.doc[c.at:]).size()
-	reach := max(64<<10, (e.size-from)/64)
-	got := e.stealSpace(from, reach, c.parent, n)
+	from := c.offset + chunk(e.doc[c.offset:]).size()
+	maxDistance := max(64<<10, (e.size-from)/64)
+	got := e.stealSpace(from, maxDistance, c.parent, n)
 	if got == 0 {
-		got = n + reach/16
+		got = n + maxDistance/16
 		e.move(from, 0, got, c.parent)
 		e.resize(c.parent, got, 0)
 		e.freed += got
 	}
-	e.BeforeWrite(c.at, c.at+chunkHeader)
-	r := chunk(e.doc[c.at:])
+	e.BeforeWrite(c.offset, c.offset+chunkHeader)
+	r := chunk(e.doc[c.offset:])
 	r.setSize(r.size() + got)
 }
 
-// stealSpace looks for a chunk that starts within reach bytes of offset from and has at least 2n bytes free. It moves
-// half of that free space to offset from, and returns the number of bytes moved, or 0.
-func (e *Editor) stealSpace(from, reach, parent, n int) (got int) {
-	large := e.ancestors[parent-1].at
-	last := min(from+reach, large+Value(e.doc[large:]).Size())
-	for at := from; at < last; {
+// stealSpace looks for a chunk that starts within maxDistance bytes after dstOff and has at least 2n bytes free. It
+// moves half of that free space to dstOff, and returns the number of bytes moved, or 0.
+func (e *Editor) stealSpace(dstOff, maxDistance, parent, n int) (got int) {
+	containerOff := e.ancestors[parent-1].offset
+	last := min(dstOff+maxDistance, containerOff+Value(e.doc[containerOff:]).Size())
+	for at := dstOff; at < last; {
 		r := chunk(e.doc[at:])
 		size, end := r.size(), at+r.end()
 		got = r.spare() / 2
 		if got >= n {
-			e.BeforeWrite(from, end+got)
+			e.BeforeWrite(dstOff, end+got)
 			r.setSize(size - got)
-			copy(e.doc[from+got:end+got], e.doc[from:end])
+			copy(e.doc[dstOff+got:end+got], e.doc[dstOff:end])
 			return got
 		}
 		at += size
@@ -92,12 +92,12 @@ func (e *Editor) resize(parent, delta, countDelta int) {
 			countDelta = 0
 			continue
 		}
-		r, large := chunk(e.doc[c.at:]), e.ancestors[c.parent-1].at
-		v := Value(e.doc[large:])
+		r, containerOff := chunk(e.doc[c.offset:]), e.ancestors[c.parent-1].offset
+		v := Value(e.doc[containerOff:])
 		if countDelta != 0 {
-			e.BeforeWrite(c.at, c.at+chunkHeader)
+			e.BeforeWrite(c.offset, c.offset+chunkHeader)
 			r.setLen(r.len() + countDelta)
-			e.BeforeWrite(large, large+headerSize[chunked])
+			e.BeforeWrite(containerOff, containerOff+headerSize[chunked])
 			v.setLen(v.Len() + countDelta)
 		}
 		if r.isLarge(chunkSize(v.Size())) {
@@ -110,17 +110,17 @@ func (e *Editor) resize(parent, delta, countDelta int) {
 // resizeContainer updates the header of one container and returns the number of bytes by which the header grew.
 func (e *Editor) resizeContainer(parent, delta, countDelta int) (extra int) {
 	c := e.ancestors[parent-1]
-	v := Value(e.doc[c.at:])
+	v := Value(e.doc[c.offset:])
 	baseTag, old := v.baseTag(), v.width()
 	begin, size := v.content()
 	size += delta
 	width, n := max(old, widthFor(size)), 0
 	extra = headerSize[width] - headerSize[old]
 	if extra > 0 {
-		e.move(c.at+begin, 0, extra, c.parent)
-		e.shiftOffsets(c.at, extra)
+		e.move(c.offset+begin, 0, extra, c.parent)
+		e.shiftOffsets(c.offset, extra)
 	}
-	v = Value(e.doc[c.at:])
+	v = Value(e.doc[c.offset:])
 	if old >= width32 {
 		n = v.Len() + countDelta
 	} else if width == width32 {
@@ -132,21 +132,21 @@ func (e *Editor) resizeContainer(parent, delta, countDelta int) (extra int) {
 	if width == width32 {
 		e.noteLarge(parent)
 	}
-	e.BeforeWrite(c.at, c.at+headerSize[width])
+	e.BeforeWrite(c.offset, c.offset+headerSize[width])
 	putHeader(v, baseTag, width, size, n)
 	return extra
 }
 
 // noteLarge marks a container or a chunk as a candidate for splitting.
 func (e *Editor) noteLarge(parent int) {
-	noted := func(other int) bool { return e.ancestors[other-1].at == e.ancestors[parent-1].at }
+	noted := func(other int) bool { return e.ancestors[other-1].offset == e.ancestors[parent-1].offset }
 	if !slices.ContainsFunc(e.large, noted) {
 		e.large = append(e.large, parent)
 	}
 }
 
-// pending lists the matches and containers that the edits have not passed yet, as indexes into found and ancestors that
-// are sorted by offset.
+// pending lists the matches and containers that the edits have not passed yet. The entries are indexes into
+// Selection.found and Selection.ancestors, sorted by byte offset.
 type pending struct{ matches, parents []int }
 
 // sortedBy returns the integers from 0 to n-1, sorted by position.
@@ -159,61 +159,61 @@ func sortedBy(n int, position func(i int) int) []int {
 	return order
 }
 
-// shiftOffsets updates the recorded offsets after a container header has grown by delta bytes. header is the offset of
-// that container. Edits proceed from the end of the document to its start, so only the offsets between the header and
-// the last edit are still needed. Updating all offsets would take quadratic time when many containers grow.
-func (e *Editor) shiftOffsets(header, delta int) {
-	matchAt := func(i int) int { return e.found[i].at }
-	parentAt := func(i int) int { return e.ancestors[i].at }
+// shiftOffsets updates the recorded offsets after the header of the container at headerOff has grown by delta bytes.
+// Edits proceed from the end of the document to its start, so only the offsets between the header and the last edit are
+// still needed. Updating all offsets would take quadratic time when many containers grow.
+func (e *Editor) shiftOffsets(headerOff, delta int) {
+	matchAt := func(i int) int { return e.found[i].valueOff }
+	parentAt := func(i int) int { return e.ancestors[i].offset }
 	if e.pending == nil {
 		e.pending = &pending{sortedBy(e.matches, matchAt), sortedBy(e.parents, parentAt)}
 	}
 	moveMatch := func(i int) {
-		e.found[i].from += delta
-		e.found[i].at += delta
+		e.found[i].keyOff += delta
+		e.found[i].valueOff += delta
 	}
-	moveParent := func(i int) { e.ancestors[i].at += delta }
-	e.pending.matches = e.movePending(e.pending.matches, header, matchAt, moveMatch)
-	e.pending.parents = e.movePending(e.pending.parents, header, parentAt, moveParent)
+	moveParent := func(i int) { e.ancestors[i].offset += delta }
+	e.pending.matches = e.movePending(e.pending.matches, headerOff, matchAt, moveMatch)
+	e.pending.parents = e.movePending(e.pending.parents, headerOff, parentAt, moveParent)
 	for i := e.matches; i < len(e.found); i++ { // matches added by Merge
-		if matchAt(i) > header {
+		if matchAt(i) > headerOff {
 			moveMatch(i)
 		}
 	}
 	for i := e.parents; i < len(e.ancestors); i++ { // entries added by asParent
-		if parentAt(i) > header {
+		if parentAt(i) > headerOff {
 			moveParent(i)
 		}
 	}
-	if e.lastEdit > header {
+	if e.lastEdit > headerOff {
 		e.lastEdit += delta
 	}
 }
 
-// movePending removes the entries after the last edit from a sorted list, calls move for the remaining entries after
-// header, and returns the shortened list.
-func (e *Editor) movePending(list []int, header int, position func(i int) int, move func(i int)) []int {
+// movePending takes a list that is sorted by offset and drops the entries that lie after the last edit. It calls
+// shiftFn for each remaining entry that lies after headerOff, and returns the shortened list.
+func (e *Editor) movePending(list []int, headerOff int, position func(i int) int, shiftFn func(i int)) []int {
 	for len(list) > 0 && position(list[len(list)-1]) > e.lastEdit {
 		list = list[:len(list)-1]
 	}
-	for k := len(list) - 1; k >= 0 && position(list[k]) > header; k-- {
-		move(list[k])
+	for k := len(list) - 1; k >= 0 && position(list[k]) > headerOff; k-- {
+		shiftFn(list[k])
 	}
 	return list
 }
 
-// splitLarge splits the oversized containers and chunks that start at or after offset from. They must not contain any
-// node that is still to be edited.
-func (e *Editor) splitLarge(from int) {
+// splitLarge splits the oversized containers and chunks that start at or after minOff. They must not contain any node
+// that is still to be edited.
+func (e *Editor) splitLarge(minOff int) {
 	for len(e.large) > 0 {
 		last := 0
 		for i, parent := range e.large {
-			if e.ancestors[parent-1].at > e.ancestors[e.large[last]-1].at {
+			if e.ancestors[parent-1].offset > e.ancestors[e.large[last]-1].offset {
 				last = i
 			}
 		}
 		parent := e.large[last]
-		if e.ancestors[parent-1].at < from {
+		if e.ancestors[parent-1].offset < minOff {
 			return
 		}
 		e.large = slices.Delete(e.large, last, last+1)
@@ -225,22 +225,22 @@ func (e *Editor) splitLarge(from int) {
 	}
 }
 
-// splitContainer converts a flat container into a chunked container.
+// splitContainer converts an unchunked container into a chunked container.
 func (e *Editor) splitContainer(parent int) {
 	c := e.ancestors[parent-1]
-	v := Value(e.doc[c.at:])
+	v := Value(e.doc[c.offset:])
 	if !v.isContainer() || v.width() != width32 {
 		return
 	}
 	at, size := v.content()
 	split := closeContainer(append([]byte{0, 0}, v[at:at+size]...), 0, v.baseTag(), v.Len())
-	e.splice(c.at, at+size, split, c.parent, 0)
+	e.splice(c.offset, at+size, split, c.parent, 0)
 }
 
 // splitChunk splits a chunk into several. The last of them gets all the free space.
 func (e *Editor) splitChunk(parent int) {
 	c := e.ancestors[parent-1]
-	r, v := chunk(e.doc[c.at:]), Value(e.doc[e.ancestors[c.parent-1].at:])
+	r, v := chunk(e.doc[c.offset:]), Value(e.doc[e.ancestors[c.parent-1].offset:])
 	maxSize := chunkSize(v.Size())
 	if !r.isLarge(maxSize) {
 		return
@@ -250,13 +250,13 @@ func (e *Editor) splitChunk(parent int) {
 	chunks := putInChunks(slices.Clone(r.elements()), 0, v.baseTag() == tagObject8, maxSize, none)
 	if extra := len(chunks) - r.size(); extra > 0 {
 		e.enlarge(parent, extra)
-		r = chunk(e.doc[c.at:])
+		r = chunk(e.doc[c.offset:])
 	}
 	for next := 0; next < len(chunks); next += chunk(chunks[next:]).size() {
 		last = next
 	}
 	chunk(chunks[last:]).setSize(r.size() - last)
-	e.BeforeWrite(c.at, c.at+len(chunks))
+	e.BeforeWrite(c.offset, c.offset+len(chunks))
 	copy(r, chunks)
 }
 

@@ -24,8 +24,8 @@ const (
 	Object
 )
 
-// Tags, which are the first byte of each value. Tags from tagInteger up embed a small integer, and tags from tagText up
-// embed the length of a string.
+// Tags, which are the first byte of each value. A tag of at least tagText embeds the length of a string. A tag from
+// tagInteger to tagText-1 embeds a small integer.
 const (
 	tagNull = iota
 	tagFalse
@@ -178,7 +178,7 @@ func (v Value) Equal(other Value) bool {
 	}
 	n, member := 0, other.members()
 	for it := v.Elements(); it.Next(); n++ {
-		if same, ok := member(it.Key); !ok || !it.Value.Equal(same) {
+		if otherMember, ok := member(it.Key); !ok || !it.Value.Equal(otherMember) {
 			return false
 		}
 	}

@@ -89,11 +89,11 @@ func (s CountMin) Estimate(item []byte) (count uint32) {
 	return count
 }
 
-// Merge sets s to the weighted sum of the sketches in from, which must have the same dimensions as s and may include s.
+// Merge sets s to the weighted sum of the source sketches, which must have the same dimensions as s and may include s.
 // If any sum is negative or overflows, Merge returns false and leaves s unchanged. beforeWrite is called before the
 // bytes in [from, to) are modified.
-func (s CountMin) Merge(from []CountMin, weights []int64, beforeWrite func(from, to int)) bool {
-	count, ok := weightedSum(from, weights, func(f CountMin) uint64 { return f.Count() })
+func (s CountMin) Merge(sources []CountMin, weights []int64, beforeWrite func(from, to int)) bool {
+	count, ok := weightedSum(sources, weights, func(f CountMin) uint64 { return f.Count() })
 	if !ok {
 		return false
 	}
@@ -101,25 +101,25 @@ func (s CountMin) Merge(from []CountMin, weights []int64, beforeWrite func(from,
 	at := 0
 	counterOf := func(f CountMin) uint64 { return uint64(binary.LittleEndian.Uint32(f[at:])) }
 	for at = countMinHeader; at < size; at += counterSize {
-		if n, ok := weightedSum(from, weights, counterOf); !ok || n > math.MaxUint32 {
+		if n, ok := weightedSum(sources, weights, counterOf); !ok || n > math.MaxUint32 {
 			return false
 		}
 	}
 	beforeWrite(0, size)
 	for at = countMinHeader; at < size; at += counterSize {
-		n, _ := weightedSum(from, weights, counterOf)
+		n, _ := weightedSum(sources, weights, counterOf)
 		binary.LittleEndian.PutUint32(s[at:], uint32(n))
 	}
 	s.setCount(count)
 	return true
 }
 
-// weightedSum returns the sum of number(sketch) times weight over all sketches. ok is false if the sum is negative, or
-// if an intermediate result overflows int64.
-func weightedSum(from []CountMin, weights []int64, number func(CountMin) uint64) (sum uint64, ok bool) {
+// weightedSum returns the sum of valueOf(sources[i]) * weights[i] over all i. ok is false if the sum is negative, or if
+// an intermediate result overflows int64.
+func weightedSum(sources []CountMin, weights []int64, valueOf func(CountMin) uint64) (sum uint64, ok bool) {
 	total := int64(0)
-	for i, f := range from {
-		n, w := int64(number(f)), weights[i]
+	for i, f := range sources {
+		n, w := int64(valueOf(f)), weights[i]
 		product := n * w
 		if n != 0 && (product/n != w || n == -1 && w == math.MinInt64) {
 			return 0, false

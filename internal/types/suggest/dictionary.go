@@ -106,11 +106,11 @@ func (e *Editor) set(at, n uint32) {
 
 func (e *Editor) setFloat(at uint32, f float32) { e.set(at, math.Float32bits(f)) }
 
-// put appends the concatenation of slices to the block and returns its offset.
-func (e *Editor) put(slices ...[]byte) uint32 {
+// put appends the given parts to the block and returns the offset of the first.
+func (e *Editor) put(parts ...[]byte) uint32 {
 	from := e.Size()
 	to := from
-	for _, p := range slices {
+	for _, p := range parts {
 		to += len(p)
 	}
 	if to > len(e.Dictionary) {
@@ -118,7 +118,7 @@ func (e *Editor) put(slices ...[]byte) uint32 {
 	}
 	e.BeforeWrite(from, to)
 	at := from
-	for _, p := range slices {
+	for _, p := range parts {
 		at += copy(e.Dictionary[at:], p)
 	}
 	e.set(offsetUsed, uint32(to))
@@ -149,15 +149,15 @@ func (e *Editor) Add(text []byte, score float32, increment bool, payload []byte)
 		return false
 	}
 	node := e.findOrInsert(text)
-	before := e.float32At(node + nodeScore)
+	oldScore := e.float32At(node + nodeScore)
 	if increment {
-		score += before
+		score += oldScore
 	}
 	if score == 0 {
 		e.remove()
 		return true
 	}
-	if before == 0 {
+	if oldScore == 0 {
 		e.set(offsetCount, uint32(e.Len()+1))
 	}
 	e.setFloat(node+nodeScore, score)
@@ -197,15 +197,15 @@ func (e *Editor) findOrInsert(text []byte) uint32 {
 	return node
 }
 
-// split truncates the label of node to at bytes. A new child gets the rest of the label and the node's score, payload
+// split truncates the label of a node to n bytes. A new child gets the rest of the label and the node's score, payload
 // and children.
-func (e *Editor) split(node uint32, at int) {
-	rest := e.newNode(bytes.Clone(e.label(node)[at:]))
+func (e *Editor) split(node uint32, n int) {
+	rest := e.newNode(bytes.Clone(e.label(node)[n:]))
 	e.BeforeWrite(int(rest), int(rest)+nodeLabelLen)
 	copy(e.Dictionary[rest+nodeChild:rest+nodeLabelLen], e.Dictionary[node+nodeChild:])
 	e.BeforeWrite(int(node), int(node)+nodeLabel)
 	clear(e.Dictionary[node+nodeScore : node+nodeLabelLen])
-	binary.LittleEndian.PutUint16(e.Dictionary[node+nodeLabelLen:], uint16(at))
+	binary.LittleEndian.PutUint16(e.Dictionary[node+nodeLabelLen:], uint16(n))
 	e.set(node+nodeChild, rest)
 	e.addGarbage(len(e.label(rest)))
 }
@@ -222,8 +222,8 @@ func sharedLen(a, b []byte) int {
 	return i
 }
 
-// isBoundary reports whether offset at is the start of a character or the end of s.
-func isBoundary(s []byte, at int) bool { return at == len(s) || utf8.RuneStart(s[at]) }
+// isBoundary reports whether offset i is the start of a character or the end of s.
+func isBoundary(s []byte, i int) bool { return i == len(s) || utf8.RuneStart(s[i]) }
 
 // updateMaxScores recomputes the maximum subtree score of each node in e.path.
 func (e *Editor) updateMaxScores() {
@@ -280,7 +280,7 @@ func (e *Editor) find(text []byte) bool {
 	return e.float32At(node+nodeScore) != 0
 }
 
-// unlink removes child from the children of parent.
+// unlink removes a child from its parent's list of children.
 func (e *Editor) unlink(parent, child uint32) {
 	link := parent + nodeChild
 	for e.uint32At(link) != child {

@@ -27,7 +27,7 @@ func (d Dictionary) Find(prefix []byte, limit int, fuzzy bool) []Suggestion {
 	var found []Suggestion
 	for len(found) < limit && len(s.queue) > 0 {
 		c := heap.Pop(&s.queue).(*candidate)
-		if c.found {
+		if c.isMatch {
 			found = append(found, Suggestion{[]byte(c.text), c.score, d.payload(c.node)})
 			continue
 		}
@@ -71,16 +71,16 @@ type candidate struct {
 	row      []uint8
 	distance uint8   // smallest distance between the whole prefix and any prefix of text
 	score    float32 // score of the string, or an upper bound for the subtree
-	found    bool    // the candidate is a string, not a subtree
+	isMatch  bool    // the candidate is a string, not a subtree
 }
 
-// add enqueues a subtree. If a matching string ends at its root, add enqueues that string too.
+// add enqueues a subtree. If a matching string ends at the subtree's root, that string is enqueued too.
 func (s *search) add(c *candidate) {
 	bound := *c
 	bound.score = s.bound(c)
 	heap.Push(&s.queue, &bound)
 	if s.float32At(c.node+nodeScore) != 0 && s.matches(c) {
-		c.found, c.score = true, s.score(c, s.float32At(c.node+nodeScore))
+		c.isMatch, c.score = true, s.score(c, s.float32At(c.node+nodeScore))
 		heap.Push(&s.queue, c)
 	}
 }
@@ -128,7 +128,7 @@ func (s *search) advanceRow(row []uint8, r rune) uint8 {
 // exactMatchScore replaces the stored score of a string that equals the prefix.
 const exactMatchScore = 1 << 31
 
-// score returns the ranking score of a candidate whose stored score is score.
+// score returns the ranking score of a candidate, given its stored score.
 func (s *search) score(c *candidate, score float32) float32 {
 	if c.runes == len(s.prefix) && s.isExact(c.text) {
 		score = exactMatchScore
@@ -144,8 +144,9 @@ func (s *search) lengthPenalty(score float32, runes int) float32 {
 	return float32(float64(score) / math.Sqrt(1+math.Abs(float64(runes-s.length))))
 }
 
-// isExact reports whether a string with as many characters as the prefix counts as an exact match. Redis stores
-// characters in two bytes but compares only as many bytes as there are characters, so only the first half matters.
+// isExact reports whether a string with as many characters as the prefix counts as an exact match. It reproduces a
+// quirk of Redis, which stores each character in two bytes but compares only as many bytes as there are characters. As
+// a result, only the first half of the string matters.
 func (s *search) isExact(text string) bool {
 	for i, want := range s.prefix[:(len(s.prefix)+1)/2] {
 		r, n := utf8.DecodeRuneInString(text)

@@ -24,7 +24,7 @@ func save(value []byte, to object.Writer) {
 
 var errCorrupt = errors.New("corrupt suggestion dictionary")
 
-// load reads the encoding that save writes. Version 0 has no payloads.
+// load is the inverse of save. Version 0 of the encoding has no payloads.
 func load(from object.Reader, version int) ([]byte, error) {
 	n, err := from.Uint()
 	e := newEditor(0)
