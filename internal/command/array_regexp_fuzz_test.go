@@ -10,10 +10,10 @@ func FuzzArrayExpression(f *testing.F) {
 	f.Fuzz(func(t *testing.T, pattern, text []byte, nocase bool) {
 		x, err := compileByteRegexp(pattern, nocase, nil)
 		if (x == nil) != (err != nil) {
-			t.Fatalf("an expression %v with the error %v", x, err)
+			t.Fatalf("got regexp %v and error %v, want exactly one of them", x, err)
 		}
 		if err == nil && x.match(text) != x.matchCounting(text, nil) {
-			t.Errorf("%q matches %q in only one of the two ways", pattern, text)
+			t.Errorf("the two matchers disagree on %q and %q", pattern, text)
 		}
 	})
 }

@@ -67,7 +67,7 @@ func TestBlockingCommandsSuspend(t *testing.T) {
 		r := newRunner(t)
 		r.want(test.line, test.null)
 		if r.c.Suspension.For == ForKeys {
-			t.Errorf("%s waits where it must not", test.line)
+			t.Errorf("%s blocked unexpectedly", test.line)
 		}
 		got := r.blocks(test.line)
 		w := r.c.Suspension

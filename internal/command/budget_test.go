@@ -92,7 +92,7 @@ func TestJSONWriteBudget(t *testing.T) {
 	}
 	r.refuses(budget.ErrSteps, "JSON.STRAPPEND", "j", "$.s"+repeated("0", 20_000), `"0123456789"`)
 	if r.do("JSON.GET", "j") != before {
-		t.Error("a command that was refused has changed the document")
+		t.Error("a rejected command modified the document")
 	}
 	r.want("JSON.MSET j $.one [1,2] j $.one[*] 3", "+OK|")
 	r.want("JSON.GET j .one", "$5|[3,3]|")
@@ -168,7 +168,7 @@ func TestVectorSetBudget(t *testing.T) {
 	before := r.c.W.Space().UsedMemory()
 	r.accepts("VADD", "reduced", "REDUCE", "256", "FP32", vector, "e")
 	if used := r.c.W.Space().UsedMemory() - before; used < 4*256*4096 {
-		t.Errorf("a set whose matrix has 4 MiB in a file counts as %d bytes", used)
+		t.Errorf("a set with a 4 MiB projection matrix reports %d bytes", used)
 	}
 	r.c.MustObey, r.c.Migrated = true, true
 	r.accepts("RESTORE", "large", "0", sparseVectorSet(1100))

@@ -30,13 +30,13 @@ func TestFlush(t *testing.T) {
 	r.want("FLUSHDB ASYNC", "+OK|")
 	r.want("DBSIZE", ":0|")
 	if n := r.c.W.Space().LazyFreePending(); n != 3 {
-		t.Errorf("%d objects wait to be freed, want 3", n)
+		t.Errorf("got %d objects pending lazy free, want 3", n)
 	}
 	r.c.Cfg.LazyfreeLazyUserFlush = true
 	r.do("SET", "a", "1")
 	r.want("FLUSHDB", "+OK|")
 	if n := r.c.W.Space().LazyFreePending(); n != 4 {
-		t.Errorf("%d objects wait to be freed, want 4", n)
+		t.Errorf("got %d objects pending lazy free, want 4", n)
 	}
 	r.do("SET", "a", "1")
 	r.want("FLUSHDB sync", "+OK|")
@@ -49,7 +49,7 @@ func TestFlush(t *testing.T) {
 	}
 	r.want("DBSIZE", ":0|")
 	if n := r.c.W.Space().UsedMemory(); n != 0 {
-		t.Errorf("%d bytes are in use when all is gone", n)
+		t.Errorf("%d bytes are still in use after everything was deleted", n)
 	}
 	r.do("SET", "a", "1")
 	r.want("GET a", "$1|1|")

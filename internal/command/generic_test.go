@@ -57,13 +57,13 @@ func TestDelete(t *testing.T) {
 	r.want("DEL a b", ":0|")
 	r.wantLog("DEL a no a b; UNLINK big c no")
 	if n := r.c.W.Space().LazyFreePending(); n != 1 {
-		t.Errorf("%d values wait to be freed, want the big hash", n)
+		t.Errorf("got %d values pending lazy free, want only the big hash", n)
 	}
 	r.c.Cfg.LazyfreeLazyUserDel = true
 	r.fillBig("big", 200)
 	r.want("DEL big", ":1|")
 	if n := r.c.W.Space().LazyFreePending(); n != 2 {
-		t.Errorf("%d values wait to be freed, want two", n)
+		t.Errorf("got %d values pending lazy free, want 2", n)
 	}
 	r.takeEvents()
 	r.do("SET", "a", "1", "PX", "5")
@@ -151,7 +151,7 @@ func TestRenameValues(t *testing.T) {
 	r.want("DBSIZE", ":40|")
 	r.do("FLUSHALL")
 	if n := r.c.W.Space().UsedMemory(); n != 0 {
-		t.Errorf("%d bytes are in use when all is gone", n)
+		t.Errorf("%d bytes are still in use after everything was deleted", n)
 	}
 }
 
@@ -269,7 +269,7 @@ func TestCopyStartsUnused(t *testing.T) {
 	r.want("OBJECT FREQ b", ":5|")
 	freq := r.do("OBJECT", "FREQ", "a")
 	if freq == ":5\r\n" {
-		t.Error("20 uses do not show in the frequency")
+		t.Error("20 accesses did not raise the frequency")
 	}
 	r.want("RENAME a c", "+OK|")
 	if got := r.do("OBJECT", "FREQ", "c"); got == ":5\r\n" {
@@ -288,7 +288,7 @@ func TestModifiedKeys(t *testing.T) {
 	} {
 		r.do(strings.Fields(test.line)...)
 		if got := strings.Join(r.changed.names, " "); got != test.want {
-			t.Errorf("%s: listeners of %q hear of it, want %q", test.line, got, test.want)
+			t.Errorf("%s: notified listeners of %q, want %q", test.line, got, test.want)
 		}
 	}
 }

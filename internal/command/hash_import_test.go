@@ -37,14 +37,14 @@ func TestHimport(t *testing.T) {
 		memory := r.c.Fieldsets.Memory
 		r.want("HIMPORT PREPARE v b a", "+OK|")
 		if r.c.Fieldsets.Memory != memory {
-			t.Error("a fieldset that was replaced still counts")
+			t.Error("a replaced fieldset still counts toward memory")
 		}
 		r.want("HIMPORT DISCARD v", ":1|")
 		r.want("HIMPORT DISCARD v", ":0|")
 		r.want("HIMPORT DISCARDALL", ":1|")
 		r.want("HIMPORT SET k u 1 2 3", "-ERR no such fieldset|")
 		if r.c.Fieldsets.Memory != 0 {
-			t.Errorf("%d bytes are left of no fieldset", r.c.Fieldsets.Memory)
+			t.Errorf("fieldset memory = %d with no fieldsets, want 0", r.c.Fieldsets.Memory)
 		}
 	}
 }

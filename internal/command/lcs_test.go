@@ -28,7 +28,7 @@ func TestLCSLength(t *testing.T) {
 		r.do("MSET", "a", string(a), "b", string(b))
 		text := bytes.Split([]byte(r.do("LCS", "a", "b")), []byte("\r\n"))[1]
 		if len(text) != want || !isSubsequence(text, a) || !isSubsequence(text, b) {
-			t.Fatalf("%s, %s: %q is no common subsequence of length %d", a, b, text, want)
+			t.Fatalf("%s, %s: %q is not a common subsequence of length %d", a, b, text, want)
 		}
 	}
 }

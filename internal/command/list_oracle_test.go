@@ -92,7 +92,7 @@ func isFullShortList(r *runner, key string, fill int) bool {
 
 func TestListAgainstRedis(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	oracle := oracletest.StartReal(t, oracletest.Redis7, "--rdbcompression", "no")
 	for _, fill := range []int{-2, -1, 3, 1, 0, 64, -3} {

@@ -42,12 +42,12 @@ func (r *runner) runAndCheckListeners(handler Handler) {
 	}
 	for name := range before {
 		if was, is := before[name], after[name]; was != is && was.encoding == is.encoding {
-			r.t.Errorf("%q changes %s, and no listener hears of it", r.c.Args, name)
+			r.t.Errorf("%q modified %s without notifying listeners", r.c.Args, name)
 		}
 		delete(after, name)
 	}
 	for name := range after {
-		r.t.Errorf("%q makes %s, and no listener hears of it", r.c.Args, name)
+		r.t.Errorf("%q created %s without notifying listeners", r.c.Args, name)
 	}
 }
 

@@ -41,7 +41,7 @@ func TestObject(t *testing.T) {
 	r.want("OBJECT FREQ new", ":5|")
 	for _, event := range r.events {
 		if strings.HasPrefix(event, "keymiss") {
-			t.Fatal("OBJECT reports a missing key as missed")
+			t.Fatal("OBJECT reported a key miss for a missing key")
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestObjectHelp(t *testing.T) {
 	}
 	for _, sub := range []string{"+ENCODING ", "+FREQ ", "+IDLETIME ", "+REFCOUNT ", "+HELP\r\n+    "} {
 		if !strings.Contains(strings.Join(lines, "\r\n"), "\r\n"+sub) {
-			t.Errorf("nothing about %q", sub)
+			t.Errorf("help text does not mention %q", sub)
 		}
 	}
 }
@@ -87,17 +87,17 @@ func TestMemoryUsage(t *testing.T) {
 		r.do("FLUSHALL")
 		r.do("SET", "k", strings.Repeat("v", value), "EX", "100")
 		if got, want := int64(r.usage("k")), r.c.W.Space().UsedMemory()-2*others; got != want {
-			t.Errorf("string of %d: %d bytes, the arenas say %d", value, got, want)
+			t.Errorf("string of length %d: usage is %d bytes, but the arenas report %d", value, got, want)
 		}
 	}
 	r.do("FLUSHALL")
 	r.fillBig("big", 1000)
 	used := r.c.W.Space().UsedMemory()
 	if got := int64(r.usage("big", "SAMPLES", "0")); got != used-others {
-		t.Errorf("hash: %d bytes, the arenas say %d", got, used)
+		t.Errorf("hash: usage is %d bytes, but the arenas report %d", got, used)
 	}
 	if got := int64(r.usage("big")); got < used*9/10 || got > used*11/10 {
-		t.Errorf("hash, sampled: %d bytes, the arenas say %d", got, used)
+		t.Errorf("hash, sampled: usage is %d bytes, but the arenas report %d", got, used)
 	}
 	sum := 0
 	for i := range 5000 {
@@ -108,7 +108,7 @@ func TestMemoryUsage(t *testing.T) {
 	}
 	total := int(r.c.W.Space().UsedMemory() - used)
 	if sum < total || sum > total+5000 {
-		t.Errorf("5000 keys: %d bytes in sum, the arenas say %d", sum, total)
+		t.Errorf("5000 keys: total usage is %d bytes, but the arenas report %d", sum, total)
 	}
 	r.do("SET", "k", "v", "PX", "5")
 	r.sleep(6)

@@ -130,7 +130,7 @@ func TestScanGuarantee(t *testing.T) {
 			}, "COUNT", "20")
 			for i := range 500 {
 				if got[fmt.Sprint("stays:", i)] == 0 {
-					t.Fatalf("key %d was there all the time and is not returned", i)
+					t.Fatalf("key %d existed throughout the scan but was not returned", i)
 				}
 			}
 		})
@@ -194,7 +194,7 @@ func TestRandomKey(t *testing.T) {
 	}
 	for _, key := range names {
 		if n := seen[key]; n < draws/14 || n > draws/7*2 {
-			t.Errorf("%s came %d times in %d", key, n, draws)
+			t.Errorf("%s was sampled %d times out of %d", key, n, draws)
 		}
 	}
 	r.do(append([]string{"DEL"}, names...)...)

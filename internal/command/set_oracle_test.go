@@ -92,7 +92,7 @@ const maxIntset = 8
 
 func TestSetAgainstRedis(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	oracle := oracletest.StartReal(t, oracletest.Redis8,
 		"--set-max-intset-entries", fmt.Sprint(maxIntset),

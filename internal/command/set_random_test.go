@@ -48,7 +48,7 @@ func TestSrandmember(t *testing.T) {
 			}
 			for _, member := range got {
 				if _, found := slices.BinarySearch(all, member); !found {
-					t.Errorf("count %d: %q is no member", count, member)
+					t.Errorf("count %d: %q is not a member", count, member)
 				}
 			}
 		}
@@ -102,7 +102,7 @@ func TestSpopCounts(t *testing.T) {
 			}
 			rest := words(r.do("SMEMBERS", "s"))
 			if got := slices.Sorted(slices.Values(append(rest, popped...))); !slices.Equal(got, all) {
-				t.Errorf("count %d: popped and left are %q", count, got)
+				t.Errorf("count %d: popped and remaining members = %q", count, got)
 			}
 			if count < 100 {
 				r.want("PTTL s", ":1000|")

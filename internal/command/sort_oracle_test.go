@@ -127,7 +127,7 @@ func TestSortStoresToOptionName(t *testing.T) { campaign.Replay(t, 260982451, Te
 
 func TestSortAgainstRedis(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	oracle := oracletest.Start(t)
 	for seed := range campaign.Seeds(t, 125) {

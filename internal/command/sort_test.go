@@ -87,7 +87,7 @@ func TestPartialSort(t *testing.T) {
 			}
 			s.sort(from, to)
 			if !slices.Equal(s.items[from:to], want[from:to]) {
-				t.Fatalf("%s: places %d to %d of %d are wrong", shape, from, to, n)
+				t.Fatalf("%s: positions %d to %d of %d are wrong", shape, from, to, n)
 			}
 			slices.SortFunc(s.items, func(x, y sortItem) int { return x.N - y.N })
 			for i, r := range s.items {
@@ -116,10 +116,10 @@ func FuzzSortPattern(f *testing.F) {
 			whole = append(append(whole, "->"...), p.field...)
 		}
 		if !bytes.Equal(whole, text) || p.text[p.star] != '*' || p.field != nil && len(p.field) == 0 {
-			t.Errorf("%q is taken apart as %q, star at %d, %q", text, p.text, p.star, p.field)
+			t.Errorf("%q parsed as key pattern %q, star at %d, field %q", text, p.text, p.star, p.field)
 		}
 		if _, found := p.value(&r.c, []byte("e")); found {
-			t.Error("a value in an empty keyspace")
+			t.Error("found a value in an empty keyspace")
 		}
 	})
 }
@@ -136,6 +136,6 @@ func TestSortManyElements(t *testing.T) {
 		t.Error("not in order")
 	}
 	if got := words(r.do("SORT", "l", "LIMIT", "1000", "200")); !slices.Equal(got, want[1000:1200]) {
-		t.Error("the limit is not in order")
+		t.Error("SORT with LIMIT returned the wrong elements")
 	}
 }

@@ -101,7 +101,7 @@ func TestStreamBlockingReads(t *testing.T) {
 	for ms, until := range map[string]int64{"0": 0, "5": r.c.Now() + 5, "9223372036854775807": 0} {
 		r.blocks("XREAD BLOCK " + ms + " STREAMS a $")
 		if r.c.Suspension.Deadline != until {
-			t.Errorf("%s ms: until %d", ms, r.c.Suspension.Deadline)
+			t.Errorf("BLOCK %s: unexpected deadline %d", ms, r.c.Suspension.Deadline)
 		}
 	}
 }

@@ -117,6 +117,6 @@ func TestZmoveRefused(t *testing.T) {
 	r.want("EXISTS d", ":0|")
 	r.blocks("BZMOVE no no MIN 0")
 	if r.c.Suspension.For == ForKeys {
-		t.Error("BZMOVE waits to move members to where they are")
+		t.Error("BZMOVE blocked although the source is the destination")
 	}
 }

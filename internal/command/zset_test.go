@@ -177,7 +177,7 @@ func TestZStoreDestinations(t *testing.T) {
 			}
 		}
 		if now := r.c.W.Space().UsedMemory(); now > used {
-			r.t.Errorf("%d bytes are in use, %d before the same was stored again", now, used)
+			r.t.Errorf("%d bytes in use after storing the same data again, %d before", now, used)
 		}
 	})
 }

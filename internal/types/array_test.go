@@ -52,7 +52,7 @@ func (m *arrayModel) change() {
 		v := arrayValues.Draw(m.t, "value")
 		_, had := m.want[from]
 		if isNew := m.x.Set(from, []byte(v), m.limit); isNew == had {
-			m.t.Fatalf("%d was set: is it new? %v", from, isNew)
+			m.t.Fatalf("Set(%d) = %v, want the opposite", from, isNew)
 		}
 		m.want[from] = v
 	case 4, 5:
@@ -70,7 +70,7 @@ func (m *arrayModel) change() {
 		had := len(m.want)
 		maps.DeleteFunc(m.want, func(i uint64, _ string) bool { return from <= i && i <= to })
 		if n := m.x.DeleteRange(from, to, m.limit); n != had-len(m.want) {
-			m.t.Fatalf("%d values from %d to %d were deleted, not %d", n, from, to, had-len(m.want))
+			m.t.Fatalf("deleted %d values in [%d, %d], want %d", n, from, to, had-len(m.want))
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (m *arrayModel) check() {
 		length = order[len(order)-1] + 1
 	}
 	if m.x.Count() != len(order) || m.x.Len() != length {
-		m.t.Fatalf("%d values in %d indexes, not %d in %d", m.x.Count(), m.x.Len(), len(order), length)
+		m.t.Fatalf("got Count %d and Len %d, want %d and %d", m.x.Count(), m.x.Len(), len(order), length)
 	}
 	from, to := m.index("low"), m.index("high")
 	m.checkEach(order, from, to)
@@ -92,7 +92,7 @@ func (m *arrayModel) check() {
 	for _, i := range []uint64{from, to} {
 		v := m.x.Get(i)
 		if want, ok := m.want[i]; v.IsNil() == ok || ok && string(v.Text(&buf)) != want {
-			m.t.Fatalf("at %d is %q, not %q", i, v.Text(&buf), want)
+			m.t.Fatalf("index %d: got %q, want %q", i, v.Text(&buf), want)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func (m *arrayModel) checkEach(order []uint64, from, to uint64) {
 		return true
 	})
 	if !slices.Equal(got, want) {
-		m.t.Fatalf("from %d to %d are\n%.500s, not\n%.500s", from, to, got, want)
+		m.t.Fatalf("range [%d, %d]: got\n%.500s, want\n%.500s", from, to, got, want)
 	}
 }
 
@@ -154,7 +154,7 @@ func (m *arrayModel) checkCopy(a *arena.Arena) {
 	said := MemoryUsage(a, e, math.MaxInt)
 	Free(a, e)
 	if got := before - a.Used(); said != int(got) {
-		m.t.Fatalf("an array of %d bytes is said to have %d", got, said)
+		m.t.Fatalf("array uses %d bytes, but reports %d", got, said)
 	}
 	a.Free(r)
 	m.check()

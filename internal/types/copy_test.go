@@ -40,7 +40,7 @@ func TestIncrementalCopy(t *testing.T) {
 			for d := c.Partial(); !FreeStep(into, &d, 10); {
 			}
 			if into.Used() != empty {
-				t.Fatalf("the copy has left %d bytes", into.Used()-empty)
+				t.Fatalf("the copy leaked %d bytes", into.Used()-empty)
 			}
 			if got := s.content(); !slices.Equal(got, want) {
 				t.Fatalf("the value is %q after it was copied, was %q", got, want)
@@ -88,7 +88,7 @@ func TestCopyStepRespectsMemoryLimit(t *testing.T) {
 		before := into.Used()
 		done = c.Step(100, step)
 		if took := int(into.Used() - before); took > 2*step+c.MaxOvershoot() {
-			t.Fatalf("a step has taken %d bytes, and has asked for %d", took, 2*step+c.MaxOvershoot())
+			t.Fatalf("a step allocated %d bytes, want at most %d", took, 2*step+c.MaxOvershoot())
 		}
 	}
 	if copied := rootTable(into, c.Partial().Root).Len(); copied != fields {

@@ -389,7 +389,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 			elements-- // do not count the ArrayLast call
 		}
 		if typ != entry.Stream && f.Len() != elements || f.Type() != typ || string(f.Key()) != "k" {
-			t.Fatalf("a %s of %d is frozen as the %s %q of %d", typ, len(want), f.Type(), f.Key(), f.Len())
+			t.Fatalf("%s of length %d was frozen as %s %q of length %d", typ, len(want), f.Type(), f.Key(), f.Len())
 		}
 		cut := rapid.SampledFrom([]int{1000, 1000, 1000, 3}).Draw(t, "cut")
 		for done := false; !done; cut-- {
@@ -415,7 +415,7 @@ func testFrozen(t *rapid.T, a *arena.Arena, typ entry.Type) {
 			t.Fatalf("%d elements were read: %.200q\n%d were frozen: %.200q", len(got.content), got.content, len(want), want)
 		}
 		if n := FrozenValues(s.a); n != 0 {
-			t.Fatalf("%d values are frozen still", n)
+			t.Fatalf("%d values are still frozen", n)
 		}
 	}
 	s.change() // encounters a stale frozen flag

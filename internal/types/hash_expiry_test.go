@@ -69,7 +69,7 @@ func (m *timedModel) step() {
 	case 5:
 		_, there := m.want[name]
 		if h.Delete([]byte(name)) != there {
-			m.t.Fatalf("Delete(%q) does not say %t", name, there)
+			m.t.Fatalf("Delete(%q) did not return %t", name, there)
 		}
 		delete(m.want, name)
 	case 6:
@@ -78,7 +78,7 @@ func (m *timedModel) step() {
 		m.now = max(m.now, ms)
 	}
 	if created == had {
-		m.t.Fatalf("%q is new: %t, but it was there: %t", name, created, had)
+		m.t.Fatalf("%q: created = %t, but existed = %t", name, created, had)
 	}
 }
 
@@ -90,13 +90,13 @@ func (m *timedModel) expire(limit int) {
 	n := Expire(m.a, m.e, m.now, limit, func(name []byte) {
 		f, ok := m.want[string(name)]
 		if !ok || m.live(f) || f.expiry < last {
-			m.t.Fatalf("%q goes, %v, after one of the time %d", name, f, last)
+			m.t.Fatalf("%q (%v) expired unexpectedly or out of order; previous expiry was %d", name, f, last)
 		}
 		delete(m.want, string(name))
 		gone, last = gone+1, f.expiry
 	})
 	if left := len(m.want) - m.liveFields(); n != gone || n < limit && left != 0 {
-		m.t.Fatalf("%d of up to %d fields went, %d are left that have expired", n, limit, left)
+		m.t.Fatalf("Expire removed %d fields with limit %d; %d expired fields remain", n, limit, left)
 	}
 }
 
@@ -120,7 +120,7 @@ func (m *timedModel) check() {
 		f, ok := h.Find([]byte(name))
 		same := !ok || f.ValueLen() == len(want.value) && want == timedField{string(f.Value()), f.Expiry()}
 		if ok != m.live(want) || !same {
-			m.t.Fatalf("at %d %q is %q until %d, %t; want %v", m.now, name, f.Value(), f.Expiry(), ok, want)
+			m.t.Fatalf("at time %d, Find(%q) = %q with expiry %d, %t; want %v", m.now, name, f.Value(), f.Expiry(), ok, want)
 		}
 		if want.expiry != 0 && (first == 0 || want.expiry < first) {
 			first = want.expiry
@@ -152,7 +152,7 @@ func (m *timedModel) checkWalks(h Hash, live int) {
 	rng, sampled := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 	h.Sample(rng, live/2, func(f *HashField) { sampled[string(f.Field())] = m.live(m.want[string(f.Field())]) })
 	if paged != live || len(sampled) != live/2 {
-		m.t.Fatalf("pages have %d, a sample of %d has %d of %d fields", paged, live/2, len(sampled), live)
+		m.t.Fatalf("scan returned %d fields, and a sample of %d returned %d; the hash has %d", paged, live/2, len(sampled), live)
 	}
 	if live > 0 {
 		f := h.Random(rng)
@@ -161,7 +161,7 @@ func (m *timedModel) checkWalks(h Hash, live int) {
 	}
 	for name, ok := range sampled {
 		if !ok {
-			m.t.Fatalf("%q was drawn, which has expired", name)
+			m.t.Fatalf("sampled %q, which has expired", name)
 		}
 	}
 }
@@ -230,7 +230,7 @@ func TestLongNames(t *testing.T) {
 			r := newExpiringPair(a, name, name[:n/2], ms)
 			p := pairAt(a, r)
 			if !slices.Equal(p.field(), name) || len(p.value()) != n/2 || p.expiry() != ms {
-				t.Errorf("%d bytes until %d: %d, %d until %d", n, ms, len(p.field()), len(p.value()), p.expiry())
+				t.Errorf("length %d, expiry %d: got field length %d, value length %d, expiry %d", n, ms, len(p.field()), len(p.value()), p.expiry())
 			}
 			a.Free(r)
 		}

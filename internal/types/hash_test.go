@@ -96,7 +96,7 @@ func (m *hashModel) check() {
 		}
 	}
 	if _, ok := m.h.Find([]byte("no such field")); ok {
-		m.t.Fatal("a field is found that was never set")
+		m.t.Fatal("found a field that was never set")
 	}
 	m.checkMemory()
 }
@@ -119,7 +119,7 @@ func (m *hashModel) checkMemory() {
 	}
 	// The remainder is the table's root, directory and buckets.
 	if limit := int64(400 + 40*len(m.want)); used < 0 || used > limit {
-		m.t.Fatalf("%d bytes in use beside the pairs of %d fields", used, len(m.want))
+		m.t.Fatalf("%d bytes in use in addition to the pairs of %d fields", used, len(m.want))
 	}
 }
 
@@ -381,7 +381,7 @@ func TestHashRandom(t *testing.T) {
 		h.SampleWithReplacement(rng, 200*fields, func(f *HashField) { drawn[string(f.Field())]++; n++ })
 		h.SampleWithReplacement(rng, 1, func(*HashField) { n++ })
 		if n != 200*fields+1 {
-			t.Errorf("Draw visited %d fields, want %d", n, 200*fields+1)
+			t.Errorf("SampleWithReplacement visited %d fields, want %d", n, 200*fields+1)
 		}
 		checkUniform(t, "Draw", drawn, fields)
 	})

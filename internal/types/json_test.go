@@ -48,7 +48,7 @@ func TestFrozenDocument(t *testing.T) {
 		}
 	}
 	if out := string(json.Value(got.text).AppendText(nil, &json.Layout{})); out != want {
-		t.Error("the snapshot has another document")
+		t.Error("the snapshot's document differs")
 	}
 	temp.Free()
 	if a.Used() != before {

@@ -26,7 +26,7 @@ func TestListBytesPerElement(t *testing.T) {
 		m.deleteRange(i, min(2, len(m.want)-i))
 	}
 	if got := float64(m.a.Used()) / float64(len(m.want)); got > 18.5*4/3 {
-		t.Errorf("of a list that has lost two elements of three, one takes %.2f bytes", got)
+		t.Errorf("got %.2f bytes per element after removing two thirds of the list", got)
 	}
 }
 

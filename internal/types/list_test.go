@@ -361,7 +361,7 @@ func TestListFreeStep(t *testing.T) {
 		m.push(Tail, fmt.Sprint(i))
 	}
 	if n := FreeEffort(m.a, m.l.e); n != 500 {
-		t.Errorf("the effort is %d for 500 blocks", n)
+		t.Errorf("got free effort %d for 500 blocks", n)
 	}
 	d, steps := Detach(m.l.e), 1
 	for ; !FreeStep(m.a, &d, 64); steps++ {
@@ -418,7 +418,7 @@ func TestListModelDetectsFaults(t *testing.T) {
 	b[bytes.IndexByte(b, 'l')]++
 	defer func() {
 		if recover() == nil {
-			t.Error("a changed element went unnoticed")
+			t.Error("no panic after an element was modified")
 		}
 	}()
 	m.t = panicOnFatal{t}

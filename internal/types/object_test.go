@@ -38,7 +38,7 @@ func TestFrozenObject(t *testing.T) {
 		set(len(value)-1-i*chunkSize, 'b')
 	}
 	if !bytes.Equal(got.text, want) {
-		t.Error("the snapshot reads what has changed")
+		t.Error("the snapshot saw a later modification")
 	}
 	temp.Free()
 	if a.Used() != before {

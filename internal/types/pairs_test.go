@@ -49,13 +49,13 @@ func TestPairLengths(t *testing.T) {
 				t.Fatalf("a pair of %d and %d reads back as %d and %d", fl, vl, len(p.field()), len(p.value()))
 			}
 			if hashPair(a, r) != hashField(field) {
-				t.Fatal("a pair's hash is not its field's")
+				t.Fatal("the hash of a pair differs from the hash of its field")
 			}
 			a.Free(r)
 		}
 	}
 	if a.Used() != 0 {
-		t.Errorf("%d bytes are left", a.Used())
+		t.Errorf("leaked %d bytes", a.Used())
 	}
 }
 

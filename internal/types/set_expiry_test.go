@@ -43,7 +43,7 @@ func stepTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) int64 {
 	switch rapid.IntRange(0, 5).Draw(t, "op") {
 	case 0:
 		if s.nowMs == 0 && s.Add([]byte(member), limits) == had {
-			t.Fatalf("Add(%q) does not say %t", member, !had)
+			t.Fatalf("Add(%q) did not return %t", member, !had)
 		}
 		if s.nowMs == 0 && !had {
 			want[member] = 0
@@ -53,19 +53,19 @@ func stepTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) int64 {
 			break
 		}
 		if s.AddWithExpiry([]byte(member), ms, limits) == had {
-			t.Fatalf("AddUntil(%q) does not say %t", member, !had)
+			t.Fatalf("AddWithExpiry(%q) did not return %t", member, !had)
 		}
 		want[member] = ms
 	case 3:
 		if SetOf(s.a, s.e).Remove([]byte(member)) != had {
-			t.Fatalf("Remove(%q) does not say %t", member, had)
+			t.Fatalf("Remove(%q) did not return %t", member, had)
 		}
 		delete(want, member)
 	case 4:
 		if s.Expiring() {
 			Expire(s.a, s.e, nowMs, 100, func(name []byte) {
 				if ms := want[string(name)]; ms == 0 || ms >= nowMs {
-					t.Fatalf("%q until %d goes at %d", name, ms, nowMs)
+					t.Fatalf("%q with expiry %d was expired at %d", name, ms, nowMs)
 				}
 				delete(want, string(name))
 			})
@@ -84,7 +84,7 @@ func checkTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) {
 			live++
 		}
 		if s.Has([]byte(member)) != there {
-			t.Fatalf("%q until %d is there at %d: %t", member, ms, nowMs, !there)
+			t.Fatalf("%q with expiry %d: Has at time %d = %t", member, ms, nowMs, !there)
 		}
 		if got, ok := ElementExpiry(s.a, s.e, []byte(member), nowMs); ok != there || ok && got != ms {
 			t.Fatalf("%q expires at %d, %t; want %d", member, got, ok, ms)
@@ -105,7 +105,7 @@ func checkTimedSet(t *rapid.T, s Set, want map[string]int64, nowMs int64) {
 	}
 	draws := func(member []byte) {
 		if !seen[string(member)] {
-			t.Fatalf("%q was drawn, which has expired", member)
+			t.Fatalf("sampled %q, which has expired", member)
 		}
 	}
 	rng := rand.New(rand.NewPCG(1, 2))

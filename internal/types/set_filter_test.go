@@ -47,7 +47,7 @@ func visited(t *testing.T, f SetFilter) map[string]bool {
 		seen[string(f.Bytes())] = true
 	}
 	if f.Next() {
-		t.Fatal("there is a next member after the last")
+		t.Fatal("Next returned true after the last member")
 	}
 	return seen
 }
@@ -84,6 +84,6 @@ func TestSetFilterAgainstMaps(t *testing.T) {
 	}
 	enough := campaign.Size(t, fullSize) * 5 / 3
 	if campaign.Representative(t) && (met < enough || left < enough) {
-		t.Errorf("only %d common and %d other members: this compares little", met, left)
+		t.Errorf("only %d common and %d other members, too few for a meaningful test", met, left)
 	}
 }

@@ -124,7 +124,7 @@ func (m *setModel) check() {
 	}
 	for _, absent := range []string{"no such member", "-77777", "008"} {
 		if m.s.Has([]byte(absent)) {
-			m.t.Fatalf("%q is found and was never added", absent)
+			m.t.Fatalf("found %q, which was never added", absent)
 		}
 	}
 	m.checkMemory()
@@ -153,7 +153,7 @@ func (m *setModel) checkMemory() {
 	}
 	// The remainder is the table's root, directory and buckets.
 	if limit := int64(400 + 40*len(m.want)); used < 0 || used > limit {
-		m.t.Fatalf("%d bytes in use beside %d members", used, len(m.want))
+		m.t.Fatalf("%d bytes in use in addition to %d members", used, len(m.want))
 	}
 }
 
@@ -261,7 +261,7 @@ func TestSetFreeSteps(t *testing.T) {
 		m.add(fmt.Sprintf("member:%d", i))
 	}
 	if n := FreeEffort(m.a, m.s.e); n != 5000 {
-		t.Errorf("Effort = %d, want 5000", n)
+		t.Errorf("FreeEffort = %d, want 5000", n)
 	}
 	d := Detach(m.s.e)
 	steps := 1

@@ -73,10 +73,10 @@ func TestTrimRefPolicies(t *testing.T) {
 			all += g.Len()
 		}
 		if !slices.Equal(got, left) || int(removed) != entries-len(left) {
-			t.Fatalf("%+v: %d removed; left are %v, want %v", trim, removed, got, left)
+			t.Fatalf("%+v: removed %d; remaining entries = %v, want %v", trim, removed, got, left)
 		}
 		if !slices.Equal(gotPending, pending) || all != len(pending) {
-			t.Fatalf("%+v: pending are %v, want %v", trim, gotPending, pending)
+			t.Fatalf("%+v: pending entries = %v, want %v", trim, gotPending, pending)
 		}
 	})
 }

@@ -98,7 +98,7 @@ func (m *streamModel) step() {
 		}
 		i := slices.IndexFunc(m.all, func(e modelStreamEntry) bool { return e.id == id })
 		if m.s.Delete(id) != (i >= 0) {
-			m.t.Fatalf("delete %v: it is number %d", id, i)
+			m.t.Fatalf("Delete(%v) disagrees with the model, where the entry has index %d", id, i)
 		}
 		if i >= 0 {
 			m.all = slices.Delete(m.all, i, i+1)
@@ -124,13 +124,13 @@ func (m *streamModel) trimmed(t StreamTrim, want int) {
 	t.Approx, t.Limit = true, rapid.Int64Range(0, 20).Draw(m.t, "limit")
 	n, _ := m.s.Trim(t)
 	if int(n) > want || t.Limit != 0 && n > t.Limit {
-		m.t.Fatalf("%+v: %d of %d entries are gone", t, n, want)
+		m.t.Fatalf("%+v: removed %d of %d entries", t, n, want)
 	}
 	t.Approx, t.Limit = false, 0
 	more, _ := m.s.Trim(t)
 	n += more
 	if int(n) != want {
-		m.t.Fatalf("%+v: %d entries are gone, want %d", t, n, want)
+		m.t.Fatalf("%+v: removed %d entries, want %d", t, n, want)
 	}
 	m.all = m.all[n:]
 }
@@ -160,7 +160,7 @@ func (m *streamModel) check() {
 		slices.Reverse(want)
 	}
 	if !slices.Equal(got, want) {
-		m.t.Fatalf("from %v to %v, back %v: got %v, want %v", first, last, back, got, want)
+		m.t.Fatalf("range [%v, %v], reverse %v: got %v, want %v", first, last, back, got, want)
 	}
 }
 
@@ -215,7 +215,7 @@ func TestStreamCopies(t *testing.T) {
 		temp := NewTempStream(a)
 		StreamOf(a, s.e).Visit(&streamBuilder{t: t, to: &temp})
 		if got := (&subject{t: t, a: a, e: temp.holder}).content(); !slices.Equal(got, want) {
-			t.Fatalf("what was built is %q, want %q", got, want)
+			t.Fatalf("built value = %q, want %q", got, want)
 		}
 		temp.Free()
 		Free(a, s.e)
@@ -234,13 +234,13 @@ type streamBuilder struct {
 
 func (b *streamBuilder) StreamPack(master StreamID, pack []byte) {
 	if !b.to.AppendPack(master, pack) {
-		b.t.Fatalf("pack %v is refused", master)
+		b.t.Fatalf("pack %v was rejected", master)
 	}
 }
 
 func (b *streamBuilder) StreamInfo(i StreamInfo, _ int) {
 	if !b.to.Finish(i.Last, i.MaxDeleted, i.Added) {
-		b.t.Fatalf("%+v is refused", i)
+		b.t.Fatalf("Finish rejected %+v", i)
 	}
 }
 func (b *streamBuilder) StreamGroup(g GroupInfo)  { b.to.AddGroup(g.Name, g.Last, g.Read) }
@@ -290,10 +290,10 @@ func TestMalformedStreamPacks(t *testing.T) {
 	} {
 		temp := NewTempStream(a)
 		if !temp.AppendPack(idOf(4, 9), one) || temp.AppendPack(test.master, test.pack) != test.ok {
-			t.Errorf("%s: accepted is not %v", name, test.ok)
+			t.Errorf("%s: unexpected AppendPack result, want %v", name, test.ok)
 		}
 		if test.ok && (temp.Finish(idOf(6, 9), StreamID{}, 2) || !temp.Finish(idOf(7, 0), StreamID{}, 2)) {
-			t.Errorf("%s: a last ID that comes before entries is accepted, or a right one is not", name)
+			t.Errorf("%s: accepted a last ID below an entry's ID, or rejected a valid one", name)
 		}
 		temp.Free()
 	}

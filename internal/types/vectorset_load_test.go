@@ -33,7 +33,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 	}
 	s = VectorSetOf(a, loaded.holder)
 	if textOf(s) != want || s.graph.Levels() != levels || s.WithAttributes() != elements/2 || s.Added() != elements {
-		t.Error("another set was loaded")
+		t.Error("loaded set differs from the original")
 	}
 	loaded.Free()
 
@@ -62,7 +62,7 @@ func TestLoadVectorSetInBatches(t *testing.T) {
 			return nil
 		}, nil)
 		if err != full {
-			t.Errorf("with room for %d elements: %v", i, err)
+			t.Errorf("with capacity for %d elements: %v", i, err)
 		}
 	}
 	if a.Used() != 0 {

@@ -139,7 +139,7 @@ func TestFrozenVectorSet(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text := textOf(VectorSetOf(a, loaded.holder)); text != want {
-		t.Errorf("the snapshot has another state:\n%.300s\nwant:\n%.300s", text, want)
+		t.Errorf("snapshot state:\n%.300s\nwant:\n%.300s", text, want)
 	}
 	loaded.Free()
 	if a.Used() != before {
@@ -157,11 +157,11 @@ func TestMovedVectorSet(t *testing.T) {
 	Copy(into, moved.holder, from, temp.holder)
 	temp.Free()
 	if from.Used() != 0 {
-		t.Errorf("%d bytes are left", from.Used())
+		t.Errorf("leaked %d bytes", from.Used())
 	}
 	s = VectorSetOf(into, moved.holder)
 	if textOf(s) != want {
-		t.Error("the set has changed on its way")
+		t.Error("the set changed unexpectedly")
 	}
 	moved.Free()
 	if into.Used() != 0 {
@@ -185,10 +185,10 @@ func TestVectorSearch(t *testing.T) {
 		add("new")
 	}
 	if string(view) != "old" {
-		t.Errorf("a search reads %q", view)
+		t.Errorf("a running search read %q, want the old attributes", view)
 	}
 	if same, unchanged := s.ValidateSearch(&first); !same || unchanged {
-		t.Error("the set is another one, or has not changed")
+		t.Error("ValidateSearch did not report the same set as modified")
 	}
 	second := s.Search() // keep at least one search running
 	first.End()
@@ -229,7 +229,7 @@ func TestLoadBadVectorSet(t *testing.T) {
 			}
 		}
 		if _, err := loadVectorSet(a, &partsReader{good.parts.list[:i]}, reserveAlways, nil); err == nil {
-			t.Errorf("the first %d of %d parts are a vector set", i, len(good.parts.list))
+			t.Errorf("loading the first %d of %d parts succeeded, want an error", i, len(good.parts.list))
 		}
 	}
 	if a.Used() != 0 {
@@ -300,7 +300,7 @@ func FuzzLoadVectorSet(f *testing.F) {
 			Visit(a, loaded.holder, saved)
 			again, err := loadVectorSet(a, &partsReader{saved.parts.list}, reserveAlways, nil)
 			if err != nil {
-				t.Errorf("what was saved is refused: %v", err)
+				t.Errorf("loading the saved data failed: %v", err)
 			} else {
 				again.Free()
 			}
@@ -329,18 +329,18 @@ func TestProjection(t *testing.T) {
 		other := &Projection{From: r.From, To: to}
 		other.unmarshalMatrix(file)
 		if other.matrix != nil {
-			t.Error("the usual matrix is kept")
+			t.Error("the default matrix was stored in memory")
 		}
 		want := r.Apply(v)
 		changed := bytes.Clone(file)
 		changed[len(changed)-1] ^= 0x80 // the sign of the last number
 		other.unmarshalMatrix(changed)
 		if other.matrix == nil || !bytes.Equal(other.marshalMatrix(), changed) {
-			t.Fatal("another matrix is lost")
+			t.Fatal("a non-default matrix did not round-trip")
 		}
 		got := other.Apply(v)
 		if got[to-1] == want[to-1] || !slices.Equal(got[:to-1], want[:to-1]) {
-			t.Errorf("to %d dimensions: %v, want %v but for the last", to, got, want)
+			t.Errorf("projection to %d dimensions = %v, want %v except for the last value", to, got, want)
 		}
 	}
 }
@@ -372,7 +372,7 @@ func TestVectorSetShrinks(t *testing.T) {
 			}
 		}
 		if a.Used() > full/5 || textOf(s) != want {
-			t.Errorf("snapshot %v: a twentieth of the elements has %d of %d bytes", snapshot, a.Used(), full)
+			t.Errorf("snapshot %v: a twentieth of the elements still uses %d of %d bytes", snapshot, a.Used(), full)
 		}
 		temp.Free()
 	}

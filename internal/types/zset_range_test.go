@@ -123,7 +123,7 @@ func TestZSetScan(t *testing.T) {
 			for it := m.z.ScanPage(&p); it.Next(); {
 				seen[string(it.Member())] = true
 				if got, _ := m.z.Score(it.Member()); got != it.Score() {
-					t.Fatalf("%q is visited with score %g, it has %g", it.Member(), it.Score(), got)
+					t.Fatalf("%q visited with score %g, want %g", it.Member(), it.Score(), got)
 				}
 			}
 			if more < 300 {
@@ -153,7 +153,7 @@ func TestZSetRandom(t *testing.T) {
 		}
 		for _, s := range m.want {
 			if n := counts[s.member]; n < draws/members*8/10 || n > draws/members*12/10 {
-				t.Errorf("%s comes %d times out of %d", s.member, n, draws)
+				t.Errorf("%s was sampled %d times out of %d", s.member, n, draws)
 			}
 		}
 		for _, n := range []int{0, 1, 5, 9, 11, members} {
@@ -164,7 +164,7 @@ func TestZSetRandom(t *testing.T) {
 			}
 		}
 		if it := m.z.Random(rng); m.index(string(it.Member())) < 0 {
-			t.Errorf("no member: %q", it.Member())
+			t.Errorf("not a member: %q", it.Member())
 		}
 	})
 }

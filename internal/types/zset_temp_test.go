@@ -45,7 +45,7 @@ func TestTempZSetAppend(t *testing.T) {
 		}
 		m.take(&temp, want)
 		if m.big != (n > 128) {
-			t.Errorf("%d members are a %v", n, m.z.e.Encoding())
+			t.Errorf("set of %d members has encoding %v", n, m.z.e.Encoding())
 		}
 		m.check()
 		m.add("after", 5, 0)
@@ -129,7 +129,7 @@ func TestAggregate(t *testing.T) {
 		{AggregateMax, 1, 2, 2}, {AggregateMax, 3, 2, 3}, {AggregateMax, 3, math.NaN(), 3},
 	} {
 		if got := c.g.Of(c.x, c.y); got != c.want {
-			t.Errorf("%d of %g and %g is %g, want %g", c.g, c.x, c.y, got, c.want)
+			t.Errorf("Aggregate(%d).Of(%g, %g) = %g, want %g", c.g, c.x, c.y, got, c.want)
 		}
 	}
 	if got := Weighted(0, inf); got != 0 {

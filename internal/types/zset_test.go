@@ -152,7 +152,7 @@ func (m *zsetModel) check() {
 	backward := m.visited(m.z.Range(0, len(m.want), true))
 	slices.Reverse(backward)
 	if !slices.Equal(backward, m.want) {
-		m.t.Fatalf("backwards the sorted set is %v, want %v", backward, m.want)
+		m.t.Fatalf("sorted set in reverse order = %v, want %v", backward, m.want)
 	}
 	for i, s := range m.want {
 		if score, ok := m.z.Score([]byte(s.member)); !ok || score != s.score {
@@ -163,10 +163,10 @@ func (m *zsetModel) check() {
 		}
 	}
 	if _, ok := m.z.Score([]byte("no such member")); ok {
-		m.t.Fatal("a member is found that was never added")
+		m.t.Fatal("found a member that was never added")
 	}
 	if _, ok := m.z.Rank([]byte("no such member")); ok {
-		m.t.Fatal("a member has a rank that was never added")
+		m.t.Fatal("got a rank for a member that was never added")
 	}
 	m.checkMemory()
 }
@@ -200,7 +200,7 @@ func (m *zsetModel) checkMemory() {
 	}
 	used -= int64(m.a.Size(m.z.e.Root()) + root.order.Bytes() + root.members.Bytes(m.a))
 	if used != 0 {
-		m.t.Fatalf("%d bytes in use beside root, table, tree and members", used)
+		m.t.Fatalf("%d bytes in use in addition to root, table, tree and members", used)
 	}
 	if got := MemoryUsage(m.a, m.z.e, math.MaxInt); got != int(m.a.Used()-m.empty) {
 		m.t.Fatalf("MemoryUsage() = %d, %d bytes are in use", got, m.a.Used()-m.empty)
@@ -324,7 +324,7 @@ func TestZSetFreedInSteps(t *testing.T) {
 	for ; !FreeStep(m.a, &d, 512); steps++ {
 	}
 	if steps < 5 || m.a.Used() != m.empty {
-		t.Errorf("freed in %d steps, %d bytes are lost", steps, m.a.Used()-m.empty)
+		t.Errorf("freed in %d steps, leaked %d bytes", steps, m.a.Used()-m.empty)
 	}
 }
 

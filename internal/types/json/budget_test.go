@@ -94,7 +94,7 @@ func TestManyHeadersGrow(t *testing.T) {
 		e.Replace(i, parse(t, long))
 	}
 	if left := len(e.pending.matches); left > 4 {
-		t.Errorf("the last change has corrected %d matches", left)
+		t.Errorf("%d matches were still pending at the last edit, want at most 4", left)
 	}
 	e.Done()
 	if m.text() != arrayOf(n, fmt.Sprintf(`{"a":[%s,%[1]s,%[1]s],"b":[%[1]s]}`, long)) {

@@ -16,17 +16,17 @@ func check(v Value) error {
 		return nil
 	}
 	if v.width() == width32 {
-		return fmt.Errorf("a container of %d bytes has no runs", v.Size())
+		return fmt.Errorf("a container of %d bytes has no chunks", v.Size())
 	}
 	n := 0
 	for it := v.Elements(); it.Next(); n++ {
 		if it.chunk != 0 {
 			r := chunk(v[it.chunk:])
 			if r.end() > r.size() || r.isLarge(chunkSize(v.Size())) {
-				return fmt.Errorf("a run has %d elements in %d of %d bytes", r.len(), r.end(), r.size())
+				return fmt.Errorf("a chunk has %d elements in %d of %d bytes", r.len(), r.end(), r.size())
 			}
 			if it.object && !r.mayContain(hashOf(it.Key)) {
-				return fmt.Errorf("the key %q is not in the filter of its run", it.Key)
+				return fmt.Errorf("key %q is not in the Bloom filter of its chunk", it.Key)
 			}
 		}
 		if err := check(it.Value); err != nil {
@@ -34,7 +34,7 @@ func check(v Value) error {
 		}
 	}
 	if n != v.Len() {
-		return fmt.Errorf("a container says that it has %d elements instead of %d", v.Len(), n)
+		return fmt.Errorf("container length = %d, want %d", v.Len(), n)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func TestLargeAgainstModel(t *testing.T) {
 		in := &model[i]
 		e := m.edit(t, fmt.Sprintf(`$.in["%s"]`, in.key))
 		if len(e.found) != 1 || e.Node(0).Len() != len(in.list) {
-			t.Fatalf("step %d: %s has %d elements instead of %d", step, in.key, e.Node(0).Len(), len(in.list))
+			t.Fatalf("step %d: %s has %d elements, want %d", step, in.key, e.Node(0).Len(), len(in.list))
 		}
 		switch at := rng.IntN(len(in.list) + 1); {
 		case grow && rng.IntN(3) > 0:
@@ -111,7 +111,7 @@ func TestLargeAgainstModel(t *testing.T) {
 		fmt.Fprintf(&want, `"%s":[%s]`, in.key, strings.Join(in.list, ","))
 	}
 	if m.text() != `{"before":{},"in":{`+want.String()+`},"behind":[1,2]}` {
-		t.Error("another document than in the model")
+		t.Error("document differs from the model")
 	}
 }
 
@@ -132,6 +132,6 @@ func TestMergeLarge(t *testing.T) {
 		t.Error(err)
 	}
 	if m.text() != text(parse(t, large).Merge(nil, patch)) {
-		t.Error("another document than by a merge of the whole")
+		t.Error("document differs from the result of merging the whole value")
 	}
 }

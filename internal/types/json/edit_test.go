@@ -23,7 +23,7 @@ func (m *memory) edit(t testing.TB, path string) *Editor {
 		return m.b
 	}, func(from, to int) {
 		if from < 0 || to > len(m.b) || from > to {
-			t.Errorf("bytes %d to %d of %d are to change", from, to, len(m.b))
+			t.Errorf("invalid write range [%d, %d) for %d bytes", from, to, len(m.b))
 		}
 	})
 }
@@ -73,7 +73,7 @@ func TestEditGrows(t *testing.T) {
 			want = strings.Replace(want, string(digit), `"`+long+`"`, 1)
 		}
 		if m.text() != want {
-			t.Errorf("strings of %d bytes: another document", size)
+			t.Errorf("strings of %d bytes: document differs", size)
 		}
 	}
 }
@@ -111,7 +111,7 @@ func TestEditAgainstModel(t *testing.T) {
 		b.WriteString(strconv.Itoa(v))
 	}
 	if m.text() != `{"a":[`+b.String()+"]}" {
-		t.Error("another document than in the model")
+		t.Error("document differs from the model")
 	}
 }
 

@@ -91,7 +91,7 @@ func TestBadExpressions(t *testing.T) {
 		"$.a" + strings.Repeat(".f(1", 9999),
 	} {
 		if _, err := ParsePath(path); err == nil {
-			t.Errorf("%.40s is a path", path)
+			t.Errorf("ParsePath(%.40s) succeeded, want an error", path)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func FuzzEdit(f *testing.F) {
 			t.Fatal(err)
 		}
 		if again := parse(t, m.text()); !again.Equal(m.b) {
-			t.Fatal("another document when it is read again")
+			t.Fatal("document differs after being parsed again")
 		}
 	})
 }
@@ -97,7 +97,7 @@ func FuzzLoad(f *testing.F) {
 			t.Fatal(err)
 		}
 		if text := Value(v).AppendText(nil, &Layout{}); !utf8.Valid(text) {
-			t.Fatalf("%q is no UTF-8", text)
+			t.Fatalf("%q is not valid UTF-8", text)
 		}
 	})
 }

@@ -12,7 +12,7 @@ func parse(t *testing.T, text string) Value {
 		t.Fatalf("%s: %v", text, err)
 	}
 	if v.Size() != len(v) {
-		t.Fatalf("%s: has %d bytes and says %d", text, len(v), v.Size())
+		t.Fatalf("%s: uses %d bytes but reports %d", text, len(v), v.Size())
 	}
 	return v
 }
@@ -48,7 +48,7 @@ func TestWideContainers(t *testing.T) {
 		list := "[" + strings.Repeat(`{"a":"bcdefghijk"},`, n-1) + "7]"
 		v := parse(t, list)
 		if got := text(v); got != list {
-			t.Errorf("%d elements: another text", n)
+			t.Errorf("%d elements: text differs", n)
 		}
 		if v.Len() != n {
 			t.Errorf("%d elements: Len is %d", n, v.Len())
@@ -91,7 +91,7 @@ func TestDeep(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text(v) != deep || !v.Equal(v) {
-		t.Error("another document")
+		t.Error("document differs")
 	}
 }
 

@@ -119,7 +119,7 @@ func TestAgainstLibrary(t *testing.T) {
 		var again any
 		err = library.Unmarshal(v.AppendText(nil, &Layout{}), &again)
 		if err != nil || !reflect.DeepEqual(again, doc) {
-			t.Fatalf("%.300s: another document, %v", text, err)
+			t.Fatalf("%.300s: document differs (error: %v)", text, err)
 		}
 		for range 20 {
 			path, want := g.path(doc)

@@ -14,7 +14,7 @@ func next[T any](p *fields) (field T, err error) {
 	}
 	field, ok := (*p)[0].(T)
 	if !ok {
-		return field, fmt.Errorf("%v is something else", (*p)[0])
+		return field, fmt.Errorf("field %v has an unexpected type", (*p)[0])
 	}
 	*p = (*p)[1:]
 	return field, nil

@@ -77,7 +77,7 @@ func TestNestedFilters(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := ParsePath("$[?" + strings.Repeat("(", 10_000_000)); err == nil {
-		t.Error("ten million parentheses are a path")
+		t.Error("a path with ten million parentheses was accepted")
 	}
 }
 

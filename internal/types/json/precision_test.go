@@ -21,7 +21,7 @@ func TestPrecision(t *testing.T) {
 		}
 	}
 	if _, ok := parse(t, "[1e100]").InPrecision(nil, fp16); ok {
-		t.Error("1e100 fits into 16 bits")
+		t.Error("1e100 was accepted in a 16-bit format, want a range error")
 	}
 }
 
@@ -36,7 +36,7 @@ func TestHalf(t *testing.T) {
 			t.Fatalf("%#x is %v, which is %#x", bits, f, got)
 		}
 		if short := fp16.shortest(f); fp16.round(short) != f || math.Signbit(short) != math.Signbit(f) {
-			t.Fatalf("%v is shown as %v", f, short)
+			t.Fatalf("shortest(%v) = %v, which does not round-trip", f, short)
 		}
 	}
 }

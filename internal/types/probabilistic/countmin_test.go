@@ -59,28 +59,28 @@ func TestCountMin(t *testing.T) {
 			})
 			for i := range s {
 				if s[i] != was[i] && !told[i] {
-					t.Fatalf("byte %d changes, and nothing was told", i)
+					t.Fatalf("byte %d was modified without a beforeWrite call", i)
 				}
 			}
 			counted[item] += n
 			total += n
 			if uint64(got) < counted[item] || len(counted) == 1 && uint64(got) != counted[item] {
-				t.Fatalf("%q was counted %d times, not %d", item, counted[item], got)
+				t.Fatalf("%q was added %d times, but the estimate is %d", item, counted[item], got)
 			}
 		}
 		var saved savedFields
 		CountMinType.Save(s, &saved)
 		loaded, err := saved.Load()
 		if err != nil || string(loaded) != string(s[:len(s)-5]) {
-			t.Fatalf("saved and loaded: %v, %x, not %x", err, loaded, s)
+			t.Fatalf("save and load: error %v, got %x, want %x", err, loaded, s)
 		}
 		for item, n := range counted {
 			if got := CountMin(loaded).Estimate([]byte(item)); uint64(got) < n {
-				t.Errorf("%q: %d, counted %d", item, got, n)
+				t.Errorf("Estimate(%q) = %d, want at least %d", item, got, n)
 			}
 		}
 		if s.Count() != total {
-			t.Errorf("%d in all, counted %d", s.Count(), total)
+			t.Errorf("Count() = %d, want %d", s.Count(), total)
 		}
 	})
 }
@@ -99,11 +99,11 @@ func TestCountMinLimits(t *testing.T) {
 	before := string(s)
 	for _, weights := range [][]int64{{1, 1}, {-1, 0}, {0, math.MinInt64}, {2, 0}, {0, math.MaxInt64}} {
 		if s.Merge([]CountMin{s, other}, weights, ignore) || string(s) != before {
-			t.Errorf("weights %d are taken", weights)
+			t.Errorf("Merge with weights %d succeeded or modified the sketch, want a failure", weights)
 		}
 	}
 	if !s.Merge([]CountMin{other, other}, []int64{5, -2}, ignore) || s.Estimate([]byte("a")) != 6 || s.Count() != 6 {
-		t.Errorf("5 x 2 - 2 x 2 are %d, %d in all", s.Estimate([]byte("a")), s.Count())
+		t.Errorf("after a weighted merge, got estimate %d and count %d, want 6 and 6", s.Estimate([]byte("a")), s.Count())
 	}
 }
 
@@ -114,7 +114,7 @@ func TestCountMinCorrupt(t *testing.T) {
 	} {
 		p := savedFields{numbers: numbers, text: binary.LittleEndian.AppendUint32(nil, 7)}
 		if _, err := p.Load(); err == nil {
-			t.Errorf("%d with one cell are taken", numbers)
+			t.Errorf("loading header %d with a single counter succeeded, want an error", numbers)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func TestIncrementToZero(t *testing.T) {
 	d.Add([]byte("hello"), 1, false, []byte("payload"))
 	d.Add([]byte("hello"), -1, true, nil)
 	if got := texts(d.Find([]byte("h"), 5, false)); !slices.Equal(got, []string{"hell"}) || d.Len() != 1 {
-		t.Errorf("the dictionary has %v and counts %d", got, d.Len())
+		t.Errorf("dictionary contains %v, but Len() = %d", got, d.Len())
 	}
 }
 
@@ -76,7 +76,7 @@ func TestScoresAndPayloads(t *testing.T) {
 		t.Errorf("the dictionary has %v, want %v", all, want)
 	}
 	if !d.Delete([]byte("a")) || d.Delete([]byte("a")) || d.Len() != 0 {
-		t.Error("a text can be deleted once")
+		t.Error("want the first Delete to succeed, the second to fail, and an empty dictionary")
 	}
 }
 
@@ -123,7 +123,7 @@ func TestAgainstLinearScan(t *testing.T) {
 			_, has := scores[w]
 			delete(scores, w)
 			if d.Delete([]byte(w)) != has {
-				t.Fatalf("Delete(%s) is not %v", w, has)
+				t.Fatalf("Delete(%s) did not return %v", w, has)
 			}
 		}
 		if i%100 != 0 {
