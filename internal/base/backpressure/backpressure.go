@@ -1,7 +1,7 @@
-// Package backpressure slows down writers that produce background work faster than it is done.
+// Package backpressure slows down writers that produce background work faster than it can be processed.
 //
 // A writer that adds an item to an overloaded Queue records the item in its Debt. Once the writer has released its
-// locks, it pays the debt: it waits until the queue has processed as many items, or processes them itself.
+// locks, it pays the debt: it waits until the queue has processed the same number of items, or processes them itself.
 package backpressure
 
 // Queue is a queue of background work.
@@ -18,7 +18,8 @@ type Debt struct {
 	items int
 }
 
-// Add records an item that was added to q while q was overloaded. The whole debt is owed to the latest queue.
+// Add records an item that was added to q while q was overloaded. If the writer has added items to several queues, they
+// all count against the most recent queue.
 func (d *Debt) Add(q Queue) {
 	d.queue = q
 	d.items++
@@ -27,14 +28,15 @@ func (d *Debt) Add(q Queue) {
 // Owed reports whether there is a debt.
 func (d *Debt) Owed() bool { return d.items != 0 }
 
-// Await clears the debt, which must be owed, and calls resume, on any goroutine, once the queue has caught up.
+// Await clears the debt and calls resume, on any goroutine, once the queue has caught up. Owed must be true.
 func (d *Debt) Await(resume func()) {
 	owed := *d
 	*d = Debt{}
 	owed.queue.Await(owed.items, resume)
 }
 
-// WorkOff clears the debt, if any, by processing as many items. That is slow, so the caller must hold no locks.
+// WorkOff clears the debt, if any, by processing the owed number of items. That is slow, so the caller must hold no
+// locks.
 func (d *Debt) WorkOff() {
 	if d.Owed() {
 		d.queue.Process(d.items)

@@ -69,7 +69,8 @@ func (b *Budget) Step(n int) bool {
 	return b.check(b.steps >= 0, ErrSteps)
 }
 
-// Scan charges the steps for reading or copying n bytes, at least one, and reports whether the budget still holds.
+// Scan charges the steps for reading or copying n bytes, and reports whether the budget still holds. It charges at
+// least one step.
 func (b *Budget) Scan(n int) bool { return b.Step(1 + n/bytesPerStep) }
 
 // Alloc charges n bytes of memory and reports whether the budget still holds.
@@ -95,7 +96,7 @@ func (b *Budget) Memory() (used, limit int) { return b.used, b.memory }
 func TreeBytes(n int) int { return Product(n, treeBytesPerByte) }
 
 // Parse checks that there is memory for the syntax tree of a text of n bytes, and reports whether the budget still
-// holds. Nothing stays charged.
+// holds. It only checks, and leaves no memory charged.
 func (b *Budget) Parse(n int) bool {
 	tree := TreeBytes(n)
 	defer b.Free(tree)
@@ -110,7 +111,7 @@ func (b *Budget) MaxReply() int {
 	return min(b.output, b.memory)
 }
 
-// Reply checks that a reply with a total of size bytes fits, and reports whether the budget still holds.
+// Reply checks that a reply of the given total size in bytes fits, and reports whether the budget still holds.
 func (b *Budget) Reply(size int) bool { return b == nil || b.check(size <= b.MaxReply(), ErrReply) }
 
 // Enter charges one level of recursion and reports whether the budget still holds. If it does, the caller must call

@@ -7,13 +7,14 @@ const (
 	baseSteps = 1 << 22 // steps that every command may take
 	// StepsPerByte is the number of additional steps allowed for each byte of a value that the command reads.
 	StepsPerByte = 16
-	// StepsPerItem is the number of additional steps allowed for each document, row or element that it processes.
+	// StepsPerItem is the number of additional steps allowed for each document, result row or element that the command
+	// processes.
 	StepsPerItem = 1024
 
-	minMemory     = 32 << 20  // applies however small maxmemory is, because a full server must still answer
+	minMemory     = 32 << 20  // lower bound of the memory limit, so that a server with a tiny maxmemory can still reply
 	fixedMemory   = 512 << 20 // the default of proto-max-bulk-len
 	minOutput     = 64 << 10  // replies that fit the static buffer do not count against client-output-buffer-limit
-	memoryPerByte = 4         // the text of a value may be longer than the value
+	memoryPerByte = 4         // memory allowed per input byte; a value's text form may be longer than its stored form
 
 	// maxDepth lets a path descend through the deepest JSON document several times, using tens of megabytes of stack.
 	maxDepth = 50_000
@@ -40,7 +41,7 @@ const (
 	// MaxElements limits the number of operands in such an expression, the number of fields in RETURN, and the total
 	// number of steps, fields and reducers in an aggregation.
 	MaxElements = 10_000
-	// MaxText is the maximum length of the result of the expression function format.
+	// MaxText is the maximum length of the string that format() may return in an expression.
 	MaxText = 1 << 20
 )
 

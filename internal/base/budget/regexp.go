@@ -5,8 +5,8 @@ import "regexp/syntax"
 // InstructionBytes is the memory of one instruction of a compiled regular expression, with the state to run it.
 const InstructionBytes = 128
 
-// Instructions estimates the length of the program for a regular expression. The parser bounds both the depth of
-// the tree and the result.
+// Instructions estimates the number of instructions in the compiled form of re. Neither the recursion nor the result
+// can overflow, because the regexp parser limits the depth and size of an expression.
 func Instructions(re *syntax.Regexp) int {
 	n := 1
 	if re.Op == syntax.OpLiteral {

@@ -81,8 +81,8 @@ func normalized(locale string) string {
 	return language + "." + charset + modifier
 }
 
-// collate is the number of the category LC_COLLATE.
-const collate = 3
+// categoryCollate is glibc's number for the locale category LC_COLLATE.
+const categoryCollate = 3
 
 var errFormat = errors.New("not in the format of glibc's locales")
 
@@ -115,7 +115,7 @@ func fromArchive(path, name string) ([]byte, error) {
 	for ; err == nil && len(table) > 0; table = table[12:] {
 		at, records := word(table[4:]), word(table[8:])
 		if at >= namesAt && bytes.HasPrefix(names[at-namesAt:], append([]byte(name), 0)) && records != 0 {
-			record := read(records+4+8*collate, 8)
+			record := read(records+4+8*categoryCollate, 8)
 			return read(word(record), word(record[4:])), err
 		}
 	}
@@ -126,7 +126,7 @@ func fromArchive(path, name string) ([]byte, error) {
 func parse(data []byte) (*Order, error) {
 	const tables = 6 // the file has more tables, which are not needed
 	word := func(at int) int { return int(binary.NativeEndian.Uint32(data[at:])) }
-	if len(data) < 8+4*(tables+1) || word(0) != 0x20051014^collate {
+	if len(data) < 8+4*(tables+1) || word(0) != 0x20051014^categoryCollate {
 		return nil, errFormat
 	}
 	at := [tables + 1]int{}
@@ -143,6 +143,6 @@ func parse(data []byte) (*Order, error) {
 	data = bytes.Clone(data[:at[tables]])
 	table := func(i int) []byte { return data[at[i]:at[i+1]] }
 	return &Order{
-		passes: passes, rules: table(1), first: table(2), weights: table(3), more: table(4), indirect: table(5),
+		passes: passes, rules: table(1), first: table(2), weights: table(3), multiByte: table(4), indirect: table(5),
 	}, nil
 }

@@ -12,11 +12,11 @@ type Order struct {
 	rules  []byte // for each rule set, one byte of rule flags per pass
 
 	// first maps the first byte of an element to an int32. A non-negative value is the element itself. A negative value
-	// is the negated offset in more of the list of elements that start with this byte.
-	first    []byte
-	more     []byte
-	indirect []byte // elements of the ranges in more
-	weights  []byte // for each element and pass, a length followed by that many bytes
+	// -n means that the elements that start with this byte are listed at multiByte[n:].
+	first     []byte
+	multiByte []byte
+	indirect  []byte // elements for the range entries of multiByte
+	weights   []byte // for each element and pass, a length followed by that many bytes
 }
 
 // Rule flags.
@@ -31,7 +31,7 @@ type element struct {
 	rules   uint8 // index of the rule set
 }
 
-func number(table []byte, i int) int32 { return int32(binary.NativeEndian.Uint32(table[4*i:])) }
+func int32At(table []byte, i int) int32 { return int32(binary.NativeEndian.Uint32(table[4*i:])) }
 
 // AppendKey appends the sort key of text to key. As in C, text ends at its first zero byte. The bytewise order of keys
 // is the collation order of their texts.
@@ -67,15 +67,15 @@ func (o *Order) Compare(a, b string) int {
 
 // next returns the first element of text and its length in bytes.
 func (o *Order) next(text []byte) (e int32, n int) {
-	e = number(o.first, int(text[0]))
+	e = int32At(o.first, int(text[0]))
 	if e >= 0 {
 		return e, 1
 	}
 	text = text[1:]
-	for list := o.more[-e:]; ; {
+	for list := o.multiByte[-e:]; ; {
 		// An entry holds a number, a length, and the remaining bytes of the element. A negative number denotes a range
-		// of elements, and is followed by the remaining bytes of the first and the last.
-		e, n = number(list, 0), int(list[4])
+		// of elements; the entry then holds the remaining bytes of both the first and the last element of the range.
+		e, n = int32At(list, 0), int(list[4])
 		list = list[5:]
 		size := n
 		if e < 0 {
@@ -86,17 +86,17 @@ func (o *Order) next(text []byte) (e int32, n int) {
 				return e, 1 + n
 			}
 			if e < 0 && bytes.Compare(text[:n], list[:n]) >= 0 && bytes.Compare(text[:n], list[n:size]) <= 0 {
-				return number(o.indirect, int(-e)+distance(list[:n], text)), 1 + n
+				return int32At(o.indirect, int(-e)+distance(list[:n], text)), 1 + n
 			}
 		}
 		list = list[size+(4-(1+size)%4)%4:]
 	}
 }
 
-// distance returns to - from, treating both as big-endian numbers of len(from) bytes.
-func distance(from, to []byte) (d int) {
-	for i := range from {
-		d = d<<8 + int(to[i]) - int(from[i])
+// distance returns end - start, treating both as big-endian numbers of len(start) bytes.
+func distance(start, end []byte) (d int) {
+	for i := range start {
+		d = d<<8 + int(end[i]) - int(start[i])
 	}
 	return d
 }
@@ -119,8 +119,9 @@ func (o *Order) appendPass(key []byte, elements []element, pass int) []byte {
 		}
 		return len(weights) > 0
 	}
-	// Reproduce two quirks of strcoll. In a run of backward elements, it skips the second to last, unless the run ends
-	// the text. It also assumes that the run starts right after the last element that had a weight.
+	// Reproduce two quirks of strcoll. In a run of backward elements, strcoll skips the second-to-last element, unless
+	// the run is at the end of the text. It also assumes that the run starts right after the last element that had a
+	// weight.
 	first := 0
 	for i := 0; i < len(elements); i++ {
 		end := i

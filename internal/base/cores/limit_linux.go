@@ -30,17 +30,17 @@ type allowance struct {
 	refreshed time.Duration // when the quota was last read
 
 	sampled     time.Duration // time of the last call of pauseFor
-	used        time.Duration // CPU time of the process at that call
+	used        time.Duration // CPU time of the process at the last call of pauseFor
 	debt        time.Duration // CPU time used in excess of the share; negative after oversleeping
 	pausedUntil time.Duration // end of the last pause
 }
 
-var allowed = allowance{refreshed: -refreshEvery}
+var throttle = allowance{refreshed: -refreshEvery}
 
 // Throttle sleeps if the process has a CPU quota and background work has used up its share. Background work that does
 // not call Yield must call Throttle instead.
 func Throttle() {
-	if d := allowed.pause(time.Since(began)); d > 0 {
+	if d := throttle.pause(time.Since(processStart)); d > 0 {
 		time.Sleep(d)
 	}
 }
@@ -59,22 +59,22 @@ func (a *allowance) pause(now time.Duration) time.Duration {
 	return a.pauseFor(now, time.Duration(used.Nano()))
 }
 
-// pauseFor implements pause for a process that has a quota. used is the CPU time of the process so far.
-func (a *allowance) pauseFor(now, used time.Duration) time.Duration {
+// pauseFor implements pause for a process that has a quota. cpuTime is the CPU time of the process so far.
+func (a *allowance) pauseFor(now, cpuTime time.Duration) time.Duration {
 	share := a.limit * 3 / 4 // leave a quarter for foreground work that may start at any time
-	a.debt += used - a.used - time.Duration(share*float64(now-a.sampled))
+	a.debt += cpuTime - a.used - time.Duration(share*float64(now-a.sampled))
 	maxDebt := time.Duration(share * float64(maxPause))
 	a.debt = min(max(a.debt, -maxDebt), maxDebt)
-	a.sampled, a.used = now, used
+	a.sampled, a.used = now, cpuTime
 	if a.debt > 0 && now-a.pausedUntil >= minWork {
 		a.pausedUntil = now + time.Duration(float64(a.debt)/share)
 	}
 	return max(a.pausedUntil-now, 0) // all background goroutines pause together
 }
 
-// cgroupLimit returns the smallest CPU quota, in cores, of the process's cgroups and their ancestors, reading the files
-// under root. It returns 0 if there is no quota below all, the number of CPUs.
-func cgroupLimit(root string, all int) (lowest float64) {
+// cgroupLimit returns the smallest CPU quota, in cores, of the process's cgroups and their ancestors. It reads the
+// cgroup files below the directory root. It returns 0 if no quota is lower than numCPU.
+func cgroupLimit(root string, numCPU int) (lowest float64) {
 	groups, err := os.ReadFile(path.Join(root, "proc/self/cgroup"))
 	if err != nil {
 		return 0
@@ -100,7 +100,7 @@ func cgroupLimit(root string, all int) (lowest float64) {
 			}
 		}
 	}
-	if lowest >= float64(all) {
+	if lowest >= float64(numCPU) {
 		return 0
 	}
 	return lowest

@@ -76,7 +76,7 @@ func (p *Pool) next() (work func()) {
 	return work
 }
 
-// retire reports whether an idle thread may exit, which it may not if work has arrived meanwhile.
+// retire reports whether an idle thread may exit. It returns false if work has arrived in the meantime.
 func (p *Pool) retire() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

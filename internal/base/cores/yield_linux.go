@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	began          = time.Now() // approximate start of the process; other times are relative to it
+	processStart   = time.Now() // approximate start of the process; other times are relative to it
 	busyUntil      atomic.Int64 // Yield does not yield before this time
 	contendedUntil atomic.Int64 // see Contended
 )
@@ -25,25 +25,25 @@ var (
 // Yield also calls Throttle.
 func Yield() {
 	Throttle()
-	from := int64(time.Since(began))
-	if from < busyUntil.Load() {
+	start := int64(time.Since(processStart))
+	if start < busyUntil.Load() {
 		return
 	}
 	_, _, _ = syscall.Syscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) // cannot fail
-	to := int64(time.Since(began))
-	busyUntil.Store(to + to - from)
-	if to-from > int64(longYield) {
-		contendedUntil.Store(to + int64(contendedFor))
+	end := int64(time.Since(processStart))
+	busyUntil.Store(end + end - start)
+	if end-start > int64(longYield) {
+		contendedUntil.Store(end + int64(contendedFor))
 	}
 }
 
 const (
-	longYield    = 100 * time.Microsecond // longer than another thread needs for a command or two
+	longYield    = 100 * time.Microsecond // longer than another thread needs to run a few commands
 	contendedFor = 20 * time.Millisecond
 )
 
 // Contended reports whether other threads have recently used much CPU time during a Yield.
-func Contended() bool { return int64(time.Since(began)) < contendedUntil.Load() }
+func Contended() bool { return int64(time.Since(processStart)) < contendedUntil.Load() }
 
 // LowerPriority locks the calling goroutine to its thread permanently and sets the thread's nice value to 10. Other
 // threads that wake up then preempt it, instead of waiting for its time slice to end. When all cores are busy, it gets

@@ -9,7 +9,8 @@ import "runtime"
 // Yield lets other goroutines run.
 func Yield() { runtime.Gosched() }
 
-// Contended reports whether other threads have recently needed the CPU. This system cannot tell, so it returns true.
+// Contended reports whether other threads have recently needed the CPU. That cannot be measured on this system, so it
+// always returns true.
 func Contended() bool { return true }
 
 // Throttle does nothing, because CPU quotas are only detected on Linux.

@@ -20,13 +20,13 @@ type Panic struct {
 	Reason any    // the argument of panic
 	Stack  []byte // stack trace at the point of the panic
 	Key    []byte // the key that the goroutine was working on; nil if unknown
-	Index  string // the search index that it was working on; "" if unknown
+	Index  string // the search index that the goroutine was working on; "" if unknown
 }
 
 // Error implements error.
 func (p *Panic) Error() string { return fmt.Sprint("internal error: ", p.Reason) }
 
-// Recovered describes the panic for which recover has just returned reason. It must be called while the deferred
+// Recovered builds a Panic from reason, the value that recover has just returned. It must be called while the deferred
 // function is still running, because only then does the stack show where the panic began.
 func Recovered(reason any) *Panic { return &Panic{Reason: reason, Stack: debug.Stack()} }
 
@@ -61,7 +61,7 @@ func Guard() {
 	}
 }
 
-// GuardKey is Guard for work on one key.
+// GuardKey is like Guard, but also names key in the report.
 func GuardKey(key []byte) {
 	report := reporter.Load()
 	if report == nil {
@@ -74,7 +74,7 @@ func GuardKey(key []byte) {
 	}
 }
 
-// GuardIndex is Guard for work on one search index.
+// GuardIndex is like Guard, but also names a search index in the report.
 func GuardIndex(name string) {
 	report := reporter.Load()
 	if report == nil {

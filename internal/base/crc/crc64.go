@@ -26,8 +26,8 @@ var table64 = func() (t [8][256]uint64) {
 }()
 
 // Zeros64 extends the checksum crc over n zero bytes in O(log n) time, like zlib's crc32_combine. It allows a checksum
-// to be patched: if two inputs differ only in their first bytes, the XOR of their checksums is Zeros64 of the XOR of
-// the checksums of these bytes.
+// to be patched after a header has changed: XOR the checksums of the old and the new header, extend the result over the
+// length of the remaining data, and XOR that into the old checksum.
 func Zeros64(crc uint64, n int64) uint64 {
 	var m [64]uint64 // GF(2) matrix of the linear map that appends one zero byte
 	for i := range m {
@@ -37,11 +37,11 @@ func Zeros64(crc uint64, n int64) uint64 {
 		if n&1 != 0 {
 			crc = multiply(&m, crc)
 		}
-		twice := m
+		squared := m
 		for i, column := range m {
-			twice[i] = multiply(&m, column)
+			squared[i] = multiply(&m, column)
 		}
-		m = twice
+		m = squared
 	}
 	return crc
 }

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
-// foldFrom is the minimum input length at which folding pays off.
-const foldFrom = 4 * foldSize
+// minFoldLen is the minimum input length at which folding is faster than table lookup.
+const minFoldLen = 4 * foldSize
 
 // foldSize is the number of bytes that fold consumes per step.
 const foldSize = 64
@@ -26,22 +26,22 @@ func powerOfX(n int) uint64 {
 	return power
 }
 
-// updateFolded updates the checksum with as much of b as is worth folding, and returns the rest of b. It uses
-// carry-less multiplication, as described in Intel's paper "Fast CRC Computation for Generic Polynomials Using
-// PCLMULQDQ Instruction".
+// updateFolded updates the checksum with the whole 64-byte blocks of b, and returns the rest of b. It consumes nothing
+// if b is short or the CPU lacks PCLMULQDQ. It uses carry-less multiplication, as described in Intel's paper "Fast CRC
+// Computation for Generic Polynomials Using PCLMULQDQ Instruction".
 func updateFolded(crc uint64, b []byte) (uint64, []byte) {
-	if len(b) < foldFrom || !cpu.X86.HasPCLMULQDQ {
+	if len(b) < minFoldLen || !cpu.X86.HasPCLMULQDQ {
 		return crc, b
 	}
 	whole := len(b) - len(b)%foldSize
-	short := [foldSize]byte(b)
-	binary.LittleEndian.PutUint64(short[:], crc^binary.LittleEndian.Uint64(b))
-	fold(&short, b[foldSize:whole], &foldFactors)
-	return updateByTables(0, short[:]), b[whole:]
+	acc := [foldSize]byte(b)
+	binary.LittleEndian.PutUint64(acc[:], crc^binary.LittleEndian.Uint64(b))
+	fold(&acc, b[foldSize:whole], &foldFactors)
+	return updateByTables(0, acc[:]), b[whole:]
 }
 
-// fold replaces short with 64 bytes that have the same checksum as short followed by b. The length of b must be a
-// positive multiple of foldSize.
+// fold replaces acc with 64 bytes that have the same checksum as the concatenation of acc and b. The length of b must
+// be a positive multiple of foldSize.
 //
 //go:noescape
-func fold(short *[foldSize]byte, b []byte, factors *[2]uint64)
+func fold(acc *[foldSize]byte, b []byte, factors *[2]uint64)

@@ -9,9 +9,9 @@
 	PXOR      X5, lane        \
 	PXOR      X6, lane
 
-// func fold(short *[64]byte, b []byte, factors *[2]uint64)
+// func fold(acc *[64]byte, b []byte, factors *[2]uint64)
 TEXT ·fold(SB), NOSPLIT, $0-40
-	MOVQ  short+0(FP), DI
+	MOVQ  acc+0(FP), DI
 	MOVQ  b_base+8(FP), SI
 	MOVQ  b_len+16(FP), CX
 	MOVQ  factors+32(FP), AX

@@ -110,8 +110,9 @@ func Log10(x float64) float64 {
 	return small + float64(n*high)
 }
 
-// exponential returns e^p. It reduces the argument to r = (p - k log 2) / 16 and evaluates the Taylor series 1 + r (1 +
-// r/2 (1 + r/3 (...))).
+// exponential returns e^p. It reduces the argument to r = (p - k log 2) / 16 and evaluates the Taylor series
+//
+//	1 + r (1 + r/2 (1 + r/3 (...)))
 func exponential(p dd.Float) float64 {
 	k := math.Round(p.Hi / math.Ln2)
 	r := p.Add(log2.Mul(dd.Of(-k))).Mul(dd.Of(1.0 / 16))

@@ -71,7 +71,7 @@ func (system) Stat(name string) (fs.FileInfo, error)      { return os.Stat(name)
 func (system) Truncate(name string, size int64) error     { return os.Truncate(name, size) }
 func (system) SyncDir(name string) error                  { return syncDir(name) }
 
-// MkdirIfMissing creates a directory unless it exists. It returns ENOTDIR if the name belongs to something else. A new
+// MkdirIfMissing creates a directory unless it exists. It returns ENOTDIR if name exists but is not a directory. A new
 // directory is durable only after SyncDir of its parent.
 func MkdirIfMissing(fsys FS, name string, perm fs.FileMode) error {
 	err := fsys.Mkdir(name, perm)

@@ -10,7 +10,7 @@ import (
 )
 
 // releaseStep is the number of bytes truncated at a time, and releasePause is the delay between steps. The kernel needs
-// 0.4 ms to free a cached megabyte, and other threads on that core wait meanwhile.
+// 0.4 ms to free one megabyte of page cache, and other threads on the same core wait during that time.
 const (
 	releaseStep  = 1 << 20
 	releasePause = time.Millisecond

@@ -7,6 +7,7 @@ import (
 	"syscall"
 )
 
+// inheritOwner gives f the owner and group of the file that it replaces, as far as the process is permitted to.
 func inheritOwner(f *os.File, old os.FileInfo) {
 	stat, ok := old.Sys().(*syscall.Stat_t)
 	if ok && f.Chown(int(stat.Uid), int(stat.Gid)) != nil {

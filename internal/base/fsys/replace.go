@@ -16,8 +16,8 @@ func Target(name string) string {
 	return name // the file does not exist yet
 }
 
-// Inherit gives f the permissions of the file that it replaces, and also its owner and group if the process is allowed
-// to.
+// Inherit copies the permissions of the replaced file, described by old, to f. It also copies the owner and group if
+// the process is permitted to.
 func Inherit(f *os.File, old os.FileInfo) error {
 	err := f.Chmod(old.Mode().Perm())
 	inheritOwner(f, old)

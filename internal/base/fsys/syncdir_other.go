@@ -2,5 +2,5 @@
 
 package fsys
 
-// syncDir does nothing: directories cannot be opened for syncing here.
+// syncDir does nothing, because this system cannot open a directory for syncing.
 func syncDir(string) error { return nil }

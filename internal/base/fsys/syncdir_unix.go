@@ -8,6 +8,7 @@ import (
 	"syscall"
 )
 
+// syncDir makes the entries of a directory durable.
 func syncDir(name string) error {
 	f, err := os.Open(name)
 	if err != nil {

@@ -45,8 +45,8 @@ func (a *Area) polygonContains(p Point) (inside bool) {
 // Range is the half-open interval [Min, Max) of geohashes.
 type Range struct{ Min, Max uint64 }
 
-// inside returns a function that reports whether a point is in the area.
-func (a *Area) inside() func(p Point) bool {
+// containsFunc returns a function that reports whether a point is in the area.
+func (a *Area) containsFunc() func(p Point) bool {
 	switch {
 	case a.Vertices != nil:
 		return a.polygonContains
@@ -83,7 +83,7 @@ func (c *Center) Haversine(p Point) float64 {
 type circle struct {
 	Center
 	radius    float64 // meters
-	haversine float64 // haversine of the radius, or 0 if the radius is so large that haversines are too insensitive
+	haversine float64 // haversine of the radius, or 0 if the radius is too large for comparing haversines accurately
 }
 
 func circleAround(center Point, radius float64) *circle {
@@ -97,7 +97,7 @@ func circleAround(center Point, radius float64) *circle {
 
 // contains reports whether the Distance from the center to p is at most the radius.
 func (c *circle) contains(p Point) bool {
-	const margin = 1e-5 // relative
+	const margin = 1e-5 // relative tolerance
 	if earthRadius*math.Abs(radians(p.Lat)-c.lat) > c.radius*(1+margin) {
 		return false
 	}
@@ -134,11 +134,11 @@ func (a *Area) bounds() (min, max Point) {
 		height, width = a.Height/2, a.Width/2
 	}
 	lat := degrees(height / earthRadius)
-	wide := a.Center.Lat + lat // the latitude nearest the pole, where the area spans the most longitude
+	polewardLat := a.Center.Lat + lat // the latitude nearest the pole, where the area spans the most longitude
 	if a.Center.Lat < 0 {
-		wide = a.Center.Lat - lat
+		polewardLat = a.Center.Lat - lat
 	}
-	lon := degrees(width / earthRadius / math.Cos(radians(wide)))
+	lon := degrees(width / earthRadius / math.Cos(radians(polewardLat)))
 	return Point{a.Center.Lon - lon, a.Center.Lat - lat}, Point{a.Center.Lon + lon, a.Center.Lat + lat}
 }
 
@@ -202,8 +202,8 @@ func (c cell) neighborsCover(min, max Point) bool {
 	return north.Lat >= max.Lat && south.Lat <= min.Lat && east.Lon >= max.Lon && west.Lon <= min.Lon
 }
 
-// Finder tests whether members of a sorted set are in an area. Most candidates are outside, and it rejects them by a
-// bounding-box check on their score bits.
+// Finder tests whether members of a sorted set are in an area. Most candidates are outside the area, so Finder first
+// applies a cheap bounding-box check to the bits of the score.
 type Finder struct {
 	inside        func(p Point) bool
 	south, west   uint32 // southwest cell of the bounding box
@@ -212,7 +212,7 @@ type Finder struct {
 
 // Finder returns a Finder for the area, which must not change afterwards.
 func (a *Area) Finder() Finder {
-	f := Finder{inside: a.inside(), height: math.MaxUint32, width: math.MaxUint32}
+	f := Finder{inside: a.containsFunc(), height: math.MaxUint32, width: math.MaxUint32}
 	min, max := a.bounds()
 	margin := (max.Lon - min.Lon) / 50 // the bounds of a large rectangle are a little too narrow
 	min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
@@ -225,8 +225,7 @@ func (a *Area) Finder() Finder {
 	return f
 }
 
-// Find reports whether the member with the given score is in the area. p is its position, and is valid only if inside
-// is true.
+// Find reports whether the member with the given score is in the area. If so, it also returns the member's position.
 func (f *Finder) Find(score float64) (p Point, inside bool) {
 	bits := scoreBits(score)
 	if uint32(interleave.gather(bits))-f.south > f.height || uint32(interleave.gather(bits>>1))-f.west > f.width {

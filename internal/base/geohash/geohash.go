@@ -37,6 +37,7 @@ func Decode(bits uint64) Point {
 // converted to integers as in Redis on x86.
 func DecodeScore(score float64) Point { return Decode(scoreBits(score)) }
 
+// scoreBits converts a sorted-set score to a geohash, like a C cast from double to uint64 on x86.
 func scoreBits(score float64) uint64 {
 	switch {
 	case score >= 1<<64:

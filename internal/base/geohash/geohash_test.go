@@ -39,7 +39,7 @@ func TestRangesCover(t *testing.T) {
 		a := Area{Center: Point{r.Float64()*240 - 120, r.Float64()*120 - 60}, Box: r.IntN(2) == 0}
 		size := math.Exp(r.Float64() * math.Log(2e6)) // 1 m to 2000 km
 		a.Radius, a.Width, a.Height = size, size*(0.1+r.Float64()), size*(0.1+r.Float64())
-		ranges, inside, finder := a.Ranges(nil), a.inside(), a.Finder()
+		ranges, inside, finder := a.Ranges(nil), a.containsFunc(), a.Finder()
 		for range 50 {
 			degrees := size / 111_000
 			p := Decode(Encode(Point{
@@ -125,7 +125,7 @@ func BenchmarkDistance(b *testing.B) {
 
 func BenchmarkInside(b *testing.B) {
 	a := Area{Center: Point{15, 37}, Radius: 1e6}
-	inside, p := a.inside(), Encode(Point{13, 38})
+	inside, p := a.containsFunc(), Encode(Point{13, 38})
 	for b.Loop() {
 		inside(Decode(p))
 	}

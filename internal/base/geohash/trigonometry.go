@@ -25,35 +25,36 @@ var grid = func() (grid [102]struct{ sin, cos dd.Float }) {
 	return grid
 }()
 
-// small represents an angle of at most 1/gridSteps by its sine and its cosine minus 1.
-type small struct{ sin, cosLess1 dd.Float }
+// smallRotation represents an angle of at most 1/gridSteps by its sine and its cosine minus 1.
+type smallRotation struct{ sin, cosMinus1 dd.Float }
 
 // minusOneSixth is the coefficient of the cubic term in the Taylor series of the sine.
 var minusOneSixth = dd.Float{Hi: -1. / 6, Lo: -9.25185853854297e-18}
 
 // smallAngle evaluates the Taylor series for the angle r+dr, where dr is the rounding error of r.
-func smallAngle(r, dr float64) small {
+func smallAngle(r, dr float64) smallRotation {
 	square := dd.Product(r, r)
 	x := square.Hi
 	cubic := square.MulUnnormalized(dd.Of(r)).MulUnnormalized(minusOneSixth)
 	sin := dd.Sum(r, cubic.Hi)
 	sin.Lo += cubic.Lo + r*x*x*(1./120-x*(1./5040-x/362880)) + dr*(1-x/2)
-	cosLess1 := dd.Sum(x/-2, x*x*(1./24-x*(1./720-x/40320))-r*dr)
-	cosLess1.Lo -= square.Lo / 2
-	return small{sin, cosLess1}
+	cosMinus1 := dd.Sum(x/-2, x*x*(1./24-x*(1./720-x/40320))-r*dr)
+	cosMinus1.Lo -= square.Lo / 2
+	return smallRotation{sin, cosMinus1}
 }
 
 // rotate applies the angle addition formula. Given sin(a) and cos(a), it returns sin(a+s). Given cos(a) and -sin(a), it
 // returns cos(a+s).
-func (s small) rotate(sin, cos dd.Float) dd.Float {
-	a, b := cos.MulUnnormalized(s.sin), sin.MulUnnormalized(s.cosLess1)
+func (s smallRotation) rotate(sin, cos dd.Float) dd.Float {
+	a, b := cos.MulUnnormalized(s.sin), sin.MulUnnormalized(s.cosMinus1)
 	ab := dd.Sum(a.Hi, b.Hi)
 	all := dd.Sum(sin.Hi, ab.Hi)
 	return dd.Sum(all.Hi, all.Lo+(ab.Lo+(sin.Lo+a.Lo+b.Lo)))
 }
 
-// nearest returns the sine and cosine of the table angle nearest to r, and the remainder of r+dr.
-func nearest(r, dr float64) (sin, cos dd.Float, rest small) {
+// nearest splits r+dr into the nearest table angle and a small remainder. It returns the sine and cosine of the table
+// angle, and the remainder.
+func nearest(r, dr float64) (sin, cos dd.Float, rest smallRotation) {
 	i := int(r*gridSteps + 0.5)
 	return grid[i].sin, grid[i].cos, smallAngle(r-float64(i)/gridSteps, dr)
 }

@@ -13,32 +13,32 @@ func Match(pattern, s []byte, nocase bool) bool {
 
 // MatchWithin is like Match, but charges its work to b. It returns false if the budget is exceeded.
 func MatchWithin(pattern, s []byte, nocase bool, b *budget.Budget) bool {
-	matched, read := match(pattern, s, nocase, b)
-	return b.Step(1+read/readPerStep) && matched
+	matched, uncharged := match(pattern, s, nocase, b)
+	return b.Step(1+uncharged/bytesPerStep) && matched
 }
 
 const (
-	readPerStep   = 8    // pattern bytes per budget step
-	chargedAtOnce = 4096 // pattern bytes between charges
+	bytesPerStep   = 8    // pattern bytes per budget step
+	chargeInterval = 4096 // pattern bytes between charges
 )
 
-// match implements MatchWithin. read is the number of pattern bytes that it has processed but not yet charged.
-func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read int) {
-	// star is the pattern position after the last '*', and from is the position in s of the current attempt.
-	star, from, stars := -1, 0, 0
+// match implements MatchWithin. uncharged is the number of pattern bytes that were processed but not yet charged to b.
+func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, uncharged int) {
+	// star is the pattern position after the last '*', and attemptStart is the position in s of the current attempt.
+	star, attemptStart, stars := -1, 0, 0
 	p, i := 0, 0
 	for p < len(pattern) && i < len(s) {
 		if pattern[p] == '*' {
 			for p++; p < len(pattern) && pattern[p] == '*'; p++ {
 			}
 			if p == len(pattern) {
-				return true, read + p
+				return true, uncharged + p
 			}
 			stars++
 			if stars > maxStars {
-				return false, read + p
+				return false, uncharged + p
 			}
-			star, from = p, i
+			star, attemptStart = p, i
 			continue
 		}
 		next, ok := matchOne(pattern, p, s[i], nocase)
@@ -51,7 +51,7 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read
 				}
 			}
 			if p == len(pattern) && i == len(s) {
-				return true, read + p
+				return true, uncharged + p
 			}
 			if p < len(pattern) && i < len(s) {
 				continue
@@ -61,17 +61,17 @@ func match(pattern, s []byte, nocase bool, b *budget.Budget) (matched bool, read
 		if star < 0 {
 			return false, max(p, next)
 		}
-		read += max(p, next) - star
-		if read >= chargedAtOnce {
-			if !b.Step(read / readPerStep) {
+		uncharged += max(p, next) - star
+		if uncharged >= chargeInterval {
+			if !b.Step(uncharged / bytesPerStep) {
 				return false, 0
 			}
-			read = 0
+			uncharged = 0
 		}
-		from++
-		p, i = star, from
+		attemptStart++
+		p, i = star, attemptStart
 	}
-	return len(pattern) == 0 && len(s) == 0, read + p
+	return len(pattern) == 0 && len(s) == 0, uncharged + p
 }
 
 // matchOne matches c against the element of pattern at p, which is not '*', and returns

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// appendOnly sets O_APPEND on f if it is a regular file, so that it does not overwrite the output of other writers.
-// Errors are ignored.
+// appendOnly sets O_APPEND on f if it is a regular file, so that writes to f do not overwrite the output of other
+// writers. Errors are ignored.
 func appendOnly(f *os.File) {
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {

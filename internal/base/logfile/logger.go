@@ -92,12 +92,12 @@ func (l *Logger) Logf(level Level, format string, args ...any) {
 	l.Log(level, text[:min(len(text), maxText)])
 }
 
-// Log logs a text of any length.
+// Log logs text without formatting it or limiting its length.
 func (l *Logger) Log(level Level, text string) {
 	if !l.Enabled(level) {
 		return
 	}
-	text = cut(text)
+	text = truncateAtNUL(text)
 	l.write(level, l.appendLine(make([]byte, 0, len(text)+128), level, text), text)
 }
 
@@ -106,7 +106,7 @@ func (l *Logger) Raw(level Level, text string) {
 	if !l.Enabled(level) {
 		return
 	}
-	text = cut(text)
+	text = truncateAtNUL(text)
 	l.write(level, []byte(text), text)
 }
 
@@ -131,8 +131,8 @@ func openFile(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
 }
 
-// cut truncates text at its first zero byte, as C would.
-func cut(text string) string {
+// truncateAtNUL truncates text at its first zero byte, as C would.
+func truncateAtNUL(text string) string {
 	text, _, _ = strings.Cut(text, "\x00")
 	return text
 }

@@ -9,10 +9,10 @@ import (
 // Strerror returns the text of a system error as C's strerror does, such as "No such file or directory", without Go's
 // operation and path. For other errors it returns err.Error().
 func Strerror(err error) string {
-	var no syscall.Errno
-	if !errors.As(err, &no) {
+	var errno syscall.Errno
+	if !errors.As(err, &errno) {
 		return err.Error()
 	}
-	text := no.Error()
+	text := errno.Error()
 	return strings.ToUpper(text[:1]) + text[1:]
 }

@@ -18,7 +18,7 @@ func (l *Logger) SetSyslog(ident string, facility int) error {
 	return nil
 }
 
-// send drops errors, as write does.
+// send writes text to syslog. It ignores errors, because there is nowhere to report them.
 func (s *syslogger) send(level Level, text string) {
 	switch level {
 	case Debug:

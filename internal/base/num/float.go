@@ -76,8 +76,8 @@ func parseShort(b []byte) (f float64, ok bool) {
 
 // floatText holds the components of a floating-point literal.
 type floatText struct {
-	mant []byte // digits from the first nonzero one, with at most one '.'
-	exp  int64  // exponent of the first digit, to base 10, or to base 2 if hex
+	mant []byte // digits starting at the first nonzero digit, with at most one '.'
+	exp  int64  // exponent of the first digit: a power of 10, or a power of 2 for a hexadecimal literal
 	neg  bool
 	hex  bool
 	inf  bool
@@ -181,8 +181,7 @@ func scanExponent(b []byte, hex bool) (exp int64, ok bool) {
 // 10000 and counts only 800 digits before the point, so it would misparse "0.000...1e12345" and "1000...e-4000".
 const longText = 700
 
-// decimalFloat64 returns the double nearest to |t|, 0 or +Inf where it is out of range.
-// b is the whole text.
+// decimalFloat64 returns the double nearest to |t|, or 0 or +Inf if |t| is out of range. b is the whole literal.
 func (t *floatText) decimalFloat64(b []byte) float64 {
 	switch {
 	case t.exp > 400:
@@ -213,7 +212,7 @@ func (t *floatText) appendScientific(dst []byte) []byte {
 	return strconv.AppendInt(dst, t.exp, 10)
 }
 
-// hexFloat64 returns the double nearest to |t|, 0 or +Inf where it is out of range.
+// hexFloat64 returns the double nearest to |t|, or 0 or +Inf if |t| is out of range.
 func (t *floatText) hexFloat64() float64 {
 	switch {
 	case t.exp > 2000:
@@ -294,8 +293,10 @@ func AppendDecimal(dst []byte, f float64) []byte {
 }
 
 // AppendShortest appends f with the fewest digits that round-trip, or as "inf", "-inf", "nan" or "-0". It uses an
-// exponent in two cases: if more than seven zeros would follow the digits (100000000 is "1e+8"), and if there would be
-// more than six decimal places and f is outside the range 0.001 to 10000.
+// exponent in two cases:
+//
+//   - More than seven zeros would follow the digits (100000000 is "1e+8").
+//   - There would be more than six decimal places, and f is outside the range 0.001 to 10000.
 func AppendShortest(dst []byte, f float64) []byte {
 	if f != f {
 		return append(dst, "nan"...)

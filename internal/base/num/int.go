@@ -9,8 +9,8 @@ import (
 // maxIntLen is the length of the longest int64 text, "-9223372036854775808".
 const maxIntLen = 20
 
-// ParseInt reads b as a decimal int64. It accepts exactly the texts that AppendInt
-// writes: no spaces, no '+', no leading zeros, no "-0"; the full range of int64.
+// ParseInt parses b as a decimal int64. It accepts exactly the texts that AppendInt writes, so it rejects spaces, '+',
+// leading zeros and "-0".
 func ParseInt(b []byte) (n int64, ok bool) {
 	if len(b) == 0 || len(b) > maxIntLen {
 		return 0, false
@@ -45,9 +45,10 @@ func parseDigits(b []byte) (u uint64, ok bool) {
 	return u, true
 }
 
-// ParseUint parses a decimal uint64 as Redis parses the two parts of a stream ID. Input that ParseInt accepts must not
-// be negative. Any other input follows C's strtoull: leading white space, a sign and leading zeros are allowed, a
-// negative number wraps around modulo 2^64, and the input ends at a zero byte. Values of 2^64 and more are rejected.
+// ParseUint parses a decimal uint64 as Redis parses the two parts of a stream ID. A negative int64 in canonical form,
+// such as -1, is rejected. Other input, such as -01, is parsed as by C's strtoull: leading white space, a sign and
+// leading zeros are allowed, a negative number wraps around modulo 2^64, and the input ends at a zero byte. Values of
+// 2^64 and more are rejected.
 func ParseUint(b []byte) (u uint64, ok bool) {
 	b = cString(b)
 	if n, ok := ParseInt(b); ok {
@@ -103,7 +104,7 @@ func Len(n int64) int {
 	if n < 0 {
 		u, size = -u, 1
 	}
-	// 1233/4096 is just above log10(2), so guess is the number of digits or one less.
+	// 1233/4096 approximates log10(2), so guess is the number of digits or one less.
 	guess := bits.Len64(u|1) * 1233 >> 12
 	if u >= pow10[guess] {
 		guess++

@@ -27,7 +27,7 @@ const (
 	minExp = -16445 // exponent of denormals and of the smallest normal numbers
 	maxExp = 16320
 
-	// maxLongDoubleLen is the length from which Redis rejects a long double.
+	// Redis rejects a long double whose text has maxLongDoubleLen bytes or more.
 	maxLongDoubleLen = 5 * 1024
 )
 
@@ -76,7 +76,7 @@ func ParseLongDouble(b []byte) (x LongDouble, ok bool) {
 // IsNaNOrInf reports whether x is NaN or infinite.
 func (x LongDouble) IsNaNOrInf() bool { return x.kind != finite }
 
-// Float64 returns the nearest float64, which is infinite beyond its range.
+// Float64 returns the nearest float64, or an infinity if x is out of range.
 func (x LongDouble) Float64() float64 {
 	f := math.Ldexp(float64(x.mant), int(x.exp))
 	switch {
@@ -124,7 +124,7 @@ func (x LongDouble) Add(y LongDouble) LongDouble {
 		a = a.sub(b)
 	}
 	if a == (wide{}) {
-		return LongDouble{} // a difference of equals is +0
+		return LongDouble{} // x - x is +0
 	}
 	return roundWide(a, int64(x.exp)-63, x.neg)
 }
@@ -190,8 +190,8 @@ func roundQuotient(a, b uint64, exp int64, neg bool) LongDouble {
 	sa, sb := bits.LeadingZeros64(a), bits.LeadingZeros64(b)
 	a, b = a<<sa, b<<sb
 	exp += int64(sb - sa)
-	// Both now have their top bit set, so halving a if a >= b gives a quotient of exactly 64 bits. A second division
-	// yields 64 more bits.
+	// Both a and b now have their top bit set. If a >= b, halve a, so that the quotient has exactly 64 bits. A second
+	// division yields 64 more bits.
 	hi, lo := a, uint64(0)
 	if a >= b {
 		hi, lo = a>>1, a<<63
@@ -219,7 +219,7 @@ func (t *floatText) longDecimal() LongDouble {
 	if scale >= 0 {
 		return roundBig(n.Mul(n, power), false, scale, t.neg)
 	}
-	// Scaled so that the quotient has 128 bits or more; the remainder is sticky.
+	// Scale n so that the quotient has at least 128 bits. A nonzero remainder sets the sticky bit.
 	shift := max(0, 129+power.BitLen()-n.BitLen())
 	n.Lsh(n, uint(shift))
 	_, rest := n.QuoRem(n, power, new(big.Int))
@@ -332,7 +332,7 @@ func (x LongDouble) appendBigInteger(dst []byte) []byte {
 	return n.Append(dst, 10)
 }
 
-// LongDoubleFromFloat converts f, which must not be NaN, exactly.
+// LongDoubleFromFloat converts f exactly. f must not be NaN.
 func LongDoubleFromFloat(f float64) LongDouble {
 	if math.IsInf(f, 0) {
 		return LongDouble{kind: infinite, neg: f < 0}
@@ -349,7 +349,7 @@ func (x LongDouble) Int() (n int64, ok bool) {
 	case x.mant == 0 || x.exp <= -64:
 		return 0, true
 	case x.exp > 0 || x.exp == 0 && !(x.neg && x.mant == 1<<63):
-		return 0, false // the top bit of the mantissa is set
+		return 0, false // too large, because the top bit of the mantissa is set
 	}
 	n = int64(x.mant >> -x.exp)
 	if x.neg {
@@ -358,7 +358,8 @@ func (x LongDouble) Int() (n int64, ok bool) {
 	return n, true
 }
 
-// AppendGeneral appends x like C's "%.17Lg": up to 17 significant digits, with an exponent below 1e-4 and from 1e17 on.
+// AppendGeneral appends x like C's "%.17Lg", with up to 17 significant digits. It uses an exponent if |x| < 1e-4 or |x|
+// >= 1e17.
 func (x LongDouble) AppendGeneral(dst []byte) []byte {
 	if x.kind != finite {
 		return x.AppendHuman(dst)

@@ -28,40 +28,46 @@ func shortestDigits(dst []byte, f float64) (digits []byte, scale int) {
 	if mantissa == hidden {
 		lower = (4*mantissa - 1) << (shift - 2) // numbers below a power of two are twice as dense
 	}
-	power, point, scale := powerFor(exponent - shift)
+	power, fracBits, scale := powerFor(exponent - shift)
 	w, upper, lower = scaled(w, power), scaled(upper, power)-1, scaled(lower, power)+1
 
-	slack, delta := upper-w, upper-lower
-	whole, rest := upper>>point, upper&(1<<point-1)
-	for unit, left := uint64(1e9), 9; left >= 0; unit, left = unit/10, left-1 {
+	exactDist, delta := upper-w, upper-lower
+	whole, rest := upper>>fracBits, upper&(1<<fracBits-1)
+	for unit, digitExp := uint64(1e9), 9; digitExp >= 0; unit, digitExp = unit/10, digitExp-1 {
 		if digit := whole / unit; digit > 0 || len(dst) > 0 {
 			dst = append(dst, byte('0'+digit))
 		}
 		whole %= unit
-		if over := whole<<point + rest; over <= delta {
-			roundLastDigit(dst, over, delta, slack, unit<<point)
-			return dst, scale + left
+		if digitsDist := whole<<fracBits + rest; digitsDist <= delta {
+			roundLastDigit(dst, digitsDist, delta, exactDist, unit<<fracBits)
+			return dst, scale + digitExp
 		}
 	}
-	for left := -1; ; left-- {
-		rest, delta, slack = rest*10, delta*10, slack*10
-		if digit := rest >> point; digit > 0 || len(dst) > 0 {
+	for digitExp := -1; ; digitExp-- {
+		rest, delta, exactDist = rest*10, delta*10, exactDist*10
+		if digit := rest >> fracBits; digit > 0 || len(dst) > 0 {
 			dst = append(dst, byte('0'+digit))
 		}
-		rest &= 1<<point - 1
+		rest &= 1<<fracBits - 1
 		if rest < delta {
-			roundLastDigit(dst, rest, delta, slack, 1<<point)
-			return dst, scale + left
+			roundLastDigit(dst, rest, delta, exactDist, 1<<fracBits)
+			return dst, scale + digitExp
 		}
 	}
 }
 
-// roundLastDigit decrements the last digit, whose value is unit, while that moves the digits closer to the exact
-// number. over, slack and delta are the distances below upper of the digits, the exact number, and lower.
-func roundLastDigit(digits []byte, over, delta, slack, unit uint64) {
-	for over < slack && delta-over >= unit && (over+unit < slack || slack-over > over+unit-slack) {
+// roundLastDigit decrements the last digit as long as that moves the generated number closer to the exact number. unit
+// is the place value of the last digit. The other parameters are distances below the upper bound of the rounding
+// interval:
+//
+//	digitsDist   to the generated number
+//	exactDist    to the exact number
+//	delta        to the lower bound
+func roundLastDigit(digits []byte, digitsDist, delta, exactDist, unit uint64) {
+	for digitsDist < exactDist && delta-digitsDist >= unit &&
+		(digitsDist+unit < exactDist || exactDist-digitsDist > digitsDist+unit-exactDist) {
 		digits[len(digits)-1]--
-		over += unit
+		digitsDist += unit
 	}
 }
 
@@ -72,20 +78,22 @@ func scaled(x, power uint64) uint64 {
 }
 
 // powerFor selects the cached power of ten for a mantissa with the given binary exponent. The product of the mantissa
-// and power has point fractional bits, from 32 to 60, and must be multiplied by 10^scale to give the original number.
-func powerFor(exponent int) (power uint64, point, scale int) {
+// and that power has fracBits fractional bits (32 to 60), and must be multiplied by 10^scale to give the original
+// number.
+func powerFor(exponent int) (power uint64, fracBits, scale int) {
 	const minPoint, maxPoint = 32, 60
 	i := (int(-float64(exponent+len(powersOfTen))*(math.Ln2/math.Ln10)) - firstPower) / powerStep
 	for {
 		k := firstPower + i*powerStep
-		point = -(exponent + (k*217706>>16 - 63) + 64) // the mantissa of 10^k has the exponent floor(k*log2(10)) - 63
+		fracBits = -(exponent + (k*217706>>16 - 63) +
+			64) // the mantissa of 10^k has the exponent floor(k*log2(10)) - 63
 		switch {
-		case point > maxPoint:
+		case fracBits > maxPoint:
 			i++
-		case point < minPoint:
+		case fracBits < minPoint:
 			i--
 		default:
-			return powersOfTen[i], point, -k
+			return powersOfTen[i], fracBits, -k
 		}
 	}
 }

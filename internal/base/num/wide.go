@@ -24,7 +24,7 @@ func (w wide) sub(v wide) wide {
 	return wide{hi, lo}
 }
 
-// shiftRight returns w >> n and whether a one was shifted out.
+// shiftRight returns w >> n, and reports whether any set bit was shifted out.
 func (w wide) shiftRight(n uint) (r wide, lost bool) {
 	switch {
 	case n >= 128:
@@ -35,7 +35,7 @@ func (w wide) shiftRight(n uint) (r wide, lost bool) {
 	return wide{w.hi >> n, w.lo>>n | w.hi<<(64-n)}, w.lo&(1<<n-1) != 0
 }
 
-// shiftRightSticky returns w >> n with the lowest bit set if a one was shifted out.
+// shiftRightSticky returns w >> n. It sets the lowest bit of the result if any set bit was shifted out.
 func (w wide) shiftRightSticky(n uint) wide {
 	r, lost := w.shiftRight(n)
 	if lost {

@@ -11,16 +11,16 @@ import (
 
 // Count returns the number of set bits in b.
 func Count(b []byte) (n int64) {
-	if len(b) >= block {
-		whole := len(b) &^ (block - 1)
-		n = int64(blocks(b[:whole]))
+	if len(b) >= blockSize {
+		whole := len(b) &^ (blockSize - 1)
+		n = int64(countBlocks(b[:whole]))
 		b = b[whole:]
 	}
-	return n + int64(words(b))
+	return n + int64(countPortable(b))
 }
 
-// words is the portable implementation.
-func words(b []byte) (n int) {
+// countPortable counts the set bits of b without assembly.
+func countPortable(b []byte) (n int) {
 	for ; len(b) >= 32; b = b[32:] {
 		n += bits.OnesCount64(binary.LittleEndian.Uint64(b)) +
 			bits.OnesCount64(binary.LittleEndian.Uint64(b[8:])) +

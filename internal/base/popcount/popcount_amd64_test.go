@@ -9,9 +9,9 @@ import (
 
 // TestKernels checks that all implementations agree.
 func TestKernels(t *testing.T) {
-	b := make([]byte, 64*block)
+	b := make([]byte, 64*blockSize)
 	_, _ = rand.NewChaCha8([32]byte{2}).Read(b)
-	want := words(b)
+	want := countPortable(b)
 	if cpu.X86.HasAVX2 && avx2(b) != want {
 		t.Errorf("avx2: %d, want %d", avx2(b), want)
 	}

@@ -2,6 +2,7 @@
 
 package popcount
 
-const block = 32
+const blockSize = 32
 
-func blocks(b []byte) int { return words(b) }
+// countBlocks counts the set bits of b. This architecture has no SIMD implementation.
+func countBlocks(b []byte) int { return countPortable(b) }

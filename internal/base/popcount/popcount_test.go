@@ -42,7 +42,7 @@ func BenchmarkCount(b *testing.B) {
 		b.Run(name+"/words", func(b *testing.B) {
 			b.SetBytes(int64(n))
 			for b.Loop() {
-				words(bitmap)
+				countPortable(bitmap)
 			}
 		})
 	}

@@ -12,17 +12,17 @@ const maxCPU = 1023
 // parseCPUs parses a list of CPU numbers and ranges with an optional stride, such as "0,4-7,8-14:2".
 func parseCPUs(list string) (cpus []int, err error) {
 	for _, item := range strings.Split(list, ",") {
-		span, every, stepped := strings.Cut(strings.TrimSpace(item), ":")
+		span, stride, stepped := strings.Cut(strings.TrimSpace(item), ":")
 		low, high, ranged := strings.Cut(span, "-")
 		if !ranged {
 			high = low
 		}
 		if !stepped {
-			every = "1"
+			stride = "1"
 		}
 		from, err1 := strconv.Atoi(low)
 		to, err2 := strconv.Atoi(high)
-		step, err3 := strconv.Atoi(every)
+		step, err3 := strconv.Atoi(stride)
 		if err1 != nil || err2 != nil || err3 != nil || from < 0 || to < from || to > maxCPU || step < 1 {
 			return nil, fmt.Errorf("%q is not a CPU list such as 0,4-7", list)
 		}

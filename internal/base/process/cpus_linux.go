@@ -22,8 +22,8 @@ func SetAffinity(list string) (cpus int, err error) {
 	}
 	// A new thread inherits the affinity of its creator, so it is enough to repeat until no new thread appears.
 	seen := map[string]bool{}
-	for before := -1; before < len(seen); {
-		before = len(seen)
+	for prevCount := -1; prevCount < len(seen); {
+		prevCount = len(seen)
 		threads, err := os.ReadDir("/proc/self/task")
 		if err != nil {
 			return 0, err

@@ -23,8 +23,8 @@ func Detached() bool {
 // Daemonize re-executes the program in a new session, with its standard streams connected to /dev/null, and returns the
 // new process ID. The caller should then exit with status 0.
 //
-// The new process gets the command line args and the working directory dir. stdin holds anything that this process has
-// read from its standard input, and is replayed to the new process.
+// args is the command line of the new process, and dir is its working directory. stdin holds anything that this process
+// has read from its standard input, and is replayed to the new process.
 func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
 	exe, err := os.Executable()
 	if err != nil {
@@ -49,7 +49,7 @@ func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	// If the daemon does not read all of it, the daemon has exited early and logged the reason.
+	// Ignore write errors: they mean that the daemon has exited early, and it has logged the reason.
 	_, _ = io.Copy(in, bytes.NewReader(stdin))
 	in.Close()
 	pid = cmd.Process.Pid

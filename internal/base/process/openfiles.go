@@ -13,8 +13,9 @@ const reservedFiles = 32
 // redis-server exits with status 1.
 var ErrOpenFiles = errors.New("the limit of open files is too low")
 
-// AllowClients raises the open file limit to accommodate maxclients clients. It returns the number of clients that fit,
-// which is lower if the system refuses, and logs the outcome as Redis does. Windows has no such limit.
+// AllowClients raises the open file limit to accommodate maxclients clients, and logs the outcome as Redis does. It
+// returns the number of clients that fit, which is less than maxclients if the limit cannot be raised enough. Windows
+// has no such limit.
 func AllowClients(maxclients int, log *logfile.Logger) (int, error) {
 	return allowClients(maxclients, log, systemFiles)
 }
@@ -54,11 +55,11 @@ func allowClients(maxclients int, log *logfile.Logger, files fileLimit) (int, er
 	return fit, nil
 }
 
-// raise sets the highest limit up to want that the system allows, trying in steps of 16. It returns that limit and the
-// error from the last failed attempt.
-func (f fileLimit) raise(old, want uint64) (best uint64, err error) {
+// raise sets the limit to target or, failing that, lowers target in steps of 16 until the system accepts it. It returns
+// the resulting limit and the error from the last failed attempt.
+func (f fileLimit) raise(old, target uint64) (best uint64, err error) {
 	const step = 16
-	for best = want; best > old; best -= step {
+	for best = target; best > old; best -= step {
 		e := f.set(best)
 		if e == nil {
 			return best, err

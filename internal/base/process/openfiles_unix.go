@@ -4,6 +4,7 @@ package process
 
 import "golang.org/x/sys/unix"
 
+// systemFiles gets and sets the open file limit of the process, RLIMIT_NOFILE.
 var systemFiles = fileLimit{
 	get: func() (uint64, error) {
 		var l unix.Rlimit

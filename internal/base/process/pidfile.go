@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// DefaultPidFile is where a daemon without a pidfile writes its process id.
+// DefaultPidFile is where a daemon writes its process ID if the pidfile parameter is not set.
 const DefaultPidFile = "/var/run/redis.pid"
 
 // WritePidFile writes the process ID into a file.

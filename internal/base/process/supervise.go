@@ -20,20 +20,21 @@ const (
 	Upstart
 )
 
-// Supervise notifies the supervisor want that the server is starting; AnySupervisor detects it from the environment. It
-// returns the supervisor, or NoSupervisor if the requested one is not present. A supervised process must not daemonize.
-func Supervise(want Supervisor, log *logfile.Logger) Supervisor {
-	if want == AnySupervisor {
+// Supervise notifies the given supervisor that the server is starting. With AnySupervisor, it detects the supervisor
+// from the environment. It returns the supervisor in use, or NoSupervisor if the requested one is not present. A
+// supervised process must not daemonize.
+func Supervise(supervisor Supervisor, log *logfile.Logger) Supervisor {
+	if supervisor == AnySupervisor {
 		switch {
 		case isSet("UPSTART_JOB"):
 			log.Verbosef("Upstart supervision detected.")
-			want = Upstart
+			supervisor = Upstart
 		case isSet("NOTIFY_SOCKET"):
 			log.Verbosef("Systemd supervision detected.")
-			want = Systemd
+			supervisor = Systemd
 		}
 	}
-	switch want {
+	switch supervisor {
 	case Upstart:
 		if !isSet("UPSTART_JOB") {
 			log.Warningf("upstart supervision requested, but UPSTART_JOB not found!")
@@ -82,7 +83,7 @@ func isSet(name string) bool {
 
 // errno returns the system error number of err, or 0 if it has none.
 func errno(err error) int {
-	var no syscall.Errno
-	errors.As(err, &no)
-	return int(no)
+	var code syscall.Errno
+	errors.As(err, &code)
+	return int(code)
 }

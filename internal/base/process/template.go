@@ -2,9 +2,9 @@ package process
 
 import "strings"
 
-// ExpandTitle expands a proc-title-template. It replaces {name} with value(name) and {{ with one brace, and trims
-// surrounding spaces. ok is false if a brace is unclosed or value rejects a name.
-func ExpandTitle(template string, value func(name string) (string, bool)) (title string, ok bool) {
+// ExpandTitle expands a proc-title-template. It replaces {name} with lookup(name) and {{ with one brace, and trims
+// surrounding spaces. ok is false if a brace is unclosed or lookup returns false.
+func ExpandTitle(template string, lookup func(name string) (string, bool)) (title string, ok bool) {
 	var b strings.Builder
 	for {
 		text, rest, found := strings.Cut(template, "{")
@@ -21,7 +21,7 @@ func ExpandTitle(template string, value func(name string) (string, bool)) (title
 		if !closed {
 			return "", false
 		}
-		v, known := value(name)
+		v, known := lookup(name)
 		if !known {
 			return "", false
 		}

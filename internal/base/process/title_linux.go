@@ -75,6 +75,6 @@ func SetTitle(title string) {
 	case n < last:
 		m.bytes[last] = '.'
 	case n == last && n+1 < len(m.bytes):
-		m.bytes[last] = ' ' // becomes part of the title, because there is no space for a terminator before it
+		m.bytes[last] = ' ' // the title ends exactly here and this byte must be nonzero, so pad the title with a blank
 	}
 }

@@ -64,51 +64,51 @@ func (s *Sorter) count(n int) {
 }
 
 // Sort sorts by Key. It is not stable.
-func (s *Sorter) Sort(all []Item) {
-	if len(all) <= smallInput {
-		slices.SortFunc(all, func(a, b Item) int { return cmp.Compare(a.Key, b.Key) })
-		s.count(len(all))
+func (s *Sorter) Sort(items []Item) {
+	if len(items) <= smallInput {
+		slices.SortFunc(items, func(a, b Item) int { return cmp.Compare(a.Key, b.Key) })
+		s.count(len(items))
 		return
 	}
 	differing := uint64(0)
-	for _, it := range all {
-		differing |= it.Key ^ all[0].Key
+	for _, it := range items {
+		differing |= it.Key ^ items[0].Key
 	}
-	s.spare = slices.Grow(s.spare[:0], len(all))
-	from, to := all, s.spare[:len(all)]
-	if len(all) > cacheItems && differing>>8 != 0 { // MSD pass, then sort each bucket separately
-		ends := s.byByte(to, from, uint(bits.Len64(differing)-8))
-		copy(all, to)
+	s.spare = slices.Grow(s.spare[:0], len(items))
+	src, dst := items, s.spare[:len(items)]
+	if len(items) > cacheItems && differing>>8 != 0 { // MSD pass, then sort each bucket separately
+		ends := s.sortByByte(dst, src, uint(bits.Len64(differing)-8))
+		copy(items, dst)
 		begin := 0
 		for _, end := range ends {
-			s.Sort(all[begin:end])
+			s.Sort(items[begin:end])
 			begin = end
 		}
 		return
 	}
 	for shift := uint(0); shift < 64; shift += 8 {
 		if byte(differing>>shift) != 0 {
-			s.byByte(to, from, shift)
-			from, to = to, from
+			s.sortByByte(dst, src, shift)
+			src, dst = dst, src
 		}
 	}
-	copy(all, from)
+	copy(items, src)
 }
 
-// byByte is one stable counting-sort pass on the key byte at shift. It writes the result to to, and returns the end
-// index of each bucket.
-func (s *Sorter) byByte(to, from []Item, shift uint) (next [256]int) {
-	for _, it := range from {
+// sortByByte is one stable counting-sort pass on the key byte at bit offset shift. It writes the items of src to dst,
+// and returns the end index of each bucket.
+func (s *Sorter) sortByByte(dst, src []Item, shift uint) (next [256]int) {
+	for _, it := range src {
 		next[byte(it.Key>>shift)]++
 	}
 	sum := 0
 	for b, n := range next {
 		next[b], sum = sum, sum+n
 	}
-	for batch := range slices.Chunk(from, pauseEvery) {
+	for batch := range slices.Chunk(src, pauseEvery) {
 		for _, it := range batch {
 			at := &next[byte(it.Key>>shift)]
-			to[*at] = it
+			dst[*at] = it
 			*at++
 		}
 		s.count(len(batch))
@@ -117,13 +117,13 @@ func (s *Sorter) byByte(to, from []Item, shift uint) (next [256]int) {
 }
 
 // SortTexts sorts items by text(item.N). Each Key must be the Prefix of its text, and is undefined afterwards.
-func (s *Sorter) SortTexts(all []Item, text func(n int) []byte) { s.sortFrom(1, all, text) }
+func (s *Sorter) SortTexts(items []Item, text func(n int) []byte) { s.sortFrom(1, items, text) }
 
-// sortFrom implements SortTexts for items whose keys hold the nth eight bytes of their texts, counting from 1. All
-// earlier bytes must be equal.
-func (s *Sorter) sortFrom(nth int, all []Item, text func(n int) []byte) {
-	s.Sort(all)
-	s.EachTie(all, func(tie []Item) {
+// sortFrom implements SortTexts for items whose keys hold the nth 8-byte prefix of their texts, counting from 1. The
+// texts must be equal in all earlier bytes.
+func (s *Sorter) sortFrom(nth int, items []Item, text func(n int) []byte) {
+	s.Sort(items)
+	s.EachTie(items, func(tie []Item) {
 		if nth == maxPrefixes {
 			slices.SortFunc(tie, func(a, b Item) int {
 				s.count(1)

@@ -13,11 +13,11 @@ import (
 func byKey(a, b Item) int { return cmp.Compare(a.Key, b.Key) }
 
 func randomItems(n int, mask uint64) []Item {
-	r, all := rand.New(rand.NewPCG(1, mask)), make([]Item, n)
-	for i := range all {
-		all[i] = Item{r.Uint64() & mask, i}
+	r, items := rand.New(rand.NewPCG(1, mask)), make([]Item, n)
+	for i := range items {
+		items[i] = Item{r.Uint64() & mask, i}
 	}
-	return all
+	return items
 }
 
 func TestSort(t *testing.T) {
@@ -25,13 +25,13 @@ func TestSort(t *testing.T) {
 	s := Sorter{Pause: func() { pauses++ }}
 	for _, n := range []int{0, 1, smallInput, smallInput + 1, 3*pauseEvery + 1, cacheItems + 1} {
 		for _, mask := range []uint64{0, 0xF00, 0xFF0000FF, 1<<64 - 1} {
-			all := randomItems(n, mask)
-			s.Sort(all)
-			if !slices.IsSortedFunc(all, byKey) {
+			items := randomItems(n, mask)
+			s.Sort(items)
+			if !slices.IsSortedFunc(items, byKey) {
 				t.Errorf("%d items with the bits %x are not in order", n, mask)
 			}
-			slices.SortFunc(all, func(a, b Item) int { return a.N - b.N })
-			if !slices.Equal(all, randomItems(n, mask)) {
+			slices.SortFunc(items, func(a, b Item) int { return a.N - b.N })
+			if !slices.Equal(items, randomItems(n, mask)) {
 				t.Errorf("of %d items with the bits %x some are lost", n, mask)
 			}
 		}
@@ -44,17 +44,17 @@ func TestSort(t *testing.T) {
 // TestSortTexts uses a small alphabet, including the zero byte, so that texts share prefixes of all lengths.
 func TestSortTexts(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 1))
-	texts, all := make([][]byte, 5000), make([]Item, 5000)
+	texts, items := make([][]byte, 5000), make([]Item, 5000)
 	for i := range texts {
 		texts[i] = bytes.Repeat([]byte("a"), r.IntN(10*maxPrefixes))
 		for range r.IntN(6) {
 			texts[i] = append(texts[i], "\x00a\xff"[r.IntN(3)])
 		}
-		all[i] = Item{Prefix(texts[i]), i}
+		items[i] = Item{Prefix(texts[i]), i}
 	}
-	new(Sorter).SortTexts(all, func(n int) []byte { return texts[n] })
+	new(Sorter).SortTexts(items, func(n int) []byte { return texts[n] })
 	for i, want := range slices.SortedFunc(slices.Values(texts), bytes.Compare) {
-		if got := texts[all[i].N]; !bytes.Equal(got, want) {
+		if got := texts[items[i].N]; !bytes.Equal(got, want) {
 			t.Fatalf("text %d is %q, want %q", i, got, want)
 		}
 	}
@@ -64,7 +64,7 @@ func BenchmarkMillion(b *testing.B) {
 	items := randomItems(1_000_000, 1<<64-1)
 	for name, sort := range map[string]func([]Item){
 		"radix":  new(Sorter).Sort,
-		"slices": func(all []Item) { slices.SortFunc(all, byKey) },
+		"slices": func(items []Item) { slices.SortFunc(items, byKey) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

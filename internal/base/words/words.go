@@ -150,8 +150,8 @@ func unescape(c byte) byte {
 // IsSpace reports whether c is white space, like C's isspace.
 func IsSpace(c byte) bool { return c == ' ' || (c >= '\t' && c <= '\r') }
 
-// endsPlain reports whether c ends the unquoted part of a word. Vertical tab and form feed do not, although they are
-// skipped before a word.
+// endsPlain reports whether c ends the unquoted part of a word. Vertical tab and form feed do not end a word, although
+// they count as white space before one.
 func endsPlain(c byte) bool {
 	switch c {
 	case ' ', '\n', '\r', '\t', '"', '\'':

@@ -22,16 +22,16 @@ func play(t *testing.T, phases ...phase) (changes []time.Duration) {
 	b, now := &balance{}, time.Duration(0)
 	for _, p := range phases {
 		for end := now + p.lasts; now < end; {
-			passed := balanceEvery + time.Duration(rng.Int64N(int64(time.Millisecond)))
+			elapsed := balanceEvery + time.Duration(rng.Int64N(int64(time.Millisecond)))
 			if p.reads == 0 {
-				passed = min(100*time.Millisecond, end-now) // only ticks wake the loop
+				elapsed = min(100*time.Millisecond, end-now) // only ticks wake the loop
 			}
 			load := p.load
 			if !b.shared {
 				load = min(load, 1)
 			}
-			now += passed
-			if b.update(passed, time.Duration(load*float64(passed)), p.reads) {
+			now += elapsed
+			if b.update(elapsed, time.Duration(load*float64(elapsed)), p.reads) {
 				changes = append(changes, now)
 			}
 		}

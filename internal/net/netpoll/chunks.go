@@ -22,7 +22,7 @@ func freeBlock(b []byte) {
 type chunk struct {
 	b       []byte
 	block   *[blockSize]byte // pooled block to free with this chunk; nil if there is none or a later chunk shares it
-	release func()           // releases b if it is a pinned buffer; nil if the queue owns b
+	release func()           // releases b if it is a pinned (zero-copy) buffer; nil if the queue owns b
 }
 
 func (c *chunk) free() {
@@ -54,8 +54,8 @@ func (q *chunks) add(p []byte) {
 	}
 }
 
-// writableTail returns the last chunk, after adding one if it is full. After a pinned chunk, the new chunk reuses the
-// rest of the preceding block, because only a few bytes separate large values.
+// writableTail returns a chunk with free capacity at the end of the queue, adding one if necessary. After a pinned
+// chunk, the new chunk reuses the rest of the preceding block, because only a few protocol bytes separate large values.
 func (q *chunks) writableTail() *chunk {
 	last := len(q.list) - 1
 	if last >= q.head && len(q.list[last].b) < cap(q.list[last].b) {

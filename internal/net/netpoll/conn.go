@@ -4,6 +4,8 @@ import "net"
 
 // Conn is one connection. Except for the fields of Info, it may be used only on its loop's goroutine. After
 // Handler.Closed, its methods are safe to call and output is discarded.
+//
+// The comments below call one iteration of the event loop a turn.
 type Conn struct {
 	Info
 
@@ -20,18 +22,18 @@ type Conn struct {
 	slot       int    // index in loop.conns
 	generation uint32 // value of sharing.generation when the loop was chosen
 
-	// in[off:] is the unconsumed input. Both fields are zero if there is none.
-	in   []byte
-	off  int
-	want int // set by Want; applies to the next read
-	seen int // see InputSeen
+	// input[off:] is the unconsumed input. Both fields are zero if there is none.
+	input []byte
+	off   int
+	want  int // set by Want; applies to the next read
+	seen  int // see InputSeen
 
-	releaseInput func() // releases in, if in is the handler's buffer; see UseReceiveBuffer
+	releaseInput func() // releases the input buffer if the handler supplied it; see UseReceiveBuffer
 
-	// The output of this turn is in the loop's shared buffers, and follows the output queued in pend.
+	// The output of this turn is in the loop's shared buffers, and is sent after the older output in backlog.
 	firstRange, lastRange int32 // index+1 into loop.ranges, or 0
 	turnBytes             int
-	pend                  chunks
+	backlog               chunks
 
 	whenSent     func()
 	err          error // reason for closing, once closed
@@ -49,9 +51,9 @@ type link interface {
 	start() error
 	// send sends or queues the output of the turn.
 	send()
-	// updateReading is called after paused or finishing has changed.
+	// updateReading is called after Conn.paused or Conn.finishing has changed.
 	updateReading()
-	// inFlight returns the number of output bytes that have left pend but not yet reached the kernel.
+	// inFlight returns the number of output bytes that have left Conn.backlog but not yet reached the kernel.
 	inFlight() int
 	// release closes the socket.
 	release()
@@ -82,27 +84,27 @@ func (c *Conn) SetNoDelay(on bool) {
 }
 
 // Unsent returns the number of output bytes that the kernel has not accepted yet. It includes the output of this turn,
-// but not that of an open Begin.
-func (c *Conn) Unsent() int { return c.turnBytes + c.pend.size + c.link.inFlight() }
+// except for a reply that is still open (between Begin and End).
+func (c *Conn) Unsent() int { return c.turnBytes + c.backlog.size + c.link.inFlight() }
 
 // PinnedBytes returns how many of the Unsent bytes are in pinned buffers, and so use no memory of the connection.
-func (c *Conn) PinnedBytes() int { return c.pend.pinned }
+func (c *Conn) PinnedBytes() int { return c.backlog.pinned }
 
 // HasBacklog reports whether output is queued because the kernel did not accept it in an earlier turn.
-func (c *Conn) HasBacklog() bool { return c.pend.size > 0 }
+func (c *Conn) HasBacklog() bool { return c.backlog.size > 0 }
 
 // InputLen returns the number of unconsumed input bytes.
-func (c *Conn) InputLen() int { return len(c.in) - c.off }
+func (c *Conn) InputLen() int { return len(c.input) - c.off }
 
 // InputSeen returns how many of the bytes passed to Data were also passed to the previous call, which left them
 // unconsumed.
 func (c *Conn) InputSeen() int { return c.seen }
 
 // InputCap returns the size of the connection's private input buffer, or 0 if it has none.
-func (c *Conn) InputCap() int { return cap(c.in) }
+func (c *Conn) InputCap() int { return cap(c.input) }
 
-// Want tells the connection, during Data, that the handler needs n unconsumed bytes in total to continue, so that the
-// buffer is sized only once. The hint applies only to the next read.
+// Want declares that the handler needs n unconsumed bytes in total to continue, so that the input buffer can be
+// allocated once at that size. It must be called during Data, and applies only to the next read.
 func (c *Conn) Want(n int) { c.want = n }
 
 // UseReceiveBuffer makes the connection read directly into the handler's buffer buf. It must be called during Data,
@@ -120,8 +122,8 @@ func (c *Conn) HasReceiveBuffer() bool { return c.releaseInput != nil }
 // not be called during Data.
 func (c *Conn) DetachReceiveBuffer() {
 	c.loop.Post(c.releaseInput)
-	in := append(c.loop.newInput(cap(c.in)), c.in...)
-	c.in, c.releaseInput = in, nil
+	in := append(c.loop.newInput(cap(c.input)), c.input...)
+	c.input, c.releaseInput = in, nil
 }
 
 // SendNow sends the connection's output immediately, ahead of the other connections in this turn.
@@ -142,7 +144,7 @@ func (c *Conn) WhenSent(f func()) {
 	}
 }
 
-// noteSent is called when all output has been sent.
+// noteSent schedules the WhenSent callback, if any. It is called when all output has been sent.
 func (c *Conn) noteSent() {
 	if c.whenSent != nil {
 		c.loop.sent = append(c.loop.sent, c)
@@ -183,13 +185,13 @@ func (c *Conn) Paused() bool { return c.paused }
 // SupportsZeroCopy reports whether WritePinned and UseReceiveBuffer may be used.
 func (c *Conn) SupportsZeroCopy() bool { return c.link.netConn() == nil }
 
-// WritePinned inserts p into the output without copying it. It must be called between Begin and End. at is the offset
-// in the slice that End will get, and must not be less than in the previous call. p must not change until release is
-// called, which happens when the kernel has accepted p or the connection has closed. release runs on the loop's
-// goroutine, outside any Handler method.
-func (c *Conn) WritePinned(at int, p []byte, release func()) {
+// WritePinned inserts p into the output without copying it. It must be called between Begin and End. offset is the
+// position of p in the slice that will be passed to End, and must not be less than in the previous call. p must not
+// change until release is called, which happens when the kernel has accepted p or the connection has closed. release
+// runs on the loop's goroutine, outside any Handler method.
+func (c *Conn) WritePinned(offset int, p []byte, release func()) {
 	t := &c.loop.turn[c.loop.depth-1]
-	t.pinned = append(t.pinned, pinnedPart{at, p, release})
+	t.pinned = append(t.pinned, pinnedPart{offset, p, release})
 }
 
 // Close closes the connection. Data is not called again, and unsent output is dropped. After the current handler call
@@ -205,8 +207,8 @@ func (c *Conn) Close(err error) {
 	c.loop.closing = append(c.loop.closing, c)
 }
 
-// CloseAfterReply closes the connection once all its output, including that of an open Begin, has been written. No more
-// input is read, and output begun after this call is dropped.
+// CloseAfterReply closes the connection once all its output, including a reply that is still open, has been written. No
+// more input is read, and output begun after this call is dropped.
 func (c *Conn) CloseAfterReply() {
 	if c.closed || c.finishing {
 		return
@@ -221,7 +223,7 @@ func (c *Conn) CloseAfterReply() {
 // Linux.
 func (c *Conn) HungUp() bool { return c.link.hungUp() }
 
-// Closing reports whether the connection is closed or will be closed.
+// Closing reports whether Close or CloseAfterReply has been called.
 func (c *Conn) Closing() bool { return c.closed || c.finishing }
 
 func (c *Conn) markDirty() {

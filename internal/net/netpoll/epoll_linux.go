@@ -13,7 +13,7 @@ import (
 // eventsPerWait is the maximum number of events per epoll_wait.
 const eventsPerWait = 512
 
-// epoll is the waiter of a loop with its own epoll set.
+// epoll implements waiter with an epoll set that belongs to one event loop.
 type epoll struct {
 	fd        int
 	wakeFd    int
@@ -22,12 +22,12 @@ type epoll struct {
 	parked    parked
 	yielded   time.Duration // time of the last yield; see yieldEvery
 	woken     time.Duration // time of the last thread wakeup; see wakeEvery
-	hadEvents bool          // the last wait returned events or posts
+	hadEvents bool          // the last wait ended because of events or posted functions
 	events    [eventsPerWait]unix.EpollEvent
 
-	again      []*fdConn // connections with pending work that epoll will not report again
-	againSpare []*fdConn // double buffer for again
-	lowWaters  lowWaters
+	pending      []*fdConn // connections with pending work that epoll will not report again
+	pendingSpare []*fdConn // double buffer for pending
+	lowWaters    lowWaters
 
 	cipherIn, cipherOut []byte // TLS scratch buffers, allocated on first use
 }
@@ -79,7 +79,7 @@ func (e *epoll) wait(l *Loop) {
 	if len(e.lowWaters.conns) > 0 {
 		e.lowWaters.expire(time.Duration(l.lastTurn.Load()))
 	}
-	if l.busy() || len(e.again) > 0 {
+	if l.busy() || len(e.pending) > 0 {
 		e.hadEvents, l.idle = true, false
 		e.runPending(l)
 		e.dispatch(l, e.rawWait(l, 0))
@@ -98,21 +98,21 @@ func (e *epoll) wait(l *Loop) {
 	e.dispatch(l, n)
 }
 
-// runPending handles the connections in e.again.
+// runPending handles the connections in e.pending.
 func (e *epoll) runPending(l *Loop) {
-	list := e.again
-	e.again = e.againSpare[:0]
+	list := e.pending
+	e.pending = e.pendingSpare[:0]
 	for i, f := range list {
 		list[i] = nil
-		f.again = false
+		f.pending = false
 		if !f.closed {
-			ev := f.due
-			f.due = 0
-			f.ready(ev)
+			ev := f.unhandled
+			f.unhandled = 0
+			f.handleEvents(ev)
 			l.afterEvent()
 		}
 	}
-	e.againSpare = list[:0]
+	e.pendingSpare = list[:0]
 }
 
 func (e *epoll) dispatch(l *Loop, n int) {
@@ -131,17 +131,17 @@ func (e *epoll) dispatch(l *Loop, n int) {
 		l.quiet = false
 		if c := l.conns[ev.Fd]; c != nil && !c.closed {
 			f := c.link.(*fdConn)
-			if c.generation != l.poll.sharing.generation.Load() && !f.again && l.leave(c, ev.Events) {
+			if c.generation != l.poll.sharing.generation.Load() && !f.pending && l.tryMigrate(c, ev.Events) {
 				continue
 			}
-			f.ready(ev.Events)
+			f.handleEvents(ev.Events)
 			l.afterEvent()
 		}
 	}
 	if len(l.leaving) > 0 {
 		for _, m := range l.moveLeaving() {
 			if !m.Conn.closed { // another connection may have closed it, and its descriptor may have been reused
-				m.Conn.link.(*fdConn).ready(m.events)
+				m.Conn.link.(*fdConn).handleEvents(m.events)
 				l.afterEvent()
 			}
 		}
@@ -149,19 +149,19 @@ func (e *epoll) dispatch(l *Loop, n int) {
 }
 
 // fdConn is a connection whose descriptor is in its loop's epoll set. The set is edge-triggered, which saves one socket
-// poll per event. In exchange, unfinished work must be tracked in due and epoll.again. A short read means that the
-// socket is drained, so no second read is needed.
+// poll per event. In exchange, unfinished work must be tracked in fdConn.unhandled and epoll.pending. A short read
+// means that the socket is drained, so no second read is needed.
 type fdConn struct {
 	Conn
-	fd      int
-	watched uint32 // events registered with epoll
-	due     uint32 // events reported but not yet handled
-	again   bool   // in epoll.again
+	fd        int
+	watched   uint32 // events registered with epoll
+	unhandled uint32 // events reported but not yet handled
+	pending   bool   // in epoll.pending
 
 	lowWater int32 // see setLowWater
 
-	cipher *tlsTransport // nil without TLS
-	ahead  *ReadAhead    // buffered input that precedes the socket's, or nil
+	cipher    *tlsTransport // nil without TLS
+	readAhead *ReadAhead    // input that was read earlier and is delivered before the socket's, or nil
 }
 
 func newFdConn(l *Loop, fd int, info Info) *Conn {
@@ -170,19 +170,19 @@ func newFdConn(l *Loop, fd int, info Info) *Conn {
 	return &f.Conn
 }
 
-// start registers the descriptor and reads immediately. A client expects a request on a new connection to be handled
-// before a later request on another connection.
+// start registers the descriptor and reads immediately, because a client expects a request on a new connection to be
+// handled before a later request on another connection.
 func (f *fdConn) start() error {
-	f.watched = f.wanted()
+	f.watched = f.wantedEvents()
 	if err := f.control(unix.EPOLL_CTL_ADD); err != nil {
 		return err
 	}
-	f.ready(unix.EPOLLIN)
+	f.handleEvents(unix.EPOLLIN)
 	return nil
 }
 
-// wanted returns the epoll events to register in the current state.
-func (f *fdConn) wanted() uint32 {
+// wantedEvents returns the epoll events to register in the current state.
+func (f *fdConn) wantedEvents() uint32 {
 	ev := uint32(unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET)
 	if f.hasQueuedOutput() {
 		ev |= unix.EPOLLOUT
@@ -190,8 +190,9 @@ func (f *fdConn) wanted() uint32 {
 	return ev
 }
 
-func (f *fdConn) watch() {
-	if w := f.wanted(); w != f.watched {
+// updateEvents updates the epoll registration if wantedEvents has changed.
+func (f *fdConn) updateEvents() {
+	if w := f.wantedEvents(); w != f.watched {
 		f.watched = w
 		if err := f.control(unix.EPOLL_CTL_MOD); err != nil {
 			f.Close(err)
@@ -211,17 +212,17 @@ func (f *fdConn) control(op int) error {
 
 // updateReading schedules the handling of events that arrived during a pause.
 func (f *fdConn) updateReading() {
-	if !f.paused && f.due != 0 {
-		f.later()
+	if !f.paused && f.unhandled != 0 {
+		f.requeue()
 	}
 }
 
-// later schedules a call of ready in the next turn.
-func (f *fdConn) later() {
-	if !f.again {
-		f.again = true
+// requeue schedules a call of handleEvents in the next turn (event loop iteration).
+func (f *fdConn) requeue() {
+	if !f.pending {
+		f.pending = true
 		e := f.loop.waiter.(*epoll)
-		e.again = append(e.again, f)
+		e.pending = append(e.pending, f)
 	}
 }
 
@@ -232,12 +233,12 @@ func (f *fdConn) inFlight() int {
 	if f.cipher == nil {
 		return 0
 	}
-	return f.cipher.left.size
+	return f.cipher.unsent.size
 }
 
 // hasQueuedOutput reports whether there is output that the kernel has not accepted.
 func (f *fdConn) hasQueuedOutput() bool {
-	return f.pend.size > 0 || f.cipher != nil && f.cipher.left.size > 0
+	return f.backlog.size > 0 || f.cipher != nil && f.cipher.unsent.size > 0
 }
 
 func (f *fdConn) release() {
@@ -250,9 +251,9 @@ func (f *fdConn) release() {
 func (f *fdConn) hungUp() bool {
 	const hungUp = unix.POLLRDHUP | unix.POLLHUP | unix.POLLERR
 	request := unix.PollFd{Fd: int32(f.fd), Events: unix.POLLRDHUP}
-	var atOnce unix.Timespec
+	var zeroTimeout unix.Timespec
 	n, _, _ := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&request)), 1,
-		uintptr(unsafe.Pointer(&atOnce)), 0, 0, 0)
+		uintptr(unsafe.Pointer(&zeroTimeout)), 0, 0, 0)
 	return n == 1 && request.Revents&hungUp != 0
 }
 
@@ -264,24 +265,24 @@ func (f *fdConn) setNoDelay(on bool) {
 	_ = unix.SetsockoptInt(f.fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, v) // only an optimization, so errors are ignored
 }
 
-// ready handles the events of the connection.
-func (f *fdConn) ready(ev uint32) {
+// handleEvents handles the epoll events ev, and any earlier events that are still unhandled.
+func (f *fdConn) handleEvents(ev uint32) {
 	if ev&unix.EPOLLOUT != 0 && f.hasQueuedOutput() {
 		f.drain()
 		if f.closed {
 			return
 		}
 	}
-	f.due |= ev &^ unix.EPOLLOUT
-	failed := f.due & (unix.EPOLLHUP | unix.EPOLLERR)
+	f.unhandled |= ev &^ unix.EPOLLOUT
+	failed := f.unhandled & (unix.EPOLLHUP | unix.EPOLLERR)
 	switch {
-	case f.due&^unix.EPOLLOUT == 0:
+	case f.unhandled&^unix.EPOLLOUT == 0:
 	case !f.paused && !f.finishing:
 		f.read()
 	case f.paused && f.ignoreHangup:
 	case failed != 0:
 		f.Close(f.socketError())
-	case f.due&unix.EPOLLRDHUP != 0 && !f.finishing:
+	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:
 		f.hangUp()
 	}
 }
@@ -289,8 +290,8 @@ func (f *fdConn) ready(ev uint32) {
 // hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until they are sent.
 func (f *fdConn) hangUp() {
 	if f.dirty {
-		f.due |= unix.EPOLLRDHUP
-		f.later()
+		f.unhandled |= unix.EPOLLRDHUP
+		f.requeue()
 		return
 	}
 	f.Close(io.EOF)
@@ -307,68 +308,70 @@ func (f *fdConn) socketError() error {
 	return io.EOF
 }
 
+// read reads from the socket once and delivers the input to the handler.
 func (f *fdConn) read() {
 	l := f.loop
-	buf, have, private := f.readBuffer()
-	dst := buf[have:min(len(buf), have+maxRead)]
-	more := f.ahead != nil // if so, a short read does not mean that the socket is drained
+	buf, numBuffered, private := f.readBuffer()
+	dst := buf[numBuffered:min(len(buf), numBuffered+maxRead)]
+	hasReadAhead := f.readAhead != nil // with read-ahead input, a short read does not mean that the socket is drained
 	n, err := f.receive(dst)
 	l.count.Reads++
 	switch {
 	case n > 0:
 		l.count.BytesIn += uint64(n)
-		if n < len(dst) && !more && f.due&^unix.EPOLLOUT == unix.EPOLLIN {
-			f.due &= unix.EPOLLOUT
+		if n < len(dst) && !hasReadAhead && f.unhandled&^unix.EPOLLOUT == unix.EPOLLIN {
+			f.unhandled &= unix.EPOLLOUT
 		} else { // more data or EOF may follow
-			f.later()
+			f.requeue()
 		}
-		l.deliver(&f.Conn, buf[:have+n], private)
-		if f.want >= lowWaterFrom || f.lowWater != 0 {
+		l.deliver(&f.Conn, buf[:numBuffered+n], private)
+		if f.want >= minLowWater || f.lowWater != 0 {
 			f.awaitRest()
 		}
 	case err == io.EOF && f.resumed: // the input received before EOF has yet to be passed to Data
-		f.due |= unix.EPOLLRDHUP
-		f.later()
+		f.unhandled |= unix.EPOLLRDHUP
+		f.requeue()
 	case err == io.EOF:
 		f.hangUp()
 	case err != syscall.EAGAIN:
 		f.Close(err)
 	default:
-		f.due &= unix.EPOLLOUT
+		f.unhandled &= unix.EPOLLOUT
 	}
 }
 
 // receive reads into buf. If it reads nothing, it returns an error, which is EAGAIN if no data is available yet.
 func (f *fdConn) receive(buf []byte) (n int, err error) {
-	if f.ahead != nil {
+	if f.readAhead != nil {
 		return f.receiveAhead(buf)
 	}
-	return f.fetch(buf)
+	return f.readSocket(buf)
 }
 
-// receiveAhead implements receive while there is buffered read-ahead input.
+// receiveAhead implements receive while there is buffered read-ahead input. For every two bytes that it returns, it
+// moves up to one byte from the socket to the read-ahead buffer.
 func (f *fdConn) receiveAhead(buf []byte) (n int, err error) {
-	a := f.ahead
+	a := f.readAhead
 	n = a.take(buf[:max(1, len(buf)/3*2)])
 	if a.Len() == 0 {
-		f.ahead = nil
+		f.readAhead = nil
 	}
 	switch {
 	case n == 0:
-		return f.fetch(buf)
-	case f.ahead == nil:
+		return f.readSocket(buf)
+	case f.readAhead == nil:
 		return n, nil
 	}
 	if more := buf[n : n+n/2]; len(more) > 0 {
-		if m, _ := f.fetch(more); m > 0 { // any error will recur on a later read
+		if m, _ := f.readSocket(more); m > 0 { // any error will recur on a later read
 			a.Append(more[:m])
 		}
 	}
 	return n, nil
 }
 
-// fetch reads the socket.
-func (f *fdConn) fetch(buf []byte) (n int, err error) {
+// readSocket reads from the socket, decrypting if the connection uses TLS.
+func (f *fdConn) readSocket(buf []byte) (n int, err error) {
 	if f.cipher != nil {
 		return f.cipher.receive(buf)
 	}
@@ -384,49 +387,51 @@ func (f *fdConn) fetch(buf []byte) (n int, err error) {
 
 // send writes the output of the turn, or queues it after older output.
 func (f *fdConn) send() {
-	out, ok := f.single()
+	out, ok := f.contiguousOutput()
 	if !ok {
-		f.gather()
-		if f.watched&unix.EPOLLOUT == 0 && f.pend.size > 0 {
+		f.moveToBacklog()
+		if f.watched&unix.EPOLLOUT == 0 && f.backlog.size > 0 {
 			f.drain()
 			return
 		}
 	} else if n, ok := f.write(out); !ok {
 		return
 	} else {
-		f.pend.add(out[n:])
+		f.backlog.add(out[n:])
 		if f.hasQueuedOutput() {
-			f.watch()
+			f.updateEvents()
 		}
 	}
 	f.finishIfDone()
 }
 
-// drain writes the output queued in pend. It stops after 1 MiB, so that one fast reader cannot monopolize the loop.
+// drain writes the output queued in f.backlog. It stops after 1 MiB, so that one fast reader cannot monopolize the
+// loop.
 func (f *fdConn) drain() {
 	if f.cipher != nil && !f.cipher.drain() {
 		return
 	}
-	for total := 0; f.pend.size > 0 && total < maxRead; {
-		n, all, ok := f.writePend()
+	for total := 0; f.backlog.size > 0 && total < maxRead; {
+		n, all, ok := f.writeBacklog()
 		if !ok {
 			return
 		}
-		f.pend.advance(n)
+		f.backlog.advance(n)
 		total += n
 		if !all {
-			f.watch()
+			f.updateEvents()
 			return
 		}
 	}
-	if f.pend.size > 0 {
-		f.due |= unix.EPOLLOUT
-		f.later()
+	if f.backlog.size > 0 {
+		f.unhandled |= unix.EPOLLOUT
+		f.requeue()
 	}
-	f.watch()
+	f.updateEvents()
 	f.finishIfDone()
 }
 
+// finishIfDone completes a pending CloseAfterReply or WhenSent if all output has been written.
 func (f *fdConn) finishIfDone() {
 	switch {
 	case f.hasQueuedOutput():
@@ -443,17 +448,17 @@ func (f *fdConn) write(p []byte) (n int, ok bool) {
 	if f.cipher != nil {
 		n, ok = f.cipher.write(p)
 	} else {
-		n, ok = f.put(p)
+		n, ok = f.writeSocket(p)
 	}
 	f.loop.count.BytesOut += uint64(n)
 	return n, ok
 }
 
-// writePend writes the first chunks of pend without removing them. all reports whether the kernel accepted all of these
-// chunks.
-func (f *fdConn) writePend() (n int, all, ok bool) {
-	list := f.pend.list[f.pend.head:]
-	first := f.pend.front()
+// writeBacklog writes the first chunks of f.backlog without removing them. complete reports whether the kernel accepted
+// these chunks in full.
+func (f *fdConn) writeBacklog() (n int, complete, ok bool) {
+	list := f.backlog.list[f.backlog.head:]
+	first := f.backlog.front()
 	if f.cipher != nil || len(list) == 1 {
 		n, ok = f.write(first)
 		return n, n == len(first), ok
@@ -474,8 +479,8 @@ func (f *fdConn) writePend() (n int, all, ok bool) {
 	return n, n == total, ok
 }
 
-// put is like write, but bypasses encryption.
-func (f *fdConn) put(p []byte) (int, bool) {
+// writeSocket is like write, but bypasses encryption.
+func (f *fdConn) writeSocket(p []byte) (int, bool) {
 	return f.checkWrite(rawWrite(f.fd, p))
 }
 

@@ -20,12 +20,12 @@ type Handler interface {
 	// Stop; the error passed to Close; or an error from the operating system.
 	Closed(c *Conn, err error)
 
-	// Flush is called once per turn, after the ready connections were handled and before their output is
-	// written. Output made in Flush belongs to the same turn.
+	// Flush is called once per turn (event loop iteration), after the ready connections were handled and before their
+	// output is written. Output produced during Flush is sent in the same turn.
 	Flush(l *Loop)
 
-	// Tick is called once per Options.Period. If it returns true and the loop then stays idle, the next call comes only
-	// after restPeriods periods.
+	// Tick is called once per Options.Period. If it returns true and the loop then stays idle, the next call is delayed
+	// until restPeriods periods have passed.
 	Tick(l *Loop, now time.Time) (mayRest bool)
 }
 
@@ -55,7 +55,7 @@ type Info struct {
 	Path   string         // Unix only: the listener's path
 	TLS    bool           // encrypted
 
-	// Preferred is set by Options.Accept, for its own use, when it admits a connection.
+	// Preferred may be set by Options.Accept when it admits a connection. This package does not use it.
 	Preferred bool
 }
 

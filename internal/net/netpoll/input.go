@@ -5,42 +5,44 @@ import "time"
 const (
 	sharedSize        = 64 << 10 // size of a loop's shared read buffer
 	maxSharedLeftover = sharedSize / 2
-	maxRead           = 1 << 20 // bytes read from one connection in a turn
+	maxRead           = 1 << 20 // maximum bytes read from one connection per turn (event loop iteration)
 	spareKeep         = 1 << 20 // largest private buffer that a loop keeps for reuse
 )
 
-// readBuffer returns the buffer for the next read. Its first have bytes are the unconsumed input. Small leftovers are
-// copied to the shared buffer, so that a pipeline is always read 64 KiB at a time.
-func (c *Conn) readBuffer() (buf []byte, have int, private bool) {
-	unread := c.in[c.off:]
-	have = len(unread)
+// readBuffer returns the buffer for the next read, which starts with the unconsumed input, and the length of that
+// input. private reports whether the buffer is the connection's own rather than the loop's shared buffer. Small
+// leftovers are copied to the shared buffer, so that a pipeline is always read 64 KiB at a time.
+func (c *Conn) readBuffer() (buf []byte, numBuffered int, private bool) {
+	unread := c.input[c.off:]
+	numBuffered = len(unread)
 	need := c.want
-	if c.HasReceiveBuffer() && max(need, have+1) <= cap(c.in) {
-		return c.in[:cap(c.in)], have, true
+	if c.HasReceiveBuffer() && max(need, numBuffered+1) <= cap(c.input) {
+		return c.input[:cap(c.input)], numBuffered, true
 	}
-	if need <= have {
-		need = have + max(have, blockSize)
+	if need <= numBuffered {
+		need = numBuffered + max(numBuffered, blockSize)
 	}
-	if have <= maxSharedLeftover && need <= sharedSize {
+	if numBuffered <= maxSharedLeftover && need <= sharedSize {
 		copy(c.loop.shared, unread)
-		return c.loop.shared, have, false
+		return c.loop.shared, numBuffered, false
 	}
 	switch {
-	case cap(c.in)-c.off >= need:
-	case cap(c.in) >= need:
-		c.in = append(c.in[:0], unread...)
+	case cap(c.input)-c.off >= need:
+	case cap(c.input) >= need:
+		c.input = append(c.input[:0], unread...)
 		c.off = 0
 	default:
 		c.loop.replaceInput(c, unread, need)
 	}
-	return c.in[c.off:cap(c.in)], have, true
+	return c.input[c.off:cap(c.input)], numBuffered, true
 }
 
-// deliver passes data, which is all unconsumed input, to the handler and saves the part that it leaves. If private is
-// set, data starts at c.in[c.off]; otherwise it is in the loop's or a reader goroutine's buffer.
+// deliver passes data, which holds all unconsumed input, to the handler and saves the part that the handler does not
+// consume. If private is true, data starts at c.input[c.off]; otherwise it is in the buffer of the loop or of a reader
+// goroutine.
 func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	if private {
-		c.in = c.in[:c.off+len(data)]
+		c.input = c.input[:c.off+len(data)]
 	}
 	n := 0
 	if c.LowPriority && !l.servingDeferred {
@@ -54,7 +56,7 @@ func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	switch {
 	case l.receiveBuf != nil:
 		l.freeInput(c)
-		c.in, c.releaseInput = l.receiveBuf, l.releaseReceiveBuf
+		c.input, c.releaseInput = l.receiveBuf, l.releaseReceiveBuf
 		l.receiveBuf, l.releaseReceiveBuf = nil, nil
 	case len(rest) == 0 || c.Closing():
 		l.freeInput(c)
@@ -62,11 +64,11 @@ func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 		l.replaceInput(c, rest, len(rest))
 	case private:
 		c.off += n
-		if cap(c.in) > sharedSize && len(rest) <= blockSize && c.want <= sharedSize {
+		if cap(c.input) > sharedSize && len(rest) <= blockSize && c.want <= sharedSize {
 			l.replaceInput(c, rest, len(rest)) // do not keep a large buffer for a small leftover
 		}
-	case cap(c.in) >= len(rest) && cap(c.in) >= c.want:
-		c.in = append(c.in[:0], rest...)
+	case cap(c.input) >= len(rest) && cap(c.input) >= c.want:
+		c.input = append(c.input[:0], rest...)
 		c.off = 0
 	case c.want > sharedSize:
 		l.replaceInput(c, rest, c.want)
@@ -75,13 +77,15 @@ func (l *Loop) deliver(c *Conn, data []byte, private bool) {
 	}
 }
 
-// replaceInput gives c a new private buffer of at least n bytes that holds data, which may point into the old buffer.
+// replaceInput copies data to a new private buffer of at least n bytes and makes that the input buffer of c. data may
+// point into the old buffer.
 func (l *Loop) replaceInput(c *Conn, data []byte, n int) {
 	in := append(l.newInput(max(n, len(data))), data...)
 	l.freeInput(c)
-	c.in = in
+	c.input = in
 }
 
+// newInput returns an empty input buffer with a capacity of at least n bytes.
 func (l *Loop) newInput(n int) []byte {
 	switch {
 	case n <= blockSize:
@@ -95,9 +99,10 @@ func (l *Loop) newInput(n int) []byte {
 	}
 }
 
+// freeInput releases or recycles the input buffer of c.
 func (l *Loop) freeInput(c *Conn) {
-	b := c.in
-	c.in, c.off = nil, 0
+	b := c.input
+	c.input, c.off = nil, 0
 	switch release := c.releaseInput; {
 	case release != nil:
 		c.releaseInput = nil
@@ -117,15 +122,16 @@ func (c *Conn) deferInput() {
 	}
 }
 
-// deliverDeferred sends the output of the normal connections, and then serves the low-priority connections. others is
-// the time that the normal connections took. It spends half of that time, but serves at least one connection.
-func (l *Loop) deliverDeferred(others time.Duration) {
+// deliverDeferred sends the output of the normal connections, and then serves the low-priority connections. normalTime
+// is the time that the normal connections took. The low-priority connections get half of that time, but at least one of
+// them is served.
+func (l *Loop) deliverDeferred(normalTime time.Duration) {
 	if len(l.dirty) > 0 {
 		l.endTurn()
 	}
 	l.servingDeferred = true
 	began := time.Now()
-	for delivered := false; len(l.deferred) > 0 && (!delivered || time.Since(began) < others/2); {
+	for delivered := false; len(l.deferred) > 0 && (!delivered || time.Since(began) < normalTime/2); {
 		c := l.deferred[0]
 		l.deferred[0], l.deferred = nil, l.deferred[1:]
 		delivered = l.deliverRest(c) || delivered
@@ -148,7 +154,7 @@ func (l *Loop) deliverResumed() {
 // deliverRest delivers the unconsumed input of a resumed or deferred connection, and reports whether there was any.
 func (l *Loop) deliverRest(c *Conn) (delivered bool) {
 	c.resumed = false
-	unread := c.in[c.off:]
+	unread := c.input[c.off:]
 	if len(unread) == 0 || c.paused || c.Closing() {
 		return false
 	}

@@ -16,10 +16,10 @@ import (
 
 const acceptFlags = unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC
 
-// fdAcceptor accepts raw descriptors. Its socket is in the epoll set of every active loop, and the kernel wakes one
-// sleeping loop per connection (EPOLLEXCLUSIVE). A separate accept thread would add a scheduling delay under CPU
-// contention. If accept fails, the loop removes the socket from its set and notifies the listener, which later adds it
-// to all sets again.
+// fdAcceptor is a listening socket whose connections the event loops accept as raw descriptors. The socket is in the
+// epoll set of every active loop, and the kernel wakes one sleeping loop per connection (EPOLLEXCLUSIVE). A separate
+// accept thread would add a scheduling delay under CPU contention. If accept fails, the loop removes the socket from
+// its epoll set and notifies the Listener, which later adds the socket to all sets again.
 type fdAcceptor struct {
 	kind   Kind
 	path   string // path of a Unix socket, removed on close
@@ -27,7 +27,7 @@ type fdAcceptor struct {
 	failed chan error
 	closed chan struct{}
 
-	mu sync.Mutex // held to accept and to close
+	mu sync.Mutex // held while accepting and while closing
 	fd int        // -1 once closed
 }
 
@@ -109,7 +109,7 @@ func (a *fdAcceptor) close() error {
 	return err
 }
 
-// accept lets the loops accept connections, and blocks until one of them fails or the socket is closed.
+// accept lets the loops accept connections. It blocks until a loop reports an error or the socket is closed.
 func (a *fdAcceptor) accept(p *Poll) error {
 	if err := a.watch(p); err != nil {
 		return err
@@ -163,8 +163,8 @@ func markSocket(fd, mark int) {
 	}
 }
 
-// acceptFor accepts up to one burst of connections on loop l. The socket is level-triggered, so epoll reports any
-// remaining ones again.
+// acceptFor accepts up to Poll.burst connections on loop l. The socket is level-triggered, so epoll reports any
+// remaining connections again.
 func (a *fdAcceptor) acceptFor(l *Loop) {
 	if !a.mu.TryLock() { // another loop is accepting
 		return
@@ -207,8 +207,8 @@ func (a *fdAcceptor) adopt(l *Loop, fd int, remote netip.AddrPort) {
 	}
 	to := p.pickLoop(l.Index)
 	c := newFdConn(to, fd, info)
-	// registerAccepted finishes without holding a.mu, because the handler may wait for a goroutine that is closing the
-	// socket.
+	// Register the connection later, after a.mu is released, because Handler.Open may wait for a goroutine that is
+	// closing the listening socket.
 	if to == l {
 		l.accepted = append(l.accepted, c)
 	} else if !to.Post(func() { to.register(c) }) {
@@ -253,7 +253,7 @@ func localAddr(fd int) netip.AddrPort {
 }
 
 func rawAddrPort(sa *unix.RawSockaddrAny) netip.AddrPort {
-	// at the same offset for IPv4 and IPv6
+	// The port is at the same offset for IPv4 and IPv6.
 	port := binary.BigEndian.Uint16(unsafe.Slice((*byte)(unsafe.Pointer(&sa.Addr.Data)), 2))
 	switch sa.Addr.Family {
 	case unix.AF_INET:
@@ -279,7 +279,7 @@ func newConn(l *Loop, nc net.Conn, info Info) *Conn {
 			}
 		case *ReadAhead:
 			if c := newConn(l, t.Conn, info); c.link.netConn() == nil {
-				c.link.(*fdConn).ahead = t
+				c.link.(*fdConn).readAhead = t
 				return c
 			}
 		}

@@ -78,15 +78,14 @@ func (p *Poll) Listen(network, addr string) (*Listener, error) {
 // ctx is canceled. It returns the encrypted connection and its initial UserData, or closes nc and returns nil.
 type Secure func(ctx context.Context, nc net.Conn, info *Info) (secured net.Conn, data any)
 
-// ListenSecure is like Listen, but connections join a loop only after secure has completed the handshake.
-// Options.Accept runs before the handshake, and its rejection message is not sent. The listener uses the system's
-// default backlog.
-func (p *Poll) ListenSecure(network, addr string, secure Secure) (*Listener, error) {
+// ListenSecure is like Listen, but connections join a loop only after handshake has succeeded. Options.Accept runs
+// before the handshake, and its rejection message is not sent. The listener uses the system's default backlog.
+func (p *Poll) ListenSecure(network, addr string, handshake Secure) (*Listener, error) {
 	ap, err := resolve(network, addr)
 	if err != nil {
 		return nil, &ListenError{"resolve", addr, err}
 	}
-	src, bound, err := netListenTCP(p, ap, secure)
+	src, bound, err := netListenTCP(p, ap, handshake)
 	if err != nil {
 		return nil, err
 	}
@@ -109,6 +108,7 @@ func (p *Poll) ListenUnix(path string, perm os.FileMode) (*Listener, error) {
 	return p.serve(&Listener{kind: Unix, path: path, source: src})
 }
 
+// serve registers ln and starts its accept loop.
 func (p *Poll) serve(ln *Listener) (*Listener, error) {
 	ln.poll = p
 	ln.closing, ln.ended = make(chan struct{}), make(chan struct{})

@@ -20,8 +20,8 @@ const restPeriods = 5
 // stopGrace is how long Stop waits for peers to read their pending output.
 const stopGrace = 250 * time.Millisecond
 
-// Loop is one event loop. Index, Post and Stats may be used from any goroutine; unless noted otherwise, everything else
-// may be used only on the loop's goroutine.
+// Loop is one event loop, and one of its iterations is called a turn. Index, Post and Stats may be used from any
+// goroutine. Unless noted otherwise, everything else may be used only on the loop's goroutine.
 type Loop struct {
 	Index int // position in Poll.Loops
 
@@ -33,7 +33,7 @@ type Loop struct {
 	free     []int   // free slots
 	vacated  []int   // slots freed in this turn; not reused yet, because pending events may still refer to them
 	accepted []*Conn // accepted but not yet registered
-	open     int     // connections in conns
+	open     int     // number of connections in conns
 	assigned atomic.Int64
 
 	shared []byte // the read buffer
@@ -62,7 +62,7 @@ type Loop struct {
 	nextTick time.Time
 	idle     bool      // this turn has had no events
 	quiet    bool      // there have been no events since the last tick
-	rests    bool      // result of the last Handler.Tick; delays the next tick while the loop is quiet
+	mayRest  bool      // result of the last Handler.Tick; if true, the next tick is delayed while there are no events
 	deadline time.Time // deadline for stopping; zero if the loop is not stopping
 	count    Stats
 
@@ -85,7 +85,7 @@ type waiter interface {
 	cpuTime() time.Duration
 	// unregister undoes link.start for a connection that migrates to another loop.
 	unregister(c *Conn)
-	// close releases the waiter's resources. wake is not called afterwards.
+	// close releases the waiter's resources. The loop does not call wake afterwards.
 	close()
 }
 
@@ -120,7 +120,7 @@ func (l *Loop) Post(f func()) bool {
 		b.waking.Add(1)
 	}
 	b.mu.Unlock()
-	if wake { // after unlocking, because the loop takes the lock as soon as it wakes
+	if wake { // wake only after unlocking, because the loop takes the lock as soon as it wakes
 		l.waiter.wake()
 		b.waking.Done()
 	}
@@ -150,7 +150,7 @@ func (l *Loop) runInbox() {
 	}
 }
 
-// Conns calls yield for each open connection until it returns false. Connections may be closed meanwhile.
+// Conns calls yield for each open connection until yield returns false. yield may close connections.
 func (l *Loop) Conns(yield func(*Conn) bool) {
 	for _, c := range l.conns {
 		if c != nil && !c.closed && !yield(c) {
@@ -159,6 +159,7 @@ func (l *Loop) Conns(yield func(*Conn) bool) {
 	}
 }
 
+// run is the main loop. It returns once the loop has stopped.
 func (l *Loop) run() {
 	l.nextTick = time.Now().Add(l.poll.opts.Period)
 	for {
@@ -179,14 +180,14 @@ func (l *Loop) run() {
 			l.callWhenSent()
 		}
 		if len(l.deferred) > 0 {
-			others := time.Duration(0)
+			normalTime := time.Duration(0)
 			if !began.IsZero() {
-				others = time.Since(began)
+				normalTime = time.Since(began)
 			}
-			l.deliverDeferred(others)
+			l.deliverDeferred(normalTime)
 		}
 		l.endTurn()
-		l.tick() // after endTurn, so that Tick sees as unsent only the output that peers have not read
+		l.tick() // after endTurn, so that any unsent output that Tick sees is due to slow peers
 		if !l.deadline.IsZero() && l.stopped() {
 			break
 		}
@@ -194,7 +195,7 @@ func (l *Loop) run() {
 	l.end()
 }
 
-// callWhenSent calls the functions of WhenSent whose connection has sent all its output.
+// callWhenSent runs the WhenSent callbacks of the connections that have sent all their output.
 func (l *Loop) callWhenSent() {
 	list := l.sent
 	l.sent = l.sentSpare[:0]
@@ -209,6 +210,7 @@ func (l *Loop) callWhenSent() {
 	l.sentSpare = list[:0]
 }
 
+// tick records the end of a turn, rebalances the loops, and calls Handler.Tick if it is due.
 func (l *Loop) tick() {
 	now := time.Now()
 	since := now.Sub(l.poll.began)
@@ -216,8 +218,8 @@ func (l *Loop) tick() {
 	if l.Index == 0 && l.poll.opts.Move != nil {
 		l.poll.rebalance(since)
 	}
-	if l.rests && !l.quiet {
-		l.rests = false
+	if l.mayRest && !l.quiet {
+		l.mayRest = false
 		if soon := now.Add(l.poll.opts.Period); soon.Before(l.nextTick) {
 			l.nextTick = soon
 		}
@@ -229,15 +231,15 @@ func (l *Loop) tick() {
 		l.count.Turns++
 	}
 	l.publish()
-	l.rests, l.quiet = l.handler.Tick(l, now), true
+	l.mayRest, l.quiet = l.handler.Tick(l, now), true
 	l.nextTick = now.Add(l.poll.opts.Period)
-	if l.rests {
+	if l.mayRest {
 		l.nextTick = now.Add(restPeriods * l.poll.opts.Period)
 	}
 }
 
 // needsNoTick reports whether the idle loop can sleep without a timeout.
-func (l *Loop) needsNoTick() bool { return l.rests && l.quiet && l.open == 0 && l.Index > 0 }
+func (l *Loop) needsNoTick() bool { return l.mayRest && l.quiet && l.open == 0 && l.Index > 0 }
 
 // busy reports whether there is work left for a next turn, so that the loop must not sleep.
 func (l *Loop) busy() bool {
@@ -261,13 +263,13 @@ func (l *Loop) endTurn() {
 	}
 }
 
-// afterEvent runs after each unit of work for a connection. It finishes closing connections, so that the next command
-// cannot hand data to a client that has already hung up. It also ends the turn early if there is much output.
+// afterEvent runs after each event or posted function. It finishes closing connections, so that the next command cannot
+// hand data to a client that has already hung up. It also ends the turn early if a lot of output has accumulated.
 func (l *Loop) afterEvent() {
 	if len(l.closing) > 0 {
 		l.finishClosing()
 	}
-	if l.turnBytes >= turnBytesHi {
+	if l.turnBytes >= maxTurnBytes {
 		l.endTurn()
 	}
 }
@@ -278,7 +280,7 @@ func (l *Loop) finishClosing() {
 		c := l.closing[i]
 		l.closing[i] = nil
 		l.freeInput(c)
-		c.pend.drop()
+		c.backlog.drop()
 		l.vacate(c.slot)
 		if c.generation == l.poll.sharing.generation.Load() {
 			l.assigned.Add(-1)
@@ -361,7 +363,7 @@ func (l *Loop) stopped() bool {
 	return l.open == 0
 }
 
-// end rejects further posts, runs the pending ones, and releases the loop's resources.
+// end rejects further calls of Post, runs the functions already posted, and releases the loop's resources.
 func (l *Loop) end() {
 	l.inbox.mu.Lock()
 	l.inbox.closed = true
@@ -376,6 +378,6 @@ func (l *Loop) end() {
 
 // leaveThread calls Options.LeaveThread and reports whether the loop may switch to another OS thread.
 func (l *Loop) leaveThread() bool {
-	free := l.poll.opts.LeaveThread
-	return free == nil || free(l)
+	hook := l.poll.opts.LeaveThread
+	return hook == nil || hook(l)
 }

@@ -13,15 +13,16 @@ import (
 // the loop sets SO_RCVLOWAT, so that the socket becomes readable only when the rest has arrived. This makes a SET of
 // 500 KB up to 30% cheaper.
 const (
-	// lowWaterFrom is the minimum number of missing bytes that justifies the two extra system calls.
-	lowWaterFrom = 64 << 10
+	// minLowWater is the minimum number of missing bytes that justifies the two extra system calls.
+	minLowWater = 64 << 10
 
 	// lowWaterTimeout is the time after which the loop reads whatever has arrived, so that a slow sender does not look
 	// idle.
 	lowWaterTimeout = 20 * time.Millisecond
 )
 
-// lowWaters lists the connections whose low-water marks were raised recently. Some may have been closed or reset since.
+// lowWaters lists the connections whose low-water marks were raised recently. Some of these connections may have been
+// closed, or had their marks reset, since then.
 type lowWaters struct {
 	conns []*fdConn
 	since time.Duration // when the first mark was raised, relative to Poll.began
@@ -30,7 +31,7 @@ type lowWaters struct {
 // awaitRest updates the low-water mark after input has been delivered.
 func (f *fdConn) awaitRest() {
 	missing := f.want - f.InputLen()
-	if missing < lowWaterFrom || f.again || f.cipher != nil { // if f.again is set, the socket already has more data
+	if missing < minLowWater || f.pending || f.cipher != nil { // if f.pending is set, the socket already has more data
 		f.setLowWater(0)
 		return
 	}
@@ -50,7 +51,7 @@ func (f *fdConn) setLowWater(bytes int32) {
 		return
 	}
 	f.lowWater, bytes = bytes, max(1, bytes)
-	// A failure only causes extra wakeups. The call is raw because a normal one may wake a runtime thread.
+	// A failure only causes extra wakeups. Use a raw system call, because a normal one may wake a runtime thread.
 	syscall.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(f.fd), unix.SOL_SOCKET, unix.SO_RCVLOWAT,
 		uintptr(unsafe.Pointer(&bytes)), unsafe.Sizeof(bytes), 0)
 }
@@ -63,8 +64,8 @@ func (w *lowWaters) expire(now time.Duration) {
 	for _, f := range w.conns {
 		if f.lowWater != 0 && !f.closed {
 			f.setLowWater(0)
-			f.due |= unix.EPOLLIN
-			f.later()
+			f.unhandled |= unix.EPOLLIN
+			f.requeue()
 		}
 	}
 	clear(w.conns)

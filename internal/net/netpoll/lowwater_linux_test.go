@@ -48,7 +48,7 @@ func TestLowWater(t *testing.T) {
 	send(t, c, frame[sent:])
 	expect(t, c, frame)
 	on(t, l, func() {
-		if now := lowWaterOf(t, conn); highest < lowWaterFrom || now != 1 {
+		if now := lowWaterOf(t, conn); highest < minLowWater || now != 1 {
 			t.Errorf("the mark was %d at most and is %d now", highest, now)
 		}
 	})

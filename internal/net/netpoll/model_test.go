@@ -26,15 +26,15 @@ func (*fakeLink) setNoDelay(bool)     {}
 
 func (f *fakeLink) send() {
 	c := f.conn
-	if out, ok := c.single(); ok {
+	if out, ok := c.contiguousOutput(); ok {
 		f.sent = f.take(out)
 		return
 	}
-	c.gather()
-	for c.pend.size > 0 {
-		n := min(len(c.pend.front()), 1000)
-		f.sent = f.take(c.pend.front()[:n])
-		c.pend.advance(n)
+	c.moveToBacklog()
+	for c.backlog.size > 0 {
+		n := min(len(c.backlog.front()), 1000)
+		f.sent = f.take(c.backlog.front()[:n])
+		c.backlog.advance(n)
 	}
 }
 
@@ -220,7 +220,7 @@ func TestOutputModel(t *testing.T) {
 			if !bytes.Equal(c.link.(*fakeLink).sent, m.want[i]) {
 				t.Fatalf("connection %d sent other bytes than were written", i)
 			}
-			if c.pend.list != nil || c.firstRange != 0 || c.dirty {
+			if c.backlog.list != nil || c.firstRange != 0 || c.dirty {
 				t.Fatalf("connection %d keeps something after the turn", i)
 			}
 		}
@@ -264,9 +264,9 @@ func TestNoAllocation(t *testing.T) {
 	}}
 	turn := func() {
 		for _, c := range conns {
-			buf, have, private := c.readBuffer()
-			n := copy(buf[have:], request)
-			l.deliver(c, buf[:have+n], private)
+			buf, numBuffered, private := c.readBuffer()
+			n := copy(buf[numBuffered:], request)
+			l.deliver(c, buf[:numBuffered+n], private)
 		}
 		l.endTurn()
 	}
@@ -313,17 +313,17 @@ func FuzzInput(f *testing.F) {
 				l.deliverResumed()
 				l.deliverDeferred(0)
 			} else {
-				buf, have, private := c.readBuffer()
-				if have >= len(buf) {
-					t.Fatalf("no space to read: %d of %d", have, len(buf))
+				buf, numBuffered, private := c.readBuffer()
+				if numBuffered >= len(buf) {
+					t.Fatalf("no space to read: %d of %d", numBuffered, len(buf))
 				}
-				piece := buf[have:min(len(buf), have+1+next()*next())]
+				piece := buf[numBuffered:min(len(buf), numBuffered+1+next()*next())]
 				for i := range piece {
 					piece[i] = fed
 					fed++
 				}
 				total += len(piece)
-				l.deliver(c, buf[:have+len(piece)], private)
+				l.deliver(c, buf[:numBuffered+len(piece)], private)
 			}
 			if c.InputLen() != total || total == 0 && c.InputCap() != 0 {
 				t.Fatalf("%d bytes kept in %d, want %d", c.InputLen(), c.InputCap(), total)

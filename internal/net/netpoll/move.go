@@ -52,9 +52,9 @@ func (l *Loop) attach(c *Conn) {
 	}
 }
 
-// leave chooses a loop for a readable connection, and reports whether it queued a migration. It returns false if the
-// connection stays on this loop or has unfinished work here.
-func (l *Loop) leave(c *Conn, events uint32) bool {
+// tryMigrate chooses a loop for a readable connection, and reports whether it queued a migration. It returns false if
+// the connection stays on this loop or has unfinished work here.
+func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
 	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.Unsent() != 0 {
 		return false
 	}
@@ -86,26 +86,27 @@ func (l *Loop) moveLeaving() (stay []Move) {
 // rebalance samples the load and turns sharing on or off. Only the first loop calls it.
 func (p *Poll) rebalance(now time.Duration) {
 	s := &p.sharing
-	passed := now - s.sampled
+	elapsed := now - s.sampled
 	reads := p.loops[0].count.Reads
-	if passed < balanceEvery || passed < balanceIdle && reads-s.reads < manyReads && !s.shared.Load() {
+	if elapsed < balanceEvery || elapsed < balanceIdle && reads-s.reads < manyReads && !s.shared.Load() {
 		return
 	}
 	if shared := s.shared.Load(); shared != s.balance.shared { // another goroutine has called Share
-		s.balance.shared, s.since = shared, 0
+		s.balance.shared, s.modeAge = shared, 0
 	}
 	cpuTime := time.Duration(0)
 	for _, l := range p.loops {
 		cpuTime += l.waiter.cpuTime()
 	}
-	changed := s.update(passed, cpuTime-s.cpuTime, reads-s.reads) || s.stuck.Load()
+	changed := s.update(elapsed, cpuTime-s.cpuTime, reads-s.reads) || s.stuck.Load()
 	s.sampled, s.cpuTime, s.reads = now, cpuTime, reads
 	if changed {
 		p.Share(s.balance.shared)
 	}
 }
 
-// Share makes all loops serve connections, or only the first, until the load changes that.
+// Share makes all loops serve connections if shared is true, and otherwise only the first loop. The setting lasts until
+// load balancing changes it.
 func (p *Poll) Share(shared bool) {
 	if p.opts.Move == nil {
 		return
@@ -121,12 +122,12 @@ func (p *Poll) Share(shared bool) {
 
 func (p *Poll) watchListeners() {
 	p.acceptors.Range(func(_, a any) bool {
-		_ = a.(loopAcceptor).watch(p) // on failure, one loop fewer accepts connections
+		_ = a.(loopAcceptor).watch(p) // on failure, the remaining loops still accept connections
 		return true
 	})
 }
 
-// stuckAfter is how long a turn of the first loop may take before the other loops serve new connections.
+// stuckAfter is how long one iteration of the first loop may take before the other loops serve new connections.
 const stuckAfter = 50 * time.Millisecond
 
 // CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few

@@ -3,24 +3,25 @@ package netpoll
 import "slices"
 
 const (
-	turnBufSize = 64 << 10  // initial size of a turn buffer
-	turnBufKeep = 1 << 20   // a larger turn buffer is released after the turn
-	turnBytesHi = 256 << 10 // output size at which a turn ends early, to keep buffers in the cache
-	minReplyCap = 4 << 10   // minimum capacity that Begin returns
-	adoptSize   = 256 << 10 // a reply of at least this size that outgrew the turn buffer is not copied
+	turnBufSize  = 64 << 10  // initial size of a turn buffer
+	turnBufKeep  = 1 << 20   // a larger turn buffer is released after the turn
+	maxTurnBytes = 256 << 10 // output size at which a turn ends early, to keep buffers in the cache
+	minReplyCap  = 4 << 10   // minimum capacity that Begin returns
+	adoptSize    = 256 << 10 // a reply of at least this size that outgrew the turn buffer is not copied
 )
 
-// turnBuf is one of a loop's shared output buffers. There is one for each nesting depth of Begin.
+// turnBuf is one of a loop's shared output buffers, which collect the replies of one turn (event loop iteration). There
+// is one buffer for each nesting depth of Begin.
 type turnBuf struct {
-	buf    []byte
-	conn   *Conn // connection whose reply is open in this buffer
-	mute   bool  // discard the reply, because the connection was closing when it began
-	pinned []pinnedPart
+	buf     []byte
+	conn    *Conn // connection whose reply is open in this buffer
+	discard bool  // discard the reply, because the connection was closing when it began
+	pinned  []pinnedPart
 }
 
 // pinnedPart is a zero-copy part of an open reply; see Conn.WritePinned.
 type pinnedPart struct {
-	at      int
+	offset  int
 	p       []byte
 	release func()
 }
@@ -48,7 +49,7 @@ func (c *Conn) Begin() []byte {
 	}
 	t := &l.turn[l.depth]
 	l.depth++
-	t.conn, t.mute = c, c.closed || c.finishing
+	t.conn, t.discard = c, c.closed || c.finishing
 	n := len(t.buf)
 	if cap(t.buf)-n < minReplyCap {
 		bigger := make([]byte, n, 2*cap(t.buf))
@@ -72,7 +73,7 @@ func (c *Conn) End(buf []byte) {
 		c.endPinned(t, buf)
 		return
 	}
-	if len(buf) == 0 || t.mute || c.closed {
+	if len(buf) == 0 || t.discard || c.closed {
 		return
 	}
 	start := len(t.buf)
@@ -80,8 +81,8 @@ func (c *Conn) End(buf []byte) {
 	case &buf[0] == &t.buf[:start+1][start]:
 		t.buf = t.buf[:start+len(buf)]
 	case len(buf) >= adoptSize:
-		c.gather()
-		c.pend.adopt(buf)
+		c.moveToBacklog()
+		c.backlog.adopt(buf)
 		l.turnBytes += len(buf)
 		c.markDirty()
 		return
@@ -94,17 +95,17 @@ func (c *Conn) End(buf []byte) {
 // endPinned implements End for a reply with pinned parts. It queues them even if the connection is closed, so that
 // finishClosing releases them.
 func (c *Conn) endPinned(t *turnBuf, buf []byte) {
-	c.gather()
-	before, from := c.pend.size, 0
-	c.pend.list = slices.Grow(c.pend.list, 2*len(t.pinned)+1)
+	c.moveToBacklog()
+	prevSize, from := c.backlog.size, 0
+	c.backlog.list = slices.Grow(c.backlog.list, 2*len(t.pinned)+1)
 	for i, l := range t.pinned {
-		c.pend.add(buf[from:l.at])
-		c.pend.addPinned(l.p, l.release)
-		from, t.pinned[i] = l.at, pinnedPart{}
+		c.backlog.add(buf[from:l.offset])
+		c.backlog.addPinned(l.p, l.release)
+		from, t.pinned[i] = l.offset, pinnedPart{}
 	}
-	c.pend.add(buf[from:])
+	c.backlog.add(buf[from:])
 	t.pinned = t.pinned[:0]
-	c.loop.turnBytes += c.pend.size - before
+	c.loop.turnBytes += c.backlog.size - prevSize
 	c.markDirty()
 }
 
@@ -135,12 +136,12 @@ func (c *Conn) addRange(start, end int) {
 	c.markDirty()
 }
 
-// gather moves the output of this turn to pend.
-func (c *Conn) gather() {
+// moveToBacklog copies the output of this turn from the turn buffers to c.backlog.
+func (c *Conn) moveToBacklog() {
 	l := c.loop
 	for id := c.firstRange; id != 0; {
 		r := &l.ranges[id-1]
-		c.pend.add(l.turn[r.depth].buf[r.start:r.end])
+		c.backlog.add(l.turn[r.depth].buf[r.start:r.end])
 		id = r.next
 	}
 	c.clearRanges()
@@ -148,9 +149,9 @@ func (c *Conn) gather() {
 
 func (c *Conn) clearRanges() { c.firstRange, c.lastRange, c.turnBytes = 0, 0, 0 }
 
-// single returns the output of this turn if it is contiguous and no other output is queued.
-func (c *Conn) single() ([]byte, bool) {
-	if c.firstRange == 0 || c.firstRange != c.lastRange || c.pend.size != 0 {
+// contiguousOutput returns the output of this turn if it is contiguous and no other output is queued.
+func (c *Conn) contiguousOutput() ([]byte, bool) {
+	if c.firstRange == 0 || c.firstRange != c.lastRange || c.backlog.size != 0 {
 		return nil, false
 	}
 	r := &c.loop.ranges[c.firstRange-1]

@@ -27,7 +27,7 @@ type Poll struct {
 	keepAliveSec atomic.Int64
 	burst        atomic.Int64
 	nextLoop     atomic.Uint32
-	acceptors    sync.Map // maps epoll tokens to loopAcceptors
+	acceptors    sync.Map // maps epoll tokens to loopAcceptor values
 
 	mu        sync.Mutex
 	lastToken int32 // token of the newest acceptor
@@ -125,11 +125,11 @@ func (p *Poll) adopt(nc net.Conn, info Info, data any) error {
 // pickLoop returns the active loop with the fewest connections, and counts one more for it. Ties go to the first such
 // loop at or after index first.
 func (p *Poll) pickLoop(first int) *Loop {
-	open := p.activeLoops()
-	n := len(open)
-	best := open[first%n]
+	active := p.activeLoops()
+	n := len(active)
+	best := active[first%n]
 	for i := 1; i < n; i++ {
-		if l := open[(first+i)%n]; l.assigned.Load() < best.assigned.Load() {
+		if l := active[(first+i)%n]; l.assigned.Load() < best.assigned.Load() {
 			best = l
 		}
 	}

@@ -20,13 +20,13 @@ import (
 // Under infrequent wakeups, the loop parks as an ordinary goroutine, and the runtime's poller waits for the epoll set.
 // This costs 30 us more per request, but nothing while the loop is idle.
 const (
-	often       = 250 // sleeps per second from which raw waits are used
-	oftenAfter  = 20 * time.Millisecond
-	seldomAfter = 50 * time.Millisecond
+	minRawRate   = 250 // minimum sleeps per second for raw waits
+	parkedWindow = 20 * time.Millisecond
+	rawWindow    = 50 * time.Millisecond
 
-	// burst is the number of sleeps after which the rate is evaluated before oftenAfter has elapsed. That many parked
-	// waits cost as much as keeping the P for seldomAfter.
-	burst = 16
+	// burstSleeps is the number of sleeps after which the rate is evaluated even if parkedWindow has not elapsed. That
+	// many parked waits cost as much as keeping the P for rawWindow.
+	burstSleeps = 16
 
 	// rawWaitMs is the timeout of a raw wait, during which the loop holds its P. A timeout of 1 ms costs 7% more CPU
 	// without pipelining, because short timers are expensive.
@@ -37,28 +37,28 @@ const (
 	// a client by 3 ms.
 	yieldEvery = 5 * time.Millisecond
 
-	// wakeEvery is how often such a loop also makes the runtime wake a thread. The runtime relies on one idle thread to
-	// wait for the next timer, and the loop may have taken over that thread. Without a replacement, time.Sleep would
-	// never return while clients keep the loop busy.
+	// wakeEvery is how often a loop that keeps its P also makes the runtime wake a thread. The runtime relies on one
+	// idle thread to wait for the next timer, and the loop may have taken over that thread. Without a replacement,
+	// time.Sleep would never return while clients keep the loop busy.
 	wakeEvery = 50 * time.Millisecond
 )
 
 // pace measures how often a loop sleeps.
 type pace struct {
-	often bool
-	count int
-	since time.Duration // start of the measurement, relative to Poll.began
+	frequent bool
+	count    int
+	since    time.Duration // start of the measurement, relative to Poll.began
 }
 
-// noteSleep counts one sleep and updates p.often.
+// noteSleep counts one sleep and updates p.frequent.
 func (p *pace) noteSleep(now time.Duration) {
 	p.count++
-	passed, window := now-p.since, oftenAfter
-	if p.often {
-		window = seldomAfter
+	elapsed, window := now-p.since, parkedWindow
+	if p.frequent {
+		window = rawWindow
 	}
-	if passed >= window || !p.often && p.count > burst {
-		p.often = time.Duration(p.count)*time.Second >= often*passed
+	if elapsed >= window || !p.frequent && p.count > burstSleeps {
+		p.frequent = time.Duration(p.count)*time.Second >= minRawRate*elapsed
 		p.count, p.since = 0, now
 	}
 }
@@ -67,14 +67,14 @@ func (p *pace) noteSleep(now time.Duration) {
 func (e *epoll) sleep(l *Loop) int {
 	now := time.Duration(l.lastTurn.Load())
 	e.pace.noteSleep(now)
-	if e.pace.often {
+	if e.pace.frequent {
 		e.parked.end()
 		if now-e.yielded >= yieldEvery && l.leaveThread() {
 			e.yielded = now
 			e.timer.stop()
 			if now-e.woken >= wakeEvery {
 				e.woken = now
-				go nothing() // the runtime wakes a thread for a new goroutine
+				go noop() // the runtime wakes a thread for a new goroutine
 			}
 			goyield()
 			e.timer.start()
@@ -96,7 +96,7 @@ func (e *epoll) sleep(l *Loop) int {
 //go:linkname goyield runtime.goyield
 func goyield()
 
-func nothing() {}
+func noop() {}
 
 // rawWait calls epoll_pwait without notifying the scheduler. It treats EINTR as a timeout.
 func (e *epoll) rawWait(l *Loop, ms int) int {
@@ -112,8 +112,8 @@ func (e *epoll) rawWait(l *Loop, ms int) int {
 	panic("BUG: netpoll: epoll_wait: " + errno.Error())
 }
 
-// parked registers a duplicate of a loop's epoll descriptor with the runtime's poller. Every event would wake a thread
-// there, so the registration exists only while wakeups are infrequent.
+// parked registers a duplicate of a loop's epoll descriptor with the runtime's poller. While it is registered, every
+// event wakes a runtime thread, so the registration exists only while wakeups are infrequent.
 type parked struct {
 	file     *os.File // nil if not registered
 	conn     syscall.RawConn
@@ -122,6 +122,7 @@ type parked struct {
 	found    int                   // number of events from the last poll
 }
 
+// begin registers the epoll descriptor with the runtime's poller, unless it is already registered.
 func (p *parked) begin(e *epoll, l *Loop) error {
 	if p.file != nil {
 		return nil
@@ -132,7 +133,7 @@ func (p *parked) begin(e *epoll, l *Loop) error {
 	}
 	_ = unix.SetNonblock(fd, true) // makes os.NewFile register it with the poller
 	file := os.NewFile(uintptr(fd), "epoll")
-	// fails if the poller rejected the file, in which case waits would return immediately
+	// SetReadDeadline fails if the poller rejected the file, in which case waits would return immediately.
 	if err = file.SetReadDeadline(time.Time{}); err == nil {
 		p.conn, err = file.SyscallConn()
 	}
@@ -155,6 +156,7 @@ func (p *parked) end() {
 	}
 }
 
+// wait parks the goroutine until there are events or the next tick is due, and returns the number of events.
 func (p *parked) wait(l *Loop) int {
 	deadline := l.nextTick
 	if l.needsNoTick() {
@@ -174,7 +176,7 @@ func (p *parked) wait(l *Loop) int {
 type threadTimer struct {
 	mu     sync.Mutex
 	thread int           // thread ID, or 0 while the loop sleeps
-	before time.Duration // the loop's CPU time, minus the thread's CPU time while the loop has a thread
+	base   time.Duration // the loop's CPU time; while the loop has a thread, that thread's CPU clock must be added
 }
 
 func (t *threadTimer) start() {
@@ -182,13 +184,13 @@ func (t *threadTimer) start() {
 	thread, _, _ := syscall.RawSyscall(unix.SYS_GETTID, 0, 0, 0)
 	t.mu.Lock()
 	t.thread = int(thread)
-	t.before -= threadTime(t.thread)
+	t.base -= threadTime(t.thread)
 	t.mu.Unlock()
 }
 
 func (t *threadTimer) stop() {
 	t.mu.Lock()
-	t.before += threadTime(t.thread)
+	t.base += threadTime(t.thread)
 	t.thread = 0
 	t.mu.Unlock()
 	runtime.UnlockOSThread()
@@ -199,9 +201,9 @@ func (t *threadTimer) used() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.thread == 0 {
-		return t.before
+		return t.base
 	}
-	return t.before + threadTime(t.thread)
+	return t.base + threadTime(t.thread)
 }
 
 // threadClock holds the low bits of a thread's CPU clock ID: CPUCLOCK_PERTHREAD_MASK | CPUCLOCK_SCHED.

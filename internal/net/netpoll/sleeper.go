@@ -2,7 +2,8 @@ package netpoll
 
 import "time"
 
-// sleeper is the waiter of the portable transport. Goroutines do all the I/O, so it waits only for posts and ticks.
+// sleeper implements waiter for the portable transport. Goroutines do all the I/O, so the event loop waits only for
+// posted functions and for its next tick.
 type sleeper struct {
 	signal chan struct{} // capacity 1
 	timer  *time.Timer

@@ -188,7 +188,7 @@ func TestPauseIsLazy(t *testing.T) {
 		conn.PauseRead()
 	})
 	send(t, c, "x")
-	until(t, conn.Loop(), "the input is remembered", func() bool { return f.due&unix.EPOLLIN != 0 })
+	until(t, conn.Loop(), "the input is remembered", func() bool { return f.unhandled&unix.EPOLLIN != 0 })
 	on(t, conn.Loop(), func() {
 		if f.watched != watched {
 			t.Error("the pause changed the epoll set")
@@ -332,7 +332,7 @@ func TestPace(t *testing.T) {
 			now += every
 			p.noteSleep(now)
 		}
-		return p.often
+		return p.frequent
 	}
 	for i, c := range []struct {
 		times int

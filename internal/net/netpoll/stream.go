@@ -29,12 +29,12 @@ type stream struct {
 	Conn
 	nc net.Conn
 
-	// These fields belong to the loop from Post until grant, and otherwise to the reader.
+	// These fields belong to the loop from the reader's Post until the loop signals grant, and otherwise to the reader.
 	buf []byte
 	n   int
 	err error
 
-	grant   chan struct{} // capacity 1; closed by release
+	grant   chan struct{} // hands the read buffer back to the reader; capacity 1; closed by release
 	granted bool          // the reader owns the buffer; accessed only by the loop
 	ended   bool          // EOF was read; close when all output is written
 
@@ -133,7 +133,7 @@ func (s *stream) deliver() {
 		c.Close(s.err)
 		return
 	}
-	s.granted = false // only now, because the handler may pause and resume while it still uses buf
+	s.granted = false // clear the flag only now, because the handler may pause and resume while it still uses buf
 	s.updateReading()
 }
 
@@ -144,20 +144,20 @@ func (s *stream) take(p []byte) {
 		l.deliver(c, p, false)
 		return
 	}
-	unread := c.in[c.off:]
+	unread := c.input[c.off:]
 	need := max(len(unread)+len(p), c.want)
 	switch {
-	case cap(c.in)-c.off >= need:
-	case cap(c.in) >= need:
-		c.in, c.off = append(c.in[:0], unread...), 0
+	case cap(c.input)-c.off >= need:
+	case cap(c.input) >= need:
+		c.input, c.off = append(c.input[:0], unread...), 0
 	case need == c.want:
 		l.replaceInput(c, unread, need)
 	default:
 		l.replaceInput(c, unread, len(unread)+max(len(unread), len(p)))
 	}
-	c.in = append(c.in, p...)
+	c.input = append(c.input, p...)
 	if !c.paused {
-		l.deliver(c, c.in[c.off:], true)
+		l.deliver(c, c.input[c.off:], true)
 	}
 }
 
@@ -175,15 +175,15 @@ func (s *stream) updateReading() {
 	s.grant <- struct{}{}
 }
 
-// send passes the output of the turn to the writer goroutine, and starts that goroutine if needed.
+// send passes the output of this event loop iteration to the writer goroutine, and starts that goroutine if needed.
 func (s *stream) send() {
-	s.gather()
-	if n := s.pend.size; n > 0 {
+	s.moveToBacklog()
+	if n := s.backlog.size; n > 0 {
 		s.loop.count.Writes++
 		s.loop.count.BytesOut += uint64(n)
 		s.unsent.Add(int64(n))
 		s.mu.Lock()
-		s.pend.moveTo(&s.queue)
+		s.backlog.moveTo(&s.queue)
 		start := !s.writing
 		s.writing = true
 		s.mu.Unlock()
@@ -213,7 +213,7 @@ func (s *stream) writeAll() {
 			if err != nil {
 				q.drop()
 				s.loop.Post(func() { s.Close(err) })
-				return // writing stays true, so that nothing is written after the gap
+				return // s.writing stays true, so that nothing is written after the lost bytes
 			}
 			q.advance(n)
 		}
@@ -221,6 +221,7 @@ func (s *stream) writeAll() {
 	}
 }
 
+// finishIfDone completes a deferred EOF, CloseAfterReply or WhenSent if all output has been written.
 func (s *stream) finishIfDone() {
 	switch {
 	case s.closed || s.resumed || s.Unsent() != 0:

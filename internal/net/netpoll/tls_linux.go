@@ -24,9 +24,9 @@ type tlsTransport struct {
 	secured *tls.Conn // the TLS connection on top of this transport
 	conn    *fdConn   // nil until the handshake is complete
 	in      []byte    // ciphertext input; copied to a private buffer between reads
-	fetched bool      // the socket was read in this turn
+	fetched bool      // the socket was read in this turn (event loop iteration)
 	out     []byte    // ciphertext output
-	left    chunks    // ciphertext that the kernel has not accepted yet
+	unsent  chunks    // ciphertext that the kernel has not accepted yet
 }
 
 // TLSTransport wraps nc for use below a tls.Conn that will be passed to Adopt. The event loop can then encrypt and
@@ -75,7 +75,7 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 			e.cipherIn = make([]byte, cipherSize)
 		}
 		n, errno := rawRead(c.conn.fd, e.cipherIn)
-		c.fetched = true // read once per turn, because few bytes of tiny records can cause much work
+		c.fetched = true // read only once per turn, because a stream of tiny TLS records is expensive to process
 		switch {
 		case errno == syscall.EAGAIN:
 			return 0, errNoInput{}
@@ -84,7 +84,7 @@ func (c *tlsTransport) Read(p []byte) (int, error) {
 		case n == 0:
 			return 0, io.EOF
 		// More data or EOF may follow. Re-arm the descriptor, so that epoll reports it again.
-		case n == len(e.cipherIn) || c.conn.due&^unix.EPOLLOUT != unix.EPOLLIN:
+		case n == len(e.cipherIn) || c.conn.unhandled&^unix.EPOLLOUT != unix.EPOLLIN:
 			if err := c.conn.control(unix.EPOLL_CTL_MOD); err != nil {
 				return 0, err
 			}
@@ -125,7 +125,7 @@ func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 	case err == errNoInput{}:
 		err = syscall.EAGAIN
 	case err != nil && n > 0:
-		c.conn.due |= unix.EPOLLRDHUP // report the error in the next turn, after the replies are sent
+		c.conn.unhandled |= unix.EPOLLRDHUP // report the error in the next turn, after the replies are sent
 	}
 	if n > 0 {
 		err = nil
@@ -136,7 +136,7 @@ func (c *tlsTransport) receive(buf []byte) (n int, err error) {
 // write encrypts and writes p until the socket is full. It has the same results as fdConn.write.
 func (c *tlsTransport) write(p []byte) (n int, ok bool) {
 	e := c.conn.loop.waiter.(*epoll)
-	for n < len(p) && c.left.size == 0 {
+	for n < len(p) && c.unsent.size == 0 {
 		chunk := p[n:min(len(p), n+cipherSize)]
 		c.out = e.cipherOut[:0]
 		if _, err := c.secured.Write(chunk); err != nil {
@@ -152,30 +152,30 @@ func (c *tlsTransport) write(p []byte) (n int, ok bool) {
 	return n, true
 }
 
-// flush writes c.out and queues the unwritten rest in c.left. It returns false if the connection is closed.
+// flush writes c.out and queues the unwritten rest in c.unsent. It returns false if the connection is closed.
 func (c *tlsTransport) flush() bool {
 	out := c.out
 	c.out = nil
-	if c.left.size == 0 {
-		n, ok := c.conn.put(out)
+	if c.unsent.size == 0 {
+		n, ok := c.conn.writeSocket(out)
 		if !ok {
 			return false
 		}
 		out = out[n:]
 	}
-	c.left.add(out)
+	c.unsent.add(out)
 	return true
 }
 
-// drain writes as much of c.left as possible. It returns false if the connection is closed.
+// drain writes as much of c.unsent as possible. It returns false if the connection is closed.
 func (c *tlsTransport) drain() bool {
-	for c.left.size > 0 {
-		b := c.left.front()
-		n, ok := c.conn.put(b)
+	for c.unsent.size > 0 {
+		b := c.unsent.front()
+		n, ok := c.conn.writeSocket(b)
 		if !ok {
 			return false
 		}
-		c.left.advance(n)
+		c.unsent.advance(n)
 		if n < len(b) {
 			break
 		}
@@ -185,9 +185,9 @@ func (c *tlsTransport) drain() bool {
 
 // release sends a close_notify alert, if that is possible without blocking, and frees the buffers.
 func (c *tlsTransport) release() {
-	if c.left.size == 0 && c.secured.CloseWrite() == nil {
+	if c.unsent.size == 0 && c.secured.CloseWrite() == nil {
 		rawWrite(c.conn.fd, c.out)
 	}
-	c.left.drop()
+	c.unsent.drop()
 	c.in, c.out = nil, nil
 }

@@ -74,7 +74,7 @@ func TestEchoPipelines(t *testing.T) {
 			until(t, l, "idle connections keep nothing", func() bool {
 				empty := true
 				l.Conns(func(c *Conn) bool {
-					empty = c.InputCap() == 0 && c.Unsent() == 0 && c.pend.list == nil
+					empty = c.InputCap() == 0 && c.Unsent() == 0 && c.backlog.list == nil
 					return empty
 				})
 				return empty
@@ -172,7 +172,7 @@ func TestSlowReader(t *testing.T) {
 		}
 		until(t, conn.Loop(), "nothing waits", func() bool { return conn.Unsent() == 0 })
 		on(t, conn.Loop(), func() {
-			if conn.pend.list != nil {
+			if conn.backlog.list != nil {
 				t.Error("chunks are kept")
 			}
 		})

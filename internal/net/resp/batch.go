@@ -4,22 +4,22 @@ import "encoding/binary"
 
 // Line describes one command that ParseBatch has parsed.
 type Line struct {
-	Args     int  // end index of its arguments in args; they start where the previous command's end
+	Args     int  // end index of the command's arguments in args; the previous Line's Args is the start index
 	End      int  // offset in buf just past the command
 	SameName bool // the command has the same name as the previous one
 }
 
 // ParseBatch is the stateless fast path for pipelines. It parses the complete, well-formed commands at the start of
-// buf, under the limits for an authenticated client, until lines or the capacity of args is full. It appends the
-// arguments, which are slices of buf, to args, and returns the number of commands. The remaining input, including any
-// errors, is left to Parser.Next.
+// buf, under the limits for an authenticated client. It describes each command in an element of lines, and appends the
+// arguments, which are slices of buf, to args. It stops when lines is full or args has reached its capacity, and
+// returns the number of commands. The remaining input, including any errors, is left to Parser.Next.
 func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ [][]byte) {
 	slots, used, pos := args[:cap(args)], len(args), 0
 	var last prefix
 	for n < len(lines) {
-		begin, from, first := word(buf, pos), pos, 0
-		again := begin == last.begin && last.matchesEnd(buf[pos:])
-		if again {
+		begin, from, first := loadWord(buf, pos), pos, 0
+		samePrefix := begin == last.begin && last.matchesEnd(buf[pos:])
+		if samePrefix {
 			first, pos = 1, pos+last.size
 		} else {
 			count, size := shortHeader(begin)
@@ -31,12 +31,12 @@ func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ 
 		if last.count > len(slots)-used {
 			break
 		}
-		all := slots[used : used+last.count]
-		if again {
-			all[0] = last.name
+		cmdArgs := slots[used : used+last.count]
+		if samePrefix {
+			cmdArgs[0] = last.name
 		}
-		for i := first; i < len(all); i++ {
-			line := word(buf, pos)
+		for i := first; i < len(cmdArgs); i++ {
+			line := loadWord(buf, pos)
 			size, header := shortHeader(line)
 			if header == 0 {
 				size, header = longHeader(buf[pos:])
@@ -46,21 +46,21 @@ func ParseBatch(lines []Line, args [][]byte, buf []byte, lim *Limits) (n int, _ 
 				return n, slots[:used]
 			}
 			end := start + int(size)
-			all[i] = buf[start:end:end]
+			cmdArgs[i] = buf[start:end:end]
 			pos = end + 2
 			if i == 0 {
-				last.set(buf[from:pos], all[0])
+				last.set(buf[from:pos], cmdArgs[0])
 			}
 		}
-		used += len(all)
-		lines[n] = Line{used, pos, again}
+		used += len(cmdArgs)
+		lines[n] = Line{used, pos, samePrefix}
 		n++
 	}
 	return n, slots[:used]
 }
 
-// prefix caches the start of the previous command, through its name, such as "*2\r\n$3\r\nGET\r\n". Pipelines often
-// repeat it, and comparing is cheaper than parsing.
+// prefix caches the bytes of the previous command up to and including its name, such as "*2\r\n$3\r\nGET\r\n".
+// Pipelines often repeat these bytes, and comparing is cheaper than parsing.
 type prefix struct {
 	begin, end uint64 // first and last eight bytes
 	size       int    // 8 to 16 bytes, or 0 if the prefix has another size and is not cached
@@ -80,8 +80,8 @@ func (l *prefix) matchesEnd(buf []byte) bool {
 	return l.size != 0 && len(buf) >= l.size && binary.LittleEndian.Uint64(buf[l.size-8:]) == l.end
 }
 
-// word returns the eight bytes of buf at pos, padded with zeros.
-func word(buf []byte, pos int) uint64 {
+// loadWord returns the eight bytes of buf at pos, padded with zeros.
+func loadWord(buf []byte, pos int) uint64 {
 	if pos <= len(buf)-8 {
 		return binary.LittleEndian.Uint64(buf[pos:])
 	}
@@ -94,8 +94,8 @@ func lastWord(buf []byte, pos int) uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-// shortHeader is like longHeader for one or two digits, given the line's first eight bytes. It has no loop, so that it
-// can be inlined.
+// shortHeader is like longHeader for one or two digits, given the line's first eight bytes. It contains no loop, so
+// that it can be inlined.
 func shortHeader(line uint64) (n int64, size int) {
 	first, second := int64(line>>8&0xff)-'0', int64(line>>16&0xff)-'0'
 	if uint64(first) <= 9 && second == '\r'-'0' {

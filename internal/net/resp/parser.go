@@ -41,7 +41,7 @@ type Parser struct {
 	// The remaining fields describe an incomplete command. Positions are offsets from its first byte.
 	state     parseState
 	pos       int    // first unparsed byte, at the start of a line or a bulk string
-	scanned   int    // the line at pos has no line ending before this position
+	scanned   int    // where the search for the end of the current line resumes
 	argsLeft  int64  // remaining arguments, including the one at pos
 	bulkLen   int64  // length of the bulk string at pos
 	args      []span // arguments so far; between commands, the arguments of the last command
@@ -96,9 +96,9 @@ func (p *Parser) Next(args [][]byte, buf []byte, lim *Limits, authenticated bool
 	return p.nextMultibulk(args, buf, lim, authenticated)
 }
 
-// Want returns the length that buf must reach for Next to make progress, or 0 if that is unknown. It is known inside a
-// bulk string, so the caller can size its buffer for a large argument once. The value comes from the peer and may be as
-// large as MaxBulkLen before any of the data has arrived.
+// Want returns the length that the input buffer must reach for Next to make progress, or 0 if that is unknown. The
+// length is known inside a bulk string, so the caller can size its buffer for a large argument once. The value comes
+// from the peer and may be as large as MaxBulkLen before any of the data has arrived.
 func (p *Parser) Want() int {
 	if p.state != atBulk || p.bulkLen > int64(math.MaxInt-2-p.pos) {
 		return 0
@@ -106,9 +106,9 @@ func (p *Parser) Want() int {
 	return p.pos + int(p.bulkLen) + 2
 }
 
-// PendingBulk describes the incomplete command at the start of buf, and is valid while Want is not 0. It returns up to
-// two leading arguments that are complete, and the index and byte length of the incomplete argument, which starts at
-// offset Parsed.
+// PendingBulk describes the incomplete command at the start of buf. It may be called only while Want is not 0. It
+// returns the first two arguments, as far as they are complete, and the index and byte length of the incomplete
+// argument. That argument starts at the offset that Parsed returns.
 func (p *Parser) PendingBulk(buf []byte) (first [2][]byte, argument, length int) {
 	for i, arg := range p.args[:min(len(first), len(p.args))] {
 		first[i] = buf[arg.start:arg.end]
@@ -185,7 +185,7 @@ func (p *Parser) nextMultibulk(args [][]byte, buf []byte, lim *Limits, authentic
 			return args, 0, false, nil
 		}
 		end := p.pos + int(p.bulkLen)
-		// append would grow in smaller steps and copy far more often
+		// Grow explicitly, because append would grow in smaller steps and copy far more often.
 		if len(p.args) == cap(p.args) && len(p.args) >= keepArgs {
 			p.args = slices.Grow(p.args, int(min(p.argsLeft, int64(2*len(p.args)))))
 		}
@@ -221,7 +221,7 @@ func (p *Parser) multibulkLen(buf []byte, lim *Limits, authenticated bool) (ok b
 
 // bulkHeader parses the length line of a bulk string. ok is false if the line is incomplete.
 func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok bool, err error) {
-	if line := word(buf, p.pos); byte(line) == '$' && authenticated {
+	if line := loadWord(buf, p.pos); byte(line) == '$' && authenticated {
 		if size, header := shortHeader(line); header != 0 && header <= len(buf)-p.pos && size <= lim.MaxBulkLen {
 			p.pos, p.scanned, p.bulkLen, p.state = p.pos+header, p.pos+header-2, size, atBulk
 			return true, nil

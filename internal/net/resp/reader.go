@@ -25,8 +25,8 @@ type ReadLimits struct {
 	KeepBulk int64
 }
 
-// defaultReadLimits returns limits that a Redis server with the default configuration exceeds only with replies too
-// large for most machines.
+// defaultReadLimits returns generous limits. A Redis server with the default configuration exceeds them only with
+// replies that would not fit in the memory of most machines.
 func defaultReadLimits() ReadLimits {
 	return ReadLimits{MaxBulkLen: 512 << 20, MaxLine: 1 << 20, MaxValues: 64 << 20, MaxDepth: 128}
 }
@@ -46,10 +46,10 @@ func (e *SyntaxError) Error() string {
 type Reader struct {
 	Limits ReadLimits // may be changed between replies
 
-	br     *bufio.Reader
-	offset int64 // bytes consumed
-	start  int64 // offset of the current reply
-	left   int64 // values that the current reply may still contain
+	br         *bufio.Reader
+	offset     int64 // bytes consumed
+	start      int64 // offset of the current reply
+	valuesLeft int64 // values that the current reply may still contain
 }
 
 // NewReader returns a Reader with the default limits. If r is a *bufio.Reader, it is used directly, and the caller may
@@ -69,7 +69,7 @@ func (r *Reader) Read() (Value, error) {
 	if _, err := r.br.Peek(1); err != nil {
 		return Value{}, err
 	}
-	r.start, r.left = r.offset, r.Limits.MaxValues
+	r.start, r.valuesLeft = r.offset, r.Limits.MaxValues
 	v, err := r.value(0)
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
@@ -87,8 +87,8 @@ func (r *Reader) value(depth int) (Value, error) {
 	}
 	var attrs []Value
 	for {
-		r.left--
-		if r.left < 0 {
+		r.valuesLeft--
+		if r.valuesLeft < 0 {
 			return Value{}, r.syntaxError("more than %d values", r.Limits.MaxValues)
 		}
 		if r.Limits.MaxBytes > 0 && r.offset-r.start > r.Limits.MaxBytes {
@@ -104,7 +104,7 @@ func (r *Reader) value(depth int) (Value, error) {
 		v := Value{Type: Type(line[0])}
 		if v.Type != typeAttribute {
 			v.Attrs = attrs
-			err = r.rest(&v, line[1:], depth)
+			err = r.readBody(&v, line[1:], depth)
 			return v, err
 		}
 		pairs, err := r.elems(line[1:], 2, depth)
@@ -115,8 +115,8 @@ func (r *Reader) value(depth int) (Value, error) {
 	}
 }
 
-// rest reads the rest of v, whose Type is set. text is its first line without the type byte.
-func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
+// readBody reads the rest of v, whose Type is set. text is the value's first line without the type byte.
+func (r *Reader) readBody(v *Value, text []byte, depth int) (err error) {
 	switch v.Type {
 	case TypeStatus, TypeError:
 		v.Str = string(text)
@@ -170,21 +170,21 @@ func (r *Reader) rest(v *Value, text []byte, depth int) (err error) {
 	return err
 }
 
-// elems reads the elements of an aggregate. count is its length as text, and unit is 2 for key-value pairs and
-// otherwise 1.
-func (r *Reader) elems(count []byte, unit int64, depth int) ([]Value, error) {
+// elems reads the elements of an aggregate. count is its length as text, and valuesPerEntry is 2 for key-value pairs
+// and otherwise 1.
+func (r *Reader) elems(count []byte, valuesPerEntry int64, depth int) ([]Value, error) {
 	n, ok := num.ParseInt(count)
 	switch {
 	case !ok || n < 0:
 		return nil, r.syntaxError("number of elements %s", quote(count))
-	case n > r.left/unit:
+	case n > r.valuesLeft/valuesPerEntry:
 		return nil, r.syntaxError("more than %d values", r.Limits.MaxValues)
 	}
 	if n == 0 {
 		return nil, nil
 	}
-	elems := make([]Value, 0, min(n*unit, 8)) // n is untrusted, so grow as elements arrive
-	for range n * unit {
+	elems := make([]Value, 0, min(n*valuesPerEntry, 8)) // n is untrusted, so grow as elements arrive
+	for range n * valuesPerEntry {
 		v, err := r.value(depth + 1)
 		if err != nil {
 			return nil, err

@@ -166,39 +166,39 @@ func (w *Writer) appendVerbatim(dst []byte, ext string, n int) []byte {
 // truncated below the mark until the header is set. Nested marks must be set from the inside out.
 func (w *Writer) Mark() int { return len(w.Buf) }
 
-// SetArray inserts the header of an array of n elements at mark. Marks taken after it become invalid.
+// SetArray inserts the header of an array of n elements at mark. Later marks become invalid.
 func (w *Writer) SetArray(mark, n int) {
 	var line [24]byte
 	w.Insert(mark, appendLine(line[:0], '*', int64(n)))
 }
 
-// SetMap inserts the header of a map of n pairs at mark. Marks taken after it become invalid.
+// SetMap inserts the header of a map of n pairs at mark. Later marks become invalid.
 func (w *Writer) SetMap(mark, n int) {
 	var line [24]byte
 	w.Insert(mark, w.appendMap(line[:0], n))
 }
 
-// SetSet inserts the header of a set of n elements at mark. Marks taken after it become invalid.
+// SetSet inserts the header of a set of n elements at mark. Later marks become invalid.
 func (w *Writer) SetSet(mark, n int) {
 	var line [24]byte
 	w.Insert(mark, w.appendSet(line[:0], n))
 }
 
-// SetBulk turns the bytes appended to Buf since mark into a bulk string. Marks taken after it become invalid.
+// SetBulk turns the bytes appended to Buf since mark into a bulk string. Later marks become invalid.
 func (w *Writer) SetBulk(mark int) {
 	var line [24]byte
 	w.Insert(mark, appendLine(line[:0], '$', int64(len(w.Buf)-mark)))
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// SetVerbatim turns the bytes appended to Buf since mark into a verbatim string. Marks taken after it become invalid.
+// SetVerbatim turns the bytes appended to Buf since mark into a verbatim string. Later marks become invalid.
 func (w *Writer) SetVerbatim(mark int, ext string) {
 	var line [32]byte
 	w.Insert(mark, w.appendVerbatim(line[:0], ext, len(w.Buf)-mark))
 	w.Buf = append(w.Buf, '\r', '\n')
 }
 
-// Insert inserts the encoded bytes b at mark. Marks taken after it become invalid.
+// Insert inserts the encoded bytes b at mark. Later marks become invalid.
 func (w *Writer) Insert(mark int, b []byte) {
 	w.Buf = slices.Insert(w.Buf, mark, b...)
 	for i := len(w.Holes) - 1; i >= 0 && w.Holes[i] >= mark; i-- {

@@ -83,10 +83,10 @@ func checkCertificate(file []byte) error {
 	}
 }
 
-var errAuthorities = errors.New("no certificate in PEM")
+var errNoCACerts = errors.New("no certificate in PEM")
 
-// loadCAs loads the CA certificates from a file and from all files in a directory, ignoring other files in the
-// directory. Either name may be empty. If both are, it returns nil, which selects the system roots.
+// loadCAs loads the CA certificates from a file and from all files in a directory. Files in the directory that hold no
+// certificates are ignored. Either name may be empty. If both are, it returns nil, which selects the system roots.
 func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
 		return nil, nil
@@ -95,7 +95,7 @@ func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if file != "" {
 		text, err := os.ReadFile(file)
 		if err == nil && !pool.AppendCertsFromPEM(text) {
-			err = errAuthorities
+			err = errNoCACerts
 		}
 		if err != nil {
 			return nil, err

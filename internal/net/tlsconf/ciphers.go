@@ -35,6 +35,7 @@ type cipherSuite struct {
 	words []string
 }
 
+// cipherSuites returns the suites up to TLS 1.2 that crypto/tls supports.
 func cipherSuites() (all []cipherSuite) {
 	for _, s := range append(tls.CipherSuites(), tls.InsecureCipherSuites()...) {
 		for _, x := range exchanges {
@@ -52,7 +53,7 @@ func cipherSuites() (all []cipherSuite) {
 // Ciphers parses an OpenSSL cipher list for TLS 1.2 and older, such as HIGH:!3DES:-AES128-SHA or ECDHE+AESGCM. Like
 // OpenSSL, it ignores unknown and unsupported names. It returns an error if no cipher is selected.
 func Ciphers(list string) ([]uint16, error) {
-	left := cipherSuites()
+	available := cipherSuites()
 	var chosen []uint16
 	for _, word := range strings.FieldsFunc(list, func(r rune) bool { return strings.ContainsRune(":, ;", r) }) {
 		terms := strings.Split(strings.TrimLeft(word, "!-+"), "+")
@@ -60,17 +61,17 @@ func Ciphers(list string) ([]uint16, error) {
 			return !slices.ContainsFunc(terms, func(p string) bool { return !slices.Contains(s.words, p) })
 		}
 		removes := func(id uint16) bool {
-			return slices.ContainsFunc(left, func(s cipherSuite) bool { return s.id == id && selects(s) })
+			return slices.ContainsFunc(available, func(s cipherSuite) bool { return s.id == id && selects(s) })
 		}
 		switch word[0] {
 		case '!':
 			chosen = slices.DeleteFunc(chosen, removes)
-			left = slices.DeleteFunc(left, selects) // later words cannot add them again
+			available = slices.DeleteFunc(available, selects) // later entries of the list cannot add these suites again
 		case '-':
 			chosen = slices.DeleteFunc(chosen, removes)
 		case '+': // only changes the order, which crypto/tls ignores
 		default:
-			for _, s := range left {
+			for _, s := range available {
 				if selects(s) && !slices.Contains(chosen, s.id) {
 					chosen = append(chosen, s.id)
 				}

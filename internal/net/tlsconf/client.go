@@ -16,7 +16,7 @@ type Client struct {
 	Cert         string
 	Key          string // if empty, the key is read from Cert
 	Insecure     bool   // do not verify the server's certificate
-	Ciphers      string // for TLS 1.2, see the function Ciphers
+	Ciphers      string // OpenSSL cipher list for TLS 1.2 and older
 	CipherSuites string // for TLS 1.3; if the server chooses another one the handshake fails
 }
 

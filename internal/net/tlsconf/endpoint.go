@@ -95,19 +95,20 @@ func New(o *Options) (*Endpoint, error) {
 		return nil, err
 	}
 	e.Certificates = [3]*x509.Certificate{pair.Leaf, nil, firstToExpire(o.CACertFile, o.CACertDir)}
-	if own := e.connecting.Certificates[0].Leaf; own != pair.Leaf {
-		e.Certificates[1] = own
+	if clientCert := e.connecting.Certificates[0].Leaf; clientCert != pair.Leaf {
+		e.Certificates[1] = clientCert
 	}
 	return e, nil
 }
 
-// Accepting returns the configuration for incoming connections, for which a client certificate is required, optional or
-// not requested.
+// Accepting returns the configuration for incoming connections. auth selects whether a client certificate is required,
+// optional or not requested.
 func (e *Endpoint) Accepting(auth tls.ClientAuthType) *tls.Config { return e.accepting[auth] }
 
 // Connecting returns the configuration for connections to other servers. Their certificates are always verified.
 func (e *Endpoint) Connecting() *tls.Config { return e.connecting }
 
+// connecting derives the configuration for outgoing connections from base.
 func connecting(base *tls.Config, authorities *x509.CertPool, o *Options) (*tls.Config, error) {
 	c := base.Clone()
 	c.InsecureSkipVerify = true // VerifyConnection verifies the chain, but not the host name
@@ -172,7 +173,8 @@ func (e *Endpoint) restrict(c *tls.Config, o *Options) (err error) {
 	}
 	c.MinVersion, c.MaxVersion = slices.Min(versions), slices.Max(versions)
 	c.VerifyConnection = func(s tls.ConnectionState) error {
-		if !slices.Contains(versions, s.Version) { // tls-protocols may have a gap
+		// tls-protocols may omit a version between the minimum and the maximum
+		if !slices.Contains(versions, s.Version) {
 			return fmt.Errorf("%s is not among tls-protocols", tls.VersionName(s.Version))
 		}
 		return nil

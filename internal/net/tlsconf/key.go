@@ -113,18 +113,18 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 	}
 	var iv []byte
 	newHash, hashKnown := hashes[derive.Hash.Algorithm.String()]
-	with, cipherKnown := blockCiphers[scheme.Encryption.Algorithm.String()]
+	blockCipher, cipherKnown := blockCiphers[scheme.Encryption.Algorithm.String()]
 	if !hashKnown || !cipherKnown {
 		return nil, fmt.Errorf("unsupported key encryption cipher %s", scheme.Encryption.Algorithm)
 	}
 	if _, err := asn1.Unmarshal(scheme.Encryption.Parameters.FullBytes, &iv); err != nil {
 		return nil, errEncryptedKey
 	}
-	secret, err := pbkdf2.Key(newHash, string(passphrase), derive.Salt, derive.Iterations, with.keyLength)
+	secret, err := pbkdf2.Key(newHash, string(passphrase), derive.Salt, derive.Iterations, blockCipher.keyLength)
 	if err != nil {
 		return nil, err
 	}
-	block, err := with.make(secret)
+	block, err := blockCipher.make(secret)
 	if err != nil {
 		return nil, err
 	}

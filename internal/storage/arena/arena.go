@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Ref identifies a block in an arena. 0 is the nil ref.
+// Ref identifies a block in an arena by its offset in granules, which are normally 8 bytes. 0 is the nil ref.
 type Ref uint32
 
 const (
@@ -24,11 +24,11 @@ const (
 	unitUnused unitKind = iota // interior unit of a free run or a huge block
 	unitSlab                   // first unit of a slab
 	unitBody                   // later unit of a slab; n is the distance to the first
-	unitHuge                   // first unit of a huge block; n is its size in units, bump in pages
+	unitHuge                   // first unit of a huge block; n is its size in units, and bump is its size in pages
 	unitFree                   // first or last unit of a free run; n is its size in units
 )
 
-// unit is the metadata for 64 KiB of the arena's address range.
+// unit is the metadata for 64 KiB of the arena's address range. A run is a sequence of adjacent units.
 type unit struct {
 	kind  unitKind
 	class uint8
@@ -47,8 +47,8 @@ type unit struct {
 type Arena struct {
 	// Attached holds arbitrary data for the arena's owner. The arena does not use it.
 	Attached any
-	// OnNearlyFull is called, under the owner's lock, when so little space is left that CanAlloc may return false.
-	// OnFull is called when an allocation fails, and must not return. Both may be nil.
+	// OnNearlyFull is called when so little space is left that CanAlloc may return false. It runs under the lock that
+	// guards the arena. OnFull is called when an allocation fails, and must not return. Both may be nil.
 	OnNearlyFull func()
 	OnFull       func(reason string)
 
@@ -57,7 +57,7 @@ type Arena struct {
 
 	charged      int64              // bytes accounted with Charge
 	maxAllocated int                // see MaxAllocated
-	units        []unit             // up to the highest unit in use
+	units        []unit             // indexed by unit number, up to the highest unit in use
 	nonFull      [numClasses]uint32 // per class, the head of the list of slabs with free blocks
 	slabs        [numClasses]uint32 // per class, the number of slabs
 	bins         [numBins]uint32
@@ -66,16 +66,16 @@ type Arena struct {
 	dirty      []uint64 // bitmap of the dirty units: free but still resident
 	numDirty   uint32   // number of dirty units
 	minDirty   uint32   // minimum of numDirty since the last call of IdleBytes
-	reused     uint32   // dirty units reused since the last call of IdleBytes
-	peakReused uint32   // decaying peak of reused
+	numReused  uint32   // dirty units reused since the last call of IdleBytes
+	peakReused uint32   // decaying maximum of numReused
 	purgeAt    uint32   // unit at which Purge resumes
 	evacuating []uint32 // slabs chosen by BeginDefrag, some of which may have been freed since
 
-	minSlabFree int64  // minimum free bytes in slabs since CanAlloc last found a free run; 0 if it just did
+	minSlabFree int64  // lowest number of free bytes in slabs since the arena ran out of free runs; 0 while it has some
 	limit       uint32 // size of the address range, in units
 	committed   uint32 // number of accessible units
 	mem         memory
-	offArena    map[Ref][]byte // off-arena blocks; see offarena.go
+	heapBlocks  map[Ref][]byte // large blocks that are separate Go slices; see heapblock.go
 	pins        map[Ref]*Pin
 	pinCount    atomic.Int64 // total reference count of all pins
 	check       checker
@@ -103,8 +103,8 @@ func (a *Arena) Release() error {
 	if a.base != nil {
 		addLiveArenas(-1)
 	}
-	totalOffArena.Add(-a.offArenaBytes())
-	a.base, a.units, a.offArena = nil, nil, nil
+	totalHeapBlockBytes.Add(-a.heapBlockBytes())
+	a.base, a.units, a.heapBlocks = nil, nil, nil
 	return a.mem.release()
 }
 
@@ -118,7 +118,7 @@ func (a *Arena) Charge(n int) { a.charged += int64(n) }
 // Mapped returns an upper bound on the arena's resident memory: the size of all slabs, huge blocks and unpurged free
 // units.
 func (a *Arena) Mapped() int64 {
-	return (int64(len(a.units))-1-int64(a.binned)+int64(a.numDirty))<<unitShift + a.offArenaBytes()
+	return (int64(len(a.units))-1-int64(a.binned)+int64(a.numDirty))<<unitShift + a.heapBlockBytes()
 }
 
 // Ptr returns the address of a block.
@@ -126,13 +126,13 @@ func (a *Arena) Ptr(r Ref) unsafe.Pointer {
 	if invariants.Enabled {
 		a.check.live(r)
 	}
-	if useOffArena && a.isOffArena(r) {
-		return a.offArenaPtr(r)
+	if largeBlocksOnHeap && a.isHeapBlock(r) {
+		return a.heapBlockPtr(r)
 	}
 	return unsafe.Add(a.base, uintptr(r)*granule)
 }
 
-// Bytes returns a view of the first n bytes of a block, whose capacity is the size of the block.
+// Bytes returns a view of the first n bytes of a block. The view's capacity is the size of the block.
 func (a *Arena) Bytes(r Ref, n int) []byte {
 	return unsafe.Slice((*byte)(a.Ptr(r)), a.Size(r))[:n]
 }
@@ -142,14 +142,14 @@ func (a *Arena) View(r Ref, n int) []byte { return unsafe.Slice((*byte)(a.Ptr(r)
 
 // Populate pre-faults the pages of b, if the operating system supports that. It needs no lock.
 func Populate(b []byte) {
-	ahead := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % pageSize) // offset of the first whole page
-	populatePages(b[min(ahead, len(b)):])
+	offset := int(-uintptr(unsafe.Pointer(unsafe.SliceData(b))) % pageSize) // offset of the first whole page
+	populatePages(b[min(offset, len(b)):])
 }
 
 // Size returns the size of a block in bytes, which is at least the requested size.
 func (a *Arena) Size(r Ref) int {
-	if useOffArena && a.isOffArena(r) {
-		return len(a.offArena[r])
+	if largeBlocksOnHeap && a.isHeapBlock(r) {
+		return len(a.heapBlocks[r])
 	}
 	u := &a.units[unitOf(r)]
 	switch u.kind {
@@ -208,8 +208,8 @@ func (a *Arena) Free(r Ref) {
 	if invariants.Enabled {
 		a.check.free(r, a.Ptr(r))
 	}
-	if useOffArena && a.isOffArena(r) {
-		a.freeOffArena(r)
+	if largeBlocksOnHeap && a.isHeapBlock(r) {
+		a.freeHeapBlock(r)
 		return
 	}
 	ui := unitOf(r)
@@ -234,7 +234,7 @@ func (a *Arena) Free(r Ref) {
 		a.linkNonFull(c, ui)
 	}
 	u.live--
-	// the last slab of a class is kept until IdleBytes is called
+	// The last slab of a class is kept until IdleBytes is called.
 	if u.live == 0 && (u.evacuating || u.next != 0 || u.prev != 0) {
 		a.freeSlab(c, ui)
 	}
@@ -249,9 +249,9 @@ func (a *Arena) freeSlab(c int, ui uint32) {
 	a.freeRun(ui, uint32(classes[c].units))
 }
 
-// Realloc returns a block of at least size bytes that starts with the first keep bytes of r. If the block moves, r is
-// freed. A block stays in place if it is large enough and less than twice as large as needed.
-func (a *Arena) Realloc(r Ref, keep, size int) Ref {
+// Realloc returns a block of at least size bytes that starts with the first keepLen bytes of r. If the block moves, r
+// is freed. A block stays in place if it is large enough and less than twice as large as needed.
+func (a *Arena) Realloc(r Ref, keepLen, size int) Ref {
 	have := a.Size(r)
 	if size <= have && RoundUp(size) > have/2 {
 		return r
@@ -259,21 +259,24 @@ func (a *Arena) Realloc(r Ref, keep, size int) Ref {
 	if have > maxSmall && size > maxSmall && a.resizeHuge(r, size) {
 		return r
 	}
-	if size <= have && !a.CanAllocFromReserve(size) { // shrinking must not consume the reserve
+	// shrinking must not use up the space that is reserved for deletions
+	if size <= have && !a.CanAllocFromReserve(size) {
 		return r
 	}
 	n := a.Alloc(size)
-	copy(a.View(n, min(keep, size)), a.View(r, min(keep, size)))
+	copy(a.View(n, min(keepLen, size)), a.View(r, min(keepLen, size)))
 	a.Free(r)
 	return n
 }
 
+// newSlab creates a slab of size class c and returns its first unit.
 func (a *Arena) newSlab(c int) uint32 {
 	n := uint32(classes[c].units)
 	ui := a.allocRun(n)
 	resident := a.clearDirty(ui, n)
 	switch {
-	case resident && len(a.evacuating) != 0: // defragmentation is meant to reduce resident memory
+	case resident && len(a.evacuating) != 0:
+		// discard the old pages, because defragmentation is meant to reduce resident memory
 		a.mem.discard(int64(ui)<<unitShift, int64(n)<<unitShift)
 		resident = false
 	case !resident && a.slabs[c] >= manySlabs:

@@ -5,23 +5,25 @@ import (
 	"sync/atomic"
 )
 
-// A command cannot stop halfway because an arena is full, so the owner checks beforehand that the command's data fits.
-// Most commands add so little data that the check is needed only when the arena is nearly full.
+// A command cannot stop halfway when an arena is full, so the arena's owner checks beforehand that the command's data
+// fits. Most commands add so little data that the check is needed only when the arena is nearly full. The sizes below
+// are in units of 64 KiB, and a run is a sequence of adjacent units.
 
 const (
 	nearUnits  = 160 // OnNearlyFull is called when CanAlloc has less than 10 MiB left to grant
 	spareUnits = 96  // CanAlloc leaves this much for commands that add no data
-	// CanAllocFromReserve leaves lastUnits for deletions. One command may use half of that for new slabs.
-	lastUnits = 32
+	// CanAllocFromReserve leaves deletionUnits free for deletions. One command may use half of that for new slabs.
+	deletionUnits = 32
 
 	// CanAlloc holds back 1/reserveDivisor of the arena for servers that cannot refuse data: replicas, and servers that
-	// reload their data set. These distribute the keys over the shards differently.
+	// reload their data set. Such a server distributes the same keys over its shards differently, so a shard may need
+	// more space than it did originally.
 	reserveDivisor = 16
 )
 
 // CanAlloc reports whether size more bytes fit, in one block or many, in addition to a command's usual overhead.
 func (a *Arena) CanAlloc(size int) bool {
-	if useOffArena && size >= minOffArena {
+	if largeBlocksOnHeap && size >= minHeapBlock {
 		size = 0
 	}
 	n := unitsOf(size) + spareUnits
@@ -29,24 +31,24 @@ func (a *Arena) CanAlloc(size int) bool {
 		a.minSlabFree = 0
 		return true
 	}
-	// No free run is left, but the data may fit in existing slabs: either they have much free space, or enough has been
-	// freed in them since the arena filled up.
+	// No free run is left, but the data may fit in existing slabs. Assume that it does if more than a quarter of their
+	// space is free, or if enough has been freed in them since the arena filled up.
 	held := int64(a.end()-1) << unitShift
 	slabFree := held - a.used
 	if a.minSlabFree == 0 || slabFree < a.minSlabFree {
 		a.minSlabFree = slabFree
 	}
 	slabsHaveSpace := slabFree > held/4 || slabFree-a.minSlabFree > 2*int64(size)
-	return size < unitSize && slabsHaveSpace && a.hasRun((spareUnits+lastUnits)/2)
+	return size < unitSize && slabsHaveSpace && a.hasRun((spareUnits+deletionUnits)/2)
 }
 
 // CanAllocFromReserve is like CanAlloc but may use the reserve. It is for commands that add no data, and for data that
 // cannot be refused.
 func (a *Arena) CanAllocFromReserve(size int) bool {
-	if useOffArena && size >= minOffArena {
+	if largeBlocksOnHeap && size >= minHeapBlock {
 		size = 0
 	}
-	return a.hasRun(unitsOf(size) + lastUnits)
+	return a.hasRun(unitsOf(size) + deletionUnits)
 }
 
 // MaxAllocated returns an upper bound on the size of any allocation so far, in bytes.
@@ -72,20 +74,20 @@ func (a *Arena) end() uint32 {
 	return top
 }
 
-// commit makes the units below to accessible. It returns false if the range is too small or the operating system
+// commit makes the first numUnits units accessible. It returns false if the range is too small or the operating system
 // refuses.
-func (a *Arena) commit(to uint32) bool {
-	if to <= a.committed {
+func (a *Arena) commit(numUnits uint32) bool {
+	if numUnits <= a.committed {
 		return true
 	}
-	if to > a.limit {
+	if numUnits > a.limit {
 		return false
 	}
-	to = min((to+commitUnits-1)/commitUnits*commitUnits, a.limit)
-	if a.mem.commit(int64(a.committed)<<unitShift, int64(to)<<unitShift) != nil {
+	numUnits = min((numUnits+commitUnits-1)/commitUnits*commitUnits, a.limit)
+	if a.mem.commit(int64(a.committed)<<unitShift, int64(numUnits)<<unitShift) != nil {
 		return false
 	}
-	atomic.StoreUint32(&a.committed, to) // Peek reads it without the lock
+	atomic.StoreUint32(&a.committed, numUnits) // Peek reads it without the lock
 	return true
 }
 

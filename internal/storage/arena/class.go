@@ -22,7 +22,7 @@ type class struct {
 
 var classes = makeClasses(minGranule)
 
-// makeClasses computes the size classes for a granule size in bytes.
+// makeClasses computes the size classes. granule is the allocation granularity in bytes.
 func makeClasses(granule int) (cs [numClasses]class) {
 	for i := range cs {
 		size := (classBytes(i) + granule - 1) / granule * granule
@@ -38,6 +38,7 @@ func makeClasses(granule int) (cs [numClasses]class) {
 	return cs
 }
 
+// classBytes returns the block size of class i, before rounding to granules.
 func classBytes(i int) int {
 	if i < 16 {
 		return (i + 1) * 8

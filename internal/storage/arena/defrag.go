@@ -14,22 +14,23 @@ import (
 func (a *Arena) FragmentedBytes() (n int64) {
 	for c := range a.nonFull {
 		for ui := a.nonFull[c]; ui != 0; ui = a.units[ui].next {
-			n += int64(a.units[ui].idle()) * int64(classes[c].size)
+			n += int64(a.units[ui].idleBlocks()) * int64(classes[c].size)
 		}
 	}
 	return n
 }
 
-// idle returns the number of free but resident blocks in a slab.
-func (u *unit) idle() int {
+// idleBlocks returns the number of free but resident blocks in a slab.
+func (u *unit) idleBlocks() int {
 	if u.resident {
 		return int(classes[u.class].blocks - u.live)
 	}
 	return int(u.bump/uint32(classes[u.class].granules)) - int(u.live)
 }
 
-// BeginDefrag selects slabs for evacuation: as many as the free blocks of the other slabs can absorb, and those whose
-// blocks would need much less memory in a new slab. ShouldMove is true for their blocks until EndDefrag.
+// BeginDefrag selects slabs for evacuation, emptiest first. A slab is selected if its blocks fit in the free space of
+// the remaining slabs, or if they would need much less resident memory in a new slab. ShouldMove returns true for the
+// blocks of the selected slabs until EndDefrag.
 func (a *Arena) BeginDefrag() {
 	var slabs []uint32
 	for c := range a.nonFull {
@@ -43,10 +44,10 @@ func (a *Arena) BeginDefrag() {
 		for _, ui := range slabs {
 			free -= blocks
 			if free < 0 { // the other slabs cannot absorb the blocks of this one
-				if u := &a.units[ui]; u.idle() < max(1, blocks/8) {
+				if u := &a.units[ui]; u.idleBlocks() < max(1, blocks/8) {
 					break
 				}
-				free += blocks // assume a new slab
+				free += blocks // assume that the blocks move to a new slab
 			}
 			a.unlinkNonFull(c, ui)
 			a.units[ui].evacuating = true
@@ -57,7 +58,7 @@ func (a *Arena) BeginDefrag() {
 
 // ShouldMove reports whether block r is in a slab that is being evacuated.
 func (a *Arena) ShouldMove(r Ref) bool {
-	if len(a.evacuating) == 0 || useOffArena && a.isOffArena(r) {
+	if len(a.evacuating) == 0 || largeBlocksOnHeap && a.isHeapBlock(r) {
 		return false
 	}
 	u := &a.units[unitOf(r)]

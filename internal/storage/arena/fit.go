@@ -5,16 +5,16 @@ const (
 	heapReserve = 512 << 20 // address space set aside for the Go heap, which reserves it in large pieces
 )
 
-// Fit returns the size in bytes for each of n arenas, given the address space available to the process. That is the
-// maximum size, unless ulimit -v or the CPU limits the address space. The n arenas get three eighths of it. Another
-// three eighths remain for a second set of arenas, which may be filled while the first is in use, and a quarter remains
-// for everything else.
+// Fit returns the size in bytes for each of n arenas, given the address space available to the process. The result is
+// the maximum arena size, unless ulimit -v or the CPU limits the address space. In that case the n arenas together get
+// three eighths of the address space. Another three eighths remain for a second set of arenas, which may be filled
+// while the first is in use, and a quarter remains for everything else.
 func Fit(n int) int64 {
 	size := min(maxArenaSize(), (addressesLeft()-heapReserve)/8*3/int64(n))
 	for ; size > minSize; size -= size / 16 {
-		var all memory
-		if all.reserve(size/3*8*int64(n)) == nil {
-			_ = all.release() // nothing can be done if munmap fails
+		var probe memory
+		if probe.reserve(size/3*8*int64(n)) == nil {
+			_ = probe.release() // nothing can be done if munmap fails
 			break
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// Refs count granules of 8 bytes, unless the process needs larger arenas. In that case all blocks are multiples of 16
-// bytes or more, which wastes half a granule per block on average. The variable granule size has no measurable cost:
-// converting a ref to a pointer takes a multiplication instead of a shift.
+// A Ref is an offset in granules. A granule is 8 bytes, unless the process needs arenas larger than MaxSize. In that
+// case it is 16 bytes or more, and rounding wastes half a granule per block on average. The variable granule size has
+// no measurable cost: converting a ref to a pointer takes a multiplication instead of a shift.
 
 // MaxSize is the maximum size of an arena in bytes, unless Widen was called.
 const MaxSize = 32 << 30
@@ -27,8 +27,9 @@ var (
 	}
 )
 
-// Widen sets the process-wide granule size so that an arena can have size bytes, up to 512 GiB. The granule size cannot
-// change while arenas exist: Widen then fails if their granules are too small, and otherwise keeps the current size.
+// Widen sets the process-wide granule size so that an arena can have the given size in bytes, up to 512 GiB. The
+// granule size cannot change while arenas exist. In that case Widen fails if the current granules are too small, and
+// otherwise does nothing.
 func Widen(size int64) error {
 	g, shift := uintptr(minGranule), uint8(13)
 	for ; int64(g)<<32 < size && g < maxGranule; g *= 2 {

@@ -35,7 +35,7 @@ func TestWiden(t *testing.T) {
 
 // testEnd allocates only near the end of an arena of size bytes.
 func testEnd(t *testing.T, size int64) {
-	if useOffArena {
+	if largeBlocksOnHeap {
 		t.Skip("an arena in Go's heap is small")
 	}
 	a, err := New(size)

@@ -10,7 +10,8 @@ import (
 
 const mapNoReserve = 0
 
-// addressesLeft reports no limit on this platform, so Fit has to probe.
+// addressesLeft returns math.MaxInt64, because the free address space is unknown on this platform. Fit finds the real
+// limit by trial reservations.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func noHugePages([]byte)   {}

@@ -9,41 +9,43 @@ import (
 	"unsafe"
 )
 
-// memory is one large pointer-free slice, which works on every platform and is visible to the race detector. The
-// runtime does not touch newly mapped memory, so the slice costs nothing until it is used.
+// memory is the backing store of an arena in this build: a region of the Go heap, allocated as one large pointer-free
+// slice. This works on every platform and is visible to the race detector. The runtime does not touch newly mapped
+// memory, so the slice costs nothing until it is used.
 type memory struct{ b []byte }
 
-const heapRange = 64 << 20
+const regionSize = 64 << 20
 
-const useOffArena = true
+// largeBlocksOnHeap is true because a region is small. Large blocks are allocated outside it, as separate Go slices.
+const largeBlocksOnHeap = true
 
-var heapRanges atomic.Int64
+var numRegions atomic.Int64
 
 // HeapBytes returns the number of bytes that arenas have reserved on the Go heap. Most of them may never have been
 // used.
-func HeapBytes() int64 { return heapRanges.Load()*heapRange + totalOffArena.Load() }
+func HeapBytes() int64 { return numRegions.Load()*regionSize + totalHeapBlockBytes.Load() }
 
-// unused holds released ranges for reuse. If the garbage collector recycled them, the runtime would zero them
+// freeRegions holds released regions for reuse. If the garbage collector recycled them, the runtime would zero them
 // completely.
-var unused struct {
+var freeRegions struct {
 	sync.Mutex
 	list [][]byte
 }
 
 func (m *memory) reserve(int64) error {
-	unused.Lock()
-	defer unused.Unlock()
-	if last := len(unused.list) - 1; last >= 0 {
-		m.b = unused.list[last]
-		unused.list = unused.list[:last]
+	freeRegions.Lock()
+	defer freeRegions.Unlock()
+	if last := len(freeRegions.list) - 1; last >= 0 {
+		m.b = freeRegions.list[last]
+		freeRegions.list = freeRegions.list[:last]
 	} else {
-		m.b = make([]byte, heapRange)
-		heapRanges.Add(1)
+		m.b = make([]byte, regionSize)
+		numRegions.Add(1)
 	}
 	return nil
 }
 
-// addressesLeft reports no limit, because the Go heap enforces its own.
+// addressesLeft returns math.MaxInt64, because the Go heap enforces its own limit.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func (m *memory) base() unsafe.Pointer { return unsafe.Pointer(&m.b[0]) }
@@ -58,9 +60,9 @@ func (m *memory) release() error {
 	if m.b == nil {
 		return nil
 	}
-	unused.Lock()
-	defer unused.Unlock()
-	unused.list = append(unused.list, m.b)
+	freeRegions.Lock()
+	defer freeRegions.Unlock()
+	freeRegions.list = append(freeRegions.list, m.b)
 	m.b = nil
 	return nil
 }

@@ -20,13 +20,14 @@ func addressesLeft() int64 {
 	}
 	pages := int64(0)
 	if b, err := os.ReadFile("/proc/self/statm"); err == nil {
-		_, _ = fmt.Sscan(string(b), &pages) // on failure pages stays 0, and the arenas get slightly more
+		// on failure the count stays 0, and the arenas get slightly more address space
+		_, _ = fmt.Sscan(string(b), &pages)
 	}
 	return int64(limit.Cur) - pages*int64(os.Getpagesize())
 }
 
-// noHugePages disables transparent huge pages, which would waste memory on sparse slabs. A failure is otherwise
-// harmless.
+// noHugePages disables transparent huge pages, which would waste memory on sparse slabs. Errors are ignored, because
+// they only cost memory.
 func noHugePages(b []byte) { _ = unix.Madvise(b, unix.MADV_NOHUGEPAGE) }
 
 // populatePages pre-faults pages in one system call, which is much cheaper than individual page faults. It has no

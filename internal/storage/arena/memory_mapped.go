@@ -2,7 +2,9 @@
 
 package arena
 
-const useOffArena = false
+// largeBlocksOnHeap is false because in this build an arena is a large range of mapped memory, which holds blocks of
+// any size.
+const largeBlocksOnHeap = false
 
 // HeapBytes returns the number of bytes that arenas have reserved on the Go heap, which is 0 in this build.
 func HeapBytes() int64 { return 0 }

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memory is an address range mapped with PROT_NONE. It does not count as memory, even with overcommit disabled, until
-// commit makes it accessible.
+// memory is the backing store of an arena: an address range mapped with PROT_NONE. The kernel does not count the range
+// as used memory, even with overcommit disabled, until commit makes it accessible.
 type memory struct{ b []byte }
 
 func (m *memory) reserve(size int64) (err error) {

@@ -21,7 +21,8 @@ func (m *memory) reserve(size int64) (err error) {
 	return err
 }
 
-// addressesLeft reports no limit on this platform, so Fit has to probe.
+// addressesLeft returns math.MaxInt64, because the free address space is unknown on this platform. Fit finds the real
+// limit by trial reservations.
 func addressesLeft() int64 { return math.MaxInt64 }
 
 func (m *memory) base() unsafe.Pointer { return *(*unsafe.Pointer)(unsafe.Pointer(&m.addr)) }

@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// A block can be pinned for a reader that does not hold the owner's lock, such as a connection that sends a zero-copy
-// reply. Freeing a pinned block is deferred until the last pin is released. Before the owner modifies bytes that a
-// reader may still use, it must call Unshare (copy-on-write).
+// A block can be pinned for a reader that does not hold the lock of the arena's owner, such as a connection that sends
+// a zero-copy reply. Freeing a pinned block is deferred until the last pin is released. Before the owner modifies bytes
+// that a reader may still use, it must call Unshare (copy-on-write).
 
 // Pin is the reference count of a pinned block.
 type Pin struct {
@@ -52,7 +52,7 @@ func (a *Arena) addPin(r Ref) *Pin {
 func (a *Arena) blockOf(p unsafe.Pointer) Ref {
 	off := uintptr(p) - uintptr(a.base)
 	if off >= uintptr(len(a.units))<<unitShift {
-		return a.offArenaBlockOf(p)
+		return a.heapBlockOf(p)
 	}
 	ui := uint32(off >> unitShift)
 	for a.units[ui].kind == unitUnused { // inside a huge block; this scan is still cheaper than copying p
@@ -61,7 +61,7 @@ func (a *Arena) blockOf(p unsafe.Pointer) Ref {
 	switch u := &a.units[ui]; u.kind {
 	case unitHuge:
 		return hugeRef(ui)
-	case unitBody, unitSlab: // n is 0 in the first unit of a slab
+	case unitBody, unitSlab: // u.n is the distance to the slab's first unit, which is 0 for unitSlab
 		start, size := uintptr(ui-u.n)<<unitShift, uintptr(classes[u.class].size)
 		return Ref((start + (off-start)/size*size) / granule)
 	}
@@ -74,7 +74,7 @@ func (pin *Pin) Unpin() {
 	a := pin.a
 	if pin.readers.Add(-1) == 0 {
 		delete(a.pins, pin.r)
-		pin.count()
+		pin.chargeBlock()
 		if pin.freed.Load() {
 			a.Free(pin.r)
 		}
@@ -94,8 +94,8 @@ func (pin *Pin) Retainers() int {
 // IsPinned reports whether block r is pinned.
 func (a *Arena) IsPinned(r Ref) bool { return len(a.pins) != 0 && a.pins[r] != nil }
 
-// CanReuse reports whether block r can be overwritten with size bytes: it is not pinned and has the size that Alloc
-// would return.
+// CanReuse reports whether block r can be overwritten with a value of the given size. That requires that r is not
+// pinned and has the same size as a new block for that value.
 func (a *Arena) CanReuse(r Ref, size int) bool { return RoundUp(size) == a.Size(r) && !a.IsPinned(r) }
 
 // Unshare returns a block with the contents of r that the owner may modify. That is r itself, unless r is pinned; then
@@ -105,14 +105,14 @@ func (a *Arena) Unshare(r Ref) Ref {
 		return r
 	}
 	n := a.Size(r)
-	own := a.Alloc(n)
-	copy(a.View(own, n), a.View(r, n))
+	dup := a.Alloc(n)
+	copy(a.View(dup, n), a.View(r, n))
 	a.Free(r)
-	return own
+	return dup
 }
 
-// PinCount returns the total reference count of all pins. An abandoned arena can be released once it is 0. It is safe
-// to call from any goroutine.
+// PinCount returns the total reference count of all pins. An abandoned arena can be released once the count is 0.
+// PinCount is safe to call from any goroutine.
 func (a *Arena) PinCount() int64 { return a.pinCount.Load() }
 
 // freeLater reports whether r is pinned, and if so defers freeing it to Unpin.

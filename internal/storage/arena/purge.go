@@ -2,10 +2,10 @@ package arena
 
 import "math/bits"
 
-// A freed unit stays resident until Purge; such a unit is called dirty, as in jemalloc. Returning memory to the
-// operating system costs more than all other work of freeing a block, and much freed memory is soon reused. A bitmap
-// tracks the dirty units. A free run may mix dirty and clean units, so runs are coalesced and split without consulting
-// the bitmap.
+// A freed unit (64 KiB of the arena) stays resident until Purge; such a unit is called dirty, as in jemalloc. Purging
+// is deferred because returning memory to the operating system costs more than all other work of freeing a block, and
+// much freed memory is soon reused. A bitmap tracks the dirty units. A run of adjacent free units may mix dirty and
+// clean ones, so runs are coalesced and split without consulting the bitmap.
 
 // markDirty marks the n free units starting at u as dirty.
 func (a *Arena) markDirty(u, n uint32) {
@@ -32,7 +32,7 @@ func (a *Arena) clearDirty(u, n uint32) (found bool) {
 		if a.isDirty(u) {
 			a.dirty[u>>6] &^= 1 << (u & 63)
 			a.numDirty--
-			a.reused++
+			a.numReused++
 			found = true
 		}
 	}
@@ -40,18 +40,18 @@ func (a *Arena) clearDirty(u, n uint32) (found bool) {
 	return found
 }
 
-// IdleBytes returns the amount of dirty memory that is worth purging. This is the memory that stayed unused since the
-// last call, minus headroom equal to what the workload recently reused between calls. IdleBytes also frees the empty
-// slab that each class retains.
+// IdleBytes returns the amount of dirty memory that is worth purging. It starts from the memory that has stayed unused
+// since the last call, and subtracts headroom for the amount that the workload has recently reused between two calls.
+// IdleBytes also frees the empty slab that each size class retains.
 func (a *Arena) IdleBytes() int {
 	for c, ui := range a.nonFull {
 		if ui != 0 && a.units[ui].live == 0 {
 			a.freeSlab(c, ui)
 		}
 	}
-	a.peakReused = max(a.reused, a.peakReused-(a.peakReused+3)/4)
+	a.peakReused = max(a.numReused, a.peakReused-(a.peakReused+3)/4)
 	n := a.minDirty - min(a.minDirty, a.peakReused)
-	a.minDirty, a.reused = a.numDirty, 0
+	a.minDirty, a.numReused = a.numDirty, 0
 	return int(n) << unitShift
 }
 
@@ -79,7 +79,7 @@ func (a *Arena) Purge(size int) (more bool) {
 		}
 		a.mem.discard(int64(u)<<unitShift, int64(n)<<unitShift)
 		a.clearDirty(u, n)
-		a.reused -= n
+		a.numReused -= n
 		a.purgeAt = u + n
 		left -= n
 	}
@@ -101,7 +101,8 @@ func (a *Arena) trimEnd() {
 }
 
 // DiscardStep returns about size bytes to the operating system, whether allocated or not, and reports whether more
-// remains. It empties an abandoned arena incrementally, because Release would block for a long time on a large arena.
+// remains. It is used to empty an abandoned arena incrementally, because Release would block for a long time on a large
+// arena.
 func (a *Arena) DiscardStep(size int) (more bool) {
 	n := min(a.committed, uint32(size+unitSize-1)>>unitShift)
 	a.committed -= n

@@ -3,18 +3,19 @@ package arena
 import "unsafe"
 
 // Large values can be received from a connection without copying. The connection pins a new block and reads the request
-// directly into it. The bytes before the value go into the padding in front of the huge block:
+// directly into it. The part of the request before the value goes into the padding that precedes every huge block (a
+// block above 64 KiB):
 //
 //	      | block
 //	SET k | the value ................ | EX 10
 //
 // If the value is then passed to Store, Store adopts the block. Otherwise the block is freed when it is unpinned.
 
-// Receive allocates and pins a receive buffer of front+size bytes, of which the last size bytes are in a new block. The
-// block does not count toward Used until Store adopts it. The pin is nil if there is not enough space, front exceeds
-// the padding, or size is 64 KiB or less.
-func (a *Arena) Receive(front, size int) (buf []byte, pin *Pin) {
-	if front > hugePadding || size <= maxSmall || useOffArena && size >= minOffArena || !a.CanAlloc(size) {
+// Receive allocates and pins a receive buffer of prefixLen+size bytes, of which the last size bytes are in a new block.
+// The block does not count toward Used until Store adopts it. The pin is nil if there is not enough space, prefixLen
+// exceeds the padding, or size is 64 KiB or less.
+func (a *Arena) Receive(prefixLen, size int) (buf []byte, pin *Pin) {
+	if prefixLen > hugePadding || size <= maxSmall || largeBlocksOnHeap && size >= minHeapBlock || !a.CanAlloc(size) {
 		return nil, nil
 	}
 	r := a.Alloc(size)
@@ -22,7 +23,7 @@ func (a *Arena) Receive(front, size int) (buf []byte, pin *Pin) {
 	pin.receiving, pin.uncounted = true, a.Size(r)
 	pin.freed.Store(true)
 	a.Charge(-pin.uncounted)
-	return unsafe.Slice((*byte)(unsafe.Add(a.Ptr(r), -front)), front+size), pin
+	return unsafe.Slice((*byte)(unsafe.Add(a.Ptr(r), -prefixLen)), prefixLen+size), pin
 }
 
 // IsReceiving reports whether r is still pinned as a receive buffer. If so, the connection also uses the bytes after
@@ -35,7 +36,7 @@ func (a *Arena) Store(p []byte) Ref {
 	if len(a.pins) != 0 {
 		at := unsafe.Pointer(unsafe.SliceData(p))
 		if pin := a.pins[a.blockOf(at)]; pin != nil && pin.uncounted != 0 && a.Ptr(pin.r) == at {
-			pin.count()
+			pin.chargeBlock()
 			pin.freed.Store(false)
 			return pin.r
 		}
@@ -45,8 +46,8 @@ func (a *Arena) Store(p []byte) Ref {
 	return r
 }
 
-// count adds the size of a Receive block to Used.
-func (pin *Pin) count() {
+// chargeBlock adds the size of a Receive block to Used.
+func (pin *Pin) chargeBlock() {
 	pin.a.Charge(pin.uncounted)
 	pin.uncounted = 0
 }

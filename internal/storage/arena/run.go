@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Free runs of units are kept in bins: one for each length up to 63, and one for all longer runs. The first and last
-// unit of a run store its length (boundary tags), so that a freed neighbor can be coalesced with it.
+// This file manages runs, which are sequences of adjacent 64 KiB units, and the huge blocks (above 64 KiB) that occupy
+// them. Free runs are kept in bins: one for each length up to 63, and one for all longer runs. The first and last unit
+// of a run store its length (boundary tags), so that a freed neighbor can be coalesced with it.
 const numBins = 64
 
 // hugePadding is the number of unused bytes in front of a huge block. AMD Zen 3 and Zen 4 copy nine times slower if the
@@ -89,6 +90,7 @@ func (a *Arena) takeRun(u, n uint32) {
 	}
 }
 
+// extend adds n units to the end of the used range.
 func (a *Arena) extend(n uint32) {
 	if !a.canExtend(n+nearUnits) && a.OnNearlyFull != nil {
 		a.OnNearlyFull()
@@ -148,10 +150,11 @@ func (a *Arena) unlinkRun(ui uint32) {
 	}
 }
 
+// allocHuge implements Alloc for blocks that are too large for a slab.
 func (a *Arena) allocHuge(size int) Ref {
 	a.maxAllocated = max(a.maxAllocated, size)
-	if useOffArena && size >= minOffArena {
-		r := a.allocOffArena(size)
+	if largeBlocksOnHeap && size >= minHeapBlock {
+		r := a.allocHeapBlock(size)
 		if invariants.Enabled {
 			a.check.alloc(r, a.Size(r))
 		}
@@ -170,11 +173,11 @@ func (a *Arena) allocHuge(size int) Ref {
 	return r
 }
 
-// claim prepares the n units starting at u for a huge block that uses the given number of their leading pages. These
-// pages stay resident if they are dirty. The remaining pages do not count as used and are purged, unless they are few
-// relative to the block, because purging a page costs as much as writing it.
-func (a *Arena) claim(u, n, pages uint32) {
-	used := int64(pages) * pageSize
+// claim prepares the n units starting at u for a huge block that uses their first numPages pages. These pages stay
+// resident if they already are. The unused pages after them are returned to the operating system. That step is skipped
+// if they are few relative to the block, because purging a page costs as much as writing it.
+func (a *Arena) claim(u, n, numPages uint32) {
+	used := int64(numPages) * pageSize
 	rest := int64(n)<<unitShift - used
 	if a.clearDirty(u, n) && rest > used/8 {
 		a.mem.discard(int64(u)<<unitShift+used, rest)
@@ -183,7 +186,7 @@ func (a *Arena) claim(u, n, pages uint32) {
 
 // resizeHuge tries to grow or shrink a huge block in place, and reports whether it succeeded.
 func (a *Arena) resizeHuge(r Ref, size int) bool {
-	if useOffArena && (size >= minOffArena || a.isOffArena(r)) || a.IsPinned(r) {
+	if largeBlocksOnHeap && (size >= minHeapBlock || a.isHeapBlock(r)) || a.IsPinned(r) {
 		return false
 	}
 	u := unitOf(r)
@@ -262,7 +265,7 @@ func (a *Arena) Check() error {
 	if binned != a.binned {
 		return fmt.Errorf("%d units are free, but binned is %d", binned, a.binned)
 	}
-	used += a.offArenaBytes()
+	used += a.heapBlockBytes()
 	if used != a.used {
 		return fmt.Errorf("used is %d, the blocks add up to %d", a.used, used)
 	}

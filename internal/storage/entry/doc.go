@@ -3,11 +3,11 @@
 //
 //	 0          1       2..4      5
 //	+----------+-------+---------+--------+--------+----------+-----+---------+
-//	| form     | flags | clock   | klen   | vlen   | expiry   | key | payload |
+//	| type     | flags | clock   | klen   | vlen   | expiry   | key | payload |
 //	|          |       | 24 bits | 1 2 4  | 0 1 2 4| 0 or 8   |     |         |
 //	+----------+-------+---------+--------+--------+----------+-----+---------+
 //
-// form holds the type and the encoding. clock is Redis's 24-bit access clock: seconds for LRU, or minutes and a
+// type holds the data type and the encoding. clock is Redis's 24-bit access clock: seconds for LRU, or minutes and a
 // logarithmic counter for LFU. expiry is a Unix time in milliseconds. flags hold:
 //
 //   - the widths of klen and vlen

@@ -34,11 +34,11 @@ var typeNames = [NumTypes]string{
 	CountMin: "CMSk-TYPE", JSON: "ReJSON-RL", VectorSet: "vectorset", Suggestions: "trietype0",
 }
 
-// String returns the name that TYPE replies.
+// String returns the name that the TYPE command reports.
 func (t Type) String() string { return typeNames[t] }
 
-// Encoding is the internal representation of a value. The first five types have several encodings. Stream and all later
-// types have only Native.
+// Encoding is the internal representation of a value. Strings, lists, sets, sorted sets and hashes have several
+// encodings. All other types have only the encoding Native.
 type Encoding uint8
 
 // The encodings of values.
@@ -65,21 +65,21 @@ var (
 	nativeNames = [NumTypes]string{Stream: "stream", Array: "sliced-array"}
 )
 
-// A form packs a type and an encoding into one byte. The type is stored in the entry rather than in the value, so that
-// TYPE, SCAN and type checks read no other memory. Types with several encodings use four bits for the type and four for
-// the encoding:
+// A typeByte packs a type and an encoding into one byte. The type is stored in the entry rather than in the value, so
+// that TYPE, SCAN and type checks read no other memory. Types with several encodings use four bits for the type and
+// four for the encoding:
 //
 //	0x00..0x4F   string list set zset hash
 //	0x50..0xFF   one value for each type with a single encoding: stream array ...
-type form uint8
+type typeByte uint8
 
-const firstNative = form(Stream << 4)
+const firstNative = typeByte(Stream << 4)
 
-func formOf(t Type, enc Encoding) form {
+func typeByteOf(t Type, enc Encoding) typeByte {
 	if t >= Stream {
-		return firstNative + form(t-Stream)
+		return firstNative + typeByte(t-Stream)
 	}
-	return form(t)<<4 | form(enc)
+	return typeByte(t)<<4 | typeByte(enc)
 }
 
 // Packed reports whether values with this encoding occupy a single block.
@@ -99,8 +99,8 @@ const (
 
 	flagExpire    = 1 << 0
 	flagSnapshot  = 1 << 1
-	klenShift     = 2      // two bits: 1, 2 or 4 bytes
-	vlenShift     = 4      // two bits: none, 1 or 2 bytes
+	klenShift     = 2      // two bits select the size of the key length: 1, 2 or 4 bytes
+	vlenShift     = 4      // two bits select the size of the value length: 0, 1 or 2 bytes
 	flagOutOfLine = 1 << 6 // strings only
 	flagVolatile  = 1 << 6 // all other types
 	flagFrozen    = 1 << 7
@@ -158,7 +158,7 @@ func (e Entry) length(off, width int) int {
 
 // Type returns the type of the value.
 func (e Entry) Type() Type {
-	f := form(*e.u8(0))
+	f := typeByte(*e.u8(0))
 	if f >= firstNative {
 		return Stream + Type(f-firstNative)
 	}
@@ -167,14 +167,14 @@ func (e Entry) Type() Type {
 
 // Encoding returns the encoding of the value.
 func (e Entry) Encoding() Encoding {
-	f := form(*e.u8(0))
+	f := typeByte(*e.u8(0))
 	if f >= firstNative {
 		return Native
 	}
 	return Encoding(f & 15)
 }
 
-// EncodingName returns the name that OBJECT ENCODING replies.
+// EncodingName returns the name that OBJECT ENCODING reports.
 func (e Entry) EncodingName() string {
 	enc := e.Encoding()
 	if enc == Native && nativeNames[e.Type()] != "" {
@@ -184,7 +184,7 @@ func (e Entry) EncodingName() string {
 }
 
 // SetEncoding sets the encoding. The caller is responsible for converting the value.
-func (e Entry) SetEncoding(enc Encoding) { *e.u8(0) = uint8(formOf(e.Type(), enc)) }
+func (e Entry) SetEncoding(enc Encoding) { *e.u8(0) = uint8(typeByteOf(e.Type(), enc)) }
 
 // Clock returns the 24-bit access clock.
 func (e Entry) Clock() uint32 {
@@ -245,7 +245,7 @@ func (e Entry) Integer() int64 { return int64(e.u64(e.payloadOff())) }
 // SetInteger changes the value of a string with encoding Int.
 func (e Entry) SetInteger(n int64) { e.putU64(e.payloadOff(), uint64(n)) }
 
-// OutOfLine reports whether the string is stored in a separate block, with ref Root and length StringLen.
+// OutOfLine reports whether the string is stored in a separate block. If so, Root returns that block.
 func (e Entry) OutOfLine() bool { return e.flags()&flagOutOfLine != 0 }
 
 // Volatile reports whether any element of the value has an expiry that the keyspace must track. The entry must not be a
@@ -348,11 +348,11 @@ func (s *Shape) Size() int {
 	}
 }
 
-// Init writes the header and the key of a new entry to block r. The caller must then set the expiry and the payload; it
-// writes an inline string through Inline.
+// Init writes the header and the key of a new entry to block r. The caller must then set the expiry and the payload. To
+// set an inline string, it copies the bytes into the slice that Inline returns.
 func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	e := Entry{a.Ptr(r)}
-	*e.u8(0) = uint8(formOf(s.Type, s.Encoding))
+	*e.u8(0) = uint8(typeByteOf(s.Type, s.Encoding))
 	f := s.flags()
 	*e.u8(1) = f
 	switch f >> klenShift & 3 {
@@ -370,10 +370,10 @@ func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	return e
 }
 
-// Matches reports whether the unfrozen entry e, which has the same key, already has the header that s.Init would write,
-// so that only the payload needs to be written. It may return false negatives.
+// Matches reports whether e already has the header that s.Init would write, so that only the payload needs to be
+// written. e must have the same key. Matches returns false for a frozen entry, and may return other false negatives.
 func (s *Shape) Matches(e Entry) bool {
-	return *e.u8(0) == uint8(formOf(s.Type, s.Encoding)) && e.flags()&^flagSnapshot == s.flags() &&
+	return *e.u8(0) == uint8(typeByteOf(s.Type, s.Encoding)) && e.flags()&^flagSnapshot == s.flags() &&
 		s.Type == String && !e.OutOfLine() && (s.Encoding == Int || e.StringLen() == s.StrLen)
 }
 
@@ -388,18 +388,18 @@ func ShapeOf(e Entry) Shape {
 }
 
 // CopyPayload copies the payload from an entry of the same type and encoding. It is used to move an entry.
-func (e Entry) CopyPayload(from Entry) {
-	if from.Type() != String {
-		e.SetRoot(from.Root())
+func (e Entry) CopyPayload(src Entry) {
+	if src.Type() != String {
+		e.SetRoot(src.Root())
 		return
 	}
 	switch {
-	case from.Encoding() == Int:
-		e.SetInteger(from.Integer())
-	case from.OutOfLine():
-		e.SetRoot(from.Root())
-		e.SetStringLen(from.StringLen())
+	case src.Encoding() == Int:
+		e.SetInteger(src.Integer())
+	case src.OutOfLine():
+		e.SetRoot(src.Root())
+		e.SetStringLen(src.StringLen())
 	default:
-		copy(e.Inline(), from.Inline())
+		copy(e.Inline(), src.Inline())
 	}
 }

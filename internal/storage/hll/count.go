@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// registerQuads yields the registers of a dense sketch in groups of four (three bytes), with the index of the first.
+// registerQuads yields the registers of a dense sketch in groups of four (three bytes), each with the index of its
+// first register.
 func registerQuads(b []byte) iter.Seq2[int, [4]uint8] {
 	return func(yield func(int, [4]uint8) bool) {
 		for i, p := 0, b[headerSize:denseSize]; len(p) >= 3; i, p = i+4, p[3:] {
@@ -30,11 +31,11 @@ func (s *Set) Add(element []byte) {
 // Merge merges the sketch b into the set.
 func (s *Set) Merge(b []byte) error {
 	if Dense(b) {
-		for i, four := range registerQuads(b) {
-			s[i] = max(s[i], four[0])
-			s[i+1] = max(s[i+1], four[1])
-			s[i+2] = max(s[i+2], four[2])
-			s[i+3] = max(s[i+3], four[3])
+		for i, quad := range registerQuads(b) {
+			s[i] = max(s[i], quad[0])
+			s[i+1] = max(s[i+1], quad[1])
+			s[i+2] = max(s[i+2], quad[2])
+			s[i+3] = max(s[i+3], quad[3])
 		}
 		return nil
 	}
@@ -47,7 +48,8 @@ func (s *Set) Merge(b []byte) error {
 	})
 }
 
-// MergeInto merges the set into the sketch b and returns the updated sketch. See Add for sparseMax.
+// MergeInto merges the set into the sketch b and returns the updated sketch. A sparse sketch becomes dense if it would
+// exceed sparseMax bytes.
 func (s *Set) MergeInto(b []byte, sparseMax int) (out []byte, err error) {
 	for i, rank := range s {
 		if rank != 0 {
@@ -72,8 +74,8 @@ func (s *Set) Count() uint64 {
 func Count(b []byte) (uint64, error) {
 	if Dense(b) {
 		var h histograms
-		for _, four := range registerQuads(b) {
-			h.add(four)
+		for _, quad := range registerQuads(b) {
+			h.add(quad)
 		}
 		return h.estimate(), nil
 	}
@@ -86,11 +88,11 @@ func Count(b []byte) (uint64, error) {
 // histogram would depend on each other and stall the CPU.
 type histograms [4]histogram
 
-func (h *histograms) add(four [4]uint8) {
-	h[0][four[0]&0x3f]++
-	h[1][four[1]&0x3f]++
-	h[2][four[2]&0x3f]++
-	h[3][four[3]&0x3f]++
+func (h *histograms) add(quad [4]uint8) {
+	h[0][quad[0]&0x3f]++
+	h[1][quad[1]&0x3f]++
+	h[2][quad[2]&0x3f]++
+	h[3][quad[3]&0x3f]++
 }
 
 func (h *histograms) estimate() uint64 {
@@ -103,7 +105,8 @@ func (h *histograms) estimate() uint64 {
 // histogram counts the registers by value.
 type histogram [64]int
 
-// estimate computes Ertl's improved estimator.
+// estimate computes the cardinality with the improved estimator from Otmar Ertl, "New cardinality estimation algorithms
+// for HyperLogLog sketches" (2017).
 func (h *histogram) estimate() uint64 {
 	const (
 		m     = float64(registers)

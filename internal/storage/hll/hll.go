@@ -82,7 +82,7 @@ func raise(b []byte, i int, rank uint8, sparseMax int) (out []byte, changed bool
 func register(b []byte, i int) uint8 {
 	at, shift := headerSize+i*6/8, i*6%8
 	v := uint16(b[at]) >> shift
-	if shift > 2 { // the rest is in the next byte
+	if shift > 2 { // the register continues in the next byte
 		v |= uint16(b[at+1]) << (8 - shift)
 	}
 	return uint8(v & 0x3f)

@@ -58,7 +58,7 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	if rank > sparseRankMax {
 		return raiseDense(b, i, rank)
 	}
-	before, at, first := findRun(b, i)
+	prevOffset, at, first := findRun(b, i)
 	if at >= len(b) {
 		return b, false, ErrCorrupt
 	}
@@ -77,18 +77,18 @@ func raiseSparse(b []byte, i int, rank uint8, sparseMax int) (out []byte, change
 	if more := len(split) - r.size; more > 0 && len(b)+more > sparseMax {
 		return raiseDense(b, i, rank)
 	}
-	if missing := at + r.size - len(b); missing > 0 { // the last run was truncated, and stays so
+	if missing := at + r.size - len(b); missing > 0 { // the last run was truncated in the input; keep it truncated
 		b = append(b[:at], split[:len(split)-missing]...)
 	} else {
 		b = slices.Replace(b, at, at+r.size, split...)
 	}
-	return joinRuns(b, before), true, nil
+	return joinRuns(b, prevOffset), true, nil
 }
 
-// findRun finds the run that contains register i. It returns the offsets of the previous run and of that run, and the
-// first register of that run.
-func findRun(b []byte, i int) (before, at, first int) {
-	before = headerSize
+// findRun finds the run that contains register i. It returns the byte offset of the preceding run, the byte offset of
+// the run itself, and the index of the run's first register.
+func findRun(b []byte, i int) (prevOffset, at, first int) {
+	prevOffset = headerSize
 	for at = headerSize; at < len(b); {
 		n, size := int(shortRuns[b[at]]), 1
 		if n == 0 {
@@ -99,9 +99,9 @@ func findRun(b []byte, i int) (before, at, first int) {
 			break
 		}
 		first += n
-		before, at = at, at+size
+		prevOffset, at = at, at+size
 	}
-	return before, at, first
+	return prevOffset, at, first
 }
 
 // shortRuns maps a first byte to the length of its one-byte run, or to 0 for a two-byte run.
@@ -123,21 +123,22 @@ func raiseDense(b []byte, i int, rank uint8) (out []byte, changed bool, err erro
 	return raise(d, i, rank, 0)
 }
 
-// joinRuns merges adjacent runs of equal value, among the few runs from offset at that a split may have affected.
-func joinRuns(b []byte, at int) []byte {
+// joinRuns merges adjacent runs of equal value. It examines only the few runs that a split may have affected, starting
+// at the given byte offset.
+func joinRuns(b []byte, offset int) []byte {
 	for range 5 {
-		if at >= len(b) {
+		if offset >= len(b) {
 			break
 		}
-		r := runAt(b[at:])
-		if next := at + 1; r.value != 0 && next < len(b) {
+		r := runAt(b[offset:])
+		if next := offset + 1; r.value != 0 && next < len(b) {
 			if s := runAt(b[next:]); s.value == r.value && s.n+r.n <= runMax {
 				b[next] = 0x80 | (r.value-1)<<2 | byte(s.n+r.n-1)
-				b = slices.Delete(b, at, next)
+				b = slices.Delete(b, offset, next)
 				continue
 			}
 		}
-		at += r.size
+		offset += r.size
 	}
 	return b
 }

@@ -110,16 +110,16 @@ func Insert(b []byte, i int, n int64) []byte {
 	return b
 }
 
-// widen converts the values to a larger width and leaves a gap at index hole. The value that requires the larger width
-// is always the first or the last.
-func widen(b []byte, hole, size, from, to int) {
-	b[0] = byte(to)
+// widen converts the size values of b from oldWidth to newWidth, and leaves a gap at gapIndex for the new value. That
+// value is outside the old range, so the gap is always at the start or the end.
+func widen(b []byte, gapIndex, size, oldWidth, newWidth int) {
+	b[0] = byte(newWidth)
 	for i := size - 1; i >= 0; i-- { // backward, because every value moves to a higher offset
 		shifted := i
-		if i >= hole {
+		if i >= gapIndex {
 			shifted++
 		}
-		setValue(b, shifted, to, value(b, i, from))
+		setValue(b, shifted, newWidth, value(b, i, oldWidth))
 	}
 }
 

@@ -48,15 +48,15 @@ func AppendInt(b []byte, n int64) []byte { return insert(b, len(b)-1, intElement
 // Prepend adds val as the first element.
 func Prepend(b, val []byte) []byte { return insert(b, headerSize, newElement(val)) }
 
-// PrependBefore is like Prepend, but moves only the header. The listpack starts at buf[start], and start must be at
-// least EncodedSize(val). It returns the new start offset.
+// PrependBefore is like Prepend, but grows the listpack into the free space before it, so that only the header moves.
+// The listpack starts at buf[start], and start must be at least EncodedSize(val). It returns the new start offset.
 func PrependBefore(buf []byte, start int, val []byte) int {
 	e := newElement(val)
 	size := e.entrySize()
 	b := buf[start-size:]
 	total := uint64(Bytes(b[size:])) + uint64(size)
 	if total > 1<<32-1 {
-		panic("listpack: larger than 4 GiB") // callers limit the size long before
+		panic("listpack: larger than 4 GiB") // unreachable: callers enforce a much lower limit
 	}
 	count := headerCount(b[size:])
 	binary.LittleEndian.PutUint32(b, uint32(total))
@@ -174,13 +174,13 @@ func addToCount(b []byte, n int) {
 	}
 }
 
-// splice replaces the old bytes at pos with a gap of size bytes, and updates the total size.
-func splice(b []byte, pos, old, size int) []byte {
-	total := len(b) + size - old
+// splice replaces oldSize bytes at pos with a gap of size bytes, and updates the total size.
+func splice(b []byte, pos, oldSize, size int) []byte {
+	total := len(b) + size - oldSize
 	if uint64(total) > 1<<32-1 {
-		panic("listpack: larger than 4 GiB") // callers limit the size long before
+		panic("listpack: larger than 4 GiB") // unreachable: callers enforce a much lower limit
 	}
-	tail := b[pos+old:]
+	tail := b[pos+oldSize:]
 	if total > cap(b) {
 		grown := make([]byte, total)
 		copy(grown, b[:pos])

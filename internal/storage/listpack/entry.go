@@ -35,8 +35,8 @@ func skip(b []byte, pos int) int {
 	return pos + longEntrySize(b, pos)
 }
 
-// longEntrySize returns the size of the entry at pos, backlen included, for the
-// encodings from tag12BitStr on.
+// longEntrySize returns the size of the entry at pos, including its backlen. The entry's first byte must be tag12BitStr
+// or higher.
 func longEntrySize(b []byte, pos int) int {
 	switch c := b[pos]; c {
 	case tag32BitStr:
@@ -59,7 +59,7 @@ func longEntrySize(b []byte, pos int) int {
 	}
 }
 
-// getLong is Get for the encodings from tag13BitInt on.
+// getLong implements Get for entries whose first byte is tag13BitInt or higher.
 func getLong(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	switch c := b[pos]; c {
 	case tag32BitStr:
@@ -89,8 +89,8 @@ func getLong(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	}
 }
 
-// backlenSize returns the size of the backlen for an entry of the given size. The limits from 16383 on are one lower
-// than necessary, as in Redis, and are part of the format.
+// backlenSize returns the size of the backlen (the trailing length field) for an entry of the given size. As in Redis,
+// all thresholds but the first are one lower than necessary; that is part of the format.
 func backlenSize(size int) int {
 	switch {
 	case size <= 127:
@@ -105,7 +105,7 @@ func backlenSize(size int) int {
 	return 5
 }
 
-// putBacklen writes a backlen into dst, which has exactly its size.
+// putBacklen encodes size as a backlen into dst, whose length must be backlenSize(size).
 func putBacklen(dst []byte, size int) {
 	for i := len(dst) - 1; i > 0; i-- {
 		dst[i] = byte(size&127 | 128)
@@ -174,7 +174,7 @@ func intElement(n int64) element {
 // entrySize returns the size of the element's entry with its backlen.
 func (e *element) entrySize() int { return e.size + backlenSize(e.size) }
 
-// put writes the entry into dst, which has exactly its size.
+// put writes the entry into dst, whose length must be e.entrySize().
 func (e *element) put(dst []byte) {
 	putBacklen(dst[e.size:], e.size)
 	if e.isInt {

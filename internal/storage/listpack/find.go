@@ -6,19 +6,19 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// Find returns the position of the first element equal to val, or End. It starts at from, which may be End, and skips
-// gap elements after each comparison. A gap of 1 searches the keys of a key-value sequence.
-func Find(b []byte, from int, val []byte, gap int) int {
-	if from == End {
+// Find returns the position of the first element equal to val, or End. It begins at position start, which may be End,
+// and skips gap elements after each comparison. A gap of 1 searches the keys of a key-value sequence.
+func Find(b []byte, start int, val []byte, gap int) int {
+	if start == End {
 		return End
 	}
 	if n, ok := num.ParseInt(val); ok {
-		return findInt(b, from, n, val, gap)
+		return findInt(b, start, n, val, gap)
 	}
 	if len(val) > 0 && len(val) < 64 {
-		return findShort(b, from, val, gap)
+		return findShort(b, start, val, gap)
 	}
-	return findString(b, from, val, gap)
+	return findString(b, start, val, gap)
 }
 
 // findShort finds a non-integer string of 1 to 63 bytes.

@@ -43,8 +43,8 @@ func NumElements(b []byte) int {
 // IsEmpty reports whether b has no elements.
 func IsEmpty(b []byte) bool { return b[headerSize] == endMark }
 
-// SafeToAdd reports whether b can grow by add bytes without exceeding Redis's limit of 1 GiB. b may be nil.
-func SafeToAdd(b []byte, add int) bool { return len(b)+add <= maxSafeSize }
+// SafeToAdd reports whether b can grow by n bytes without exceeding Redis's limit of 1 GiB. b may be nil.
+func SafeToAdd(b []byte, n int) bool { return len(b)+n <= maxSafeSize }
 
 func headerCount(b []byte) int       { return int(binary.LittleEndian.Uint16(b[4:])) }
 func setHeaderCount(b []byte, n int) { binary.LittleEndian.PutUint16(b[4:], uint16(n)) }
@@ -104,8 +104,7 @@ func elementAt(b []byte, pos int) int {
 	return pos
 }
 
-// Get returns the element at pos: an integer if isInt is set, else a string, as a slice
-// of b.
+// Get returns the element at pos. If isInt is true, the element is the integer n. Otherwise it is str, a slice of b.
 func Get(b []byte, pos int) (str []byte, n int64, isInt bool) {
 	c := b[pos]
 	if c < tag6BitStr {

@@ -69,7 +69,7 @@ func validateEntry(b []byte, pos int) (size int, err error) {
 		return 0, errBounds
 	}
 	back := decodeBacklen(b, pos+size-1)
-	if back+backlenSize(back) != size { // also rejects -1, an unterminated backlen
+	if back+backlenSize(back) != size { // also rejects an unterminated backlen, which decodes as -1
 		return 0, errBacklen
 	}
 	return size, nil

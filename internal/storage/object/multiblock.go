@@ -11,30 +11,30 @@ import (
 type MultiBlock interface {
 	// Len returns the number of elements in a value. The type defines what an element is.
 	Len(a *arena.Arena, root arena.Ref) int
-	// MemoryUsage returns the size of a value in bytes, excluding the root block. It may extrapolate from about samples
-	// elements.
-	MemoryUsage(a *arena.Arena, root arena.Ref, samples int) int
+	// MemoryUsage returns the size of a value in bytes, excluding the root block. It may extrapolate from a sample of
+	// about sampleSize elements.
+	MemoryUsage(a *arena.Arena, root arena.Ref, sampleSize int) int
 
 	// FreeEffort returns the approximate number of blocks in a value. Values with a high effort are freed lazily.
 	FreeEffort(a *arena.Arena, root arena.Ref) int
 	// FreeStep frees about n blocks and reports whether only the root block remains. The caller frees the root block.
 	FreeStep(a *arena.Arena, root arena.Ref, n int) (done bool)
 
-	// BeginCopy allocates the root block of a copy in the arena into. The source is not modified until the copy is
+	// BeginCopy allocates the root block of a copy in the arena dst. The source is not modified until the copy is
 	// complete or abandoned. FreeStep must be able to free the copy at every stage.
-	BeginCopy(into, from *arena.Arena, root arena.Ref) arena.Ref
+	BeginCopy(dst, src *arena.Arena, root arena.Ref) arena.Ref
 	// ContinueCopy copies elements while step.More returns true, and reports whether the copy is complete.
 	ContinueCopy(step CopyStep) (done bool)
 
 	// Save serializes a whole value.
-	Save(a *arena.Arena, root arena.Ref, to Writer)
+	Save(a *arena.Arena, root arena.Ref, w Writer)
 	// SaveCost estimates the work of Save as a number of bytes. Snapshots use Freeze for expensive values.
 	SaveCost(a *arena.Arena, root arena.Ref) int
 	// Freeze returns a copy-on-write view of the value's current state.
 	Freeze(a *arena.Arena, root arena.Ref) Snapshot
 	// Load deserializes a value that was saved with an encoding version of at most Type.Version, and returns its root.
 	// It must validate its input. If it fails, it must free the blocks that it has allocated.
-	Load(a *arena.Arena, from BulkReader, version int, limits LoadLimits) (root arena.Ref, err error)
+	Load(a *arena.Arena, src BulkReader, version int, limits LoadLimits) (root arena.Ref, err error)
 }
 
 // CopyStep holds the arguments for one step of an incremental copy.
@@ -48,15 +48,16 @@ type CopyStep struct {
 // CopyCursor is the position of an incremental copy. The type defines the meaning of the fields.
 type CopyCursor struct{ Index, Offset int }
 
-// Snapshot serializes a value in steps, in the state that the value had when it was frozen. Commands may modify the
-// value between steps. Before modifying data that has not been saved yet, the type must copy that data to its Snapshot,
-// which command handlers obtain from types.ObjectSnapshot. The copies belong on the Go heap. If the key is deleted, the
-// server keeps the value until the Snapshot is closed.
+// Snapshot serializes a value in steps, in the state that the value had when Freeze was called. Commands may modify the
+// value between steps. Before a command modifies data that has not been saved yet, it must copy that data to the
+// Snapshot, which it obtains from types.ObjectSnapshot. These copies must be allocated on the Go heap. If the key is
+// deleted, the server keeps the value until the Snapshot is closed.
 type Snapshot interface {
-	// SaveStep serializes about limit elements by passing functions to emit, which calls each before it returns. The
-	// output of all steps together has the format of MultiBlock.Save. SaveStep returns the number of elements saved,
-	// which must add up to the length of the value at the freeze, and reports whether the value is complete.
-	SaveStep(a *arena.Arena, root arena.Ref, limit int, emit func(save func(to Writer))) (n int, done bool)
+	// SaveStep serializes about limit elements. It passes functions that write them to emit, and emit calls each
+	// function before returning. The output of all steps together has the format of MultiBlock.Save. SaveStep returns
+	// the number of elements saved and reports whether the value is complete. The counts of all steps must add up to
+	// the length that the value had at Freeze.
+	SaveStep(a *arena.Arena, root arena.Ref, limit int, emit func(save func(w Writer))) (n int, done bool)
 	// Close releases the Snapshot's resources. It is called once, even if saving is canceled, and must not access the
 	// arena.
 	Close()

@@ -19,10 +19,10 @@ type Type struct {
 
 	// Save serializes a single-block value. value may be longer than the slice that Load returned, because block sizes
 	// are rounded up.
-	Save func(value []byte, to Writer)
+	Save func(value []byte, w Writer)
 	// Load deserializes a single-block value that was saved with an encoding version of at most Version. It must
 	// validate its input.
-	Load func(from Reader, version int) (value []byte, err error)
+	Load func(src Reader, version int) (value []byte, err error)
 
 	// MultiBlock is set instead of Save and Load by types whose values own further blocks.
 	MultiBlock MultiBlock
@@ -47,6 +47,6 @@ type Reader interface {
 // BulkReader is a Reader that can read a run of integers efficiently.
 type BulkReader interface {
 	Reader
-	// Uints fills into with the next unsigned integers.
-	Uints(into []uint64) error
+	// Uints fills dst with the next unsigned integers.
+	Uints(dst []uint64) error
 }

@@ -2,17 +2,17 @@ package streampack
 
 import "vermilion/internal/storage/listpack"
 
-// Entry is an entry of a pack. It is valid until the pack changes.
+// Entry is a stream entry in a pack (a listpack node of a stream). It is valid until the pack changes.
 type Entry struct {
 	ID      ID
 	Deleted bool
 	Fields  int
 
-	b      []byte
-	start  int // position of the flags
-	same   bool
-	names  int // position of the first name
-	values int // position of the first value, or of the first name if the entry has its own names
+	b          []byte
+	start      int // position of the flags
+	sameFields bool
+	names      int // position of the first name
+	values     int // position of the first value, or of the first name if the entry has its own names
 }
 
 // Iterator iterates over the entries of a pack, including deleted ones. The pack must not change meanwhile.
@@ -24,12 +24,12 @@ type Entry struct {
 // An Iterator does not allocate.
 type Iterator struct {
 	Entry
-	master ID
-	fields int // number of fields in the head
-	head   int // position of the first name in the head
-	back   bool
-	next   int // position of the next entry's flags or, going backward, of its last element
-	stop   int // position of the head's last element
+	master   ID
+	fields   int // number of fields in the head (Redis's master entry)
+	head     int // position of the first name in the head
+	backward bool
+	next     int // position of the next entry's flags; when iterating backward, of the next entry's last element
+	stop     int // position of the head's last element
 }
 
 // Entries returns a forward iterator.
@@ -42,7 +42,7 @@ func Entries(b []byte, master ID) Iterator {
 // EntriesBack returns a backward iterator.
 func EntriesBack(b []byte, master ID) Iterator {
 	it := open(b, master)
-	it.back, it.next = true, listpack.Last(b)
+	it.backward, it.next = true, listpack.Last(b)
 	return it
 }
 
@@ -67,7 +67,7 @@ func skip(b []byte, pos, n int) int {
 // Next advances to the next entry and reports whether there is one.
 func (it *Iterator) Next() bool {
 	b := it.b
-	if it.back {
+	if it.backward {
 		if it.next == it.stop {
 			return false
 		}
@@ -90,9 +90,9 @@ func (it *Iterator) Next() bool {
 	seq, _ := listpack.Int(b, pos)
 	pos = listpack.Next(b, pos)
 	it.ID = ID{it.master.Ms + uint64(ms), it.master.Seq + uint64(seq)}
-	it.Deleted, it.same = flags&flagDeleted != 0, flags&flagSameFields != 0
+	it.Deleted, it.sameFields = flags&flagDeleted != 0, flags&flagSameFields != 0
 	elements := it.fields
-	if it.same {
+	if it.sameFields {
 		it.Fields, it.names = it.fields, it.head
 	} else {
 		n, _ := listpack.Int(b, pos)
@@ -101,7 +101,7 @@ func (it *Iterator) Next() bool {
 		elements = 2 * it.Fields
 	}
 	it.values = pos
-	if !it.back {
+	if !it.backward {
 		it.next = skip(b, pos, elements+1)
 	}
 	return true
@@ -117,24 +117,24 @@ type Pairs struct {
 	name, value int // positions
 	nextName    int
 	nextValue   int // used only if the entry has the fields of the head
-	left        int
+	remaining   int
 	digits      [2][20]byte
 }
 
 // Pairs returns an iterator over the fields of e.
 func (e *Entry) Pairs() Pairs {
-	return Pairs{e: e, nextName: e.names, nextValue: e.values, left: e.Fields}
+	return Pairs{e: e, nextName: e.names, nextValue: e.values, remaining: e.Fields}
 }
 
 // Next advances to the next field and reports whether there is one.
 func (p *Pairs) Next() bool {
-	if p.left == 0 {
+	if p.remaining == 0 {
 		return false
 	}
-	p.left--
+	p.remaining--
 	b := p.e.b
 	p.name = p.nextName
-	if p.e.same {
+	if p.e.sameFields {
 		p.value = p.nextValue
 		p.nextName, p.nextValue = listpack.Next(b, p.name), listpack.Next(b, p.value)
 	} else {

@@ -49,9 +49,9 @@ func (id ID) AppendText(dst []byte) []byte {
 	return num.AppendUint(append(num.AppendUint(dst, id.Ms), '-'), id.Seq)
 }
 
-// ParseID parses an ID. If the sequence number is missing, it defaults to seq. For "ms-*", the sequence number is 0 and
-// auto is true.
-func ParseID(text []byte, seq uint64) (id ID, auto, ok bool) {
+// ParseID parses an ID. If the sequence number is missing, it uses defaultSeq. For "ms-*", the sequence number is 0 and
+// autoSeq is true.
+func ParseID(text []byte, defaultSeq uint64) (id ID, autoSeq, ok bool) {
 	const maxLen = 127 // Redis's limit, in bytes
 	if len(text) > maxLen {
 		return id, false, false
@@ -59,17 +59,17 @@ func ParseID(text []byte, seq uint64) (id ID, auto, ok bool) {
 	if i := bytes.IndexByte(text, 0); i >= 0 {
 		text = text[:i]
 	}
-	ms, rest, two := bytes.Cut(text, []byte("-"))
+	ms, rest, hasSeq := bytes.Cut(text, []byte("-"))
 	if id.Ms, ok = num.ParseUint(ms); !ok {
 		return id, false, false
 	}
 	switch {
-	case !two:
-		id.Seq = seq
+	case !hasSeq:
+		id.Seq = defaultSeq
 	case string(rest) == "*":
-		auto = true
+		autoSeq = true
 	default:
 		id.Seq, ok = num.ParseUint(rest)
 	}
-	return id, auto, ok
+	return id, autoSeq, ok
 }

@@ -5,23 +5,24 @@ import "vermilion/internal/storage/listpack"
 // Flags of entries.
 const (
 	flagDeleted    = 1
-	flagSameFields = 2 // the entry has the same field names as the head
+	flagSameFields = 2 // the entry has the same field names as the pack's head (Redis's master entry)
 )
 
 // MaxSize is the maximum size in bytes of a pack, and of the names and values of one entry.
 const MaxSize = 1 << 30
 
-// overhead is the maximum encoding overhead per element, and fixed is the approximate remaining overhead per entry.
+// elementOverhead is the maximum encoding overhead per element, and entryOverhead is the approximate remaining overhead
+// per entry.
 const (
-	overhead = 10
-	fixed    = 64
+	elementOverhead = 10
+	entryOverhead   = 64
 )
 
 // Size returns an upper bound on the encoded size of an entry with the given names and values.
 func Size(pairs [][]byte) int {
-	n := fixed
+	n := entryOverhead
 	for _, p := range pairs {
-		n += len(p) + overhead
+		n += len(p) + elementOverhead
 	}
 	return n
 }
@@ -34,7 +35,8 @@ func TextSize(pairs [][]byte) (n int) {
 	return n
 }
 
-// New returns a pack with one entry, which has the master ID and the given names and values. It reuses dst.
+// New returns a pack (a listpack node of a stream) with one entry, which has the master ID and the given names and
+// values. It reuses dst.
 func New(dst []byte, pairs [][]byte) []byte {
 	b := listpack.New(dst)
 	b = listpack.AppendInt(b, 1)
@@ -100,10 +102,10 @@ func Counts(b []byte) (live, deleted int64) {
 // Delete marks the live entry e of b as deleted. The pack may grow by up to MaxDeleteGrowth bytes.
 func Delete(b []byte, e *Entry) []byte { return countDeleted(markDeleted(b, e), 1) }
 
-// Trim deletes up to limit entries with IDs less than before, oldest first, and returns their number. If canDelete is
+// Trim deletes up to limit entries with IDs less than minID, oldest first, and returns their number. If canDelete is
 // not nil, it skips entries for which canDelete returns false. The pack may grow by up to MaxDeleteGrowth bytes.
-func Trim(b []byte, master ID, limit int64, before ID, canDelete func(id ID) bool) (_ []byte, n int64) {
-	for it := Entries(b, master); n < limit && it.Next() && it.ID.Less(before); {
+func Trim(b []byte, master ID, limit int64, minID ID, canDelete func(id ID) bool) (_ []byte, n int64) {
+	for it := Entries(b, master); n < limit && it.Next() && it.ID.Less(minID); {
 		if !it.Deleted && (canDelete == nil || canDelete(it.ID)) {
 			markDeleted(b, &it.Entry)
 			n++
@@ -148,17 +150,17 @@ func Valid(b []byte) bool {
 		}
 		r.int()
 		r.int()
-		fields, others := head, int64(3)
+		fields, numOther := head, int64(3)
 		if flags&flagSameFields == 0 {
 			fields = r.int()
 			if fields < 0 {
 				return false
 			}
 			r.skip(fields)
-			others += fields + 1
+			numOther += fields + 1
 		}
 		r.skip(fields)
-		if r.int() != fields+others {
+		if r.int() != fields+numOther {
 			return false
 		}
 	}

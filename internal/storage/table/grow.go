@@ -35,18 +35,18 @@ func (t *Table) setSegment(a *arena.Arena, seg uint32, s arena.Ref) {
 	unsafe.Slice((*arena.Ref)(a.Ptr(t.dir)), seg+1)[seg] = s
 }
 
-// split adds a bucket and moves its entries out of the bucket that covered them before.
+// split adds a bucket, and moves the entries that now hash to it out of their old bucket.
 func (t *Table) split(a *arena.Arena, hash Hash) {
 	from := t.size - 1<<(bits.Len32(t.size)-1)
 	bit := uint64(t.size - from)
 	t.grow(a)
 	src, dst := t.bucket(a, from), t.bucket(a, t.size-1)
 	if arena.CanPeek {
-		for _, r := range src.refs { // hash reads every entry; overlap the cache misses
+		for _, r := range src.refs { // prefetch the entries, because the hash function reads each of them
 			prefetch.Line(a.Peek(r, 0))
 		}
 	}
-	for b := src; ; b = at(a, b.next) {
+	for b := src; ; b = bucketAt(a, b.next) {
 		for i := range b.tags {
 			if b.tags[i] != 0 && hash(a, b.refs[i])&bit != 0 {
 				t.put(a, dst, b.tags[i], b.refs[i])
@@ -66,13 +66,13 @@ func (t *Table) pack(a *arena.Arena, head *bucket) {
 		return
 	}
 	w, wi := head, 0
-	for b := head; ; b = at(a, b.next) {
+	for b := head; ; b = bucketAt(a, b.next) {
 		for i := range b.tags {
 			if b.tags[i] == 0 {
 				continue
 			}
 			if wi == Slots {
-				w, wi = at(a, w.next), 0
+				w, wi = bucketAt(a, w.next), 0
 			}
 			if w != b || wi != i {
 				w.tags[wi], w.refs[wi] = b.tags[i], b.refs[i]
@@ -92,7 +92,7 @@ func (t *Table) merge(a *arena.Arena, _ Hash) {
 	last := t.size - 1
 	to := t.bucket(a, last-1<<(bits.Len32(last)-1))
 	from := t.bucket(a, last)
-	for b := from; ; b = at(a, b.next) {
+	for b := from; ; b = bucketAt(a, b.next) {
 		for i := range b.tags {
 			if b.tags[i] != 0 {
 				t.put(a, to, b.tags[i], b.refs[i])
@@ -117,8 +117,8 @@ func (t *Table) dropLast(a *arena.Arena) {
 	}
 }
 
-// popBatchSize is the approximate number of entries that PopBatch removes, and about the number of prefetches that can
-// be in flight.
+// popBatchSize is the approximate number of entries that PopBatch removes. It is about the number of prefetches that a
+// CPU can have in flight.
 const popBatchSize = 32
 
 // PopBatch removes a few dozen entries, or all that are left, and appends them to dst. This empties a large table far
@@ -127,9 +127,9 @@ const popBatchSize = 32
 func (t *Table) PopBatch(a *arena.Arena, dst []arena.Ref) []arena.Ref {
 	first := len(dst)
 	for len(dst) < first+popBatchSize && t.count > 0 {
-		had := len(dst)
+		prevLen := len(dst)
 		dst = appendChain(a, t.bucket(a, t.size-1), dst)
-		t.count -= uint32(len(dst) - had)
+		t.count -= uint32(len(dst) - prevLen)
 		if t.count > 0 {
 			t.dropLast(a)
 		} else {

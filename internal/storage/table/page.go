@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// Page is the state of one call of a command such as SCAN. It covers Remaining entries starting at Cursor, in
+// Page is the state of one call of a command such as SCAN. It covers up to p.Remaining entries starting at p.Cursor, in
 // bit-reversed hash order. A page can end in the middle of a bucket, so it is never much larger than the client
 // requested:
 //
@@ -17,7 +17,7 @@ import (
 //		...
 //	}
 type Page struct {
-	Cursor    uint64 // next position; 0 starts a scan, and marks its end unless Full is set
+	Cursor    uint64 // next position; 0 is the start of a scan, and also its end unless Full is set
 	Remaining int    // number of entries that still fit in the page
 	Full      bool   // the entry at Cursor does not fit
 
@@ -26,15 +26,16 @@ type Page struct {
 }
 
 // CursorBits is the width of the cursors that clients get. Many programs parse a cursor as a signed 32-bit integer,
-// which works with Redis because its cursors are bucket numbers. A cursor is wider only if a bucket number is.
+// which works with Redis because its cursors are bucket numbers. A cursor exceeds this width only if the table's bucket
+// numbers do.
 const CursorBits = 31
 
 // More reports whether the page needs another call of Table.Page.
 func (p *Page) More() bool { return !p.Full && p.Cursor != 0 }
 
-// Page appends the entries of one bucket, from p.Cursor onward and as far as they fit, to the empty slice dst, and
-// advances p. The table may change between calls, as with Walk. Entries whose hashes agree in all usable cursor bits
-// are returned together, even if they exceed the page size.
+// Page appends entries of the bucket at p.Cursor to dst, which must be empty, and advances p. It starts at the cursor
+// and stops when the page is full. The table may change between calls, as with Walk. Entries whose hashes agree in all
+// usable cursor bits are returned together, even if they exceed the page size.
 func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []arena.Ref {
 	if t.size == 0 {
 		p.Cursor = 0
@@ -43,7 +44,7 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 	i, mask := t.cursorBucket(p.Cursor)
 	dst = appendChain(a, t.bucket(a, i), dst)
 	if i != uint32(p.Cursor) || len(dst) > p.Remaining {
-		dst = p.cut(a, hash, dst)
+		dst = p.trim(a, hash, dst)
 		if p.Full {
 			return dst
 		}
@@ -53,15 +54,15 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 	return dst
 }
 
-// cut reduces the entries of a bucket to those that belong to the page. It sets p.Full if more entries follow.
-func (p *Page) cut(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
+// trim reduces the entries of a bucket to those that belong to the page. It sets p.Full if more entries follow.
+func (p *Page) trim(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
 	if arena.CanPeek {
-		for _, r := range refs { // hash reads every entry; overlap the cache misses
+		for _, r := range refs { // prefetch the entries, because the hash function reads each of them
 			prefetch.Line(a.Peek(r, 0))
 		}
 	}
-	var few [4 * Slots]uint64
-	sorted := few[:0] // reversed hash << 32 | ref
+	var buf [4 * Slots]uint64
+	sorted := buf[:0] // reversed hash << 32 | ref
 	for _, r := range refs {
 		if at := bits.Reverse32(uint32(hash(a, r))); at >= bits.Reverse32(uint32(p.Cursor)) {
 			sorted = append(sorted, uint64(at)<<32|uint64(r))
@@ -81,8 +82,8 @@ func (p *Page) cut(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
 	return refs
 }
 
-// endBefore ends the page before entry n of the sorted entries of cut, and reports whether a cursor can point there.
-// The cursor is the shortest prefix of that entry's reversed hash that separates it from the previous entry.
+// endBefore tries to end the page before sorted[n], and returns false if no cursor can point there. The new cursor is
+// the shortest prefix of that entry's reversed hash that separates it from the previous entry.
 func (p *Page) endBefore(sorted []uint64, n int) bool {
 	if n > 0 { // otherwise the cursor already points there
 		width := bits.LeadingZeros64(sorted[n-1]^sorted[n]) + 1

@@ -44,13 +44,13 @@ func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
 	return a.Peek(*s, uintptr(off)*uintptr(bucketSize))
 }
 
-// NextLine returns the address that a lookup of h reads after the bucket at line: the first entry with a matching tag,
-// or else the overflow bucket. The bucket should already be in the cache.
-func NextLine(a *arena.Arena, line unsafe.Pointer, h uint64) (next unsafe.Pointer, overflow bool) {
-	if line == nil {
+// NextLine returns the address that a lookup of h reads after the bucket at address bucketAddr: the first entry with a
+// matching tag, or else the overflow bucket. The bucket should already be in the cache.
+func NextLine(a *arena.Arena, bucketAddr unsafe.Pointer, h uint64) (next unsafe.Pointer, overflow bool) {
+	if bucketAddr == nil {
 		return nil, false
 	}
-	b := (*bucket)(line)
+	b := (*bucket)(bucketAddr)
 	if candidates := b.match(TagOf(h)); candidates != 0 {
 		return a.Peek(b.refs[bits.TrailingZeros32(candidates)], 0), false
 	}

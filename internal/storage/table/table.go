@@ -13,16 +13,17 @@ const (
 	Slots = 12
 
 	segmentBuckets = 64
-	smallBuckets   = 64 // number of buckets in the small segments
-	smallSegments  = 7  // with 1, 1, 2, 4, 8, 16 and 32 buckets
+	smallBuckets   = 64 // total number of buckets in the small segments
+	smallSegments  = 7  // number of small segments; they have 1, 1, 2, 4, 8, 16 and 32 buckets
 
 	// The table grows above a load of growAt/2 entries per bucket, and shrinks below shrinkAt/2. In
-	// BenchmarkBytesPerEntry, a growAt of 17 costs 8.5 to 8.9 bytes per entry and 19 costs 8.0 to 8.5. 21 saves little
-	// more, and gives every third bucket an overflow bucket.
+	// BenchmarkBytesPerEntry, growAt = 17 costs 8.5 to 8.9 bytes per entry, and growAt = 19 costs 8.0 to 8.5 bytes. A
+	// value of 21 saves little more, and gives every third bucket an overflow bucket.
 	growAt   = 19
 	shrinkAt = 8
 )
 
+// bucket holds the refs of up to 12 entries, and a one-byte tag for each. A tag of 0 marks an empty slot.
 type bucket struct {
 	tags [Slots]uint8
 	next arena.Ref
@@ -72,6 +73,7 @@ func (t *Table) index(h uint64) uint32 {
 	return i
 }
 
+// segmentOf returns the segment that holds bucket i, and the bucket's index within that segment.
 func segmentOf(i uint32) (seg, off uint32) {
 	if i >= smallBuckets {
 		return smallSegments + (i-smallBuckets)/segmentBuckets, i % segmentBuckets
@@ -87,7 +89,7 @@ func (t *Table) bucket(a *arena.Arena, i uint32) *bucket {
 	return (*bucket)(unsafe.Add(a.Ptr(s), uintptr(off)*uintptr(bucketSize)))
 }
 
-func at(a *arena.Arena, r arena.Ref) *bucket { return (*bucket)(a.Ptr(r)) }
+func bucketAt(a *arena.Arena, r arena.Ref) *bucket { return (*bucket)(a.Ptr(r)) }
 
 const lowBytes = 0x0101010101010101
 
@@ -109,10 +111,10 @@ func zeroBytes(x uint64) uint32 {
 
 // Probe iterates over the entries with a given tag in one bucket chain.
 type Probe struct {
-	b    *bucket
-	todo uint32
-	slot uint8
-	tag  uint8
+	b       *bucket
+	matches uint32
+	slot    uint8
+	tag     uint8
 }
 
 // Find starts a probe for hash h in a table whose tags come from TagOf. The caller compares the keys:
@@ -128,20 +130,20 @@ func (t *Table) FindTag(a *arena.Arena, h uint64, tag uint8) Probe {
 		return Probe{}
 	}
 	b := t.bucket(a, t.index(h))
-	return Probe{b: b, todo: b.match(tag), tag: tag}
+	return Probe{b: b, matches: b.match(tag), tag: tag}
 }
 
 // Next advances to the next candidate and reports whether there is one.
 func (p *Probe) Next(a *arena.Arena) bool {
-	for p.todo == 0 {
+	for p.matches == 0 {
 		if p.b == nil || p.b.next == 0 {
 			return false
 		}
-		p.b = at(a, p.b.next)
-		p.todo = p.b.match(p.tag)
+		p.b = bucketAt(a, p.b.next)
+		p.matches = p.b.match(p.tag)
 	}
-	p.slot = uint8(bits.TrailingZeros32(p.todo))
-	p.todo &= p.todo - 1
+	p.slot = uint8(bits.TrailingZeros32(p.matches))
+	p.matches &= p.matches - 1
 	return true
 }
 
@@ -162,7 +164,7 @@ func (t *Table) FindRef(a *arena.Arena, h uint64, r arena.Ref) (Probe, bool) {
 	if t.size == 0 {
 		return Probe{}, false
 	}
-	for b := t.bucket(a, t.index(h)); ; b = at(a, b.next) {
+	for b := t.bucket(a, t.index(h)); ; b = bucketAt(a, b.next) {
 		for i := range b.refs {
 			if b.refs[i] == r && b.tags[i] != 0 {
 				return Probe{b: b, slot: uint8(i)}, true
@@ -186,6 +188,7 @@ func (t *Table) Insert(a *arena.Arena, h uint64, tag uint8, r arena.Ref, hash Ha
 	}
 }
 
+// put stores an entry in the first free slot of the chain that starts at b, adding an overflow bucket if needed.
 func (t *Table) put(a *arena.Arena, b *bucket, tag uint8, r arena.Ref) {
 	for {
 		if free := b.match(0); free != 0 {
@@ -195,11 +198,11 @@ func (t *Table) put(a *arena.Arena, b *bucket, tag uint8, r arena.Ref) {
 		}
 		if b.next == 0 {
 			next := a.Alloc(bucketSize)
-			*at(a, next) = bucket{}
+			*bucketAt(a, next) = bucket{}
 			b.next = next
 			t.overflow++
 		}
-		b = at(a, b.next)
+		b = bucketAt(a, b.next)
 	}
 }
 
@@ -221,9 +224,9 @@ func (t *Table) Delete(a *arena.Arena, h uint64, p Probe, hash Hash) {
 // fillHole moves an entry from the chain's last bucket to the empty slot at p, and frees that bucket if it becomes
 // empty.
 func (t *Table) fillHole(a *arena.Arena, b *bucket, p Probe) {
-	before := b
+	prev := b
 	for b.next != 0 {
-		before, b = b, at(a, b.next)
+		prev, b = b, bucketAt(a, b.next)
 	}
 	if b != p.b {
 		for i := range b.tags {
@@ -235,8 +238,8 @@ func (t *Table) fillHole(a *arena.Arena, b *bucket, p Probe) {
 		}
 	}
 	if b.tags == [Slots]uint8{} {
-		a.Free(before.next)
-		before.next = 0
+		a.Free(prev.next)
+		prev.next = 0
 		t.overflow--
 	}
 }
@@ -270,7 +273,7 @@ func (t *Table) freeChain(a *arena.Arena, b *bucket) {
 	r := b.next
 	b.next = 0
 	for r != 0 {
-		next := at(a, r).next
+		next := bucketAt(a, r).next
 		a.Free(r)
 		t.overflow--
 		r = next

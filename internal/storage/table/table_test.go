@@ -100,7 +100,7 @@ func (m *model) check() {
 func (m *model) validate() error {
 	t, seen, over := &m.tab, map[arena.Ref]bool{}, 0
 	for i := range t.size {
-		for b := t.bucket(m.a, i); ; b = at(m.a, b.next) {
+		for b := t.bucket(m.a, i); ; b = bucketAt(m.a, b.next) {
 			used := 0
 			for j, tag := range b.tags {
 				if tag == 0 {

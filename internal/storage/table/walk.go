@@ -44,7 +44,7 @@ func appendChain(a *arena.Arena, b *bucket, dst []arena.Ref) []arena.Ref {
 		if b.next == 0 {
 			return dst
 		}
-		b = at(a, b.next)
+		b = bucketAt(a, b.next)
 	}
 }
 
@@ -70,7 +70,7 @@ func (s *TagSet) Has(tag uint8) bool { return s[tag>>6]>>(tag&63)&1 != 0 }
 
 // Tagged appends to dst the entries of primary bucket i whose tag is in set. It does not read the entries.
 func (t *Table) Tagged(a *arena.Arena, i int, set *TagSet, dst []arena.Ref) []arena.Ref {
-	for b := t.bucket(a, uint32(i)); ; b = at(a, b.next) {
+	for b := t.bucket(a, uint32(i)); ; b = bucketAt(a, b.next) {
 		for j, tag := range b.tags {
 			if set.Has(tag) && tag != 0 {
 				dst = append(dst, b.refs[j])
@@ -85,7 +85,7 @@ func (t *Table) Tagged(a *arena.Arena, i int, set *TagSet, dst []arena.Ref) []ar
 // EachTag calls f with the tag of every entry.
 func (t *Table) EachTag(a *arena.Arena, f func(tag uint8)) {
 	for i := range t.size {
-		for b := t.bucket(a, i); ; b = at(a, b.next) {
+		for b := t.bucket(a, i); ; b = bucketAt(a, b.next) {
 			for _, tag := range b.tags {
 				if tag != 0 {
 					f(tag)
@@ -109,22 +109,22 @@ func (t *Table) Random(a *arena.Arena, rng *rand.Rand) arena.Ref {
 		b := t.bucket(a, rng.Uint32N(t.size))
 		slot := rng.IntN(3 * Slots)
 		for ; slot >= Slots && b.next != 0; slot -= Slots {
-			b = at(a, b.next)
+			b = bucketAt(a, b.next)
 		}
 		if slot < Slots && b.tags[slot] != 0 {
 			return b.refs[slot]
 		}
 		if tries == 200 { // the table is nearly empty; give up on uniformity
-			return t.first(a, rng)
+			return t.firstFromRandom(a, rng)
 		}
 	}
 }
 
-// first returns an entry of the first non-empty bucket at or after a random position.
-func (t *Table) first(a *arena.Arena, rng *rand.Rand) arena.Ref {
+// firstFromRandom returns an entry of the first non-empty bucket at or after a random position.
+func (t *Table) firstFromRandom(a *arena.Arena, rng *rand.Rand) arena.Ref {
 	start := rng.Uint32N(t.size)
 	for n := range t.size {
-		for b := t.bucket(a, (start+n)%t.size); ; b = at(a, b.next) {
+		for b := t.bucket(a, (start+n)%t.size); ; b = bucketAt(a, b.next) {
 			for i := range b.tags {
 				if b.tags[i] != 0 {
 					return b.refs[i]

@@ -2,9 +2,9 @@ package tree
 
 import "vermilion/internal/storage/arena"
 
-// Build bulk-loads a tree from the n items that next returns in order. It uses as few nodes as possible and distributes
-// the entries evenly.
-func Build(a *arena.Arena, f Form, n int, next func() Item, hint Hint) Tree {
+// Build bulk-loads a tree from n items, which it obtains in sorted order by calling nextItem. It uses as few nodes as
+// possible and distributes the entries evenly.
+func Build(a *arena.Arena, f Form, n int, nextItem func() Item, hint Hint) Tree {
 	t := New(f)
 	if n == 0 {
 		return t
@@ -14,18 +14,18 @@ func Build(a *arena.Arena, f Form, n int, next func() Item, hint Hint) Tree {
 		height++
 		capacity *= t.shape(1).max
 	}
-	e := t.build(a, height, capacity, n, next, hint)
+	e := t.build(a, height, capacity, n, nextItem, hint)
 	t.root, t.items, t.weight, t.depth = e.child, e.items, e.weight, uint8(height)
 	return t
 }
 
 // build builds a subtree of height h with n items. capacity is the maximum for that height, and 0 < n <= capacity.
-func (t *Tree) build(a *arena.Arena, h, capacity, n int, next func() Item, hint Hint) entry {
+func (t *Tree) build(a *arena.Arena, h, capacity, n int, nextItem func() Item, hint Hint) entry {
 	if h == 0 {
 		r, leaf := t.alloc(a, 0, n)
 		leaf.n = uint16(n)
 		for i := range n {
-			t.setItem(leaf, i, next())
+			t.setItem(leaf, i, nextItem())
 		}
 		return t.summary(a, r, leaf, 0, hint)
 	}
@@ -36,7 +36,7 @@ func (t *Tree) build(a *arena.Arena, h, capacity, n int, next func() Item, hint 
 		share := n / (children - i)
 		n -= share
 		t.insertEntries(h, inner, i, 1)
-		t.setEntry(inner, i, t.build(a, h-1, capacity, share, next, hint))
+		t.setEntry(inner, i, t.build(a, h-1, capacity, share, nextItem, hint))
 	}
 	return t.summary(a, r, inner, h, hint)
 }
@@ -45,6 +45,6 @@ func (t *Tree) build(a *arena.Arena, h, capacity, n int, next func() Item, hint 
 func (t *Tree) summary(a *arena.Arena, r arena.Ref, n *node, h int, hint Hint) entry {
 	e := entry{child: r}
 	e.items, e.weight = t.sum(h, n, 0, int(n.n))
-	e.first, e.hint = t.start(a, h, n, hint)
+	e.first, e.hint = t.firstItem(a, h, n, hint)
 	return e
 }

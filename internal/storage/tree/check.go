@@ -46,23 +46,23 @@ type check struct {
 	granules uint32
 }
 
-// node checks the subtree r of height h and returns the entry that its parent must have. first and last report whether
-// r is on an edge of the tree.
-func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
-	t, n := k.t, at(k.a, r)
+// node checks the subtree r of height h and returns the entry that its parent must have. isFirst and isLast report
+// whether r is the first or last node of its height.
+func (k *check) node(r arena.Ref, h int, isFirst, isLast bool) (entry, error) {
+	t, n := k.t, nodeAt(k.a, r)
 	s, size := t.shape(h), k.a.Size(r)
 	k.granules += uint32(size) >> granuleShift
 	minEntries := s.min
 	switch {
-	case first && last:
+	case isFirst && isLast:
 		minEntries = 1 + min(h, 1) // the root
-	case first || last:
+	case isFirst || isLast:
 		minEntries = 1
 	}
 	switch {
 	case int(n.n) < minEntries || int(n.n) > s.max || n.n > n.capacity || int(n.capacity) > s.capacity(size):
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries, capacity %d, %d bytes, at edges %v %v",
-			uint32(r), h, n.n, n.capacity, size, first, last)
+			uint32(r), h, n.n, n.capacity, size, isFirst, isLast)
 	// Up to one entry plus 8 bytes at the end of a block may be unusable.
 	case 4*(s.header+int(n.n)*s.entrySize) < 3*(size-s.entrySize-8) && size > 2*minNode:
 		return entry{}, fmt.Errorf("node %#x of height %d: %d entries in %d bytes", uint32(r), h, n.n, size)
@@ -70,7 +70,7 @@ func (k *check) node(r arena.Ref, h int, first, last bool) (entry, error) {
 	if h > 0 {
 		for i := range int(n.n) {
 			e := t.entry(n, i)
-			below, err := k.node(e.child, h-1, first && i == 0, last && i == int(n.n)-1)
+			below, err := k.node(e.child, h-1, isFirst && i == 0, isLast && i == int(n.n)-1)
 			if err != nil {
 				return entry{}, err
 			}
@@ -93,8 +93,8 @@ func (t *Tree) verify(a *arena.Arena, c *Cursor, hint Hint) {
 	}
 	for h := range int(t.depth) {
 		r := c.nodes[h]
-		have := t.entry(at(a, c.nodes[h+1]), int(c.index[h+1]))
-		want := t.summary(a, r, at(a, r), h, hint)
+		have := t.entry(nodeAt(a, c.nodes[h+1]), int(c.index[h+1]))
+		want := t.summary(a, r, nodeAt(a, r), h, hint)
 		if have != want {
 			panic(fmt.Sprintf("BUG: tree: entry %+v for a node of height %d that is %+v", have, h, want))
 		}

@@ -11,17 +11,17 @@ type Cursor struct {
 
 // AtEnd reports whether c is at the end rather than on an item.
 func (t *Tree) AtEnd(a *arena.Arena, c *Cursor) bool {
-	return t.root == 0 || int(c.index[0]) == int(at(a, c.nodes[0]).n)
+	return t.root == 0 || int(c.index[0]) == int(nodeAt(a, c.nodes[0]).n)
 }
 
 // Item returns the item at c.
 func (t *Tree) Item(a *arena.Arena, c *Cursor) Item {
-	return t.item(at(a, c.nodes[0]), int(c.index[0]))
+	return t.item(nodeAt(a, c.nodes[0]), int(c.index[0]))
 }
 
 // Ref returns the ref of the item at c.
 func (t *Tree) Ref(a *arena.Arena, c *Cursor) arena.Ref {
-	return at(a, c.nodes[0]).ref(t.form, int(c.index[0]))
+	return nodeAt(a, c.nodes[0]).ref(t.form, int(c.index[0]))
 }
 
 // First returns a cursor on the first item.
@@ -57,14 +57,14 @@ func (t *Tree) leftmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 		if h == 0 {
 			return
 		}
-		r = *at(a, r).child(t.form, 0)
+		r = *nodeAt(a, r).child(t.form, 0)
 	}
 }
 
 // rightmost descends from node r of height h to the last item of its subtree.
 func (t *Tree) rightmost(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	for ; ; h-- {
-		n := at(a, r)
+		n := nodeAt(a, r)
 		c.nodes[h], c.index[h] = r, uint8(n.n-1)
 		if h == 0 {
 			return
@@ -88,11 +88,11 @@ func (t *Tree) normalize(a *arena.Arena, c *Cursor) bool {
 	if t.root == 0 {
 		return false
 	}
-	if int(c.index[0]) < int(at(a, c.nodes[0]).n) {
+	if int(c.index[0]) < int(nodeAt(a, c.nodes[0]).n) {
 		return true
 	}
 	for h := 1; h <= int(t.depth); h++ {
-		n := at(a, c.nodes[h])
+		n := nodeAt(a, c.nodes[h])
 		if i := int(c.index[h]) + 1; i < int(n.n) {
 			c.index[h] = uint8(i)
 			t.leftmost(a, c, h-1, *n.child(t.form, i))
@@ -114,7 +114,7 @@ func (t *Tree) Prev(a *arena.Arena, c *Cursor) bool {
 	for h := 1; h <= int(t.depth); h++ {
 		if c.index[h] > 0 {
 			c.index[h]--
-			t.rightmost(a, c, h-1, *at(a, c.nodes[h]).child(t.form, int(c.index[h])))
+			t.rightmost(a, c, h-1, *nodeAt(a, c.nodes[h]).child(t.form, int(c.index[h])))
 			return true
 		}
 	}
@@ -131,7 +131,7 @@ func (t *Tree) Rank(a *arena.Arena, c *Cursor) uint64 {
 	}
 	rank := uint64(0)
 	for h := range int(t.depth) + 1 {
-		_, w := t.sum(h, at(a, c.nodes[h]), 0, int(c.index[h]))
+		_, w := t.sum(h, nodeAt(a, c.nodes[h]), 0, int(c.index[h]))
 		rank += w
 	}
 	return rank
@@ -144,7 +144,7 @@ func (t *Tree) Index(a *arena.Arena, c *Cursor) int {
 	}
 	index := uint32(c.index[0])
 	for h := 1; h <= int(t.depth); h++ {
-		n := at(a, c.nodes[h])
+		n := nodeAt(a, c.nodes[h])
 		for i := range int(c.index[h]) {
 			index += *n.items(t.form, i)
 		}
@@ -159,7 +159,7 @@ func (t *Tree) AtIndex(a *arena.Arena, i int) (c Cursor) {
 	}
 	r, left := t.root, uint32(i)
 	for h := int(t.depth); h > 0; h-- {
-		n := at(a, r)
+		n := nodeAt(a, r)
 		j := 0
 		for left >= *n.items(t.form, j) {
 			left -= *n.items(t.form, j)
@@ -172,8 +172,9 @@ func (t *Tree) AtIndex(a *arena.Arena, i int) (c Cursor) {
 	return c
 }
 
-// At returns a cursor on the item that covers the zero-based cumulative weight rank, and the offset of rank within that
-// item, which is 0 in a plain tree. If rank >= Weight, the cursor is at the end.
+// At returns a cursor on the item that contains position rank, where each item spans as many positions as its weight
+// and positions count from 0. It also returns the offset of rank within that item, which is 0 in an unweighted tree. If
+// rank >= t.Weight(), the cursor is at the end.
 func (t *Tree) At(a *arena.Arena, rank uint64) (c Cursor, offset uint32) {
 	if rank >= t.weight {
 		return t.End(a), 0
@@ -183,7 +184,7 @@ func (t *Tree) At(a *arena.Arena, rank uint64) (c Cursor, offset uint32) {
 	}
 	r := t.root
 	for h := int(t.depth); h > 0; h-- {
-		n := at(a, r)
+		n := nodeAt(a, r)
 		i := 0
 		for rank >= *n.weight(i) {
 			rank -= *n.weight(i)
@@ -192,7 +193,7 @@ func (t *Tree) At(a *arena.Arena, rank uint64) (c Cursor, offset uint32) {
 		c.nodes[h], c.index[h] = r, uint8(i)
 		r = *n.child(t.form, i)
 	}
-	n := at(a, r)
+	n := nodeAt(a, r)
 	i := 0
 	for w := uint64(t.item(n, 0).Weight); rank >= w; w = uint64(t.item(n, i).Weight) {
 		rank -= w

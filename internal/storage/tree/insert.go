@@ -57,12 +57,12 @@ func (t *Tree) insert(a *arena.Arena, c *Cursor, it Item, hint Hint) {
 // reserve returns the cursor's node at height h, after moving it to a larger block if it is full.
 func (t *Tree) reserve(a *arena.Arena, c *Cursor, h int) *node {
 	r := c.nodes[h]
-	n := at(a, r)
+	n := nodeAt(a, r)
 	if n.n < n.capacity {
 		return n
 	}
 	t.link(a, c, h, t.resize(a, r, h, int(n.n)+1))
-	return at(a, c.nodes[h])
+	return nodeAt(a, c.nodes[h])
 }
 
 // link records that the cursor's node at height h is now block r.
@@ -71,7 +71,7 @@ func (t *Tree) link(a *arena.Arena, c *Cursor, h int, r arena.Ref) {
 	if h == int(t.depth) {
 		t.root = r
 	} else {
-		*at(a, c.nodes[h+1]).child(t.form, int(c.index[h+1])) = r
+		*nodeAt(a, c.nodes[h+1]).child(t.form, int(c.index[h+1])) = r
 	}
 }
 
@@ -81,7 +81,7 @@ func (t *Tree) add(a *arena.Arena, c *Cursor, items uint32, weight uint64) {
 	t.items += items
 	t.weight += weight
 	for h := 1; h <= int(t.depth); h++ {
-		t.count(at(a, c.nodes[h]), int(c.index[h]), items, weight)
+		t.addTotals(nodeAt(a, c.nodes[h]), int(c.index[h]), items, weight)
 	}
 }
 
@@ -90,9 +90,9 @@ func (t *Tree) updateFirst(a *arena.Arena, c *Cursor, h int, hint Hint) {
 	if h == int(t.depth) {
 		return
 	}
-	first, key := t.start(a, h, at(a, c.nodes[h]), hint)
+	first, key := t.firstItem(a, h, nodeAt(a, c.nodes[h]), hint)
 	for h++; h <= int(t.depth); h++ {
-		n, i := at(a, c.nodes[h]), int(c.index[h])
+		n, i := nodeAt(a, c.nodes[h]), int(c.index[h])
 		*n.first(t.form, i), *n.hint(i) = first, key
 		if i != 0 {
 			return
@@ -106,41 +106,41 @@ func (t *Tree) updateFirst(a *arena.Arena, c *Cursor, h int, hint Hint) {
 func (t *Tree) split(a *arena.Arena, c *Cursor, hint Hint) {
 	i := t.Index(a, c)
 	for h := 0; ; h++ {
-		left := at(a, c.nodes[h])
+		left := nodeAt(a, c.nodes[h])
 		if int(left.n) <= t.shape(h).max {
 			break
 		}
-		keep := int(left.n) / 2
+		numKept := int(left.n) / 2
 		switch i {
 		case int(t.items) - 1:
-			keep = int(left.n) - 1
+			numKept = int(left.n) - 1
 		case 0:
-			keep = 1
+			numKept = 1
 		}
-		right := t.splitNode(a, c, h, keep, hint)
+		right := t.splitNode(a, c, h, numKept, hint)
 		if h == int(t.depth) {
 			t.addRoot(a, c, hint)
 		}
 		parent, j := t.reserve(a, c, h+1), int(c.index[h+1])
-		t.count(parent, j, -right.items, -right.weight)
+		t.addTotals(parent, j, -right.items, -right.weight)
 		t.insertEntries(h+1, parent, j+1, 1)
 		t.setEntry(parent, j+1, right)
 	}
 	*c = t.AtIndex(a, i)
 }
 
-// splitNode moves all but the first keep entries of the cursor's node at height h to a new node, and returns the entry
-// for the new node.
-func (t *Tree) splitNode(a *arena.Arena, c *Cursor, h, keep int, hint Hint) entry {
-	left := at(a, c.nodes[h])
-	k := int(left.n) - keep
+// splitNode leaves the first numKept entries in the cursor's node at height h and moves the others to a new node. It
+// returns the parent's entry for the new node.
+func (t *Tree) splitNode(a *arena.Arena, c *Cursor, h, numKept int, hint Hint) entry {
+	left := nodeAt(a, c.nodes[h])
+	k := int(left.n) - numKept
 	r, right := t.alloc(a, h, k)
-	t.move(h, right, 0, left, keep, k)
-	left.n, right.n = uint16(keep), uint16(k)
+	t.move(h, right, 0, left, numKept, k)
+	left.n, right.n = uint16(numKept), uint16(k)
 	t.link(a, c, h, t.shrink(a, c.nodes[h], h))
 	e := entry{child: r}
 	e.items, e.weight = t.sum(h, right, 0, k)
-	e.first, e.hint = t.start(a, h, right, hint)
+	e.first, e.hint = t.firstItem(a, h, right, hint)
 	return e
 }
 
@@ -148,7 +148,7 @@ func (t *Tree) splitNode(a *arena.Arena, c *Cursor, h, keep int, hint Hint) entr
 func (t *Tree) addRoot(a *arena.Arena, c *Cursor, hint Hint) {
 	h := int(t.depth)
 	e := entry{child: t.root, items: t.items, weight: t.weight}
-	e.first, e.hint = t.start(a, h, at(a, t.root), hint)
+	e.first, e.hint = t.firstItem(a, h, nodeAt(a, t.root), hint)
 	r, n := t.alloc(a, h+1, 2)
 	t.insertEntries(h+1, n, 0, 1)
 	t.setEntry(n, 0, e)
@@ -158,9 +158,10 @@ func (t *Tree) addRoot(a *arena.Arena, c *Cursor, hint Hint) {
 }
 
 // Replace replaces the ref of the item at c with r, which must sort to the same position. The weight is unchanged.
-// Replace must also be called after an item's key, and thus its hint, has changed in place.
+// Replace must also be called after an item's key has changed in place, to update the key prefixes (hints) in inner
+// nodes.
 func (t *Tree) Replace(a *arena.Arena, c *Cursor, r arena.Ref, hint Hint) {
-	n, i := at(a, c.nodes[0]), int(c.index[0])
+	n, i := nodeAt(a, c.nodes[0]), int(c.index[0])
 	it := t.item(n, i)
 	it.Ref = r
 	t.setItem(n, i, it)
@@ -172,7 +173,7 @@ func (t *Tree) Replace(a *arena.Arena, c *Cursor, r arena.Ref, hint Hint) {
 
 // SetWeight changes the weight of the item at c. The tree must be weighted.
 func (t *Tree) SetWeight(a *arena.Arena, c *Cursor, weight uint32) {
-	n, i := at(a, c.nodes[0]), int(c.index[0])
+	n, i := nodeAt(a, c.nodes[0]), int(c.index[0])
 	it := t.item(n, i)
 	t.add(a, c, 0, uint64(weight)-uint64(it.Weight))
 	it.Weight = weight

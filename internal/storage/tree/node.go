@@ -24,8 +24,8 @@ type node struct {
 
 // entry is an inner node's summary of one child.
 type entry struct {
-	hint   uint64 // hint of the first item
-	weight uint64 // total weight of the subtree; equal to items in a plain tree
+	hint   uint64 // hint (order-preserving key prefix) of the first item
+	weight uint64 // total weight of the subtree; in an unweighted tree, the number of items
 	child  arena.Ref
 	first  arena.Ref
 	items  uint32 // number of items in the subtree
@@ -35,7 +35,7 @@ type entry struct {
 type shape struct {
 	header, entrySize, size int // sizes of the header, of one entry and of the largest block, in bytes
 	max                     int // maximum entries; a node briefly has one more before it is split
-	min                     int // minimum entries, except in the root and on the edges of the tree
+	min                     int // minimum entries, except in the root and in the first and last node of each level
 	merge                   int // two nodes are merged if they have at most this many entries in total
 }
 
@@ -50,7 +50,7 @@ const (
 	refSize     = 4
 )
 
-// shapes is indexed by form for leaves, and by form + 2 for inner nodes.
+// shapes holds the leaf shapes at index Form, and the inner node shapes at index Form + 2.
 var shapes = [4]shape{
 	makeShape(leafHeader, refSize, leafSize),
 	makeShape(leafHeader, 2*refSize, leafSize),
@@ -94,7 +94,7 @@ func (t *Tree) setItem(n *node, i int, it Item) {
 
 // The accessors of an inner node.
 
-// offset of the 4-byte columns
+// columns returns the byte offset of the columns with 4-byte entries.
 func (n *node) columns(f Form) int             { return innerHeader + 8*int(n.capacity)<<f }
 func (n *node) hint(i int) *uint64             { return n.long(innerHeader + 8*i) }
 func (n *node) weight(i int) *uint64           { return n.long(innerHeader + 8*(int(n.capacity)+i)) }
@@ -124,8 +124,8 @@ func (t *Tree) setEntry(n *node, i int, e entry) {
 	}
 }
 
-// count adds to the totals of entry i.
-func (t *Tree) count(n *node, i int, items uint32, weight uint64) {
+// addTotals adds to the item count and the weight of entry i.
+func (t *Tree) addTotals(n *node, i int, items uint32, weight uint64) {
 	*n.items(t.form, i) += items
 	if t.form == Weighted {
 		*n.weight(i) += weight
@@ -169,7 +169,7 @@ func (t *Tree) removeEntries(h int, n *node, i, k int) {
 	n.n -= uint16(k)
 }
 
-// sum returns the totals of the k entries starting at index i of a node of height h.
+// sum returns the total item count and weight of the k entries starting at index i of a node of height h.
 func (t *Tree) sum(h int, n *node, i, k int) (items uint32, weight uint64) {
 	if h == 0 {
 		if t.form == Plain {
@@ -194,8 +194,8 @@ func (t *Tree) sum(h int, n *node, i, k int) (items uint32, weight uint64) {
 	return items, weight
 }
 
-// start returns the first item of a node of height h, and its hint.
-func (t *Tree) start(a *arena.Arena, h int, n *node, hint Hint) (arena.Ref, uint64) {
+// firstItem returns the first item of a node of height h, and its hint.
+func (t *Tree) firstItem(a *arena.Arena, h int, n *node, hint Hint) (arena.Ref, uint64) {
 	if h == 0 {
 		r := n.ref(t.form, 0)
 		return r, hint.of(a, r)

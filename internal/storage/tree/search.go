@@ -5,17 +5,17 @@ import (
 	"vermilion/internal/storage/arena"
 )
 
-// prefetchItems is the number of items from which searches prefetch, because the items are unlikely to be cached.
+// prefetchItems is the minimum tree size at which searches prefetch, because the items are unlikely to be cached.
 const prefetchItems = 1 << 15
 
-// Find looks up the item for which cmp returns 0. hint is the hint of the search key. If there is no such item, the
-// cursor may only be passed to InsertBefore, which inserts at the right position.
+// Find looks up the item for which cmp returns 0. hint is the order-preserving prefix of the search key (see Hint). If
+// there is no such item, the cursor may only be passed to InsertBefore, which inserts at the right position.
 func (t *Tree) Find(a *arena.Arena, hint uint64, cmp Compare) (c Cursor, ok bool) {
 	c = t.seek(a, hint, cmp, true)
 	if t.root == 0 || c.index[0] == 0 {
 		return c, false
 	}
-	if cmp(a, at(a, c.nodes[0]).ref(t.form, int(c.index[0])-1)) != 0 {
+	if cmp(a, nodeAt(a, c.nodes[0]).ref(t.form, int(c.index[0])-1)) != 0 {
 		return c, false
 	}
 	c.index[0]--
@@ -48,12 +48,12 @@ func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, skipEqual bool) (c
 	}
 	r := t.root
 	for h := int(t.depth); h > 0; h-- {
-		n := at(a, r)
+		n := nodeAt(a, r)
 		i := t.childFor(a, n, hint, cmp, threshold)
 		c.nodes[h], c.index[h] = r, uint8(i)
 		r = *n.child(t.form, i)
 	}
-	n := at(a, r)
+	n := nodeAt(a, r)
 	lo, hi := 0, int(n.n)
 	for ahead := t.items >= prefetchItems; lo < hi; {
 		mid := int(uint(lo+hi) >> 1)
@@ -72,7 +72,8 @@ func (t *Tree) seek(a *arena.Arena, hint uint64, cmp Compare, skipEqual bool) (c
 	return c
 }
 
-// childFor returns the last child whose first item is skipped, or else the first child.
+// childFor returns the child to descend into: the last child whose first item sorts before the position sought, or else
+// child 0. threshold is as in seek.
 func (t *Tree) childFor(a *arena.Arena, n *node, hint uint64, cmp Compare, threshold int) int {
 	lo, hi := 1, int(n.n) // child 0 is the default and needs no comparison
 	for lo < hi {

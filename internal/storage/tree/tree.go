@@ -11,8 +11,8 @@ type Form uint8
 
 // The forms of trees.
 const (
-	Plain    Form = iota // a ref; every item weighs 1
-	Weighted             // a ref and a weight
+	Plain    Form = iota // stores only a ref per item; every item has weight 1
+	Weighted             // stores a ref and a weight per item
 )
 
 // Item is an element of a tree. In a plain tree, Weight is ignored on insertion and is always 1.
@@ -70,7 +70,7 @@ func (t *Tree) Walk(a *arena.Arena, f func(Item) bool) bool {
 }
 
 func (t *Tree) walk(a *arena.Arena, r arena.Ref, h int, f func(Item) bool) bool {
-	n := at(a, r)
+	n := nodeAt(a, r)
 	for i := range int(n.n) {
 		if h == 0 {
 			if !f(t.item(n, i)) {
@@ -88,7 +88,7 @@ func (t *Tree) alloc(a *arena.Arena, h, count int) (arena.Ref, *node) {
 	s := t.shape(h)
 	size := arena.RoundUp(s.bytes(count))
 	r := a.Alloc(size)
-	n := at(a, r)
+	n := nodeAt(a, r)
 	*n = node{capacity: uint16(min(s.capacity(size), s.max+1))}
 	t.granules += uint32(size) >> granuleShift
 	return r, n
@@ -101,7 +101,7 @@ func (t *Tree) release(a *arena.Arena, r arena.Ref) {
 
 // resize moves a node to a block with a capacity of at least count entries.
 func (t *Tree) resize(a *arena.Arena, r arena.Ref, h, count int) arena.Ref {
-	old := at(a, r)
+	old := nodeAt(a, r)
 	to, n := t.alloc(a, h, count)
 	t.move(h, n, 0, old, 0, int(old.n))
 	n.n = old.n
@@ -111,7 +111,7 @@ func (t *Tree) resize(a *arena.Arena, r arena.Ref, h, count int) arena.Ref {
 
 // shrink moves a node that uses less than three quarters of its block to a smaller block. It returns the node's ref.
 func (t *Tree) shrink(a *arena.Arena, r arena.Ref, h int) arena.Ref {
-	n := at(a, r)
+	n := nodeAt(a, r)
 	s := t.shape(h)
 	if 4*s.bytes(int(n.n)) < 3*s.bytes(int(n.capacity)) && s.bytes(int(n.capacity)) > minNode {
 		return t.resize(a, r, h, int(n.n))
@@ -119,4 +119,4 @@ func (t *Tree) shrink(a *arena.Arena, r arena.Ref, h int) arena.Ref {
 	return r
 }
 
-func at(a *arena.Arena, r arena.Ref) *node { return (*node)(unsafe.Pointer(a.Ptr(r))) }
+func nodeAt(a *arena.Arena, r arena.Ref) *node { return (*node)(unsafe.Pointer(a.Ptr(r))) }

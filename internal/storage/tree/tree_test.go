@@ -26,7 +26,7 @@ func leaves(a *arena.Arena, t *Tree) int {
 		if h == 0 {
 			return 1
 		}
-		n := at(a, r)
+		n := nodeAt(a, r)
 		for i := range int(n.n) {
 			sum += below(*n.child(t.form, i), h-1)
 		}
@@ -182,7 +182,7 @@ func TestBuild(t *testing.T) {
 				}
 				if c := tree.First(a); n > 0 {
 					limit := leaves(a, &tree)
-					if k := int(at(a, c.nodes[0]).n); k < n/limit-tree.shape(0).max/8 || k > n/limit+tree.shape(0).max/8+1 {
+					if k := int(nodeAt(a, c.nodes[0]).n); k < n/limit-tree.shape(0).max/8 || k > n/limit+tree.shape(0).max/8+1 {
 						t.Fatalf("%d items in %d leaves, but %d in the first", n, limit, k)
 					}
 				}
@@ -289,7 +289,7 @@ func TestCheck(t *testing.T) {
 		"order":               func(a *arena.Arena, t *Tree, n *node) { *key(a, t.itemAt(a, 5)) += 2 },
 		"order of hints":      func(a *arena.Arena, t *Tree, n *node) { *key(a, t.itemAt(a, 5)) += 1 << tieBits },
 		"too many entries":    func(a *arena.Arena, t *Tree, n *node) { n.n = n.capacity + 1 },
-		"a leaf's last items": func(a *arena.Arena, t *Tree, n *node) { at(a, *n.child(t.form, 1)).n = 3 },
+		"a leaf's last items": func(a *arena.Arena, t *Tree, n *node) { nodeAt(a, *n.child(t.form, 1)).n = 3 },
 		"empty, with items":   func(a *arena.Arena, t *Tree, n *node) { t.root = 0 },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -303,7 +303,7 @@ func TestCheck(t *testing.T) {
 			if err := tree.Check(a, order(a), keyHint); err != nil || tree.depth != 1 {
 				t.Fatalf("depth %d: %v", tree.depth, err)
 			}
-			spoil(a, &tree, at(a, tree.root))
+			spoil(a, &tree, nodeAt(a, tree.root))
 			if tree.Check(a, order(a), keyHint) == nil {
 				t.Error("not found")
 			}

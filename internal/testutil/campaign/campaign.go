@@ -35,13 +35,13 @@ const DefaultScale = 0.2
 // replays maps the name of a top-level test to the only seed that its campaigns try.
 var replays sync.Map
 
-// firstSeeds maps the name of a running test or subtest to the seed that "random" stands for in it.
+// firstSeeds maps the name of a running test or subtest to the seed drawn for it when VERMILION_SEED is "random".
 var firstSeeds sync.Map
 
-// Size returns how many cases to try of a campaign whose full size is full. It is at least 1.
-func Size(tb testing.TB, full int) int {
+// Size returns the number of cases to run, which is fullSize multiplied by the scale, and at least 1.
+func Size(tb testing.TB, fullSize int) int {
 	tb.Helper()
-	return max(1, int(math.Round(float64(full)*scale(tb))))
+	return max(1, int(math.Round(float64(fullSize)*scale(tb))))
 }
 
 // Representative reports whether campaigns run with at least their default size. Only then can a test expect its
@@ -64,12 +64,12 @@ func Seed(tb testing.TB) uint64 {
 	return seed
 }
 
-// Seeds yields Size(tb, full) consecutive seeds. It logs how to replay the first seed at which the test fails, and
-// stops there.
-func Seeds(tb testing.TB, full int) iter.Seq[uint64] {
+// Seeds yields Size(tb, fullSize) consecutive seeds. It stops at the first seed at which the test fails, and logs how
+// to replay that seed.
+func Seeds(tb testing.TB, fullSize int) iter.Seq[uint64] {
 	tb.Helper()
 	first, replaying := firstSeed(tb)
-	n := Size(tb, full)
+	n := Size(tb, fullSize)
 	if replaying {
 		n = 1
 	}
@@ -90,8 +90,8 @@ func Seeds(tb testing.TB, full int) iter.Seq[uint64] {
 	}
 }
 
-// Replay runs a campaign with one seed, whatever the environment says. It turns a seed that has found a fault into a
-// regression test:
+// Replay runs a campaign with one seed, regardless of the environment variables. It turns a seed that has found a fault
+// into a regression test:
 //
 //	func TestVoteSurvivesRestart(t *testing.T) { campaign.Replay(t, 162, TestChaos) }
 func Replay(t *testing.T, seed uint64, test func(*testing.T)) {

@@ -20,7 +20,7 @@ import (
 
 // Authority is a certificate authority (CA).
 type Authority struct {
-	Dir  string // directory that contains only File
+	Dir  string // directory that contains only the CA certificate
 	File string // path of the CA certificate
 
 	tb   testing.TB

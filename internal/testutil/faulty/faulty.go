@@ -142,9 +142,9 @@ func (f *FS) reset() {
 	f.epoch++
 }
 
-// begin starts an operation. If it succeeds, it returns with mu held. crash reports whether the machine crashes during
+// begin starts an operation. If it returns no error, f.mu is held. crashing reports whether the machine crashes during
 // this operation.
-func (f *FS) begin(op Op, name string) (crash bool, err error) {
+func (f *FS) begin(op Op, name string) (crashing bool, err error) {
 	f.mu.Lock()
 	hook := f.hook
 	f.mu.Unlock()
@@ -156,14 +156,14 @@ func (f *FS) begin(op Op, name string) (crash bool, err error) {
 	f.mu.Lock()
 	f.ops++
 	if f.crashAt > 0 && f.ops >= f.crashAt {
-		crash, f.crashAt, f.crashed = true, 0, true
-		return crash, nil
+		crashing, f.crashAt, f.crashed = true, 0, true
+		return crashing, nil
 	}
 	if f.crashed {
 		err = ErrCrashed
-	} else if f.changes(op) && f.readOnly {
+	} else if f.isMutation(op) && f.readOnly {
 		err = syscall.EROFS
-	} else if f.changes(op) && op != Write && f.fails() {
+	} else if f.isMutation(op) && op != Write && f.shouldFail() {
 		err = f.failErr
 	}
 	if err != nil {
@@ -173,10 +173,10 @@ func (f *FS) begin(op Op, name string) (crash bool, err error) {
 	return false, nil
 }
 
-// fails randomly decides whether an operation fails.
-func (f *FS) fails() bool { return f.failRate > 0 && f.rng.Float64() < f.failRate }
+// shouldFail randomly decides whether an operation fails.
+func (f *FS) shouldFail() bool { return f.failRate > 0 && f.rng.Float64() < f.failRate }
 
-func (f *FS) changes(op Op) bool {
+func (f *FS) isMutation(op Op) bool {
 	switch op {
 	case Write, Sync, Truncate, Rename, Remove, Mkdir, SyncDir:
 		return true
@@ -216,7 +216,7 @@ func (f *FS) change(c change) {
 
 // OpenFile implements fsys.FS.
 func (f *FS) OpenFile(name string, flag int, _ fs.FileMode) (fsys.File, error) {
-	crash, err := f.begin(Open, name)
+	crashing, err := f.begin(Open, name)
 	if err != nil {
 		return nil, err
 	}
@@ -238,7 +238,7 @@ func (f *FS) OpenFile(name string, flag int, _ fs.FileMode) (fsys.File, error) {
 	case f.readOnly && (writes || n == nil):
 		return fail(syscall.EROFS)
 	}
-	if crash && f.rng.IntN(2) == 0 {
+	if crashing && f.rng.IntN(2) == 0 {
 		return fail(ErrCrashed)
 	}
 	if n == nil {
@@ -247,7 +247,7 @@ func (f *FS) OpenFile(name string, flag int, _ fs.FileMode) (fsys.File, error) {
 	} else if flag&os.O_TRUNC != 0 && writes {
 		n.edit(edit{off: 0, truncate: true})
 	}
-	if crash {
+	if crashing {
 		return fail(ErrCrashed)
 	}
 	return &file{fs: f, node: n, name: name, flag: flag, epoch: f.epoch}, nil
@@ -255,7 +255,7 @@ func (f *FS) OpenFile(name string, flag int, _ fs.FileMode) (fsys.File, error) {
 
 // Rename implements fsys.FS.
 func (f *FS) Rename(oldname, newname string) error {
-	crash, err := f.begin(Rename, oldname)
+	crashing, err := f.begin(Rename, oldname)
 	if err != nil {
 		return err
 	}
@@ -280,11 +280,11 @@ func (f *FS) Rename(oldname, newname string) error {
 	case target == n:
 		return nil
 	}
-	if crash && f.rng.IntN(2) == 0 {
+	if crashing && f.rng.IntN(2) == 0 {
 		return fail(ErrCrashed)
 	}
-	f.change(change{dir: to, name: toBase, node: n, from: from, fromName: fromBase})
-	if crash {
+	f.change(change{dir: to, name: toBase, node: n, fromDir: from, fromName: fromBase})
+	if crashing {
 		return fail(ErrCrashed)
 	}
 	return nil
@@ -292,7 +292,7 @@ func (f *FS) Rename(oldname, newname string) error {
 
 // Remove implements fsys.FS.
 func (f *FS) Remove(name string) error {
-	crash, err := f.begin(Remove, name)
+	crashing, err := f.begin(Remove, name)
 	if err != nil {
 		return err
 	}
@@ -305,27 +305,27 @@ func (f *FS) Remove(name string) error {
 	case n.dir && len(n.names[visible]) > 0:
 		err = syscall.ENOTEMPTY
 	default:
-		err = f.applyUnlessLost(crash, func() { f.change(change{dir: dir, name: base}) })
+		err = f.applyUnlessLost(crashing, func() { f.change(change{dir: dir, name: base}) })
 	}
 	return pathError("remove", name, err)
 }
 
-// applyUnlessLost calls change. If the machine crashes during the operation, it calls change with probability 1/2 and
+// applyUnlessLost calls apply. If the machine crashes during the operation, it calls apply with probability 1/2 and
 // returns ErrCrashed.
-func (f *FS) applyUnlessLost(crash bool, change func()) error {
-	if !crash {
-		change()
+func (f *FS) applyUnlessLost(crashing bool, apply func()) error {
+	if !crashing {
+		apply()
 		return nil
 	}
 	if f.rng.IntN(2) != 0 {
-		change()
+		apply()
 	}
 	return ErrCrashed
 }
 
 // Mkdir implements fsys.FS.
 func (f *FS) Mkdir(name string, _ fs.FileMode) error {
-	crash, err := f.begin(Mkdir, name)
+	crashing, err := f.begin(Mkdir, name)
 	if err != nil {
 		return err
 	}
@@ -336,21 +336,21 @@ func (f *FS) Mkdir(name string, _ fs.FileMode) error {
 	case n != nil:
 		err = syscall.EEXIST
 	default:
-		err = f.applyUnlessLost(crash, func() { f.change(change{dir: dir, name: base, node: newDir()}) })
+		err = f.applyUnlessLost(crashing, func() { f.change(change{dir: dir, name: base, node: newDir()}) })
 	}
 	return pathError("mkdir", name, err)
 }
 
 // ReadDir implements fsys.FS.
 func (f *FS) ReadDir(name string) ([]fs.DirEntry, error) {
-	crash, err := f.begin(ReadDir, name)
+	crashing, err := f.begin(ReadDir, name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.mu.Unlock()
 	_, _, n, err := f.find(name)
 	switch {
-	case crash:
+	case crashing:
 		err = ErrCrashed
 	case err != nil:
 	case n == nil:
@@ -371,14 +371,14 @@ func (f *FS) ReadDir(name string) ([]fs.DirEntry, error) {
 
 // Stat implements fsys.FS.
 func (f *FS) Stat(name string) (fs.FileInfo, error) {
-	crash, err := f.begin(Stat, name)
+	crashing, err := f.begin(Stat, name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.mu.Unlock()
 	_, base, n, err := f.find(name)
 	switch {
-	case crash:
+	case crashing:
 		err = ErrCrashed
 	case err == nil && n == nil:
 		err = syscall.ENOENT
@@ -391,7 +391,7 @@ func (f *FS) Stat(name string) (fs.FileInfo, error) {
 
 // Truncate implements fsys.FS.
 func (f *FS) Truncate(name string, size int64) error {
-	crash, err := f.begin(Truncate, name)
+	crashing, err := f.begin(Truncate, name)
 	if err != nil {
 		return err
 	}
@@ -404,14 +404,14 @@ func (f *FS) Truncate(name string, size int64) error {
 	case n.dir:
 		err = syscall.EISDIR
 	default:
-		err = f.applyUnlessLost(crash, func() { n.edit(edit{off: size, truncate: true}) })
+		err = f.applyUnlessLost(crashing, func() { n.edit(edit{off: size, truncate: true}) })
 	}
 	return pathError("truncate", name, err)
 }
 
 // SyncDir implements fsys.FS.
 func (f *FS) SyncDir(name string) error {
-	crash, err := f.begin(SyncDir, name)
+	crashing, err := f.begin(SyncDir, name)
 	if err != nil {
 		return err
 	}
@@ -424,7 +424,7 @@ func (f *FS) SyncDir(name string) error {
 	case !n.dir:
 		err = syscall.ENOTDIR
 	default:
-		err = f.applyUnlessLost(crash, func() { f.syncDir(n) })
+		err = f.applyUnlessLost(crashing, func() { f.syncDir(n) })
 	}
 	return pathError("sync", name, err)
 }
@@ -434,12 +434,12 @@ func (f *FS) SyncDir(name string) error {
 func (f *FS) syncDir(dir *node) {
 	due := make([]bool, len(f.unsynced))
 	for i, c := range f.unsynced {
-		if c.dir != dir && c.from != dir {
+		if c.dir != dir && c.fromDir != dir {
 			continue
 		}
 		due[i] = true
-		for j, before := range f.unsynced[:i] {
-			if c.from != nil && before.touches(c.from, c.fromName) || before.touches(c.dir, c.name) {
+		for j, earlier := range f.unsynced[:i] {
+			if c.fromDir != nil && earlier.touches(c.fromDir, c.fromName) || earlier.touches(c.dir, c.name) {
 				due[j] = true
 			}
 		}

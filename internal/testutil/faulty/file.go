@@ -21,8 +21,8 @@ type file struct {
 }
 
 // begin starts an operation on the file. Without an error it returns with the file system's mutex held.
-func (f *file) begin(op Op) (crash bool, err error) {
-	crash, err = f.fs.begin(op, f.name)
+func (f *file) begin(op Op) (crashing bool, err error) {
+	crashing, err = f.fs.begin(op, f.name)
 	if err != nil {
 		return false, err
 	}
@@ -35,16 +35,16 @@ func (f *file) begin(op Op) (crash bool, err error) {
 		f.fs.mu.Unlock()
 		return false, pathError(string(op), f.name, err)
 	}
-	return crash, nil
+	return crashing, nil
 }
 
 func (f *file) Read(p []byte) (int, error) {
-	crash, err := f.begin(Read)
+	crashing, err := f.begin(Read)
 	if err != nil {
 		return 0, err
 	}
 	defer f.fs.mu.Unlock()
-	n, err := f.readAt(crash, p, f.pos)
+	n, err := f.readAt(crashing, p, f.pos)
 	f.pos += int64(n)
 	if n > 0 {
 		err = nil // the next call reports EOF
@@ -53,17 +53,17 @@ func (f *file) Read(p []byte) (int, error) {
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
-	crash, err := f.begin(Read)
+	crashing, err := f.begin(Read)
 	if err != nil {
 		return 0, err
 	}
 	defer f.fs.mu.Unlock()
-	return f.readAt(crash, p, off)
+	return f.readAt(crashing, p, off)
 }
 
-func (f *file) readAt(crash bool, p []byte, off int64) (int, error) {
+func (f *file) readAt(crashing bool, p []byte, off int64) (int, error) {
 	switch {
-	case crash:
+	case crashing:
 		return 0, pathError("read", f.name, ErrCrashed)
 	case f.node.dir:
 		return 0, pathError("read", f.name, syscall.EISDIR)
@@ -83,7 +83,7 @@ func (f *file) readAt(crash bool, p []byte, off int64) (int, error) {
 }
 
 func (f *file) Write(p []byte) (int, error) {
-	crash, err := f.begin(Write)
+	crashing, err := f.begin(Write)
 	if err != nil {
 		return 0, err
 	}
@@ -103,9 +103,9 @@ func (f *file) Write(p []byte) (int, error) {
 	if n < len(p) {
 		err = syscall.ENOSPC
 	}
-	if crash {
+	if crashing {
 		n, err = f.fs.rng.IntN(n+1), ErrCrashed
-	} else if f.fs.fails() {
+	} else if f.fs.shouldFail() {
 		n, err = f.fs.rng.IntN(n+1), f.fs.failErr
 	}
 	f.node.edit(edit{off: f.pos, data: append([]byte(nil), p[:n]...)})
@@ -147,57 +147,57 @@ func (f *file) Seek(offset int64, whence int) (int64, error) {
 }
 
 func (f *file) Sync() error {
-	crash, err := f.begin(Sync)
+	crashing, err := f.begin(Sync)
 	if err != nil {
 		return err
 	}
 	defer f.fs.mu.Unlock()
-	if crash && f.fs.rng.IntN(2) == 0 {
+	if crashing && f.fs.rng.IntN(2) == 0 {
 		return pathError("sync", f.name, ErrCrashed)
 	}
 	f.node.sync()
-	if crash {
+	if crashing {
 		return pathError("sync", f.name, ErrCrashed)
 	}
 	return nil
 }
 
 func (f *file) Truncate(size int64) error {
-	crash, err := f.begin(Truncate)
+	crashing, err := f.begin(Truncate)
 	if err != nil {
 		return err
 	}
 	defer f.fs.mu.Unlock()
-	if crash && f.fs.rng.IntN(2) == 0 {
+	if crashing && f.fs.rng.IntN(2) == 0 {
 		return pathError("truncate", f.name, ErrCrashed)
 	}
 	f.node.edit(edit{off: size, truncate: true})
-	if crash {
+	if crashing {
 		return pathError("truncate", f.name, ErrCrashed)
 	}
 	return nil
 }
 
 func (f *file) Stat() (fs.FileInfo, error) {
-	crash, err := f.begin(Stat)
+	crashing, err := f.begin(Stat)
 	if err != nil {
 		return nil, err
 	}
 	defer f.fs.mu.Unlock()
-	if crash {
+	if crashing {
 		return nil, pathError("stat", f.name, ErrCrashed)
 	}
 	return f.node.info(f.name), nil
 }
 
 func (f *file) Close() error {
-	crash, err := f.begin(Close)
+	crashing, err := f.begin(Close)
 	if err != nil {
 		return err
 	}
 	defer f.fs.mu.Unlock()
 	f.closed = true
-	if crash {
+	if crashing {
 		return pathError("close", f.name, ErrCrashed)
 	}
 	return nil

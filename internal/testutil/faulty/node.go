@@ -29,12 +29,13 @@ type edit struct {
 	truncate bool
 }
 
-// A change sets a name in a directory, or removes it when node is nil; a rename also removes another name.
+// A change sets a name in a directory, or removes the name if node is nil. A rename also removes fromName from the
+// directory fromDir.
 type change struct {
 	dir      *node
 	name     string
 	node     *node
-	from     *node
+	fromDir  *node
 	fromName string
 }
 
@@ -43,12 +44,12 @@ func newDir() *node {
 }
 
 func (c change) touches(dir *node, name string) bool {
-	return c.dir == dir && c.name == name || c.from == dir && c.fromName == name
+	return c.dir == dir && c.name == name || c.fromDir == dir && c.fromName == name
 }
 
 func (c change) apply(state int) {
-	if c.from != nil && c.from.names[state][c.fromName] == c.node {
-		delete(c.from.names[state], c.fromName)
+	if c.fromDir != nil && c.fromDir.names[state][c.fromName] == c.node {
+		delete(c.fromDir.names[state], c.fromName)
 	}
 	if c.node == nil {
 		delete(c.dir.names[state], c.name)

@@ -47,7 +47,7 @@ func Start(tb testing.TB, args ...string) *Server {
 func StartReal(tb testing.TB, server string, args ...string) *Server {
 	tb.Helper()
 	path := Need(tb, server, "redis-server")
-	// Not TempDir, whose path may be too long for a socket's address.
+	// Do not use tb.TempDir, whose path may be too long for a socket address.
 	dir, err := os.MkdirTemp("", "oracle")
 	if err != nil {
 		tb.Fatal(err)
@@ -95,7 +95,7 @@ func startForTest(tb testing.TB, cmd *exec.Cmd) {
 	})
 }
 
-// waitReady reads the server's log until it serves clients, and drains the rest of it.
+// waitReady reads the server's log until the server accepts connections, and then discards the rest of the log.
 func waitReady(tb testing.TB, log io.Reader) {
 	tb.Helper()
 	var seen strings.Builder
@@ -117,8 +117,8 @@ func (s *Server) Do(args ...string) Reply {
 	return s.Receive()
 }
 
-// Send queues a command, to be sent with the next Receive. Send a bounded number of
-// commands between replies: the server stops reading when its own replies are not read.
+// Send queues a command, to be sent with the next Receive. Do not queue an unbounded number of commands: the server
+// stops reading when its replies are not read.
 func (s *Server) Send(args ...string) {
 	fmt.Fprintf(s.out, "*%d\r\n", len(args))
 	for _, arg := range args {

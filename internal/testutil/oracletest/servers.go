@@ -13,7 +13,7 @@ const (
 	Redis7  = "redis7"  // the system's Redis 7.0.15, in PATH
 	Redis8  = "redis8"  // Redis 8.0, fetched by test/install-servers
 	Redis88 = "redis88" // Redis 8.8.0, the version that we report; test/install-servers needs micromamba for it
-	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs have their redis-* names
+	Valkey9 = "valkey9" // Valkey 9.1, fetched by test/install-servers; its programs are installed under redis-* names
 )
 
 // Find returns the path of a program, such as redis-server or redis-cli, of a real server.

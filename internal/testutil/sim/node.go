@@ -9,7 +9,7 @@ type Node struct {
 	w           *World
 	up          bool
 	incarnation int           // incremented on each start and crash
-	frozen      time.Duration // events are delayed until this time
+	frozenUntil time.Duration // events are delayed until this time
 	skew        time.Duration // clock skew
 	arrival     map[*Node]time.Duration
 }
@@ -30,14 +30,14 @@ func (n *Node) Now() time.Time { return start.Add(n.w.now + n.skew) }
 // Jump moves the node's clock forward or backward. Timers are not affected.
 func (n *Node) Jump(d time.Duration) { n.skew += d }
 
-// After calls do after d, unless the node crashes first.
-func (n *Node) After(d time.Duration, do func()) { n.w.schedule(n.w.now+d, n, do) }
+// After calls fn after d, unless the node crashes first.
+func (n *Node) After(d time.Duration, fn func()) { n.w.schedule(n.w.now+d, n, fn) }
 
-// Every calls do at intervals of d until the node crashes.
-func (n *Node) Every(d time.Duration, do func()) {
+// Every calls fn at intervals of d until the node crashes.
+func (n *Node) Every(d time.Duration, fn func()) {
 	n.After(d, func() {
-		do()
-		n.Every(d, do)
+		fn()
+		n.Every(d, fn)
 	})
 }
 
@@ -64,7 +64,7 @@ func (n *Node) Send(to *Node, deliver func()) {
 }
 
 // Freeze pauses the node for d, like a process stall. Its timers and messages are delayed.
-func (n *Node) Freeze(d time.Duration) { n.frozen = max(n.frozen, n.w.now+d) }
+func (n *Node) Freeze(d time.Duration) { n.frozenUntil = max(n.frozenUntil, n.w.now+d) }
 
 // Crash stops the node and discards its timers and all messages in flight to or from it.
 func (n *Node) Crash() { n.setUp(false) }
@@ -75,5 +75,5 @@ func (n *Node) Start() { n.setUp(true) }
 func (n *Node) setUp(up bool) {
 	n.up = up
 	n.incarnation++
-	n.frozen = 0
+	n.frozenUntil = 0
 }

@@ -54,11 +54,11 @@ func (w *World) Run(d time.Duration) {
 		w.now = e.at
 		switch n := e.node; {
 		case n.incarnation != e.incarnation:
-		case n.frozen > w.now:
-			e.at = n.frozen // keeps its serial number, which preserves the order
+		case n.frozenUntil > w.now:
+			e.at = n.frozenUntil // the event keeps its serial number, which preserves the order
 			heap.Push(&w.queue, e)
 		default:
-			e.do()
+			e.fn()
 		}
 	}
 	w.now = end
@@ -96,7 +96,7 @@ type event struct {
 	serial      int // orders events with the same time
 	node        *Node
 	incarnation int
-	do          func()
+	fn          func()
 }
 
 type events []event
@@ -115,7 +115,7 @@ func (q *events) Pop() any {
 	return e
 }
 
-func (w *World) schedule(at time.Duration, n *Node, do func()) {
+func (w *World) schedule(at time.Duration, n *Node, fn func()) {
 	w.serial++
-	heap.Push(&w.queue, event{at, w.serial, n, n.incarnation, do})
+	heap.Push(&w.queue, event{at, w.serial, n, n.incarnation, fn})
 }

@@ -2,7 +2,8 @@
 //
 // It has two jobs. Linking connects newly inserted vectors to their neighbors, which is the expensive part of an HNSW
 // insert, and applies backpressure to writers when the backlog grows (link.go). Recall sampling repeats a few queries
-// exactly, to measure recall and to calibrate efSearch (recall.go). Neither job needs the gate or the lock of a key.
+// with an exact search, to measure recall and to calibrate efSearch (recall.go). Neither job needs the gate (the global
+// big-reader lock) or the lock of a key.
 package background
 
 import "runtime"
@@ -23,7 +24,7 @@ func New() *Workers {
 
 // Loops returns the functions that process the queues until stop is closed. Each needs its own goroutine.
 func (w *Workers) Loops() (loops []func(stop <-chan struct{})) {
-	// Only half of the cores link vectors: despite its low priority, such a thread can delay an event loop.
+	// Use only half of the cores for linking, because even a low-priority thread can delay an event loop.
 	for range max(runtime.NumCPU()/2, 1) {
 		loops = append(loops, w.linker.run)
 	}

@@ -9,10 +9,10 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// linker is a round-robin queue of graphs that have unlinked vectors. Searches find such vectors by brute force, so a
-// long backlog makes them slow.
+// linker is a round-robin queue of graphs that have unlinked vectors, which were added but not yet connected to their
+// HNSW neighbors. Searches find such vectors by brute force, so a long backlog makes searches slow.
 //
-// The queue holds graphs, not key names, because a vector set may be renamed or moved before its turn comes.
+// The queue holds graphs, not key names, because a vector set may be renamed or moved while it is queued.
 type linker struct {
 	mu      sync.Mutex
 	graphs  []*hnsw.Graph
@@ -23,12 +23,12 @@ type linker struct {
 // waiter is a writer that is paused until a graph's backlog has advanced.
 type waiter struct {
 	graph  *hnsw.Graph
-	until  uint32 // the value of graph.Progress to wait for
+	target uint32 // the value of graph.Progress to wait for
 	resume func()
 }
 
-// Link schedules the linking of the vectors that were added to g. If the backlog of g is too long, Link adds one item
-// to the writer's debt.
+// Link schedules the linking of the vectors that were added to g. If the backlog of g is too long, Link records one
+// item in debt, so that the writer is slowed down after it has released its locks.
 func (w *Workers) Link(g *hnsw.Graph, debt *backpressure.Debt) {
 	if g.TrySchedule() {
 		w.linker.push(g)
@@ -44,14 +44,15 @@ type backlog struct {
 	graph  *hnsw.Graph
 }
 
-// Await implements backpressure.Queue. The n vectors are counted after those that earlier waiters wait for.
+// Await implements backpressure.Queue. Waiters line up: this writer resumes n vectors after the last earlier waiter for
+// the same graph.
 func (b backlog) Await(n int, resume func()) {
 	l := b.linker
 	l.mu.Lock()
 	from := b.graph.Progress()
 	for _, other := range l.waiters {
-		if other.graph == b.graph && int32(other.until-from) > 0 {
-			from = other.until
+		if other.graph == b.graph && int32(other.target-from) > 0 {
+			from = other.target
 		}
 	}
 	l.waiters = append(l.waiters, waiter{b.graph, from + uint32(n), resume})
@@ -74,9 +75,9 @@ func (l *linker) resumeWaiters(g *hnsw.Graph) {
 	if len(l.waiters) == 0 {
 		return
 	}
-	all, progress := !g.Backlogged() || g.Closed(), g.Progress()
+	resumeAll, progress := !g.Backlogged() || g.Closed(), g.Progress()
 	l.waiters = slices.DeleteFunc(l.waiters, func(w waiter) bool {
-		done := w.graph == g && (all || int32(progress-w.until) >= 0)
+		done := w.graph == g && (resumeAll || int32(progress-w.target) >= 0)
 		if done {
 			w.resume()
 		}

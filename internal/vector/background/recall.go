@@ -8,16 +8,17 @@ import (
 	"vermilion/internal/vector/hnsw"
 )
 
-// idleFactor is the ratio of the sampler's idle time to its working time, so it uses at most 2% of a core.
+// idleFactor is the ratio of the sampler's idle time to its working time. It limits the sampler to 2% of a core.
 const idleFactor = 50
 
-// sampler repeats sampled queries with an exact search, one at a time. A client cannot see which neighbors an
-// approximate search has missed; the samples give the operator the recall, and each graph the efSearch that it needs.
+// sampler repeats sampled queries with an exact search, one at a time, because a client cannot see which neighbors an
+// approximate search has missed. The results are used to report the recall to the operator and to calibrate the
+// efSearch of each graph.
 type sampler struct {
 	idle    atomic.Bool // the sampler is ready for the next query
 	queries chan query
 
-	found, expected atomic.Int64 // true neighbors, summed over all samples
+	found, expected atomic.Int64 // true neighbors that were found and that existed, summed over all samples
 }
 
 // query is a sampled search for the k nearest neighbors of vector.

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 )
 
-// Column caches the values of one attribute field for many elements, called rows. Comparing a cached value takes one or
-// two nanoseconds; extracting it from JSON takes a hundred times as long.
+// Column caches the values of one attribute field for many elements, one row per element. Comparing a cached value
+// takes one or two nanoseconds; extracting it from JSON takes a hundred times as long.
 //
-// Rows may be read while other rows are changed. The cache is filled lazily: a Scan that finds an unknown row parses
-// the row's JSON and stores the value.
+// Rows may be read while other rows are changed. The cache is filled lazily: a Scan that finds a row that is not cached
+// yet (an unknown row) parses the element's JSON and stores the value.
 type Column struct {
 	field []byte
 	cells atomic.Pointer[[]atomic.Uint64]

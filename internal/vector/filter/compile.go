@@ -96,7 +96,7 @@ func Compile(text []byte) (*Program, error) {
 		text = text[:i]
 	}
 	s := scanner{text: bytes.Clone(text)}
-	steps, ok := s.all()
+	steps, ok := s.tokenize()
 	if !ok {
 		if s.at == len(text) {
 			s.at = 0
@@ -181,10 +181,10 @@ func (s *scanner) peek(n int) byte {
 	return 0
 }
 
-// take consumes and returns the longest run of bytes for which belongs returns true.
-func (s *scanner) take(belongs func(c byte) bool) []byte {
+// take consumes and returns the longest run of bytes that satisfy pred.
+func (s *scanner) take(pred func(c byte) bool) []byte {
 	from := s.at
-	for s.at < len(s.text) && belongs(s.text[s.at]) {
+	for s.at < len(s.text) && pred(s.text[s.at]) {
 		s.at++
 	}
 	return s.text[from:s.at]
@@ -198,15 +198,16 @@ func inOperator(c byte) bool {
 	return isLetter(c) || c != 0 && strings.IndexByte("+-*%/!()<>=|&", c) >= 0
 }
 
-func (s *scanner) all() (steps []step, ok bool) {
+// tokenize returns all tokens of the expression, in infix order.
+func (s *scanner) tokenize() (steps []step, ok bool) {
 	for {
 		s.take(isSpace)
 		if s.at == len(s.text) {
 			return steps, true
 		}
 		// A minus sign after a value or a closing parenthesis is an operator.
-		signed := len(steps) == 0 || steps[len(steps)-1].op > opField && steps[len(steps)-1].op != opClose
-		next, ok := s.next(signed)
+		allowSign := len(steps) == 0 || steps[len(steps)-1].op > opField && steps[len(steps)-1].op != opClose
+		next, ok := s.next(allowSign)
 		if !ok {
 			return nil, false
 		}
@@ -214,9 +215,10 @@ func (s *scanner) all() (steps []step, ok bool) {
 	}
 }
 
-func (s *scanner) next(signed bool) (next step, ok bool) {
+// next scans one token. If allowSign is true, a minus sign may start a number.
+func (s *scanner) next(allowSign bool) (next step, ok bool) {
 	switch c := s.peek(0); {
-	case isDigit(c) || signed && c == '-' && isDigit(s.peek(1)), c == '"' || c == '\'':
+	case isDigit(c) || allowSign && c == '-' && isDigit(s.peek(1)), c == '"' || c == '\'':
 		next.value, ok = s.scalar()
 	case c == '.' && inField(s.peek(1)):
 		s.at++
@@ -293,7 +295,8 @@ func (s *scanner) list() (v value, ok bool) {
 // operator scans the literal null or the longest matching operator.
 func (s *scanner) operator() (next step, ok bool) {
 	from := s.at
-	// Look ahead only one byte more than the longest operator. Otherwise input such as ((((... takes quadratic time.
+	// Limit the lookahead to one byte more than the longest operator. Otherwise input such as ((((... takes quadratic
+	// time.
 	for s.at <= from+len("null") && inOperator(s.peek(0)) {
 		s.at++
 	}

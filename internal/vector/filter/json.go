@@ -84,8 +84,8 @@ func (c *cursor) skip() (ok bool) {
 	return len(c.digits()) != 0
 }
 
-// skipNested consumes an object or array delimited by the bytes opens and closes.
-func (c *cursor) skipNested(opens, closes byte) bool {
+// skipNested consumes an object or array delimited by openDelim and closeDelim.
+func (c *cursor) skipNested(openDelim, closeDelim byte) bool {
 	for depth := 0; len(c.rest) != 0; {
 		switch b := c.rest[0]; b {
 		case '"':
@@ -93,9 +93,9 @@ func (c *cursor) skipNested(opens, closes byte) bool {
 				return false
 			}
 			continue
-		case opens:
+		case openDelim:
 			depth++
-		case closes:
+		case closeDelim:
 			depth--
 		}
 		c.rest = c.rest[1:]
@@ -154,7 +154,7 @@ func (c *cursor) scalar() (v value, ok bool) {
 	return v, ok
 }
 
-// delimitedWord is like word, but also requires a delimiter or the end of the input after w.
+// delimitedWord consumes the literal w, which must be followed by a delimiter or the end of the input.
 func (c *cursor) delimitedWord(w string) bool {
 	return c.word(w) && (len(c.rest) == 0 || isSpace(c.rest[0]) || bytes.IndexByte([]byte(",]}"), c.rest[0]) >= 0)
 }

@@ -31,9 +31,9 @@ type Matcher struct {
 	stack []value
 	lists []value // buffer for the elements of list fields
 	texts []byte  // buffer for unescaped string fields
-	// copied caches the fields of the current element that were copied to lists or texts, so that each is copied only
-	// once.
-	copied []step
+	// cache holds the fields of the current element that were copied into m.lists or m.texts, so that each is copied
+	// only once.
+	cache []step
 }
 
 // Matcher returns a new Matcher for the program.
@@ -42,7 +42,7 @@ func (p *Program) Matcher() *Matcher { return &Matcher{p: p} }
 // Match reports whether an element with the given JSON attributes satisfies the expression.
 func (m *Matcher) Match(attributes []byte) bool {
 	m.stack, m.lists, m.texts = m.stack[:0], m.lists[:0], m.texts[:0]
-	m.copied = m.copied[:0]
+	m.cache = m.cache[:0]
 	for i := range m.p.steps {
 		s := &m.p.steps[i]
 		switch s.op {
@@ -66,17 +66,17 @@ func (m *Matcher) Match(attributes []byte) bool {
 	return m.stack[0].isTrue()
 }
 
-// fieldOnce is like field, but reuses values from m.copied.
+// fieldOnce is like field, but reuses values from m.cache.
 func (m *Matcher) fieldOnce(attributes, name []byte) (v value, ok bool) {
-	for i := range m.copied {
-		if bytes.Equal(m.copied[i].field, name) {
-			return m.copied[i].value, true
+	for i := range m.cache {
+		if bytes.Equal(m.cache[i].field, name) {
+			return m.cache[i].value, true
 		}
 	}
 	before := len(m.lists) + len(m.texts)
 	v, ok = m.field(attributes, name)
 	if ok && len(m.lists)+len(m.texts) > before {
-		m.copied = append(m.copied, step{op: opField, field: name, value: v})
+		m.cache = append(m.cache, step{op: opField, field: name, value: v})
 	}
 	return v, ok
 }
@@ -119,8 +119,8 @@ func apply(o op, a, b *value) value {
 	}
 }
 
-func truth(is bool) value {
-	if is {
+func truth(b bool) value {
+	if b {
 		return value{num: 1}
 	}
 	return value{}

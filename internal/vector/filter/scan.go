@@ -23,13 +23,13 @@ type Scan struct {
 
 // scanStep pushes the bitmask of a comparison, or combines the top masks of the stack.
 type scanStep struct {
-	op     op      // opField tests whether the field is true; opValue pushes the constant mask word
-	column int     // index of the compared column
-	with   operand // constant to compare with
-	list   []operand
-	word   uint64
+	op        op      // opField tests whether the field is true; opValue pushes constMask
+	column    int     // index of the compared column
+	constant  operand // constant to compare with
+	list      []operand
+	constMask uint64
 
-	usual, within cellRange // see setRanges
+	fastRange, matchRange cellRange // cells that the fast path handles, and those among them that match; see setRanges
 }
 
 // operand is a constant, preprocessed for comparison with cells.
@@ -65,7 +65,7 @@ func (p *Program) Fields() (fields [][]byte) {
 	return fields
 }
 
-// maxScanFields bounds the fields of a Scan, whose construction takes quadratic time in their number.
+// maxScanFields limits the number of fields in a Scan, because NewScan takes time quadratic in that number.
 const maxScanFields = 64
 
 // CanScan reports whether NewScan would succeed for the program, given columns for its fields.
@@ -79,7 +79,8 @@ func (p *Program) CanScan() bool {
 }
 
 // NewScan returns a Scan for the program of m. columns must include every field of the program. It returns false if the
-// program uses arithmetic, searches inside a field's value, compares two fields, or refers to no field or too many.
+// program uses arithmetic, searches inside a field's value, compares two fields, or refers to no fields or to more than
+// maxScanFields.
 func NewScan(m *Matcher, columns []*Column, attributes func(row int) []byte) (*Scan, bool) {
 	if len(columns) == 0 || len(columns) > maxScanFields {
 		return nil, false
@@ -139,7 +140,7 @@ func (s *Scan) truth(v *step) scanStep {
 	}
 	c := scanStep{op: opValue}
 	if v.value.isTrue() {
-		c.word = math.MaxUint64
+		c.constMask = math.MaxUint64
 	}
 	return c
 }
@@ -157,7 +158,7 @@ func (s *Scan) comparison(o op, a, b *step) (c scanStep, ok bool) {
 	}
 	c = scanStep{op: o, column: s.column(a.field)}
 	if o != opIn {
-		c.with = operandOf(&b.value)
+		c.constant = operandOf(&b.value)
 		c.setRanges()
 		return c, b.value.kind != list
 	}
@@ -176,7 +177,7 @@ func (s *Scan) Block(i int) uint64 {
 		x, n := &s.steps[j], len(s.stack)
 		switch x.op {
 		case opValue:
-			s.stack = append(s.stack, x.word)
+			s.stack = append(s.stack, x.constMask)
 		case opNot:
 			s.stack[n-1] = ^s.stack[n-1]
 		case opAnd:
@@ -186,8 +187,8 @@ func (s *Scan) Block(i int) uint64 {
 			s.stack[n-2] |= s.stack[n-1]
 			s.stack = s.stack[:n-1]
 		default:
-			yes, absent, maybe := s.compare(x, i)
-			s.stack = append(s.stack, yes)
+			matched, absent, maybe := s.compare(x, i)
+			s.stack = append(s.stack, matched)
 			missing, unsure = missing|absent, unsure|maybe
 		}
 	}
@@ -202,24 +203,25 @@ func (s *Scan) Block(i int) uint64 {
 	return matches
 }
 
-// compare evaluates a comparison for 64 rows of a column. It returns masks of the rows that match, that lack the field,
-// and that the column cannot decide. Cells in x.usual need only a range check; the others are examined individually.
-func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
+// compare evaluates a comparison for 64 rows of a column. It returns three masks: the rows that match, the rows that
+// lack the field, and the rows that need a Matcher. Cells in x.fastRange need only a range check; the others are
+// examined individually.
+func (s *Scan) compare(x *scanStep, block int) (matched, missing, unsure uint64) {
 	all := *s.columns[x.column].cells.Load()
 	if len(all) <= 64*block {
 		return 0, math.MaxUint64, 0
 	}
 	cells := all[64*block : min(64*block+64, len(all))]
-	usual, within, others := x.usual, x.within, uint64(0)
+	fastRange, matchRange, others := x.fastRange, x.matchRange, uint64(0)
 	for i := range cells {
 		c := cells[i].Load()
-		yes |= within.has(c) << (i & 63)
-		others |= (1 - usual.has(c)) << (i & 63)
+		matched |= matchRange.has(c) << (i & 63)
+		others |= (1 - fastRange.has(c)) << (i & 63)
 	}
 	if x.op == opNotEqual {
-		yes = ^yes
+		matched = ^matched
 	}
-	yes &^= others
+	matched &^= others
 	missing = ^uint64(0) << len(cells)
 	for ; others != 0; others &= others - 1 {
 		i := bits.TrailingZeros64(others)
@@ -227,63 +229,63 @@ func (s *Scan) compare(x *scanStep, block int) (yes, missing, unsure uint64) {
 		if c == cellUnknown {
 			c = s.fillCell(x.column, &cells[i], 64*block+i)
 		}
-		is, maybe := false, false
+		isMatch, maybe := false, false
 		switch {
 		case c == cellMissing:
 			missing |= bit
 		case c < cellOther:
-			is = x.matchNumber(cellNumber(c))
+			isMatch = x.matchNumber(cellNumber(c))
 		default:
-			is, maybe = x.matchOther(c)
+			isMatch, maybe = x.matchOther(c)
 		}
-		if is {
-			yes |= bit
+		if isMatch {
+			matched |= bit
 		}
 		if maybe {
 			unsure |= bit
 		}
 	}
-	return yes, missing, unsure
+	return matched, missing, unsure
 }
 
-// cellRange is the inclusive range of cells from from to from+size.
-type cellRange struct{ from, size cell }
+// cellRange is the inclusive range of cell values [start, start+size].
+type cellRange struct{ start, size cell }
 
 func rangeOf(from, to cell) cellRange { return cellRange{from, to - from} }
 
 // has returns 1 if c is in the range and 0 otherwise.
 func (r cellRange) has(c cell) (n uint64) {
-	if c-r.from <= r.size {
+	if c-r.start <= r.size {
 		n = 1
 	}
 	return n
 }
 
-// setRanges prepares the fast path. A cell in x.usual satisfies the comparison exactly if it is in x.within; for
-// opNotEqual the result is inverted.
+// setRanges prepares the fast path. A cell in x.fastRange satisfies the comparison if and only if it is in
+// x.matchRange. For opNotEqual the result is inverted.
 func (x *scanStep) setRanges() {
-	x.usual, x.within = rangeOf(0, cellOther-1), rangeOf(0, cellOther-1)
-	at := numberCell(x.with.num)
+	x.fastRange, x.matchRange = rangeOf(0, cellOther-1), rangeOf(0, cellOther-1)
+	at := numberCell(x.constant.num)
 	switch {
-	case x.op == opIn || x.op == opField || x.with.null:
-		x.usual = rangeOf(cellOther, cellOther) // no cell has this value
-	case x.with.cell != 0 && (x.op == opEqual || x.op == opNotEqual):
-		x.usual, x.within = rangeOf(cellEmpty, math.MaxUint64), rangeOf(x.with.cell, x.with.cell)
+	case x.op == opIn || x.op == opField || x.constant.null:
+		x.fastRange = rangeOf(cellOther, cellOther) // disable the fast path; no cell has this value
+	case x.constant.cell != 0 && (x.op == opEqual || x.op == opNotEqual):
+		x.fastRange, x.matchRange = rangeOf(cellEmpty, math.MaxUint64), rangeOf(x.constant.cell, x.constant.cell)
 	case x.op == opEqual || x.op == opNotEqual:
-		x.within = rangeOf(at, at)
+		x.matchRange = rangeOf(at, at)
 	case x.op == opGreater:
-		x.within = rangeOf(at+1, cellOther-1)
+		x.matchRange = rangeOf(at+1, cellOther-1)
 	case x.op == opGreaterEqual:
-		x.within = rangeOf(at, cellOther-1)
+		x.matchRange = rangeOf(at, cellOther-1)
 	case x.op == opLess:
-		x.within = rangeOf(0, at-1)
+		x.matchRange = rangeOf(0, at-1)
 	case x.op == opLessEqual:
-		x.within = rangeOf(0, at)
+		x.matchRange = rangeOf(0, at)
 	}
 }
 
-// fillCell extracts an unknown cell from the attributes of its row and caches it. The compare-and-swap lets a
-// concurrent Set win.
+// fillCell extracts a cell that is not cached yet from the attributes of its row, and caches it. It uses
+// compare-and-swap so that it does not overwrite the result of a concurrent Set.
 func (s *Scan) fillCell(column int, at *atomic.Uint64, row int) cell {
 	c := s.matcher.cell(s.attributes(row), s.columns[column].field)
 	at.CompareAndSwap(cellUnknown, c)
@@ -294,17 +296,17 @@ func (s *Scan) fillCell(column int, at *atomic.Uint64, row int) cell {
 func (x *scanStep) matchNumber(f float64) bool {
 	switch x.op {
 	case opGreater:
-		return f > x.with.num
+		return f > x.constant.num
 	case opGreaterEqual:
-		return f >= x.with.num
+		return f >= x.constant.num
 	case opLess:
-		return f < x.with.num
+		return f < x.constant.num
 	case opLessEqual:
-		return f <= x.with.num
+		return f <= x.constant.num
 	case opEqual:
-		return f == x.with.num && !x.with.null
+		return f == x.constant.num && !x.constant.null
 	case opNotEqual:
-		return f != x.with.num || x.with.null
+		return f != x.constant.num || x.constant.null
 	case opField:
 		return f != 0
 	}
@@ -324,7 +326,7 @@ func (x *scanStep) matchOther(c cell) (holds, unsure bool) {
 	case opField:
 		return c != cellNull && c != cellEmpty, false
 	case opEqual, opNotEqual:
-		same, unsure := x.with.equals(c, isText)
+		same, unsure := x.constant.equals(c, isText)
 		return same == (x.op == opEqual), unsure
 	case opIn:
 		for i := range x.list {

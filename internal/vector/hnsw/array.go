@@ -23,8 +23,8 @@ import (
 const (
 	firstChunk = 4       // log2 of the size of the first two chunks; later chunks double in size
 	chunkBytes = 1 << 18 // approximate size of the largest chunks
-	maxRecords = 1 << 31 // a candidate has 31 bits for the node
-	wasteRatio = 8       // one in this many slots may be unused
+	maxRecords = 1 << 31 // the type candidate has only 31 bits for a node number
+	wasteRatio = 8       // at most 1/wasteRatio of the slots may be unused
 )
 
 // directory holds the address of each chunk's block. The entry of a dense chunk has denseTag added, and the entry of an
@@ -35,18 +35,18 @@ const denseTag = 1
 
 // shape describes the chunks of an array.
 type shape struct {
-	shift   uint8      // log2 of the number of indexes in the largest chunks
-	columns [4]uintptr // width of each column, in bytes
-	width   uintptr    // sum of the column widths
-	dirty   uintptr    // width of the leading columns, which are not zeroed in unused slots
+	shift       uint8      // log2 of the number of indexes in the largest chunks
+	columns     [4]uintptr // width of each column, in bytes
+	width       uintptr    // sum of the column widths
+	uninitWidth uintptr    // width of the leading columns, which are not zeroed in unused slots
 
 	// zeroRecord is the all-zero record that readers get for an index without a slot. It is allocated before the first
 	// chunk is packed.
 	zeroRecord unsafe.Pointer
 }
 
-func newShape(dirty uintptr, columns [4]uintptr) shape {
-	s := shape{columns: columns, dirty: dirty}
+func newShape(uninitWidth uintptr, columns [4]uintptr) shape {
+	s := shape{columns: columns, uninitWidth: uninitWidth}
 	for _, width := range columns {
 		s.width += width
 	}
@@ -82,25 +82,26 @@ func chunkStart(chunk int, shift uint8) uint32 {
 	return uint32(chunkSize(chunk, shift))
 }
 
-// address returns the address of one column of a record. width is the width of that column, and before is the total
+// address returns the address of one column of a record. width is the width of that column, and colOffset is the total
 // width of the preceding columns.
-func (s *shape) address(chunks directory, index uint32, before, width uintptr) unsafe.Pointer {
+func (s *shape) address(chunks directory, index uint32, colOffset, width uintptr) unsafe.Pointer {
 	c, at := locate(index, s.shift)
 	p, size := atomic.LoadPointer(&chunks[c]), uintptr(chunkSize(c, s.shift))
 	if uintptr(p)&denseTag != 0 {
-		return unsafe.Add(p, before*size+at*width-denseTag)
+		return unsafe.Add(p, colOffset*size+at*width-denseTag)
 	}
 	if p != nil {
 		header := unsafe.Slice((*uint16)(p), 1+size)
 		if slot := uintptr(header[1+at]); slot != 0 {
-			return unsafe.Add(p, headerBytes(size)+before*uintptr(header[0])+(slot-1)*width)
+			return unsafe.Add(p, headerBytes(size)+colOffset*uintptr(header[0])+(slot-1)*width)
 		}
 	}
-	return unsafe.Add(s.zeroRecord, before)
+	return unsafe.Add(s.zeroRecord, colOffset)
 }
 
-// headerBytes returns the header size of a packed chunk that has size indexes. The header is an array of uint16, padded
-// to whole cache lines: the number of slots, then for each index its slot plus 1, or 0 if it has no slot.
+// headerBytes returns the header size of a packed chunk with the given number of indexes. The header is an array of
+// uint16, padded to whole cache lines. It holds the number of slots, followed by one entry per index: the index's slot
+// number plus 1, or 0 if it has no slot.
 func headerBytes(size uintptr) uintptr { return (2*(1+size) + 63) &^ 63 }
 
 // array allocates records. Its methods require Graph.mu.
@@ -150,7 +151,7 @@ func (a *array) alloc() uint32 {
 	return chunkStart(c, a.shift) + uint32(at)
 }
 
-// release frees an index. No search may be able to reach its record.
+// release frees an index. Its record must already be unreachable for all searches.
 func (a *array) release(index uint32) {
 	c, at := locate(index, a.shift)
 	a.chunks[c].free.add(int(at))
@@ -161,9 +162,9 @@ func (a *array) release(index uint32) {
 	}
 }
 
-// grow adds a dense chunk. It calls prepare with the memory of the dirty columns and the memory of the other columns.
-// The caller must zero the latter before it is read.
-func (a *array) grow(prepare func(dirty, rest []byte)) {
+// grow adds a dense chunk. It calls prepare with two parts of the chunk's memory: the leading columns that may stay
+// uninitialized, and the remaining columns. The caller must zero the second part before it is read.
+func (a *array) grow(prepare func(uninit, rest []byte)) {
 	if a.len() >= maxRecords {
 		panic("hnsw: more than 2 billion vectors")
 	}
@@ -180,10 +181,10 @@ func (a *array) grow(prepare func(dirty, rest []byte)) {
 	a.nonFull.add(c)
 }
 
-func (a *array) denseBlock(size int, prepare func(dirty, rest []byte)) block {
+func (a *array) denseBlock(size int, prepare func(uninit, rest []byte)) block {
 	b := a.heap.allocate(size * int(a.width))
 	memory := unsafe.Slice((*byte)(b.p), size*int(a.width))
-	prepare(memory[:size*int(a.dirty)], memory[size*int(a.dirty):])
+	prepare(memory[:size*int(a.uninitWidth)], memory[size*int(a.uninitWidth):])
 	return b
 }
 
@@ -254,18 +255,18 @@ func (a *array) positions(c int) iter.Seq[int] {
 	}
 }
 
-// copyRecord copies the record at index into one slot of a new block. The block's columns start at address to, and
-// slots is their length.
-func (a *array) copyRecord(to unsafe.Pointer, slots, slot int, index uint32) {
-	before := uintptr(0)
+// copyRecord copies the record at index into one slot of a new block. dst is the address of the block's first column,
+// and numSlots is the number of slots in the block.
+func (a *array) copyRecord(dst unsafe.Pointer, numSlots, slot int, index uint32) {
+	colOffset := uintptr(0)
 	for _, width := range a.columns {
 		if width == 0 {
 			continue
 		}
-		from := a.address(a.directory, index, before, width)
-		into := unsafe.Add(to, before*uintptr(slots)+uintptr(slot)*width)
+		from := a.address(a.directory, index, colOffset, width)
+		into := unsafe.Add(dst, colOffset*uintptr(numSlots)+uintptr(slot)*width)
 		copy(unsafe.Slice((*byte)(into), width), unsafe.Slice((*byte)(from), width))
-		before += width
+		colOffset += width
 	}
 }
 
@@ -292,8 +293,8 @@ func (a *array) appendBlocks(blocks []block) []block {
 
 // bitset is a set of small integers with fast access to its minimum.
 type bitset struct {
-	words []uint64
-	from  int // all words before this index are 0
+	words   []uint64
+	minWord int // all words before this index are 0
 }
 
 // fullBitset returns the set {0, ..., n-1}. n must be a power of two.
@@ -312,7 +313,7 @@ func (b *bitset) add(i int) {
 		b.words = append(b.words, 0)
 	}
 	b.words[i/64] |= 1 << (i % 64)
-	b.from = min(b.from, i/64)
+	b.minWord = min(b.minWord, i/64)
 }
 
 func (b *bitset) remove(i int) {
@@ -323,9 +324,9 @@ func (b *bitset) remove(i int) {
 
 // first returns the smallest member, or -1 if the set is empty.
 func (b *bitset) first() int {
-	for ; b.from < len(b.words); b.from++ {
-		if word := b.words[b.from]; word != 0 {
-			return 64*b.from + bits.TrailingZeros64(word)
+	for ; b.minWord < len(b.words); b.minWord++ {
+		if word := b.words[b.minWord]; word != 0 {
+			return 64*b.minWord + bits.TrailingZeros64(word)
 		}
 	}
 	return -1

@@ -5,10 +5,11 @@ import "slices"
 // Delete removes a vector. Searches that are already running may still return it.
 func (g *Graph) Delete(n Node) {
 	g.remove(n)
-	g.trimStep() // after remove has returned, because its searcher would prevent the node from being freed
+	// only after remove has returned, because the searcher that remove holds would prevent the node from being freed
+	g.trimStep()
 }
 
-// remove unlinks a node from the graph and retires it.
+// remove unlinks a node from the graph and retires it, so that it is freed once running searches have ended.
 func (g *Graph) remove(n Node) {
 	s := g.enter()
 	if s == nil {
@@ -63,8 +64,8 @@ func (g *Graph) repairNeighbors(s *searcher, n Node, level int) {
 	}
 }
 
-// requeue adds a node that has lost all its links to the pending queue, unless it is already pending. Such a node
-// cannot be the entry point.
+// requeue adds a node that has lost all its links to the pending queue, unless it is already pending. If the node is
+// the entry point, requeue chooses another one.
 func (g *Graph) requeue(v *view, n Node) {
 	x := v.state(n)
 	if x.load()&linked == 0 {
@@ -77,16 +78,16 @@ func (g *Graph) requeue(v *view, n Node) {
 	}
 }
 
-// linkNearest links m to the nearest node in others that has a free link and is not yet a neighbor of m.
-func (g *Graph) linkNearest(s *searcher, m Node, others []Node, level int) {
+// linkNearest links m to the nearest of the candidates that has a free link and is not yet a neighbor of m.
+func (g *Graph) linkNearest(s *searcher, m Node, candidates []Node, level int) {
 	links := s.view.links(m, level)
 	have := links[:degree(links)]
 	if len(have) == len(links) {
 		return
 	}
-	for _, other := range others {
-		theirs := s.view.links(other, level)
-		if other != m && theirs[len(theirs)-1] == 0 && !slices.Contains(have, uint32(other)) {
+	for _, other := range candidates {
+		otherLinks := s.view.links(other, level)
+		if other != m && otherLinks[len(otherLinks)-1] == 0 && !slices.Contains(have, uint32(other)) {
 			s.collect(other)
 		}
 	}

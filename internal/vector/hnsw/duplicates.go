@@ -19,7 +19,7 @@ import (
 // isDuplicate reports whether two nodes have identical vectors.
 func (v *view) isDuplicate(a, b Node) bool { return bytes.Equal(v.raw(a), v.raw(b)) }
 
-// linkedDuplicate returns a duplicate of n among its neighbours on level 0, or 0.
+// linkedDuplicate returns a duplicate of n among its neighbors on level 0, or 0.
 func (v *view) linkedDuplicate(n Node) Node {
 	links := v.links(n, 0)
 	for _, m := range links[:degree(links)] {
@@ -34,9 +34,9 @@ func (v *view) linkedDuplicate(n Node) Node {
 // or small integers often have equal distances without being identical.
 const maxTies = 4
 
-// hasDuplicateAround reports whether the queue has a duplicate of c near position at, the insertion point of c.
-func (s *searcher) hasDuplicateAround(c candidate, at int) bool {
-	for _, other := range s.queue[max(at-maxTies, 0):min(at+maxTies, len(s.queue))] {
+// hasDuplicateAround reports whether the queue has a duplicate of c near pos, the insertion point of c.
+func (s *searcher) hasDuplicateAround(c candidate, pos int) bool {
+	for _, other := range s.queue[max(pos-maxTies, 0):min(pos+maxTies, len(s.queue))] {
 		if other>>32 == c>>32 && other.node() != c.node() && s.view.isDuplicate(other.node(), c.node()) {
 			return true
 		}
@@ -50,8 +50,8 @@ func (s *searcher) postponeDuplicate(c candidate) {
 	if !s.keepHistory {
 		return
 	}
-	for i, met := range slices.Backward(s.history) { // otherwise growQueue would add c to the queue
-		if met == c {
+	for i, seen := range slices.Backward(s.history) { // otherwise growQueue would add c to the queue
+		if seen == c {
 			s.history = slices.Delete(s.history, i, i+1)
 			return
 		}
@@ -90,42 +90,42 @@ func (s *searcher) admitDuplicates(k int, accept func(Node) bool) {
 func (s *searcher) queuedDuplicate(n Node) Node {
 	s.collect(n)
 	_, distances := s.computeDistances(s.query)
-	own := candidateOf(distances[0], n)
+	self := candidateOf(distances[0], n)
 	for _, c := range s.queue {
-		if c>>32 == own>>32 && c.node() != n && s.view.isDuplicate(n, c.node()) {
+		if c>>32 == self>>32 && c.node() != n && s.view.isDuplicate(n, c.node()) {
 			return c.node()
 		}
 	}
 	return 0
 }
 
-// chain inserts the unlinked node n into the chain after duplicate. It returns false if duplicate has been deleted or
-// unlinked.
-func (g *Graph) chain(s *searcher, n, duplicate Node) bool {
+// chain inserts the unlinked node n into the chain of its duplicate dup, right after dup. It returns false if dup has
+// been deleted or unlinked.
+func (g *Graph) chain(s *searcher, n, dup Node) bool {
 	v := s.view
-	if !v.has(duplicate, 0) || v.state(duplicate).load()&linked == 0 {
+	if !v.has(dup, 0) || v.state(dup).load()&linked == 0 {
 		return false
 	}
 	g.preserve(n)
 	g.store.setLevel(n, 0)
-	next := v.linkedDuplicate(duplicate)
+	next := v.linkedDuplicate(dup)
 	if next == 0 {
-		g.forceLink(s, n, duplicate)
+		g.forceLink(s, n, dup)
 		return true
 	}
 	// Each link is replaced by a single atomic store, so that a search never sees a broken chain.
-	g.preserve(duplicate)
+	g.preserve(dup)
 	g.preserve(next)
-	own, before, after := v.links(n, 0), v.links(duplicate, 0), v.links(next, 0)
-	atomic.StoreUint32(&own[0], uint32(duplicate))
-	atomic.StoreUint32(&own[1], uint32(next))
-	atomic.StoreUint32(&before[slices.Index(before, uint32(next))], uint32(n))
-	atomic.StoreUint32(&after[slices.Index(after, uint32(duplicate))], uint32(n))
+	nodeLinks, prevLinks, nextLinks := v.links(n, 0), v.links(dup, 0), v.links(next, 0)
+	atomic.StoreUint32(&nodeLinks[0], uint32(dup))
+	atomic.StoreUint32(&nodeLinks[1], uint32(next))
+	atomic.StoreUint32(&prevLinks[slices.Index(prevLinks, uint32(next))], uint32(n))
+	atomic.StoreUint32(&nextLinks[slices.Index(nextLinks, uint32(dup))], uint32(n))
 	return true
 }
 
-// inherit links heir to the former neighbors of its deleted duplicate. It returns the neighbors for which heir had no
-// free link.
+// inherit links heir, a duplicate of a deleted node, to the former neighbors of that node. It returns the neighbors for
+// which heir had no free link.
 func (g *Graph) inherit(v *view, heir Node, neighbors []Node) []Node {
 	links := v.links(heir, 0)
 	return slices.DeleteFunc(neighbors, func(m Node) bool {

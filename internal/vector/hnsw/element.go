@@ -8,8 +8,8 @@ import (
 // ElementType is the format in which a graph stores the components of its vectors.
 type ElementType uint8
 
-// The element types. The values of the first three are stored in RDB files of vector sets, and their input vectors are
-// float32. For the other types, input vectors have the element type itself.
+// The element types. FP32, Q8 and BIN take float32 input vectors, and their numeric values are stored in the RDB files
+// of vector sets. For the other types, input vectors have the element type itself.
 const (
 	FP32  ElementType = iota // float32
 	Q8                       // int8 scalar quantization: 127 represents the vector's largest absolute value

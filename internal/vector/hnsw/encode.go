@@ -9,7 +9,8 @@ import (
 )
 
 // encode converts an input vector to the stored format: normalized if the metric is angular, rounded to the element
-// type, and followed by its trailer. It reuses buf if buf is large enough. norm is the normalization divisor.
+// type, and followed by a trailer with its scale or sums. It reuses buf if buf is large enough. norm is the
+// normalization divisor.
 func (l *layout) encode(buf, vector []byte) (code []byte, norm float32) {
 	code = slices.Grow(buf[:0], int(l.stride))[:l.stride]
 	clear(code)
@@ -44,7 +45,8 @@ func (l *layout) writeTrailer(code []byte, scale float32) {
 	}
 }
 
-func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
+// encodeFloats encodes a float32 vector as FP32, Q8 or BIN. scale is set only for Q8.
+func encodeFloats(dst []byte, v []float32, o *Options) (norm, scale float32) {
 	switch norm = 1; o.Metric {
 	case Angle:
 		norm = l2Norm(v)
@@ -54,7 +56,7 @@ func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
 	switch o.Type {
 	case FP32:
 		for i, x := range v {
-			asSlice[float32](to)[i] = x / norm
+			asSlice[float32](dst)[i] = x / norm
 		}
 	case Q8:
 		for _, x := range v {
@@ -65,33 +67,35 @@ func encodeFloats(to []byte, v []float32, o *Options) (norm, scale float32) {
 		}
 		f := 127 / scale
 		for i, x := range v {
-			to[i] = byte(int8(math.Round(float64(x / norm * f))))
+			dst[i] = byte(int8(math.Round(float64(x / norm * f))))
 		}
 	case BIN:
 		for i, x := range v {
 			if x/norm > 0 {
-				to[i/8] |= 1 << (i % 8)
+				dst[i/8] |= 1 << (i % 8)
 			}
 		}
 	}
 	return norm, scale
 }
 
-func encodeDoubles(to, v []float64, o *Options) (norm float32) {
+// encodeDoubles encodes an FP64 vector.
+func encodeDoubles(dst, v []float64, o *Options) (norm float32) {
 	if !o.Metric.isAngular() {
-		copy(to, v)
+		copy(dst, v)
 		return 1
 	}
-	all := l2Norm64(v)
+	norm64 := l2Norm64(v)
 	for i, x := range v {
-		to[i] = x / all
+		dst[i] = x / norm64
 	}
-	return float32(all)
+	return float32(norm64)
 }
 
-func encodeHalves(to, v []uint16, o *Options) (norm float32) {
+// encodeHalves encodes an FP16 or BF16 vector.
+func encodeHalves(dst, v []uint16, o *Options) (norm float32) {
 	if !o.Metric.isAngular() {
-		copy(to, v)
+		copy(dst, v)
 		return 1
 	}
 	read, write := float16.Decode, float16.Encode
@@ -104,7 +108,7 @@ func encodeHalves(to, v []uint16, o *Options) (norm float32) {
 	}
 	norm = float32(sqrtOrOne(sum))
 	for i, x := range v {
-		to[i] = write(read(x) / norm)
+		dst[i] = write(read(x) / norm)
 	}
 	return norm
 }

@@ -17,8 +17,8 @@ type SavedNode struct {
 // changes a node that has not been read, it copies the node's links, so that the snapshot's links stay bidirectional.
 // The slots of unread nodes are not reused.
 //
-// A file must have links for all vectors, but Freeze cannot wait for pending vectors to be linked. The Frozen therefore
-// links these vectors itself, in its private copies of the link lists; see LinkNext.
+// A saved file must have links for all vectors, but Freeze cannot wait for the pending vectors (added but not yet
+// linked). The Frozen therefore links these vectors itself, in its private copies of the link lists; see LinkNext.
 type Frozen struct {
 	g      *Graph
 	len    int
@@ -45,12 +45,13 @@ func (g *Graph) Freeze() *Frozen {
 	return f
 }
 
-// maxFrozenPending is the maximum number of pending vectors that a Frozen links. More are pending only after loading a
-// file without links, or after a large transaction.
+// maxFrozenPending is the maximum number of pending vectors that a Frozen links. The limit is exceeded only after
+// loading a file without links, or after a large transaction.
 const maxFrozenPending = 10 * maxPending
 
 // LinkNext links one of the vectors that were pending at the time of Freeze, which costs about one search. It returns
-// false if none was left. Next links all remaining vectors at once, so a latency-sensitive reader calls LinkNext first.
+// false if none was left. The first call of Frozen.Next links all remaining vectors at once, so a latency-sensitive
+// reader should first call LinkNext until it returns false.
 func (f *Frozen) LinkNext() (more bool) {
 	if f.numLinked == len(f.pending) {
 		return false
@@ -93,16 +94,16 @@ func (f *Frozen) link(s *searcher, n Node) {
 
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()
-	own := f.copyLinks(n)
+	nodeLinks := f.copyLinks(n)
 	for _, c := range chosen {
-		if theirs := f.copyLinks(c.node()); len(theirs[0]) < 2*o.M {
-			f.addLink(own, theirs, n, c.node())
+		if otherLinks := f.copyLinks(c.node()); len(otherLinks[0]) < 2*o.M {
+			f.addLink(nodeLinks, otherLinks, n, c.node())
 		}
 	}
 	// Exceed the link limit rather than leave n unreachable. Redis accepts files with 50% more links.
 	for _, c := range chosen {
-		if theirs := f.copyLinks(c.node()); len(own[0]) == 0 && len(theirs[0]) < 3*o.M {
-			f.addLink(own, theirs, n, c.node())
+		if otherLinks := f.copyLinks(c.node()); len(nodeLinks[0]) == 0 && len(otherLinks[0]) < 3*o.M {
+			f.addLink(nodeLinks, otherLinks, n, c.node())
 		}
 	}
 }
@@ -113,19 +114,19 @@ func (f *Frozen) chain(v *view, n Node) bool {
 		if v.isDuplicate(n, m) {
 			f.g.mu.Lock()
 			defer f.g.mu.Unlock()
-			own, theirs := f.copyLinks(n), f.copyLinks(m)
-			if len(theirs[0]) >= 2*v.options.M || slices.Contains(own[0], m) {
+			nodeLinks, otherLinks := f.copyLinks(n), f.copyLinks(m)
+			if len(otherLinks[0]) >= 2*v.options.M || slices.Contains(nodeLinks[0], m) {
 				return false
 			}
-			f.addLink(own, theirs, n, m)
+			f.addLink(nodeLinks, otherLinks, n, m)
 			return true
 		}
 	}
 	return false
 }
 
-func (f *Frozen) addLink(ofA, ofB [][]Node, a, b Node) {
-	ofA[0], ofB[0] = append(ofA[0], b), append(ofB[0], a)
+func (f *Frozen) addLink(linksA, linksB [][]Node, a, b Node) {
+	linksA[0], linksB[0] = append(linksA[0], b), append(linksB[0], a)
 }
 
 // copyLinks returns the snapshot's private, mutable copy of the links of an unread node, creating it if needed.
@@ -215,7 +216,8 @@ func (f *Frozen) Next(s *SavedNode) bool {
 	return false
 }
 
-// IsUnread reports whether Next has yet to return n. If so, a caller that deletes n must preserve its own data for n.
+// IsUnread reports whether n is in the snapshot and has not been read yet. If so, a caller that deletes n must preserve
+// its own data for n.
 func (f *Frozen) IsUnread(n Node) bool {
 	f.g.mu.Lock()
 	defer f.g.mu.Unlock()

@@ -55,7 +55,7 @@ type Graph struct {
 	// reclaimable is the result of Reclaimable.
 	reclaimable atomic.Int64
 	closed      atomic.Bool
-	// deferredFrom is the first node that RestoreLinks has yet to process, or 0 if there is none. See DeferLinking.
+	// deferredFrom is the first node that RestoreLinks has not processed yet, or 0 if there is none. See DeferLinking.
 	deferredFrom atomic.Uint32
 	recall       atomic.Pointer[recallStats] // nil until MeasureRecall has been called
 	onPanic      func(*crash.Panic)          // see OnLinkPanic
@@ -73,7 +73,7 @@ func (e *entryPoint) set(n Node, level int) { e.v.Store(uint64(level)<<32 | uint
 
 // raise makes n the entry point if there is none or if level is above the current top level.
 func (e *entryPoint) raise(n Node, level int) {
-	if before, highest := e.get(); before == 0 || level > highest {
+	if current, highest := e.get(); current == 0 || level > highest {
 		e.set(n, level)
 	}
 }
@@ -96,7 +96,7 @@ func New(o Options) *Graph {
 // of pending ones; see Backlogged.
 func (g *Graph) Add(vector []byte) Node { return g.AddWithEF(0, vector) }
 
-// maxEFConstruction caps efConstruction. A longer queue finds no further neighbors that would be selected.
+// maxEFConstruction caps efConstruction, because a longer queue would not change the selected neighbors.
 const maxEFConstruction = 2000
 
 // AddWithEF is like Add, but a nonzero ef overrides Options.EFConstruction for this vector.
@@ -130,8 +130,8 @@ func (g *Graph) Distance(n Node, query []byte) float32 {
 	return v.distance(n, unsafe.Pointer(unsafe.SliceData(code)))
 }
 
-// Distance64 is like Distance but returns full precision. The graph must be of type FP64; its searches compare
-// distances only as float32.
+// Distance64 is like Distance but returns a float64. It is for FP64 graphs only, whose searches round distances to
+// float32.
 func (g *Graph) Distance64(n Node, query []byte) float64 {
 	s := g.pin()
 	defer s.leave()
@@ -151,9 +151,9 @@ func (g *Graph) DistanceBetween(a, b Node) float32 {
 	return s.view.distance(a, s.view.vector(b))
 }
 
-func (v *view) distance(n Node, to unsafe.Pointer) float32 {
+func (v *view) distance(n Node, target unsafe.Pointer) float32 {
 	var out [1]float32
-	v.distances(out[:], to, []unsafe.Pointer{v.vector(n)})
+	v.distances(out[:], target, []unsafe.Pointer{v.vector(n)})
 	return out[0]
 }
 
@@ -185,8 +185,8 @@ func (g *Graph) Norm(n Node) float32 {
 }
 
 // Raw appends the stored bytes of a vector to dst: little-endian numbers, signed bytes (Q8), or 64-bit words with the
-// first dimension in the lowest bit (BIN). UINT8 components are stored minus 128. For Q8, scale is the absolute value
-// that 127 represents, which Redis calls the range; for other types it is 0.
+// first dimension in the lowest bit (BIN). UINT8 components are stored with 128 subtracted. For Q8, scale is the
+// absolute value that 127 represents, which Redis calls the range; for other types it is 0.
 func (g *Graph) Raw(dst []byte, n Node) (raw []byte, scale float32) {
 	s := g.pin()
 	defer s.leave()
@@ -211,7 +211,7 @@ func (g *Graph) Level(n Node) int {
 	return s.view.level(n)
 }
 
-// Levels returns the number of nodes by top level.
+// Levels returns, for each level, the number of nodes that have it as their top level.
 func (g *Graph) Levels() [maxLevel + 1]int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

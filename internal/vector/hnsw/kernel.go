@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/base/race"
 )
 
-// A kernel compares a query with n vectors and writes one result per vector to out. The query and the vectors are in
-// the stored format and have size components (for BIN, 64-bit words). vectors points to an array of n addresses.
+// A kernel compares a query with n vectors and writes one result per vector to the array at out. The query and the
+// vectors are in the stored format, and size is their number of components (for BIN, of 64-bit words). vectors points
+// to an array of n addresses.
 //
 // Vectors are scattered in memory, and a cache miss on a vector costs three times as much as the arithmetic. The
 // assembly kernels therefore prefetch vectors before they need them.
@@ -60,8 +61,8 @@ var fastest = func() kernelSet {
 	return portable
 }()
 
-// minUnrolledDim is the dimension from which kernels use several accumulators. For shorter vectors Redis Search sums
-// sequentially, and the order of summation affects the last digit.
+// minUnrolledDim is the smallest dimension at which kernels use several accumulators. Shorter vectors are summed
+// sequentially, as in Redis Search, because the order of summation affects the last digit.
 const minUnrolledDim = 16
 
 // kernel returns the kernel for the element type and metric.

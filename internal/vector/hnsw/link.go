@@ -27,9 +27,9 @@ func (g *Graph) Link(limit int) (left int) {
 	return g.pending.len()
 }
 
-// OnLinkPanic makes Link recover from a panic and call failed with it, without holding a lock. The links may be
+// OnLinkPanic makes Link recover from a panic and pass the panic to handler, which runs without locks. The links may be
 // inconsistent afterwards, so this is only for a graph that its owner can discard. Call it before the first Add.
-func (g *Graph) OnLinkPanic(failed func(*crash.Panic)) { g.onPanic = failed }
+func (g *Graph) OnLinkPanic(handler func(*crash.Panic)) { g.onPanic = handler }
 
 // linkOne links the next pending vector and releases s. It reports whether there was such a vector.
 func (g *Graph) linkOne(s *searcher) (linked bool) {
@@ -46,7 +46,8 @@ func (g *Graph) linkOne(s *searcher) (linked bool) {
 	return true
 }
 
-// recoverLink is deferred by linkOne. After a panic it empties the backlog, or writers would wait for it forever.
+// recoverLink is deferred by linkOne. After a panic it clears the pending queue; otherwise writers would wait forever
+// for the queue to drain.
 func (g *Graph) recoverLink() {
 	reason := recover()
 	if reason == nil {
@@ -63,8 +64,8 @@ func (g *Graph) takePending() (n Node, ef int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n = g.pending.take()
-	ef, own := g.efByNode[n]
-	if !own {
+	ef, hasOverride := g.efByNode[n]
+	if !hasOverride {
 		return n, min(g.Options().EFConstruction, maxEFConstruction)
 	}
 	delete(g.efByNode, n)
@@ -79,7 +80,7 @@ func (s *searcher) refresh(g *Graph) {
 	}
 }
 
-// link inserts n into the graph (INSERT, algorithm 1 of the paper). It selects neighbors on each level without the
+// link inserts n into the graph (INSERT, algorithm 1 of the HNSW paper). It selects neighbors on each level without the
 // lock, then takes the lock to create the links.
 func (s *searcher) link(g *Graph, n Node, ef int) {
 	level := int(s.view.state(n).load() & levelBits)
@@ -102,7 +103,8 @@ func (s *searcher) link(g *Graph, n Node, ef int) {
 	}
 }
 
-// choice is a selected neighbor. If its link list is full, victim is the neighbor that it drops; otherwise victim is 0.
+// choice is a selected neighbor. If the neighbor's link list is full, victim is the node to evict from that list;
+// otherwise victim is 0.
 type choice struct {
 	candidate
 	victim Node
@@ -110,8 +112,8 @@ type choice struct {
 
 // selectNeighbors picks the neighbors of n on a level from the queue and appends them to chosen, which must be empty.
 // It uses the diversity heuristic (algorithm 4 of the paper): candidates are taken nearest first, and a candidate is
-// skipped if it is nearer to an already selected neighbor than to n. On level 0 it fills three quarters of the links,
-// to leave space for later nodes. In a very small graph it selects all nodes, as Redis does.
+// skipped if it is nearer to an already selected neighbor than to n. On level 0 it selects at most 1.5*M of the 2*M
+// possible neighbors, to leave space for later nodes. In a very small graph it selects all nodes, as Redis does.
 //
 // Near-duplicates of n get only a few links and do not exclude other candidates. Otherwise a large group of
 // near-duplicates would link only to each other, and a search could not leave the group.
@@ -122,14 +124,14 @@ func (s *searcher) selectNeighbors(chosen []choice, n Node, level int) []choice 
 	}
 	s.collect(n)
 	_, distances := s.computeDistances(s.query)
-	own := distances[0] // copied, because the next computeDistances overwrites the slice
+	selfDistance := distances[0] // copied, because the next computeDistances overwrites the slice
 	for _, c := range s.queue {
 		c &^= expanded
 		m := c.node()
 		if m == n {
 			continue
 		}
-		if s.view.isNearDuplicate(own, c) {
+		if s.view.isNearDuplicate(selfDistance, c) {
 			if links := s.view.links(m, level); duplicates < limit/3 && degree(links) < len(links) {
 				chosen = append(chosen, choice{c, 0})
 				duplicates++
@@ -152,20 +154,21 @@ func (s *searcher) selectNeighbors(chosen []choice, n Node, level int) []choice 
 // epsilon is an upper bound on the rounding difference between two computations of a cosine distance.
 const epsilon = 1e-6
 
-// isNearDuplicate reports whether candidate c equals the query node up to rounding. own is the distance from the query
-// node to itself.
-func (v *view) isNearDuplicate(own float32, c candidate) bool {
+// isNearDuplicate reports whether candidate c equals the query node up to rounding. selfDistance is the distance from
+// the query node to itself.
+func (v *view) isNearDuplicate(selfDistance float32, c candidate) bool {
 	switch d := c.distance(); v.options.Metric {
 	case L2:
 		return d == 0
 	case IP: // a longer vector can be nearer than an identical one
-		return d <= own+epsilon && v.distance(c.node(), v.vector(c.node())) >= own-epsilon
+		return d <= selfDistance+epsilon && v.distance(c.node(), v.vector(c.node())) >= selfDistance-epsilon
 	default:
-		return d < own+epsilon
+		return d < selfDistance+epsilon
 	}
 }
 
-// hasNearer reports whether m is nearer to any node in chosen than to the query. c holds its distance to the query.
+// hasNearer reports whether m is nearer to any of the selected neighbors than to the query. c holds the distance from m
+// to the query.
 func (s *searcher) hasNearer(m Node, c candidate, chosen []choice) bool {
 	for _, other := range chosen {
 		s.collect(other.node())
@@ -174,8 +177,9 @@ func (s *searcher) hasNearer(m Node, c candidate, chosen []choice) bool {
 	return slices.ContainsFunc(distances, func(d float32) bool { return d < c.distance() })
 }
 
-// findVictim returns the neighbor that m can drop in favor of newcomer: its farthest neighbor that is farther
-// than newcomer and has more than minDegree links. If m has a free link, findVictim returns 0 and true.
+// findVictim returns the neighbor that m can drop in favor of newcomer. Among the neighbors of m that have more than
+// minDegree links, it picks the farthest, provided that newcomer is nearer. If m has a free link, findVictim returns 0
+// and true.
 func (s *searcher) findVictim(m Node, newcomer candidate, level, minDegree int) (victim Node, ok bool) {
 	links := s.view.links(m, level)
 	if degree(links) < len(links) {
@@ -199,7 +203,7 @@ func (s *searcher) findVictim(m Node, newcomer candidate, level, minDegree int) 
 
 // connectAll takes the lock and links n to its duplicate, if it has one, or else to the selected neighbors. It returns
 // false if the search must be repeated, because the graph was empty when the search started but no longer is.
-func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done bool) {
+func (g *Graph) connectAll(s *searcher, n, duplicate Node, nodeLevel, top int) (done bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s.refresh(g)
@@ -212,7 +216,7 @@ func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done b
 		return false
 	}
 	if duplicate != 0 && s.view.isUnlinked(n) && g.chain(s, n, duplicate) {
-		own = 0
+		nodeLevel = 0
 	} else {
 		for level, neighbors := range s.chosen {
 			for _, c := range neighbors {
@@ -229,21 +233,22 @@ func (g *Graph) connectAll(s *searcher, n, duplicate Node, own, top int) (done b
 		g.pending.add(n)
 		return true
 	}
-	if entry == 0 || own > highest {
-		g.entry.set(n, own)
+	if entry == 0 || nodeLevel > highest {
+		g.entry.set(n, nodeLevel)
 	}
 	x.store(x.load() | linked)
 	return true
 }
 
-// connect links n to a selected neighbor. It checks the choice again, because the graph may have changed since.
+// connect links n to a selected neighbor. It validates the choice again, because the graph may have changed since the
+// search.
 func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 	m := c.node()
 	if !s.view.has(m, level) {
 		return
 	}
-	links, own := s.view.links(m, level), s.view.links(n, level)
-	if slices.Contains(links, uint32(n)) || degree(own) == len(own) {
+	links, nodeLinks := s.view.links(m, level), s.view.links(n, level)
+	if slices.Contains(links, uint32(n)) || degree(nodeLinks) == len(nodeLinks) {
 		return
 	}
 	if degree(links) == len(links) {
@@ -258,15 +263,15 @@ func (g *Graph) connect(s *searcher, n Node, c choice, level int) {
 	g.addLink(s.view, n, m, level)
 }
 
-// forceLink links n to m on level 0, even if n is farther than all neighbors of m or these neighbors have few links.
-// Without any link, n would be unreachable.
+// forceLink gives n a level-0 link to m, or failing that to a neighbor of m, because n would otherwise be unreachable.
+// Unlike connect, it may evict a neighbor of m that is nearer than n or has few links.
 func (g *Graph) forceLink(s *searcher, n, m Node) {
 	if m == n || !s.view.has(m, 0) {
 		return
 	}
 	links := s.view.links(m, 0)
 	if victim, ok := s.findVictim(m, 0, 0, 1); !ok {
-		m = Node(links[0]) // this neighbor's only link is to m, so it has a free one
+		m = Node(links[0]) // this neighbor is linked only to m, so it has a free link
 	} else if victim != 0 {
 		g.disconnect(s.view, m, victim, 0)
 	}
@@ -302,10 +307,10 @@ func (g *Graph) disconnect(v *view, a, b Node, level int) {
 	removeLink(v.links(b, level), a)
 }
 
-// removeLink overwrites the link to a node with the last link. A concurrent search may see the last link twice, but
-// never a gap.
-func removeLink(links []uint32, to Node) {
-	i, last := slices.Index(links, uint32(to)), degree(links)-1
+// removeLink removes the link to target by overwriting it with the last link. A concurrent search may see the last link
+// twice, but never a gap.
+func removeLink(links []uint32, target Node) {
+	i, last := slices.Index(links, uint32(target)), degree(links)-1
 	atomic.StoreUint32(&links[i], links[last])
 	atomic.StoreUint32(&links[last], 0)
 }

@@ -18,22 +18,22 @@ import (
 // read arbitrary memory.
 //
 // Nodes get their slots in input order, so that memory is written sequentially. A link may refer to a later node. Links
-// therefore hold aliases of the saved IDs until Finish translates them to nodes.
+// therefore hold 32-bit aliases of the saved 64-bit IDs until Finish translates them to nodes.
 type Loader struct {
 	g       *Graph           // nil after Finish has returned it
 	count   int              // number of nodes announced to NewLoader
 	aliases []alias          // aliases of the added nodes, in order
-	high    map[uint64]alias // aliases of the IDs that are not their own alias
+	high    map[uint64]alias // aliases of the IDs outside [1, highAliases)
 
 	cleared  uint32         // number of slots that growAhead has finished preparing
 	clearing sync.WaitGroup // tracks the goroutine that prepares further slots
 
-	// balance is 0 if every link has a reverse link. A link adds a salted hash of its endpoints, and the reverse link
-	// subtracts the same hash.
-	balance uint64
-	salt    [2]uint64
-	surplus []surplus
-	sorted  []uint64 // scratch space for findDuplicateID
+	// linkChecksum is 0 if every link has a reverse link. A link adds a salted hash of its endpoints, and the reverse
+	// link subtracts the same hash.
+	linkChecksum uint64
+	salt         [2]uint64
+	surplus      []surplus
+	sorted       []uint64 // scratch space for findDuplicateID
 }
 
 // alias represents a saved ID in the 32 bits of a link, and is never 0. An ID in the range [1, highAliases) is its own
@@ -42,7 +42,7 @@ type alias uint32
 
 const highAliases = 1 << 31
 
-// surplus is a link that does not fit in the link list of node from. Redis occasionally gives a node extra links.
+// surplus is a link that does not fit in the link list of its source node. Redis occasionally gives a node extra links.
 type surplus struct {
 	from  Node
 	to    alias
@@ -83,8 +83,8 @@ func (l *Loader) Add(s *SavedNode) (Node, error) {
 	return n, nil
 }
 
-// initNode initializes the slot of n, except for its links. The graph is not shared yet, so initNode avoids the atomic
-// stores of store.initNode, each of which waits for all earlier writes.
+// initNode initializes the slot of n, except for its links. The graph is not shared yet, so initNode can avoid the
+// atomic stores of store.initNode, which are slow because each waits for all earlier writes.
 func (l *Loader) initNode(n Node, s *SavedNode) *view {
 	level := len(s.Links) - 1
 	x := state{norm: s.Norm, flags: uint32(level) | alive}
@@ -99,7 +99,7 @@ func (l *Loader) initNode(n Node, s *SavedNode) *view {
 	*v.state(n) = x
 	code := unsafe.Slice((*byte)(v.vector(n)), v.stride)
 	clear(code[copy(code, s.Vector):])
-	// no server writes -128, and productsQ8 cannot handle it
+	// Replace -128 with -127. No server writes that value, and the Q8 kernel cannot handle it.
 	if v.options.Type == Q8 && bytes.IndexByte(code, 0x80) >= 0 {
 		copy(code, bytes.ReplaceAll(code, []byte{0x80}, []byte{0x81}))
 	}
@@ -107,21 +107,21 @@ func (l *Loader) initNode(n Node, s *SavedNode) *view {
 	return v
 }
 
-// Once a graph has aheadFrom nodes, the Loader allocates chunks in advance, aheadChunks at a time.
+// Once a graph has preallocMinNodes nodes, the Loader allocates chunks in advance, preallocChunks at a time.
 const (
-	aheadFrom   = 1 << 12
-	aheadChunks = 16
+	preallocMinNodes = 1 << 12
+	preallocChunks   = 16
 )
 
 // growAhead ensures that the next slot is ready, and pre-faults the following chunks on another goroutine. Page faults
 // would otherwise take a third of the load time or more.
 func (l *Loader) growAhead() {
 	s := &l.g.store
-	for s.next >= aheadFrom && uint32(s.next) >= l.cleared {
+	for s.next >= preallocMinNodes && uint32(s.next) >= l.cleared {
 		l.clearing.Wait()
 		l.cleared = s.nodes.len()
 		var vectors, rests [][]byte
-		for i := 0; i < aheadChunks && int(s.nodes.len()) <= l.count; i++ {
+		for i := 0; i < preallocChunks && int(s.nodes.len()) <= l.count; i++ {
 			s.nodes.grow(func(v, rest []byte) { vectors, rests = append(vectors, v), append(rests, rest) })
 		}
 		l.clearing.Go(func() {
@@ -151,25 +151,26 @@ func (l *Loader) highAlias(id uint64) alias {
 	return a
 }
 
-// link fills links, the link list of the last added node on a level, with the aliases of ids.
+// link stores the aliases of ids in links, which is the link list of n on the given level. n must be the node that was
+// added last.
 func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
 	if id, found := l.findDuplicateID(ids); found {
 		return fmt.Errorf("two links to vector %d", id)
 	}
-	own, balance := l.aliases[n-1], l.balance
+	self, checksum := l.aliases[n-1], l.linkChecksum
 	for i, id := range ids {
 		other := l.aliasOf(id)
-		if other == own {
+		if other == self {
 			return errors.New("vector links to itself")
 		}
-		balance += l.weight(own, other, level)
+		checksum += l.linkHash(self, other, level)
 		if i < len(links) {
 			links[i] = uint32(other)
 		} else {
 			l.surplus = append(l.surplus, surplus{n, other, level})
 		}
 	}
-	l.balance = balance
+	l.linkChecksum = checksum
 	clear(links[min(len(ids), len(links)):])
 	return nil
 }
@@ -177,13 +178,13 @@ func (l *Loader) link(links []uint32, n Node, level int, ids []uint64) error {
 // findDuplicateID returns an ID that occurs twice in ids. It sorts only if two IDs share their low 12 bits.
 func (l *Loader) findDuplicateID(ids []uint64) (id uint64, found bool) {
 	var seen [64]uint64
-	alike := uint64(0)
+	collisions := uint64(0)
 	for _, id := range ids {
 		word, bit := &seen[id>>6&63], uint64(1)<<(id&63)
-		alike |= *word & bit
+		collisions |= *word & bit
 		*word |= bit
 	}
-	if alike == 0 {
+	if collisions == 0 {
 		return 0, false
 	}
 	l.sorted = append(l.sorted[:0], ids...)
@@ -196,9 +197,9 @@ func (l *Loader) findDuplicateID(ids []uint64) (id uint64, found bool) {
 	return 0, false
 }
 
-// weight returns the contribution of a link to the balance. The matching reverse link also proves that the target
+// linkHash returns the contribution of a link to linkChecksum. A matching reverse link also proves that the target
 // exists on that level.
-func (l *Loader) weight(from, to alias, level int) uint64 {
+func (l *Loader) linkHash(from, to alias, level int) uint64 {
 	back := uint64((int64(to) - int64(from)) >> 63) // all ones or zero; a branch would be unpredictable
 	pair := bits.RotateLeft64(uint64(from)<<32|uint64(to), int(back&32))
 	high, low := bits.Mul64(pair^l.salt[0], uint64(level+1)*0x9E3779B97F4A7C15^l.salt[1])
@@ -219,7 +220,7 @@ func (l *Loader) Finish() (*Graph, error) {
 	switch {
 	case len(l.aliases) != l.count:
 		return nil, fmt.Errorf("found %d vectors, expected %d", len(l.aliases), l.count)
-	case l.balance != 0:
+	case l.linkChecksum != 0:
 		return nil, errors.New("a link between vectors has no reverse link")
 	}
 	nodes, err := indexAliases(l.aliases)
@@ -233,72 +234,73 @@ func (l *Loader) Finish() (*Graph, error) {
 		}
 	}
 	for _, s := range l.surplus {
-		g.dropReverseLink(s.from, nodes.of(s.to), s.level)
+		g.dropReverseLink(s.from, nodes.lookup(s.to), s.level)
 	}
 	l.g = nil
 	g.count.Store(int64(l.count))
 	return g, nil
 }
 
-// dropReverseLink removes the reverse of a link that did not fit in the link list of node from.
-func (g *Graph) dropReverseLink(from, to Node, level int) {
+// dropReverseLink removes the link from dst to src, because the link from src to dst did not fit in the link list of
+// src.
+func (g *Graph) dropReverseLink(src, dst Node, level int) {
 	v := g.store.view.Load()
-	links := v.links(to, level)
-	if !slices.Contains(links, uint32(from)) {
+	links := v.links(dst, level)
+	if !slices.Contains(links, uint32(src)) {
 		return // the link did not fit on either side
 	}
-	removeLink(links, from)
+	removeLink(links, src)
 	if level == 0 && links[0] == 0 {
-		g.requeue(v, to)
+		g.requeue(v, dst)
 	}
 }
 
 // nodesByAlias maps aliases to nodes. IDs are sequential, so nearly all of them fit in an array that starts at the
-// smallest. A map lookup per link would take longer than the rest of loading.
+// smallest alias. A map lookup per link would take longer than the rest of loading.
 type nodesByAlias struct {
-	base alias
-	near []Node // indexed by alias - base
-	far  map[alias]Node
+	base   alias
+	dense  []Node // indexed by alias - base
+	sparse map[alias]Node
 
 	renamed bool // whether any alias differs from its node number
 }
 
-// nearSpread limits the size of nodesByAlias.near, in entries per node.
-const nearSpread = 8
+// maxDenseSpread limits the size of nodesByAlias.dense, in entries per node.
+const maxDenseSpread = 8
 
 // indexAliases builds the mapping. aliases[i] is the alias of node i+1.
 func indexAliases(aliases []alias) (*nodesByAlias, error) {
-	t := &nodesByAlias{far: map[alias]Node{}}
+	t := &nodesByAlias{sparse: map[alias]Node{}}
 	if len(aliases) != 0 {
 		t.base = slices.Min(aliases)
-		t.near = make([]Node, min(int(slices.Max(aliases)-t.base)+1, nearSpread*len(aliases)))
+		t.dense = make([]Node, min(int(slices.Max(aliases)-t.base)+1, maxDenseSpread*len(aliases)))
 	}
 	for i, a := range aliases {
 		t.renamed = t.renamed || a != alias(i+1)
 		switch {
-		case t.of(a) != 0:
+		case t.lookup(a) != 0:
 			return nil, errors.New("two vectors with the same ID")
-		case int(a-t.base) < len(t.near):
-			t.near[a-t.base] = Node(i + 1)
+		case int(a-t.base) < len(t.dense):
+			t.dense[a-t.base] = Node(i + 1)
 		default:
-			t.far[a] = Node(i + 1)
+			t.sparse[a] = Node(i + 1)
 		}
 	}
 	return t, nil
 }
 
-// of returns the node with alias a, or 0.
-func (t *nodesByAlias) of(a alias) Node {
-	if i := int(a - t.base); i < len(t.near) {
-		return t.near[i]
+// lookup returns the node with alias a, or 0.
+func (t *nodesByAlias) lookup(a alias) Node {
+	if i := int(a - t.base); i < len(t.dense) {
+		return t.dense[i]
 	}
-	return t.far[a]
+	return t.sparse[a]
 }
 
 // translate replaces the aliases in a link list with their nodes.
 func (t *nodesByAlias) translate(links []uint32) {
 	for i := 0; i < len(links) && links[i] != 0; i++ {
-		links[i] = uint32(t.of(alias(links[i])))
+		links[i] = uint32(t.lookup(alias(links[i])))
 	}
 }
 

@@ -94,7 +94,7 @@ func TestLoadAnyIDs(t *testing.T) {
 // TestLoadLargeGraph loads a ring that is large enough for growAhead, into previously used memory. It also checks
 // truncated input, and that nodes added after loading get clean slots.
 func TestLoadLargeGraph(t *testing.T) {
-	const n = 5 * aheadFrom
+	const n = 5 * preallocMinNodes
 	o, all := Options{Dim: 200, M: 4}, make([]SavedNode, n)
 	for i := range all {
 		vector := make([]float32, o.Dim)

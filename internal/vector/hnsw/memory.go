@@ -26,10 +26,10 @@ const (
 
 // block is an allocation in an arena.
 type block struct {
-	in   *arena.Arena
-	ref  arena.Ref
-	p    unsafe.Pointer
-	size int // allocated size, in bytes
+	arena *arena.Arena
+	ref   arena.Ref
+	p     unsafe.Pointer
+	size  int // allocated size, in bytes
 }
 
 // allocate returns an uninitialized block of at least size bytes.
@@ -37,7 +37,7 @@ func allocate(size int) block {
 	memory.Lock()
 	defer memory.Unlock()
 	a := arenaWithCapacity(size)
-	b := block{in: a, ref: a.Alloc(size)}
+	b := block{arena: a, ref: a.Alloc(size)}
 	b.p, b.size = a.Ptr(b.ref), a.Size(b.ref)
 	return b
 }
@@ -65,14 +65,14 @@ func (b block) free() {
 	memory.Lock()
 	defer memory.Unlock()
 	memory.unused += b.size
-	b.in.Free(b.ref)
+	b.arena.Free(b.ref)
 	if memory.unused >= purgeStep {
 		memory.unused = 0
 		for _, a := range memory.arenas {
 			a.Purge(2 * purgeStep)
 		}
 	}
-	if b.in.Used() == 0 && !memory.releaseScheduled {
+	if b.arena.Used() == 0 && !memory.releaseScheduled {
 		memory.releaseScheduled = true
 		time.AfterFunc(idleTime, crash.Guarded(releaseIdle))
 	}
@@ -87,7 +87,7 @@ func freeAll(blocks []block) {
 // idleTime is how long an empty arena is kept for reuse. Reserving a new arena takes 0.2 ms.
 const idleTime = time.Second
 
-// releaseIdle releases the empty arenas, so that the process may then switch to another ref format.
+// releaseIdle releases the empty arenas, because arena.Widen can change the granule size only while no arenas exist.
 func releaseIdle() {
 	memory.Lock()
 	defer memory.Unlock()

@@ -9,15 +9,15 @@ import (
 //
 //	ring    . . 7 . 9 4 12 . .       0 where a node was linked or deleted
 //	            |       |    |
-//	           from   next  to
+//	           head   next  tail
 //
-// The nodes before next are currently being linked. Changes require Graph.mu.
+// The nodes in [head, next) are currently being linked. Changes require Graph.mu.
 type pendingQueue struct {
-	ring           atomic.Pointer[[]uint32] // the length is a power of two
-	from, next, to atomic.Uint32            // monotonically increasing, modulo 2^32
+	ring             atomic.Pointer[[]uint32] // the length is a power of two
+	head, next, tail atomic.Uint32            // monotonically increasing, modulo 2^32
 }
 
-// maxPending is the number of pending vectors above which writers apply backpressure. Every search scans the pending
+// maxPending is the number of pending vectors above which writers are slowed down. Every search scans the pending
 // vectors, and every snapshot has to link them, at 0.1 to 0.5 ms each.
 const maxPending = 200
 
@@ -30,20 +30,20 @@ func TotalPending() int { return int(totalPending.Load()) }
 // add appends n to the queue.
 func (q *pendingQueue) add(n Node) {
 	ring := q.ring.Load()
-	from, to := q.from.Load(), q.to.Load()
-	if ring == nil || int(to-from) == len(*ring) {
+	head, tail := q.head.Load(), q.tail.Load()
+	if ring == nil || int(tail-head) == len(*ring) {
 		larger := make([]uint32, 16)
 		if ring != nil {
 			larger = make([]uint32, 2*len(*ring))
-			for i := from; i != to; i++ {
+			for i := head; i != tail; i++ {
 				larger[i&uint32(len(larger)-1)] = (*ring)[i&uint32(len(*ring)-1)]
 			}
 		}
 		ring = &larger
 		q.ring.Store(ring)
 	}
-	atomic.StoreUint32(&(*ring)[to&uint32(len(*ring)-1)], uint32(n))
-	q.to.Store(to + 1)
+	atomic.StoreUint32(&(*ring)[tail&uint32(len(*ring)-1)], uint32(n))
+	q.tail.Store(tail + 1)
 	totalPending.Add(1)
 }
 
@@ -55,7 +55,8 @@ func (g *Graph) TrySchedule() bool {
 
 // LinkNext links one pending vector. If it returns true, the caller must schedule another call.
 func (g *Graph) LinkNext() (more bool) {
-	g.scheduled.Store(false) // before Link, or vectors added concurrently might never be scheduled
+	// clear the flag before Link; otherwise vectors added concurrently might never be scheduled
+	g.scheduled.Store(false)
 	return g.Link(1) > 0 && g.TrySchedule()
 }
 
@@ -65,11 +66,11 @@ func (g *Graph) Backlogged() bool { return g.pending.len() > maxPending }
 
 // Progress returns a counter, modulo 2^32, of the vectors that have left the pending queue. It advances in queue order,
 // so a vector is counted only after all older ones.
-func (g *Graph) Progress() uint32 { return g.pending.from.Load() }
+func (g *Graph) Progress() uint32 { return g.pending.head.Load() }
 
 // take returns the next node to be linked, or 0.
 func (q *pendingQueue) take() Node {
-	for q.next.Load() != q.to.Load() {
+	for q.next.Load() != q.tail.Load() {
 		i := q.next.Load()
 		q.next.Store(i + 1)
 		if n := q.at(i); n != 0 {
@@ -87,7 +88,7 @@ func (q *pendingQueue) at(i uint32) Node {
 
 // remove removes a linked or deleted node from the queue, if present.
 func (q *pendingQueue) remove(n Node) {
-	for i := q.from.Load(); i != q.to.Load(); i++ {
+	for i := q.head.Load(); i != q.tail.Load(); i++ {
 		if q.at(i) == n {
 			ring := *q.ring.Load()
 			atomic.StoreUint32(&ring[i&uint32(len(ring)-1)], 0)
@@ -99,8 +100,8 @@ func (q *pendingQueue) remove(n Node) {
 }
 
 func (q *pendingQueue) shrink() {
-	for i := q.from.Load(); i != q.next.Load() && q.at(i) == 0; i++ {
-		q.from.Store(i + 1)
+	for i := q.head.Load(); i != q.next.Load() && q.at(i) == 0; i++ {
+		q.head.Store(i + 1)
 	}
 }
 
@@ -109,18 +110,18 @@ func (q *pendingQueue) reset() {
 	for range q.all() {
 		totalPending.Add(-1)
 	}
-	q.from.Store(q.to.Load())
-	q.next.Store(q.to.Load())
+	q.head.Store(q.tail.Load())
+	q.next.Store(q.tail.Load())
 }
 
 // len returns the length of the queue, which may include removed entries.
-func (q *pendingQueue) len() int { return int(q.to.Load() - q.from.Load()) }
+func (q *pendingQueue) len() int { return int(q.tail.Load() - q.head.Load()) }
 
 // all yields the pending nodes. It needs no lock.
 func (q *pendingQueue) all() iter.Seq[Node] {
 	return func(yield func(Node) bool) {
-		from, to := q.from.Load(), q.to.Load()
-		for i := from; i != to; i++ {
+		head, tail := q.head.Load(), q.tail.Load()
+		for i := head; i != tail; i++ {
 			if n := q.at(i); n != 0 && !yield(n) {
 				return
 			}

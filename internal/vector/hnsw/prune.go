@@ -14,7 +14,7 @@ import (
 // A quantized copy thus gives a lower bound on the distance, and exact distances are computed only for vectors whose
 // bound is small enough.
 
-// minPruneRatio is the minimum ratio of scanned nodes to K at which pruning pays off.
+// minPruneRatio is the minimum ratio of scanned nodes to requested hits at which pruning pays off.
 const minPruneRatio = 16
 
 // shouldPrune reports whether pruning is possible and worthwhile for the given number of nodes.
@@ -24,38 +24,39 @@ func (s *searcher) shouldPrune(nodes int, bounds Bounds) bool {
 	return possible && bounds.K > 0 && nodes > batchSize && selective
 }
 
-// prune returns the nodes that may be within bounds.
-func (s *searcher) prune(nodes []Node, bounds Bounds) (left []Node) {
+// prune returns the nodes that may satisfy bounds.
+func (s *searcher) prune(nodes []Node, bounds Bounds) (kept []Node) {
 	lower, limit := s.lowerBounds(nodes), bounds.Radius
 	if bounds.K <= min(len(nodes), maxSortedHits) {
 		limit = min(limit, s.kthUpperBound(nodes, lower, bounds.K))
 	}
 	for i, d := range lower {
 		if !(d > limit) { // also true if either value is NaN
-			left = append(left, nodes[i])
+			kept = append(kept, nodes[i])
 		}
 	}
-	return left
+	return kept
 }
 
 // lowerBounds returns a lower bound on the distance of each node.
 func (s *searcher) lowerBounds(nodes []Node) []float32 {
 	s.beginQuantized()
-	fixed, byScale := s.errorBound()
+	constant, perScale := s.errorBound()
 	lower := make([]float32, 0, len(nodes))
 	for batch := range slices.Chunk(nodes, batchSize) {
 		s.batch = append(s.batch, batch...)
 		_, quantized := s.computeQueryDistances()
 		for i, p := range s.vectors {
-			lower = append(lower, quantized[i]-fixed-*s.view.quantized.scale(p)*byScale)
+			lower = append(lower, quantized[i]-constant-*s.view.quantized.scale(p)*perScale)
 		}
 	}
 	s.useQuantized = false
 	return lower
 }
 
-// errorBound returns the two terms of the error bound for the query. byScale must be multiplied by the scale of a copy.
-func (s *searcher) errorBound() (fixed, byScale float32) {
+// errorBound returns the two terms of the error bound for the query. The bound for a quantized vector is constant +
+// perScale * the vector's scale.
+func (s *searcher) errorBound() (constant, perScale float32) {
 	l := s.view.quantized
 	step := float64(*l.scale(unsafe.Pointer(&s.quantizedQuery[0]))) / 127
 	var squares, sum float64

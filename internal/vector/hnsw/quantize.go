@@ -37,10 +37,10 @@ func (l *layout) squaredNorm(p unsafe.Pointer) *float32 {
 
 // quantizedL2 converts the kernel's integer dot products of quantized copies to L2 distances, in place.
 func (l *layout) quantizedL2(out []float32, query unsafe.Pointer, vectors []unsafe.Pointer) {
-	own, factor := *l.squaredNorm(query), *l.scale(query)*2/(127*127)
+	queryNorm, factor := *l.squaredNorm(query), *l.scale(query)*2/(127*127)
 	for i, p := range vectors[:len(out)] {
 		products, scale := float32(int32(math.Float32bits(out[i]))), *l.scale(p)
-		out[i] = own + *l.squaredNorm(p) - products*factor*scale
+		out[i] = queryNorm + *l.squaredNorm(p) - products*factor*scale
 	}
 }
 
@@ -58,20 +58,20 @@ func (v *view) quantizedVector(n Node) unsafe.Pointer {
 
 // quantize writes the quantized copy of a vector. It is faster than encode, because it need not round as Redis does.
 // Non-finite components produce a meaningless copy, which rerank detects.
-func (l *layout) quantize(to, vector unsafe.Pointer) {
-	v, code := unsafe.Slice((*float32)(vector), l.size), unsafe.Slice((*byte)(to), l.size)
+func (l *layout) quantize(dst, vector unsafe.Pointer) {
+	v, code := unsafe.Slice((*float32)(vector), l.size), unsafe.Slice((*byte)(dst), l.size)
 	maxBits := uint32(0)
 	for _, x := range v {
 		maxBits = max(maxBits, math.Float32bits(x)&^(1<<31)) // non-negative floats sort like their bit patterns
 	}
 	scale := math.Float32frombits(maxBits)
-	*l.quantized.scale(to) = scale
+	*l.quantized.scale(dst) = scale
 	// Adding 1.5 * 2^23 rounds a small float to an integer, which ends up in the low bits of the sum.
 	for i, factor := 0, 127/scale; i < len(v); i++ {
 		code[i] = byte(math.Float32bits(v[i]*factor + 3<<22))
 	}
 	if l.options.Metric == L2 {
-		*l.quantized.squaredNorm(to) = float32(sumsOf(asSlice[int8](code)).squares) * (scale / 127) * (scale / 127)
+		*l.quantized.squaredNorm(dst) = float32(sumsOf(asSlice[int8](code)).squares) * (scale / 127) * (scale / 127)
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *searcher) rerank(k int, accept func(Node) bool) (reliable bool) {
 	spread := rest[len(rest)-1].distance() - rest[len(rest)/4].distance()
 	var sumError, maxError float32 // sum and maximum of the quantization errors
 	for s.queue = rest[:0]; len(rest) > 0; {
-		// Stop if even twice the largest error so far could not move the next candidate ahead of the kth.
+		// Stop if even twice the largest error so far could not move the next candidate into the top k.
 		if len(s.queue) >= max(k, 1) && rest[0].distance()-s.queue[max(k, 1)-1].distance() > 2*maxError {
 			break
 		}
@@ -143,9 +143,9 @@ func (s *searcher) rerank(k int, accept func(Node) bool) (reliable bool) {
 	return sumError < spread/4*float32(len(s.queue)) && s.maxScaleError() < spread/2 // false for NaN
 }
 
-// trackMaxScale records the largest scale of the given copies; only IP searches need it. Under IP, a vector with one
-// huge component may be near although its copy, which has lost all other components, seems far away. rerank would never
-// see that error.
+// trackMaxScale records the largest quantization scale of the given copies. Only inner-product searches need it. Under
+// that metric, a vector with one huge component may be near the query although its quantized copy, which has lost all
+// other components, seems far away. Such a vector never enters the queue, so rerank would not see the error.
 func (s *searcher) trackMaxScale(copies []unsafe.Pointer) {
 	for _, p := range copies {
 		if scale := *s.view.quantized.scale(p); scale > s.maxScale {

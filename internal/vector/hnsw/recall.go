@@ -15,21 +15,21 @@ const (
 	maxReplayK      = 1000 // maximum k of a replayed search
 )
 
-// depths are the values of k for which recall@k is measured. Recall is higher for small k.
-var depths = [...]int{1, 10, 100}
+// recallKs lists the values of k for which recall@k is measured. Recall is higher for small k.
+var recallKs = [...]int{1, 10, 100}
 
 // recallStats holds moving averages of the measured recall.
 type recallStats struct {
 	queries   int
 	requested float64 // recall with the k and efSearch that clients requested
-	found     [len(depths)][efSteps]float64
+	found     [len(recallKs)][efSteps]float64
 }
 
 // MeasureRecall replays a client's search for the k nearest vectors, compares the result with the exact one, and
-// updates the graph's recall statistics. It costs several times as much as a brute-force search, and calls pause
-// several times per millisecond. The search found found of the wanted true neighbors; wanted is 0 if nothing was
-// measured.
-func (g *Graph) MeasureRecall(query []byte, k, ef int, pause func()) (found, wanted int) {
+// updates the graph's recall statistics. It costs several times as much as a brute-force search, and calls yield
+// several times per millisecond. It returns the number of true neighbors that the search found, and the total number of
+// true neighbors. Both are 0 if nothing was measured.
+func (g *Graph) MeasureRecall(query []byte, k, ef int, yield func()) (found, total int) {
 	k = min(k, maxReplayK)
 	ef = max(ef, k)
 	s := g.enter()
@@ -40,9 +40,9 @@ func (g *Graph) MeasureRecall(query []byte, k, ef int, pause func()) (found, wan
 	if g.UsesBruteForce(ef) {
 		return 0, 0
 	}
-	s.pause = pause
+	s.pause = yield
 	s.setQuery(query)
-	s.bruteForce(max(k, depths[len(depths)-1]), nil)
+	s.bruteForce(max(k, recallKs[len(recallKs)-1]), nil)
 	truth := s.appendHits(nil)
 	next := recallStats{}
 	if old := g.recall.Load(); old != nil {
@@ -52,9 +52,9 @@ func (g *Graph) MeasureRecall(query []byte, k, ef int, pause func()) (found, wan
 	for i := range efSteps {
 		complete := g.UsesBruteForce(minEF << i)
 		if !complete {
-			s.replay(g, depths[len(depths)-1], minEF<<i)
+			s.replay(g, recallKs[len(recallKs)-1], minEF<<i)
 		}
-		for j, depth := range depths {
+		for j, depth := range recallKs {
 			recall := 1.0
 			if !complete {
 				recall = s.recallAt(truth, depth)
@@ -69,8 +69,8 @@ func (g *Graph) MeasureRecall(query []byte, k, ef int, pause func()) (found, wan
 		return 0, 0
 	}
 	g.recall.Store(&next)
-	wanted = min(k, len(truth))
-	return int(math.Round(recall * float64(wanted))), wanted
+	total = min(k, len(truth))
+	return int(math.Round(recall * float64(total))), total
 }
 
 // replay runs a search with the given ef and leaves the result in s.hits.
@@ -107,20 +107,20 @@ func (g *Graph) EFForRecall(target float64, k int) int {
 	if x == nil || x.queries < minQueries {
 		return max(k, int(defaultEFFactor/(1-target)))
 	}
-	at, scale := len(depths)-1, float64(k)/float64(depths[len(depths)-1])
-	for at > 0 && k <= depths[at-1] {
+	at, scale := len(recallKs)-1, float64(k)/float64(recallKs[len(recallKs)-1])
+	for at > 0 && k <= recallKs[at-1] {
 		at--
 	}
-	before := 0.0
+	prevRecall := 0.0
 	for i, found := range x.found[at] {
 		ef := float64(int(minEF) << i)
 		if found >= target {
 			if i > 0 && !g.UsesBruteForce(int(ef)) { // interpolate between this ef and the previous one
-				ef *= math.Exp2((target-before)/(found-before) - 1)
+				ef *= math.Exp2((target-prevRecall)/(found-prevRecall) - 1)
 			}
 			return max(k, int(math.Ceil(ef*max(scale, 1))))
 		}
-		before = found
+		prevRecall = found
 	}
 	return minEF << efSteps
 }

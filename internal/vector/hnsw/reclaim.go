@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/base/crash"
 )
 
-// Memory is released by epoch-based reclamation. A deleted node, or the old block of a chunk, is retired with the
-// current epoch and freed when all searches that started in an earlier epoch have ended. See searcher.
+// Memory is released by epoch-based reclamation. A deleted node, or the old block of a reallocated array chunk, is
+// retired with the current epoch and freed when all searches that started in an earlier epoch have ended. See searcher.
 
 // heap accounts for the blocks of one graph. Its methods require Graph.mu.
 type heap struct {
@@ -21,13 +21,13 @@ type heap struct {
 // retiredBlock is a block and the first epoch in which searches cannot reach it.
 type retiredBlock struct {
 	block
-	at uint64
+	epoch uint64
 }
 
 // retired is a deleted node and the first epoch in which searches cannot reach it.
 type retired struct {
-	node Node
-	at   uint64
+	node  Node
+	epoch uint64
 }
 
 func (h *heap) allocate(size int) block {
@@ -51,7 +51,7 @@ func (h *heap) retire(b block) {
 
 // freeRetired frees the blocks that are unreachable for searches that started in epoch oldest or later.
 func (h *heap) freeRetired(oldest uint64) {
-	for len(h.retired) > 0 && h.retired[0].at <= oldest {
+	for len(h.retired) > 0 && h.retired[0].epoch <= oldest {
 		b := h.retired[0].block
 		h.retired = h.retired[1:]
 		h.retiredBytes -= b.size
@@ -63,13 +63,13 @@ func (h *heap) freeRetired(oldest uint64) {
 // Bytes returns the graph's memory usage.
 func (g *Graph) Bytes() int { return int(g.store.heap.bytes.Load()) }
 
-// Reclaimable returns the part of Bytes that belongs to deleted vectors and will be released or reused. Running
-// searches and open Frozens delay the release. After they end, the owner must call Trim, unless it adds or deletes
-// vectors anyway.
+// Reclaimable returns the part of the memory usage that belongs to deleted vectors and will be released or reused.
+// Running searches and open snapshots delay the release. After they end, the owner must call Trim, unless it adds or
+// deletes vectors anyway.
 func (g *Graph) Reclaimable() int { return int(g.reclaimable.Load()) }
 
-// Trim releases some reclaimable memory that no search still uses. It copies at most a few megabytes, and reports
-// whether another call may release more immediately.
+// Trim releases some of the reclaimable memory that is no longer used by any search. It copies at most a few megabytes,
+// and reports whether another call may release more immediately.
 func (g *Graph) Trim() (more bool) {
 	const steps = 8
 	for range steps {
@@ -95,14 +95,14 @@ func (g *Graph) trimStep() bool {
 	return packedNodes || packedRuns
 }
 
-// reclaim frees the retired nodes and blocks that no search and no Frozen can reach.
+// reclaim frees the retired nodes and blocks that no search or snapshot can reach.
 func (g *Graph) reclaim() {
 	if len(g.retired) == 0 && len(g.store.heap.retired) == 0 {
 		return
 	}
 	oldest := g.oldestSearch()
 	i := 0
-	for ; i < len(g.retired) && g.retired[i].at <= oldest && !g.isUnread(g.retired[i].node); i++ {
+	for ; i < len(g.retired) && g.retired[i].epoch <= oldest && !g.isUnread(g.retired[i].node); i++ {
 		g.store.freeNode(g.retired[i].node)
 	}
 	g.retired = g.retired[i:]
@@ -118,7 +118,7 @@ func (g *Graph) noteReclaimable() {
 	g.reclaimable.Store(int64(nodes + s.runs.excess()*int(s.runs.width) + s.heap.retiredBytes))
 }
 
-// release frees the memory of a closed graph, unless a search or a Frozen still uses it.
+// release frees the memory of a closed graph, unless a search or a snapshot still uses it.
 func (g *Graph) release() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -134,7 +134,7 @@ func (g *Graph) release() {
 	s.nodes.chunks, s.runs.chunks, s.heap.permanent, s.heap.retired = nil, nil, nil, nil
 	g.reclaimable.Store(0)
 	bytes := s.heap.bytes.Swap(0)
-	if bytes > purgeStep { // returning a gigabyte to the operating system takes 0.2 s
+	if bytes > purgeStep { // free in the background: returning a gigabyte to the operating system takes 0.2 s
 		go crash.Guarded(func() { freeAll(blocks) })()
 		return
 	}

@@ -29,8 +29,9 @@ import (
 
 const nodesPerPage = 1 << 12
 
-// An OwnerFunc fills owners with the owner IDs of consecutive nodes, starting at first. An ID must be stable across
-// processes, and is 0 for a node without an owner.
+// An OwnerFunc fills owners with the owner IDs of consecutive nodes, starting at node first. An owner ID identifies
+// what a vector belongs to, such as its document. It must be stable across processes, and is 0 for a node without an
+// owner.
 type OwnerFunc func(first Node, owners []uint64)
 
 // EncodeLinks yields the graph's links as encoded pages. Each page is valid until the next is yielded. The graph may
@@ -110,7 +111,7 @@ func (v *view) appendLinks(dst []byte, n Node, fingerprint uint64) []byte {
 // be empty.
 func (g *Graph) DeferLinking() { g.deferredFrom.Store(1) }
 
-// isDeferred reports whether RestoreLinks has yet to decide if n keeps its saved links or becomes pending.
+// isDeferred reports whether n is still waiting for RestoreLinks, which either restores its links or makes it pending.
 func (g *Graph) isDeferred(n Node) bool {
 	from := g.deferredFrom.Load()
 	return from != 0 && uint32(n) >= from
@@ -141,9 +142,9 @@ func (g *Graph) RestoreLinks(pages [][]byte, owners OwnerFunc) (complete int) {
 // prefetches their records, and then creates the links.
 type linkRestorer struct {
 	g           *Graph
-	unmatched   map[uint64]Node // by fingerprint, the nodes not yet found in the file
-	pages       [][]Node        // by page and position in the file, the matching node or 0
-	savedDegree []uint32        // by node, its level-0 degree according to the file
+	unmatched   map[uint64]Node // nodes not yet found in the file, keyed by fingerprint
+	pages       [][]Node        // the matching node or 0, indexed by page and position in the file
+	savedDegree []uint32        // level-0 degree according to the file, indexed by node
 
 	// The current batch, decoded but not yet applied:
 	nodes     []decodedNode
@@ -169,16 +170,16 @@ const restoreBatch = 128 // approximate number of links per batch
 // readPage decodes and applies a page. It stops at the first corrupt node.
 func (r *linkRestorer) readPage(text []byte) {
 	r.pages = append(r.pages, nil)
-	for own := &r.pages[len(r.pages)-1]; len(text) > 0 && len(*own) < nodesPerPage; {
+	for page := &r.pages[len(r.pages)-1]; len(text) > 0 && len(*page) < nodesPerPage; {
 		n, rest, ok := r.readNode(text)
 		if !ok {
 			break
 		}
-		*own, text = append(*own, n), rest
+		*page, text = append(*page, n), rest
 		if len(r.links) >= restoreBatch {
 			r.applyBatch()
 		}
-		if len(*own)%batchSize == 0 {
+		if len(*page)%batchSize == 0 {
 			cores.Yield()
 		}
 	}
@@ -199,9 +200,9 @@ func (r *linkRestorer) readNode(text []byte) (n Node, rest []byte, ok bool) {
 	if size <= 0 {
 		return 0, nil, false
 	}
-	n, before := r.unmatched[fingerprint], len(r.links)
+	n, prevLen := r.unmatched[fingerprint], len(r.links)
 	if rest, ok = r.readNeighbors(text[9+size:], n, levels); !ok || n == 0 {
-		r.links = r.links[:before]
+		r.links = r.links[:prevLen]
 		return 0, rest, ok
 	}
 	delete(r.unmatched, fingerprint)
@@ -214,16 +215,16 @@ func (r *linkRestorer) readNeighbors(text []byte, n Node, levels int) (rest []by
 	position := uint64(len(r.pages)-1)*nodesPerPage + uint64(len(r.pages[len(r.pages)-1]))
 	limit := len(r.links) + 2*(levels+1)*r.g.Options().M // twice the node's capacity
 	for level := 0; level < levels; {
-		before, size := binary.Uvarint(text)
-		if size <= 0 || before > position || len(r.links) > limit {
+		delta, size := binary.Uvarint(text)
+		if size <= 0 || delta > position || len(r.links) > limit {
 			return nil, false
 		}
 		text = text[size:]
-		if before == 0 {
+		if delta == 0 {
 			level++
 			continue
 		}
-		r.links = append(r.links, decodedLink{from: n, position: position - before, level: level})
+		r.links = append(r.links, decodedLink{from: n, position: position - delta, level: level})
 	}
 	return text, true
 }
@@ -244,8 +245,9 @@ func (r *linkRestorer) applyBatch() {
 		if l.to == 0 || !v.has(l.from, l.level) || !v.has(l.to, l.level) {
 			continue
 		}
-		own, theirs := v.links(l.from, l.level), v.links(l.to, l.level)
-		if own[len(own)-1] == 0 && theirs[len(theirs)-1] == 0 && !slices.Contains(own, uint32(l.to)) {
+		nodeLinks, otherLinks := v.links(l.from, l.level), v.links(l.to, l.level)
+		if nodeLinks[len(nodeLinks)-1] == 0 && otherLinks[len(otherLinks)-1] == 0 &&
+			!slices.Contains(nodeLinks, uint32(l.to)) {
 			g.addLink(v, l.from, l.to, l.level)
 		}
 	}
@@ -261,22 +263,23 @@ func (r *linkRestorer) prefetchBatch(v *view) {
 		}
 	}
 	r.addresses = r.addresses[:0]
-	want := func(n Node) {
+	addNode := func(n Node) {
 		links := v.links(n, 0)
 		r.addresses = append(r.addresses, unsafe.Pointer(v.state(n)), unsafe.Pointer(&links[0]),
 			unsafe.Pointer(&links[len(links)/2]), unsafe.Pointer(&links[len(links)-1]))
 	}
 	for _, n := range r.nodes {
-		want(n.node)
+		addNode(n.node)
 	}
 	for _, l := range r.links {
-		want(l.to)
+		addNode(l.to)
 	}
 	prefetch.Lines(r.addresses)
 }
 
-// finish ends the deferral that DeferLinking started. A vector becomes pending if it has lost more than half of its
-// links, or one of only two links, which indicates a broken chain of duplicates.
+// finish ends the deferral that DeferLinking started. A vector becomes pending, to be linked normally, if it has lost
+// more than half of its links. The same applies if it has lost one of only two links, which indicates a broken chain of
+// duplicates.
 func (r *linkRestorer) finish() (complete int) {
 	for r.g.deferredFrom.Load() != 0 {
 		complete += r.finishBatch()
@@ -285,8 +288,10 @@ func (r *linkRestorer) finish() (complete int) {
 	return complete
 }
 
-// hasEnoughLinks reports whether a node needs no further links, given its restored degree and its saved degree had.
-func hasEnoughLinks(links, had int) bool { return 2*links >= had && links >= min(had, 2) }
+// hasEnoughLinks reports whether a node needs no further links, given its number of links now and when it was saved.
+func hasEnoughLinks(links, savedLinks int) bool {
+	return 2*links >= savedLinks && links >= min(savedLinks, 2)
+}
 
 // finishBatch processes the next few deferred nodes, and returns how many of them need no further links.
 func (r *linkRestorer) finishBatch() (complete int) {

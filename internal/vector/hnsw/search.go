@@ -6,6 +6,7 @@ import (
 	"unsafe"
 )
 
+// candidateOf packs a distance and a node into an integer that sorts by distance.
 func candidateOf(distance float32, n Node) candidate {
 	b := math.Float32bits(distance)
 	switch {
@@ -37,8 +38,8 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// insert inserts c into a sorted list of at most limit candidates. It returns the list and the position of c, or limit
-// if c is already present or too far away.
+// insert inserts c into a sorted list of at most limit candidates. It returns the list and the position of c. The
+// position is limit if c is already present or too far away.
 func insert(list []candidate, c candidate, limit int) ([]candidate, int) {
 	if len(list) >= limit && (limit == 0 || c >= list[limit-1]) {
 		return list, limit
@@ -80,28 +81,29 @@ func (s *searcher) collect(n Node) { s.batch = append(s.batch, n) }
 
 // computeDistances returns the nodes of the batch and their distances to a vector, and empties the batch. The results
 // are valid until the next call.
-func (s *searcher) computeDistances(to unsafe.Pointer) (nodes []Node, distances []float32) {
+func (s *searcher) computeDistances(target unsafe.Pointer) (nodes []Node, distances []float32) {
 	s.vectors = s.view.addresses(s.vectors, s.batch, 0, s.view.stride)
-	return s.computeDistancesIn(s.view.layout, to)
+	return s.computeDistancesIn(s.view.layout, target)
 }
 
 // computeDistancesIn is like computeDistances for vectors in layout l, whose addresses must be in s.vectors.
-func (s *searcher) computeDistancesIn(l *layout, to unsafe.Pointer) (nodes []Node, distances []float32) {
+func (s *searcher) computeDistancesIn(l *layout, target unsafe.Pointer) (nodes []Node, distances []float32) {
 	nodes = s.batch
 	if cap(s.out) < len(nodes) {
 		s.out = make([]float32, 2*len(nodes))
 	}
 	distances = s.out[:len(nodes)]
 	if len(nodes) > 0 {
-		l.distances(distances, to, s.vectors)
+		l.distances(distances, target, s.vectors)
 	}
 	s.batch = s.batch[:0]
 	return nodes, distances
 }
 
-// distances writes to out the distance between the vector at address to and each of vectors, which must not be empty.
-func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Pointer) {
-	l.kernel(&out[0], to, &vectors[0], len(vectors), l.size)
+// distances computes the distance from the vector at target to each of the given vectors, and writes the results to
+// out. There must be at least one vector.
+func (l *layout) distances(out []float32, target unsafe.Pointer, vectors []unsafe.Pointer) {
+	l.kernel(&out[0], target, &vectors[0], len(vectors), l.size)
 	o := &l.options
 	switch o.Type {
 	case FP32, FP16, BF16:
@@ -113,17 +115,17 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 		}
 	case Q8:
 		if o.Metric == L2 {
-			l.quantizedL2(out, to, vectors)
+			l.quantizedL2(out, target, vectors)
 			return
 		}
-		l.scaleProducts(out, *l.scale(to)/127, vectors)
+		l.scaleProducts(out, *l.scale(target)/127, vectors)
 	case BIN:
 		for i, differ := range out {
 			out[i] = differ * 2 / float32(o.Dim)
 		}
 	case INT8, UINT8:
 		for i, x := range out {
-			out[i] = o.integerDistance(int32(math.Float32bits(x)), *l.sums(to), *l.sums(vectors[i]))
+			out[i] = o.integerDistance(int32(math.Float32bits(x)), *l.sums(target), *l.sums(vectors[i]))
 		}
 	}
 }
@@ -131,7 +133,7 @@ func (l *layout) distances(out []float32, to unsafe.Pointer, vectors []unsafe.Po
 // scaleProducts converts the Q8 kernel's integer dot products to distances, in place. step is the quantization step of
 // the query.
 func (l *layout) scaleProducts(out []float32, step float32, vectors []unsafe.Pointer) {
-	// distances of quantized copies are not clamped, so that rerank sees their errors
+	// Distances of quantized copies are not clamped, so that rerank can measure their errors.
 	body, clamp := l.body, !l.options.Quantize
 	for i, p := range vectors[:len(out)] {
 		products := float32(int32(math.Float32bits(out[i])))
@@ -172,7 +174,7 @@ func (g *Graph) Search(dst []Hit, query []byte, k, ef int, accept func(Node) boo
 	}
 	defer s.leave()
 	s.setQuery(query)
-	// No graph has more nodes than this, and the cost estimates must not overflow.
+	// No graph has more than MaxInt32 nodes, and the cost estimates must not overflow.
 	k, ef = min(k, math.MaxInt32), min(ef, math.MaxInt32)
 	if !s.search(g, k, max(ef, k), accept) {
 		s.bruteForce(k, accept)
@@ -232,7 +234,7 @@ func (s *searcher) searchFiltered(g *Graph, ef int, accept func(Node) bool) bool
 	return true
 }
 
-// growQueue extends the queue of a finished search to up to ef candidates, from the visited nodes that did not fit.
+// growQueue refills the queue of a finished search, up to ef candidates, with visited nodes that did not fit before.
 func (s *searcher) growQueue(ef int) {
 	if len(s.queue) == 0 {
 		return
@@ -252,8 +254,8 @@ func (g *Graph) UsesBruteForce(ef int) bool {
 	return g.deferredFrom.Load() != 0 || traversalCost(ef) > g.Len()
 }
 
-// traversalCost returns a lower bound on the cost of a traversal, in sequentially scanned vectors. The quadratic term
-// accounts for insertions into a long queue.
+// traversalCost returns a lower bound on the cost of a traversal, expressed as the number of vectors that a scan covers
+// in the same time. The quadratic term accounts for insertions into a long queue.
 func traversalCost(ef int) int { return ef * (25 + ef/16) }
 
 // admit copies the eligible nodes of the queue to the hits.
@@ -353,8 +355,8 @@ func (s *searcher) bruteForce(k int, accept func(Node) bool) {
 	s.finishScan(k)
 }
 
-// scanPending finds the k nearest pending nodes. It must run before the graph traversal, so that one of the two finds a
-// node that is linked concurrently.
+// scanPending finds the k nearest pending (not yet linked) nodes. It must run before the graph traversal, so that a
+// node that is linked concurrently is found by either the scan or the traversal.
 func (s *searcher) scanPending(g *Graph, k int, accept func(Node) bool) {
 	s.hits = s.hits[:0]
 	for n := range g.pending.all() {

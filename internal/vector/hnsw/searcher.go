@@ -27,7 +27,7 @@ type searcher struct {
 	out      []float32              // distances of the last batch
 	queryBuf []byte                 // buffer for an encoded input query
 	pause    func()                 // called periodically during long searches; may be nil
-	chosen   [maxLevel + 1][]choice // by level, the neighbors selected for the node being linked
+	chosen   [maxLevel + 1][]choice // neighbors selected for the node being linked, indexed by level
 
 	duplicates []Node // postponed duplicates; see duplicates.go
 	exhaustive bool   // the graph is so small that a new node links to all others, including duplicates
@@ -37,7 +37,7 @@ type searcher struct {
 
 	useQuantized   bool    // whether the traversal uses the quantized copies
 	quantizedQuery []byte  // quantized copy of the query
-	maxScale       float32 // largest scale of any copy that an IP traversal has visited
+	maxScale       float32 // largest quantization scale that an inner-product traversal has seen
 }
 
 // candidate packs a distance and a node into one integer that sorts by distance. The lowest bit is set once the node
@@ -57,7 +57,7 @@ var (
 
 func init() { epoch.Store(1) }
 
-// enter starts a search, which leave must end. It returns nil if the graph is closed.
+// enter starts a search, which the caller must end with leave. It returns nil if the graph is closed.
 func (g *Graph) enter() *searcher {
 	s := g.pin()
 	if g.closed.Load() {
@@ -126,7 +126,8 @@ func (g *Graph) oldestSearch() uint64 {
 	return oldest
 }
 
-// pauseEvery is the number of vectors between calls of interrupted, which amounts to several calls per millisecond.
+// pauseEvery is the number of vectors that a search processes between calls of searcher.interrupted. That amounts to
+// several calls per millisecond.
 const pauseEvery = 2048
 
 // interrupted calls the pause function, if any, and reports whether the search should stop because the graph is closed.

@@ -21,7 +21,7 @@ import (
 type state struct {
 	norm  float32
 	upper uint32 // index of the node's level-1 run, or 0
-	flags uint32 // top level, alive and linked; written under Graph.mu, read without it
+	flags uint32 // top level and the alive and linked bits; written under Graph.mu, read without it
 }
 
 const (
@@ -36,8 +36,8 @@ func (s *state) load() uint32       { return atomic.LoadUint32(&s.flags) }
 func (s *state) store(flags uint32) { atomic.StoreUint32(&s.flags, flags) }
 
 // view is an immutable snapshot of a graph's chunk directories, and is replaced when the graph grows. The addresses
-// that it returns are valid while the caller holds a searcher in the graph. With only Graph.mu, they are valid until a
-// node is added or the graph is trimmed.
+// that it returns are valid while the caller holds a searcher in the graph. If the caller holds only Graph.mu, they are
+// valid until a node is added or the graph is trimmed.
 type view struct {
 	*layout
 	slots  uint32 // number of node slots that the chunks cover
@@ -53,7 +53,7 @@ type layout struct {
 	size      int     // vector length, as passed to the kernel
 	body      uintptr // offset of a vector's trailer, in bytes
 	stride    uintptr // size of a vector including its trailer, in bytes
-	linkBytes uintptr // size of a level-0 link list; upper levels have half of it
+	linkBytes uintptr // size of a level-0 link list; upper-level lists are half as large
 	nodeShape shape
 	runShape  shape
 	quantized *layout // layout of the quantized copies, or nil
@@ -73,24 +73,25 @@ func newLayout(o Options) *layout {
 	return l
 }
 
-// column is shape.address for a node, with a fast path for the large dense chunks that hold nearly all nodes.
-func (v *view) column(n Node, before, width uintptr) unsafe.Pointer {
+// column returns the address of one column of a node's record, like shape.address. It has a fast path for the large
+// dense chunks that hold nearly all nodes.
+func (v *view) column(n Node, colOffset, width uintptr) unsafe.Pointer {
 	shift := v.nodeShape.shift & 31
 	if c := uint32(n) >> shift; c != 0 {
 		if p := atomic.LoadPointer(&v.chunks[int(c)+int(shift)-firstChunk]); uintptr(p)&denseTag != 0 {
-			return unsafe.Add(p, before<<shift+uintptr(uint32(n)&(1<<shift-1))*width-denseTag)
+			return unsafe.Add(p, colOffset<<shift+uintptr(uint32(n)&(1<<shift-1))*width-denseTag)
 		}
 	}
-	return v.nodeShape.address(v.chunks, uint32(n), before, width)
+	return v.nodeShape.address(v.chunks, uint32(n), colOffset, width)
 }
 
 func (v *view) vector(n Node) unsafe.Pointer { return v.column(n, 0, v.stride) }
 
-// addresses returns the column address for each of nodes. It reuses buf.
-func (v *view) addresses(buf []unsafe.Pointer, nodes []Node, before, width uintptr) []unsafe.Pointer {
+// addresses is like column for several nodes. It reuses buf for the result.
+func (v *view) addresses(buf []unsafe.Pointer, nodes []Node, colOffset, width uintptr) []unsafe.Pointer {
 	to := slices.Grow(buf[:0], len(nodes))[:len(nodes)]
 	chunks, shift := v.chunks, v.nodeShape.shift&31
-	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, before<<shift-denseTag
+	large, mask, offset := int(shift)-firstChunk, uint32(1)<<shift-1, colOffset<<shift-denseTag
 	for k, n := range nodes {
 		if c := uint32(n) >> shift; c != 0 {
 			if p := atomic.LoadPointer(&chunks[int(c)+large]); uintptr(p)&denseTag != 0 {
@@ -98,7 +99,7 @@ func (v *view) addresses(buf []unsafe.Pointer, nodes []Node, before, width uintp
 				continue
 			}
 		}
-		to[k] = v.nodeShape.address(chunks, uint32(n), before, width)
+		to[k] = v.nodeShape.address(chunks, uint32(n), colOffset, width)
 	}
 	return to
 }
@@ -113,7 +114,7 @@ func (v *view) level(n Node) int { return int(v.state(n).load() & levelBits) }
 // atomically. The result is nil if the list was allocated after the view was taken.
 func (v *view) links(n Node, level int) []uint32 {
 	if level == 0 {
-		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.dirty, v.linkBytes)), 2*v.options.M)
+		return unsafe.Slice((*uint32)(v.column(n, v.nodeShape.uninitWidth, v.linkBytes)), 2*v.options.M)
 	}
 	for i := atomic.LoadUint32(&v.state(n).upper); i != 0 && i < v.runs; level-- {
 		links, next := v.run(i)

@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/base/prefetch"
 )
 
-// descend searches greedily from the entry point down to level to, and leaves the nearest node found in the queue. It
-// returns the top level of the graph, or -1 with an empty queue if the graph has no entry point.
-func (s *searcher) descend(g *Graph, to int) (top int) {
+// descend searches greedily from the entry point down to targetLevel, and leaves the nearest node found in the queue.
+// It returns the top level of the graph, or -1 with an empty queue if the graph has no entry point.
+func (s *searcher) descend(g *Graph, targetLevel int) (top int) {
 	s.queue = s.queue[:0]
 	entry, top := g.entry.get()
 	if entry == 0 || uint32(entry) >= s.view.slots {
@@ -19,14 +19,14 @@ func (s *searcher) descend(g *Graph, to int) (top int) {
 	s.collect(entry)
 	_, d := s.computeQueryDistances()
 	s.queue = append(s.queue, candidateOf(d[0], entry))
-	for level := top; level > to; level-- {
+	for level := top; level > targetLevel; level-- {
 		s.searchLevel(level, 1)
 	}
 	return top
 }
 
-// searchLevel runs a beam search on one level (SEARCH-LAYER, algorithm 2 of the paper). It starts from the nodes in the
-// queue and leaves the ef nearest nodes there.
+// searchLevel runs a beam search on one level (SEARCH-LAYER, algorithm 2 of the HNSW paper). It starts from the nodes
+// in the queue and leaves the ef nearest nodes there.
 func (s *searcher) searchLevel(level, ef int) {
 	s.resetVisited()
 	for i, c := range s.queue {
@@ -36,8 +36,8 @@ func (s *searcher) searchLevel(level, ef int) {
 	s.expandQueue(level, ef)
 }
 
-// A search expands several nodes per step, so that their cache misses overlap: one additional node for each
-// efPerParallel of ef. It thus expands a few nodes that a sequential search would skip, which slightly raises recall.
+// A search expands several nodes per step, so that their cache misses overlap. The number is 1 + ef/efPerParallel, up
+// to maxParallel. It thus expands a few nodes that a sequential search would skip, which slightly raises recall.
 const (
 	efPerParallel = 25
 	maxParallel   = 4
@@ -86,28 +86,28 @@ func (s *searcher) prefetchLinks(queue []candidate, n int) {
 
 // collectUnvisited adds the unvisited nodes in links to the batch and marks them as visited.
 func (s *searcher) collectUnvisited(links []uint32) {
-	had := len(s.batch)
+	prevLen := len(s.batch)
 	s.batch = slices.Grow(s.batch, len(links))
-	s.batch = s.batch[:had+markNew(s.batch[had:had+len(links)], links, s.visited, s.view.slots)]
+	s.batch = s.batch[:prevLen+markNew(s.batch[prevLen:prevLen+len(links)], links, s.visited, s.view.slots)]
 }
 
-// markNew marks the nodes in links as visited, writes the previously unvisited ones to fresh, and returns their number.
-// It skips nodes numbered slots or higher, which were added after the search started. It is not inlined, because the
-// loop would run out of registers in its caller.
+// markNew marks the nodes in links as visited, writes the previously unvisited ones to dst, and returns their number.
+// It skips nodes >= numSlots, which were added after the search started. It is not inlined, because the loop would run
+// out of registers in its caller.
 //
 //go:noinline
-func markNew(fresh []Node, links []uint32, visited []uint64, slots uint32) (n int) {
-	fresh = fresh[:len(links)]
+func markNew(dst []Node, links []uint32, visited []uint64, numSlots uint32) (n int) {
+	dst = dst[:len(links)]
 	for i := range links {
 		other := atomic.LoadUint32(&links[i])
 		if other == 0 {
 			break
 		}
-		if other < slots {
+		if other < numSlots {
 			before := visited[other/64]
 			after := before | 1<<(other%64)
-			visited[other/64], fresh[n] = after, Node(other)
-			n += boolToInt(after != before) // a branch would be unpredictable, because about half are new
+			visited[other/64], dst[n] = after, Node(other)
+			n += boolToInt(after != before) // a branch would be unpredictable, because about half of the nodes are new
 		}
 	}
 	return n
