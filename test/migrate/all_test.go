@@ -35,7 +35,7 @@ func TestAllCommands(t *testing.T) {
 	}
 	write(5000, "")
 	r := start(t, source.address(), target.address())
-	r.awaitOutput("follows the changes")
+	r.awaitOutput("replicating changes")
 	write(10000, "")
 	r.cutOver()
 	want, got := c.Digest(t), target[0].Client(t).Digest(t)
@@ -46,7 +46,7 @@ func TestAllCommands(t *testing.T) {
 
 	ready()
 	r = start(t, "--db", "0", "--verify", "100", source.address(), two.address())
-	r.awaitOutput("follows the changes")
+	r.awaitOutput("replicating changes")
 	write(10000, "SWAPDB")
 	r.cutOver()
 }

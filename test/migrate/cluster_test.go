@@ -68,13 +68,13 @@ func TestClusters(t *testing.T) {
 	w.more(t, 1000)
 	for range 2 {
 		r := start(t, first.address(), three.address())
-		r.awaitOutput("follows the changes")
+		r.awaitOutput("replicating changes")
 		w.more(t, 1000)
 		r.kill()
 		w.more(t, 300)
 	}
 	r := start(t, first.address(), three.address())
-	r.awaitOutput("goes on with the changes")
+	r.awaitOutput("resuming from the last checkpoint")
 	w.more(t, 1000)
 	reshard(t, three)
 	w.more(t, 1000)
@@ -86,7 +86,7 @@ func TestClusters(t *testing.T) {
 	for i, target := range []site{two, last} {
 		source := sources[i]
 		r := start(t, source.address(), target.address())
-		r.awaitOutput("follows the changes")
+		r.awaitOutput("replicating changes")
 		var writers []*writer
 		for i, master := range source {
 			writers = append(writers, write(t, master, "{"+crc.SlotTag(i*crc.Slots/len(source)+4000)+"}"))
@@ -96,7 +96,7 @@ func TestClusters(t *testing.T) {
 		}
 		r.kill()
 		r = start(t, source.address(), target.address())
-		r.awaitOutput("goes on with the changes")
+		r.awaitOutput("resuming from the last checkpoint")
 		for _, w := range writers {
 			w.more(t, 500)
 			w.end()
@@ -105,7 +105,7 @@ func TestClusters(t *testing.T) {
 		same(t, source, target)
 	}
 	r = start(t, "--flush", two.address(), last.address())
-	r.awaitOutput("follows the changes")
+	r.awaitOutput("replicating changes")
 	reshard(t, two)
 	r.awaitExit(1)
 	r.awaitOutput("slots of the source have moved")

@@ -30,7 +30,7 @@ func TestErrorReports(t *testing.T) {
 		{"nobody there", []string{"--patience", "100ms", source.address(), "127.0.0.1:1"}, 1, "connection refused"},
 		{"a replica", []string{source.address(), replica.address()}, 1, "READONLY"},
 		{"keys in the target", []string{source.address(), full.address()}, 1, "--flush removes them"},
-		{"too many databases", []string{"--db", "0:99", source.address(), full.address()}, 1, "database 0 of the source has no place"},
+		{"too many databases", []string{"--db", "0:99", source.address(), full.address()}, 1, "source database 0 cannot be selected"},
 		{"no such file", []string{"./none.rdb", full.address()}, 2, "no such file"},
 		{"types without --once", []string{"--type", "hash", source.address(), full.address()}, 2, "--type needs --once"},
 		{"differences", []string{"--compare", "100", source.address(), full.address()}, 3, "3 differ"},
@@ -82,9 +82,9 @@ func TestTakeOver(t *testing.T) {
 	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
 	fill(t, source[0], 1000)
 	first := start(t, source.address(), target.address())
-	first.awaitOutput("follows the changes")
+	first.awaitOutput("replicating changes")
 	second := start(t, source.address(), target.address())
-	second.awaitOutput("follows the changes")
+	second.awaitOutput("replicating changes")
 	w := write(t, source[0], "")
 	w.more(t, 1000)
 	first.awaitExit(1)
@@ -106,7 +106,7 @@ func TestTargetLosesChanges(t *testing.T) {
 	fill(t, source[0], 1000)
 	w := write(t, source[0], "")
 	r := start(t, source.address(), old.Addr)
-	r.awaitOutput("follows the changes")
+	r.awaitOutput("replicating changes")
 	w.more(t, 1000)
 	c := old.Client(t)
 	c.Must(t, "SAVE")
@@ -124,7 +124,7 @@ func TestTargetLosesChanges(t *testing.T) {
 	t.Cleanup(func() { target.Stop() })
 	target.Addr = old.Addr
 	r.awaitOutput("was restarted")
-	r.awaitOutput("goes on with the changes")
+	r.awaitOutput("resuming from the last checkpoint")
 	w.more(t, 1000)
 	w.end()
 	r.cutOver()

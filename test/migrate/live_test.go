@@ -28,13 +28,13 @@ func TestLive(t *testing.T) {
 			r.kill()
 			for range 3 {
 				r = start(t, source.address(), target.address())
-				r.awaitOutput("follows the changes")
+				r.awaitOutput("replicating changes")
 				w.more(t, 2000)
 				r.kill()
 				w.more(t, 500)
 			}
 			r = start(t, "--verify", "100", source.address(), target.address())
-			r.awaitOutput("goes on with the changes")
+			r.awaitOutput("resuming from the last checkpoint")
 			w.more(t, 1000)
 			w.end()
 			r.cutOver()

@@ -21,10 +21,10 @@ func TestOlderTargets(t *testing.T) {
 		c.Must(t, argv...)
 	}
 	const (
-		fields   = "1 fields of hashes will not expire"
-		members  = "1 members of sets will not expire"
-		arrays   = `"array" was not copied: the target has no arrays`
-		released = "1 pending entries of streams were nobody's"
+		fields   = "1 hash fields will not expire"
+		members  = "1 set members will not expire"
+		arrays   = `"array" was not copied: the target does not support arrays`
+		released = "1 pending stream entries had no consumer"
 	)
 	for _, to := range []struct {
 		bin  oracle.Binary

@@ -125,7 +125,7 @@ func TestSentinel(t *testing.T) {
 	now.Store(&master[0].Addr)
 	source := "sentinel://" + sentinel(t, &now) + "/mymaster"
 	r := start(t, source, target.address())
-	r.awaitOutput("follows the changes")
+	r.awaitOutput("replicating changes")
 	w := write(t, master[0], "")
 	w.more(t, 1000)
 	w.end()

@@ -155,7 +155,7 @@ func (b *bench) connectTargets() error {
 	if o.compare != "" {
 		second, err := parseEndpoint(o.compare)
 		if err != nil {
-			return messagef("Invalid value \"%s\" of --compare: HOST:PORT or the path of a socket is needed", o.compare)
+			return messagef("Invalid value \"%s\" of --compare: expected HOST:PORT or a socket path", o.compare)
 		}
 		ends = append(ends, second)
 	}
@@ -394,8 +394,8 @@ func (b *bench) checkWrites(jobs []job) error {
 	}
 	for _, j := range jobs {
 		if name := j.src.firstWrite(); name != "" {
-			return messagef("--rfr sends to replicas, which take no writes such as %s: give a command that reads, "+
-				"or tests that do with -t", name)
+			return messagef("--rfr sends to replicas, which reject writes such as %s: use a read-only command, or "+
+				"select read-only tests with -t", name)
 		}
 	}
 	return nil

@@ -170,7 +170,7 @@ func (c *cluster) refetch() error {
 	}
 	for _, n := range c.nodes {
 		if tags[n.id] == "" {
-			return messagef("%s: node %s has no slots any more", failed, n.endpoint)
+			return messagef("%s: node %s no longer has any slots", failed, n.endpoint)
 		}
 		n.tag = tags[n.id]
 		delete(tags, n.id)
@@ -183,15 +183,15 @@ func (c *cluster) refetch() error {
 }
 
 // refresh returns a new generator with the node's current tag if the slot map has changed since version *seen.
-// Otherwise it returns f.
-func (c *cluster) refresh(f *generator, n *node, seen *uint64) *generator {
+// Otherwise it returns g.
+func (c *cluster) refresh(g *generator, n *node, seen *uint64) *generator {
 	if c == nil || c.version.Load() == *seen {
-		return f
+		return g
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*seen = c.version.Load()
-	return f.src.newGenerator(n.tag)
+	return g.src.newGenerator(n.tag)
 }
 
 // hasTag reports whether any command of the workload contains {tag}.

@@ -45,7 +45,7 @@ func realCluster(t *testing.T) (nodes [2]*oracletest.Server, ports [2]string) {
 			if time.Now().After(patience) {
 				t.Fatalf("the cluster does not form:\n%s", n.Do("CLUSTER", "NODES").Text)
 			}
-			n.Do("WAIT", "1", "20") // for replicas that there are none of: 20 milliseconds
+			n.Do("WAIT", "1", "20") // sleeps for 20 ms, because there are no replicas
 		}
 	}
 	return nodes, ports
@@ -53,7 +53,7 @@ func realCluster(t *testing.T) (nodes [2]*oracletest.Server, ports [2]string) {
 
 var tags = regexp.MustCompile(`\{.{3}\}`)
 
-// TestCluster compares requests and reports with the real program's on a real cluster, then moves slots.
+// TestCluster compares requests and reports with those of Redis's tool on a real cluster, and then moves slots.
 func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -68,7 +68,7 @@ func TestCluster(t *testing.T) {
 			for _, n := range nodes {
 				lines = append(lines, slices.DeleteFunc(seen(t, n), func(l string) bool { return strings.HasPrefix(l, "CLUSTER") })...)
 			}
-			for i, l := range lines { // how often each master is asked depends on which one is faster
+			for i, l := range lines { // the number of requests per master depends on which is faster
 				lines[i] = tags.ReplaceAllStringFunc(l, func(tag string) string {
 					if tag != tagOf(0) && tag != tagOf(8001) {
 						t.Errorf("%s: the tag is of neither master's first slot", l)
@@ -94,7 +94,7 @@ func TestCluster(t *testing.T) {
 	}
 	t.Run("moved", func(t *testing.T) { testMoved(t, nodes, ports[0]) })
 	refused := 0
-	for _, key := range []string{"k", "a"} { // of which each node has one; the only client is that of one node
+	for _, key := range []string{"k", "a"} { // one key per node; the only client connects to one node
 		_, _, bad := invoke(false, "-p", ports[0], "--cluster", "-c", "1", "-n", "5", "-q", "GET", key)
 		if !strings.HasPrefix(bad, `WARNING: The key "`+key+`" does not contain {tag}: most nodes will refuse it.`+"\n") {
 			t.Errorf("a key without a tag: %q", bad)
@@ -108,12 +108,12 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// maskIDs masks a report with names of nodes in it.
+// maskIDs is like mask for a report that contains node IDs.
 func maskIDs(out string) string {
 	return mask(regexp.MustCompile(`[0-9a-f]{40}`).ReplaceAllString(out, "ID"))
 }
 
-// testMoved lets a load begin with slots that have moved to the other node meanwhile.
+// testMoved starts a load with a stale slot map.
 func testMoved(t *testing.T, nodes [2]*oracletest.Server, port string) {
 	o, err := parseOptions([]string{"-p", port, "--cluster", "-n", "20000", "-c", "4", "--threads", "2", "-P", "2"})
 	if err != nil {

@@ -77,9 +77,9 @@ type progress struct {
 
 func (l *load) progress() progress {
 	p := progress{at: time.Duration(l.now() - l.began), live: l.live.Load()}
-	for _, n := range l.workers {
-		p.finished += n.finished.Load()
-		p.sumUs += n.sumUs.Load()
+	for _, w := range l.workers {
+		p.finished += w.finished.Load()
+		p.sumUs += w.sumUs.Load()
 	}
 	return p
 }

@@ -30,8 +30,8 @@ func newEngine(l *load) (engine, error) {
 		return newNetEngine(l), nil
 	}
 	e := &epollEngine{load: l}
-	for _, n := range l.workers {
-		lp, err := newLoop(n)
+	for _, w := range l.workers {
+		lp, err := newLoop(w)
 		if err != nil {
 			e.close()
 			return nil, err
@@ -109,7 +109,7 @@ type loop struct {
 	buf         [readSize]byte
 }
 
-func newLoop(n *worker) (*loop, error) {
+func newLoop(w *worker) (*loop, error) {
 	epfd, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, fmt.Errorf("epoll: %w", err)
@@ -123,7 +123,7 @@ func newLoop(n *worker) (*loop, error) {
 		unix.Close(epfd)
 		return nil, fmt.Errorf("timer: %w", err)
 	}
-	return &loop{worker: n, epfd: epfd, timer: timer}, nil
+	return &loop{worker: w, epfd: epfd, timer: timer}, nil
 }
 
 func (lp *loop) run() error {

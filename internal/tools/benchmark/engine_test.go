@@ -14,16 +14,16 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// server is a small server whose replies a test decides.
+// server is a fake server whose replies the test controls.
 type server struct {
 	socket string
 	conns  atomic.Int64
 	mu     sync.Mutex
-	seen   map[string]int // requests by their text
+	seen   map[string]int // request counts, by command line
 }
 
-// serve starts a server. answer is given each request and its number on its connection, the first one 1; false
-// closes the connection.
+// serve starts a server. answer receives each request and its 1-based number on the connection, and returns false to
+// close the connection.
 func serve(t *testing.T, answer func(n int, line []string, out *resp.Writer) bool) *server {
 	t.Helper()
 	s := &server{socket: filepath.Join(t.TempDir(), "s"), seen: map[string]int{}}
@@ -47,7 +47,7 @@ func serve(t *testing.T, answer func(n int, line []string, out *resp.Writer) boo
 
 func (s *server) session(nc net.Conn, answer func(n int, line []string, out *resp.Writer) bool) {
 	defer nc.Close()
-	in := resp.NewReader(bufio.NewReader(nc)) // requests are arrays of bulk strings: replies, to a Reader
+	in := resp.NewReader(bufio.NewReader(nc)) // requests are arrays of bulk strings, so the reply parser can read them
 	for n := 0; ; {
 		v, err := in.Read()
 		if err != nil {
@@ -76,7 +76,7 @@ func (s *server) session(nc net.Conn, answer func(n int, line []string, out *res
 	}
 }
 
-// count returns how often a request came.
+// count returns how many times a request was received.
 func (s *server) count(line string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +85,7 @@ func (s *server) count(line string) int {
 
 func ok(_ int, _ []string, out *resp.Writer) bool { out.OK(); return true }
 
-// invoke runs redis-benchmark in this process, with one engine or the other.
+// invoke runs redis-benchmark in this process with the chosen engine.
 func invoke(portable bool, args ...string) (status int, out, bad string) {
 	o, err := parseOptions(args)
 	if err != nil {
@@ -100,7 +100,7 @@ func invoke(portable bool, args ...string) (status int, out, bad string) {
 	return 0, stdout.String(), stderr.String()
 }
 
-// engines runs a test with both.
+// engines runs f once with each engine.
 func engines(t *testing.T, f func(t *testing.T, portable bool)) {
 	t.Run("loop", func(t *testing.T) { f(t, false) })
 	t.Run("streams", func(t *testing.T) { f(t, true) })
@@ -138,7 +138,7 @@ func TestPrefixIsSentOncePerConnection(t *testing.T) {
 		if status, _, bad := invoke(portable, args...); status != 0 {
 			t.Fatal(bad)
 		}
-		used := s.count("SELECT 3") // a connection that comes too late for a batch sends nothing
+		used := s.count("SELECT 3") // a connection that gets no batch sends nothing
 		if used < 1 || used > 5 {
 			t.Errorf("%d of 5 connections were used", used)
 		}
@@ -152,7 +152,7 @@ func TestPrefixIsSentOncePerConnection(t *testing.T) {
 	})
 }
 
-// TestLargeBatches sends more than the kernel buffers, to a server that answers before it has read all of it.
+// TestLargeBatches sends more than the kernel can buffer to a server that replies before reading the whole batch.
 func TestLargeBatches(t *testing.T) {
 	engines(t, func(t *testing.T, portable bool) {
 		s := serve(t, func(_ int, line []string, out *resp.Writer) bool { out.BulkString(line[1]); return true })
@@ -178,7 +178,7 @@ func TestServerMisbehaves(t *testing.T) {
 		} {
 			s := serve(t, c.answer)
 			status, out, bad := invoke(portable, strings.Fields("-q -n 1000 -c 3 -s "+s.socket+" GET k")...)
-			// Which of the two the client notices first when a connection ends is the kernel's choice.
+			// The kernel determines which of the two errors the client sees first.
 			broken := c.name == "vanishes" && (strings.HasPrefix(bad, "Error writing to the server: Broken pipe") ||
 				bad == "Error: Connection reset by peer")
 			if status != 1 || out != "" || bad != c.want && !broken {
@@ -197,7 +197,7 @@ func TestIdleEndsWithTheServer(t *testing.T) {
 		}
 		defer ln.Close()
 		go func() {
-			first, _ := ln.Accept() // asks for the configuration
+			first, _ := ln.Accept() // the connection for CONFIG GET
 			s.session(first, ok)
 			var held []net.Conn
 			for range 4 {
@@ -217,8 +217,8 @@ func TestIdleEndsWithTheServer(t *testing.T) {
 	})
 }
 
-// TestRateCountsWaiting stalls the server at its first request until many more are due. Those must show the wait,
-// though they were sent only after it.
+// TestRateCountsWaiting stalls the server on the first request until many more are due. Their latency must include the
+// stall, although they were sent after it.
 func TestRateCountsWaiting(t *testing.T) {
 	engines(t, func(t *testing.T, portable bool) {
 		o, err := parseOptions(strings.Fields("-n 200 -c 1 --rate 10000"))
@@ -228,7 +228,7 @@ func TestRateCountsWaiting(t *testing.T) {
 		o.portable = portable
 		src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
 		s := serve(t, func(n int, _ []string, out *resp.Writer) bool {
-			for start := time.Now(); n == 1 && time.Since(start) < 20*time.Millisecond; { // until the 200th is due
+			for start := time.Now(); n == 1 && time.Since(start) < 20*time.Millisecond; { // until request 200 is due
 			}
 			out.OK()
 			return true
@@ -244,7 +244,7 @@ func TestRateCountsWaiting(t *testing.T) {
 	})
 }
 
-// TestSpans runs loads for a time, as fast as can be, at a fixed rate, and with a limit.
+// TestSpans runs time-limited loads at full speed, at a fixed rate and with a rate limit.
 func TestSpans(t *testing.T) {
 	engines(t, func(t *testing.T, portable bool) {
 		s := serve(t, ok)
@@ -256,7 +256,7 @@ func TestSpans(t *testing.T) {
 			o.portable, o.endpoint = portable, endpoint{socket: s.socket}
 			src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: 1}
 			finished, length := int64(0), 50*time.Millisecond
-			for ; finished == 0; length *= 2 { // on a busy machine nothing may be done in a short time
+			for ; finished == 0; length *= 2 { // on a busy machine, a short run may complete no requests
 				r, err := newLoad(o, src, []*node{{endpoint: o.endpoint}}, nil, span{time: length}).run(nil)
 				if err != nil {
 					t.Fatal(err)
@@ -270,7 +270,7 @@ func TestSpans(t *testing.T) {
 	})
 }
 
-// TestWarmup has requests before the two that count.
+// TestWarmup checks that warm-up requests precede the two measured requests.
 func TestWarmup(t *testing.T) {
 	s := serve(t, ok)
 	status, out, bad := invoke(false, strings.Fields("--json --warmup 1 --rps 20 -n 2 -c 1 -s "+s.socket+" SET k v")...)

@@ -44,14 +44,14 @@ func parseShape(text string) (d distribution, err error) {
 	case "gaussian", "gauss":
 		d.shape, d.param = gaussian, defaultSigma
 	default:
-		return d, fmt.Errorf("uniform, zipf[:THETA] or gaussian[:SIGMA] is needed")
+		return d, fmt.Errorf("expected uniform, zipf[:THETA] or gaussian[:SIGMA]")
 	}
 	if !given {
 		return d, nil
 	}
 	d.param, err = strconv.ParseFloat(param, 64)
 	if err != nil || !(d.param > 0 && d.param < 1) || d.shape == uniform {
-		return d, fmt.Errorf("the number after %s: must lie between 0 and 1", name)
+		return d, fmt.Errorf("the number after %s: must be between 0 and 1", name)
 	}
 	return d, nil
 }

@@ -21,7 +21,7 @@ func TestPutKey(t *testing.T) {
 	}
 }
 
-// TestShapes draws from each distribution and compares how often keys come with what the distribution says.
+// TestShapes compares the observed key frequencies of each distribution with the expected ones.
 func TestShapes(t *testing.T) {
 	const space, draws = 1000, 200_000
 	for _, name := range []string{"uniform", "zipf", "zipf:0.5", "gaussian", "gaussian:0.3"} {
@@ -48,7 +48,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-// expectation is the probability of each key, computed plainly.
+// expectation computes the probability of each key directly.
 func expectation(d distribution) []float64 {
 	p, sum := make([]float64, d.space), 0.0
 	for k := range p {

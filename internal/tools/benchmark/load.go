@@ -69,13 +69,13 @@ func newLoad(o *options, src *workload, nodes []*node, c *cluster, s span) *load
 		l.interval = float64(time.Second) * float64(src.batch()) / o.rate
 	}
 	for i := range max(1, o.threads) {
-		n := &worker{load: l, latency: newHistogram(o), rng: o.rng(i)}
+		w := &worker{load: l, latency: newHistogram(o), rng: o.rng(i)}
 		if len(src.commands) > 1 {
 			for range src.commands {
-				n.kinds = append(n.kinds, newHistogram(o))
+				w.kinds = append(w.kinds, newHistogram(o))
 			}
 		}
-		l.workers = append(l.workers, n)
+		l.workers = append(l.workers, w)
 	}
 	return l
 }
@@ -128,19 +128,19 @@ func connLostError(err error, reason string) error {
 }
 
 // record records a batch with a latency of ns nanoseconds. kinds lists its commands in a mixed workload.
-func (n *worker) record(ns, endedAt int64, kinds []uint8) {
+func (w *worker) record(ns, endedAt int64, kinds []uint8) {
 	us := ns / 1000
-	clamped := min(us, n.latency.HighestTrackableValue())
-	batch := int64(n.load.src.batch())
-	n.latency.RecordValues(clamped, batch)
-	if n.kinds != nil {
+	clamped := min(us, w.latency.HighestTrackableValue())
+	batch := int64(w.load.src.batch())
+	w.latency.RecordValues(clamped, batch)
+	if w.kinds != nil {
 		for _, k := range kinds {
-			n.kinds[k].RecordValue(clamped)
+			w.kinds[k].RecordValue(clamped)
 		}
 	}
-	n.finished.Store(n.finished.Load() + batch)
-	n.sumUs.Store(n.sumUs.Load() + us*batch)
-	n.lastAt = endedAt
+	w.finished.Store(w.finished.Load() + batch)
+	w.sumUs.Store(w.sumUs.Load() + us*batch)
+	w.lastAt = endedAt
 }
 
 // handleErrorReply handles an error reply. After a cluster redirection, the slot map is refreshed and the load
@@ -201,13 +201,13 @@ func (l *load) result() *result {
 		}
 	}
 	last := l.began
-	for _, n := range l.workers {
-		r.latency.Merge(n.latency)
-		for k, h := range n.kinds {
+	for _, w := range l.workers {
+		r.latency.Merge(w.latency)
+		for k, h := range w.kinds {
 			r.kinds[k].latency.Merge(h)
 		}
-		r.finished += n.finished.Load()
-		last = max(last, n.lastAt)
+		r.finished += w.finished.Load()
+		last = max(last, w.lastAt)
 	}
 	r.elapsed = max(time.Duration(last-l.began), time.Microsecond)
 	return r

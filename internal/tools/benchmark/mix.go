@@ -13,7 +13,7 @@ func parseMix(text string, tests []test) (command, error) {
 	share, line, found := strings.Cut(text, ":")
 	weight, err := strconv.Atoi(share)
 	if !found || err != nil || weight < 1 || weight > 1_000_000 {
-		return command{}, messagef("Invalid value \"%s\" of --mix: WEIGHT:COMMAND is needed, like 9:get", text)
+		return command{}, messagef("Invalid value \"%s\" of --mix: expected WEIGHT:COMMAND, such as 9:get", text)
 	}
 	for _, t := range tests {
 		if !t.inline && !t.isSetup() && slices.Contains(t.names, strings.ToLower(line)) {

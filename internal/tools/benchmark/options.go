@@ -93,7 +93,7 @@ func integer(lowest, highest int64, set func(o *options, n int64)) flag {
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
 		case err != nil && !isRange(err):
-			return fmt.Errorf("a whole number is needed")
+			return fmt.Errorf("expected an integer")
 		case n < lowest:
 			return fmt.Errorf("it must be at least %d", lowest)
 		case n > highest:
@@ -254,17 +254,17 @@ func (o *options) check() error {
 		wrong bool
 		text  string
 	}{
-		{o.csv && o.json, "--csv and --json exclude each other"},
+		{o.csv && o.json, "--csv and --json are mutually exclusive"},
 		{o.stdinArg && len(o.command) == 0, "-x needs a command"},
-		{len(o.mix) > 0 && len(o.command) > 0, "--mix and a command exclude each other"},
-		{len(o.mix) > 0 && o.tests != "", "--mix and -t exclude each other"},
-		{len(o.mix) > 256, "--mix may be given 256 times"},
+		{len(o.mix) > 0 && len(o.command) > 0, "--mix and a command are mutually exclusive"},
+		{len(o.mix) > 0 && o.tests != "", "--mix and -t are mutually exclusive"},
+		{len(o.mix) > 256, "--mix may be given at most 256 times"},
 		{o.keys.shape != uniform && o.keySpace == 0, "--keys needs a key space: -r"},
 		{o.sequential && o.keySpace == 0, "--sequential needs a key space: -r"},
-		{o.sequential && o.keys.shape != uniform, "--sequential and --keys exclude each other"},
-		{o.counted && o.time != 0, "-n and --duration exclude each other"},
-		{o.compare != "" && o.cluster, "--compare and --cluster exclude each other"},
-		{o.compare != "" && o.idle, "--compare and -I exclude each other"},
+		{o.sequential && o.keys.shape != uniform, "--sequential and --keys are mutually exclusive"},
+		{o.counted && o.time != 0, "-n and --duration are mutually exclusive"},
+		{o.compare != "" && o.cluster, "--compare and --cluster are mutually exclusive"},
+		{o.compare != "" && o.idle, "--compare and -I are mutually exclusive"},
 		{o.rolesGiven && !o.cluster, "--rfr needs --cluster"},
 		{o.socket != "" && o.cluster, "--cluster needs a host and port, not a socket"},
 	} {
@@ -288,7 +288,7 @@ func (o *options) parseSizes(text string) error {
 	a, err1 := strconv.Atoi(low)
 	b, err2 := strconv.Atoi(high)
 	if err1 != nil || err2 != nil || a < 1 || b < a || b > maxDataSize {
-		return fmt.Errorf("a size or a range like 32-1024 is needed, in bytes")
+		return fmt.Errorf("expected a size in bytes, or a range such as 32-1024")
 	}
 	o.dataMin, o.dataSize, o.sizes, o.sized = a, b, true, true
 	return nil
@@ -297,7 +297,7 @@ func (o *options) parseSizes(text string) error {
 func (o *options) parseRoles(text string) error {
 	which := slices.Index([]string{mastersOnly: "no", replicasOnly: "yes", allRoles: "all"}, text)
 	if which < 0 {
-		return fmt.Errorf("no, yes or all is needed")
+		return fmt.Errorf("expected no, yes or all")
 	}
 	o.roles, o.rolesGiven = roles(which), true
 	return nil
@@ -306,7 +306,7 @@ func (o *options) parseRoles(text string) error {
 func (o *options) parseRate(text string) error {
 	r, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(r > 0 && r <= 1e9) {
-		return fmt.Errorf("requests per second are needed, more than 0")
+		return fmt.Errorf("expected a positive number of requests per second")
 	}
 	o.rate, o.rateIsLimit = r, false
 	return nil

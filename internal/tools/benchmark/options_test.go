@@ -26,7 +26,7 @@ func TestParseOptions(t *testing.T) {
 	}
 }
 
-// TestBounds has values that redis-benchmark corrects without a word.
+// TestBounds checks values that redis-benchmark clamps silently.
 func TestBounds(t *testing.T) {
 	for _, c := range []struct {
 		args string
@@ -51,33 +51,33 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// TestBadInput has what must end with one line and status 1.
+// TestBadInput checks that invalid input prints one line and exits with status 1.
 func TestBadInput(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
 		{"-n", `Invalid option "-n" or option argument missing`},
 		{"--bogus", `Invalid option "--bogus" or option argument missing`},
 		{"-u", `Invalid option "-u" or option argument missing`},
-		{"-n x", `Invalid value "x" of -n: a whole number is needed`},
+		{"-n x", `Invalid value "x" of -n: expected an integer`},
 		{"-n 0", `Invalid value "0" of -n: it must be at least 1`},
 		{"-c -2", `Invalid value "-2" of -c: it must be at least 1`},
 		{"-p 65536", `Invalid value "65536" of -p: it must be at most 65535`},
 		{"-u http://a", "Invalid URI scheme"},
 		{"-u redis://a%zz@h", "Illegal character in URI encoding"},
 		{"-u redis://a%z@h", "Incomplete URI encoding"},
-		{"-u redis://h:x", `the port "x" is not one`},
+		{"-u redis://h:x", `invalid port "x"`},
 		{"-u redis://h/x", `the database "x" is not a number`},
 		{"-t nosuch", `There is no test named "nosuch"`},
 		{"-t ,", "No test is selected"},
-		{"--csv --json", "--csv and --json exclude each other"},
+		{"--csv --json", "--csv and --json are mutually exclusive"},
 		{"-x", "-x needs a command"},
 		{"--keys zipf", "--keys needs a key space: -r"},
 		{"--sequential", "--sequential needs a key space: -r"},
-		{"--sequential --keys zipf -r 5", "--sequential and --keys exclude each other"},
-		{"-n 5 --duration 1", "-n and --duration exclude each other"},
-		{"--keys flat -r 5", `Invalid value "flat" of --keys: uniform, zipf[:THETA] or gaussian[:SIGMA] is needed`},
-		{"--value-size 5-2", `Invalid value "5-2" of --value-size: a size or a range like 32-1024 is needed, in bytes`},
-		{"--rate 0", `Invalid value "0" of --rate: requests per second are needed, more than 0`},
-		{"--mix get", `Invalid value "get" of --mix: WEIGHT:COMMAND is needed, like 9:get`},
+		{"--sequential --keys zipf -r 5", "--sequential and --keys are mutually exclusive"},
+		{"-n 5 --duration 1", "-n and --duration are mutually exclusive"},
+		{"--keys flat -r 5", `Invalid value "flat" of --keys: expected uniform, zipf[:THETA] or gaussian[:SIGMA]`},
+		{"--value-size 5-2", `Invalid value "5-2" of --value-size: expected a size in bytes, or a range such as 32-1024`},
+		{"--rate 0", `Invalid value "0" of --rate: expected a positive number of requests per second`},
+		{"--mix get", `Invalid value "get" of --mix: expected WEIGHT:COMMAND, such as 9:get`},
 		{`--mix 1:"`, `Invalid value "1:"" of --mix: the command cannot be split into words`},
 		{"--tls --cacert /nonexistent", "Invalid CA Certificate File/Directory"},
 		{"--tls --insecure --cert /nonexistent", "Invalid client certificate"},
@@ -93,14 +93,14 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// full is a disk without room.
+// full is a writer that simulates a full disk.
 type full struct{}
 
 func (full) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 func TestReportCannotBeWritten(t *testing.T) {
 	s := serve(t, ok)
-	for _, flags := range []string{"", "-q", "-l --csv", "--json"} { // a loop ends too
+	for _, flags := range []string{"", "-q", "-l --csv", "--json"} { // the error also ends the -l loop
 		var bad bytes.Buffer
 		status := Main(strings.Fields("-n 10 -t get -s "+s.socket+" "+flags), strings.NewReader(""), full{}, &bad)
 		if status != 1 || bad.String() != "Error writing the report: No space left on device\n" {
@@ -149,12 +149,12 @@ func FuzzURI(f *testing.F) {
 func TestHelpNamesEachOption(t *testing.T) {
 	for name := range flags {
 		if !strings.Contains(help, " "+name+" ") && !strings.Contains(help, " "+name+",") {
-			t.Errorf("--help does not tell of %s", name)
+			t.Errorf("--help does not mention %s", name)
 		}
 	}
 }
 
-func TestSelected(t *testing.T) {
+func TestSelectTests(t *testing.T) {
 	all := suite("", false)
 	for _, c := range []struct{ list, titles, unknown string }{
 		{"", "", ""},

@@ -17,7 +17,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// real runs the real redis-benchmark. Its live lines, which it writes to files too, are dropped.
+// real runs Redis's redis-benchmark and removes the progress lines, which it prints even without a terminal.
 func real(t *testing.T, args ...string) (status int, out string) {
 	t.Helper()
 	path := oracletest.Program(t, "redis-benchmark")
@@ -38,7 +38,7 @@ func real(t *testing.T, args ...string) (status int, out string) {
 
 func socketOf(s *oracletest.Server) string { return s.Do("CONFIG", "GET", "unixsocket").Elems[1].Text }
 
-// watched starts a server that keeps every command line in its slow log.
+// watched starts a server that records every command in its slow log.
 func watched(t *testing.T) (s *oracletest.Server, socket string) {
 	s = oracletest.Start(t, "--slowlog-log-slower-than", "0", "--slowlog-max-len", "100000", "--enable-debug-command", "yes")
 	return s, socketOf(s)
@@ -78,8 +78,8 @@ func calls(s *oracletest.Server) string {
 
 var prefixCalls = regexp.MustCompile(`(hello|client\|tracking|select)=\d+`)
 
-// withoutPrefixes leaves one of each command that a connection sends ahead of its requests: a connection that opens
-// when the others have sent every request sends nothing, in both programs.
+// withoutPrefixes keeps one copy of each connection setup command. Their number varies in both programs, because a
+// connection that gets no batch sends nothing.
 func withoutPrefixes(lines []string, calls string) ([]string, string) {
 	lines = slices.CompactFunc(lines, func(a, b string) bool {
 		name, _, _ := strings.Cut(a, " ")
@@ -110,7 +110,7 @@ var invocations = []string{
 	"-n 5 -c 1 --dbnum 99 -q PING",
 }
 
-// TestSameRequests compares every request that reaches the server, and the statistics that it keeps.
+// TestSameRequests compares the requests that the server receives from both programs, and its command statistics.
 func TestSameRequests(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -131,7 +131,7 @@ func TestSameRequests(t *testing.T) {
 			if status != wantStatus {
 				t.Errorf("%s: status %d, want %d: %s", line, status, wantStatus, bad)
 			}
-			if wantStatus != 0 { // how many are under way when the first error comes is chance
+			if wantStatus != 0 { // the number of requests in flight at the first error varies
 				lines, n = slices.Compact(lines), ""
 				wantLines, wantCalls = slices.Compact(wantLines), ""
 			}
@@ -149,9 +149,10 @@ var (
 	numbers  = regexp.MustCompile(` *\d+(\.\d+)?`)
 )
 
-// mask replaces what differs from run to run: numbers, and how many lines a distribution has. Columns keep their width.
+// mask replaces the parts that vary between runs: numbers, and the number of lines in a distribution. It preserves
+// column widths.
 func mask(out string) string {
-	out = strings.ReplaceAll(out, "inf requests", "0.00 requests") // its clock is too coarse for short runs
+	out = strings.ReplaceAll(out, "inf requests", "0.00 requests") // Redis's clock is too coarse for short runs
 	out = strings.ReplaceAll(out, `"inf"`, `"0.00"`)
 	lines := strings.Split(rowLines.ReplaceAllString(out, "ROWS\n"), "\n")
 	for i, l := range lines {
@@ -190,8 +191,8 @@ func TestSameLayout(t *testing.T) {
 
 var valueRow = regexp.MustCompile(`(?m)^[\d.]+% <= (\d+)\.(\d{3}) milliseconds \(cumulative count (\d+)\)$`)
 
-// TestSameDistribution reads the four latencies of a run of the real program back from its report, puts them into
-// a histogram, and wants the same report from them.
+// TestSameDistribution extracts the four latencies from a report of Redis's tool, records them in a histogram, and
+// checks that our report is identical.
 func TestSameDistribution(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -223,7 +224,7 @@ func TestSameDistribution(t *testing.T) {
 	}
 }
 
-// fill records the values that the lines of a report stand for.
+// fill records the values that the lines of a report represent.
 func fill(t *testing.T, h *hdr.Histogram, report string) {
 	t.Helper()
 	count := int64(0)
@@ -238,7 +239,7 @@ func fill(t *testing.T, h *hdr.Histogram, report string) {
 	}
 }
 
-// TestSameRefusals compares what is said when the server refuses the run before it begins.
+// TestSameRefusals compares the messages for errors that the server returns during setup.
 func TestSameRefusals(t *testing.T) {
 	s, socket := watched(t)
 	s.Do("CONFIG", "SET", "requirepass", "secret")
@@ -257,7 +258,7 @@ func TestSameRefusals(t *testing.T) {
 	}
 }
 
-// TestServerWithoutConfig goes on with a warning where CONFIG is denied.
+// TestServerWithoutConfig checks that the run continues with a warning if CONFIG is denied.
 func TestServerWithoutConfig(t *testing.T) {
 	s, socket := watched(t)
 	s.Do("ACL", "SETUSER", "bob", "on", "nopass", "~*", "+ping")
@@ -304,7 +305,7 @@ func TestCompareAndJSON(t *testing.T) {
 	}
 }
 
-// TestSameFigures measures a server that is the bottleneck for both programs: they must find the same.
+// TestSameFigures checks that both programs measure the same results when the server is the bottleneck.
 func TestSameFigures(t *testing.T) {
 	_, socket := watched(t)
 	args := []string{"-s", socket, "-n", "200", "-c", "4", "--csv", "DEBUG", "SLEEP", "0.002"}
@@ -316,7 +317,7 @@ func TestSameFigures(t *testing.T) {
 		return f
 	}
 	last := ""
-	for range 10 { // others use the machine too
+	for range 10 { // retry, because the machine may be busy
 		_, want := real(t, args...)
 		_, got, _ := invoke(false, args...)
 		_, want, _ = strings.Cut(want, "\n")

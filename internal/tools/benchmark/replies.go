@@ -103,7 +103,7 @@ func (r *replyCounter) header(line []byte) (done int, err error) {
 			return r.endValue(), nil
 		}
 		if top && kind == '!' {
-			r.fail([]byte("(a long error)"))
+			r.fail([]byte("(bulk error)"))
 		}
 		r.skip = size + 2
 		return 0, nil

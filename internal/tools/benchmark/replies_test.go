@@ -26,7 +26,7 @@ func TestReplies(t *testing.T) {
 		{"attribute", "|1\r\n+a\r\n:1\r\n*1\r\n:2\r\n:3\r\n", 2, ""},
 		{"error", "-ERR no\r\n+OK\r\n", 2, "ERR no"},
 		{"error inside", "*1\r\n-ERR no\r\n", 1, ""},
-		{"long error", "!5\r\nERR x\r\n", 1, "(a long error)"},
+		{"long error", "!5\r\nERR x\r\n", 1, "(bulk error)"},
 		{"incomplete", "+OK\r\n$5\r\nabc", 1, ""},
 	} {
 		for piece := 1; piece <= len(c.in); piece++ {
@@ -47,7 +47,7 @@ func TestReplies(t *testing.T) {
 	}
 }
 
-func TestRepliesRefuse(t *testing.T) {
+func TestRepliesRejectInvalidInput(t *testing.T) {
 	for _, in := range []string{
 		"HTTP/1.1 400 Bad Request\r\n", "+OK\n", "\r\n", "$x\r\n", "$-2\r\n", "$99999999999999999999\r\n", "*1.5\r\n", "@1\r\n",
 		strings.Repeat("x", maxReplyLine+1),
@@ -59,8 +59,7 @@ func TestRepliesRefuse(t *testing.T) {
 	}
 }
 
-// FuzzReplies compares with the reader that builds the values: as far as that one reads, both see the same
-// number of replies, in whatever pieces the bytes arrive.
+// FuzzReplies checks that replyCounter counts as many replies as resp.Reader decodes, for any split of the input.
 func FuzzReplies(f *testing.F) {
 	for _, seed := range []string{
 		"+OK\r\n-ERR x\r\n:1\r\n", "*2\r\n$1\r\na\r\n%1\r\n+k\r\n_\r\n", ">1\r\n+x\r\n", ">1\r\n>1\r\n+x\r\n", "|1\r\n+a\r\n:1\r\n:2\r\n", "$5\r\nab",

@@ -8,7 +8,8 @@ import (
 )
 
 // csvHeader is the first line of --csv.
-const csvHeader = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"`
+const csvHeader = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms",` +
+	`"p95_latency_ms","p99_latency_ms","max_latency_ms"`
 
 // report writes r in the selected output format.
 func (b *bench) report(r *result) {

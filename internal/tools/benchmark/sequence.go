@@ -25,15 +25,15 @@ func parseSequence(args []string) (command, error) {
 		if count := line[0]; count != "" && count[0] >= '1' && count[0] <= '9' {
 			var err error
 			if times, err = strconv.Atoi(count); err != nil || len(line) == 1 || times > maxSequence-len(lines) {
-				return command{}, messagef("Invalid sequence of commands at \"%s\": a number up to %d says how often "+
-					"the command behind it is sent", count, maxSequence)
+				return command{}, messagef("Invalid sequence of commands at \"%s\": a repeat count must be a "+
+					"number up to %d, followed by a command", count, maxSequence)
 			}
 			line = line[1:]
 		}
 		lines = append(lines, slices.Repeat([][]string{line}, times)...)
 	}
 	if len(lines) == 0 {
-		return command{}, message("Invalid sequence of commands: there is none")
+		return command{}, message("Invalid sequence of commands: no command given")
 	}
 	return command{args: lines[0], rest: lines[1:]}, nil
 }

@@ -18,7 +18,7 @@ func TestParseSequence(t *testing.T) {
 		"SET a b ; GET a":           "[SET a b] [GET a]",
 		"; SET a b ; ; 2 GET a ;":   "[SET a b] [GET a] [GET a]",
 		"2 PING ; ECHO 3":           "[PING] [PING] [ECHO 3]",
-		";":                         "there is none",
+		";":                         "no command given",
 		"5":                         "a number up to",
 		"PING ; 5":                  "a number up to",
 		"5x PING":                   "a number up to",
@@ -37,7 +37,7 @@ func TestParseSequence(t *testing.T) {
 	}
 }
 
-// TestSequencesAgainstValkey compares what reaches a server from both programs.
+// TestSequencesAgainstValkey compares the requests that a server receives from our tool and from valkey-benchmark.
 func TestSequencesAgainstValkey(t *testing.T) {
 	program := oracletest.Need(t, oracletest.Valkey9, "redis-benchmark")
 	s, socket := watched(t)
@@ -62,8 +62,8 @@ func TestSequencesAgainstValkey(t *testing.T) {
 	}
 }
 
-// TestSequenceIsOne has placeholders that mean the same in all of a sequence, and others in the next one.
-func TestSequenceIsOne(t *testing.T) {
+// TestSequenceSharesPlaceholders checks that a placeholder keeps its value within a sequence and changes in the next.
+func TestSequenceSharesPlaceholders(t *testing.T) {
 	for _, mixed := range []bool{false, true} {
 		src := &workload{
 			commands: []command{{args: []string{"SET", "__rand_1st__", "__data__"}, rest: [][]string{{"GET", "__rand_1st__"}}}},
@@ -82,7 +82,7 @@ func TestSequenceIsOne(t *testing.T) {
 	}
 }
 
-// TestReadFromReplicas has a cluster of two masters, one of which has a replica.
+// TestReadFromReplicas uses a cluster of two masters, one of which has a replica.
 func TestReadFromReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -140,9 +140,9 @@ func TestReadFromReplicas(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"--cluster --rfr yes GET a{tag} ; incr b{tag}": "--rfr sends to replicas, which take no writes such as INCR: " +
-			"give a command that reads, or tests that do with -t",
-		"--rfr yes PING": "--rfr needs --cluster", "--cluster --rfr maybe PING": `Invalid value "maybe" of --rfr: no, yes or all is needed`,
+		"--cluster --rfr yes GET a{tag} ; incr b{tag}": "--rfr sends to replicas, which reject writes such as INCR: " +
+			"use a read-only command, or select read-only tests with -t",
+		"--rfr yes PING": "--rfr needs --cluster", "--cluster --rfr maybe PING": `Invalid value "maybe" of --rfr: expected no, yes or all`,
 	} {
 		if status, _, bad := invoke(false, strings.Fields(line)...); status != 1 || bad != want {
 			t.Errorf("%s: %d %q", line, status, bad)

@@ -45,7 +45,7 @@ func parseEndpoint(text string) (e endpoint, err error) {
 		e.port, err = strconv.Atoi(port)
 	}
 	if err != nil || host == "" || e.port < 1 || e.port > 65535 {
-		return e, messagef("HOST:PORT or the path of a socket is needed, not %q", text)
+		return e, messagef("expected HOST:PORT or a socket path, got %q", text)
 	}
 	return e, nil
 }

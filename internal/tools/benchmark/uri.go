@@ -40,7 +40,7 @@ func (o *options) parseURI(text string) error {
 		if given {
 			n, err := strconv.Atoi(port)
 			if err != nil || n < 1 || n > 65535 {
-				return fmt.Errorf("the port %q is not one", port)
+				return fmt.Errorf("invalid port %q", port)
 			}
 			o.port = n
 		}

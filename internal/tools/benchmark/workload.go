@@ -140,7 +140,7 @@ const (
 
 // newGenerator returns a generator for a connection to a node with the given hash tag ("" outside cluster mode).
 func (s *workload) newGenerator(tag string) *generator {
-	f := &generator{src: s}
+	g := &generator{src: s}
 	if s.mixed {
 		for i := range s.commands {
 			c := &s.commands[i]
@@ -148,11 +148,11 @@ func (s *workload) newGenerator(tag string) *generator {
 			for _, line := range c.lines() {
 				one.list = append(one.list, s.encodePieces(s.expand(line, tag), seen)...)
 			}
-			f.mix = append(f.mix, one)
-			f.total += c.weight
+			g.mix = append(g.mix, one)
+			g.total += c.weight
 		}
-		f.kinds = make([]uint8, s.pipeline)
-		return f
+		g.kinds = make([]uint8, s.pipeline)
+		return g
 	}
 	var one []byte
 	if c := &s.commands[0]; c.inline {
@@ -162,21 +162,21 @@ func (s *workload) newGenerator(tag string) *generator {
 			one = resp.AppendCommandArgs(one, s.expand(line, tag))
 		}
 	}
-	f.buf = bytes.Repeat(one, s.pipeline)
+	g.buf = bytes.Repeat(one, s.pipeline)
 	if s.random {
-		f.keys = findPlaceholders(one, s.pipeline)
+		g.keys = findPlaceholders(one, s.pipeline)
 	}
-	return f
+	return g
 }
 
 // clone returns an independent generator for the same workload.
-func (f *generator) clone() *generator {
-	c := *f
-	if len(f.keys) > 0 {
-		c.buf = bytes.Clone(f.buf)
+func (g *generator) clone() *generator {
+	c := *g
+	if len(g.keys) > 0 {
+		c.buf = bytes.Clone(g.buf)
 	}
-	if f.mix != nil {
-		c.buf, c.kinds = nil, make([]uint8, len(f.kinds))
+	if g.mix != nil {
+		c.buf, c.kinds = nil, make([]uint8, len(g.kinds))
 	}
 	return &c
 }
@@ -222,67 +222,67 @@ func (s *workload) encodePieces(args [][]byte, seen *[len(placeholders)]bool) (l
 }
 
 // next returns the next batch. It is valid until the next call.
-func (f *generator) next(r *rand.Rand) []byte {
-	if f.mix == nil {
-		for _, n := range f.keys {
-			putKey(f.buf[n.at:], f.value(n, r))
+func (g *generator) next(r *rand.Rand) []byte {
+	if g.mix == nil {
+		for _, n := range g.keys {
+			putKey(g.buf[n.at:], g.value(n, r))
 		}
-		return f.buf
+		return g.buf
 	}
-	f.buf = f.buf[:0]
-	for i := range f.kinds {
-		k := f.pick(r)
-		f.kinds[i] = uint8(k)
-		f.append(f.mix[k].list, r)
+	g.buf = g.buf[:0]
+	for i := range g.kinds {
+		k := g.pick(r)
+		g.kinds[i] = uint8(k)
+		g.append(g.mix[k].list, r)
 	}
-	return f.buf
+	return g.buf
 }
 
 // value returns the number to substitute for a placeholder.
-func (f *generator) value(n placeholderRef, r *rand.Rand) uint64 {
-	switch s := f.src; {
+func (g *generator) value(n placeholderRef, r *rand.Rand) uint64 {
+	switch s := g.src; {
 	case n.repeat:
 	case s.counters != nil:
-		f.drawn[n.which] = (s.counters[n.which].Add(1) - 1) % s.keys.space
+		g.drawn[n.which] = (s.counters[n.which].Add(1) - 1) % s.keys.space
 	default:
-		f.drawn[n.which] = s.keys.draw(r)
+		g.drawn[n.which] = s.keys.draw(r)
 	}
-	return f.drawn[n.which]
+	return g.drawn[n.which]
 }
 
 // pick returns the index of a random command, chosen in proportion to its weight.
-func (f *generator) pick(r *rand.Rand) int {
-	if len(f.mix) == 1 {
+func (g *generator) pick(r *rand.Rand) int {
+	if len(g.mix) == 1 {
 		return 0
 	}
-	at := r.IntN(f.total)
-	for k := range f.mix {
-		at -= f.mix[k].weight
+	at := r.IntN(g.total)
+	for k := range g.mix {
+		at -= g.mix[k].weight
 		if at < 0 {
 			return k
 		}
 	}
-	panic("BUG: loadgen: weights do not add up")
+	panic("BUG: benchmark: weights do not add up")
 }
 
-func (f *generator) append(list []piece, r *rand.Rand) {
+func (g *generator) append(list []piece, r *rand.Rand) {
 	for i := range list {
 		p := &list[i]
-		f.buf = append(f.buf, p.text...)
+		g.buf = append(g.buf, p.text...)
 		switch p.end {
 		case endKey:
-			f.buf = append(f.buf, randInt...)
-			putKey(f.buf[len(f.buf)-len(randInt):], f.value(p.key, r))
+			g.buf = append(g.buf, randInt...)
+			putKey(g.buf[len(g.buf)-len(randInt):], g.value(p.key, r))
 		case endValue:
-			size := len(f.src.data)
-			if smallest := f.src.dataMin; smallest < size {
+			size := len(g.src.data)
+			if smallest := g.src.dataMin; smallest < size {
 				size = smallest + r.IntN(size-smallest+1)
 			}
-			f.buf = append(f.buf, '$')
-			f.buf = num.AppendInt(f.buf, int64(size))
-			f.buf = append(f.buf, '\r', '\n')
-			f.buf = append(f.buf, f.src.data[:size]...)
-			f.buf = append(f.buf, '\r', '\n')
+			g.buf = append(g.buf, '$')
+			g.buf = num.AppendInt(g.buf, int64(size))
+			g.buf = append(g.buf, '\r', '\n')
+			g.buf = append(g.buf, g.src.data[:size]...)
+			g.buf = append(g.buf, '\r', '\n')
 		}
 	}
 }

@@ -30,7 +30,7 @@ func requests(t *testing.T, batch []byte) (lines [][]string) {
 	return lines
 }
 
-func TestFeederReplacesKeys(t *testing.T) {
+func TestGeneratorReplacesKeys(t *testing.T) {
 	src := &workload{
 		commands: []command{{args: []string{"MSET", "a:__rand_int__", "v", "b:__rand_int__:c", "__data__"}}},
 		pipeline: 3, random: true, keys: distribution{}.withSpace(1000), data: []byte("value"), dataMin: 5,
@@ -63,8 +63,9 @@ func TestFeederReplacesKeys(t *testing.T) {
 	}
 }
 
-// TestFeederCounts has counters that two connections share, and placeholders that mean the same in all of a command.
-func TestFeederCounts(t *testing.T) {
+// TestGeneratorCounts checks that connections share the --sequential counters, and that a placeholder keeps its value
+// within a command.
+func TestGeneratorCounts(t *testing.T) {
 	for _, mixed := range []bool{false, true} {
 		src := &workload{
 			commands: []command{{args: strings.Fields(
@@ -85,7 +86,7 @@ func TestFeederCounts(t *testing.T) {
 	}
 }
 
-func TestFeederLeavesPlaceholders(t *testing.T) {
+func TestGeneratorLeavesPlaceholders(t *testing.T) {
 	src := &workload{commands: []command{{args: []string{"SET", "k:__rand_int__", "__data__", "{tag}"}}}, pipeline: 1}
 	if got := requests(t, src.newGenerator("").next(nil))[0]; strings.Join(got, " ") != "SET k:__rand_int__ __data__ {tag}" {
 		t.Errorf("%q", got)
@@ -95,7 +96,7 @@ func TestFeederLeavesPlaceholders(t *testing.T) {
 	}
 }
 
-func TestFeederMixes(t *testing.T) {
+func TestGeneratorMixes(t *testing.T) {
 	src := &workload{
 		commands: []command{
 			{args: []string{"GET", "k:__rand_int__"}, weight: 8},
@@ -125,7 +126,7 @@ func TestFeederMixes(t *testing.T) {
 	}
 }
 
-func TestFeederDoesNotAllocate(t *testing.T) {
+func TestGeneratorDoesNotAllocate(t *testing.T) {
 	src := &workload{
 		commands: []command{{args: []string{"GET", "k:__rand_int__"}, weight: 1}, {args: []string{"SET", "k", "__data__"}, weight: 1}},
 		pipeline: 16, random: true, keys: distribution{}.withSpace(10), data: []byte("xyz"), dataMin: 3, mixed: true,

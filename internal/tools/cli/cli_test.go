@@ -72,7 +72,7 @@ func reply(t *rapid.T, depth int) resp.Value {
 	return v
 }
 
-// plain is the value of a reply as encoding/json reads it.
+// plain returns the value that encoding/json should decode for a reply.
 func plain(v resp.Value) any {
 	switch {
 	case v.Null:
@@ -97,7 +97,7 @@ func plain(v resp.Value) any {
 	return v.Str
 }
 
-// TestJSONIsJSON: what is printed as JSON reads back as the reply.
+// TestJSONIsJSON checks that JSON output decodes back to the reply.
 func TestJSONIsJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := replies().Draw(t, "reply")
@@ -114,7 +114,7 @@ func TestJSONIsJSON(t *testing.T) {
 	})
 }
 
-// FuzzFormats: no reply that can be read is too much for a format.
+// FuzzFormats checks that every output format can handle any valid reply.
 func FuzzFormats(f *testing.F) {
 	f.Add([]byte("*2\r\n%1\r\n$1\r\nk\r\n~1\r\n:1\r\n=7\r\ntxt:a\nb\r\n"))
 	f.Add([]byte(">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n"))
@@ -139,7 +139,7 @@ func FuzzFormats(f *testing.F) {
 	})
 }
 
-// FuzzOptions: whatever is typed gives options or an error.
+// FuzzOptions checks that any command line yields either options or an error.
 func FuzzOptions(f *testing.F) {
 	f.Add("-u redis://u%41:p@h:1/2 -n 5 --json get k")
 	f.Add("--quoted-pattern \"x -r -1 -i 0.5")
@@ -154,11 +154,11 @@ func FuzzOptions(f *testing.F) {
 	})
 }
 
-// TestReceive: a snapshot arrives whole however small the pieces, and nothing of its mark with it.
+// TestReceive checks that a snapshot is received completely and without its EOF mark, for any read size.
 func TestReceive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mark := []byte(strings.Repeat("m", eofMarkLen-1) + "!")
-		// The data is made to look like the mark.
+		// The data resembles the mark.
 		data := []byte(rapid.StringMatching(`[m!]{0,200}`).Draw(t, "data"))
 		if bytes.Contains(append(slices.Clone(data), mark[:eofMarkLen-1]...), mark) {
 			t.Skip("the mark is in the data")
@@ -179,7 +179,7 @@ func TestReceive(t *testing.T) {
 	})
 }
 
-// TestHotPool: the pool has the counts that sorting would find.
+// TestHotPool checks that the pool holds the same counts as a full sort would.
 func TestHotPool(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		counts := rapid.SliceOf(rapid.Int64Range(0, 255)).Draw(t, "counts")
@@ -201,7 +201,7 @@ func TestHotPool(t *testing.T) {
 	})
 }
 
-// TestPowerLaw: a fifth of the keys gets about four fifths of the requests.
+// TestPowerLaw checks that 20% of the keys get about 80% of the requests.
 func TestPowerLaw(t *testing.T) {
 	rng, few := rand.New(rand.NewPCG(1, 2)), 0
 	for range 10_000 {
@@ -231,7 +231,7 @@ func TestSensitiveCommands(t *testing.T) {
 	}
 }
 
-// TestHelpWithoutServer: our own table stands in, in the same form.
+// TestHelpWithoutServer checks that the built-in help table is used when there is no server.
 func TestHelpWithoutServer(t *testing.T) {
 	c := &CLI{out: bufio.NewWriter(io.Discard), help: shell.BuiltinHelp(), hints: true}
 	for line, want := range map[string]string{
@@ -274,7 +274,7 @@ func TestNoColor(t *testing.T) {
 	}
 }
 
-// TestURI: what is empty in a URI takes back what an option said before.
+// TestURI checks URI parsing, including that an empty user or password clears an earlier option.
 func TestURI(t *testing.T) {
 	before := Options{Host: "h", Port: 1, User: "u", HasUser: true, Pass: "p", HasPass: true}
 	for uri, want := range map[string]Options{

@@ -17,9 +17,9 @@ func (c *CLI) confirmDangerous(editor Editor, args []string) bool {
 	effect := ""
 	switch name := strings.ToLower(args[0]); {
 	case name == "flushall" || name == "flushdb":
-		effect = "deletes them"
+		effect = "deletes all of them"
 	case name == "keys" && len(args) == 2 && strings.HasPrefix(args[1], "*"):
-		effect = "stops the server while it lists them; SCAN does not"
+		effect = "blocks the server while listing them; use SCAN instead"
 	default:
 		return true
 	}
@@ -29,7 +29,7 @@ func (c *CLI) confirmDangerous(editor Editor, args []string) bool {
 	}
 	fmt.Fprintf(c.out, "This database has %d keys, and %s %s.\n", size.Int, strings.ToUpper(args[0]), effect)
 	c.out.Flush()
-	answer, err := editor.ReadLine("Go on? (type 'yes' to accept): ")
+	answer, err := editor.ReadLine("Continue? (type 'yes' to accept): ")
 	return err == nil && strings.EqualFold(strings.TrimSpace(answer), "yes")
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// fakeNode listens and answers the requests of each connection with replies, one each; then it closes.
+// fakeNode starts a server that answers each request on a connection with the next of replies, and then closes it.
 func fakeNode(t *testing.T, replies ...string) (port string, seen <-chan string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -31,7 +31,7 @@ func fakeNode(t *testing.T, replies ...string) (port string, seen <-chan string)
 			}
 			in := newConn(c)
 			if len(replies) == 0 {
-				in.replies.Read() // what was not read would reset the connection
+				in.replies.Read() // closing with unread data would reset the connection
 			}
 			for _, reply := range replies {
 				v, err := in.replies.Read()
@@ -65,7 +65,7 @@ func cli(t *testing.T, stdin string, args ...string) transcript {
 	command.Stdin = strings.NewReader(stdin)
 	var stdout, stderr strings.Builder
 	command.Stdout, command.Stderr = &stdout, &stderr
-	command.Run() // its status is compared
+	command.Run() // the exit status is checked by the caller
 	return transcript{stdout.String(), stderr.String(), command.ProcessState.ExitCode()}
 }
 
@@ -87,7 +87,7 @@ func TestRedirections(t *testing.T) {
 	check(t, cli(t, "", "-p", moved, "get", "k"), transcript{Out: "MOVED 99 127.0.0.1:" + ask + "\n\n"})
 	check(t, cli(t, "get k\n", "-p", moved, "-c"), transcript{Out: "-> Redirected to slot [99] located at 127.0.0.1:" + ask +
 		"\n-> Redirected to slot [99] located at 127.0.0.1:" + last + "\nv\n"})
-	// No host means the host that was asked.
+	// An empty host means the current host.
 	empty, _ := fakeNode(t, "-MOVED 5 :"+moved+"\r\n")
 	check(t, cli(t, "", "-p", empty, "get", "k"), transcript{Out: "MOVED 5 :" + moved + "\n\n"})
 	check(t, cli(t, "", "-p", empty, "-c", "get", "k"), transcript{Out: "v\n"})
@@ -117,7 +117,7 @@ func TestBadServers(t *testing.T) {
 	}
 }
 
-// TestSnapshotFiles: only a whole snapshot gets its name.
+// TestSnapshotFiles checks that only a complete snapshot is renamed to the requested name.
 func TestSnapshotFiles(t *testing.T) {
 	mark := strings.Repeat("0123456789", 4)
 	for _, c := range []struct{ name, reply, content string }{

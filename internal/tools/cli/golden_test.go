@@ -21,7 +21,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// TestMain lets the test's own binary be redis-cli, where it is called by that name.
+// TestMain makes the test binary act as redis-cli when it is invoked under that name.
 func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "redis-cli" {
 		os.Exit(Main(os.Args))
@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// noRaceDelay keeps programs built for the race detector from sleeping a second when they end.
+// noRaceDelay stops race-detector builds from sleeping for a second at exit.
 const noRaceDelay = "GORACE=atexit_sleep_ms=0"
 
 // oracleServer is a real redis-server.
@@ -81,7 +81,7 @@ func freePort(tb testing.TB) string {
 	return strconv.Itoa(port)
 }
 
-// fill brings the server into the state that every line of invocations.txt starts from.
+// fill loads the data that every line of invocations.txt starts from.
 func (s *oracleServer) fill(tb testing.TB) {
 	tb.Helper()
 	if s.conn.err != nil {
@@ -98,13 +98,13 @@ func (s *oracleServer) fill(tb testing.TB) {
 		{"RPUSH", "list", "one", "two", "three"}, {"HSET", "hash", "f1", "v1", "f2", "v2"},
 		{"SADD", "intset", "1", "2", "3"}, {"SADD", "set", "the only member"},
 		{"ZADD", "zset", "1", "a", "2.5", "b", "inf", "c"}, {"XADD", "stream", "1-1", "field", "value"},
-		// The two sets differ in their elements and in their memory, and so do the two sorted sets: of equal ones, the
-		// server's table decides which is found first.
+		// The two sets differ in both length and memory usage, and so do the two sorted sets. With a tie, the result
+		// would depend on the server's hash table order.
 		{"GEOADD", "geo", "13.361389", "38.115556", "here", "15.087269", "37.502669", "some way down the road"},
 		{"FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() return 1 end)"},
 	} {
 		if v, err := s.conn.do(args...); err != nil {
-			if s.conn.err != nil && args[0] == "FLUSHALL" { // a line killed our connection
+			if s.conn.err != nil && args[0] == "FLUSHALL" { // an invocation killed this connection
 				s.fill(tb)
 				return
 			}
@@ -115,7 +115,7 @@ func (s *oracleServer) fill(tb testing.TB) {
 	}
 }
 
-// binaries returns a directory with our redis-cli, and one with the real one.
+// binaries returns one directory with our redis-cli and one with Redis's.
 func binaries(tb testing.TB) (ours, theirs string) {
 	tb.Helper()
 	real := oracletest.Need(tb, oracletest.Redis8, "redis-cli")
@@ -132,7 +132,7 @@ func binaries(tb testing.TB) (ours, theirs string) {
 	return ours, theirs
 }
 
-// transcript is what a script printed and how it ended.
+// transcript holds the output and exit status of a script.
 type transcript struct {
 	Out, Err string
 	Status   int
@@ -140,7 +140,7 @@ type transcript struct {
 
 var numbers = regexp.MustCompile(`[0-9]+(\.[0-9]+)?`)
 
-// elapsedLine follows the reply to a command that took half a second, as any command may on a busy machine.
+// elapsedLine matches the time printed after a command that took half a second, which can happen on a busy machine.
 var elapsedLine = regexp.MustCompile(`(?m)^\([0-9]+\.[0-9]{2}s\)\n`)
 
 // run runs a line of invocations.txt with the redis-cli in bin.
@@ -157,12 +157,12 @@ func (s *oracleServer) run(tb testing.TB, bin, script string) transcript {
 	command.WaitDelay = time.Second
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr
-	command.Run() // its status is compared
+	command.Run() // the exit status is checked by the caller
 	hide := strings.NewReplacer(dir, "DIR", bin, "BIN")
 	return transcript{hide.Replace(stdout.String()), hide.Replace(stderr.String()), command.ProcessState.ExitCode()}
 }
 
-// TestInvocations compares us with the real redis-cli.
+// TestInvocations compares our output with that of Redis's redis-cli.
 func TestInvocations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")

@@ -133,6 +133,7 @@ type pendingRead struct {
 	err  error
 }
 
+// startRead returns the pending terminal read, starting one if necessary.
 func (e *lineEditor) startRead() *pendingRead {
 	if e.pending == nil {
 		a := &pendingRead{done: make(chan struct{})}

@@ -15,11 +15,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-// screen is what a terminal of some width shows. A cell behind a wide character is empty.
+// screen emulates a terminal of a fixed width. The cell after a wide character is empty.
 type screen struct {
 	width          int
 	rows           [][]string
-	x, y           int // x is width behind a full row: the next character wraps
+	x, y           int // x equals width at the end of a full row, where the next character wraps
 	savedX, savedY int
 }
 
@@ -96,7 +96,7 @@ func (s *screen) text() string {
 
 var ownHelp = sync.OnceValue(shell.BuiltinHelp)
 
-// edits types keys on a screen of some width. Without an Enter among them the line stays as it is, and the error is
+// edits types keys on a screen of the given width. If keys has no Enter, the line stays on the screen and the error is
 // io.EOF.
 func edits(t testing.TB, width int, keys string, older ...string) (*screen, string, error) {
 	in, err := os.Open(os.DevNull)
@@ -111,7 +111,7 @@ func edits(t testing.TB, width int, keys string, older ...string) (*screen, stri
 	return s, e.decodeLine(line), err
 }
 
-// TestEditing: each key does what it does in other programs.
+// TestEditing checks that each editing key has its conventional effect.
 func TestEditing(t *testing.T) {
 	for keys, want := range map[string]string{
 		"ab\x1b[Dc":                         "acb",
@@ -158,14 +158,14 @@ func TestEditing(t *testing.T) {
 	}
 }
 
-// TestScreen: whatever is typed, the screen shows the prompt and the line, and the cursor where the next character
-// would go.
+// TestScreen checks, for random keys, that the screen shows the prompt and the line with the cursor in the right
+// position.
 func TestScreen(t *testing.T) {
 	keys := []string{"a", "b", " ", "日", "語", "e\u0301", "นี้", "\x1b[D", "\x1b[C", "\x1b[H", "\x1b[F", "\x7f", "\x1b[3~", "\x17", "\x0b", "\x1b[A", "\x1b[B", "\x1bb",
 		"\x1b[200~pasted 日\x1b[201~", "get k", "\x12", "\x07"}
 	rapid.Check(t, func(rt *rapid.T) {
 		width := rapid.IntRange(40, 50).Draw(rt, "width")
-		// The last key leaves a search.
+		// The final Ctrl-G cancels any search.
 		typed := strings.Join(rapid.SliceOfN(rapid.SampledFrom(keys), 0, 60).Draw(rt, "keys"), "") + "\x07"
 		got, _, _ := edits(t, width, typed+"\x1b[F", "set k 日本語日本語日本語日本語日本語日本語", "get k")
 		_, line, _ := edits(t, width, typed+"\r", "set k 日本語日本語日本語日本語日本語日本語", "get k")
@@ -182,7 +182,7 @@ func TestScreen(t *testing.T) {
 	})
 }
 
-// TestPiped: a program that plays the user sees the whole line after each key.
+// TestPiped checks that the whole line is redrawn after each key when the input is a pipe.
 func TestPiped(t *testing.T) {
 	in, err := os.Open(os.DevNull)
 	if err != nil {

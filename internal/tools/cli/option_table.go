@@ -169,7 +169,7 @@ func number(field func(*Options) *int) func(*Options, string) error {
 func file(name string, field func(*Options) *string) func(*Options, string) error {
 	return func(o *Options, arg string) error {
 		if arg == "" {
-			return fail("Empty file name behind '%s'\n", name)
+			return fail("Empty file name after '%s'\n", name)
 		}
 		*field(o) = arg
 		return nil

@@ -48,8 +48,10 @@ func (c *CLI) statLine(info map[string]string, before int64) int64 {
 	if before != 0 {
 		growth = requests - before
 	}
-	child := [8]string{"", "SAVE", "AOF", "SAVE+AOF", "LOAD"}[field("rdb_bgsave_in_progress")&1|
-		field("aof_rewrite_in_progress")&1<<1|field("loading")&1<<2]
+	// The three flags form a bit mask. Loading combined with a child process has no label.
+	saving, rewriting := field("rdb_bgsave_in_progress")&1, field("aof_rewrite_in_progress")&1
+	state := saving | rewriting<<1 | (field("loading")&1)<<2
+	child := [8]string{"", "SAVE", "AOF", "SAVE+AOF", "LOAD"}[state]
 	fmt.Fprintf(c.out, "%-11d%-8s %-8d%-8d%-19s %-12d%s\n", keys, humanBytes(field("used_memory")),
 		field("connected_clients"), field("blocked_clients"), fmt.Sprintf("%d (+%d)", requests, growth),
 		field("total_connections_received"), child)

@@ -19,11 +19,11 @@ import (
 type terminal struct {
 	t      *testing.T
 	master *os.File
-	done   chan struct{} // closed when redis-cli has ended
+	done   chan struct{} // closed when redis-cli has exited
 	home   string
 
 	mu   sync.Mutex
-	text bytes.Buffer // what it printed and was not yet waited for
+	text bytes.Buffer // output that expect has not consumed yet
 	more chan struct{}
 }
 
@@ -88,16 +88,16 @@ func (x *terminal) collect() {
 	}
 }
 
-// typed sends keys.
-func (x *terminal) typed(keys string) {
+// send sends keystrokes.
+func (x *terminal) send(keys string) {
 	x.t.Helper()
 	if _, err := x.master.WriteString(keys); err != nil {
 		x.t.Fatal(err)
 	}
 }
 
-// sees waits until want was printed, and forgets everything up to it.
-func (x *terminal) sees(want string) {
+// expect waits until want is printed, and discards the output up to that point.
+func (x *terminal) expect(want string) {
 	x.t.Helper()
 	deadline := time.After(time.Minute)
 	for {
@@ -117,60 +117,60 @@ func (x *terminal) sees(want string) {
 	}
 }
 
-// TestTerminal is a session at a terminal with all that scripts do not get.
+// TestTerminal exercises the features that are available only at a terminal.
 func TestTerminal(t *testing.T) {
 	s := startServer(t)
 	s.fill(t)
 	prompt := "127.0.0.1:" + s.port
 	x := openTerminal(t, "-p", s.port)
-	x.sees(prompt + "> ")
+	x.expect(prompt + "> ")
 
-	x.typed("set k v")
-	x.sees("\x1b[90m [NX|XX]") // the hint
-	x.typed("\r")
-	x.sees("OK\r\n")
-	x.sees("> ") // from here on the terminal leaves all keys to redis-cli
-	x.typed("conf\t")
-	x.sees("CONFIG")
-	x.typed("\t set\x15config get maxmemory-pol\t") // Ctrl-U empties the line
-	x.sees("maxmemory-policy")
-	x.typed("\x15")
-	x.typed("get stri\t\r")
-	x.sees("get string")
-	x.sees("\"some text\"")
-	x.sees("> ")
-	x.typed("\x1b[A\r") // up
-	x.sees("get string")
-	x.sees("\"some text\"")
-	x.sees("> ")
-	x.typed("k v\x12\r") // Ctrl-R
-	x.sees("OK\r\n")
-	x.typed("select 2\r")
-	x.sees(prompt + "[2]> ")
-	x.typed("multi\r")
-	x.sees(prompt + "[2](TX)> ")
-	x.typed("discard\r")
-	x.sees(prompt + "[2]> ")
-	x.typed("auth alice wonder\r")
-	x.sees("OK\r\n")
-	x.sees("> ")
-	x.typed("hgetall nothing | tr a-z A-Z\r")
-	x.sees("(EMPTY ARRAY)")
-	x.sees("> ")
-	x.typed("eval \"return {1,\r2}\" 0\r")
-	x.sees("... ")
-	x.sees("2) (integer) 2")
-	x.sees("> ")
-	x.typed("\x1b[200~eval \"\r\treturn [[a\r\rb]]\r\" 0\x1b[201~\r") // pasted, with a tab and an empty line
-	x.sees(`"a\n\nb"`)
-	x.sees("> ")
-	x.typed("eval \"never\r")
-	x.sees("... ")
-	x.typed("\x03")
-	x.sees(prompt + "[2]> ")
+	x.send("set k v")
+	x.expect("\x1b[90m [NX|XX]") // the hint
+	x.send("\r")
+	x.expect("OK\r\n")
+	x.expect("> ") // the terminal is now in raw mode
+	x.send("conf\t")
+	x.expect("CONFIG")
+	x.send("\t set\x15config get maxmemory-pol\t") // Ctrl-U empties the line
+	x.expect("maxmemory-policy")
+	x.send("\x15")
+	x.send("get stri\t\r")
+	x.expect("get string")
+	x.expect("\"some text\"")
+	x.expect("> ")
+	x.send("\x1b[A\r") // up
+	x.expect("get string")
+	x.expect("\"some text\"")
+	x.expect("> ")
+	x.send("k v\x12\r") // Ctrl-R
+	x.expect("OK\r\n")
+	x.send("select 2\r")
+	x.expect(prompt + "[2]> ")
+	x.send("multi\r")
+	x.expect(prompt + "[2](TX)> ")
+	x.send("discard\r")
+	x.expect(prompt + "[2]> ")
+	x.send("auth alice wonder\r")
+	x.expect("OK\r\n")
+	x.expect("> ")
+	x.send("hgetall nothing | tr a-z A-Z\r")
+	x.expect("(EMPTY ARRAY)")
+	x.expect("> ")
+	x.send("eval \"return {1,\r2}\" 0\r")
+	x.expect("... ")
+	x.expect("2) (integer) 2")
+	x.expect("> ")
+	x.send("\x1b[200~eval \"\r\treturn [[a\r\rb]]\r\" 0\x1b[201~\r") // pasted, with a tab and an empty line
+	x.expect(`"a\n\nb"`)
+	x.expect("> ")
+	x.send("eval \"never\r")
+	x.expect("... ")
+	x.send("\x03")
+	x.expect(prompt + "[2]> ")
 
-	x.interrupted(prompt)
-	x.reconnected(s, prompt)
+	x.testInterrupt(prompt)
+	x.testReconnect(s, prompt)
 
 	kept, err := os.ReadFile(filepath.Join(x.home, ".rediscli_history"))
 	if err != nil {
@@ -184,47 +184,47 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// interrupted: Ctrl-C leads from what has no end of its own back to the prompt.
-func (x *terminal) interrupted(prompt string) {
+// testInterrupt checks that Ctrl-C returns from a streaming command to the prompt.
+func (x *terminal) testInterrupt(prompt string) {
 	x.t.Helper()
-	x.typed("subscribe news\r")
-	x.sees("3) (integer) 1")
-	x.sees("Reading messages... (press Ctrl-C to quit or any key to type command)")
-	x.typed("ping\r")
-	x.sees("(subscribed mode)> ")
-	x.sees("1) \"pong\"")
-	x.sees("Reading messages... ")
-	x.typed("\x03")
-	x.sees(prompt + "[2]> ")
-	x.typed("monitor\r")
-	x.sees("OK\r\n")
-	x.typed("\x03")
-	x.sees(prompt + "[2]> ")
-	x.typed("psync ? -1\r")
-	x.sees("Logging commands from master.")
-	x.typed("\x03")
-	x.sees("not connected> ")
-	x.typed("ping\r")
-	x.sees("PONG")
-	x.sees(prompt + "[2]> ")
+	x.send("subscribe news\r")
+	x.expect("3) (integer) 1")
+	x.expect("Reading messages... (press Ctrl-C to quit or any key to type command)")
+	x.send("ping\r")
+	x.expect("(subscribed mode)> ")
+	x.expect("1) \"pong\"")
+	x.expect("Reading messages... ")
+	x.send("\x03")
+	x.expect(prompt + "[2]> ")
+	x.send("monitor\r")
+	x.expect("OK\r\n")
+	x.send("\x03")
+	x.expect(prompt + "[2]> ")
+	x.send("psync ? -1\r")
+	x.expect("Logging commands from master.")
+	x.send("\x03")
+	x.expect("not connected> ")
+	x.send("ping\r")
+	x.expect("PONG")
+	x.expect(prompt + "[2]> ")
 }
 
-// reconnected: a connection that broke is told of and made again by the next command.
-func (x *terminal) reconnected(s *oracleServer, prompt string) {
+// testReconnect checks that a lost connection is reported and that the next command reconnects.
+func (x *terminal) testReconnect(s *oracleServer, prompt string) {
 	x.t.Helper()
 	if _, err := s.conn.do("CLIENT", "KILL", "TYPE", "normal"); err != nil {
 		x.t.Fatal(err)
 	}
-	x.typed("ping\r")
-	x.sees("Error: Server closed the connection")
-	x.sees("not connected> ")
-	x.typed("ping\r")
-	x.sees("PONG")
-	x.sees(prompt + "[2]> ")
-	x.typed("shutdown nosave\r")
-	x.sees("not connected> ")
-	x.typed("ping\r")
-	x.sees("Could not connect to Redis at " + prompt + ": Connection refused")
-	x.typed("quit\r")
+	x.send("ping\r")
+	x.expect("Error: Server closed the connection")
+	x.expect("not connected> ")
+	x.send("ping\r")
+	x.expect("PONG")
+	x.expect(prompt + "[2]> ")
+	x.send("shutdown nosave\r")
+	x.expect("not connected> ")
+	x.send("ping\r")
+	x.expect("Could not connect to Redis at " + prompt + ": Connection refused")
+	x.send("quit\r")
 	<-x.done
 }

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/certtest"
 )
 
-// TestTLS compares us with the real redis-cli at a server that wants encryption and a certificate.
+// TestTLS compares our redis-cli with Redis's against a server that requires TLS and a client certificate.
 func TestTLS(t *testing.T) {
 	ours, theirs := binaries(t)
 	port, authority, stranger := freePort(t), certtest.NewAuthority(t), certtest.NewAuthority(t)

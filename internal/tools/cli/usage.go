@@ -19,116 +19,116 @@ func (c *CLI) usage(status int) error {
 // printGeneralHelp implements "help" without a topic.
 func (c *CLI) printGeneralHelp() {
 	fmt.Fprintf(c.out, `redis-cli %s
-Help on commands:
-      "help @<group>"    the commands of a group
-      "help <command>"   one command
-      "help" and Tab     all topics in turn
-      "quit"             leaves redis-cli
+Command help:
+      "help @<group>"    list the commands of a group
+      "help <command>"   describe one command
+      "help" and Tab     cycle through all topics
+      "quit"             exit redis-cli
 
-Preferences, also one a line in ~/.redisclirc:
-      ":set hints"       shows arguments while you type
-      ":set nohints"     does not
-      ":set warnings"    asks before KEYS and FLUSHALL on many keys
-      ":set nowarnings"  does not
+Preferences (also read from ~/.redisclirc, one per line):
+      ":set hints"       show argument hints while typing
+      ":set nohints"     hide argument hints
+      ":set warnings"    confirm KEYS and FLUSHALL on large databases
+      ":set nowarnings"  never ask for confirmation
 `, version)
 }
 
 const usageText = `
-Where to connect
-  -h <host>          host name or address (127.0.0.1)
-  -p <port>          port (6379)
-  -s <path>          unix socket, instead of host and port
-  -t <seconds>       give up connecting after that time (0.5 is fine)
-  -4, -6             try IPv4, IPv6 addresses first
-  --mptcp            connect by several network paths at once
-  --name <name>      name of the connection in CLIENT LIST
-  -u <uri>           redis://user:password@host:port/db, rediss:// for TLS;
-                     valkey:// and valkeys:// are the same
-  -n <db>            number of the database
-  -a <password>      password; safer in the environment variable REDISCLI_AUTH,
-                     which -a overrides
-  --pass <password>  the same as -a
-  --user <name>      user of the password
-  --askpass          read the password from the terminal, whatever else says
+Connection
+  -h <host>          host name or address (default 127.0.0.1)
+  -p <port>          port (default 6379)
+  -s <path>          unix socket; overrides host and port
+  -t <seconds>       connection timeout; may be fractional, such as 0.5
+  -4, -6             prefer IPv4 or IPv6 addresses
+  --mptcp            use Multipath TCP
+  --name <name>      connection name shown in CLIENT LIST
+  -u <uri>           redis://user:password@host:port/db, or rediss:// for TLS;
+                     valkey:// and valkeys:// are also accepted
+  -n <db>            database number
+  -a <password>      password; overrides the environment variable
+                     REDISCLI_AUTH, which is the safer choice
+  --pass <password>  same as -a
+  --user <name>      ACL user name
+  --askpass          prompt for the password; overrides -a and REDISCLI_AUTH
   --no-auth-warning  do not warn about a password on the command line
-  --tls              encrypt the connection
-  --sni <name>       server name to ask for
-  --cacert <file>    certificates of the authorities to trust (the system's)
-  --cacertdir <dir>  directory of such certificates
-  --cert <file>      our certificate
-  --key <file>       its private key
+  --tls              connect with TLS
+  --sni <name>       server name for TLS SNI
+  --cacert <file>    CA certificate file (default: the system's CAs)
+  --cacertdir <dir>  directory of CA certificates
+  --cert <file>      client certificate
+  --key <file>       client private key
   --insecure         do not verify the server's certificate
-  --tls-ciphers <list>       ciphers of TLS 1.2, separated by colons
-  --tls-ciphersuites <list>  cipher suites of TLS 1.3
+  --tls-ciphers <list>       TLS 1.2 ciphers, separated by colons
+  --tls-ciphersuites <list>  TLS 1.3 cipher suites
 
-How to send
-  -r <n>             send the command n times; for ever if negative
-  -i <seconds>       pause between repetitions (0.1 is fine), between steps of
-                     --scan and --stat, and after 100 steps of --bigkeys,
-                     --memkeys, --keystats and --hotkeys
-  -2, -3             speak RESP2, RESP3
-  -c                 follow the redirections of a cluster, MOVED and ASK
-  -e                 an error reply goes to stderr and makes the status 1
-  -x                 standard input is the last argument
-  -X <tag>           standard input takes the place of argument <tag>
-  --quoted-input     arguments are quoted strings: "\x00" is a zero byte
+Sending commands
+  -r <n>             run the command n times, or forever if n is negative
+  -i <seconds>       interval between repetitions, such as 0.1; also the pause
+                     after each step of --scan and --stat, and after every 100
+                     steps of --bigkeys, --memkeys, --keystats and --hotkeys
+  -2, -3             use RESP2 or RESP3
+  -c                 follow cluster redirections (MOVED and ASK)
+  -e                 print an error reply to stderr and exit with status 1
+  -x                 read the last argument from standard input
+  -X <tag>           replace the argument <tag> with standard input
+  --quoted-input     parse arguments as quoted strings: "\x00" is a zero byte
 
-How to print
-  --raw              replies as they are (the default unless on a terminal)
-  --no-raw           replies formatted for people, even into a pipe or file
-  --csv              as CSV
-  --json             as JSON (with RESP3, unless -2 is given)
-  --quoted-json      as JSON of ASCII characters only
-  -d <delimiter>     between the elements of a raw reply (newline)
-  -D <delimiter>     after each raw reply (newline)
-  --show-pushes <yn> print messages that the server sends unasked (y on a
-                     terminal)
+Output
+  --raw              raw output (default if standard output is not a terminal)
+  --no-raw           human-readable output, even to a pipe or file
+  --csv              CSV output
+  --json             JSON output; uses RESP3 unless -2 is given
+  --quoted-json      JSON output with non-ASCII bytes escaped
+  -d <delimiter>     delimiter between elements of raw output (default newline)
+  -D <delimiter>     delimiter after each raw reply (default newline)
+  --show-pushes <yn> print RESP3 push messages (default y on a terminal)
 
-Instead of a command
+Special modes
   --eval <file> [key ...] [, arg ...]
                      run a Lua script
-  --ldb              with --eval: in the server's debugger
-  --ldb-sync-mode    the same, with the server stopped, and changes kept
-  --scan             print all keys
-  --pattern <glob>   which keys --scan, --bigkeys and the like look at (*)
+  --ldb              with --eval: use the server's Lua debugger
+  --ldb-sync-mode    like --ldb, but block the server and keep the changes
+  --scan             list all keys
+  --pattern <glob>   key pattern for --scan, --bigkeys and others (default *)
   --quoted-pattern <glob>
-                     the same as a quoted string
-  --count <n>        how many keys they ask for at once (10)
-  --bigkeys          find the keys with most elements
-  --memkeys          find the keys that take most memory
+                     like --pattern, but parsed as a quoted string
+  --count <n>        COUNT argument of SCAN (default 10)
+  --bigkeys          find the keys with the most elements
+  --memkeys          find the keys that use the most memory
   --memkeys-samples <n>
-                     the same, looking at n elements of each key
-  --keystats         both, and how sizes and names' lengths are distributed
+                     like --memkeys, sampling n elements of each key
+  --keystats         combine --bigkeys and --memkeys, and show the distribution
+                     of key sizes and name lengths
   --keystats-samples <n>
-                     the same, looking at n elements of each key; 0: all
-  --top <n>          how many of the biggest keys --keystats lists (10)
-  --cursor <n>       where --keystats begins: the cursor at which it was ended
-  --hotkeys          find the keys used most; needs an LFU maxmemory-policy
+                     like --keystats, sampling n elements of each key (0: all)
+  --top <n>          number of keys that --keystats lists (default 10)
+  --cursor <n>       resume an interrupted --keystats at this cursor
+  --hotkeys          find the most used keys; requires an LFU maxmemory-policy
   --hotkeys-count <n>
-                     the same, so many keys (16)
-  --stat             print a line on the server's load every second
-  --latency          measure the time of PING: for ever on a terminal, else
-                     for a second or -i
-  --latency-history  the same, with a new line every 15 seconds or -i
-  --latency-dist     the same as a spectrum of colours
-  --mono             in shades of grey
+                     like --hotkeys, listing n keys (default 16)
+  --stat             print server statistics every second
+  --latency          measure PING latency: continuously on a terminal,
+                     otherwise for one second or the -i interval
+  --latency-history  like --latency, with a new line every 15 seconds or -i
+  --latency-dist     show the latency distribution as a color spectrum
+  --mono             use shades of gray for --latency-dist
   --intrinsic-latency <seconds>
-                     measure how long this machine lets a program wait
-  --lru-test <keys>  simulate a cache: a fifth of the keys gets most requests
-  --pipe             send the protocol on standard input as fast as possible
-  --pipe-timeout <s> how long --pipe waits for the last reply (30); 0: for ever
-  --rdb <file>       fetch a snapshot; - is standard output
+                     measure the scheduling latency of this machine
+  --lru-test <keys>  simulate a cache workload with an 80-20 key distribution
+  --pipe             send raw protocol from standard input (mass insertion)
+  --pipe-timeout <s> seconds that --pipe waits for the last reply (default 30;
+                     0 waits forever)
+  --rdb <file>       download an RDB snapshot; use - for standard output
   --functions-rdb <file>
-                     fetch a snapshot of the functions only
-  --replica          print what a master sends to its replicas
+                     like --rdb, but only the functions
+  --replica          print the master's replication stream
   --cluster <command> [args ...]
-                     create, check, mend and change a cluster: --cluster help
-  --by <load>        with --cluster rebalance: even out cpu, memory, network or
-                     keys instead of the number of slots; also --cluster-by
-
-  --verbose          with --cluster rebalance: print how many slots are moved
-                     from or to each master
-  --help             print this
+                     create, check, fix or reshard a cluster; see --cluster help
+  --by <load>        with --cluster rebalance: balance cpu, memory, network or
+                     keys instead of the number of slots; same as --cluster-by
+  --verbose          with --cluster rebalance: print how many slots each master
+                     gives or receives
+  --help             print this help
   --version          print the version
 
 Examples

@@ -39,7 +39,7 @@ func (m *Manager) backup() error {
 		return failf("Could not save nodes to: %s\n[ERR] Failed to back cluster!", path)
 	}
 	if problems > 0 {
-		m.logf(plan.Warning, "*** The cluster has problems: mind them before you restore this backup.\n")
+		m.logf(plan.Warning, "*** The cluster has problems: review them before you restore this backup.\n")
 	}
 	m.logf(plan.Success, "[OK] Backup created into: %s\n", dir)
 	return nil

@@ -54,8 +54,8 @@ func (m *Manager) help() error {
 		}
 	}
 	m.Out.WriteString(`
-Where a command takes a node of the cluster, any one that works will do.
---cluster-yes answers the questions of create and reshard; those of fix are always asked.
+Where a command takes a node of the cluster, any reachable node can be used.
+--cluster-yes confirms the prompts of create and reshard; fix always prompts.
 rebalance evens out the number of slots, or with --cluster-by (also --by) the load that
 CLUSTER SLOT-STATS reports. cpu and network are measured for --cluster-sample-time (6000).
 `)

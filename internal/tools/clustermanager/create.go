@@ -230,5 +230,5 @@ func (m *Manager) showMissing() {
 			m.logf(plan.Error, "   %s\n", addr)
 		}
 	}
-	m.logf(plan.Error, "Nodes talk to each other on their bus ports, by default 10000 above the ports for clients.\n")
+	m.logf(plan.Error, "Check that the cluster bus ports are open (by default, the client port plus 10000).\n")
 }

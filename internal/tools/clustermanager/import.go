@@ -67,7 +67,7 @@ func (m *Manager) importFrom(source *plan.Node) error {
 			return err
 		}
 		if len(page.Elems) != 2 {
-			return failf("[ERR] Node %s sent no reply to SCAN", source.Addr())
+			return failf("[ERR] Node %s sent an invalid reply to SCAN", source.Addr())
 		}
 		for _, key := range stringsOf(page.Elems[1]) {
 			target := owners[crc.Slot([]byte(key))]

@@ -134,8 +134,8 @@ func (m *Manager) Run() bool {
 
 // printError prints an error.
 func (m *Manager) printError(err error) {
-	var aside *message
-	if errors.As(err, &aside) && aside.stderr {
+	var msg *message
+	if errors.As(err, &msg) && msg.stderr {
 		if m.Watcher != nil {
 			m.Watcher.Report(err.Error())
 		}

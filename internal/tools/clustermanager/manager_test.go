@@ -12,7 +12,7 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// fakeNode answers each command at once.
+// fakeNode is a Conn that answers each command immediately.
 type fakeNode struct {
 	answer  func(args []string) resp.Value
 	replies []resp.Value
@@ -30,7 +30,7 @@ func (f *fakeNode) Reply() (v resp.Value, err error) {
 func refused(text string) resp.Value { return resp.Value{Type: resp.TypeError, Str: text} }
 func bulk(text string) resp.Value    { return resp.Value{Type: resp.TypeBulk, Str: text} }
 
-// holding is a node that has values, and forbids DEBUG unless digests is set.
+// holding returns a node with the given values. It rejects DEBUG unless digests is set.
 func holding(values map[string]string, digests bool) *fakeNode {
 	return &fakeNode{answer: func(args []string) resp.Value {
 		switch {
@@ -65,8 +65,9 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// TestMoveBreaksOff has a key refused in the middle of a move, whose slot must be neither given away nor forgotten.
-func TestMoveBreaksOff(t *testing.T) {
+// TestMoveFailsMidway checks that when a key is rejected during a move, the slot is not reassigned and the error names
+// it.
+func TestMoveFailsMidway(t *testing.T) {
 	from, to := &plan.Node{ID: "aa", Host: "a"}, &plan.Node{ID: "bb", Host: "b"}
 	from.Slots.Add(7)
 	node := &fakeNode{answer: func(args []string) resp.Value {
@@ -96,7 +97,7 @@ func TestMoveBreaksOff(t *testing.T) {
 	}
 }
 
-// TestMoveWithoutSelect: before anything of a slot moves, it is certain that the user sees all of its keys.
+// TestMoveWithoutSelect checks that no keys move unless the user can SELECT every database.
 func TestMoveWithoutSelect(t *testing.T) {
 	for _, allowed := range []int{0, 1} {
 		from, to := &plan.Node{ID: "aa", Host: "a"}, &plan.Node{ID: "bb", Host: "b"}
@@ -123,11 +124,11 @@ func TestMoveWithoutSelect(t *testing.T) {
 	}
 }
 
-func TestQuestionsEnd(t *testing.T) {
+func TestPromptsEndAtEOF(t *testing.T) {
 	target, source := &plan.Node{ID: "aa"}, &plan.Node{ID: "bb"}
 	for _, c := range []struct {
 		input   string
-		sources int // -1: an error
+		sources int // -1 for an error
 	}{
 		{"bb\ndone\n", 1}, {"bb\nBB\ndone\n", 1}, {"aa\nbb\ndone\n", 1}, {"all", 1}, {"done\n", 0}, {"", -1}, {"bb\n", -1}, {"cc\ndone\n", -1},
 	} {
@@ -164,9 +165,9 @@ func TestNodeJSON(t *testing.T) {
 	}
 }
 
-// TestMoveWhole has several slots moved: whole if the source can do that. If it can't, they move key by key, unless the
-// user wants only the one; if somebody has given the move up, nothing else is tried.
-func TestMoveWhole(t *testing.T) {
+// TestMoveAtomically checks that slots move atomically if the source supports it, and otherwise key by key unless
+// AtomicOnly is set. A canceled migration has no fallback.
+func TestMoveAtomically(t *testing.T) {
 	for _, c := range []struct {
 		answer, state, message string
 		only, whole            bool

@@ -19,8 +19,8 @@ type migrationRun struct {
 	err            error
 }
 
-// migrateSlot moves slot 5 between fake nodes. status returns the fields of the source's entry in CLUSTER
-// GETSLOTMIGRATIONS, some time after an attempt has begun.
+// migrateSlot moves slot 5 between fake nodes. status returns the fields of the source's CLUSTER GETSLOTMIGRATIONS
+// entry, given the attempt and the time since it began.
 func migrateSlot(t *testing.T, terminal bool, status func(attempt int, elapsed time.Duration) []any) (run migrationRun) {
 	synctest.Test(t, func(*testing.T) {
 		from, to := &plan.Node{ID: "aa", Host: "a", Port: 1}, &plan.Node{ID: "bb", Host: "b", Port: 2}
@@ -86,7 +86,7 @@ func TestMigrationProgress(t *testing.T) {
 	}
 }
 
-// A migration that fails after the target has accepted it is repeated, and never replaced by a move key by key.
+// A migration that fails after the target has accepted it is retried, and never falls back to key-by-key migration.
 func TestMigrationRetry(t *testing.T) {
 	const why = "no replica has acknowledged the data"
 	for _, c := range []struct {

@@ -235,7 +235,7 @@ func (m *Manager) replaceKeys(db int, from, to *plan.Node, keys []string) error 
 		if len(different) > 0 {
 			return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
 				"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
-				"Delete those that are not wanted, or use --cluster-replace to keep the values of the source node.",
+				"Delete the unwanted copies, or use --cluster-replace to keep the values of the source node.",
 				len(different), from.Addr(), to.Addr(), strings.Join(different, "\n    - "))
 		}
 	}
@@ -271,7 +271,7 @@ func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
 	}
 	sums := stringsOf(v)
 	if len(sums) != len(keys) {
-		return nil, &nodeError{addr: n.Addr(), text: "it sent a wrong number of digests"}
+		return nil, &nodeError{addr: n.Addr(), text: "wrong number of digests in the reply"}
 	}
 	for i, sum := range sums {
 		sums[i] = strings.TrimLeft(sum, "0")

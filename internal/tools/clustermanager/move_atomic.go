@@ -58,7 +58,8 @@ func (m *Manager) moveAtomically(steps []plan.Step, verbose bool) (moved int, er
 	default:
 		m.keyByKey[from] = true
 		if !isUnknownSubcommand(err) { // no warning for Redis or an old Valkey, which lack the command
-			m.logf(plan.Warning, "*** Slots of %s can't move whole, so they move key by key: %s\n", from.Addr(), why)
+			m.logf(plan.Warning, "*** Atomic slot migration from %s is not possible; migrating key by key: %s\n",
+				from.Addr(), why)
 		}
 		return 0, nil
 	}

@@ -32,7 +32,7 @@ func array(elems ...any) resp.Value {
 // statsOf replies to CLUSTER SLOT-STATS for the master that has the lower or the upper half of the slots.
 type statsOf func(first, last int) resp.Value
 
-// eachSlot is a statsOf that gives a slot the fields that a function returns.
+// eachSlot returns a statsOf that calls fields for each slot.
 func eachSlot(fields func(slot int) resp.Value) statsOf {
 	return func(first, last int) resp.Value {
 		reply := array()

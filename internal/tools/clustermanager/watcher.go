@@ -70,7 +70,7 @@ func (m *Manager) reviewChanges(changes ...Change) error {
 	}
 	now, err := m.topology()
 	if err == nil && now != planned {
-		err = failf("The cluster has changed since the plan was made, so nothing of it was done. Make a new one.")
+		err = failf("The cluster has changed since the plan was made, so the plan was not applied. Create a new plan.")
 	}
 	return err
 }

@@ -95,5 +95,4 @@ func (n stateKeys) dirtySet(slot int, cluster bool) string {
 }
 
 // errTakenOver means that this process no longer owns the checkpoint.
-var errTakenOver = errors.New("another redis-migrate has taken over, or the place of this one was removed from " +
-	"the target")
+var errTakenOver = errors.New("another redis-migrate has taken over, or the checkpoint was deleted from the target")

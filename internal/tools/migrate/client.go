@@ -36,7 +36,7 @@ type client struct {
 const retryAfter = 200 * time.Millisecond
 
 // errRestarted means that a target server may have lost keys that were already written.
-var errRestarted = errors.New("a server of the target was restarted or replaced")
+var errRestarted = errors.New("a target server was restarted or replaced")
 
 // request is a group of commands for one slot that are sent and retried together.
 type request struct {
@@ -52,9 +52,9 @@ type request struct {
 	at      []int        // the command index of each element of replies
 	keep    bool
 
-	inDoubt bool   // the request was sent, but it is unknown whether it ran
-	host    string // the server to send it to; "" for the slot's owner
-	asking  bool   // host is importing the slot, so send ASKING first
+	mayHaveRun bool   // the request was sent, but it is unknown whether it ran
+	host       string // the server to send it to; "" for the slot's owner
+	asking     bool   // host is importing the slot, so send ASKING first
 }
 
 type marker struct{ key, value string }
@@ -156,8 +156,8 @@ func (c *client) initConn(host string, to *conn) error {
 		var refused replyError
 		switch {
 		case errors.As(err, &refused):
-			c.logf("%s does not let connections of an earlier run be ended: wait some seconds before you start "+
-				"again after a crash (%v)", host, err)
+			c.logf("cannot close the connections of earlier runs on %s; after a crash, wait a few seconds before "+
+				"restarting (%v)", host, err)
 			c.name = ""
 		case err != nil:
 			return err
@@ -249,7 +249,7 @@ func (c *client) do(db int, reqs ...*request) error {
 		if !reply.is("ASK") {
 			c.refreshTopology() // on failure, keep the old slot map
 		}
-		if c.verify != nil && slices.ContainsFunc(reqs, func(u *request) bool { return u.inDoubt }) {
+		if c.verify != nil && slices.ContainsFunc(reqs, func(req *request) bool { return req.mayHaveRun }) {
 			if err := c.verify(); err != nil {
 				return err
 			}
@@ -270,18 +270,18 @@ func (e replyError) isFatal() bool { return e.is("READONLY", "NOAUTH", "NOPERM",
 func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 	var hosts []string
 	queues := map[string][]*request{}
-	for _, u := range reqs {
+	for _, req := range reqs {
 		host := c.host
 		if c.slots != nil {
-			host = c.slots[u.slot]
+			host = c.slots[req.slot]
 		}
-		if u.host != "" {
-			host = u.host
+		if req.host != "" {
+			host = req.host
 		}
 		if queues[host] == nil {
 			hosts = append(hosts, host)
 		}
-		queues[host] = append(queues[host], u)
+		queues[host] = append(queues[host], req)
 	}
 	fail := func(host string, reqs []*request, err error) {
 		left, why = append(left, reqs...), err
@@ -295,23 +295,23 @@ func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 		queues[host] = sent
 	}
 	for _, host := range hosts {
-		for i, u := range queues[host] {
-			err := c.conns[host].receive(u)
+		for i, req := range queues[host] {
+			err := c.conns[host].receive(req)
 			var reply replyError
 			if err != nil && !errors.As(err, &reply) {
-				for _, u := range queues[host][i:] {
-					u.inDoubt = true
+				for _, req := range queues[host][i:] {
+					req.mayHaveRun = true
 				}
 				fail(host, queues[host][i:], err)
 				break
 			}
 			if err != nil {
-				left, why = append(left, u), err
-				if u.asking {
-					u.asking, u.host = false, ""
+				left, why = append(left, req), err
+				if req.asking {
+					req.asking, req.host = false, ""
 				}
 				if reply.is("ASK") {
-					u.asking, u.host = true, string(reply)[strings.LastIndexByte(string(reply), ' ')+1:]
+					req.asking, req.host = true, string(reply)[strings.LastIndexByte(string(reply), ' ')+1:]
 				}
 			}
 		}
@@ -325,28 +325,28 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 	if err != nil {
 		return nil, err
 	}
-	for _, u := range reqs {
-		if u.inDoubt && u.once != nil {
-			v, err := to.call("GET", u.once.key)
+	for _, req := range reqs {
+		if req.mayHaveRun && req.once != nil {
+			v, err := to.call("GET", req.once.key)
 			if err != nil {
 				return nil, err
 			}
-			if v.Str == u.once.value {
+			if v.Str == req.once.value {
 				continue
 			}
 		}
-		sent = append(sent, u)
+		sent = append(sent, req)
 	}
-	for _, u := range sent {
-		u.replies, u.at, u.inDoubt = nil, nil, false
-		if u.asking {
+	for _, req := range sent {
+		req.replies, req.at, req.mayHaveRun = nil, nil, false
+		if req.asking {
 			to.send("ASKING")
 		}
-		to.out = append(to.out, u.text...)
+		to.out = append(to.out, req.text...)
 	}
 	if err := to.flush(); err != nil {
-		for _, u := range sent {
-			u.inDoubt = true
+		for _, req := range sent {
+			req.mayHaveRun = true
 		}
 		return nil, err
 	}
@@ -354,14 +354,14 @@ func (c *client) send(host string, db int, reqs []*request) (sent []*request, er
 }
 
 // receive reads the replies to a request. It returns a replyError if the request must be retried.
-func (c *conn) receive(u *request) error {
-	if u.asking {
+func (c *conn) receive(req *request) error {
+	if req.asking {
 		if _, err := c.replies.Read(); err != nil {
 			return err
 		}
 	}
 	var again error
-	for i := range u.n {
+	for i := range req.n {
 		v, err := c.replies.Read()
 		if err != nil {
 			return err
@@ -376,8 +376,8 @@ func (c *conn) receive(u *request) error {
 				again = e
 			}
 		}
-		if u.keep || failed || slices.ContainsFunc(v.Elems, resp.Value.IsError) {
-			u.replies, u.at = append(u.replies, v), append(u.at, i)
+		if req.keep || failed || slices.ContainsFunc(v.Elems, resp.Value.IsError) {
+			req.replies, req.at = append(req.replies, v), append(req.at, i)
 		}
 	}
 	return again
@@ -385,20 +385,20 @@ func (c *conn) receive(u *request) error {
 
 // command returns a request of one command whose reply is kept. key, unless it is empty, selects the slot.
 func (c *client) command(key string, args ...string) *request {
-	u := &request{text: resp.AppendCommand(nil, args...), n: 1, keep: true}
+	req := &request{text: resp.AppendCommand(nil, args...), n: 1, keep: true}
 	if key != "" {
-		u.slot = c.slot([]byte(key))
+		req.slot = c.slot([]byte(key))
 	}
-	return u
+	return req
 }
 
 // run runs one command on the server that owns key. An error reply is returned as a replyError.
 func (c *client) run(db int, key string, args ...string) (v resp.Value, err error) {
-	u := c.command(key, args...)
-	if err := c.do(db, u); err != nil {
+	req := c.command(key, args...)
+	if err := c.do(db, req); err != nil {
 		return v, err
 	}
-	v = u.replies[0]
+	v = req.replies[0]
 	if v.IsError() {
 		err = replyError(v.Str)
 	}
@@ -407,23 +407,23 @@ func (c *client) run(db int, key string, args ...string) (v resp.Value, err erro
 
 // info returns the fields of INFO, or of one INFO section, from host.
 func (c *client) info(host string, section ...string) (fields, error) {
-	u := c.command("", append([]string{"INFO"}, section...)...)
-	u.host = host
-	if err := c.do(0, u); err != nil {
+	req := c.command("", append([]string{"INFO"}, section...)...)
+	req.host = host
+	if err := c.do(0, req); err != nil {
 		return nil, err
 	}
-	return readInfo(u.replies[0].Str), nil
+	return readInfo(req.replies[0].Str), nil
 }
 
 // broadcast runs a command on each master in turn.
 func (c *client) broadcast(db int, args ...string) error {
 	for _, host := range c.masters() {
-		u := c.command("", args...)
-		u.host = host
-		if err := c.do(db, u); err != nil {
+		req := c.command("", args...)
+		req.host = host
+		if err := c.do(db, req); err != nil {
 			return err
 		}
-		if v := u.replies[0]; v.IsError() {
+		if v := req.replies[0]; v.IsError() {
 			return replyError(v.Str)
 		}
 	}
@@ -438,12 +438,12 @@ func (c *client) scan(db int, pattern string, each func(keys []string) error) er
 	}
 	for _, host := range c.masters() {
 		for args[1] = "0"; ; {
-			u := c.command("", args...)
-			u.host = host
-			if err := c.do(db, u); err != nil {
+			req := c.command("", args...)
+			req.host = host
+			if err := c.do(db, req); err != nil {
 				return err
 			}
-			v := u.replies[0]
+			v := req.replies[0]
 			if v.IsError() {
 				return replyError(v.Str)
 			}
@@ -470,12 +470,12 @@ type dbSize struct{ keys, expires int64 }
 func (c *client) databases() (map[int]dbSize, error) {
 	dbs := map[int]dbSize{}
 	for _, host := range c.masters() {
-		u := c.command("", "INFO", "keyspace")
-		u.host = host
-		if err := c.do(0, u); err != nil {
+		req := c.command("", "INFO", "keyspace")
+		req.host = host
+		if err := c.do(0, req); err != nil {
 			return nil, err
 		}
-		for line := range strings.Lines(u.replies[0].Str) {
+		for line := range strings.Lines(req.replies[0].Str) {
 			var db int
 			var p dbSize
 			if n, _ := fmt.Sscanf(line, "db%d:keys=%d,expires=%d", &db, &p.keys, &p.expires); n == 3 {

@@ -21,12 +21,12 @@ const (
 // compare reads all keys, or a random sample, from both sides and reports those that differ in type, value or TTL.
 func (m *migration) compare() error {
 	if m.from == nil {
-		m.report.logf("files are not compared: redis-check-rdb and redis-check-aof check them")
+		m.report.logf("cannot compare a file source; check it with redis-check-rdb or redis-check-aof")
 		return nil
 	}
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
-		return fmt.Errorf("the target: %w", err)
+		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
 	before, done := m.report.problemCount(), int64(0)
@@ -40,7 +40,7 @@ func (m *migration) compare() error {
 				return !m.Scope.includes([]byte(key)) || rand.Float64() >= m.Verify
 			})
 			done += int64(len(keys))
-			m.report.showProgress("compares", "keys", done, int64(float64(m.keys)*m.Verify))
+			m.report.showProgress("comparing", "keys", done, int64(float64(m.keys)*m.Verify))
 			return m.compareKeys(to, db, keys)
 		}))
 	}
@@ -106,7 +106,7 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 		switch {
 		case value.Null && dstValue.Null || ttl >= 0 && ttl < toleranceMs: // the key is missing or about to expire
 		case ttl < 0 != (dstTTL < 0) || abs(ttl-dstTTL) > toleranceMs:
-			differ[key] = fmt.Sprintf("expires in %d ms, in the target in %d ms", ttl, dstTTL)
+			differ[key] = fmt.Sprintf("TTL is %d ms in the source and %d ms in the target", ttl, dstTTL)
 		}
 		if text := m.valueDifference(value, dstValue); text != "" && (ttl < 0 || ttl >= toleranceMs) {
 			differ[key] = text
@@ -126,7 +126,7 @@ func (m *migration) valueDifference(src, dst resp.Value) string {
 	}
 	switch {
 	case src.IsError() || dst.IsError():
-		return fmt.Sprintf("DUMP replies %s and %s", src, dst)
+		return fmt.Sprintf("DUMP returned %s in the source and %s in the target", src, dst)
 	case dst.Null && !src.Null:
 		return "missing in the target"
 	case src.Null && !dst.Null:
@@ -141,7 +141,7 @@ func (m *migration) valueDifference(src, dst resp.Value) string {
 	}
 	kind, dstKind := a.Type.Kind(), b.Type.Kind()
 	if kind != dstKind {
-		return fmt.Sprintf("a %s, in the target a %s", kind, dstKind)
+		return fmt.Sprintf("type is %s in the source and %s in the target", kind, dstKind)
 	}
 	var d rdb.Decoder
 	sum, err := digestOf(kind, func(v rdb.Visitor) error { return d.Record(a, v) })
@@ -150,7 +150,7 @@ func (m *migration) valueDifference(src, dst resp.Value) string {
 		return err.Error()
 	}
 	if sum != dstSum {
-		return fmt.Sprintf("another %s", kind)
+		return fmt.Sprintf("the %s value differs", kind)
 	}
 	return ""
 }

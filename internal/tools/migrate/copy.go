@@ -124,8 +124,8 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	reqs, all := make([]request, n), make([]*request, 0, n)
 	w.script.Buf = make([]byte, 0, p.keys.Bytes()+64*n)
 	for i := range n {
-		if u := &reqs[i]; c.encode(to, w, p.keys.Record(i), u) {
-			all = append(all, u)
+		if req := &reqs[i]; c.encode(to, w, p.keys.Record(i), req) {
+			all = append(all, req)
 		}
 	}
 	if err := to.do(p.db, all...); err != nil {
@@ -144,8 +144,8 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	return nil
 }
 
-// encode fills in u with the commands that write a key, and reports whether it succeeded.
-func (c *copier) encode(to *client, w *writer, r *rdb.Record, u *request) bool {
+// encode fills in req with the commands that write a key, and reports whether it succeeded.
+func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool {
 	from, count := len(w.script.Buf), w.script.N
 	err := w.record(r)
 	if err != nil && !errors.Is(err, rdb.ReasonEmptyKey) {
@@ -155,7 +155,7 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, u *request) bool {
 		w.script.Buf, w.script.N = w.script.Buf[:from], count
 		return false
 	}
-	u.slot, u.text, u.n = to.slot(r.Name), w.script.Buf[from:], w.script.N-count
+	req.slot, req.text, req.n = to.slot(r.Name), w.script.Buf[from:], w.script.N-count
 	return true
 }
 
@@ -165,19 +165,19 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 	r := p.keys.Record(i)
 	if strings.Contains(reason, "DUMP payload version") || strings.Contains(reason, "Bad data format") {
 		w.noRestore = true
-		u := &request{}
-		ok := c.encode(to, w, r, u)
+		req := &request{}
+		ok := c.encode(to, w, r, req)
 		w.noRestore = false
 		if !ok {
 			return nil
 		}
-		if err := to.do(p.db, u); err != nil {
+		if err := to.do(p.db, req); err != nil {
 			return err
 		}
-		if len(u.replies) == 0 {
+		if len(req.replies) == 0 {
 			return nil
 		}
-		reason = u.replies[0].Str
+		reason = req.replies[0].Str
 	}
 	c.report.problem("%.100q was not copied: %s", r.Name, reason)
 	return nil
@@ -192,17 +192,17 @@ func (c *copier) copyLarge(db int, r *rdb.Record, read func(rdb.Visitor) error) 
 	part := c.state.chunkMarker(slot, to.isCluster())
 	name, refused := string(r.Name), ""
 	err := w.streamed(r, read, func() error {
-		u := &request{slot: slot, n: w.script.N + 3, once: &marker{part, newToken()}}
-		u.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
-		u.text = resp.AppendCommand(u.text, "SET", u.once.key, u.once.value)
-		u.text = resp.AppendCommand(u.text, "EXEC")
+		req := &request{slot: slot, n: w.script.N + 3, once: &marker{part, newToken()}}
+		req.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
+		req.text = resp.AppendCommand(req.text, "SET", req.once.key, req.once.value)
+		req.text = resp.AppendCommand(req.text, "EXEC")
 		c.report.bytes.Add(int64(len(w.script.Buf)))
 		w.script.Buf, w.script.N = w.script.Buf[:0], 0
-		if err := to.do(db, u); err != nil {
+		if err := to.do(db, req); err != nil {
 			return err
 		}
-		if len(u.replies) > 0 && refused == "" {
-			refused = u.replies[0].String()
+		if len(req.replies) > 0 && refused == "" {
+			refused = req.replies[0].String()
 		}
 		return nil
 	})
@@ -222,7 +222,7 @@ func (c *copier) copyLarge(db int, r *rdb.Record, read func(rdb.Visitor) error) 
 
 // errCommandAmongKeys rejects an RDB file that contains commands. A Valkey 9.2 replica receives such a file from a
 // master that saves without forking.
-var errCommandAmongKeys = errors.New("the file has commands among its keys: load it into a server and save it anew")
+var errCommandAmongKeys = errors.New("the RDB file contains commands: load it into a server and save it again")
 
 // copySnapshot copies all keys and functions of an RDB file.
 func (c *copier) copySnapshot(in *rdb.Reader) error {
@@ -250,12 +250,12 @@ func (c *copier) copySnapshot(in *rdb.Reader) error {
 // copyLibrary loads a function library into the target.
 func (c *copier) copyLibrary(code string) error {
 	if c.to[0].format < 10 {
-		c.report.problem("a library of functions was not copied: the target is older than Redis 7.0")
+		c.report.problem("a function library was not copied: the target is older than Redis 7.0")
 		return nil
 	}
 	err := c.to[0].broadcast(0, "FUNCTION", "LOAD", "REPLACE", code)
 	if reply, ok := err.(replyError); ok && !reply.isFatal() {
-		c.report.problem("a library of functions was not copied: %s", reply)
+		c.report.problem("a function library was not copied: %s", reply)
 		return nil
 	}
 	return err

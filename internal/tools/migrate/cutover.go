@@ -18,11 +18,11 @@ func (m *migration) monitor(done <-chan struct{}) {
 			return
 		case <-cut:
 			requested, cut = true, nil
-			m.report.logf("cuts over as soon as all is copied")
+			m.report.logf("cutover requested; it starts when the copy is complete")
 		case <-tick.C:
 		}
 		if !m.allCopied() {
-			m.report.showProgress("copies", "keys", m.report.keys.Load(), m.keys)
+			m.report.showProgress("copying", "keys", m.report.keys.Load(), m.keys)
 			continue
 		}
 		if m.Once {
@@ -34,7 +34,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 			if keys := m.report.keys.Load(); keys > 0 {
 				m.report.logf("copied %d keys", keys)
 			}
-			m.report.logf("follows the changes")
+			m.report.logf("replicating changes")
 			tick.Reset(time.Second)
 		}
 		lag, err := m.lag()
@@ -46,7 +46,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 			return
 		}
 		if err != nil {
-			m.report.logf("nobody knows how far the source is: %v", err)
+			m.report.logf("cannot read the source's replication offset: %v", err)
 			time.Sleep(progressInterval)
 			continue
 		}

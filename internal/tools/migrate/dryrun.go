@@ -29,7 +29,7 @@ func (k kinds) String() string {
 func (m *migration) dryRun() error {
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
-		return fmt.Errorf("the target: %w", err)
+		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
 	dbs, err := m.from.databases()
@@ -39,12 +39,12 @@ func (m *migration) dryRun() error {
 	for db, has := range dbs {
 		targetDB, ok := m.Scope.db(db)
 		if !ok {
-			m.report.logf("database %d: %d keys stay", db, has.keys)
+			m.report.logf("database %d: %d keys, not selected", db, has.keys)
 			continue
 		}
 		m.report.logf("database %d: %d keys, into database %d", db, has.keys, targetDB)
 		if _, err := to.run(targetDB, "", "PING"); err != nil {
-			m.report.problem("database %d has no place in the target: %v", db, err)
+			m.report.problem("database %d cannot be selected in the target: %v", db, err)
 		}
 	}
 	taken, err := m.nonEmptyDBs(to)
@@ -78,9 +78,9 @@ func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
 				return nil
 			}
 			err := m.from.do(db, reqs...)
-			for _, u := range reqs {
-				if len(u.replies) > 0 {
-					n.add(u.replies[0].Str)
+			for _, req := range reqs {
+				if len(req.replies) > 0 {
+					n.add(req.replies[0].Str)
 				}
 			}
 			return err
@@ -110,13 +110,13 @@ func (k *kinds) add(name string) {
 // reportUnsupported reports the types that the target does not support.
 func (m *migration) reportUnsupported(n kinds, format int) {
 	if n[rdb.KindStream] > 0 && format < 9 {
-		m.report.problem("%d streams: the target is older than Redis 5.0", n[rdb.KindStream])
+		m.report.problem("%d streams cannot be copied: the target is older than Redis 5.0", n[rdb.KindStream])
 	}
 	if n[rdb.KindArray] > 0 && !rdb.TypeArray.In(format) {
-		m.report.problem("%d arrays: the target has none", n[rdb.KindArray])
+		m.report.problem("%d arrays cannot be copied: the target does not support arrays", n[rdb.KindArray])
 	}
 	if n[rdb.KindModule] > 0 {
-		m.report.problem("%d values of modules: the target needs the same modules", n[rdb.KindModule])
+		m.report.problem("%d module values require the same modules in the target", n[rdb.KindModule])
 	}
 }
 
@@ -145,7 +145,7 @@ func (m *migration) unknownCommands(to *client) error {
 	}
 	for i, e := range known.Elems {
 		if e.Null || len(e.Elems) == 0 {
-			m.report.problem("%s was used, and is unknown to the target", strings.ToUpper(names[i]))
+			m.report.problem("%s is used on the source but is unknown to the target", strings.ToUpper(names[i]))
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (m *migration) unknownCommands(to *client) error {
 func (m *migration) dryRunFiles(names []string) error {
 	to, err := newClient(m.To, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
-		return fmt.Errorf("the target: %w", err)
+		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
 	var n kinds
@@ -168,7 +168,7 @@ func (m *migration) dryRunFiles(names []string) error {
 		defer file.Close()
 		in := bufio.NewReader(file)
 		if !isRDB(in) {
-			m.report.logf("%s: commands", name)
+			m.report.logf("%s: contains commands, which a dry run does not examine", name)
 			continue
 		}
 		r := rdb.NewReader(in, rdb.ReadOptions{})
@@ -193,7 +193,7 @@ func (m *migration) dryRunFiles(names []string) error {
 		m.report.logf("%s: %s", name, n)
 	}
 	if libraries > 0 && to.format < 10 {
-		m.report.problem("%d libraries of functions: the target is older than Redis 7.0", libraries)
+		m.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", libraries)
 	}
 	m.reportUnsupported(n, to.format)
 	return m.result(nil)

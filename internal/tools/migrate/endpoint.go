@@ -32,7 +32,7 @@ func parseEndpoint(text string) (*Endpoint, error) {
 		return nil, err
 	}
 	if server.DB != 0 {
-		return nil, fmt.Errorf("/%d: databases are chosen by --db", server.DB)
+		return nil, fmt.Errorf("/%d: select databases with --db", server.DB)
 	}
 	return &Endpoint{Server: *server}, nil
 }
@@ -126,7 +126,7 @@ func slotsByHost(ranges []slotRange) map[string]string {
 }
 
 // errMoved means that a shard's slots have moved between masters, so its changes are no longer in one stream.
-var errMoved = errors.New("slots of the source have moved to other masters: end resharding there, then start again")
+var errMoved = errors.New("slots of the source have moved to other masters: finish resharding, then run again")
 
 // masterAddr returns the address of the shard's current master.
 func (s shard) masterAddr() (string, error) {

@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-func TestParseSite(t *testing.T) {
+func TestParseEndpoint(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dump.rdb")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-func TestPlace(t *testing.T) {
+func TestCheckpoint(t *testing.T) {
 	p := checkpoint{Owner: newToken(), Copy: newToken(), ID: "abc", Offset: 1 << 40, DB: 3, Copied: true, Seq: 7}
 	if got, ok := parseCheckpoint(p.String()); !ok || got != p {
 		t.Errorf("%+v, want %+v", got, p)

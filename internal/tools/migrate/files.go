@@ -22,7 +22,7 @@ func (s *Endpoint) fileNames() ([]string, error) {
 	} else if info.IsDir() {
 		found, _ := filepath.Glob(filepath.Join(s.Path, "*.manifest")) // the pattern is well formed
 		if len(found) != 1 {
-			return nil, fmt.Errorf("%s has %d manifests of an append-only file, not one", s.Path, len(found))
+			return nil, fmt.Errorf("%s contains %d AOF manifests; expected one", s.Path, len(found))
 		}
 		manifest = found[0]
 	} else if filepath.Ext(s.Path) != ".manifest" {
@@ -59,7 +59,7 @@ type input struct {
 func (in input) Read(p []byte) (int, error) {
 	n, err := in.Reader.Read(p)
 	*in.read += int64(n)
-	in.report.showProgress("reads", progress.Bytes, *in.read, in.total)
+	in.report.showProgress("reading", progress.Bytes, *in.read, in.total)
 	return n, err
 }
 
@@ -82,7 +82,7 @@ func (m *migration) migrateFiles() error {
 	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}
 	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
-		return fmt.Errorf("the target: %w", err)
+		return fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
 	if err := m.begin(false); err != nil {
@@ -124,7 +124,7 @@ func (m *migration) migrateFile(s *stream, f *follower, in input) error {
 	}
 	err := f.run(aof.NewReader(rest, f.checkpoint.Offset))
 	if errors.Is(err, aof.ErrTruncated) {
-		m.report.problem("%s ends in the middle of a command: all before it was moved", in.file.Name())
+		m.report.problem("%s ends in the middle of a command; all earlier commands were migrated", in.file.Name())
 		return nil
 	}
 	if err == io.EOF {

@@ -74,12 +74,12 @@ func (f *follower) run(in *aof.Reader) error {
 		args, err := in.Next()
 		switch {
 		case err == io.EOF || errors.Is(err, aof.ErrTruncated):
-			if flushed := f.flush(); flushed != nil {
-				return flushed
+			if flushErr := f.flush(); flushErr != nil {
+				return flushErr
 			}
 			return err
 		case err != nil:
-			return fmt.Errorf("changes up to byte %d: %w", in.Offset(), err)
+			return fmt.Errorf("reading the command stream at offset %d: %w", in.Offset(), err)
 		}
 		if err := f.process(args, in.Offset()); err != nil {
 			return err
@@ -104,13 +104,13 @@ func (f *follower) loadState() error {
 		reqs[slot] = f.to.command(name, "GET", name)
 	}
 	err = f.to.do(0, reqs...)
-	for slot, u := range reqs {
-		var copied string
+	for slot, req := range reqs {
+		var copyToken string
 		var offset int64
-		if len(u.replies) == 0 {
+		if len(req.replies) == 0 {
 			continue
 		}
-		if n, _ := fmt.Sscan(u.replies[0].Str, &copied, &offset); n == 2 && copied == f.checkpoint.Copy &&
+		if n, _ := fmt.Sscan(req.replies[0].Str, &copyToken, &offset); n == 2 && copyToken == f.checkpoint.Copy &&
 			offset > f.checkpoint.Offset {
 			f.slotOffsets[slot] = offset
 		}
@@ -283,8 +283,13 @@ func keysOf(row *cmdtable.Row, args [][]byte, buf []cmdtable.KeyRef) []cmdtable.
 // split handles a command whose keys span several slots or are only partly in scope. DEL, UNLINK and MSET are split by
 // key; the keys of other commands are marked dirty.
 func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) {
-	step := map[string]int{"del": 1, "unlink": 1, "mset": 2}[name]
-	if step == 0 {
+	var step int // arguments per key
+	switch name {
+	case "del", "unlink":
+		step = 1
+	case "mset":
+		step = 2
+	default:
 		f.markDirty(row, args)
 		return
 	}
@@ -303,7 +308,7 @@ func (f *follower) processKeyless(db int, name string, args [][]byte) {
 	case !f.to.isCluster() && f.scope.Match == "":
 		f.add(0, db, args)
 	default:
-		f.report.problem("%s has no keys, nobody knows what it changes: not followed", args[0])
+		f.report.problem("%s was skipped: it has no keys, so its effect is unknown", args[0])
 	}
 }
 
@@ -324,7 +329,8 @@ func (f *follower) processSwapDB(args [][]byte) {
 		f.add(0, 0, [][]byte{args[0], strconv.AppendInt(nil, int64(targetDB[0]), 10),
 			strconv.AppendInt(nil, int64(targetDB[1]), 10)})
 	case 1:
-		f.report.problem("SWAPDB %s %s: only one of them is moved, and has the keys from before", args[1], args[2])
+		f.report.problem("SWAPDB %s %s: skipped because only one of the databases is migrated; it keeps its old keys",
+			args[1], args[2])
 	}
 }
 

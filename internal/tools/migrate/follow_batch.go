@@ -163,7 +163,7 @@ func (f *follower) repair(b *batch) error {
 		}
 	}
 	if text, src := failed[-1]; src || aborted != "" && len(failed) == 0 {
-		return fmt.Errorf("the target refuses a transaction: %s%s", text, aborted)
+		return fmt.Errorf("the target rejected a transaction: %s%s", text, aborted)
 	}
 	if len(failed) == 0 {
 		return nil
@@ -194,7 +194,7 @@ func (f *follower) repair(b *batch) error {
 		}
 		key := args[keys[0].Pos]
 		if bytes.HasPrefix(key, []byte(stateKeyPrefix)) {
-			return fmt.Errorf("the target refuses %s %s: %s", args[0], key, reason)
+			return fmt.Errorf("the target rejected %s %s: %s", args[0], key, reason)
 		}
 		f.report.notice("%s %.100q: %s; the key will be copied again", args[0], key, reason)
 		f.markDirty(row, args)

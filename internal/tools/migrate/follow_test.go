@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// waiting is what a follower has gathered of some commands, by slot in a cluster.
-func waiting(t *testing.T, scope *Scope, cluster bool, lines ...string) []string {
+// queued feeds commands to a follower and returns the queued changes, by slot in a cluster.
+func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string {
 	t.Helper()
 	to := &client{}
 	if cluster {
@@ -79,16 +79,15 @@ func TestChanges(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			slices.Sort(c.want)
-			if got := waiting(t, &c.scope, c.cluster, c.in...); !slices.Equal(got, c.want) {
+			if got := queued(t, &c.scope, c.cluster, c.in...); !slices.Equal(got, c.want) {
 				t.Errorf("%q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-// Keys live longer while they are followed, whatever the unit of the time. A relative one has begun when the source
-// sent it.
-func TestProlong(t *testing.T) {
+// TTLs are extended in every time unit. A relative TTL counts from when the source sent the command.
+func TestExtendTTL(t *testing.T) {
 	ms, s := ttlExtension.Milliseconds(), int64(ttlExtension.Seconds())
 	for line, want := range map[string]string{
 		"pexpireat k 5":     fmt.Sprint("pexpireat k ", ms+5),

@@ -19,18 +19,18 @@ import (
 
 const usage = `Usage: redis-migrate [options] SOURCE TARGET
 
-Copies all keys from the source to the target, then follows the source's changes until it is told to
-cut over. Interrupted in whatever way, the same command goes on.
+Copies all keys from the source to the target, then replicates the source's changes until the
+cutover. After any interruption, run the same command again to resume.
 
 SOURCE and TARGET are
   host[:port]                                  a server, or any node of a cluster
   /path/of/redis.sock                          a server's unix socket
   redis://[[user:]password@]host[:port]        the same; rediss:// with TLS
   sentinel://[[user:]password@]host:port[,...]/master
-The source may also be an RDB file, an append-only file, or the directory of one.
-Passwords can be in REDIS_MIGRATE_SOURCE_PASSWORD and REDIS_MIGRATE_TARGET_PASSWORD instead.
+The source may also be an RDB file, an append-only file, or an AOF directory.
+Passwords can also be set in REDIS_MIGRATE_SOURCE_PASSWORD and REDIS_MIGRATE_TARGET_PASSWORD.
 
-SIGUSR1 cuts over: what is missing is applied, and the tool ends. --cutover does the same by itself.
+SIGUSR1 or --cutover starts the cutover: the tool applies the remaining changes and exits.
 
 Options:
 `
@@ -62,7 +62,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		for s := range signals {
 			if s == os.Interrupt || s == syscall.SIGTERM {
 				// No cleanup is needed, because the tool is safe to kill at any time.
-				fmt.Fprintln(stderr, "\nredis-migrate: stopped. The same command goes on.")
+				fmt.Fprintln(stderr, "\nredis-migrate: stopped. Run the same command again to resume.")
 				os.Exit(exitStopped)
 			}
 			select {
@@ -93,53 +93,52 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 		io.WriteString(stderr, usage)
 		f.PrintDefaults()
 	}
-	f.BoolVar(&o.Once, "once", false, "end after the copy, without following changes")
-	f.BoolVar(&o.Scan, "scan", false, "read with SCAN and DUMP, where the source serves no replicas (PSYNC is "+
-		"blocked). It passes over all keys until nobody has written meanwhile: from the cut-over on applications "+
-		"must not write")
-	f.Func("cutover", "cut over as soon as no more than so many `bytes` of changes are missing", func(s string) error {
+	f.BoolVar(&o.Once, "once", false, "exit after the initial copy, without replicating changes")
+	f.BoolVar(&o.Scan, "scan", false, "read with SCAN and DUMP, for sources that block PSYNC. Repeats until a pass "+
+		"sees no writes, so applications must stop writing at the cutover")
+	f.Func("cutover", "cut over when the replication lag is at most this many `bytes`", func(s string) error {
 		return parseSize(s, &o.CutoverLag)
 	})
-	f.DurationVar(&o.Pause, "pause", 0, "hold back writes at the source (CLIENT PAUSE, Redis 6.2) from the "+
-		"cut-over until this `duration` after the target is complete, e.g. 30s")
-	f.BoolVar(&o.Flush, "flush", false, "the target's databases may be emptied, whenever a copy begins")
+	f.DurationVar(&o.Pause, "pause", 0, "pause writes on the source (CLIENT PAUSE, Redis 6.2) during the cutover "+
+		"and for this `duration` afterwards, e.g. 30s")
+	f.BoolVar(&o.Flush, "flush", false, "allow emptying the target's databases whenever a copy starts")
 	f.BoolVar(&o.Replace, "replace", false,
-		"the target may have keys: those of the same name are replaced, others stay")
-	f.BoolVar(&o.DryRun, "dry-run", false, "only tell what there is to move, and what the target cannot take")
-	verify := f.Float64("verify", 0, "in the end compare so many `percent` of the keys, 100 for all")
-	compare := f.Float64("compare", 0, "only compare so many `percent` of the keys")
-	f.Func("db", "`databases` to move, with new numbers for some: 0,1,5:2 moves 5 into 2", o.Scope.parseDBs)
-	f.StringVar(&o.Scope.Match, "match", "", "move only keys that match a `pattern`, as SCAN has it")
-	f.Func("type", "copy only values of `types`: string,list,set,zset,hash,stream. Needs --once", o.Scope.parseKinds)
-	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy no more than so many keys per second")
-	f.Func("max-bytes", "read no more than so many `bytes` per second from the source, e.g. 20mb",
+		"allow a non-empty target; keys with the same name are overwritten")
+	f.BoolVar(&o.DryRun, "dry-run", false, "only report what would be migrated and what the target does not support")
+	verify := f.Float64("verify", 0, "after the migration, compare this `percentage` of the keys (100 for all)")
+	compare := f.Float64("compare", 0, "compare this `percentage` of the keys without migrating")
+	f.Func("db", "`databases` to migrate; 0,1,5:2 selects 0, 1 and 5, and maps 5 to 2", o.Scope.parseDBs)
+	f.StringVar(&o.Scope.Match, "match", "", "migrate only keys that match this glob `pattern`, as in SCAN")
+	f.Func("type", "copy only these `types`: string,list,set,zset,hash,stream; requires --once", o.Scope.parseKinds)
+	f.Int64Var(&o.KeysPerSecond, "max-keys", 0, "copy at most this many keys per second")
+	f.Func("max-bytes", "read at most this many `bytes` per second from the source, e.g. 20mb",
 		func(s string) error { return parseSize(s, &o.BytesPerSecond) })
-	f.StringVar(&o.Spool, "spool", "", "`directory` for what waits for the target: up to the size of the source's "+
-		"snapshot and the changes during the copy (default: that for temporary files)")
+	f.StringVar(&o.Spool, "spool", "", "`directory` for buffered data; needs space for the snapshot plus the "+
+		"changes during the copy (default: the temporary directory)")
 	f.DurationVar(&o.RetryTimeout, "patience", o.RetryTimeout,
-		"the `duration` for which a server may be away, full or loading before the tool gives up")
+		"maximum `duration` to wait for a server that is unreachable, full or loading")
 	var encryption tlsconf.Client
 	f.StringVar(&encryption.CACert, "cacert", "",
-		"`file` of the authorities that certificates are verified by (default: the system's)")
-	f.StringVar(&encryption.CACertDir, "cacertdir", "", "`directory` of such files")
-	f.StringVar(&encryption.Cert, "cert", "", "`file` of the certificate to show to servers that want one")
-	f.StringVar(&encryption.Key, "key", "", "`file` of its private key")
+		"CA certificate `file` (default: the system's CAs)")
+	f.StringVar(&encryption.CACertDir, "cacertdir", "", "`directory` of CA certificates")
+	f.StringVar(&encryption.Cert, "cert", "", "client certificate `file`")
+	f.StringVar(&encryption.Key, "key", "", "client private key `file`")
 	f.BoolVar(&encryption.Insecure, "insecure", false, "do not verify certificates")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	if f.NArg() != 2 {
-		return nil, errors.New("needs SOURCE and TARGET; --help tells more")
+		return nil, errors.New("SOURCE and TARGET are required; see --help")
 	}
 	var err error
 	if o.From, err = parseEndpoint(f.Arg(0)); err != nil {
-		return nil, fmt.Errorf("the source: %w", err)
+		return nil, fmt.Errorf("source: %w", err)
 	}
 	if o.To, err = parseEndpoint(f.Arg(1)); err != nil {
-		return nil, fmt.Errorf("the target: %w", err)
+		return nil, fmt.Errorf("target: %w", err)
 	}
 	if o.To.Path != "" {
-		return nil, errors.New("the target has to be a server: redis-cli --rdb writes files")
+		return nil, errors.New("the target must be a server; use redis-cli --rdb to write a file")
 	}
 	if p := os.Getenv("REDIS_MIGRATE_SOURCE_PASSWORD"); p != "" {
 		o.From.Password = p
@@ -159,7 +158,7 @@ func parseOptions(args []string, stderr io.Writer) (*Options, error) {
 		o.Verify = *compare / 100
 	}
 	if o.Scope.Kinds != nil && !o.Once && o.From.Path == "" {
-		return nil, errors.New("--type needs --once: changes do not say of which type a key is")
+		return nil, errors.New("--type needs --once: replicated commands do not include the key's type")
 	}
 	return o, nil
 }
@@ -185,10 +184,10 @@ func (s *Scope) parseDBs(text string) error {
 		a, err := strconv.Atoi(from)
 		b, errTo := strconv.Atoi(to)
 		if err = errors.Join(err, errTo); err != nil || a < 0 || b < 0 {
-			return fmt.Errorf("%q is no database", part)
+			return fmt.Errorf("invalid database %q", part)
 		}
 		if taken[b] {
-			return fmt.Errorf("two databases would be mixed in database %d", b)
+			return fmt.Errorf("two source databases map to database %d", b)
 		}
 		s.DBs[a], taken[b] = b, true
 	}
@@ -205,7 +204,7 @@ func (s *Scope) parseKinds(text string) error {
 			}
 		}
 		if !found {
-			return fmt.Errorf("%q is no type", name)
+			return fmt.Errorf("unknown type %q", name)
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func (m *migration) pauseSource() error {
 		from.close()
 		return err
 	}
-	m.report.logf("the source takes no writes")
+	m.report.logf("paused writes on the source")
 	p.renewal.Go(p.renew)
 	m.pause = p
 	return nil
@@ -48,7 +48,7 @@ func (p *pause) extend() error {
 		return fmt.Errorf("CLIENT PAUSE: %w", err)
 	}
 	if late := time.Since(p.until); !p.until.IsZero() && late > 0 {
-		p.report.problem("the source took writes for %v during the cut-over: compare both sides",
+		p.report.problem("the source accepted writes for %v during the cutover: check the target with --compare",
 			late.Round(time.Millisecond))
 	}
 	p.until = requested.Add(p.length)
@@ -82,7 +82,7 @@ func (m *migration) finishPause() error {
 	if err := p.extend(); err != nil {
 		return err
 	}
-	m.report.logf("the source takes no writes for another %v: applications are to turn to the target now", m.Pause)
+	m.report.logf("writes on the source stay paused for %v: switch applications to the target now", m.Pause)
 	return nil
 }
 

@@ -42,8 +42,8 @@ const arrivalResolution = 100 * time.Millisecond
 
 // errHistory means that the source cannot resume from the checkpoint, because its replication ID has changed or its
 // backlog no longer covers the offset.
-var errHistory = errors.New("the source no longer has the changes that follow: a new copy is needed, for which " +
-	"--flush empties the target")
+var errHistory = errors.New("the source cannot resume from the checkpoint: use --flush to empty the target and " +
+	"copy again")
 
 // errSnapshot means that the snapshot transfer failed.
 var errSnapshot = errors.New("the snapshot was interrupted")
@@ -55,7 +55,7 @@ var errClosed = errors.New("the link was closed")
 type errNoPSYNC string
 
 func (e errNoPSYNC) Error() string {
-	return "the source does not let itself be followed (" + string(e) + "): read it with --scan"
+	return "the source does not allow replication (" + string(e) + "): read it with --scan"
 }
 
 // open starts replication and a goroutine that receives the data. It requests a partial resynchronization from l.id and
@@ -213,12 +213,12 @@ func (l *replLink) reconnect(why error) error {
 	if l.isClosed() {
 		return io.EOF
 	}
-	l.logf("%s: the link was cut (%v)", l.shard, why)
+	l.logf("%s: replication connection lost (%v)", l.shard, why)
 	for began := time.Now(); !l.isClosed(); time.Sleep(retryAfter) {
 		o, err := l.connect()
 		switch {
 		case err == nil && o.Partial:
-			l.logf("%s: goes on where it was", l.shard)
+			l.logf("%s: reconnected and resumed replication", l.shard)
 			return nil
 		case err == nil:
 			l.close()

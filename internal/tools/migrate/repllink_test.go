@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// A link that is closed while it is cut stays closed, though the master can be reached again.
-func TestLinkClosedWhileCut(t *testing.T) {
+// A link that is closed while disconnected stays closed, even if the master becomes reachable again.
+func TestLinkClosedWhileDisconnected(t *testing.T) {
 	master, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +26,7 @@ func TestLinkClosedWhileCut(t *testing.T) {
 			t.Error(err)
 			return
 		}
-		for lines := bufio.NewScanner(conn); lines.Scan(); { // a line of each request is its name
+		for lines := bufio.NewScanner(conn); lines.Scan(); { // the command name is one of the lines of each request
 			switch strings.ToUpper(lines.Text()) {
 			case "PING", "REPLCONF":
 				io.WriteString(conn, "+OK\r\n")
@@ -45,8 +45,8 @@ func TestLinkClosedWhileCut(t *testing.T) {
 	<-ended
 }
 
-// The link knows how long each change has waited to be applied.
-func TestLinkWaited(t *testing.T) {
+// The link reports how long each change has been waiting to be applied.
+func TestLinkAge(t *testing.T) {
 	l := &replLink{}
 	l.recordArrival(100)
 	l.arrivals[0].at = time.Now().Add(-time.Hour)

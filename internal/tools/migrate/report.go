@@ -92,7 +92,7 @@ func (r *report) showLag(lag int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if rate, ok := r.due(r.changes.Load()); ok {
-		r.line("follows: %.0f changes/s, %d bytes behind", rate, lag)
+		r.line("replicating: %.0f changes/s, %d bytes behind", rate, lag)
 	}
 }
 

@@ -62,7 +62,7 @@ type stream struct {
 
 // ErrProblems means that the target differs from the source or, in a dry run, would differ. Each problem has been
 // reported.
-var ErrProblems = errors.New("not all is as in the source")
+var ErrProblems = errors.New("the target does not match the source")
 
 // Run performs the migration that o describes.
 func Run(o *Options) error {
@@ -72,7 +72,7 @@ func Run(o *Options) error {
 	}
 	var err error
 	if m.from, err = newClient(o.From, "", o.RetryTimeout, m.report.logf); err != nil {
-		return fmt.Errorf("the source: %w", err)
+		return fmt.Errorf("source: %w", err)
 	}
 	defer m.from.close()
 	if err := m.countKeys(); err != nil {
@@ -107,7 +107,7 @@ const maxAttempts = 10
 // result returns err, or ErrProblems if err is nil and problems were reported.
 func (m *migration) result(err error) error {
 	if n := m.report.problemCount(); err == nil && n > 0 {
-		return fmt.Errorf("%w: %d problems, told above", ErrProblems, n)
+		return fmt.Errorf("%w: %d problems, listed above", ErrProblems, n)
 	}
 	return err
 }
@@ -143,7 +143,7 @@ func (m *migration) follow() error {
 		s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope), copied: make(chan struct{})}
 		m.streams = append(m.streams, s)
 		if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
-			return fmt.Errorf("the target: %w", err)
+			return fmt.Errorf("target: %w", err)
 		}
 	}
 	resumed, err := m.resume()
@@ -216,7 +216,7 @@ func (m *migration) resume() (ok bool, err error) {
 		}
 	}
 	if ok {
-		m.report.logf("goes on with the changes since the last run")
+		m.report.logf("resuming from the last checkpoint")
 	}
 	return ok, nil
 }
@@ -341,7 +341,7 @@ func (m *migration) newCopier(n stateKeys, extendTTLs bool) (*copier, error) {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {
 			c.close()
-			return nil, fmt.Errorf("the target: %w", err)
+			return nil, fmt.Errorf("target: %w", err)
 		}
 		to.strict = true
 		c.to = append(c.to, to)

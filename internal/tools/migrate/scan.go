@@ -16,7 +16,7 @@ func (m *migration) scan() error {
 	m.streams = []*stream{s}
 	var err error
 	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
-		return fmt.Errorf("the target: %w", err)
+		return fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
 	defer m.abortPause()
@@ -38,12 +38,13 @@ func (m *migration) scan() error {
 		written := lastFingerprint != "" && now != lastFingerprint
 		switch {
 		case written && m.Once:
-			m.report.problem("applications have written during the copy: what they have changed may be missing")
+			m.report.problem("the source was modified during the copy: some changes may be missing")
 			return m.finish()
 		case now == lastFingerprint && requested:
 			return m.finish()
 		case written && requested:
-			m.report.logf("the source was written to: another pass. The last is the one during which nobody writes")
+			m.report.logf("the source was modified: starting another pass. The migration ends after a pass " +
+				"without writes")
 		}
 		if now != lastFingerprint {
 			if err := m.scanPass(s); err != nil {
@@ -82,7 +83,7 @@ func (m *migration) sourceFingerprint() (string, error) {
 		}
 		changes, known := info["rdb_changes_since_last_save"]
 		if !known {
-			return "", errors.New("the source does not tell whether it is written to: INFO has no " +
+			return "", errors.New("cannot detect writes on the source: INFO has no " +
 				"rdb_changes_since_last_save")
 		}
 		fmt.Fprintln(&all, host, info["run_id"], changes, info["rdb_last_save_time"], info["rdb_saves"])
@@ -104,7 +105,7 @@ func (m *migration) scanPass(s *stream) error {
 			continue
 		}
 		err = errors.Join(err, m.from.scan(db, m.Scope.Match, func(keys []string) error {
-			m.report.showProgress("copies", "keys", m.report.keys.Load()-before, m.keys)
+			m.report.showProgress("copying", "keys", m.report.keys.Load()-before, m.keys)
 			return c.copyKeys(m.from, db, keys)
 		}))
 	}
@@ -182,8 +183,8 @@ func (m *migration) missing(db int, keys []string) (missing []string, err error)
 		return nil, nil
 	}
 	err = m.from.do(db, reqs...)
-	for i, u := range reqs {
-		if err == nil && u.replies[0].Int == 0 && !u.replies[0].IsError() {
+	for i, req := range reqs {
+		if err == nil && req.replies[0].Int == 0 && !req.replies[0].IsError() {
 			missing = append(missing, names[i])
 		}
 	}

@@ -26,7 +26,7 @@ type spool struct {
 }
 
 // errSpool means that writing to the spool failed.
-var errSpool = errors.New("what waits for the target needs room on a disk (--spool)")
+var errSpool = errors.New("cannot buffer data on disk (see --spool)")
 
 func newSpool(dir string) *spool {
 	s := &spool{dir: dir, segmentSize: 64 << 20}

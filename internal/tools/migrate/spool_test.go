@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// What is written comes out, through more segments than one, and nothing is left of it.
+// Data written across several segments is read back intact, and no files remain.
 func TestSpool(t *testing.T) {
 	s := newSpool(t.TempDir())
 	s.segmentSize = 1000
@@ -40,7 +40,7 @@ func TestSpool(t *testing.T) {
 	}
 }
 
-// Before it waits, the reader does what it has put off.
+// Read calls the idle function before it blocks.
 func TestSpoolIdle(t *testing.T) {
 	s := newSpool(t.TempDir())
 	defer s.close()
@@ -59,7 +59,7 @@ func TestSpoolIdle(t *testing.T) {
 	}
 }
 
-// Writing fails once the files are gone.
+// Writing fails after close.
 func TestSpoolClosed(t *testing.T) {
 	s := newSpool(t.TempDir())
 	if _, err := s.Write([]byte("some")); err != nil {

@@ -31,9 +31,9 @@ func (m *migration) checkTarget(to *client) (full []int, err error) {
 	case len(taken) == 0 || m.Replace && !m.Flush:
 		return nil, nil
 	case interrupted && !lost:
-		m.report.logf("an earlier copy was interrupted: the target is emptied, and the copy begins again")
+		m.report.logf("an earlier copy was interrupted: emptying the target and starting over")
 	case m.Flush:
-		m.report.logf("the target is emptied")
+		m.report.logf("emptying the target")
 	case lost:
 		return nil, errHistory
 	default:
@@ -55,7 +55,8 @@ func (m *migration) checkDatabases(to *client) error {
 			continue
 		}
 		if _, err := to.run(db, "", "PING"); err != nil {
-			return fmt.Errorf("database %d of the source has no place in the target: %w. Choose others with --db", from,
+			return fmt.Errorf("source database %d cannot be selected in the target: %w. Skip or remap it with --db",
+				from,
 				err)
 		}
 	}
@@ -104,7 +105,7 @@ func (m *migration) finish() error {
 	} else if err != nil {
 		return err
 	}
-	m.report.logf("the target is complete: %d keys copied, %d changes followed", m.report.keys.Load(),
+	m.report.logf("the target is complete: %d keys copied, %d changes replicated", m.report.keys.Load(),
 		m.report.changes.Load())
 	if held {
 		if err := m.restoreTTLs(m.streams[0].to); err != nil {
@@ -180,8 +181,8 @@ func (c *client) dirtyKeys(n stateKeys) (all []string, err error) {
 	if err := c.do(0, reqs...); err != nil {
 		return nil, err
 	}
-	for _, u := range reqs {
-		for _, e := range u.replies[0].Elems {
+	for _, req := range reqs {
+		for _, e := range req.replies[0].Elems {
 			all = append(all, e.Str)
 		}
 	}
@@ -201,8 +202,8 @@ func (m *migration) recopyDirty(s *stream) error {
 		return err
 	}
 	if m.from == nil && len(all) > 0 {
-		m.report.problem("%d keys are wrong: they were changed by commands that cannot be followed, and files have "+
-			"nothing to copy again", len(all))
+		m.report.problem("%d keys are incorrect: they were modified by commands that cannot be replayed, and a "+
+			"file source cannot supply their final values", len(all))
 		return nil
 	}
 	if len(names) == 0 {
@@ -214,7 +215,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	}
 	defer c.close()
 	for db, all := range names {
-		m.report.logf("%d keys of database %d were changed by commands that cannot be followed: they are copied again",
+		m.report.logf("copying %d keys of database %d again: they were modified by commands that cannot be replayed",
 			len(all), db)
 		for some := range slices.Chunk(all, 100) {
 			err = errors.Join(err, c.copyKeys(m.from, db, some))

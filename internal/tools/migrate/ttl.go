@@ -74,7 +74,7 @@ func (c *client) restoreTTLs(db int) error {
 	return c.scan(db, "", func(keys []string) error {
 		for some := range slices.Chunk(keys, restoreTTLBatch) {
 			if err := c.restoreKeyTTLs(db, some); err != nil {
-				return fmt.Errorf("the times of keys: %w", err)
+				return fmt.Errorf("restoring TTLs: %w", err)
 			}
 		}
 		return nil
@@ -95,8 +95,8 @@ func (c *client) restoreKeyTTLs(db int, keys []string) error {
 	if err := c.do(db, reqs...); err != nil {
 		return err
 	}
-	for _, u := range reqs {
-		if v := u.replies[0]; v.IsError() {
+	for _, req := range reqs {
+		if v := req.replies[0]; v.IsError() {
 			return replyError(v.Str)
 		}
 	}

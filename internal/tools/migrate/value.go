@@ -48,9 +48,9 @@ func (l *losses) reportLosses(r *report) {
 		count int64
 		text  string
 	}{
-		{l.fields, "%d fields of hashes will not expire: the target has no such fields"},
-		{l.members, "%d members of sets will not expire: the target has no such members"},
-		{l.released, "%d pending entries of streams were nobody's: the target has a consumer without a name for them"},
+		{l.fields, "%d hash fields will not expire: the target does not support field TTLs"},
+		{l.members, "%d set members will not expire: the target does not support member TTLs"},
+		{l.released, "%d pending stream entries had no consumer: they now belong to a consumer with an empty name"},
 	} {
 		if part.count > 0 {
 			r.problem(part.text, part.count)
@@ -240,7 +240,7 @@ func (v *visitor) Element(b []byte) error {
 // ArrayLast implements rdb.Visitor.
 func (v *visitor) ArrayLast(i uint64) error {
 	if !rdb.TypeArray.In(v.format) {
-		return errors.New("the target has no arrays")
+		return errors.New("the target does not support arrays")
 	}
 	v.value.Last(i)
 	return nil
@@ -285,7 +285,7 @@ func (v *visitor) Module(m *rdb.Module) error {
 // errModule is the error for a module value, which ordinary commands cannot recreate. It holds the type's name.
 type errModule string
 
-func (e errModule) Error() string { return "a value of the module " + string(e) }
+func (e errModule) Error() string { return "cannot recreate a value of module type " + string(e) }
 
 // StreamPack implements rdb.Visitor.
 func (v *visitor) StreamPack(master rdb.StreamID, pack []byte) error {

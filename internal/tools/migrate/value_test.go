@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// value makes a record of what write writes.
+// value returns a record whose payload is produced by write.
 func value(t rdb.Type, write func(w *rdb.Writer)) *rdb.Record {
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	write(w)
@@ -58,7 +58,7 @@ func oneEntry(w *rdb.Writer) {
 	w.ID(id)
 }
 
-// script is what a writer wrote, a command a line.
+// script returns the commands that a writer generated, one per line.
 func script(t *testing.T, w *writer) string {
 	t.Helper()
 	var lines []string
@@ -78,7 +78,7 @@ func script(t *testing.T, w *writer) string {
 	return strings.Join(lines, "; ")
 }
 
-// A target that does not know an encoding gets ordinary commands.
+// A target that does not support an encoding gets ordinary commands.
 func TestOrdinaryCommands(t *testing.T) {
 	hash := value(rdb.TypeHashListpack, func(w *rdb.Writer) { w.Blob(packed("f", "1", "g", "2")) })
 	expiring := value(rdb.TypeSetIntset, func(w *rdb.Writer) { w.Blob(intset.Insert(intset.New(nil), 0, 7)) })
@@ -113,7 +113,7 @@ func TestOrdinaryCommands(t *testing.T) {
 	}
 }
 
-// A large value is passed on in parts.
+// A large value is sent in chunks.
 func TestLargeValue(t *testing.T) {
 	const elements = 50000
 	r := value(rdb.TypeSet, func(w *rdb.Writer) {
@@ -141,7 +141,7 @@ func numbers(w *rdb.Writer, all ...uint64) {
 	}
 }
 
-// Equal values have the same digest in all encodings, and different ones have not.
+// Equal values have the same digest in all encodings, and different values have different digests.
 func TestDigest(t *testing.T) {
 	sum := func(r *rdb.Record) uint64 {
 		var d rdb.Decoder

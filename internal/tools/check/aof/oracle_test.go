@@ -22,7 +22,7 @@ const (
 	rdb  = "REDIS0010\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 )
 
-// run is a call of the program: the files it finds, its arguments and what it is answered.
+// run describes one invocation: its files, its arguments and its standard input.
 type run struct {
 	files map[string]string
 	args  []string
@@ -79,7 +79,7 @@ func runs() []run {
 	return append(list, damaged()...)
 }
 
-// damaged returns files with bytes changed, removed and added by chance.
+// damaged returns invocations on files with randomly changed, removed and inserted bytes.
 func damaged() (list []run) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	whole := set + unit + "#TS:100\r\n" + set + ping + unit
@@ -106,8 +106,7 @@ func damaged() (list []run) {
 	return list
 }
 
-// TestAsRedis has redis-check-aof and this program do the same and compares what they print, their exit codes and
-// what they leave of the files.
+// TestAsRedis compares this program with Redis's redis-check-aof: the output, the exit code and the resulting files.
 func TestAsRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -141,7 +140,7 @@ var (
 	beyond = regexp.MustCompile(`got: 00[0-9a-f]+`)
 )
 
-// inDir calls f in a new directory with the files and describes all that came of it.
+// inDir calls f in a new directory with the run's files, and returns a description of the output, exit code and files.
 func (r run) inDir(t *testing.T, f func() (out string, code int)) string {
 	t.Helper()
 	t.Chdir(t.TempDir())
@@ -167,7 +166,7 @@ func (r run) inDir(t *testing.T, f func() (out string, code int)) string {
 	return fmt.Sprintf("%s\nexit code %d, files %q", out, code, left)
 }
 
-// checkEmptyRDB knows the one RDB file of these tests, and what redis-check-rdb says about it.
+// checkEmptyRDB is a CheckPreamble stub for the only RDB file in these tests.
 func checkEmptyRDB(name string, r io.Reader, out io.Writer, _ func(int64)) (int64, error) {
 	head := make([]byte, len(rdb))
 	if _, err := io.ReadFull(r, head); err != nil || string(head) != rdb {
@@ -213,7 +212,7 @@ func FuzzProgram(f *testing.F) {
 		if p.Run() != 0 {
 			return
 		}
-		// What was repaired is in order.
+		// A repaired file must be valid.
 		var out strings.Builder
 		p = Program{Args: []string{"redis-check-aof", "f"}, Out: &out}
 		if p.Run() != 0 {

@@ -3,6 +3,6 @@
 //
 // The check validates every encoded blob in depth, like sanitize-dump-payload, and detects duplicate members. Redis's
 // tool reports corruption in two formats: a plain report, or, when its loader aborts, a report with a line number in
-// rdb.c followed by a log line. Scripts may match either, so both are reproduced. The line numbers are those of
+// rdb.c followed by a log line. Scripts may match either, so both are reproduced. The line numbers come from
 // Debian's Redis 7.0.15.
 package rdb

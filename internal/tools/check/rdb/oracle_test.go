@@ -28,23 +28,23 @@ func tool(t *testing.T) string {
 
 var (
 	logLine    = regexp.MustCompile(`(?m)^\d+:C \d\d \w+ \d{4} [\d:.]+ # `)
-	sourceLine = regexp.MustCompile(`at rdb\.c:\d+`) // another one after each security patch of the distribution
+	sourceLine = regexp.MustCompile(`at rdb\.c:\d+`) // the number changes with each security patch of the distribution
 )
 
-// comparable takes out of a tool's output what differs from run to run or from build to build.
+// comparable removes the parts of a tool's output that vary between runs or builds.
 func comparable(out []byte) string {
 	return string(sourceLine.ReplaceAll(logLine.ReplaceAll(out, []byte("LOG ")), []byte("at rdb.c:LINE")))
 }
 
-// real runs the real tool. ok is false if it crashed, or takes too long: it believes lengths in the file. The limit is
-// on its processor time, because the clock says nothing on a busy machine.
+// real runs Redis's tool. ok is false if the tool crashed or timed out, which can happen because it trusts the lengths
+// in the file. The limit is on CPU time, because wall time is unreliable on a busy machine.
 func real(t *testing.T, path, name string) (out string, code int, ok bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "sh", "-c", `ulimit -t 2; exec "$0" "$1"`, path, name)
 	b, _ := cmd.CombinedOutput()
-	b = bytes.ReplaceAll(b, []byte("with rax entries"), []byte("with live entries")) // as later versions say it
+	b = bytes.ReplaceAll(b, []byte("with rax entries"), []byte("with live entries")) // the wording of later versions
 	code = cmd.ProcessState.ExitCode()
 	ok = code >= 0 && !bytes.Contains(b, []byte("crash")) && !bytes.Contains(b, []byte("ASSERTION"))
 	return comparable(b), code, ok
@@ -65,15 +65,15 @@ func ours(t *testing.T, name string) (out string, code int) {
 	return comparable(b), code
 }
 
-// stricter are errors for what Redis's tool lets pass: scores that are no numbers, entries of a stream that are
-// malformed, out of order or above its last ID, and, before a security patch of 2026, one that two consumers own.
+// stricter lists our errors for input that Redis's tool accepts: non-numeric scores; stream entries that are malformed,
+// out of order or above the last ID; and, before a security patch of 2026, a pending entry that two consumers own.
 var stricter = []string{
 	"Zset listpack integrity check failed.", "Listpack re-added with existing key",
 	"Stream listpack integrity check failed.",
 	"Stream object metadata loading failed.", "Stream consumer PEL entry already has a consumer assigned",
 }
 
-// compare has both tools check a file.
+// compare checks a file with both tools and compares the results.
 func compare(t *testing.T, path string, data []byte) (compared bool) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "f.rdb")
@@ -98,7 +98,7 @@ func compare(t *testing.T, path string, data []byte) (compared bool) {
 
 const noChecksum = "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
 
-// values are keys with values of every type of Redis 7.0, as they are in a file.
+// values returns the RDB encodings of keys of every Redis 7.0 type.
 func values(t *testing.T) (keys [][]byte, whole []byte) {
 	s := oracletest.Start(t)
 	long := strings.Repeat("long", 30)
@@ -128,7 +128,7 @@ func values(t *testing.T) (keys [][]byte, whole []byte) {
 	return keys, whole
 }
 
-// TestLikeRedis compares the output for good files and ones that are damaged at random.
+// TestLikeRedis compares the output for valid and randomly corrupted files.
 func TestLikeRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -155,11 +155,11 @@ func TestLikeRedis(t *testing.T) {
 	}
 }
 
-// mutants is how many damaged files are made of each value.
+// mutants is the number of corrupted files generated per value.
 const mutants = 6
 
-// damaged is one file for each thing that can be wrong, what follows "REDIS0010". Functions of before Redis 7.0 was
-// released are not among them: Redis's tool refuses them, whole or not.
+// damaged holds one file for each kind of corruption, without the "REDIS0010" header. Functions in the format of the
+// Redis 7.0 release candidates are omitted, because Redis's tool always rejects them.
 var damaged = []string{
 	"", "\x00", "\x00\x01", "\x00\x01k", "\xfc\x01", "\xfd\x01", "\xf9", "\xf8", "\xfe", "\xfe\x05\xfb\x01", "\xfa\x01a", "\xf5",
 	"\xf7\x01\x05\x01\x00", "\xf7\x01\x02\x01\x05\x01a\x00", "\xf7\x01\x02\x01\x02", "\xf7\x01\x02\x01\x05", "\xf7\x01\x02\x01\x03", "\xf7\x01\x02\x01\x04\x00", "\x14\x01k", "\x08", "\xf4\x01\x01\x01",
@@ -179,8 +179,8 @@ var damaged = []string{
 	"\x0f\x01k\x00\x00\x00\x00\x01\x01g\x00\x00\x01" + strings.Repeat("\x00", 25) + "\x00",
 }
 
-// TestDamagedLikeRedis compares the output for everything that can be wrong, as it is, and with the rest of a file
-// behind it.
+// TestDamagedLikeRedis compares the output for each kind of corruption, both at the end of the file and with more data
+// after it.
 func TestDamagedLikeRedis(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -199,19 +199,19 @@ func TestDamagedLikeRedis(t *testing.T) {
 			compared++
 		}
 	}
-	if compared < len(damaged) { // on a slow machine the real tool may have been given up
+	if compared < len(damaged) { // Redis's tool may time out on a slow machine
 		t.Errorf("only %d of %d compared", compared, 2*len(damaged))
 	}
 }
 
-// TestStricter: what Redis's tool lets pass and ours does not is what docs/redis-check-rdb.md says.
+// TestStricter checks the cases that only our tool rejects, as listed in docs/redis-check-rdb.md.
 func TestStricter(t *testing.T) {
 	path := tool(t)
 	name := filepath.Join(t.TempDir(), "f.rdb")
 	for want, f := range map[string]string{
-		"Zset listpack integrity check failed.":  "\x11\x01k\x0d\x0d\x00\x00\x00\x02\x00\x81a\x02\x81x\x02\xff",
-		"Listpack re-added with existing key":    "\x13\x01k\x02" + streamPack("\x02") + streamPack("\x01") + "\x02\x02" + strings.Repeat("\x00", 7),
-		"unknown part in a value of module AAAA": "\x07\x01k\x01\x09\x00",
+		"Zset listpack integrity check failed.":    "\x11\x01k\x0d\x0d\x00\x00\x00\x02\x00\x81a\x02\x81x\x02\xff",
+		"Listpack re-added with existing key":      "\x13\x01k\x02" + streamPack("\x02") + streamPack("\x01") + "\x02\x02" + strings.Repeat("\x00", 7),
+		"unknown opcode in a value of module AAAA": "\x07\x01k\x01\x09\x00",
 	} {
 		if err := os.WriteFile(name, []byte("REDIS0010"+f+noChecksum), 0o600); err != nil {
 			t.Fatal(err)
@@ -225,13 +225,13 @@ func TestStricter(t *testing.T) {
 	}
 }
 
-// streamPack is a listpack of one entry, behind its ID.
+// streamPack returns a stream node's ID followed by a listpack with one entry.
 func streamPack(ms string) string {
 	const pack = "\x1d\x00\x00\x00\x09\x00" + "\x01\x01\x00\x01\x01\x01\x81f\x02\x00\x01" + "\x02\x01\x00\x01\x00\x01\x81v\x02\x04\x01" + "\xff"
 	return "\x10" + strings.Repeat("\x00", 7) + ms + strings.Repeat("\x00", 8) + "\x1d" + pack
 }
 
-// builtAs is what --version tells of the real program: its version, and how it was built.
+// builtAs matches the version and build details in the --version output of Redis's tool.
 var builtAs = regexp.MustCompile(` v=8\.0.* bits=64 build=.*`)
 
 func TestInvocations(t *testing.T) {
@@ -245,7 +245,7 @@ func TestInvocations(t *testing.T) {
 	}
 }
 
-// TestExpiredLikeRedis: keys that have expired are counted.
+// TestExpiredLikeRedis checks that expired keys are counted.
 func TestExpiredLikeRedis(t *testing.T) {
 	f := []byte("REDIS0010")
 	for i, at := range []int64{1000, time.Now().Add(time.Hour).UnixMilli(), -1} {

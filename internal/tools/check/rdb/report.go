@@ -24,14 +24,14 @@ func (s *stats) report(out io.Writer) {
 	}
 	fmt.Fprintf(out, "RDB version %d, %d bytes", s.Version, s.FileBytes)
 	if !s.Complete {
-		fmt.Fprint(out, " up to where it is damaged")
+		fmt.Fprint(out, " before the corruption")
 	}
 	fmt.Fprintf(out, "\n")
 	for _, name := range slices.Sorted(maps.Keys(s.Aux)) {
 		fmt.Fprintf(out, "%s: %s\n", printable(name), printable(s.Aux[name]))
 	}
 	if s.Functions > 0 {
-		fmt.Fprintf(out, "libraries of functions: %d\n", s.Functions)
+		fmt.Fprintf(out, "function libraries: %d\n", s.Functions)
 	}
 	s.table(out, "type", s.Types)
 	s.table(out, "encoding", s.Encodings)
@@ -52,7 +52,9 @@ func (s *stats) table(out io.Writer, title string, rows []namedTotals) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(w, "\nkeys\tbytes\t%%\tbytes/key\telements\texpiring\texpired\t  %s\n", title)
 	line := func(name string, a totals) {
-		fmt.Fprintf(w, "%d\t%d\t%.1f\t%d\t%d\t%d\t%d\t  %s\n", a.Keys, a.Bytes, 100*float64(a.Bytes)/float64(max(s.Total.Bytes, 1)), a.Bytes/max(a.Keys, 1), a.Elements, a.Expiring, a.Expired, name)
+		percent := 100 * float64(a.Bytes) / float64(max(s.Total.Bytes, 1))
+		fmt.Fprintf(w, "%d\t%d\t%.1f\t%d\t%d\t%d\t%d\t  %s\n",
+			a.Keys, a.Bytes, percent, a.Bytes/max(a.Keys, 1), a.Elements, a.Expiring, a.Expired, name)
 	}
 	for _, r := range rows {
 		name := printable(r.Name)

@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
-// sample is a file with keys in two databases.
+// sample returns a file with keys in two databases.
 func sample() []byte {
 	var out bytes.Buffer
 	w := file.NewWriter(&out, file.WriteOptions{})
@@ -103,7 +103,7 @@ func TestStats(t *testing.T) {
 	}
 }
 
-// TestBiggest compares what is kept of many keys with all of them, sorted.
+// TestBiggest compares the list of biggest keys with a full sort.
 func TestBiggest(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for _, top := range []int{0, 1, 5, 100} {
@@ -179,7 +179,7 @@ func TestStatsCommand(t *testing.T) {
 	if len(s.Biggest) != 1 || s.Total.Keys != 7 || s.Prefixes[0].Name != "us" {
 		t.Errorf("%+v", s)
 	}
-	// Up to the damage everything is told.
+	// The statistics cover everything before the corruption.
 	if err := os.WriteFile(name, data[:len(data)-12], 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +195,7 @@ func TestStatsCommand(t *testing.T) {
 	}
 }
 
-// TestPreamble checks a file that commands follow.
+// TestPreamble checks an RDB file that is followed by commands.
 func TestPreamble(t *testing.T) {
 	data := sample()
 	var out strings.Builder

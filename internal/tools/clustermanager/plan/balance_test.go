@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// weighted makes shares of nodes. A missing weight is 1.
+// weighted returns a share for each node. Missing weights default to 1.
 func weighted(nodes []*Node, weights ...float32) (shares []Share) {
 	for i, n := range nodes {
 		s := Share{Node: n, Weight: 1}
@@ -23,7 +23,7 @@ func weighted(nodes []*Node, weights ...float32) (shares []Share) {
 	return shares
 }
 
-// loadOf gives the same load to all slots but some.
+// loadOf returns a load with the value each for all slots that are not in except.
 func loadOf(each float64, except map[int]float64) *Load {
 	load := &Load{}
 	for slot := range load.Slots {
@@ -35,7 +35,7 @@ func loadOf(each float64, except map[int]float64) *Load {
 	return load
 }
 
-// apply carries out a plan and checks what holds for every plan.
+// apply executes a plan and checks the invariants of all plans.
 func apply(t *testing.T, shares []Share, load *Load, p LoadPlan) {
 	t.Helper()
 	weights := map[*Node]float32{}
@@ -193,7 +193,7 @@ func randomShares(r *rand.Rand) []Share {
 	return shares
 }
 
-// Whatever the load, a plan is valid and a second one is empty.
+// For any load, the plan is valid and a second plan is empty.
 func TestBalanceLoadIsIdempotent(t *testing.T) {
 	for seed := range campaign.Seeds(t, 200) {
 		r := rand.New(rand.NewPCG(seed, 1))
@@ -212,7 +212,7 @@ func TestBalanceLoadIsIdempotent(t *testing.T) {
 	}
 }
 
-// If all slots are light, every master ends within the threshold, after hardly more moves than any plan needs.
+// If all slots are light, every master ends within the threshold, with close to the minimum number of moves.
 func TestBalanceLoadMovesFewSlots(t *testing.T) {
 	const threshold = 2
 	for seed := range campaign.Seeds(t, 50) {
@@ -236,7 +236,7 @@ func TestBalanceLoadMovesFewSlots(t *testing.T) {
 	}
 }
 
-// slotsToShed returns how many slots a master must give away at least to come down to its share.
+// slotsToShed returns the minimum number of slots that a master must give away to reach its share.
 func slotsToShed(m MasterLoad, load *Load) (count int) {
 	if m.Share == 0 {
 		return m.Slots.Len()

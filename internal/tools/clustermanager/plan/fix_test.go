@@ -6,40 +6,40 @@ import (
 	"testing"
 )
 
-// world is what the nodes of a small cluster would do with one slot.
-type world struct {
+// slotModel simulates the state of one slot on the nodes of a small cluster.
+type slotModel struct {
 	t     *testing.T
 	name  string
 	nodes []*Node
 	keys  map[*Node]int
-	open  map[*Node]bool // the slot is open in the node, in whatever direction
+	open  map[*Node]bool // the slot is migrating or importing on the node
 }
 
 const slot = 7
 
-func (w *world) holders() (holders []Holder) {
+func (w *slotModel) holders() (holders []Holder) {
 	for _, n := range w.nodes {
 		holders = append(holders, Holder{n, w.keys[n]})
 	}
 	return holders
 }
 
-// must stops the test where a node would have refused.
-func (w *world) must(ok bool, s Step) {
+// must fails the test if a real node would have rejected the step.
+func (w *slotModel) must(ok bool, s Step) {
 	w.t.Helper()
 	if !ok {
 		w.t.Fatalf("%s: refused: %v %+v", w.name, s.Action, s)
 	}
 }
 
-func (w *world) carryOut(steps []Step) {
+func (w *slotModel) runSteps(steps []Step) {
 	w.t.Helper()
 	for _, s := range steps {
 		n, to := s.Node, s.To
 		switch s.Action {
 		case Print:
 		case Own:
-			for _, other := range w.nodes { // which hears of it, and deletes the keys of a slot that it has lost
+			for _, other := range w.nodes { // a node that loses a slot deletes its keys
 				w.must(other == n || !other.Slots.Has(slot) || w.keys[other] == 0, s)
 			}
 			n.Slots.Add(slot)
@@ -65,8 +65,8 @@ func (w *world) carryOut(steps []Step) {
 	}
 }
 
-// check wants the slot to have one owner with all keys.
-func (w *world) check(keys int, steps []Step) {
+// check verifies that the slot has one owner, which has all keys.
+func (w *slotModel) check(keys int, steps []Step) {
 	w.t.Helper()
 	owners, kept := 0, 0
 	for _, n := range w.nodes {
@@ -83,12 +83,12 @@ func (w *world) check(keys int, steps []Step) {
 	}
 }
 
-// everyWorld calls f with every state that a slot can be in on three masters.
-func everyWorld(t *testing.T, f func(w *world, keys int)) {
-	const owns, open, counts = 2, 5, 2 // open: not, migrating to or importing from one of the two others
+// forEachState calls f with every possible state of a slot on three masters.
+func forEachState(t *testing.T, f func(w *slotModel, keys int)) {
+	const owns, open, counts = 2, 5, 2 // open: stable, or migrating to or importing from either other master
 	const states = owns * open * counts
 	for code := range states * states * states {
-		w := &world{t: t, keys: make(map[*Node]int), open: make(map[*Node]bool)}
+		w := &slotModel{t: t, keys: make(map[*Node]int), open: make(map[*Node]bool)}
 		keys, rest := 0, code
 		for i := range 3 {
 			n := &Node{ID: fmt.Sprint("node", i)}
@@ -115,19 +115,19 @@ func everyWorld(t *testing.T, f func(w *world, keys int)) {
 	}
 }
 
-func TestMendOpen(t *testing.T) {
-	everyWorld(t, func(w *world, keys int) {
+func TestFixOpen(t *testing.T) {
+	forEachState(t, func(w *slotModel, keys int) {
 		if len(Open(w.nodes)) == 0 {
 			return
 		}
 		steps := FixOpen(slot, w.holders())
-		w.carryOut(steps)
+		w.runSteps(steps)
 		w.check(keys, steps)
 	})
 }
 
-func TestMendOwnersAndCover(t *testing.T) {
-	everyWorld(t, func(w *world, keys int) {
+func TestFixOwnersAndCover(t *testing.T) {
+	forEachState(t, func(w *slotModel, keys int) {
 		if len(Open(w.nodes)) > 0 {
 			return
 		}
@@ -142,7 +142,7 @@ func TestMendOwnersAndCover(t *testing.T) {
 		default:
 			return
 		}
-		w.carryOut(steps)
+		w.runSteps(steps)
 		w.check(keys, steps)
 	})
 }

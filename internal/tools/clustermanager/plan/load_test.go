@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/base/crc"
 )
 
-// sample measures a number of requests in each interval, whose slots pick chooses.
+// sample simulates the given number of requests per interval, on slots chosen by pick.
 func sample(nodes []*Node, requests int, pick func() int) *Load {
 	rates := new(Rates)
 	for i := range rates {
@@ -19,8 +19,8 @@ func sample(nodes []*Node, requests int, pick func() int) *Load {
 	return Estimate(nodes, rates)
 }
 
-// With about one request for each slot, the slots that look busiest are no busier than others. The seeds are fixed,
-// because a statistical test fails for some.
+// With about one request per slot, the slots that look busiest are busy only by chance. The seeds are fixed, because a
+// statistical test fails for some seeds.
 func TestSampledLoadSettles(t *testing.T) {
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 4))
@@ -56,7 +56,7 @@ func TestEstimateKeepsHotSlot(t *testing.T) {
 	}
 }
 
-// One burst on a cluster that is otherwise idle is no reason to move slots.
+// A single burst on an otherwise idle cluster does not move slots.
 func TestBurstIsNoise(t *testing.T) {
 	for i := range Intervals {
 		nodes, rates := split(5461, 5462, 5461), new(Rates)
@@ -68,7 +68,7 @@ func TestBurstIsNoise(t *testing.T) {
 }
 
 // Traffic that rises and falls on all masters together does not hide an imbalance.
-func TestCommonSwingsAreNoNoise(t *testing.T) {
+func TestCorrelatedLoadIsNotNoise(t *testing.T) {
 	nodes, rates := split(9000, 7384), new(Rates)
 	for i, rate := range [Intervals]float64{7, 13, 10, 8, 12, 10} {
 		for slot := range crc.Slots {

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// split makes masters whose slots, in a row, have the given numbers.
+// split returns masters that own consecutive slot ranges of the given sizes.
 func split(counts ...int) (nodes []*Node) {
 	slot := 0
 	for i, count := range counts {
@@ -23,7 +23,7 @@ func split(counts ...int) (nodes []*Node) {
 	return nodes
 }
 
-// TestTake has plans of redis-cli 7.0.15, except where that would take fewer slots than it was asked for.
+// TestTake expects the plans of redis-cli 7.0.15, except where Redis takes fewer slots than requested.
 func TestTake(t *testing.T) {
 	for _, c := range []struct {
 		have  []int
@@ -53,7 +53,7 @@ func TestTake(t *testing.T) {
 	}
 }
 
-// TestBalance has the transfers of redis-cli 7.0.15.
+// TestBalance expects the transfers of redis-cli 7.0.15.
 func TestBalance(t *testing.T) {
 	for _, c := range []struct {
 		have    []int
@@ -88,7 +88,7 @@ func transfers(t *testing.T, nodes []*Node, weights []float32) string {
 	return text[2:]
 }
 
-// TestBalanceEnds looks at clusters of any size: afterwards no master's number of slots is further off than the number
+// TestBalanceEnds checks, for clusters of any size, that each master's distance from its target is at most the number
 // of masters.
 func TestBalanceEnds(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
@@ -122,7 +122,7 @@ func TestBalanceEnds(t *testing.T) {
 	}
 }
 
-// TestSteps has one master give to two others: each of its slots moves once.
+// TestSteps checks that each slot moves once when one master gives slots to two others.
 func TestSteps(t *testing.T) {
 	nodes := split(10, 0, 0)
 	steps := Steps([]Transfer{{nodes[0], nodes[1], 3}, {nodes[0], nodes[2], 2}})

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// hosts makes nodes, as many on each host as given.
+// hosts returns nodes on several hosts, counts[i] of them on host i.
 func hosts(counts ...int) (nodes []*Node) {
 	for host, count := range counts {
 		for range count {
@@ -21,9 +21,9 @@ func hosts(counts ...int) (nodes []*Node) {
 
 func TestPlace(t *testing.T) {
 	for _, c := range []struct {
-		on       []int
-		replicas int
-		crowding Colocation // that cannot be avoided
+		on         []int
+		replicas   int
+		colocation Colocation // the unavoidable colocation
 	}{
 		{[]int{3}, 0, NotColocated},
 		{[]int{6}, 1, WithMaster},
@@ -40,8 +40,8 @@ func TestPlace(t *testing.T) {
 		p := Place(nodes, c.replicas)
 		_, crowding := OptimizeAntiAffinity(nodes)
 		name := fmt.Sprintf("%v with %d replicas", c.on, c.replicas)
-		if crowding != c.crowding {
-			t.Errorf("%s: crowding %d, want %d", name, crowding, c.crowding)
+		if crowding != c.colocation {
+			t.Errorf("%s: crowding %d, want %d", name, crowding, c.colocation)
 		}
 		checkPlacement(t, name, nodes, p, c.replicas)
 	}
@@ -65,7 +65,7 @@ func TestPlaceAnywhere(t *testing.T) {
 	}
 }
 
-// checkPlacement wants masters with all slots, and every other node to follow one of them.
+// checkPlacement verifies that the masters own all slots and that every other node replicates one of them.
 func checkPlacement(t *testing.T, name string, nodes []*Node, p Placement, replicas int) {
 	t.Helper()
 	uncovered := Uncovered(nodes)
