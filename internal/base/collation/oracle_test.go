@@ -46,7 +46,7 @@ func randomTexts(r *rand.Rand, n int) (texts []string) {
 // "ch" is a letter, and one with a single-byte character set.
 func TestOrderOracle(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("slow test")
 	}
 	locales := []string{"fr_CA.UTF-8", "cs_CZ.UTF-8", "en_US.ISO-8859-1"}
 	oracletest.Locales(t, locales...)
@@ -95,7 +95,7 @@ func TestArchive(t *testing.T) {
 		t.Errorf("%d bytes, want %d; %v", len(got), len(want), err)
 	}
 	if _, err := fromArchive(archive, "sv_SE"); err == nil {
-		t.Error("a locale is found that is not there")
+		t.Error("loading a nonexistent locale succeeded")
 	}
 }
 

@@ -9,7 +9,7 @@ func defect() { panic("a defect") }
 
 func TestCatch(t *testing.T) {
 	if p := Catch(func() {}); p != nil {
-		t.Errorf("no panic is caught as %v", p)
+		t.Errorf("Catch without a panic = %v, want nil", p)
 	}
 	if p := Catch(defect); p == nil || p.Reason != "a defect" || !bytes.Contains(p.Stack, []byte("crash.defect")) {
 		t.Errorf("caught %+v", p)

@@ -26,7 +26,7 @@ func TestCheckValues(t *testing.T) {
 		t.Errorf("CRC16 = %x", got)
 	}
 	if CRC64(0, nil) != 0 || CRC16(nil) != 0 {
-		t.Error("checksum of nothing is not 0")
+		t.Error("checksum of empty input is not 0")
 	}
 }
 
@@ -83,7 +83,7 @@ func TestLengths(t *testing.T) {
 			t.Errorf("CRC64 of %d bytes is wrong", n)
 		}
 		if CRC64(CRC64(0, b[:n]), b[n:]) != ^crc64.Update(^uint64(0), table, b) {
-			t.Errorf("CRC64 that goes on after %d bytes is wrong", n)
+			t.Errorf("CRC64 resumed after %d bytes is wrong", n)
 		}
 		if CRC16(b[:n]) != slow16(b[:n]) {
 			t.Errorf("CRC16 of %d bytes is wrong", n)

@@ -10,10 +10,10 @@ func TestConversions(t *testing.T) {
 	for i := range 1 << 16 {
 		h := uint16(i)
 		if x := Decode(h); x == x && Encode(x) != h {
-			t.Fatalf("FP16 %#x is %v, and that is %#x", h, x, Encode(x))
+			t.Fatalf("FP16 %#x decodes to %v, which encodes to %#x", h, x, Encode(x))
 		}
 		if x := DecodeBFloat(h); x == x && EncodeBFloat(x) != h {
-			t.Fatalf("BF16 %#x is %v, and that is %#x", h, x, EncodeBFloat(x))
+			t.Fatalf("BF16 %#x decodes to %v, which encodes to %#x", h, x, EncodeBFloat(x))
 		}
 	}
 	for _, c := range []struct {
@@ -25,16 +25,16 @@ func TestConversions(t *testing.T) {
 		{1 + 1.0/2048, 0x3C00, 0x3F80}, {1 + 3.0/2048, 0x3C02, 0x3F80}, {1e10, 0x7C00, 0x5015},
 	} {
 		if got := Encode(float32(c.x)); got != c.fp16 {
-			t.Errorf("%v is %#x in FP16 instead of %#x", c.x, got, c.fp16)
+			t.Errorf("FP16 of %v = %#x, want %#x", c.x, got, c.fp16)
 		}
 		if got := EncodeBFloat(float32(c.x)); got != c.bf16 {
-			t.Errorf("%v is %#x in BF16 instead of %#x", c.x, got, c.bf16)
+			t.Errorf("BF16 of %v = %#x, want %#x", c.x, got, c.bf16)
 		}
 	}
 	if x := Decode(Encode(float32(math.NaN()))); x == x {
-		t.Errorf("FP16 has %v for NaN", x)
+		t.Errorf("FP16 round trip of NaN = %v, want NaN", x)
 	}
 	if x := DecodeBFloat(EncodeBFloat(float32(math.NaN()))); x == x {
-		t.Errorf("BF16 has %v for NaN", x)
+		t.Errorf("BF16 round trip of NaN = %v, want NaN", x)
 	}
 }

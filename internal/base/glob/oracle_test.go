@@ -56,7 +56,7 @@ func TestKeysOracle(t *testing.T) {
 		matches += len(want)
 	}
 	if seed == 0 && matches < 10000 { // checks the generator; the number varies widely with the seed
-		t.Errorf("only %d matches: the patterns are not telling", matches)
+		t.Errorf("only %d matches, too few for a meaningful test", matches)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestNocaseOracle(t *testing.T) {
 		matches += len(want)
 	}
 	if matches < 1500 {
-		t.Errorf("only %d matches: the patterns are not telling", matches)
+		t.Errorf("only %d matches, too few for a meaningful test", matches)
 	}
 }
 

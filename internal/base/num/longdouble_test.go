@@ -80,7 +80,7 @@ func TestLongDoubleFromInt(t *testing.T) {
 	for _, n := range []int64{0, 1, -1, math.MaxInt64, math.MinInt64, 1e18 + 1} {
 		x := LongDoubleFromInt(n)
 		if got, want := string(x.AppendHuman(nil)), string(AppendInt(nil, n)); got != want || x != mustParse(t, want) {
-			t.Errorf("%d becomes %s", n, got)
+			t.Errorf("%d is formatted as %s", n, got)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestLongDoubleRounding(t *testing.T) {
 			continue // big.Rat does not accept every syntax
 		}
 		if !isRounded(x, v) {
-			t.Errorf("ParseLongDouble(%.60q) = %+v is not rounded right", text, x)
+			t.Errorf("ParseLongDouble(%.60q) = %+v, want the correctly rounded value", text, x)
 		}
 		near := x
 		if x.mant != 0 {
@@ -153,7 +153,7 @@ func TestLongDoubleRounding(t *testing.T) {
 		}
 		for _, y := range []LongDouble{last, near} {
 			if sum := x.Add(y); sum.kind == finite && !isRounded(sum, v.Add(exact(x), exact(y))) || sum != y.Add(x) {
-				t.Errorf("%+v + %+v = %+v is not rounded right", x, y, sum)
+				t.Errorf("%+v + %+v = %+v, want the correctly rounded sum", x, y, sum)
 			}
 		}
 		last = x
@@ -173,7 +173,7 @@ func TestIsRounded(t *testing.T) {
 	down.mant--
 	negative.neg = true
 	if !isRounded(x, v) || isRounded(up, v) || isRounded(down, v) || isRounded(negative, v) {
-		t.Error("the check does not tell neighbours apart")
+		t.Error("the check does not distinguish adjacent values")
 	}
 }
 
@@ -186,7 +186,7 @@ func FuzzLongDouble(f *testing.F) {
 		x, ok1 := ParseLongDouble(a)
 		y, ok2 := ParseLongDouble(b)
 		if _, ok := ParseFloat(a); ok && !ok1 && len(a) < maxLongDoubleLen {
-			t.Fatalf("%q is a double but no long double", a)
+			t.Fatalf("%q parses as a double but not as a long double", a)
 		}
 		if !ok1 || !ok2 {
 			return

@@ -73,7 +73,7 @@ func TestPidFile(t *testing.T) {
 		t.Errorf("pid file holds %q", text)
 	}
 	if WritePidFile(filepath.Join(path, "no")) == nil {
-		t.Error("a pid file below a file was written")
+		t.Error("WritePidFile succeeded although the parent is not a directory")
 	}
 }
 
@@ -146,7 +146,7 @@ func TestOOMScore(t *testing.T) {
 		t.Errorf("Restore without Set: %v", err)
 	}
 	if o.Set(1, false, log) == nil || logged() != "# Unable to read oom_score_adj: No such file or directory\n" {
-		t.Error("Set without the kernel's file worked, or logged something else")
+		t.Error("Set without the /proc file succeeded or logged the wrong message")
 	}
 	write("12\n")
 	for _, step := range []struct {
@@ -167,6 +167,6 @@ func TestOOMScore(t *testing.T) {
 	}
 	os.Remove(path)
 	if o.Set(1, true, log) == nil || logged() != "# Unable to write oom_score_adj: No such file or directory\n" {
-		t.Error("Set after the kernel's file went worked, or logged something else")
+		t.Error("Set after the /proc file was removed succeeded or logged the wrong message")
 	}
 }

@@ -44,7 +44,7 @@ func titleChild() {
 
 func TestTitle(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has titles")
+		t.Skip("process titles are supported only on Linux")
 	}
 	long := strings.Repeat("long title ", 20)
 	cmd := exec.Command(os.Args[0], "", "arguments", "")
@@ -133,7 +133,7 @@ func TestSystemd(t *testing.T) {
 		t.Errorf("not supervised: %v", s)
 	}
 	if s := Supervise(AnySupervisor, log); s != NoSupervisor || logged() != "" {
-		t.Errorf("no supervisor around: %v", s)
+		t.Errorf("without a supervisor: got %v", s)
 	}
 	if s := Supervise(Systemd, log); s != NoSupervisor || logged() != "# systemd supervision error: NOTIFY_SOCKET not found!\n" {
 		t.Errorf("systemd without a socket: %v", s)
@@ -158,7 +158,7 @@ func TestSystemd(t *testing.T) {
 	}
 	defer ln.Close()
 	if s := Supervise(AnySupervisor, log); s != Systemd {
-		t.Errorf("systemd is around: %v", s)
+		t.Errorf("under systemd: got %v", s)
 	}
 	want := "- Systemd supervision detected.\n* Supervised by systemd. Please make sure you set appropriate values for " +
 		"TimeoutStartSec and TimeoutStopSec in your service unit.\n"

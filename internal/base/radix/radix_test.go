@@ -32,7 +32,7 @@ func TestSort(t *testing.T) {
 			}
 			slices.SortFunc(items, func(a, b Item) int { return a.N - b.N })
 			if !slices.Equal(items, randomItems(n, mask)) {
-				t.Errorf("of %d items with the bits %x some are lost", n, mask)
+				t.Errorf("sorting %d items with key mask %x lost items", n, mask)
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 func TestReadAdvances(t *testing.T) {
 	if !Reliable() {
-		t.Skip("the system's clock does not come from the processor's counter")
+		t.Skip("the system clock is not based on the CPU's cycle counter")
 	}
 	first, start := Read(), time.Now()
 	for time.Since(start) < time.Millisecond {

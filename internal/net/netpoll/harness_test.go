@@ -125,7 +125,7 @@ func receive[T any](t testing.TB, ch <-chan T) T {
 	case v := <-ch:
 		return v
 	case <-time.After(patience):
-		t.Fatal("nothing came")
+		t.Fatal("nothing was received")
 		panic("unreachable")
 	}
 }
@@ -146,7 +146,7 @@ func until(t testing.TB, l *Loop, what string, cond func() bool) {
 	deadline := time.Now().Add(patience)
 	for ok := false; !ok; {
 		if time.Now().After(deadline) {
-			t.Fatalf("never came true: %s", what)
+			t.Fatalf("timed out waiting for: %s", what)
 		}
 		on(t, l, func() { ok = cond() })
 		runtime.Gosched()

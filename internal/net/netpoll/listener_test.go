@@ -128,7 +128,7 @@ func TestCloseListener(t *testing.T) {
 		second.Close()
 		if c, err := net.Dial("tcp", second.Addr()); err == nil {
 			c.Close()
-			t.Error("a closed listener accepts")
+			t.Error("a closed listener accepted a connection")
 		}
 		for _, c := range []net.Conn{old, dial(t, "tcp", addr)} {
 			send(t, c, "y")

@@ -49,7 +49,7 @@ func TestLowWater(t *testing.T) {
 	expect(t, c, frame)
 	on(t, l, func() {
 		if now := lowWaterOf(t, conn); highest < minLowWater || now != 1 {
-			t.Errorf("the mark was %d at most and is %d now", highest, now)
+			t.Errorf("low-water mark peaked at %d and is now %d", highest, now)
 		}
 	})
 	send(t, c, "\x01\x00\x00\x00y")

@@ -173,7 +173,7 @@ func (m *outputModel) reply(t *rapid.T, open []bool) {
 	open[i] = true
 	out := m.conns[i].Begin()
 	if len(out) != 0 {
-		t.Fatalf("Begin hands out %d bytes", len(out))
+		t.Fatalf("Begin returned %d bytes, want an empty slice", len(out))
 	}
 	var mine []byte
 	for range rapid.IntRange(0, 3).Draw(t, "parts") {
@@ -218,14 +218,14 @@ func TestOutputModel(t *testing.T) {
 		}
 		for i, c := range conns {
 			if !bytes.Equal(c.link.(*fakeLink).sent, m.want[i]) {
-				t.Fatalf("connection %d sent other bytes than were written", i)
+				t.Fatalf("connection %d sent different bytes than were written", i)
 			}
 			if c.backlog.list != nil || c.firstRange != 0 || c.dirty {
-				t.Fatalf("connection %d keeps something after the turn", i)
+				t.Fatalf("connection %d retains state after the turn", i)
 			}
 		}
 		if m.pins != 0 {
-			t.Fatalf("%d strings were not given back", m.pins)
+			t.Fatalf("%d pinned buffers were not released", m.pins)
 		}
 		if len(l.ranges) != 0 || l.turnBytes != 0 || cap(l.turn[0].buf) > turnBufKeep {
 			t.Fatalf("the loop keeps %d ranges, %d bytes of capacity", len(l.ranges), cap(l.turn[0].buf))

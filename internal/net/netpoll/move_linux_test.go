@@ -91,7 +91,7 @@ func TestMoveToEndedLoop(t *testing.T) {
 		for i := range moves {
 			ended(moves[i].To, true)
 			if moves[i].Go() {
-				t.Error("the connection moves")
+				t.Error("Move.Go succeeded although the target loop has ended")
 			}
 			ended(moves[i].To, false)
 			refused <- struct{}{}
@@ -99,7 +99,7 @@ func TestMoveToEndedLoop(t *testing.T) {
 	}
 	data := func(c *Conn, in []byte) int {
 		if moving[c.Loop().Index].Load() {
-			t.Error("the connection is read while it moves")
+			t.Error("the connection was read during its migration")
 		}
 		return len(in)
 	}

@@ -56,7 +56,7 @@ func TestOrderOfConnections(t *testing.T) {
 	})
 	expect(t, old, "after the end of another")
 	if got := j.take(); got != "closed, after the end of another" {
-		t.Errorf("heard: %s", got)
+		t.Errorf("received: %s", got)
 	}
 	on(t, p.loops[0], func() {
 		send(t, dial(t, "tcp", addr), "first words")
@@ -64,7 +64,7 @@ func TestOrderOfConnections(t *testing.T) {
 	})
 	expect(t, old, "later words")
 	if got := j.take(); got != "first words, later words" {
-		t.Errorf("heard: %s", got)
+		t.Errorf("received: %s", got)
 	}
 }
 
@@ -101,7 +101,7 @@ func TestLowPriority(t *testing.T) {
 	expect(t, long[0], "long 1")
 	expect(t, long[1], "long 2")
 	if got := j.take(); got != "before, long 1, meanwhile, long 2" {
-		t.Errorf("heard: %s", got)
+		t.Errorf("received: %s", got)
 	}
 }
 
@@ -136,7 +136,7 @@ func TestLowPriorityInputBeforeEOF(t *testing.T) {
 			for _, c := range clients {
 				expect(t, c, "last words")
 				if n, err := c.Read(make([]byte, 1)); err != io.EOF {
-					t.Errorf("%d bytes and %v after the last words", n, err)
+					t.Errorf("got %d bytes and error %v after the final message", n, err)
 				}
 			}
 		}
@@ -153,13 +153,13 @@ func TestHungUp(t *testing.T) {
 		on(t, p.loops[0], func() {
 			send(t, client, "unread")
 			if c.HungUp() {
-				t.Error("a peer that is there has hung up")
+				t.Error("HungUp = true for a connected peer")
 			}
 			client.(*net.TCPConn).SetLinger(linger)
 			client.Close()
 			for end := time.Now().Add(patience); !c.HungUp(); { // a busy system may report it late
 				if time.Now().After(end) {
-					t.Errorf("linger %d: a peer that has gone has not hung up", linger)
+					t.Errorf("linger %d: HungUp = false after the peer disconnected", linger)
 					return
 				}
 			}
@@ -210,7 +210,7 @@ func TestClosedWhileLeaving(t *testing.T) {
 	expect(t, stays, "close the other")
 	on(t, p.loops[0], func() {}) // waits for the end of that turn
 	if next < 0 {
-		t.Fatal("no connection was about to leave")
+		t.Fatal("no connection was about to migrate")
 	}
 	got := make([]byte, 100)
 	if n, err := unix.Read(next, got); err != nil || string(got[:n]) != "for another" {

@@ -121,7 +121,7 @@ func TestSecureSlowReader(t *testing.T) {
 		conn := receive(t, conns)
 		on(t, p.Loops()[0], func() {
 			if conn.Unsent() < len(reply)/4 {
-				t.Errorf("%d bytes wait for a client that does not read", conn.Unsent())
+				t.Errorf("%d bytes are queued for a client that does not read", conn.Unsent())
 			}
 			conn.CloseAfterReply()
 		})

@@ -267,7 +267,7 @@ func TestLoopsAccept(t *testing.T) {
 	for range 4 {
 		dial(t, "tcp", addr)
 		if stack := receive(t, accepted); !strings.Contains(stack, "netpoll.(*Loop).run(") {
-			t.Errorf("not a loop has accepted:\n%s", stack)
+			t.Errorf("the connection was not accepted by an event loop:\n%s", stack)
 		}
 	}
 }
@@ -344,7 +344,7 @@ func TestPace(t *testing.T) {
 		{30, 10 * time.Millisecond, false}, {1, time.Second, false}, {20, 50 * time.Microsecond, true},
 	} {
 		if got := run(c.times, c.every); got != c.often {
-			t.Errorf("step %d: after %d sleeps, one each %v: often is %v", i, c.times, c.every, got)
+			t.Errorf("step %d: after %d sleeps at intervals of %v: frequent = %v", i, c.times, c.every, got)
 		}
 	}
 }

@@ -171,7 +171,7 @@ func TestAcceptErrorsDoNotSpin(t *testing.T) {
 			t.Errorf("%d calls in a minute, %d reported", src.calls, reported)
 		}
 		if len(p.listeners) != 0 {
-			t.Error("a closed listener is still known")
+			t.Error("a closed listener is still registered")
 		}
 	})
 }

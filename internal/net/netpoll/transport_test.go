@@ -253,7 +253,7 @@ func TestPauseAndResume(t *testing.T) {
 			// ResumeRead, and only ResumeRead, delivers the rest again without new input.
 			on(t, conn.Loop(), func() {
 				if len(delivered) > 0 || !conn.Paused() || len(got) == 3 && conn.InputLen() != len(want) {
-					t.Errorf("while paused: %d offers, %d bytes kept", len(delivered), conn.InputLen())
+					t.Errorf("while paused: %d calls of Data, %d bytes buffered", len(delivered), conn.InputLen())
 				}
 				conn.ResumeRead()
 			})
@@ -307,7 +307,7 @@ func TestIgnoreHangup(t *testing.T) {
 			conn.ResumeRead()
 		})
 		if got := receive(t, delivered); got != "bc" {
-			t.Errorf("offered %q", got)
+			t.Errorf("Data got %q", got)
 		}
 		if err := receive(t, closed); err != io.EOF {
 			t.Errorf("closed by %v, want EOF", err)
@@ -514,7 +514,7 @@ func TestPost(t *testing.T) {
 		}
 		p.Stop()
 		if p.Loops()[0].Post(func() {}) {
-			t.Error("a loop that has ended took a post")
+			t.Error("Post succeeded after the loop ended")
 		}
 	})
 }

@@ -101,7 +101,7 @@ func check(t *testing.T, p *Parser, buf []byte) {
 	case p.pos > len(buf) || p.scanned > len(buf):
 		t.Fatalf("position %d, scanned %d of %d bytes", p.pos, p.scanned, len(buf))
 	case p.state == atBulk && p.Want() <= len(buf):
-		t.Fatalf("waits at %d bytes for %d", len(buf), p.Want())
+		t.Fatalf("with %d bytes of input, Want = %d", len(buf), p.Want())
 	case p.state != atBulk && p.Want() != 0:
 		t.Fatalf("wants %d bytes outside a bulk", p.Want())
 	case p.state != atBulk && p.scanned < len(buf)-1 && buf[p.scanned] != 0 && buf[p.scanned] != '\r':

@@ -150,7 +150,7 @@ func TestReaderKeepBulk(t *testing.T) {
 		t.Errorf("%s, the first of %d bytes, the third of %d", got, v.Elems[0].Int, v.Elems[2].Int)
 	}
 	if next, err := r.Read(); err != nil || next.Str != "OK" {
-		t.Errorf("then comes %s, %v", next, err)
+		t.Errorf("next reply is %s, %v", next, err)
 	}
 }
 

@@ -203,7 +203,7 @@ func TestAuthentication(t *testing.T) {
 	if e2, err := New(other); err != nil {
 		t.Error(err)
 	} else if _, err := handshake(t, e2.Accepting(tls.NoClientCert), e.Connecting()); err == nil {
-		t.Error("a server whose authority is not known was accepted")
+		t.Error("a server with an unknown CA was accepted")
 	}
 }
 

@@ -79,12 +79,12 @@ func checkUnits(a *Arena, binned, nonFull map[uint32]bool) error {
 		case unitHuge:
 			i += u.n
 		default:
-			return fmt.Errorf("unit %d belongs to nothing", i)
+			return fmt.Errorf("unit %d is in no slab, huge block or free run", i)
 		}
 	}
 	switch {
 	case len(binned)+len(nonFull) != 0:
-		return fmt.Errorf("linked but not met: runs %v, slabs %v", binned, nonFull)
+		return fmt.Errorf("listed but not found in the arena: runs %v, slabs %v", binned, nonFull)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		}
 		damage(a)
 		if check(a) == nil {
-			t.Errorf("%s: the damage went unseen", name)
+			t.Errorf("%s: corruption was not detected", name)
 		}
 	}
 }
@@ -131,7 +131,7 @@ func TestClasses(t *testing.T) {
 			t.Errorf("class %d: %d blocks of %d in %d bytes", i, c.blocks, c.size, slab)
 		}
 		if slab/minGranule-1 >= noBlock && slab-int(c.size) >= noBlock*minGranule {
-			t.Errorf("class %d: the last block's offset means none", i)
+			t.Errorf("class %d: the last block's offset collides with noBlock", i)
 		}
 	}
 	if last := classes[numClasses-1].size; last != maxSmall {
@@ -174,13 +174,13 @@ func TestMemoryReturns(t *testing.T) {
 			a.Free(r)
 		}
 		if m := a.Mapped(); m < 2<<20 {
-			t.Errorf("size %d: %d bytes mapped before the memory is given back", size, m)
+			t.Errorf("size %d: %d bytes mapped before purging", size, m)
 		}
 		steps := 1
 		for ; a.Purge(256 << 10); steps++ {
 		}
 		if steps < 5 {
-			t.Errorf("size %d: all memory went in %d steps", size, steps)
+			t.Errorf("size %d: all memory was released in only %d steps", size, steps)
 		}
 		if err := check(a); err != nil {
 			t.Fatal(err)
@@ -231,7 +231,7 @@ func TestRealloc(t *testing.T) {
 		fill(a.View(r, c.from), 7)
 		n := a.Realloc(r, c.from, c.to)
 		if (n == r) != c.stays {
-			t.Errorf("%d to %d: stays is %v", c.from, c.to, n == r)
+			t.Errorf("resize from %d to %d: stayed in place = %v", c.from, c.to, n == r)
 		}
 		if keep := min(c.from, c.to); !filled(a.View(n, keep), 7) {
 			t.Errorf("%d to %d: the content changed", c.from, c.to)
@@ -375,7 +375,7 @@ func (m *model) finish() {
 	}
 	m.check()
 	if n := m.a.countDirty(); n != 0 || m.a.units[len(m.a.units)-1].kind == unitFree {
-		m.t.Fatalf("%d units still have memory, the last one is %+v", n, m.a.units[len(m.a.units)-1])
+		m.t.Fatalf("%d units are still resident; the last unit is %+v", n, m.a.units[len(m.a.units)-1])
 	}
 }
 
@@ -483,7 +483,7 @@ func TestLargeBlocks(t *testing.T) {
 		a.Free(r)
 	}
 	if err := a.Check(); err != nil || a.Used() != 0 {
-		t.Errorf("%d bytes used after all, %v", a.Used(), err)
+		t.Errorf("%d bytes still in use, error %v", a.Used(), err)
 	}
 }
 

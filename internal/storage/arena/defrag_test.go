@@ -28,7 +28,7 @@ func TestDefrag(t *testing.T) {
 			moved++
 		}
 		if a.ShouldMove(blocks[i]) {
-			t.Fatal("a block that has just moved should leave again")
+			t.Fatal("ShouldMove is true for a block that has just moved")
 		}
 	}
 	a.EndDefrag()
@@ -36,7 +36,7 @@ func TestDefrag(t *testing.T) {
 		t.Fatal(err)
 	}
 	if now := a.FragmentedBytes(); now > before/10 || moved == 0 {
-		t.Errorf("%d bytes were scattered, now %d; %d blocks moved", before, now, moved)
+		t.Errorf("fragmentation went from %d to %d bytes; %d blocks moved", before, now, moved)
 	}
 	for _, r := range blocks {
 		a.Free(r)

@@ -17,7 +17,7 @@ func TestWiden(t *testing.T) {
 		t.Fatal(err)
 	}
 	if Widen(MaxSize+1) == nil {
-		t.Error("refs got another unit while an arena was in use")
+		t.Error("the granule size changed while an arena was in use")
 	}
 	if err := a.Release(); err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestWiden(t *testing.T) {
 // testEnd allocates only near the end of an arena of size bytes.
 func testEnd(t *testing.T, size int64) {
 	if largeBlocksOnHeap {
-		t.Skip("an arena in Go's heap is small")
+		t.Skip("arenas on the Go heap are too small for this test")
 	}
 	a, err := New(size)
 	if err != nil {
@@ -44,7 +44,7 @@ func testEnd(t *testing.T, size int64) {
 	}
 	defer a.Release()
 	if err := Widen(0); err != nil || maxArenaSize() < size {
-		t.Errorf("while an arena is in use refs got another unit, or an error: %v", err)
+		t.Errorf("with an arena in use, the granule size changed or Widen failed: %v", err)
 	}
 	const large = 4 << 30
 	for range size/large - 1 {

@@ -37,7 +37,7 @@ func TestReceive(t *testing.T) {
 		t.Error("the value was copied")
 	}
 	if part == taken || again == taken || !bytes.Equal(a.View(again, size), value) {
-		t.Error("the block was given out twice")
+		t.Error("the block was allocated twice")
 	}
 	a.Free(part)
 	a.Free(again)

@@ -108,7 +108,7 @@ func TestInPlace(t *testing.T) {
 	}
 	check(t, b, []int64{-1 << 52, -1 << 39, -1 << 26, -1 << 13, -1, 1 << 13, 1 << 26, 1 << 39, 1 << 52})
 	if &b[0] != &memory[0] || !bytes.Equal(memory[128:], bytes.Repeat([]byte{0xAA}, 128)) {
-		t.Error("did not stay in its memory")
+		t.Error("the buffer was reallocated, want an in-place edit")
 	}
 }
 
@@ -130,7 +130,7 @@ func TestValidateRejects(t *testing.T) {
 		}
 	}
 	if Validate([]byte("\x02\x00\x00\x00\x02\x00\x00\x00\x01\x00\x01\x00"), false) != nil {
-		t.Error("a shallow Validate looks at values")
+		t.Error("a shallow Validate checked the values")
 	}
 }
 

@@ -84,6 +84,6 @@ func TestValidateOracle(t *testing.T) {
 		}
 	}
 	if accepted < 500 || accepted > 2500 {
-		t.Errorf("%d accepted: the payloads are not telling", accepted)
+		t.Errorf("%d payloads accepted; the test needs both valid and invalid ones", accepted)
 	}
 }

@@ -67,7 +67,7 @@ func check(t interface{ Fatalf(string, ...any) }, b []byte, model []string) {
 		pos = Next(b, pos)
 	}
 	if pos != End || size != len(b) {
-		t.Fatalf("after the last at %d; sizes sum up to %d of %d", pos, size, len(b))
+		t.Fatalf("position after the last element is %d; sizes add up to %d of %d", pos, size, len(b))
 	}
 	pos = Last(b)
 	for i := len(model) - 1; i >= 0; i-- {
@@ -95,7 +95,7 @@ func TestOperations(t *testing.T) {
 				b = insertAt(t, b, i, len(model), val)
 				model = slices.Insert(model, i, val)
 				if len(b) != size {
-					t.Fatalf("InsertSize %d, is %d", size, len(b))
+					t.Fatalf("InsertSize = %d, actual size %d", size, len(b))
 				}
 			},
 			"replace": func(t *rapid.T) {
@@ -113,7 +113,7 @@ func TestOperations(t *testing.T) {
 				}
 				model[i] = val
 				if len(b) != size {
-					t.Fatalf("ReplaceSize %d, is %d", size, len(b))
+					t.Fatalf("ReplaceSize = %d, actual size %d", size, len(b))
 				}
 			},
 			"prepend before": func(t *rapid.T) {
@@ -171,7 +171,7 @@ func TestOperations(t *testing.T) {
 				size := MergeSize(b, other)
 				b = Merge(b, other)
 				if len(b) != size {
-					t.Fatalf("MergeSize %d, is %d", size, len(b))
+					t.Fatalf("MergeSize = %d, actual size %d", size, len(b))
 				}
 			},
 			"find": func(t *rapid.T) { checkFind(t, b, model) },
@@ -240,7 +240,7 @@ func TestInPlace(t *testing.T) {
 	}
 	check(t, b, []string{string(long), string(long)})
 	if &b[0] != &memory[0] || !bytes.Equal(memory[2048:], bytes.Repeat([]byte{0xAA}, 2048)) {
-		t.Error("did not stay in its memory")
+		t.Error("the buffer was reallocated, want an in-place edit")
 	}
 }
 
@@ -388,7 +388,7 @@ func TestValidateRejects(t *testing.T) {
 		}
 	}
 	if Validate([]byte(change(headerSize, 0xF5)), false) != nil {
-		t.Error("a shallow Validate looks at entries")
+		t.Error("a shallow Validate checked the entries")
 	}
 }
 

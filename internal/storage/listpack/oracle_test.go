@@ -226,7 +226,7 @@ func TestValidateOracle(t *testing.T) {
 		}
 	}
 	if accepted < 1000 || accepted > 4500 {
-		t.Errorf("%d accepted: the payloads are not telling", accepted)
+		t.Errorf("%d payloads accepted; the test needs both valid and invalid ones", accepted)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestAgainstModel(t *testing.T) {
 					b = Append(b, master, id, argv)
 				}
 				if len(b) > limit {
-					t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), limit)
+					t.Fatalf("the pack has %d bytes, want at most %d", len(b), limit)
 				}
 				model = append(model, modelEntry{id, false, pairs})
 			case op == 8:
@@ -80,7 +80,7 @@ func TestAgainstModel(t *testing.T) {
 					limit := len(b) + MaxDeleteGrowth
 					b = Delete(b, &it.Entry)
 					if len(b) > limit {
-						t.Fatalf("the pack has %d bytes, and should have %d at most", len(b), limit)
+						t.Fatalf("the pack has %d bytes, want at most %d", len(b), limit)
 					}
 					model[i].deleted = true
 				}

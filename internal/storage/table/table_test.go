@@ -48,7 +48,7 @@ func (m *model) insert(r arena.Ref) {
 	m.tab.Insert(m.a, h, TagOf(h), r, m.hash)
 	m.tags[r] = TagOf(h)
 	if grown := m.tab.size - size; grown > 1 && size != 0 {
-		m.t.Fatalf("an insert made %d buckets", grown)
+		m.t.Fatalf("one Insert added %d buckets", grown)
 	}
 }
 
@@ -65,7 +65,7 @@ func (m *model) delete(r arena.Ref) {
 	m.tab.Delete(m.a, h, p, m.hash)
 	delete(m.tags, r)
 	if removed := size - m.tab.size; removed > 1 && len(m.tags) > 0 {
-		m.t.Fatalf("a delete took %d buckets away", removed)
+		m.t.Fatalf("one Delete removed %d buckets", removed)
 	}
 }
 
@@ -180,7 +180,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		m := fill()
 		damage(m)
 		if m.validate() == nil {
-			t.Errorf("%s: the damage went unseen", name)
+			t.Errorf("%s: corruption was not detected", name)
 		}
 	}
 }
@@ -225,11 +225,11 @@ func TestPopBatch(t *testing.T) {
 			for len(m.tags) > 0 {
 				cut := m.tab.PopBatch(m.a, nil)
 				if len(cut) < min(popBatchSize, len(m.tags)) {
-					t.Fatalf("%s: %d entries came out of %d", name, len(cut), len(m.tags))
+					t.Fatalf("%s: got %d entries, want %d", name, len(cut), len(m.tags))
 				}
 				for _, r := range cut {
 					if m.tags[r] == 0 {
-						t.Fatalf("%s: entry %d came out twice", name, r)
+						t.Fatalf("%s: entry %d was returned twice", name, r)
 					}
 					delete(m.tags, r)
 				}
@@ -292,7 +292,7 @@ func TestFind(t *testing.T) {
 			if uint64(p.Ref())%5 == i {
 				found++
 			} else if TagOf(mix(i)) != TagOf(mixFew(m.a, p.Ref())) {
-				t.Fatalf("Find(%d) stands on %d, whose tag is another", i, p.Ref())
+				t.Fatalf("Find(%d) returned entry %d, which has a different tag", i, p.Ref())
 			}
 		}
 		if found != 40 {

@@ -32,7 +32,7 @@ func TestWalkGuarantee(t *testing.T) {
 			batch, cursor = m.tab.Walk(m.a, cursor, batch[:0])
 			for _, r := range batch {
 				if _, ok := m.tags[r]; !ok {
-					t.Fatalf("the walk met %d, which is not there", r)
+					t.Fatalf("the walk returned %d, which is not in the table", r)
 				}
 				met[r] = true
 			}
@@ -73,13 +73,13 @@ func TestWalkAtRest(t *testing.T) {
 		}
 		slices.Sort(all)
 		if len(all) != int(r) || len(slices.Compact(all)) != int(r) {
-			t.Fatalf("%d entries: %d met", r, len(all))
+			t.Fatalf("table has %d entries, walk returned %d", r, len(all))
 		}
 		cursor = rng.Uint64()
 		for steps := 0; cursor != 0; steps++ {
 			_, cursor = m.tab.Walk(m.a, cursor, nil)
 			if steps > m.tab.Buckets() {
-				t.Fatalf("%d entries: a walk from a strange cursor does not end", r)
+				t.Fatalf("%d entries: a walk from an arbitrary cursor does not terminate", r)
 			}
 		}
 	}
@@ -106,10 +106,10 @@ func TestPageGuarantee(t *testing.T) {
 			refs = m.tab.Page(m.a, &p, hash, refs[:0])
 			for _, r := range refs {
 				if _, ok := m.tags[r]; !ok {
-					t.Fatalf("a page has %d, which is not there", r)
+					t.Fatalf("a page returned %d, which is not in the table", r)
 				}
 				if r < others && met[r] {
-					t.Fatalf("seed %d: %d was met twice", seed, r)
+					t.Fatalf("seed %d: %d was returned twice", seed, r)
 				}
 				met[r] = true
 			}
@@ -161,7 +161,7 @@ func TestPageSizes(t *testing.T) {
 				left -= got
 			}
 			if left != 0 {
-				t.Fatalf("%d of %d entries are on no page of %d", left, r, buf)
+				t.Fatalf("%d of %d entries were never returned with page size %d", left, r, buf)
 			}
 		}
 	}
@@ -252,7 +252,7 @@ func TestRandomIsFair(t *testing.T) {
 			counts[m.tab.Random(m.a, rng)]++
 		}
 		if counts[0] != 0 {
-			t.Fatalf("%d entries: none was returned %d times", n, counts[0])
+			t.Fatalf("%d entries: the nil ref was returned %d times", n, counts[0])
 		}
 		chi2 := 0.0
 		for _, c := range counts[1:] {
@@ -277,7 +277,7 @@ func TestRandomOfFewInLongChains(t *testing.T) {
 	for r := arena.Ref(1); r <= 300; r++ {
 		m.insert(r)
 		if got := m.tab.Random(m.a, rng); m.tags[got] == 0 {
-			t.Fatalf("Random = %d, which is not there", got)
+			t.Fatalf("Random = %d, which is not in the table", got)
 		}
 	}
 	m.check()

@@ -460,7 +460,7 @@ func TestModel(t *testing.T) {
 				}
 				t.Logf("up to %d items, %d on average, up to %d levels of inner nodes", maxItems, sum/2000, highest)
 				if small && highest < 3 || highest < 1 {
-					t.Errorf("%d levels of inner nodes are too few to test much", highest)
+					t.Errorf("only %d levels of inner nodes, too few for a meaningful test", highest)
 				}
 			})
 		}

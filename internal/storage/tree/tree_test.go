@@ -178,7 +178,7 @@ func TestBuild(t *testing.T) {
 				i := arena.Ref(0)
 				all := tree.Walk(a, func(it Item) bool { i++; return it == Item{i, uint32(i % 5)} })
 				if !all || int(i) != n || tree.Len() != n {
-					t.Fatalf("%d items: %d are as they should be, length %d", n, i, tree.Len())
+					t.Fatalf("%d items: only %d match, Len = %d", n, i, tree.Len())
 				}
 				if c := tree.First(a); n > 0 {
 					limit := leaves(a, &tree)
@@ -188,7 +188,7 @@ func TestBuild(t *testing.T) {
 				}
 				tree.Clear(a, nil)
 				if a.Used() != 0 || tree != New(Weighted) {
-					t.Fatalf("%d items: cleared it has %d bytes: %+v", n, a.Used(), tree)
+					t.Fatalf("%d items: %d bytes in use after Clear: %+v", n, a.Used(), tree)
 				}
 			}
 		})
@@ -212,7 +212,7 @@ func TestFreeStepWithoutItems(t *testing.T) {
 		steps++
 	}
 	if a.Used() != 0 || tree != (Tree{}) {
-		t.Errorf("freed it has %d bytes: %+v", a.Used(), tree)
+		t.Errorf("%d bytes in use after freeing the tree: %+v", a.Used(), tree)
 	}
 }
 

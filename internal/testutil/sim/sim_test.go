@@ -22,10 +22,10 @@ func TestMessages(t *testing.T) {
 		t.Errorf("arrived: %v", got)
 	}
 	if _, again := run(1); !slices.Equal(times, again) {
-		t.Error("two worlds of one seed differ")
+		t.Error("the same seed gave different simulations")
 	}
 	if _, other := run(2); slices.Equal(times, other) {
-		t.Error("two seeds give the same world")
+		t.Error("different seeds gave the same simulation")
 	}
 }
 

@@ -16,6 +16,6 @@ func TestFieldIsCopiedOnce(t *testing.T) {
 		t.Errorf("no match, or %d elements were copied", len(m.lists))
 	}
 	if m.Match([]byte(`{"a":[1],"b":[3]}`)) {
-		t.Error("the list of the element before was used")
+		t.Error("the previous element's list was used")
 	}
 }

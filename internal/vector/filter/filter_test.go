@@ -79,7 +79,7 @@ func FuzzMatch(f *testing.F) {
 		m := p.Matcher()
 		first := m.Match(attributes)
 		if m.Match(attributes) != first {
-			t.Errorf("%q of %q is true and false", expression, attributes)
+			t.Errorf("%q on %q gives inconsistent results", expression, attributes)
 		}
 		var columns []*Column
 		for _, name := range p.Fields() {
@@ -138,7 +138,7 @@ func TestScan(t *testing.T) {
 		m := p.Matcher()
 		s, ok := NewScan(m, columns, attributes)
 		if !ok {
-			t.Errorf("%s: no scan", text)
+			t.Errorf("%s: got no Scan, want one", text)
 			continue
 		}
 		for range 2 { // the second pass uses the cached cells
@@ -149,7 +149,7 @@ func TestScan(t *testing.T) {
 				}
 			}
 			if got>>len(rows) != 0 {
-				t.Errorf("%s matches rows that are not there", text)
+				t.Errorf("%s matches nonexistent rows", text)
 			}
 		}
 	}
@@ -163,7 +163,7 @@ func TestCannotScan(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p.CanScan() {
-			t.Errorf("%s scans", text)
+			t.Errorf("%s: got a Scan, want none", text)
 		}
 	}
 }

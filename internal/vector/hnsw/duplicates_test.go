@@ -40,12 +40,12 @@ func TestIdenticalVectors(t *testing.T) {
 			}
 			hits := g.Search(nil, Float32Bytes(centre), 50, 50, nil)
 			if len(hits) != 50 || !slices.Contains(duplicates, hits[49].Node) {
-				t.Errorf("%+v: the search for the copies finds %v", o, hits)
+				t.Errorf("%+v: search for the duplicates returned %v", o, hits)
 			}
 			wanted := duplicates[len(duplicates)/2]
 			accept := func(n Node) bool { return n == wanted || !slices.Contains(duplicates, n) }
 			if hits := g.Search(nil, Float32Bytes(centre), 1, 32, accept); hits[0].Node != wanted {
-				t.Errorf("%+v: the search for one copy finds %v", o, hits)
+				t.Errorf("%+v: search for one duplicate returned %v", o, hits)
 			}
 			for _, n := range duplicates[:len(duplicates)/2] {
 				g.Delete(n)

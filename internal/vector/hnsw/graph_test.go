@@ -93,12 +93,12 @@ func TestFilter(t *testing.T) {
 			for _, k := range []int{10, 2 * maxSortedHits} {
 				all, among := g.SearchExact(nil, Float32Bytes(q), k, accept), g.SearchAmong(nil, Float32Bytes(q), k, accepted)
 				if !slices.Equal(all, among) {
-					t.Fatalf("one of %d: %d hits among those that match instead of %d", every, len(among), len(all))
+					t.Fatalf("selectivity 1/%d: got %d hits among the matching nodes, want %d", every, len(among), len(all))
 				}
 			}
 			hits := g.Search(nil, Float32Bytes(q), 10, 20, accept)
 			if len(hits) != len(truth) || len(truth) != min(10, g.Len()/int(every)) {
-				t.Fatalf("one of %d: %d hits instead of %d", every, len(hits), len(truth))
+				t.Fatalf("selectivity 1/%d: got %d hits, want %d", every, len(hits), len(truth))
 			}
 			for _, h := range truth {
 				wanted++
@@ -186,7 +186,7 @@ func TestCloseFreesMemory(t *testing.T) {
 		g.Close()
 		f.Close()
 		if used() != all {
-			t.Error("memory was freed under a search")
+			t.Error("memory was freed during a search")
 		}
 		return true
 	})

@@ -21,7 +21,7 @@ func TestLinkPanic(t *testing.T) {
 	left := g.Link(math.MaxInt)
 	g.frozen = nil
 	if got == nil || left != 0 || g.Backlogged() || g.oldestSearch() != math.MaxUint64 {
-		t.Errorf("panic %v, %d vectors wait, oldest search %d", got, left, g.oldestSearch())
+		t.Errorf("panic %v, %d vectors pending, oldest search %d", got, left, g.oldestSearch())
 	}
 }
 

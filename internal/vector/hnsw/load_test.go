@@ -109,7 +109,7 @@ func TestLoadLargeGraph(t *testing.T) {
 		}
 	}
 	if _, err := l.Finish(); err == nil {
-		t.Error("half of the nodes are a graph")
+		t.Error("Finish accepted a graph with half of its nodes")
 	}
 	l.Close()
 	g, err := load(o, all)

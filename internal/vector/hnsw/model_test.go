@@ -27,7 +27,7 @@ func (g *Graph) check(t *testing.T) {
 		}
 		count++
 		if waiting[n] == (flags&linked != 0) {
-			t.Fatalf("node %d: waits: %v, flags %b", n, waiting[n], flags)
+			t.Fatalf("node %d: pending %v, flags %b", n, waiting[n], flags)
 		}
 		for level := range g.Level(n) + 1 {
 			neighbors := g.Neighbors(nil, n, level)
@@ -36,19 +36,19 @@ func (g *Graph) check(t *testing.T) {
 				case m == n || slices.Contains(neighbors[:i], m):
 					t.Fatalf("level %d: node %d has neighbors %v", level, n, neighbors)
 				case !v.has(m, level):
-					t.Fatalf("level %d: node %d has neighbor %d, which is not there", level, n, m)
+					t.Fatalf("level %d: node %d links to nonexistent node %d", level, n, m)
 				case !slices.Contains(g.Neighbors(nil, m, level), n):
-					t.Fatalf("level %d: node %d has neighbor %d, but not the other way", level, n, m)
+					t.Fatalf("level %d: node %d links to %d, but there is no reverse link", level, n, m)
 				}
 			}
 		}
 	}
 	if count != g.Len() {
-		t.Fatalf("%d nodes are there, %d counted", count, g.Len())
+		t.Fatalf("found %d nodes, but Len = %d", count, g.Len())
 	}
 	entry, level := g.entry.get()
 	if entry != 0 && (!v.has(entry, level) || g.Level(entry) != level || waiting[entry]) {
-		t.Fatalf("searches begin at node %d on level %d", entry, level)
+		t.Fatalf("entry point is node %d on level %d", entry, level)
 	}
 }
 
@@ -85,15 +85,15 @@ func (m *frozenModel) read(t *testing.T, limit int) bool {
 		n := Node(s.ID)
 		raw, _ := m.f.g.store.view.Load().encode(nil, Float32Bytes(m.all[n]))
 		if m.all[n] == nil || !slices.Equal(raw, s.Vector) {
-			t.Fatalf("frozen node %d has another vector, or was not there", n)
+			t.Fatalf("snapshot node %d has the wrong vector or should not exist", n)
 		}
 		for level, neighbors := range m.links[n] {
 			if len(neighbors) != len(s.Links[level]) {
-				t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], neighbors)
+				t.Fatalf("snapshot node %d, level %d: got %v, want %v", n, level, s.Links[level], neighbors)
 			}
 			for i, o := range neighbors {
 				if s.Links[level][i] != uint64(o) {
-					t.Fatalf("frozen node %d, level %d: %v instead of %v", n, level, s.Links[level], neighbors)
+					t.Fatalf("snapshot node %d, level %d: got %v, want %v", n, level, s.Links[level], neighbors)
 				}
 			}
 		}
@@ -116,7 +116,7 @@ func TestModel(t *testing.T) {
 				v := randomVector(r, dim)
 				n := g.Add(Float32Bytes(v))
 				if n == 0 || all[n] != nil {
-					t.Fatalf("seed %d: node %d was given twice", seed, n)
+					t.Fatalf("seed %d: node %d was allocated twice", seed, n)
 				}
 				all[n] = v
 			case what < 75 && len(all) > 0:
@@ -174,7 +174,7 @@ func checkFrozen(t *testing.T, f *Frozen) {
 	}
 	for l := range links {
 		if !links[link{l.to, l.from, l.level}] {
-			t.Errorf("a frozen link goes one way only: %v", l)
+			t.Errorf("snapshot link has no reverse link: %v", l)
 		}
 	}
 	if alone > 0 {

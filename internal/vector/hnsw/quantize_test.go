@@ -28,7 +28,7 @@ func quantizedAndExact(t *testing.T, metric Metric, vectors [][]float32) (both [
 
 func skipWithDetector(t *testing.T) {
 	if race.Enabled {
-		t.Skip("all happens in one goroutine, and takes up to a minute with the race detector")
+		t.Skip("single-goroutine test that takes up to a minute with the race detector")
 	}
 }
 
@@ -68,7 +68,7 @@ func TestQuantization(t *testing.T) {
 			}
 			both, queries := quantizedAndExact(t, test.metric, vectors[:1000]), vectors[1000:]
 			if quantized, exact := recall(both[0], queries, 10, 15), recall(both[1], queries, 10, 15); quantized < exact-0.04 {
-				t.Errorf("%.3f of the nearest are found by quantized copies, and %.3f without", quantized, exact)
+				t.Errorf("recall is %.3f with quantization and %.3f without", quantized, exact)
 			}
 			for _, accept := range []func(Node) bool{nil, func(n Node) bool { return n%4 != 0 }} {
 				for _, h := range both[0].Search(nil, Float32Bytes(queries[0]), 10, 15, accept) {

@@ -33,7 +33,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 			}
 			for n, v := range all {
 				if !g.VectorEquals(n, Float32Bytes(v)) {
-					t.Fatalf("%+v: node %d has another vector", o, n)
+					t.Fatalf("%+v: node %d has the wrong vector", o, n)
 				}
 			}
 		}
@@ -48,7 +48,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 		g.Link(size)
 		verify()
 		if g.Bytes() > full/6 {
-			t.Errorf("%+v: a twentieth of the vectors has %d of %d bytes", o, g.Bytes(), full)
+			t.Errorf("%+v: 5%% of the vectors still use %d of %d bytes", o, g.Bytes(), full)
 		}
 		for n, v := range all {
 			if hits := g.SearchExact(nil, Float32Bytes(v), 1, nil); hits[0].Node != n {
@@ -58,7 +58,7 @@ func TestMemoryFollowsVectors(t *testing.T) {
 		fill()
 		verify()
 		if g.Bytes() > full*11/10 {
-			t.Errorf("%+v: %d bytes became %d for as many vectors", o, full, g.Bytes())
+			t.Errorf("%+v: memory went from %d to %d bytes for the same number of vectors", o, full, g.Bytes())
 		}
 		g.Close()
 	}
@@ -79,7 +79,7 @@ func TestTrim(t *testing.T) {
 		g.Delete(n + 1)
 	}
 	if g.Trim() || g.Bytes() != full || g.Reclaimable() < full*8/10 || !bytes.Equal(view, want) {
-		t.Errorf("under a search: %d of %d bytes, %d reclaimable", g.Bytes(), full, g.Reclaimable())
+		t.Errorf("during a search: %d of %d bytes, %d reclaimable", g.Bytes(), full, g.Reclaimable())
 	}
 	s.leave()
 	for g.Trim() {
@@ -110,7 +110,7 @@ func TestSearchWhileChunksMove(t *testing.T) {
 				t.Errorf("node %d is not found", nodes[i])
 			}
 			if !g.VectorEquals(nodes[i], Float32Bytes(vectors[i])) {
-				t.Errorf("node %d has another vector", nodes[i])
+				t.Errorf("node %d has the wrong vector", nodes[i])
 			}
 		}
 	})

@@ -97,20 +97,20 @@ func TestRelinkGivesTheSameGraph(t *testing.T) {
 	}
 	query := Float32Bytes(before.vectors[5])
 	if hits := after.g.Search(nil, query, 10, 10, nil); !slices.Equal(hits, after.g.SearchExact(nil, query, 10, nil)) {
-		t.Error("a search before Relink does not look at all vectors")
+		t.Error("a search before RestoreLinks is not a brute-force scan")
 	}
 	if n := after.g.RestoreLinks(before.links(), after.owners); n != len(nodes) {
-		t.Errorf("%d of %d vectors have their links", n, len(nodes))
+		t.Errorf("links restored for %d of %d vectors", n, len(nodes))
 	}
 	after.g.check(t)
 	if after.g.pending.len() != 0 {
-		t.Errorf("%d vectors wait", after.g.pending.len())
+		t.Errorf("%d vectors are pending", after.g.pending.len())
 	}
 	for n, i := range before.byNode {
 		for level := range before.g.Level(n) + 1 {
 			a, b := before.neighbors(n, level), after.neighbors(nodes[i], level)
 			if !slices.Equal(a, b) {
-				t.Fatalf("vector %d, level %d: linked with %v instead of %v", i, level, b, a)
+				t.Fatalf("vector %d, level %d: got links %v, want %v", i, level, b, a)
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func TestRelinkChangedVectors(t *testing.T) {
 		if from != nil {
 			n := after.g.RestoreLinks(from, after.owners)
 			if lower := len(d.vectors) / 3; n < lower || n > 2*lower {
-				t.Errorf("%d of %d vectors have their links", n, len(d.vectors))
+				t.Errorf("links restored for %d of %d vectors", n, len(d.vectors))
 			}
 			after.g.check(t)
 		}
@@ -170,10 +170,10 @@ func TestRelinkOtherMetric(t *testing.T) {
 	after := unlinkedDocuments(Options{Dim: 16, Metric: IP}, before.vectors)
 	defer after.g.Close()
 	if n := after.g.RestoreLinks(before.links(), after.owners); n != 0 {
-		t.Errorf("%d vectors have links that are not theirs", n)
+		t.Errorf("%d vectors got the links of other vectors", n)
 	}
 	if left := after.g.pending.len(); left != len(after.vectors) {
-		t.Errorf("%d of %d vectors wait to be linked", left, len(after.vectors))
+		t.Errorf("%d of %d vectors are pending", left, len(after.vectors))
 	}
 }
 
@@ -271,6 +271,6 @@ func TestRelinkEmptyPages(t *testing.T) {
 	g.RestoreLinks(pages, func(Node, []uint64) {})
 	runtime.ReadMemStats(&after)
 	if after.TotalAlloc-before.TotalAlloc > 1000*uint64(len(pages)) {
-		t.Errorf("%d empty parts have taken %d bytes", len(pages), after.TotalAlloc-before.TotalAlloc)
+		t.Errorf("%d empty pages allocated %d bytes", len(pages), after.TotalAlloc-before.TotalAlloc)
 	}
 }
