@@ -20,7 +20,7 @@ func TestDiagnose(t *testing.T) {
 		{"peak", func(m *memoryReport) { m.peak = 200 << 20 }, 1, "* Peak", 1},
 		{"rss", func(m *memoryReport) { m.rss, m.resident, m.active, m.allocated = 190<<20, 180<<20, 170<<20, 160<<20 }, 1, "* Resident", 1},
 		{"fragments", func(m *memoryReport) { m.allocated = 60 << 20 }, 1, "* Fragmentation", 1},
-		{"held", func(m *memoryReport) { m.resident, m.rss = 130<<20, 130<<20 }, 1, "* Held", 1},
+		{"held", func(m *memoryReport) { m.resident, m.rss = 130<<20, 130<<20 }, 1, "* Retained", 1},
 		{"other", func(m *memoryReport) { m.rss = 130 << 20 }, 1, "* Other", 1},
 		{"buffers", func(m *memoryReport) { m.clients = 50 << 20 }, 10, "* Client buffers", 1},
 	} {
