@@ -23,38 +23,39 @@ var errPipelineTooLong = fmt.Errorf("SEARCH_LIMIT_OVER An aggregation can have a
 // account charges the time and memory that a plan uses to the command's budget.
 type account struct {
 	*budget.Budget
-	row     int // bytes charged for the current row; released when the next row begins
-	largest int // size of the largest field loaded into the current row
+	rowBytes int // bytes charged for the current row; released when the next row begins
+	largest  int // size of the largest field loaded into the current row
 }
 
 // beginRow releases the memory charged for the previous row. Operators call it before producing a row.
 func (a *account) beginRow() {
-	a.Free(a.row)
-	a.row, a.largest = 0, 0
+	a.Free(a.rowBytes)
+	a.rowBytes, a.largest = 0, 0
 }
 
-// beginBufferedRow is like beginRow for a row that an operator has buffered, and for which size bytes are already
+// beginBufferedRow is like beginRow, for a row that an operator has buffered. The row's size in bytes has already been
 // charged.
 func (a *account) beginBufferedRow(size int) {
 	a.beginRow()
-	a.row = size
+	a.rowBytes = size
 }
 
-// hold charges a value that is stored in the current row, and reports whether the plan is still within budget.
-func (a *account) hold(v expression.Value) bool {
+// chargeValue charges a value that is stored in the current row, and reports whether the plan is still within budget.
+func (a *account) chargeValue(v expression.Value) bool {
 	size := sizeOf(v)
-	a.row += size
+	a.rowBytes += size
 	return a.Alloc(size) && a.Scan(size-valueBytes)
 }
 
-// load is like hold for a document field. It raises the step allowance in proportion to the row's largest field. The
-// sum of the fields is not used, because a query can load the same field under many names.
-func (a *account) load(v expression.Value) bool {
+// chargeField is like chargeValue, for a value loaded from a document. It also raises the CPU budget in proportion to
+// the row's largest field. The sum of the field sizes is not used, because a query can load the same field under many
+// names.
+func (a *account) chargeField(v expression.Value) bool {
 	if size := sizeOf(v); size > a.largest {
 		a.AllowSteps(budget.Product(size-a.largest, budget.StepsPerByte))
 		a.largest = size
 	}
-	return a.hold(v)
+	return a.chargeValue(v)
 }
 
 // sizeOf returns the size of v in bytes. Memory shared with other values is included, because a reply would repeat it.

@@ -141,30 +141,30 @@ func (s *collectSpec) readLimit(a *arguments.Reader) error {
 	return nil
 }
 
-// collector is the reducer COLLECT: it returns rows of its group as a list of maps. With sort keys it is a top-k
-// collector that buffers up to 2k rows and then drops the worse half.
+// collector implements the COLLECT reducer, which returns the rows of its group as a list of maps. With sort keys, it
+// is a top-k collector that buffers up to 2k rows and then drops the worse half.
 type collector struct {
 	*collectSpec
-	entries []collected
+	entries []collectedRow
 	trimmed bool // the first offset+count entries are sorted, and a new entry must sort before the last of them
 	bytes   int  // total size of the entries
-	charged int  // high-water mark of bytes
+	charged int  // highest value of c.bytes so far, which is the amount charged to the budget
 }
 
-// collected is a row buffered by a collector.
-type collected struct {
+// collectedRow is a row buffered by a collector.
+type collectedRow struct {
 	keys   []expression.Value
 	fields expression.Value
 }
 
-func (e *collected) size() int { return sizeOfAll(e.keys) + sizeOf(e.fields) }
+func (e *collectedRow) size() int { return sizeOfAll(e.keys) + sizeOf(e.fields) }
 
 func (c *collector) add(r *row) cost {
 	wanted := c.offset + c.count
 	if c.keys == nil && len(c.entries) == wanted {
 		return cost{}
 	}
-	entry := collected{keys: make([]expression.Value, len(c.keys))}
+	entry := collectedRow{keys: make([]expression.Value, len(c.keys))}
 	for i, k := range c.keys {
 		entry.keys[i] = r.value(k.column)
 	}
@@ -180,7 +180,7 @@ func (c *collector) add(r *row) cost {
 	if len(c.entries) == 2*wanted {
 		c.trim()
 	}
-	return cost{read: size + len(c.columns), kept: kept}
+	return cost{read: size + len(c.columns), retained: kept}
 }
 
 // project returns the collected fields of a row as a map. Missing fields are left out.
@@ -204,7 +204,7 @@ func (c *collector) project(r *row) expression.Value {
 	return fields
 }
 
-func (c *collector) compare(a, b collected) int {
+func (c *collector) compare(a, b collectedRow) int {
 	for i, k := range c.keys {
 		if n := k.compare(a.keys[i], b.keys[i]); n != 0 {
 			return n

@@ -10,27 +10,27 @@ import (
 // DirectDocuments is an optional extension of Documents that copies doc values into rows without formatting and parsing
 // them.
 type DirectDocuments interface {
-	// LoadDirect stores the doc value of field in *to, with the same result as Load. It leaves *to unchanged if the
+	// LoadDirect stores the doc value of a field in *dst, with the same result as Load. It leaves *dst unchanged if the
 	// document lacks the field. If it returns false, the caller falls back to Load for all fields of the document.
-	LoadDirect(hit *exec.Hit, field *Field, to *expression.Value) bool
+	LoadDirect(hit *exec.Hit, field *Field, dst *expression.Value) bool
 }
 
-// loadDirect is the fast path of load. It reports whether it loaded the row.
+// loadDirect is the fast path of loader.load. It reports whether it loaded the row.
 func (l *loader) loadDirect(r *row) bool {
-	if l.origin.direct == nil || l.readsKeys || l.all {
+	if l.origin.direct == nil || l.readsKeys || l.loadAll {
 		return false
 	}
 	account := &l.origin.rows.account
 	for i, column := range l.columns {
 		if column >= len(r.values) {
-			r.set(column, expression.Value{})
+			r.setFn(column, expression.Value{})
 		}
-		to := &r.values[column]
-		if !l.origin.direct.LoadDirect(r.hit, &l.fields[i], to) {
+		dst := &r.values[column]
+		if !l.origin.direct.LoadDirect(r.hit, &l.fields[i], dst) {
 			return false
 		}
-		if to.Kind == expression.Text { // numbers are not charged, because the field count bounds their memory
-			account.load(*to)
+		if dst.Kind == expression.Text { // numbers are not charged, because the field count bounds their memory
+			account.chargeField(*dst)
 		}
 	}
 	account.Step(2 * len(l.fields))
@@ -45,7 +45,7 @@ func (p *Plan) GroupsFirst() bool {
 	}
 	first := slices.IndexFunc(p.steps.list, func(s step) bool {
 		switch s.(type) {
-		case *group, *arrange:
+		case *group, *sortLimit:
 			return true
 		}
 		return false
@@ -57,7 +57,7 @@ func (p *Plan) GroupsFirst() bool {
 	return groups
 }
 
-// Stream makes the plan read its documents from matches instead of from the hits passed to Rows.
+// Stream makes the plan read its documents from an iterator, instead of from the hits passed to Plan.Rows.
 func (p *Plan) Stream(matches *exec.Matches) { p.source.matches = matches }
 
 // nextHit returns the next document, or nil at the end.
@@ -65,8 +65,8 @@ func (s *source) nextHit() *exec.Hit {
 	if s.matches != nil {
 		return s.matches.Next()
 	}
-	if s.at == len(s.hits) {
+	if s.pos == len(s.hits) {
 		return nil
 	}
-	return &s.hits[s.at]
+	return &s.hits[s.pos]
 }

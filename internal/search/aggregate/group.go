@@ -20,7 +20,7 @@ type grouper struct {
 	key    []byte
 	values []expression.Value // property values of the group being looked up
 	ready  bool
-	at     int
+	pos    int
 	row    row
 }
 
@@ -62,13 +62,13 @@ func (g *grouper) next() (*row, error) {
 			return nil, err
 		}
 	}
-	if g.at == len(g.groups) {
+	if g.pos == len(g.groups) {
 		return nil, nil
 	}
-	found := &g.groups[g.at]
+	found := &g.groups[g.pos]
 	g.rows.account.beginBufferedRow(found.bytes)
-	g.row.seq = g.at
-	g.at++
+	g.row.seq = g.pos
+	g.pos++
 	g.row.values = append(g.row.values[:0], found.values...)
 	for _, r := range found.reducers {
 		g.row.values = append(g.row.values, r.result())
@@ -87,8 +87,8 @@ func (g *grouper) add(r *row) {
 		group := g.group()
 		for _, reducer := range group.reducers {
 			cost := reducer.add(r)
-			group.bytes += cost.kept
-			if !account.Alloc(cost.kept) || !account.Scan(cost.read) {
+			group.bytes += cost.retained
+			if !account.Alloc(cost.retained) || !account.Scan(cost.read) {
 				return
 			}
 		}

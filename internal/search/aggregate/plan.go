@@ -40,9 +40,9 @@ type operator interface {
 	next() (*row, error)
 }
 
-// Plan compiles the steps for an index. metrics names the values that the search computes for each hit: vector
-// distances, and ScoreProperty for the score. They become properties of the rows; for FT.HYBRID, only if a LOAD names
-// them. The error message is meant for the client.
+// Plan compiles the steps for an index. metrics lists the names of the values that the search computes for each hit:
+// the vector distances and ScoreProperty. Each metric becomes a property of the rows, except that FT.HYBRID includes
+// only the metrics named in a LOAD. The error message is meant for the client.
 func (s *Steps) Plan(index *schema.Schema, metrics []string) (*Plan, error) {
 	if err := s.checkSize(); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (s *Steps) Plan(index *schema.Schema, metrics []string) (*Plan, error) {
 		p.source.metrics = append(p.source.metrics, n)
 	}
 	p.add("Index", p.source)
-	p.rows.counting = []operator{p.last}
+	p.rows.countingOps = []operator{p.last}
 	for _, step := range s.list {
 		if err := step.compile(p); err != nil {
 			return nil, err
@@ -89,7 +89,7 @@ type table struct {
 	columns []column
 	byName  map[string]int // index of the first column with each name
 	schema  *schema.Schema // nil after GROUPBY, where rows no longer correspond to documents
-	all     bool           // a LOAD * precedes this point
+	loadAll bool           // a LOAD * precedes this point
 }
 
 type column struct {
@@ -126,7 +126,7 @@ func (t *table) find(name string) int {
 }
 
 // column returns the index of the named column, or -1 if there is none. A sortable field is loaded implicitly when it
-// is first referenced. If anyField is set, every field of the schema is.
+// is first referenced. If anyField is set, non-sortable fields of the schema are loaded implicitly too.
 func (p *Plan) column(name string, anyField bool) int {
 	t := p.table
 	if i := t.find(name); i >= 0 || t.schema == nil {
@@ -142,7 +142,7 @@ func (p *Plan) column(name string, anyField bool) int {
 	}
 	field := &t.schema.Fields[f]
 	switch {
-	case t.all && field.Name == field.Identifier: // LOAD * loads this field
+	case t.loadAll && field.Name == field.Identifier: // LOAD * loads this field
 		return t.add(name, loaded)
 	case field.Sortable:
 		i := t.add(name, normalized)
@@ -151,7 +151,7 @@ func (p *Plan) column(name string, anyField bool) int {
 		}
 		p.loadField(i, Field{Name: name, Normalized: !field.Unnormalized, kind: field.Kind})
 		return i
-	case t.all || anyField:
+	case t.loadAll || anyField:
 		i := t.add(name, loaded)
 		p.loadField(i, Field{Name: name, kind: field.Kind})
 		return i
@@ -159,8 +159,8 @@ func (p *Plan) column(name string, anyField bool) int {
 	return -1
 }
 
-// loader returns the operator to which a field load can be added. It reuses the previous loader, unless a later step
-// drops rows or overwrites a column.
+// loader returns the operator to which a field load can be added. It reuses the previous loader, unless a step after
+// that loader drops rows or overwrites a column.
 func (p *Plan) loader() *loader {
 	if p.load == nil {
 		p.load = &loader{source: p.last, table: p.table, origin: p.source}
@@ -204,8 +204,8 @@ func (l *load) compile(p *Plan) error {
 		return fmt.Errorf("SEARCH_QUERY_BAD LOAD cannot be applied after projectors or reducers")
 	}
 	if l.all {
-		t.all = true
-		p.loader().all = true
+		t.loadAll = true
+		p.loader().loadAll = true
 		return nil
 	}
 	for _, f := range l.fields {
@@ -231,9 +231,9 @@ func (a *apply) compile(p *Plan) error {
 	if err != nil {
 		return err
 	}
-	i := p.table.find(a.as)
+	i := p.table.find(a.alias)
 	if i < 0 {
-		i = p.table.add(a.as, computed)
+		i = p.table.add(a.alias, computed)
 	} else {
 		p.load = nil // later loads must not be moved before this step
 	}
@@ -248,7 +248,7 @@ func (f *filter) compile(p *Plan) error {
 		return err
 	}
 	p.add("Filter - "+c.RootLabel(), &filterer{p.last, c, p.rows})
-	p.rows.counting = append(p.rows.counting, p.last)
+	p.rows.countingOps = append(p.rows.countingOps, p.last)
 	p.load = nil
 	return nil
 }
@@ -256,7 +256,7 @@ func (f *filter) compile(p *Plan) error {
 // defaultLimit is the number of rows that SORTBY returns without a LIMIT.
 const defaultLimit = 10
 
-func (a *arrange) compile(p *Plan) error {
+func (a *sortLimit) compile(p *Plan) error {
 	var keys []sortColumn
 	for _, k := range a.keys {
 		i := p.column(k.name, true)
@@ -277,7 +277,7 @@ func (a *arrange) compile(p *Plan) error {
 	}
 	if !p.steps.onlyCount && (a.offset > 0 || a.limit > 0 && keys == nil) {
 		name := "Pager/Limiter"
-		if p.steps.Hybrid && keys == nil { // selects the top rows by score
+		if p.steps.Hybrid && keys == nil { // the hits are in score order, so this is reported as a sort
 			name = "Sorter"
 		}
 		p.add(name, &pager{p.last, a.offset, a.limit})
@@ -315,12 +315,12 @@ func (g *group) compile(p *Plan) error {
 		op.reducers = append(op.reducers, construct)
 		t.add(r.alias, computed)
 	}
-	if !p.table.all { // COLLECT FIELDS * omits columns that were loaded only for a reducer
+	if !p.table.loadAll { // COLLECT FIELDS * omits columns that were loaded only for a reducer
 		for i := visible; i < len(p.table.columns); i++ {
 			p.table.columns[i].state = hidden
 		}
 	}
-	p.rows.counting = nil
+	p.rows.countingOps = nil
 	op.source = p.last // resolving the properties may have added a loader
 	p.add("Grouper", op)
 	p.table, p.load, p.sortedBy = t, nil, -1

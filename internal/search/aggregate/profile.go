@@ -29,13 +29,13 @@ func (m *meter) next() (*row, error) {
 
 // Stages returns the statistics of each operator so far, in pipeline order. It requires Steps.Profile.
 func (p *Plan) Stages() (all []Stage) {
-	before := time.Duration(0)
+	upstream := time.Duration(0)
 	for _, m := range p.meters {
 		if _, ok := m.operator.(*counter); ok {
 			m.rows = 1 // the count is reported as one row
 		}
-		all = append(all, Stage{m.name, m.rows, m.elapsed - before})
-		before = m.elapsed
+		all = append(all, Stage{m.name, m.rows, m.elapsed - upstream})
+		upstream = m.elapsed
 	}
 	return all
 }

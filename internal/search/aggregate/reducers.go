@@ -20,7 +20,7 @@ type reducer interface {
 }
 
 // cost is the number of bytes that a reducer read and retained for one row.
-type cost struct{ read, kept int }
+type cost struct{ read, retained int }
 
 // readCost returns the cost of reading v without retaining anything.
 func readCost(v expression.Value) cost { return cost{read: sizeOf(v) - valueBytes} }
@@ -87,9 +87,9 @@ func (r *reduce) expectEnd(a *arguments.Reader) error {
 var simpleReducers = map[string]func(column int) reducer{
 	"SUM":               func(c int) reducer { return &sum{column: c} },
 	"AVG":               func(c int) reducer { return &sum{column: c, mean: true} },
-	"MIN":               func(c int) reducer { return &extreme{c, math.Inf(1), -1} },
-	"MAX":               func(c int) reducer { return &extreme{c, math.Inf(-1), 1} },
-	"STDDEV":            func(c int) reducer { return &deviation{column: c} },
+	"MIN":               func(c int) reducer { return &minMax{c, math.Inf(1), -1} },
+	"MAX":               func(c int) reducer { return &minMax{c, math.Inf(-1), 1} },
+	"STDDEV":            func(c int) reducer { return &stdDev{column: c} },
 	"TOLIST":            func(c int) reducer { return &toList{column: c, seen: map[string]struct{}{}} },
 	"COUNT_DISTINCT":    func(c int) reducer { return &distinct{column: c, seen: map[string]struct{}{}} },
 	"COUNT_DISTINCTISH": func(c int) reducer { return &distinctish{column: c} },
@@ -136,14 +136,14 @@ func (s *sum) result() expression.Value {
 	return expression.NumberValue(s.total)
 }
 
-// extreme implements MIN (sign is -1) and MAX (sign is 1).
-type extreme struct {
+// minMax implements MIN (sign is -1) and MAX (sign is 1).
+type minMax struct {
 	column int
 	value  float64
 	sign   float64
 }
 
-func (e *extreme) add(r *row) cost {
+func (e *minMax) add(r *row) cost {
 	v := r.value(e.column)
 	if f, ok := v.ToNumber(); ok && (f-e.value)*e.sign > 0 {
 		e.value = f
@@ -151,29 +151,29 @@ func (e *extreme) add(r *row) cost {
 	return readCost(v)
 }
 
-func (e *extreme) result() expression.Value { return expression.NumberValue(e.value) }
+func (e *minMax) result() expression.Value { return expression.NumberValue(e.value) }
 
-// deviation implements STDDEV, the sample standard deviation, with Welford's online algorithm.
-type deviation struct {
+// stdDev implements STDDEV, the sample standard deviation, with Welford's online algorithm.
+type stdDev struct {
 	column        int
 	n             float64
 	mean, squares float64
 }
 
-func (d *deviation) add(r *row) cost {
+func (d *stdDev) add(r *row) cost {
 	v := r.value(d.column)
 	f, ok := v.ToNumber()
 	if !ok {
 		return readCost(v)
 	}
 	d.n++
-	before := f - d.mean
-	d.mean += before / d.n
-	d.squares += before * (f - d.mean)
+	delta := f - d.mean
+	d.mean += delta / d.n
+	d.squares += delta * (f - d.mean)
 	return readCost(v)
 }
 
-func (d *deviation) result() expression.Value {
+func (d *stdDev) result() expression.Value {
 	if d.n < 2 {
 		return expression.NumberValue(0)
 	}
@@ -195,10 +195,10 @@ func (t *toList) add(r *row) cost {
 	case expression.Missing:
 	case expression.List:
 		for _, elem := range v.List {
-			c.kept += t.put(elem)
+			c.retained += t.put(elem)
 		}
 	default:
-		c.kept = t.put(v)
+		c.retained = t.put(v)
 	}
 	return c
 }
@@ -234,7 +234,7 @@ func (d *distinct) add(r *row) cost {
 	d.key = appendKey(d.key[:0], v)
 	if _, has := d.seen[string(d.key)]; !has {
 		d.seen[string(d.key)] = struct{}{}
-		c.kept = entryBytes + len(d.key)
+		c.retained = entryBytes + len(d.key)
 	}
 	return c
 }
@@ -338,9 +338,9 @@ func (s *sample) add(r *row) cost {
 	s.seen++
 	if len(s.list) < s.size {
 		s.list = append(s.list, v)
-		c.kept = sizeOf(v)
+		c.retained = sizeOf(v)
 	} else if i := rand.IntN(s.seen); i < s.size {
-		c.kept = max(sizeOf(v)-sizeOf(s.list[i]), 0)
+		c.retained = max(sizeOf(v)-sizeOf(s.list[i]), 0)
 		s.list[i] = v
 	}
 	return c
@@ -388,7 +388,7 @@ func (q *quantile) add(r *row) cost {
 	for _, elem := range v.List {
 		if f, ok := elem.ToNumber(); ok {
 			q.numbers = append(q.numbers, f)
-			c.kept += 8
+			c.retained += 8
 		}
 	}
 	return c
@@ -404,7 +404,7 @@ func (q *quantile) result() expression.Value {
 }
 
 func newFirst(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reducer, error) {
-	f := first{column: column, by: -1}
+	f := firstValue{column: column, by: -1}
 	if a.Accept("BY") {
 		var err error
 		if f.by, err = r.property(p, a); err != nil {
@@ -418,23 +418,23 @@ func newFirst(r *reduce, p *Plan, a *arguments.Reader, column int) (func() reduc
 	return func() reducer { created := f; return &created }, r.expectEnd(a)
 }
 
-// first implements FIRST_VALUE. It returns the value of the first row, either in input order or in the order of the BY
-// column.
-type first struct {
+// firstValue implements FIRST_VALUE. It returns the value of the first row, either in input order or in the order of
+// the BY column.
+type firstValue struct {
 	column, by int // by is -1 for input order
 	descending bool
 	has        bool
 	value, key expression.Value
-	largest    int // high-water mark of the size of value and key
+	largest    int // largest combined size of f.value and f.key so far
 }
 
-func (f *first) add(r *row) cost {
+func (f *firstValue) add(r *row) cost {
 	v := r.value(f.column)
 	if f.by < 0 {
 		if f.has {
 			return cost{}
 		}
-		return f.take(v, expression.Value{})
+		return f.setResult(v, expression.Value{})
 	}
 	key := r.value(f.by)
 	if f.has {
@@ -449,18 +449,18 @@ func (f *first) add(r *row) cost {
 			return readCost(key)
 		}
 	}
-	return f.take(v, key)
+	return f.setResult(v, key)
 }
 
-// take makes v the current result.
-func (f *first) take(v, key expression.Value) cost {
+// setResult makes v the current result.
+func (f *firstValue) setResult(v, key expression.Value) cost {
 	size := sizeOf(v) + sizeOf(key)
-	c := cost{read: size, kept: max(size-f.largest, 0)}
+	c := cost{read: size, retained: max(size-f.largest, 0)}
 	f.value, f.key, f.has, f.largest = v, key, true, max(f.largest, size)
 	return c
 }
 
-func (f *first) result() expression.Value {
+func (f *firstValue) result() expression.Value {
 	if f.value.Kind == expression.Missing {
 		return expression.Value{Kind: expression.Null}
 	}

@@ -8,7 +8,7 @@ func (p *Plan) StreamsDocuments() bool { return p.table.schema != nil && len(p.l
 func (p *Plan) RequiredFields() (fields []Field, all bool) {
 	seen := map[Field]bool{}
 	for _, l := range p.loaders {
-		all = all || l.all
+		all = all || l.loadAll
 		for _, f := range l.fields {
 			if !seen[f] {
 				seen[f] = true

@@ -13,12 +13,12 @@ import (
 
 // Documents gives a Plan access to the contents of documents.
 type Documents interface {
-	// Load calls set for each of the fields that the document has. i is the index in fields, and a nil value means
-	// null. For a multi-valued field, first is the first element, which expressions use; otherwise first is nil. Load
-	// returns false if the document no longer exists.
-	Load(hit *exec.Hit, fields []Field, set func(i int, value, first []byte)) bool
-	// LoadAll is like Load, but calls set with the name and value of every field of the document.
-	LoadAll(hit *exec.Hit, set func(name string, value []byte)) bool
+	// Load calls setFn for each requested field that the document has. i is the field's index in fields, and a nil
+	// value means null. For a multi-valued field, firstElem is the first element, which expressions use; otherwise
+	// firstElem is nil. Load returns false if the document no longer exists.
+	Load(hit *exec.Hit, fields []Field, setFn func(i int, value, firstElem []byte)) bool
+	// LoadAll is like Load, but calls setFn with the name and value of every field of the document.
+	LoadAll(hit *exec.Hit, setFn func(name string, value []byte)) bool
 }
 
 // Field describes a document field that a plan loads.
@@ -41,9 +41,9 @@ type Rows struct {
 	total    int
 	err      error
 	account  account
-	// counting lists the operators that update total: the source and all filters, or only the filters after the last
-	// GROUPBY.
-	counting []operator
+	// countingOps lists the operators that update the total. Without a GROUPBY, these are the source and all filters.
+	// Otherwise they are the filters after the last GROUPBY.
+	countingOps []operator
 
 	deadline   time.Time // zero means no deadline
 	errTimeout error     // see SetDeadline
@@ -64,7 +64,7 @@ func (r *row) value(column int) expression.Value {
 	return expression.Value{}
 }
 
-func (r *row) set(column int, v expression.Value) {
+func (r *row) setFn(column int, v expression.Value) {
 	for column >= len(r.values) {
 		r.values = append(r.values, expression.Value{})
 	}
@@ -118,7 +118,7 @@ func (r *Rows) Total() int { return max(r.total, 0) }
 
 // CountAll consumes the rows that a LIMIT left unread, so that Total includes them. It ends the iteration.
 func (r *Rows) CountAll() {
-	for _, o := range slices.Backward(r.counting) {
+	for _, o := range slices.Backward(r.countingOps) {
 		r.last = o
 		for r.Next() {
 			continue
@@ -147,11 +147,11 @@ func (r *Rows) deadlinePassed(n int) bool {
 // ResetTotal resets Total to zero for the next reply of a cursor.
 func (r *Rows) ResetTotal() { r.total = 0 }
 
-// Properties calls add for each visible property of the current row.
-func (r *Rows) Properties(add func(name string, value expression.Value)) {
+// Properties calls visit for each visible property of the current row.
+func (r *Rows) Properties(visit func(name string, value expression.Value)) {
 	for i, v := range r.row.values {
 		if v.Kind != expression.Missing && r.table.columns[i].state != hidden {
-			add(r.table.columns[i].name, v)
+			visit(r.table.columns[i].name, v)
 		}
 	}
 }
@@ -174,7 +174,7 @@ type source struct {
 	table       *table
 	rows        *Rows
 	row         row
-	at          int
+	pos         int
 	skipped     int // documents that count toward the total but are not among the hits
 	metrics     []metric
 	termsColumn int // column for the matched terms, or -1
@@ -202,12 +202,12 @@ func (n *metric) value(hit *exec.Hit) (value float64, ok bool) {
 	return 0, false
 }
 
-// columnsPerStep is the number of columns that can be cleared, or skipped in a reply, for one budget step.
+// columnsPerStep is the number of columns that cost one step of the CPU budget to clear, or to skip in a reply.
 const columnsPerStep = 8
 
 func (s *source) next() (*row, error) {
 	s.rows.total, s.skipped = s.rows.total+s.skipped, 0
-	if s.at == len(s.hits) && s.fetchMore != nil {
+	if s.pos == len(s.hits) && s.fetchMore != nil {
 		more, err := s.fetchMore()
 		if err != nil {
 			return nil, err
@@ -218,7 +218,7 @@ func (s *source) next() (*row, error) {
 	if hit == nil {
 		return nil, nil
 	}
-	if s.rows.deadlinePassed(s.at) {
+	if s.rows.deadlinePassed(s.pos) {
 		return nil, s.rows.errTimeout
 	}
 	account := &s.rows.account
@@ -228,13 +228,13 @@ func (s *source) next() (*row, error) {
 		return nil, account.Err()
 	}
 	clear(s.row.values)
-	s.row.hit, s.row.seq = hit, s.at
-	s.at++
+	s.row.hit, s.row.seq = hit, s.pos
+	s.pos++
 	s.rows.total++
 	for i := range s.metrics {
 		n := &s.metrics[i]
 		if value, ok := n.value(hit); ok && n.column >= 0 {
-			s.row.set(n.column, expression.NumberValue(value))
+			s.row.setFn(n.column, expression.NumberValue(value))
 		}
 	}
 	if s.termsColumn >= 0 {
@@ -242,7 +242,7 @@ func (s *source) next() (*row, error) {
 		for _, w := range hit.Terms {
 			terms.List = append(terms.List, expression.TextValue(w.Text))
 		}
-		s.row.set(s.termsColumn, terms)
+		s.row.setFn(s.termsColumn, terms)
 	}
 	return &s.row, nil
 }
@@ -254,7 +254,7 @@ type loader struct {
 	origin  *source
 	fields  []Field
 	columns []int // destination column of each field
-	all     bool
+	loadAll bool
 
 	readsKeys bool // at least one field has no doc values
 }
@@ -281,7 +281,7 @@ func (l *loader) load(r *row) (exists bool) {
 	if l.loadDirect(r) {
 		return true
 	}
-	if l.all && !l.origin.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
+	if l.loadAll && !l.origin.docs.LoadAll(r.hit, func(name string, value []byte) { l.setAny(r, name, value) }) {
 		return false
 	}
 	if len(l.fields) == 0 {
@@ -290,28 +290,28 @@ func (l *loader) load(r *row) (exists bool) {
 	l.origin.rows.account.Step(len(l.fields))
 	for i, f := range l.fields {
 		if f.Name == "__key" {
-			l.set(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
+			l.setFn(r, l.columns[i], expression.TextValue(string(r.hit.Key)))
 		}
 	}
-	return l.origin.docs.Load(r.hit, l.fields, func(i int, value, first []byte) {
+	return l.origin.docs.Load(r.hit, l.fields, func(i int, value, firstElem []byte) {
 		kind := l.fields[i].kind
-		if first == nil {
-			l.set(r, l.columns[i], valueOf(value, kind))
+		if firstElem == nil {
+			l.setFn(r, l.columns[i], valueOf(value, kind))
 			return
 		}
-		v := valueOf(first, kind)
+		v := valueOf(firstElem, kind)
 		v.Source = string(value)
-		l.set(r, l.columns[i], v)
+		l.setFn(r, l.columns[i], v)
 	})
 }
 
-// loadSteps is the step allowance for each field that LOAD * finds.
+// loadSteps is the number of steps added to the CPU budget for each field that LOAD * finds.
 const loadSteps = 16
 
-// set stores a field in a row if the budget allows it.
-func (l *loader) set(r *row, column int, v expression.Value) {
-	if l.origin.rows.account.load(v) {
-		r.set(column, v)
+// setFn stores a field in a row if the budget allows it.
+func (l *loader) setFn(r *row, column int, v expression.Value) {
+	if l.origin.rows.account.chargeField(v) {
+		r.setFn(column, v)
 	}
 }
 
@@ -322,7 +322,7 @@ func (l *loader) setAny(r *row, name string, value []byte) {
 		i = l.table.add(name, loaded)
 	}
 	l.origin.rows.account.AllowSteps(loadSteps) // a document can have any number of fields
-	l.set(r, i, valueOf(value, schema.Text))    // numbers are loaded as strings too, so SORTBY orders them as strings
+	l.setFn(r, i, valueOf(value, schema.Text))  // numbers are loaded as strings too, so SORTBY orders them as strings
 }
 
 // valueOf converts the stored text of a field to a Value. A nil text is null.
@@ -367,10 +367,10 @@ func (a *applier) next() (*row, error) {
 		return nil, err
 	}
 	v, err := a.evaluate(r)
-	if !a.account.hold(v) {
+	if !a.account.chargeValue(v) {
 		return nil, a.account.Err()
 	}
-	r.set(a.column, v)
+	r.setFn(a.column, v)
 	return r, err
 }
 
@@ -405,7 +405,7 @@ func (c *counter) next() (*row, error) {
 	}
 }
 
-// pager implements LIMIT. It skips offset rows and then returns at most remaining rows.
+// pager implements LIMIT. It skips p.offset rows and then returns at most p.remaining rows.
 type pager struct {
 	source            operator
 	offset, remaining int
@@ -424,14 +424,14 @@ func (p *pager) next() (*row, error) {
 	return p.source.next()
 }
 
-// sorter implements SORTBY as a top-k sort. It buffers rows, and periodically sorts the buffer and truncates it to
-// limit rows.
+// sorter implements SORTBY as a top-k sort. It buffers rows, and periodically sorts the buffer and drops the rows
+// beyond the limit.
 type sorter struct {
 	source operator
 	keys   []sortColumn
 	limit  int // maximum number of rows returned
 	sorted []row
-	at     int
+	pos    int
 	ready  bool
 
 	account  *account
@@ -461,7 +461,7 @@ func (k sortColumn) compare(x, y expression.Value) int {
 // trimSlack is the number of rows, beyond twice the limit, that the sorter buffers before it trims.
 const trimSlack = 1000
 
-// trimBytes is the amount of newly buffered data at which the sorter trims earlier, to keep large rows within the
+// trimBytes is the amount of newly buffered data that triggers an early trim, which keeps large rows within the memory
 // budget.
 const trimBytes = 1 << 20
 
@@ -484,14 +484,14 @@ func (s *sorter) next() (*row, error) {
 			s.trim()
 		}
 	}
-	if s.at == len(s.sorted) {
+	if s.pos == len(s.sorted) {
 		return nil, nil
 	}
-	r := &s.sorted[s.at]
-	if s.at > 0 {
-		s.sorted[s.at-1] = row{} // release the row, which later steps may have enlarged
+	r := &s.sorted[s.pos]
+	if s.pos > 0 {
+		s.sorted[s.pos-1] = row{} // release the row, which later steps may have enlarged
 	}
-	s.at++
+	s.pos++
 	s.account.beginBufferedRow(sizeOfAll(r.values))
 	return r, nil
 }

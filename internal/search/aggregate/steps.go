@@ -45,18 +45,18 @@ type Steps struct {
 	onlyCount bool
 }
 
-// AddHybridDefaults adds the implicit steps of FT.HYBRID. It loads the properties in always, and also those in defaults
-// if the pipeline has no LOAD. It moves all LOAD steps to the front. If limited is set, the limit defaults to 10 rows.
-func (s *Steps) AddHybridDefaults(defaults, always []string, limited bool) {
-	names := always
+// AddHybridDefaults adds the implicit steps of FT.HYBRID. It loads requiredProps, and also defaultProps if the pipeline
+// has no LOAD. It moves all LOAD steps to the front. If useDefaultLimit is set, the limit defaults to 10 rows.
+func (s *Steps) AddHybridDefaults(defaultProps, requiredProps []string, useDefaultLimit bool) {
+	names := requiredProps
 	if !slices.ContainsFunc(s.list, isLoad) {
-		names = slices.Concat(defaults, always)
+		names = slices.Concat(defaultProps, requiredProps)
 	}
-	more := new(load)
+	implicit := new(load)
 	for _, name := range names {
-		more.fields = append(more.fields, loadField{name, name})
+		implicit.fields = append(implicit.fields, loadField{name, name})
 	}
-	s.list = append(s.list, more)
+	s.list = append(s.list, implicit)
 	slices.SortStableFunc(s.list, func(a, b step) int {
 		switch {
 		case isLoad(a) == isLoad(b):
@@ -66,8 +66,8 @@ func (s *Steps) AddHybridDefaults(defaults, always []string, limited bool) {
 		}
 		return 1
 	})
-	if limited {
-		last := s.arrange()
+	if useDefaultLimit {
+		last := s.lastSortLimit()
 		last.limit = cmp.Or(last.limit, defaultLimit)
 	}
 }
@@ -83,24 +83,24 @@ func (s *Steps) KeepLoads() {
 	s.onlyCount = false
 }
 
-// DocumentsNeeded returns how many of total matching documents suffice to produce every row, provided that none has
-// been deleted. It returns total if the number depends on the contents of the rows.
-func (s *Steps) DocumentsNeeded(total int) int {
+// DocumentsNeeded returns how many of the numMatches matching documents must be read to produce every row, provided
+// that none has been deleted. It returns numMatches if the answer depends on the contents of the rows.
+func (s *Steps) DocumentsNeeded(numMatches int) int {
 	if s.WithCount {
-		return total
+		return numMatches
 	}
 	for _, step := range s.list {
 		switch step := step.(type) {
 		case *group, *filter:
-			return total
-		case *arrange:
+			return numMatches
+		case *sortLimit:
 			if step.keys != nil || step.limit == 0 {
-				return total
+				return numMatches
 			}
-			total = min(total, step.offset+step.limit)
+			numMatches = min(numMatches, step.offset+step.limit)
 		}
 	}
-	return total
+	return numMatches
 }
 
 // Pushdown returns the steps that can run on a subset of the documents, such as one master's share, to discard
@@ -114,7 +114,7 @@ func (s *Steps) Pushdown() Steps {
 			return pushed
 		case *filter:
 			pushed.list = s.list[: i+1 : i+1]
-		case *arrange:
+		case *sortLimit:
 			first := *step
 			first.offset, first.limit = 0, step.offset+step.limit
 			pushed.list, pushed.onlyCount = append(s.list[:i:i], &first), s.onlyCount
@@ -153,11 +153,11 @@ type (
 		alias string
 	}
 
-	apply  struct{ source, as string }
+	apply  struct{ source, alias string }
 	filter struct{ source string }
 
-	// arrange combines SORTBY and LIMIT. There is at most one between two GROUPBY steps.
-	arrange struct {
+	// sortLimit combines SORTBY and LIMIT. There is at most one sortLimit step between two GROUPBY steps.
+	sortLimit struct {
 		keys          []sortKey
 		offset, limit int // a limit of 0 selects the default
 	}
@@ -298,28 +298,28 @@ func (s *Steps) apply(a *arguments.Reader) error {
 	if err != nil {
 		return err
 	}
-	as := source
+	alias := source
 	if a.Accept("AS") {
 		if a.Remaining() == 0 {
 			return fmt.Errorf("SEARCH_PARSE_ARGS AS needs argument")
 		}
-		as = a.Next()
+		alias = a.Next()
 	}
-	s.list = append(s.list, &apply{string(source), string(as)})
+	s.list = append(s.list, &apply{string(source), string(alias)})
 	return nil
 }
 
-// arrange returns the arrange step that follows the last GROUPBY. If there is none, it appends one.
-func (s *Steps) arrange() *arrange {
+// lastSortLimit returns the sortLimit step that follows the last GROUPBY. If there is none, it appends one.
+func (s *Steps) lastSortLimit() *sortLimit {
 	for i := len(s.list) - 1; i >= 0; i-- {
 		switch step := s.list[i].(type) {
-		case *arrange:
+		case *sortLimit:
 			return step
 		case *group:
 			i = 0
 		}
 	}
-	step := new(arrange)
+	step := new(sortLimit)
 	s.list = append(s.list, step)
 	return step
 }
@@ -343,7 +343,7 @@ func (s *Steps) sort(a *arguments.Reader) error {
 	if keys == nil && limit == 0 { // SORTBY 0 does nothing
 		return nil
 	}
-	step := s.arrange()
+	step := s.lastSortLimit()
 	if step.keys != nil {
 		return fmt.Errorf("SEARCH_PARSE_ARGS Multiple SORTBY steps are not allowed. Sort multiple fields in a " +
 			"single step")
@@ -396,7 +396,7 @@ func (s *Steps) limit(a *arguments.Reader) error {
 	case offset > maxOffset:
 		return fmt.Errorf("SEARCH_LIMIT_OVER OFFSET exceeds maximum of %d", maxOffset)
 	}
-	step := s.arrange()
+	step := s.lastSortLimit()
 	step.offset, step.limit = int(offset), int(limit)
 	s.onlyCount = s.onlyCount || limit == 0
 	return nil

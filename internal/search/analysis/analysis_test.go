@@ -150,7 +150,7 @@ func FuzzSound(f *testing.F) {
 
 // Stemming takes quadratic time in the length of a word, so long words are left unchanged.
 func TestLongWordsAreNotStemmed(t *testing.T) {
-	longest := strings.Repeat("ab", maxStemmed/2-1) + "ed"
+	longest := strings.Repeat("ab", maxStemWordLen/2-1) + "ed"
 	if Stem("english", []byte(longest)) == longest {
 		t.Error("the longest word that should be stemmed is not")
 	}

@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// Chinese is the name of the Chinese language, which has no spaces between words. The tokenizer uses no dictionary. It
-// emits each Han character as a unigram, and each pair of adjacent characters as a bigram at the position of the first
-// character. A longer word is searched as a phrase of bigrams:
+// Chinese is the language name that selects Chinese tokenization. Chinese has no spaces between words, and the
+// tokenizer uses no dictionary. It emits each Han character as a unigram, and each pair of adjacent characters as a
+// bigram at the position of the first character. A longer word is searched as a phrase of bigrams:
 //
 //	position  1     2     3     4
 //	text      主    服    务    器
@@ -24,8 +24,8 @@ func (t *Tokenizer) scanChinese(i int) (ends bool) {
 	case isHan:
 		t.word = append(t.word, t.text[i:i+size]...)
 		t.To, t.next = i+size, i+size
-		if second, more := utf8.DecodeRune(t.text[t.next:]); unicode.Is(unicode.Han, second) {
-			t.Bigram = t.text[i : t.next+more]
+		if second, secondSize := utf8.DecodeRune(t.text[t.next:]); unicode.Is(unicode.Han, second) {
+			t.Bigram = t.text[i : t.next+secondSize]
 		}
 	case unicode.IsPunct(r) || unicode.IsSpace(r):
 		t.To, t.next = i, i+size

@@ -8,16 +8,16 @@ func AppendPhonetic(dst, word []byte) []byte {
 	w := metaphone{text: strings.ToUpper(string(word))}
 	from := len(dst)
 	switch {
-	case w.is(0, "GN|KN|PN|WR|PS"): // the first letter is silent
+	case w.hasAt(0, "GN|KN|PN|WR|PS"): // the first letter is silent
 		w.pos = 1
-	case w.is(0, "X"):
+	case w.hasAt(0, "X"):
 		dst, w.pos = append(dst, 'S'), 1
 	}
 	for w.pos < len(w.text) && len(dst)-from < 4 {
 		length := 1
 		if letter := w.text[w.pos]; 'A' <= letter && letter <= 'Z' {
 			for i := range rulesByLetter[letter-a] {
-				if r := &rulesByLetter[letter-a][i]; w.is(0, r.letters) && (r.when == nil || r.when(&w)) {
+				if r := &rulesByLetter[letter-a][i]; w.hasAt(0, r.letters) && (r.condition == nil || r.condition(&w)) {
 					dst, length = append(dst, r.code...), r.length
 					break
 				}
@@ -34,8 +34,8 @@ type metaphone struct {
 	pos  int
 }
 
-// is reports whether one of the |-separated texts occurs at the given offset from the current letter.
-func (w *metaphone) is(offset int, texts string) bool {
+// hasAt reports whether one of the |-separated texts occurs at the given offset from the current letter.
+func (w *metaphone) hasAt(offset int, texts string) bool {
 	if w.pos+offset < 0 || w.pos+offset > len(w.text) {
 		return false
 	}
@@ -50,26 +50,26 @@ func (w *metaphone) is(offset int, texts string) bool {
 	return false
 }
 
-func (w *metaphone) hasPrefix(texts string) bool { return w.is(-w.pos, texts) }
-func (w *metaphone) vowel(offset int) bool       { return w.is(offset, "A|E|I|O|U|Y") }
-func (w *metaphone) first() bool                 { return w.pos == 0 }
-func (w *metaphone) last() bool                  { return w.pos == len(w.text)-1 }
+func (w *metaphone) hasPrefix(texts string) bool { return w.hasAt(-w.pos, texts) }
+func (w *metaphone) isVowel(offset int) bool     { return w.hasAt(offset, "A|E|I|O|U|Y") }
+func (w *metaphone) isFirst() bool               { return w.pos == 0 }
+func (w *metaphone) isLast() bool                { return w.pos == len(w.text)-1 }
 
-func (w *metaphone) slavic() bool {
+func (w *metaphone) isSlavic() bool {
 	return strings.ContainsAny(w.text, "WK") || strings.Contains(w.text, "CZ")
 }
-func (w *metaphone) german() bool { return w.hasPrefix("SCH") }
+func (w *metaphone) isGermanic() bool { return w.hasPrefix("SCH") }
 
-// A rule maps the letters at the current position to a phonetic code, and consumes length letters. It applies only if
-// when is nil or returns true.
+// A rule maps the letters at the current position to a phonetic code. It applies if its condition is nil or returns
+// true. The length field is the number of letters that it consumes.
 type rule struct {
-	letters string // alternatives, separated by |
-	when    func(w *metaphone) bool
-	code    string
-	length  int
+	letters   string // alternatives, separated by |
+	condition func(w *metaphone) bool
+	code      string
+	length    int
 }
 
-var vowelRules = []rule{{"", (*metaphone).first, "A", 1}}
+var vowelRules = []rule{{"", (*metaphone).isFirst, "A", 1}}
 
 // doubled returns the rules for a letter that has the same code whether it is single or doubled.
 func doubled(letter, code string) []rule {
@@ -88,54 +88,54 @@ var rulesByLetter = [26][]rule{
 	'V' - a: doubled("V", "F"),
 	'C' - a: {
 		{"C", func(w *metaphone) bool { // bacher, macher
-			return w.pos > 1 && !w.vowel(-2) && w.is(-1, "ACH") && !w.is(2, "I") &&
-				(!w.is(2, "E") || w.is(-2, "BACHER|MACHER"))
+			return w.pos > 1 && !w.isVowel(-2) && w.hasAt(-1, "ACH") && !w.hasAt(2, "I") &&
+				(!w.hasAt(2, "E") || w.hasAt(-2, "BACHER|MACHER"))
 		}, "K", 2},
-		{"CAESAR", (*metaphone).first, "S", 2},
+		{"CAESAR", (*metaphone).isFirst, "S", 2},
 		{"CHIA", nil, "K", 2},
-		{"CHAE", func(w *metaphone) bool { return !w.first() }, "K", 2}, // michael
+		{"CHAE", func(w *metaphone) bool { return !w.isFirst() }, "K", 2}, // michael
 		{"CHARAC|CHARIS|CHOR|CHYM|CHIA|CHEM", func(w *metaphone) bool {
-			return w.first() && !w.is(0, "CHORE")
+			return w.isFirst() && !w.hasAt(0, "CHORE")
 		}, "K", 2},
 		{"CH", (*metaphone).hardCH, "K", 2},
 		{"CH", nil, "X", 2},
-		{"CZ", func(w *metaphone) bool { return !w.is(-2, "WICZ") }, "S", 2},
+		{"CZ", func(w *metaphone) bool { return !w.hasAt(-2, "WICZ") }, "S", 2},
 		{"CCIA", nil, "X", 3}, // focaccia
 		{"CC", func(w *metaphone) bool { // accident, succeed
-			return w.softCC() && (w.pos == 1 && w.is(-1, "A") || w.is(-1, "UCCEE|UCCES"))
+			return w.softCC() && (w.pos == 1 && w.hasAt(-1, "A") || w.hasAt(-1, "UCCEE|UCCES"))
 		}, "KS", 3},
 		{"CC", (*metaphone).softCC, "X", 3}, // bertucci
-		{"CC", func(w *metaphone) bool { return !w.scottish() }, "K", 2},
+		{"CC", func(w *metaphone) bool { return !w.isScottish() }, "K", 2},
 		{"CK|CG|CQ", nil, "K", 2},
 		{"CI|CE|CY", nil, "S", 2},
-		{"CC", func(w *metaphone) bool { return !w.is(1, "CE|CI") }, "K", 2},
+		{"CC", func(w *metaphone) bool { return !w.hasAt(1, "CE|CI") }, "K", 2},
 		{"C", nil, "K", 1},
 	},
 	'D' - a: {{"DGI|DGE|DGY", nil, "J", 3}, {"DG", nil, "TK", 2}, {"DT|DD", nil, "T", 2}, {"D", nil, "T", 1}},
 	'G' - a: {
-		{"GH", func(w *metaphone) bool { return !w.first() && !w.vowel(-1) }, "K", 2},
-		{"GHI", (*metaphone).first, "J", 2},
-		{"GH", (*metaphone).first, "K", 2},
+		{"GH", func(w *metaphone) bool { return !w.isFirst() && !w.isVowel(-1) }, "K", 2},
+		{"GHI", (*metaphone).isFirst, "J", 2},
+		{"GH", (*metaphone).isFirst, "K", 2},
 		{"GH", func(w *metaphone) bool { // hugh
-			return w.is(-2, "B|H|D") || w.is(-3, "B|H|D") || w.is(-4, "B|H")
+			return w.hasAt(-2, "B|H|D") || w.hasAt(-3, "B|H|D") || w.hasAt(-4, "B|H")
 		}, "", 2},
-		{"GH", func(w *metaphone) bool { return w.is(-1, "U") && w.is(-3, "C|G|L|R|T") }, "F", 2}, // laugh
-		{"GH", func(w *metaphone) bool { return !w.is(-1, "I") }, "K", 2},
+		{"GH", func(w *metaphone) bool { return w.hasAt(-1, "U") && w.hasAt(-3, "C|G|L|R|T") }, "F", 2}, // laugh
+		{"GH", func(w *metaphone) bool { return !w.hasAt(-1, "I") }, "K", 2},
 		{"GH", nil, "", 2},
-		{"GN", func(w *metaphone) bool { return w.pos == 1 && w.vowel(-1) && !w.slavic() }, "KN", 2},
-		{"GN", func(w *metaphone) bool { return !w.is(2, "EY") && !w.slavic() }, "N", 2},
+		{"GN", func(w *metaphone) bool { return w.pos == 1 && w.isVowel(-1) && !w.isSlavic() }, "KN", 2},
+		{"GN", func(w *metaphone) bool { return !w.hasAt(2, "EY") && !w.isSlavic() }, "N", 2},
 		{"GN", nil, "KN", 2},
-		{"GLI", func(w *metaphone) bool { return !w.slavic() }, "KL", 2},
-		{"GY|GES|GEP|GEB|GEL|GEY|GIB|GIL|GIN|GIE|GEI|GER", (*metaphone).first, "K", 2},
+		{"GLI", func(w *metaphone) bool { return !w.isSlavic() }, "KL", 2},
+		{"GY|GES|GEP|GEB|GEL|GEY|GIB|GIL|GIN|GIE|GEI|GER", (*metaphone).isFirst, "K", 2},
 		{"GER|GY", func(w *metaphone) bool {
-			return !w.hasPrefix("DANGER|RANGER|MANGER") && !w.is(-1, "E|I|RGY|OGY")
+			return !w.hasPrefix("DANGER|RANGER|MANGER") && !w.hasAt(-1, "E|I|RGY|OGY")
 		}, "K", 2},
-		{"G", func(w *metaphone) bool { return w.softG() && (w.german() || w.is(1, "ET")) }, "K", 2},
+		{"G", func(w *metaphone) bool { return w.softG() && (w.isGermanic() || w.hasAt(1, "ET")) }, "K", 2},
 		{"G", (*metaphone).softG, "J", 2},
 		{"GG", nil, "K", 2},
 		{"G", nil, "K", 1},
 	},
-	'H' - a: {{"H", func(w *metaphone) bool { return (w.first() || w.vowel(-1)) && w.vowel(1) }, "H", 2}},
+	'H' - a: {{"H", func(w *metaphone) bool { return (w.isFirst() || w.isVowel(-1)) && w.isVowel(1) }, "H", 2}},
 	'J' - a: {
 		{"JOSE", func(w *metaphone) bool { return len(w.text) == 4 }, "H", 1},
 		{"JOSE", nil, "J", 1},
@@ -145,7 +145,7 @@ var rulesByLetter = [26][]rule{
 	},
 	'M' - a: {
 		{"M", func(w *metaphone) bool { // thumb
-			return w.is(-1, "UMB") && (w.pos+2 == len(w.text) || w.is(2, "ER"))
+			return w.hasAt(-1, "UMB") && (w.pos+2 == len(w.text) || w.hasAt(2, "ER"))
 		}, "M", 2},
 		{"MM", nil, "M", 2},
 		{"M", nil, "M", 1},
@@ -153,44 +153,44 @@ var rulesByLetter = [26][]rule{
 	'P' - a: {{"PH", nil, "F", 2}, {"PP|PB", nil, "P", 2}, {"P", nil, "P", 1}},
 	'R' - a: {
 		{"R", func(w *metaphone) bool { // rogier
-			return w.last() && !w.slavic() && w.is(-2, "IE") && !w.is(-4, "ME|MA")
+			return w.isLast() && !w.isSlavic() && w.hasAt(-2, "IE") && !w.hasAt(-4, "ME|MA")
 		}, "", 1},
 		{"RR", nil, "R", 2},
 		{"R", nil, "R", 1},
 	},
 	'S' - a: {
-		{"SL", func(w *metaphone) bool { return w.is(-1, "I|Y") }, "", 1}, // island
-		{"SUGAR", (*metaphone).first, "X", 1},
+		{"SL", func(w *metaphone) bool { return w.hasAt(-1, "I|Y") }, "", 1}, // island
+		{"SUGAR", (*metaphone).isFirst, "X", 1},
 		{"SHEIM|SHOEK|SHOLM|SHOLZ", nil, "S", 2},
 		{"SH", nil, "X", 2},
 		{"SIO|SIA", nil, "S", 3},
-		{"SM|SN|SL|SW", (*metaphone).first, "S", 1},
+		{"SM|SN|SL|SW", (*metaphone).isFirst, "S", 1},
 		{"SZ", nil, "S", 2},
 		{"SCHER|SCHEN", nil, "X", 3},
 		{"SCHOO|SCHUY|SCHED|SCHEM", nil, "SK", 3},
 		{"SCH", nil, "X", 3},
 		{"SCI|SCE|SCY", nil, "S", 3},
 		{"SC", nil, "SK", 3},
-		{"S", func(w *metaphone) bool { return w.last() && w.is(-2, "AI|OI") }, "", 1}, // artois
+		{"S", func(w *metaphone) bool { return w.isLast() && w.hasAt(-2, "AI|OI") }, "", 1}, // artois
 		{"SS", nil, "S", 2},
 		{"S", nil, "S", 1},
 	},
 	'T' - a: {
 		{"TION|TIA|TCH", nil, "X", 3},
-		{"TH|TTH", func(w *metaphone) bool { return w.is(2, "OM|AM") || w.german() }, "T", 2}, // thomas
+		{"TH|TTH", func(w *metaphone) bool { return w.hasAt(2, "OM|AM") || w.isGermanic() }, "T", 2}, // thomas
 		{"TH|TTH", nil, "0", 2},
 		{"TT|TD", nil, "T", 2},
 		{"T", nil, "T", 1},
 	},
 	'W' - a: {
 		{"WR", nil, "R", 2},
-		{"WICZ|WITZ", (*metaphone).first, "ATS", 4},
-		{"W", func(w *metaphone) bool { return w.first() && (w.vowel(1) || w.is(1, "H")) }, "A", 1},
-		{"W", func(w *metaphone) bool { return w.german() || w.is(-1, "EWSKI|EWSKY|OWSKI|OWSKY") }, "", 1},
+		{"WICZ|WITZ", (*metaphone).isFirst, "ATS", 4},
+		{"W", func(w *metaphone) bool { return w.isFirst() && (w.isVowel(1) || w.hasAt(1, "H")) }, "A", 1},
+		{"W", func(w *metaphone) bool { return w.isGermanic() || w.hasAt(-1, "EWSKI|EWSKY|OWSKI|OWSKY") }, "", 1},
 		{"WICZ|WITZ", nil, "TS", 4},
 	},
 	'X' - a: {
-		{"X", func(w *metaphone) bool { return w.last() && w.is(-2, "AU|OU") }, "", 1}, // breaux
+		{"X", func(w *metaphone) bool { return w.isLast() && w.hasAt(-2, "AU|OU") }, "", 1}, // breaux
 		{"XC|XX", nil, "KS", 2},
 		{"X", nil, "KS", 1},
 	},
@@ -199,20 +199,21 @@ var rulesByLetter = [26][]rule{
 
 // hardCH reports whether CH is pronounced as K, as in architect, wechsler and McHugh.
 func (w *metaphone) hardCH() bool {
-	return w.german() || w.hasPrefix("MC") && !w.first() || w.is(-2, "ORCHES|ARCHIT|ORCHID") || w.is(2, "T|S") ||
-		(w.first() || w.is(-1, "A|O|U|E")) && (w.pos+2 == len(w.text) || w.is(2, "L|R|N|M|B|H|F|V|W"))
+	return w.isGermanic() || w.hasPrefix("MC") && !w.isFirst() || w.hasAt(-2, "ORCHES|ARCHIT|ORCHID") ||
+		w.hasAt(2, "T|S") ||
+		(w.isFirst() || w.hasAt(-1, "A|O|U|E")) && (w.pos+2 == len(w.text) || w.hasAt(2, "L|R|N|M|B|H|F|V|W"))
 }
 
-// scottish reports whether the current letter is the first C of a name such as McClellan.
-func (w *metaphone) scottish() bool { return w.pos == 1 && w.is(-1, "M") }
+// isScottish reports whether the current letter is the first C of a name such as McClellan.
+func (w *metaphone) isScottish() bool { return w.pos == 1 && w.hasAt(-1, "M") }
 
-func (w *metaphone) softCC() bool { return !w.scottish() && w.is(2, "I|E|H") && !w.is(2, "HU") }
+func (w *metaphone) softCC() bool { return !w.isScottish() && w.hasAt(2, "I|E|H") && !w.hasAt(2, "HU") }
 
 // softG reports whether G is pronounced as in biaggi.
-func (w *metaphone) softG() bool { return w.is(1, "E|I|Y") || w.is(-1, "AGGI|OGGI") }
+func (w *metaphone) softG() bool { return w.hasAt(1, "E|I|Y") || w.hasAt(-1, "AGGI|OGGI") }
 
 // audibleJ reports whether J is pronounced.
 func (w *metaphone) audibleJ() bool {
-	return w.first() || w.last() || w.vowel(-1) && !w.slavic() && w.is(1, "A|O") ||
-		!w.is(1, "L|T|K|S|N|M|B|Z") && !w.is(-1, "S|K|L")
+	return w.isFirst() || w.isLast() || w.isVowel(-1) && !w.isSlavic() && w.hasAt(1, "A|O") ||
+		!w.hasAt(1, "L|T|K|S|N|M|B|Z") && !w.hasAt(-1, "S|K|L")
 }

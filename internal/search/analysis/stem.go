@@ -82,15 +82,15 @@ const cacheSets = 1 << 15
 // A cacheSet fills one CPU cache line.
 type cacheSet [4]cacheEntry
 
-// A cacheEntry holds the edit that turns a word into its stem. check is the XOR of the word's 64-bit hash and the edit.
-// This makes a lock unnecessary: an entry that is torn by concurrent writes matches no word.
+// A cacheEntry holds the edit that turns a word into its stem. The check field is the XOR of the word's 64-bit hash and
+// the edit. This makes a lock unnecessary: an entry that is torn by concurrent writes matches no word.
 type cacheEntry struct{ check, edit atomic.Uint64 }
 
-// An edit has 8 bytes: the length of the prefix that the stem shares with the word, the length of the suffix to append
-// to that prefix, and the suffix.
+// An edit is encoded in 8 bytes. Byte 0 is the length of the prefix that the stem shares with the word. Byte 1 is the
+// length of the suffix to append to that prefix, and the remaining bytes hold the suffix.
 const (
-	maxKept  = math.MaxUint8
-	maxAdded = 6
+	maxPrefixLen = math.MaxUint8
+	maxSuffixLen = 6
 )
 
 var (
@@ -149,25 +149,26 @@ func (s *Stemmer) Prefetch(hash uint64) {
 	}
 }
 
-// maxStemmed is the length in bytes of the longest word that is stemmed. The Snowball stemmers copy the whole word for
-// each letter that they replace, so their running time is quadratic in its length.
-const maxStemmed = 512
+// maxStemWordLen is the length in bytes of the longest word that is stemmed. The Snowball stemmers copy the whole word
+// for each letter that they replace, so their running time is quadratic in its length.
+const maxStemWordLen = 512
 
 // AppendStem appends the stem of a lowercase word to dst, for example "run" for "running". If the stem equals the word,
 // it appends nothing and returns false. hash must be the low half of Hash(word). Words longer than 512 bytes are not
 // stemmed.
 func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs bool) {
-	if s.stem == nil || len(word) > maxStemmed {
+	if s.stem == nil || len(word) > maxStemWordLen {
 		return dst, false
 	}
 	l := &s.cache[hash%cacheSets]
 	for i := range l {
 		if c := l[i].edit.Load(); l[i].check.Load()^c == hash && int(byte(c)) <= len(word) {
-			kept, added := int(byte(c)), int(byte(c>>8))
-			if kept == len(word) && added == 0 {
+			prefixLen, suffixLen := int(byte(c)), int(byte(c>>8))
+			if prefixLen == len(word) && suffixLen == 0 {
 				return dst, false
 			}
-			return binary.LittleEndian.AppendUint64(append(dst, word[:kept]...), c>>16)[:len(dst)+kept+added], true
+			return binary.LittleEndian.AppendUint64(append(dst, word[:prefixLen]...),
+				c>>16)[:len(dst)+prefixLen+suffixLen], true
 		}
 	}
 	stem := s.stem(string(word))
@@ -181,15 +182,15 @@ func (s *Stemmer) AppendStem(dst, word []byte, hash uint64) (_ []byte, differs b
 // insert caches the stem of word in a free entry, or in a random entry if the set is full. A stem whose edit does not
 // fit into 8 bytes is not cached.
 func (l *cacheSet) insert(word []byte, stem string, hash uint64) {
-	kept := 0
-	for kept < min(len(word), len(stem), maxKept) && word[kept] == stem[kept] {
-		kept++
+	prefixLen := 0
+	for prefixLen < min(len(word), len(stem), maxPrefixLen) && word[prefixLen] == stem[prefixLen] {
+		prefixLen++
 	}
-	if len(stem)-kept > maxAdded {
+	if len(stem)-prefixLen > maxSuffixLen {
 		return
 	}
-	var edit [2 + maxAdded]byte
-	edit[0], edit[1] = byte(kept), byte(copy(edit[2:], stem[kept:]))
+	var edit [2 + maxSuffixLen]byte
+	edit[0], edit[1] = byte(prefixLen), byte(copy(edit[2:], stem[prefixLen:]))
 	i := 0
 	for i < len(l) && l[i].check.Load() != 0 {
 		i++

@@ -7,11 +7,11 @@ import (
 )
 
 // separators marks the bytes that end a token, unless they are escaped with a backslash.
-var separators = func() (is [256]bool) {
+var separators = func() (table [256]bool) {
 	for _, c := range []byte(" \t,./(){}[]:;~!@#$%^&*-=+|'`\"<>?") {
-		is[c] = true
+		table[c] = true
 	}
-	return is
+	return table
 }()
 
 // IsSeparator reports whether b ends a token.
@@ -61,19 +61,19 @@ func (t *Tokenizer) Next() []byte {
 	return nil
 }
 
-// unchanged marks the bytes that need no normalization in any language.
-var unchanged = func() (is [256]bool) {
+// isNormalized marks the bytes that need no normalization in any language.
+var isNormalized = func() (table [256]bool) {
 	for b := byte('!'); b < 0x7F; b++ {
-		is[b] = !separators[b] && b != '\\' && (b < 'A' || b > 'Z')
+		table[b] = !separators[b] && b != '\\' && (b < 'A' || b > 'Z')
 	}
-	return is
+	return table
 }()
 
 // scanUnchanged is the zero-copy fast path of Next. If the next token needs no normalization, it returns the token as a
 // subslice of the text. Otherwise it returns nil and consumes nothing.
 func (t *Tokenizer) scanUnchanged() []byte {
 	text, end := t.text, t.next
-	for end < len(text) && unchanged[text[end]] {
+	for end < len(text) && isNormalized[text[end]] {
 		end++
 	}
 	if end == t.next || end < len(text) && !separators[text[end]] {

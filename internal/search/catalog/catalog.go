@@ -1,19 +1,20 @@
 // Package catalog versions the definitions of indexes, aliases and dictionaries, so that the masters of a cluster can
 // determine which of two definitions is newer. It does no I/O and does not interpret definitions.
 //
-// A catalog is a last-writer-wins map. Each change of a name gets a [Version] from a hybrid logical clock (Kulkarni et
-// al. 2014), and a drop leaves a tombstone. [Reconcile] merges the catalogs of all masters.
+// A catalog is a last-writer-wins map from names to definitions. Each change gets a [Version] from a hybrid logical
+// clock (Kulkarni et al. 2014), and a drop leaves a tombstone. [Reconcile] merges the catalogs of all masters.
 //
 // # Tombstone garbage collection
 //
-// Each node has a horizon, which is a version. A node that has all live entries may raise its horizon and discard the
-// tombstones up to that version. If such a node has no entry for a name, every version of the name up to the horizon
-// must have been dropped.
+// Each node has a horizon, which is the version up to which it has discarded its tombstones. A node may raise its
+// horizon only when it has all live entries. So if a node has no entry for a name, any definition of that name with a
+// version up to the node's horizon must have been dropped.
 //
 // # FLUSHALL
 //
-// FLUSHALL empties one master, while the other masters still need their indexes. It therefore leaves no tombstones and
-// counts as a vote instead. Once all masters with slots have voted, the entries that all of them had seen are dropped.
+// FLUSHALL empties one master, while the other masters still need their indexes. It therefore leaves no tombstones.
+// Instead, it counts as that master's vote to drop the definitions. Once all masters with slots have voted, the entries
+// that predate every vote are dropped.
 package catalog
 
 import (
@@ -36,13 +37,13 @@ func After(v Version, now time.Time) Version {
 	return max(v, Version(max(0, now.UnixNano()))) + 1 + rand.N[Version](1<<16)
 }
 
-// ContentVersion derives a version for a definition that has none, such as one loaded from a Redis RDB file. The
-// version is the same on all nodes with that definition, and is older than any version from After. A longer definition
-// gets a newer version, because FT.ALTER and FT.SYNUPDATE only add to a definition.
+// ContentVersion derives a version from the text of a definition that has none, such as one loaded from a Redis RDB
+// file. The version is the same on all nodes with that definition, and is older than any version that [After] returns.
+// A longer definition gets a newer version, because FT.ALTER and FT.SYNUPDATE only add to a definition.
 func ContentVersion(content string) Version {
 	sum := fnv.New32a()
 	sum.Write([]byte(content))
-	const maxLength = 1 << 24 // the largest resulting version is a time in 1972
+	const maxLength = 1 << 24 // keeps the result, read as Unix nanoseconds, no later than 1972
 	return Version(min(len(content), maxLength))<<32 + Version(sum.Sum32()) + 1
 }
 
@@ -78,7 +79,7 @@ type Summary struct {
 	Live, Dropped uint64  // checksums of the live entries and of the tombstones
 	Clock         Version // the greatest version that the node has seen
 	Horizon       Version // tombstones up to this version have been discarded
-	Flushed       Version // the value of Clock at the last FLUSHALL if its vote is still valid, otherwise 0
+	Flushed       Version // Clock at the time of the last FLUSHALL; 0 if there is no valid vote
 	JustFlushed   bool    // the FLUSHALL is so recent that the client is probably about to flush the other masters
 }
 
@@ -88,10 +89,10 @@ func (s Summary) Digest() uint64 { return s.Live + s.Dropped }
 const (
 	// maxTombstones is the number of tombstones above which the older half is discarded.
 	maxTombstones = 1024
-	// voteLifetime is how long the vote of a FLUSHALL is valid. Without a limit, removing the last master that was
-	// never flushed would drop all indexes of the cluster.
+	// voteLifetime is how long the vote of a FLUSHALL is valid. Without this limit, removing the only master that was
+	// never flushed would complete the vote, however old, and drop all indexes of the cluster.
 	voteLifetime = 10 * time.Minute
-	// flushGrace is how long Summary.JustFlushed is set.
+	// flushGrace is how long Summary.JustFlushed stays set after a FLUSHALL.
 	flushGrace = 5 * time.Second
 	// entryBytes is the approximate size of an entry, excluding its name.
 	entryBytes = 64
@@ -127,8 +128,8 @@ func (c *Catalog) All() iter.Seq2[Key, Stamp] { return maps.All(c.stamps) }
 
 // Accepts reports whether a stamp from another node is newer than this catalog's state for the key.
 func (c *Catalog) Accepts(k Key, s Stamp) bool {
-	if own, ok := c.stamps[k]; ok {
-		return s.supersedes(own)
+	if local, ok := c.stamps[k]; ok {
+		return s.supersedes(local)
 	}
 	return s.Version > c.summary.Horizon
 }
@@ -191,8 +192,8 @@ func (c *Catalog) Prune() bool {
 	return true
 }
 
-// Flush removes all entries and votes to drop them on all nodes. It also resets the horizon, because a missing name no
-// longer implies a drop.
+// Flush removes all entries and votes to drop them on all nodes. It also resets the horizon, because the absence of a
+// name from this catalog no longer means that the name was dropped.
 func (c *Catalog) Flush(now time.Time) {
 	*c = Catalog{summary: Summary{Clock: c.summary.Clock, Flushed: c.summary.Clock}, flushedAt: now}
 }

@@ -14,7 +14,7 @@ type Entry struct {
 
 	Alias       bool
 	Backfilling bool // the index does not contain all documents yet
-	Replacing   bool // the previous index generation serves queries until the backfill is complete
+	Replacing   bool // an older version of the index serves queries until the backfill is complete
 }
 
 // flagFields returns the fields that are encoded as flag bits, lowest bit first. The bits are persisted, so new fields

@@ -12,7 +12,8 @@ type Node struct {
 	Entries  map[Key]Entry // required only by Reconcile
 }
 
-// flushedOnAll returns the version up to which all masters with slots have voted to drop the entries.
+// flushedOnAll returns the version up to which all masters with slots have voted, by running FLUSHALL, to drop the
+// entries.
 func flushedOnAll(nodes []Node) Version {
 	var votes []Version
 	for _, n := range nodes {
@@ -45,7 +46,7 @@ func Flushing(nodes []Node) bool {
 type Repair struct {
 	Reset   bool    // first discard all definitions
 	Entries []Entry // entries to install if Catalog.Accepts them; aliases follow their indexes
-	Horizon Version // if nonzero, the new horizon, to be set only if Summary.Live then equals Live
+	Horizon Version // if nonzero, the new GC horizon; set it only if the node's checksum then equals Live
 	Live    uint64
 }
 
@@ -71,9 +72,10 @@ func Reconcile(nodes []Node) []Repair {
 	return repairs
 }
 
-// merge returns the newest entry for each key. An entry becomes a tombstone if it was flushed, if a node has discarded
-// its tombstone, or if it is an alias without an index.
-func merge(sources []Node, flushed Version) map[Key]Entry {
+// merge returns the newest entry for each key. It turns an entry into a tombstone in three cases: the entry's version
+// is at most flushedVersion, a node has dropped the entry and discarded the tombstone, or the entry is an alias without
+// an index.
+func merge(sources []Node, flushedVersion Version) map[Key]Entry {
 	merged := map[Key]Entry{}
 	for _, n := range sources {
 		for k, e := range n.Entries {
@@ -87,7 +89,9 @@ func merge(sources []Node, flushed Version) map[Key]Entry {
 		}
 	}
 	for k, e := range merged {
-		if e.Version <= flushed || slices.ContainsFunc(sources, func(n Node) bool { return n.hasForgotten(&e) }) {
+		if e.Version <= flushedVersion || slices.ContainsFunc(sources, func(n Node) bool {
+			return n.hasForgotten(&e)
+		}) {
 			merged[k] = e.tombstone()
 		}
 	}
@@ -104,7 +108,8 @@ func (e *Entry) tombstone() Entry {
 	return Entry{Key: e.Key, Stamp: Stamp{Version: e.Version, Dropped: true}}
 }
 
-// hasForgotten reports whether e is not newer than the node's horizon and the node lacks it, which implies a drop.
+// hasForgotten reports whether the node has dropped e and discarded the tombstone. That is the case if the node has no
+// entry for the key although its GC horizon is at or above the version of e.
 func (n *Node) hasForgotten(e *Entry) bool {
 	if e.Version > n.Horizon {
 		return false
@@ -122,9 +127,9 @@ func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
 		if !e.Dropped {
 			r.Live += hash(k, e.Stamp)
 		}
-		own, has := n.Entries[k]
+		local, has := n.Entries[k]
 		obsolete := e.Dropped && e.Version <= horizon && !has
-		if e.supersedes(own.Stamp) && !obsolete {
+		if e.supersedes(local.Stamp) && !obsolete {
 			r.Entries = append(r.Entries, e)
 		}
 	}
@@ -146,9 +151,9 @@ func repair(n Node, merged map[Key]Entry, horizon Version) (r Repair) {
 // contradicts reports whether the node needs a reset, because installing entries cannot turn its catalog into the
 // merged catalog.
 func (n *Node) contradicts(merged map[Key]Entry, horizon Version) bool {
-	for k, own := range n.Entries {
-		obsolete := own.Dropped && own.Version <= horizon && merged[k].Version == 0
-		if own.supersedes(merged[k].Stamp) && !obsolete {
+	for k, local := range n.Entries {
+		obsolete := local.Dropped && local.Version <= horizon && merged[k].Version == 0
+		if local.supersedes(merged[k].Stamp) && !obsolete {
 			return true
 		}
 	}

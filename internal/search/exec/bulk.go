@@ -26,9 +26,9 @@ const seekDivisor = 16
 
 // bulkScorer is implemented by operators that may support term-at-a-time scoring.
 type bulkScorer interface {
-	// canBulkScore reports whether the operator and its children support it. partial is true if the operator may fail
-	// to match some of the documents being scored.
-	canBulkScore(partial bool) bool
+	// canBulkScore reports whether the operator and its children support term-at-a-time scoring. belowUnion is true if
+	// the operator has a union as an ancestor, and so may not match every document being scored.
+	canBulkScore(belowUnion bool) bool
 	// addScores adds the operator's score for each document of acc.docs to the corresponding element of scores.
 	// findDocs must have been called for the same segment.
 	addScores(acc *accumulator, scores []float64)
@@ -36,24 +36,25 @@ type bulkScorer interface {
 	addBounds(acc *accumulator, weight float64)
 }
 
-// accumulator holds the state of bulk scoring in one segment. Its arrays are indexed by a document's rank among the
-// documents being scored, which keeps them small enough for the CPU cache.
+// accumulator holds the state of bulk scoring in one segment. Its arrays are indexed by rank, which is a document's
+// position among the documents being scored. This keeps the arrays small enough for the CPU cache.
 type accumulator struct {
-	found segment.RankedBitset // maps a document number to its rank
+	ranks segment.RankedBitset // the documents being scored; maps a document number to its rank
 	docs  []uint16             // the documents being scored, by rank
 	norms []float64            // k1 times the BM25 length norm, by rank
 	spare [][]float64          // free list of getScores
 
-	entries []foundEntry   // result buffer of intersect
-	scored  segment.Bitset // ranks that the current expansion has already scored
+	entries []postingRef   // result buffer of intersect
+	scored  segment.Bitset // ranks already scored by a term of the current expansionOp
 	chunk   segment.Bitset // scratch space for collectBulk
 
 	// State of keepCompetitive:
 	competitive segment.Bitset
 	bounds      []scoreBound
-	// drift scales stored impacts to account for growth of the average document length; at most 1.
+	// drift compensates the precomputed score bounds (impacts) for growth of the average document length since the
+	// segment was built. It is the old average divided by the current average, capped at 1.
 	drift         float64
-	shortListDocs int // lists up to this length are treated as short
+	shortListDocs int // posting lists up to this length count as short (see maxscore.go)
 }
 
 var accumulatorPool = sync.Pool{New: func() any { return &accumulator{} }}
@@ -68,9 +69,9 @@ func (acc *accumulator) getScores() (scores []float64) {
 
 func (acc *accumulator) putScores(scores []float64) { acc.spare = append(acc.spare, scores) }
 
-// begin prepares to score the documents in found. acc.docs must list the same documents.
-func (acc *accumulator) begin(view *index.SegmentView, found segment.Bitset, avgLength float64) {
-	acc.found.Reset(found)
+// begin prepares to score the documents in matches. acc.docs must list the same documents.
+func (acc *accumulator) begin(view *index.SegmentView, matches segment.Bitset, avgLength float64) {
+	acc.ranks.Reset(matches)
 	acc.norms = slices.Grow(acc.norms[:0], len(acc.docs))[:len(acc.docs)]
 	for rank, doc := range acc.docs {
 		acc.norms[rank] = bm25.K1 * bm25.LengthNorm(view.Length(doc), avgLength)
@@ -93,38 +94,38 @@ func (t *termOp) canBulkScore(bool) bool { return true }
 
 func (t *termOp) addScores(acc *accumulator, scores []float64) {
 	weightedIDF := t.result.weight * t.idfStd
-	for _, fe := range acc.intersect(t) {
-		scores[fe.rank] += acc.termScore(int(fe.rank), weightedIDF, t.FreqAt(int(fe.entry)))
+	for _, ref := range acc.intersect(t) {
+		scores[ref.rank] += acc.termScore(int(ref.rank), weightedIDF, t.FreqAt(int(ref.entry)))
 	}
 }
 
-// foundEntry pairs the rank of a document being scored with the index of its posting in a term's list.
-type foundEntry struct{ rank, entry uint16 }
+// postingRef pairs the rank of a document being scored with the index of its posting in a term's posting list.
+type postingRef struct{ rank, entry uint16 }
 
 // intersect returns the documents being scored that contain t in a queried field. The result is valid until the next
 // call. Collecting the postings first keeps the caller's loop free of unpredictable branches, so that its cache misses
 // overlap.
-func (acc *accumulator) intersect(t *termOp) []foundEntry {
-	all := acc.entries[:0]
+func (acc *accumulator) intersect(t *termOp) []postingRef {
+	refs := acc.entries[:0]
 	if n := len(acc.docs); n < len(t.Docs)/seekDivisor || t.Dense != nil && n < len(t.Docs)/2 {
 		for rank, doc := range acc.docs {
 			if t.SeekDoc(doc) {
-				all = append(all, foundEntry{uint16(rank), uint16(t.Entry)})
+				refs = append(refs, postingRef{uint16(rank), uint16(t.Entry)})
 			}
 		}
 	} else {
-		acc.found.BuildRanks()
+		acc.ranks.BuildRanks()
 		for i, doc := range t.Docs {
-			if acc.found.Has(doc) {
-				all = append(all, foundEntry{uint16(acc.found.Rank(doc)), uint16(i)})
+			if acc.ranks.Has(doc) {
+				refs = append(refs, postingRef{uint16(acc.ranks.Rank(doc)), uint16(i)})
 			}
 		}
 	}
-	acc.entries = all
+	acc.entries = refs
 	if !t.anyField() {
-		return slices.DeleteFunc(all, func(fe foundEntry) bool { return !t.entryMatches(int(fe.entry)) })
+		return slices.DeleteFunc(refs, func(ref postingRef) bool { return !t.postingMatchesFields(int(ref.entry)) })
 	}
-	return all
+	return refs
 }
 
 func (op *expansionOp) canBulkScore(bool) bool { return true }
@@ -133,10 +134,10 @@ func (op *expansionOp) addScores(acc *accumulator, scores []float64) {
 	acc.scored = append(acc.scored[:0], make(segment.Bitset, len(acc.docs)/64+1)...)
 	for _, t := range op.terms {
 		weightedIDF := t.result.weight * t.idfStd
-		for _, fe := range acc.intersect(t) {
-			if !acc.scored.Has(fe.rank) {
-				acc.scored.Add(fe.rank)
-				scores[fe.rank] += op.weight * acc.termScore(int(fe.rank), weightedIDF, t.FreqAt(int(fe.entry)))
+		for _, ref := range acc.intersect(t) {
+			if !acc.scored.Has(ref.rank) {
+				acc.scored.Add(ref.rank)
+				scores[ref.rank] += op.weight * acc.termScore(int(ref.rank), weightedIDF, t.FreqAt(int(ref.entry)))
 			}
 		}
 	}
@@ -171,17 +172,17 @@ func (op *unionOp) addScores(acc *accumulator, scores []float64) {
 	acc.addWeighted(op.children, op.weight, scores)
 }
 
-func (op *intersectOp) canBulkScore(partial bool) bool {
-	return !partial && canBulkScoreAll(op.children, false)
+func (op *intersectOp) canBulkScore(belowUnion bool) bool {
+	return !belowUnion && canBulkScoreAll(op.children, false)
 }
 
 func (op *intersectOp) addScores(acc *accumulator, scores []float64) {
 	acc.addWeighted(op.children, op.weight, scores)
 }
 
-func canBulkScoreAll(ops []operator, partial bool) bool {
+func canBulkScoreAll(ops []operator, belowUnion bool) bool {
 	for _, op := range ops {
-		if op, ok := op.(bulkScorer); !ok || !op.canBulkScore(partial) {
+		if op, ok := op.(bulkScorer); !ok || !op.canBulkScore(belowUnion) {
 			return false
 		}
 	}
@@ -190,12 +191,12 @@ func canBulkScoreAll(ops []operator, partial bool) bool {
 
 // addWeighted adds the sum of the scores of ops, multiplied by weight, to scores.
 func (acc *accumulator) addWeighted(ops []operator, weight float64, scores []float64) {
-	all := acc.getScores()
+	sums := acc.getScores()
 	for _, op := range ops {
-		op.(bulkScorer).addScores(acc, all)
+		op.(bulkScorer).addScores(acc, sums)
 	}
-	for rank, sum := range all {
+	for rank, sum := range sums {
 		scores[rank] += weight * sum
 	}
-	acc.putScores(all)
+	acc.putScores(sums)
 }

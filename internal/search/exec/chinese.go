@@ -13,8 +13,8 @@ func (s *searcher) mayBeChinese(word string) bool {
 	return s.Index.HasChinese() && analysis.HasHan(word)
 }
 
-// orChinese returns the union of op and a phrase query for words as the Chinese tokenizer splits them. It returns op
-// itself if that tokenization changes nothing.
+// orChinese tokenizes words as Chinese text, and returns the union of op and a phrase query for the resulting tokens.
+// It returns op itself if the tokens equal the words.
 func (s *searcher) orChinese(op operator, words []string, a *query.Attributes) operator {
 	if !slices.ContainsFunc(words, s.mayBeChinese) {
 		return op
@@ -35,11 +35,11 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 		return op
 	}
 	var related []string
-	own := make(map[string]bool, len(groups))
+	inGroup := make(map[string]bool, len(groups))
 	for _, group := range groups {
-		own[group] = true
+		inGroup[group] = true
 	}
-	shared := func(group string) bool { return own[group] }
+	shared := func(group string) bool { return inGroup[group] }
 	for other, otherGroups := range synonyms.All() {
 		if !s.spend(len(otherGroups), costScore) {
 			return op
@@ -58,11 +58,11 @@ func (s *searcher) orChineseSynonyms(op operator, n *query.Term) operator {
 // tokenizeChinese splits words as the tokenizer for Chinese documents would, and returns one term per position.
 func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 	var tokenizer analysis.Tokenizer
-	wasBigram, covered := false, false // covered: the last token is the second half of the preceding bigram
+	wasBigram, endsInBigram := false, false // endsInBigram: the preceding bigram already contains the last token
 	for _, word := range words {
-		if !analysis.HasHan(word) { // do not split it again: it may contain escaped separators
+		if !analysis.HasHan(word) { // do not tokenize the word again: it may contain escaped separators
 			tokens = append(tokens, word)
-			wasBigram, covered = false, false
+			wasBigram, endsInBigram = false, false
 			continue
 		}
 		tokenizer.Reset([]byte(word), analysis.Chinese)
@@ -71,7 +71,7 @@ func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 				wasBigram = false
 				continue
 			}
-			covered = wasBigram && tokenizer.Bigram == nil
+			endsInBigram = wasBigram && tokenizer.Bigram == nil
 			wasBigram = tokenizer.Bigram != nil
 			if wasBigram {
 				tok = tokenizer.Bigram
@@ -79,7 +79,7 @@ func (s *searcher) tokenizeChinese(words []string) (tokens []string) {
 			tokens = append(tokens, string(tok))
 		}
 	}
-	if covered {
+	if endsInBigram {
 		return tokens[:len(tokens)-1]
 	}
 	return tokens

@@ -33,7 +33,7 @@ type candidate struct {
 	score   float64
 	details *hitDetails // nil if the hit has no details
 
-	hasSortKey bool // whether the document has a value in the SORTBY field: number or text
+	hasSortKey bool // the document has a value in the SORTBY field, stored in number or text
 	number     float64
 	text       []byte
 }
@@ -45,13 +45,13 @@ type hitDetails struct {
 	terms       []index.MatchedTerm
 }
 
-// collect scores the matching documents of a segment one at a time and keeps the competitive ones.
+// collect scores the matching documents of a segment one at a time, and keeps those that can enter the top k.
 func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root operator) {
 	if c.options.Offset+c.options.Limit == 0 {
 		return
 	}
 	for doc := range docs.All {
-		// in ID order, no later document can compete
+		// When sorting by ID, the first k documents are the result.
 		if c.options.SortBy == ByDocID && c.worst != nil || !c.shouldContinue() {
 			return
 		}
@@ -79,7 +79,7 @@ func (c *collector) collect(view *index.SegmentView, docs segment.Bitset, root o
 // matchDoc returns the match tree of a matching document, or nil if the search stops before the document can be scored.
 func (c *collector) matchDoc(root operator, doc uint16) *match {
 	s := c.searcher
-	if s.planSize > matchCostCovers && !s.spendOrStop(s.planSize, costScore) {
+	if s.planSize > matchCostItems && !s.spendOrStop(s.planSize, costScore) {
 		return nil
 	}
 	m := root.match(doc)
@@ -159,8 +159,8 @@ func (c *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, ro
 		return 0
 	}
 	acc := accumulatorPool.Get().(*accumulator)
-	// Pruning needs a threshold. Score the documents in chunks of growing size, so that the hits of each chunk prune
-	// most of the next chunk.
+	// Pruning needs the k-th best score as a threshold, and there is none yet. Score the documents in chunks of growing
+	// size, so that the threshold from the earlier chunks prunes most of the next chunk.
 	if c.worst == nil && docs.Count() > chunkedScoringDocs {
 		for end := len(docs) / 16; end > 0 && end < len(docs); end *= 4 {
 			acc.chunk = append(append(acc.chunk[:0], docs[:end]...), make(segment.Bitset, len(docs)-end)...)
@@ -171,7 +171,7 @@ func (c *collector) collectBulk(view *index.SegmentView, docs segment.Bitset, ro
 	}
 	c.scoreChunk(acc, view, docs, root)
 	scored += len(acc.docs)
-	acc.found.Bitset = nil
+	acc.ranks.Bitset = nil
 	clear(acc.bounds[:cap(acc.bounds)])
 	accumulatorPool.Put(acc)
 	return scored
@@ -199,7 +199,7 @@ func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs s
 	root.addScores(acc, scores)
 	for rank, doc := range acc.docs {
 		if c.worst != nil && scores[rank] >= 0 && float64(view.MaxDocScore)*scores[rank] <= c.worst.score {
-			continue // no document score can make it competitive, so save the cache miss of loading it
+			continue // too low even with the highest document score, so avoid the cache miss of view.Score
 		}
 		if !c.shouldContinue() {
 			break
@@ -215,7 +215,7 @@ func (c *collector) scoreChunk(acc *accumulator, view *index.SegmentView, docs s
 	}
 }
 
-// prune sorts the candidates, keeps the best k and updates worst.
+// prune sorts the candidates, keeps the best k and updates c.worst.
 func (c *collector) prune() {
 	slices.SortFunc(c.candidates, func(x, y candidate) int { return c.compare(&x, &y) })
 	if limit := c.options.Offset + c.options.Limit; limit > 0 && len(c.candidates) >= limit {
@@ -248,7 +248,7 @@ func (c *collector) compare(x, y *candidate) int {
 		return -1
 	}
 	order := cmp.Compare(x.doc, y.doc)
-	if x.view != y.view { // segments are in ID order; comparing the IDs themselves would miss the cache
+	if x.view != y.view { // segments are in ID order; reading each document's ID would cause cache misses
 		order = cmp.Compare(x.view.FirstID, y.view.FirstID)
 	}
 	if c.options.SortBy == ByDocID {

@@ -13,10 +13,11 @@ import (
 //
 // The costs are rough estimates for one 2 GHz core:
 const (
-	costBitsetWord = 4 * time.Nanosecond   // per query node and 64 documents
-	costEntry      = 2 * time.Nanosecond   // adding a posting or column entry to a bitset; skipping a term
-	costPrunedDoc  = 3 * time.Nanosecond   // a match in bulk scoring with pruning, which skips most matches
-	costScore      = 25 * time.Nanosecond  // one score, position, pair of polygon edges, write buffer token or sort key
+	costBitsetWord = 4 * time.Nanosecond // per query node and 64 documents
+	costEntry      = 2 * time.Nanosecond // adding a posting or column entry to a bitset, or skipping a term
+	costPrunedDoc  = 3 * time.Nanosecond // one matching document under MaxScore pruning, which skips most matches
+	// processing one score, position, polygon edge pair, write buffer token or sort key
+	costScore      = 25 * time.Nanosecond
 	costTerm       = 100 * time.Nanosecond // comparing a term with a pattern, or opening its posting list
 	costMatch      = 200 * time.Nanosecond // building and scoring the match tree of a document
 	costLookup     = time.Microsecond      // looking up a term in a segment
@@ -24,8 +25,8 @@ const (
 	distancesPerEF = 25                    // distances that an HNSW search computes per unit of efSearch
 )
 
-// spend charges n operations of the given cost before they are performed, and reports whether the search may perform
-// them. If it may not, the search counts as timed out from then on.
+// spend charges the cost of n operations before they are performed, and reports whether the search may perform them.
+// Once spend has returned false, the search counts as timed out.
 func (s *searcher) spend(n int, cost time.Duration) bool {
 	s.spent += time.Duration(n) * cost
 	if s.spent > s.checkAt {
@@ -35,13 +36,14 @@ func (s *searcher) spend(n int, cost time.Duration) bool {
 	return !s.isOverBudget() && !s.stopped
 }
 
-// isMetered reports whether the search has a budget or a work limit. Only then are expensive estimates worth computing.
+// isMetered reports whether the search has a time budget or a work limit. Without either, callers skip the cost
+// estimates that are themselves expensive to compute.
 func (s *searcher) isMetered() bool { return s.budget != 0 || s.maxWork != 0 }
 
-// metered wraps a term predicate whose cost is proportional to runes times the length of the term. The wrapper charges
+// metered wraps a term predicate that takes nanosPerByte nanoseconds for each byte of the term. The wrapper charges
 // that cost before each call.
-func (s *searcher) metered(runes int, matches func(word []byte) bool) func(word []byte) bool {
-	return func(word []byte) bool { return s.spend(len(word), time.Duration(runes)) && matches(word) }
+func (s *searcher) metered(nanosPerByte int, matches func(word []byte) bool) func(word []byte) bool {
+	return func(word []byte) bool { return s.spend(len(word), time.Duration(nanosPerByte)) && matches(word) }
 }
 
 func (s *searcher) isOverBudget() bool { return s.budget != 0 && s.spent > s.budget }

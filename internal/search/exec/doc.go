@@ -8,7 +8,8 @@
 //
 // A search takes a snapshot of the index and translates the query into a tree of operators (plan.go, operators.go).
 // Planning looks up terms, computes their IDF, expands prefix, wildcard and fuzzy terms (expand.go), and runs vector
-// searches (plan_vector.go). Throughout the package, a parameter named v is the index of a segment in the snapshot.
+// searches (plan_vector.go). Throughout the package, a parameter named segIdx is the index of a segment in the
+// snapshot.
 //
 // # Matching and scoring
 //

@@ -14,9 +14,9 @@ func Tags(snapshot *index.Snapshot, field int) [][]byte {
 	var tags [][]byte
 	for _, refs := range s.scanTerms(segment.KindTag+field, nil, func([]byte) bool { return true }, -1) {
 		for _, ref := range refs {
-			view := &s.Views[ref.v]
+			view := &s.Views[ref.segIdx]
 			isLive := func(doc uint16) bool { return !view.IsDeleted(doc) }
-			if slices.ContainsFunc(s.postingsAt(ref.v, ref.ord).Docs, isLive) {
+			if slices.ContainsFunc(s.postingsAt(ref.segIdx, ref.ord).Docs, isLive) {
 				tags = append(tags, ref.term[segment.KindLen:])
 				break
 			}
@@ -32,10 +32,10 @@ type TermPostings struct {
 }
 
 // DumpPostings returns the posting lists of a TAG field, or of all TEXT fields if field is negative, sorted by term. It
-// serves FT.DEBUG. Derived terms keep their marker prefix (see segment.StemPrefix). If only is not nil, the result is
-// restricted to that term. The lists include deleted documents that no merge has dropped yet (see
-// index.Index.ExpungeDeletes).
-func DumpPostings(ix *index.Index, field int, only []byte) []TermPostings {
+// serves FT.DEBUG. Stems, synonym groups and phonetic codes keep their type prefix, such as + for a stem. If onlyTerm
+// is not nil, the result is restricted to that term. The lists include deleted documents that no merge has dropped yet
+// (see index.Index.ExpungeDeletes).
+func DumpPostings(ix *index.Index, field int, onlyTerm []byte) []TermPostings {
 	kind := segment.KindText
 	if field >= 0 {
 		kind = segment.KindTag + field
@@ -43,12 +43,12 @@ func DumpPostings(ix *index.Index, field int, only []byte) []TermPostings {
 	s := newSearcher(ix, &Options{})
 	defer s.close()
 	var entries []TermPostings
-	wanted := func(text []byte) bool { return only == nil || len(text) == len(only) }
-	for _, refs := range s.scanTerms(kind, only, wanted, -1) {
+	wanted := func(text []byte) bool { return onlyTerm == nil || len(text) == len(onlyTerm) }
+	for _, refs := range s.scanTerms(kind, onlyTerm, wanted, -1) {
 		e := TermPostings{Text: string(refs[0].term[segment.KindLen:])}
 		for _, ref := range refs {
-			for _, doc := range s.postingsAt(ref.v, ref.ord).Docs {
-				e.IDs = append(e.IDs, s.Views[ref.v].ID(doc))
+			for _, doc := range s.postingsAt(ref.segIdx, ref.ord).Docs {
+				e.IDs = append(e.IDs, s.Views[ref.segIdx].ID(doc))
 			}
 		}
 		slices.Sort(e.IDs)
@@ -57,13 +57,13 @@ func DumpPostings(ix *index.Index, field int, only []byte) []TermPostings {
 	return entries
 }
 
-// DumpColumn returns, for each segment, the document ID of every value in a field that is neither TEXT nor TAG. It
-// serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
+// DumpColumn returns, for each segment, one document ID per value stored in the given field. The field must be neither
+// TEXT nor TAG. DumpColumn serves FT.DEBUG. The result includes deleted documents that no merge has dropped yet.
 func DumpColumn(ix *index.Index, field int) (segments [][]uint64) {
 	s := newSearcher(ix, &Options{})
 	defer s.close()
-	for v := range s.Views {
-		view := &s.Views[v]
+	for segIdx := range s.Views {
+		view := &s.Views[segIdx]
 		if docs := view.Columns[field].Docs; len(docs) > 0 {
 			ids := make([]uint64, len(docs))
 			for i, doc := range docs {

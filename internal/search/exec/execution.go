@@ -29,7 +29,7 @@ type Execution struct {
 func Begin(ix *index.Index, q query.Node) *Execution { return &Execution{ix: ix, query: q} }
 
 // RunWithin runs the search until its estimated cost would exceed budget, and reports whether the search is complete.
-// It may be called at most once.
+// RunWithin may be called at most once.
 func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 	resumable := false
 	defer func() {
@@ -39,7 +39,7 @@ func (e *Execution) RunWithin(budget time.Duration, o *Options) (done bool) {
 		}
 	}()
 	e.start(budget, o)
-	if e.isOverBudget() { // the plan is incomplete
+	if e.isOverBudget() { // the budget ran out during planning, so Finish starts over
 		return false
 	}
 	done = e.run()
@@ -87,7 +87,7 @@ func (e *Execution) start(budget time.Duration, o *Options) {
 	}
 }
 
-// run searches the remaining segments. It returns false if it was suspended because of the budget.
+// run searches the remaining segments. It returns false if the time budget ran out and the search was suspended.
 func (e *Execution) run() (done bool) {
 	for ; e.root != nil && e.nextView < len(e.Views); e.nextView++ {
 		e.timedOut = e.timedOut || e.options.isPastDeadline()

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	defaultMaxExpansions = 200 // terms that a prefix, wildcard or fuzzy term expands to
+	defaultMaxExpansions = 200 // maximum number of terms that a prefix, wildcard or fuzzy term expands to
 	defaultMinPrefix     = 2   // in bytes; shorter prefixes match nothing
 )
 
-// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. A single
-// expansion yields a plain termOp unless keepSingle is set.
+// planExpansion plans a prefix, suffix, infix, wildcard or fuzzy node by expanding it to the matching terms. If only
+// one term matches, the result is a plain termOp, unless alwaysWrap is set.
 func (s *searcher) planExpansion(
-	kind int, n query.Node, fields segment.FieldMask, weight float64, keepSingle bool,
+	kind int, n query.Node, fields segment.FieldMask, weight float64, alwaysWrap bool,
 ) operator {
 	var terms [][]termRef
 	limit := cmp.Or(s.options.MaxExpansions, defaultMaxExpansions)
@@ -28,14 +28,16 @@ func (s *searcher) planExpansion(
 	case *query.Wildcard:
 		pattern := []rune(n.Text)
 		s.spend(len(pattern), costEntry)
-		proceed := func(runes int) bool { return s.spend(runes, costEntry) }
-		matches := s.metered(len(pattern), func(word []byte) bool { return matchWildcard(pattern, word, proceed) })
-		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, matches), limit)
+		shouldContinue := func(runes int) bool { return s.spend(runes, costEntry) }
+		matchFn := s.metered(len(pattern), func(word []byte) bool {
+			return matchWildcard(pattern, word, shouldContinue)
+		})
+		terms = s.scanTerms(kind, nil, s.excludeDerived(kind, matchFn), limit)
 	case *query.Fuzzy:
 		f := newFuzzyMatcher(n.Text, n.Distance)
 		s.spend(len(n.Text), costEntry)
-		matches := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
-		terms = s.scanTerms(kind, nil, s.metered(f.band(), matches), limit)
+		matchFn := func(word []byte) bool { return (len(word) > 0 || !n.NotEmpty) && f.matches(word) }
+		terms = s.scanTerms(kind, nil, s.metered(f.band(), matchFn), limit)
 	}
 	op := &expansionOp{searcher: s, weight: weight}
 	for _, refs := range terms {
@@ -46,7 +48,7 @@ func (s *searcher) planExpansion(
 	switch {
 	case len(op.terms) == 0:
 		return nil
-	case len(op.terms) == 1 && !keepSingle:
+	case len(op.terms) == 1 && !alwaysWrap:
 		return op.terms[0]
 	}
 	return op
@@ -69,8 +71,8 @@ func (s *searcher) affixTerms(kind int, n *query.Affix, limit int) [][]termRef {
 	return s.scanTerms(kind, affix, func([]byte) bool { return true }, limit)
 }
 
-// excludeDerived wraps a term predicate so that it rejects derived terms if a TEXT field has WITHSUFFIXTRIE. Without
-// that option, stems match too, as in Redis.
+// excludeDerived wraps a term predicate so that it rejects derived terms (stems, synonym groups and phonetic codes) if
+// a TEXT field has WITHSUFFIXTRIE. Without that option, stems match too, as in Redis.
 func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func(word []byte) bool {
 	hasSuffixTrie := func(f schema.Field) bool { return f.Kind == schema.Text && f.SuffixTrie }
 	if kind != segment.KindText || !slices.ContainsFunc(s.Index.Schema().Fields, hasSuffixTrie) {
@@ -81,18 +83,18 @@ func (s *searcher) excludeDerived(kind int, matches func(word []byte) bool) func
 
 // termRef locates a term in one segment.
 type termRef struct {
-	term   []byte
-	v, ord int // index of the segment, and ordinal of the term
+	term        []byte
+	segIdx, ord int // index of the segment, and ordinal of the term
 }
 
-// scanTerms scans the term dictionaries for the terms of a kind that start with prefix and satisfy matches. It returns
-// the first limit terms in sorted order, or all terms if limit is negative. Each element of the result lists the
-// segments that contain one term.
-func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) bool, limit int) (terms [][]termRef) {
+// scanTerms scans the term dictionaries for the terms of the given kind that start with prefix and for which matchFn
+// returns true. It returns the first limit terms in sorted order, or all terms if limit is negative. Each element of
+// the result locates one term in all the segments that contain it.
+func (s *searcher) scanTerms(kind int, prefix []byte, matchFn func(text []byte) bool, limit int) (terms [][]termRef) {
 	begin := segment.AppendTerm(nil, kind, prefix)
 	var refs []termRef
-	for v := range s.Views {
-		dict := &s.Views[v].Terms
+	for segIdx := range s.Views {
+		dict := &s.Views[segIdx].Terms
 		scanned := 0
 		if !dict.IsSorted() { // an unsorted dictionary needs a full scan
 			scanned = dict.Len()
@@ -105,8 +107,8 @@ func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) 
 			if limit >= 0 && len(terms) > limit && bytes.Compare(term, terms[limit][0].term) > 0 {
 				return !dict.IsSorted()
 			}
-			if matches(term[segment.KindLen:]) {
-				refs = append(refs, termRef{term, v, i})
+			if matchFn(term[segment.KindLen:]) {
+				refs = append(refs, termRef{term, segIdx, i})
 			}
 			enough := limit >= 0 && len(refs) > limit && dict.IsSorted() // only a sorted scan can stop early
 			return s.spend(1+len(term)/64, costTerm) && !enough
@@ -114,7 +116,7 @@ func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) 
 		if !dict.IsSorted() {
 			slices.SortFunc(refs, func(a, b termRef) int { return bytes.Compare(a.term, b.term) })
 		}
-		terms = mergeTermRefs(terms, refs, min(len(s.Views)-v, termRefsCapacity))
+		terms = mergeTermRefs(terms, refs, min(len(s.Views)-segIdx, termRefsCapacity))
 		if limit >= 0 {
 			terms = terms[:min(len(terms), limit+1)]
 		}
@@ -127,22 +129,22 @@ func (s *searcher) scanTerms(kind int, prefix []byte, matches func(text []byte) 
 
 const termRefsCapacity = 4
 
-// mergeTermRefs merges the sorted terms of another segment into terms, which is sorted too. The slice for a new term
-// gets the given capacity.
-func mergeTermRefs(terms [][]termRef, more []termRef, capacity int) [][]termRef {
-	all := make([][]termRef, 0, len(terms)+len(more)/2)
-	for _, ref := range more {
+// mergeTermRefs merges segmentRefs, the sorted terms of one more segment, into the sorted list terms. A term that is
+// not in the list yet gets a slice with the given capacity.
+func mergeTermRefs(terms [][]termRef, segmentRefs []termRef, capacity int) [][]termRef {
+	merged := make([][]termRef, 0, len(terms)+len(segmentRefs)/2)
+	for _, ref := range segmentRefs {
 		order := -1
 		for len(terms) > 0 && order < 0 {
 			order = bytes.Compare(terms[0][0].term, ref.term)
 			if order <= 0 {
-				all, terms = append(all, terms[0]), terms[1:]
+				merged, terms = append(merged, terms[0]), terms[1:]
 			}
 		}
 		if order != 0 {
-			all = append(all, make([]termRef, 0, capacity))
+			merged = append(merged, make([]termRef, 0, capacity))
 		}
-		all[len(all)-1] = append(all[len(all)-1], ref)
+		merged[len(merged)-1] = append(merged[len(merged)-1], ref)
 	}
-	return append(all, terms...)
+	return append(merged, terms...)
 }

@@ -60,16 +60,19 @@ func newExplanation(child *Explanation, format string, values ...any) *Explanati
 	return e
 }
 
-// explainSum explains the score of a match as the weighted sum of its children, calling leaf for the leaves.
-func explainSum(m *match, sumOf string, score func(*match) float64, leaf func(*match) *Explanation) *Explanation {
+// explainSum explains the score of a match as the weighted sum of its children. It calls explainLeaf for each match
+// that has no children.
+func explainSum(
+	m *match, sumOf string, score func(*match) float64, explainLeaf func(*match) *Explanation,
+) *Explanation {
 	if m.kind&matchAggregate == 0 {
-		return leaf(m)
+		return explainLeaf(m)
 	}
 	sum := 0.0
 	e := &Explanation{}
 	for _, child := range m.children {
 		sum += score(child)
-		e.Children = append(e.Children, *explainSum(child, sumOf, score, leaf))
+		e.Children = append(e.Children, *explainSum(child, sumOf, score, explainLeaf))
 	}
 	e.Text = fmt.Sprintf("(Weight %.2f * %s %.2f)", m.weight, sumOf, sum)
 	return e

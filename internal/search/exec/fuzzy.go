@@ -2,7 +2,7 @@ package exec
 
 import "unicode/utf8"
 
-// fuzzyMatcher matches words within a maximum Levenshtein distance of text.
+// fuzzyMatcher matches the words that are within a maximum Levenshtein distance of a query term.
 type fuzzyMatcher struct {
 	text     []rune
 	distance int
@@ -15,32 +15,34 @@ func newFuzzyMatcher(text string, distance int) *fuzzyMatcher {
 	return f
 }
 
-// matches reports whether word is within the distance. As in RediSearch, a word also matches if it is within the
-// distance without its last character, provided that the whole word is within the distance of some prefix of text.
+// matches reports whether word is within f.distance edits of f.text. RediSearch is slightly more lenient, and so is
+// matches: it also accepts a word that is within the distance after its last character is removed, provided that the
+// whole word is within the distance of some prefix of f.text.
 //
-// The distance of two strings is at least the difference of their lengths. Only a diagonal band of the dynamic
+// The distance between two strings is at least the difference of their lengths. Only a diagonal band of the dynamic
 // programming table is therefore computed, and the time is linear in the length of the word.
 func (f *fuzzyMatcher) matches(word []byte) bool {
-	row, n, far := f.row, len(f.text), f.distance+1
-	if len(word) > utf8.UTFMax*(n+far) { // too long in any encoding; skip counting the runes
+	row, n, tooFar := f.row, len(f.text), f.distance+1
+	if len(word) > utf8.UTFMax*(n+tooFar) { // too long even if every rune takes 4 bytes; skip counting the runes
 		return false
 	}
-	if longer := utf8.RuneCount(word) - n; longer > far || -longer > f.distance {
+	if longer := utf8.RuneCount(word) - n; longer > tooFar || -longer > f.distance {
 		return false
 	}
 	for i := range min(n, f.distance) + 1 {
 		row[i] = i
 	}
-	// The distance between text and the prefix read so far, and the same for the prefix that is one character shorter.
-	last, before := min(n, far), far
-	for read := 1; len(word) > 0; read++ {
+	// dist is the distance between f.text and the part of the word read so far. prevDist is the value of dist one
+	// character earlier.
+	dist, prevDist := min(n, tooFar), tooFar
+	for numRead := 1; len(word) > 0; numRead++ {
 		r, size := utf8.DecodeRune(word)
 		word = word[size:]
-		from, to := max(0, read-far), min(n, read+f.distance)
-		if to == read+f.distance { // this cell enters the band
-			row[to] = far
+		from, to := max(0, numRead-tooFar), min(n, numRead+f.distance)
+		if to == numRead+f.distance { // this cell enters the band
+			row[to] = tooFar
 		}
-		diagonal, rowMin := row[from], min(read, far)
+		diagonal, rowMin := row[from], min(numRead, tooFar)
 		row[from] = rowMin
 		for i := from; i < to; i++ {
 			cost := diagonal
@@ -54,10 +56,10 @@ func (f *fuzzyMatcher) matches(word []byte) bool {
 			return false
 		}
 		if to == n {
-			before, last = last, row[n]
+			prevDist, dist = dist, row[n]
 		}
 	}
-	return min(before, last) <= f.distance
+	return min(prevDist, dist) <= f.distance
 }
 
 // band returns the maximum number of table cells that are computed per character of a word.

@@ -16,12 +16,12 @@ const (
 	checkInterval = 200 * time.Microsecond // estimated work between two reads of the clock
 	costStep      = costScore              // cost of one step as defined by package budget
 
-	// matchCostCovers is the number of positions or operators that costMatch already includes. Typical documents and
-	// queries have fewer.
-	matchCostCovers = 256
+	// matchCostItems is the number of positions or operators whose processing is already included in costMatch. Only
+	// larger documents and queries are charged extra.
+	matchCostItems = 256
 
 	// A query may read basePositions positions in one document, plus positionsPerOccurrence for each occurrence of its
-	// most frequent term. The positions are read and sorted without a deadline check.
+	// most frequent term. The limit is needed because the positions are read and sorted without a deadline check.
 	basePositions          = 1 << 22
 	positionsPerOccurrence = 16
 )
@@ -70,21 +70,21 @@ func (s *searcher) free(n int) {
 }
 
 // reservePositions charges the time and memory for reading all term positions of m, and reports whether the search may
-// read them. If so, s.positions has enough capacity for them.
+// read them. If it returns true, s.positions has enough capacity for the positions.
 func (s *searcher) reservePositions(m *match) bool {
-	all, perTerm := m.countPositions()
-	if all > basePositions+positionsPerOccurrence*perTerm {
+	total, perTerm := m.countPositions()
+	if total > basePositions+positionsPerOccurrence*perTerm {
 		s.stop(budget.ErrSteps)
 		return false
 	}
-	if all > matchCostCovers && !s.spendOrStop(all, costScore) {
+	if total > matchCostItems && !s.spendOrStop(total, costScore) {
 		return false
 	}
-	if more := all - cap(s.positions); more > 0 {
+	if more := total - cap(s.positions); more > 0 {
 		if !s.alloc(4 * more) {
 			return false
 		}
-		s.positions = slices.Grow(s.positions[:0], all)
+		s.positions = slices.Grow(s.positions[:0], total)
 	}
 	return !s.stopped
 }

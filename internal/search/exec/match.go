@@ -23,10 +23,10 @@ type match struct {
 type matchKind uint8
 
 const (
-	matchTerm         matchKind = 1 << iota // a word, derived term or tag
+	matchTerm         matchKind = 1 << iota // a word, stem, synonym group, phonetic code or tag
 	matchUnion                              // the matching children of a union or expansion
 	matchIntersection                       // all children of an intersection
-	matchHybrid                             // a vector distance and the match of the filter
+	matchHybrid                             // a filtered KNN match: the vector distance and the match of the filter
 	matchVirtual                            // a match without a term, such as that of * or a negation
 	matchNumeric
 	matchDistance
@@ -34,7 +34,7 @@ const (
 
 const matchAggregate = matchUnion | matchIntersection | matchHybrid
 
-// reset makes m an aggregate match with the given children.
+// reset makes m an aggregate (non-leaf) match with the given children.
 func (m *match) reset(k matchKind, weight float64, children ...*match) {
 	m.kind, m.weight, m.freq, m.children = k, weight, 0, m.children[:0]
 	for _, child := range children {
@@ -106,16 +106,16 @@ func (m *match) appendUnsortedPositions(dst []uint32) []uint32 {
 
 // countPositions returns the number of positions that appendPositions would append, and the largest number that a
 // single term contributes.
-func (m *match) countPositions() (all, perTerm int) {
+func (m *match) countPositions() (total, perTerm int) {
 	if m.kind == matchTerm && m.term.HasPositions() {
 		n := int(m.term.Info().NumPositions)
 		return n, n
 	}
 	for _, child := range m.children {
 		n, childMax := child.countPositions()
-		all, perTerm = all+n, max(perTerm, childMax)
+		total, perTerm = total+n, max(perTerm, childMax)
 	}
-	return all, perTerm
+	return total, perTerm
 }
 
 // slop returns the divisor by which the TFIDF and legacy BM25 scorers penalize distant terms. As in RediSearch, it is
@@ -139,8 +139,8 @@ func (m *match) slop() int {
 }
 
 // minDistance returns the smallest difference between a position in a and a position in b, which must both be sorted.
-// It returns 0 if both are empty. If only one is empty, as for a union of tags, it counts as position -1, as in
-// RediSearch.
+// It returns 0 if both lists are empty. If only one list is empty, as for a union of tags, that list is treated as
+// having the single position -1, as in RediSearch.
 func minDistance(a, b []uint32) int {
 	switch {
 	case len(a) == 0 && len(b) == 0:
@@ -185,11 +185,11 @@ func (s *searcher) withinSlop(m *match, slop int, inOrder bool) bool {
 	return s.withinSlopUnordered(lists, slop)
 }
 
-// fewChildren is the number of children up to which comparing positions costs about as much as reading them, so that
-// the comparison is not charged separately.
+// fewChildren is the number of children up to which the slop check is not charged separately. With so few children,
+// comparing the positions costs about as much as reading them.
 const fewChildren = 16
 
-// withinSlopOrdered implements withinSlop for children that must occur in query order. It consumes lists.
+// withinSlopOrdered implements withinSlop for children that must occur in query order. It modifies the lists.
 func (s *searcher) withinSlopOrdered(lists [][]uint32, slop int) bool {
 	for _, first := range lists[0] {
 		if len(lists) > fewChildren && !s.spendOrStop(len(lists), costEntry) {
@@ -213,7 +213,7 @@ func (s *searcher) withinSlopOrdered(lists [][]uint32, slop int) bool {
 	return false
 }
 
-// withinSlopUnordered implements withinSlop with a sliding window over all lists. It consumes lists.
+// withinSlopUnordered implements withinSlop with a sliding window over all position lists. It modifies the lists.
 func (s *searcher) withinSlopUnordered(lists [][]uint32, slop int) bool {
 	for {
 		if len(lists) > fewChildren && !s.spendOrStop(len(lists), costEntry) {

@@ -25,7 +25,7 @@ type Matcher struct {
 // The limits of MatchesWithinLimits.
 const (
 	matcherSteps     = 1 << 20 // base allowance; each byte of the document adds budget.StepsPerByte
-	sharedAllowances = 4       // number of allowances that all expensive queries share
+	sharedAllowances = 4       // all expensive queries together may use this many allowances
 	cheapDivisor     = 64      // a query is expensive if it uses more than 1/cheapDivisor of its allowance
 )
 
@@ -48,9 +48,10 @@ func (m *Matcher) Matches(q query.Node, o *Options) bool {
 	return s.matchesFirst(q)
 }
 
-// MatchesWithinLimits is like Matches, for queries of other clients, which must not delay the writer of the document.
-// The work of each query is limited in proportion to the document's size, and so is the total work of all expensive
-// queries since Load. If a limit is exceeded, it returns an error of package budget.
+// MatchesWithinLimits is like Matches, but limits the work, so that queries registered by other clients do not delay
+// the client that wrote the document. Each query has a work limit proportional to the document's size. A second limit,
+// also proportional to that size, applies to the total work of all expensive queries since Load. If a limit is
+// exceeded, MatchesWithinLimits returns an error of package budget.
 func (m *Matcher) MatchesWithinLimits(q query.Node, o *Options) (bool, error) {
 	m.options, m.memory = *o, budget.Fixed()
 	m.options.Budget = &m.memory

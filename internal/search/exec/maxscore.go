@@ -10,11 +10,11 @@ import (
 
 // Dynamic pruning, a variant of MaxScore (Turtle and Flood, "Query evaluation: strategies and optimizations", 1995).
 // Once the collector has k hits, the k-th best score is a threshold that few documents can exceed. Each long posting
-// list stores its top postings in descending order of score, and an upper bound for the score of the remaining
-// postings, the tail (see segment.Impacts).
+// list stores its top postings in descending order of score. The remaining postings are called the tail, and the list
+// stores an upper bound for their scores (see segment.Impacts).
 //
 // The threshold is divided among the terms of the query. A competitive document must exceed the per-term threshold of
-// at least one term, so it appears in a prefix of that term's top postings:
+// at least one term, so it is among the first top postings of that term:
 //
 //	threshold 5.0    fox   3.1  2.9  2.9 | 2.6  2.6 ...  tail: 2.0     term threshold: 2.7
 //	                 red   2.6  2.4 | 2.1  2.1  2.1 ...  tail: 1.8                     2.3
@@ -22,8 +22,8 @@ import (
 // Only the documents to the left of the bars are scored, which saves three cache misses for each of the others. Pruning
 // changes neither the total count nor the hits.
 //
-// All postings of a short list are treated as top postings. If the tail bounds alone add up to more than the threshold,
-// increasingly long lists are treated as short.
+// A short list has no tail: all of its postings are treated as top postings. If the tail bounds alone add up to more
+// than the threshold, the length limit for short lists is raised, which removes more tails from the sum.
 
 // scoreBound holds the score upper bounds of one term, or of the expansions of one prefix, wildcard or fuzzy term, in
 // the current segment.
@@ -34,10 +34,10 @@ type scoreBound struct {
 	tailScore float64   // upper bound for a document that is not a top posting of any of the terms
 }
 
-// keepCompetitive appends to docs the documents of found that may score above minScore. If it appends any, it also
-// removes all other documents from found.
+// keepCompetitive appends to dst the documents in matches that may score above minScore. If it appends any, it also
+// removes all other documents from matches.
 func (acc *accumulator) keepCompetitive(
-	docs []uint16, view *index.SegmentView, found segment.Bitset, root bulkScorer, avgLength, minScore float64,
+	dst []uint16, view *index.SegmentView, matches segment.Bitset, root bulkScorer, avgLength, minScore float64,
 ) []uint16 {
 	// If the index's average document length has grown since the segment was built, all its postings score higher.
 	acc.drift = min(1, view.AvgLength/avgLength)
@@ -52,26 +52,26 @@ func (acc *accumulator) keepCompetitive(
 			maxScore, tailScore = maxScore+b.maxScore, tailScore+b.tailScore
 		}
 		if maxScore <= threshold {
-			return docs
+			return dst
 		}
 		if tailScore <= threshold {
-			return acc.keepAbove(docs, found, (threshold-tailScore)/(maxScore-tailScore))
+			return acc.keepAbove(dst, matches, (threshold-tailScore)/(maxScore-tailScore))
 		}
 	}
-	return found.AppendTo(docs)
+	return matches.AppendTo(dst)
 }
 
-// keepAbove implements keepCompetitive once the threshold is divided. The threshold of each term lies between its tail
-// bound (fraction 0) and its maximum score (fraction 1).
-func (acc *accumulator) keepAbove(docs []uint16, found segment.Bitset, fraction float64) []uint16 {
-	acc.competitive = append(acc.competitive[:0], make(segment.Bitset, len(found))...)
+// keepAbove is the second half of keepCompetitive. It keeps the documents that may exceed the per-term threshold of at
+// least one term. fraction places each term's threshold between its tail bound (0) and its maximum score (1).
+func (acc *accumulator) keepAbove(dst []uint16, matches segment.Bitset, fraction float64) []uint16 {
+	acc.competitive = append(acc.competitive[:0], make(segment.Bitset, len(matches))...)
 	for _, b := range acc.bounds {
 		for _, t := range b.terms {
 			acc.addAbove(t, b.weight, b.tailScore+(b.maxScore-b.tailScore)*fraction)
 		}
 	}
-	found.And(acc.competitive)
-	return found.AppendTo(docs)
+	matches.And(acc.competitive)
+	return matches.AppendTo(dst)
 }
 
 func (acc *accumulator) isShortList(t *termOp) bool {
@@ -88,20 +88,22 @@ func (acc *accumulator) addAbove(t *termOp, weight, threshold float64) {
 		acc.competitive.AddAll(t.Docs)
 		return
 	}
-	top, to := t.Impacts.Top, acc.competitive
+	top, competitive := t.Impacts.Top, acc.competitive
 	isBelow := func(i int) bool { return weight*t.scoreAt(top[i].NormPerFreq()*acc.drift) <= threshold }
 	for _, impact := range top[:sort.Search(len(top), isBelow)] {
-		to.Add(uint16(impact))
+		competitive.Add(uint16(impact))
 	}
 }
 
-// scoreAt returns the BM25 score of a posting of t with the given normPerFreq.
+// scoreAt returns the BM25 score of a posting of t. normPerFreq is the document's length norm divided by the term
+// frequency.
 func (t *termOp) scoreAt(normPerFreq float64) float64 {
 	return t.result.weight * t.idfStd * (bm25.K1 + 1) / (1 + bm25.K1*normPerFreq)
 }
 
-// termBounds returns upper bounds for the score of t in any document of the segment and in a document of the list's
-// tail. A posting's normPerFreq may have fallen to drift times its value at the time the segment was built.
+// termBounds returns two upper bounds for the score of t: one for all documents of the segment, and one for the
+// documents in the tail of the posting list. The stored values are scaled by acc.drift, because the average document
+// length may have grown since the segment was built.
 func (acc *accumulator) termBounds(t *termOp) (maxScore, tailScore float64) {
 	switch impacts := t.Impacts; {
 	case len(t.Docs) == 0:

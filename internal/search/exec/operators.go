@@ -8,24 +8,24 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// operator is a node of the query plan. A plan is evaluated one segment at a time, in two phases: findDocs computes the
-// set of matching documents, and match then returns scoring details for some of them. match accepts documents in any
-// order, but is fastest in ascending order.
+// operator is a node of the query plan. A plan is evaluated one segment at a time, in two phases. First, findDocs
+// computes the set of matching documents. Then the match method returns scoring details for some of those documents. It
+// accepts documents in any order, but is fastest in ascending order.
 type operator interface {
 	// estimate returns the estimated number of matches. The estimates equal RediSearch's, because they determine the
 	// order of an intersection's children, which affects slop and therefore scores.
 	estimate() float64
-	// findDocs adds the matching documents of segment v to found, and makes v the current segment.
-	findDocs(v int, found segment.Bitset)
+	// findDocs adds the matching documents of the segment with index segIdx to dst, and makes that segment current.
+	findDocs(segIdx int, dst segment.Bitset)
 	// match returns the match tree for a document of the current segment, or nil if the document does not match. The
 	// result is valid until the next call.
 	match(doc uint16) *match
 }
 
-// termOp matches the documents that contain one term: a word, a derived term or a tag.
+// termOp matches the documents that contain one term: a word, stem, synonym group, phonetic code or tag.
 type termOp struct {
 	segment.PostingsReader
-	text    string // includes the marker prefix of a derived term
+	text    string // includes the type prefix, if any, such as + for a stem
 	isTag   bool
 	views   []index.SegmentView
 	lists   []segment.PostingList // by segment
@@ -39,30 +39,30 @@ type termOp struct {
 
 func (t *termOp) estimate() float64 { return float64(t.docFreq) }
 
-// open positions the reader at the start of the term's posting list in segment v.
-func (t *termOp) open(v int) { t.PostingsReader = t.views[v].Reader(t.lists[v]) }
+// open positions the reader at the start of the term's posting list in segment segIdx.
+func (t *termOp) open(segIdx int) { t.PostingsReader = t.views[segIdx].Reader(t.lists[segIdx]) }
 
-func (t *termOp) findDocs(v int, found segment.Bitset) {
-	t.open(v)
+func (t *termOp) findDocs(segIdx int, dst segment.Bitset) {
+	t.open(segIdx)
 	switch {
 	case !t.anyField():
 		for i, doc := range t.Docs {
-			if t.entryMatches(i) {
-				found.Add(doc)
+			if t.postingMatchesFields(i) {
+				dst.Add(doc)
 			}
 		}
 	case t.Dense != nil:
-		found.Or(t.Dense.Bitset)
+		dst.Or(t.Dense.Bitset)
 	default:
-		found.AddAll(t.Docs)
+		dst.AddAll(t.Docs)
 	}
 }
 
 // anyField reports whether all postings match, regardless of their fields.
 func (t *termOp) anyField() bool { return t.fields == segment.AllFields || !t.HasInfos() }
 
-// entryMatches reports whether posting i occurs in one of the queried fields.
-func (t *termOp) entryMatches(i int) bool {
+// postingMatchesFields reports whether posting i occurs in one of the queried fields.
+func (t *termOp) postingMatchesFields(i int) bool {
 	return t.anyField() || !t.Infos[t.InfoID(i)].Fields.And(t.fields).IsEmpty()
 }
 
@@ -71,10 +71,10 @@ func (t *termOp) hasMatches() bool {
 	if t.fields == segment.AllFields {
 		return t.docFreq > 0
 	}
-	for v := range t.views {
-		t.open(v)
+	for segIdx := range t.views {
+		t.open(segIdx)
 		for i := range t.Docs {
-			if t.entryMatches(i) {
+			if t.postingMatchesFields(i) {
 				return true
 			}
 		}
@@ -83,7 +83,7 @@ func (t *termOp) hasMatches() bool {
 }
 
 func (t *termOp) match(doc uint16) *match {
-	if !t.SeekDoc(doc) || !t.entryMatches(t.Entry) {
+	if !t.SeekDoc(doc) || !t.postingMatchesFields(t.Entry) {
 		return nil
 	}
 	t.result.freq = 1
@@ -107,9 +107,9 @@ func (op *unionOp) estimate() (sum float64) {
 	return sum
 }
 
-func (op *unionOp) findDocs(v int, found segment.Bitset) {
+func (op *unionOp) findDocs(segIdx int, dst segment.Bitset) {
 	for _, child := range op.children {
-		child.findDocs(v, found)
+		child.findDocs(segIdx, dst)
 	}
 }
 
@@ -132,7 +132,7 @@ type expansionOp struct {
 	searcher  *searcher
 	terms     []*termOp
 	weight    float64
-	termOfDoc []uint16 // by document: 1 + the index of its first term, or 0; built by the first call of match
+	termOfDoc []uint16 // by document: 1 + index of its first matching term, or 0; built lazily by match
 	maxDoc    int      // length of termOfDoc for the current segment
 	result    match
 }
@@ -144,10 +144,10 @@ func (op *expansionOp) estimate() (sum float64) {
 	return sum
 }
 
-func (op *expansionOp) findDocs(v int, found segment.Bitset) {
-	op.termOfDoc, op.maxDoc = op.termOfDoc[:0], len(found)*64
+func (op *expansionOp) findDocs(segIdx int, dst segment.Bitset) {
+	op.termOfDoc, op.maxDoc = op.termOfDoc[:0], len(dst)*64
 	for _, t := range op.terms {
-		t.findDocs(v, found)
+		t.findDocs(segIdx, dst)
 	}
 }
 
@@ -159,7 +159,7 @@ func (op *expansionOp) match(doc uint16) *match {
 		op.termOfDoc = append(op.termOfDoc, make([]uint16, op.maxDoc)...)
 		for k, t := range slices.Backward(op.terms) {
 			for i, doc := range t.Docs {
-				if t.entryMatches(i) {
+				if t.postingMatchesFields(i) {
 					op.termOfDoc[doc] = uint16(k + 1)
 				}
 			}
@@ -206,52 +206,52 @@ func (op *intersectOp) estimate() float64 {
 	return smallest
 }
 
-// denseBitset returns the matches of child in segment v if they are available as a precomputed bitset, and nil
+// denseBitset returns the matches of child in segment segIdx if they are available as a precomputed bitset, and nil
 // otherwise.
-func denseBitset(child operator, v int) segment.Bitset {
+func denseBitset(child operator, segIdx int) segment.Bitset {
 	t, ok := child.(*termOp)
-	if !ok || t.lists[v].Dense == nil || t.fields != segment.AllFields {
+	if !ok || t.lists[segIdx].Dense == nil || t.fields != segment.AllFields {
 		return nil
 	}
-	t.open(v)
+	t.open(segIdx)
 	return t.Dense.Bitset
 }
 
-func (op *intersectOp) findDocs(v int, found segment.Bitset) {
+func (op *intersectOp) findDocs(segIdx int, dst segment.Bitset) {
 	if op.searcher.stopped {
 		return
 	}
 	if len(op.children) == 2 && op.slop < 0 {
-		if a, b := denseBitset(op.children[0], v), denseBitset(op.children[1], v); a != nil && b != nil {
-			found.OrAnd(a, b)
+		if a, b := denseBitset(op.children[0], segIdx), denseBitset(op.children[1], segIdx); a != nil && b != nil {
+			dst.OrAnd(a, b)
 			return
 		}
 	}
 	if op.scratch[0] == nil {
 		op.scratch = [2]segment.Bitset{op.searcher.scratchBitset(), op.searcher.scratchBitset()}
 	}
-	all, more := op.scratch[0][:len(found)], op.scratch[1][:len(found)]
-	clear(all)
-	op.children[0].findDocs(v, all)
+	common, childDocs := op.scratch[0][:len(dst)], op.scratch[1][:len(dst)]
+	clear(common)
+	op.children[0].findDocs(segIdx, common)
 	for _, child := range op.children[1:] {
-		if dense := denseBitset(child, v); dense != nil {
-			all.And(dense)
+		if dense := denseBitset(child, segIdx); dense != nil {
+			common.And(dense)
 			continue
 		}
-		clear(more)
-		child.findDocs(v, more)
-		all.And(more)
+		clear(childDocs)
+		child.findDocs(segIdx, childDocs)
+		common.And(childDocs)
 	}
 	if op.slop < 0 {
-		found.Or(all)
+		dst.Or(common)
 		return
 	}
-	for doc := range all.All {
+	for doc := range common.All {
 		if op.searcher.stopped {
 			return
 		}
 		if op.match(doc) != nil {
-			found.Add(doc)
+			dst.Add(doc)
 		}
 	}
 }
@@ -280,23 +280,23 @@ type notOp struct {
 	views  []index.SegmentView
 	lastID float64 // highest document ID, used as the estimate
 	result match
-	found  segment.Bitset // matches in the current segment; sized for the largest segment
+	dst    segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (op *notOp) estimate() float64 { return op.lastID }
 
-func (op *notOp) findDocs(v int, found segment.Bitset) {
-	docs := op.found[:len(found)]
+func (op *notOp) findDocs(segIdx int, dst segment.Bitset) {
+	docs := op.dst[:len(dst)]
 	clear(docs)
 	if op.child != nil {
-		op.child.findDocs(v, docs)
+		op.child.findDocs(segIdx, docs)
 	}
-	docs.Invert(op.views[v].MaxDoc)
-	found.Or(docs)
+	docs.Invert(op.views[segIdx].MaxDoc)
+	dst.Or(docs)
 }
 
 func (op *notOp) match(doc uint16) *match {
-	if !op.found.Has(doc) {
+	if !op.dst.Has(doc) {
 		return nil
 	}
 	return &op.result
@@ -313,11 +313,11 @@ type optionalOp struct {
 
 func (op *optionalOp) estimate() float64 { return op.lastID }
 
-func (op *optionalOp) findDocs(v int, found segment.Bitset) {
+func (op *optionalOp) findDocs(segIdx int, dst segment.Bitset) {
 	if op.child != nil {
-		op.child.findDocs(v, found)
+		op.child.findDocs(segIdx, dst)
 	}
-	found.Fill(op.views[v].MaxDoc)
+	dst.Fill(op.views[segIdx].MaxDoc)
 }
 
 func (op *optionalOp) match(doc uint16) *match {
@@ -337,30 +337,30 @@ type matchAllOp struct {
 	result   match
 }
 
-func (op *matchAllOp) estimate() float64                    { return float64(op.liveDocs + 1) }
-func (op *matchAllOp) findDocs(v int, found segment.Bitset) { found.Fill(op.views[v].MaxDoc) }
-func (op *matchAllOp) match(doc uint16) *match              { return &op.result }
+func (op *matchAllOp) estimate() float64                       { return float64(op.liveDocs + 1) }
+func (op *matchAllOp) findDocs(segIdx int, dst segment.Bitset) { dst.Fill(op.views[segIdx].MaxDoc) }
+func (op *matchAllOp) match(doc uint16) *match                 { return &op.result }
 
 // filterOp matches a set of documents that a function computes without term statistics, such as a numeric range, a geo
 // query or a list of keys.
 type filterOp struct {
-	add       func(v int, to segment.Bitset) // adds the matches of segment v
+	add       func(segIdx int, dst segment.Bitset) // adds the matches of segment segIdx
 	estimated float64
 	result    match
-	found     segment.Bitset // matches in the current segment; sized for the largest segment
+	dst       segment.Bitset // matches in the current segment; sized for the largest segment
 }
 
 func (op *filterOp) estimate() float64 { return op.estimated }
 
-func (op *filterOp) findDocs(v int, found segment.Bitset) {
-	docs := op.found[:len(found)]
+func (op *filterOp) findDocs(segIdx int, dst segment.Bitset) {
+	docs := op.dst[:len(dst)]
 	clear(docs)
-	op.add(v, docs)
-	found.Or(docs)
+	op.add(segIdx, docs)
+	dst.Or(docs)
 }
 
 func (op *filterOp) match(doc uint16) *match {
-	if !op.found.Has(doc) {
+	if !op.dst.Has(doc) {
 		return nil
 	}
 	return &op.result
@@ -369,11 +369,11 @@ func (op *filterOp) match(doc uint16) *match {
 // vectorOp matches the results of a KNN or vector range query, which are computed during planning.
 type vectorOp struct {
 	child         operator // the filter of a hybrid query, or nil
-	views         []docDistances
+	hitsBySegment []docDistances
 	estimated     float64
 	result        match
 	distanceMatch match
-	found         docDistances
+	dst           docDistances
 	scratch       segment.Bitset
 	// exhaustive is set if a KNN query used brute force instead of the HNSW graph.
 	exhaustive bool
@@ -381,22 +381,22 @@ type vectorOp struct {
 
 func (op *vectorOp) estimate() float64 { return op.estimated }
 
-func (op *vectorOp) findDocs(v int, found segment.Bitset) {
-	op.found = op.views[v]
-	if op.child != nil && len(op.found.docs) > 0 {
-		op.child.findDocs(v, op.scratch[:len(found)]) // prepares the child for calls of match
+func (op *vectorOp) findDocs(segIdx int, dst segment.Bitset) {
+	op.dst = op.hitsBySegment[segIdx]
+	if op.child != nil && len(op.dst.docs) > 0 {
+		op.child.findDocs(segIdx, op.scratch[:len(dst)]) // prepares the child for calls of match
 	}
-	for _, doc := range op.found.docs {
-		found.Add(doc)
+	for _, doc := range op.dst.docs {
+		dst.Add(doc)
 	}
 }
 
 func (op *vectorOp) match(doc uint16) *match {
-	i, found := slices.BinarySearch(op.found.docs, doc)
-	if !found {
+	i, ok := slices.BinarySearch(op.dst.docs, doc)
+	if !ok {
 		return nil
 	}
-	op.distanceMatch.distance = op.found.values[i]
+	op.distanceMatch.distance = op.dst.values[i]
 	if op.child == nil {
 		return &op.distanceMatch
 	}

@@ -24,12 +24,12 @@ type Options struct {
 	// Snapshot is the state to search. It must have been taken with the same Keys. If it is nil, the search takes its
 	// own snapshot.
 	Snapshot *index.Snapshot
-	// Unscored returns all matches in Result.Matches instead of Result.Hits.
+	// Unscored makes the search return all matches in Result.Matches instead of Result.Hits.
 	Unscored bool
 
 	Filter *KeyFilter // may be nil
 
-	// For these three, 0 selects the default.
+	// For the next three options, 0 selects the default.
 	MinPrefix     int     // minimum length of a prefix, suffix or infix, in bytes
 	MaxExpansions int     // maximum number of terms that one query term expands to
 	TanhFactor    float64 // stretch factor of BM25STD.TANH
@@ -37,8 +37,8 @@ type Options struct {
 	Deadline time.Time // when to stop and return partial results; zero for no deadline
 	// Budget is charged for the memory that the search uses while it runs. It may be nil.
 	Budget *budget.Budget
-	// Pause is called after each step of a search, so that the caller can yield the CPU. A step usually takes a
-	// fraction of a millisecond. It may be nil.
+	// Pause, if not nil, is called after each step of a search, so that the caller can yield the CPU. A step usually
+	// takes a fraction of a millisecond.
 	Pause func()
 }
 
@@ -64,23 +64,23 @@ type KeyFilter struct {
 	// must not retain key.
 	Allows func(key []byte) bool
 	// Selective is a hint that Allows rejects most documents. A KNN query then tests all keys first, which is cheaper
-	// than traversing the graph until enough allowed documents are found.
+	// than traversing the HNSW graph until enough allowed documents are found.
 	Selective bool
 }
 
 // allows reports whether Options.Filter, which must not be nil, allows a document.
-func (s *searcher) allows(v int, doc uint16) bool {
-	s.termBuf = s.Views[v].AppendKey(s.termBuf[:0], doc)
+func (s *searcher) allows(segIdx int, doc uint16) bool {
+	s.termBuf = s.Views[segIdx].AppendKey(s.termBuf[:0], doc)
 	return s.options.Filter.Allows(s.termBuf)
 }
 
-// applyKeyFilter removes the documents that Options.Filter rejects from docs, a set for segment v.
-func (s *searcher) applyKeyFilter(v int, docs segment.Bitset) {
+// applyKeyFilter removes from docs the documents that Options.Filter rejects. docs belongs to segment segIdx.
+func (s *searcher) applyKeyFilter(segIdx int, docs segment.Bitset) {
 	if s.options.Filter == nil {
 		return
 	}
 	for doc := range docs.All {
-		if !s.allows(v, doc) {
+		if !s.allows(segIdx, doc) {
 			docs.Remove(doc)
 		}
 	}

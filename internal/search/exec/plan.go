@@ -16,7 +16,7 @@ import (
 // plan returns the operator for a query node, or nil if the node cannot match any document.
 func (s *searcher) plan(n query.Node) operator {
 	op := s.planNode(n)
-	if s.origins != nil && op != nil && s.origins[op] == nil { // keep the innermost node if nodes were collapsed
+	if s.origins != nil && op != nil && s.origins[op] == nil { // if several nodes share an operator, keep the innermost
 		s.origins[op] = n
 	}
 	return op
@@ -38,7 +38,7 @@ func (s *searcher) planNode(n query.Node) operator {
 	case *query.Or:
 		return s.newUnion(s.planAll(n.Children), a.Weight)
 	case *query.Not:
-		return &notOp{child: s.plan(n.Child), views: s.Views, lastID: s.lastDocID(), found: s.scratchBitset(),
+		return &notOp{child: s.plan(n.Child), views: s.Views, lastID: s.lastDocID(), dst: s.scratchBitset(),
 			result: match{kind: matchVirtual, weight: a.Weight}}
 	case *query.Optional:
 		return &optionalOp{child: s.plan(n.Child), weight: a.Weight, views: s.Views, lastID: s.lastDocID(),
@@ -79,7 +79,7 @@ func (s *searcher) planAll(nodes []query.Node) []operator {
 	return ops
 }
 
-// newIntersection returns an operator that matches all of ops. It returns nil if one of ops is nil.
+// newIntersection returns the intersection of ops. It returns nil if one of the operators is nil.
 func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator {
 	if slices.Contains(ops, nil) || len(ops) == 0 {
 		return nil
@@ -98,7 +98,7 @@ func (s *searcher) newIntersection(ops []operator, a *query.Attributes) operator
 	return op
 }
 
-// newUnion returns an operator that matches any of ops. Nil operators are ignored.
+// newUnion returns the union of ops. Nil operators are ignored.
 func (s *searcher) newUnion(ops []operator, weight float64) operator {
 	ops = slices.DeleteFunc(ops, func(op operator) bool { return op == nil })
 	switch len(ops) {
@@ -125,8 +125,8 @@ func (s *searcher) planTerm(kind int, text string, fields segment.FieldMask, wei
 	}
 	s.termBuf = segment.AppendTerm(s.termBuf[:0], kind, []byte(text))
 	lists := make([]segment.PostingList, len(s.Views))
-	for v := range s.Views {
-		lists[v] = s.postings(v, s.termBuf)
+	for segIdx := range s.Views {
+		lists[segIdx] = s.postings(segIdx, s.termBuf)
 	}
 	return s.newTermOp(kind, text, lists, fields, weight)
 }
@@ -138,7 +138,7 @@ func (s *searcher) planExpandedTerm(kind int, refs []termRef, fields segment.Fie
 	}
 	lists := make([]segment.PostingList, len(s.Views))
 	for _, ref := range refs {
-		lists[ref.v] = s.postingsAt(ref.v, ref.ord)
+		lists[ref.segIdx] = s.postingsAt(ref.segIdx, ref.ord)
 	}
 	return s.newTermOp(kind, string(refs[0].term[segment.KindLen:]), lists, fields, 1)
 }
@@ -149,15 +149,15 @@ func (s *searcher) newTermOp(
 	kind int, text string, lists []segment.PostingList, fields segment.FieldMask, weight float64,
 ) *termOp {
 	t := &termOp{text: text, isTag: kind != segment.KindText, views: s.Views, lists: lists, fields: fields}
-	for v := range s.Views {
-		l, steps := &lists[v], len(lists[v].Docs)
+	for segIdx := range s.Views {
+		l, steps := &lists[segIdx], len(lists[segIdx].Docs)
 		if l.Dense != nil && fields == segment.AllFields {
 			steps = len(l.Dense.Bitset)
 		}
 		if !s.spend(steps, costEntry) {
 			return nil
 		}
-		t.docFreq += s.Views[v].CountLive(l)
+		t.docFreq += s.Views[segIdx].CountLive(l)
 	}
 	if !t.hasMatches() || !s.alloc(int(unsafe.Sizeof(*t))+int(segment.BytesOf(lists))+len(text)) {
 		return nil
@@ -255,18 +255,18 @@ func (s *searcher) planMissing(n *query.Missing) operator {
 		return nil
 	}
 	return &filterOp{
-		add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, found: s.scratchBitset(),
+		add: t.findDocs, estimated: t.estimate(), result: match{kind: matchVirtual}, dst: s.scratchBitset(),
 	}
 }
 
 // planKeys returns an operator that matches the documents of Options.Keys.
 func (s *searcher) planKeys() *filterOp {
 	docs := make([][]uint16, len(s.Views))
-	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, found: s.scratchBitset()}
-	op.add = func(v int, to segment.Bitset) { to.AddAll(docs[v]) }
+	op := &filterOp{result: match{kind: matchVirtual, weight: 1}, dst: s.scratchBitset()}
+	op.add = func(segIdx int, dst segment.Bitset) { dst.AddAll(docs[segIdx]) }
 	for _, id := range s.KeyIDs {
-		if v, doc := s.locate(id); v >= 0 {
-			docs[v] = append(docs[v], doc)
+		if segIdx, doc := s.locate(id); segIdx >= 0 {
+			docs[segIdx] = append(docs[segIdx], doc)
 			op.estimated++
 		}
 	}

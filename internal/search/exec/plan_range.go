@@ -31,18 +31,19 @@ func rangeOf(n *query.NumericRange) segment.Range {
 	return r
 }
 
-// planColumn returns an operator that calls find on the field's column in each segment. reads returns the number of
-// entries that find will read, and cost is the cost per entry.
+// planColumn returns an operator that calls findFn on the field's column in each segment. For the cost estimate,
+// countReads returns the number of entries that findFn will read, and entryCost is the cost of reading one entry.
 func (s *searcher) planColumn(
-	field int, find func(*segment.Column, segment.Bitset), reads func(*segment.Column) int, cost time.Duration,
+	field int, findFn func(*segment.Column, segment.Bitset), countReads func(*segment.Column) int,
+	entryCost time.Duration,
 ) *filterOp {
-	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, found: s.scratchBitset()}
-	op.add = func(v int, to segment.Bitset) { find(&s.Views[v].Columns[field], to) }
-	for v := range s.Views {
-		c := &s.Views[v].Columns[field]
+	op := &filterOp{result: match{kind: matchNumeric, freq: 1, weight: 1}, dst: s.scratchBitset()}
+	op.add = func(segIdx int, dst segment.Bitset) { findFn(&s.Views[segIdx].Columns[field], dst) }
+	for segIdx := range s.Views {
+		c := &s.Views[segIdx].Columns[field]
 		op.estimated += float64(len(c.Docs))
 		if s.isMetered() && s.spend(1, 2*costLookup) {
-			s.spend(reads(c), cost)
+			s.spend(countReads(c), entryCost)
 		}
 	}
 	return op
@@ -94,17 +95,17 @@ func (s *searcher) planShape(n *query.GeoShape) operator {
 		s.err = fmt.Errorf("SEARCH_VALUE_BAD Error querying geoshape index: %w", err)
 		return nil
 	}
-	views := make([]segment.Bitset, len(s.Views))
-	op := &filterOp{result: match{kind: matchVirtual}, found: s.scratchBitset()}
-	op.add = func(v int, to segment.Bitset) { to.Or(views[v]) }
-	for v := range s.Views {
-		found := s.newBitset(s.Views[v].MaxDoc)
-		c := &s.Views[v].Columns[n.Field]
+	matchesBySegment := make([]segment.Bitset, len(s.Views))
+	op := &filterOp{result: match{kind: matchVirtual}, dst: s.scratchBitset()}
+	op.add = func(segIdx int, dst segment.Bitset) { dst.Or(matchesBySegment[segIdx]) }
+	for segIdx := range s.Views {
+		found := s.newBitset(s.Views[segIdx].MaxDoc)
+		c := &s.Views[segIdx].Columns[n.Field]
 		if !s.spend(len(c.Numbers), time.Duration(edges)*costScore) {
 			return nil
 		}
 		c.FindShapes(matcher, flat, found)
-		views[v] = found
+		matchesBySegment[segIdx] = found
 		op.estimated += float64(found.Count())
 	}
 	return op

@@ -17,7 +17,7 @@ import (
 // newVectorOp returns an empty vectorOp whose distances are returned under the given name.
 func (s *searcher) newVectorOp(distanceName string) *vectorOp {
 	return &vectorOp{
-		views:         make([]docDistances, len(s.Views)),
+		hitsBySegment: make([]docDistances, len(s.Views)),
 		distanceMatch: match{kind: matchDistance, weight: 1, distanceName: distanceName},
 	}
 }
@@ -40,21 +40,21 @@ type docDistances struct {
 	values []float64
 }
 
-// computeDistances computes, by brute force, the distances of the documents in found, a set for segment v. Documents
-// outside bounds may be omitted.
+// computeDistances computes, by brute force, the distances between the query vector and the candidates, which are
+// documents of segment segIdx. It may omit documents whose distance or rank exceeds the given bounds.
 func (s *searcher) computeDistances(
-	v, field int, vector []byte, found segment.Bitset, bounds hnsw.Bounds,
+	segIdx, field int, vector []byte, candidates segment.Bitset, bounds hnsw.Bounds,
 ) (d docDistances) {
-	c := &s.Views[v].Columns[field]
-	n := min(found.Count(), len(c.Docs))
+	c := &s.Views[segIdx].Columns[field]
+	n := min(candidates.Count(), len(c.Docs))
 	if n == 0 || !s.spend(n, distanceCost(s.Index.VectorField(field))) {
 		return d
 	}
 	if !c.OnePerDoc && !s.spend(len(c.Docs), costEntry) {
 		return d
 	}
-	docs, nodes := vectorsOf(c, found, n)
-	// a document has several vectors, so K vectors may yield fewer than K documents
+	docs, nodes := vectorsOf(c, candidates, n)
+	// If a document has several vectors, the K nearest vectors may belong to fewer than K documents.
 	if !c.OnePerDoc && hasDuplicates(docs) {
 		bounds.K = math.MaxInt
 	}
@@ -70,19 +70,19 @@ func (s *searcher) computeDistances(
 	return d
 }
 
-// vectorsOf returns the vectors that the documents in found have in column c, and the document of each vector, in
-// document order. n is a capacity hint.
-func vectorsOf(c *segment.Column, found segment.Bitset, n int) (docs []uint16, nodes []hnsw.Node) {
+// vectorsOf returns the vectors of the candidates in column c, in document order. docs[i] is the document that owns
+// nodes[i]. n is a capacity hint.
+func vectorsOf(c *segment.Column, candidates segment.Bitset, n int) (docs []uint16, nodes []hnsw.Node) {
 	docs, nodes = make([]uint16, 0, n), make([]hnsw.Node, 0, n)
 	if !c.OnePerDoc {
 		for i, doc := range c.Docs {
-			if found.Has(doc) {
+			if candidates.Has(doc) {
 				docs, nodes = append(docs, doc), append(nodes, hnsw.Node(c.Nodes[i]))
 			}
 		}
 		return docs, nodes
 	}
-	docs = found.AppendTo(docs)
+	docs = candidates.AppendTo(docs)
 	for _, doc := range docs {
 		if int(doc) < len(c.Nodes) {
 			nodes = append(nodes, hnsw.Node(c.Nodes[doc]))
@@ -131,10 +131,10 @@ func (d *docDistances) keepWithin(radius float64) {
 	d.docs, d.values = d.docs[:n], d.values[:n]
 }
 
-// rerank recomputes the distances of a FLOAT64 field in double precision, because the graph returns float32 distances.
-// It reports whether the field is of that type.
-func (s *searcher) rerank(v, field int, vector []byte, d *docDistances) (refined bool) {
-	vf, c := s.Index.VectorField(field), &s.Views[v].Columns[field]
+// rerank recomputes the distances of a FLOAT64 field in double precision, because the HNSW graph returns float32
+// distances. It does nothing and returns false for other element types.
+func (s *searcher) rerank(segIdx, field int, vector []byte, d *docDistances) (refined bool) {
+	vf, c := s.Index.VectorField(field), &s.Views[segIdx].Columns[field]
 	if vf.Options().Type != hnsw.FP64 {
 		return false
 	}
@@ -157,25 +157,25 @@ func (s *searcher) planVectorRange(n *query.VectorRange) operator {
 	}
 	op := s.newVectorOp(n.DistanceField)
 	live := make([]segment.Bitset, len(s.Views))
-	for v := range s.Views {
-		if len(s.Views[v].Columns[n.Field].Docs) > 0 {
-			live[v] = s.liveDocs(v)
+	for segIdx := range s.Views {
+		if len(s.Views[segIdx].Columns[n.Field].Docs) > 0 {
+			live[segIdx] = s.liveDocs(segIdx)
 		}
 	}
 	hits, usedGraph := searchRadius(vf, n, s.spend)
-	// A document that was updated after the snapshot may have kept its vector. The graph hit then belongs to a version
-	// that the snapshot does not contain, and only a brute-force scan finds the snapshot's version.
+	// If a document was updated after the snapshot but kept its vector, its graph node now belongs to the new version,
+	// which the snapshot does not contain. Only a brute-force scan finds the old version.
 	usedGraph = usedGraph && s.recordHits(vf, hits, live, op) == len(hits)
-	for v, d := range op.views {
+	for segIdx, d := range op.hitsBySegment {
 		if !usedGraph {
 			bounds := hnsw.Bounds{K: math.MaxInt, Radius: float32(n.Radius)}
-			d = s.computeDistances(v, n.Field, n.Vector, live[v], bounds)
+			d = s.computeDistances(segIdx, n.Field, n.Vector, live[segIdx], bounds)
 		}
-		d.keepWithin(float64(float32(n.Radius))) // round the radius like the distances
-		if s.rerank(v, n.Field, n.Vector, &d) {
+		d.keepWithin(float64(float32(n.Radius))) // the distances are float32, so round the radius too
+		if s.rerank(segIdx, n.Field, n.Vector, &d) {
 			d.keepWithin(n.Radius)
 		}
-		op.views[v] = d
+		op.hitsBySegment[segIdx] = d
 		op.estimated += float64(len(d.docs))
 	}
 	if op.estimated == 0 {
@@ -203,120 +203,124 @@ func (s *searcher) planKNN(n *query.KNN) operator {
 			filters = append(filters, s.planKeys())
 		}
 	}
-	found, matching := s.knnCandidates(n.Field, filters)
+	candidates, matching := s.knnCandidates(n.Field, filters)
 	// cap ef, so that the cost estimates cannot overflow
 	ef := min(max(cmp.Or(n.EFRuntime, vf.EFRuntime), n.K), math.MaxInt32)
-	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) || !s.searchGraph(n, ef, op, found, matching) {
+	if vf.Options().Flat || preferBruteForce(matching, vf.Len(), ef) ||
+		!s.searchGraph(n, ef, op, candidates, matching) {
 		op.exhaustive = true
 		bounds := hnsw.Bounds{K: n.K, Radius: float32(math.Inf(1))}
-		for v := range s.Views {
-			s.applyKeyFilter(v, found[v])
-			op.views[v] = s.computeDistances(v, n.Field, n.Vector, found[v], bounds)
+		for segIdx := range s.Views {
+			s.applyKeyFilter(segIdx, candidates[segIdx])
+			op.hitsBySegment[segIdx] = s.computeDistances(segIdx, n.Field, n.Vector, candidates[segIdx], bounds)
 		}
 	}
-	op.estimated = float64(keepNearest(op.views, n.K, op.child != nil))
-	for v := range op.views {
-		s.rerank(v, n.Field, n.Vector, &op.views[v])
+	op.estimated = float64(keepNearest(op.hitsBySegment, n.K, op.child != nil))
+	for segIdx := range op.hitsBySegment {
+		s.rerank(segIdx, n.Field, n.Vector, &op.hitsBySegment[segIdx])
 	}
 	return op
 }
 
-// knnCandidates returns, by segment, the live documents that match all filters, and an estimate of how many of them
-// have a vector in the field. The set of a segment without vectors is nil.
-func (s *searcher) knnCandidates(field int, filters []operator) (found []segment.Bitset, n int) {
-	found = make([]segment.Bitset, len(s.Views))
+// knnCandidates returns one bitset per segment with the live documents that match all filters. The bitset is nil for a
+// segment without vectors. n estimates how many of the documents have a vector in the field.
+func (s *searcher) knnCandidates(field int, filters []operator) (candidates []segment.Bitset, n int) {
+	candidates = make([]segment.Bitset, len(s.Views))
 	scratch := s.scratchBitset()
-	for v := range s.Views {
-		view, vectors := &s.Views[v], len(s.Views[v].Columns[field].Docs)
+	for segIdx := range s.Views {
+		view, vectors := &s.Views[segIdx], len(s.Views[segIdx].Columns[field].Docs)
 		if vectors == 0 {
 			continue
 		}
-		found[v] = s.liveDocs(v)
+		candidates[segIdx] = s.liveDocs(segIdx)
 		for _, filter := range filters {
 			clear(scratch)
-			filter.findDocs(v, scratch.Prefix(view.MaxDoc))
-			found[v].And(scratch)
+			filter.findDocs(segIdx, scratch.Prefix(view.MaxDoc))
+			candidates[segIdx].And(scratch)
 		}
 		if f := s.options.Filter; f != nil && f.Selective {
-			s.applyKeyFilter(v, found[v])
+			s.applyKeyFilter(segIdx, candidates[segIdx])
 		}
-		n += (found[v].Count()*min(vectors, view.MaxDoc) + view.MaxDoc - 1) / view.MaxDoc
+		n += (candidates[segIdx].Count()*min(vectors, view.MaxDoc) + view.MaxDoc - 1) / view.MaxDoc
 		s.options.pause()
 	}
-	return found, n
+	return candidates, n
 }
 
-// preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. A search computes about
-// distancesPerEF*ef distances, multiplied by total/matching to make up for the vectors that the filter rejects.
+// preferBruteForce reports whether scanning all matching vectors is faster than an HNSW search. An HNSW search computes
+// about distancesPerEF*ef distances. With a filter, that number is multiplied by total/matching, to make up for the
+// vectors that the filter rejects.
 func preferBruteForce(matching, total, ef int) bool {
 	return float64(matching)*float64(matching) <= distancesPerEF*float64(ef)*float64(total)
 }
 
 // searchGraph runs an HNSW search and stores the distances in op. It returns false if the search found too few
 // documents, in which case the caller must fall back to brute force.
-func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, found []segment.Bitset, matching int) bool {
+func (s *searcher) searchGraph(n *query.KNN, ef int, op *vectorOp, candidates []segment.Bitset, matching int) bool {
 	vf := s.Index.VectorField(n.Field)
 	if !s.spend(ef*distancesPerEF*(1+vf.Len()/max(1, matching))/2, distanceCost(vf)) {
 		return true
 	}
 	var accept func(hnsw.Node) bool
 	if op.child != nil || s.options.Filter != nil {
-		accept = s.nodeFilter(vf, found)
+		accept = s.nodeFilter(vf, candidates)
 	}
-	s.recordHits(vf, vf.Search(nil, n.Vector, n.K, ef, accept), found, op)
+	s.recordHits(vf, vf.Search(nil, n.Vector, n.K, ef, accept), candidates, op)
 	kept := 0
-	for _, d := range op.views {
+	for _, d := range op.hitsBySegment {
 		kept += len(d.docs)
 	}
 	return kept >= min(n.K, matching)
 }
 
-// recordHits stores in op the distances of the graph hits whose documents are in found, and returns the number of these
-// hits.
+// recordHits stores in op the distances of the graph hits whose documents are among the candidates. It returns the
+// number of hits stored.
 func (s *searcher) recordHits(
-	vf *index.VectorField, hits []hnsw.Hit, found []segment.Bitset, op *vectorOp,
+	vf *index.VectorField, hits []hnsw.Hit, candidates []segment.Bitset, op *vectorOp,
 ) (recorded int) {
 	for i, id := range s.Index.DocIDs(vf, hits) {
-		if v, doc := s.locate(id); v >= 0 && found[v] != nil && found[v].Has(doc) {
-			op.views[v].add(doc, float64(hits[i].Distance))
+		if segIdx, doc := s.locate(id); segIdx >= 0 && candidates[segIdx] != nil && candidates[segIdx].Has(doc) {
+			op.hitsBySegment[segIdx].add(doc, float64(hits[i].Distance))
 			recorded++
 		}
 	}
-	for v := range op.views {
-		sort.Sort(&op.views[v])
-		op.views[v].dedupe()
+	for segIdx := range op.hitsBySegment {
+		sort.Sort(&op.hitsBySegment[segIdx])
+		op.hitsBySegment[segIdx].dedupe()
 	}
 	return recorded
 }
 
-// nodeFilter returns a predicate that reports whether a graph node may belong to a document in found. It accepts the
+// nodeFilter returns a predicate that reports whether a graph node may belong to one of the candidates. It accepts the
 // nodes of documents written after the snapshot, because the snapshot's version may have had the same vector.
 // recordHits drops such nodes later.
-func (s *searcher) nodeFilter(vf *index.VectorField, found []segment.Bitset) func(hnsw.Node) bool {
+func (s *searcher) nodeFilter(vf *index.VectorField, candidates []segment.Bitset) func(hnsw.Node) bool {
 	owners := s.Index.NodeOwners(vf)
 	last := s.lastDocID()
 	return func(n hnsw.Node) bool {
 		id := owners.Get(n)
-		if v, doc := s.locate(id); v >= 0 {
-			return found[v] != nil && found[v].Has(doc) && (s.options.Filter == nil || s.allows(v, doc))
+		if segIdx, doc := s.locate(id); segIdx >= 0 {
+			return candidates[segIdx] != nil && candidates[segIdx].Has(doc) &&
+				(s.options.Filter == nil || s.allows(segIdx, doc))
 		}
 		return id == 0 || float64(id) > last
 	}
 }
 
-// keepNearest keeps the k documents with the smallest distances and returns how many were kept. Ties go to the earliest
-// documents, or to the latest if preferLast is set, as RediSearch does for filtered queries.
-func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
-	var all []float64
-	for _, d := range views {
-		all = append(all, d.values...)
+// keepNearest keeps the k documents with the smallest distances and returns how many were kept. On a tie it keeps the
+// documents with the lowest IDs. If preferLast is set, it keeps those with the highest IDs, as RediSearch does for
+// filtered queries.
+func keepNearest(hitsBySegment []docDistances, k int, preferLast bool) (kept int) {
+	var distances []float64
+	for _, d := range hitsBySegment {
+		distances = append(distances, d.values...)
 	}
-	if len(all) <= k {
-		return len(all)
+	if len(distances) <= k {
+		return len(distances)
 	}
-	limit := nthSmallest(all, k)
-	ties, skip := k, -k // how many documents at the limit to keep, and how many to skip first
-	for _, d := range views {
+	limit := nthSmallest(distances, k)
+	ties, skip := k, -k // of the documents whose distance equals limit: how many to keep, how many to skip first
+	for _, d := range hitsBySegment {
 		for _, value := range d.values {
 			if cmp.Less(value, limit) {
 				ties--
@@ -329,7 +333,7 @@ func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 	if !preferLast {
 		skip = 0
 	}
-	for v, d := range views {
+	for segIdx, d := range hitsBySegment {
 		n := 0
 		for i, value := range d.values {
 			keep := value < limit
@@ -345,16 +349,16 @@ func keepNearest(views []docDistances, k int, preferLast bool) (kept int) {
 				n++
 			}
 		}
-		views[v] = docDistances{d.docs[:n], d.values[:n]}
+		hitsBySegment[segIdx] = docDistances{d.docs[:n], d.values[:n]}
 	}
 	return k
 }
 
-// nthSmallest returns the n-th smallest number, counting from 1. It avoids a full sort by discarding the numbers above
-// the n-th smallest seen so far. It overwrites all.
-func nthSmallest(all []float64, n int) float64 {
-	kept, limit := all[:0], math.Inf(1)
-	for _, x := range all {
+// nthSmallest returns the n-th smallest of the numbers, counting from 1. It avoids a full sort by discarding the
+// numbers above the n-th smallest seen so far. It overwrites the slice.
+func nthSmallest(numbers []float64, n int) float64 {
+	kept, limit := numbers[:0], math.Inf(1)
+	for _, x := range numbers {
 		if cmp.Less(limit, x) || x == limit && len(kept) >= n {
 			continue
 		}
@@ -381,15 +385,15 @@ func hasDuplicates(docs []uint16) bool {
 // minRangeEF is the minimum efSearch of a range query. It is high because range queries have no EF_RUNTIME parameter.
 const minRangeEF = 100
 
-// searchRadius finds the vectors within a radius by HNSW searches with growing k, until at least half of the results
-// lie beyond the radius times 1+epsilon. usedGraph is false if a brute-force scan is faster. It charges each search
-// through spend, and returns no hits if spend returns false.
+// searchRadius finds the vectors within a radius. It repeats an HNSW search with growing k until at least half of the
+// results are farther away than radius*(1+epsilon). usedGraph is false if a brute-force scan would be faster.
+// searchRadius calls chargeFn with the cost of each search, and returns no hits if chargeFn returns false.
 func searchRadius(
-	vf *index.VectorField, n *query.VectorRange, spend func(int, time.Duration) bool,
+	vf *index.VectorField, n *query.VectorRange, chargeFn func(int, time.Duration) bool,
 ) (hits []hnsw.Hit, usedGraph bool) {
 	maxDistance := n.Radius * (1 + cmp.Or(n.Epsilon, vf.Epsilon))
 	for k := max(vf.EFRuntime, minRangeEF); !vf.Options().Flat && !vf.UsesBruteForce(2*k); k *= 4 {
-		if !spend(k*distancesPerEF, distanceCost(vf)) {
+		if !chargeFn(k*distancesPerEF, distanceCost(vf)) {
 			return nil, true
 		}
 		hits = vf.Search(hits[:0], n.Vector, k, k, nil)

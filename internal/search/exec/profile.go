@@ -42,10 +42,10 @@ func (s *searcher) profile(op operator) Profile {
 	}
 	p := Profile{Node: s.origins[op]}
 	start := time.Now()
-	for v := range s.Views {
-		found := segment.NewBitset(s.Views[v].MaxDoc)
-		op.findDocs(v, found)
-		found.AndNot(s.Views[v].Deleted)
+	for segIdx := range s.Views {
+		found := segment.NewBitset(s.Views[segIdx].MaxDoc)
+		op.findDocs(segIdx, found)
+		found.AndNot(s.Views[segIdx].Deleted)
 		p.Matches += found.Count()
 	}
 	p.Duration = time.Since(start)

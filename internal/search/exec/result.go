@@ -43,8 +43,9 @@ type Explanation struct {
 	Children []Explanation
 }
 
-// Detach copies the doc values of the given fields of hits, so that long-lived hits do not keep obsolete segments in
-// memory. Other fields cannot be read afterwards. It returns the size of the copy in bytes.
+// Detach copies the doc values of the given fields out of the segments and into the hits, so that long-lived hits do
+// not keep obsolete segments in memory. Other fields cannot be read afterwards. Detach returns the size of the copy in
+// bytes.
 func Detach(ix *index.Index, hits []Hit, fields []int) (size int) {
 	for chunk := range slices.Chunk(hits, segment.MaxDocs) {
 		handle := func(i int) *segment.DocValues { return &chunk[i].Values }

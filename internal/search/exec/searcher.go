@@ -24,8 +24,8 @@ type searcher struct {
 	budget, spent time.Duration // see cost.go; a budget of 0 is unlimited
 
 	// Resource limits; see limits.go.
-	maxWork   time.Duration // the search fails if spent exceeds this; 0 for no limit
-	checkAt   time.Duration // value of spent at which checkLimits runs next
+	maxWork   time.Duration // the search fails if s.spent exceeds this; 0 for no limit
+	checkAt   time.Duration // value of s.spent at which checkLimits runs next
 	stopped   bool          // a step was aborted, so operators and matches are incomplete
 	allocated int           // bytes charged to Options.Budget
 	planSize  int           // number of query nodes and terms, which bounds the cost of one match tree
@@ -67,17 +67,17 @@ func (s *searcher) newBitset(documents int) segment.Bitset {
 // scratchBitset returns an empty bitset that is large enough for any segment.
 func (s *searcher) scratchBitset() segment.Bitset {
 	maxDoc := 0
-	for v := range s.Views {
-		maxDoc = max(maxDoc, s.Views[v].MaxDoc)
+	for segIdx := range s.Views {
+		maxDoc = max(maxDoc, s.Views[segIdx].MaxDoc)
 	}
 	return s.newBitset(maxDoc)
 }
 
-// liveDocs returns the set of live documents of segment v.
-func (s *searcher) liveDocs(v int) segment.Bitset {
-	live := s.newBitset(s.Views[v].MaxDoc)
-	live.Fill(s.Views[v].MaxDoc)
-	live.AndNot(s.Views[v].Deleted)
+// liveDocs returns the set of live documents of segment segIdx.
+func (s *searcher) liveDocs(segIdx int) segment.Bitset {
+	live := s.newBitset(s.Views[segIdx].MaxDoc)
+	live.Fill(s.Views[segIdx].MaxDoc)
+	live.AndNot(s.Views[segIdx].Deleted)
 	return live
 }
 
@@ -92,31 +92,33 @@ func (s *searcher) close() {
 	}
 }
 
-// postings returns the posting list of a term in segment v. The list is empty if the segment lacks the term.
-func (s *searcher) postings(v int, term []byte) segment.PostingList {
-	ord := s.FindTerm(v, term)
+// postings returns the posting list of a term in segment segIdx. The list is empty if the segment lacks the term.
+func (s *searcher) postings(segIdx int, term []byte) segment.PostingList {
+	ord := s.FindTerm(segIdx, term)
 	if ord < 0 {
 		return segment.PostingList{}
 	}
-	return s.postingsAt(v, ord)
+	return s.postingsAt(segIdx, ord)
 }
 
-// postingsAt returns the posting list for a term ordinal in segment v. Reading a write buffer is charged to the time
-// budget; the list is empty if the search cannot afford it.
-func (s *searcher) postingsAt(v, ord int) segment.PostingList {
+// postingsAt returns the posting list for a term ordinal in segment segIdx. Reading postings from a write buffer is
+// charged to the time budget. If that would exceed the budget, the list is empty.
+func (s *searcher) postingsAt(segIdx, ord int) segment.PostingList {
 	if s.budget == 0 {
-		return s.Postings(v, ord, nil)
+		return s.Postings(segIdx, ord, nil)
 	}
-	return s.Postings(v, ord, func(tokens int) bool { return s.spend(tokens, costScore) })
+	return s.Postings(segIdx, ord, func(tokens int) bool { return s.spend(tokens, costScore) })
 }
 
-// locate returns the segment index and document number for an ID. v is negative if the snapshot does not contain the
-// ID.
-func (s *searcher) locate(id uint64) (v int, doc uint16) {
-	v = sort.Search(len(s.Views), func(v int) bool { return s.Views[v].MaxDoc == 0 || s.Views[v].FirstID > id }) - 1
-	if v >= 0 {
-		if doc, found := s.Views[v].Find(id); found {
-			return v, doc
+// locate returns the segment index and document number for an ID. segIdx is negative if the snapshot does not contain
+// the ID.
+func (s *searcher) locate(id uint64) (segIdx int, doc uint16) {
+	segIdx = sort.Search(len(s.Views), func(segIdx int) bool {
+		return s.Views[segIdx].MaxDoc == 0 || s.Views[segIdx].FirstID > id
+	}) - 1
+	if segIdx >= 0 {
+		if doc, found := s.Views[segIdx].Find(id); found {
+			return segIdx, doc
 		}
 	}
 	return -1, 0
@@ -124,9 +126,9 @@ func (s *searcher) locate(id uint64) (v int, doc uint16) {
 
 // lastDocID returns the highest document ID in the snapshot. RediSearch uses it as the estimate for NOT and OPTIONAL.
 func (s *searcher) lastDocID() float64 {
-	for _, v := range slices.Backward(s.Views) {
-		if v.MaxDoc > 0 {
-			return float64(v.ID(uint16(v.MaxDoc - 1)))
+	for _, view := range slices.Backward(s.Views) {
+		if view.MaxDoc > 0 {
+			return float64(view.ID(uint16(view.MaxDoc - 1)))
 		}
 	}
 	return 0

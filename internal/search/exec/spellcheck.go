@@ -18,10 +18,10 @@ type Correction struct {
 }
 
 // Spellcheck returns the words within a Levenshtein distance of word, best first. The candidates are the terms of the
-// given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If word itself is indexed in
-// any field, known is true and there are no suggestions.
+// given fields (of all TEXT fields if fields is nil) and the words of the dictionaries. If the word itself is indexed
+// in any field, isIndexed is true and there are no suggestions.
 func Spellcheck(ix *index.Index, word string, fields []int, distance int, dictionaries [][]string) (
-	corrections []Correction, known bool) {
+	corrections []Correction, isIndexed bool) {
 
 	s := newSearcher(ix, &Options{})
 	defer s.close()
@@ -63,16 +63,16 @@ func appendFromDictionaries(corrections []Correction, fuzzy *fuzzyMatcher, dicti
 	return corrections
 }
 
-// rankedPrefix is the length in bytes of the longest prefix that sortCorrections considers. Hashing all prefixes would
-// take time quadratic in the length of a word.
-const rankedPrefix = 64
+// maxTieBreakPrefix is the length in bytes of the longest prefix that sortCorrections uses to break ties. Hashing all
+// prefixes would take time quadratic in the length of a word.
+const maxTieBreakPrefix = 64
 
-// sortCorrections sorts by descending score. As in Redis, a tie goes to the word that shares its distinguishing prefix
-// with a higher-scoring word.
+// sortCorrections sorts by descending score. Ties are broken as in Redis: both words are cut off after the first byte
+// in which they differ, and the word whose prefix starts the higher-scoring correction comes first.
 func sortCorrections(corrections []Correction) {
 	maxScore := map[string]float64{} // by prefix: the highest score of any word with that prefix
 	for _, c := range corrections {
-		for i := range min(len(c.Text), rankedPrefix) + 1 {
+		for i := range min(len(c.Text), maxTieBreakPrefix) + 1 {
 			maxScore[c.Text[:i]] = max(maxScore[c.Text[:i]], c.Score)
 		}
 	}
@@ -98,10 +98,10 @@ type ShardCorrections struct {
 
 // MergeCorrections combines the results of all shards into the result that Spellcheck would return for a single index
 // with all their documents.
-func MergeCorrections(shards []ShardCorrections) (corrections []Correction, known bool) {
+func MergeCorrections(shards []ShardCorrections) (corrections []Correction, isIndexed bool) {
 	documents, docFreqs, indexOf := 0, []float64(nil), map[string]int{}
 	for _, shard := range shards {
-		known = known || shard.Known
+		isIndexed = isIndexed || shard.Known
 		documents += shard.Documents
 		for _, c := range shard.Corrections {
 			i, ok := indexOf[c.Text]
@@ -113,7 +113,7 @@ func MergeCorrections(shards []ShardCorrections) (corrections []Correction, know
 			docFreqs[i] += math.Round(c.Score * float64(shard.Documents))
 		}
 	}
-	if known {
+	if isIndexed {
 		return nil, true
 	}
 	for i := range corrections {

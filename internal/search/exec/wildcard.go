@@ -4,9 +4,9 @@ import "unicode/utf8"
 
 // matchWildcard reports whether word matches a pattern in which ? stands for any character and * for any sequence of
 // characters. Backtracking can take time proportional to the product of both lengths. matchWildcard therefore calls
-// proceed periodically with the number of characters that it has backtracked over, and gives up if proceed returns
-// false.
-func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bool {
+// shouldContinue periodically with the number of characters that it has backtracked over, and gives up if that call
+// returns false.
+func matchWildcard(pattern []rune, word []byte, shouldContinue func(runes int) bool) bool {
 	const reportInterval = 1 << 14
 	backtracked := 0
 	star, from := -1, 0 // index of the last * in pattern, and end of its match in word
@@ -27,7 +27,7 @@ func matchWildcard(pattern []rune, word []byte, proceed func(runes int) bool) bo
 		}
 		backtracked += p - star
 		if backtracked >= reportInterval {
-			if !proceed(backtracked) {
+			if !shouldContinue(backtracked) {
 				return false
 			}
 			backtracked = 0

@@ -15,9 +15,10 @@ func (e *Expression) Evaluate(values []Value) (Value, error) {
 	return e.EvaluateWithin(values, &b)
 }
 
-// Matches evaluates the expression as the FILTER of an index. Unlike in a query, a missing property is false as an
-// operand of && and ||, and so is any comparison with it, even !=. Any other evaluation error also means no match.
-// Matches returns an error only if the budget is exhausted.
+// Matches evaluates the expression as the FILTER of an index. Missing properties are not errors here, as they are in a
+// query: a missing operand of && or || is false, and any comparison with a missing property is false, even !=. Any
+// other evaluation error means that the document does not match. Matches returns an error only if the budget is
+// exhausted.
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
@@ -39,12 +40,12 @@ func (e *Expression) EvaluateWithin(values []Value, b *budget.Budget) (Value, er
 	return e.evaluate(&scope{values: values, budget: b})
 }
 
-func (e *Expression) evaluate(in *scope) (Value, error) {
-	if !in.budget.Step(e.operands) {
-		return Value{}, in.budget.Err()
+func (e *Expression) evaluate(sc *scope) (Value, error) {
+	if !sc.budget.Step(e.operands) {
+		return Value{}, sc.budget.Err()
 	}
-	v, err := e.root.evaluate(in)
-	in.budget.Free(in.allocated)
+	v, err := e.root.evaluate(sc)
+	sc.budget.Free(sc.allocated)
 	return v, err
 }
 
@@ -58,17 +59,17 @@ type scope struct {
 }
 
 // isFalse reports whether n is a missing property that counts as false instead of as an error.
-func (in *scope) isFalse(n node) bool {
-	if !in.missingIsFalse {
+func (sc *scope) isFalse(n node) bool {
+	if !sc.missingIsFalse {
 		return false
 	}
 	f, ok := n.(field)
-	return ok && in.values[f.index].Kind == Missing
+	return ok && sc.values[f.index].Kind == Missing
 }
 
-// charge charges a function call in advance, and reports whether the evaluation is still within budget. The size of the
-// arguments serves as the estimate, because no function returns much more text than it receives.
-func (in *scope) charge(function string, args []Value) bool {
+// charge charges the budget for a function call in advance, and reports whether the evaluation is still within budget.
+// The size of the arguments serves as the estimate, because no function returns much more text than it receives.
+func (sc *scope) charge(function string, args []Value) bool {
 	size := 0
 	for i := range args {
 		size += len(args[i].Text)
@@ -77,10 +78,10 @@ func (in *scope) charge(function string, args []Value) bool {
 		// In the worst case, the other arguments are compared at every offset of the first argument, using SIMD.
 		const vectorized = 4
 		text := len(args[0].Text)
-		in.budget.Scan(budget.Product(text, size-text) / vectorized)
+		sc.budget.Scan(budget.Product(text, size-text) / vectorized)
 	}
-	in.allocated += size
-	return in.budget.Alloc(size)
+	sc.allocated += size
+	return sc.budget.Alloc(size)
 }
 
 // RootLabel describes the root node of the expression for FT.PROFILE, for example "Function upper" or "Predicate <".
@@ -110,7 +111,7 @@ func (e *Expression) RootLabel() string {
 
 // node is a node of the syntax tree.
 type node interface {
-	evaluate(in *scope) (Value, error)
+	evaluate(sc *scope) (Value, error)
 }
 
 type (
@@ -156,40 +157,40 @@ func newBinary(operator kind, left, right node) node {
 
 func (c constant) evaluate(*scope) (Value, error) { return Value(c), nil }
 
-func (f field) evaluate(in *scope) (Value, error) { return in.values[f.index], nil }
+func (f field) evaluate(sc *scope) (Value, error) { return sc.values[f.index], nil }
 
-func (n negation) evaluate(in *scope) (Value, error) {
-	v, err := evaluateRequired(n.inner, in)
+func (n negation) evaluate(sc *scope) (Value, error) {
+	v, err := evaluateRequired(n.inner, sc)
 	return boolValue(!v.IsTrue()), err
 }
 
-func (l *logical) evaluate(in *scope) (Value, error) {
-	holds, err := truth(l.left, in)
+func (l *logical) evaluate(sc *scope) (Value, error) {
+	holds, err := evaluateBool(l.left, sc)
 	if err != nil || holds == l.or {
 		return boolValue(l.or), err
 	}
-	holds, err = truth(l.right, in)
+	holds, err = evaluateBool(l.right, sc)
 	return boolValue(holds), err
 }
 
-// truth evaluates an operand of && or ||.
-func truth(n node, in *scope) (bool, error) {
-	if in.isFalse(n) {
+// evaluateBool evaluates an operand of && or ||.
+func evaluateBool(n node, sc *scope) (bool, error) {
+	if sc.isFalse(n) {
 		return false, nil
 	}
-	v, err := evaluateRequired(n, in)
+	v, err := evaluateRequired(n, sc)
 	return v.IsTrue(), err
 }
 
-func (c *comparison) evaluate(in *scope) (Value, error) {
-	if in.isFalse(c.left) || in.isFalse(c.right) {
+func (c *comparison) evaluate(sc *scope) (Value, error) {
+	if sc.isFalse(c.left) || sc.isFalse(c.right) {
 		return boolValue(false), nil
 	}
-	a, err := evaluateRequired(c.left, in)
+	a, err := evaluateRequired(c.left, sc)
 	if err != nil {
 		return Value{}, err
 	}
-	b, err := evaluateRequired(c.right, in)
+	b, err := evaluateRequired(c.right, sc)
 	if err != nil {
 		return Value{}, err
 	}
@@ -201,7 +202,7 @@ func (c *comparison) evaluate(in *scope) (Value, error) {
 	}
 	n, problem := compare(a, b)
 	if problem != "" {
-		return Value{}, Error("Error converting string") // Redis sends this one without a code
+		return Value{}, Error("Error converting string") // Redis sends this error without a SEARCH_ code
 	}
 	switch c.operator {
 	case less:
@@ -214,12 +215,12 @@ func (c *comparison) evaluate(in *scope) (Value, error) {
 	return boolValue(n >= 0), nil
 }
 
-func (a *arithmetic) evaluate(in *scope) (Value, error) {
-	x, err := operand(a.left, in)
+func (a *arithmetic) evaluate(sc *scope) (Value, error) {
+	x, err := operand(a.left, sc)
 	if err != nil {
 		return Value{}, err
 	}
-	y, err := operand(a.right, in)
+	y, err := operand(a.right, sc)
 	if err != nil {
 		return Value{}, err
 	}
@@ -256,8 +257,8 @@ func withNaNSign(result float64, operands ...float64) float64 {
 }
 
 // operand evaluates n and converts the result to a number.
-func operand(n node, in *scope) (float64, error) {
-	v, err := evaluateRequired(n, in)
+func operand(n node, sc *scope) (float64, error) {
+	v, err := evaluateRequired(n, sc)
 	if err != nil {
 		return 0, err
 	}
@@ -277,49 +278,49 @@ func IsMissing(err error) bool {
 }
 
 // evaluateRequired evaluates n, and returns an error if n is a property without a value.
-func evaluateRequired(n node, in *scope) (Value, error) {
-	v, err := n.evaluate(in)
+func evaluateRequired(n node, sc *scope) (Value, error) {
+	v, err := n.evaluate(sc)
 	if f, ok := n.(field); ok && v.Kind == Missing {
 		return v, Error(missingValueMessage + f.name)
 	}
-	if err == nil && v.Text != "" && !in.budget.Scan(len(v.Text)) { // charge for the caller's scan of the string
-		return Value{}, in.budget.Err()
+	if err == nil && v.Text != "" && !sc.budget.Scan(len(v.Text)) { // charge for the caller's scan of the string
+		return Value{}, sc.budget.Err()
 	}
 	return v, err
 }
 
-func (c *call) evaluate(in *scope) (Value, error) {
+func (c *call) evaluate(sc *scope) (Value, error) {
 	if c.name == "case" {
-		return evaluateCase(c.args, in)
+		return evaluateCase(c.args, sc)
 	}
 	args := make([]Value, len(c.args))
 	for i, n := range c.args {
 		var err error
 		if c.name == "exists" || c.name == "matched_terms" {
-			args[i], err = n.evaluate(in)
+			args[i], err = n.evaluate(sc)
 		} else {
-			args[i], err = evaluateRequired(n, in)
+			args[i], err = evaluateRequired(n, sc)
 		}
 		if err != nil {
 			return Value{}, err
 		}
 	}
-	if !in.charge(c.name, args) {
-		return Value{}, in.budget.Err()
+	if !sc.charge(c.name, args) {
+		return Value{}, sc.budget.Err()
 	}
 	return c.run(args)
 }
 
 // evaluateCase implements case(condition, a, b). It evaluates only the selected branch.
-func evaluateCase(args []node, in *scope) (Value, error) {
-	condition, err := evaluateRequired(args[0], in)
+func evaluateCase(args []node, sc *scope) (Value, error) {
+	condition, err := evaluateRequired(args[0], sc)
 	switch {
 	case err != nil:
 		return Value{}, err
 	case condition.IsTrue():
-		return evaluateRequired(args[1], in)
+		return evaluateRequired(args[1], sc)
 	}
-	return evaluateRequired(args[2], in)
+	return evaluateRequired(args[2], sc)
 }
 
 // function describes a built-in function.

@@ -30,7 +30,7 @@ func (e Error) Error() string { return string(e) }
 type Expression struct {
 	root       node
 	properties []string
-	operands   int // number of operands, which is the step cost of one evaluation
+	operands   int // number of operands, which is the CPU budget charged for one evaluation
 }
 
 // MatchedTerms is the pseudo-property that an expression requires if it calls matched_terms(). Its value is the list of
@@ -44,13 +44,13 @@ const errTooLarge = Error("SEARCH_LIMIT_OVER The expression has too many parts")
 
 // Parse parses an expression. The error is an Error.
 func Parse(source string) (*Expression, error) {
-	p := parser{scanner: scanner{source: source}, e: new(Expression), known: map[string]int{}}
+	p := parser{scanner: scanner{source: source}, e: new(Expression), propertyIndex: map[string]int{}}
 	p.advance()
 	var err error
 	if p.e.root, err = p.expression(1); err != nil {
 		return nil, err
 	}
-	if p.token.kind != end {
+	if p.token.kind != eof {
 		return nil, p.unexpected("")
 	}
 	return p.e, nil
@@ -71,11 +71,11 @@ const comparisonPrecedence = 4
 // parser is a precedence-climbing parser for expressions.
 type parser struct {
 	scanner
-	e     *Expression
-	token token  // lookahead
-	open  []kind // stack of open parentheses; symbol marks an argument list
-	depth int
-	known map[string]int // index of each property
+	e             *Expression
+	token         token  // lookahead
+	open          []kind // stack of unclosed parentheses: openParen for grouping, symbol for a function call
+	depth         int
+	propertyIndex map[string]int // maps a property name to its index in e.properties
 }
 
 func (p *parser) advance() { p.token = p.next() }
@@ -90,15 +90,15 @@ func (p *parser) unexpected(problem string) error {
 }
 
 // semanticError returns an error for the construct that precedes the next token. Redis detects such errors only after
-// scanning that token, so if the token is invalid here, the message reports a syntax error too.
+// scanning that token. So if the token is not valid at this point, the message reports a syntax error too.
 func (p *parser) semanticError(format string, args ...any) error {
 	problem := fmt.Sprintf(format, args...)
-	inside := end
+	inside := eof
 	if len(p.open) > 0 {
 		inside = p.open[len(p.open)-1]
 	}
 	switch k := p.token.kind; {
-	case precedence[k] > 0, k == closeParen && inside != end, k == comma && inside == symbol, k == end && inside == end:
+	case precedence[k] > 0, k == closeParen && inside != eof, k == comma && inside == symbol, k == eof && inside == eof:
 		return Error("SEARCH_EXPR " + problem)
 	}
 	return p.unexpected(problem)
@@ -188,10 +188,10 @@ func (p *parser) close() error {
 }
 
 func (p *parser) property(name string) node {
-	i, known := p.known[name]
+	i, known := p.propertyIndex[name]
 	if !known {
 		i = len(p.e.properties)
-		p.known[name] = i
+		p.propertyIndex[name] = i
 		p.e.properties = append(p.e.properties, name)
 	}
 	return field{i, name}

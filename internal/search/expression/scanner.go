@@ -9,7 +9,7 @@ import (
 type kind uint8
 
 const (
-	end kind = iota
+	eof kind = iota
 	number
 	text
 	property
@@ -67,13 +67,13 @@ type scanner struct {
 	last   token
 }
 
-// next returns the next token. At the end of the source, it returns the last token with its kind set to end.
+// next returns the next token. At the end of the source, it returns the last token with its kind set to eof.
 func (s *scanner) next() token {
 	for s.pos < len(s.source) && s.source[s.pos] < 0x80 {
 		t, n := scan(s.source[s.pos:])
 		t.offset = s.pos
 		s.pos += n
-		if t.kind == end { // skip white space and unknown punctuation
+		if t.kind == eof { // skip white space and unknown punctuation
 			continue
 		}
 		if t.kind >= openParen {
@@ -83,7 +83,7 @@ func (s *scanner) next() token {
 		return t
 	}
 	s.pos = len(s.source) // a non-ASCII byte outside a token ends the expression
-	s.last.kind = end
+	s.last.kind = eof
 	return s.last
 }
 
@@ -172,8 +172,8 @@ func propertyLen(s string) int {
 	return n
 }
 
-// quotedLen returns the length of the quoted string at the start of s, including the quotes, or 0. An escaped quote
-// ends the string only if no later quote does.
+// quotedLen returns the length of the quoted string at the start of s, including the quotes, or 0. If there is no
+// unescaped closing quote, the last escaped quote ends the string.
 func quotedLen(s string) int {
 	length := 0
 	for i := 1; i < len(s) && s[i] != '\n'; i++ {

@@ -33,14 +33,15 @@ func lower(args []Value) (Value, error) { return flipCase(args[0], 'A'), nil }
 
 func upper(args []Value) (Value, error) { return flipCase(args[0], 'a'), nil }
 
-// flipCase flips the case of the 26 ASCII letters starting at first ('A' or 'a'). Other characters are unchanged.
-func flipCase(v Value, first byte) Value {
+// flipCase flips the case of the 26 ASCII letters that start at letterA, which is 'A' or 'a'. Other characters are
+// unchanged.
+func flipCase(v Value, letterA byte) Value {
 	if v.Kind != Text {
 		return null
 	}
 	b := []byte(v.Text)
 	for i, c := range b {
-		if c >= first && c < first+26 {
+		if c >= letterA && c < letterA+26 {
 			b[i] = c ^ 0x20
 		}
 	}
@@ -184,13 +185,13 @@ func split(args []Value) (Value, error) {
 	return list, nil
 }
 
-// indexAnyByte returns the index of the first byte of s that occurs in set, or -1.
-func indexAnyByte(s, set string) int {
-	if isASCII(set) {
-		return strings.IndexAny(s, set)
+// indexAnyByte returns the index of the first byte of s that occurs in chars, or -1.
+func indexAnyByte(s, chars string) int {
+	if isASCII(chars) {
+		return strings.IndexAny(s, chars)
 	}
 	for i := range len(s) {
-		if strings.IndexByte(set, s[i]) >= 0 {
+		if strings.IndexByte(chars, s[i]) >= 0 {
 			return i
 		}
 	}
@@ -206,12 +207,12 @@ func isASCII(s string) bool {
 	return true
 }
 
-// trimBytes removes the leading and trailing bytes of s that occur in set.
-func trimBytes(s, set string) string {
-	for s != "" && strings.IndexByte(set, s[0]) >= 0 {
+// trimBytes removes the leading and trailing bytes of s that occur in chars.
+func trimBytes(s, chars string) string {
+	for s != "" && strings.IndexByte(chars, s[0]) >= 0 {
 		s = s[1:]
 	}
-	for s != "" && strings.IndexByte(set, s[len(s)-1]) >= 0 {
+	for s != "" && strings.IndexByte(chars, s[len(s)-1]) >= 0 {
 		s = s[:len(s)-1]
 	}
 	return s

@@ -9,7 +9,8 @@ import (
 
 // This file implements the date and time functions. Timestamps are Unix seconds, and the time zone is always UTC.
 
-// timeFunc adapts a function of a time to a built-in function, which returns null for invalid or negative timestamps.
+// timeFunc wraps f as a built-in function that takes a timestamp. The built-in returns null if the timestamp is invalid
+// or negative.
 func timeFunc(f func(time.Time) int64) func([]Value) (Value, error) {
 	return func(args []Value) (Value, error) {
 		t, ok := toTime(args[0])
@@ -262,23 +263,24 @@ func (r *timeParser) otherSpecifier(letter byte) (ok bool) {
 }
 
 // number consumes a number from minValue to maxValue. It reads at most as many digits as maxValue has.
-func (r *timeParser) number(to *int, minValue, maxValue int) bool {
+func (r *timeParser) number(dst *int, minValue, maxValue int) bool {
 	r.skipSpaces()
 	n := min(digitsLen(r.text), len(strconv.Itoa(maxValue)))
 	if n == 0 {
 		return false
 	}
-	*to, _ = strconv.Atoi(r.text[:n])
+	*dst, _ = strconv.Atoi(r.text[:n])
 	r.text = r.text[n:]
-	return *to >= minValue && *to <= maxValue
+	return *dst >= minValue && *dst <= maxValue
 }
 
-// name consumes one of n names or its three-letter abbreviation, ignoring case, and stores its index in *to.
-func (r *timeParser) name(to *int, n int, names func(int) string) bool {
+// name consumes one of the n names that nameOf returns, or its three-letter abbreviation, ignoring case. It stores the
+// index of the name in *dst.
+func (r *timeParser) name(dst *int, n int, nameOf func(int) string) bool {
 	for i := range n {
-		for _, name := range []string{names(i), names(i)[:min(3, len(names(i)))]} {
+		for _, name := range []string{nameOf(i), nameOf(i)[:min(3, len(nameOf(i)))]} {
 			if len(r.text) >= len(name) && strings.EqualFold(r.text[:len(name)], name) {
-				*to, r.text = i, r.text[len(name):]
+				*dst, r.text = i, r.text[len(name):]
 				return true
 			}
 		}

@@ -50,28 +50,28 @@ func boolValue(b bool) Value {
 var null = Value{Kind: Null}
 
 // Reply writes v in RESP. Numbers are written as bulk strings.
-func (v Value) Reply(to *resp.Writer) {
+func (v Value) Reply(w *resp.Writer) {
 	if v.Source != "" {
-		to.BulkString(v.Source)
+		w.BulkString(v.Source)
 		return
 	}
 	switch v.Kind {
 	case Text:
-		to.BulkString(v.Text)
+		w.BulkString(v.Text)
 	case Number:
-		to.Bulk(AppendNumber(nil, v.Number))
+		w.Bulk(AppendNumber(nil, v.Number))
 	case List:
-		to.Array(len(v.List))
+		w.Array(len(v.List))
 		for _, elem := range v.List {
-			elem.Reply(to)
+			elem.Reply(w)
 		}
 	case Map:
-		to.Map(len(v.List) / 2)
+		w.Map(len(v.List) / 2)
 		for _, elem := range v.List {
-			elem.Reply(to)
+			elem.Reply(w)
 		}
 	default:
-		to.Null()
+		w.Null()
 	}
 }
 
@@ -129,15 +129,15 @@ func (v Value) isNull() bool { return v.Kind <= Null }
 // Compare orders two values for sorting and returns -1, 0 or 1. Missing and null values come first. A string and a
 // number are compared as numbers if the string is numeric, and otherwise as strings.
 func Compare(a, b Value) int {
-	if n, problem := compare(a, b); problem == "" {
+	if n, badValue := compare(a, b); badValue == "" {
 		return n
 	}
 	return strings.Compare(a.sortText(), b.sortText())
 }
 
 // compare is the comparison used in expressions, where a non-numeric string cannot be compared with a number. In that
-// case it returns the offending value as problem.
-func compare(a, b Value) (n int, problem string) {
+// case badValue is the offending value.
+func compare(a, b Value) (n int, badValue string) {
 	switch {
 	case a.isNull() && b.isNull():
 		return 0, ""
@@ -189,6 +189,6 @@ func equal(a, b Value) bool {
 	if a.isNull() != b.isNull() {
 		return false
 	}
-	n, problem := compare(a, b)
-	return n == 0 && problem == ""
+	n, badValue := compare(a, b)
+	return n == 0 && badValue == ""
 }

@@ -11,7 +11,7 @@ import (
 //	point    x y
 //	polygon  bounding circle (center x y z, radius), then the x y pairs of each ring, each ring followed by NaN
 //
-// flat selects Cartesian instead of spherical coordinates.
+// If flat is set, the coordinates are Cartesian instead of spherical.
 func AppendEncoded(dst []float64, text string, flat bool) ([]float64, error) {
 	rings, s, err := parseShape(text, flat)
 	switch {
@@ -107,13 +107,13 @@ func KeyOf(encoded []float64, flat bool) Key {
 	return Key{math.Ilogb(radius), center.x}
 }
 
-// Compare returns -1, 0 or 1 if k sorts before, with or after other.
+// Compare returns -1 if k sorts before other, 1 if it sorts after other, and 0 if the keys are equal.
 func (k Key) Compare(other Key) int {
 	return cmp.Or(cmp.Compare(k.SizeClass, other.SizeClass), cmp.Compare(k.x, other.x))
 }
 
 // CompareKey returns -1 if a shape with key k lies too far left to intersect the query shape, 1 if it lies too far
-// right, and 0 if it may intersect it.
+// right, and 0 if the two shapes may intersect.
 func (m *Matcher) CompareKey(k Key) int {
 	reach := m.query.radius + math.Ldexp(1, k.SizeClass+1) + 1e-9
 	switch d := k.x - m.query.center.x; {

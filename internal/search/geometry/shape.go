@@ -1,10 +1,9 @@
 // Package geometry implements GEOSHAPE fields. It parses points and polygons from well-known text (WKT), validates
 // them, and evaluates the predicates WITHIN, CONTAINS, INTERSECTS and DISJOINT in the plane or on the sphere.
 //
-// Points are 3D vectors: homogeneous coordinates (x, y, 1) in the plane, and unit vectors on the sphere. In both cases
-// the sign of the determinant of three points is the orientation test, which gives the side of the line through the
-// first two points on which the third lies. On the sphere, lines are great circles. The same code therefore handles
-// both coordinate systems:
+// Points are 3D vectors: homogeneous coordinates (x, y, 1) in the plane, and unit vectors on the sphere, where lines
+// are great circles. In both cases, the sign of the determinant of three points a, b and p is the orientation test: it
+// is positive if p lies to the left of the line from a to b. The same code therefore handles both coordinate systems:
 //
 //	side(a, b, p)   > 0     p
 //	                     a ───> b
@@ -114,16 +113,16 @@ func vectorOf(p coord, flat bool) vector {
 
 // locate returns 1 if p lies inside s, 0 if it lies on the boundary, and -1 if it lies outside. It uses ray casting.
 func (s *shape) locate(p vector) int {
-	ahead := vector{p.x + 1, p.y, p.z} // direction of the ray in the plane
+	rayTarget := vector{p.x + 1, p.y, p.z} // a second point on the ray, which sets its direction
 	if !s.flat {
-		ahead = vector{0, 0, 1}
+		rayTarget = vector{0, 0, 1}
 		if math.Abs(p.z) > 0.9 {
-			ahead = vector{1, 0, 0}
+			rayTarget = vector{1, 0, 0}
 		}
 	}
-	// Count the edges that cross the ray from p toward ahead. The ray ends outside the polygon.
+	// Count the edges that cross the ray from p toward rayTarget. The ray ends outside the polygon.
 	inside := false
-	across := p.cross(ahead)
+	across := p.cross(rayTarget)
 	for i := range s.edges {
 		e := &s.edges[i]
 		d := side(e.a, e.b, p)
@@ -133,7 +132,7 @@ func (s *shape) locate(p vector) int {
 		a, b := across.dot(e.a) > 0, across.dot(e.b) > 0
 		isAhead := d > 0 == b
 		if d == 0 { // p is collinear with the edge
-			isAhead = e.a.minus(p).dot(ahead.minus(p)) > 0
+			isAhead = e.a.minus(p).dot(rayTarget.minus(p)) > 0
 		}
 		if a != b && isAhead {
 			inside = !inside
@@ -198,33 +197,34 @@ func (s *shape) within(t *shape) bool {
 // interiorPoint returns a point in the interior of a polygon.
 func (s *shape) interiorPoint() vector {
 	// The vertex farthest from the center of the bounding circle is convex.
-	vertex, far := 0, -1.0
+	vertex, maxDist := 0, -1.0
 	for i := range s.edges {
-		if d := s.edges[i].a.minus(s.center).length(); d > far {
-			vertex, far = i, d
+		if d := s.edges[i].a.minus(s.center).length(); d > maxDist {
+			vertex, maxDist = i, d
 		}
 	}
-	v, next, before := s.edges[vertex].a, s.edges[vertex].b, vector{}
+	v, next, prev := s.edges[vertex].a, s.edges[vertex].b, vector{}
 	for i := range s.edges {
 		if s.edges[i].b == v {
-			before = s.edges[i].a
+			prev = s.edges[i].a
 		}
 	}
-	// Consider the triangle of that vertex and its two neighbors. If it contains no other vertex, the segment from v to
-	// the midpoint of the base is inside the polygon. Otherwise the segment from v to the contained vertex farthest
-	// from the base is inside.
-	left, base := side(before, v, next), next.minus(before)
-	to, height := midpoint(before, next), 0.0
+	// Consider the triangle formed by that vertex, v, and its two neighbors. Its base is the side opposite v. If the
+	// triangle contains no other vertex, the segment from v to the midpoint of the base is inside the polygon.
+	// Otherwise take the contained vertex that is farthest from the base: the segment from v to that vertex is inside
+	// the polygon.
+	left, base := side(prev, v, next), next.minus(prev)
+	target, height := midpoint(prev, next), 0.0
 	for i := range s.edges {
 		p := s.edges[i].a
-		if side(before, v, p) != left || side(v, next, p) != left || side(next, before, p) != left {
+		if side(prev, v, p) != left || side(v, next, p) != left || side(next, prev, p) != left {
 			continue
 		}
-		if h := math.Abs(before.dot(base.cross(p.minus(before)))); h > height {
-			to, height = p, h
+		if h := math.Abs(prev.dot(base.cross(p.minus(prev)))); h > height {
+			target, height = p, h
 		}
 	}
-	return midpoint(v, to)
+	return midpoint(v, target)
 }
 
 // hasSpike reports whether a ring doubles back on itself. It relies on the edges of each ring being consecutive.
@@ -290,18 +290,18 @@ func checkHoles(rings [][]coord, flat bool) error {
 	if len(rings) == 1 {
 		return nil
 	}
-	all := make([]shape, len(rings))
-	for i := range all {
-		all[i].set(rings[i:i+1], flat)
+	shapes := make([]shape, len(rings))
+	for i := range shapes {
+		shapes[i].set(rings[i:i+1], flat)
 	}
-	for i := 1; i < len(all); i++ {
-		if all[0].locateRing(&all[i]) < 0 {
+	for i := 1; i < len(shapes); i++ {
+		if shapes[0].locateRing(&shapes[i]) < 0 {
 			return errors.New("invalid geometry: Geometry has interior rings defined outside the outer boundary")
 		}
 	}
-	for i := 1; i < len(all); i++ {
-		for k := 1; k < len(all); k++ {
-			if k != i && all[k].locateRing(&all[i]) > 0 {
+	for i := 1; i < len(shapes); i++ {
+		for k := 1; k < len(shapes); k++ {
+			if k != i && shapes[k].locateRing(&shapes[i]) > 0 {
 				return errors.New("invalid geometry: Geometry has nested interior rings")
 			}
 		}

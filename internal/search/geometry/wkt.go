@@ -33,7 +33,7 @@ func (r *wktParser) peek() string {
 	return r.text
 }
 
-// accept consumes the next token if it equals token, and reports whether it did.
+// accept consumes the next token if it equals the given token, and reports whether it did.
 func (r *wktParser) accept(token string) bool {
 	if r.peek() != token {
 		return false
@@ -50,11 +50,11 @@ func (r *wktParser) expect(token string) error {
 }
 
 // error returns a syntax error that quotes the next token and the whole input.
-func (r *wktParser) error(what string) error {
+func (r *wktParser) error(message string) error {
 	if t := r.peek(); t != "" {
-		what += " at '" + t + "'"
+		message += " at '" + t + "'"
 	}
-	return errors.New(what + " in '" + r.input + "'")
+	return errors.New(message + " in '" + r.input + "'")
 }
 
 // coord parses two numbers. A missing number is 0.

@@ -22,7 +22,7 @@ import (
 
 // Style holds the HIGHLIGHT and SUMMARIZE options.
 type Style struct {
-	Highlight   bool // wrap each match in Open and Close
+	Highlight   bool // wrap each match in the tags Open and Close
 	Open, Close string
 
 	Summarize    bool   // return only fragments
@@ -34,7 +34,7 @@ type Style struct {
 // Match is an occurrence of a query term in a text.
 type Match struct {
 	From     int     // byte offset of the start
-	To       int     // byte offset of the end if the text has no separators between words, otherwise 0
+	To       int     // byte offset of the end for text without word separators, such as Chinese; otherwise 0
 	Position int     // token position
 	Term     int     // identifies the query term
 	IDF      float32 // inverse document frequency of the term; fragments with rare terms are preferred
@@ -66,12 +66,12 @@ func (s *Style) Append(dst, text []byte, matches []Match) []byte {
 	case len(fragments) == 0:
 		return append(dst, text...)
 	case !s.Summarize:
-		at := 0
+		offset := 0
 		for _, p := range fragments {
-			dst = s.appendHighlighted(dst, text[:p.to], at, p.matches)
-			at = p.to
+			dst = s.appendHighlighted(dst, text[:p.to], offset, p.matches)
+			offset = p.to
 		}
-		return append(dst, text[at:]...)
+		return append(dst, text[offset:]...)
 	}
 	best := s.bestFragments(fragments)
 	for i, p := range best {
@@ -97,7 +97,7 @@ type fragment struct {
 	unmatched    int // number of unmatched words between the matches
 	lastPosition int // token position of the last match
 	score        float32
-	unspaced     bool // the text has no separators between its words
+	unspaced     bool // the text has no separators between words, as in Chinese
 }
 
 // span is the byte range of a match and its query term.
@@ -149,17 +149,17 @@ func (p *fragment) withContext(text []byte, lo, hi, words int) (from, to int) {
 	if words <= p.unmatched {
 		return p.from, p.to
 	}
-	more := (words - p.unmatched) / 2
-	more = min(more, len(text)) * bytesPerWord
+	margin := (words - p.unmatched) / 2
+	margin = min(margin, len(text)) * bytesPerWord
 	if p.unspaced {
-		from, to = runeStart(text, max(p.from-more, lo)), runeStart(text, min(p.to+more, hi))
+		from, to = runeStart(text, max(p.from-margin, lo)), runeStart(text, min(p.to+margin, hi))
 		return min(from, p.from), max(to, p.to)
 	}
-	for from = max(p.from-more, lo); from < p.from && !analysis.IsSeparator(text[from]); from++ {
+	for from = max(p.from-margin, lo); from < p.from && !analysis.IsSeparator(text[from]); from++ {
 	}
 	for ; from < p.from && analysis.IsSeparator(text[from]); from++ {
 	}
-	last := min(p.to+more, hi) // offset of the last byte to include
+	last := min(p.to+margin, hi) // offset of the last byte to include
 	for ; last > p.to && !analysis.IsSeparator(text[last]); last-- {
 	}
 	for ; last > p.to && analysis.IsSeparator(text[last]); last-- {
@@ -167,28 +167,28 @@ func (p *fragment) withContext(text []byte, lo, hi, words int) (from, to int) {
 	return from, max(last+1, p.to)
 }
 
-// runeStart returns the offset of the first byte of the UTF-8 character that contains text[at].
-func runeStart(text []byte, at int) int {
-	for at > 0 && !utf8.RuneStart(text[at]) {
-		at--
+// runeStart returns the offset of the first byte of the UTF-8 character that contains text[offset].
+func runeStart(text []byte, offset int) int {
+	for offset > 0 && !utf8.RuneStart(text[offset]) {
+		offset--
 	}
-	return at
+	return offset
 }
 
-// appendHighlighted appends text[at:] to dst, with tags around the matches if highlighting is enabled.
-func (s *Style) appendHighlighted(dst, text []byte, at int, words []span) []byte {
+// appendHighlighted appends text[offset:] to dst, with tags around the matches if highlighting is enabled.
+func (s *Style) appendHighlighted(dst, text []byte, offset int, matches []span) []byte {
 	if !s.Highlight {
-		return append(dst, text[at:]...)
+		return append(dst, text[offset:]...)
 	}
-	for _, w := range words {
-		dst = append(append(dst, text[at:w.from]...), s.Open...)
+	for _, w := range matches {
+		dst = append(append(dst, text[offset:w.from]...), s.Open...)
 		dst = append(append(dst, text[w.from:w.to]...), s.Close...)
-		at = w.to
+		offset = w.to
 	}
-	return append(dst, text[at:]...)
+	return append(dst, text[offset:]...)
 }
 
-// appendLead appends the start of a text, as the summary of a text without matches.
+// appendLead appends the beginning of a text, which serves as the summary if the text has no matches.
 func (s *Style) appendLead(dst, text []byte) []byte {
 	start := len(dst)
 	if words := min(s.FragmentLen, len(text)) * min(s.MaxFragments, len(text)); words < len(text) {

@@ -5,16 +5,17 @@ import (
 	"sync/atomic"
 )
 
-// Memory accounting. A deleted document keeps its memory until its segment is merged, so eviction cannot see the effect
-// of a deletion at once. After each change, an index therefore reports to an Account how much memory it uses and how
-// much of that is about to be released. Under a memory limit, three rules bound the remaining overhead, so that a full
-// cache holds a steady number of keys:
+// Memory accounting. A deleted document keeps its memory until its segment is merged, so deleting a key during eviction
+// does not reduce the used memory at once. After each change, an index therefore reports to an Account how much memory
+// it uses and how much of that is about to be released. Under a memory limit, the following rules bound the remaining
+// overhead, so that a full cache holds a steady number of keys:
 //
 //   - A segment is merged when a quarter of it is deleted, instead of half.
-//   - The write buffer, which takes about three times the memory of a flushed segment, is flushed at a small fraction
-//     of the limit. It is flushed earlier if the buffers of all indexes together are large, because deleting a document
-//     from a buffer releases nothing. The size of merged segments is limited too, because a merge temporarily doubles
-//     their memory.
+//   - The write buffer is flushed when it reaches a small fraction of the limit, because it takes about three times the
+//     memory of a flushed segment.
+//   - The write buffer is flushed even earlier if the buffers of all indexes together are large, because deleting a
+//     document from a buffer releases nothing.
+//   - The size of merged segments is limited, because a merge temporarily doubles their memory.
 //   - Writers wait while the merge backlog is too large (backpressure).
 
 // Thresholds, as divisors of the memory limit: 32 means 1/32 of the limit.
@@ -25,14 +26,15 @@ const (
 	backlogDivisor     = 8  // memory of all indexes that is waiting for a flush or merge
 	allBuffersDivisor  = 8  // total size of all write buffers, as checked by writers
 	// idleBuffersDivisor limits the total size of all write buffers, as checked by Maintain. The threshold is lower
-	// than that of writers, so that idle indexes flush first and leave the memory to busy indexes.
+	// than the one for writers, so that idle indexes flush first and leave the memory to busy indexes.
 	idleBuffersDivisor = 16
 )
 
 // minBufferBytes is the size up to which a write buffer is exempt from the limits on the total size of all buffers.
 const minBufferBytes = 4 << 10
 
-// Maintain flushes a write buffer whose deleted documents take more than this many bytes.
+// Maintain flushes a write buffer whose deleted documents exceed these sizes in bytes. The first applies if the index
+// is idle, and the second if the server is near its memory limit.
 const (
 	minGarbageWhenIdle  = 64 << 10
 	minGarbageNearLimit = 4 << 10
@@ -41,7 +43,8 @@ const (
 // Account tracks the total memory of the indexes that share a memory limit. The zero value has no limit. An Account is
 // safe for concurrent use.
 type Account struct {
-	bytes, reclaimable, unflushed, buffered, merging atomic.Int64 // totals of the fields of usage
+	// each is the sum of that usage field over all indexes
+	bytes, reclaimable, unflushed, buffered, merging atomic.Int64
 
 	limit     atomic.Int64
 	nearLimit atomic.Bool
@@ -54,8 +57,8 @@ type Account struct {
 type usage struct {
 	bytes       int64
 	reclaimable int64 // subset of bytes that is about to be released
-	unflushed   int64 // subset of bytes: live documents in sealed write buffers that are waiting for a flush
-	buffered    int64 // subset of bytes: open write buffers larger than minBufferBytes
+	unflushed   int64 // subset of bytes: live documents in closed write buffers that await a flush
+	buffered    int64 // subset of bytes: active write buffers larger than minBufferBytes
 	merging     int64 // 1 for an index that is merging segments
 }
 
@@ -76,11 +79,12 @@ func (a *Account) SetLimit(bytes int64, near bool) {
 // Bytes returns the total memory of the indexes.
 func (a *Account) Bytes() int64 { return a.bytes.Load() }
 
-// Reclaimable returns how much of Bytes belongs to deleted documents and will be released without further deletions,
-// either by a pending merge or when the snapshots that can still read the documents are released.
+// Reclaimable returns the number of bytes that belong to deleted documents and will be released without further
+// deletions. They are released by a pending merge, or when the last snapshot that can read the documents is released.
 func (a *Account) Reclaimable() int64 { return a.reclaimable.Load() }
 
-// Unflushed returns how much of Bytes is in write buffers that are about to be flushed, which shrinks them.
+// Unflushed returns the number of bytes in write buffers that are about to be flushed. The flush will reduce that
+// memory.
 func (a *Account) Unflushed() int64 { return a.unflushed.Load() }
 
 // isBacklogged reports whether writers should wait for merges.
@@ -89,10 +93,10 @@ func (a *Account) isBacklogged() bool {
 	return limit != 0 && a.merging.Load() > 0 && a.Reclaimable()+a.Unflushed() > limit/backlogDivisor
 }
 
-// await calls resume, on any goroutine, when the merges have caught up.
-func (a *Account) await(resume func()) {
+// await calls resumeFn, on any goroutine, when the merges have caught up.
+func (a *Account) await(resumeFn func()) {
 	a.mu.Lock()
-	a.waiters = append(a.waiters, resume)
+	a.waiters = append(a.waiters, resumeFn)
 	a.mu.Unlock()
 	a.resumeWaiters()
 }
@@ -103,29 +107,29 @@ func (a *Account) resumeWaiters() {
 	if a.isBacklogged() {
 		return
 	}
-	for _, resume := range a.waiters {
-		resume()
+	for _, resumeFn := range a.waiters {
+		resumeFn()
 	}
 	a.waiters = nil
 }
 
 // update replaces an index's previous report with a new report.
-func (a *Account) update(from, to usage) {
-	if from == to {
+func (a *Account) update(prev, next usage) {
+	if prev == next {
 		return
 	}
-	to.add(from, -1)
-	a.bytes.Add(to.bytes)
-	if to.buffered != 0 {
-		a.buffered.Add(to.buffered)
+	next.add(prev, -1)
+	a.bytes.Add(next.bytes)
+	if next.buffered != 0 {
+		a.buffered.Add(next.buffered)
 	}
-	if to == (usage{bytes: to.bytes, buffered: to.buffered}) {
+	if next == (usage{bytes: next.bytes, buffered: next.buffered}) {
 		return
 	}
-	a.reclaimable.Add(to.reclaimable)
-	a.unflushed.Add(to.unflushed)
-	a.merging.Add(to.merging)
-	if to.reclaimable+to.unflushed < 0 || to.merging < 0 {
+	a.reclaimable.Add(next.reclaimable)
+	a.unflushed.Add(next.unflushed)
+	a.merging.Add(next.merging)
+	if next.reclaimable+next.unflushed < 0 || next.merging < 0 {
 		a.resumeWaiters()
 	}
 }
@@ -137,12 +141,12 @@ type accounting struct {
 	segments usage // sum of the usage of all segments
 }
 
-// SetAccount makes the index report its memory to a, or to no account if a is nil. The index's memory is subtracted
+// SetAccount makes the index report its memory to the given account, which may be nil. The index's memory is subtracted
 // from the previous account.
-func (ix *Index) SetAccount(a *Account) {
+func (ix *Index) SetAccount(account *Account) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
-	ix.setAccount(a)
+	ix.setAccount(account)
 }
 
 func (ix *Index) setAccount(a *Account) {
@@ -156,7 +160,7 @@ func (ix *Index) setAccount(a *Account) {
 // Backpressure returns nil unless the writer should pause because of a merge backlog. In that case it returns a
 // function that registers a callback. The callback is called, on any goroutine, when the writer may resume; it must not
 // block or use an index.
-func (ix *Index) Backpressure() (await func(resume func())) {
+func (ix *Index) Backpressure() (await func(resumeFn func())) {
 	if a := ix.accounting.account.Load(); a != nil && a.isBacklogged() {
 		return a.await
 	}
@@ -235,8 +239,8 @@ func (ix *Index) hasGarbage(s *managedSegment, bytes int64) bool {
 	return ix.isWorthMerging(s) && float64(s.usage.bytes)*s.DeletedFraction() > float64(bytes)
 }
 
-// segmentChanged updates the accounting after a document was added to or deleted from s, and seals the open segment if
-// the memory limit requires it. The caller must hold the lock.
+// segmentChanged updates the accounting after a document was added to or deleted from s. If the memory limit requires
+// it, segmentChanged also queues the open segment for a flush. The caller must hold the lock.
 func (ix *Index) segmentChanged(s *managedSegment) {
 	ix.updateUsage(s)
 	limit := ix.memoryLimit()

@@ -15,7 +15,7 @@ import (
 )
 
 // analyzedDoc is a document after analysis, ready to be added to the write buffer. Analysis runs before the index is
-// locked, because tokenizing takes as long as all the remaining work.
+// locked, because tokenizing takes about half of the total indexing time.
 type analyzedDoc struct {
 	segment.DocData
 	fields    []fieldTokens
@@ -26,10 +26,10 @@ type analyzedDoc struct {
 	freqs termFreqs // filled by the write buffer
 
 	tokenizer  analysis.Tokenizer
-	dedup      hashTable // indexes the tokens after the first dedupThreshold
+	dedup      hashTable // hash table of the tokens added after dedupThreshold was reached
 	textBuf    []byte    // holds the tokens that are not substrings of the document, such as lowercased words
-	termBuf    []byte    // scratch space for a derived term
-	tokenBytes int       // total length of tokens
+	termBuf    []byte    // scratch space for a stem, synonym group or phonetic code
+	tokenBytes int       // total length of all tokens
 }
 
 // fieldTokens describes the words or tags of one field of an analyzedDoc.
@@ -47,7 +47,7 @@ type token struct {
 }
 
 // dedupThreshold is the number of tokens after which an analyzedDoc deduplicates further tokens, which saves lookups in
-// the write buffer. Short texts repeat too few words for that to pay off.
+// the write buffer. Short texts repeat too few words for deduplication to pay off.
 const dedupThreshold = 1024
 
 // tokenPosition is one occurrence of a token: its index in analyzedDoc.tokens, and its position, which is 0 for tags.
@@ -90,8 +90,8 @@ func newAnalyzedDoc(fields int) *analyzedDoc {
 	return d
 }
 
-// prepare analyzes a document and adds its vectors to their graphs. The error is a *FieldError, or a *crash.Panic if
-// the analysis panicked.
+// prepare analyzes a document and adds its vectors to their HNSW graphs. The error is a *FieldError, or a *crash.Panic
+// if the analysis panicked.
 func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	var err error
@@ -102,7 +102,7 @@ func (ix *Index) prepare(doc *Document) (*analyzedDoc, error) {
 		d.release()
 		return nil, err
 	}
-	for i, vf := range ix.vectors { // last, because nothing can fail after this point
+	for i, vf := range ix.vectors { // added last, when nothing can fail anymore, so no rollback is needed
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				n, same := ix.reuseVector(doc.Key, i, t)
@@ -145,7 +145,8 @@ func (ix *Index) analyze(d *analyzedDoc, doc *Document) error {
 	return nil
 }
 
-// analyzeField analyzes field i of doc. position is the last token position used so far, and is advanced.
+// analyzeField analyzes field i of doc. *position is the last token position used so far, and is advanced past the
+// field's tokens.
 func (ix *Index) analyzeField(d *analyzedDoc, doc *Document, i int, position *uint32) error {
 	f, v := &ix.schema.Fields[i], &doc.Fields[i]
 	if f.IndexMissing && !v.Present {
@@ -350,7 +351,8 @@ func checkVectors(vf *VectorField, v *Value) error {
 	return nil
 }
 
-// storeDocValue stores the doc value of a field separately if the number or sort key in values does not reproduce it.
+// storeDocValue stores the doc value of a field separately, unless the value can be reproduced from the field's number
+// or sort key.
 func storeDocValue(values *segment.FieldValues, f *schema.Field, v *Value) {
 	switch {
 	case !f.HasDocValues():

@@ -26,10 +26,11 @@ type textField struct {
 // termWeight describes what one occurrence of a word, or of its stem, contributes to a posting.
 type termWeight struct {
 	weight uint32
-	infoID uint16 // ID of the PostingInfo for a single occurrence; an index into PostingFormat.Singles
+	infoID uint16 // the PostingInfo of a single occurrence, as an index into PostingFormat.Singles
 }
 
-// addTextField initializes field i of the schema, which is preceded by textIndex other TEXT fields.
+// addTextField initializes the TEXT field with index i in the schema. textIndex is the number of TEXT fields that
+// precede it.
 func (ix *Index) addTextField(i, textIndex int, singles *segment.InfoTable) {
 	s, f := ix.schema, &ix.schema.Fields[i]
 	t := textField{
@@ -121,7 +122,7 @@ func (ix *Index) tokenize(d *analyzedDoc, position *uint32) {
 }
 
 // eachDerivedTerm calls f with each additional term under which a token is indexed: its stem, its synonym groups and
-// its phonetic code, each with its marker prefix. The term is valid only during the call.
+// its phonetic code. Each term starts with its type prefix, such as + for a stem, and is valid only during the call.
 func (d *analyzedDoc) eachDerivedTerm(tok *token, settings *analyzerSettings, f func(term []byte)) {
 	if len(tok.text) >= settings.field.minStemLen {
 		var differs bool
@@ -143,8 +144,8 @@ func (d *analyzedDoc) eachDerivedTerm(tok *token, settings *analyzerSettings, f 
 	}
 }
 
-// warmStemCache stems the tokens of a long document before the index is locked. Stemmers cache their results, and a
-// cache miss takes microseconds.
+// warmStemCache stems the tokens of a long document before the index is locked. Stemmers cache their results, so this
+// avoids cache misses, which take microseconds each, while the lock is held.
 func (d *analyzedDoc) warmStemCache() {
 	if len(d.tokens) <= dedupThreshold {
 		return

@@ -3,14 +3,14 @@
 //
 // # Writing
 //
-// [Index.Put] skips a document whose fingerprint is unchanged (fingerprint.go). Otherwise it analyzes the document
+// [Index.Put] skips a document whose content hash is unchanged (fingerprint.go). Otherwise it analyzes the document
 // without holding the lock (analyze.go). Then, under the lock, it sets the tombstone of the previous version
-// (keytable.go) and appends the tokens to the write buffer of the open segment (writebuffer.go). Vectors are stored in
-// one HNSW graph per field, outside the segments (vectors.go).
+// (keytable.go) and appends the tokens to the write buffer of the newest segment, the open segment (writebuffer.go).
+// Vectors are stored in one HNSW graph per field, outside the segments (vectors.go).
 //
-// When the open segment is full or idle, it is sealed. A background goroutine flushes sealed segments (flush.go) and
-// merges flushed segments (merge.go). Indexes report their memory to an [Account], which eviction reads, and they flush
-// and merge earlier under a memory limit (account.go).
+// When the open segment is full or idle, it is sealed, which means that it accepts no more documents. A background
+// goroutine flushes sealed segments (flush.go) and merges flushed segments (merge.go). Each index reports its memory to
+// an [Account], which the eviction code reads. Under a memory limit, indexes flush and merge earlier (account.go).
 //
 // # Reading
 //

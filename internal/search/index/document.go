@@ -17,13 +17,13 @@ type Document struct {
 // after Put returns.
 type Value struct {
 	Present bool // whether the document has the field
-	// Texts holds the raw values. A hash field has exactly one, whatever its kind. A JSON field has one for each result
-	// of its path. Vectors are binary blobs of the field's element type.
+	// Texts holds the raw values. A hash field has exactly one value, whatever its type. A JSON field has one value for
+	// each match of its JSONPath. Vectors are binary blobs of the field's element type.
 	Texts [][]byte
 	// Numbers holds the values of a NUMERIC field of a JSON document.
 	Numbers []float64
-	// Source, if not empty, is stored as the field's doc value, even if Present is false. It is for fields whose first
-	// text or number is not enough to build a reply. The index does not interpret it.
+	// Source, if not empty, is stored as the field's doc value, even if Present is false. Set it when a reply needs
+	// more than the field's first text or number. The index does not interpret the bytes.
 	Source []byte
 }
 

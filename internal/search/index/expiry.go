@@ -8,7 +8,7 @@ import (
 )
 
 // Expiry. The keyspace removes expired keys and hash fields lazily, so the index may still contain them. The index
-// therefore tracks expiry times itself, and its owner calls Expire before each search.
+// therefore tracks expiry times itself, and the caller must call Expire before each search.
 
 // expiryHeap is a min-heap of the expiry times of documents. It is guarded by the index lock.
 type expiryHeap struct {
@@ -17,28 +17,29 @@ type expiryHeap struct {
 }
 
 type expiry struct {
-	at int64 // Unix time in milliseconds
-	id uint64
+	expiresAt int64 // Unix time in milliseconds
+	id        uint64
 }
 
-// set sets the expiry time of a document, or removes it if at is 0.
-func (h *expiryHeap) set(id uint64, at int64) {
+// set sets the expiry time of a document. A time of 0 removes the document from the heap.
+func (h *expiryHeap) set(id uint64, expiresAt int64) {
 	i, found := h.indexOf[id]
 	switch {
-	case found && at == 0:
+	case found && expiresAt == 0:
 		heap.Remove(h, i)
 		h.shrink()
-	case found && at != h.entries[i].at:
-		h.entries[i].at = at
+	case found && expiresAt != h.entries[i].expiresAt:
+		h.entries[i].expiresAt = expiresAt
 		heap.Fix(h, i)
-	case !found && at != 0:
-		heap.Push(h, expiry{at, id})
+	case !found && expiresAt != 0:
+		heap.Push(h, expiry{expiresAt, id})
 	}
 }
 
-// popDue removes the earliest entry and returns its document ID if its time is before now. Otherwise it returns 0.
-func (h *expiryHeap) popDue(now int64) (id uint64) {
-	if h.earliest() >= now {
+// popDue removes the earliest entry and returns its document ID, provided that the entry expired before nowMs.
+// Otherwise it returns 0.
+func (h *expiryHeap) popDue(nowMs int64) (id uint64) {
+	if h.earliest() >= nowMs {
 		return 0
 	}
 	id = heap.Pop(h).(expiry).id
@@ -64,7 +65,7 @@ func (h *expiryHeap) earliest() int64 {
 	if len(h.entries) == 0 {
 		return math.MaxInt64
 	}
-	return h.entries[0].at
+	return h.entries[0].expiresAt
 }
 
 // bytes estimates the heap's memory. A map entry takes 16 bytes, and a fifth of the map's slots are empty.
@@ -73,7 +74,7 @@ func (h *expiryHeap) bytes() int64 { return int64(len(h.indexOf))*21 + segment.B
 // Len, Less, Swap, Push and Pop implement heap.Interface.
 func (h *expiryHeap) Len() int { return len(h.entries) }
 
-func (h *expiryHeap) Less(i, j int) bool { return h.entries[i].at < h.entries[j].at }
+func (h *expiryHeap) Less(i, j int) bool { return h.entries[i].expiresAt < h.entries[j].expiresAt }
 
 func (h *expiryHeap) Swap(i, j int) {
 	h.entries[i], h.entries[j] = h.entries[j], h.entries[i]
@@ -100,17 +101,17 @@ func (h *expiryHeap) Pop() any {
 // the lock.
 const expireBatch = 250
 
-// HasExpired reports whether the index contains a document or field that expired before now, a Unix time in
+// HasExpired reports whether the index contains a document or field that expired before nowMs, a Unix time in
 // milliseconds.
-func (ix *Index) HasExpired(now int64) bool { return ix.nextExpiry.Load() < now }
+func (ix *Index) HasExpired(nowMs int64) bool { return ix.nextExpiry.Load() < nowMs }
 
-// Expire deletes a batch of the documents that expired before now, a Unix time in milliseconds. HasExpired reports
-// whether more remain.
+// Expire deletes a batch of the documents that expired before nowMs, a Unix time in milliseconds. Call HasExpired to
+// find out whether more remain.
 //
 // Expire returns the keys of a batch of documents with expired fields. The caller must Put these documents again; until
 // then the expired fields stay indexed and Expire keeps returning the keys.
-func (ix *Index) Expire(now int64) (changed [][]byte) {
-	if !ix.HasExpired(now) {
+func (ix *Index) Expire(nowMs int64) (changed [][]byte) {
+	if !ix.HasExpired(nowMs) {
 		return nil
 	}
 	ix.mu.Lock()
@@ -118,21 +119,21 @@ func (ix *Index) Expire(now int64) (changed [][]byte) {
 	defer ix.failOnPanic()
 	defer ix.updateNextExpiry()
 	for range expireBatch {
-		id := ix.keyExpiry.popDue(now)
+		id := ix.keyExpiry.popDue(nowMs)
 		if id == 0 {
 			break
 		}
 		s, doc := ix.locate(id)
 		ix.deleteLocked(s.Key(doc))
 	}
-	for len(changed) < expireBatch/10 { // a smaller batch, because each of these is read and indexed again
-		id := ix.fieldExpiry.popDue(now)
+	for len(changed) < expireBatch/10 { // a smaller batch, because the caller reindexes each document
+		id := ix.fieldExpiry.popDue(nowMs)
 		if id == 0 {
 			break
 		}
 		s, doc := ix.locate(id)
 		changed = append(changed, s.Key(doc))
-		defer ix.fieldExpiry.set(id, now-1) // reinsert after the loop, which would otherwise pop it again
+		defer ix.fieldExpiry.set(id, nowMs-1) // reinsert after the loop, which would otherwise pop it again
 	}
 	return changed
 }

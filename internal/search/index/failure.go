@@ -12,7 +12,7 @@ import (
 //
 //   - Analysis changes no shared state. Put returns the panic as the error of that document.
 //   - Any other panic (in an update under the lock, a merge or an HNSW insertion) fails the whole index. The index
-//     drops its contents and ignores further documents, and searches return ErrFailed. The owner must build a new
+//     drops its contents and ignores further documents, and searches return ErrFailed. The caller must build a new
 //     index.
 
 // ErrFailed is returned by searches and updates of an index that has failed. Its text is sent to clients.
@@ -36,8 +36,8 @@ func (ix *Index) guard(f func()) {
 	}
 }
 
-// guardChunks is like guard for an iterator, which ends early after a panic. A panic in the body of the caller's loop
-// is propagated instead.
+// guardChunks is like guard, but for an iterator. A panic in the iterator fails the index and ends the sequence. A
+// panic in the body of the caller's loop is propagated instead.
 func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		inBody := false
@@ -58,8 +58,8 @@ func (ix *Index) guardChunks(chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
 	}
 }
 
-// failOnPanic recovers from a panic and fails the index. Defer it after deferring the unlock: it then runs with the
-// lock still held, and no other goroutine sees the inconsistent state.
+// failOnPanic recovers from a panic and fails the index. It must be deferred after the unlock is deferred. It then runs
+// with the lock still held, so no other goroutine sees the inconsistent state.
 func (ix *Index) failOnPanic() {
 	if reason := recover(); reason != nil {
 		ix.failLocked(crash.Recovered(reason))

@@ -58,9 +58,9 @@ func (key fingerprintKey) appendText(b, text []byte) []byte {
 	return append(b, text...)
 }
 
-// isUnchanged reports whether the indexed version of doc has the given fingerprint; if so, it updates the expiry times.
-// Otherwise, restorable reports whether the key is not indexed and a loaded segment has a document with that
-// fingerprint.
+// isUnchanged reports whether the indexed version of doc has the given fingerprint. If so, it updates the expiry times.
+// The second result is true if the key is not indexed yet, but a segment loaded from disk contains a document with that
+// fingerprint (see persist.go).
 func (ix *Index) isUnchanged(doc *Document, fingerprint uint64) (unchanged, restorable bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()

@@ -2,8 +2,9 @@ package index
 
 import "vermilion/internal/search/segment"
 
-// flush builds a flushed segment from a sealed segment and its write buffer. It inverts the token log with a counting
-// sort of all occurrences by term, and then writes the posting lists in term order. It does not need the lock.
+// flush builds a flushed segment from a sealed segment (one that accepts no more documents) and its write buffer. It
+// inverts the buffer's token log with a counting sort of all occurrences by term, and then writes the posting lists in
+// term order. It does not need the index lock.
 func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 	flusher := segment.NewFlusher(ix.schema, view, &ix.format)
 	counts := b.positionsByTerm() // upper bounds, because they include deleted documents
@@ -26,8 +27,8 @@ func (ix *Index) flush(view segment.View, b *writeBuffer) *segment.Segment {
 	return flusher.Finish()
 }
 
-// eachRun calls f for consecutive batches of the tokens of live documents. f receives the surface form IDs of the batch
-// and the document and position of its first token.
+// eachRun calls f for each batch of consecutive tokens of a live document. f receives the tokens as the IDs of their
+// surface forms (distinct spellings), and the document and position of the first token.
 func (b *writeBuffer) eachRun(docMap []int32, f func(forms []uint32, first segment.Occurrence)) {
 	runs, formIDs := b.tokens.runs, b.tokens.formIDs()
 	for i, r := range runs {
@@ -63,14 +64,14 @@ func (b *writeBuffer) sortOccurrences(docMap []int32, occurrences []segment.Occu
 				occurrences[next[term]] = segment.Occurrence{Position: position, Doc: first.Doc, InfoID: infoID}
 				next[term]++
 			}
-			to := &targets[n]
-			put(to.term, to.infoID)
-			if to.stem != noTerm {
-				put(to.stem, to.stemInfoID)
+			dst := &targets[n]
+			put(dst.term, dst.infoID)
+			if dst.stem != noTerm {
+				put(dst.stem, dst.stemInfoID)
 			}
 			if b.extraTerms != nil {
 				for _, term := range b.extraTerms[n] {
-					put(term, to.infoID)
+					put(term, dst.infoID)
 				}
 			}
 		}

@@ -19,8 +19,8 @@ func hashToken(text []byte) tokenHash {
 	return tokenHash{low, uint32(high)}
 }
 
-// tableHash returns the token's hash for a hashTable. variant distinguishes entries for the same token, such as terms
-// of different kinds.
+// tableHash returns the hash under which the token is stored in a hashTable. The variant parameter distinguishes
+// entries for the same token, such as terms of different kinds.
 func (h tokenHash) tableHash(variant uint32) uint32 { return h.high ^ variant*0x9E3779B1 }
 
 // hashTable is an open-addressing hash table of integer IDs. The caller stores the entries in its own array, indexed by
@@ -35,18 +35,18 @@ type hashSlot struct{ hash, id uint32 }
 
 const minHashSlots = 64
 
-func (t *hashTable) home(hash uint32) int { return int(hash) & (len(t.slots) - 1) }
+func (t *hashTable) homeSlot(hash uint32) int { return int(hash) & (len(t.slots) - 1) }
 
 // address returns the address of the first slot that lookup probes, for prefetching.
 func (t *hashTable) address(hash uint32) unsafe.Pointer {
-	return unsafe.Pointer(&t.slots[t.home(hash)])
+	return unsafe.Pointer(&t.slots[t.homeSlot(hash)])
 }
 
-// lookup probes linearly for the entry with this hash for which equal returns true. If there is none, it returns the
+// lookup probes linearly for the entry with this hash for which equalFn returns true. If there is none, it returns the
 // empty slot for an insert.
-func (t *hashTable) lookup(hash uint32, equal func(id uint32) bool) *hashSlot {
+func (t *hashTable) lookup(hash uint32, equalFn func(id uint32) bool) *hashSlot {
 	for at := hash; ; at++ {
-		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || s.hash == hash && equal(s.id-1) {
+		if s := &t.slots[int(at)&(len(t.slots)-1)]; s.id == 0 || s.hash == hash && equalFn(s.id-1) {
 			return s
 		}
 	}
@@ -78,8 +78,8 @@ func (t *hashTable) grow(n int) {
 	}
 }
 
-// reset removes all entries. It keeps the slots, unless the table is far larger than was needed, which would make
-// clearing it slow.
+// reset removes all entries. It keeps the slot array for reuse, unless the array is mostly empty and so large that
+// clearing it would be slow.
 func (t *hashTable) reset() {
 	if t.len == 0 {
 		return
@@ -91,9 +91,9 @@ func (t *hashTable) reset() {
 	t.len = 0
 }
 
-// termFreqs counts the field-weighted term frequencies of one document. A slot's hash identifies the term, and its id
-// field holds the frequency. The table is small and stays in the CPU cache, unlike counters stored with each term of
-// the write buffer.
+// termFreqs counts the field-weighted term frequencies of one document. It reuses hashTable: a slot's hash identifies
+// the term, and the slot's id field holds the frequency. The table is small and stays in the CPU cache, which per-term
+// counters in the write buffer would not.
 type termFreqs struct {
 	hashTable
 	maxFreq uint32

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// MatchedTerm is a term of a TEXT field that a document matched. Text includes the marker prefix of a derived term.
+// MatchedTerm is a term of a TEXT field that a document matched. Text includes the type prefix, if any, such as + for a
+// stem.
 type MatchedTerm struct {
 	Text string
 	IDF  float64
@@ -59,24 +60,25 @@ func (ix *Index) Highlights(terms []MatchedTerm, field int, language string, tex
 	return found
 }
 
-// matchPositions returns a slice indexed by token position, from 0 to last. An element is 0 if none of the terms occurs
-// at that position, and otherwise 1 plus the lowest index of such a term. d must contain exactly one field.
-func (d *analyzedDoc) matchPositions(terms []MatchedTerm, last uint32) []int {
+// matchPositions returns a slice indexed by token position, from 0 to lastPosition. An element is 0 if none of the
+// terms occurs at that position. Otherwise it is 1 plus the index of the first term that occurs there. d must contain
+// exactly one field.
+func (d *analyzedDoc) matchPositions(terms []MatchedTerm, lastPosition uint32) []int {
 	indexOf := make(map[string]int, len(terms))
 	for i, term := range slices.Backward(terms) {
 		indexOf[term.Text] = i + 1
 	}
-	first := func(a, b int) int { return cmp.Or(min(a, b), a, b) } // the smaller value, ignoring zeros
+	minNonZero := func(a, b int) int { return cmp.Or(min(a, b), a, b) } // the smaller value, ignoring zeros
 	byToken := make([]int, len(d.tokens))
 	for i := range d.tokens {
 		byToken[i] = indexOf[string(d.tokens[i].text)]
 		d.eachDerivedTerm(&d.tokens[i], &d.fields[0].analyzerSettings, func(term []byte) {
-			byToken[i] = first(byToken[i], indexOf[string(term)])
+			byToken[i] = minNonZero(byToken[i], indexOf[string(term)])
 		})
 	}
-	byPosition := make([]int, last+1)
+	byPosition := make([]int, lastPosition+1)
 	for _, at := range d.positions {
-		byPosition[at.position] = first(byPosition[at.position], byToken[at.token])
+		byPosition[at.position] = minNonZero(byPosition[at.position], byToken[at.token])
 	}
 	return byPosition
 }

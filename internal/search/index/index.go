@@ -94,8 +94,8 @@ func (ix *Index) Schema() *schema.Schema { return ix.schema }
 // Synonyms returns the current synonym groups. They must not be modified.
 func (ix *Index) Synonyms() *schema.Synonyms { return ix.synonyms.Load() }
 
-// SetSynonyms replaces the synonym groups. Documents that are already indexed are affected only when they are put
-// again.
+// SetSynonyms replaces the synonym groups. Documents that are already indexed are affected only when they are passed to
+// Put again.
 func (ix *Index) SetSynonyms(s schema.Synonyms) {
 	ix.synonyms.Store(&s)
 	ix.synonymsHash.Store(s.Fingerprint())
@@ -149,7 +149,7 @@ func (ix *Index) put(doc *Document) error {
 	}
 	defer d.release()
 	d.Fingerprint = fingerprint
-	if d.shapeErr != nil { // never treat it as unchanged, so that every Put reports the error
+	if d.shapeErr != nil { // clear the fingerprint, so that a later Put reports the error again
 		d.Fingerprint = 0
 	}
 	ix.insert(doc, d)
@@ -181,8 +181,8 @@ func (ix *Index) insert(doc *Document, d *analyzedDoc) {
 	ix.segmentChanged(s)
 }
 
-// register records a live document in the key table, the vector owners and the expiry heaps. The caller must hold the
-// lock.
+// register records a live document in the key table and the expiry heaps, and as the owner of its vectors. The caller
+// must hold the lock.
 func (ix *Index) register(id uint64, doc *Document, d *analyzedDoc) {
 	for i, vf := range ix.vectors {
 		for _, n := range d.Values[i].Nodes {

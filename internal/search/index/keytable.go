@@ -14,17 +14,17 @@ import (
 // at a time and never pauses for a full rehash:
 //
 //	leading hash bits   00   01   10   11
-//	pages               [ a     ] [ b ] [ c ]      a is split when it is full
+//	pages               [ a     ] [ b ] [ c ]      page a is split when it is full
 //
-// Each page uses linear probing. A slot holds a tag, the low 16 bits of the hash, and a 48-bit document ID, which is
-// enough for 100,000 writes per second for 89 years. The tag determines where probing starts.
+// Each page uses linear probing. A slot holds a 16-bit tag and a 48-bit document ID. The tag is the low 16 bits of the
+// hash, and determines where probing starts. 48 bits are enough for 100,000 writes per second for 89 years.
 type keyTable struct {
 	pages []*keyPage // the directory, with 1<<depth entries
 	depth uint8
 	slots int // total over all pages
 }
 
-// keyPage holds the keys whose hashes share their leading depth bits.
+// keyPage holds the keys whose hashes have a common prefix. The depth field is the length of that prefix in bits.
 type keyPage struct {
 	slots []uint64 // 0 is an empty slot
 	len   int
@@ -42,30 +42,30 @@ func hashOfKey(key []byte) uint64             { return maphash.Bytes(keySeed, ke
 func idOf(slot uint64) uint64                 { return slot & (1<<idBits - 1) }
 func (k *keyTable) page(hash uint64) *keyPage { return k.pages[hash>>(64-k.depth)] }
 
-// home returns the index at which probing for a slot value starts.
-func (p *keyPage) home(slot uint64) int {
+// homeSlot returns the index at which probing for a slot value starts.
+func (p *keyPage) homeSlot(slot uint64) int {
 	return int(slot >> idBits * uint64(len(p.slots)) >> (64 - idBits))
 }
 
-func (p *keyPage) next(at int) int {
-	at++
-	if at == len(p.slots) {
+func (p *keyPage) next(pos int) int {
+	pos++
+	if pos == len(p.slots) {
 		return 0
 	}
-	return at
+	return pos
 }
 
 // lookup returns the page and slot index of a key. The page is nil if the key is absent.
-func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, at int) {
+func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, pos int) {
 	if k.pages == nil {
 		return nil, 0
 	}
 	hash := hashOfKey(key)
 	p, tag := k.page(hash), hash<<idBits
-	for at = p.home(tag); p.slots[at] != 0; at = p.next(at) {
-		if id := p.slots[at] ^ tag; id == idOf(id) {
+	for pos = p.homeSlot(tag); p.slots[pos] != 0; pos = p.next(pos) {
+		if id := p.slots[pos] ^ tag; id == idOf(id) {
 			if s, doc := ix.locate(id); s.HasKey(doc, key) {
-				return p, at
+				return p, pos
 			}
 		}
 	}
@@ -74,8 +74,8 @@ func (k *keyTable) lookup(ix *Index, key []byte) (p *keyPage, at int) {
 
 // find returns the document ID for a key, or 0.
 func (k *keyTable) find(ix *Index, key []byte) uint64 {
-	if p, at := k.lookup(ix, key); p != nil {
-		return idOf(p.slots[at])
+	if p, pos := k.lookup(ix, key); p != nil {
+		return idOf(p.slots[pos])
 	}
 	return 0
 }
@@ -87,10 +87,10 @@ func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 		return 0
 	}
 	id := idOf(p.slots[hole])
-	distance := func(at, from int) int { return (at - from + len(p.slots)) % len(p.slots) }
-	for at := p.next(hole); p.slots[at] != 0; at = p.next(at) { // backward-shift deletion
-		if distance(at, p.home(p.slots[at])) >= distance(at, hole) {
-			p.slots[hole], hole = p.slots[at], at
+	distance := func(pos, from int) int { return (pos - from + len(p.slots)) % len(p.slots) }
+	for pos := p.next(hole); p.slots[pos] != 0; pos = p.next(pos) { // backward-shift deletion
+		if distance(pos, p.homeSlot(p.slots[pos])) >= distance(pos, hole) {
+			p.slots[hole], hole = p.slots[pos], pos
 		}
 	}
 	p.slots[hole] = 0
@@ -104,7 +104,8 @@ func (k *keyTable) remove(ix *Index, key []byte) uint64 {
 	return id
 }
 
-// merge merges p, the page for hash, with its buddy page, and repeats this while the two hold few keys.
+// merge merges p with its buddy page, and repeats this as long as the two pages together hold few keys. hash is the
+// hash of any key that belongs in p.
 func (k *keyTable) merge(p *keyPage, hash uint64) {
 	for p.depth > 0 {
 		n := uint64(1) << (k.depth - p.depth)
@@ -156,11 +157,11 @@ func (k *keyTable) put(ix *Index, key []byte, id uint64) {
 }
 
 func (p *keyPage) put(slot uint64) {
-	at := p.home(slot)
-	for p.slots[at] != 0 {
-		at = p.next(at)
+	pos := p.homeSlot(slot)
+	for p.slots[pos] != 0 {
+		pos = p.next(pos)
 	}
-	p.slots[at] = slot
+	p.slots[pos] = slot
 	p.len++
 }
 
@@ -176,7 +177,7 @@ func (k *keyTable) rehash(p *keyPage, slots []uint64, n int) {
 	}
 }
 
-// split splits p, the page for hash, by the next hash bit.
+// split splits p by the next hash bit. hash is the hash of any key that belongs in p.
 func (k *keyTable) split(ix *Index, p *keyPage, hash uint64) {
 	if p.depth == k.depth {
 		doubled := make([]*keyPage, 2*len(k.pages))

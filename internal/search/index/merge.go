@@ -9,20 +9,20 @@ import (
 )
 
 const (
-	mergeFactor       = 4       // minimum number of segments in a merge at the tail of the index
+	mergeFactor       = 4       // minimum number of segments in a merge that includes the newest segment
 	smallSegmentBytes = 1 << 21 // merges up to this size are cheap and are never postponed
 	maxMergedInfos    = 1 << 16 // limits the PostingInfo table, which keeps the entries of deleted documents
 )
 
-// nextMerge is the merge policy. It returns the segments to rewrite next, or nil: a sealed segment that needs a flush,
-// a run of adjacent segments that fit into one, or a single segment with many deleted documents. The caller must hold
-// the lock.
+// nextMerge is the merge policy. It returns the segments to rewrite next, or nil. The result is a segment whose write
+// buffer needs a flush, a run of adjacent segments that fit into one, or a single segment with many deleted documents.
+// The caller must hold the lock.
 func (ix *Index) nextMerge() []*managedSegment {
 	sealed := ix.segments[:len(ix.segments)-1]
 	if i := slices.IndexFunc(sealed, func(s *managedSegment) bool { return s.buffer != nil }); i >= 0 {
 		return sealed[i : i+1]
 	}
-	if ix.restore.byFingerprint != nil { // the restore may still undelete documents
+	if ix.restore.byFingerprint != nil { // segments loaded from disk may still have documents undeleted
 		return nil
 	}
 	for i, s := range sealed {
@@ -44,8 +44,9 @@ func (ix *Index) maxMergedBytes() int {
 	return 4 * maxBufferBytes
 }
 
-// mergeCount returns how many leading segments should be merged; less than 2 means no merge. If all segments fit into
-// one, the merge waits for more of them, so that documents are not copied again for each new segment.
+// mergeCount returns how many leading segments should be merged; less than 2 means no merge. If all the segments would
+// fit into one, the merge may be postponed until there are more, so that documents are not copied again for each new
+// segment.
 func mergeCount(segments []*managedSegment, maxBytes int) int {
 	var live, size, infos int
 	for n, s := range segments {
@@ -75,42 +76,42 @@ func (ix *Index) runMerges() {
 // released while the new segment is built.
 func (ix *Index) mergeNext() (merged bool) {
 	defer ix.failOnPanic()
-	from := slices.Clone(ix.nextMerge())
-	if len(from) == 0 {
+	sources := slices.Clone(ix.nextMerge())
+	if len(sources) == 0 {
 		return false
 	}
-	views := make([]segment.View, len(from))
-	for i, s := range from {
+	views := make([]segment.View, len(sources))
+	for i, s := range sources {
 		views[i] = s.View()
 	}
-	buffer := from[0].buffer // a segment with a write buffer is flushed on its own
-	var to *segment.Segment
+	buffer := sources[0].buffer // a segment with a write buffer is flushed on its own
+	var result *segment.Segment
 	ix.mu.Unlock()
 	ix.guard(func() {
 		if buffer != nil {
-			to = ix.flush(views[0], buffer)
+			result = ix.flush(views[0], buffer)
 		} else {
-			to = segment.Merge(ix.schema, views)
+			result = segment.Merge(ix.schema, views)
 		}
 	})
 	ix.mu.Lock()
 	if ix.Failure() != nil {
 		return false
 	}
-	for i, s := range from { // carry over the deletions that happened during the merge
-		to.ApplyDeletions(&s.Segment, &views[i])
+	for i, s := range sources { // carry over the deletions that happened during the merge
+		result.ApplyDeletions(&s.Segment, &views[i])
 	}
-	at := slices.Index(ix.segments, from[0])
-	ix.segments = slices.Replace(ix.segments, at, at+len(from), &managedSegment{Segment: *to})
-	if to.Len() == 0 {
-		ix.segments = slices.Delete(ix.segments, at, at+1)
+	pos := slices.Index(ix.segments, sources[0])
+	ix.segments = slices.Replace(ix.segments, pos, pos+len(sources), &managedSegment{Segment: *result})
+	if result.Len() == 0 {
+		ix.segments = slices.Delete(ix.segments, pos, pos+1)
 	}
 	ix.updateAllUsage()
 	ix.report()
 	return true
 }
 
-// Flush flushes the write buffer regardless of its size, and waits until that and all merges that are due have
+// Flush flushes the write buffer regardless of its size, and waits until the flush and all pending merges have
 // finished. An index flushes by itself when necessary; Flush lets tests and benchmarks choose the moment.
 func (ix *Index) Flush() {
 	ix.mu.Lock()
@@ -159,7 +160,7 @@ const (
 
 // Maintain does periodic housekeeping and should be called a few times per second. It flushes a large write buffer that
 // has been idle for a while, which saves memory and speeds up searches. It also releases the memory of deleted
-// documents that no further write would release.
+// documents, which would otherwise stay allocated once writes stop.
 func (ix *Index) Maintain(now time.Time) {
 	for _, vf := range ix.vectors {
 		if vf != nil && ix.Failure() == nil {

@@ -51,9 +51,9 @@ func (yield chunkWriter) Write(chunk []byte) (int, error) {
 }
 
 // Restoring persisted segments. Persisted segments are not a consistent snapshot of the keys: a key may have changed
-// before or after they were written. They therefore load with every document marked deleted. The backfill then puts
-// every key. Put undeletes a document whose fingerprint matches, and indexes the others normally. Documents that are
-// still deleted at the end are dropped by later merges.
+// before or after they were written. They therefore load with every document marked deleted. The initial scan of the
+// keyspace (backfill) then calls Put for every key. Put undeletes a document whose content fingerprint matches, and
+// indexes the others normally. Documents that are still deleted at the end are dropped by later merges.
 //
 //	BeginRestore  ──>  Put, Put, Put ...   ──>  FinishRestore
 //	all deleted        most are undeleted       the rest stay deleted
@@ -112,7 +112,8 @@ type restoreState struct {
 	restored      int
 }
 
-// FinishRestore ends a restore after all documents were put. It returns the number of documents that were undeleted.
+// FinishRestore ends a restore after Put has been called for all documents. It returns the number of documents that
+// were undeleted.
 func (ix *Index) FinishRestore() (restored int) {
 	ix.mu.Lock()
 	defer ix.unlock()
@@ -126,8 +127,8 @@ func (ix *Index) FinishRestore() (restored int) {
 	return restored
 }
 
-// restoreDoc tries to undelete the loaded document with the given fingerprint in place of indexing doc, and reports
-// whether it succeeded. Vectors are not persisted in segments, so it adds them again.
+// restoreDoc tries to avoid indexing doc by undeleting the loaded document with the same fingerprint, and reports
+// whether it succeeded. Segments do not persist vectors, so restoreDoc adds the document's vectors again.
 func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	defer d.release()
@@ -136,7 +137,7 @@ func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 			return false
 		}
 	}
-	for i, vf := range ix.vectors { // unlike prepare, reuse no nodes: they may have to be deleted below
+	for i, vf := range ix.vectors { // do not call reuseVector: the nodes may have to be deleted below
 		if vf != nil {
 			for _, t := range doc.Fields[i].Texts {
 				d.Values[i].Nodes = append(d.Values[i].Nodes, uint32(vf.Add(t)))

@@ -24,8 +24,8 @@ func (ix *Index) SaveGraph(field int) iter.Seq[[]byte] {
 	return ix.guardChunks(vf.Graph.EncodeLinks(ix.ownerChecksums(vf)))
 }
 
-// BeginGraphRestore gives an empty index the chunks that SaveGraph produced for a field. Vectors that are added from
-// now on are not linked until FinishGraphRestore.
+// BeginGraphRestore passes the chunks that SaveGraph produced for a field to an empty index. Vectors that are added
+// from now on are not linked into the graph until FinishGraphRestore.
 func (ix *Index) BeginGraphRestore(field int, chunks [][]byte) {
 	if vf := ix.vectors[field]; vf != nil && !vf.Options().Flat && len(chunks) > 0 {
 		vf.savedGraph = chunks

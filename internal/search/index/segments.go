@@ -2,7 +2,8 @@ package index
 
 import "vermilion/internal/search/segment"
 
-// The open segment is sealed when it reaches one of these limits, or segment.MaxDocs.
+// The open segment is sealed (closed to new documents and queued for a flush) when it reaches one of these limits, or
+// segment.MaxDocs.
 const (
 	maxSearchedBufferDocs = 1 << 14 // documents, if the segment has been searched
 	maxBufferBytes        = 1 << 28 // estimated size; offsets in a segment have 32 bits
@@ -27,10 +28,10 @@ func newOpenSegment(fields int) *managedSegment {
 // openSegment returns the segment that receives new documents.
 func (ix *Index) openSegment() *managedSegment { return ix.segments[len(ix.segments)-1] }
 
-// seal queues the open segment for a background flush and makes next the open segment. The caller must hold the lock.
-func (ix *Index) seal(next *managedSegment) {
+// seal queues the open segment for a background flush and replaces it with newSegment. The caller must hold the lock.
+func (ix *Index) seal(newSegment *managedSegment) {
 	sealed := ix.openSegment()
-	ix.segments = append(ix.segments, next)
+	ix.segments = append(ix.segments, newSegment)
 	ix.mergeCheckDue = true
 	ix.updateUsage(sealed)
 }
@@ -47,9 +48,9 @@ func (s *managedSegment) successor() *managedSegment {
 	return next
 }
 
-// canAdd reports whether d can be added to the open segment. A write buffer is slower to search than posting lists,
-// so a segment that has been searched is sealed earlier. Without searches, filling a few large segments takes a fifth
-// less time than merging small segments.
+// canAdd reports whether d can be added to the open segment. A write buffer is slower to search than posting lists, so
+// a segment that has been searched is sealed earlier. Otherwise segments grow to full size, because building a few
+// large segments takes 20% less time than merging small ones.
 func (s *managedSegment) canAdd(d *analyzedDoc) bool {
 	if s.Len() == 0 {
 		return true

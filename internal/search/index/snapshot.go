@@ -26,9 +26,9 @@ type SegmentView struct {
 	buffer *writeBuffer // nil for a flushed segment
 }
 
-// Snapshot returns a snapshot of the index, which the caller must Release. keys are the keys that its searches will be
-// restricted to, if any. They must be resolved now, because the key table refers only to the newest version of each
-// document.
+// Snapshot returns a snapshot of the index, which the caller must Release. If searches on the snapshot will be
+// restricted to certain keys (INKEYS), those keys must be passed here. They are resolved to IDs now, because the key
+// table refers only to the newest version of each document.
 func (ix *Index) Snapshot(keys [][]byte) *Snapshot {
 	s := new(Snapshot)
 	s.Acquire(ix, keys)
@@ -64,9 +64,9 @@ func (s *Snapshot) Release() {
 	s.Index.snapshots.release(s.epoch)
 }
 
-// FindTerm returns the ordinal of a term in segment v, or -1 if the segment does not contain the term.
-func (s *Snapshot) FindTerm(v int, term []byte) (ord int) {
-	view := &s.Views[v]
+// FindTerm returns the ordinal of a term in s.Views[segIdx], or -1 if that segment does not contain the term.
+func (s *Snapshot) FindTerm(segIdx int, term []byte) (ord int) {
+	view := &s.Views[segIdx]
 	if view.buffer == nil {
 		return view.Terms.Find(term)
 	}
@@ -74,17 +74,17 @@ func (s *Snapshot) FindTerm(v int, term []byte) (ord int) {
 	return ord
 }
 
-// Postings returns the posting list of the term with the given ordinal in segment v.
+// Postings returns the posting list of the term with the given ordinal in s.Views[segIdx].
 //
 // For a segment that is not flushed yet, the list has to be built from the write buffer. If mayRead is not nil,
-// Postings first calls it with the number of tokens to read, and returns an empty list if it returns false.
-func (s *Snapshot) Postings(v, ord int, mayRead func(tokens int) bool) segment.PostingList {
-	view := &s.Views[v]
+// Postings first calls it with the number of tokens to read. If mayRead returns false, the list is empty.
+func (s *Snapshot) Postings(segIdx, ord int, mayRead func(tokens int) bool) segment.PostingList {
+	view := &s.Views[segIdx]
 	if view.buffer == nil {
 		return view.Postings(ord)
 	}
 	s.Index.locked(func() { view.buffer.loadChains(&s.chains, ord) })
-	if mayRead != nil && !mayRead(view.buffer.unread(&s.chains)) {
+	if mayRead != nil && !mayRead(view.buffer.unreadTokens(&s.chains)) {
 		return segment.PostingList{}
 	}
 	hasInfos := segment.TermKind(view.Terms.At(ord)) == segment.KindText

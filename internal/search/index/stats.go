@@ -12,7 +12,7 @@ type Stats struct {
 	Documents int
 	Deleted   int // deleted documents that no merge has dropped yet
 	MaxID     int // number of document IDs assigned so far
-	Terms     int // distinct text terms in the segment that has the most; an estimate for the index
+	Terms     int // distinct text terms, estimated as the largest count of any one segment
 	Records   int // postings and column entries
 	segment.Memory
 }
@@ -61,7 +61,8 @@ type OperationCounts [schema.Vectors + 1]atomic.Int64
 // SetOperationCounts makes the index count its operations in ops. It must be called before the first Put.
 func (ix *Index) SetOperationCounts(ops *OperationCounts) { ix.operations = ops }
 
-// countOperations counts an inserted document that added newTerms terms to its segment.
+// countOperations counts the indexing operations for one inserted document. newTerms is the number of terms that the
+// document added to its segment.
 func (ix *Index) countOperations(doc *Document, d *analyzedDoc, newTerms int) {
 	if ix.operations == nil {
 		return

@@ -8,14 +8,15 @@ import "vermilion/internal/search/segment"
 const (
 	baseSynonymEntries    = 1 << 20
 	synonymEntriesPerWord = 8
-	groupBytesPerEntry    = 16 // a group's name is copied and hashed for each word, so long names count extra
+	// Every 16 bytes of a group name count as one extra entry, because the name is hashed for each word.
+	groupBytesPerEntry = 16
 )
 
 const errTooManySynonyms = "SEARCH_LIMIT_OVER The words of the document belong to too many synonym groups"
 
-// checkSynonyms returns a *FieldError if the synonyms of d's tokens exceed these limits.
+// checkSynonyms returns a *FieldError if the synonym groups of d's tokens exceed the limits above.
 func (ix *Index) checkSynonyms(d *analyzedDoc) error {
-	left := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
+	remaining := baseSynonymEntries + synonymEntriesPerWord*len(d.positions)
 	for i := range d.fields {
 		f := &d.fields[i]
 		if f.kind != segment.KindText || f.synonyms.Len() == 0 {
@@ -23,9 +24,9 @@ func (ix *Index) checkSynonyms(d *analyzedDoc) error {
 		}
 		for _, tok := range d.tokensOf(i) {
 			for _, group := range f.synonyms.Groups(tok.text) {
-				left -= int(tok.count) + len(group)/groupBytesPerEntry
+				remaining -= int(tok.count) + len(group)/groupBytesPerEntry
 			}
-			if left < 0 {
+			if remaining < 0 {
 				return &FieldError{Field: ix.fieldNumber(f.field), Text: errTooManySynonyms}
 			}
 		}

@@ -6,8 +6,9 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// tokenLog is the token log of a write buffer. It is append-only, so a copy of it is a stable snapshot. Token 0 is a
-// sentinel that ends all chains.
+// tokenLog records the tokens of a write buffer in arrival order. The entry of each token is the number of the previous
+// token with the same surface form (spelling), so equal tokens form a linked list, called a chain. Token 0 is a
+// sentinel that ends all chains. The log is append-only, so a copy of it is a stable snapshot.
 type tokenLog struct {
 	blocks     []segment.PackedInts // full, bit-packed blocks of blockTokens entries
 	blockBytes int64
@@ -56,36 +57,36 @@ func (t *tokenLog) add(prev uint32, doc uint16, position uint32) uint32 {
 
 func (r *tokenRun) positionOf(token uint32) uint32 { return r.position + (token - r.first) }
 
-// runOf returns the index of the run that contains a token. It gallops forward from the run with index from.
-func (t *tokenLog) runOf(token uint32, from int) int {
+// runOf returns the index of the run that contains a token. It does a galloping search that starts at t.runs[start].
+func (t *tokenLog) runOf(token uint32, start int) int {
 	step := 1
-	for ; from+step < len(t.runs) && t.runs[from+step].first <= token; step *= 2 {
-		from += step
+	for ; start+step < len(t.runs) && t.runs[start+step].first <= token; step *= 2 {
+		start += step
 	}
-	rest := t.runs[from+1 : min(from+step, len(t.runs))]
-	return from + sort.Search(len(rest), func(i int) bool { return rest[i].first > token })
+	rest := t.runs[start+1 : min(start+step, len(t.runs))]
+	return start + sort.Search(len(rest), func(i int) bool { return rest[i].first > token })
 }
 
 // formIDs returns the surface form ID of every token. It relies on form IDs being assigned in order of first
 // occurrence.
 func (t *tokenLog) formIDs() []uint32 {
-	all := make([]uint32, 0, t.len())
+	ids := make([]uint32, 0, t.len())
 	for i := range t.blocks {
-		all = t.blocks[i].AppendTo(all)
-		segment.YieldAt(len(all) - 1)
+		ids = t.blocks[i].AppendTo(ids)
+		segment.YieldAt(len(ids) - 1)
 	}
-	all = append(all, t.tail...)
+	ids = append(ids, t.tail...)
 	next := uint32(0)
-	for token := 1; token < len(all); token++ {
+	for token := 1; token < len(ids); token++ {
 		segment.YieldAt(token)
-		prev := all[token]
-		all[0] = next // the first token of a new form has prev 0 and reads its ID here
-		all[token] = all[prev]
+		prev := ids[token]
+		ids[0] = next // the first token of a new form links to token 0, and so copies this ID
+		ids[token] = ids[prev]
 		if prev == 0 {
 			next++
 		}
 	}
-	return all
+	return ids
 }
 
 func (t *tokenLog) bytes() int64 {

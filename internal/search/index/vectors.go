@@ -20,7 +20,7 @@ type VectorField struct {
 	savedGraph  [][]byte // links loaded by BeginGraphRestore; written with the index lock held
 }
 
-// defaultEFRuntime gives better recall than RediSearch's default of 10, and still takes less time than RediSearch does.
+// defaultEFRuntime gives better recall than RediSearch's default of 10. Searches are still faster than in RediSearch.
 const defaultEFRuntime = 32
 
 // defaultEpsilon is the default margin of a range query, relative to its radius, as in RediSearch.
@@ -60,9 +60,10 @@ func (vf *VectorField) bytes() int64 {
 	return int64(vf.Bytes()) + 8*ownersPerChunk*int64(len(vf.owners))
 }
 
-// reuseVector reports whether the indexed version of a document has the same vector. If so, it returns that node for
-// use by the new version, because inserting a vector into the graph takes longer than all other indexing work.
-func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node, same bool) {
+// reuseVector reports whether the currently indexed version of a document contains the given vector. If so, it returns
+// that vector's node for use by the new version, because inserting a vector into the graph takes longer than all other
+// indexing work.
+func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node, reused bool) {
 	ix.mu.Lock()
 	defer ix.mu.Unlock()
 	id, vf := ix.keys.find(ix, key), ix.vectors[field]
@@ -80,8 +81,8 @@ func (ix *Index) reuseVector(key []byte, field int, vector []byte) (n hnsw.Node,
 	return 0, false
 }
 
-// NodeOwners maps graph nodes to document IDs. The ID is 0 while the node's document is being put. Writes need the
-// index lock, but a copy can be read without it.
+// NodeOwners maps graph nodes to document IDs. The ID is 0 while Put is still adding the node's document. Writes need
+// the index lock, but a copy can be read without it.
 type NodeOwners [][]atomic.Uint64
 
 const ownersPerChunk = 1 << 9
@@ -104,8 +105,8 @@ func (o NodeOwners) Get(n hnsw.Node) uint64 {
 // VectorField returns the vector index of a field, or nil if the field is not a VECTOR field.
 func (ix *Index) VectorField(field int) *VectorField { return ix.vectors[field] }
 
-// Graphs returns the HNSW graphs of the vector fields. Put only queues new vectors; the caller must have them linked
-// into these graphs.
+// Graphs returns the HNSW graphs of the vector fields. Put only queues new vectors, so the caller must arrange for them
+// to be linked into these graphs.
 func (ix *Index) Graphs() []*hnsw.Graph { return ix.graphs }
 
 // DocIDs returns the ID of the document that currently owns each hit of a search in vf. See NodeOwners.

@@ -10,37 +10,37 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// The write buffer (memtable). The open segment has no posting lists, because appending to the list of every term of a
-// document would cause several cache misses per term. Instead, tokens are appended to a log in arrival order. Each log
-// entry holds the number of the previous token with the same surface form, or 0, so the tokens of a surface form make
-// up a linked list, its chain:
+// The write buffer (memtable). The segment that receives new documents has no posting lists, because appending to the
+// list of every term of a document would cause several cache misses per term. Instead, tokens are appended to a log in
+// arrival order. Each log entry holds the number of the previous token with the same surface form (the word before
+// stemming), or 0. The tokens of a surface form thus make up a linked list, called a chain:
 //
 //	token number   1    2      3    4    5    6    7
 //	surface form   red  foxes  old  fox  red  fox  red         head of red's chain: 7
 //	log entry      0    0      0    0    1    4    5
 //	runs           document 0  document 1     document 2
 //
-// The terms of a surface form, such as foxes and +fox, are computed once per segment. A search follows the chains of
-// the terms that it needs and caches the resulting posting lists, so the next search reads only the new tokens. A flush
-// builds all posting lists at once (see flush.go).
+// The terms of a surface form, such as foxes and its stem +fox, are computed once per segment. A search follows the
+// chains of the terms that it needs and caches the resulting posting lists, so the next search reads only the new
+// tokens. A flush builds all posting lists at once (see flush.go).
 
 // writeBuffer holds the tokens of an open segment in arrival order.
 type writeBuffer struct {
-	// These fields are guarded by the index lock until the segment is sealed, and are read-only afterwards.
+	// These fields are guarded by the index lock while the segment accepts documents, and are read-only afterwards.
 	tokens      tokenLog
 	settings    []analyzerSettings
 	settingsIDs map[analyzerSettings]uint32
 	forms       []surfaceForm
-	formTable   hashTable           // indexes forms
+	formTable   hashTable           // hash table over b.forms
 	extraTerms  map[uint32][]uint32 // by form ID: the ordinals of its synonym and phonetic terms
-	lastUses    []termUseRef        // by term ordinal: the head of the term's list in uses
+	lastUses    []termUseRef        // by term ordinal: the head of the term's list in b.uses
 	termTable   hashTable
 	uses        []termUse
 	positions   int // total number of term occurrences
 
 	mu         sync.Mutex                 // guards the fields below; searches acquire it without the index lock
 	cache      map[uint32]*cachedPostings // by term ordinal
-	infoTable  segment.InfoTable          // for the lists in cache
+	infoTable  segment.InfoTable          // PostingInfo table of the cached lists
 	cacheBytes atomic.Int64
 }
 
@@ -64,7 +64,7 @@ type termUse struct {
 }
 
 // termUseRef is an index into writeBuffer.uses. If the firstUse bit is set, it is instead the ID of the term's first
-// surface form, which ends the list. Most terms have only that form and need no termUse.
+// surface form, and marks the end of the list. Most terms have only one form and so need no termUse.
 type termUseRef uint32
 
 const firstUse termUseRef = 1 << 31
@@ -291,9 +291,9 @@ func (b *writeBuffer) loadChains(t *termChains, term int) {
 	add(uint32(u &^ firstUse))
 }
 
-// unread returns the number of tokens that postings would have to read. If another search is extending the cache, it
-// returns the length of the whole log as an estimate of the wait.
-func (b *writeBuffer) unread(t *termChains) int {
+// unreadTokens returns the number of tokens that b.postings would have to read. If another search is extending the
+// cache, it returns the length of the whole log as an estimate of the wait.
+func (b *writeBuffer) unreadTokens(t *termChains) int {
 	if !b.mu.TryLock() {
 		return t.len()
 	}
@@ -305,7 +305,7 @@ func (b *writeBuffer) unread(t *termChains) int {
 }
 
 // postings returns the posting list for t and the PostingInfo table that the list refers to. The list may include
-// documents that were added after t was loaded. hasInfos must be true exactly for terms of segment.KindText.
+// documents that were added after t was loaded. hasInfos must be true if and only if the term is of segment.KindText.
 func (b *writeBuffer) postings(
 	t *termChains, format *segment.PostingFormat, hasInfos bool,
 ) (segment.PostingList, []segment.PostingInfo) {
@@ -335,33 +335,33 @@ const cachedPostingsOverhead = 120 // bytes of an empty cachedPostings, includin
 // occurrencesAfter returns the n occurrences after token *lastToken, sorted, and advances *lastToken to the last of
 // them.
 func (t *termChains) occurrencesAfter(lastToken *uint32, n int) []segment.Occurrence {
-	all := make([]segment.Occurrence, 0, n)
+	occurrences := make([]segment.Occurrence, 0, n)
 	for _, head := range t.heads {
 		for i := head.token; i > *lastToken; i = t.prev(i) {
 			// Position holds the token number until the last loop below.
-			all = append(all, segment.Occurrence{Position: i, InfoID: head.infoID})
+			occurrences = append(occurrences, segment.Occurrence{Position: i, InfoID: head.infoID})
 		}
 	}
-	slices.Reverse(all)
+	slices.Reverse(occurrences)
 	if len(t.heads) > 1 {
-		slices.SortFunc(all, func(a, b segment.Occurrence) int { return int(a.Position) - int(b.Position) })
+		slices.SortFunc(occurrences, func(a, b segment.Occurrence) int { return int(a.Position) - int(b.Position) })
 	}
 	run := 0
-	for i := range all {
-		o := &all[i]
+	for i := range occurrences {
+		o := &occurrences[i]
 		*lastToken = o.Position
 		run = t.runOf(o.Position, run)
 		o.Doc, o.Position = t.runs[run].doc, t.runs[run].positionOf(o.Position)
 	}
-	return all
+	return occurrences
 }
 
-// reserveLike sizes an empty write buffer for slightly more than the contents of other.
-func (b *writeBuffer) reserveLike(other *writeBuffer) {
-	b.forms = make([]surfaceForm, 0, segment.WithHeadroom(len(other.forms)))
-	b.lastUses = make([]termUseRef, 0, segment.WithHeadroom(len(other.lastUses)))
-	b.uses = make([]termUse, 0, segment.WithHeadroom(len(other.uses)))
-	b.tokens.runs = make([]tokenRun, 0, segment.WithHeadroom(len(other.tokens.runs)))
+// reserveLike sizes an empty write buffer for slightly more than the contents of a previous buffer.
+func (b *writeBuffer) reserveLike(previous *writeBuffer) {
+	b.forms = make([]surfaceForm, 0, segment.WithHeadroom(len(previous.forms)))
+	b.lastUses = make([]termUseRef, 0, segment.WithHeadroom(len(previous.lastUses)))
+	b.uses = make([]termUse, 0, segment.WithHeadroom(len(previous.uses)))
+	b.tokens.runs = make([]tokenRun, 0, segment.WithHeadroom(len(previous.tokens.runs)))
 	b.formTable.reserve(cap(b.forms))
 	b.termTable.reserve(cap(b.lastUses))
 }

@@ -121,8 +121,9 @@ type (
 		Field int
 	}
 
-	// KNN matches the K nearest neighbors of a vector among the documents that match Child: filter=>[KNN 10 @field
-	// $vector]
+	// KNN matches the K nearest neighbors of a vector among the documents that match Child:
+	//
+	//	filter=>[KNN 10 @field $vector]
 	KNN struct {
 		Attributes
 		Child  Node // the filter; nil if it matches no document
@@ -131,8 +132,9 @@ type (
 		Vector []byte
 		VectorParams
 	}
-	// VectorRange matches the documents with a vector within Radius of the query vector: @field:[VECTOR_RANGE 0.5
-	// $vector]
+	// VectorRange matches the documents with a vector within Radius of the query vector:
+	//
+	//	@field:[VECTOR_RANGE 0.5 $vector]
 	VectorRange struct {
 		Attributes
 		Field  int
@@ -185,7 +187,7 @@ func HasWeight(root Node) (has bool) {
 	return has
 }
 
-// HasTextTerms reports whether a query has a full-text term outside of tag lists, so that its matches differ in
+// HasTextTerms reports whether a query has a full-text term outside of tag lists. Only then do its matches differ in
 // relevance.
 func HasTextTerms(root Node) (has bool) {
 	var tagged []Node
@@ -203,8 +205,8 @@ func HasTextTerms(root Node) (has bool) {
 // DistanceFields returns the names of the reply fields that hold vector distances.
 func DistanceFields(root Node) (names []string) {
 	walk(root, func(n Node) {
-		if as := n.Common().DistanceField; as != "" {
-			names = append(names, as)
+		if distanceField := n.Common().DistanceField; distanceField != "" {
+			names = append(names, distanceField)
 		}
 	})
 	return names

@@ -16,7 +16,7 @@ type bound struct {
 
 // brackets parses the clause after "@field:[": a numeric range, a geo radius, a shape predicate or a vector range.
 func (p *parser) brackets(f *fieldNames) (Node, error) {
-	if p.dialect > 1 && (p.token.kind == word || p.token.kind == as || p.token.kind == isMissing ||
+	if p.dialect > 1 && (p.token.kind == word || p.token.kind == asKeyword || p.token.kind == isMissing ||
 		p.token.kind == exact) {
 		return p.bracketCommand(f)
 	}
@@ -96,7 +96,7 @@ func (p *parser) numericRange(f *fieldNames, bounds []bound) (Node, error) {
 	if !p.hasKind(f, schema.Numeric) {
 		return nil, nil
 	}
-	n := &NumericRange{Attributes: defaultAttributes(), Field: f.numbers[0]}
+	n := &NumericRange{Attributes: defaultAttributes(), Field: f.indexes[0]}
 	if len(bounds) == 1 {
 		n.Min = p.number(bounds[0].token)
 		n.Max = n.Min
@@ -118,7 +118,7 @@ func (p *parser) geoRadius(f *fieldNames, bounds []bound, unit token) (Node, err
 	if !p.hasKind(f, schema.Geo) {
 		return nil, nil
 	}
-	n := &GeoRadius{Attributes: defaultAttributes(), Field: f.numbers[0]}
+	n := &GeoRadius{Attributes: defaultAttributes(), Field: f.indexes[0]}
 	n.Lon, n.Lat, n.Radius = p.number(bounds[0].token), p.number(bounds[1].token), p.number(bounds[2].token)
 	n.Unit = strings.ToLower(unit.text)
 	if unit.kind == parameter {
@@ -152,7 +152,7 @@ func (p *parser) bracketCommand(f *fieldNames) (Node, error) {
 		return nil, err
 	}
 	return &VectorRange{
-		Attributes: defaultAttributes(), Field: f.numbers[0], Radius: p.number(first), Vector: p.param(vector.text),
+		Attributes: defaultAttributes(), Field: f.indexes[0], Radius: p.number(first), Vector: p.param(vector.text),
 		VectorParams: VectorParams{VectorName: vector.text},
 	}, nil
 }
@@ -160,16 +160,16 @@ func (p *parser) bracketCommand(f *fieldNames) (Node, error) {
 // relations are the spatial predicates, in the order in which FT.EXPLAIN numbers them.
 var relations = []string{"CONTAINS", "WITHIN", "DISJOINT", "INTERSECTS"}
 
-// geoShape builds a GeoShape. The token text names the parameter that holds the WKT.
-func (p *parser) geoShape(f *fieldNames, relation, text token) (Node, error) {
+// geoShape builds a GeoShape. wktParam names the query parameter that holds the shape in WKT.
+func (p *parser) geoShape(f *fieldNames, relation, wktParam token) (Node, error) {
 	p.advance()
 	name := strings.ToUpper(relation.text)
 	if !slices.Contains(relations, name) {
 		return nil, Error("SEARCH_SYNTAX Syntax error: Expecting a geoshape predicate at offset " +
-			strconv.Itoa(text.offset))
+			strconv.Itoa(wktParam.offset))
 	}
 	if err := p.requireKind(f, schema.GeoShape, "GEOSHAPE"); err != nil {
 		return nil, err
 	}
-	return &GeoShape{defaultAttributes(), f.numbers[0], name, string(p.param(text.text))}, nil
+	return &GeoShape{defaultAttributes(), f.indexes[0], name, string(p.param(wktParam.text))}, nil
 }

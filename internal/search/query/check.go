@@ -22,7 +22,7 @@ func Check(root Node, o *Options) error {
 	return c.check(root)
 }
 
-// check runs each check over the whole tree and returns the first error.
+// check runs each semantic check over the whole tree and returns the first error.
 func (c *checker) check(root Node) error {
 	var err error
 	checks := []func(Node) error{c.checkValue, c.checkPhonetic, c.checkGeoAndVectors}

@@ -15,10 +15,10 @@ type Expansion struct {
 	Stem bool   // the term is a stem, so it is not searched in NOSTEM fields
 }
 
-// Explain returns the reply of FT.EXPLAIN for a query tree. The function expand returns the expansions of a term.
-// Output stops soon after it exceeds limit bytes.
-func Explain(root Node, s *schema.Schema, expand func(*Term) []Expansion, limit int) string {
-	e := explainer{schema: s, expand: expand, limit: limit}
+// Explain returns the reply of FT.EXPLAIN for a query tree. It calls expandFn to get the expansions of a term. The
+// output is cut off soon after it exceeds maxBytes.
+func Explain(root Node, s *schema.Schema, expandFn func(*Term) []Expansion, maxBytes int) string {
+	e := explainer{schema: s, expand: expandFn, limit: maxBytes}
 	e.node(root, 0)
 	return e.String()
 }
@@ -62,9 +62,9 @@ func (e *explainer) indent(depth int, fields []int) {
 // name returns the name of a field.
 func (e *explainer) name(field int) string { return e.schema.Fields[field].Name }
 
-// children writes head, the child nodes and a closing brace.
-func (e *explainer) children(depth int, head string, children ...Node) {
-	e.write(head, "\n")
+// children writes the opening line, the child nodes and a closing brace.
+func (e *explainer) children(depth int, opening string, children ...Node) {
+	e.write(opening, "\n")
 	for _, p := range children {
 		e.node(p, depth+1)
 	}
@@ -145,13 +145,13 @@ func (e *explainer) rangeOrVector(n Node, depth int) {
 	}
 }
 
-func (e *explainer) vector(field int, s *VectorParams, as string) {
+func (e *explainer) vector(field int, s *VectorParams, distanceField string) {
 	e.write("in vector index associated with field @", e.name(field))
 	for _, setting := range s.Settings {
 		e.write(", ", setting.Name, " = ", setting.Value)
 	}
-	if as != "" {
-		e.write(", yields distance as `", as, "`")
+	if distanceField != "" {
+		e.write(", yields distance as `", distanceField, "`")
 	}
 	e.WriteByte('}')
 }

@@ -9,10 +9,11 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// fieldNames is the list of fields before a colon, as in @a|b:. Dialect 1 allows unknown names, whose number is -1.
+// fieldNames is the list of fields before a colon, as in @a|b:. Each field has a name and an index in the schema.
+// Dialect 1 allows unknown names, whose index is -1.
 type fieldNames struct {
 	names   []token
-	numbers []int
+	indexes []int
 }
 
 // addField looks up a field and appends it to f. An unknown field is an error in dialect 2 and later.
@@ -23,13 +24,13 @@ func (p *parser) addField(f *fieldNames, name token) error {
 		return errorAt("Unknown field", name)
 	}
 	f.names = append(f.names, name)
-	f.numbers = append(f.numbers, number)
+	f.indexes = append(f.indexes, number)
 	return nil
 }
 
 // hasKind reports whether the first field of f is of kind k.
 func (p *parser) hasKind(f *fieldNames, k schema.Kind) bool {
-	return f.numbers[0] >= 0 && p.Schema.Fields[f.numbers[0]].Kind == k
+	return f.indexes[0] >= 0 && p.Schema.Fields[f.indexes[0]].Kind == k
 }
 
 // requireKind returns an error if the first field of f is not of kind k. In dialect 1 this is not an error, and the
@@ -62,22 +63,22 @@ func (p *parser) fieldClause() (Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		one := fieldNames{}
-		if err := p.addField(&one, name); err != nil {
+		next := fieldNames{}
+		if err := p.addField(&next, name); err != nil {
 			return nil, err
 		}
-		if err := p.requireKind(&one, schema.Text, "TEXT"); err != nil {
+		if err := p.requireKind(&next, schema.Text, "TEXT"); err != nil {
 			return nil, err
 		}
-		f.names, f.numbers = append(f.names, one.names...), append(f.numbers, one.numbers...)
+		f.names, f.indexes = append(f.names, next.names...), append(f.indexes, next.indexes...)
 	}
 	if err := p.expect(colon); err != nil {
 		return nil, err
 	}
-	if len(f.numbers) == 1 && p.accept(openBrace) {
+	if len(f.indexes) == 1 && p.accept(openBrace) {
 		return p.tags(&f)
 	}
-	if len(f.numbers) == 1 && p.accept(openBracket) {
+	if len(f.indexes) == 1 && p.accept(openBracket) {
 		return p.brackets(&f)
 	}
 	return p.textClause(&f)
@@ -92,8 +93,8 @@ func (p *parser) textClause(f *fieldNames) (Node, error) {
 	if err := p.requireKind(f, schema.Text, "TEXT"); err != nil || node == nil {
 		return nil, err
 	}
-	fields := make([]int, 0, len(f.numbers))
-	for _, n := range f.numbers {
+	fields := make([]int, 0, len(f.indexes))
+	for _, n := range f.indexes {
 		if n >= 0 && p.Schema.Fields[n].Kind == schema.Text && !slices.Contains(fields, n) {
 			fields = append(fields, n)
 		}
@@ -141,10 +142,10 @@ func (p *parser) missing() (Node, error) {
 	if err := p.expect(closeParen); err != nil {
 		return nil, err
 	}
-	if !p.Schema.Fields[f.numbers[0]].IndexMissing {
+	if !p.Schema.Fields[f.indexes[0]].IndexMissing {
 		return nil, errorAt("'ismissing' requires defining the field with 'INDEXMISSING'", f.names[0])
 	}
-	return &Missing{defaultAttributes(), f.numbers[0]}, nil
+	return &Missing{defaultAttributes(), f.indexes[0]}, nil
 }
 
 // comparison parses the operator and operand of a comparison such as @field > 5.
@@ -158,7 +159,7 @@ func (p *parser) comparison(f *fieldNames) (Node, error) {
 	if err := p.requireKind(f, schema.Numeric, "NUMERIC"); err != nil {
 		return nil, err
 	}
-	n := &NumericRange{Attributes: defaultAttributes(), Field: f.numbers[0], Min: math.Inf(-1), Max: math.Inf(1)}
+	n := &NumericRange{Attributes: defaultAttributes(), Field: f.indexes[0], Min: math.Inf(-1), Max: math.Inf(1)}
 	limit := p.number(value)
 	switch operator {
 	case ">", ">=":
@@ -176,7 +177,7 @@ func (p *parser) comparison(f *fieldNames) (Node, error) {
 
 // tags parses the tag list after "@field:{".
 func (p *parser) tags(f *fieldNames) (Node, error) {
-	tags := &Tags{Attributes: defaultAttributes(), Field: f.numbers[0]}
+	tags := &Tags{Attributes: defaultAttributes(), Field: f.indexes[0]}
 	for {
 		value, err := p.tag()
 		if err != nil {
@@ -266,29 +267,29 @@ func tagTerm(original string) *Term {
 	}
 }
 
-// walk calls do for n and all its descendants in preorder.
-func walk(n Node, do func(Node)) {
-	do(n)
+// walk calls visit for n and all its descendants in preorder.
+func walk(n Node, visit func(Node)) {
+	visit(n)
 	switch n := n.(type) {
 	case *And:
 		for _, child := range n.Children {
-			walk(child, do)
+			walk(child, visit)
 		}
 	case *Or:
 		for _, child := range n.Children {
-			walk(child, do)
+			walk(child, visit)
 		}
 	case *Not:
-		walk(n.Child, do)
+		walk(n.Child, visit)
 	case *Optional:
-		walk(n.Child, do)
+		walk(n.Child, visit)
 	case *Tags:
 		for _, value := range n.Values {
-			walk(value, do)
+			walk(value, visit)
 		}
 	case *KNN:
 		if n.Child != nil {
-			walk(n.Child, do)
+			walk(n.Child, visit)
 		}
 	}
 }

@@ -29,13 +29,13 @@ func (p *parser) lookup(name string) (value []byte, ok bool) {
 		return nil, false
 	}
 	if p.used[name] {
-		p.repeated += len(value)
+		p.reusedBytes += len(value)
 	} else if p.used == nil {
 		p.used = map[string]bool{name: true}
 	} else {
 		p.used[name] = true
 	}
-	if p.repeated > budget.MaxQueryExpansion {
+	if p.reusedBytes > budget.MaxQueryExpansion {
 		p.deferError(errTooLarge)
 		return nil, false
 	}
@@ -72,7 +72,7 @@ func (p *parser) number(t token) float64 {
 	return value
 }
 
-// rangeBound is like number for one end of a range, for which Redis has different error messages.
+// rangeBound is like parser.number, but for one end of a range, for which Redis has different error messages.
 func (p *parser) rangeBound(t token, lower bool) float64 {
 	if t.kind != parameter {
 		return t.value

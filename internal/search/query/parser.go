@@ -30,16 +30,17 @@ type Options struct {
 
 const errTooLarge = Error("SEARCH_LIMIT_OVER The query has too many parts")
 
-// bindingPowers is the precedence table of one dialect. An operand being parsed absorbs the next token if the token's
-// power is greater than the power of the operator that started the operand. A token with power 0 cannot continue an
-// expression.
+// bindingPowers is the operator precedence table of one dialect, as in a Pratt parser. The right operand of an operator
+// extends over the next token if that token's binding power is greater than the operator's. A token with power 0 cannot
+// continue an expression.
 type bindingPowers struct {
 	token [numKinds]uint8
-	// powers of the operators that start an operand: juxtaposition, |, @name:, - and ~
+	// Binding powers of the operators that precede an operand: implicit AND, |, @name:, - and ~.
 	and, or, field, minus, tilde uint8
 }
 
-// In dialect 1, | binds more tightly than juxtaposition, and a minus extends as far to the right as possible.
+// In dialect 1, | binds more tightly than the implicit AND between operands, and a minus extends as far to the right as
+// possible.
 var dialect1Powers = bindingPowers{
 	token: [numKinds]uint8{
 		tilde: 1, quote: 2, minus: 4, number: 5, stopWord: 6, word: 7, affix: 8, percent: 9, openParen: 10, field: 11,
@@ -48,11 +49,12 @@ var dialect1Powers = bindingPowers{
 	tilde: 1, minus: 4, field: 11, and: 12, or: 13,
 }
 
-// In dialect 2 and later, juxtaposition binds more tightly than |. A minus applies to one operand, and also to the
-// tokens that follow if they have a higher power, such as numbers and affixes.
+// In dialect 2 and later, the implicit AND binds more tightly than |. A minus applies to the next operand, and also to
+// any following tokens with a higher binding power, such as numbers and affixes.
 var dialect2Powers = bindingPowers{
 	token: [numKinds]uint8{
-		or: 1, isMissing: 2, field: 3, exact: 4, word: 5, as: 5, quote: 6, openParen: 7, minus: 8, tilde: 8, arrow: 10,
+		or: 1, isMissing: 2, field: 3, exact: 4, word: 5, asKeyword: 5, quote: 6, openParen: 7, minus: 8, tilde: 8,
+		arrow:  10,
 		number: 12, integer: 13, affix: 14, percent: 15, parameter: 16, pattern: 17,
 	},
 	or: 1, minus: 8, tilde: 8, and: 9, field: 11,
@@ -63,8 +65,8 @@ type parser struct {
 	scanner
 	Options
 
-	used     map[string]bool // names of the parameters used so far
-	repeated int             // total bytes of parameter values that were used more than once
+	used        map[string]bool // names of the parameters used so far
+	reusedBytes int             // total bytes of parameter values that were used more than once
 
 	powers       *bindingPowers
 	token        token // lookahead
@@ -153,7 +155,7 @@ func errorAt(problem string, t token) error {
 
 // query parses a whole query: nothing, or an expression that may be followed by =>[KNN ...].
 func (p *parser) query() (Node, error) {
-	if p.token.kind == end {
+	if p.token.kind == eof {
 		return nil, nil
 	}
 	root, err := p.expression(0, false)
@@ -165,14 +167,15 @@ func (p *parser) query() (Node, error) {
 			return nil, err
 		}
 	}
-	if p.token.kind != end {
+	if p.token.kind != eof {
 		return nil, p.unexpected()
 	}
 	return root, nil
 }
 
 // expression parses operands until the next token has a binding power of at most minPower. It returns nil if the
-// expression consists only of stop words. onlyText is set after a text field's name, where no other field may appear.
+// expression consists only of stop words. onlyText is set within the operand of a TEXT field, as in @title:(...), where
+// no other field may be named.
 func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 	fieldClauses, inUnion := p.fieldClauses, false
 	left, err := p.operand(onlyText)
@@ -211,7 +214,7 @@ func (p *parser) expression(minPower uint8, onlyText bool) (Node, error) {
 }
 
 // afterArrow parses the attributes in =>{...}. At the top level the arrow may start =>[KNN ...] instead. In that case
-// afterArrow sets p.hybrid and leaves the clause to the method query.
+// afterArrow sets p.hybrid and leaves the clause for parser.query to parse.
 func (p *parser) afterArrow(left Node, top bool) (Node, error) {
 	_, all := left.(*All)
 	if all && (!top || p.dialect == 1) {
@@ -276,7 +279,7 @@ func (p *parser) operand(onlyText bool) (Node, error) {
 	case affix:
 		p.advance()
 		return p.affix(t, false), nil
-	case word, as, number, integer, parameter, exact, pattern, quote, stopWord:
+	case word, asKeyword, number, integer, parameter, exact, pattern, quote, stopWord:
 		if p.dialect == 1 {
 			return p.textDialect1()
 		}

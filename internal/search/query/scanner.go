@@ -9,12 +9,12 @@ import (
 type kind uint8
 
 const (
-	end kind = iota
+	eof kind = iota
 	word
 	stopWord // only in dialect 1
 	number
-	integer // digits only; dialect 1 scans these as number
-	as      // the keyword AS
+	integer   // digits only; dialect 1 scans these as number
+	asKeyword // the keyword AS
 	isMissing
 	exact     // "several words"
 	affix     // a* *a *a*
@@ -54,7 +54,7 @@ type token struct {
 	text  string
 	value float64
 
-	prefix, suffix bool   // for an affix: there is a trailing star (a*), a leading star (*a)
+	prefix, suffix bool   // for an affix: prefix is set by a trailing star (a*), suffix by a leading star (*a)
 	isParam        bool   // for an affix or a pattern: text is the name of a parameter
 	negative       bool   // for a parameter: it is preceded by a minus
 	operator       string // for a comparison: the operator
@@ -70,8 +70,8 @@ type scanner struct {
 	queued  []token // remaining tokens of a comparison, which is scanned as a whole
 }
 
-// next returns the next token. At the end of the query, it returns a token of kind end with the offset and text of the
-// last token.
+// next returns the next token. At the end of the query, it returns an eof token with the offset and text of the last
+// token.
 func (s *scanner) next() token {
 	if len(s.queued) > 0 {
 		s.last = s.queued[0]
@@ -82,7 +82,7 @@ func (s *scanner) next() token {
 		t, n := s.scan(s.text[s.pos:])
 		t.offset += s.pos
 		s.pos += n
-		if t.kind == end {
+		if t.kind == eof {
 			continue
 		}
 		if t.kind >= quote && t.kind != arrow {
@@ -91,10 +91,10 @@ func (s *scanner) next() token {
 		s.last = t
 		return t
 	}
-	return token{kind: end, offset: s.last.offset, text: s.last.text}
+	return token{kind: eof, offset: s.last.offset, text: s.last.text}
 }
 
-// scan returns the token at the start of text and its length. The kind is end if the first byte is to be skipped.
+// scan returns the token at the start of text and its length. An eof token means that the first byte is to be skipped.
 func (s *scanner) scan(text string) (token, int) {
 	if s.dialect == 1 {
 		return scanDialect1(text)
@@ -149,7 +149,7 @@ func scanWord(text string) (token, int) {
 	case n >= w:
 		return token{kind: number, text: text[:n], value: toNumber(text[:n])}, n
 	case strings.EqualFold(text[:w], "as"):
-		return token{kind: as, text: text[:w]}, w
+		return token{kind: asKeyword, text: text[:w]}, w
 	case strings.EqualFold(text[:w], "ismissing"):
 		return token{kind: isMissing, text: text[:w]}, w
 	}
@@ -264,8 +264,8 @@ func scanCompared(text string) (token, int) {
 	return token{kind: parameter, text: text[sign+1 : n], negative: text[0] == '-'}, n
 }
 
-// scanDialect1 is scan for dialect 1, which has no parameter substitution, wildcard patterns or comparisons, and which
-// scans each word of a phrase separately. The parser detects stop words later.
+// scanDialect1 is like scan, but for dialect 1. That dialect has no parameter substitution, wildcard patterns or
+// comparisons, and each word of a phrase is a separate token. The parser detects stop words later.
 func scanDialect1(text string) (token, int) {
 	switch text[0] {
 	case '@', '$':
@@ -391,7 +391,8 @@ func exponentLen(s, signs string) int {
 	return n + d
 }
 
-// numberLenDialect1 is numberLen for dialect 1, which allows no plus sign and requires digits on both sides of a point.
+// numberLenDialect1 is like numberLen, but for dialect 1, which allows no plus sign and requires digits on both sides
+// of a decimal point.
 func numberLenDialect1(s string) int {
 	n := 0
 	if s != "" && s[0] == '-' {
@@ -423,7 +424,7 @@ func infinityLen(s string) int {
 	return n + 3
 }
 
-// infinityLenDialect1 is infinityLen for dialect 1, which accepts only lowercase.
+// infinityLenDialect1 is like infinityLen, but for dialect 1, which accepts only lowercase.
 func infinityLenDialect1(s string) int {
 	n := infinityLen(s)
 	if n > 0 && s[n-3:n] != "inf" {
@@ -438,8 +439,8 @@ func toNumber(s string) float64 {
 	return value
 }
 
-// quotedLen returns the length of the single- or double-quoted string at the start of s, including the quotes, or 0. An
-// escaped quote ends the string only if no later quote does.
+// quotedLen returns the length of the single- or double-quoted string at the start of s, including the quotes, or 0. If
+// there is no unescaped closing quote, the last escaped quote ends the string.
 func quotedLen(s string) int {
 	if s == "" || s[0] != '"' && s[0] != '\'' {
 		return 0

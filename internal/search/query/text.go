@@ -21,7 +21,7 @@ func (p *parser) text() (Node, error) {
 		return p.pattern(t, false), nil
 	case quote: // an unmatched quote makes the following token an error
 		return nil, p.unexpected()
-	case word, as, isMissing:
+	case word, asKeyword, isMissing:
 		if p.isStopWord(t.text) {
 			return nil, nil
 		}
@@ -65,7 +65,7 @@ func (p *parser) phrase(text string) Node {
 	return phrase
 }
 
-// textDialect1 is text for dialect 1, in which consecutive words bind more tightly than any operator.
+// textDialect1 is like parser.text, but for dialect 1, in which consecutive words bind more tightly than any operator.
 func (p *parser) textDialect1() (Node, error) {
 	if p.token.kind == parameter {
 		return nil, p.unexpected()
@@ -83,7 +83,7 @@ func (p *parser) textDialect1() (Node, error) {
 	return &And{defaultAttributes(), words}, nil
 }
 
-// words parses a sequence of words in dialect 1. Outside of quotes, only the first two may be numbers.
+// words parses a sequence of words in dialect 1. Outside of quotes, only the first two words may be numbers.
 func (p *parser) words(quoted bool) []Node {
 	var words []Node
 	for {
@@ -170,7 +170,7 @@ func (p *parser) term() (token, error) {
 	t := p.token
 	switch t.kind {
 	case word, number, integer:
-	case as, isMissing, exact:
+	case asKeyword, isMissing, exact:
 		t.kind = word
 	case parameter:
 		if p.dialect == 1 {
@@ -188,14 +188,14 @@ func unescape(s string) string {
 	return removeEscapes(s, func(next byte) bool { return isPunctuation(next) || isSpace(next) })
 }
 
-// removeEscapes removes each backslash that precedes a byte for which escapes returns true.
-func removeEscapes(s string, escapes func(next byte) bool) string {
+// removeEscapes removes each backslash that precedes a byte for which isEscapable returns true.
+func removeEscapes(s string, isEscapable func(next byte) bool) string {
 	if strings.IndexByte(s, '\\') < 0 {
 		return s
 	}
 	b := make([]byte, 0, len(s))
 	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+1 < len(s) && escapes(s[i+1]) {
+		if s[i] == '\\' && i+1 < len(s) && isEscapable(s[i+1]) {
 			i++
 		}
 		b = append(b, s[i])

@@ -43,8 +43,8 @@ func (p *parser) knn(filter Node) (Node, error) {
 	if !strings.EqualFold(command.text, "KNN") {
 		return nil, errorAt("Syntax error: Expecting Vector Similarity command", command)
 	}
-	n := &KNN{Attributes: defaultAttributes(), Child: filter, Field: f.numbers[0], Vector: p.param(vector.text)}
-	n.K, n.VectorName = p.count(k), vector.text // if both are invalid, Redis reports the vector
+	n := &KNN{Attributes: defaultAttributes(), Child: filter, Field: f.indexes[0], Vector: p.param(vector.text)}
+	n.K, n.VectorName = p.count(k), vector.text // if K and the vector are both invalid, Redis reports the vector
 	n.DistanceField = "__" + f.names[0].text + "_score"
 	if err := p.knnOptions(n); err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func ParseShardRatio(text string) (float64, error) {
 func (p *parser) name() (token, error) {
 	t := p.token
 	switch t.kind {
-	case word, as, isMissing, exact:
+	case word, asKeyword, isMissing, exact:
 		p.advance()
 		return t, nil
 	}
@@ -91,7 +91,7 @@ func (p *parser) name() (token, error) {
 
 // knnOptions parses the options of a KNN clause and its closing bracket.
 func (p *parser) knnOptions(n *KNN) error {
-	for p.token.kind != as && p.token.kind != closeBracket {
+	for p.token.kind != asKeyword && p.token.kind != closeBracket {
 		name, err := p.name()
 		if err != nil {
 			return err
@@ -106,7 +106,7 @@ func (p *parser) knnOptions(n *KNN) error {
 		}
 		n.Settings = append(n.Settings, Attribute{name.text, text})
 	}
-	if p.accept(as) {
+	if p.accept(asKeyword) {
 		name, err := p.term()
 		if err != nil {
 			return err

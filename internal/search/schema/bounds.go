@@ -18,8 +18,8 @@ const (
 	maxEpsilon = math.MaxFloat32
 )
 
-// Clamp replaces the values in args that exceed their bounds with those bounds, so that Parse accepts a definition that
-// an earlier version, or Redis, has accepted. It returns a description of each change. Other errors are left to Parse.
+// Clamp replaces out-of-range values in args with their limits, so that Parse accepts a definition that Redis or an
+// earlier release has accepted. It returns a description of each change. Other errors are left to Parse.
 func Clamp(args [][]byte) (changes []string) {
 	p := parser{Reader: arguments.Reader{Args: args}, clamps: true}
 	_, _ = p.schema()
@@ -40,9 +40,9 @@ func (p *parser) extension(s *Schema) (*Schema, error) {
 	return &extended, p.fields(&extended)
 }
 
-// bound checks the magnitude of the option value that was just parsed. It returns the reason for rejecting the value,
-// or "" if the value is within the limit or was clamped to it.
-func (p *parser) bound(option string, value, limit float64) (reason string) {
+// checkBound checks the magnitude of the option value that was just parsed. It returns the reason for rejecting the
+// value, or "" if the value is within the limit or was clamped to it.
+func (p *parser) checkBound(option string, value, limit float64) (reason string) {
 	if math.Abs(value) <= limit {
 		return ""
 	}
@@ -56,7 +56,8 @@ func (p *parser) bound(option string, value, limit float64) (reason string) {
 }
 
 // checkFieldFlags rejects MAXTEXTFIELDS combined with NOFIELDS, as Redis 8.8 does. Earlier versions accepted the
-// combination, so Clamp removes MAXTEXTFIELDS instead, by overwriting it with a second NOFIELDS.
+// combination. When called for Clamp, checkFieldFlags therefore removes MAXTEXTFIELDS instead of failing, by
+// overwriting it with a second NOFIELDS.
 func (p *parser) checkFieldFlags(s *Schema) error {
 	if !s.MaxTextFields || !s.NoFields {
 		return nil

@@ -50,14 +50,14 @@ func (p *parser) schema() (*Schema, error) {
 	if err := p.fields(s); err != nil {
 		return nil, err
 	}
-	if s.textFields() > narrowTextFields && !s.NoFields {
+	if s.textFields() > maxTextFieldsThreshold && !s.NoFields {
 		s.MaxTextFields = true
 	}
 	return s, nil
 }
 
-// narrowTextFields is the number of TEXT fields above which Redis enables MAXTEXTFIELDS for a new index.
-const narrowTextFields = 32
+// maxTextFieldsThreshold is the number of TEXT fields above which Redis enables MAXTEXTFIELDS for a new index.
+const maxTextFieldsThreshold = 32
 
 // textFields returns the number of TEXT fields that are indexed.
 func (s *Schema) textFields() (n int) {
@@ -69,7 +69,8 @@ func (s *Schema) textFields() (n int) {
 	return n
 }
 
-// Extend implements FT.ALTER. It returns a copy of s with the fields in args, the arguments after SCHEMA ADD.
+// Extend implements FT.ALTER. It returns a copy of s with additional fields. args holds the arguments that follow
+// SCHEMA ADD.
 func (s *Schema) Extend(args [][]byte) (*Schema, error) {
 	p := parser{Reader: arguments.Reader{Args: args}}
 	return p.extension(s)
@@ -110,7 +111,7 @@ func (p *parser) text(option string) (string, error) {
 }
 
 // list consumes a count followed by that many arguments, and returns the arguments.
-func (p *parser) list(option string) (all []string, err error) {
+func (p *parser) list(option string) (values []string, err error) {
 	n, reason := p.integer(0)
 	if reason != "" {
 		return nil, arguments.BadArgs(option, reason)
@@ -118,12 +119,12 @@ func (p *parser) list(option string) (all []string, err error) {
 	if n > p.Remaining() {
 		return nil, arguments.BadArgs(option, arguments.ReasonMissing)
 	}
-	all = make([]string, 0, n)
+	values = make([]string, 0, n)
 	for _, a := range p.Args[p.Pos : p.Pos+n] {
-		all = append(all, string(a))
+		values = append(values, string(a))
 	}
 	p.Pos += n
-	return all, nil
+	return values, nil
 }
 
 const maxStopWords = 1024 // as in Redis, further words are ignored
@@ -185,8 +186,8 @@ func (p *parser) option(s *Schema) (err error) {
 	return err
 }
 
-// fieldName parses an option whose value is a field name. An empty name is ignored. It must not cancel an earlier
-// occurrence of the option, which FT.ADD may have prepended to a stored definition.
+// fieldName parses an option whose value is a field name. An empty name is ignored, so that it does not override an
+// earlier occurrence of the option. FT.ADD may have prepended such an occurrence to a stored definition.
 func (p *parser) fieldName(option string, name *string) error {
 	text, err := p.text(option)
 	if text != "" {
@@ -368,7 +369,7 @@ func (p *parser) textOptions(f *Field) error {
 		case p.Accept("WEIGHT"):
 			weight, reason := p.number()
 			if reason == "" {
-				reason = p.bound("WEIGHT", weight, maxWeight)
+				reason = p.checkBound("WEIGHT", weight, maxWeight)
 			}
 			if reason != "" {
 				return arguments.BadArgs("weight", reason)

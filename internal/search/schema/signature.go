@@ -2,7 +2,8 @@ package schema
 
 import "fmt"
 
-// signatureFormat is the format of GoString. RDB files contain it, so its labels must not follow renames of fields.
+// signatureFormat is the format string of GoString. The output is stored in RDB files, so the labels must stay the same
+// even if the fields of Schema are renamed.
 const signatureFormat = "schema.Schema{JSON:%#v, Prefixes:%#v, Filter:%#v, Language:%#v, LanguageField:%#v, " +
 	"Score:%#v, ScoreField:%#v, PayloadField:%#v, StopWords:%#v, Synonyms:%#v, MaxTextFields:%#v, NoOffsets:%#v, " +
 	"NoHighlight:%#v, NoFields:%#v, NoFrequencies:%#v, SkipInitialScan:%#v, IndexAll:%#v, Temporary:%#v, " +
@@ -10,7 +11,7 @@ const signatureFormat = "schema.Schema{JSON:%#v, Prefixes:%#v, Filter:%#v, Langu
 
 // GoString implements fmt.GoStringer. The result is stored with persisted index segments as the signature of their
 // schema. Segments with a different signature are discarded, so any change to this text makes servers rebuild their
-// indexes after an upgrade. The text includes the field names of the type Field.
+// indexes after an upgrade. Renaming a member of the Field struct is such a change, because %#v prints its name.
 func (s Schema) GoString() string {
 	return fmt.Sprintf(signatureFormat, s.JSON, s.Prefixes, s.Filter, s.Language, s.LanguageField,
 		s.Score, s.ScoreField, s.PayloadField, s.StopWords, s.Synonyms, s.MaxTextFields, s.NoOffsets,

@@ -95,9 +95,9 @@ func (s Synonyms) With(group string, words []string) Synonyms {
 	top := synonymLayer{map[string][]string{}, s.totals()}
 	for _, word := range words {
 		word = analysis.LowerString(word)
-		before := s.Groups([]byte(word))
-		if top.groups[word] == nil && !slices.Contains(before, group) {
-			top.add(word, before, group)
+		oldGroups := s.Groups([]byte(word))
+		if top.groups[word] == nil && !slices.Contains(oldGroups, group) {
+			top.add(word, oldGroups, group)
 		}
 	}
 	if len(top.groups) == 0 {
@@ -112,13 +112,13 @@ func (s Synonyms) With(group string, words []string) Synonyms {
 	return append(slices.Clip(s), top)
 }
 
-// add records that word, whose previous groups are before, now also belongs to group.
-func (l *synonymLayer) add(word string, before []string, group string) {
+// add records that word now belongs to group, in addition to oldGroups.
+func (l *synonymLayer) add(word string, oldGroups []string, group string) {
 	hash := xxh3.HashString(word)
-	for _, earlier := range before {
+	for _, earlier := range oldGroups {
 		hash = xxh3.HashStringSeed(earlier, hash)
 	}
-	if before == nil {
+	if oldGroups == nil {
 		l.words++
 		l.bytes += synonymWordBytes + len(word)
 	} else {
@@ -126,5 +126,5 @@ func (l *synonymLayer) add(word string, before []string, group string) {
 	}
 	l.fingerprint += xxh3.HashStringSeed(group, hash)
 	l.bytes += groupBytes
-	l.groups[word] = slices.Concat(before, []string{group})
+	l.groups[word] = slices.Concat(oldGroups, []string{group})
 }

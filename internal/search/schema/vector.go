@@ -133,7 +133,7 @@ func (p *parser) vectorOption(v *Vector) error {
 	case name == "M" && graph, name == "GRAPH_MAX_DEGREE" && graph:
 		v.M, reason = p.integer(1)
 		if reason == "" {
-			reason = p.bound(name, float64(v.M), maxM)
+			reason = p.checkBound(name, float64(v.M), maxM)
 		}
 	case name == "EF_CONSTRUCTION" && graph, name == "CONSTRUCTION_WINDOW_SIZE" && graph:
 		v.EFConstruction, reason = p.integer(1)
@@ -145,7 +145,7 @@ func (p *parser) vectorOption(v *Vector) error {
 			reason = arguments.ReasonBounds
 		}
 		if reason == "" {
-			reason = p.bound(name, v.Epsilon, maxEpsilon)
+			reason = p.checkBound(name, v.Epsilon, maxEpsilon)
 		}
 	case name == "RERANK" && v.Algorithm == "HNSW": // ignored, because distances in replies are always exact
 		_, reason = p.choice("TRUE")

@@ -28,7 +28,7 @@ func (s Bitset) AddAll(docs []uint16) {
 	}
 }
 
-// Fill sets s to all of the first n documents. s must be sized for exactly n documents.
+// Fill adds the documents 0 to n-1 to s, which must be sized for exactly n documents.
 func (s Bitset) Fill(n int) {
 	for i := range s {
 		s[i] = ^uint64(0)
@@ -48,16 +48,16 @@ func (s Bitset) Invert(n int) {
 	}
 }
 
-// And intersects s with other.
-func (s Bitset) And(other Bitset) {
-	for i, w := range other[:len(s)] {
+// And sets s to the intersection of s and t.
+func (s Bitset) And(t Bitset) {
+	for i, w := range t[:len(s)] {
 		s[i] &= w
 	}
 }
 
-// Or adds the documents of other to s.
-func (s Bitset) Or(other Bitset) {
-	for i, w := range other[:len(s)] {
+// Or adds the documents of t to s.
+func (s Bitset) Or(t Bitset) {
+	for i, w := range t[:len(s)] {
 		s[i] |= w
 	}
 }
@@ -70,9 +70,9 @@ func (s Bitset) OrAnd(a, b Bitset) {
 	}
 }
 
-// AndNot removes the documents of other from s. other may be shorter than s.
-func (s Bitset) AndNot(other Bitset) {
-	for i, w := range other[:min(len(s), len(other))] {
+// AndNot removes the documents of t from s. t may be shorter than s.
+func (s Bitset) AndNot(t Bitset) {
+	for i, w := range t[:min(len(s), len(t))] {
 		s[i] &^= w
 	}
 }

@@ -31,8 +31,8 @@ import (
 // some document. TestPersistedFormatIsStable detects many such changes.
 const formatVersion = 3
 
-// schemaSignature returns everything that a document's postings depend on, apart from the document itself and what its
-// fingerprint covers. Persisted segments with a different signature are discarded.
+// schemaSignature encodes the settings that affect a document's postings and are not covered by the document's
+// fingerprint. Persisted segments with a different signature are discarded.
 func schemaSignature(s *schema.Schema) []byte {
 	def := *s
 	def.Synonyms, def.Fields = nil, slices.Clone(s.Fields)
@@ -51,7 +51,7 @@ func CanPersist(def *schema.Schema) bool {
 // Encode writes flushed segments and the salt of their fingerprints to w, and returns the first write error. It writes
 // neither document IDs nor tombstones, and needs no lock.
 func Encode(w io.Writer, def *schema.Schema, salt uint64, segments []*Segment) error {
-	c := codec{to: w}
+	c := codec{w: w}
 	c.header(schemaSignature(def), salt, len(segments))
 	for _, s := range segments {
 		s.codeArrays(&c)
@@ -68,7 +68,7 @@ func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint
 		readers[i] = bytes.NewReader(chunk)
 		c.remaining += len(chunk)
 	}
-	c.from = io.MultiReader(readers...)
+	c.r = io.MultiReader(readers...)
 	signature, salt, n := c.header(nil, 0, 0)
 	if c.err != nil || !bytes.Equal(signature, schemaSignature(def)) || !CanPersist(def) {
 		return nil, 0, c.err
@@ -89,7 +89,8 @@ func Decode(chunks [][]byte, def *schema.Schema) (segments []*Segment, salt uint
 	return segments, salt, nil
 }
 
-// completeAll calls complete on decoded segments. That takes longer than decoding them, so it uses all cores.
+// completeAll validates the decoded segments and rebuilds their derived data. That takes longer than decoding them, so
+// it uses all cores.
 func completeAll(segments []*Segment, def *schema.Schema) error {
 	var workers sync.WaitGroup
 	errs, next := make([]error, len(segments)), atomic.Int64{}
@@ -125,9 +126,9 @@ func (s *Segment) complete(def *schema.Schema) (err error) {
 // codec encodes or decodes arrays, so that a single function describes the format for both directions. After an error,
 // its methods do nothing.
 type codec struct {
-	to        io.Writer // nil when decoding
-	from      io.Reader
-	remaining int // bytes left in from
+	w         io.Writer // nil when decoding
+	r         io.Reader
+	remaining int // bytes left in the reader
 	err       error
 }
 
@@ -150,7 +151,7 @@ func codeArray[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 	const batch = 1 << 14 // elements converted at a time
 	n := []uint32{uint32(len(*s))}
 	c.transfer(n)
-	if c.to == nil && c.err == nil {
+	if c.w == nil && c.err == nil {
 		size := int64(n[0]) * int64(binary.Size(T(0)))
 		c.remaining -= 4
 		if size > int64(c.remaining) {
@@ -169,10 +170,10 @@ func codeArray[T byte | uint16 | uint32 | uint64 | float64](c *codec, s *[]T) {
 func (c *codec) transfer(numbers any) {
 	switch {
 	case c.err != nil:
-	case c.to != nil:
-		c.err = binary.Write(c.to, binary.LittleEndian, numbers)
+	case c.w != nil:
+		c.err = binary.Write(c.w, binary.LittleEndian, numbers)
 	default:
-		c.err = binary.Read(c.from, binary.LittleEndian, numbers)
+		c.err = binary.Read(c.r, binary.LittleEndian, numbers)
 	}
 }
 
@@ -181,7 +182,7 @@ func (c *codec) packedInts(a *PackedInts) {
 	head := []uint32{uint32(a.n), a.base, uint32(a.unusedBits)}
 	codeArray(c, &head)
 	codeArray(c, &a.words)
-	if c.to != nil || c.err != nil {
+	if c.w != nil || c.err != nil {
 		return
 	}
 	if len(head) != 3 || head[0] > math.MaxInt32 || head[2] >= 32 {
@@ -201,7 +202,7 @@ func (c *codec) infos(infos *[]PostingInfo) {
 		numbers = append(numbers, uint64(info.Freq)<<32|uint64(info.NumPositions), info.Fields[0], info.Fields[1])
 	}
 	codeArray(c, &numbers)
-	for ; c.to == nil && len(numbers) >= 3; numbers = numbers[3:] {
+	for ; c.w == nil && len(numbers) >= 3; numbers = numbers[3:] {
 		fields := FieldMask{numbers[1], numbers[2]}
 		*infos = append(*infos, PostingInfo{uint32(numbers[0] >> 32), uint32(numbers[0]), fields})
 	}
@@ -212,7 +213,7 @@ func (c *codec) infos(infos *[]PostingInfo) {
 func (s *Segment) codeArrays(c *codec) {
 	records := []uint32{uint32(s.Records)}
 	codeArray(c, &records)
-	if c.to == nil && len(records) == 1 {
+	if c.w == nil && len(records) == 1 {
 		s.Records = int(records[0])
 	}
 	codeArray(c, &s.keyPrefix)
@@ -267,7 +268,7 @@ func (s *Segment) derive(def *schema.Schema) {
 	s.finish(def)
 }
 
-// deriveDocSizes estimates the DocData.Size that each document of a decoded segment had.
+// deriveDocSizes estimates the size of each document of a decoded segment, because DocData.Size is not persisted.
 func (s *Segment) deriveDocSizes() {
 	sizes := make([]int, s.Len())
 	for i := range s.Terms.Len() {

@@ -37,9 +37,9 @@ func firstEntry(docs []uint16, doc uint16) int {
 }
 
 // reserve sizes an empty column for the combined entries of other columns.
-func (c *Column) reserve(like ...*Column) {
+func (c *Column) reserve(sources ...*Column) {
 	var docs, numbers, nodes int
-	for _, other := range like {
+	for _, other := range sources {
 		docs, numbers, nodes = docs+len(other.Docs), numbers+len(other.Numbers), nodes+len(other.Nodes)
 	}
 	c.Docs, c.Numbers = slices.Grow(c.Docs, docs), slices.Grow(c.Numbers, numbers)
@@ -54,7 +54,8 @@ func (c *Column) add(doc uint16, numbers []float64, nodes []uint32) {
 	c.Nodes = append(c.Nodes, nodes...)
 }
 
-// identityDocs returns the numbers from 0 to MaxDocs-1. Columns with one entry per document share this slice.
+// identityDocs returns the numbers from 0 to MaxDocs-1. Columns with one entry per document share this slice as their
+// Docs.
 var identityDocs = sync.OnceValue(func() []uint16 {
 	docs := make([]uint16, MaxDocs)
 	for i := range docs {

@@ -4,7 +4,7 @@
 // # Documents
 //
 // A document has two identifiers. Its ID is a uint64 that is unique in the index and survives merges. Its document
-// number is a uint16, its position in the segment. Parameters named doc are document numbers.
+// number is its position in the segment, as a uint16. Parameters named doc are document numbers.
 //
 // # Contents
 //
@@ -19,13 +19,13 @@
 //
 // # Life cycle
 //
-// [New] returns an open segment, which accepts documents. It has an unsorted term dictionary and no posting lists; its
-// owner keeps the tokens in a write buffer. A [Flusher] turns an open segment into a flushed segment, which is
+// [New] returns an open segment, which accepts documents. It has an unsorted term dictionary and no posting lists; the
+// caller keeps the tokens in a write buffer. A [Flusher] turns an open segment into a flushed segment, which is
 // immutable except for its tombstones. [Merge] combines flushed segments and drops their deleted documents. [Encode]
 // and [Decode] convert flushed segments to and from the persisted format.
 //
 // # Concurrency
 //
-// The owner must hold its own lock while it modifies a segment or calls [Segment.View]. The resulting [View] can be
-// read without that lock, because arrays are append-only and tombstones are copied on write.
+// The caller must hold a lock while it modifies a segment or calls [Segment.View]. The resulting [View] can be read
+// without that lock, because arrays are append-only and tombstones are copied on write.
 package segment

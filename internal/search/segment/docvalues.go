@@ -7,9 +7,10 @@ import (
 )
 
 // Doc values, as in Lucene, are field values stored by document. They let a reply show NUMERIC, TAG and SORTABLE fields
-// as of the search's snapshot, without reading keys. Most values are in the segment anyway: numbers in the field's
-// column, and sortable texts as sort keys. Only values that cannot be reproduced from those are stored separately, in a
-// dictionary-encoded column: the text of a TAG field, a sortable text with uppercase letters, and a SourceValue.
+// as of the search's snapshot, without reading the keyspace. Most values are in the segment anyway: numbers in the
+// field's column, and sortable texts as sort keys. Only values that cannot be reproduced from those are stored
+// separately, in a dictionary-encoded column. These are the text of a TAG field, sortable texts with uppercase letters,
+// and values of kind SourceValue.
 
 // DocValues gives access to the doc values of one document. It keeps the document's segment in memory: see Detach.
 type DocValues struct {
@@ -65,19 +66,19 @@ func (d DocValues) Number(field int) (f float64, ok bool) {
 }
 
 // Detach copies the given fields of n documents into a new, minimal segment and points the documents' handles at the
-// copy. The handles then no longer keep their original segments in memory. The function handle returns the handle of
-// the i-th document. n must not exceed MaxDocs. Detach returns the size of the copy in bytes.
-func Detach(def *schema.Schema, fields []int, n int, handle func(i int) *DocValues) int {
-	to := New(len(def.Fields))
+// copy. The handles then no longer keep their original segments in memory. handleAt returns the handle of the i-th
+// document. n must not exceed MaxDocs. Detach returns the size of the copy in bytes.
+func Detach(def *schema.Schema, fields []int, n int, handleAt func(i int) *DocValues) int {
+	dst := New(len(def.Fields))
 	for _, field := range fields {
 		for i := range n {
-			to.addDocValue(field, uint16(i), handle(i).Get(field))
+			dst.addDocValue(field, uint16(i), handleAt(i).Get(field))
 		}
 	}
 	for i := range n {
-		*handle(i) = to.DocValues(uint16(i))
+		*handleAt(i) = dst.DocValues(uint16(i))
 	}
-	return int(to.Memory().Bytes)
+	return int(dst.Memory().Bytes)
 }
 
 func (s *Segment) addDocValue(field int, doc uint16, v DocValue) {
@@ -96,7 +97,7 @@ type storedValues struct {
 	docs       []uint16   // ascending
 	ordinals   PackedInts // ordinals[i] is the index of the entry of docs[i]
 	entries    []byte
-	ends       PackedInts // end offset of each entry in entries
+	ends       PackedInts // end offset of each entry in s.entries
 	sharesDocs bool       // docs is a prefix of identityDocs
 }
 
@@ -163,24 +164,24 @@ func (s *storedValues) valid(n int) bool {
 
 // addStored copies the stored values of the live documents to the new segment and deduplicates their entries.
 func (m *merger) addStored() {
-	for field := range m.to.stored {
-		to, ordinals := &m.to.stored[field], map[string]uint32{}
-		for v := range m.from {
-			from := &m.from[v].stored[field]
-			for i, doc := range from.docs {
+	for field := range m.dst.stored {
+		dst, ordinals := &m.dst.stored[field], map[string]uint32{}
+		for v := range m.sources {
+			src := &m.sources[v].stored[field]
+			for i, doc := range src.docs {
 				YieldAt(i)
-				newDoc, entry := m.docMaps[v][doc], from.at(i)
+				newDoc, entry := m.docMaps[v][doc], src.at(i)
 				if newDoc < 0 {
 					continue
 				}
 				if ordinal, ok := ordinals[string(entry)]; ok {
-					to.addOrdinal(uint16(newDoc), ordinal)
+					dst.addOrdinal(uint16(newDoc), ordinal)
 				} else {
-					ordinals[string(entry)] = to.add(uint16(newDoc), entry)
+					ordinals[string(entry)] = dst.add(uint16(newDoc), entry)
 				}
 			}
 		}
-		to.docs, to.entries = trimmed(to.docs), trimmed(to.entries)
-		to.ordinals, to.ends = to.ordinals.compact(), to.ends.compact()
+		dst.docs, dst.entries = trimmed(dst.docs), trimmed(dst.entries)
+		dst.ordinals, dst.ends = dst.ordinals.compact(), dst.ends.compact()
 	}
 }

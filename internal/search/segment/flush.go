@@ -2,9 +2,9 @@ package segment
 
 import "vermilion/internal/search/schema"
 
-// Flusher builds a flushed segment from an open segment. It copies the live documents itself. The caller supplies the
-// postings from its write buffer: it calls Reserve, then AddTerm for each term in sorted order, and then Finish. A
-// Flusher needs no lock.
+// Flusher builds an immutable, flushed segment from an open segment. The Flusher copies the live documents, and the
+// caller supplies the postings from its write buffer. The caller must call Reserve, then AddTerm for each term in
+// sorted order, and then Finish. A Flusher needs no lock.
 type Flusher struct {
 	merger *merger
 	schema *schema.Schema
@@ -12,9 +12,9 @@ type Flusher struct {
 }
 
 // NewFlusher returns a Flusher for a view of an open segment.
-func NewFlusher(def *schema.Schema, from View, format *PostingFormat) *Flusher {
-	f := &Flusher{merger: newMerger(def, []View{from}), schema: def, format: format}
-	f.merger.to.infoTable.Infos = format.Singles
+func NewFlusher(def *schema.Schema, src View, format *PostingFormat) *Flusher {
+	f := &Flusher{merger: newMerger(def, []View{src}), schema: def, format: format}
+	f.merger.dst.infoTable.Infos = format.Singles
 	return f
 }
 
@@ -29,7 +29,7 @@ func (f *Flusher) Reserve(n int) {
 // AddTerm adds the posting list of a term. The occurrences must use the new document numbers and be sorted by document
 // and position. A term without occurrences is dropped.
 func (f *Flusher) AddTerm(term []byte, occurrences []Occurrence) {
-	f.merger.postings.Add(occurrences, TermKind(term) == KindText, f.format, &f.merger.to.infoTable)
+	f.merger.postings.Add(occurrences, TermKind(term) == KindText, f.format, &f.merger.dst.infoTable)
 	f.merger.endTerm(term)
 }
 

@@ -8,8 +8,9 @@ import (
 	"vermilion/internal/search/bm25"
 )
 
-// Impacts holds the score bounds of a long posting list, for MaxScore pruning. Postings are ranked by normPerFreq: the
-// lower it is, the higher the posting's BM25 score.
+// Impacts holds the score bounds of a long posting list, for MaxScore pruning. Postings are ranked by normPerFreq,
+// which is the document's length norm divided by the term frequency. The lower that value, the higher the posting's
+// BM25 score.
 type Impacts struct {
 	// Top lists the highest-scoring postings, best first.
 	Top    []Impact
@@ -21,8 +22,8 @@ const (
 	impactsOverhead = 60  // bytes of an Impacts without postings, including its map entry
 )
 
-// topDivisor sets the size of Impacts.Top: about 1/topDivisor of a dense list, and half as much of other lists to save
-// memory.
+// topDivisor sets the size of Impacts.Top. It holds about 1/topDivisor of the postings of a list that has a bitset (a
+// dense list). For other lists the fraction is halved, to save memory.
 const topDivisor = 8
 
 // normPerFreq returns BM25's length norm divided by the term frequency f. A posting's score follows from it:
@@ -32,8 +33,8 @@ func normPerFreq(f float64, length uint32, avgLength float64) float64 {
 	return bm25.LengthNorm(length, avgLength) / f
 }
 
-// Impact is an element of Impacts.Top. Its lower 16 bits are the document number. Its upper 16 bits are the upper bits
-// of normPerFreq as a float32, so that ascending order puts the best posting first.
+// Impact is an element of Impacts.Top. Its lower 16 bits are the document number. Its upper 16 bits are normPerFreq as
+// a truncated float32, so that ascending order puts the best posting first.
 type Impact uint32
 
 // NormPerFreq returns a value slightly below the posting's exact normPerFreq, which gives an upper bound of its score.

@@ -10,31 +10,31 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Merge returns a new flushed segment with the live documents of from, which must be views of flushed segments in ID
+// Merge returns a new flushed segment with the live documents of sources, which must be views of flushed segments in ID
 // order. The result must not exceed MaxDocs documents. Merge needs no lock.
-func Merge(def *schema.Schema, from []View) *Segment {
-	m := newMerger(def, from)
+func Merge(def *schema.Schema, sources []View) *Segment {
+	m := newMerger(def, sources)
 	m.mergePostings()
 	return m.build(def)
 }
 
 // merger builds a flushed segment from the live documents of one or more views.
 type merger struct {
-	from        []View
+	sources     []View
 	docMaps     [][]int32 // by view and document number: the number in the new segment, or -1 if deleted
-	to          *Segment
-	termsSeen   int            // calls of endTerm, for yielding
+	dst         *Segment
+	termsSeen   int            // number of endTerm calls, used to yield the CPU periodically
 	entriesDone int            // number of postings in the completed lists
 	postings    PostingsWriter // the new segment's postings; info IDs are staged here until they are bit-packed
 }
 
 // newMerger returns a merger that has copied everything except the terms and postings.
-func newMerger(def *schema.Schema, from []View) *merger {
-	m := &merger{from: from, to: New(len(def.Fields))}
-	m.to.open = false
+func newMerger(def *schema.Schema, sources []View) *merger {
+	m := &merger{sources: sources, dst: New(len(def.Fields))}
+	m.dst.open = false
 	m.reserve()
-	for v := range from {
-		m.addDocuments(&from[v])
+	for v := range sources {
+		m.addDocuments(&sources[v])
 	}
 	m.addStored()
 	return m
@@ -43,8 +43,8 @@ func newMerger(def *schema.Schema, from []View) *merger {
 // build returns the new segment after all terms were added.
 func (m *merger) build(def *schema.Schema) *Segment {
 	m.trim()
-	m.to.finish(def)
-	return m.to
+	m.dst.finish(def)
+	return m.dst
 }
 
 // finish builds the derived structures that speed up searches in a flushed segment.
@@ -67,89 +67,89 @@ func (s *Segment) finish(def *schema.Schema) {
 }
 
 // addDocuments copies the keys, statistics, columns and sort keys of the live documents of a view.
-func (m *merger) addDocuments(from *View) {
-	docMap, key := make([]int32, from.MaxDoc), []byte(nil)
-	sizeBefore := m.to.totalDocSize
+func (m *merger) addDocuments(src *View) {
+	docMap, key := make([]int32, src.MaxDoc), []byte(nil)
+	sizeBefore := m.dst.totalDocSize
 	for doc := range docMap {
 		YieldAt(doc)
 		docMap[doc] = -1
-		if d := uint16(doc); !from.IsDeleted(d) {
-			docMap[doc] = int32(m.to.Len())
-			key = from.AppendKey(key[:0], d)
-			m.to.addDocument(from.ID(d), key, from.Score(d), from.Length(d), from.MaxFreq(d))
-			m.to.addDocSize(from.docSize(d))
-			m.to.fingerprints = append(m.to.fingerprints, from.fingerprints[doc])
+		if d := uint16(doc); !src.IsDeleted(d) {
+			docMap[doc] = int32(m.dst.Len())
+			key = src.AppendKey(key[:0], d)
+			m.dst.addDocument(src.ID(d), key, src.Score(d), src.Length(d), src.MaxFreq(d))
+			m.dst.addDocSize(src.docSize(d))
+			m.dst.fingerprints = append(m.dst.fingerprints, src.fingerprints[doc])
 		}
 	}
-	for i := range from.Columns {
-		c := &from.Columns[i]
+	for i := range src.Columns {
+		c := &src.Columns[i]
 		for k, doc := range c.Docs {
 			YieldAt(k)
-			if to := docMap[doc]; to >= 0 && c.Nodes != nil {
-				m.to.Columns[i].add(uint16(to), nil, c.Nodes[k:k+1])
-			} else if to >= 0 {
-				m.to.Columns[i].add(uint16(to), c.Numbers[k:k+1], nil)
+			if newDoc := docMap[doc]; newDoc >= 0 && c.Nodes != nil {
+				m.dst.Columns[i].add(uint16(newDoc), nil, c.Nodes[k:k+1])
+			} else if newDoc >= 0 {
+				m.dst.Columns[i].add(uint16(newDoc), c.Numbers[k:k+1], nil)
 			}
 		}
 	}
-	for i := range from.sortKeys {
-		sortKeys := &from.sortKeys[i]
+	for i := range src.sortKeys {
+		sortKeys := &src.sortKeys[i]
 		for k, doc := range sortKeys.docs {
-			if to := docMap[doc]; to >= 0 {
-				m.to.sortKeys[i].add(uint16(to), sortKeys.at(k))
+			if newDoc := docMap[doc]; newDoc >= 0 {
+				m.dst.sortKeys[i].add(uint16(newDoc), sortKeys.at(k))
 			}
 		}
 	}
 	m.docMaps = append(m.docMaps, docMap)
-	live := from.MaxDoc - from.Deleted.Count()
-	m.to.Records += from.Records * live / max(1, from.MaxDoc)
-	liveFraction := float64(m.to.totalDocSize-sizeBefore) / float64(max(1, from.totalDocSize))
-	m.to.Size += int(float64(from.Size) * liveFraction)
+	live := src.MaxDoc - src.Deleted.Count()
+	m.dst.Records += src.Records * live / max(1, src.MaxDoc)
+	liveFraction := float64(m.dst.totalDocSize-sizeBefore) / float64(max(1, src.totalDocSize))
+	m.dst.Size += int(float64(src.Size) * liveFraction)
 }
 
 // reserve sizes the arrays of the new segment for the contents of all views.
 func (m *merger) reserve() {
 	var live, keys, terms, text int
-	for v := range m.from {
-		from := &m.from[v]
-		n := from.MaxDoc - from.Deleted.Count()
-		live, keys = live+n, keys+len(from.keySuffixes)+n*len(from.keyPrefix)
-		terms, text = terms+from.Terms.Len(), text+len(from.Terms.text)
+	for v := range m.sources {
+		src := &m.sources[v]
+		n := src.MaxDoc - src.Deleted.Count()
+		live, keys = live+n, keys+len(src.keySuffixes)+n*len(src.keyPrefix)
+		terms, text = terms+src.Terms.Len(), text+len(src.Terms.text)
 	}
-	m.to.reserve(live, keys)
-	columns := make([]*Column, len(m.from))
-	for i := range m.to.Columns {
-		for v := range m.from {
-			columns[v] = &m.from[v].Columns[i]
+	m.dst.reserve(live, keys)
+	columns := make([]*Column, len(m.sources))
+	for i := range m.dst.Columns {
+		for v := range m.sources {
+			columns[v] = &m.sources[v].Columns[i]
 		}
-		m.to.Columns[i].reserve(columns...)
+		m.dst.Columns[i].reserve(columns...)
 	}
-	m.to.postings.docEnds.reserve(terms)
-	m.to.postings.positionEnds.reserve(terms)
-	m.to.Terms.reserve(terms, text)
+	m.dst.postings.docEnds.reserve(terms)
+	m.dst.postings.positionEnds.reserve(terms)
+	m.dst.Terms.reserve(terms, text)
 }
 
 // trim moves the postings into the new segment, bit-packs its arrays and drops their unused capacity.
 func (m *merger) trim() {
-	m.to.factorKeyPrefix()
-	l, dict := &m.to.postings, &m.to.Terms
+	m.dst.factorKeyPrefix()
+	l, dict := &m.dst.postings, &m.dst.Terms
 	l.docs = trimmed(m.postings.docs)
 	l.positions = trimmed(m.postings.positions)
 	l.infoIDs.words = trimmed(l.infoIDs.words)
-	arrays := append(m.to.persistedDocArrays(),
-		&m.to.docSizes, &m.to.idGaps[0], &m.to.idGaps[1], &l.docEnds, &l.positionEnds, &dict.ends)
+	arrays := append(m.dst.persistedDocArrays(),
+		&m.dst.docSizes, &m.dst.idGaps[0], &m.dst.idGaps[1], &l.docEnds, &l.positionEnds, &dict.ends)
 	for _, a := range arrays {
 		cores.Yield()
 		*a = a.compact()
 	}
 	dict.text = trimmed(dict.text)
-	for i := range m.to.Columns {
-		c := &m.to.Columns[i]
+	for i := range m.dst.Columns {
+		c := &m.dst.Columns[i]
 		c.Docs, c.Numbers, c.Nodes = trimmed(c.Docs), trimmed(c.Numbers), trimmed(c.Nodes)
 	}
 }
 
-// factorKeyPrefix moves the longest common prefix of all keys to keyPrefix. keyEnds must still be full-width.
+// factorKeyPrefix moves the longest common prefix of all keys to keyPrefix. keyEnds must not have been bit-packed yet.
 func (s *Segment) factorKeyPrefix() {
 	if s.Len() == 0 {
 		return
@@ -174,9 +174,9 @@ func (s *Segment) factorKeyPrefix() {
 
 // mergePostings does a k-way merge of the term dictionaries and concatenates the posting lists of equal terms.
 func (m *merger) mergePostings() {
-	cursors := make([]termCursor, len(m.from))
+	cursors := make([]termCursor, len(m.sources))
 	for v := range cursors {
-		cursors[v].moveTo(&m.from[v].Terms, 0)
+		cursors[v].moveTo(&m.sources[v].Terms, 0)
 	}
 	infoMaps := m.beginPostings()
 	for {
@@ -191,8 +191,8 @@ func (m *merger) mergePostings() {
 		}
 		for v := range cursors {
 			if c := &cursors[v]; c.head == smallest.head && bytes.Equal(c.term, smallest.term) {
-				m.appendPostings(v, m.from[v].postings.at(c.ord), infoMaps[v])
-				c.moveTo(&m.from[v].Terms, c.ord+1)
+				m.appendPostings(v, m.sources[v].postings.at(c.ord), infoMaps[v])
+				c.moveTo(&m.sources[v].Terms, c.ord+1)
 			}
 		}
 		m.packInfoIDs()
@@ -200,16 +200,16 @@ func (m *merger) mergePostings() {
 	}
 }
 
-// beginPostings allocates the postings of the new segment and merges the PostingInfo tables. It returns, by view, a map
-// from old to new info IDs.
+// beginPostings allocates the postings of the new segment and merges the PostingInfo tables. For each source view, it
+// returns a table that maps old info IDs to new ones.
 func (m *merger) beginPostings() (infoMaps [][]uint32) {
 	var docs, numInfoIDs, positions int
-	infoMaps = make([][]uint32, len(m.from))
-	for v := range m.from {
-		l := &m.from[v].postings
+	infoMaps = make([][]uint32, len(m.sources))
+	for v := range m.sources {
+		l := &m.sources[v].postings
 		docs, numInfoIDs, positions = docs+len(l.docs), numInfoIDs+l.infoIDs.n, positions+len(l.positions)
-		for _, info := range m.from[v].infoTable.Infos {
-			infoMaps[v] = append(infoMaps[v], m.to.infoTable.internSlow(info))
+		for _, info := range m.sources[v].infoTable.Infos {
+			infoMaps[v] = append(infoMaps[v], m.dst.infoTable.internSlow(info))
 		}
 	}
 	m.postings.docs, m.postings.positions = make([]uint16, 0, docs), make([]byte, 0, positions)
@@ -219,13 +219,13 @@ func (m *merger) beginPostings() (infoMaps [][]uint32) {
 
 // beginInfoIDs allocates the bit-packed array for n info IDs. The new segment's PostingInfo table must be complete.
 func (m *merger) beginInfoIDs(n int) {
-	m.to.postings.infoIDs = NewPackedInts(n, 0, uint32(max(1, len(m.to.infoTable.Infos))-1))
+	m.dst.postings.infoIDs = NewPackedInts(n, 0, uint32(max(1, len(m.dst.infoTable.Infos))-1))
 }
 
 // packInfoIDs moves the staged info IDs into the bit-packed array.
 func (m *merger) packInfoIDs() {
 	for chunk := range slices.Chunk(m.postings.infoIDs, 16*yieldEvery) {
-		m.to.postings.infoIDs.Extend(chunk)
+		m.dst.postings.infoIDs.Extend(chunk)
 		if len(chunk) > yieldEvery {
 			cores.Yield()
 		}
@@ -256,40 +256,40 @@ func (c *termCursor) less(other *termCursor) bool {
 	return bytes.Compare(c.term, other.term) < 0
 }
 
-// appendPostings appends the live postings of a list of view v, remapping document numbers and info IDs.
-func (m *merger) appendPostings(v int, from PostingList, infoMap []uint32) {
-	to, docMap := &m.postings, m.docMaps[v]
-	if m.from[v].Deleted == nil {
-		docs, ids := to.docs, to.infoIDs
-		for _, doc := range from.Docs {
+// appendPostings appends the live postings of a list from source view v, remapping document numbers and info IDs.
+func (m *merger) appendPostings(v int, src PostingList, infoMap []uint32) {
+	dst, docMap := &m.postings, m.docMaps[v]
+	if m.sources[v].Deleted == nil {
+		docs, ids := dst.docs, dst.infoIDs
+		for _, doc := range src.Docs {
 			docs = append(docs, uint16(docMap[doc]))
 		}
-		if from.HasInfos() {
-			for i := range from.Docs {
-				ids = append(ids, infoMap[from.InfoID(i)])
+		if src.HasInfos() {
+			for i := range src.Docs {
+				ids = append(ids, infoMap[src.InfoID(i)])
 			}
 		}
-		to.docs, to.infoIDs, to.positions = docs, ids, append(to.positions, from.positions...)
+		dst.docs, dst.infoIDs, dst.positions = docs, ids, append(dst.positions, src.positions...)
 		return
 	}
-	positions := from.positions
-	for i, doc := range from.Docs {
+	positions := src.positions
+	for i, doc := range src.Docs {
 		if docMap[doc] >= 0 {
-			to.docs = append(to.docs, uint16(docMap[doc]))
+			dst.docs = append(dst.docs, uint16(docMap[doc]))
 		}
-		if !from.HasInfos() {
+		if !src.HasInfos() {
 			continue
 		}
-		id := from.InfoID(i)
-		size := positionsSize(positions, m.from[v].infoTable.Infos[id].NumPositions)
+		id := src.InfoID(i)
+		size := positionsSize(positions, m.sources[v].infoTable.Infos[id].NumPositions)
 		if docMap[doc] >= 0 {
-			to.infoIDs, to.positions = append(to.infoIDs, infoMap[id]), append(to.positions, positions[:size]...)
+			dst.infoIDs, dst.positions = append(dst.infoIDs, infoMap[id]), append(dst.positions, positions[:size]...)
 		}
 		positions = positions[size:]
 	}
 }
 
-const yieldEveryTerms = 256 // terms between two yields
+const yieldEveryTerms = 256 // number of terms after which the merge yields the CPU
 
 // endTerm completes the posting list of a term and adds the term to the dictionary, unless the list is empty because
 // all its documents were deleted.
@@ -302,11 +302,11 @@ func (m *merger) endTerm(term []byte) {
 		return
 	}
 	m.entriesDone = len(m.postings.docs)
-	m.to.postings.docEnds.add(uint32(len(m.postings.docs)))
-	m.to.postings.positionEnds.add(uint32(len(m.postings.positions)))
-	m.to.Terms.text = append(m.to.Terms.text, term...)
-	m.to.Terms.ends.add(uint32(len(m.to.Terms.text)))
+	m.dst.postings.docEnds.add(uint32(len(m.postings.docs)))
+	m.dst.postings.positionEnds.add(uint32(len(m.postings.positions)))
+	m.dst.Terms.text = append(m.dst.Terms.text, term...)
+	m.dst.Terms.ends.add(uint32(len(m.dst.Terms.text)))
 	if isTextTerm(term) {
-		m.to.TextTerms++
+		m.dst.TextTerms++
 	}
 }

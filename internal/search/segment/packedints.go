@@ -72,9 +72,9 @@ func (a *PackedInts) compact() PackedInts {
 	for _, value := range a.words {
 		low, high = min(low, value), max(high, value)
 	}
-	to := NewPackedInts(a.n, low, high)
-	to.Extend(a.words)
-	return to
+	packed := NewPackedInts(a.n, low, high)
+	packed.Extend(a.words)
+	return packed
 }
 
 // NewPackedInts returns an empty array with capacity for n elements between low and high, inclusive. Use Extend to fill

@@ -39,10 +39,11 @@ func (l PostingList) Truncate(n int) PostingList {
 
 // postingLists holds the posting lists of a flushed segment, concatenated in term order.
 type postingLists struct {
-	docs                  []uint16
-	infoIDs               PackedInts
-	positions             []byte
-	docEnds, positionEnds PackedInts            // end offset of each list in docs and infoIDs, and in positions
+	docs      []uint16
+	infoIDs   PackedInts
+	positions []byte
+	// end offset of each list: docEnds in docs and infoIDs, positionEnds in positions
+	docEnds, positionEnds PackedInts
 	bitsets               map[int]*RankedBitset // by term ordinal, for lists longer than denseThreshold
 	denseThreshold        int
 	auxBytes              int64            // memory of bitsets and impacts
@@ -70,8 +71,8 @@ type PostingsReader struct {
 	PostingList
 	Infos     []PostingInfo // the segment's PostingInfo table, by ID
 	Entry     int           // index of the current posting
-	posEntry  int           // index of a posting at or before Entry, up to which positions were skipped
-	posOffset int           // offset of that posting in positions
+	posEntry  int           // index of the posting whose positions start at posOffset; at most Entry
+	posOffset int           // byte offset in positions
 }
 
 // SeekDoc moves to a document and reports whether the list contains it. It uses the bitset if there is one, and

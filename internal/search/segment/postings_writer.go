@@ -6,12 +6,12 @@ import "encoding/binary"
 type Occurrence struct {
 	Position uint32
 	Doc      uint16
-	InfoID   uint16 // the posting's info if this is the only occurrence; an index into PostingFormat.Singles
+	InfoID   uint16 // index into PostingFormat.Singles; the posting's info if the term occurs only once
 }
 
 // PostingFormat holds the index-wide settings from which the PostingInfo of each posting is computed.
 type PostingFormat struct {
-	Singles       []PostingInfo // the possible infos of a posting with a single occurrence
+	Singles       []PostingInfo // the PostingInfo values that a posting with a single occurrence can have
 	NoFrequencies bool
 }
 
@@ -39,7 +39,8 @@ type PostingsWriter struct {
 }
 
 // Add encodes the occurrences of a term as one posting per document. The occurrences must be sorted by document and
-// position. hasInfos must be true exactly for terms of KindText. table must start with format.Singles.
+// position. hasInfos must be true if and only if the term is of KindText. The first entries of the table must be those
+// of format.Singles.
 func (w *PostingsWriter) Add(occurrences []Occurrence, hasInfos bool, format *PostingFormat, table *InfoTable) {
 	docs, ids, positions := w.docs, w.infoIDs, w.positions
 	hasPositions := hasInfos && format.Singles[0].NumPositions > 0

@@ -9,25 +9,26 @@ import (
 	"vermilion/internal/search/geometry"
 )
 
-// Range queries on numbers, geohashes and shapes. An open segment is scanned linearly. A flush sorts each column into a
-// permutation, in which a range is contiguous and can be found by binary search:
+// Range queries on numbers, geohashes and shapes. A segment that has not been flushed yet is scanned linearly. A flush
+// builds a list of each column's entries in sorted order. In that list, a range is contiguous and can be found by
+// binary search:
 //
 //	docs     0   1   2   3
 //	numbers  7   3   9   5
-//	order    1   3   0   2        the range from 3 to 6 is entries 1 and 3
+//	order    1   3   0   2        the numbers from 3 to 6 are in entries 1 and 3
 
 // Range is the closed interval from Min to Max.
 type Range struct{ Min, Max float64 }
 
 // sortNumbers builds the sort order of a NUMERIC or GEO column.
 func (c *Column) sortNumbers() {
-	all := make([]radix.Item, len(c.Numbers))
+	items := make([]radix.Item, len(c.Numbers))
 	for i, x := range c.Numbers {
-		all[i] = radix.Item{Key: radix.Number(x), N: i}
+		items[i] = radix.Item{Key: radix.Number(x), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
-	sorter.Sort(all)
-	c.order = indexesOf(all)
+	sorter.Sort(items)
+	c.order = indexesOf(items)
 }
 
 // sortedRange returns the indexes of the entries whose numbers are in r. It is empty for an unsorted column.
@@ -45,17 +46,17 @@ func (c *Column) RangeCost(r Range) int {
 	return len(c.sortedRange(r))
 }
 
-// FindRange adds the documents that have a number in r to found.
-func (c *Column) FindRange(r Range, found Bitset) {
+// FindRange adds to dst the documents that have a number in r.
+func (c *Column) FindRange(r Range, dst Bitset) {
 	if c.OnePerDoc {
 		for _, i := range c.sortedRange(r) {
-			found.Add(uint16(i))
+			dst.Add(uint16(i))
 		}
 		return
 	}
 	if c.order != nil {
 		for _, i := range c.sortedRange(r) {
-			found.Add(c.Docs[i])
+			dst.Add(c.Docs[i])
 		}
 		return
 	}
@@ -68,16 +69,15 @@ func (c *Column) FindRange(r Range, found Bitset) {
 			below = 1
 		}
 		doc := c.Docs[i]
-		found[doc>>6] |= above & below << (doc & 63)
+		dst[doc>>6] |= above & below << (doc & 63)
 	}
 }
 
-// FindPoints adds the documents that have a point in the finder's area to found. ranges must be the geohash ranges that
-// cover the area.
-func (c *Column) FindPoints(ranges []Range, finder *geohash.Finder, found Bitset) {
+// FindPoints adds to dst the documents that have a point in the finder's area. The geohash ranges must cover that area.
+func (c *Column) FindPoints(ranges []Range, finder *geohash.Finder, dst Bitset) {
 	test := func(entry int) {
 		if _, inside := finder.Find(c.Numbers[entry]); inside {
-			found.Add(c.Docs[entry])
+			dst.Add(c.Docs[entry])
 		}
 	}
 	for _, r := range ranges {
@@ -114,36 +114,36 @@ func (c *Column) sortShapes(flat bool) {
 	}
 }
 
-// endOfShape returns the index after the last entry of the shape that starts at from.
-func (c *Column) endOfShape(from int) int {
-	to := from + 1
-	for to < len(c.Docs) && c.Docs[to] == c.Docs[from] {
+// endOfShape returns the index after the last entry of the shape whose first entry has index start.
+func (c *Column) endOfShape(start int) int {
+	to := start + 1
+	for to < len(c.Docs) && c.Docs[to] == c.Docs[start] {
 		to++
 	}
 	return to
 }
 
-// FindShapes adds the documents whose shapes satisfy the matcher to found, which must be empty. flat is true for a
-// field with planar coordinates.
-func (c *Column) FindShapes(matcher *geometry.Matcher, flat bool, found Bitset) {
+// FindShapes adds to dst the documents whose shapes satisfy the matcher. dst must be empty. flat is true for a field
+// with planar coordinates.
+func (c *Column) FindShapes(matcher *geometry.Matcher, flat bool, dst Bitset) {
 	if c.order != nil {
-		c.findSortedShapes(matcher, flat, found)
+		c.findSortedShapes(matcher, flat, dst)
 		return
 	}
 	for from, to := 0, 0; from < len(c.Docs); from = to {
 		to = c.endOfShape(from)
 		if matcher.Matches(c.Numbers[from:to]) {
-			found.Add(c.Docs[from])
+			dst.Add(c.Docs[from])
 		}
 	}
 }
 
-// findSortedShapes implements FindShapes for a sorted column. It tests only the shapes near the query shape. For a
-// relation that distant shapes satisfy, it starts with all documents and removes those that fail the test.
-func (c *Column) findSortedShapes(matcher *geometry.Matcher, flat bool, found Bitset) {
+// findSortedShapes implements FindShapes for a sorted column. It tests only the shapes near the query shape. For
+// DISJOINT, which all distant shapes satisfy, it starts with all documents and removes those that fail the test.
+func (c *Column) findSortedShapes(matcher *geometry.Matcher, flat bool, dst Bitset) {
 	if matcher.MatchesDisjoint() {
 		for _, doc := range c.Docs {
-			found.Add(doc)
+			dst.Add(doc)
 		}
 	}
 	key := func(i int) geometry.Key {
@@ -158,7 +158,7 @@ func (c *Column) findSortedShapes(matcher *geometry.Matcher, flat bool, found Bi
 			from := int(c.order[at])
 			if matcher.Matches(c.Numbers[from:c.endOfShape(from)]) != matcher.MatchesDisjoint() {
 				doc := c.Docs[from]
-				found[doc>>6] ^= 1 << (doc & 63)
+				dst[doc>>6] ^= 1 << (doc & 63)
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func newRankedBitset(docs []uint16, numDocs int) *RankedBitset {
 	return b
 }
 
-// Reset makes b refer to set and discards the rank directory, but keeps the directory's memory.
+// Reset makes b refer to another bitset and discards the rank directory, but keeps the directory's memory.
 func (b *RankedBitset) Reset(set Bitset) { b.Bitset, b.ranks = set, b.ranks[:0] }
 
 // BuildRanks computes the rank directory, unless it was already computed since the last Reset.

@@ -15,8 +15,9 @@ const (
 	DocumentBytes = 40 // the overhead of a document, excluding its key and fields
 )
 
-// Segment is a part of an inverted index. It holds up to MaxDocs documents in ID order. See the package comment for the
-// difference between open and flushed segments, and for the locking rules.
+// Segment is a part of an inverted index. It holds up to MaxDocs documents in ID order. An open segment accepts
+// documents; a flushed segment has posting lists and is immutable except for deletions. See the package comment for the
+// locking rules.
 type Segment struct {
 	FirstID uint64 // ID of document 0
 	// idGaps holds, for each document, the number of IDs that were skipped since FirstID, split into its low and high
@@ -42,7 +43,7 @@ type Segment struct {
 	stored    []storedValues // by field; see docvalues.go
 
 	deleted       Bitset // the tombstones; nil until the first deletion
-	deletedShared bool   // a View refers to deleted, so it must be copied before a write
+	deletedShared bool   // a View shares the tombstones, so they must be copied before a write
 	open          bool   // the segment accepts documents and has no posting lists
 	restoring     bool   // between BeginRestore and EndRestore
 
@@ -63,7 +64,7 @@ func New(fields int) *Segment {
 	}
 }
 
-// ReserveLike sizes an empty open segment for slightly more than the contents of other.
+// ReserveLike sizes an empty open segment for slightly more than the contents of another segment.
 func (s *Segment) ReserveLike(other *Segment) {
 	s.reserve(other.Len(), WithHeadroom(len(other.keySuffixes)))
 	terms := WithHeadroom(other.Terms.Len())
@@ -74,9 +75,9 @@ func (s *Segment) ReserveLike(other *Segment) {
 	}
 }
 
-// reserve allocates the per-document arrays of an empty segment. keys is the total size of the keys.
-func (s *Segment) reserve(numDocs, keys int) {
-	s.keySuffixes, s.fingerprints = make([]byte, 0, keys), make([]uint64, 0, numDocs)
+// reserve allocates the per-document arrays of an empty segment. keyBytes is the total size of the keys.
+func (s *Segment) reserve(numDocs, keyBytes int) {
+	s.keySuffixes, s.fingerprints = make([]byte, 0, keyBytes), make([]uint64, 0, numDocs)
 	for _, a := range append(s.persistedDocArrays(), &s.docSizes) {
 		a.reserve(numDocs)
 	}
@@ -114,7 +115,8 @@ func (v *FieldValues) Reset() {
 	*v = FieldValues{Numbers: v.Numbers[:0], Nodes: v.Nodes[:0], SortKey: v.SortKey[:0], stored: v.stored[:0]}
 }
 
-// Store sets a doc value that cannot be reproduced from Numbers or SortKey. It may be called once after each Reset.
+// Store sets a doc value that cannot be reproduced from Numbers or SortKey. It may be called at most once after each
+// Reset.
 func (v *FieldValues) Store(kind DocValueKind, text []byte) {
 	v.stored = append(append(v.stored, byte(kind)), text...)
 }

@@ -12,7 +12,7 @@ import (
 
 // A term consists of a two-byte, big-endian kind followed by its text. The kinds are:
 const (
-	KindText    = 0       // a word of any TEXT field, or a term derived from such a word
+	KindText    = 0       // a word of any TEXT field, or its stem, synonym group or phonetic code
 	KindTag     = 1       // KindTag+field: a tag of that field
 	KindMissing = 1 << 15 // KindMissing+field, with an empty text: the document lacks that field
 )
@@ -20,14 +20,15 @@ const (
 // KindLen is the number of bytes that precede the text of a term.
 const KindLen = 2
 
-// The text of a derived term starts with one of these marker prefixes, as in RediSearch.
+// A derived term is indexed in addition to the word that it was derived from. As in RediSearch, its text starts with
+// one of these type prefixes.
 const (
 	StemPrefix     = '+' // the stem of a word
 	SynonymPrefix  = '~' // the name of a synonym group
 	PhoneticPrefix = '<' // the phonetic code of a word
 )
 
-// IsDerived reports whether the text of a term starts with a marker prefix.
+// IsDerived reports whether the text of a term starts with one of the type prefixes.
 func IsDerived(text []byte) bool {
 	return len(text) > 0 && (text[0] == StemPrefix || text[0] == SynonymPrefix || text[0] == PhoneticPrefix)
 }
@@ -43,8 +44,8 @@ func TermKind(term []byte) int { return int(binary.BigEndian.Uint16(term)) }
 // isTextTerm reports whether term is of KindText and has a non-empty text.
 func isTextTerm(term []byte) bool { return len(term) > KindLen && TermKind(term) == KindText }
 
-// TermDict is the term dictionary of a segment. It maps ordinals to terms. Terms are in insertion order in an open
-// segment, and sorted in a flushed segment.
+// TermDict is the term dictionary of a segment. It maps ordinals to terms. Terms are in insertion order while the
+// segment is open for new documents, and sorted once it has been flushed.
 type TermDict struct {
 	text     []byte     // all terms, concatenated
 	ends     PackedInts // end offset of each term in text
@@ -119,14 +120,14 @@ func prefixOf(text []byte) uint16 { return uint16(radix.Prefix(text) >> 48) }
 
 // SortedOrdinals returns all ordinals, sorted by term.
 func (d *TermDict) SortedOrdinals() []uint32 {
-	all := make([]radix.Item, d.Len())
-	for i := range all {
+	items := make([]radix.Item, d.Len())
+	for i := range items {
 		YieldAt(i)
-		all[i] = radix.Item{Key: radix.Prefix(d.At(i)), N: i}
+		items[i] = radix.Item{Key: radix.Prefix(d.At(i)), N: i}
 	}
 	sorter := radix.Sorter{Pause: cores.Yield}
-	sorter.SortTexts(all, d.At)
-	return indexesOf(all)
+	sorter.SortTexts(items, d.At)
+	return indexesOf(items)
 }
 
 // ScanPrefix calls f with the ordinal and bytes of each term that starts with prefix, until f returns false. The prefix

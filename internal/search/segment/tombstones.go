@@ -37,8 +37,8 @@ func (s *Segment) DeletedFraction() float64 {
 	return max(byCount, float64(s.deletedDocSize)/float64(max(s.totalDocSize, 1)))
 }
 
-// ApplyDeletions deletes the documents of s that were deleted in source after view was taken. s must be the result of a
-// flush or merge of view, which is a view of source.
+// ApplyDeletions carries over the deletions that happened during a flush or merge. s is the resulting segment, source
+// is one of its inputs, and view is the snapshot of source that the flush or merge has read.
 func (s *Segment) ApplyDeletions(source *Segment, view *View) {
 	newlyDeleted := slices.Clone(source.deleted)
 	newlyDeleted.AndNot(view.Deleted)
@@ -48,8 +48,8 @@ func (s *Segment) ApplyDeletions(source *Segment, view *View) {
 	}
 }
 
-// BeginRestore marks all documents of a decoded segment as deleted. Until EndRestore, the owner may undelete documents
-// and overwrite their Column.Nodes.
+// BeginRestore marks all documents of a segment loaded from disk as deleted. Until EndRestore, the caller may undelete
+// documents and overwrite their Column.Nodes.
 func (s *Segment) BeginRestore() {
 	s.deleted = NewBitset(s.Len())
 	s.deleted.Fill(s.Len())

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// validate returns an error if the arrays of a decoded segment are inconsistent. Searches and merges rely on every
-// invariant that it checks.
+// validate returns an error if the arrays of a decoded segment are inconsistent. Searches and merges do not repeat
+// these checks.
 func (s *Segment) validate(def *schema.Schema) error {
 	n := s.Len()
 	if n == 0 || n > MaxDocs || !validEnds(s.keyEnds, len(s.keySuffixes)) ||
@@ -68,29 +68,29 @@ func (s *Segment) validatePostings() error {
 	return nil
 }
 
-// validate reports whether all info IDs of l are in the table, and whether l has exactly as many positions as its infos
-// declare.
+// validate reports whether all info IDs of the posting list are in the table, and whether the list has exactly as many
+// positions as its infos declare.
 func (t *InfoTable) validate(l *PostingList) bool {
-	left, run := int64(0), 0
+	remaining, varintLen := int64(0), 0
 	for i := range l.Docs {
 		id := l.InfoID(i)
 		if int64(id) >= int64(len(t.Infos)) {
 			return false
 		}
-		left += int64(t.Infos[id].NumPositions)
+		remaining += int64(t.Infos[id].NumPositions)
 	}
 	for _, b := range l.positions {
-		run++
+		varintLen++
 		if b < 0x80 {
-			left, run = left-1, 0
-		} else if run == binary.MaxVarintLen32 {
+			remaining, varintLen = remaining-1, 0
+		} else if varintLen == binary.MaxVarintLen32 {
 			return false
 		}
 	}
-	return left == 0 && run == 0
+	return remaining == 0 && varintLen == 0
 }
 
-// validEnds reports whether ends holds non-decreasing end offsets that cover exactly size bytes.
+// validEnds reports whether the given end offsets are non-decreasing and the last one equals size.
 func validEnds(ends PackedInts, size int) bool {
 	last := uint32(0)
 	for i := range ends.n {

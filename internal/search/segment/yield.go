@@ -9,10 +9,9 @@ import (
 
 // Flushes and merges take milliseconds. They run in the background and periodically yield the CPU to the event loops.
 
-const yieldEvery = 4096 // documents, comparisons or similar small steps
+const yieldEvery = 4096 // number of small steps, such as documents or comparisons, between two yields
 
-// YieldAt yields the CPU at regular intervals of a background loop. The loop calls it with the index of each small
-// step.
+// YieldAt yields the CPU once every yieldEvery steps. A background loop calls it with its step counter.
 func YieldAt(step int) {
 	if step%yieldEvery == yieldEvery-1 {
 		cores.Yield()

@@ -44,9 +44,9 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 	}
 	s.countQuery(ix, a.Dialect)
 	if a.steps.Cursor == nil {
-		s.runQuery(session, c, a.gen, func(v *document.Viewer, to *resp.Writer) {
-			if a.execute(v, to) {
-				a.write(to, config.MaxSearchRows)
+		s.runQuery(session, c, a.gen, func(v *document.Viewer, out *resp.Writer) {
+			if a.execute(v, out) {
+				a.write(out, config.MaxSearchRows)
 			}
 		})
 		return
@@ -56,9 +56,9 @@ func (s *Search) aggregate(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.runCursorQuery(session, c, cursor, func(v *document.Viewer, to *resp.Writer) {
-		if a.execute(v, to) {
-			s.cursors.reply(cursor, to)
+	s.runCursorQuery(session, c, cursor, func(v *document.Viewer, out *resp.Writer) {
+		if a.execute(v, out) {
+			s.cursors.reply(cursor, out)
 		} else {
 			s.cursors.close(cursor)
 		}
@@ -73,11 +73,13 @@ type aggregation struct {
 	rows     *aggregate.Rows
 	rowsLeft int              // rows still allowed by search-max-aggregate-results
 	viewer   *document.Viewer // reads documents for the current reply
-	// buffered makes a RESP2 reply report the total as Redis with worker threads does; see write.
+	// buffered selects how a RESP2 reply computes its total. If set, the total is the one that Redis reports when it
+	// has worker threads; see aggregation.write.
 	buffered bool
 	// resumed is set by FT.CURSOR READ. Documents may then have changed long after the search found them.
 	resumed bool
-	// retained is the memory in bytes that a cursor keeps in addition to its budget: the command and the hits.
+	// retained is the memory in bytes that a cursor keeps for the command and the hits. It is not charged to the
+	// budget.
 	retained int
 }
 
@@ -90,7 +92,8 @@ func (s *Search) parseAggregate(ix *registry.Index, args [][]byte) (*aggregation
 	return a, err
 }
 
-// parseAggregateFor parses FT.AGGREGATE against the schema of one generation, and plans its pipeline.
+// parseAggregateFor parses FT.AGGREGATE against the schema of one index generation (one version of the index), and
+// plans its pipeline.
 func (s *Search) parseAggregateFor(g *registry.Generation, args [][]byte) (*aggregation, error) {
 	a := &aggregation{rowsLeft: s.Cfg.SearchMaxAggregateResults, buffered: s.Cfg.SearchWorkers > 0}
 	a.steps.MaxLimit = a.rowsLeft
@@ -164,7 +167,7 @@ func (a *aggregation) options() exec.Options {
 }
 
 // execute runs the search and sets up the pipeline's rows. On failure it writes the error reply and returns false.
-func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
+func (a *aggregation) execute(v *document.Viewer, out *resp.Writer) bool {
 	began := time.Now()
 	o := a.options()
 	o.SortBy, o.Limit, o.WithTerms = exec.ByDocID, config.MaxSearchRows, a.plan.NeedsTerms()
@@ -172,13 +175,13 @@ func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	if !isKNN {
 		o.Limit = a.steps.DocumentsNeeded(config.MaxSearchRows)
 	}
-	first := o // only this search may yield; remainingHits may run with keys locked
-	first.Pause, first.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
-	first.Snapshot = a.gen.Snapshot(v, o.Keys)
-	defer first.Snapshot.Release()
-	found, err := a.runSearch(a.root, &first)
+	firstOptions := o // only the first search may yield the CPU; remainingHits may run with keys locked
+	firstOptions.Pause, firstOptions.Unscored = v.Yield, !isKNN && a.plan.GroupsFirst()
+	firstOptions.Snapshot = a.gen.Snapshot(v, o.Keys)
+	defer firstOptions.Snapshot.Release()
+	found, err := a.runSearch(a.root, &firstOptions)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return false
 	}
 	if isKNN {
@@ -187,7 +190,7 @@ func (a *aggregation) execute(v *document.Viewer, to *resp.Writer) bool {
 	a.retainLocal(found.Hits)
 	a.stream(v, found.Matches)
 	a.viewer, a.rows = v, a.plan.Rows(found.Hits, a)
-	if !found.TimedOut { // otherwise the hits found in time form the partial result
+	if !found.TimedOut { // after a timeout, process all hits found so far as the partial result
 		a.setDeadline(o.Deadline)
 	}
 	a.timedOut, a.truncated, a.searchTime = found.TimedOut, found.Truncated, time.Since(began)
@@ -229,11 +232,11 @@ func (a *aggregation) retain(hits []exec.Hit) {
 	}
 }
 
-// remainingHits repeats the search without a limit, and returns the hits that are not in first.
-func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hit, error) {
-	seen := make(map[string]bool, len(first))
-	for i := range first {
-		seen[string(first[i].Key)] = true
+// remainingHits repeats the search without a limit, and returns the hits that are not in firstHits.
+func (a *aggregation) remainingHits(firstHits []exec.Hit, o exec.Options) ([]exec.Hit, error) {
+	seen := make(map[string]bool, len(firstHits))
+	for i := range firstHits {
+		seen[string(firstHits[i].Key)] = true
 	}
 	o.Limit, o.Snapshot = config.MaxSearchRows, a.gen.Snapshot(a.viewer, o.Keys)
 	defer o.Snapshot.Release()
@@ -243,30 +246,31 @@ func (a *aggregation) remainingHits(first []exec.Hit, o exec.Options) ([]exec.Hi
 	return slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return seen[string(h.Key)] }), err
 }
 
-// write replies with up to limit rows, and reports whether more rows may follow.
+// write writes a reply with at most limit rows, and reports whether more rows may follow.
 //
-// The total is the number of documents or groups that the reply has consumed and no FILTER has rejected. In RESP2 the
-// total precedes the rows, and without WITHCOUNT Redis writes it as soon as the first row is known. With worker
-// threads, Redis first loads the documents of the whole reply, so the total includes them all.
-func (a *aggregation) write(to *resp.Writer, limit int) (more bool) {
+// The reply's total is the number of documents or groups that were consumed for this reply and not rejected by a
+// FILTER. In RESP2 the total precedes the rows. Without WITHCOUNT, Redis writes it as soon as the first row is known,
+// so it counts only the documents read up to that row. If Redis has worker threads, it first loads the documents of the
+// whole reply, so the total includes them all.
+func (a *aggregation) write(out *resp.Writer, limit int) (more bool) {
 	a.rows.ResetTotal()
-	mark, written := to.Mark(), 0
+	mark, written := out.Mark(), 0
 	limit = min(limit, a.rowsLeft)
 	more = limit > 0 && a.rows.Next()
 	total := a.rows.Total()
-	if to.Proto == 3 {
-		to.Map(5)
-		to.Status("attributes")
-		to.Array(0)
-		to.Status("format")
-		to.Status(strings.ToUpper(a.format))
-		to.Status("results")
+	if out.Proto == 3 {
+		out.Map(5)
+		out.Status("attributes")
+		out.Array(0)
+		out.Status("format")
+		out.Status(strings.ToUpper(a.format))
+		out.Status("results")
 	}
-	rows := to.Mark()
+	rows := out.Mark()
 	for more {
-		a.writeRow(to)
+		a.writeRow(out)
 		written++
-		if !a.fits(to, mark) {
+		if !a.fits(out, mark) {
 			return false
 		}
 		if written == limit {
@@ -279,81 +283,81 @@ func (a *aggregation) write(to *resp.Writer, limit int) (more bool) {
 	more = more && a.rowsLeft > 0
 	switch err := a.rows.Err(); {
 	case err != nil:
-		to.Buf = to.Buf[:mark]
-		to.Error(err.Error())
-	case to.Proto == 3:
-		to.SetArray(rows, written)
-		to.Status("total_results")
-		to.Int(int64(a.rows.Total()))
-		writeWarnings(to, "warning", a.warningFor(a.timedOut, a.truncated))
+		out.Buf = out.Buf[:mark]
+		out.Error(err.Error())
+	case out.Proto == 3:
+		out.SetArray(rows, written)
+		out.Status("total_results")
+		out.Int(int64(a.rows.Total()))
+		writeWarnings(out, "warning", a.warningFor(a.timedOut, a.truncated))
 	default:
-		each := 1
+		elemsPerHit := 1
 		if a.noContent {
-			each--
+			elemsPerHit--
 		}
 		if a.sortKeys {
-			each++
+			elemsPerHit++
 		}
 		if a.steps.WithCount || a.buffered && a.plan.StreamsDocuments() {
 			total = a.rows.Total()
 		}
 		var head resp.Writer
-		head.Array(1 + each*written)
+		head.Array(1 + elemsPerHit*written)
 		head.Int(int64(total))
-		to.Insert(mark, head.Buf)
+		out.Insert(mark, head.Buf)
 	}
 	return more
 }
 
 // writeRow writes the current row.
-func (a *aggregation) writeRow(to *resp.Writer) {
-	row, entries := to.Mark(), 0
+func (a *aggregation) writeRow(out *resp.Writer) {
+	row, entries := out.Mark(), 0
 	name := func(text string) {
 		entries++
-		if to.Proto == 3 {
-			to.Status(text)
+		if out.Proto == 3 {
+			out.Status(text)
 		}
 	}
 	if a.sortKeys {
 		name("sortkey")
-		writeSortKey(to, a.rows.SortKey())
+		writeSortKey(out, a.rows.SortKey())
 	}
 	if !a.noContent {
 		name("extra_attributes")
-		a.writeProperties(to)
+		a.writeProperties(out)
 	}
-	if to.Proto == 3 {
+	if out.Proto == 3 {
 		name("values")
-		to.Array(0)
-		to.SetMap(row, entries)
+		out.Array(0)
+		out.SetMap(row, entries)
 	}
 }
 
-func (a *aggregation) writeProperties(to *resp.Writer) {
-	mark, n := to.Mark(), 0
+func (a *aggregation) writeProperties(out *resp.Writer) {
+	mark, n := out.Mark(), 0
 	a.rows.Properties(func(name string, value expression.Value) {
-		to.BulkString(name)
+		out.BulkString(name)
 		if a.expanded() {
-			a.writeExpanded(to, value)
+			a.writeExpanded(out, value)
 		} else {
-			value.Reply(to)
+			value.Reply(out)
 		}
 		n++
 	})
-	to.SetMap(mark, n)
+	out.SetMap(mark, n)
 }
 
 // LoadAll implements aggregate.Documents.
-func (a *aggregation) LoadAll(hit *exec.Hit, set func(name string, value []byte)) (exists bool) {
+func (a *aggregation) LoadAll(hit *exec.Hit, setFn func(name string, value []byte)) (exists bool) {
 	a.withDocument(hit, func(d *document.View) {
 		exists = d.Exists()
-		d.VisitFields(set)
+		d.VisitFields(setFn)
 	})
 	return exists
 }
 
-// withDocument calls f with the document of a hit while its key is locked. When a cursor is resumed, a document that no
-// longer matches the query appears not to exist.
+// withDocument calls f with the document of a hit while its key is locked. During FT.CURSOR READ, a document that no
+// longer matches the query is treated as missing.
 func (a *aggregation) withDocument(hit *exec.Hit, f func(d *document.View)) {
 	k := a.viewer.Space().Key(hit.Key)
 	a.viewer.WithKeys([]keyspace.Key{k}, func() {

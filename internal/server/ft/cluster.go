@@ -20,36 +20,40 @@ import (
 )
 
 // In a cluster, queries run by scatter-gather. The node that receives a query is its coordinator. It forwards the
-// command to every master with three more arguments: a scatter.Scope, the client's RESP version, and the checksum of
-// the index definition. Each master replies with a partial result, and the coordinator merges them.
+// command to every master with three more arguments: the requested slots (a scatter.Scope), the client's RESP version,
+// and the checksum of the index definition. Each master replies with a partial result, and the coordinator merges them.
 //
 // A master whose checksum differs rejects the query. The coordinator then reconciles the definitions and retries. This
 // guarantees that the coordinator's ACL check was based on the definition that all masters use.
 //
-// Each command has two handlers for this. For example, searchCluster runs on the coordinator and searchPartial on each
-// master.
+// Each command therefore has two cluster handlers. For example, searchCluster runs on the coordinator and searchPartial
+// on each master.
 
 // distributedQuery is a parsed query on the coordinator.
 type distributedQuery interface {
 	// extraArgs returns options to append to the forwarded command, so that the result does not depend on the
 	// configuration of the masters.
 	extraArgs() [][]byte
-	// merge combines the partial results and writes the client's reply. Ties keep the order of partials.
-	merge(partials []resp.Value, to *resp.Writer)
+	// merge combines the partial results and writes the client's reply. Tied hits keep the order of their partial
+	// results.
+	merge(partials []resp.Value, out *resp.Writer)
 }
 
-// A queryParser parses the arguments after the index name on the coordinator, with the gate held. proto is the client's
-// RESP version. Errors are texts for clients.
+// A queryParser parses the arguments after the index name on the coordinator, with the global lock (gate) held. proto
+// is the client's RESP version. Errors are texts for clients.
 type queryParser func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error)
 
-// routeInCluster calls serve if the command comes from a coordinator, and coordinate if it comes from a client and
-// other masters have documents. It returns false if neither applies, so that the query runs locally.
-func (s *Search) routeInCluster(session *engine.Session, c *command.Ctx, coordinate, serve engine.Handler) (done bool) {
+// routeInCluster calls onPeerRequest if the command comes from a coordinator. It calls onClientRequest if the command
+// comes from a client and other masters have documents. Otherwise it returns false, and the caller runs the query
+// locally.
+func (s *Search) routeInCluster(
+	session *engine.Session, c *command.Ctx, onClientRequest, onPeerRequest engine.Handler,
+) (done bool) {
 	switch {
 	case session.Auth.Peer:
-		serve(session, c)
+		onPeerRequest(session, c)
 	case s.Slots != nil && s.Slots.Sharded:
-		coordinate(session, c)
+		onClientRequest(session, c)
 	default:
 		return false
 	}
@@ -69,13 +73,14 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryPars
 	if !scatter.MayWait(c) {
 		return
 	}
-	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
-	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB} // for the ACL check after c is reused
+	argv, out := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	// a copy for the ACL check, which runs after c has been reused
+	client := &command.Ctx{Row: c.Row, Args: argv, User: c.User, DB: c.DB}
 	ctx, cancel := context.WithCancel(s.peers.Context())
 	session.ReplyLater(c, func() []byte {
 		defer cancel()
-		s.writeGathered(ctx, &to, argv, client, parse)
-		return to.Buf
+		s.writeGathered(ctx, &out, argv, client, parse)
+		return out.Buf
 	})
 	session.Blocked.OnEnd = cancel // stop waiting for peer connections if the client disconnects
 }
@@ -83,11 +88,11 @@ func (s *Search) gather(session *engine.Session, c *command.Ctx, parse queryPars
 // writeGathered calls gatherOnce until it succeeds or fails permanently, and reconciles the definitions between
 // attempts.
 func (s *Search) writeGathered(
-	ctx context.Context, to *resp.Writer, argv [][]byte, client *command.Ctx, parse queryParser,
+	ctx context.Context, out *resp.Writer, argv [][]byte, client *command.Ctx, parse queryParser,
 ) {
-	defer s.Indexes.RecoverReply(to, 0, string(argv[1]))
+	defer s.Indexes.RecoverReply(out, 0, string(argv[1]))
 	for try := 1; ; try++ {
-		err := s.gatherOnce(ctx, argv, client, parse, to)
+		err := s.gatherOnce(ctx, argv, client, parse, out)
 		if u, ok := err.(retryableError); ok && try <= u.maxRetries {
 			time.Sleep(time.Duration(try-1) * 10 * time.Millisecond)
 			s.coordinator.StartCutover()
@@ -96,7 +101,7 @@ func (s *Search) writeGathered(
 			}
 		}
 		if err != nil {
-			to.Error(err.Error())
+			out.Error(err.Error())
 		}
 		return
 	}
@@ -104,31 +109,31 @@ func (s *Search) writeGathered(
 
 // gatherOnce makes one attempt to parse, scatter and merge a query. If it returns an error, it has written nothing.
 func (s *Search) gatherOnce(
-	ctx context.Context, argv [][]byte, client *command.Ctx, parse queryParser, to *resp.Writer,
+	ctx context.Context, argv [][]byte, client *command.Ctx, parse queryParser, out *resp.Writer,
 ) error {
 	var q distributedQuery
-	var sum []byte
+	var checksum []byte
 	var err error = retryableError{registry.ErrNoIndex(string(argv[1])), 1}
 	s.peers.WithGate(func() {
 		if ix := s.Indexes.Lookup(argv[1]); ix != nil && !registry.MayRead(client, ix) {
 			err = errors.New(registry.ErrNoPermission)
 		} else if ix != nil {
 			ix.NoteUse(s.Space.Now())
-			sum = ix.Checksum()
-			q, err = parse(ix, argv[2:], to.Proto)
+			checksum = ix.Checksum()
+			q, err = parse(ix, argv[2:], out.Proto)
 		}
 	})
 	if err != nil {
 		s.counters.countError(err.Error())
 		return err
 	}
-	trailer := [][]byte{strconv.AppendInt(nil, int64(to.Proto), 10), sum}
+	trailer := [][]byte{strconv.AppendInt(nil, int64(out.Proto), 10), checksum}
 	partials, err := s.peers.Gather(ctx, scatter.Request{
 		Command: slices.Concat(argv, q.extraArgs()), Trailer: trailer, Conflict: coordinator.ErrDefinitionMismatch,
 	})
 	switch err {
 	case nil:
-		q.merge(partials, to)
+		q.merge(partials, out)
 	case scatter.ErrConflict:
 		return retryableError{coordinator.ErrDefinitionMismatch, 20}
 	}
@@ -149,12 +154,13 @@ func (s *Search) parsePeerRequest(c *command.Ctx) (ix *registry.Index, req peerR
 		c.Error(command.ErrSyntax)
 		return nil, req
 	}
-	encodedScope, sum := c.Args[last-2], string(c.Args[last])
+	encodedScope, checksum := c.Args[last-2], string(c.Args[last])
 	req.proto, _ = strconv.Atoi(string(c.Args[last-1]))
 	c.Args = c.Args[:last-2]
 	ix = s.Indexes.Lookup(c.Args[1])
-	if ix == nil || string(ix.Checksum()) != sum {
-		if ix != nil && ix.PendingCutover() != nil { // the coordinator may already have cut over
+	if ix == nil || string(ix.Checksum()) != checksum {
+		// the coordinator may already have switched to the replacement index
+		if ix != nil && ix.PendingCutover() != nil {
 			s.coordinator.StartCutover()
 		}
 		c.Error(coordinator.ErrDefinitionMismatch)
@@ -193,20 +199,20 @@ func (s *Search) replyPartial(session *engine.Session, c *command.Ctx, parse par
 	s.runPartialQuery(session, c, q.gen, req, q, partial)
 }
 
-// runPartialQuery is like runQuery for a query from a coordinator. q is the search that reply runs, which is then
-// restricted to the requested slots. q is nil if the reply describes the whole node.
+// runPartialQuery is like runQuery for a query from a coordinator. It restricts q, the search that replyFn will run, to
+// the requested slots. q is nil if the reply describes the whole node.
 func (s *Search) runPartialQuery(
-	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, q *searchQuery, reply replyFunc,
+	session *engine.Session, c *command.Ctx, g *registry.Generation, req peerRequest, q *searchQuery, replyFn replyFunc,
 ) {
-	write := func(v *document.Viewer, to *resp.Writer) {
-		s.peers.WritePartial(v, to, req.scope, q == nil, func(filter *scatter.KeyFilter) {
+	write := func(v *document.Viewer, out *resp.Writer) {
+		s.peers.WritePartial(v, out, req.scope, q == nil, func(filter *scatter.KeyFilter) {
 			if filter != nil {
 				q.keyFilter = &exec.KeyFilter{Allows: filter.Allows, Selective: filter.Selective}
 			}
-			own := to.Proto
-			to.Proto = req.proto
-			reply(v, to)
-			to.Proto = own
+			peerProto := out.Proto
+			out.Proto = req.proto
+			replyFn(v, out)
+			out.Proto = peerProto
 		})
 	}
 	if req.scope.MayWait() && canRunInBackground(c) { // an event loop must not wait for MIGRATE
@@ -217,7 +223,7 @@ func (s *Search) runPartialQuery(
 }
 
 // applyShardRatio lowers the K of a KNN query to this node's share, if the query has SHARD_K_RATIO. Together the
-// masters still return at least K documents, provided that each has enough. The caller must hold the gate.
+// masters still return at least K documents, provided that each has enough matches. The caller must hold the gate.
 func (s *Search) applyShardRatio(root query.Node) {
 	knn, ok := root.(*query.KNN)
 	if !ok || knn.ShardRatio == 0 {
@@ -229,8 +235,8 @@ func (s *Search) applyShardRatio(root query.Node) {
 }
 
 // mergeFunc adapts a function to a distributedQuery without extra arguments.
-type mergeFunc func(partials []resp.Value, to *resp.Writer)
+type mergeFunc func(partials []resp.Value, out *resp.Writer)
 
 func (mergeFunc) extraArgs() [][]byte { return nil }
 
-func (f mergeFunc) merge(partials []resp.Value, to *resp.Writer) { f(partials, to) }
+func (f mergeFunc) merge(partials []resp.Value, out *resp.Writer) { f(partials, out) }

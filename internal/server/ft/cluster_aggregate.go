@@ -17,9 +17,11 @@ import (
 )
 
 // For FT.AGGREGATE and FT.HYBRID, the masters send their matching documents with the fields that the pipeline needs.
-// The coordinator runs the whole pipeline, so every step gives the same result as on a single server. As a pushdown,
-// the masters also run the steps up to the first GROUPBY, SORTBY or LIMIT, and omit the documents that cannot be in the
-// result.
+// The coordinator runs the whole pipeline, so every step gives the same result as on a single server.
+//
+// To send fewer documents, each master also runs the steps up to the first GROUPBY, SORTBY or LIMIT. This is called the
+// pushdown. Its only purpose is to find the documents that cannot be in the result, which the master omits. The
+// coordinator runs those steps again.
 
 // aggregateCluster handles FT.AGGREGATE on the coordinator.
 func (s *Search) aggregateCluster(session *engine.Session, c *command.Ctx) {
@@ -43,7 +45,7 @@ type clusterAggregation struct {
 }
 
 // merge implements distributedQuery.
-func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
+func (q *clusterAggregation) merge(partials []resp.Value, out *resp.Writer) {
 	docs, flags := newRemoteDocuments(q.plan, q.request), int64(0)
 	var rows []resp.Value
 	for _, partial := range partials {
@@ -57,7 +59,7 @@ func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 	}
 	q.rows, q.timedOut, q.truncated = q.plan.Rows(hits, docs), flags&partialTimedOut != 0, flags&partialTruncated != 0
 	if q.steps.Cursor == nil {
-		q.write(to, config.MaxSearchRows)
+		q.write(out, config.MaxSearchRows)
 		return
 	}
 	q.retain(hits)
@@ -70,10 +72,10 @@ func (q *clusterAggregation) merge(partials []resp.Value, to *resp.Writer) {
 		}
 	})
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
-	q.s.cursors.closeOnPanic(cursor, func() { q.s.cursors.reply(cursor, to) })
+	q.s.cursors.closeOnPanic(cursor, func() { q.s.cursors.reply(cursor, out) })
 }
 
 // keepNearest sorts hits by ascending distance and returns the first K.
@@ -82,10 +84,10 @@ func keepNearest(hits []exec.Hit, knn *query.KNN) []exec.Hit {
 	return hits[:min(knn.K, len(hits))]
 }
 
-func sortByDistance(hits []exec.Hit, as string) {
+func sortByDistance(hits []exec.Hit, name string) {
 	slices.SortStableFunc(hits, func(a, b exec.Hit) int {
-		x, _ := distanceOf(&a, as)
-		y, _ := distanceOf(&b, as)
+		x, _ := distanceOf(&a, name)
+		y, _ := distanceOf(&b, name)
 		return cmp.Compare(x, y)
 	})
 }
@@ -108,48 +110,48 @@ func (s *Search) parsePartialAggregate(ix *registry.Index, args [][]byte) (*sear
 	}
 	pushdown.steps.Budget = a.steps.Budget
 	pushdown.plan, err = pushdown.steps.Plan(a.gen.Schema, a.computedProperties())
-	return a.searchQuery, func(v *document.Viewer, to *resp.Writer) { a.writePartial(pushdown, v, to) }, err
+	return a.searchQuery, func(v *document.Viewer, out *resp.Writer) { a.writePartial(pushdown, v, out) }, err
 }
 
 // writePartial runs the pushdown and writes the partial result: its partialFlags, the number of omitted documents, and
 // a row for each remaining document.
-func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, to *resp.Writer) {
-	from := to.Mark()
-	if !pushdown.execute(v, to) {
+func (a *aggregation) writePartial(pushdown *aggregation, v *document.Viewer, out *resp.Writer) {
+	startOffset := out.Mark()
+	if !pushdown.execute(v, out) {
 		return
 	}
 	hits := pushdown.rows.Hits()
 	pushdown.finishRows()
 	if err := pushdown.rows.Err(); err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
 	a.viewer = v
-	to.Int(partialFlags(pushdown.timedOut, pushdown.truncated))
-	to.Int(int64(pushdown.rows.Total() - len(hits)))
-	to.SetArray(from, 2+a.writeHitRows(to, hits))
-	a.fits(to, from)
+	out.Int(partialFlags(pushdown.timedOut, pushdown.truncated))
+	out.Int(int64(pushdown.rows.Total() - len(hits)))
+	out.SetArray(startOffset, 2+a.writeHitRows(out, hits))
+	a.fits(out, startOffset)
 }
 
 // writeHitRows writes one row per hit for the coordinator, and returns the number of rows. Deleted documents are
 // skipped.
 //
 // A row consists of the key, the score, the names and values of the distances, and an array of the fields that the plan
-// requires. A missing field is a RESP null, and a JSON null is the integer 0. If the plan loads whole documents, that
-// array continues with all field names and values.
-func (a *aggregation) writeHitRows(to *resp.Writer, hits []exec.Hit) (sent int) {
+// requires. A missing field is a RESP null, and a JSON null is the integer 0. If the plan loads whole documents, the
+// names and values of all fields are appended to that array.
+func (a *aggregation) writeHitRows(out *resp.Writer, hits []exec.Hit) (sent int) {
 	fields, all := a.plan.RequiredFields()
 	values := make([]*[]byte, len(fields))
-	start := to.Mark()
-	for i := 0; i < len(hits) && a.budget.Reply(len(to.Buf)-start); i++ {
-		hit, from := &hits[i], to.Mark()
-		to.Array(4)
-		to.Bulk(hit.Key)
-		to.Int(int64(math.Float64bits(hit.Score)))
-		to.Array(2 * len(hit.Distances))
+	start := out.Mark()
+	for i := 0; i < len(hits) && a.budget.Reply(len(out.Buf)-start); i++ {
+		hit, startOffset := &hits[i], out.Mark()
+		out.Array(4)
+		out.Bulk(hit.Key)
+		out.Int(int64(math.Float64bits(hit.Score)))
+		out.Array(2 * len(hit.Distances))
 		for _, d := range hit.Distances {
-			to.BulkString(d.Name)
-			to.Int(int64(math.Float64bits(d.Value)))
+			out.BulkString(d.Name)
+			out.Int(int64(math.Float64bits(d.Value)))
 		}
 		clear(values)
 		size := 0
@@ -159,36 +161,36 @@ func (a *aggregation) writeHitRows(to *resp.Writer, hits []exec.Hit) (sent int) 
 				values[i] = &value
 			}
 		})
-		mark, n := to.Mark(), len(fields)
+		mark, n := out.Mark(), len(fields)
 		for _, value := range values {
 			if value == nil {
-				to.Null()
+				out.Null()
 			} else {
-				writeRowValue(to, *value)
+				writeRowValue(out, *value)
 			}
 		}
 		if exists && all {
 			exists = a.LoadAll(hit, func(name string, value []byte) {
-				to.BulkString(name)
-				writeRowValue(to, value)
+				out.BulkString(name)
+				writeRowValue(out, value)
 				n += 2
 			})
 		}
 		if !exists {
-			to.Buf = to.Buf[:from]
+			out.Buf = out.Buf[:startOffset]
 			continue
 		}
-		to.SetArray(mark, n)
+		out.SetArray(mark, n)
 		sent++
 	}
 	return sent
 }
 
-func writeRowValue(to *resp.Writer, value []byte) {
+func writeRowValue(out *resp.Writer, value []byte) {
 	if value == nil {
-		to.Int(0)
+		out.Int(0)
 	} else {
-		to.Bulk(value)
+		out.Bulk(value)
 	}
 }
 
@@ -238,21 +240,21 @@ func decodeRowValue(v resp.Value) []byte {
 }
 
 // Load implements aggregate.Documents.
-func (d *remoteDocuments) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+func (d *remoteDocuments) Load(hit *exec.Hit, fields []aggregate.Field, setFn func(i int, value, first []byte)) bool {
 	for i, f := range fields {
 		if v := d.rows[hit.ID][d.fields[f]]; !v.Null {
 			value := decodeRowValue(v)
-			set(i, value, d.request.firstElement(value))
+			setFn(i, value, d.request.firstElement(value))
 		}
 	}
 	return true
 }
 
 // LoadAll implements aggregate.Documents.
-func (d *remoteDocuments) LoadAll(hit *exec.Hit, set func(name string, value []byte)) bool {
+func (d *remoteDocuments) LoadAll(hit *exec.Hit, setFn func(name string, value []byte)) bool {
 	all := d.rows[hit.ID][len(d.fields):]
 	for i := 0; i < len(all); i += 2 {
-		set(all[i].Str, decodeRowValue(all[i+1]))
+		setFn(all[i].Str, decodeRowValue(all[i+1]))
 	}
 	return true
 }

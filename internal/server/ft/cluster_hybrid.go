@@ -37,7 +37,7 @@ type clusterHybrid struct {
 func (q *clusterHybrid) extraArgs() [][]byte { return q.request.extraArgs()[2:] }
 
 // merge implements distributedQuery. It builds the global ranking of each subquery, and then fuses the two rankings.
-func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
+func (q *clusterHybrid) merge(partials []resp.Value, out *resp.Writer) {
 	docs := newRemoteDocuments(q.plan, q.request)
 	var texts, vectors []resp.Value
 	for _, partial := range partials {
@@ -59,11 +59,11 @@ func (q *clusterHybrid) merge(partials []resp.Value, to *resp.Writer) {
 	textHits, vectorHits = textHits[:min(len(textHits), q.fusion.window)], vectorHits[:min(len(vectorHits), limit)]
 	if q.steps.Cursor != nil {
 		q.retained += sizeOfReplies(texts) + sizeOfReplies(vectors)
-		q.replyCursors(textHits, vectorHits, docs, to)
+		q.replyCursors(textHits, vectorHits, docs, out)
 		return
 	}
 	q.rows = q.plan.Rows(q.fuse(textHits, vectorHits), docs)
-	q.writeRows(to, q.began)
+	q.writeRows(out, q.began)
 }
 
 // hybridPartial handles FT.HYBRID from a coordinator.
@@ -80,22 +80,22 @@ func (s *Search) hybridPartial(session *engine.Session, c *command.Ctx) {
 
 // writePartial runs both subqueries and writes the partial result: their partialFlags, the rows of the text hits, and
 // the rows of the vector hits.
-func (h *hybrid) writePartial(v *document.Viewer, to *resp.Writer) {
+func (h *hybrid) writePartial(v *document.Viewer, out *resp.Writer) {
 	texts, vectors, err := h.runSubqueries(v)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
 	h.viewer = v
-	from := to.Mark()
-	to.Array(3)
-	to.Array(len(h.outcomes))
+	startOffset := out.Mark()
+	out.Array(3)
+	out.Array(len(h.outcomes))
 	for _, o := range h.outcomes {
-		to.Int(partialFlags(o.timedOut, o.truncated))
+		out.Int(partialFlags(o.timedOut, o.truncated))
 	}
 	for _, hits := range [][]exec.Hit{texts, vectors} {
-		mark := to.Mark()
-		to.SetArray(mark, h.writeHitRows(to, hits))
+		mark := out.Mark()
+		out.SetArray(mark, h.writeHitRows(out, hits))
 	}
-	h.fits(to, from)
+	h.fits(out, startOffset)
 }

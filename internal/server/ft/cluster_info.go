@@ -17,15 +17,15 @@ import (
 func (s *Search) infoCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, _ [][]byte, _ int) (distributedQuery, error) {
 		g := ix.Newest()
-		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
+		return mergeFunc(func(partials []resp.Value, out *resp.Writer) {
 			all := decodeInfo(partials[0])
 			for _, partial := range partials[1:] {
 				all.Merge(decodeInfo(partial))
 			}
 			s.peers.WithGate(func() {
-				item := command.Ctx{Writer: *to}
+				item := command.Ctx{Writer: *out}
 				s.replyInfo(&item, ix, g, all)
-				*to = item.Writer
+				*out = item.Writer
 			})
 		}), nil
 	})

@@ -13,7 +13,7 @@ import (
 
 // profileCluster handles FT.PROFILE on the coordinator. The reply has a profile for each master.
 func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
-	asked := time.Now()
+	received := time.Now()
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, proto int) (distributedQuery, error) {
 		began := time.Now()
 		p, args, err := s.parseProfileOptions(args)
@@ -23,7 +23,7 @@ func (s *Search) profileCluster(session *engine.Session, c *command.Ctx) {
 		inner, err := s.parseClusterProfile(p, ix, args, proto)
 		s.Hooks.ReadCluster(func(state *cluster.State) { p.node = state.Self.ID })
 		p.parseTime = time.Since(began)
-		return &clusterProfile{inner: inner, profile: p, began: began, queued: began.Sub(asked)}, err
+		return &clusterProfile{inner: inner, profile: p, began: began, queued: began.Sub(received)}, err
 	})
 }
 
@@ -58,55 +58,55 @@ type clusterProfile struct {
 func (q *clusterProfile) extraArgs() [][]byte { return q.inner.extraArgs() }
 
 // merge implements distributedQuery.
-func (q *clusterProfile) merge(partials []resp.Value, to *resp.Writer) {
+func (q *clusterProfile) merge(partials []resp.Value, out *resp.Writer) {
 	arrived, documents := time.Now(), 0
 	results := make([]resp.Value, len(partials))
 	for i, partial := range partials {
 		results[i] = partial.Elems[0]
 		if results[i].IsError() {
-			to.Error(results[i].Str)
+			out.Error(results[i].Str)
 			return
 		}
 		documents += len(results[i].Elems) - 2
 	}
-	from := to.Mark()
-	q.inner.merge(results, to)
-	if !q.profile.wrapResults(to, from) {
+	startOffset := out.Mark()
+	q.inner.merge(results, out)
+	if !q.profile.wrapResults(out, startOffset) {
 		return
 	}
-	beginShards(to, len(partials))
+	beginShards(out, len(partials))
 	for _, partial := range partials {
-		to.Buf = append(to.Buf, partial.Elems[1].Str...)
+		out.Buf = append(out.Buf, partial.Elems[1].Str...)
 	}
-	to.Status("Coordinator")
+	out.Status("Coordinator")
 	if q.profile.isHybrid {
-		q.profile.writeHybridCoordinator(to, time.Since(q.began), true)
+		q.profile.writeHybridCoordinator(out, time.Since(q.began), true)
 		return
 	}
 	if rows, ok := q.inner.(*clusterAggregation); ok {
-		q.profile.writeAggregateCoordinator(to, rows, documents, time.Since(q.began))
+		q.profile.writeAggregateCoordinator(out, rows, documents, time.Since(q.began))
 		return
 	}
-	to.Map(3)
-	q.profile.writeTime(to, "Total Coordinator time", time.Since(q.began))
-	q.profile.writeTime(to, "Post Processing time", time.Since(arrived))
-	q.profile.writeTime(to, "Coordinator queue time", q.queued)
+	out.Map(3)
+	q.profile.writeTime(out, "Total Coordinator time", time.Since(q.began))
+	q.profile.writeTime(out, "Post Processing time", time.Since(arrived))
+	q.profile.writeTime(out, "Coordinator queue time", q.queued)
 }
 
-// writeAggregateCoordinator writes the coordinator's profile of FT.AGGREGATE. documents is the number of rows received
-// from the masters.
+// writeAggregateCoordinator writes the coordinator's profile of FT.AGGREGATE. numReceived is the number of rows
+// received from the masters.
 func (p *profile) writeAggregateCoordinator(
-	to *resp.Writer, rows *clusterAggregation, documents int, took time.Duration,
+	out *resp.Writer, rows *clusterAggregation, numReceived int, elapsed time.Duration,
 ) {
-	mark := to.Mark()
-	n := p.writeShardID(to)
-	n += p.writeTimes(to, took-p.parseTime)
-	p.writeWarning(to, rows.warningFor(rows.timedOut, rows.truncated))
-	to.Status("Result processors profile")
+	mark := out.Mark()
+	n := p.writeShardID(out)
+	n += p.writeTimes(out, elapsed-p.parseTime)
+	p.writeWarning(out, rows.warningFor(rows.timedOut, rows.truncated))
+	out.Status("Result processors profile")
 	stages := rows.plan.Stages()
-	stages[0].Name, stages[0].Rows = "Network", documents
-	p.writeStages(to, stages)
-	to.SetMap(mark, n+2)
+	stages[0].Name, stages[0].Rows = "Network", numReceived
+	p.writeStages(out, stages)
+	out.SetMap(mark, n+2)
 }
 
 // profilePartial handles FT.PROFILE from a coordinator.
@@ -120,13 +120,13 @@ func (s *Search) profilePartial(session *engine.Session, c *command.Ctx) {
 		q, partial, err := s.parsePartialProfile(p, ix, args)
 		p.searchQuery, p.parseTime = q, time.Since(began)
 		s.Hooks.ReadCluster(func(inner *cluster.State) { p.node = inner.Self.ID })
-		return q, func(v *document.Viewer, to *resp.Writer) {
+		return q, func(v *document.Viewer, out *resp.Writer) {
 			began := time.Now()
-			to.Array(2)
-			partial(v, to)
-			took, mark := time.Since(began), to.Mark()
-			p.writeShard(to, took)
-			to.SetBulk(mark)
+			out.Array(2)
+			partial(v, out)
+			elapsed, mark := time.Since(began), out.Mark()
+			p.writeShard(out, elapsed)
+			out.SetBulk(mark)
 		}, err
 	})
 }

@@ -45,7 +45,7 @@ func (s *Search) parsePartialSearch(ix *registry.Index, args [][]byte) (*searchQ
 	}
 	s.applyShardRatio(q.root)
 	client := *q
-	q.client = &client
+	q.clientQuery = &client
 	if q.limit != 0 {
 		q.offset, q.limit = 0, q.offset+q.limit
 		knn, ok := q.root.(*query.KNN)
@@ -71,10 +71,10 @@ func (r *request) extraArgs() [][]byte {
 // sent as integers that hold their IEEE 754 bits.
 
 // writePartialHeader is like writeHeader for a partial result.
-func writePartialHeader(to *resp.Writer, found *exec.Result) (mark int) {
-	mark = to.Mark()
-	to.Int(int64(found.Total))
-	to.Int(partialFlags(found.TimedOut, found.Truncated))
+func writePartialHeader(out *resp.Writer, found *exec.Result) (mark int) {
+	mark = out.Mark()
+	out.Int(int64(found.Total))
+	out.Int(partialFlags(found.TimedOut, found.Truncated))
 	return mark
 }
 
@@ -95,26 +95,26 @@ func partialFlags(timedOut, truncated bool) (bits int64) {
 }
 
 // writePartialHit is like writeHit for a partial result.
-func (q *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
-	to.Array(5)
-	to.Bulk(h.Key)
-	to.Int(int64(math.Float64bits(h.Score)))
+func (q *searchQuery) writePartialHit(v *document.Viewer, k keyspace.Key, out *resp.Writer, h *exec.Hit) {
+	out.Array(5)
+	out.Bulk(h.Key)
+	out.Int(int64(math.Float64bits(h.Score)))
 	distance := 0.0
 	if knn, ok := q.root.(*query.KNN); ok {
 		distance, _ = distanceOf(h, knn.DistanceField)
 	}
-	to.Int(int64(math.Float64bits(distance)))
+	out.Int(int64(math.Float64bits(distance)))
 	switch key := q.sortKeyOf(v, k, h); {
 	case !key.present:
-		to.Null()
+		out.Null()
 	case key.text != nil:
-		to.Bulk(key.text)
+		out.Bulk(key.text)
 	default:
-		to.Int(int64(math.Float64bits(key.number)))
+		out.Int(int64(math.Float64bits(key.number)))
 	}
-	mark := to.Mark()
-	q.client.writeHit(v, k, to, h)
-	to.SetBulk(mark)
+	mark := out.Mark()
+	q.clientQuery.writeHit(v, k, out, h)
+	out.SetBulk(mark)
 }
 
 // remoteHit is a hit received from a master.
@@ -131,21 +131,21 @@ func decodeFloat(v resp.Value) float64 { return math.Float64frombits(uint64(v.In
 // decodeHit decodes a hit written by writePartialHit.
 func decodeHit(v resp.Value) remoteHit {
 	fields := v.Elems
-	g := remoteHit{
+	hit := remoteHit{
 		key: fields[0].Str, score: decodeFloat(fields[1]), distance: decodeFloat(fields[2]), encoded: fields[4].Str,
 	}
 	switch key := fields[3]; {
 	case key.Null:
 	case key.Type == resp.TypeInt:
-		g.sortKey.present, g.sortKey.number = true, decodeFloat(key)
+		hit.sortKey.present, hit.sortKey.number = true, decodeFloat(key)
 	default:
-		g.sortKey.present, g.sortKey.text = true, []byte(key.Str)
+		hit.sortKey.present, hit.sortKey.text = true, []byte(key.Str)
 	}
-	return g
+	return hit
 }
 
 // merge implements distributedQuery.
-func (q *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
+func (q *searchQuery) merge(partials []resp.Value, out *resp.Writer) {
 	var found exec.Result
 	var hits []remoteHit
 	for _, partial := range partials {
@@ -164,15 +164,15 @@ func (q *searchQuery) merge(partials []resp.Value, to *resp.Writer) {
 	q.sortMerged(hits)
 	hits = hits[min(q.offset, len(hits)):]
 	hits = hits[:min(q.limit, len(hits))]
-	mark := q.writeHeader(to, &found)
+	mark := q.writeHeader(out, &found)
 	for i := range hits {
-		to.Buf = append(to.Buf, hits[i].encoded...)
+		out.Buf = append(out.Buf, hits[i].encoded...)
 	}
-	q.writeFooter(to, &found, mark, len(hits))
+	q.writeFooter(out, &found, mark, len(hits))
 }
 
-// sortMerged sorts the hits of all masters. Ties keep the order of the partial results, and the order within each
-// partial result. Neither order depends on LIMIT or on the coordinator, so pages do not overlap.
+// sortMerged sorts the hits of all masters. Tied hits are ordered by partial result, and then by their position within
+// it. That order depends neither on LIMIT nor on which node coordinates, so pages do not overlap.
 func (q *searchQuery) sortMerged(hits []remoteHit) {
 	switch {
 	case q.unranked:

@@ -17,7 +17,7 @@ import (
 func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		sp, err := s.parseSpellcheck(ix.Current(), args)
-		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
+		return mergeFunc(func(partials []resp.Value, out *resp.Writer) {
 			next := 0
 			sp.reply(func(string, []int) ([]exec.Correction, bool) {
 				var shards []exec.ShardCorrections
@@ -26,19 +26,19 @@ func (s *Search) spellcheckCluster(session *engine.Session, c *command.Ctx) {
 				}
 				next++
 				return exec.MergeCorrections(shards)
-			}, to)
+			}, out)
 		}), err
 	})
 }
 
-// decodeCorrections decodes a master's suggestions for one term. word is the position of the term among those that are
-// looked up.
-func decodeCorrections(partial resp.Value, word int) exec.ShardCorrections {
+// decodeCorrections decodes a master's suggestions for one query term. termIndex is the position of that term among the
+// terms being checked.
+func decodeCorrections(partial resp.Value, termIndex int) exec.ShardCorrections {
 	shard := exec.ShardCorrections{Documents: int(partial.Elems[0].Int)}
-	if 1+word >= len(partial.Elems) { // the master timed out before this term
+	if 1+termIndex >= len(partial.Elems) { // the master timed out before this term
 		return shard
 	}
-	item := partial.Elems[1+word].Elems
+	item := partial.Elems[1+termIndex].Elems
 	shard.Known = item[0].Int != 0
 	for i := 1; i < len(item); i += 2 {
 		correction := exec.Correction{Text: item[i].Str, Score: decodeFloat(item[i+1])}
@@ -60,13 +60,13 @@ func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
-	s.runPartialQuery(session, c, g, req, nil, func(_ *document.Viewer, to *resp.Writer) {
+	s.runPartialQuery(session, c, g, req, nil, func(_ *document.Viewer, out *resp.Writer) {
 		partial, words := resp.Writer{Proto: 2}, 0
 		correct := sp.corrector(g.Core)
 		sp.reply(func(word string, fields []int) ([]exec.Correction, bool) {
-			found, known := correct(word, fields)
+			found, isIndexed := correct(word, fields)
 			partial.Array(1 + 2*len(found))
-			partial.Int(infotext.Flag(known))
+			partial.Int(infotext.Flag(isIndexed))
 			for _, f := range found {
 				partial.BulkString(f.Text)
 				partial.Int(int64(math.Float64bits(f.Score)))
@@ -76,11 +76,11 @@ func (s *Search) spellcheckPartial(session *engine.Session, c *command.Ctx) {
 			return nil, true
 		}, new(resp.Writer))
 		if err := sp.budget.Err(); err != nil {
-			to.Error(err.Error())
+			out.Error(err.Error())
 			return
 		}
-		to.Array(1 + words)
-		to.Int(int64(g.Core.NumDocs()))
-		to.Buf = append(to.Buf, partial.Buf...)
+		out.Array(1 + words)
+		out.Int(int64(g.Core.NumDocs()))
+		out.Buf = append(out.Buf, partial.Buf...)
 	})
 }

@@ -21,8 +21,8 @@ type parameter struct {
 	rangeError string // error for an out-of-range number or invalid keyword; "" for the generic error
 }
 
-// parameters lists the options that have their own name, help or error text. The texts match Redis, including
-// the typos. The name of any other option is derived from its CONFIG name.
+// parameters lists the options that need a special CONFIG name, a help text or an error text. The texts match Redis,
+// including the typos. Any other option is mapped to its CONFIG name by rule: FOO_BAR becomes search-foo-bar.
 var parameters = map[string]parameter{
 	"DEFAULT_DIALECT": {
 		name:       "search-default-dialect",
@@ -119,7 +119,7 @@ func optionNames() (all []string) {
 }
 
 // config handles FT.CONFIG GET option, HELP option and SET option value, the legacy interface to the search-*
-// parameters. The option * selects all options. It runs with the gate held exclusively.
+// parameters. The option * selects all options. It runs with the global lock (gate) held exclusively.
 func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 1 && !c.Is(1, "get") && !c.Is(1, "help") && !c.Is(1, "set") {
 		c.Error(fmt.Sprintf("ERR unknown subcommand '%.128s'. Try %s HELP.", c.Args[1], c.Row.FullName()))
@@ -160,7 +160,7 @@ func (s *Search) config(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// setParameter runs FT.CONFIG SET, and translates errors to those of RediSearch.
+// setParameter runs FT.CONFIG SET, and translates errors into RediSearch's messages.
 func setParameter(c *command.Ctx, p parameter) {
 	value := string(c.Args[3])
 	kind := config.Lookup(p.name).Kind
@@ -185,8 +185,8 @@ func setParameter(c *command.Ctx, p parameter) {
 	}
 }
 
-// replyParameter writes the value of an option, and its description if help is set.
-func (s *Search) replyParameter(c *command.Ctx, option string, help bool) {
+// replyParameter writes the value of an option. If withHelp is set, it also writes the description.
+func (s *Search) replyParameter(c *command.Ctx, option string, withHelp bool) {
 	p, _ := s.parameter(option)
 	showValue := func() {
 		if value := s.parameterValue(p); value != "" {
@@ -196,7 +196,7 @@ func (s *Search) replyParameter(c *command.Ctx, option string, help bool) {
 		}
 	}
 	switch {
-	case !help:
+	case !withHelp:
 		if c.Proto != 3 {
 			c.Array(2)
 		}

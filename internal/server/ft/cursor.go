@@ -27,8 +27,8 @@ type cursors struct {
 	bytes atomic.Int64
 }
 
-// cursor is an aggregation whose rows are read over several commands. While it is busy, only the command that is
-// reading may use the aggregation. The bookkeeping fields are guarded by cursors.mu.
+// cursor is an aggregation whose rows are read over several commands. A cursor is busy while a command is reading from
+// it, and only that command may use the aggregation. The bookkeeping fields are guarded by cursors.mu.
 type cursor struct {
 	*aggregation
 	id    int64
@@ -41,7 +41,7 @@ type cursor struct {
 	size         int  // bytes retained after the last reply
 	lastUse      time.Time
 
-	keysDeparted func() bool // see scatter.Peers.TrackDepartures; may be nil
+	keysDeparted func() bool // reports whether keys have migrated away since the cursor was opened; may be nil
 }
 
 const defaultCursorCount = 1000 // rows per reply
@@ -49,7 +49,7 @@ const defaultCursorCount = 1000 // rows per reply
 const errCursorMemory = "ERR cursors need too much memory: together they exceed the limit set by maxmemory and " +
 	"proto-max-bulk-len"
 
-// openCursor creates a cursor, which is initially busy. The caller must hold the gate.
+// openCursor creates a cursor, which is initially busy. The caller must hold the global lock (gate).
 func (s *Search) openCursor(ix *registry.Index, a *aggregation) (*cursor, error) {
 	cs := &s.cursors
 	c := &cursor{aggregation: a, index: ix, count: a.steps.Cursor.Count, busy: true, lastUse: time.Now()}
@@ -101,33 +101,33 @@ func (cs *cursors) acquire(id int64, reader *command.Ctx) *cursor {
 	return c
 }
 
-// reply writes the next rows of a busy cursor, followed by the cursor's ID, or by 0 after the last row. It then parks
-// or closes the cursor.
-func (cs *cursors) reply(c *cursor, to *resp.Writer) {
-	from := to.Mark()
-	to.Array(2)
-	rows := to.Mark()
-	if !c.write(to, c.count) {
+// reply writes the next rows of a busy cursor, followed by the cursor's ID, or by 0 after the last row. It then makes
+// the cursor idle or closes it.
+func (cs *cursors) reply(c *cursor, out *resp.Writer) {
+	startOffset := out.Mark()
+	out.Array(2)
+	rows := out.Mark()
+	if !c.write(out, c.count) {
 		cs.close(c)
-		if to.Buf[rows] == '-' { // reply with the bare error, because clients do not expect one inside the array
-			to.Buf = append(to.Buf[:from], to.Buf[rows:]...)
+		if out.Buf[rows] == '-' { // reply with the bare error, because clients do not expect one inside the array
+			out.Buf = append(out.Buf[:startOffset], out.Buf[rows:]...)
 			return
 		}
-		to.Int(0)
+		out.Int(0)
 		return
 	}
-	to.Int(c.id)
+	out.Int(c.id)
 	if !cs.park(c) {
-		to.Buf = to.Buf[:from]
-		to.Error(errCursorMemory)
+		out.Buf = out.Buf[:startOffset]
+		out.Error(errCursorMemory)
 	}
 }
 
 // park makes a busy cursor idle until the next FT.CURSOR READ. If there is not enough memory to keep the cursor, park
 // closes it and returns false.
 //
-// All cursors together share the memory limit of one aggregation. A single cursor always fits, because it needs no more
-// memory than the same command without a cursor.
+// All cursors together may use as much memory as a single aggregation. One cursor alone always fits, because it needs
+// no more memory than the same command without a cursor.
 func (cs *cursors) park(c *cursor) bool {
 	used, limit := c.budget.Memory()
 	size := used + c.retained
@@ -148,24 +148,24 @@ func (cs *cursors) park(c *cursor) bool {
 	return true
 }
 
-// closeOnPanic calls read, which uses a busy cursor. If read panics, the cursor is closed, because it would otherwise
-// stay busy forever.
-func (cs *cursors) closeOnPanic(c *cursor, read func()) {
+// closeOnPanic calls fn, which uses a busy cursor. If fn panics, the cursor is closed, because it would otherwise stay
+// busy forever.
+func (cs *cursors) closeOnPanic(c *cursor, fn func()) {
 	returned := false
 	defer func() {
 		if !returned {
 			cs.close(c)
 		}
 	}()
-	read()
+	fn()
 	returned = true
 }
 
 // runCursorQuery is like runQuery for a function that uses a busy cursor.
 func (s *Search) runCursorQuery(session *engine.Session, c *command.Ctx, cur *cursor, reply replyFunc) {
 	reply = s.instrument(cur.gen, reply)
-	s.dispatch(session, c, cur.gen, func(v *document.Viewer, to *resp.Writer) {
-		s.cursors.closeOnPanic(cur, func() { reply(v, to) })
+	s.dispatch(session, c, cur.gen, func(v *document.Viewer, out *resp.Writer) {
+		s.cursors.closeOnPanic(cur, func() { reply(v, out) })
 	})
 }
 
@@ -186,13 +186,13 @@ func (cs *cursors) remove(c *cursor) {
 	c.gen.Release()
 }
 
-// closeIf closes the cursors for which match returns true, and returns their number. A busy cursor is closed when its
-// command finishes.
-func (cs *cursors) closeIf(match func(c *cursor) bool) (n int) {
+// closeIf closes the cursors for which shouldClose returns true, and returns how many there were. A busy cursor is
+// closed when its command finishes.
+func (cs *cursors) closeIf(shouldClose func(c *cursor) bool) (n int) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, c := range cs.byID {
-		if !match(c) {
+		if !shouldClose(c) {
 			continue
 		}
 		n++
@@ -293,15 +293,15 @@ func (s *Search) readCursor(session *engine.Session, c *command.Ctx, id int64) {
 		cur.count = count
 	}
 	s.counters.cursorReads.Add(1)
-	s.runCursorQuery(session, c, cur, func(v *document.Viewer, to *resp.Writer) {
+	s.runCursorQuery(session, c, cur, func(v *document.Viewer, out *resp.Writer) {
 		cur.viewer, cur.resumed = v, true
 		cur.setDeadline(cur.options().Deadline)
-		s.cursors.reply(cur, to)
+		s.cursors.reply(cur, out)
 	})
 }
 
-// mayUseCursor reports whether the user may run the command on a cursor. It checks the prefixes of the cursor's
-// generation, because the index may have been redefined since the cursor was opened.
+// mayUseCursor reports whether the user may run the command on a cursor. It checks the key prefixes that the index had
+// when the cursor was opened, because the index may have been redefined since.
 func mayUseCursor(c *command.Ctx, cur *cursor) bool {
 	return c.MayUsePrefixes(cur.gen.Schema.Prefixes, acl.Read)
 }

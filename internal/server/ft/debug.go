@@ -17,14 +17,14 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// A debugDump is a subcommand of _FT.DEBUG that dumps part of an index. arg is the argument after the index name. It
-// may run in the background. Errors are texts for clients.
-type debugDump func(g *registry.Generation, arg []byte, to *resp.Writer) error
+// A debugDump is a subcommand of _FT.DEBUG that dumps part of an index. It may run in the background. arg is the
+// argument after the index name. Errors are texts for clients.
+type debugDump func(g *registry.Generation, arg []byte, out *resp.Writer) error
 
 // debugDumps are the dump subcommands of RediSearch that have an equivalent in this implementation.
 var debugDumps = map[string]debugDump{
-	"DOCIDTOID": func(g *registry.Generation, key []byte, to *resp.Writer) error {
-		to.Int(int64(g.Core.ID(key)))
+	"DOCIDTOID": func(g *registry.Generation, key []byte, out *resp.Writer) error {
+		out.Int(int64(g.Core.ID(key)))
 		return nil
 	},
 	"IDTODOCID":      dumpKey,
@@ -76,9 +76,9 @@ func (s *Search) debug(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	g, arg := ix.Current(), slices.Clone(c.Args[3])
-	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
-		if err := debugDumps[name](g, arg, to); err != nil {
-			to.Error(err.Error())
+	s.runQuery(session, c, g, func(_ *document.Viewer, out *resp.Writer) {
+		if err := debugDumps[name](g, arg, out); err != nil {
+			out.Error(err.Error())
 		}
 	})
 }
@@ -95,9 +95,9 @@ func (s *Search) debugTTL(_ *engine.Session, c *command.Ctx, ix *registry.Index)
 // forceGC expunges the deleted documents of an index to free their memory.
 func (s *Search) forceGC(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
-	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+	s.runQuery(session, c, g, func(_ *document.Viewer, out *resp.Writer) {
 		g.Core.ExpungeDeletes()
-		to.Status("DONE")
+		out.Status("DONE")
 	})
 }
 
@@ -113,21 +113,21 @@ func forceBackgroundGC(_ *engine.Session, c *command.Ctx, ix *registry.Index) {
 	c.OK()
 }
 
-// dumpTerms replies with all terms of the TEXT fields, including derived terms such as stems.
+// dumpTerms replies with all terms of the TEXT fields, including stems, synonym groups and phonetic codes.
 func (s *Search) dumpTerms(session *engine.Session, c *command.Ctx, ix *registry.Index) {
 	g := ix.Current()
-	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+	s.runQuery(session, c, g, func(_ *document.Viewer, out *resp.Writer) {
 		terms := exec.DumpPostings(g.Core, -1, nil)
 		terms = slices.DeleteFunc(terms, func(w exec.TermPostings) bool { return w.Text == "" })
-		to.Array(len(terms))
+		out.Array(len(terms))
 		for _, w := range terms {
-			to.BulkString(w.Text)
+			out.BulkString(w.Text)
 		}
 	})
 }
 
 // dumpKey replies with the key of a document ID.
-func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
+func dumpKey(g *registry.Generation, id []byte, out *resp.Writer) error {
 	n, ok := num.ParseInt(id)
 	if !ok {
 		return query.Error("bad id given")
@@ -136,39 +136,39 @@ func dumpKey(g *registry.Generation, id []byte, to *resp.Writer) error {
 	if key == nil {
 		return query.Error("document was removed")
 	}
-	to.Bulk(key)
+	out.Bulk(key)
 	return nil
 }
 
 // dumpPostings replies with the IDs of the documents that contain a term.
-func dumpPostings(g *registry.Generation, word []byte, to *resp.Writer) error {
+func dumpPostings(g *registry.Generation, word []byte, out *resp.Writer) error {
 	found := exec.DumpPostings(g.Core, -1, word)
 	if len(found) == 0 {
 		return query.Error("Can not find the inverted index")
 	}
-	writeIDs(to, found[0].IDs)
+	writeIDs(out, found[0].IDs)
 	return nil
 }
 
 // dumpTags replies with each tag of a field and the IDs of its documents.
-func dumpTags(g *registry.Generation, name []byte, to *resp.Writer) error {
+func dumpTags(g *registry.Generation, name []byte, out *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Tag)
 	if err != nil {
 		return err
 	}
 	tags := exec.DumpPostings(g.Core, field, nil)
-	to.Array(len(tags))
+	out.Array(len(tags))
 	for _, tag := range tags {
-		to.Array(2)
-		to.BulkString(tag.Text)
-		writeIDs(to, tag.IDs)
+		out.Array(2)
+		out.BulkString(tag.Text)
+		writeIDs(out, tag.IDs)
 	}
 	return nil
 }
 
 // dumpNumeric replies with the IDs of the documents that have a value in a NUMERIC or GEO field. The reply has one
 // array per segment, and at least one array.
-func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
+func dumpNumeric(g *registry.Generation, name []byte, out *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
@@ -177,50 +177,50 @@ func dumpNumeric(g *registry.Generation, name []byte, to *resp.Writer) error {
 	if len(segments) == 0 {
 		segments = [][]uint64{nil}
 	}
-	to.Array(len(segments))
+	out.Array(len(segments))
 	for _, ids := range segments {
-		writeIDs(to, slices.Compact(ids))
+		writeIDs(out, slices.Compact(ids))
 	}
 	return nil
 }
 
 // dumpNumericSummary replies with the number of values in a field, and the highest ID of a document that has a value.
-func dumpNumericSummary(g *registry.Generation, name []byte, to *resp.Writer) error {
+func dumpNumericSummary(g *registry.Generation, name []byte, out *resp.Writer) error {
 	field, err := lookupField(g, name, schema.Numeric, schema.Geo)
 	if err != nil {
 		return err
 	}
 	ids := slices.Concat(exec.DumpColumn(g.Core, field)...)
-	last := uint64(0)
+	lastID := uint64(0)
 	if len(ids) > 0 {
-		last = ids[len(ids)-1]
+		lastID = ids[len(ids)-1]
 	}
-	to.Array(4)
-	to.BulkString("numEntries")
-	to.Int(int64(len(ids)))
-	to.BulkString("lastDocId")
-	to.Int(int64(last))
+	out.Array(4)
+	out.BulkString("numEntries")
+	out.Int(int64(len(ids)))
+	out.BulkString("lastDocId")
+	out.Int(int64(lastID))
 	return nil
 }
 
 // dumpGeoShapes replies with the number of live documents that have a value in a GEOSHAPE field.
-func dumpGeoShapes(g *registry.Generation, name []byte, to *resp.Writer) error {
+func dumpGeoShapes(g *registry.Generation, name []byte, out *resp.Writer) error {
 	field, err := lookupField(g, name, schema.GeoShape)
 	if err != nil {
 		return err
 	}
 	ids := slices.Compact(slices.Concat(exec.DumpColumn(g.Core, field)...))
 	ids = slices.DeleteFunc(ids, func(id uint64) bool { return !g.Core.IsLive(id) })
-	to.Array(2)
-	to.BulkString("num_docs")
-	to.Int(int64(len(ids)))
+	out.Array(2)
+	out.BulkString("num_docs")
+	out.Int(int64(len(ids)))
 	return nil
 }
 
-func writeIDs(to *resp.Writer, ids []uint64) {
-	to.Array(len(ids))
+func writeIDs(out *resp.Writer, ids []uint64) {
+	out.Array(len(ids))
 	for _, id := range ids {
-		to.Int(int64(id))
+		out.Int(int64(id))
 	}
 }
 

@@ -9,9 +9,10 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// definitionHandlers returns the handlers of the commands that change indexes, aliases, dictionaries or documents. They
-// need no session, because these commands also come from files and from a master. Commands that change definitions run
-// with the gate held exclusively. The names that start with "ft._" are the variants that Redis sends to its replicas.
+// definitionHandlers returns the handlers of the commands that change indexes, aliases, dictionaries or documents. The
+// handlers take no client session, because these commands also come from the AOF and from a master. Commands that
+// change definitions run with the global lock (gate) held exclusively. The names that start with "ft._" are the
+// variants that Redis sends to its replicas.
 func (s *Search) definitionHandlers() command.Handlers {
 	return command.Handlers{
 		"ft.create":        s.create,
@@ -135,9 +136,9 @@ func (s *Search) alterIfMissing(c *command.Ctx) {
 	s.alter(c)
 }
 
-// dropIndex handles FT.DROPINDEX index [DD]. If legacy is set it handles FT.DROP index [KEEPDOCS], which deletes the
-// documents by default.
-func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
+// dropIndex handles FT.DROPINDEX index [DD]. If isLegacyDrop is set, it handles FT.DROP index [KEEPDOCS] instead, which
+// deletes the documents by default.
+func (s *Search) dropIndex(c *command.Ctx, isLegacyDrop bool) {
 	if len(c.Args) < 2 {
 		wrongArity(c)
 		return
@@ -146,12 +147,12 @@ func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 	if ix == nil {
 		return
 	}
-	deleteDocs := legacy || ix.OwnsDocuments() && !c.MustObey // a master propagates the deletions separately
+	deleteDocs := isLegacyDrop || ix.OwnsDocuments() && !c.MustObey // a master propagates the deletions separately
 	switch {
 	case len(c.Args) > 3:
 		wrongInnerArity(c)
 		return
-	case len(c.Args) == 3 && !legacy && c.Is(2, "dd"):
+	case len(c.Args) == 3 && !isLegacyDrop && c.Is(2, "dd"):
 		deleteDocs = true
 	case len(c.Args) == 3 && (c.Is(2, "keepdocs") || c.Is(2, "_forcekeepdocs")):
 		deleteDocs = false
@@ -179,15 +180,16 @@ func (s *Search) dropIndex(c *command.Ctx, legacy bool) {
 }
 
 // dropIfExists is like dropIndex, but does nothing if the index does not exist.
-func (s *Search) dropIfExists(c *command.Ctx, legacy bool) {
+func (s *Search) dropIfExists(c *command.Ctx, isLegacyDrop bool) {
 	if len(c.Args) > 1 && s.Indexes.Lookup(c.Args[1]) == nil {
 		c.OK()
 		return
 	}
-	s.dropIndex(c, legacy)
+	s.dropIndex(c, isLegacyDrop)
 }
 
-// canonicalCreate returns the canonical form of the FT.CREATE in c.
+// canonicalCreate returns the FT.CREATE in c in the form that is stored and propagated, which does not depend on this
+// server's configuration.
 func (s *Search) canonicalCreate(c *command.Ctx) [][]byte {
 	if c.MustObey {
 		return s.Indexes.ClampCreate(c.Args)

@@ -11,8 +11,9 @@ func (s *Search) dictAdd(c *command.Ctx) { s.changeDictionary(c, s.Indexes.AddWo
 // dictDel handles FT.DICTDEL dictionary word ...
 func (s *Search) dictDel(c *command.Ctx) { s.changeDictionary(c, s.Indexes.DeleteWords) }
 
-// changeDictionary applies change to the dictionary and words in c, and replies with the number of words changed.
-func (s *Search) changeDictionary(c *command.Ctx, change func(name string, words [][]byte) int) {
+// changeDictionary calls changeFn with the dictionary name and the words in c, and replies with the number of words
+// changed.
+func (s *Search) changeDictionary(c *command.Ctx, changeFn func(name string, words [][]byte) int) {
 	switch len(c.Args) {
 	case 1:
 		wrongArity(c)
@@ -21,7 +22,7 @@ func (s *Search) changeDictionary(c *command.Ctx, change func(name string, words
 		wrongInnerArity(c)
 		return
 	}
-	changed := change(string(c.Args[1]), c.Args[2:])
+	changed := changeFn(string(c.Args[1]), c.Args[2:])
 	c.W.Dirty += int64(changed)
 	c.Int(int64(changed))
 }

@@ -16,7 +16,7 @@ import (
 
 // A replyFunc executes a parsed query and writes its reply. It may run in the background, so it accesses keys only
 // through the Viewer.
-type replyFunc func(v *document.Viewer, to *resp.Writer)
+type replyFunc func(v *document.Viewer, out *resp.Writer)
 
 // Short queries on small indexes run on the event loop. All others run in the background, so that they do not delay
 // other clients.
@@ -30,29 +30,30 @@ func hasShortQuery(args [][]byte) bool {
 	return !slices.ContainsFunc(args[:min(5, len(args))], func(a []byte) bool { return len(a) > shortQueryBytes })
 }
 
-// runQuery runs a query on generation g and sends its reply, either directly or from the background. A query that
-// cannot block, as in a transaction or script, always runs on the event loop.
-func (s *Search) runQuery(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
-	s.dispatch(session, c, g, s.instrument(g, reply))
+// runQuery runs a query on g, one version of an index, and sends the reply either directly or from the background. A
+// query that cannot block, as in a transaction or script, always runs on the event loop.
+func (s *Search) runQuery(session *engine.Session, c *command.Ctx, g *registry.Generation, replyFn replyFunc) {
+	s.dispatch(session, c, g, s.instrument(g, replyFn))
 }
 
-// dispatch is like runQuery for a function that is already wrapped by instrument.
-func (s *Search) dispatch(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
+// dispatch is like runQuery for a function that is already wrapped by Search.instrument.
+func (s *Search) dispatch(session *engine.Session, c *command.Ctx, g *registry.Generation, replyFn replyFunc) {
 	if !canRunInBackground(c) || g.Core.NumDocs() <= smallIndexDocs && hasShortQuery(c.Args) {
-		reply(s.newViewer(c.W), &c.Writer)
+		replyFn(s.newViewer(c.W), &c.Writer)
 		return
 	}
-	s.runInBackground(session, c, g, reply)
+	s.runInBackground(session, c, g, replyFn)
 }
 
 // canRunInBackground reports whether the command may be suspended while its query runs on another thread.
 func canRunInBackground(c *command.Ctx) bool { return c.MayBlock() && !c.InScript && !c.W.GateClosed() }
 
-// runInBackground suspends the client and runs reply on a background thread. reply must be wrapped by instrument.
-func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *registry.Generation, reply replyFunc) {
+// runInBackground suspends the client and runs replyFn on a background thread. replyFn must already be wrapped by
+// Search.instrument.
+func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *registry.Generation, replyFn replyFunc) {
 	proto, scope := c.Proto, c.W.Scope().Clone()
 	var keysDeparted func() bool
-	if !session.Auth.Peer { // for a coordinator, scatter makes this check
+	if !session.Auth.Peer { // for a request from a coordinator, package scatter makes this check
 		keysDeparted = s.peers.TrackDepartures()
 	}
 	g.Retain()
@@ -65,23 +66,23 @@ func (s *Search) runInBackground(session *engine.Session, c *command.Ctx, g *reg
 		if invariants.Enabled {
 			defer w.SetScope(scope)()
 		}
-		to := resp.Writer{Proto: proto}
+		out := resp.Writer{Proto: proto}
 		func() {
-			defer s.Indexes.RecoverReply(&to, 0, g.IndexName())
-			reply(document.NewBackgroundViewer(w, s.Space.DB(0), s.Slots, s.scriptSuspended), &to)
+			defer s.Indexes.RecoverReply(&out, 0, g.IndexName())
+			replyFn(document.NewBackgroundViewer(w, s.Space.DB(0), s.Slots, s.scriptSuspended), &out)
 		}()
 		if keysDeparted != nil && keysDeparted() {
-			to.Buf = to.Buf[:0]
-			to.Error(errKeysDeparted)
+			out.Buf = out.Buf[:0]
+			out.Error(errKeysDeparted)
 		}
-		answer(to.Buf)
+		answer(out.Buf)
 	})
 }
 
-// instrument wraps reply with the steps that all queries share. It first removes expired documents from the generation,
-// and it records the running query and its duration for INFO.
-func (s *Search) instrument(g *registry.Generation, reply replyFunc) replyFunc {
-	return func(v *document.Viewer, to *resp.Writer) {
+// instrument wraps replyFn with the steps that all queries share. The wrapper first removes expired documents from the
+// index. It also records the running query and its duration for INFO.
+func (s *Search) instrument(g *registry.Generation, replyFn replyFunc) replyFunc {
+	return func(v *document.Viewer, out *resp.Writer) {
 		began := time.Now()
 		g.BeginQuery()
 		defer func() {
@@ -89,11 +90,11 @@ func (s *Search) instrument(g *registry.Generation, reply replyFunc) replyFunc {
 			s.counters.queryTime.Add(int64(time.Since(began)))
 		}()
 		g.RemoveAllExpired(v)
-		reply(v, to)
+		replyFn(v, out)
 	}
 }
 
-// newViewer returns a Viewer for a worker that holds the gate.
+// newViewer returns a Viewer for a worker that holds the global lock (gate).
 func (s *Search) newViewer(w *keyspace.Worker) *document.Viewer {
 	return document.NewViewer(w, s.Space.DB(0), s.Slots)
 }
@@ -105,5 +106,5 @@ func (s *Search) scriptSuspended() bool {
 }
 
 // A node that owns all slots of its cluster answers queries from its own index. If slots migrate to a second master
-// during a query, the node cannot fetch their documents and replies with this error.
+// during a query, the node cannot fetch the migrated documents and replies with this error.
 const errKeysDeparted = "TRYAGAIN Documents have moved to another node during the query"

@@ -12,7 +12,7 @@
 //
 // # Query execution
 //
-// A query is parsed on the event loop with the gate held; the gate is the server's big-reader lock. The query then
+// A query is parsed on the event loop, which holds the gate (the global big-reader lock) in shared mode. The query then
 // searches a snapshot of the index without locking any keys. Small queries run on the event loop, and others on a
 // background thread (dispatch.go). Replies take fields from the snapshot's doc values where possible, and lock keys
 // only to read other fields. FT.SEARCH uses optimistic concurrency: if a hit has changed by the time its key is read,
@@ -20,7 +20,7 @@
 //
 // # Clusters
 //
-// Each master indexes its own keys. The node that receives a query collects partial results from all masters with
-// package scatter, and merges them (cluster.go). The code for partial results stays in this package, in the files
-// cluster_*.go, because both sides of the exchange need the parsed query and the reply writers of each command.
+// Each master indexes its own keys. The node that receives a query uses package scatter to collect partial results from
+// all masters, and merges them (cluster.go). The code for partial results is in this package, in the files
+// cluster_*.go, because both the coordinator and the masters need each command's parsed query and reply writers.
 package ft

@@ -49,7 +49,7 @@ func (q *searchQuery) openHit(v *document.Viewer, k keyspace.Key, h *exec.Hit, d
 }
 
 // Load implements aggregate.Documents. It reads the key only for fields that have no doc values.
-func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i int, value, first []byte)) bool {
+func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, setFn func(i int, value, first []byte)) bool {
 	load := func(d *document.View, docValues bool) {
 		for i := range fields {
 			if fields[i].HasDocValues != docValues || fields[i].Name == "__key" {
@@ -59,7 +59,7 @@ func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i i
 				if fields[i].Normalized {
 					value = normalized(value)
 				}
-				set(i, value, a.firstElement(value))
+				setFn(i, value, a.firstElement(value))
 			}
 		}
 	}
@@ -81,14 +81,14 @@ func (a *aggregation) Load(hit *exec.Hit, fields []aggregate.Field, set func(i i
 }
 
 // LoadDirect implements aggregate.DirectDocuments.
-func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, to *expression.Value) bool {
+func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, dst *expression.Value) bool {
 	if a.viewer.FiltersSlots() && !a.viewer.ServesHit(hit) {
 		return false
 	}
 	inJSON := a.gen.Schema.JSON
 	if !inJSON && a.schemaField(f.SchemaIndex).Kind == schema.Numeric {
 		if n, ok := hit.Values.Number(f.SchemaIndex); ok {
-			to.Kind, to.Number, to.Text = expression.Number, roundAsReply(n), ""
+			dst.Kind, dst.Number, dst.Text = expression.Number, roundAsReply(n), ""
 			return true
 		}
 	}
@@ -97,18 +97,18 @@ func (a *aggregation) LoadDirect(hit *exec.Hit, f *aggregate.Field, to *expressi
 	case inJSON && a.mayBecomeList(f.SchemaIndex, v):
 		return false
 	case v.Kind == segment.NumberValue && inJSON:
-		*to = expression.NumberValue(v.Number)
+		*dst = expression.NumberValue(v.Number)
 	case v.Kind == segment.NumberValue:
-		*to = expression.NumberValue(roundAsReply(v.Number))
+		*dst = expression.NumberValue(roundAsReply(v.Number))
 	case f.Normalized:
-		*to = expression.TextValue(string(normalized(v.Text)))
+		*dst = expression.TextValue(string(normalized(v.Text)))
 	default:
-		*to = expression.TextValue(string(v.Text))
+		*dst = expression.TextValue(string(v.Text))
 	}
 	return true
 }
 
-// stream makes the pipeline read its documents from matches. It does nothing if matches is nil.
+// stream makes the pipeline read its documents from the given iterator. It does nothing if the iterator is nil.
 func (a *aggregation) stream(v *document.Viewer, matches *exec.Matches) {
 	if matches == nil {
 		return
@@ -147,8 +147,8 @@ func roundAsReply(f float64) float64 {
 		for size*scale < 1e11 {
 			scale *= 10
 		}
-		// The division rounds exactly as parsing the twelve digits would. Close to a tie, the product is not precise
-		// enough, so the slow path decides.
+		// Dividing by an exact power of ten gives the same result as parsing the twelve digits. If f*scale is nearly
+		// halfway between two integers, its rounding error matters, so use the slow path.
 		if digits := math.Round(f * scale); math.Abs(f*scale-digits) < 0.49 {
 			return digits / scale
 		}
@@ -157,8 +157,8 @@ func roundAsReply(f float64) float64 {
 	return shown
 }
 
-// retainLocal is like retain for hits from the local index. It also copies the doc values that the cursor needs out of
-// the snapshot.
+// retainLocal is like aggregation.retain, for hits from the local index. It also copies the needed doc values out of
+// the snapshot, so that the cursor does not keep the snapshot's segments in memory.
 func (a *aggregation) retainLocal(hits []exec.Hit) {
 	if a.steps.Cursor == nil {
 		return

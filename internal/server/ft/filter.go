@@ -16,7 +16,7 @@ type legacyFilter struct {
 	field string
 	node  func(field int) query.Node
 	kind  schema.Kind
-	empty bool // a number was given as "", which means 0 in dialect 1 and is an error later
+	empty bool // a number was given as "", which means 0 in dialect 1 and is an error in later dialects
 }
 
 // parseFilter parses FILTER field min max, or GEOFILTER field longitude latitude radius unit.
@@ -70,28 +70,28 @@ func (r *request) parseGeoFilter(a *arguments.Reader) error {
 	if a.Remaining() < 5 {
 		return query.Error("SEARCH_PARSE_ARGS GEOFILTER requires 5 arguments")
 	}
-	knn := query.GeoRadius{Attributes: defaultAttributes()}
+	circle := query.GeoRadius{Attributes: defaultAttributes()}
 	f := legacyFilter{field: string(a.Next()), kind: schema.Geo}
 	for _, coord := range []struct {
 		to   *float64
 		name string
-	}{{&knn.Lon, "lon"}, {&knn.Lat, "lat"}, {&knn.Radius, "radius"}} {
+	}{{&circle.Lon, "lon"}, {&circle.Lat, "lat"}, {&circle.Radius, "radius"}} {
 		var ok bool
 		if *coord.to, ok = num.ParseFloat(f.number(a)); !ok {
 			return arguments.BadArgs("<"+coord.name+">", arguments.ReasonType)
 		}
 	}
-	knn.Unit = strings.ToLower(string(a.Next()))
-	unit, ok := query.MetersPerUnit[knn.Unit]
+	circle.Unit = strings.ToLower(string(a.Next()))
+	unit, ok := query.MetersPerUnit[circle.Unit]
 	if !ok {
 		return query.Error("SEARCH_PARSE_ARGS Unknown distance unit " + string(a.Args[a.Pos-1]))
 	}
-	if err := knn.Check(); err != nil {
+	if err := circle.Check(); err != nil {
 		return err
 	}
-	knn.RadiusMeters = knn.Radius * unit
+	circle.RadiusMeters = circle.Radius * unit
 	f.node = func(field int) query.Node {
-		node := knn
+		node := circle
 		node.Field = field
 		return &node
 	}

@@ -56,75 +56,75 @@ func (r *request) checkFormat(proto int) error {
 	return nil
 }
 
-// writeValue writes the value of a field in the requested format. With FORMAT EXPAND, the matches of a JSONPath arrive
-// as the text of a JSON array.
-func (r *request) writeValue(to *resp.Writer, value []byte) {
+// writeValue writes the value of a field in the requested format. With FORMAT EXPAND, a value that holds the matches of
+// a JSONPath is the text of a JSON array, and is written as nested RESP3 values.
+func (r *request) writeValue(out *resp.Writer, value []byte) {
 	if r.expanded() && len(value) > 0 && value[0] == '[' {
 		if v, err := json.Parse(nil, value, json.MaxDepth); err == nil {
-			writeJSON(to, v)
+			writeJSON(out, v)
 			return
 		}
 	}
-	writeText(to, value)
+	writeText(out, value)
 }
 
 // writeExpanded writes a value of a row for FORMAT EXPAND.
-func (r *request) writeExpanded(to *resp.Writer, v expression.Value) {
+func (r *request) writeExpanded(out *resp.Writer, v expression.Value) {
 	switch {
 	case v.Kind == expression.Text, v.Source != "":
-		r.writeValue(to, []byte(cmp.Or(v.Source, v.Text)))
+		r.writeValue(out, []byte(cmp.Or(v.Source, v.Text)))
 	case v.Kind == expression.Number:
-		writeNumber(to, v.Number)
+		writeNumber(out, v.Number)
 	case v.Kind == expression.List:
-		to.Array(len(v.List))
+		out.Array(len(v.List))
 		for _, elem := range v.List {
-			r.writeExpanded(to, elem)
+			r.writeExpanded(out, elem)
 		}
 	case v.Kind == expression.Map:
-		to.Map(len(v.List) / 2)
+		out.Map(len(v.List) / 2)
 		for i := 0; i < len(v.List); i += 2 {
-			to.BulkString(v.List[i].Text)
-			r.writeExpanded(to, v.List[i+1])
+			out.BulkString(v.List[i].Text)
+			r.writeExpanded(out, v.List[i+1])
 		}
 	default:
-		to.Null()
+		out.Null()
 	}
 }
 
 // writeNumber writes a number as a RESP integer or double, for FORMAT EXPAND.
-func writeNumber(to *resp.Writer, f float64) {
+func writeNumber(out *resp.Writer, f float64) {
 	if f == float64(int64(f)) {
-		to.Int(int64(f))
+		out.Int(int64(f))
 	} else {
-		to.Double(f)
+		out.Double(f)
 	}
 }
 
 // writeJSON writes a JSON value as nested RESP3 values.
-func writeJSON(to *resp.Writer, v json.Value) {
+func writeJSON(out *resp.Writer, v json.Value) {
 	switch v.Kind() {
 	case json.Null:
-		to.Null()
+		out.Null()
 	case json.Bool:
 		if v.Bool() {
-			to.Int(1)
+			out.Int(1)
 		} else {
-			to.Int(0)
+			out.Int(0)
 		}
 	case json.Integer, json.Number:
-		writeNumber(to, v.Float())
+		writeNumber(out, v.Float())
 	case json.String:
-		to.Bulk(v.Text())
+		out.Bulk(v.Text())
 	case json.Array:
-		to.Array(v.Len())
+		out.Array(v.Len())
 		for it := v.Elements(); it.Next(); {
-			writeJSON(to, it.Value)
+			writeJSON(out, it.Value)
 		}
 	case json.Object:
-		to.Map(v.Len())
+		out.Map(v.Len())
 		for it := v.Elements(); it.Next(); {
-			to.Bulk(it.Key)
-			writeJSON(to, it.Value)
+			out.Bulk(it.Key)
+			writeJSON(out, it.Value)
 		}
 	}
 }

@@ -26,8 +26,8 @@ type Search struct {
 
 	broker         *pubsub.Broker
 	threads        *cores.Pool           // runs background queries
-	queryWorkers   chan *keyspace.Worker // workers of background queries
-	backfillWorker chan *keyspace.Worker // lent to the registry
+	queryWorkers   chan *keyspace.Worker // pool of keyspace workers for background queries
+	backfillWorker chan *keyspace.Worker // the keyspace worker with which the registry indexes existing keys
 	cursors        cursors
 	counters       counters
 }
@@ -72,7 +72,7 @@ func newWorkerPool(e *engine.Engine, n int) chan *keyspace.Worker {
 	return pool
 }
 
-// tick does the periodic work of the subsystem. The cron calls it without holding the gate.
+// tick does the periodic work of the subsystem. The cron calls it without holding the global lock (gate).
 func (s *Search) tick(w *keyspace.Worker, now time.Time) {
 	s.peers.CloseIdle(now)
 	s.cursors.closeIdle(now)
@@ -192,14 +192,15 @@ func wrongArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '" + c.Row.FullName() + "' command")
 }
 
-// wrongInnerArity is like wrongArity for errors that RediSearch detects in an internal command, whose name starts with
-// "_".
+// wrongInnerArity is like wrongArity, but prefixes the command name with "_". RediSearch does so where an internal
+// command detects the error.
 func wrongInnerArity(c *command.Ctx) {
 	c.Error("ERR wrong number of arguments for '_" + c.Row.FullName() + "' command")
 }
 
-// unlessFailed wraps the handler of a command that reads the index named by its first argument, and rejects the command
-// if the index has failed. A failed index has no documents, so its empty results would be mistaken for correct ones.
+// unlessFailed wraps the handler of a command that reads the index named by its first argument. The wrapper rejects the
+// command if a panic has made the index unusable. Such an index has no documents, so its empty results would be
+// mistaken for correct ones.
 func (s *Search) unlessFailed(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
 		if len(c.Args) > 1 {

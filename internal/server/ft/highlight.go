@@ -14,19 +14,22 @@ import (
 
 // highlights holds the SUMMARIZE and HIGHLIGHT options of a request.
 type highlights struct {
-	all    highlight.Style            // from options without FIELDS
-	fields map[string]highlight.Style // from options with FIELDS, by field name
+	defaultStyle highlight.Style            // from options without FIELDS
+	fields       map[string]highlight.Style // from options with FIELDS, by field name
 }
 
-func (e *highlights) enabled() bool { return e.all.Highlight || e.all.Summarize || len(e.fields) != 0 }
+func (e *highlights) enabled() bool {
+	return e.defaultStyle.Highlight || e.defaultStyle.Summarize || len(e.fields) != 0
+}
 
 // mergeStyles returns the union of two styles. Where both enable a feature, the settings of s take precedence.
-func mergeStyles(s, all highlight.Style) highlight.Style {
-	if !s.Highlight && all.Highlight {
-		s.Highlight, s.Open, s.Close = true, all.Open, all.Close
+func mergeStyles(s, fallback highlight.Style) highlight.Style {
+	if !s.Highlight && fallback.Highlight {
+		s.Highlight, s.Open, s.Close = true, fallback.Open, fallback.Close
 	}
-	if !s.Summarize && all.Summarize {
-		s.Summarize, s.MaxFragments, s.FragmentLen, s.Separator = true, all.MaxFragments, all.FragmentLen, all.Separator
+	if !s.Summarize && fallback.Summarize {
+		s.Summarize, s.MaxFragments, s.FragmentLen, s.Separator = true, fallback.MaxFragments, fallback.FragmentLen,
+			fallback.Separator
 	}
 	return s
 }
@@ -53,7 +56,7 @@ func (r *request) parseHighlight(a *arguments.Reader, option string) error {
 		}
 	}
 	if len(names) == 0 {
-		r.highlights.all = mergeStyles(style, r.highlights.all)
+		r.highlights.defaultStyle = mergeStyles(style, r.highlights.defaultStyle)
 		return nil
 	}
 	if r.highlights.fields == nil {
@@ -65,8 +68,8 @@ func (r *request) parseHighlight(a *arguments.Reader, option string) error {
 	return nil
 }
 
-// parseSummarizeOption parses one of LEN n, FRAGS n and SEPARATOR text. It returns false, consuming nothing, at any
-// other argument.
+// parseSummarizeOption parses one of LEN n, FRAGS n and SEPARATOR text. If the next argument is anything else, it
+// consumes nothing and returns false.
 func parseSummarizeOption(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	switch word := strings.ToUpper(string(a.Next())); word {
 	case "LEN":
@@ -84,18 +87,19 @@ func parseSummarizeOption(a *arguments.Reader, s *highlight.Style) (more bool, e
 	return true, err
 }
 
-// parseHighlightTags parses TAGS open close. It returns false, consuming nothing, at any other argument.
+// parseHighlightTags parses TAGS open close. If the next argument is anything else, it consumes nothing and returns
+// false.
 func parseHighlightTags(a *arguments.Reader, s *highlight.Style) (more bool, err error) {
 	if !command.EqualFold(a.Args[a.Pos], "tags") {
 		return false, nil
 	}
 	a.Pos++
-	for _, to := range []*string{&s.Open, &s.Close} {
+	for _, dst := range []*string{&s.Open, &s.Close} {
 		var text []byte
 		if text, err = a.Text("TAGS"); err != nil {
 			return false, err
 		}
-		*to = string(text)
+		*dst = string(text)
 	}
 	return true, nil
 }
@@ -121,14 +125,14 @@ func (r *request) checkHighlights() error {
 	return nil
 }
 
-// tokenizedBytesPerStep is the number of bytes whose tokenization costs one step of the budget.
+// tokenizedBytesPerStep is the number of bytes whose tokenization costs one step of the CPU budget.
 const tokenizedBytesPerStep = 2
 
 // highlightField applies SUMMARIZE and HIGHLIGHT to the value of a field. It returns nil if the budget is exceeded.
 func (q *searchQuery) highlightField(d *document.View, h *exec.Hit, name string, value []byte) []byte {
 	style, named := q.highlights.fields[name]
 	if named || q.returnsSet || len(q.highlights.fields) == 0 {
-		style = mergeStyles(style, q.highlights.all)
+		style = mergeStyles(style, q.highlights.defaultStyle)
 	}
 	if !style.Highlight && !style.Summarize {
 		return value

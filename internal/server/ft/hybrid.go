@@ -20,14 +20,14 @@ import (
 // hybrid is a parsed FT.HYBRID. It runs a full-text subquery and a vector subquery, fuses their rankings into one, and
 // passes the result through an FT.AGGREGATE pipeline.
 type hybrid struct {
-	aggregation // its root and options belong to the text subquery
+	aggregation // holds the query tree and options of the text subquery
 	vectors     query.Node
 	metric      string             // distance metric of the vector field
 	outcomes    [2]subqueryOutcome // indexed by subquery
 	unsorted    bool               // NOSORT
 
 	fusion        fusion
-	textAlias     string // this and the next two are the YIELD_SCORE_AS names, or ""
+	textAlias     string // the YIELD_SCORE_AS names of the text, vector and combined scores, or ""
 	vectorAlias   string
 	combinedAlias string
 }
@@ -41,11 +41,11 @@ const (
 // subqueryNames are the names of the subqueries in replies.
 var subqueryNames = [2]string{textSubquery: "SEARCH", vectorSubquery: "VSIM"}
 
-// subqueryOutcome holds the facts about a subquery that warnings and FT.PROFILE report.
+// subqueryOutcome holds the status and statistics of a subquery, for warnings and FT.PROFILE.
 type subqueryOutcome struct {
 	timedOut, truncated bool // see exec.Result
-	hits                int  // number of hits within the window
-	took                time.Duration
+	hits                int  // number of hits, at most WINDOW
+	elapsed             time.Duration
 }
 
 // fusion holds the COMBINE options. The method is either a weighted sum of the scores, or reciprocal rank fusion (RRF;
@@ -90,79 +90,79 @@ func (s *Search) hybrid(session *engine.Session, c *command.Ctx) {
 }
 
 // reply runs the query and writes its reply.
-func (h *hybrid) reply(v *document.Viewer, to *resp.Writer) {
+func (h *hybrid) reply(v *document.Viewer, out *resp.Writer) {
 	began, deadline := time.Now(), h.options().Deadline
 	texts, vectors, err := h.runSubqueries(v)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
 	h.viewer, h.rows = v, h.plan.Rows(h.fuse(texts, vectors), h)
 	if !h.outcomes[textSubquery].timedOut && !h.outcomes[vectorSubquery].timedOut {
 		h.setDeadline(deadline)
 	}
-	h.writeRows(to, began)
+	h.writeRows(out, began)
 }
 
 // hybridFields is the number of entries in the reply of FT.HYBRID.
 const hybridFields = 4
 
 // writeRows runs the pipeline and writes the reply.
-func (h *hybrid) writeRows(to *resp.Writer, began time.Time) {
-	mark := to.Mark()
-	to.Map(hybridFields)
-	to.Status("total_results")
-	total := to.Mark()
-	to.Status("results")
-	rows, written := to.Mark(), 0
+func (h *hybrid) writeRows(out *resp.Writer, began time.Time) {
+	mark := out.Mark()
+	out.Map(hybridFields)
+	out.Status("total_results")
+	total := out.Mark()
+	out.Status("results")
+	rows, written := out.Mark(), 0
 	for h.rows.Next() {
-		row, n := to.Mark(), 0
+		row, n := out.Mark(), 0
 		h.rows.Properties(func(name string, value expression.Value) {
-			to.BulkString(name)
-			value.Reply(to)
+			out.BulkString(name)
+			value.Reply(out)
 			n++
 		})
-		to.SetMap(row, n)
+		out.SetMap(row, n)
 		written++
-		if !h.fits(to, mark) {
+		if !h.fits(out, mark) {
 			return
 		}
 	}
 	h.rows.CountAll()
 	h.finishRows()
 	if err := h.rows.Err(); err != nil {
-		to.Buf = to.Buf[:mark]
-		to.Error(err.Error())
+		out.Buf = out.Buf[:mark]
+		out.Error(err.Error())
 		return
 	}
-	to.SetArray(rows, written)
-	h.writeWarnings(to)
-	to.Status("execution_time")
-	to.Double(float64(time.Since(began).Microseconds()) / 1000)
-	count := resp.Writer{Proto: to.Proto}
+	out.SetArray(rows, written)
+	h.writeWarnings(out)
+	out.Status("execution_time")
+	out.Double(float64(time.Since(began).Microseconds()) / 1000)
+	count := resp.Writer{Proto: out.Proto}
 	count.Int(int64(h.rows.Total()))
-	to.Insert(total, count.Buf)
+	out.Insert(total, count.Buf)
 }
 
 // writeWarnings writes the field "warnings". A warning about a subquery ends with its name.
-func (h *hybrid) writeWarnings(to *resp.Writer) {
+func (h *hybrid) writeWarnings(out *resp.Writer) {
 	if general := h.warningFor(false, false); general != "" {
-		writeWarnings(to, "warnings", general)
+		writeWarnings(out, "warnings", general)
 		return
 	}
-	to.Status("warnings")
-	mark, n := to.Mark(), 0
+	out.Status("warnings")
+	mark, n := out.Mark(), 0
 	for i, o := range h.outcomes {
 		if warning := h.warningFor(o.timedOut, o.truncated); warning != "" {
-			to.Status(warning + " (" + subqueryNames[i] + ")")
+			out.Status(warning + " (" + subqueryNames[i] + ")")
 			n++
 		}
 	}
 	if h.timedOut {
-		to.Status(timeoutWarning + " (POST PROCESSING)")
+		out.Status(timeoutWarning + " (POST PROCESSING)")
 		n++
 	}
-	to.SetArray(mark, n)
+	out.SetArray(mark, n)
 }
 
 // runSubqueries runs both subqueries on the same snapshot, and returns the top hits of each, best first.
@@ -193,20 +193,20 @@ func (h *hybrid) runSubqueries(v *document.Viewer) (textHits, vectorHits []exec.
 
 // fuse merges the two rankings into one, ordered by descending combined score.
 func (h *hybrid) fuse(texts, vectors []exec.Hit) []exec.Hit {
-	all, at := make([]exec.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
-	add := func(hit exec.Hit, score, weight float64, rank int, as string) {
-		i, ok := at[hit.ID]
+	fused, indexByID := make([]exec.Hit, 0, len(texts)+len(vectors)), map[uint64]int{}
+	add := func(hit exec.Hit, score, weight float64, rank int, name string) {
+		i, ok := indexByID[hit.ID]
 		if !ok {
-			i = len(all)
-			at[hit.ID] = i
-			all = append(all, exec.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
+			i = len(fused)
+			indexByID[hit.ID] = i
+			fused = append(fused, exec.Hit{ID: hit.ID, Key: hit.Key, Payload: hit.Payload, Values: hit.Values})
 		}
 		if h.fusion.linear {
-			all[i].Score += weight * score
+			fused[i].Score += weight * score
 		} else {
-			all[i].Score += 1 / (h.fusion.constant + float64(rank))
+			fused[i].Score += 1 / (h.fusion.constant + float64(rank))
 		}
-		all[i].Distances = append(all[i].Distances, exec.Distance{Name: as, Value: score})
+		fused[i].Distances = append(fused[i].Distances, exec.Distance{Name: name, Value: score})
 	}
 	for i, hit := range texts {
 		add(hit, hit.Score, h.fusion.alpha, i+1, h.textAlias)
@@ -215,15 +215,15 @@ func (h *hybrid) fuse(texts, vectors []exec.Hit) []exec.Hit {
 		distance, _ := distanceOf(&hit, distanceName)
 		add(hit, similarity(h.metric, distance), h.fusion.beta, i+1, h.vectorAlias)
 	}
-	slices.SortStableFunc(all, func(a, b exec.Hit) int {
+	slices.SortStableFunc(fused, func(a, b exec.Hit) int {
 		return cmp.Or(cmp.Compare(b.Score, a.Score), cmp.Compare(a.ID, b.ID))
 	})
 	if h.combinedAlias != "" {
-		for i := range all {
-			all[i].Distances = append(all[i].Distances, exec.Distance{Name: h.combinedAlias, Value: all[i].Score})
+		for i := range fused {
+			fused[i].Distances = append(fused[i].Distances, exec.Distance{Name: h.combinedAlias, Value: fused[i].Score})
 		}
 	}
-	return all
+	return fused
 }
 
 // similarity converts a distance to a score, which is 1 for identical vectors.

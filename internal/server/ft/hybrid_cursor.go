@@ -28,80 +28,81 @@ func (h *hybrid) subqueryRoot(subquery int) query.Node {
 	return h.root
 }
 
-// subquery returns an aggregation for the rows of one subquery. The two aggregations share no mutable state, because
-// two clients may read the cursors concurrently.
+// subquery returns an aggregation for the rows of one subquery. The aggregations of the two subqueries share no mutable
+// state, because two clients may read their cursors concurrently.
 func (h *hybrid) subquery(subquery int) (a *aggregation, err error) {
 	r, f := *h.request, *h.searchQuery
 	f.request, f.root = &r, h.subqueryRoot(subquery)
-	a = &aggregation{searchQuery: &f, steps: h.steps, rowsLeft: config.MaxSearchRows, buffered: true, retained: h.retained}
+	a = &aggregation{searchQuery: &f, steps: h.steps, rowsLeft: config.MaxSearchRows, buffered: true,
+		retained: h.retained}
 	a.steps.Budget = &a.budget
 	a.plan, err = a.steps.Plan(h.gen.Schema, h.computedProperties())
 	return a, err
 }
 
-// openHybridCursors opens both cursors, which are initially busy. On error it opens neither. The caller must hold the
-// gate.
-func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (both hybridCursors, err error) {
-	for i := range both {
+// openHybridCursors opens both cursors and marks them as in use (busy). On error it opens neither. The caller must hold
+// the global lock (gate).
+func (s *Search) openHybridCursors(ix *registry.Index, h *hybrid) (pair hybridCursors, err error) {
+	for i := range pair {
 		var a *aggregation
 		a, err = h.subquery(i)
 		if err == nil {
-			both[i], err = s.openCursor(ix, a)
+			pair[i], err = s.openCursor(ix, a)
 		}
 		if err != nil {
-			for _, opened := range both[:i] {
+			for _, opened := range pair[:i] {
 				s.cursors.close(opened)
 			}
 			break
 		}
 	}
-	return both, err
+	return pair, err
 }
 
 // runHybridWithCursors runs FT.HYBRID ... WITHCURSOR on the local index.
 func (s *Search) runHybridWithCursors(session *engine.Session, c *command.Ctx, ix *registry.Index, h *hybrid) {
-	both, err := s.openHybridCursors(ix, h)
+	pair, err := s.openHybridCursors(ix, h)
 	if err != nil {
 		c.Error(err.Error())
 		return
 	}
-	reply := s.instrument(h.gen, func(v *document.Viewer, to *resp.Writer) {
+	reply := s.instrument(h.gen, func(v *document.Viewer, out *resp.Writer) {
 		texts, vectors, err := h.runSubqueries(v)
 		if err != nil {
-			s.cursors.closeBoth(both)
-			to.Error(err.Error())
+			s.cursors.closeBoth(pair)
+			out.Error(err.Error())
 			return
 		}
 		for i, hits := range h.withScores(texts, vectors) {
-			both[i].retainLocal(hits)
-			both[i].rows = both[i].plan.Rows(hits, both[i].aggregation)
+			pair[i].retainLocal(hits)
+			pair[i].rows = pair[i].plan.Rows(hits, pair[i].aggregation)
 		}
-		s.cursors.replyBoth(both, h, to)
+		s.cursors.replyBoth(pair, h, out)
 	})
-	s.dispatch(session, c, h.gen, func(v *document.Viewer, to *resp.Writer) {
-		s.cursors.closeBothOnPanic(both, func() { reply(v, to) })
+	s.dispatch(session, c, h.gen, func(v *document.Viewer, out *resp.Writer) {
+		s.cursors.closeBothOnPanic(pair, func() { reply(v, out) })
 	})
 }
 
 // replyCursors completes FT.HYBRID ... WITHCURSOR on the coordinator.
-func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.Documents, to *resp.Writer) {
-	var both hybridCursors
+func (q *clusterHybrid) replyCursors(texts, vectors []exec.Hit, docs aggregate.Documents, out *resp.Writer) {
+	var pair hybridCursors
 	var err error = query.Error(registry.ErrNoIndex(q.ix.Name))
 	q.s.peers.WithGate(func() {
 		if !q.gen.Dropped() {
-			both, err = q.s.openHybridCursors(q.ix, q.hybrid)
+			pair, err = q.s.openHybridCursors(q.ix, q.hybrid)
 		}
 	})
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
-	q.s.cursors.closeBothOnPanic(both, func() {
+	q.s.cursors.closeBothOnPanic(pair, func() {
 		for i, hits := range q.withScores(texts, vectors) {
-			both[i].retain(hits)
-			both[i].rows = both[i].plan.Rows(hits, docs)
+			pair[i].retain(hits)
+			pair[i].rows = pair[i].plan.Rows(hits, docs)
 		}
-		q.s.cursors.replyBoth(both, q.hybrid, to)
+		q.s.cursors.replyBoth(pair, q.hybrid, out)
 	})
 }
 
@@ -118,28 +119,28 @@ func (h *hybrid) withScores(texts, vectors []exec.Hit) [2][]exec.Hit {
 	return [2][]exec.Hit{textSubquery: texts, vectorSubquery: vectors}
 }
 
-// replyBoth parks two busy cursors and replies with their IDs.
-func (cs *cursors) replyBoth(both hybridCursors, h *hybrid, to *resp.Writer) {
-	if !cs.park(both[textSubquery]) || !cs.park(both[vectorSubquery]) {
-		cs.closeBoth(both)
-		to.Error(errCursorMemory)
+// replyBoth makes two busy cursors idle and replies with their IDs.
+func (cs *cursors) replyBoth(pair hybridCursors, h *hybrid, out *resp.Writer) {
+	if !cs.park(pair[textSubquery]) || !cs.park(pair[vectorSubquery]) {
+		cs.closeBoth(pair)
+		out.Error(errCursorMemory)
 		return
 	}
-	to.Map(len(both) + 1)
-	for i, c := range both {
-		to.Status(subqueryNames[i])
-		to.Int(c.id)
+	out.Map(len(pair) + 1)
+	for i, c := range pair {
+		out.Status(subqueryNames[i])
+		out.Int(c.id)
 	}
-	h.writeWarnings(to)
+	h.writeWarnings(out)
 }
 
-func (cs *cursors) closeBoth(both hybridCursors) {
-	for _, c := range both {
+func (cs *cursors) closeBoth(pair hybridCursors) {
+	for _, c := range pair {
 		cs.close(c)
 	}
 }
 
 // closeBothOnPanic is like closeOnPanic for two cursors.
-func (cs *cursors) closeBothOnPanic(both hybridCursors, use func()) {
-	cs.closeOnPanic(both[textSubquery], func() { cs.closeOnPanic(both[vectorSubquery], use) })
+func (cs *cursors) closeBothOnPanic(pair hybridCursors, use func()) {
+	cs.closeOnPanic(pair[textSubquery], func() { cs.closeOnPanic(pair[vectorSubquery], use) })
 }

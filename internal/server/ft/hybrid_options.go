@@ -68,25 +68,25 @@ func parseScoreAlias(a *arguments.Reader) (string, error) {
 	return string(a.Next()), nil
 }
 
-// parsePairs parses n arguments as name-value pairs. Each name must be one of names, and may occur only once.
-func parsePairs(a *arguments.Reader, clause string, n int, names ...string) (map[string][]byte, error) {
-	all := map[string][]byte{}
+// parsePairs parses n arguments as name-value pairs. Each name must be in validNames, and may occur only once.
+func parsePairs(a *arguments.Reader, clause string, n int, validNames ...string) (map[string][]byte, error) {
+	pairs := map[string][]byte{}
 	for i := 0; i < n; i += 2 {
 		if a.Remaining() == 0 {
 			return nil, query.Error(fmt.Sprintf("SEARCH_SYNTAX Expected arguments %d, but %d were provided", n, i))
 		}
 		name := strings.ToUpper(string(a.Next()))
 		switch {
-		case !slices.Contains(names, name):
+		case !slices.Contains(validNames, name):
 			return nil, errUnknownArgument(clause, a.Args[a.Pos-1])
-		case all[name] != nil:
+		case pairs[name] != nil:
 			return nil, query.Error("SEARCH_PARAM_DUP Duplicate " + name + " argument")
 		case a.Remaining() == 0:
 			return nil, query.Error("SEARCH_PARSE_ARGS Missing argument value for " + name)
 		}
-		all[name] = a.Next()
+		pairs[name] = a.Next()
 	}
-	return all, nil
+	return pairs, nil
 }
 
 // vsimClause is the parsed VSIM clause of FT.HYBRID.
@@ -135,9 +135,9 @@ func parseVectorSubquery(a *arguments.Reader) (v vsimClause, err error) {
 	return v, err
 }
 
-// parseMethod parses the counted name-value pairs of KNN or RANGE. names lists the valid names, and required must be
-// present.
-func (v *vsimClause) parseMethod(a *arguments.Reader, clause, required string, names ...string) error {
+// parseMethod parses the argument count and the name-value pairs of KNN or RANGE. Each name must be in validNames, and
+// requiredName must be present.
+func (v *vsimClause) parseMethod(a *arguments.Reader, clause, requiredName string, validNames ...string) error {
 	if a.Remaining() == 0 {
 		return query.Error("SEARCH_PARSE_ARGS Missing argument count")
 	}
@@ -149,15 +149,15 @@ func (v *vsimClause) parseMethod(a *arguments.Reader, clause, required string, n
 		return query.Error(fmt.Sprintf("SEARCH_SYNTAX Invalid argument count: %d (must be a positive even number for "+
 			"key/value pairs)", n))
 	}
-	given, err := parsePairs(a, clause, int(n), names...)
+	pairs, err := parsePairs(a, clause, int(n), validNames...)
 	if err != nil {
 		return err
 	}
-	if given[required] == nil {
-		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + required)
+	if pairs[requiredName] == nil {
+		return query.Error("SEARCH_PARSE_ARGS Missing required argument " + requiredName)
 	}
-	for _, name := range names {
-		text := given[name]
+	for _, name := range validNames {
+		text := pairs[name]
 		if text == nil {
 			continue
 		}
@@ -199,12 +199,12 @@ func (v *vsimClause) parseFilter(a *arguments.Reader) error {
 		return errTooFewArguments("FILTER", n, a)
 	}
 	v.filter = a.Next()
-	given, err := parsePairs(a, "FILTER", int(n)-1, "POLICY", "BATCH_SIZE")
+	pairs, err := parsePairs(a, "FILTER", int(n)-1, "POLICY", "BATCH_SIZE")
 	if err != nil {
 		return err
 	}
-	if given["POLICY"] != nil {
-		policy := strings.ToUpper(string(given["POLICY"]))
+	if pairs["POLICY"] != nil {
+		policy := strings.ToUpper(string(pairs["POLICY"]))
 		if policy == "ADHOC" {
 			policy = "ADHOC_BF"
 		} else if policy != "BATCHES" {
@@ -212,7 +212,7 @@ func (v *vsimClause) parseFilter(a *arguments.Reader) error {
 		}
 		v.settings = append(v.settings, query.Attribute{Name: "HYBRID_POLICY", Value: policy})
 	}
-	if size := given["BATCH_SIZE"]; size != nil {
+	if size := pairs["BATCH_SIZE"]; size != nil {
 		v.settings = append(v.settings, query.Attribute{Name: "BATCH_SIZE", Value: string(size)})
 	}
 	return nil
@@ -338,14 +338,14 @@ func (h *hybrid) parseCombine(a *arguments.Reader) error {
 	case n > int64(a.Remaining()):
 		return errTooFewArguments(method, n, a)
 	}
-	given, err := parsePairs(a, method, int(n), names...)
+	pairs, err := parsePairs(a, method, int(n), names...)
 	if err != nil {
 		return err
 	}
-	if err := h.fusion.set(given); err != nil {
+	if err := h.fusion.set(pairs); err != nil {
 		return err
 	}
-	h.combinedAlias = string(given["YIELD_SCORE_AS"])
+	h.combinedAlias = string(pairs["YIELD_SCORE_AS"])
 	if a.Accept("YIELD_SCORE_AS") {
 		if h.combinedAlias != "" {
 			return query.Error("SEARCH_PARSE_ARGS YIELD_SCORE_AS specified more than once")
@@ -356,8 +356,8 @@ func (h *hybrid) parseCombine(a *arguments.Reader) error {
 }
 
 // set parses and applies the numeric settings of COMBINE.
-func (c *fusion) set(given map[string][]byte) error {
-	if text := given["WINDOW"]; text != nil {
+func (c *fusion) set(pairs map[string][]byte) error {
+	if text := pairs["WINDOW"]; text != nil {
 		n, ok := num.ParseInt(text)
 		if !ok {
 			return query.Error("SEARCH_PARSE_ARGS WINDOW: " + arguments.ReasonType)
@@ -371,7 +371,7 @@ func (c *fusion) set(given map[string][]byte) error {
 		name string
 		to   *float64
 	}{{"CONSTANT", &c.constant}, {"ALPHA", &c.alpha}, {"BETA", &c.beta}} {
-		text := given[x.name]
+		text := pairs[x.name]
 		if text == nil {
 			continue
 		}
@@ -383,7 +383,7 @@ func (c *fusion) set(given map[string][]byte) error {
 			return query.Error("SEARCH_PARSE_ARGS " + x.name + ": " + arguments.ReasonBounds)
 		}
 	}
-	if alpha, beta := given["ALPHA"] != nil, given["BETA"] != nil; alpha && !beta {
+	if alpha, beta := pairs["ALPHA"] != nil, pairs["BETA"] != nil; alpha && !beta {
 		return query.Error("SEARCH_SYNTAX Missing value for BETA")
 	} else if beta && !alpha {
 		return query.Error("SEARCH_SYNTAX Missing value for ALPHA")

@@ -26,24 +26,24 @@ func (s *Search) parseProfiledHybrid(ix *registry.Index, args [][]byte, p *profi
 }
 
 // writeHybridShard writes the profiles of both subqueries on this server.
-func (p *profile) writeHybridShard(to *resp.Writer) {
-	mark := to.Mark()
-	n := p.writeShardID(to)
+func (p *profile) writeHybridShard(out *resp.Writer) {
+	mark := out.Mark()
+	n := p.writeShardID(out)
 	for i, name := range subqueryNames {
-		to.Status(name)
-		p.writeSubquery(to, i)
+		out.Status(name)
+		p.writeSubquery(out, i)
 	}
-	to.SetMap(mark, n+len(subqueryNames))
+	out.SetMap(mark, n+len(subqueryNames))
 }
 
-// writeSubquery writes the profile of one subquery, with the result processors that RediSearch has. The index does the
-// work of all these processors in one pass, so all the time is attributed to the first.
-func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
+// writeSubquery writes the profile of one subquery. It lists the result processors that RediSearch would use. Here the
+// index does the work of all of them in one pass, so all the time is attributed to the first processor.
+func (p *profile) writeSubquery(out *resp.Writer, subquery int) {
 	node, outcome := p.hybrid.subqueryRoot(subquery), p.hybrid.outcomes[subquery]
 	o := p.options()
 	root, err := exec.ProfileQuery(p.gen.Core, node, &o)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
 	if _, isRange := node.(*query.VectorRange); isRange && root.Mode != "" {
@@ -53,41 +53,41 @@ func (p *profile) writeSubquery(to *resp.Writer, subquery int) {
 	if subquery == vectorSubquery {
 		scoring, ranking = "Metrics Applier", "Vector Normalizer"
 	}
-	mark := to.Mark()
-	n := p.writeTimes(to, outcome.took)
-	p.writeWarning(to, p.warningFor(outcome.timedOut, outcome.truncated))
-	to.Status("Iterators profile")
-	p.writeIterator(to, &root)
-	to.Status("Result processors profile")
-	p.writeStages(to, []aggregate.Stage{
-		{Name: "Index", Rows: root.Matches, Duration: outcome.took},
+	mark := out.Mark()
+	n := p.writeTimes(out, outcome.elapsed)
+	p.writeWarning(out, p.warningFor(outcome.timedOut, outcome.truncated))
+	out.Status("Iterators profile")
+	p.writeIterator(out, &root)
+	out.Status("Result processors profile")
+	p.writeStages(out, []aggregate.Stage{
+		{Name: "Index", Rows: root.Matches, Duration: outcome.elapsed},
 		{Name: scoring, Rows: root.Matches},
 		{Name: ranking, Rows: outcome.hits},
 		{Name: "Loader", Rows: outcome.hits},
 		{Name: "Depleter", Rows: outcome.hits},
 	})
-	to.SetMap(mark, n+3)
+	out.SetMap(mark, n+3)
 }
 
-// writeHybridCoordinator writes the profile of the fusion and of the pipeline after it. gathered is set if the hits
-// came from the masters of a cluster.
-func (p *profile) writeHybridCoordinator(to *resp.Writer, took time.Duration, gathered bool) {
-	mark := to.Mark()
-	n := p.writeShardID(to)
-	n += p.writeTimes(to, took)
-	p.writeWarning(to, p.warningFor(p.timedOut, false))
-	if gathered {
+// writeHybridCoordinator writes the profile of the fusion step and of the pipeline that follows it. fromCluster is set
+// if the hits came from the masters of a cluster.
+func (p *profile) writeHybridCoordinator(out *resp.Writer, elapsed time.Duration, fromCluster bool) {
+	mark := out.Mark()
+	n := p.writeShardID(out)
+	n += p.writeTimes(out, elapsed)
+	p.writeWarning(out, p.warningFor(p.timedOut, false))
+	if fromCluster {
 		n++
-		to.Status("Subqueries result processors profile")
-		to.Map(len(subqueryNames))
+		out.Status("Subqueries result processors profile")
+		out.Map(len(subqueryNames))
 		for i, name := range subqueryNames {
-			to.Status(name)
-			p.writeStages(to, []aggregate.Stage{{Name: "Network", Rows: p.hybrid.outcomes[i].hits}})
+			out.Status(name)
+			p.writeStages(out, []aggregate.Stage{{Name: "Network", Rows: p.hybrid.outcomes[i].hits}})
 		}
 	}
 	stages := p.hybrid.plan.Stages()
 	stages[0].Name = "Hybrid Merger"
-	to.Status("Result processors profile")
-	p.writeStages(to, stages)
-	to.SetMap(mark, n+2)
+	out.Status("Result processors profile")
+	p.writeStages(out, stages)
+	out.SetMap(mark, n+2)
 }

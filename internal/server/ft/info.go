@@ -14,7 +14,7 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// mapWriter writes a RESP map whose size is not known until end is called.
+// mapWriter writes a RESP map whose size is not known in advance. Its end method fills in the size.
 type mapWriter struct {
 	c    *command.Ctx
 	mark int
@@ -60,10 +60,11 @@ func (s *Search) info(session *engine.Session, c *command.Ctx) {
 	}
 }
 
-// replyInfo writes the reply of FT.INFO. The caller must hold the gate.
+// replyInfo writes the reply of FT.INFO. The caller must hold the global lock (gate).
 func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Generation, info registry.Info) {
 	b := s.Cfg.NewBudget()
-	defer replyFits(&b, &c.Writer, c.Mark()) // checking at the end suffices, because the definition bounds the size
+	// one check at the end suffices: the reply's size is bounded by that of the index definition
+	defer replyFits(&b, &c.Writer, c.Mark())
 	m := newMapWriter(c)
 	defer m.end()
 	m.text("index_name", ix.Name)
@@ -82,7 +83,7 @@ func (s *Search) replyInfo(c *command.Ctx, ix *registry.Index, g *registry.Gener
 	if g.Partial() {
 		status = "OOM failure"
 	}
-	if !ix.Dropped() && ix.Failed() { // a drop is possible while a coordinator waits for the masters
+	if !ix.Dropped() && ix.Failed() { // the index may have been dropped while the coordinator waited for the masters
 		status = "failed"
 	}
 	replyFailures(c, info.Failures[0], status)
@@ -223,7 +224,7 @@ func withDefault(n, fallback int) int {
 	return n
 }
 
-// replyStatistics writes the statistics of FT.INFO. Those that describe RediSearch's internal structures are reported
+// replyStatistics writes the statistics of FT.INFO. Fields that describe RediSearch's internal structures are reported
 // as zero.
 func (s *Search) replyStatistics(m *mapWriter, ix *registry.Index, g *registry.Generation, stats *registry.Info) {
 	const mega = 1 << 20

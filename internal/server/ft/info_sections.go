@@ -31,7 +31,7 @@ type counters struct {
 	argumentErrors    atomic.Int64 // commands with other invalid arguments
 }
 
-// countQuery counts a query on an index. The caller must hold the gate.
+// countQuery counts a query on an index. The caller must hold the global lock (gate).
 func (s *Search) countQuery(ix *registry.Index, dialect int) {
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(dialect)
@@ -51,10 +51,10 @@ func (n *counters) countError(text string) {
 // countingErrors wraps the handler of a query command, and counts the errors that the handler writes synchronously.
 func (s *Search) countingErrors(h engine.Handler) engine.Handler {
 	return func(session *engine.Session, c *command.Ctx) {
-		from := c.Mark()
+		startOffset := c.Mark()
 		h(session, c)
-		if len(c.Buf) > from && c.Buf[from] == '-' {
-			s.counters.countError(string(c.Buf[from+1:]))
+		if len(c.Buf) > startOffset && c.Buf[startOffset] == '-' {
+			s.counters.countError(string(c.Buf[startOffset+1:]))
 		}
 	}
 }
@@ -246,31 +246,32 @@ func (s *Search) infoErrors(i *infotext.Writer) {
 // infoCoordinatorErrors writes the errors found by the node that receives a query. Outside a cluster, that includes all
 // errors.
 func (s *Search) infoCoordinatorErrors(i *infotext.Writer) {
-	own := &s.counters
+	execCounters := &s.counters
 	if s.Cfg.ClusterEnabled {
-		own = new(counters)
+		execCounters = new(counters)
 	}
-	infoQueryErrors(i, "search_coord_total_query_", &s.counters, own)
+	infoQueryErrors(i, "search_coord_total_query_", &s.counters, execCounters)
 }
 
-// infoQueryErrors writes the parse errors counted in parsing, and the execution errors and warnings counted in running.
-func infoQueryErrors(i *infotext.Writer, prefix string, parsing, running *counters) {
-	i.Num(prefix+"errors_syntax", parsing.syntaxErrors.Load())
-	i.Num(prefix+"errors_arguments", parsing.argumentErrors.Load())
-	i.Num(prefix+"errors_timeout", running.timeoutErrors.Load())
-	i.Num(prefix+"warnings_timeout", running.timeoutWarnings.Load())
-	i.Num(prefix+"errors_oom", running.oomErrors.Load())
+// infoQueryErrors writes the error counters. It takes the parse errors from parseCounters, and the execution errors and
+// warnings from execCounters.
+func infoQueryErrors(i *infotext.Writer, prefix string, parseCounters, execCounters *counters) {
+	i.Num(prefix+"errors_syntax", parseCounters.syntaxErrors.Load())
+	i.Num(prefix+"errors_arguments", parseCounters.argumentErrors.Load())
+	i.Num(prefix+"errors_timeout", execCounters.timeoutErrors.Load())
+	i.Num(prefix+"warnings_timeout", execCounters.timeoutWarnings.Load())
+	i.Num(prefix+"errors_oom", execCounters.oomErrors.Load())
 	i.Num(prefix+"errors_unavailable_slots", 0)
-	i.Num(prefix+"warnings_oom", running.oomWarnings.Load())
-	i.Num(prefix+"warnings_max_prefix_expansions", running.expansionWarnings.Load())
+	i.Num(prefix+"warnings_oom", execCounters.oomWarnings.Load())
+	i.Num(prefix+"warnings_max_prefix_expansions", execCounters.expansionWarnings.Load())
 	i.Num(prefix+"warnings_asm_inaccurate_results", 0)
 }
 
 // infoDialects writes which query dialects have been used.
 func (s *Search) infoDialects(i *infotext.Writer) {
 	for d := 1; d <= latestDialect; d++ {
-		met := slices.ContainsFunc(s.Indexes.All(), func(ix *registry.Index) bool { return ix.UsedDialect(d) })
-		i.Num(fmt.Sprintf("search_dialect_%d", d), infotext.Flag(met))
+		used := slices.ContainsFunc(s.Indexes.All(), func(ix *registry.Index) bool { return ix.UsedDialect(d) })
+		i.Num(fmt.Sprintf("search_dialect_%d", d), infotext.Flag(used))
 	}
 }
 

@@ -61,7 +61,7 @@ func (s *Search) add(c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // no key lock is needed, because the gate is held exclusively
+	c.Keys = []keyspace.Key{s.Space.Key(c.Args[2])} // the global lock is held exclusively, so no key lock is needed
 	a, err := parseAdd(c.Args[3:])
 	if err == nil {
 		err = s.checkAdd(c, ix, a)
@@ -136,7 +136,7 @@ func parseAdd(args [][]byte) (*addRequest, error) {
 
 var errNotAdded = errors.New("the condition is not met")
 
-// checkAdd returns an error if the existing key, or its absence, forbids the FT.ADD. It returns errNotAdded if the IF
+// checkAdd returns an error if the current state of the key does not allow the FT.ADD. It returns errNotAdded if the IF
 // condition is false.
 func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) error {
 	e := c.DB.Read(c.W, c.Keys[0])
@@ -166,15 +166,15 @@ func (s *Search) checkAdd(c *command.Ctx, ix *registry.Index, a *addRequest) err
 	if err != nil {
 		return err
 	}
-	met, err := condition.Evaluate(values)
-	if expression.IsMissing(err) || err == nil && !met.IsTrue() {
+	isTrue, err := condition.Evaluate(values)
+	if expression.IsMissing(err) || err == nil && !isTrue.IsTrue() {
 		return errNotAdded
 	}
 	return err
 }
 
-// setHash writes the document by running HSET. The propagated command is still FT.ADD, so that replicas adopt the same
-// metadata fields.
+// setHash writes the document by running HSET. The propagated command is still FT.ADD, so that replicas also add the
+// score, language and payload fields to their index definition.
 func (s *Search) setHash(c *command.Ctx, a *addRequest) {
 	row := cmdtable.Lookup([]byte("hset"))
 	argv := append([][]byte{[]byte("HSET"), c.Args[2]}, a.fields...)
@@ -228,12 +228,12 @@ func (s *Search) mget(_ *engine.Session, c *command.Ctx) {
 	if ix == nil {
 		return
 	}
-	b, from := c.Cfg.NewBudget(), c.Mark()
+	b, startOffset := c.Cfg.NewBudget(), c.Mark()
 	c.Array(len(c.Keys))
 	for _, k := range c.Keys {
 		replyDocument(c, ix, k)
-		if !b.Reply(len(c.Buf) - from) {
-			c.Buf = c.Buf[:from]
+		if !b.Reply(len(c.Buf) - startOffset) {
+			c.Buf = c.Buf[:startOffset]
 			c.Error(b.Err().Error())
 			return
 		}
@@ -257,7 +257,7 @@ func replyDocument(c *command.Ctx, ix *registry.Index, k keyspace.Key) {
 	mark, n := c.Mark(), 0
 	d.VisitFields(func(name string, value []byte) {
 		c.BulkString(name)
-		c.Writer.Bulk(value) // not zero-copy, so that the reply can be truncated
+		c.Writer.Bulk(value) // copy the value instead of referencing it, so that mget can discard the reply
 		n += 2
 	})
 	c.SetArray(mark, n)

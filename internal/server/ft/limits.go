@@ -13,7 +13,7 @@ type searchLimits struct {
 	budget   budget.Budget
 }
 
-// searchLimits returns the limits for a command that starts now. The caller must hold the gate.
+// searchLimits returns the limits for a command that starts now. The caller must hold the global lock (gate).
 func (s *Search) searchLimits() *searchLimits {
 	l := &searchLimits{budget: s.Cfg.NewBudget()}
 	if s.Cfg.SearchTimeout != 0 {
@@ -22,24 +22,24 @@ func (s *Search) searchLimits() *searchLimits {
 	return l
 }
 
-// replyFits reports whether the reply that starts at offset from is within the budget. If not, it replaces the reply
+// replyFits reports whether the reply that begins at startOffset is within the budget. If not, it replaces the reply
 // with the budget's error.
-func replyFits(b *budget.Budget, to *resp.Writer, from int) bool {
-	if b.Reply(len(to.Buf) - from) {
+func replyFits(b *budget.Budget, out *resp.Writer, startOffset int) bool {
+	if b.Reply(len(out.Buf) - startOffset) {
 		return true
 	}
-	to.Buf = to.Buf[:from]
-	to.Error(b.Err().Error())
+	out.Buf = out.Buf[:startOffset]
+	out.Error(b.Err().Error())
 	return false
 }
 
 // replySet writes a set of strings, or the budget's error if the reply is too large.
-func replySet[T string | []byte](b *budget.Budget, to *resp.Writer, texts []T) {
-	from := to.Mark()
-	to.Set(len(texts))
+func replySet[T string | []byte](b *budget.Budget, out *resp.Writer, texts []T) {
+	startOffset := out.Mark()
+	out.Set(len(texts))
 	for _, text := range texts {
-		to.BulkString(string(text))
-		if !replyFits(b, to, from) {
+		out.BulkString(string(text))
+		if !replyFits(b, out, startOffset) {
 			return
 		}
 	}

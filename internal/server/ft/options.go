@@ -18,13 +18,13 @@ import (
 
 // request holds the query text and options of FT.SEARCH and related commands.
 //
-// Only text points into the command's arguments, and it must not be used after the query is parsed. The memory of the
-// arguments is reused for other clients while a query runs in the background.
+// The memory of a command's arguments is reused for other clients while a query runs in the background. The text field
+// points into that memory, so it must not be used after the query is parsed. All other fields are copies.
 type request struct {
 	query.Options
 	text []byte
-	// budget spans the whole request. For a cursor it covers all replies together, except that the reply size is
-	// limited per reply.
+	// budget limits the whole request. For a cursor, it covers all replies together, except for the size limit, which
+	// applies to each reply.
 	budget budget.Budget
 
 	offset, limit int
@@ -52,7 +52,7 @@ type request struct {
 	dialectSet    bool
 	timeout       int  // in milliseconds; 0 for none
 	failOnTimeout bool // a timeout is an error rather than a partial result
-	withCount     bool // WITHCOUNT or WITHOUTCOUNT
+	withCount     bool // true for WITHCOUNT, false for WITHOUTCOUNT
 	countSet      bool
 
 	// Limits and settings from the configuration.
@@ -64,12 +64,12 @@ type request struct {
 }
 
 // returnField is a field listed in RETURN, with its name in the reply.
-type returnField struct{ name, as string }
+type returnField struct{ name, alias string }
 
-// newArgReader returns a reader for the options of a query, starting at args[at]. Positions in error messages count
+// newArgReader returns a reader for the options of a query, starting at args[pos]. Positions in error messages count
 // from args[0], the query text.
-func newArgReader(args [][]byte, at int) *arguments.Reader {
-	return &arguments.Reader{Args: args, Pos: at, MaxInt: math.MaxInt32}
+func newArgReader(args [][]byte, pos int) *arguments.Reader {
+	return &arguments.Reader{Args: args, Pos: pos, MaxInt: math.MaxInt32}
 }
 
 // parseRequest parses the arguments of FT.SEARCH after the index name. Errors are texts for clients.
@@ -138,7 +138,7 @@ func (r *request) parseOption(a *arguments.Reader) (err error) {
 		if n, err = a.Integer(word, math.MinInt32); err == nil {
 			r.Slop = max(n, -1)
 		}
-	case "EXPANDER": // all built-in expanders act alike, and an unknown name disables expansion
+	case "EXPANDER": // all built-in expanders behave the same, and an unknown name disables expansion
 		var name []byte
 		name, err = a.Text(word)
 		r.Verbatim = r.Verbatim || !slices.Contains(expanders, strings.ToUpper(string(name)))
@@ -327,19 +327,19 @@ func (r *request) parseReturn(a *arguments.Reader) error {
 	r.returnsSet, r.returns = true, nil
 	taken := map[string]bool{}
 	for i := 0; i < len(words); i++ {
-		f := returnField{name: string(words[i]), as: string(words[i])}
+		f := returnField{name: string(words[i]), alias: string(words[i])}
 		if i+1 < len(words) && command.EqualFold(words[i+1], "as") {
 			i += 2
 			if i == len(words) {
 				return query.Error("SEARCH_PARSE_ARGS RETURN path AS name - must be accompanied with NAME")
 			}
-			f.as = string(words[i])
-			if strings.EqualFold(f.as, "as") {
+			f.alias = string(words[i])
+			if strings.EqualFold(f.alias, "as") {
 				return query.Error("SEARCH_PARSE_ARGS Alias for RETURN cannot be `AS`")
 			}
 		}
-		if !taken[f.as] { // the first field with a given name wins
-			taken[f.as] = true
+		if !taken[f.alias] { // the first field with a given name wins
+			taken[f.alias] = true
 			r.returns = append(r.returns, f)
 		}
 	}

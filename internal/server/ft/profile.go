@@ -50,7 +50,7 @@ func (s *Search) profile(session *engine.Session, c *command.Ctx) {
 // parseProfileOptions parses the arguments between the index name and the query. It returns the remaining arguments,
 // starting with the query.
 func (s *Search) parseProfileOptions(args [][]byte) (p *profile, rest [][]byte, err error) {
-	p = &profile{clock: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
+	p = &profile{showTimes: s.Cfg.SearchPrintProfileClock, isSearch: command.EqualFold(args[0], "search")}
 	p.isHybrid = command.EqualFold(args[0], "hybrid")
 	if !p.isSearch && !p.isHybrid && !command.EqualFold(args[0], "aggregate") {
 		return nil, nil, query.Error("No `SEARCH`, `AGGREGATE`, or `HYBRID` provided")
@@ -83,9 +83,9 @@ func (s *Search) parseProfiled(ix *registry.Index, args [][]byte, p *profile) (e
 	if err != nil {
 		return err
 	}
-	p.searchQuery, p.run = a.searchQuery, func(v *document.Viewer, to *resp.Writer) {
-		if a.execute(v, to) {
-			a.write(to, config.MaxSearchRows)
+	p.searchQuery, p.run = a.searchQuery, func(v *document.Viewer, out *resp.Writer) {
+		if a.execute(v, out) {
+			a.write(out, config.MaxSearchRows)
 		}
 		p.stages = a.plan.Stages()
 	}
@@ -107,128 +107,128 @@ type profile struct {
 	*searchQuery
 	run       replyFunc // runs the profiled command
 	isSearch  bool
-	isHybrid  bool    // if neither is set, the command is FT.AGGREGATE
+	isHybrid  bool    // if neither isSearch nor isHybrid is set, the command is FT.AGGREGATE
 	hybrid    *hybrid // set if isHybrid
 	limited   bool    // LIMITED: omit the terms of expansions
-	clock     bool    // include times
+	showTimes bool    // include times
 	parseTime time.Duration
 	node      string            // this node's ID in a cluster query, or ""
 	stages    []aggregate.Stage // pipeline of FT.AGGREGATE; nil for a partial result
 }
 
 // write runs the profiled command and writes the reply of FT.PROFILE.
-func (p *profile) write(v *document.Viewer, to *resp.Writer) {
-	began, from := time.Now(), to.Mark()
-	p.run(v, to)
-	took := time.Since(began)
-	if !p.wrapResults(to, from) {
+func (p *profile) write(v *document.Viewer, out *resp.Writer) {
+	began, startOffset := time.Now(), out.Mark()
+	p.run(v, out)
+	elapsed := time.Since(began)
+	if !p.wrapResults(out, startOffset) {
 		return
 	}
-	beginShards(to, 1)
-	p.writeShard(to, took)
-	to.Status("Coordinator")
+	beginShards(out, 1)
+	p.writeShard(out, elapsed)
+	out.Status("Coordinator")
 	if p.isHybrid {
-		p.writeHybridCoordinator(to, took, false)
+		p.writeHybridCoordinator(out, elapsed, false)
 	} else {
-		to.Map(0)
+		out.Map(0)
 	}
 }
 
-// wrapResults turns the reply of the profiled command, which starts at offset from, into the first part of the
-// FT.PROFILE reply. If that reply is an error, wrapResults leaves it unchanged and returns false.
-func (p *profile) wrapResults(to *resp.Writer, from int) bool {
-	if to.Buf[from] == '-' {
+// wrapResults turns the reply of the profiled command, which begins at startOffset, into the first part of the
+// FT.PROFILE reply. If the command's reply is an error, wrapResults leaves it unchanged and returns false.
+func (p *profile) wrapResults(out *resp.Writer, startOffset int) bool {
+	if out.Buf[startOffset] == '-' {
 		return false
 	}
-	head := resp.Writer{Proto: to.Proto}
-	if p.isHybrid { // the profile is one more entry of the reply's map, and is unnamed in RESP2
+	head := resp.Writer{Proto: out.Proto}
+	if p.isHybrid { // append the profile to the reply's map; in RESP2 it is a value without a name
 		head.Map(hybridFields)
-		to.Buf = slices.Delete(to.Buf, from, from+len(head.Buf))
+		out.Buf = slices.Delete(out.Buf, startOffset, startOffset+len(head.Buf))
 		head.Buf = head.Buf[:0]
 	}
 	switch {
-	case p.isHybrid && to.Proto == 3:
+	case p.isHybrid && out.Proto == 3:
 		head.Map(hybridFields + 1)
 	case p.isHybrid:
 		head.Array(2*hybridFields + 1)
-	case to.Proto == 3:
+	case out.Proto == 3:
 		head.Map(2)
 		head.Status("Results")
 	default:
 		head.Array(2)
 	}
-	to.Insert(from, head.Buf)
+	out.Insert(startOffset, head.Buf)
 	return true
 }
 
-// beginShards starts the profile after the results. The caller then writes n shard profiles and the entry
-// "Coordinator".
-func beginShards(to *resp.Writer, n int) {
-	if to.Proto == 3 {
-		to.Status("Profile")
+// beginShards starts the profile section, which follows the results. The caller then writes n shard profiles and the
+// entry "Coordinator".
+func beginShards(out *resp.Writer, n int) {
+	if out.Proto == 3 {
+		out.Status("Profile")
 	}
-	to.Map(2)
-	to.Status("Shards")
-	to.Array(n)
+	out.Map(2)
+	out.Status("Shards")
+	out.Array(n)
 }
 
 // writeShard writes the profile of this server.
-func (p *profile) writeShard(to *resp.Writer, took time.Duration) {
+func (p *profile) writeShard(out *resp.Writer, elapsed time.Duration) {
 	if p.isHybrid {
-		p.writeHybridShard(to)
+		p.writeHybridShard(out)
 		return
 	}
 	o := p.options()
 	root, err := exec.ProfileQuery(p.gen.Core, p.root, &o)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
-	mark, n := to.Mark(), 3
-	n += p.writeShardID(to)
-	n += p.writeTimes(to, took)
-	p.writeWarning(to, p.warningFor(p.timedOut, root.Truncated))
-	to.Status("Iterators profile")
-	p.writeIterator(to, &root)
-	to.Status("Result processors profile")
-	p.writeStages(to, p.processors(took, root.Matches))
-	to.SetMap(mark, n)
+	mark, n := out.Mark(), 3
+	n += p.writeShardID(out)
+	n += p.writeTimes(out, elapsed)
+	p.writeWarning(out, p.warningFor(p.timedOut, root.Truncated))
+	out.Status("Iterators profile")
+	p.writeIterator(out, &root)
+	out.Status("Result processors profile")
+	p.writeStages(out, p.processors(elapsed, root.Matches))
+	out.SetMap(mark, n)
 }
 
 // writeShardID writes this node's ID in a cluster query, and returns the number of map entries written.
-func (p *profile) writeShardID(to *resp.Writer) (fields int) {
+func (p *profile) writeShardID(out *resp.Writer) (fields int) {
 	if p.node == "" {
 		return 0
 	}
-	to.Status("Shard ID")
-	to.Status(p.node)
+	out.Status("Shard ID")
+	out.Status(p.node)
 	return 1
 }
 
 // writeTimes writes the parsing and total times, and returns the number of map entries written. The time spent waiting
 // for a thread and planning the pipeline is not measured separately.
-func (p *profile) writeTimes(to *resp.Writer, took time.Duration) (fields int) {
-	if !p.clock {
+func (p *profile) writeTimes(out *resp.Writer, elapsed time.Duration) (fields int) {
+	if !p.showTimes {
 		return 0
 	}
-	p.writeTime(to, "Total profile time", p.parseTime+took)
-	p.writeTime(to, "Parsing time", p.parseTime)
-	p.writeTime(to, "Workers queue time", 0)
-	p.writeTime(to, "Pipeline creation time", 0)
+	p.writeTime(out, "Total profile time", p.parseTime+elapsed)
+	p.writeTime(out, "Parsing time", p.parseTime)
+	p.writeTime(out, "Workers queue time", 0)
+	p.writeTime(out, "Pipeline creation time", 0)
 	return 4
 }
 
-func (p *profile) writeWarning(to *resp.Writer, text string) {
-	to.Status("Warning")
-	to.Array(1)
-	to.Status(cmp.Or(text, "None"))
+func (p *profile) writeWarning(out *resp.Writer, text string) {
+	out.Status("Warning")
+	out.Array(1)
+	out.Status(cmp.Or(text, "None"))
 }
 
 // processors returns the result processors that follow the query operators, each with its number of output rows.
-func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
+func (p *profile) processors(elapsed time.Duration, found int) []aggregate.Stage {
 	all := []aggregate.Stage{{Name: "Index", Rows: found, Duration: p.searchTime}}
 	if p.isSearch {
-		all = append(all, p.searchStages(took, found)...)
+		all = append(all, p.searchStages(elapsed, found)...)
 	} else if p.stages != nil {
 		p.stages[0].Duration += p.searchTime
 		all = p.stages
@@ -236,25 +236,25 @@ func (p *profile) processors(took time.Duration, found int) []aggregate.Stage {
 	return slices.Insert(all, 1, p.scoringStages(all[0].Rows)...)
 }
 
-func (p *profile) writeStages(to *resp.Writer, all []aggregate.Stage) {
-	to.Array(len(all))
+func (p *profile) writeStages(out *resp.Writer, all []aggregate.Stage) {
+	out.Array(len(all))
 	for _, stage := range all {
-		mark, n := to.Mark(), 2
-		to.Status("Type")
-		to.Status(stage.Name)
-		if p.clock {
+		mark, n := out.Mark(), 2
+		out.Status("Type")
+		out.Status(stage.Name)
+		if p.showTimes {
 			n++
-			p.writeTime(to, "Time", stage.Duration)
+			p.writeTime(out, "Time", stage.Duration)
 		}
-		to.Status("Results processed")
-		to.Int(int64(stage.Rows))
-		to.SetMap(mark, n)
+		out.Status("Results processed")
+		out.Int(int64(stage.Rows))
+		out.SetMap(mark, n)
 	}
 }
 
-// searchStages returns the result processors of FT.SEARCH after the index. The index sorts while it searches, so the
-// sorter has no time of its own.
-func (p *profile) searchStages(took time.Duration, found int) (all []aggregate.Stage) {
+// searchStages returns the result processors of FT.SEARCH that follow the "Index" processor. The index sorts while it
+// searches, so the sorter has no time of its own.
+func (p *profile) searchStages(elapsed time.Duration, found int) (all []aggregate.Stage) {
 	shown := min(found, p.offset+p.limit)
 	switch {
 	case p.limit == 0:
@@ -263,7 +263,8 @@ func (p *profile) searchStages(took time.Duration, found int) (all []aggregate.S
 		all = append(all, aggregate.Stage{Name: "Sorter", Rows: shown})
 	}
 	if !p.noContent {
-		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset), Duration: took - p.searchTime})
+		all = append(all, aggregate.Stage{Name: "Loader", Rows: max(0, shown-p.offset),
+			Duration: elapsed - p.searchTime})
 	}
 	return all
 }
@@ -284,18 +285,18 @@ func (p *profile) scoringStages(found int) (all []aggregate.Stage) {
 }
 
 // writeTime writes a duration in milliseconds.
-func (p *profile) writeTime(to *resp.Writer, name string, d time.Duration) {
-	to.Status(name)
-	to.HumanDouble(expression.AppendNumber(nil, float64(d.Microseconds())/1000))
+func (p *profile) writeTime(out *resp.Writer, name string, d time.Duration) {
+	out.Status(name)
+	out.HumanDouble(expression.AppendNumber(nil, float64(d.Microseconds())/1000))
 }
 
 // writeIterator writes the profile of a query operator and its children.
-func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
-	mark, n := to.Mark(), 0
+func (p *profile) writeIterator(out *resp.Writer, node *exec.Profile) {
+	mark, n := out.Mark(), 0
 	field := func(name string) *resp.Writer {
-		to.Status(name)
+		out.Status(name)
 		n++
-		return to
+		return out
 	}
 	field("Type").Status(node.Kind)
 	kind := unionQueryType(node)
@@ -309,9 +310,9 @@ func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
 	if isMissing {
 		field("Field").BulkString(p.schemaField(missing.Field).Name)
 	}
-	if p.clock {
+	if p.showTimes {
 		n++
-		p.writeTime(to, "Time", node.Duration)
+		p.writeTime(out, "Time", node.Duration)
 	}
 	field("Number of reading operations").Int(int64(node.Matches))
 	if node.Mode != "" {
@@ -324,16 +325,16 @@ func (p *profile) writeIterator(to *resp.Writer, node *exec.Profile) {
 		field("Estimated number of matches").Int(int64(node.Matches))
 	case len(node.Children) == 1 && node.Kind != "UNION":
 		field("Child iterator")
-		p.writeIterator(to, &node.Children[0])
+		p.writeIterator(out, &node.Children[0])
 	case p.limited && kind != "" && kind != "UNION":
 		field("Child iterators").Status("The number of iterators in the union is " + strconv.Itoa(len(node.Children)))
 	case len(node.Children) > 0:
 		field("Child iterators").Array(len(node.Children))
 		for i := range node.Children {
-			p.writeIterator(to, &node.Children[i])
+			p.writeIterator(out, &node.Children[i])
 		}
 	}
-	to.SetMap(mark, n)
+	out.SetMap(mark, n)
 }
 
 // unionQueryType returns the "Query type" of a union, which names the expansion that produced it. It returns "" for

@@ -7,11 +7,12 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// unreadyGeneration returns the generation that a query command would use, if that generation is still being rebuilt.
-// Otherwise it returns nil. The caller must hold the gate.
+// unreadyGeneration returns the index generation (the version of the index) that a query command would use, if that
+// generation is still being rebuilt from the keys. Otherwise it returns nil. The caller must hold the global lock
+// (gate).
 //
-// Clients would mistake results from such a generation for complete ones. So a query waits for the rebuild. If it
-// cannot wait, or the rebuild has taken longer than search-timeout, it fails with LOADING, as in Redis.
+// Clients would mistake results from such a generation for complete ones, so a query waits for the rebuild. If the
+// query cannot wait, or the rebuild has taken longer than search-timeout, the query fails with LOADING, as in Redis.
 func (s *Search) unreadyGeneration(row *cmdtable.Row, argv [][]byte) *registry.Generation {
 	switch row.Name {
 	case "ft.search", "ft.aggregate", "ft.hybrid", "ft.profile", "ft.spellcheck", "ft.tagvals":
@@ -35,12 +36,12 @@ func (s *Search) rebuildingGeneration(argv [][]byte) *registry.Generation {
 	return nil
 }
 
-// infoWaitMillis is how long after the start of a rebuild FT.INFO waits for it. FT.INFO thus shows a small index as
-// complete, as Redis does, and shows the progress of a large index.
+// infoWaitMillis limits how long FT.INFO waits for a rebuild, counted from the start of the rebuild. FT.INFO thus shows
+// a small index as complete, as Redis does, and shows the progress of a large index.
 const infoWaitMillis = 100
 
 // awaitsIndex reports whether a command must be postponed until its index is rebuilt. The cron retries postponed
-// commands, which is how the timeout takes effect.
+// commands periodically, so a command proceeds soon after its time limit has passed.
 func (s *Search) awaitsIndex(row *cmdtable.Row, argv [][]byte) bool {
 	g, limit := s.unreadyGeneration(row, argv), int64(s.Cfg.SearchTimeout)
 	if row.Name == "ft.info" {

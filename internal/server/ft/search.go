@@ -44,7 +44,8 @@ func (s *Search) search(session *engine.Session, c *command.Ctx) {
 		s.instrument(q.gen, q.reply)(v, &c.Writer)
 		return
 	}
-	if q.started != nil && canRunInBackground(c) { // it used up its time slice, even if the index is small
+	// the search has used up its time slice; move it even if the index is small
+	if q.inlineSearch != nil && canRunInBackground(c) {
 		s.runInBackground(session, c, q.gen, s.instrument(q.gen, q.reply))
 		return
 	}
@@ -58,8 +59,8 @@ const (
 	inlineTimeIdle      = time.Millisecond // if no other client is likely to be waiting, or the index is small
 )
 
-// startInline runs the search on the event loop for one time slice, and reports whether it has finished. It does not
-// start a search whose reply is expensive.
+// startInline runs the search on the event loop for one time slice, and reports whether the search has finished. If
+// building the reply would be expensive, startInline does not start the search at all.
 func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *document.Viewer) (done bool) {
 	if i := q.order.field; i >= 0 && !q.schemaField(i).Sortable || q.limit > 100 || q.highlights.enabled() ||
 		q.onOOM != config.OnOOMIgnore || q.gen.Core.HasExpired(c.W.ElementExpiryTime()) {
@@ -71,13 +72,13 @@ func (q *searchQuery) startInline(session *engine.Session, c *command.Ctx, v *do
 	}
 	o.Snapshot = q.gen.Snapshot(v, o.Keys)
 	defer func() {
-		if q.started == nil { // after a panic
+		if q.inlineSearch == nil { // after a panic
 			o.Snapshot.Release()
 		}
 	}()
 	running := exec.Begin(q.gen.Core, q.root)
 	done = running.RunWithin(timeSlice, &o)
-	q.started, q.startedOn = running, o.Snapshot
+	q.inlineSearch, q.inlineSnapshot = running, o.Snapshot
 	q.counters.queryTime.Add(int64(time.Since(began)))
 	return done
 }
@@ -91,17 +92,17 @@ type searchQuery struct {
 	order    sortOrder
 	// unranked is set if the hits need neither ranking nor counting. The search then returns the oldest documents and
 	// stops at the limit.
-	unranked  bool
-	client    *searchQuery    // for a partial result: the query with the client's options
-	keyFilter *exec.KeyFilter // for a partial result: the keys to include, or nil for all
+	unranked    bool
+	clientQuery *searchQuery    // for a partial result in a cluster: the query with the client's original options
+	keyFilter   *exec.KeyFilter // for a partial result: the keys to include, or nil for all
 	// onOOM is the search-on-oom policy if memory use exceeded maxmemory when the query was parsed, and OnOOMIgnore
 	// otherwise.
 	onOOM config.OnOOM
-	// incomplete reports that the index lacks documents, because its backfill ran out of memory.
+	// incomplete reports that the index lacks documents, because memory ran out while existing keys were being indexed.
 	incomplete bool
 
-	started   *exec.Execution // started by startInline and continued by runSearch, or nil
-	startedOn *index.Snapshot // the snapshot that started reads
+	inlineSearch   *exec.Execution // the search that startInline began and runSearch continues, or nil
+	inlineSnapshot *index.Snapshot // the snapshot of inlineSearch
 
 	keysNeeded bool // result of readsKeys
 
@@ -114,8 +115,9 @@ type searchQuery struct {
 
 // parseSearch parses a query and its options. Errors are texts for clients.
 //
-// A query that is invalid for the current generation is parsed again for the newest visible one. So while FT.ALTER
-// backfills, a query on a new field sees the documents indexed so far.
+// After FT.ALTER, the old version (generation) of the index serves queries while a new one is being built. A query that
+// is invalid for the old generation is parsed again for the new one. A query on a new field therefore sees the
+// documents indexed so far.
 func (s *Search) parseSearch(ix *registry.Index, args [][]byte) (*searchQuery, error) {
 	q, err := s.parseSearchFor(ix.Current(), args)
 	if newer := ix.NewestVisible(); err != nil && newer != ix.Current() {
@@ -167,55 +169,57 @@ func (s *Search) newSearchQuery(g *registry.Generation, r *request) (q *searchQu
 	return q, nil
 }
 
-// maxAttempts limits how often a search runs if its hits change before they are read.
+// maxAttempts limits how often a search is run. A search is repeated if its hits change before their keys are read.
 const maxAttempts = 3
 
-// The last attempt locks all keys, so that no hit can change, if its estimated cost is at most maxLockedTime.
+// If the estimated cost of the last attempt is at most maxLockedTime, that attempt locks all keys, so that no hit can
+// change.
 const (
 	maxLockedTime = 5 * time.Millisecond
 	costPerKey    = time.Microsecond
 	costPerByte   = time.Nanosecond // per byte of the reply
 )
 
-// reply runs the search and writes its reply, and retries if a hit changes in between.
-func (q *searchQuery) reply(v *document.Viewer, to *resp.Writer) {
+// reply runs the search and writes its reply. It retries if a hit changes between the search and the reading of its
+// key.
+func (q *searchQuery) reply(v *document.Viewer, out *resp.Writer) {
 	var cost time.Duration
 	for range maxAttempts - 1 {
 		var done bool
-		cost, done = q.attempt(v, to, false)
+		cost, done = q.attempt(v, out, false)
 		if done {
 			return
 		}
 	}
 	if cost > maxLockedTime || q.highlights.enabled() {
-		q.attempt(v, to, true)
+		q.attempt(v, out, true)
 		return
 	}
 	v.WithGate(func() {
-		v.WithAllKeys(func() { q.attempt(v, to, true) })
+		v.WithAllKeys(func() { q.attempt(v, out, true) })
 	})
 }
 
 // attempt runs the search once and writes the reply. If a hit has changed before its key is read and this is not the
 // last attempt, it discards the reply and returns the estimated cost of another attempt.
-func (q *searchQuery) attempt(v *document.Viewer, to *resp.Writer, last bool) (cost time.Duration, done bool) {
+func (q *searchQuery) attempt(v *document.Viewer, out *resp.Writer, isLast bool) (cost time.Duration, done bool) {
 	began := time.Now()
 	found, err := q.findHits(v)
 	if err != nil {
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return 0, true
 	}
 	q.timedOut, q.truncated, q.searchTime = found.TimedOut, found.Truncated, time.Since(began)
-	from := to.Mark()
-	if q.write(v, to, &found, last) {
+	startOffset := out.Mark()
+	if q.write(v, out, &found, isLast) {
 		return 0, true
 	}
 	keys := len(found.Hits)
 	if q.sortsAfterSearch() {
 		keys += found.Total
 	}
-	cost = found.Cost + time.Duration(keys)*costPerKey + time.Duration(len(to.Buf)-from)*costPerByte
-	to.Buf = to.Buf[:from]
+	cost = found.Cost + time.Duration(keys)*costPerKey + time.Duration(len(out.Buf)-startOffset)*costPerByte
+	out.Buf = out.Buf[:startOffset]
 	return cost, false
 }
 
@@ -263,8 +267,8 @@ func (q *searchQuery) runSearch(root query.Node, o *exec.Options) (exec.Result, 
 		q.counters.oomWarnings.Add(1)
 		return exec.Result{}, nil
 	}
-	running := q.started
-	q.started = nil
+	running := q.inlineSearch
+	q.inlineSearch = nil
 	if running == nil {
 		running = exec.Begin(q.gen.Core, root)
 	}
@@ -301,8 +305,8 @@ func (q *searchQuery) hitOptions() exec.Options {
 // findHits returns the requested page of hits, in the order of the reply.
 func (q *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
 	o := q.hitOptions()
-	o.Pause, o.Snapshot = v.Yield, q.startedOn
-	q.startedOn = nil
+	o.Pause, o.Snapshot = v.Yield, q.inlineSnapshot
+	q.inlineSnapshot = nil
 	if o.Snapshot == nil {
 		o.Snapshot = q.gen.Snapshot(v, o.Keys)
 	}
@@ -315,8 +319,8 @@ func (q *searchQuery) findHits(v *document.Viewer) (exec.Result, error) {
 		return found, err
 	}
 	q.sort(v, found.Hits)
-	from := min(q.offset, len(found.Hits))
-	found.Hits = found.Hits[from:min(from+q.limit, len(found.Hits))]
+	start := min(q.offset, len(found.Hits))
+	found.Hits = found.Hits[start:min(start+q.limit, len(found.Hits))]
 	return found, nil
 }
 

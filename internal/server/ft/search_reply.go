@@ -21,10 +21,10 @@ const hitsPerLock = 100
 //
 // On the last attempt, a changed hit keeps its rank and shows its current contents, or is omitted if it no longer
 // matches. A reply that needs only doc values shows the snapshot and ignores later changes.
-func (q *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Result, last bool) (consistent bool) {
+func (q *searchQuery) write(v *document.Viewer, out *resp.Writer, found *exec.Result, isLast bool) (consistent bool) {
 	consistent = true
-	from := to.Mark()
-	mark, written, missing, outdated := q.writeHeader(to, found), 0, 0, 0
+	startOffset := out.Mark()
+	mark, written, missing, outdated := q.writeHeader(out, found), 0, 0, 0
 	batchSize := hitsPerLock
 	if q.highlights.enabled() { // highlighting long texts is slow, so hold the locks briefly
 		batchSize = 1
@@ -37,7 +37,7 @@ func (q *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 		q.withKeys(v, keys, func() {
 			for i := range batch {
 				switch changed := q.keysNeeded && !q.gen.IsLive(&batch[i]); {
-				case changed && !last:
+				case changed && !isLast:
 					consistent = false
 				case changed && !q.stillMatches(v, keys[i]): // the total remains that of the snapshot
 					batch[i].Key = nil
@@ -45,84 +45,86 @@ func (q *searchQuery) write(v *document.Viewer, to *resp.Writer, found *exec.Res
 				case !v.ServesKey(keys[i]) || q.keysNeeded && v.IsExpired(keys[i]):
 					batch[i].Key = nil
 					missing++
-				case q.budget.Reply(len(to.Buf) - from):
-					q.writeHit(v, keys[i], to, &batch[i])
+				case q.budget.Reply(len(out.Buf) - startOffset):
+					q.writeHit(v, keys[i], out, &batch[i])
 					written++
 				}
 			}
 		})
-		if !q.fits(to, from) {
+		if !q.fits(out, startOffset) {
 			return true
 		}
 	}
 	if missing+outdated > 0 {
 		found.Hits = slices.DeleteFunc(found.Hits, func(h exec.Hit) bool { return h.Key == nil })
 		found.Total -= missing
-		to.Buf = to.Buf[:from]
-		return q.write(v, to, found, last)
+		out.Buf = out.Buf[:startOffset]
+		return q.write(v, out, found, isLast)
 	}
-	q.writeFooter(to, found, mark, written)
+	q.writeFooter(out, found, mark, written)
 	return consistent
 }
 
-// withKeys calls write with the gate held, and with the keys locked if the reply reads them.
-func (q *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, write func()) {
+// withKeys calls fn with the global lock (gate) held, and with the keys locked if the reply reads them.
+func (q *searchQuery) withKeys(v *document.Viewer, keys []keyspace.Key, fn func()) {
 	if q.keysNeeded {
-		v.WithKeys(keys, write)
+		v.WithKeys(keys, fn)
 	} else {
-		v.WithGate(write)
+		v.WithGate(fn)
 	}
 }
 
 // fits calls replyFits with the request's budget.
-func (r *request) fits(to *resp.Writer, from int) bool { return replyFits(&r.budget, to, from) }
+func (r *request) fits(out *resp.Writer, startOffset int) bool {
+	return replyFits(&r.budget, out, startOffset)
+}
 
 // writeHeader writes the part of the reply before the hits, and returns the mark for writeFooter.
-func (q *searchQuery) writeHeader(to *resp.Writer, found *exec.Result) (mark int) {
-	if q.client != nil {
-		return writePartialHeader(to, found)
+func (q *searchQuery) writeHeader(out *resp.Writer, found *exec.Result) (mark int) {
+	if q.clientQuery != nil {
+		return writePartialHeader(out, found)
 	}
-	if to.Proto != 3 {
-		mark = to.Mark()
+	if out.Proto != 3 {
+		mark = out.Mark()
 		total := found.Total
-		if q.unranked { // Redis writes the total when it has found only the first hit
+		if q.unranked { // Redis writes the total as soon as it has found the first hit
 			total = min(total, 1)
 		}
-		to.Int(int64(total))
+		out.Int(int64(total))
 		return mark
 	}
-	to.Map(5)
-	to.Status("attributes")
-	to.Array(0)
-	to.Status("format")
-	to.Status(strings.ToUpper(q.format))
-	to.Status("results")
-	return to.Mark()
+	out.Map(5)
+	out.Status("attributes")
+	out.Array(0)
+	out.Status("format")
+	out.Status(strings.ToUpper(q.format))
+	out.Status("results")
+	return out.Mark()
 }
 
 // writeFooter completes the reply after the hits.
-func (q *searchQuery) writeFooter(to *resp.Writer, found *exec.Result, mark, written int) {
-	if q.client != nil {
-		to.SetArray(mark, 2+written)
+func (q *searchQuery) writeFooter(out *resp.Writer, found *exec.Result, mark, written int) {
+	if q.clientQuery != nil {
+		out.SetArray(mark, 2+written)
 		return
 	}
-	if to.Proto != 3 {
-		each := 2
+	if out.Proto != 3 {
+		elemsPerHit := 2
 		for _, on := range []bool{q.scores, q.rawIDs, q.payloads, q.sortKeys} {
 			if on {
-				each++
+				elemsPerHit++
 			}
 		}
 		if q.noContent {
-			each--
+			elemsPerHit--
 		}
-		to.SetArray(mark, 1+each*written)
+		out.SetArray(mark, 1+elemsPerHit*written)
 		return
 	}
-	to.SetArray(mark, written)
-	to.Status("total_results")
-	to.Int(int64(found.Total))
-	writeWarnings(to, "warning", q.warningFor(found.TimedOut, found.Truncated))
+	out.SetArray(mark, written)
+	out.Status("total_results")
+	out.Int(int64(found.Total))
+	writeWarnings(out, "warning", q.warningFor(found.TimedOut, found.Truncated))
 }
 
 // timeoutWarning is the warning of a partial result. Unlike errors, warnings have no code.
@@ -143,88 +145,88 @@ func (q *searchQuery) warningFor(timedOut, truncated bool) string {
 	return ""
 }
 
-func writeWarnings(to *resp.Writer, name, warning string) {
-	to.Status(name)
+func writeWarnings(out *resp.Writer, name, warning string) {
+	out.Status(name)
 	if warning == "" {
-		to.Array(0)
+		out.Array(0)
 		return
 	}
-	to.Array(1)
-	to.Status(warning)
+	out.Array(1)
+	out.Status(warning)
 }
 
 // writeHit writes one hit. It must be called within withKeys.
-func (q *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
-	if q.client != nil {
-		q.writePartialHit(v, k, to, h)
+func (q *searchQuery) writeHit(v *document.Viewer, k keyspace.Key, out *resp.Writer, h *exec.Hit) {
+	if q.clientQuery != nil {
+		q.writePartialHit(v, k, out, h)
 		return
 	}
-	names := to.Proto == 3
-	mark, n := to.Mark(), 1
+	names := out.Proto == 3
+	mark, n := out.Mark(), 1
 	name := func(text string) {
 		n++
 		if names {
-			to.Status(text)
+			out.Status(text)
 		}
 	}
 	if names {
-		to.Status("id")
+		out.Status("id")
 	}
-	to.Bulk(h.Key)
+	out.Bulk(h.Key)
 	if q.scores {
 		name("score")
 		if q.explain && h.Explanation != nil {
-			to.Array(2)
+			out.Array(2)
 		}
-		to.Double(h.Score)
+		out.Double(h.Score)
 		if q.explain && h.Explanation != nil {
-			writeExplanation(to, h.Explanation)
+			writeExplanation(out, h.Explanation)
 		}
 	}
 	if q.rawIDs {
 		name("raw_id")
-		to.Int(int64(h.ID))
+		out.Int(int64(h.ID))
 	}
 	if q.payloads {
 		name("payload")
-		writeText(to, h.Payload)
+		writeText(out, h.Payload)
 	}
 	if q.sortKeys {
 		name("sortkey")
-		writeSortKey(to, q.sortValueOf(v, k, h))
+		writeSortKey(out, q.sortValueOf(v, k, h))
 	}
 	if !q.noContent {
 		name("extra_attributes")
-		q.writeFields(v, k, to, h)
+		q.writeFields(v, k, out, h)
 	}
 	if names {
-		to.Status("values")
-		to.Array(0)
-		to.SetMap(mark, n+1)
+		out.Status("values")
+		out.Array(0)
+		out.SetMap(mark, n+1)
 	}
 }
 
 // writeExplanation writes the tree of EXPLAINSCORE.
-func writeExplanation(to *resp.Writer, explanation *exec.Explanation) {
+func writeExplanation(out *resp.Writer, explanation *exec.Explanation) {
 	if len(explanation.Children) == 0 {
-		to.Status(explanation.Text)
+		out.Status(explanation.Text)
 		return
 	}
-	to.Array(2)
-	to.Status(explanation.Text)
-	to.Array(len(explanation.Children))
+	out.Array(2)
+	out.Status(explanation.Text)
+	out.Array(len(explanation.Children))
 	for i := range explanation.Children {
-		writeExplanation(to, &explanation.Children[i])
+		writeExplanation(out, &explanation.Children[i])
 	}
 }
 
 // writeFields writes the requested fields of a hit.
-func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.Writer, h *exec.Hit) {
-	mark, n := to.Mark(), 0
+func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, out *resp.Writer, h *exec.Hit) {
+	mark, n := out.Mark(), 0
 	d := q.openHit(v, k, h, q.replyDialect())
 	d.ChargeTo(&q.budget)
 	add := func(name string, value []byte) {
-		if !q.budget.Reply(len(to.Buf) - mark) {
+		if !q.budget.Reply(len(out.Buf) - mark) {
 			return
 		}
 		if q.highlights.enabled() {
@@ -233,8 +235,8 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 				value = []byte{}
 			}
 		}
-		to.BulkString(name)
-		q.writeValue(to, value)
+		out.BulkString(name)
+		q.writeValue(out, value)
 		n++
 	}
 	addDistance := func(name string, distance float64) {
@@ -242,8 +244,8 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 			add(name, expression.AppendNumber(q.digits[:0], distance))
 			return
 		}
-		to.BulkString(name)
-		writeNumber(to, distance)
+		out.BulkString(name)
+		writeNumber(out, distance)
 		n++
 	}
 	if !q.returnsSet {
@@ -255,7 +257,7 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 	for _, distance := range h.Distances { // as in Redis, distances come first regardless of the order in RETURN
 		for _, r := range q.returns {
 			if r.name == distance.Name {
-				addDistance(r.as, distance.Value)
+				addDistance(r.alias, distance.Value)
 			}
 		}
 	}
@@ -264,23 +266,23 @@ func (q *searchQuery) writeFields(v *document.Viewer, k keyspace.Key, to *resp.W
 			continue
 		}
 		if r.name == "__key" {
-			add(r.as, h.Key)
+			add(r.alias, h.Key)
 		} else if value, ok := d.Value(r.name); ok {
-			add(r.as, value)
-		} else if r.as == q.sortBy && q.order.field >= 0 { // the alias refers to the sort field
+			add(r.alias, value)
+		} else if r.alias == q.sortBy && q.order.field >= 0 { // the alias refers to the sort field
 			if value, ok := d.Value(q.sortBy); ok {
-				add(r.as, value)
+				add(r.alias, value)
 			}
 		}
 	}
-	to.SetMap(mark, n)
+	out.SetMap(mark, n)
 }
 
-// visitAllFields calls add for every field of a document, starting with the sort field. The sort field appears twice if
-// it has an alias in the schema or is part of a JSON document.
-func (q *searchQuery) visitAllFields(d *document.View, add func(name string, value []byte)) {
+// visitAllFields calls visit for every field of a document, starting with the sort field. The sort field appears twice
+// if it has an alias in the schema or is part of a JSON document.
+func (q *searchQuery) visitAllFields(d *document.View, visit func(name string, value []byte)) {
 	if q.order.field < 0 || !d.Exists() {
-		d.VisitFields(add)
+		d.VisitFields(visit)
 		return
 	}
 	if q.Schema.JSON || q.sortBy != q.schemaField(q.order.field).Identifier {
@@ -288,26 +290,26 @@ func (q *searchQuery) visitAllFields(d *document.View, add func(name string, val
 			if field := q.schemaField(q.order.field); field.Sortable && !field.Unnormalized {
 				value = normalized(value)
 			}
-			add(q.sortBy, value)
+			visit(q.sortBy, value)
 		}
-		d.VisitFields(add)
+		d.VisitFields(visit)
 		return
 	}
 	if first, ok := d.HashField(q.sortBy); ok {
-		add(q.sortBy, first.Value())
+		visit(q.sortBy, first.Value())
 	}
 	d.VisitFields(func(name string, value []byte) {
 		if name != q.sortBy {
-			add(name, value)
+			visit(name, value)
 		}
 	})
 }
 
 // writeText writes a bulk string, or null if value is nil.
-func writeText(to *resp.Writer, value []byte) {
+func writeText(out *resp.Writer, value []byte) {
 	if value == nil {
-		to.Null()
+		out.Null()
 	} else {
-		to.Bulk(value)
+		out.Bulk(value)
 	}
 }

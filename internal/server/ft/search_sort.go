@@ -72,9 +72,9 @@ func (q *searchQuery) sort(v *document.Viewer, hits []exec.Hit) {
 }
 
 // distanceOf returns the named distance of a hit.
-func distanceOf(h *exec.Hit, as string) (float64, bool) {
+func distanceOf(h *exec.Hit, name string) (float64, bool) {
 	for _, d := range h.Distances {
-		if d.Name == as {
+		if d.Name == name {
 			return d.Value, true
 		}
 	}
@@ -131,14 +131,14 @@ func (q *searchQuery) sortValueOf(v *document.Viewer, k keyspace.Key, h *exec.Hi
 }
 
 // writeSortKey writes a sort key for WITHSORTKEYS. Numbers are prefixed with "#" and strings with "$".
-func writeSortKey(to *resp.Writer, key expression.Value) {
+func writeSortKey(out *resp.Writer, key expression.Value) {
 	switch key.Kind {
 	case expression.Number:
-		to.Bulk(expression.AppendNumber([]byte("#"), key.Number))
+		out.Bulk(expression.AppendNumber([]byte("#"), key.Number))
 	case expression.Text:
-		to.BulkString("$" + key.Text)
+		out.BulkString("$" + key.Text)
 	default:
-		to.Null()
+		out.Null()
 	}
 }
 

@@ -25,7 +25,7 @@ type spellcheckQuery struct {
 	distance int
 	include  [][]string         // sorted dictionaries of additional suggestions
 	exclude  [][]string         // sorted dictionaries of words that count as correct
-	seen     map[[2]string]bool // kinds and names of the dictionaries so far; repeats are ignored
+	seen     map[[2]string]bool // the (INCLUDE or EXCLUDE, dictionary) pairs seen so far; repeats are ignored
 	dialect  int
 
 	// fullScoreInfo makes each score a number of documents instead of a fraction. The reply then also includes the
@@ -62,14 +62,14 @@ func (s *Search) spellcheck(session *engine.Session, c *command.Ctx) {
 	})
 	ix.NoteUse(s.Space.Now())
 	ix.NoteDialect(sp.dialect)
-	s.runQuery(session, c, g, func(_ *document.Viewer, to *resp.Writer) {
+	s.runQuery(session, c, g, func(_ *document.Viewer, out *resp.Writer) {
 		sp.documents = g.Core.NumDocs()
-		sp.reply(sp.corrector(g.Core), to)
+		sp.reply(sp.corrector(g.Core), out)
 	})
 }
 
 // A correctFunc returns the suggestions for a word in the given fields, and reports whether the word itself is indexed.
-type correctFunc func(word string, fields []int) (found []exec.Correction, known bool)
+type correctFunc func(word string, fields []int) (found []exec.Correction, isIndexed bool)
 
 // corrector returns a correctFunc that uses the term dictionary of an index.
 func (sp *spellcheckQuery) corrector(core *index.Index) correctFunc {
@@ -124,11 +124,11 @@ func (s *Search) parseTerms(sp *spellcheckQuery, args [][]byte) error {
 	if len(args) < 2 {
 		return query.Error("TERM arg is given but no TERM params comes after")
 	}
-	to, kind := &sp.include, strings.ToUpper(string(args[0]))
+	dst, kind := &sp.include, strings.ToUpper(string(args[0]))
 	switch kind {
 	case "INCLUDE":
 	case "EXCLUDE":
-		to = &sp.exclude
+		dst = &sp.exclude
 	default:
 		return query.Error("bad format, exclude/include operation was not given")
 	}
@@ -141,26 +141,26 @@ func (s *Search) parseTerms(sp *spellcheckQuery, args [][]byte) error {
 		return query.Error("Dict does not exist: " + string(args[1]))
 	}
 	sp.seen[name] = true
-	*to = append(*to, words)
+	*dst = append(*dst, words)
 	return nil
 }
 
 // reply writes each query term that is not in the index, with its suggestions.
-func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
-	begin := to.Mark()
-	if to.Proto == 3 {
+func (sp *spellcheckQuery) reply(correct correctFunc, out *resp.Writer) {
+	begin := out.Mark()
+	if out.Proto == 3 {
 		if sp.fullScoreInfo {
-			to.Map(2)
-			to.Status("total_docs")
-			to.Int(int64(sp.documents))
+			out.Map(2)
+			out.Status("total_docs")
+			out.Int(int64(sp.documents))
 		} else {
-			to.Map(1)
+			out.Map(1)
 		}
-		to.Status("results")
+		out.Status("results")
 	}
-	mark, words, timedOut := to.Mark(), 0, false
-	if sp.fullScoreInfo && to.Proto != 3 {
-		to.Int(int64(sp.documents))
+	mark, words, timedOut := out.Mark(), 0, false
+	if sp.fullScoreInfo && out.Proto != 3 {
+		out.Int(int64(sp.documents))
 		words++
 	}
 	query.VisitTerms(sp.root, func(word string, fields []int) {
@@ -168,7 +168,7 @@ func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 		if timedOut {
 			return
 		}
-		if !sp.budget.Reply(len(to.Buf) - begin) {
+		if !sp.budget.Reply(len(out.Buf) - begin) {
 			return
 		}
 		for _, d := range sp.exclude {
@@ -176,55 +176,55 @@ func (sp *spellcheckQuery) reply(correct correctFunc, to *resp.Writer) {
 				return
 			}
 		}
-		found, known := correct(word, fields)
-		if known && !sp.fullScoreInfo {
+		found, isIndexed := correct(word, fields)
+		if isIndexed && !sp.fullScoreInfo {
 			return
 		}
 		words++
-		sp.replyTerm(word, found, known, to)
+		sp.replyTerm(word, found, isIndexed, out)
 	})
-	if !replyFits(&sp.budget, to, begin) {
+	if !replyFits(&sp.budget, out, begin) {
 		return
 	}
 	if timedOut {
-		to.Buf = to.Buf[:begin]
-		to.Error(errTimeout.Error())
-	} else if to.Proto == 3 {
-		to.SetMap(mark, words)
+		out.Buf = out.Buf[:begin]
+		out.Error(errTimeout.Error())
+	} else if out.Proto == 3 {
+		out.SetMap(mark, words)
 	} else {
-		to.SetArray(mark, words)
+		out.SetArray(mark, words)
 	}
 }
 
 // replyTerm writes a term with its suggestions, or with a note that the term exists in the index.
-func (sp *spellcheckQuery) replyTerm(word string, found []exec.Correction, known bool, to *resp.Writer) {
-	if to.Proto != 3 {
-		to.Array(3)
-		to.Status("TERM")
+func (sp *spellcheckQuery) replyTerm(word string, found []exec.Correction, isIndexed bool, out *resp.Writer) {
+	if out.Proto != 3 {
+		out.Array(3)
+		out.Status("TERM")
 	}
-	to.BulkString(word)
-	if known {
+	out.BulkString(word)
+	if isIndexed {
 		const text = "term exists in index"
-		if to.Proto == 3 {
-			to.Error(text)
+		if out.Proto == 3 {
+			out.Error(text)
 		} else {
-			to.Status(text)
+			out.Status(text)
 		}
 		return
 	}
-	to.Array(len(found))
+	out.Array(len(found))
 	for _, f := range found {
 		if sp.fullScoreInfo {
 			f.Score = math.Round(f.Score * float64(sp.documents))
 		}
-		if to.Proto == 3 {
-			to.Map(1)
-			to.BulkString(f.Text)
-			to.Double(f.Score)
+		if out.Proto == 3 {
+			out.Map(1)
+			out.BulkString(f.Text)
+			out.Double(f.Score)
 		} else {
-			to.Array(2)
-			to.Double(f.Score)
-			to.BulkString(f.Text)
+			out.Array(2)
+			out.Double(f.Score)
+			out.BulkString(f.Text)
 		}
 	}
 }

@@ -52,14 +52,14 @@ func (s *Search) synDump(_ *engine.Session, c *command.Ctx) {
 		return
 	}
 	all := maps.Collect(ix.Newest().Schema.Synonyms.All())
-	b, from := s.Cfg.NewBudget(), c.Mark()
+	b, startOffset := s.Cfg.NewBudget(), c.Mark()
 	c.Map(len(all))
 	for _, word := range slices.Sorted(maps.Keys(all)) {
 		c.BulkString(word)
 		c.Array(len(all[word]))
 		for _, group := range all[word] {
 			c.BulkString(group)
-			if !replyFits(&b, &c.Writer, from) {
+			if !replyFits(&b, &c.Writer, startOffset) {
 				return
 			}
 		}

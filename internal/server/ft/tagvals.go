@@ -33,7 +33,7 @@ func (s *Search) tagvals(session *engine.Session, c *command.Ctx) {
 		return
 	}
 	b := s.Cfg.NewBudget()
-	s.runQuery(session, c, g, func(v *document.Viewer, to *resp.Writer) { replySet(&b, to, g.TagValues(v, field)) })
+	s.runQuery(session, c, g, func(v *document.Viewer, out *resp.Writer) { replySet(&b, out, g.TagValues(v, field)) })
 }
 
 // tagField returns the schema position of a TAG field. Errors are texts for clients.
@@ -53,7 +53,7 @@ func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 	s.gather(session, c, func(ix *registry.Index, args [][]byte, _ int) (distributedQuery, error) {
 		_, err := tagField(ix.Current(), args[0])
 		b := s.Cfg.NewBudget()
-		return mergeFunc(func(partials []resp.Value, to *resp.Writer) {
+		return mergeFunc(func(partials []resp.Value, out *resp.Writer) {
 			var tags [][]byte
 			for _, partial := range partials {
 				for _, tag := range partial.Elems {
@@ -62,7 +62,7 @@ func (s *Search) tagvalsCluster(session *engine.Session, c *command.Ctx) {
 			}
 			slices.SortFunc(tags, bytes.Compare)
 			tags = slices.CompactFunc(tags, bytes.Equal)
-			replySet(&b, to, tags)
+			replySet(&b, out, tags)
 		}), err
 	})
 }

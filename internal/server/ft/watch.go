@@ -46,7 +46,7 @@ func (s *Search) watch(session *engine.Session, c *command.Ctx) {
 
 // parseWatch parses the arguments of FT.WATCH after the index name.
 func (s *Search) parseWatch(g *registry.Generation, argv [][]byte) (*watch.Query, error) {
-	args := make([][]byte, len(argv)) // copied, because the watch outlives the command's buffer
+	args := make([][]byte, len(argv)) // copied, because the live query outlives the command's buffer
 	for i, a := range argv {
 		args[i] = bytes.Clone(a)
 	}

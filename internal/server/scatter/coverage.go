@@ -9,23 +9,24 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// coverage tracks which slots the partial results of one Gather have covered so far. The package comment describes the
-// protocol.
+// coverage tracks which slots the partial results of one scatter-gather query have covered so far. The package comment
+// describes the protocol.
 type coverage struct {
-	pending  cluster.SlotSet     // slots that are not covered yet
-	handoffs map[int]*handoff    // pending slots for which the migration source has replied
-	accepted []partialResult     // no key occurs in two of these results
-	round    int                 // number of rounds evaluated
-	hold     map[string]struct{} // IDs of the nodes that lost keys while they computed a result
+	pending      cluster.SlotSet     // slots that are not covered yet
+	handoffs     map[int]*handoff    // pending slots for which the migration source has replied
+	accepted     []partialResult     // no key occurs in two of these results
+	round        int                 // number of rounds evaluated
+	blockMigrate map[string]struct{} // IDs of the nodes whose results were invalidated by MIGRATE
 }
 
 // handoff describes a migrating slot whose remaining keys must come from the migration target.
 type handoff struct {
-	target  string   // node ID
-	counted []string // keys that the source has already included
-	round   int      // round in which the source replied
-	// unclaimed is set if the target has replied without covering the slot. Either the slot has migrated further, or
-	// the target is not importing it. The latter is the case if the source reports the same migration again.
+	target       string   // node ID
+	includedKeys []string // keys that the source has already included
+	round        int      // round in which the source replied
+	// unclaimed is set if the target has replied without covering the slot. Either the slot has already migrated on to
+	// a third node, or the target is not importing it. If the source then reports the same migration again, the target
+	// is not importing the slot.
 	unclaimed bool
 }
 
@@ -48,20 +49,20 @@ func (c *coverage) scopeFor(node string) *Scope {
 	if c.round == 0 {
 		return nil
 	}
-	sc := &Scope{wanted: c.pending}
-	_, sc.hold = c.hold[node]
+	sc := &Scope{requestedSlots: c.pending}
+	_, sc.blockMigrate = c.blockMigrate[node]
 	for slot, h := range c.handoffs {
 		if h.round == c.round-1 && h.target != node { // try the target first, and other nodes only later
-			sc.wanted.Remove(slot)
+			sc.requestedSlots.Remove(slot)
 			continue
 		}
-		sc.remainder.Add(slot)
-		sc.counted = append(sc.counted, h.counted...)
+		sc.handoffSlots.Add(slot)
+		sc.includedKeys = append(sc.includedKeys, h.includedKeys...)
 	}
 	return sc
 }
 
-// evaluate accepts a set of non-overlapping results from one round, and advances to the next round.
+// evaluate takes the results of one round, accepts those that do not overlap, and advances to the next round.
 func (c *coverage) evaluate(results []partialResult) {
 	// If two nodes claim a slot, prefer the node with fewer outgoing migrations, and then the node with the higher
 	// configuration epoch, which is the newer owner.
@@ -74,10 +75,10 @@ func (c *coverage) evaluate(results []partialResult) {
 	for _, r := range results {
 		switch {
 		case r.flags&reportInvalid != 0:
-			if c.hold == nil {
-				c.hold = map[string]struct{}{}
+			if c.blockMigrate == nil {
+				c.blockMigrate = map[string]struct{}{}
 			}
-			c.hold[r.node] = struct{}{}
+			c.blockMigrate[r.node] = struct{}{}
 		case r.flags&reportAnswered != 0 && !r.covered.Overlaps(&taken):
 			taken.AddAll(&r.covered)
 			c.accept(r)
@@ -108,7 +109,7 @@ func (c *coverage) accept(r partialResult) {
 			if h.unclaimed && h.target == target {
 				continue
 			}
-			next.counted = h.counted
+			next.includedKeys = h.includedKeys
 		}
 		if c.handoffs == nil {
 			c.handoffs = map[int]*handoff{}
@@ -121,9 +122,9 @@ func (c *coverage) accept(r partialResult) {
 			delete(c.handoffs, slot)
 		}
 	}
-	for _, key := range r.counted {
+	for _, key := range r.includedKeys {
 		if h := c.handoffs[crc.Slot([]byte(key))]; h != nil {
-			h.counted = append(h.counted, key)
+			h.includedKeys = append(h.includedKeys, key)
 		}
 	}
 }
@@ -131,14 +132,14 @@ func (c *coverage) accept(r partialResult) {
 // payloads returns the payloads of the accepted results, ordered by their lowest slots. This order is the same on every
 // coordinator, so a stable merge breaks ties between nodes deterministically.
 func (c *coverage) payloads() []resp.Value {
-	first := make([]int, len(c.accepted))
-	noResend := make([]int, len(c.accepted))
+	lowestSlots := make([]int, len(c.accepted))
+	order := make([]int, len(c.accepted))
 	for i := range c.accepted {
-		first[i], noResend[i] = firstSlot(&c.accepted[i].covered), i
+		lowestSlots[i], order[i] = firstSlot(&c.accepted[i].covered), i
 	}
-	slices.SortStableFunc(noResend, func(a, b int) int { return cmp.Compare(first[a], first[b]) })
-	payloads := make([]resp.Value, len(noResend))
-	for i, at := range noResend {
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(lowestSlots[a], lowestSlots[b]) })
+	payloads := make([]resp.Value, len(order))
+	for i, at := range order {
 		payloads[i] = c.accepted[at].payload
 	}
 	return payloads

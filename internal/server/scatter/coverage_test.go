@@ -165,13 +165,13 @@ func TestCoverageRepeatsInvalidResults(t *testing.T) {
 	c := newCoverage()
 	r := report{flags: reportMaster | reportAnswered | reportInvalid, covered: allSlots}
 	c.evaluate([]partialResult{{node: "a", report: r}})
-	if c.complete() || !c.scopeFor("a").hold || c.scopeFor("b").hold {
-		t.Errorf("complete: %v; to hold: %v", c.complete(), slices.Collect(maps.Keys(c.hold)))
+	if c.complete() || !c.scopeFor("a").blockMigrate || c.scopeFor("b").blockMigrate {
+		t.Errorf("complete: %v; to hold: %v", c.complete(), slices.Collect(maps.Keys(c.blockMigrate)))
 	}
 }
 
 func TestDecodeScopeRejectsCorruptInput(t *testing.T) {
-	whole := (&Scope{counted: []string{"key"}}).encode()
+	whole := (&Scope{includedKeys: []string{"key"}}).encode()
 	for _, b := range [][]byte{{0}, whole[:100], whole[:len(whole)-1], append(whole, 0xff)} {
 		if _, ok := DecodeScope(b); ok {
 			t.Errorf("%d of %d bytes are accepted", len(b), len(whole))

@@ -25,22 +25,24 @@ var errSlotsNotCovered = errors.New("TRYAGAIN Some slots could not be queried be
 // ErrConflict is returned by Gather if a master has replied with Request.Conflict.
 var ErrConflict = errors.New("scatter: a node has rejected the request as conflicting")
 
-// Request is a command for Gather. Each master receives Command, one argument with its encoded Scope, and Trailer.
+// Request is a command for Gather. Each master receives the arguments in Command, then its encoded Scope as one
+// argument, and then the arguments in Trailer.
 type Request struct {
 	// Command has at least two elements. Requests with the same Command[1], such as the name of an index, share a
 	// limit on concurrent connections.
 	Command [][]byte
 	Trailer [][]byte
 
-	// Conflict is an error reply that ends the Gather even if the other masters cover all slots.
+	// Conflict is the text of an error reply. If any master sends it, Gather fails, even if the other masters cover all
+	// slots.
 	Conflict string
 }
 
 // Gather sends a request to all masters and returns their payloads, which together cover each key of the cluster
 // exactly once. The payloads are ordered by their lowest slots.
 //
-// Gather blocks, and must be called outside the gate. If a payload is an error reply, Gather returns it as the error.
-// Errors other than ErrConflict and those of ctx are texts for clients.
+// Gather blocks, and must be called without holding the global lock (gate). If a payload is an error reply, Gather
+// returns it as the error. Except for ErrConflict and context errors, the error texts are meant for clients.
 func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 	c := newCoverage()
 	for retries := 0; ; {
@@ -70,21 +72,21 @@ func (p *Peers) Gather(ctx context.Context, req Request) ([]resp.Value, error) {
 // gatherRound queries the masters concurrently for the slots that are not covered yet. A node's failure is an error
 // only if the node has slots and some slots remain uncovered.
 func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error {
-	all, err := p.Masters()
+	nodes, err := p.Masters()
 	if err != nil {
 		return err
 	}
-	results, failures := make([]partialResult, len(all)), make([]error, len(all))
+	results, failures := make([]partialResult, len(nodes)), make([]error, len(nodes))
 	var wg sync.WaitGroup
-	for i := range all {
-		sc := c.scopeFor(all[i].ID)
-		if sc != nil && sc.wanted == (cluster.SlotSet{}) {
+	for i := range nodes {
+		sc := c.scopeFor(nodes[i].ID)
+		if sc != nil && sc.requestedSlots == (cluster.SlotSet{}) {
 			continue
 		}
 		argv := slices.Concat(req.Command, [][]byte{sc.encode()}, req.Trailer)
 		wg.Go(func() {
 			defer crash.Guard()
-			results[i], failures[i] = p.fetchPartial(ctx, &all[i], argv, req.Conflict)
+			results[i], failures[i] = p.fetchPartial(ctx, &nodes[i], argv, req.Conflict)
 		})
 	}
 	wg.Wait()
@@ -95,7 +97,7 @@ func (p *Peers) gatherRound(ctx context.Context, c *coverage, req Request) error
 	}
 	c.evaluate(results)
 	for i, err := range failures {
-		if err == ErrConflict || err != nil && all[i].HasSlots && !c.complete() {
+		if err == ErrConflict || err != nil && nodes[i].HasSlots && !c.complete() {
 			return err
 		}
 	}

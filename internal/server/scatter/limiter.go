@@ -12,11 +12,11 @@ import (
 // until the reply arrives, and cursors hold no connections.
 const (
 	maxQueriesPerNode = 32
-	// maxQueriesPerGroup keeps connections available for other groups while the queries of one group, such as those on
-	// one index, are slow.
+	// maxQueriesPerGroup limits the queries of one group, such as the queries on one index. If they are slow,
+	// connections remain available for other groups.
 	maxQueriesPerGroup = maxQueriesPerNode / 2
-	// maxControlPerNode limits the commands of Send. The limit is separate, so that these commands and queries never
-	// wait for each other.
+	// maxControlPerNode limits the concurrent commands of Peers.Send. The limit is separate, so that these commands and
+	// queries never wait for each other.
 	maxControlPerNode = 4
 )
 
@@ -38,13 +38,13 @@ type semaphore struct {
 	users  int // goroutines that hold the semaphore or wait for it
 }
 
-// acquire takes a token from the semaphore l, waiting until one is free or ctx is done. waited reports that no token
-// was free at first.
-func (lim *limiter) acquire(ctx context.Context, l limitKey) (release func(), waited bool, err error) {
-	sem := lim.join(l)
+// acquire takes a token from the semaphore with the given key, waiting until a token is free or ctx is done. The second
+// result reports whether it had to wait.
+func (lim *limiter) acquire(ctx context.Context, key limitKey) (release func(), waited bool, err error) {
+	sem := lim.join(key)
 	release = func() {
 		<-sem.tokens
-		lim.leave(l, sem)
+		lim.leave(key, sem)
 	}
 	select {
 	case sem.tokens <- struct{}{}:
@@ -55,33 +55,33 @@ func (lim *limiter) acquire(ctx context.Context, l limitKey) (release func(), wa
 	case sem.tokens <- struct{}{}:
 		return release, true, nil
 	case <-ctx.Done():
-		lim.leave(l, sem)
+		lim.leave(key, sem)
 		return nil, true, ctx.Err()
 	}
 }
 
-// join registers a user of the semaphore l, and creates the semaphore if necessary.
-func (lim *limiter) join(l limitKey) *semaphore {
+// join registers a user of the semaphore with the given key, and creates the semaphore if necessary.
+func (lim *limiter) join(key limitKey) *semaphore {
 	lim.mu.Lock()
 	defer lim.mu.Unlock()
 	if lim.semaphores == nil {
 		lim.semaphores = map[limitKey]*semaphore{}
 	}
-	sem := lim.semaphores[l]
+	sem := lim.semaphores[key]
 	if sem == nil {
-		sem = &semaphore{tokens: make(chan struct{}, l.limit)}
-		lim.semaphores[l] = sem
+		sem = &semaphore{tokens: make(chan struct{}, key.limit)}
+		lim.semaphores[key] = sem
 	}
 	sem.users++
 	return sem
 }
 
 // leave undoes join.
-func (lim *limiter) leave(l limitKey, sem *semaphore) {
+func (lim *limiter) leave(key limitKey, sem *semaphore) {
 	lim.mu.Lock()
 	defer lim.mu.Unlock()
 	sem.users--
 	if sem.users == 0 {
-		delete(lim.semaphores, l)
+		delete(lim.semaphores, key)
 	}
 }

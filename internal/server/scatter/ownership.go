@@ -12,14 +12,14 @@ type ownership struct {
 	owned     cluster.SlotSet // excludes slots whose owner is uncertain
 	leaving   map[int]string  // target node IDs of the owned slots that are migrating key by key
 	importing cluster.SlotSet // slots being imported key by key
-	hidden    cluster.SlotSet // slots being imported atomically or being trimmed
+	hidden    cluster.SlotSet // slots being imported by atomic slot migration, or whose leftover keys are being deleted
 	shards    int             // number of masters with slots
 
 	exclusive bool // all local keys are in owned slots, and no migration is in progress
 }
 
-// readOwnership computes the ownership from the slot map, except for the field exclusive. The caller must hold the
-// gate.
+// readOwnership computes the ownership from the slot map. It does not set the exclusive field. The caller must hold the
+// global lock (gate).
 func (p *Peers) readOwnership() *ownership {
 	m := p.Slots
 	o := &ownership{master: !p.IsReplica(), hidden: m.Hidden}
@@ -50,46 +50,47 @@ func (p *Peers) readOwnership() *ownership {
 	return o
 }
 
-// TrackSlots makes Peers follow the slot map; a node in cluster mode must call it once. After each change of this
-// node's ownership, notify is called with the gate held exclusively. gainedSlots reports that the node may serve new
-// slots. leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
-func (p *Peers) TrackSlots(notify func(gainedSlots, leftCluster bool)) {
-	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(notify) })
+// TrackSlots subscribes Peers to changes of the slot map; a node in cluster mode must call it once. After each change
+// of this node's ownership, onChange is called with the gate held exclusively. gainedSlots reports that the node may
+// serve new slots. leftCluster reports that no slot has an owner any more, as after CLUSTER RESET.
+func (p *Peers) TrackSlots(onChange func(gainedSlots, leftCluster bool)) {
+	p.Hooks.SlotsChanged = append(p.Hooks.SlotsChanged, func() { p.slotsChanged(onChange) })
 }
 
 // slotsChanged updates p.ownership after a change of the slot map. The caller must hold the gate exclusively.
-func (p *Peers) slotsChanged(notify func(gainedSlots, leftCluster bool)) {
-	before, now := p.ownership, p.readOwnership()
-	if before != nil && before.equal(now) {
+func (p *Peers) slotsChanged(onChange func(gainedSlots, leftCluster bool)) {
+	previous, current := p.ownership, p.readOwnership()
+	if previous != nil && previous.equal(current) {
 		return
 	}
-	now.exclusive = len(now.leaving) == 0 && now.importing == cluster.SlotSet{} && now.hidden == cluster.SlotSet{}
-	for slot := 0; now.exclusive && slot < cluster.Slots; slot++ {
-		now.exclusive = now.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
+	current.exclusive = len(current.leaving) == 0 && current.importing == cluster.SlotSet{} &&
+		current.hidden == cluster.SlotSet{}
+	for slot := 0; current.exclusive && slot < cluster.Slots; slot++ {
+		current.exclusive = current.owned.Has(slot) || p.Space.DB(0).SlotLen(slot) == 0
 	}
-	p.ownership = now
-	gainedSlots := before == nil || before.gainsSlots(now)
-	leftCluster := now.shards == 0 && (before == nil || before.shards != 0)
-	notify(gainedSlots, leftCluster)
-	if before == nil || before.losesKeys(now) {
+	p.ownership = current
+	gainedSlots := previous == nil || previous.gainsSlots(current)
+	leftCluster := current.shards == 0 && (previous == nil || previous.shards != 0)
+	onChange(gainedSlots, leftCluster)
+	if previous == nil || previous.losesKeys(current) {
 		p.Departures.Record(func() {}) // the keys of the lost slots may be deleted at any time from now on
 	}
 }
 
-// losesKeys reports whether the change from o to next removes keys from this node. Slots that were migrating key by key
-// do not count, because MIGRATE has already moved their keys.
-func (o *ownership) losesKeys(next *ownership) bool {
+// losesKeys reports whether the change from o to newOwnership removes keys from this node. Slots that were migrating
+// key by key do not count, because MIGRATE has already moved their keys.
+func (o *ownership) losesKeys(newOwnership *ownership) bool {
 	lost := o.owned
-	lost.RemoveAll(&next.owned)
+	lost.RemoveAll(&newOwnership.owned)
 	for slot := range o.leaving {
 		lost.Remove(slot)
 	}
-	return lost != cluster.SlotSet{} || o.master && !next.master
+	return lost != cluster.SlotSet{} || o.master && !newOwnership.master
 }
 
-// gainsSlots reports whether next owns slots that o does not.
-func (o *ownership) gainsSlots(next *ownership) bool {
-	gained := next.owned
+// gainsSlots reports whether newOwnership has slots that o does not.
+func (o *ownership) gainsSlots(newOwnership *ownership) bool {
+	gained := newOwnership.owned
 	gained.RemoveAll(&o.owned)
 	return gained != cluster.SlotSet{}
 }
@@ -108,9 +109,9 @@ func (p *Peers) currentOwnership() *ownership {
 	return p.ownership
 }
 
-// TrackDepartures serves a node that owns all slots of its cluster and therefore answers queries without Gather. It
-// returns a function that reports whether keys have left the node since the call. On any other node it returns nil. The
-// caller must hold the gate.
+// TrackDepartures returns a function that reports whether keys have migrated away from this node since the call. It is
+// meant for a node that owns all slots of its cluster, and therefore answers queries without Gather. On any other node
+// it returns nil. The caller must hold the gate.
 func (p *Peers) TrackDepartures() (keysLeft func() bool) {
 	if p.Slots == nil || p.Slots.Sharded {
 		return nil

@@ -9,31 +9,32 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Scope is the set of slots that a coordinator requests from a master after the first round. A nil *Scope requests all
-// slots.
+// Scope is the set of slots that a coordinator requests from a master when the first round of a Gather has left slots
+// uncovered. A nil *Scope requests all slots.
 type Scope struct {
-	wanted    cluster.SlotSet
-	remainder cluster.SlotSet // wanted slots for which the migration source has already replied
-	counted   []string        // keys of the remainder that the source has included
-	hold      bool            // block MIGRATE during the query, because MIGRATE invalidated an earlier result
+	requestedSlots cluster.SlotSet
+	handoffSlots   cluster.SlotSet // requested slots for which the migration source has already replied
+	includedKeys   []string        // keys in those slots that the source has already included
+	blockMigrate   bool            // block MIGRATE during the query, because MIGRATE invalidated an earlier result
 }
 
 // MayWait reports whether WritePartial may have to wait for a running MIGRATE. If so, WritePartial should be called in
 // the background. sc may be nil.
-func (sc *Scope) MayWait() bool { return sc != nil && sc.hold }
+func (sc *Scope) MayWait() bool { return sc != nil && sc.blockMigrate }
 
-// encode returns the scope as a command argument. A nil scope is empty. Any other scope is one byte for hold, the
-// bitmaps of wanted and remainder, and the counted keys, each prefixed with its length as a uvarint.
+// encode returns the scope as a command argument. A nil scope is encoded as an empty argument. Otherwise the argument
+// consists of one byte for blockMigrate, the bitmaps requestedSlots and handoffSlots, and the includedKeys, each
+// prefixed with its length as a uvarint.
 func (sc *Scope) encode() []byte {
 	if sc == nil {
 		return []byte{}
 	}
 	b := []byte{0}
-	if sc.hold {
+	if sc.blockMigrate {
 		b[0] = 1
 	}
-	b = append(append(b, sc.wanted[:]...), sc.remainder[:]...)
-	for _, key := range sc.counted {
+	b = append(append(b, sc.requestedSlots[:]...), sc.handoffSlots[:]...)
+	for _, key := range sc.includedKeys {
 		b = append(binary.AppendUvarint(b, uint64(len(key))), key...)
 	}
 	return b
@@ -45,19 +46,19 @@ func DecodeScope(b []byte) (sc *Scope, ok bool) {
 	if len(b) == 0 {
 		return nil, true
 	}
-	sc = &Scope{hold: b[0] != 0}
+	sc = &Scope{blockMigrate: b[0] != 0}
 	b = b[1:]
-	if len(b) < len(sc.wanted)+len(sc.remainder) {
+	if len(b) < len(sc.requestedSlots)+len(sc.handoffSlots) {
 		return nil, false
 	}
-	b = b[copy(sc.wanted[:], b):]
-	b = b[copy(sc.remainder[:], b):]
+	b = b[copy(sc.requestedSlots[:], b):]
+	b = b[copy(sc.handoffSlots[:], b):]
 	for len(b) != 0 {
 		size, n := binary.Uvarint(b)
 		if n <= 0 || size > uint64(len(b)-n) {
 			return nil, false
 		}
-		sc.counted = append(sc.counted, string(b[n:n+int(size)]))
+		sc.includedKeys = append(sc.includedKeys, string(b[n:n+int(size)]))
 		b = b[n+int(size):]
 	}
 	return sc, true
@@ -65,11 +66,11 @@ func DecodeScope(b []byte) (sc *Scope, ok bool) {
 
 // report describes which keys a partial result covers.
 type report struct {
-	flags   int64
-	epoch   int64 // the node's configuration epoch
-	covered cluster.SlotSet
-	leaving map[int]string // target node IDs of the covered slots that are migrating key by key
-	counted []string       // keys of the migrating slots that the result includes
+	flags        int64
+	epoch        int64 // the node's configuration epoch
+	covered      cluster.SlotSet
+	leaving      map[int]string // target node IDs of the covered slots that are migrating key by key
+	includedKeys []string       // keys of the migrating slots that the result includes
 }
 
 // Flags of a report.
@@ -81,19 +82,19 @@ const (
 )
 
 // write encodes the report as a RESP array.
-func (r *report) write(to *resp.Writer) {
-	to.Array(5)
-	to.Int(r.flags)
-	to.Int(r.epoch)
-	to.Bulk(r.covered[:])
-	to.Array(2 * len(r.leaving))
+func (r *report) write(out *resp.Writer) {
+	out.Array(5)
+	out.Int(r.flags)
+	out.Int(r.epoch)
+	out.Bulk(r.covered[:])
+	out.Array(2 * len(r.leaving))
 	for slot, target := range r.leaving {
-		to.Int(int64(slot))
-		to.BulkString(target)
+		out.Int(int64(slot))
+		out.BulkString(target)
 	}
-	to.Array(len(r.counted))
-	for _, key := range r.counted {
-		to.BulkString(key)
+	out.Array(len(r.includedKeys))
+	for _, key := range r.includedKeys {
+		out.BulkString(key)
 	}
 }
 
@@ -115,7 +116,7 @@ func parseReport(v resp.Value) (r report, ok bool) {
 		r.leaving[int(pairs[0].Int)] = pairs[1].Str
 	}
 	for _, key := range fields[4].Elems {
-		r.counted = append(r.counted, key.Str)
+		r.includedKeys = append(r.includedKeys, key.Str)
 	}
 	return r, true
 }
@@ -131,13 +132,13 @@ func (p *Peers) newReport(o *ownership, sc *Scope) *report {
 func (o *ownership) cover(sc *Scope) *report {
 	r := &report{covered: o.owned}
 	if sc != nil {
-		for slot := range sc.remainder.All() {
+		for slot := range sc.handoffSlots.All() {
 			if o.importing.Has(slot) {
 				r.covered.Add(slot)
 			}
 		}
 		unwanted := allSlots
-		unwanted.RemoveAll(&sc.wanted)
+		unwanted.RemoveAll(&sc.requestedSlots)
 		r.covered.RemoveAll(&unwanted)
 	}
 	r.leaving = maps.Clone(o.leaving)
@@ -163,14 +164,14 @@ type KeyFilter struct {
 }
 
 // keyFilter returns a filter that allows only the keys that the report covers, or nil if the node has no other keys.
-// The filter appends to r.counted.
+// The filter records the keys of migrating slots in r.includedKeys.
 func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
-	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.counted) == 0) {
+	if o.exclusive && r.covered == o.owned && (sc == nil || len(sc.includedKeys) == 0) {
 		return nil
 	}
 	decided := map[string]bool{} // false for keys that another node has already included
 	if sc != nil {
-		for _, key := range sc.counted {
+		for _, key := range sc.includedKeys {
 			decided[key] = false
 		}
 	}
@@ -185,7 +186,7 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 		if _, leaving := r.leaving[slot]; leaving {
 			name := string(key)
 			decided[name] = true
-			r.counted = append(r.counted, name)
+			r.includedKeys = append(r.includedKeys, name)
 		}
 		return true
 	}
@@ -193,7 +194,7 @@ func (r *report) keyFilter(o *ownership, sc *Scope) *KeyFilter {
 	return &KeyFilter{Allows: allows, Selective: 2*r.covered.Len() < held}
 }
 
-// A Worker gives WritePartial access to the gate.
+// A Worker gives WritePartial access to the global lock (gate).
 type Worker interface {
 	// WithGate calls f with the gate held.
 	WithGate(f func())
@@ -204,10 +205,12 @@ type Worker interface {
 
 // WritePartial writes this node's reply to a Gather: a report of the slots that it covers, followed by the payload.
 //
-// payload must write one value, computed from the keys that filter allows; a nil filter allows all keys. It is not
-// called if the node covers none of the scope. wholeNode declares that payload ignores the filter and describes the
-// whole node, as statistics do.
-func (p *Peers) WritePartial(w Worker, to *resp.Writer, sc *Scope, wholeNode bool, payload func(filter *KeyFilter)) {
+// writePayload must write one value, computed from the keys that its filter allows; a nil filter allows all keys.
+// writePayload is not called if the node covers none of the scope. If wholeNode is set, the payload ignores the filter
+// and describes the whole node, as statistics do.
+func (p *Peers) WritePartial(
+	w Worker, out *resp.Writer, sc *Scope, wholeNode bool, writePayload func(filter *KeyFilter),
+) {
 	if sc.MayWait() && w.Background() {
 		release := p.Departures.Hold()
 		defer release()
@@ -216,11 +219,11 @@ func (p *Peers) WritePartial(w Worker, to *resp.Writer, sc *Scope, wholeNode boo
 	var mark uint64
 	w.WithGate(func() { o, mark = p.currentOwnership(), p.Departures.Mark() })
 	r := p.newReport(o, sc)
-	to.Array(2)
-	from := to.Mark()
+	out.Array(2)
+	startOffset := out.Mark()
 	if r.flags&reportAnswered == 0 {
-		r.write(to)
-		to.Null()
+		r.write(out)
+		out.Null()
 		return
 	}
 	var filter *KeyFilter
@@ -229,23 +232,23 @@ func (p *Peers) WritePartial(w Worker, to *resp.Writer, sc *Scope, wholeNode boo
 	} else {
 		filter = r.keyFilter(o, sc)
 	}
-	payload(filter)
+	writePayload(filter)
 	w.WithGate(func() {
 		// Without a filter, the result may also contain keys of an import that has started in the meantime.
 		if !wholeNode && (p.Departures.Since(mark) || filter == nil && p.ownership != o) {
 			r.flags |= reportInvalid
 		}
 	})
-	head := resp.Writer{Proto: to.Proto}
+	head := resp.Writer{Proto: out.Proto}
 	r.write(&head)
-	to.Insert(from, head.Buf)
+	out.Insert(startOffset, head.Buf)
 }
 
 // BeginWholeNode begins a reply to a Gather whose payload describes the whole node. The caller then writes the payload.
 // The caller must hold the gate.
-func (p *Peers) BeginWholeNode(to *resp.Writer, sc *Scope) {
+func (p *Peers) BeginWholeNode(out *resp.Writer, sc *Scope) {
 	r := p.newReport(p.currentOwnership(), sc)
 	r.flags |= reportWholeNode
-	to.Array(2)
-	r.write(to)
+	out.Array(2)
+	r.write(out)
 }

@@ -29,7 +29,7 @@ type Peers struct {
 	idle      listen.LinkPool // idle connections
 	limiter   limiter
 	workers   chan *keyspace.Worker // for WithGate
-	ownership *ownership            // nil until the slots first change; written with the gate held exclusively
+	ownership *ownership            // nil until the slots change; written under the exclusive global lock (gate)
 }
 
 // New returns the Peers of a server. WithGate borrows its workers from the given pool. The pool must not be shared
@@ -51,16 +51,16 @@ type Node struct {
 	ID, address  string // address is the host and port of the cluster bus
 	HasSlots     bool
 	tls          bool
-	OwnsSlotZero bool // identifies one master on which all nodes agree, to serialize changes
+	OwnsSlotZero bool // the owner of slot 0 is the leader that orders changes to index definitions
 	IsSelf       bool
 }
 
-// Masters returns all masters, including this node if it is one. It returns an error if a master with slots is down or
-// a slot is unassigned.
+// Masters returns all masters, including this node if it is a master. It returns an error if a master with slots is
+// down or a slot is unassigned.
 func (p *Peers) Masters() ([]Node, error) { return p.Nodes(false) }
 
 // Nodes is like Masters. If withReplicas is set, it also returns the replicas that are not suspected of having failed.
-func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
+func (p *Peers) Nodes(withReplicas bool) (nodes []Node, err error) {
 	p.Hooks.ReadCluster(func(c *cluster.State) {
 		served := 0
 		for _, n := range c.Nodes() {
@@ -78,16 +78,16 @@ func (p *Peers) Nodes(withReplicas bool) (all []Node, err error) {
 			if host == "" { // this node has not learned its own address yet
 				host = "127.0.0.1"
 			}
-			all = append(all, Node{
+			nodes = append(nodes, Node{
 				ID: n.ID, address: net.JoinHostPort(host, strconv.Itoa(n.BusPort)), tls: c.TLS,
 				HasSlots: n.NumSlots != 0, OwnsSlotZero: c.Owner(0) == n, IsSelf: n == c.Self,
 			})
 		}
-		if served < cluster.Slots || !slices.ContainsFunc(all, func(node Node) bool { return node.OwnsSlotZero }) {
+		if served < cluster.Slots || !slices.ContainsFunc(nodes, func(node Node) bool { return node.OwnsSlotZero }) {
 			err = errors.New(engine.ErrSlotUnbound)
 		}
 	})
-	return all, err
+	return nodes, err
 }
 
 // isReachable reports whether a node is known and not flagged PFAIL or FAIL.
@@ -109,8 +109,8 @@ func (p *Peers) Close() {
 const dialTimeout = 5 * time.Second
 
 // Dial opens an authenticated peer connection that lasts until ctx is done. The connection does not count toward the
-// connection limits. Dial retries if the cluster secret is rejected, because nodes that have just met take a moment to
-// agree on a secret.
+// connection limits. Dial retries if the cluster secret is rejected, because it takes a moment after CLUSTER MEET for
+// the nodes to agree on a secret.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
 		l, err := p.Ports.Dial(ctx, "", node.address, node.tls, dialTimeout)
@@ -179,7 +179,7 @@ func (p *Peers) acquire(ctx context.Context, l limitKey) (release func(), err er
 }
 
 // roundTrip sends a command and reads the reply. The caller must hold a token of the limiter. A connection is opened
-// only if none is idle, or to replace an idle one, so the tokens bound the number of connections.
+// only if none is idle, or to replace an idle one, so there are never more connections than tokens.
 func (p *Peers) roundTrip(node *Node, argv [][]byte, noResend bool) (resp.Value, error) {
 	for {
 		l := p.idle.Take(node.address)
@@ -241,7 +241,8 @@ func MayWait(c *command.Ctx) bool {
 	return false
 }
 
-// WithGate calls f with the gate held, for goroutines other than event loops. f must return quickly.
+// WithGate calls f with the gate held in shared mode. It is for goroutines other than event loops. f must return
+// quickly.
 func (p *Peers) WithGate(f func()) {
 	w := <-p.workers
 	w.Enter()

@@ -13,8 +13,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// mayChange reports whether the user may run a command that will be broadcast to all masters. The other masters do not
-// know the user, so this node decides based on its own definitions; see authorize.
+// mayChange reports whether the user may run a command that will be broadcast to all masters. The user's identity is
+// not sent to the other masters, so this node decides based on its own index definitions; see Coordinator.authorize.
 func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	switch c.Row.Defines {
 	case cmdtable.DefinesNewIndex:
@@ -28,7 +28,7 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	}
 	ix := co.target(c)
 	switch {
-	case ix == nil: // other nodes may have the index, with any prefixes
+	case ix == nil: // the index may exist on other nodes, with unknown prefixes
 		return c.MayUsePrefixes([]string{""}, acl.Read|acl.Write)
 	case co.deletesDocuments(c):
 		return registry.MayDelete(c, ix)
@@ -36,9 +36,10 @@ func (co *Coordinator) mayChange(c *command.Ctx) bool {
 	return registry.MayRead(c, ix)
 }
 
-// authorize checks a client's change against the local definitions, and determines whether it deletes documents. The
-// definitions may be stale by the time a master runs the change. So authorize adds a condition under which each master
-// verifies that its definitions lead to the same decision. The caller must hold the gate.
+// authorize checks a client's permission for a change against the local definitions, and determines whether the change
+// deletes documents. The definitions may be stale by the time a master runs the change. So authorize attaches a
+// precondition (IFKEYS), with which each master verifies that its own definitions lead to the same decision. The caller
+// must hold the global lock (gate).
 func (co *Coordinator) authorize(ch *change) error {
 	c := ch.client
 	changesNothing := c.Row.Defines != cmdtable.DefinesNewIndex && co.target(c) == nil
@@ -63,8 +64,9 @@ func (co *Coordinator) authorize(ch *change) error {
 	return nil
 }
 
-// keysChecksum hashes the properties of an index on which authorize depends. ix may be nil. The hash is cryptographic,
-// because users choose the prefixes and must not be able to construct collisions.
+// keysChecksum hashes the properties of an index that affect the permission check: its prefixes, and whether it is
+// temporary. ix may be nil. The hash is cryptographic, because users choose the prefixes and must not be able to
+// construct collisions.
 func keysChecksum(ix *registry.Index) string {
 	if ix == nil {
 		return ""

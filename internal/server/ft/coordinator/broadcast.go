@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// Broadcast runs a client's command that changes definitions on all masters, and replies when they have finished. The
-// engine calls it instead of the command's handler if other masters serve slots.
+// Broadcast runs a client's command that changes index definitions on all masters, and replies when they have finished.
+// If other masters serve slots, the engine calls Broadcast instead of the command's handler.
 func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	if !scatter.MayWait(c) {
 		return
@@ -32,7 +32,7 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 		c.Error(registry.ErrOtherDatabase)
 		return
 	}
-	argv, to := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
+	argv, out := registry.CloneCommand(c.Row.FullName(), c.Args), resp.Writer{Proto: c.Proto}
 	// Copy the command, because the ACL is checked again after c has been reused.
 	client := &command.Ctx{Row: c.Row, Args: registry.CloneCommand(c.Row.FullName(), c.Args), User: c.User, DB: c.DB}
 	if createsIndex(c.Row) && len(argv) >= 5 { // all nodes must use this node's settings
@@ -40,8 +40,8 @@ func (co *Coordinator) Broadcast(session *engine.Session, c *command.Ctx) {
 	}
 	ch := change{argv: argv, client: client}
 	session.ReplyLater(c, func() []byte {
-		co.broadcastAndReply(&to, ch)
-		return to.Buf
+		co.broadcastAndReply(&out, ch)
+		return out.Buf
 	})
 }
 
@@ -56,17 +56,17 @@ var (
 )
 
 // broadcastAndReply runs a change on all masters and writes the client's reply.
-func (co *Coordinator) broadcastAndReply(to *resp.Writer, ch change) {
-	defer co.indexes.RecoverReply(to, 0, "")
+func (co *Coordinator) broadcastAndReply(out *resp.Writer, ch change) {
+	defer co.indexes.RecoverReply(out, 0, "")
 	switch reply, err := co.broadcastWithRetry(ch); {
 	case err != nil:
-		to.Error(err.Error())
+		out.Error(err.Error())
 	case reply.IsError():
-		to.Error(reply.Str)
+		out.Error(reply.Str)
 	case reply.Type == resp.TypeInt:
-		to.Int(reply.Int)
+		out.Int(reply.Int)
 	default:
-		to.Status(reply.Str)
+		out.Status(reply.Str)
 	}
 }
 
@@ -93,18 +93,18 @@ func (co *Coordinator) broadcastWithRetry(ch change) (resp.Value, error) {
 	}
 }
 
-// broadcast runs a change on all masters, as the package comment describes. It returns the reply from the owner of slot
-// 0.
+// broadcast runs a change first on the owner of slot 0, which acts as the leader, and then on all other masters. It
+// returns the leader's reply.
 func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 	co.broadcastMu.Lock() // overlapping changes would each need a full reconciliation
 	defer co.broadcastMu.Unlock()
-	all, err := co.peers.Masters()
+	nodes, err := co.peers.Masters()
 	if err != nil {
 		return resp.Value{}, err
 	}
-	first := slices.IndexFunc(all, func(m scatter.Node) bool { return m.OwnsSlotZero })
-	all[0], all[first] = all[first], all[0]
-	clock, err := co.reconcile(all)
+	first := slices.IndexFunc(nodes, func(m scatter.Node) bool { return m.OwnsSlotZero })
+	nodes[0], nodes[first] = nodes[first], nodes[0]
+	clock, err := co.reconcile(nodes)
 	if err != nil {
 		return resp.Value{}, err
 	}
@@ -115,14 +115,15 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 		}
 	}
 	request := append(resp.Args(registry.ApplyCommand), ch.condition...)
-	// Delete the documents before the index, because a master that learns of the drop by reconciliation keeps its
-	// documents. PREPARE ensures that nothing is deleted unless all masters can do so.
+	// Delete the documents before the index. Otherwise a master that misses the command would later drop only the
+	// index, during reconciliation, and keep the documents. PREPARE ensures that nothing is deleted unless all masters
+	// can delete their documents.
 	var steps []string
 	if ch.purge {
 		steps = []string{"PREPARE", "PURGE"}
 	}
 	for _, step := range steps {
-		replies, err := co.peers.SendAll(all, slices.Concat(request, resp.Args(step), ch.argv[1:2]), step == "PURGE")
+		replies, err := co.peers.SendAll(nodes, slices.Concat(request, resp.Args(step), ch.argv[1:2]), step == "PURGE")
 		if err != nil {
 			return resp.Value{}, err
 		}
@@ -131,29 +132,29 @@ func (co *Coordinator) broadcast(ch change) (resp.Value, error) {
 		}
 	}
 	request = slices.Concat(request, resp.Args("CHANGE", registry.FormatVersion(clock)), ch.argv)
-	result, err := co.peers.Send(&all[0], request, true)
+	result, err := co.peers.Send(&nodes[0], request, true)
 	if err != nil || len(result.Elems) != changeFields {
 		return result, err
 	}
-	if err := co.repeatOnOthers(all, result.Elems, ch.argv); err != nil {
+	if err := co.repeatOnOthers(nodes, result.Elems, ch.argv); err != nil {
 		return resp.Value{}, fmt.Errorf("%w. The other nodes have run the command; that node will catch up later", err)
 	}
 	return result.Elems[changeReply], nil
 }
 
-// repeatOnOthers runs a change on all[1:], given the result of CHANGE on all[0]. If a master ends up with a different
-// catalog, the catalogs are reconciled.
-func (co *Coordinator) repeatOnOthers(all []scatter.Node, result []resp.Value, argv [][]byte) error {
+// repeatOnOthers runs a change on nodes[1:], given the result of CHANGE on nodes[0]. If a master ends up with a
+// different catalog of definitions, the catalogs are reconciled.
+func (co *Coordinator) repeatOnOthers(nodes []scatter.Node, result []resp.Value, argv [][]byte) error {
 	before, after := result[changeBefore].Int, result[changeAfter].Int
 	if before == after {
 		return nil
 	}
 	version := registry.FormatVersion(catalog.Version(result[changeVersion].Int))
 	request := append(resp.Args(registry.ApplyCommand, "REPEAT", version, formatChecksum(uint64(before))), argv...)
-	replies, err := co.peers.SendAll(all[1:], request, true)
+	replies, err := co.peers.SendAll(nodes[1:], request, true)
 	differs := func(r resp.Value) bool { return len(r.Elems) != changeFields || r.Elems[changeAfter].Int != after }
 	if err == nil && slices.ContainsFunc(replies, differs) {
-		_, err = co.reconcile(all)
+		_, err = co.reconcile(nodes)
 	}
 	return err
 }

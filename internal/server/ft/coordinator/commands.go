@@ -15,8 +15,9 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// Cluster nodes read each other's catalogs with _FT.CATALOG and change them with _FT.APPLY. Clients can use neither
-// command. This file handles the commands; broadcast.go and reconcile.go send them.
+// Each node has a catalog, which holds the versions of its index definitions. Cluster nodes read each other's catalogs
+// with _FT.CATALOG and change them with _FT.APPLY. Clients can use neither command. This file handles the commands;
+// broadcast.go and reconcile.go send them.
 const (
 	catalogCommand = "_FT.CATALOG"
 
@@ -38,14 +39,14 @@ func (co *Coordinator) Catalog(session *engine.Session, c *command.Ctx) {
 	case len(c.Args) >= 2 && c.Is(1, "list"):
 		co.replyCatalog(c, co.indexes.EncodeEntries(c.Args[2:]))
 	case len(c.Args) == 3 && c.Is(1, "idle"):
-		var idle, left int64
+		var idle, remaining int64
 		if ix := co.indexes.Lookup(c.Args[2]); ix != nil && ix.IsTemporary() {
-			left = co.indexes.TimeLeft(ix).Milliseconds()
-			idle = int64(ix.Newest().Schema.IdleSeconds)*1000 - left
+			remaining = co.indexes.TimeLeft(ix).Milliseconds()
+			idle = int64(ix.Newest().Schema.IdleSeconds)*1000 - remaining
 		}
 		c.Array(2)
 		c.Int(idle)
-		c.Int(left)
+		c.Int(remaining)
 	default:
 		c.Error(command.ErrSyntax)
 	}
@@ -73,11 +74,11 @@ func (co *Coordinator) replyCatalog(c *command.Ctx, encoded [][]byte) {
 
 // Apply handles _FT.APPLY. Records from a file or a master go to Registry.Replay. Other nodes send these subcommands:
 //
-//	CHANGE seen command ...             run a command, with a new version that is greater than seen
+//	CHANGE clock command ...            run a command, with a new version that is greater than clock
 //	REPEAT version digest command ...   run a command with this version, if the catalog has this digest
 //	MERGE entry ...                     install the entries that are newer than the local ones
-//	HORIZON version live                raise the horizon, if the live entries have this checksum
-//	RESET                               forget all definitions, if this node has no slots
+//	HORIZON version checksum            discard tombstones up to version, if the live entries have this checksum
+//	RESET                               discard all definitions, if this node has no slots
 //	PREPARE index                       fail if PURGE would fail
 //	PURGE index                         delete the documents of an index
 //	IF index version subcommand ...     run the subcommand if the index has this version
@@ -113,7 +114,7 @@ func replyOK(c *command.Ctx, err error) error {
 	return nil
 }
 
-// applyRequest runs a subcommand of _FT.APPLY from another node. It replies unless it returns an error.
+// applyRequest runs a subcommand of _FT.APPLY from another node. It either writes the reply or returns an error.
 func (co *Coordinator) applyRequest(c *command.Ctx, args [][]byte) error {
 	if len(args) > 3 && command.EqualFold(args[0], "if") {
 		if registry.FormatVersion(co.indexes.Stamp(string(args[1])).Version) != string(args[2]) {

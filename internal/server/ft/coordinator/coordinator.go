@@ -13,18 +13,20 @@ import (
 // Coordinator keeps the index definitions of this node consistent with those of the other masters.
 type Coordinator struct {
 	*engine.Engine
-	indexes  *registry.Registry
-	peers    *scatter.Peers
-	workers  chan *keyspace.Worker // shared with background queries; a cutover borrows one to take the gate
-	handlers command.Handlers      // the handlers of the commands that change definitions
+	indexes *registry.Registry
+	peers   *scatter.Peers
+	// workers is the pool of keyspace workers shared with background queries. Switching to a rebuilt index uses one of
+	// them to take the global lock.
+	workers  chan *keyspace.Worker
+	handlers command.Handlers // the handlers of the commands that change definitions
 	check    catalogCheck
 
-	// Each lock admits one goroutine at a time to an operation.
-	broadcastMu sync.Mutex // broadcast
-	repairMu    sync.Mutex // repair of catalogs
-	checkMu     sync.Mutex // periodic comparison of catalogs
-	expiryMu    sync.Mutex // expiry of temporary indexes
-	cutoverMu   sync.Mutex // cutover
+	// Each mutex serializes one operation.
+	broadcastMu sync.Mutex // broadcasting a change to all masters
+	repairMu    sync.Mutex // repairing definitions that differ between masters
+	checkMu     sync.Mutex // the periodic comparison of definitions
+	expiryMu    sync.Mutex // dropping expired temporary indexes
+	cutoverMu   sync.Mutex // switching to a rebuilt index
 }
 
 // New returns a Coordinator for the definitions in indexes. The handlers run the commands that change
@@ -35,6 +37,6 @@ func New(
 	return &Coordinator{Engine: indexes.Engine, indexes: indexes, peers: peers, workers: workers, handlers: handlers}
 }
 
-// ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from the sender's. Nodes
-// recognize it by its text.
+// ErrDefinitionMismatch is the error reply of a node whose definition of an index differs from the sender's. Nodes,
+// including those of other releases, recognize it by its text, so the text must not change.
 const ErrDefinitionMismatch = "TRYAGAIN The nodes of the cluster know this index in different ways"

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/server/ft/registry"
 )
 
-// StartCutover runs tryCutover in the background, unless it is already running. The caller may or may not hold the
-// gate.
+// StartCutover runs tryCutover in the background, unless it is already running. A cutover is the switch from an index
+// to its replacement after FT.CREATE ... REPLACE. The caller may or may not hold the global lock (gate).
 func (co *Coordinator) StartCutover() {
 	if co.Hooks.ReadCluster == nil || !co.cutoverMu.TryLock() {
 		return
@@ -23,7 +23,7 @@ func (co *Coordinator) StartCutover() {
 	}()
 }
 
-// tryCutover cuts over each index whose replacement generation is complete on all nodes, including replicas.
+// tryCutover switches each index to its replacement, if the replacement is complete on all nodes, including replicas.
 func (co *Coordinator) tryCutover() error {
 	pending := map[*registry.Index]*registry.Generation{}
 	request := []string{"LIST"}
@@ -41,7 +41,7 @@ func (co *Coordinator) tryCutover() error {
 	if err != nil {
 		return err
 	}
-	nodes, err := co.fetchCatalogs(all, request...)
+	catalogs, err := co.fetchCatalogs(all, request...)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (co *Coordinator) tryCutover() error {
 	w.Exclusively(func() {
 		for ix, g := range pending {
 			k := catalog.Key{Name: ix.Name}
-			ready := !slices.ContainsFunc(nodes, func(n catalog.Node) bool {
+			ready := !slices.ContainsFunc(catalogs, func(n catalog.Node) bool {
 				return n.Entries[k].Backfilling || n.Entries[k].Stamp != co.indexes.Stamp(ix.Name)
 			})
 			if ready {

@@ -1,15 +1,16 @@
 // Package coordinator keeps the definitions of indexes, aliases and dictionaries identical on all masters of a cluster.
-// Replicas receive the definitions from their masters.
+// Replicas receive the definitions from their masters. The versioned definitions of one node are called its catalog.
 //
 // # Schema broadcast
 //
 // The node that receives a command such as FT.CREATE coordinates the change:
 //
-//  1. It reconciles the catalogs of all masters, which takes one round trip if they already agree.
-//  2. The owner of slot 0 runs the command and chooses its version. This serializes changes, so the second of two
-//     conflicting changes fails.
-//  3. Each other master runs the command with the same version, provided that its catalog equals the catalog that the
-//     owner of slot 0 had before. Otherwise, as when changes overlap, the master receives the result by reconciliation.
+//   - First, it reconciles the catalogs of all masters, which takes one round trip if they already agree.
+//   - Next, the owner of slot 0, which acts as the leader, runs the command and chooses its version. This serializes
+//     changes, so the second of two conflicting changes fails.
+//   - Finally, each other master runs the command with the same version, provided that its catalog equals the leader's
+//     catalog before the change. If the catalogs differ, as when changes overlap, the master receives the result by
+//     reconciliation.
 //
 // # Reconciliation
 //
@@ -19,6 +20,6 @@
 // and sends each master the newer entries. Reconciliation runs before each change, when a query finds differing
 // definitions, and periodically.
 //
-// The package also makes two decisions that depend on all nodes: the cutover after FT.CREATE ... REPLACE, and the
-// expiry of temporary indexes.
+// The package also makes two decisions that depend on all nodes: when to switch to the new index after FT.CREATE ...
+// REPLACE (the cutover), and when a temporary index expires.
 package coordinator

@@ -10,7 +10,7 @@ import (
 )
 
 // ExpireIndexes starts to drop expired temporary indexes on all masters, unless an earlier call is still in progress.
-// The caller must hold the gate.
+// The caller must hold the global lock (gate).
 func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 	if !co.expiryMu.TryLock() {
 		return
@@ -33,11 +33,11 @@ func (co *Coordinator) ExpireIndexes(expired []*registry.Index) {
 
 // dropIfIdle drops the given version of a temporary index on all masters, unless a master has used the index recently.
 func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) error {
-	all, err := co.peers.Masters()
+	nodes, err := co.peers.Masters()
 	if err != nil {
 		return err
 	}
-	replies, err := co.peers.SendAll(all, resp.Args(catalogCommand, "IDLE", ix.Name), false)
+	replies, err := co.peers.SendAll(nodes, resp.Args(catalogCommand, "IDLE", ix.Name), false)
 	if err != nil {
 		return err
 	}
@@ -46,8 +46,8 @@ func (co *Coordinator) dropIfIdle(ix *registry.Index, version catalog.Version) e
 		if len(reply.Elems) != 2 {
 			return errors.New(reply.String())
 		}
-		idle, left := reply.Elems[0].Int, reply.Elems[1].Int
-		if left > 0 { // adopt that master's last use, to avoid repeating this check on every tick
+		idle, remaining := reply.Elems[0].Int, reply.Elems[1].Int
+		if remaining > 0 { // record that master's last use locally, to avoid repeating this check on every tick
 			busy = true
 			ix.NoteRemoteUse(co.Space.Now().UnixMilli() - idle)
 		}

@@ -15,11 +15,12 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// Reconcile brings the catalogs of all masters into agreement. It blocks, and must be called without holding the gate.
+// Reconcile brings the catalogs (the versioned index definitions) of all masters into agreement. It blocks, and must be
+// called without holding the global lock (gate).
 func (co *Coordinator) Reconcile() error {
-	all, err := co.peers.Masters()
+	nodes, err := co.peers.Masters()
 	if err == nil {
-		_, err = co.reconcile(all)
+		_, err = co.reconcile(nodes)
 	}
 	return err
 }
@@ -47,11 +48,11 @@ func (co *Coordinator) reconcile(all []scatter.Node) (clock catalog.Version, err
 }
 
 // repair merges the catalogs of the masters, and sends each master the entries that it lacks.
-func (co *Coordinator) repair(all []scatter.Node) error {
-	// Read the masters without slots first. Otherwise a change in progress could make one of them appear to have
-	// definitions from another cluster, and it would be reset.
-	empty := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return m.HasSlots })
-	serving := slices.DeleteFunc(slices.Clone(all), func(m scatter.Node) bool { return !m.HasSlots })
+func (co *Coordinator) repair(nodes []scatter.Node) error {
+	// Read the catalogs of the masters without slots first. Otherwise a change in progress could make such a master
+	// appear to have definitions from another cluster, and it would be reset.
+	empty := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return m.HasSlots })
+	serving := slices.DeleteFunc(slices.Clone(nodes), func(m scatter.Node) bool { return !m.HasSlots })
 	first, err := co.fetchCatalogs(empty, "LIST")
 	if err != nil {
 		return err
@@ -60,10 +61,10 @@ func (co *Coordinator) repair(all []scatter.Node) error {
 	if err != nil {
 		return err
 	}
-	all = slices.Concat(empty, serving)
+	nodes = slices.Concat(empty, serving)
 	var failure error
 	for i, r := range catalog.Reconcile(slices.Concat(first, second)) {
-		if err := co.sendRepair(&all[i], &r); err != nil {
+		if err := co.sendRepair(&nodes[i], &r); err != nil {
 			failure = err
 		}
 	}
@@ -151,40 +152,41 @@ type catalogCheck struct {
 // Tick starts the periodic comparison of catalogs when it is due. The cron calls it without holding the gate.
 func (co *Coordinator) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
-	own, isMaster := co.indexes.Summary(), co.Slots != nil && !co.IsReplica()
+	localSummary, isMaster := co.indexes.Summary(), co.Slots != nil && !co.IsReplica()
 	ownsSlotZero := isMaster && co.Slots.Owner[0] == co.Slots.Self
 	w.Leave()
-	if isMaster && own.Clock != 0 {
-		co.checkCatalogs(own, ownsSlotZero, now)
+	if isMaster && localSummary.Clock != 0 {
+		co.checkCatalogs(localSummary, ownsSlotZero, now)
 	}
 }
 
-// checkCatalogs starts a background comparison of catalogs, if one is due. Each master compares with the next master in
-// ID order, so the total cost is linear in the size of the cluster. A master compares with all others when the set of
-// masters has changed, and while its FLUSHALL vote may be pending.
-func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now time.Time) {
-	due := !now.Before(co.check.next) || own.Flushed != co.check.flushed
+// checkCatalogs starts a background comparison of catalogs, if one is due. Each master compares its catalog with that
+// of the next master in ID order, so the total cost is linear in the size of the cluster. A master compares with all
+// others in two cases: when the set of masters has changed, and after a FLUSHALL that may still have to drop the
+// definitions cluster-wide.
+func (co *Coordinator) checkCatalogs(localSummary catalog.Summary, ownsSlotZero bool, now time.Time) {
+	due := !now.Before(co.check.next) || localSummary.Flushed != co.check.flushed
 	if !due && !ownsSlotZero { // the owner of slot 0 checks for new masters on every tick
 		return
 	}
-	all, err := co.peers.Masters()
+	nodes, err := co.peers.Masters()
 	if err != nil {
 		return
 	}
-	slices.SortFunc(all, func(a, b scatter.Node) int { return strings.Compare(a.ID, b.ID) })
+	slices.SortFunc(nodes, func(a, b scatter.Node) int { return strings.Compare(a.ID, b.ID) })
 	var ids strings.Builder
-	for _, m := range all {
+	for _, m := range nodes {
 		ids.WriteString(m.ID)
 	}
 	changed := ids.String() != co.check.masters
 	if !due && !changed || !co.checkMu.TryLock() {
 		return
 	}
-	co.check = catalogCheck{next: now.Add(checkPeriod), masters: ids.String(), flushed: own.Flushed}
+	co.check = catalogCheck{next: now.Add(checkPeriod), masters: ids.String(), flushed: localSummary.Flushed}
 	go func() {
 		defer crash.Guard()
 		defer co.checkMu.Unlock()
-		err := co.compareCatalogs(all, own, changed || own.Flushed > own.Horizon)
+		err := co.compareCatalogs(nodes, localSummary, changed || localSummary.Flushed > localSummary.Horizon)
 		if err != nil && changed {
 			co.Log.Warningf("Search: cannot reconcile index definitions with the other masters: %v", err)
 		} else if err != nil {
@@ -193,16 +195,16 @@ func (co *Coordinator) checkCatalogs(own catalog.Summary, ownsSlotZero bool, now
 	}()
 }
 
-// compareCatalogs reconciles the catalogs if the next master's catalog differs from own. If compareAll is set, it
-// compares all masters.
-func (co *Coordinator) compareCatalogs(all []scatter.Node, own catalog.Summary, compareAll bool) error {
+// compareCatalogs reconciles the catalogs if the next master's catalog differs from localSummary. If compareAll is set,
+// it compares all masters.
+func (co *Coordinator) compareCatalogs(all []scatter.Node, localSummary catalog.Summary, compareAll bool) error {
 	if len(all) < 2 {
 		return nil
 	}
 	if !compareAll {
 		next := (slices.IndexFunc(all, func(m scatter.Node) bool { return m.IsSelf }) + 1) % len(all)
 		nodes, err := co.fetchCatalogs(all[next:next+1], "SUMMARY")
-		if err != nil || catalog.InSync(append(nodes, catalog.Node{Summary: own, HasSlots: true})) {
+		if err != nil || catalog.InSync(append(nodes, catalog.Node{Summary: localSummary, HasSlots: true})) {
 			return err
 		}
 	}

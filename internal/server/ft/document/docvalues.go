@@ -10,14 +10,14 @@ import (
 	"vermilion/internal/types/json"
 )
 
-// appendSource appends the index.Value.Source for the matches of a JSONPath, which is a JSON array of all matches. It
-// appends nothing if the doc value alone reproduces the text of the document. That holds for a single string, and for a
-// single number that appendJSONNumber formats as the document does.
-func appendSource(b []byte, found []json.Match) []byte {
-	if len(found) == 0 {
+// appendSource appends the matches of a JSONPath as a JSON array, for use as index.Value.Source. It appends nothing if
+// the plain doc value is enough to reproduce the original JSON text. That is the case for a single string, and for a
+// single number that appendJSONNumber formats exactly as it appears in the document.
+func appendSource(b []byte, matches []json.Match) []byte {
+	if len(matches) == 0 {
 		return b
 	}
-	if v := found[0].Value; len(found) == 1 {
+	if v := matches[0].Value; len(matches) == 1 {
 		switch kind := v.Kind(); {
 		case kind == json.String,
 			kind == json.Integer && math.Abs(v.Float()) < 1<<53,
@@ -25,7 +25,7 @@ func appendSource(b []byte, found []json.Match) []byte {
 			return b
 		}
 	}
-	return new(json.Layout).AppendList(b, found, 0)
+	return new(json.Layout).AppendList(b, matches, 0)
 }
 
 // appendJSONNumber formats a numeric doc value of a JSON document.
@@ -63,7 +63,7 @@ func (d *View) hashDocValue(field int) (value []byte, ok bool) {
 }
 
 // jsonDocValue reconstructs the matches that a field's JSONPath had when the document was indexed.
-func (d *View) jsonDocValue(field int) (found []json.Match) {
+func (d *View) jsonDocValue(field int) (matches []json.Match) {
 	var source []byte
 	switch v := d.values.Get(field); v.Kind {
 	case segment.NoValue:
@@ -80,7 +80,7 @@ func (d *View) jsonDocValue(field int) (found []json.Match) {
 		return nil
 	}
 	for it := list.Elements(); it.Next(); {
-		found = append(found, json.Match{Value: it.Value})
+		matches = append(matches, json.Match{Value: it.Value})
 	}
-	return found
+	return matches
 }

@@ -18,27 +18,27 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 	for i, src := range r.fields {
 		v := &d.Fields[i]
 		v.Present, v.Texts, v.Numbers, v.Source = false, v.Texts[:0], v.Numbers[:0], v.Source[:0]
-		found := d.selectPath(doc, src.path)
+		matches := d.selectPath(doc, src.path)
 		err := d.budget.Err()
 		if err == nil {
-			err = d.addJSON(v, &r.schema.Fields[i], found)
+			err = d.addJSON(v, &r.schema.Fields[i], matches)
 		}
 		if err != nil {
 			return &index.FieldError{Field: i, Text: err.Error()}
 		}
 		if r.schema.Fields[i].HasDocValues() {
-			v.Source = appendSource(v.Source, found)
+			v.Source = appendSource(v.Source, matches)
 		}
 	}
 	first := func(src source) (v json.Value, ok bool) {
 		if src.path == nil {
 			return nil, false
 		}
-		found := d.selectPath(doc, src.path)
-		if len(found) == 0 {
+		matches := d.selectPath(doc, src.path)
+		if len(matches) == 0 {
 			return nil, false
 		}
-		return found[0].Value, true
+		return matches[0].Value, true
 	}
 	if v, ok := first(r.language); ok && v.Kind() == json.String {
 		d.setLanguage(v.Text())
@@ -55,31 +55,31 @@ func (r *Reader) readJSON(doc json.Value, d *Buffer) error {
 // selectPath returns the matches of a JSONPath. They are incomplete if the evaluation exceeds d.budget.
 func (d *Buffer) selectPath(doc json.Value, path *json.Path) []json.Match {
 	d.budget.AllowSteps(budget.StepsPerItem)
-	found := path.SelectWithin(doc, &d.budget)
-	found.Release()
-	return found.Matches()
+	matches := path.SelectWithin(doc, &d.budget)
+	matches.Release()
+	return matches.Matches()
 }
 
 // addJSON adds the matches of a field's JSONPath to the field's value.
-func (d *Buffer) addJSON(v *index.Value, f *schema.Field, found []json.Match) error {
+func (d *Buffer) addJSON(v *index.Value, f *schema.Field, matches []json.Match) error {
 	if f.Kind == schema.Vectors {
-		return d.addVectors(v, f.Vector, found)
+		return d.addVectors(v, f.Vector, matches)
 	}
-	if len(found) != 1 {
-		for _, m := range found {
+	if len(matches) != 1 {
+		for _, m := range matches {
 			if err := d.addElement(v, f, m.Value); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	if found[0].Kind() != json.Array {
-		return d.addSingle(v, f, found[0].Value)
+	if matches[0].Kind() != json.Array {
+		return d.addSingle(v, f, matches[0].Value)
 	}
 	if f.Kind == schema.GeoShape {
 		return errors.New(errArrayAsShape)
 	}
-	for it := found[0].Elements(); it.Next(); {
+	for it := matches[0].Elements(); it.Next(); {
 		if err := d.addElement(v, f, it.Value); err != nil {
 			return err
 		}
@@ -87,7 +87,7 @@ func (d *Buffer) addJSON(v *index.Value, f *schema.Field, found []json.Match) er
 	return nil
 }
 
-// Indexing errors for JSON values of the wrong type, as RediSearch words them.
+// Indexing errors for JSON values of the wrong type. The texts are RediSearch's.
 const (
 	errOnlyText = "SEARCH_JSON_TYPE_INVALID Invalid JSON type: String type can represent only TEXT, TAG, GEO or " +
 		"GEOMETRY field"
@@ -150,9 +150,9 @@ func (d *Buffer) addElement(v *index.Value, f *schema.Field, elem json.Value) er
 
 // addVectors adds the matches of a VECTOR field. Each array of numbers is a vector. All matches that are plain numbers
 // together form one more vector.
-func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, found []json.Match) error {
+func (d *Buffer) addVectors(v *index.Value, kind *schema.Vector, matches []json.Match) error {
 	var single []float64
-	for _, m := range found {
+	for _, m := range matches {
 		var err error
 		switch m.Kind() {
 		case json.Null:

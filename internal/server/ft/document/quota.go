@@ -7,8 +7,9 @@ import (
 )
 
 // Many fields of a schema may refer to the same value, and a JSONPath with unions can match one value many times. A
-// quota keeps the data extracted from a document proportional to the document's size. Both sizes depend only on the
-// contents, not on the configuration or the memory layout, so all servers accept the same documents.
+// quota keeps the size of the data extracted from a document proportional to the document's size. Both sizes depend
+// only on the document's contents, not on the configuration or the memory layout, so all servers accept the same
+// documents.
 const (
 	quotaBase   = 1 << 20 // bytes that may be extracted from any document
 	quotaFactor = 8       // additional allowance, as a multiple of the document's size
@@ -21,15 +22,16 @@ var errQuota = errors.New("SEARCH_LIMIT_OVER The document is too large for this 
 // quota counts the bytes extracted from one document. The zero value is the quota of an empty document.
 type quota struct {
 	charged, size int
-	unmeasured    json.Value // a document not yet included in size; measured only once quotaBase is exceeded
+	unmeasured    json.Value // a JSON document not yet added to q.size; measured only if quotaBase is exceeded
 }
 
 // addSize adds a string value to the size of the document.
 func (q *quota) addSize(text []byte) { q.size += valueWeight + len(text) }
 
-// charge counts extracted values, whose strings total textBytes. It returns errQuota if the quota is exceeded.
-func (q *quota) charge(values, textBytes int) error {
-	q.charged += values*valueWeight + textBytes
+// charge counts numValues extracted values, whose strings have textBytes bytes in total. It returns errQuota if the
+// quota is exceeded.
+func (q *quota) charge(numValues, textBytes int) error {
+	q.charged += numValues*valueWeight + textBytes
 	if q.charged <= quotaBase {
 		return nil
 	}

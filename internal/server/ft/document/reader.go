@@ -66,7 +66,7 @@ func NewReader(s *schema.Schema) (*Reader, error) {
 	return r, nil
 }
 
-// SetSchema replaces the schema with one that has the same fields and options.
+// SetSchema replaces the schema. The new schema must have the same fields and options.
 func (r *Reader) SetSchema(s *schema.Schema) { r.schema = s }
 
 // SetScoreField sets the hash field that holds a document's score, in the Reader and in its schema.
@@ -125,7 +125,8 @@ func NewBuffer() *Buffer { return bufferPool.Get().(*Buffer) }
 // Release returns the Buffer to the pool.
 func (d *Buffer) Release() { bufferPool.Put(d) }
 
-// Read extracts the document at a key into d. The key's shard must be locked, and d refers to the key's memory.
+// Read extracts the document at a key into d. The key's shard must be locked, and must stay locked while d is in use,
+// because d refers to the key's memory.
 //
 // isDocument is false if the key is missing or expired, has the wrong type, or fails the FILTER. An error that concerns
 // one field of the schema is a *index.FieldError.
@@ -178,7 +179,7 @@ func (r *Reader) Properties(
 	d := r.Open(&Viewer{Worker: w, db: db}, k, 1)
 	b, q := budget.Fixed(), quota{unmeasured: d.doc}
 	d.ChargeTo(&b)
-	allowed := map[string]bool{} // hash fields already added to the quota's size
+	counted := map[string]bool{} // hash fields already added to the quota's size
 	values := make([]expression.Value, len(expr.Properties()))
 	for i, name := range expr.Properties() {
 		if name == "__key" {
@@ -190,8 +191,8 @@ func (r *Reader) Properties(
 		if !ok {
 			continue
 		}
-		if field := r.identifier(name); d.isHash && !allowed[field] {
-			allowed[field] = true
+		if field := r.identifier(name); d.isHash && !counted[field] {
+			counted[field] = true
 			q.addSize(value)
 		}
 		if err := q.charge(1, len(value)); err != nil {
@@ -239,8 +240,8 @@ func (r *Reader) readHash(h types.Hash, d *Buffer) {
 	}
 }
 
-// checkHashQuota returns an error if the fields extracted by readHash exceed the quota. Only those fields count toward
-// the size of the hash, because the hash may have any number of other fields.
+// checkHashQuota returns an error if the fields extracted by readHash are too large relative to the hash (see
+// quota.go). Only those fields count toward the size of the hash, because the hash may have any number of other fields.
 func (r *Reader) checkHashQuota(d *Buffer) error {
 	var q quota
 	for i := range d.Fields {

@@ -29,7 +29,7 @@ type View struct {
 	largest int // size of the largest value passed to AllowSize
 }
 
-// ChargeTo charges all further reads to b, and raises b by the allowance for one document.
+// ChargeTo charges all further reads to the budget b, and increases b by the allowance for one document.
 func (d *View) ChargeTo(b *budget.Budget) {
 	d.budget = b
 	b.AllowSteps(budget.StepsPerItem)
@@ -38,8 +38,8 @@ func (d *View) ChargeTo(b *budget.Budget) {
 	}
 }
 
-// AllowSize raises the step budget in proportion to the largest value read from the document. Reading the same value
-// again does not raise it further.
+// AllowSize increases the CPU budget in proportion to the largest value read from the document. Reading the same value
+// again does not increase it further.
 func (d *View) AllowSize(size int) {
 	if size > d.largest {
 		d.budget.AllowSteps(budget.Product(size-d.largest, budget.StepsPerByte))
@@ -88,11 +88,11 @@ func (d *View) SchemaField(i int) *schema.Field { return &d.reader.schema.Fields
 // HashField looks up a field by its name in the hash, bypassing the schema and the budget.
 func (d *View) HashField(name string) (types.HashField, bool) { return d.hash.Find([]byte(name)) }
 
-// VisitFields calls add for each field of a hash, except the language, score and payload fields. For a JSON document it
-// calls add once, with the name "$" and the whole document.
-func (d *View) VisitFields(add func(name string, value []byte)) {
+// VisitFields calls visit for each field of a hash, except the language, score and payload fields. For a JSON document
+// it calls visit once, with the name "$" and the whole document.
+func (d *View) VisitFields(visit func(name string, value []byte)) {
 	if d.doc != nil {
-		add("$", d.formatMatches([]json.Match{{Value: d.doc}}))
+		visit("$", d.formatMatches([]json.Match{{Value: d.doc}}))
 	}
 	if !d.isHash {
 		return
@@ -100,7 +100,7 @@ func (d *View) VisitFields(add func(name string, value []byte)) {
 	for it := d.hash.Fields(); it.Next(); {
 		name := it.Field()
 		if r := d.reader; !r.language.isField(name) && !r.score.isField(name) && !r.payload.isField(name) {
-			add(string(name), it.Value())
+			visit(string(name), it.Value())
 		}
 	}
 }
@@ -120,8 +120,8 @@ func (d *View) Language() string {
 
 func (s *source) isField(name []byte) bool { return len(s.name) != 0 && bytes.Equal(s.name, name) }
 
-// Value returns the value of a field, given its name in the schema, its name in the hash, or a JSONPath. A nil value
-// with ok set is a JSON null.
+// Value returns the value of a field, given its name in the schema, its name in the hash, or a JSONPath. For a JSON
+// null it returns nil and true.
 func (d *View) Value(name string) (value []byte, ok bool) {
 	if !d.budget.Scan(len(name)) {
 		return nil, false
@@ -142,16 +142,16 @@ func (d *View) rawValue(name string) (value []byte, ok bool) {
 	if d.values != nil && !d.reader.schema.JSON {
 		return d.hashDocValue(i)
 	}
-	found := d.selectField(name, i)
-	if len(found) == 0 {
+	matches := d.selectField(name, i)
+	if len(matches) == 0 {
 		return nil, false
 	}
 	// A single value of a SORTABLE field is returned as a scalar in every dialect, and null counts as missing.
-	if i >= 0 && d.reader.schema.Fields[i].Sortable && len(found) == 1 && found[0].Value.Kind() != json.Array {
-		value = formatScalar(found[0].Value)
+	if i >= 0 && d.reader.schema.Fields[i].Sortable && len(matches) == 1 && matches[0].Value.Kind() != json.Array {
+		value = formatScalar(matches[0].Value)
 		return value, value != nil
 	}
-	return d.formatMatches(found), true
+	return d.formatMatches(matches), true
 }
 
 // selectField returns the matches of a field or JSONPath in a JSON document. i is the field's position in the schema,
@@ -181,8 +181,8 @@ func (d *View) SortValue(i int) (value []byte, ok bool) {
 	if !d.reader.schema.JSON || !f.Sortable {
 		return d.Value(f.Name)
 	}
-	if found := d.selectField(f.Name, i); len(found) > 0 {
-		value = FirstValue(found)
+	if matches := d.selectField(f.Name, i); len(matches) > 0 {
+		value = FirstValue(matches)
 	}
 	return value, value != nil
 }
@@ -211,21 +211,21 @@ func (d *View) hashValue(name string, i int) (value []byte, ok bool) {
 
 // formatMatches formats the matches of a JSONPath for a reply. Dialect 3 and later return all matches as a JSON array,
 // and earlier dialects return the first match.
-func (d *View) formatMatches(found []json.Match) []byte {
+func (d *View) formatMatches(matches []json.Match) []byte {
 	if d.dialect >= 3 {
-		text := (&json.Layout{Max: d.budget.MaxReply()}).AppendList(nil, found, 0)
+		text := (&json.Layout{Max: d.budget.MaxReply()}).AppendList(nil, matches, 0)
 		if !d.budget.Reply(len(text)) {
 			return nil
 		}
 		return text
 	}
-	return formatScalar(found[0].Value)
+	return formatScalar(matches[0].Value)
 }
 
 // FirstValue formats the first match, or its first element if the match is an array. It returns nil for a null or an
-// empty array. found must not be empty.
-func FirstValue(found []json.Match) []byte {
-	first := found[0].Value
+// empty array. There must be at least one match.
+func FirstValue(matches []json.Match) []byte {
+	first := matches[0].Value
 	if first.Kind() == json.Array {
 		it := first.Elements()
 		if !it.Next() {

@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A Viewer gives a query access to keys, wherever the query runs. On an event loop the gate is already held. In the
-// background the Viewer enters the gate only for the duration of each access.
+// A Viewer gives a query access to keys, wherever the query runs. On an event loop, the global lock (gate) is already
+// held. In the background, the Viewer acquires the gate only for the duration of each access.
 type Viewer struct {
 	*keyspace.Worker
 	scriptSuspended func() bool // nil on an event loop
@@ -27,8 +27,8 @@ func NewViewer(w *keyspace.Worker, db *keyspace.DB, slots *engine.SlotMap) *View
 	return &Viewer{Worker: w, db: db, slots: slots}
 }
 
-// NewBackgroundViewer is like NewViewer for a worker that runs off the event loops and does not hold the gate. Each
-// access waits until scriptSuspended, which is called with the gate held, returns false.
+// NewBackgroundViewer is like NewViewer, for a worker that runs off the event loops and does not hold the gate. Each
+// access waits until scriptSuspended returns false. That function is called with the gate held.
 func NewBackgroundViewer(
 	w *keyspace.Worker, db *keyspace.DB, slots *engine.SlotMap, scriptSuspended func() bool,
 ) *Viewer {
@@ -45,7 +45,8 @@ func (v *Viewer) DB() *keyspace.DB { return v.db }
 func (v *Viewer) FiltersSlots() bool { return v.slots != nil }
 
 // ServesKey reports whether this node serves or imports the slot of a key. Any other key belongs to an unfinished
-// atomic slot migration or was left behind by a migration, and the slot's owner returns that document.
+// atomic slot migration or was left behind by a migration. Queries omit such a key, because the slot's owner returns
+// the document.
 func (v *Viewer) ServesKey(k keyspace.Key) bool {
 	if v.slots == nil {
 		return true
@@ -104,8 +105,9 @@ func (v *Viewer) WithAllKeys(f func()) {
 	f()
 }
 
-// enter enters the gate from the background. A suspended script releases the gate so that clients can receive BUSY
-// errors. A query must not see the script's partial effects, so it waits until the script ends.
+// enter acquires the gate from the background. A long-running script may be suspended, and then releases the gate so
+// that clients can receive BUSY errors. A query must not see the script's partial effects, so enter waits until the
+// script ends.
 func (v *Viewer) enter() {
 	v.Enter()
 	for v.scriptSuspended() {

@@ -18,10 +18,10 @@ const DictionariesType = "scdtype00"
 // ReadDictionaries converts aux data of DictionariesType to one RESP-encoded FT.DICTADD command per non-empty
 // dictionary.
 //
-// next returns the next value of the module data, and ok is false after the last value. A number is returned as eight
-// little-endian bytes.
-func ReadDictionaries(next func() (value []byte, ok bool, err error)) (definitions []string, err error) {
-	r := valueReader{next: next}
+// Each call of nextValue returns one value of the module data, or false after the last value. A number is returned as
+// eight little-endian bytes.
+func ReadDictionaries(nextValue func() (value []byte, ok bool, err error)) (definitions []string, err error) {
+	r := valueReader{next: nextValue}
 	n := r.count()
 	if r.err == errTruncated {
 		return nil, nil

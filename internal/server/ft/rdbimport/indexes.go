@@ -88,11 +88,11 @@ func (r *indexReader) strings() (all []string) {
 	return all
 }
 
-// enum reads an integer and returns the word at that position. what names the enumeration in errors.
-func (r *indexReader) enum(what string, words ...string) string {
+// enum reads an integer and returns the word with that index. enumName is used in error messages.
+func (r *indexReader) enum(enumName string, words ...string) string {
 	n := r.uint()
 	if r.err == nil && n >= uint64(len(words)) {
-		r.err = fmt.Errorf("RediSearch index definitions: unknown %s %d", what, n)
+		r.err = fmt.Errorf("RediSearch index definitions: unknown %s %d", enumName, n)
 	}
 	if r.err != nil {
 		return ""
@@ -107,10 +107,11 @@ var languages = strings.Fields(`
 	tagalog
 `)
 
-// flagOption maps a flag bit to a keyword of FT.CREATE. The keyword applies if the state of the bit equals set.
+// flagOption maps a flag bit to a keyword of FT.CREATE. If whenSet is true, the keyword applies when the bit is set;
+// otherwise it applies when the bit is clear.
 type flagOption struct {
 	bit     uint64
-	set     bool
+	whenSet bool
 	keyword string
 }
 
@@ -150,7 +151,7 @@ func (r *indexReader) index() (commands [][][]byte) {
 // keywords returns the keywords of the options that apply to flags.
 func keywords(flags uint64, options []flagOption) (all []string) {
 	for _, f := range options {
-		if flags&f.bit != 0 == f.set {
+		if flags&f.bit != 0 == f.whenSet {
 			all = append(all, f.keyword)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // ErrNoPermission is the error reply for a user without access to the keys of an index.
 const ErrNoPermission = "NOPERM User does not have the required permissions to query the index"
 
-// Prefixes returns the key prefixes of all generations of the index.
+// Prefixes returns the key prefixes of all generations (versions) of the index.
 func (ix *Index) Prefixes() []string {
 	if len(ix.generations) == 1 {
 		return ix.generations[0].Schema.Prefixes
@@ -25,9 +25,9 @@ func (ix *Index) Prefixes() []string {
 
 // MayRead reports whether the user may run the command in c on an index.
 //
-// An index reveals the contents of its keys, even through its statistics. So a single ACL selector must allow the
-// command, database 0, and reading every key with the index's prefixes. The engine checks the command and the database,
-// but cannot check the prefixes.
+// An index reveals the contents of its keys, even through its statistics. So a single ACL selector must grant three
+// things: the command, access to database 0, and read access to every key with the index's prefixes. The engine checks
+// the command and the database, but cannot check the prefixes.
 func MayRead(c *command.Ctx, ix *Index) bool { return c.MayUsePrefixes(ix.Prefixes(), acl.Read) }
 
 // MayDelete is like MayRead for a command that deletes the documents, which also requires write access.

@@ -10,18 +10,18 @@ import (
 type activeSet struct {
 	mu       sync.Mutex // leaf lock
 	indexes  []*Index
-	nextIdle int // position in Registry.indexes of the rotation over idle indexes
+	nextIdle int // position in Registry.indexes of the round-robin scan over idle indexes
 }
 
 const (
 	// activeTicks is the number of cron ticks for which an index stays active after a change.
 	activeTicks = 32
-	// idlePerTick is the number of idle indexes that the cron also visits on each tick, in rotation. These visits pick
-	// up the results of background work, such as a long merge.
+	// idlePerTick is the number of idle indexes that the cron also visits on each tick, in round-robin order. These
+	// visits pick up the results of background work, such as a long merge.
 	idlePerTick = 8
 )
 
-// add marks an index as active. The caller must hold the gate.
+// add marks an index as active. The caller must hold the global lock (gate).
 func (a *activeSet) add(ix *Index) {
 	if ix.ticksLeft.Load() == activeTicks { // avoid a write, so that cores do not contend for the cache line
 		return
@@ -34,18 +34,18 @@ func (a *activeSet) add(ix *Index) {
 	}
 }
 
-// due returns the indexes to visit on this tick: the active indexes, and the next few of all. The caller must hold the
-// gate.
-func (a *activeSet) due(all []*Index) []*Index {
+// due returns the indexes to visit on this tick: all active indexes, plus a few idle ones in round-robin order. The
+// caller must hold the gate.
+func (a *activeSet) due(allIndexes []*Index) []*Index {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.indexes = slices.DeleteFunc(a.indexes, func(ix *Index) bool {
 		return ix.Dropped() || !ix.needsCron() && ix.ticksLeft.Add(-1) == 0
 	})
 	due := slices.Clone(a.indexes)
-	for range min(idlePerTick, len(all)) {
-		a.nextIdle = (a.nextIdle + 1) % len(all)
-		if ix := all[a.nextIdle]; ix.ticksLeft.Load() == 0 {
+	for range min(idlePerTick, len(allIndexes)) {
+		a.nextIdle = (a.nextIdle + 1) % len(allIndexes)
+		if ix := allIndexes[a.nextIdle]; ix.ticksLeft.Load() == 0 {
 			due = append(due, ix)
 		}
 	}

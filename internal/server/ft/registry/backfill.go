@@ -15,22 +15,22 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// A backfill indexes the keys that existed before some generations were created. A background goroutine scans database
-// 0 in small steps, indexes each key under its shard lock, and yields between steps.
+// A backfill adds the existing keys to one or more new generations (versions of an index). A background goroutine scans
+// database 0 in small steps, indexes each key under its shard lock, and yields between steps.
 //
 // The generations receive keyspace changes from the moment they are created. A concurrent write indexes its key under
 // the same shard lock, so the backfill never overwrites a document with an older version.
 //
 // One backfill runs at a time. All generations created in the meantime share the next backfill.
 type backfill struct {
-	generations map[*Generation]*Index // still being filled; written with the gate held exclusively
+	generations map[*Generation]*Index // still being filled; written with the global lock (gate) held exclusively
 	// urgent is set if queries wait for the backfill, which then does not throttle itself. It is written before the
 	// backfill starts.
 	urgent   bool
 	segments []savedSegments // from the loaded RDB file; written before the backfill starts
-	scanned  bool            // only HNSW insertions remain; written with the gate held exclusively
+	scanned  bool            // the scan is done and only HNSW insertions remain; written with the gate held exclusively
 
-	seen, total atomic.Int64 // numbers of keys
+	seen, total atomic.Int64 // number of keys scanned so far, and in total
 }
 
 const (
@@ -170,9 +170,9 @@ func awaitMerges(w *keyspace.Worker) {
 	<-done
 }
 
-// isOverMemory reports whether memory use exceeds maxmemory by more than 5%. In that case eviction has not helped, and
-// the backfill must not exhaust the machine's memory. Write buffers that are about to be flushed do not count. The
-// caller must hold the gate.
+// isOverMemory reports whether memory use exceeds maxmemory by more than 5%. In that case eviction is not keeping up,
+// and the backfill must stop before it exhausts the machine's memory. Write buffers that are about to be flushed do not
+// count. The caller must hold the gate.
 func (r *Registry) isOverMemory() bool {
 	r.MeasureMemory()
 	if r.IsReplica() && r.Cfg.ReplicaIgnoreMaxmemory { // a replica must index everything that its master has
@@ -182,8 +182,9 @@ func (r *Registry) isOverMemory() bool {
 	return limit != 0 && r.MemoryOverLimit()-r.account.Unflushed() > limit/20
 }
 
-// isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. A cache is always full, but still needs its
-// indexes after a restart. The worker must hold the gate, and releases it during the eviction.
+// isOverMemoryAfterEviction evicts keys and then calls isOverMemory again. This lets a server that is used as a cache,
+// and is therefore always full, rebuild its indexes after a restart. The worker must hold the gate, and releases it
+// during the eviction.
 func (r *Registry) isOverMemoryAfterEviction(w *keyspace.Worker) bool {
 	w.Leave()
 	r.Cron.EvictAndWait()
@@ -222,8 +223,8 @@ func (r *Registry) backfillKey(b *backfill, w *keyspace.Worker, db *keyspace.DB,
 	}
 }
 
-// finishBackfill cuts over to the completed generations. In a cluster, a replacement generation waits until the other
-// nodes have completed theirs. The caller must hold the gate exclusively.
+// finishBackfill makes the completed generations serve queries. In a cluster, a generation from FT.CREATE ... REPLACE
+// must first wait until the other nodes have completed theirs. The caller must hold the gate exclusively.
 func (r *Registry) finishBackfill(b *backfill) {
 	for g, ix := range b.generations {
 		g.backfill = nil

@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// Index definitions reach files, replicas and other cluster nodes as commands. A command must mean the same wherever
-// and whenever it runs, so it is stored and propagated in a canonical form:
+// Index definitions are sent to RDB and AOF files, replicas and other cluster nodes as commands. A command must mean
+// the same wherever and whenever it runs, so it is stored and propagated in a canonical form:
 //
 //   - It names the index itself, never an alias.
 //   - Configuration parameters that affect text analysis become options of FT.CREATE. A missing option means the
 //     built-in default, regardless of the configuration of the server that runs the command. With the default
-//     configuration, the commands therefore remain valid for Redis.
+//     configuration no option is added, so the commands remain valid for Redis.
 
 // The built-in defaults of search-min-stem-len, search-min-phonetic-term-len and search-multi-text-slop. Stored
 // definitions rely on these values, so they must never change.
@@ -47,7 +47,8 @@ func optionsStart(argv [][]byte) int {
 }
 
 // WithSettings returns a client's FT.CREATE with an added option for each configuration parameter that differs from its
-// default. The added options come first, so that the client's own options override them. The caller must hold the gate.
+// default. The added options come first, so that the client's own options override them. The caller must hold the
+// global lock (gate).
 func (r *Registry) WithSettings(argv [][]byte) [][]byte {
 	var options [][]byte
 	for _, setting := range []struct {

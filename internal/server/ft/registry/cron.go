@@ -9,8 +9,9 @@ import (
 	"vermilion/internal/search/segment"
 )
 
-// Tick does the registry's periodic work: it maintains the active indexes, measures memory, releases retired
-// generations and drops expired temporary indexes. The cron calls it without holding the gate.
+// Tick does the registry's periodic work. It maintains the recently changed indexes, measures memory, frees superseded
+// index versions (retired generations) and drops expired temporary indexes. The cron calls it without holding the
+// global lock (gate).
 func (r *Registry) Tick(w *keyspace.Worker, now time.Time) {
 	w.Enter()
 	r.updateMemoryLimit()
@@ -60,8 +61,8 @@ func (r *Registry) followMemoryLimit() {
 	}, "maxmemory")
 }
 
-// updateMemoryLimit sets the limit of the memory account, and whether less than an eighth of that limit is free. The
-// caller must hold the gate.
+// updateMemoryLimit passes the memory limit to the account, and records whether less than an eighth of the limit is
+// free. The caller must hold the gate.
 func (r *Registry) updateMemoryLimit() {
 	if r.Cfg.Maxmemory == 0 {
 		r.account.SetLimit(0, false)
@@ -73,8 +74,8 @@ func (r *Registry) updateMemoryLimit() {
 	r.account.SetLimit(limit, r.MemoryOverLimit() > -limit/8)
 }
 
-// MeasureMemory updates the estimate of the memory that definitions, dictionaries and observers use. The contents of
-// the indexes are accounted for separately. The caller must hold the gate.
+// MeasureMemory updates the estimate of the memory that definitions, dictionaries and observers (FT.WATCH) use. The
+// contents of the indexes are accounted for separately. The caller must hold the gate.
 func (r *Registry) MeasureMemory() { r.measure(r.indexes) }
 
 // measure is like MeasureMemory, but revisits only the given indexes.

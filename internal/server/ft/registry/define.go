@@ -27,8 +27,9 @@ func withIndexName(err error, name string) string {
 	return err.Error()
 }
 
-// Create creates or replaces an index, given a canonical FT.CREATE of at least three elements, and starts its backfill.
-// Errors are texts for clients. The caller must hold the gate exclusively.
+// Create creates or replaces an index and starts indexing the existing keys (the backfill). argv is an FT.CREATE in
+// canonical form, with at least three elements. Errors are texts for clients. The caller must hold the global lock
+// (gate) exclusively.
 func (r *Registry) Create(argv [][]byte) error {
 	argv, replace := cutReplace(argv)
 	name := string(argv[1])
@@ -82,7 +83,7 @@ func checkFilter(name string, args [][]byte) error {
 	return nil
 }
 
-// CloneCommand returns a deep copy of argv in which the command name is replaced by name.
+// CloneCommand returns a deep copy of argv with the given command name.
 func CloneCommand(name string, argv [][]byte) [][]byte {
 	kept := [][]byte{[]byte(name)}
 	for _, a := range argv[1:] {
@@ -91,10 +92,10 @@ func CloneCommand(name string, argv [][]byte) [][]byte {
 	return kept
 }
 
-// Alter adds the fields of an FT.ALTER command to an index, by backfilling a new generation. If clamp is set, as it is
-// for commands from a file or a master, out-of-range options are clamped instead of rejected. Errors are texts for
-// clients. The caller must hold the gate exclusively.
-func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
+// Alter adds the fields of an FT.ALTER command to an index, by building a new version (generation) of the index in the
+// background. If clampOptions is set, out-of-range options are clamped instead of rejected; this is for commands from a
+// file or a master. Errors are texts for clients. The caller must hold the gate exclusively.
+func (r *Registry) Alter(ix *Index, argv [][]byte, clampOptions bool) error {
 	argv = CloneCommand("FT.ALTER", argv)
 	argv[1] = []byte(ix.Name)
 	args, skip := argv[2:], false
@@ -110,7 +111,7 @@ func (r *Registry) Alter(ix *Index, argv [][]byte, clamp bool) error {
 	if len(args) < 4 {
 		return errors.New("No fields provided")
 	}
-	if clamp {
+	if clampOptions {
 		r.logClamped(ix.Name, ix.Newest().Schema.ClampExtension(args[2:]))
 	}
 	sch, err := ix.Newest().Schema.Extend(args[2:])
@@ -142,7 +143,7 @@ func (r *Registry) Drop(ix *Index) {
 	}
 	r.indexes = slices.DeleteFunc(r.indexes, func(other *Index) bool { return other == ix })
 	ix.endObserver("The index was dropped")
-	r.memory.Add(-ix.measuredBytes.Swap(0)) // the next write may need this memory before the next tick
+	r.memory.Add(-ix.measuredBytes.Swap(0)) // do not wait for the cron: the next write may need this memory
 	ix.drop()
 	r.Owner.IndexesDropped()
 	r.prefixes.update(ix)

@@ -14,8 +14,8 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// CheckDeletable returns an error if the documents of the index must not be deleted with it. A failed index is normally
-// dropped in order to be recreated, so its documents are protected unless the index is temporary.
+// CheckDeletable returns an error if dropping the index must not delete its documents. An index that has failed is
+// normally dropped only to be recreated, so its documents are protected unless the index is temporary.
 func (ix *Index) CheckDeletable() error {
 	if ix.Current().Failed() && !ix.IsTemporary() {
 		return index.ErrFailed
@@ -23,8 +23,9 @@ func (ix *Index) CheckDeletable() error {
 	return nil
 }
 
-// owningGeneration returns the generation whose documents are deleted with the index. If a temporary index is replacing
-// another index, the documents of the old index are kept, because they may never have been temporary.
+// owningGeneration returns the version (generation) of the index whose documents are deleted with the index. If a
+// temporary index is replacing another index, the documents of the old index are kept, because they may never have been
+// temporary.
 func (ix *Index) owningGeneration() *Generation {
 	if g := ix.Newest(); g.replacement && g.Schema.Temporary {
 		return g
@@ -32,8 +33,8 @@ func (ix *Index) owningGeneration() *Generation {
 	return ix.Current()
 }
 
-// DeleteDocuments deletes the keys that an index contains, or would contain after its backfill. It propagates an UNLINK
-// for each key. The caller must hold the gate exclusively.
+// DeleteDocuments deletes the keys that an index contains, or would contain once all existing keys are indexed. It
+// propagates an UNLINK for each key. The caller must hold the global lock (gate) exclusively.
 func (r *Registry) DeleteDocuments(w *keyspace.Worker, ix *Index) {
 	db := r.Space.DB(0)
 	for _, name := range r.documentKeys(w, ix.owningGeneration()) {
@@ -77,8 +78,8 @@ func (g *Generation) accepts(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	d := document.NewBuffer()
 	defer d.Release()
 	panicked := crash.Catch(func() {
-		has, err := g.Reader.Read(w, db, k, d)
-		ok = has && err == nil && g.Core.Accepts(&d.Document)
+		isDocument, err := g.Reader.Read(w, db, k, d)
+		ok = isDocument && err == nil && g.Core.Accepts(&d.Document)
 	})
 	return ok && panicked == nil
 }

@@ -9,10 +9,12 @@ import (
 
 // failures counts the documents that could not be indexed, for FT.INFO.
 type failures struct {
-	mu          sync.Mutex
-	last        Failure
-	fields      map[string]Failure // by field name
-	writtenKeys map[string]bool    // keys that failed on a write during the backfill, which must not count them again
+	mu     sync.Mutex
+	last   Failure
+	fields map[string]Failure // by field name
+	// writtenKeys holds the keys that failed on a client's write during the scan of existing keys (the backfill), so
+	// that the scan does not count them again.
+	writtenKeys map[string]bool
 }
 
 // Failure is a count of indexing failures, with the error message and key of the most recent one.
@@ -23,7 +25,8 @@ type Failure struct {
 
 func (f *Failure) record(text, key string) { *f = Failure{f.Count + 1, text, key} }
 
-// record counts a document that could not be indexed. fromBackfill distinguishes the backfill from a write.
+// record counts a document that could not be indexed. fromBackfill is true if the backfill found the document, and
+// false if a client wrote it.
 func (f *failures) record(g *Generation, key []byte, err error, fromBackfill bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

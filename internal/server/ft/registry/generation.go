@@ -17,9 +17,10 @@ import (
 )
 
 // A Generation is the contents of an index under one schema. FT.ALTER and FT.CREATE ... REPLACE create a new
-// generation, which is backfilled while the old generation continues to serve queries.
+// generation. A background scan (the backfill) adds the existing keys to it, while the old generation continues to
+// serve queries. The switch to the new generation is called the cutover.
 //
-// Plain fields are read with the gate held and written with the gate held exclusively.
+// Non-atomic fields are read with the global lock (gate) held and written with the gate held exclusively.
 type Generation struct {
 	Schema       *schema.Schema
 	Core         *index.Index     // the inverted index, with its doc values and vectors
@@ -29,7 +30,7 @@ type Generation struct {
 	matchers     matcherPool
 	writes       keyspace.SeqLock // held by writers; see Snapshot
 	replacement  bool             // created by FT.CREATE ... REPLACE, and invisible to queries until the cutover
-	rebuildStart time.Time        // when a rebuild created the generation; zero if a command did
+	rebuildStart time.Time        // start of the rebuild after a data load; zero if a command created the generation
 	abandoned    bool             // will never be complete or serve queries; see abandon
 
 	backfill     *backfill    // the backfill in progress, or nil
@@ -90,7 +91,7 @@ func (g *Generation) retire() {
 	if g.backfill != nil {
 		delete(g.backfill.generations, g)
 	}
-	g.Core.SetAccount(nil) // the next write may need this memory before the last query has ended
+	g.Core.SetAccount(nil) // do not wait for running queries: the next write may need this memory
 	g.Release()
 }
 
@@ -101,7 +102,7 @@ func (g *Generation) Covers(key []byte) bool {
 	})
 }
 
-// update reindexes a key, whose shard must be locked. It returns the reason if the document could not be indexed.
+// update reindexes a key, whose shard must be locked. It returns an error if the document could not be indexed.
 func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) error {
 	if g.Failed() {
 		return nil
@@ -124,11 +125,11 @@ func (g *Generation) update(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 func (g *Generation) put(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (err error) {
 	d := document.NewBuffer()
 	defer d.Release()
-	var has bool
-	if p := crash.Catch(func() { has, err = g.Reader.Read(w, db, k, d) }); p != nil {
+	var isDocument bool
+	if p := crash.Catch(func() { isDocument, err = g.Reader.Read(w, db, k, d) }); p != nil {
 		err = p
 	}
-	if err != nil || !has {
+	if err != nil || !isDocument {
 		g.Core.Delete(k.Name)
 		return err
 	}

@@ -11,15 +11,16 @@ import (
 	"vermilion/internal/vector/background"
 )
 
-// An Index is a search index created by FT.CREATE: a definition, and one or more generations of its contents.
+// An Index is a search index created by FT.CREATE. It consists of a definition and one or more generations, which are
+// versions of its contents under different schemas.
 //
-// Plain fields are read with the gate held and written with the gate held exclusively.
+// Non-atomic fields are read with the global lock (gate) held and written with the gate held exclusively.
 type Index struct {
 	Name          string
 	Aliases       []string
 	treePrefixes  []string                 // the prefixes under which the index is in Registry.prefixes
 	definition    [][][]byte               // the canonical FT.CREATE, followed by any FT.ALTER commands
-	previous      [][][]byte               // the definition that serves queries until a REPLACE cuts over, or nil
+	previous      [][][]byte               // the old definition, while a REPLACE is in progress; otherwise nil
 	generations   []*Generation            // oldest first; see Current and Newest
 	retired       []*Generation            // superseded generations that queries still use
 	observer      atomic.Pointer[Observer] // nil if there is none
@@ -33,8 +34,8 @@ type Index struct {
 	vectors       *background.Workers
 	operations    *index.OperationCounts // receives the indexing counts of the generations
 
-	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if a later
-	// backfill may have indexed the skipped keys.
+	// skipsInitialScan is set if the index was created with SKIPINITIALSCAN. indexedSkippedKeys is set if a later scan
+	// of the keyspace may have indexed the skipped keys.
 	skipsInitialScan, indexedSkippedKeys bool
 
 	commandBytes, aliasBytes int // see definitionBytes
@@ -43,7 +44,7 @@ type Index struct {
 // Current returns the generation that serves queries.
 func (ix *Index) Current() *Generation { return ix.generations[0] }
 
-// Newest returns the generation with the latest schema. It may still be backfilling.
+// Newest returns the generation with the latest schema. It may not contain all existing keys yet.
 func (ix *Index) Newest() *Generation { return ix.generations[len(ix.generations)-1] }
 
 // drop discards all generations. Each is freed when its last query ends. The caller must hold the gate exclusively.
@@ -55,8 +56,8 @@ func (ix *Index) drop() {
 	ix.retired, ix.generations = nil, nil
 }
 
-// update reindexes a changed key in one generation. Failures are recorded only for the newest generation, because it
-// shares its counters with the generations that it will supersede.
+// update reindexes a changed key in one generation. Failures are recorded only for the newest generation. The
+// generations share their counters, so a failure would otherwise be counted more than once.
 func (ix *Index) update(g *Generation, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	if err := g.update(w, db, k); err != nil && g == ix.Newest() {
 		g.failures.record(g, k.Name, err, false)

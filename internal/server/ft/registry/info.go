@@ -14,11 +14,12 @@ type Info struct {
 	Uses         int
 	IndexingTime time.Duration // total time spent indexing documents
 	Progress     float64       // fraction of the keys scanned, from 0 to 1
-	Backfilling  bool          // a backfill is in progress
+	Backfilling  bool          // the existing keys are still being indexed
 	Failures     []Failure     // for the whole index, followed by one per field of the schema
 }
 
-// Info returns the statistics of generation g, with the memory of the whole index. The caller must hold the gate.
+// Info returns the statistics of g, one version of the index. The memory figures cover all versions. The caller must
+// hold the global lock (gate).
 func (ix *Index) Info(g *Generation) Info {
 	ix.reportFailures()
 	info := Info{
@@ -92,8 +93,8 @@ func (r *Registry) Metrics() []Metrics {
 	return all
 }
 
-// NoteDialect records that a query on the index was written in a dialect.
+// NoteDialect records that a query on the index has used the given dialect.
 func (ix *Index) NoteDialect(dialect int) { ix.dialects.Or(1 << dialect) }
 
-// UsedDialect reports whether any query on the index was written in a dialect.
+// UsedDialect reports whether any query on the index has used the given dialect.
 func (ix *Index) UsedDialect(dialect int) bool { return ix.dialects.Load()>>dialect&1 != 0 }

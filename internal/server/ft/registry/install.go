@@ -12,8 +12,9 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// install replaces this node's definition of a name with a catalog entry from another node. It never deletes documents,
-// because they may have been written after a drop that this node missed. The caller must hold the gate exclusively.
+// install replaces this node's definition of an index, alias or dictionary with an entry from another node's catalog.
+// It never deletes documents, because they may have been written after a drop that this node missed. The caller must
+// hold the global lock (gate) exclusively.
 func (r *Registry) install(e *catalog.Entry) (err error) {
 	r.StampUnversioned()
 	switch {
@@ -26,7 +27,7 @@ func (r *Registry) install(e *catalog.Entry) (err error) {
 	default:
 		err = r.installIndex(e)
 	}
-	for k := range r.touched { // for example, the aliases of a dropped index
+	for k := range r.touched { // names removed as a side effect, such as the aliases of a dropped index
 		if !r.isDefined(k) {
 			r.catalog.Delete(k)
 		}
@@ -89,7 +90,7 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 	old := r.byName[e.Name]
 	switch {
 	case old != nil && isPrefixOf(old.definition, definition):
-	case old != nil && e.Replacing: // the old index serves queries until the cutover, as on the other nodes
+	case old != nil && e.Replacing: // the old index serves queries until the new one is complete, as on the other nodes
 		err = r.Create(slices.Concat(definition[0][:2], resp.Args("REPLACE"), definition[0][2:]))
 	default:
 		err = r.recreate(old, definition[0])
@@ -110,20 +111,20 @@ func (r *Registry) installIndex(e *catalog.Entry) error {
 		}
 	}
 	// The index is complete on the other nodes, so clients would mistake a partial result from this node for a full
-	// one. A rebuild makes queries wait.
+	// one. Use a rebuild instead of a plain backfill, because queries wait for a rebuild.
 	if ix != old && !e.Backfilling && ix.Current().backfill != nil {
 		r.rebuild([]*Index{ix})
 	}
 	return nil
 }
 
-// recreate creates an index in place of old, which may be nil. The aliases are kept, because they are versioned
+// recreate creates an index in place of oldIndex, which may be nil. The aliases are kept, because they are versioned
 // separately.
-func (r *Registry) recreate(old *Index, create [][]byte) error {
+func (r *Registry) recreate(oldIndex *Index, create [][]byte) error {
 	var aliases []string
-	if old != nil {
-		aliases = old.Aliases
-		r.Drop(old)
+	if oldIndex != nil {
+		aliases = oldIndex.Aliases
+		r.Drop(oldIndex)
 	}
 	if err := r.Create(r.ClampCreate(create)); err != nil {
 		return err
@@ -158,15 +159,15 @@ func parseIndex(e *catalog.Entry) (definition [][][]byte, synonyms schema.Synony
 	return definition, synonyms, nil
 }
 
-// isPrefixOf reports whether longer equals definition or extends it with FT.ALTER commands.
-func isPrefixOf(definition, longer [][][]byte) bool {
+// isPrefixOf reports whether newDef equals oldDef or extends it with FT.ALTER commands.
+func isPrefixOf(oldDef, newDef [][][]byte) bool {
 	same := func(a, b [][]byte) bool { return slices.EqualFunc(withoutAdopted(a), withoutAdopted(b), bytes.Equal) }
-	return len(definition) <= len(longer) && slices.EqualFunc(definition, longer[:len(definition)], same)
+	return len(oldDef) <= len(newDef) && slices.EqualFunc(oldDef, newDef[:len(oldDef)], same)
 }
 
 // Merge decodes catalog entries from another node and installs those that are newer than the local ones. It returns the
-// record that propagates the installed entries, or nil if there are none. The record is valid even if err is not nil.
-// The caller must hold the gate exclusively.
+// command that propagates the installed entries, or nil if there are none. That command is valid even if err is not
+// nil. The caller must hold the gate exclusively.
 func (r *Registry) Merge(words [][]byte) (record [][]byte, err error) {
 	entries, err := catalog.ParseEntries(words)
 	record, installed := resp.Args(ApplyCommand, "MERGE"), 0

@@ -9,7 +9,7 @@ import (
 )
 
 // updateListening registers the Registry as a keyspace listener if there are indexes or dictionaries, and unregisters
-// it otherwise. The caller must hold the gate exclusively.
+// it otherwise. The caller must hold the global lock (gate) exclusively.
 func (r *Registry) updateListening() { r.Space.Listen(r, len(r.indexes)+len(r.dictionaries) != 0) }
 
 // Changed implements keyspace.Listener. It reindexes the key in every index with a matching prefix. Nothing is indexed
@@ -25,7 +25,7 @@ func (r *Registry) Changed(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, 
 	}
 }
 
-// updateIndex reindexes a changed key in all generations of an index that cover the key.
+// updateIndex reindexes a changed key in every generation (version) of an index that covers the key.
 func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) {
 	r.active.add(ix)
 	for _, g := range ix.generations {
@@ -43,8 +43,8 @@ func (r *Registry) updateIndex(ix *Index, w *keyspace.Worker, db *keyspace.DB, k
 	}
 }
 
-// RemoveExpiredDocuments removes one batch of expired keys and hash fields from an index, which is usually all of them.
-// The keyspace may delete them later. The caller must hold the gate.
+// RemoveExpiredDocuments removes one batch of expired keys and hash fields from an index. One batch is usually enough
+// to remove them all. The keyspace itself may delete them later. The caller must hold the gate.
 func (r *Registry) RemoveExpiredDocuments(ix *Index, w *keyspace.Worker) {
 	for _, g := range ix.generations {
 		g.removeExpired(w, r.Space.DB(0))
@@ -82,7 +82,7 @@ func (g *Generation) RemoveAllExpired(v *document.Viewer) {
 func (r *Registry) Flushed(_ *keyspace.Worker, dbs []*keyspace.DB) {
 	for _, db := range dbs {
 		if db.Index == 0 {
-			if r.Conditions.Any(engine.IsLoading) { // a replayed FLUSHALL casts no vote in the catalog
+			if r.Conditions.Any(engine.IsLoading) { // a replayed FLUSHALL must not affect the other nodes of a cluster
 				r.ForgetDefinitions()
 				return
 			}
@@ -105,7 +105,7 @@ func (r *Registry) clear() {
 	}
 	r.indexes = nil
 	clear(r.byName)
-	r.MeasureMemory() // the next write may need the freed memory before the next tick
+	r.MeasureMemory() // do not wait for the cron: the next write may need the freed memory
 	r.Owner.IndexesDropped()
 	r.updateListening()
 }

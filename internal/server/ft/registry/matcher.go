@@ -17,8 +17,8 @@ func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace
 	defer d.Release()
 	m, loaded := g.matchers.get(g.Schema), false
 	p := crash.Catch(func() {
-		has, err := g.Reader.Read(w, db, k, d)
-		loaded = has && err == nil && m.Load(&d.Document) == nil
+		isDocument, err := g.Reader.Read(w, db, k, d)
+		loaded = isDocument && err == nil && m.Load(&d.Document) == nil
 	})
 	if p != nil {
 		g.panics.logDocument(k.Name, p)
@@ -34,7 +34,7 @@ func (g *Generation) WithMatcher(w *keyspace.Worker, db *keyspace.DB, k keyspace
 	f(m)
 }
 
-// matcherPool holds the unused matchers of a generation.
+// matcherPool holds the idle matchers of one Generation.
 type matcherPool struct {
 	mu   sync.Mutex
 	free []*exec.Matcher

@@ -14,9 +14,9 @@ const (
 	PayloadField  = "__payload"
 )
 
-// AdoptMetaFields makes an index on hashes read the score, language or payload of documents from the fields that FT.ADD
-// writes, unless the schema names other fields. The options are added to the stored definition, so they are persisted.
-// The caller must hold the gate exclusively.
+// AdoptMetaFields configures an index on hashes to read the score, language or payload from the fields that FT.ADD
+// writes. It does not override fields that the schema already names. The resulting options, such as SCORE_FIELD, are
+// added to the stored definition, so they are persisted. The caller must hold the global lock (gate) exclusively.
 func (ix *Index) AdoptMetaFields(score, language, payload bool) {
 	sch := ix.Newest().Schema
 	if sch.JSON {
@@ -45,8 +45,9 @@ var adoptedOptions = map[string]string{
 	"SCORE_FIELD": ScoreField, "LANGUAGE_FIELD": LanguageField, "PAYLOAD_FIELD": PayloadField,
 }
 
-// withoutAdopted returns a command of a definition without the adoptedOptions. FT.ADD runs only on the master of its
-// key, so cluster nodes ignore these options when they compare definitions.
+// withoutAdopted returns one command of an index definition with the adoptedOptions removed. FT.ADD runs only on the
+// master that owns its key, so only that master has these options. Cluster nodes therefore ignore them when they
+// compare definitions.
 func withoutAdopted(argv [][]byte) [][]byte {
 	for len(argv) > 4 {
 		field, ok := adoptedOptions[string(argv[2])]

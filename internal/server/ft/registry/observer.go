@@ -7,7 +7,7 @@ type Observer interface {
 	// DocumentChanged is called under the key's shard lock, after the index has been updated.
 	DocumentChanged(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key)
 
-	// Tick is called on each cron tick, with the gate held.
+	// Tick is called on each cron tick, with the global lock (gate) held.
 	Tick()
 
 	// End is called with the gate held exclusively when the index is dropped, replaced or rebuilt. The reason is a text
@@ -36,11 +36,11 @@ func (ix *Index) SetObserver(o Observer) {
 	ix.observer.Store(&o)
 }
 
-// MarkActive makes the cron visit the index on every tick for a while, and for as long as the index has an observer.
-// The caller must hold the gate.
+// MarkActive makes the cron visit the index on every tick. The visits continue as long as the index has an observer,
+// and for a short time afterwards. The caller must hold the gate.
 func (r *Registry) MarkActive(ix *Index) { r.active.add(ix) }
 
-// endObserver ends the observer of the index, if there is one. The caller must hold the gate exclusively.
+// endObserver calls End on the observer of the index, if there is one. The caller must hold the gate exclusively.
 func (ix *Index) endObserver(reason string) {
 	if o := ix.Observer(); o != nil {
 		o.End(reason)

@@ -14,14 +14,15 @@ import (
 )
 
 // A panic during indexing fails one document or one index, but never the process. Indexing is repeated at every start
-// and on every replica, so a crash would be repeated too. The inverted index decides how much is lost. This file
-// reports the panic in the log, in FT.INFO and in the metrics. It also turns a panic in a query into an error reply.
+// and on every replica, so a crash would be repeated too. Package index determines whether the document or the whole
+// index fails. This file reports the panic in the log, in FT.INFO and in the metrics. It also turns a panic in a query
+// into an error reply.
 
-// maxLoggedPanics limits the logged panics about single documents, per index. A client could cause one with every
-// write, and each log entry has a stack trace.
+// maxLoggedPanics limits how many single-document panics are logged per index. A client could cause such a panic with
+// every write, and each log entry has a stack trace.
 const maxLoggedPanics = 10
 
-// panicLog counts and logs the recovered panics of an index. All generations of the index share it.
+// panicLog counts and logs the recovered panics of an index. All generations (versions) of the index share it.
 type panicLog struct {
 	engine *engine.Engine
 	index  string
@@ -34,7 +35,7 @@ func (l *panicLog) write(consequence string, p *crash.Panic) {
 		p.Stack)
 }
 
-// logDocument reports a panic that prevented one key from being indexed. The caller must hold the gate.
+// logDocument reports a panic that prevented one key from being indexed. The caller must hold the global lock (gate).
 func (l *panicLog) logDocument(key []byte, p *crash.Panic) {
 	if l.count.Add(1) <= maxLoggedPanics {
 		l.write("key "+l.engine.QuoteKey(key)+" is not indexed", p)
@@ -77,16 +78,16 @@ func (g *Generation) reportPanic(key []byte, err error) {
 	}
 }
 
-// RecoverReply recovers from a panic in a command, logs it, and replaces the reply that starts at offset from with an
-// error. It must be deferred directly. index names the index for the log, and may be "".
-func (r *Registry) RecoverReply(to *resp.Writer, from int, index string) {
+// RecoverReply recovers from a panic in a command, logs it, and replaces the reply that begins at startOffset with an
+// error. It must be called directly by a defer statement. indexName is used in the log, and may be "".
+func (r *Registry) RecoverReply(out *resp.Writer, startOffset int, indexName string) {
 	if reason := recover(); reason != nil {
 		if _, fatal := reason.(keyspace.ScopeViolation); fatal { // tests must not mistake this for an error reply
 			panic(reason)
 		}
-		r.logQueryPanic(index, reason)
-		to.Buf = to.Buf[:from]
-		to.Error(errInternal)
+		r.logQueryPanic(indexName, reason)
+		out.Buf = out.Buf[:startOffset]
+		out.Error(errInternal)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // An index is persisted as the commands that define it. In an RDB file each definition is an aux field, which servers
-// without search ignore. After the keys are loaded, a backfill rebuilds the index.
+// without search ignore. After the keys are loaded, a background scan (the backfill) rebuilds the index.
 //
 // The slow parts of a rebuild are analyzing text and constructing HNSW graphs. So an RDB file also contains the
 // segments and graphs, as chunks in aux fields after the keys:
@@ -27,8 +27,8 @@ import (
 // backfill reindexes every document and vector that does not match its key.
 
 // Definitions returns one definition for each index, with its synonyms and aliases, and one for each dictionary. A
-// definition is a sequence of RESP-encoded commands, which Restore accepts. In a cluster, the records of the catalog
-// follow. The caller must hold the gate exclusively.
+// definition is a sequence of RESP-encoded commands, which Restore accepts. In a cluster, the result ends with the
+// commands that restore the versions of the definitions. The caller must hold the global lock (gate) exclusively.
 func (r *Registry) Definitions() (texts []string) {
 	for _, ix := range r.indexes {
 		commands := ix.commands()
@@ -116,7 +116,7 @@ func (r *Registry) LoadContents(text string) {
 	r.loadedChunks[header] = append(r.loadedChunks[header], []byte(chunk))
 }
 
-// savedSegments holds the persisted segments of a generation that is about to be backfilled.
+// savedSegments holds the segments that were loaded from an RDB file for one index, until its backfill starts.
 type savedSegments struct {
 	core     *index.Index
 	chunks   [][]byte
@@ -164,9 +164,9 @@ func (r *Registry) Restore(text string) error {
 	return errors.Join(errs...)
 }
 
-// restoreCommand runs a command of a definition other than FT.CREATE. ix is the index that the definition has created,
-// or nil. The index name in the command is ignored, because earlier versions stored the alias that the client used, and
-// that alias may not exist at this point.
+// restoreCommand runs one command of a definition, other than its FT.CREATE. ix is the index that the definition has
+// created, or nil. The index name in the command is ignored: earlier releases stored the alias that the client had
+// used, and that alias may not exist at this point.
 func (r *Registry) restoreCommand(ix *Index, argv [][]byte) error {
 	switch name := strings.ToUpper(string(argv[0])); {
 	case name == "FT.ALTER" && len(argv) >= 5 && ix != nil:

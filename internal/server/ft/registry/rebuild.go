@@ -2,10 +2,11 @@ package registry
 
 import "time"
 
-// Rebuild discards the contents of all indexes and backfills them again. It is called when the dataset has been
-// replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
+// Rebuild discards the contents of all indexes and indexes all keys again in the background. It is called when the
+// dataset has been replaced, as after a restart or a full synchronization. The caller must hold the global lock (gate)
+// exclusively.
 //
-// The server answers other commands during the rebuild. Clients expect these indexes to be complete, so queries must
+// The server answers other commands during the rebuild. Clients expect existing indexes to be complete, so queries must
 // not be answered while Generation.Rebuilding is true.
 func (r *Registry) Rebuild() {
 	r.StampUnversioned()
@@ -33,10 +34,12 @@ func (r *Registry) rebuild(indexes []*Index) {
 	r.startBackfill(generations)
 }
 
-// Rebuilding reports whether the generation is being rebuilt and still lacks keys. The caller must hold the gate.
+// Rebuilding reports whether this version of the index is being rebuilt and still lacks keys. The caller must hold the
+// gate.
 func (g *Generation) Rebuilding() bool {
 	return g.backfill != nil && !g.backfill.scanned && !g.rebuildStart.IsZero()
 }
 
-// RebuildStart returns when the rebuild of the generation began, or the zero time if a command created it.
+// RebuildStart returns the time at which the rebuild began, or the zero time if g was created by a command instead of a
+// rebuild.
 func (g *Generation) RebuildStart() time.Time { return g.rebuildStart }

@@ -10,7 +10,7 @@ import (
 )
 
 // Registry holds the indexes, aliases and dictionaries of a server. Unless noted otherwise, its fields are read with
-// the gate held and written with the gate held exclusively.
+// the global lock (gate) held and written with the gate held exclusively.
 type Registry struct {
 	*engine.Engine
 	Owner         Owner
@@ -23,14 +23,15 @@ type Registry struct {
 	dictionaries    dictionaries
 	dictionaryBytes int64
 
-	loadedChunks   map[string][][]byte   // persisted segments and graphs of the RDB file being loaded, by chunk header
-	backfillWorker chan *keyspace.Worker // holds one worker, so one backfill runs at a time
-	nextBackfill   *backfill             // the backfill that waits for that worker, or nil
-	expiry         expiry                // expiry times of temporary indexes
+	loadedChunks map[string][][]byte // persisted segments and graphs of the RDB file being loaded, by chunk header
+	// holds one worker, so that only one scan of existing keys (backfill) runs at a time
+	backfillWorker chan *keyspace.Worker
+	nextBackfill   *backfill // the backfill that waits for that worker, or nil
+	expiry         expiry    // expiry times of temporary indexes
 	active         activeSet
 
 	memory        atomic.Int64  // bytes of definitions, dictionaries and observers, as last measured by the cron
-	measuredBytes atomic.Int64  // the part of memory that is due to the dictionaries and the catalog
+	measuredBytes atomic.Int64  // the part of r.memory that is due to the dictionaries and the catalog
 	account       index.Account // memory of the index contents, always up to date
 
 	// Used only in cluster mode:
@@ -44,11 +45,12 @@ type Owner interface {
 	// IndexesDropped is called with the gate held exclusively after indexes were dropped.
 	IndexesDropped()
 
-	// CutoverPending is called when a replacement generation may be complete and waiting for the other nodes.
+	// CutoverPending is called when the new index of an FT.CREATE ... REPLACE may be complete on this node, and waits
+	// for the other nodes.
 	CutoverPending()
 
-	// ExpireInCluster is called with the gate held exclusively for temporary indexes that have expired on this node, if
-	// other masters also serve slots. The Registry does not drop these indexes itself.
+	// ExpireInCluster is called for temporary indexes that have expired on this node, if other masters also serve
+	// slots. In that case the Registry does not drop the indexes itself. The gate is held exclusively during the call.
 	ExpireInCluster(expired []*Index)
 }
 
@@ -59,7 +61,7 @@ type IndexingStats struct {
 	RestoredVectors   atomic.Int64          // vectors reused from persisted HNSW graphs
 }
 
-// New returns an empty Registry. Backfills take their worker from backfillWorker, which must hold exactly one.
+// New returns an empty Registry. backfillWorker must hold exactly one worker, which the backfills use in turn.
 func New(e *engine.Engine, owner Owner, backfillWorker chan *keyspace.Worker) *Registry {
 	return &Registry{
 		Engine: e, Owner: owner, backfillWorker: backfillWorker,

@@ -9,13 +9,15 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// FT.CREATE index REPLACE ... redefines an index without downtime. The new definition is backfilled as a replacement
-// generation, while the old generation serves all queries until the cutover. Files and replicas receive the new
-// definition immediately, because a server that starts from them has no old generation to serve.
+// FT.CREATE index REPLACE ... redefines an index without downtime. A new generation (version) of the index is built in
+// the background by a backfill. The old generation serves all queries until the switch to the new one, the cutover.
+// Files and replicas receive the new definition immediately, because a server that starts from them has no old
+// generation to serve.
 //
-// In a cluster, each node backfills its own replacement. The cutover waits for all nodes, including replicas, since any
-// replica may become a master. Each node detects this by itself, soon after the last node has finished. While only some
-// nodes have cut over, their checksums differ and queries are retried, so no reply mixes the two indexes.
+// In a cluster, each node builds its own replacement. The cutover waits for all nodes, including replicas, since any
+// replica may become a master. Each node checks the progress of the others, and cuts over soon after the last one has
+// finished. While only some nodes have cut over, their checksums differ and queries are retried, so no reply mixes the
+// two indexes.
 
 const errReplaceSkipScan = "SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the " +
 	"index empty"
@@ -54,17 +56,19 @@ func (r *Registry) replace(ix *Index, definition [][]byte, sch *schema.Schema) e
 	return nil
 }
 
-// hasDefinition reports whether the index is, or will be after its backfill, exactly what an FT.CREATE would produce.
-// An application can therefore send FT.CREATE ... REPLACE at every start without causing a rebuild.
+// hasDefinition reports whether the index is, or will be after its backfill, exactly what the given FT.CREATE would
+// produce. REPLACE does nothing in that case, so an application can send it at every start without causing a rebuild.
 func (ix *Index) hasDefinition(definition [][]byte) bool {
 	g := ix.Newest()
 	return len(ix.definition) == 1 && slices.EqualFunc(ix.definition[0], definition, bytes.Equal) &&
 		g.Schema.Synonyms.Len() == 0 && g.partialProgress == 0 && !g.Failed()
 }
 
-// addGeneration adds a generation to an index and starts its backfill. The caller must hold the gate exclusively.
+// addGeneration adds a generation to an index and starts its backfill. The caller must hold the global lock (gate)
+// exclusively.
 func (r *Registry) addGeneration(ix *Index, g *Generation) {
-	// An unfinished generation of the same kind is superseded before it has served any query.
+	// Discard the previous generation if it is unfinished and of the same kind (both replacements, or neither). The new
+	// generation supersedes it before it has served any query.
 	if last := ix.Newest(); len(ix.generations) > 1 && last.replacement == g.replacement {
 		last.retire()
 		ix.generations = ix.generations[:len(ix.generations)-1]

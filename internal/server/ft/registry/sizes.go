@@ -30,7 +30,7 @@ func (ix *Index) definitionBytes() int64 {
 	return int64(sum)
 }
 
-// measureCommands must be called whenever ix.definition or ix.previous has changed.
+// measureCommands recomputes ix.commandBytes. It must be called whenever ix.definition or ix.previous has changed.
 func (ix *Index) measureCommands() {
 	ix.commandBytes = 0
 	for _, commands := range [...][][][]byte{ix.definition, ix.previous} {

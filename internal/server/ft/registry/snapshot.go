@@ -6,16 +6,16 @@ import (
 	"vermilion/internal/server/ft/document"
 )
 
-// Snapshot returns a consistent snapshot of the generation, which the caller must release. keys are the arguments of
-// INKEYS, or nil.
+// Snapshot returns a consistent snapshot of this version of the index, which the caller must release. keys holds the
+// arguments of INKEYS, or is nil.
 //
 // A query must see all or none of the changes of a transaction, script or multi-key command, but the index receives
 // these changes one by one. So the snapshot is taken while no such writer is in progress:
 //
-//   - A writer that holds the gate exclusively cannot be in progress, because the snapshot is taken with the gate held.
-//     A query issued by that writer itself sees the writer's earlier changes.
-//   - Any other writer holds the generation's sequence lock from its first change until it unlocks its keys. If the
-//     lock is held, Snapshot locks all shards, which waits for the writer.
+//   - Some writers hold the global lock (gate) exclusively. The snapshot is taken with the gate held, so it cannot
+//     overlap with them. A query issued by such a writer itself sees the writer's earlier changes.
+//   - Any other writer holds the sequence lock g.writes from its first change until it unlocks its keys. If that lock
+//     is held, Snapshot locks all shards, and so waits for the writer.
 func (g *Generation) Snapshot(v *document.Viewer, keys [][]byte) (snapshot *index.Snapshot) {
 	v.WithGate(func() {
 		if version, ok := g.writes.BeginRead(); ok {

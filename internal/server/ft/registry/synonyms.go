@@ -8,35 +8,37 @@ import (
 	"vermilion/internal/search/schema"
 )
 
-// AddSynonyms adds words to a synonym group, creating the group if necessary. Unless skip is set, it reindexes all
-// documents in the background, while the index continues to serve queries. The caller must hold the gate exclusively.
-func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skip bool) {
+// AddSynonyms adds words to a synonym group, creating the group if necessary. Unless skipReindex is set, it reindexes
+// all documents in the background, while the index continues to serve queries. The caller must hold the global lock
+// (gate) exclusively.
+func (r *Registry) AddSynonyms(ix *Index, group string, words [][]byte, skipReindex bool) {
 	texts := toStrings(words)
 	for _, g := range ix.generations {
 		g.setSynonyms(g.Schema.Synonyms.With(group, texts))
 	}
 	r.touchName(ix.Name)
-	if !skip {
+	if !skipReindex {
 		r.reindex(ix)
 	}
 }
 
-// setSynonyms replaces the synonyms of an index, except in the generations that a REPLACE is about to retire.
-func (ix *Index) setSynonyms(all schema.Synonyms) {
+// setSynonyms replaces the synonyms of an index. During FT.CREATE ... REPLACE, the old version (generation) of the
+// index keeps its synonyms.
+func (ix *Index) setSynonyms(synonyms schema.Synonyms) {
 	for _, g := range ix.generations {
 		if g.replacement == ix.Newest().replacement {
-			g.setSynonyms(all)
+			g.setSynonyms(synonyms)
 		}
 	}
 }
 
-func (g *Generation) setSynonyms(all schema.Synonyms) {
+func (g *Generation) setSynonyms(synonyms schema.Synonyms) {
 	changed := *g.Schema
-	changed.Synonyms = all
+	changed.Synonyms = synonyms
 	g.Schema = &changed
 	g.Reader.SetSchema(g.Schema)
 	g.schemaBytes = sizeOfSchema(g.Schema)
-	g.Core.SetSynonyms(all)
+	g.Core.SetSynonyms(synonyms)
 	g.matchers.close()
 }
 
@@ -48,10 +50,10 @@ func toStrings(words [][]byte) []string {
 	return texts
 }
 
-// reindex backfills the newest generation again, after its synonyms have changed.
+// reindex adds all keys to the newest generation again, after its synonyms have changed.
 func (r *Registry) reindex(ix *Index) {
 	g := ix.Newest()
-	if g.backfill != nil { // the running backfill has indexed some keys with the old synonyms
+	if g.backfill != nil { // the running scan has indexed some keys with the old synonyms
 		delete(g.backfill.generations, g)
 	}
 	r.startBackfill(map[*Generation]*Index{g: ix})
@@ -78,10 +80,11 @@ func synonymCommands(name string, synonyms schema.Synonyms) (commands [][][]byte
 	return commands
 }
 
-// ExceedsSynonymLimit reports whether adding words to a group would add new words and bring their total above limit.
-func ExceedsSynonymLimit(all schema.Synonyms, group string, words [][]byte, limit int) bool {
-	if all.Len()+len(words) <= limit {
+// ExceedsSynonymLimit reports whether adding the words to a group would increase the number of distinct words to more
+// than limit.
+func ExceedsSynonymLimit(synonyms schema.Synonyms, group string, words [][]byte, limit int) bool {
+	if synonyms.Len()+len(words) <= limit {
 		return false
 	}
-	return all.With(group, toStrings(words)).Len() > max(limit, all.Len())
+	return synonyms.With(group, toStrings(words)).Len() > max(limit, synonyms.Len())
 }

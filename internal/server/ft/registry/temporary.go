@@ -16,17 +16,17 @@ import (
 // of seconds. Replicas leave that decision to their master. In a cluster, the owner of slot 0 drops the index once it
 // is idle on all masters.
 
-// expiry tracks when temporary indexes may expire, in Unix milliseconds. It is written with the gate held exclusively,
-// or by the cron with the gate held.
+// expiry tracks when temporary indexes may expire, in Unix milliseconds. It is written with the global lock (gate) held
+// exclusively, or by the cron with the gate held.
 type expiry struct {
 	next int64 // no index expires before this time, so the cron can skip the check
-	// since is the time when the data was loaded, or when this server was last seen to be a replica. Earlier uses are
-	// unknown, so every index counts as used at that time. It is atomic because commands read it too.
-	since atomic.Int64
+	// resetTime is the time when the data was loaded, or when this server was last seen to be a replica. Earlier uses
+	// are unknown, so every index counts as used at that time. It is atomic because commands read it too.
+	resetTime atomic.Int64
 }
 
-// restart restarts the idle time of all indexes.
-func (x *expiry) restart(now time.Time) { x.since.Store(now.UnixMilli()) }
+// restart resets the idle time of all indexes to zero.
+func (x *expiry) restart(now time.Time) { x.resetTime.Store(now.UnixMilli()) }
 
 // schedule makes the cron recompute the next expiry if sch is temporary. It must be called for each new schema.
 func (x *expiry) schedule(sch *schema.Schema) {
@@ -56,12 +56,12 @@ func (ix *Index) KeepAlive(now time.Time) {
 }
 
 // NoteRemoteUse records that another node used a temporary index at the given Unix time in milliseconds.
-func (ix *Index) NoteRemoteUse(at int64) { ix.lastUse.Store(max(ix.lastUse.Load(), at)) }
+func (ix *Index) NoteRemoteUse(unixMilli int64) { ix.lastUse.Store(max(ix.lastUse.Load(), unixMilli)) }
 
 // deadline returns when a temporary index expires if it stays idle, in Unix milliseconds. The caller must hold the
 // gate.
 func (r *Registry) deadline(ix *Index) int64 {
-	return max(ix.lastUse.Load(), r.expiry.since.Load()) + int64(ix.Newest().Schema.IdleSeconds)*1000
+	return max(ix.lastUse.Load(), r.expiry.resetTime.Load()) + int64(ix.Newest().Schema.IdleSeconds)*1000
 }
 
 // TimeLeft returns the time until a temporary index expires if it stays idle. The caller must hold the gate.

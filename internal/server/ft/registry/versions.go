@@ -12,11 +12,12 @@ import (
 )
 
 // In a cluster, each index (with its synonyms), alias and dictionary has a version; see package catalog. This file
-// keeps the versions consistent with the local definitions. Functions that only read require the gate, and all others
-// require it exclusively.
+// keeps the versions consistent with the local definitions. Functions that only read require the global lock (gate) in
+// shared mode, and all others require it exclusively.
 //
-// Every change to a definition calls touch. When the command ends, Commit stamps the touched names with a new version.
-// The stamps are propagated to the AOF and the replicas after the command:
+// Every change to a definition calls Registry.touch. When the command ends, Commit gives each touched name a new stamp,
+// which consists of a version and a tombstone flag. The stamps are propagated to the AOF and the replicas after the
+// command:
 //
 //	FT.ALTER i SCHEMA ADD n NUMERIC
 //	_FT.APPLY STAMP i <version> <flags> ""
@@ -72,9 +73,9 @@ func (r *Registry) Versioned(h command.Handler) command.Handler {
 // Summary returns the summary of this node's catalog.
 func (r *Registry) Summary() catalog.Summary { return r.catalog.Summary(r.Space.Now()) }
 
-// NextVersion returns a version greater than seen and than every version in the local catalog.
-func (r *Registry) NextVersion(seen catalog.Version) catalog.Version {
-	return catalog.After(max(seen, r.Summary().Clock), r.Space.Now())
+// NextVersion returns a version greater than remoteClock and greater than every version in the local catalog.
+func (r *Registry) NextVersion(remoteClock catalog.Version) catalog.Version {
+	return catalog.After(max(remoteClock, r.Summary().Clock), r.Space.Now())
 }
 
 // Commit assigns a version to the touched names, and returns the records that do the same on a replica.
@@ -99,7 +100,8 @@ func (r *Registry) Commit(version catalog.Version) (records [][][]byte) {
 // Stamp returns the catalog stamp of an index or alias.
 func (r *Registry) Stamp(name string) catalog.Stamp { return r.catalog.Get(catalog.Key{Name: name}) }
 
-// RaiseHorizon raises the catalog's horizon to at least version, and returns the record to propagate.
+// RaiseHorizon raises the catalog's horizon (the version up to which tombstones are discarded) to at least the given
+// version, and returns the record to propagate.
 func (r *Registry) RaiseHorizon(version catalog.Version) (record [][]byte) {
 	r.catalog.SetHorizon(max(version, r.Summary().Horizon))
 	return r.horizonRecord()
@@ -112,8 +114,8 @@ func (r *Registry) horizonRecord() [][]byte {
 // FormatVersion formats a version as a command argument.
 func FormatVersion(v catalog.Version) string { return strconv.FormatUint(uint64(v), 10) }
 
-// StampUnversioned assigns versions, derived from their contents, to definitions that came from a file or a master
-// without one.
+// StampUnversioned assigns versions to the definitions that came from a file or a master without one. Each version is
+// derived from the definition's contents.
 func (r *Registry) StampUnversioned() {
 	for k := range r.touched {
 		if r.isDefined(k) {
@@ -126,7 +128,7 @@ func (r *Registry) StampUnversioned() {
 	clear(r.touched)
 }
 
-// entry returns the catalog entry for a name, made of stamp and the local definition.
+// entry returns the catalog entry for a name, which combines the given stamp with the local definition.
 func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 	e, ix := catalog.Entry{Key: k, Stamp: stamp}, r.byName[k.Name]
 	switch {
@@ -145,7 +147,8 @@ func (r *Registry) entry(k catalog.Key, stamp catalog.Stamp) catalog.Entry {
 }
 
 // OwnershipChanged adjusts the catalog after this node has gained slots or left its cluster. An earlier flush or drop
-// on this node must not remove the indexes of other data. The caller must hold the gate exclusively.
+// on this node must not remove the indexes that cover the new slots, or those of a cluster that the node joins later.
+// The caller must hold the gate exclusively.
 func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 	if gainedSlots { // an earlier FLUSHALL did not apply to the keys of the new slots
 		r.catalog.WithdrawVote()
@@ -157,7 +160,8 @@ func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 }
 
 // logDetached propagates a DETACH record, so that replaying the AOF does not restore the tombstones of a former
-// cluster. Nothing may be propagated while writes are paused, so r.detached then stays set and the cron tries again.
+// cluster. Nothing may be propagated while writes are paused. In that case r.detached stays set, and the cron tries
+// again.
 func (r *Registry) logDetached(w *keyspace.Worker) {
 	switch {
 	case r.IsReplica(): // a replica receives its master's catalog

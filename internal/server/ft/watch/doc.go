@@ -2,14 +2,14 @@
 // a query. The technique is known as prospective search or percolation: each changed document is tested against the
 // stored queries.
 //
-// A watch goes through these steps:
+// A live query is called a watch. It goes through these steps:
 //
-//  1. It is attached to its index, and from then on records the keys that change.
-//  2. An initial search finds the keys that already match, in the background if the index is large.
-//  3. The recorded changes are applied to that result, and the client is subscribed.
-//  4. Each later write tests its document against the query, under the key's lock, and sends a match or unmatch event
+//   - It is attached to its index, and from then on records the keys that change.
+//   - An initial search finds the keys that already match, in the background if the index is large.
+//   - The recorded changes are applied to that result, and the client is subscribed.
+//   - Each later write tests its document against the query, under the key's lock, and sends a match or unmatch event
 //     if the outcome has changed.
 //
-// Clients with the same query share a watch. The cron removes watches without subscribers. In a cluster, a relay merges
-// the events of all masters.
+// Clients with the same query share a watch. The cron removes watches without subscribers. In a cluster, the node that
+// serves the client merges the events of all masters (relay.go).
 package watch

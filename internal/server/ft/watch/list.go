@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/pubsub"
 )
 
-// list is the set of watches on one index, attached to the index as its observer. A list is immutable, so writers of
-// keys read it without a lock; adding or removing a watch replaces it.
+// list is the set of watches (live queries of FT.WATCH) on one index. It is registered as the index's observer. A list
+// is immutable, so commands that write keys can read it without a lock. Adding or removing a watch replaces the list.
 type list struct {
 	manager *Manager
 	index   *registry.Index

@@ -14,12 +14,12 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// A relay extends a watch to all masters of a cluster. It sends FT.WATCH to each master, including this node, over a
-// peer connection. Each master replies with its matching keys and then pushes every change.
+// A relay extends a watch (a live query) to all masters of a cluster. It sends FT.WATCH to each master, including this
+// node, over a peer connection. Each master replies with its matching keys and then pushes every change.
 //
-// The relay tracks the matching keys of each master, and notifies subscribers only when their union changes. So
-// subscribers receive no event when a document merely moves to another master or a replica takes over. After a lost
-// connection, they receive the changes that happened in the meantime.
+// The relay tracks the matching keys of each master, and notifies subscribers only when the union of these sets
+// changes. So subscribers receive no event when a document merely moves to another master or a replica takes over.
+// After a lost connection, they receive the changes that happened in the meantime.
 type relay struct {
 	manager *Manager
 	watch   *watch
@@ -28,7 +28,7 @@ type relay struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc      // called when the watch ends or has no subscribers left
-	links  map[string]*listen.Link // connections by master ID; used only by start and then run
+	links  map[string]*listen.Link // connections by master ID; accessed only by relay.start and later relay.run
 	lost   chan *listen.Link       // receives the connections that have ended
 }
 
@@ -71,8 +71,9 @@ func (r *relay) run() {
 	}
 }
 
-// connect subscribes to each master that has no connection yet. It discards the keys of former masters only once all
-// current masters are connected, because their successors report the same documents.
+// connect subscribes to each master that has no connection yet. It discards the keys of former masters only after all
+// current masters are connected. By then the new masters have reported the same documents, so subscribers see no
+// change.
 func (r *relay) connect() error {
 	all, err := r.manager.peers.Masters()
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"vermilion/internal/server/scatter"
 )
 
-// Manager manages the watches of all indexes.
+// Manager manages the watches (live queries of FT.WATCH) of all indexes.
 type Manager struct {
 	*engine.Engine
 	indexes *registry.Registry
@@ -61,7 +61,7 @@ type InitialSearch struct {
 type watch struct {
 	name string // identifies the watch to clients
 	*Query
-	ended bool   // the index was dropped, replaced or rebuilt; written with the gate held exclusively
+	ended bool   // the index was dropped, replaced or rebuilt; written with the global lock (gate) held exclusively
 	relay *relay // nil if the watch covers only this node's documents
 
 	tooCostly atomic.Bool // see endCostly; written under Manager.mu
@@ -72,8 +72,8 @@ type watch struct {
 	pending map[string]bool
 }
 
-// Subscribe subscribes the session to a watch for q, which it creates if necessary, and replies to the FT.WATCH command
-// in c. The reply may be deferred. The caller must hold the gate.
+// Subscribe subscribes the session to a watch for q, creating the watch if necessary, and replies to the FT.WATCH
+// command in c. The reply may be deferred. The caller must hold the gate.
 func (m *Manager) Subscribe(
 	session *engine.Session, c *command.Ctx, ix *registry.Index, q *Query, initial InitialSearch,
 ) {
@@ -111,9 +111,9 @@ func (m *Manager) Subscribe(
 		}
 		err := find()
 		answer(func() []byte {
-			to := resp.Writer{}
-			m.start(session, ix, w, err, &to)
-			return to.Buf
+			out := resp.Writer{}
+			m.start(session, ix, w, err, &out)
+			return out.Buf
 		})
 		session.Post(func() { m.removeUnstarted(ix, w) })
 	}()
@@ -130,18 +130,19 @@ func (w *watch) loadMatches(initial InitialSearch) error {
 	return err
 }
 
-// confirm replies with the name of the watch. Another cluster node also receives the matching keys.
-func (w *watch) confirm(session *engine.Session, to *resp.Writer) {
+// confirm replies with the name of the watch. If the client is another cluster node, the reply also lists the matching
+// keys.
+func (w *watch) confirm(session *engine.Session, out *resp.Writer) {
 	if !session.Auth.Peer {
-		to.BulkString(w.name)
+		out.BulkString(w.name)
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	to.Array(1 + len(w.keys.names))
-	to.BulkString(w.name)
+	out.Array(1 + len(w.keys.names))
+	out.BulkString(w.name)
 	for key := range w.keys.names {
-		to.BulkString(key)
+		out.BulkString(key)
 	}
 }
 
@@ -177,9 +178,9 @@ func (m *Manager) addWatch(ix *registry.Index, w *watch) {
 }
 
 // start finishes the creation of a watch: it subscribes the session and writes the reply. err is the result of the
-// initial search. If that failed, or the index no longer exists, start removes the watch instead. It runs on the
-// session's event loop with the gate held.
-func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, err error, to *resp.Writer) {
+// initial search. If the search failed, or the index no longer exists, the watch is removed instead. The caller must be
+// on the session's event loop and hold the gate.
+func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, err error, out *resp.Writer) {
 	if w.ended {
 		err = query.Error(registry.ErrNoIndex(ix.Name))
 	} else if !m.mayWatch(session.User, w.name) { // the user's ACL rules may have changed during the search
@@ -187,14 +188,14 @@ func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, e
 	}
 	if err != nil {
 		m.removeUnstarted(ix, w)
-		to.Error(err.Error())
+		out.Error(err.Error())
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if w.tooCostly.Load() {
 		m.removeWatches(ix, func(other *watch) bool { return other == w })
-		to.Error(errTooCostly)
+		out.Error(errTooCostly)
 		return
 	}
 	m.broker.Watch(session, w.name)
@@ -204,7 +205,7 @@ func (m *Manager) start(session *engine.Session, ix *registry.Index, w *watch, e
 	}
 	w.pending = nil
 	w.mu.Unlock()
-	w.confirm(session, to)
+	w.confirm(session, out)
 }
 
 // removeUnstarted removes a watch if it has not started, for example because its client disconnected.
@@ -259,7 +260,8 @@ func (w *watch) size() int64 {
 	return sum
 }
 
-// update records whether a key matches. If changed is true, subscribers must be sent the event.
+// update records whether a key matches. If the result differs from the previous one, it returns true and the event to
+// send to the subscribers.
 func (w *watch) update(key []byte, matches bool) (event pubsub.Event, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -294,8 +296,8 @@ func (m *Manager) mayWatch(u *acl.User, name string) bool {
 // errTooCostly is the reason that endCostly sends to subscribers.
 const errTooCostly = "The query takes too much work to be compared with each change"
 
-// endCostly ends a watch whose query has exceeded its budget on a document. Skipping the document would leave the
-// subscribers with a wrong result. The cron removes the watch once its subscribers are gone.
+// endCostly ends a watch whose query has exceeded its work limit on a document. Merely skipping the document would
+// leave the subscribers with a wrong result. The cron removes the watch once its subscribers are gone.
 func (m *Manager) endCostly(w *watch) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
