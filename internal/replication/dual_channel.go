@@ -117,8 +117,8 @@ func (h *SnapshotHandshake) parseSnapshotStart(line string) (o Outcome) {
 	return o
 }
 
-// StreamRequest returns the commands to send to a Valkey master on the main channel after the RDB channel's handshake
-// has produced o. The expected replies are any non-error line, followed by +CONTINUE.
+// StreamRequest returns the commands to send to a Valkey master on the main channel. o is the outcome of the RDB
+// channel's handshake. The expected replies are any non-error line, followed by +CONTINUE.
 func (o *Outcome) StreamRequest() [][]string {
 	return [][]string{
 		{"REPLCONF", "set-rdb-client-id", strconv.FormatInt(o.Client, 10)},

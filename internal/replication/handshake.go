@@ -30,9 +30,10 @@ type Handshake struct {
 	RDBVersion     int    // the newest Redis RDB version that this server supports
 	IP             string // replica-announce-ip
 	Node           string // this server's cluster node ID, which the master needs to request a failover; or ""
-	Redis, Valkey  bool   // offer the Redis or Valkey variant of dual-channel replication
+	Redis, Valkey  bool   // whether to offer the Redis and Valkey variants of dual-channel replication
 
-	// CanResume is true if this server has the first Offset bytes of the stream with the replication ID ID.
+	// CanResume is true if this server can attempt a partial resynchronization. ID and Offset are then its replication
+	// ID and offset.
 	CanResume bool
 	ID        string
 	Offset    int64
@@ -71,8 +72,8 @@ type Outcome struct {
 	Offset   int64  // replication offset of the snapshot; -1 if the master did not report it
 	SendSync bool   // the snapshot must be requested with SYNC
 
-	// DualChannel is the variant to use if the snapshot comes over a second connection. With a Redis master, Client is
-	// the client ID of this connection.
+	// DualChannel is the dual-channel variant to use, or SingleChannel if the snapshot comes over this connection. With
+	// a Redis master, Client is the client ID of this connection.
 	DualChannel DualChannel
 	Client      int64
 }

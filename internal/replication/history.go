@@ -32,12 +32,13 @@ type History struct {
 // NewHistory returns a history with a new ID and no previous ID.
 func NewHistory() History { return History{ID: NewID(), PrevID: NoID, PrevEnd: -1} }
 
-// withID returns the history of the stream after it switches to the replication ID id at offset.
+// withID returns the history that results from switching to a new replication ID at the given offset.
 func (h History) withID(id string, offset int64) History {
 	return History{ID: id, PrevID: h.ID, PrevEnd: offset}
 }
 
-// HasPrefix reports whether the first offset bytes of the stream id are also a prefix of this stream.
+// HasPrefix reports whether this stream is identical, up to the given offset, to the stream with the given replication
+// ID.
 func (h History) HasPrefix(id string, offset int64) bool {
 	return strings.EqualFold(id, h.ID) || strings.EqualFold(id, h.PrevID) && offset <= h.PrevEnd
 }

@@ -29,40 +29,41 @@ func ParsePayload(line string) (p Payload, ok bool) {
 	return Payload{Size: size}, err == nil && size >= 0
 }
 
-// Reader returns a reader for the snapshot that in carries. It never reads past the end of the snapshot. With an end
-// marker, this holds because the master sends nothing after the marker until the replica acknowledges the snapshot.
-func (p Payload) Reader(in io.Reader) io.Reader {
+// Reader returns a reader that reads the snapshot from src. It never reads past the end of the snapshot. With an end
+// marker, that is possible because the master sends nothing after the marker until the replica acknowledges the
+// snapshot.
+func (p Payload) Reader(src io.Reader) io.Reader {
 	if p.Mark == "" {
-		return &sizedReader{in: in, left: p.Size}
+		return &sizedReader{src: src, remaining: p.Size}
 	}
-	return &markedReader{in: in, mark: []byte(p.Mark)}
+	return &markedReader{src: src, mark: []byte(p.Mark)}
 }
 
-// sizedReader reads exactly left bytes. A premature EOF is an error.
+// sizedReader reads a snapshot of known size. A premature EOF is an error.
 type sizedReader struct {
-	in   io.Reader
-	left int64
+	src       io.Reader
+	remaining int64
 }
 
 func (r *sizedReader) Read(p []byte) (n int, err error) {
-	if r.left == 0 {
+	if r.remaining == 0 {
 		return 0, io.EOF
 	}
-	n, err = r.in.Read(p[:min(int64(len(p)), r.left)])
-	r.left -= int64(n)
-	if err == io.EOF && r.left > 0 {
+	n, err = r.src.Read(p[:min(int64(len(p)), r.remaining)])
+	r.remaining -= int64(n)
+	if err == io.EOF && r.remaining > 0 {
 		err = io.ErrUnexpectedEOF
 	}
 	return n, err
 }
 
-// markedReader reads up to an end marker. It holds back the bytes that could be the start of the marker until more data
-// arrives.
+// markedReader reads a snapshot up to its end marker. It holds back the bytes that could be the start of the marker
+// until more data arrives.
 type markedReader struct {
-	in    io.Reader
+	src   io.Reader
 	mark  []byte
 	buf   [64 << 10]byte
-	start int // buf[start:end] has been read from in but not yet returned
+	start int // buf[start:end] has been read from src but not yet returned
 	end   int
 	done  bool
 	err   error
@@ -93,7 +94,7 @@ func (r *markedReader) Read(p []byte) (n int, err error) {
 func (r *markedReader) fill() {
 	r.end = copy(r.buf[:], r.buf[r.start:r.end])
 	r.start = 0
-	n, err := r.in.Read(r.buf[r.end:])
+	n, err := r.src.Read(r.buf[r.end:])
 	r.end += n
 	r.err = err
 	if bytes.HasSuffix(r.buf[:r.end], r.mark) {

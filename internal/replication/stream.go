@@ -112,7 +112,7 @@ func (s *Stream) ResetHistory() {
 	s.mu.Unlock()
 }
 
-// Restart resets the stream to history and offset, with an empty backlog. It panics if a Reader is open.
+// Restart resets the stream to the given history and offset, with an empty backlog. It panics if a Reader is open.
 func (s *Stream) Restart(history History, offset int64) {
 	s.mu.Lock()
 	active := s.active
@@ -170,11 +170,11 @@ func (s *Stream) trim() {
 	if !s.active || s.offset-s.first <= s.backlogSize {
 		return
 	}
-	need := s.offset - s.backlogSize
+	keepFrom := s.offset - s.backlogSize
 	for _, r := range s.readers {
-		need = min(need, r.pos)
+		keepFrom = min(keepFrom, r.pos)
 	}
-	s.first = max(s.first, need)
+	s.first = max(s.first, keepFrom)
 	drop := int((s.first - s.base) / blockSize)
 	if drop == 0 {
 		return
@@ -184,8 +184,8 @@ func (s *Stream) trim() {
 	s.base += int64(drop) * blockSize
 }
 
-// ReaderAt returns a reader for a replica that has the first offset bytes of the stream id. ok is false if those bytes
-// are not a prefix of this stream, or if the following bytes are no longer in the backlog.
+// ReaderAt returns a reader for a replica that resumes at the given replication ID and offset. ok is false if the
+// replica's history differs from this stream's, or if the data after the offset is no longer in the backlog.
 func (s *Stream) ReaderAt(id string, offset int64) (r *Reader, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -487,8 +487,8 @@ func (w *world) beginRewrite() {
 
 func (w *world) endRewrite() {
 	defer func() { w.rewrite = nil }()
-	rdb := w.rng.IntN(2) == 0
-	if w.rng.IntN(4) == 0 || !w.writeBase(rdb) {
+	isRDB := w.rng.IntN(2) == 0
+	if w.rng.IntN(4) == 0 || !w.writeBase(isRDB) {
 		w.logf("abort")
 		w.rewrite.Abort()
 		if w.waiting {
@@ -497,7 +497,7 @@ func (w *world) endRewrite() {
 		return
 	}
 	committed := w.records
-	err := w.rewrite.Commit("temp-base", rdb)
+	err := w.rewrite.Commit("temp-base", isRDB)
 	w.logf("commit: %v", err)
 	switch {
 	case err == nil && w.waiting:
@@ -508,13 +508,13 @@ func (w *world) endRewrite() {
 	}
 }
 
-func (w *world) writeBase(rdb bool) bool {
+func (w *world) writeBase(isRDB bool) bool {
 	f, err := w.fs.OpenFile("temp-base", os.O_WRONLY|os.O_TRUNC|os.O_CREATE, 0o644)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	if rdb {
+	if isRDB {
 		_, err = fmt.Fprintf(f, "REDIS%020d", w.baseAt)
 	} else {
 		number := strconv.Itoa(w.baseAt)

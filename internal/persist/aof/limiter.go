@@ -6,8 +6,8 @@ const (
 )
 
 // Limiter applies exponential backoff to automatic rewrites that keep failing, because each attempt leaves an extra
-// incr file. After three consecutive failures it waits one minute, and doubles the delay up to an hour. The zero value
-// is ready to use. A Limiter is not safe for concurrent use.
+// incremental AOF file. After three consecutive failures it waits one minute, and doubles the delay up to an hour. The
+// zero value is ready to use. A Limiter is not safe for concurrent use.
 type Limiter struct {
 	failures  int
 	minutes   int   // the last delay
@@ -20,8 +20,9 @@ func (l *Limiter) Failed() { l.failures++ }
 // Reset clears the failure count. It is called after a success or when a user requests a rewrite.
 func (l *Limiter) Reset() { l.failures = 0 }
 
-// Limited reports whether an automatic rewrite must wait at the Unix time now, in seconds. If this call starts a new
-// delay, minutes is its length, for the caller to log. Otherwise minutes is 0.
+// Limited reports whether an automatic rewrite must be delayed. now is the current Unix time in seconds. If this call
+// starts a new delay, it also returns the length of the delay in minutes, for the caller to log; otherwise it returns 0
+// minutes.
 func (l *Limiter) Limited(now int64) (limited bool, minutes int) {
 	if l.failures < limiterFailures {
 		l.minutes, l.notBefore = 0, 0

@@ -32,7 +32,7 @@ type Handler struct {
 	// Now is the clock for the durations in log messages.
 	Now func() time.Time
 
-	// a corrupt tail shorter than this many bytes is truncated (aof-load-corrupt-tail-max-size); 0 disables this
+	// CorruptTail is aof-load-corrupt-tail-max-size. A corrupt tail of fewer bytes is truncated, so 0 never truncates.
 	CorruptTail int64
 }
 
@@ -147,17 +147,18 @@ func (s *Set) loadFile(h *Handler, info Info, loadTruncated bool) Outcome {
 type loader struct {
 	*Set
 	*Handler
-	name     string
-	valid    int64 // offset after the last complete command, or before the open MULTI
-	reported int64 // offset last reported to Progress
-	command  []byte
+	name        string
+	validOffset int64 // offset after the last complete command, or before an unfinished MULTI
+	reported    int64 // offset last reported to Progress
+	command     []byte
 }
 
+// load replays the file. It returns nil if the file ends cleanly.
 func (l *loader) load(f fsys.File) error {
 	if err := l.preamble(f); err != nil {
 		return err
 	}
-	r := NewReader(f, l.valid)
+	r := NewReader(f, l.validOffset)
 	inMulti := false
 	for n := 1; ; n++ {
 		args, err := r.Next()
@@ -183,7 +184,7 @@ func (l *loader) load(f fsys.File) error {
 			inMulti = false
 		}
 		if !inMulti {
-			l.valid = r.Offset()
+			l.validOffset = r.Offset()
 		}
 		if n%progressInterval == 0 {
 			l.progress(r.Offset())
@@ -215,14 +216,14 @@ func (l *loader) preamble(f fsys.File) error {
 			return err
 		}
 	}
-	_, err = f.Seek(l.valid, io.SeekStart)
+	_, err = f.Seek(l.validOffset, io.SeekStart)
 	return err
 }
 
 func (l *loader) loadPreamble(f fsys.File) error {
-	old := l.name == l.FileName // a single-file AOF, in which commands follow the preamble
+	singleFile := l.name == l.FileName // a single-file AOF, in which commands follow the preamble
 	what := "base file"
-	if old {
+	if singleFile {
 		l.Logf(logfile.Notice, "Reading RDB preamble from AOF file...")
 		what = "preamble of the AOF file"
 	} else {
@@ -234,21 +235,21 @@ func (l *loader) loadPreamble(f fsys.File) error {
 	size, err := l.Preamble(l.name, f)
 	if err != nil {
 		l.Logf(logfile.Warning, "Error reading the RDB %s %s, AOF loading aborted", what, l.name)
-		// Drop the error's identity, so that a corrupt preamble is never mistaken for a tail to truncate.
+		// Do not wrap the error, so that a corrupt preamble is never mistaken for a tail to truncate.
 		return errors.New(err.Error())
 	}
-	l.valid = size
+	l.validOffset = size
 	l.progress(size)
-	if old {
+	if singleFile {
 		l.Logf(logfile.Notice, "Reading the remaining AOF tail...")
 	}
 	return nil
 }
 
-// handleTruncatedTail truncates the file after its last complete command if allowed is true, and fails the load
+// handleTruncatedTail truncates the file after its last complete command if mayTruncate is true, and fails the load
 // otherwise.
-func (l *loader) handleTruncatedTail(allowed bool) Outcome {
-	if allowed {
+func (l *loader) handleTruncatedTail(mayTruncate bool) Outcome {
+	if mayTruncate {
 		l.Logf(logfile.Warning, "!!! Warning: short read while loading the AOF file %s!!!", l.name)
 		if l.truncate("aof-load-truncated", "") {
 			return Truncated
@@ -265,7 +266,7 @@ func (l *loader) handleTruncatedTail(allowed bool) Outcome {
 func (l *loader) handleCorruptTail(f fsys.File) Outcome {
 	rest := int64(math.MaxInt64)
 	if stat, err := f.Stat(); err == nil {
-		rest = stat.Size() - l.valid
+		rest = stat.Size() - l.validOffset
 	}
 	if rest < l.CorruptTail {
 		l.Logf(logfile.Warning, "!!! Warning: corrupt AOF file tail!!!")
@@ -275,21 +276,22 @@ func (l *loader) handleCorruptTail(f fsys.File) Outcome {
 	}
 	l.Logf(logfile.Warning, "Bad file format reading the append only file %s at offset %d. make a backup of your AOF "+
 		"file, then use ./redis-check-aof --fix <filename.manifest>. Alternatively you can set the "+
-		"'aof-load-corrupt-tail-max-size' configuration option to %d and restart the server.", l.name, l.valid, rest+1)
+		"'aof-load-corrupt-tail-max-size' configuration option to %d and restart the server.", l.name, l.validOffset,
+		rest+1)
 	return Failed
 }
 
-// truncate truncates the file after its last complete command. parameter names the setting that allows this, for the
-// log. A backup is not modified; the rest of it is just ignored.
-func (l *loader) truncate(parameter, rest string) (ok bool) {
+// truncate truncates the file after its last complete command. configName is the setting that allows this, and
+// logSuffix is extra text; both appear in the log. A backup is never modified, so its tail is only ignored.
+func (l *loader) truncate(configName, logSuffix string) (ok bool) {
 	if !l.backup {
-		l.Logf(logfile.Warning, "!!! Truncating the AOF %s at offset %d%s !!!", l.name, l.valid, rest)
-		if err := l.FS.Truncate(l.path(l.name), l.valid); err != nil {
+		l.Logf(logfile.Warning, "!!! Truncating the AOF %s at offset %d%s !!!", l.name, l.validOffset, logSuffix)
+		if err := l.FS.Truncate(l.path(l.name), l.validOffset); err != nil {
 			l.Logf(logfile.Warning, "Error truncating the AOF file %s: %s", l.name, logfile.Strerror(err))
 			return false
 		}
 	}
-	l.Logf(logfile.Warning, "AOF %s loaded anyway because %s is enabled", l.name, parameter)
-	l.progress(l.valid)
+	l.Logf(logfile.Warning, "AOF %s loaded anyway because %s is enabled", l.name, configName)
+	l.progress(l.validOffset)
 	return true
 }

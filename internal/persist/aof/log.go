@@ -43,10 +43,10 @@ const (
 	maxSpareBuffer    = 1 << 20 // larger buffers are released instead of reused
 	writeErrorLogRate = 30      // minimum seconds between log messages about write errors
 	maxPostponed      = 2       // seconds for which a running sync may postpone writing
-	maxQuickWrite     = 1 << 20 // bytes that an event loop writes itself, which takes under a millisecond
+	maxQuickWrite     = 1 << 20 // the most bytes that Flush writes on an event loop, which takes under a millisecond
 )
 
-// Log appends to the last incr file of a Set. It is safe for concurrent use.
+// Log appends to the last incremental (incr) file of a Set. It is safe for concurrent use.
 //
 // A position is the number of bytes appended since the Log was opened, including timestamp annotations. Positions are
 // meaningful only relative to each other.
@@ -58,10 +58,10 @@ type Log struct {
 	acked     atomic.Int64 // see Acked
 	failing   atomic.Bool  // writeErr or syncErr is set
 
-	mu      sync.Mutex
-	work    sync.Cond // signaled when the writer goroutine may have work
-	queue   sync.Cond // signaled when a job is added or the Log is closed
-	changed sync.Cond // broadcast when any of the state below changes
+	mu        sync.Mutex
+	workReady sync.Cond // signaled when the writer goroutine may have work
+	jobReady  sync.Cond // signaled when a job is added or the Log is closed
+	changed   sync.Cond // broadcast when any of the state below changes
 	Settings
 	buf            []byte // records waiting to be written
 	spare          []byte // empty buffer that replaces buf at the next write
@@ -69,48 +69,49 @@ type Log struct {
 	appended       int64  // position of the end of buf
 	written        int64  // position of the end of the file
 	synced         int64  // position up to which the file has been fsynced
-	awaited        int64  // position that must be written before replies are sent, if appendfsync is not always
+	awaited        int64  // unless appendfsync is always, replies wait until this position is written
 	file           fsys.File
 	size           int64    // size of file
 	baseSize       int64    // total size of the earlier files
 	busy           bool     // a goroutine is writing to the file without holding mu
-	slow           bool     // the operation in progress may block on the disk
+	slow           bool     // the write in progress may block on the disk, so Flush must not wait for it
 	draining       int      // number of Drain calls in progress
-	pendingRewrite *Rewrite // a rewrite for which the writer goroutine has yet to switch files
+	pendingRewrite *Rewrite // a rewrite that is waiting for the writer goroutine to switch files
 	rewriting      bool     // a Rewrite is in progress
 	closing        bool
 	closed         bool
 
 	now            int64         // Unix time in seconds of the last Tick
-	ticked         time.Time     // time of the last Tick
-	pause          time.Duration // interval until the next Tick
+	lastTick       time.Time     // time of the last Tick
+	tickInterval   time.Duration // interval until the next Tick
 	lastSync       time.Time     // time of the Tick before the last sync started
 	tick           int64         // number of Ticks
-	stamped        int64         // Unix time of the last timestamp annotation
+	lastTimestamp  int64         // Unix time of the last timestamp annotation
 	postponedSince int64         // Unix time since which writing has been postponed by a sync, or 0
 	background     bool          // a snapshot or rewrite is writing to disk
 	delayedSyncs   int64
 	rewriteBase    int64 // total size after the last rewrite
 
 	writeErr    error // error of the last write, or nil
-	retryTick   int64 // the value of tick from which a failed write is retried
+	retryTick   int64 // a failed write is retried when tick reaches this value
 	errorLogged int64 // Unix time at which a write error was last logged
 	syncErr     error // error of the last sync, or nil
 	fatal       *FatalError
 
-	missingFile string // an AOF file that the last check found deleted, or ""
+	missingFile string // an AOF file that was missing at the last check, or ""
 
 	jobs    []job // queue of the syncing goroutine
 	syncing int   // number of sync jobs, including the running one
-	ended   sync.WaitGroup
+	wg      sync.WaitGroup
 }
 
-// A job is a task for the syncing goroutine. By default it syncs file, which makes the log durable up to the position
-// upTo. If close is set it closes file instead, and if checkFiles is set it checks that all AOF files still exist.
+// A job is a task for the syncing goroutine. By default the task is to fsync the file, which makes the log durable up
+// to the position upTo. If closeFile is set, the task is to close the file. If checkFiles is set, it is to check that
+// all AOF files still exist.
 type job struct {
 	file       fsys.File
 	upTo       int64
-	close      bool
+	closeFile  bool
 	checkFiles bool
 }
 
@@ -126,10 +127,10 @@ func (e *FatalError) Error() string { return e.Text }
 func (e *FatalError) Unwrap() error { return e.Err }
 
 // Open starts appending at server startup, after Load. If the Set is empty, Open calls writeBase to write the first
-// base file; rdb selects the file's extension. Open syncs all files of the Set, so that the loaded data is as durable
+// base file, whose extension depends on isRDB. Open syncs all files of the Set, so that the loaded data is as durable
 // as later appends. It also removes temporary and history files left by an earlier process.
-func (s *Set) Open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*Log, error) {
-	l, err := s.open(opt, rdb, writeBase)
+func (s *Set) Open(opt LogOptions, isRDB bool, writeBase func(fsys.File) error) (*Log, error) {
+	l, err := s.open(opt, isRDB, writeBase)
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func (s *Set) Open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*
 	return l, nil
 }
 
-func (s *Set) open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*Log, error) {
+func (s *Set) open(opt LogOptions, isRDB bool, writeBase func(fsys.File) error) (*Log, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.makeDir(); err != nil {
@@ -148,7 +149,7 @@ func (s *Set) open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*
 	}
 	next := s.manifest.clone()
 	if next.empty() {
-		if err := s.createBase(&next, rdb, writeBase); err != nil {
+		if err := s.createBase(&next, isRDB, writeBase); err != nil {
 			return nil, err
 		}
 	}
@@ -179,11 +180,11 @@ func (s *Set) open(opt LogOptions, rdb bool, writeBase func(fsys.File) error) (*
 	return l, nil
 }
 
-// openLast syncs the files that next lists, installs next as the manifest if changed is set, and starts a Log on f, the
-// last file.
-func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File) (*Log, error) {
-	var before int64 // total size of all files except the last
-	files := next.files()
+// openLast syncs the files that the manifest m lists, and starts a Log that appends to f, the last of those files. If
+// manifestChanged is set, it also installs m as the new manifest.
+func (s *Set) openLast(opt LogOptions, m Manifest, manifestChanged bool, f fsys.File) (*Log, error) {
+	var earlierSize int64 // total size of all files except the last
+	files := m.files()
 	for _, info := range files {
 		if err := fsys.SyncFile(s.FS, s.path(info.Name)); err != nil {
 			s.Logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
@@ -195,10 +196,10 @@ func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File)
 		if err != nil {
 			return nil, err
 		}
-		before += size
+		earlierSize += size
 	}
-	if changed {
-		if err := s.replaceManifest(next); err != nil {
+	if manifestChanged {
+		if err := s.replaceManifest(m); err != nil {
 			return nil, err
 		}
 	}
@@ -210,16 +211,16 @@ func (s *Set) openLast(opt LogOptions, next Manifest, changed bool, f fsys.File)
 		return nil, err
 	}
 	l := newLog(s, opt, f)
-	l.size, l.baseSize = info.Size(), before
-	if next.Base != nil {
-		l.rewriteBase, _ = s.size(next.Base.Name)
+	l.size, l.baseSize = info.Size(), earlierSize
+	if m.Base != nil {
+		l.rewriteBase, _ = s.size(m.Base.Name)
 	}
 	l.start()
 	return l, nil
 }
 
-// createBase writes the first base file of an empty Set and lists it in next.
-func (s *Set) createBase(next *Manifest, rdb bool, writeBase func(fsys.File) error) error {
+// createBase writes the first base file of an empty Set and adds it to the manifest m.
+func (s *Set) createBase(m *Manifest, isRDB bool, writeBase func(fsys.File) error) error {
 	temp := s.parentPath(tempBaseName(os.Getpid()))
 	f, err := s.FS.OpenFile(temp, os.O_RDWR|os.O_TRUNC|os.O_CREATE, 0o644)
 	if err != nil {
@@ -239,7 +240,7 @@ func (s *Set) createBase(next *Manifest, rdb bool, writeBase func(fsys.File) err
 		_ = s.FS.Remove(temp)
 		return err
 	}
-	base := next.newBase(s.FileName, rdb)
+	base := m.newBase(s.FileName, isRDB)
 	if err := s.FS.Rename(temp, s.path(base.Name)); err != nil {
 		s.Logf(logfile.Warning, "Error moving temp append only file on the final destination: %s",
 			logfile.Strerror(err))
@@ -254,7 +255,7 @@ func (s *Set) createBase(next *Manifest, rdb bool, writeBase func(fsys.File) err
 func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 	l := &Log{
 		set: s, notify: opt.Notify, onFailing: opt.Failing, Settings: opt.Settings, file: f,
-		now: opt.Now.Unix(), ticked: opt.Now, lastSync: opt.Now,
+		now: opt.Now.Unix(), lastTick: opt.Now, lastSync: opt.Now,
 	}
 	l.maxBuffer = opt.MaxBuffer
 	if l.maxBuffer == 0 {
@@ -267,13 +268,13 @@ func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 		l.notify = func() {}
 	}
 	l.errorLogged = math.MinInt64 / 2 // ensures that the first error is logged
-	l.work.L, l.queue.L, l.changed.L = &l.mu, &l.mu, &l.mu
+	l.workReady.L, l.jobReady.L, l.changed.L = &l.mu, &l.mu, &l.mu
 	return l
 }
 
 func (l *Log) start() {
 	l.updateAcked()
-	l.ended.Add(2)
+	l.wg.Add(2)
 	go crash.Guarded(l.runWriter)()
 	go crash.Guarded(l.runSyncer)()
 }
@@ -290,13 +291,13 @@ func (l *Log) Append(record []byte) (position int64) {
 		l.wakeWriter()
 		l.changed.Wait()
 	}
-	if l.Timestamps && l.stamped < l.now {
-		l.stamped = l.now
-		before := len(l.buf)
+	if l.Timestamps && l.lastTimestamp < l.now {
+		l.lastTimestamp = l.now
+		prevLen := len(l.buf)
 		l.buf = append(l.buf, "#TS:"...)
 		l.buf = strconv.AppendInt(l.buf, l.now, 10)
 		l.buf = append(l.buf, '\r', '\n')
-		l.appended += int64(len(l.buf) - before)
+		l.appended += int64(len(l.buf) - prevLen)
 	}
 	l.buf = append(l.buf, record...)
 	l.appended += int64(len(record))
@@ -339,16 +340,16 @@ func (l *Log) Flush() {
 	}
 }
 
-// Tick supplies the current time. The server's cron calls it several times a second, and pause is the interval until
-// the next call. Tick triggers the time-based work: the sync of appendfsync everysec, postponed writes, and retries
-// after an error.
-func (l *Log) Tick(now time.Time, pause time.Duration) {
+// Tick supplies the current time and the interval until the next Tick. The server's cron calls it several times a
+// second. Tick triggers the time-based work: the sync of appendfsync everysec, postponed writes, and retries after an
+// error.
+func (l *Log) Tick(now time.Time, interval time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
 		l.addJob(job{checkFiles: true})
 	}
-	l.now, l.ticked, l.pause = now.Unix(), now, pause
+	l.now, l.lastTick, l.tickInterval = now.Unix(), now, interval
 	l.tick++
 	l.wakeWriter()
 }
@@ -361,9 +362,12 @@ func (l *Log) MissingFile() string {
 	return l.missingFile
 }
 
-// Acked returns the position up to which replies may be sent. With appendfsync always, that is the synced position, or
-// the written position while no-appendfsync-on-rewrite suspends syncing. With other policies, it is the written
-// position while replies have to wait for a write (see Flush), and math.MaxInt64 otherwise.
+// Acked returns the position up to which replies may be sent:
+//
+//   - With appendfsync always, it is the synced position. While no-appendfsync-on-rewrite suspends syncing, it is the
+//     written position instead.
+//   - With the other policies, it is normally math.MaxInt64. While replies have to wait for a write (see Flush), it is
+//     the written position.
 func (l *Log) Acked() int64 { return l.acked.Load() }
 
 // Synced returns the position up to which the log has been fsynced.
@@ -373,7 +377,7 @@ func (l *Log) Synced() int64 {
 	return l.synced
 }
 
-// updateAcked recomputes the result of Acked. The caller must hold mu.
+// updateAcked recomputes the value that Acked returns. The caller must hold mu.
 func (l *Log) updateAcked() {
 	switch {
 	case l.Fsync != config.FsyncAlways && l.written >= l.awaited:
@@ -397,7 +401,7 @@ func (l *Log) Configure(s Settings) {
 	l.wakeWriter()
 }
 
-// SetBackground sets whether a snapshot or rewrite is writing to disk, for no-appendfsync-on-rewrite.
+// SetBackground records whether a snapshot or rewrite is writing to disk, for no-appendfsync-on-rewrite.
 func (l *Log) SetBackground(on bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -485,7 +489,7 @@ func (l *Log) Close() error {
 	l.wakeWriter()
 	l.changed.Broadcast()
 	l.mu.Unlock()
-	l.ended.Wait()
+	l.wg.Wait()
 
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -39,7 +39,7 @@ type Offset struct {
 	Known bool
 }
 
-// Manifest lists the files of an AOF.
+// Manifest lists the files of a multi-part AOF: a base file, and incremental (incr) files with the later writes.
 type Manifest struct {
 	Base    *Info // nil if there is no base file
 	History []Info
@@ -104,7 +104,7 @@ func ParseManifest(r io.Reader) (Manifest, error) {
 	}
 }
 
-// add parses a line and adds its file to m. It returns the reason why the line is invalid, or "".
+// add parses a line and adds its file to m. If the line is invalid, add returns the reason; otherwise it returns "".
 func (m *Manifest) add(line string) (reason string) {
 	const invalid = "Invalid AOF manifest file format"
 	words, ok := words.Strings(line)
@@ -113,7 +113,7 @@ func (m *Manifest) add(line string) (reason string) {
 		return invalid
 	}
 	var info Info
-	named := false
+	hasName := false
 	for i := 0; i < len(words); i += 2 {
 		value, _, _ := strings.Cut(words[i+1], "\x00")
 		switch strings.ToLower(words[i]) {
@@ -121,7 +121,7 @@ func (m *Manifest) add(line string) (reason string) {
 			if strings.ContainsAny(value, `/\`) {
 				return "File can't be a path, just a filename"
 			}
-			info.Name, named = value, true
+			info.Name, hasName = value, true
 		case "seq":
 			info.Seq = leadingInt(value)
 		case "type":
@@ -135,7 +135,7 @@ func (m *Manifest) add(line string) (reason string) {
 			info.End = parseOffset(value)
 		}
 	}
-	if !named || info.Seq == 0 || info.Type == 0 {
+	if !hasName || info.Seq == 0 || info.Type == 0 {
 		return invalid
 	}
 	return m.insert(info)
@@ -254,11 +254,11 @@ func (m *Manifest) files() []Info {
 	return append([]Info{*m.Base}, m.Incr...)
 }
 
-// newBase moves the base file to the history and lists a new one. It avoids names that are in the history, because
-// those files are about to be removed.
-func (m *Manifest) newBase(filename string, rdb bool) Info {
+// newBase moves the current base file to the history and lists a new base file. It avoids file names that are in the
+// history, because those files are about to be removed.
+func (m *Manifest) newBase(filename string, isRDB bool) Info {
 	format := ".aof"
-	if rdb {
+	if isRDB {
 		format = ".rdb"
 	}
 	seq := int64(0)
@@ -266,8 +266,8 @@ func (m *Manifest) newBase(filename string, rdb bool) Info {
 		seq = m.Base.Seq
 		m.moveToHistory(*m.Base)
 	}
-	seq = m.unusedSeq(seq, func(seq int64) string { return numbered(filename, seq, ".base", format) })
-	m.Base = &Info{Name: numbered(filename, seq, ".base", format), Seq: seq, Type: Base}
+	seq = m.unusedSeq(seq, func(seq int64) string { return numberedName(filename, seq, ".base", format) })
+	m.Base = &Info{Name: numberedName(filename, seq, ".base", format), Seq: seq, Type: Base}
 	return *m.Base
 }
 
@@ -277,14 +277,15 @@ func (m *Manifest) moveToHistory(info Info) {
 	m.History = slices.Insert(m.History, 0, info)
 }
 
-// newIncr lists a new incr file that starts at the replication offset start.
-func (m *Manifest) newIncr(filename string, start int64) Info {
+// newIncr lists a new incr file that starts at the given replication offset.
+func (m *Manifest) newIncr(filename string, startOffset int64) Info {
 	seq := int64(0)
 	if last := m.last(); last != nil {
 		seq = last.Seq
 	}
-	seq = m.unusedSeq(seq, func(seq int64) string { return numbered(filename, seq, ".incr", ".aof") })
-	info := Info{Name: numbered(filename, seq, ".incr", ".aof"), Seq: seq, Type: Incr, Start: Offset{start, true}}
+	seq = m.unusedSeq(seq, func(seq int64) string { return numberedName(filename, seq, ".incr", ".aof") })
+	info := Info{Name: numberedName(filename, seq, ".incr", ".aof"), Seq: seq, Type: Incr,
+		Start: Offset{startOffset, true}}
 	m.Incr = append(m.Incr, info)
 	return info
 }
@@ -315,7 +316,7 @@ func (m *Manifest) retire(seq int64) {
 	m.Incr = slices.Clone(m.Incr[keep:])
 }
 
-func numbered(filename string, seq int64, kind, format string) string {
+func numberedName(filename string, seq int64, kind, format string) string {
 	return filename + "." + strconv.FormatInt(seq, 10) + kind + format
 }
 

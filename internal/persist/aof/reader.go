@@ -68,7 +68,7 @@ func (r *Reader) Next() ([][]byte, error) {
 // errIncomplete means that the parser needs more input.
 var errIncomplete = errors.New("incomplete")
 
-// endError returns the error to report when the source ends without another complete command.
+// endError returns the error to report when the input has ended and no complete command remains.
 func (r *Reader) endError() error {
 	if r.srcDone != io.EOF {
 		return r.srcDone

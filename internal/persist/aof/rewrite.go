@@ -9,16 +9,16 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// Rewrite is a rewrite in progress; see the package comment. It must be ended with Commit or Abort.
+// Rewrite is an AOF rewrite in progress; see the package comment. It must be ended with Commit or Abort.
 type Rewrite struct {
-	log      *Log
-	position int64
-	start    int64 // replication offset that corresponds to position
-	initial  bool  // this is the initial rewrite of a new Log, which appends to a temporary file
+	log         *Log
+	position    int64
+	startOffset int64 // replication offset at the position where the new incr file begins
+	initial     bool  // this is the first rewrite after Enable, during which the Log appends to a temporary file
 	// Guarded by the Log's mu until Ready has returned.
 	opened bool
 	err    error // why the new incr file could not be opened
-	seq    int64 // sequence number of the incr file that starts at position
+	seq    int64 // sequence number of the new incr file
 }
 
 var (
@@ -26,12 +26,12 @@ var (
 	errRewriting = errors.New("a rewrite is already in progress")
 )
 
-// BeginRewrite marks the current end of the log as the start of a new incr file, and returns immediately. A snapshot
-// taken at the same moment will replace all earlier files. start is the current replication offset.
+// BeginRewrite marks the current end of the log as the start of a new incremental (incr) file, and returns immediately.
+// A snapshot taken at the same moment will replace all earlier files. startOffset is the current replication offset.
 //
 // The caller must prevent concurrent calls to Append, make the next record select its database, and wait for Ready
 // before relying on the new file.
-func (l *Log) BeginRewrite(start int64) (*Rewrite, error) {
+func (l *Log) BeginRewrite(startOffset int64) (*Rewrite, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -42,9 +42,9 @@ func (l *Log) BeginRewrite(start int64) (*Rewrite, error) {
 	case l.rewriting:
 		return nil, errRewriting
 	}
-	r := &Rewrite{log: l, position: l.appended, start: start}
+	r := &Rewrite{log: l, position: l.appended, startOffset: startOffset}
 	l.pendingRewrite, l.rewriting = r, true
-	l.stamped = 0 // start the new file with a timestamp annotation
+	l.lastTimestamp = 0 // start the new file with a timestamp annotation
 	l.wakeWriter()
 	return r, nil
 }
@@ -71,7 +71,7 @@ func (l *Log) endRewrite() {
 }
 
 // rotateFile writes and syncs the data before the rewrite's position, and switches to a new incr file. It runs on the
-// writer goroutine with busy set and mu held. It releases mu during disk I/O.
+// writer goroutine, with l.busy set and l.mu held. It releases l.mu during disk I/O.
 func (l *Log) rotateFile(r *Rewrite) {
 	if l.fatal != nil {
 		r.fail(l.fatal)
@@ -93,7 +93,7 @@ func (l *Log) rotateFile(r *Rewrite) {
 	l.synced = max(l.synced, r.position)
 	l.updateAcked()
 	l.mu.Unlock()
-	file, seq, err := l.set.addIncr(r.start)
+	file, seq, err := l.set.addIncr(r.startOffset)
 	l.mu.Lock()
 	if err != nil {
 		r.fail(err)
@@ -101,20 +101,20 @@ func (l *Log) rotateFile(r *Rewrite) {
 	}
 	l.file, l.size = file, 0
 	l.baseSize += base
-	l.lastSync = l.ticked
+	l.lastSync = l.lastTick
 	r.seq, r.opened = seq, true
-	l.addJob(job{file: old, close: true})
+	l.addJob(job{file: old, closeFile: true})
 }
 
 // addIncr creates the next incr file and adds it to the manifest. It returns the file and its sequence number.
-func (s *Set) addIncr(start int64) (fsys.File, int64, error) {
+func (s *Set) addIncr(startOffset int64) (fsys.File, int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.makeDir(); err != nil {
 		return nil, 0, err
 	}
 	next := s.manifest.clone()
-	info := next.newIncr(s.FileName, start)
+	info := next.newIncr(s.FileName, startOffset)
 	file, err := s.createAppend(info.Name)
 	if err != nil {
 		return nil, 0, err
@@ -160,16 +160,16 @@ func (s *Set) Enable(opt LogOptions) (*Log, *Rewrite, error) {
 	l := newLog(s, opt, file)
 	l.rewriting = true
 	l.start()
-	return l, &Rewrite{log: l, start: opt.Start, opened: true, initial: true}, nil
+	return l, &Rewrite{log: l, startOffset: opt.Start, opened: true, initial: true}, nil
 }
 
-// StartAt sets the replication offset at which a Log created by Enable starts, if the offset was not known at that
-// time. It must be called before the first Append.
-func (r *Rewrite) StartAt(offset int64) { r.start = offset }
+// StartAt sets the starting replication offset of a Log created by Enable, for callers that did not yet have the offset
+// when they called Enable. It must be called before the first Append.
+func (r *Rewrite) StartAt(offset int64) { r.startOffset = offset }
 
-// Commit installs the complete file temp, in the server's directory, as the base file. It replaces all files before the
-// rewrite's position. On error, those files remain and temp is discarded.
-func (r *Rewrite) Commit(temp string, rdb bool) error {
+// Commit installs tempName, a complete file in the server's directory, as the new base file. The new base replaces all
+// files before the rewrite's position. On error, those files remain and the temporary file is removed.
+func (r *Rewrite) Commit(tempName string, isRDB bool) error {
 	if err := r.Ready(); err != nil {
 		return err
 	}
@@ -182,10 +182,10 @@ func (r *Rewrite) Commit(temp string, rdb bool) error {
 		}
 	}
 	if err == nil {
-		seq, err = r.log.set.replaceBase(temp, rdb, r)
+		seq, err = r.log.set.replaceBase(tempName, isRDB, r)
 	}
 	if err != nil {
-		_ = r.log.set.FS.Remove(r.log.set.parentPath(temp))
+		_ = r.log.set.FS.Remove(r.log.set.parentPath(tempName))
 		r.Abort() // keeps the existing files
 		return err
 	}
@@ -250,17 +250,17 @@ func (l *Log) updateSizes() {
 	l.rewriteBase = l.baseSize + l.size
 }
 
-// ReplaceBase completes a rewrite while no Log is open (BGREWRITEAOF with appendonly no). The file temp becomes the
-// whole AOF.
-func (s *Set) ReplaceBase(temp string, rdb bool) error {
+// ReplaceBase completes a rewrite while no Log is open (BGREWRITEAOF with appendonly no). The file named tempName
+// becomes the whole AOF.
+func (s *Set) ReplaceBase(tempName string, isRDB bool) error {
 	s.mu.Lock()
 	err := s.makeDir()
 	s.mu.Unlock()
 	if err == nil {
-		_, err = s.replaceBase(temp, rdb, &Rewrite{seq: math.MaxInt64})
+		_, err = s.replaceBase(tempName, isRDB, &Rewrite{seq: math.MaxInt64})
 	}
 	if err != nil {
-		_ = s.FS.Remove(s.parentPath(temp))
+		_ = s.FS.Remove(s.parentPath(tempName))
 		s.unstage()
 		return err
 	}
@@ -269,27 +269,27 @@ func (s *Set) ReplaceBase(temp string, rdb bool) error {
 	return nil
 }
 
-// replaceBase installs temp as the new base file. It moves the old base and the incr files before r to the history. For
-// an initial rewrite, it also installs the temporary incr file as the last file. It returns the sequence number of the
-// rewrite's incr file.
-func (s *Set) replaceBase(temp string, rdb bool, r *Rewrite) (seq int64, err error) {
+// replaceBase installs the file named tempName as the new base file. The old base file and the incr files that precede
+// the rewrite r move to the history. For an initial rewrite, replaceBase also installs the temporary incr file as the
+// last file. It returns the sequence number of the rewrite's incr file.
+func (s *Set) replaceBase(tempName string, isRDB bool, r *Rewrite) (seq int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := fsys.SyncFile(s.FS, s.parentPath(temp)); err != nil {
-		s.Logf(logfile.Warning, "Fail to fsync the temp AOF file %s: %s.", temp, logfile.Strerror(err))
+	if err := fsys.SyncFile(s.FS, s.parentPath(tempName)); err != nil {
+		s.Logf(logfile.Warning, "Fail to fsync the temp AOF file %s: %s.", tempName, logfile.Strerror(err))
 		return 0, err
 	}
 	seq = r.seq
 	next := s.manifest.clone()
-	base := next.newBase(s.FileName, rdb)
-	if err := s.FS.Rename(s.parentPath(temp), s.path(base.Name)); err != nil {
+	base := next.newBase(s.FileName, isRDB)
+	if err := s.FS.Rename(s.parentPath(tempName), s.path(base.Name)); err != nil {
 		s.Logf(logfile.Warning, "Error trying to rename the temporary AOF base file %s into %s: %s",
-			temp, base.Name, logfile.Strerror(err))
+			tempName, base.Name, logfile.Strerror(err))
 		return 0, err
 	}
-	s.Logf(logfile.Notice, "Successfully renamed the temporary AOF base file %s into %s", temp, base.Name)
+	s.Logf(logfile.Notice, "Successfully renamed the temporary AOF base file %s into %s", tempName, base.Name)
 	if r.initial {
-		incr := next.newIncr(s.FileName, r.start)
+		incr := next.newIncr(s.FileName, r.startOffset)
 		seq = incr.Seq
 		tempIncr := tempIncrName(s.FileName)
 		if err := s.FS.Rename(s.path(tempIncr), s.path(incr.Name)); err != nil {

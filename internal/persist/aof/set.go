@@ -36,7 +36,7 @@ type Set struct {
 	// dirUnsynced is true if there are directory changes that a crash could undo. While it is set, no data in the files
 	// counts as durable.
 	dirUnsynced bool
-	preserveAs  string // the name under which to preserve the existing AOF; "" unless staged, see Stage
+	preserveAs  string // the new name for the existing AOF when a staged AOF replaces it (see Stage), or ""
 	backup      bool   // the files are read-only; see OpenBackup
 
 	keepHistory atomic.Bool
@@ -48,8 +48,8 @@ func NewSet(opt Options) *Set { return &Set{Options: opt, dirUnsynced: true} }
 // OpenBackup opens an AOF backup read-only. opt.FileName is either a manifest or a single AOF file. Load ignores an
 // incomplete tail instead of truncating the file.
 func OpenBackup(opt Options) (*Set, error) {
-	name, listed := strings.CutSuffix(opt.FileName, manifestName(""))
-	if !listed {
+	name, isManifest := strings.CutSuffix(opt.FileName, manifestName(""))
+	if !isManifest {
 		return &Set{Options: opt, manifest: Manifest{Base: &Info{Name: name, Seq: 1, Type: Base}}, backup: true}, nil
 	}
 	opt.FileName = name
@@ -106,7 +106,8 @@ func (s *Set) Manifest() Manifest {
 }
 
 // End returns the replication offset at the end of the AOF. If no offset was recorded, End estimates it from the size
-// of the last file. The estimate is never too low, because a command advances the offset by at most its size.
+// of the last file. The estimate is never too low, because a command never advances the offset by more than it adds to
+// the file.
 func (s *Set) End() int64 {
 	m := s.Manifest()
 	last := m.last()
@@ -194,9 +195,9 @@ func (s *Set) findMissing() string {
 	return ""
 }
 
-// KeepHistory sets aof-disable-auto-gc. If on is true, history files stay listed and are not removed. It does not
-// block.
-func (s *Set) KeepHistory(on bool) { s.keepHistory.Store(on) }
+// KeepHistory applies aof-disable-auto-gc. If keep is true, history files stay in the manifest and are not removed.
+// KeepHistory does not block.
+func (s *Set) KeepHistory(keep bool) { s.keepHistory.Store(keep) }
 
 func (s *Set) dir() string             { return filepath.Join(s.Dir, s.DirName) }
 func (s *Set) path(name string) string { return filepath.Join(s.Dir, s.DirName, name) }
@@ -250,12 +251,12 @@ func (s *Set) syncDirLocked() error {
 // manifestPath returns the manifest's relative path, for log messages.
 func (s *Set) manifestPath() string { return s.DirName + "/" + manifestName(s.FileName) }
 
-// replaceManifest atomically replaces the manifest with next, after syncing the directory entries of the files that
-// next lists. On error, the old manifest stays in effect, both in memory and on disk. A failure of the final directory
-// sync is not an error, but leaves dirUnsynced set. The caller must hold mu.
-func (s *Set) replaceManifest(next Manifest) error {
+// replaceManifest atomically replaces the manifest with m, after syncing the directory entries of the files that m
+// lists. On error, the old manifest stays in effect, both in memory and on disk. A failure of the final directory sync
+// is not an error, but leaves dirUnsynced set. The caller must hold mu.
+func (s *Set) replaceManifest(m Manifest) error {
 	temp := tempManifestName(s.FileName)
-	if err := s.writeTempManifest(temp, next); err != nil {
+	if err := s.writeTempManifest(temp, m); err != nil {
 		_ = s.FS.Remove(s.path(temp))
 		return err
 	}
@@ -269,7 +270,7 @@ func (s *Set) replaceManifest(next Manifest) error {
 			temp, name, logfile.Strerror(err))
 		return err
 	}
-	s.manifest = next
+	s.manifest = m
 	s.dirUnsynced = true
 	_ = s.syncDirLocked() // on failure, retried before any data counts as durable
 	return nil
@@ -319,8 +320,8 @@ func (s *Set) RemoveHistory() {
 	_ = s.replaceManifest(next)
 }
 
-// upgrade makes a single-file AOF from before Redis 7 the base file of a new Set. If any step fails or is interrupted
-// by a crash, the upgrade is repeated at the next startup.
+// upgrade converts a single-file AOF from before Redis 7 into the base file of a multi-part AOF. If any step fails or
+// is interrupted by a crash, the upgrade is repeated at the next startup.
 func (s *Set) upgrade() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

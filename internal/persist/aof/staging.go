@@ -9,17 +9,17 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// stagedPrefix is the name prefix of a staging directory. A new AOF that replaces one that was never loaded is first
-// written to a staging directory, and the directories are swapped when it is complete. A failure or crash before the
-// swap leaves the old files in place.
+// stagedPrefix is the name prefix of a staging directory. Staging protects an existing AOF that the server never
+// loaded. The new AOF is written to the staging directory, and the directories are swapped when it is complete. A
+// failure or crash before the swap leaves the old files in place.
 const stagedPrefix = "temp-new-"
 
-// Stage empties the Set and redirects it to a staging directory. When the first rewrite completes, or at CommitStaged,
-// the existing AOF is renamed to kept and the staging directory takes its name.
-func (s *Set) Stage(kept string) {
+// Stage empties the Set and redirects it to a staging directory. The swap happens when the first rewrite completes or
+// CommitStaged is called: the existing AOF is renamed to preserveAs, and the staging directory takes its place.
+func (s *Set) Stage(preserveAs string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.DirName, s.preserveAs, s.manifest, s.dirUnsynced = stagedPrefix+s.DirName, kept, Manifest{}, true
+	s.DirName, s.preserveAs, s.manifest, s.dirUnsynced = stagedPrefix+s.DirName, preserveAs, Manifest{}, true
 }
 
 // CommitStaged swaps in the staging directory, if Stage was called. If the swap fails, the error is logged and all
@@ -49,9 +49,9 @@ func (s *Set) commitStaged() error {
 	return nil
 }
 
-// swapDirs renames the existing AOF to s.preserveAs and the staging directory to name.
-func (s *Set) swapDirs(name string) error {
-	old := s.parentPath(name)
+// swapDirs renames the existing AOF to s.preserveAs, and then renames the staging directory to dirName.
+func (s *Set) swapDirs(dirName string) error {
+	old := s.parentPath(dirName)
 	if !fsys.IsDir(s.FS, old) { // a single-file AOF from before Redis 7
 		old = s.parentPath(s.FileName)
 	}
@@ -60,7 +60,7 @@ func (s *Set) swapDirs(name string) error {
 	}
 	err := s.FS.SyncDir(s.parent()) // otherwise a machine crash could undo this rename but keep the next one
 	if err == nil {
-		err = s.FS.Rename(s.dir(), s.parentPath(name))
+		err = s.FS.Rename(s.dir(), s.parentPath(dirName))
 	}
 	if err != nil {
 		_ = s.FS.Rename(s.parentPath(s.preserveAs), old)

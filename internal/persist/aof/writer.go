@@ -11,16 +11,16 @@ import (
 	"vermilion/internal/config"
 )
 
-func (l *Log) wakeWriter() { l.work.Signal() }
+func (l *Log) wakeWriter() { l.workReady.Signal() }
 
 // runWriter is the writer goroutine.
 func (l *Log) runWriter() {
-	defer l.ended.Done()
+	defer l.wg.Done()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
 		for l.busy || !l.closing && !l.hasWork() {
-			l.work.Wait()
+			l.workReady.Wait()
 		}
 		l.busy = true
 		if l.closing {
@@ -44,7 +44,7 @@ func (l *Log) hasWork() bool {
 	return l.pendingRewrite != nil || len(l.buf) > 0 && l.mayWrite() || l.syncDue()
 }
 
-// mayWrite reports whether the buffer may be written now. After an error, the next attempt waits for the next Tick.
+// mayWrite reports whether the buffer may be written now. After an error, no write is attempted until the next Tick.
 // With appendfsync everysec, writing is postponed for up to two seconds while a sync is running, because a write may
 // block on a file that is being synced.
 func (l *Log) mayWrite() bool {
@@ -74,13 +74,14 @@ func (l *Log) syncDue() bool {
 	case config.FsyncAlways:
 		return true
 	case config.FsyncEverysec:
-		return l.syncing == 0 && (l.ticked.Add(l.pause).Sub(l.lastSync) > time.Second || l.written-l.synced >= syncStep)
+		return l.syncing == 0 && (l.lastTick.Add(l.tickInterval).Sub(l.lastSync) > time.Second ||
+			l.written-l.synced >= syncStep)
 	}
 	return false
 }
 
-// step performs the pending work of the writer goroutine. It is called with mu held and releases mu during disk I/O,
-// while busy excludes other writers.
+// step performs the pending work of the writer goroutine. It is called with mu held and releases mu during disk I/O.
+// The flag l.busy keeps other goroutines from writing in the meantime.
 func (l *Log) step() {
 	if l.pendingRewrite != nil {
 		l.slow = true
@@ -101,7 +102,7 @@ func (l *Log) step() {
 		if l.Fsync == config.FsyncAlways {
 			l.syncNow()
 		} else {
-			l.lastSync = l.ticked
+			l.lastSync = l.lastTick
 			l.addJob(job{file: l.file, upTo: l.written})
 		}
 	}
@@ -130,11 +131,11 @@ func (l *Log) finish() {
 	}
 	l.updateAcked()
 	l.busy, l.closed = false, true
-	l.queue.Signal()
+	l.jobReady.Signal()
 	l.changed.Broadcast()
 }
 
-// write writes the first n bytes of the buffer. The caller must have set busy and must hold mu, which is released
+// write writes the first n bytes of the buffer. The caller must have set l.busy and must hold mu, which is released
 // during the write.
 func (l *Log) write(n int) {
 	data := l.buf[:n]
@@ -142,23 +143,23 @@ func (l *Log) write(n int) {
 	l.inflight = n
 	file := l.file
 	l.mu.Unlock()
-	done, err := file.Write(data)
+	nWritten, err := file.Write(data)
 	var truncErr error
-	if err != nil && done > 0 {
-		truncErr = undoShortWrite(file, int64(done))
+	if err != nil && nWritten > 0 {
+		truncErr = undoShortWrite(file, int64(nWritten))
 	}
 	l.mu.Lock()
 	l.inflight, l.postponedSince = 0, 0
 	if err != nil {
-		done = l.writeFailed(err, done, n, truncErr)
+		nWritten = l.writeFailed(err, nWritten, n, truncErr)
 		l.awaited = 0 // release the replies; later commands report the error
-		l.buf = slices.Concat(data[done:], l.buf)
+		l.buf = slices.Concat(data[nWritten:], l.buf)
 	} else if l.writeErr != nil {
 		l.set.Logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
 		l.setErrors(nil, l.syncErr)
 	}
-	l.written += int64(done)
-	l.size += int64(done)
+	l.written += int64(nWritten)
+	l.size += int64(nWritten)
 	if err == nil && cap(data) <= maxSpareBuffer {
 		l.spare = data[:0]
 	}
@@ -175,22 +176,22 @@ func undoShortWrite(file fsys.File, n int64) error {
 	return file.Truncate(info.Size() - n)
 }
 
-// writeFailed handles a write that failed after done of n bytes. truncErr is the error, if any, from removing those
-// bytes again. writeFailed returns how many of them remain in the file.
-func (l *Log) writeFailed(err error, done, n int, truncErr error) (remain int) {
+// writeFailed handles a write of n bytes that failed after nWritten bytes. truncErr is the error, if any, from
+// truncating that partial write. writeFailed returns the number of partially written bytes that remain in the file.
+func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) (remain int) {
 	log := func(format string, args ...any) {}
 	if l.now-l.errorLogged > writeErrorLogRate {
 		l.errorLogged = l.now
 		log = func(format string, args ...any) { l.set.Logf(logfile.Warning, format, args...) }
 	}
-	if done == 0 {
+	if nWritten == 0 {
 		log("Error writing to the AOF file: %s", logfile.Strerror(err))
 	} else {
-		log("Short write while writing to the AOF file: (nwritten=%d, expected=%d)", done, n)
+		log("Short write while writing to the AOF file: (nwritten=%d, expected=%d)", nWritten, n)
 		if truncErr != nil {
 			log("Could not remove short write from the append-only file.  Redis may refuse to load the AOF the next "+
 				"time it starts.  ftruncate: %s", logfile.Strerror(truncErr))
-			remain = done
+			remain = nWritten
 		}
 		err = syscall.ENOSPC // the usual cause of a short write, and the error that Redis reports
 	}
@@ -212,7 +213,7 @@ func (l *Log) syncNow() {
 		l.syncFailed(err)
 		return
 	}
-	l.synced, l.lastSync = max(l.synced, upTo), l.ticked
+	l.synced, l.lastSync = max(l.synced, upTo), l.lastTick
 	l.setErrors(l.writeErr, nil)
 	l.updateAcked()
 }
@@ -248,15 +249,15 @@ func (l *Log) syncFile(file fsys.File) error {
 
 func (l *Log) addJob(j job) {
 	l.jobs = append(l.jobs, j)
-	if !j.close && !j.checkFiles {
+	if !j.closeFile && !j.checkFiles {
 		l.syncing++
 	}
-	l.queue.Signal()
+	l.jobReady.Signal()
 }
 
 // runSyncer is the syncing goroutine. It runs its jobs in order, so that no file is closed while it is being synced.
 func (l *Log) runSyncer() {
-	defer l.ended.Done()
+	defer l.wg.Done()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
@@ -264,20 +265,20 @@ func (l *Log) runSyncer() {
 			if l.closed {
 				return
 			}
-			l.queue.Wait()
+			l.jobReady.Wait()
 		}
 		j := l.jobs[0]
 		switch {
-		case j.close:
+		case j.closeFile:
 			l.mu.Unlock()
 			j.file.Close() // the file has already been synced
 			l.mu.Lock()
 		case j.checkFiles:
 			l.mu.Unlock()
-			lost := l.set.findMissing()
+			missing := l.set.findMissing()
 			l.mu.Lock()
 			if !l.rewriting { // a rewrite may have renamed or removed files during the check
-				l.missingFile = lost
+				l.missingFile = missing
 			}
 		default:
 			l.syncDone(j, l.syncFile(j.file))

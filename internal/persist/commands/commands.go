@@ -27,9 +27,9 @@ type Buffer struct {
 }
 
 // Add appends a command.
-func (s *Buffer) Add(word string, args ...[]byte) {
+func (s *Buffer) Add(name string, args ...[]byte) {
 	s.Buf = resp.AppendArray(s.Buf, 1+len(args))
-	s.Buf = resp.AppendBulkString(s.Buf, word)
+	s.Buf = resp.AppendBulkString(s.Buf, name)
 	for _, a := range args {
 		s.Buf = resp.AppendBulk(s.Buf, a)
 	}
@@ -44,10 +44,10 @@ func (s *Buffer) Add(word string, args ...[]byte) {
 type Value struct {
 	// Old omits the stream options that servers before Redis 7.0 do not support.
 	Old bool
-	// NoRelease avoids XNACK, for servers before Redis 8.8, where every pending entry belongs to a consumer.
+	// NoRelease avoids XNACK. It is for servers before Redis 8.8, where every pending entry must belong to a consumer.
 	NoRelease bool
 
-	to             *Buffer
+	dst            *Buffer
 	key            []byte
 	command        string
 	argsPerElement int // number of arguments per element
@@ -58,12 +58,12 @@ type Value struct {
 	consumer       []byte
 	released       [][]byte // buffered IDs for the next XNACK
 	count          uint64   // delivery count of those IDs
-	next           []byte   // argument for ARSEEK, which is deferred until the array exists
+	seekIndex      []byte   // argument for ARSEEK, which is deferred until the array exists
 }
 
-// Begin starts the value of key, which must not be modified until End.
-func (v *Value) Begin(to *Buffer, key []byte, kind rdb.Kind) {
-	v.to, v.key, v.argsPerElement = to, key, 1
+// Begin starts encoding the value of a key into dst. The key slice must not be modified until End.
+func (v *Value) Begin(dst *Buffer, key []byte, kind rdb.Kind) {
+	v.dst, v.key, v.argsPerElement = dst, key, 1
 	v.text, v.ends = v.text[:0], v.ends[:0]
 	switch kind {
 	case rdb.KindList:
@@ -80,10 +80,10 @@ func (v *Value) Begin(to *Buffer, key []byte, kind rdb.Kind) {
 }
 
 // Set adds the SET command for a string value.
-func (v *Value) Set(text []byte) { v.to.Add("SET", v.key, text) }
+func (v *Value) Set(text []byte) { v.dst.Add("SET", v.key, text) }
 
 // Restore adds a RESTORE command for a DUMP payload.
-func (v *Value) Restore(payload []byte) { v.to.Add("RESTORE", v.key, []byte("0"), payload) }
+func (v *Value) Restore(payload []byte) { v.dst.Add("RESTORE", v.key, []byte("0"), payload) }
 
 // AddElement adds one element, given as its command arguments: a list or set element, a score and a member, or a field
 // and a value.
@@ -112,7 +112,7 @@ func (v *Value) Element(member []byte, expiry int64) {
 func (v *Value) expire(command, elements string, name []byte, expiry int64) {
 	if expiry != 0 {
 		v.End()
-		v.to.Add(command, v.key, num.AppendInt(nil, expiry), []byte(elements), []byte("1"), name)
+		v.dst.Add(command, v.key, num.AppendInt(nil, expiry), []byte(elements), []byte("1"), name)
 	}
 }
 
@@ -134,18 +134,18 @@ func (v *Value) End() {
 		v.args = append(v.args, v.text[from:end])
 		from = end
 	}
-	v.to.Add(v.command, v.args...)
+	v.dst.Add(v.command, v.args...)
 	v.text, v.ends = v.text[:0], v.ends[:0]
-	if v.next != nil {
-		v.to.Add("ARSEEK", v.key, v.next)
-		v.next = nil
+	if v.seekIndex != nil {
+		v.dst.Add("ARSEEK", v.key, v.seekIndex)
+		v.seekIndex = nil
 	}
 }
 
-// Last sets the index that the last insertion into an array wrote, or rdb.NoIndex if there was none.
+// Last records the index of the element most recently inserted into an array, or rdb.NoIndex if there was none.
 func (v *Value) Last(i uint64) {
 	if i != rdb.NoIndex {
-		v.next = num.AppendUint(nil, i+1)
+		v.seekIndex = num.AppendUint(nil, i+1)
 	}
 }
 
@@ -167,47 +167,47 @@ func (v *Value) Entries(master rdb.StreamID, pack []byte) {
 		for p := it.Pairs(); p.Next(); {
 			v.args = append(v.args, append([]byte(nil), p.Name()...), append([]byte(nil), p.Value()...))
 		}
-		v.to.Add("XADD", v.args...)
+		v.dst.Add("XADD", v.args...)
 	}
 }
 
 // Info sets the stream's metadata. It first creates the stream if it has no entries.
 func (v *Value) Info(i rdb.StreamInfo) {
 	if i.Length == 0 { // create an empty stream by adding an entry that is trimmed immediately
-		v.to.Add("XADD", v.key, []byte("MAXLEN"), []byte("0"), []byte("0-1"), []byte("x"), []byte("y"))
+		v.dst.Add("XADD", v.key, []byte("MAXLEN"), []byte("0"), []byte("0-1"), []byte("x"), []byte("y"))
 	}
 	args := [][]byte{v.key, idText(i.Last)}
 	if !v.Old && !i.Old {
 		args = append(args, []byte("ENTRIESADDED"), num.AppendUint(nil, i.Added),
 			[]byte("MAXDELETEDID"), idText(i.MaxDeleted))
 	}
-	v.to.Add("XSETID", args...)
+	v.dst.Add("XSETID", args...)
 }
 
-// Group creates a consumer group. g.Read is math.MaxUint64 if unknown. It is ignored if old is true, which means that
-// the stream was written before Redis 7.0.
-func (v *Value) Group(g rdb.StreamGroup, old bool) {
+// Group creates a consumer group. g.Read is math.MaxUint64 if unknown. It is ignored if oldStream is true, which means
+// that the stream was written before Redis 7.0.
+func (v *Value) Group(g rdb.StreamGroup, oldStream bool) {
 	v.flushReleased()
 	v.group = append(v.group[:0], g.Name...)
 	args := [][]byte{[]byte("CREATE"), v.key, v.group, idText(g.Last)}
-	if !v.Old && !old {
+	if !v.Old && !oldStream {
 		args = append(args, []byte("ENTRIESREAD"), num.AppendInt(nil, int64(g.Read)))
 	}
-	v.to.Add("XGROUP", args...)
+	v.dst.Add("XGROUP", args...)
 }
 
 // Consumer starts a consumer of the current group. A consumer with pending entries is created implicitly by its first
 // XCLAIM.
-func (v *Value) Consumer(name []byte, pending bool) {
+func (v *Value) Consumer(name []byte, hasPending bool) {
 	v.consumer = append(v.consumer[:0], name...)
-	if !pending && !v.Old {
-		v.to.Add("XGROUP", []byte("CREATECONSUMER"), v.key, v.group, v.consumer)
+	if !hasPending && !v.Old {
+		v.dst.Add("XGROUP", []byte("CREATECONSUMER"), v.key, v.group, v.consumer)
 	}
 }
 
 // Owned assigns a pending entry to the current consumer.
 func (v *Value) Owned(id rdb.StreamID, deliveredMs int64, count uint64) {
-	v.to.Add("XCLAIM", v.key, v.group, v.consumer, []byte("0"), idText(id),
+	v.dst.Add("XCLAIM", v.key, v.group, v.consumer, []byte("0"), idText(id),
 		[]byte("TIME"), num.AppendInt(nil, deliveredMs),
 		[]byte("RETRYCOUNT"), num.AppendUint(nil, count), []byte("JUSTID"), []byte("FORCE"))
 }
@@ -233,19 +233,19 @@ func (v *Value) flushReleased() {
 	}
 	args := [][]byte{v.key, v.group, []byte("FAIL"), []byte("IDS"), num.AppendInt(nil, int64(len(v.released)))}
 	args = append(args, v.released...)
-	v.to.Add("XNACK", append(args, []byte("RETRYCOUNT"), num.AppendUint(nil, v.count), []byte("FORCE"))...)
+	v.dst.Add("XNACK", append(args, []byte("RETRYCOUNT"), num.AppendUint(nil, v.count), []byte("FORCE"))...)
 	v.released = v.released[:0]
 }
 
 // Idempotency sets the stream's retention time and capacity for idempotent IDs.
 func (v *Value) Idempotency(seconds, entries int) {
 	v.flushReleased()
-	v.to.Add("XCFGSET", v.key, []byte("IDMP-DURATION"), num.AppendInt(nil, int64(seconds)),
+	v.dst.Add("XCFGSET", v.key, []byte("IDMP-DURATION"), num.AppendInt(nil, int64(seconds)),
 		[]byte("IDMP-MAXSIZE"), num.AppendInt(nil, int64(entries)))
 }
 
-// Record records that a producer added the entry id with the idempotent ID iid.
+// Record adds an XIDMPRECORD command, which maps a producer's idempotent ID (iid) to a stream entry ID.
 func (v *Value) Record(producer, iid []byte, id rdb.StreamID) {
 	v.flushReleased()
-	v.to.Add("XIDMPRECORD", v.key, producer, iid, idText(id))
+	v.dst.Add("XIDMPRECORD", v.key, producer, iid, idText(id))
 }

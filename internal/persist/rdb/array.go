@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// NoIndex is not a valid array index. It represents the absence of an index.
+// NoIndex is the sentinel for "no index" in a value of the Redis array type (the AR* commands).
 const NoIndex = math.MaxUint64
 
 // Encodings of array values.
@@ -22,7 +22,7 @@ const (
 
 // ArrayVisitor receives an array: one call to ArrayLast, followed by the values.
 type ArrayVisitor interface {
-	// ArrayLast receives the index that the last insertion wrote, or NoIndex.
+	// ArrayLast receives the index of the most recently inserted element, or NoIndex.
 	ArrayLast(i uint64) error
 	ArrayValue(i uint64, value []byte) error
 }
@@ -33,7 +33,8 @@ func (Ignore) ArrayLast(uint64) error { return nil }
 // ArrayValue does nothing.
 func (Ignore) ArrayValue(uint64, []byte) error { return nil }
 
-// ArrayLast writes the index that the last insertion wrote, or NoIndex. It must follow the number of values.
+// ArrayLast writes the index of the most recently inserted element, or NoIndex. Call it after writing the number of
+// values.
 func (w *Writer) ArrayLast(i uint64) {
 	if i == NoIndex {
 		w.Len(0)
@@ -68,6 +69,7 @@ func (w *Writer) ArrayText(i uint64, text []byte) {
 	w.String(text)
 }
 
+// array decodes a TypeArray value: the number of values, the last insertion index, and (index, value) pairs.
 func (d *Decoder) array(v Visitor) error {
 	n, err := d.src.count()
 	if err != nil {
@@ -103,11 +105,11 @@ func (d *Decoder) array(v Visitor) error {
 }
 
 func (d *Decoder) arrayLast() (uint64, error) {
-	known, err := d.src.number()
+	hasLast, err := d.src.number()
 	switch {
-	case err != nil || known == 0:
+	case err != nil || hasLast == 0:
 		return NoIndex, err
-	case known > 1:
+	case hasLast > 1:
 		return 0, d.src.fail(ReasonArray)
 	}
 	return d.src.number()
@@ -144,8 +146,8 @@ func (s *source) skipArray() error {
 	if err != nil {
 		return err
 	}
-	known, err := s.number()
-	if err == nil && known != 0 {
+	hasLast, err := s.number()
+	if err == nil && hasLast != 0 {
 		_, err = s.number()
 	}
 	for ; err == nil && n > 0; n-- {

@@ -16,7 +16,8 @@ import (
 //	per container    the lower 16 bits of its positions, as an array, as runs, or as a bitset
 const (
 	roaringCookieNoRuns = 12346 // followed by the number of containers
-	// Lower 16 bits; the upper 16 hold the container count minus 1; followed by a bitset of the run containers.
+	// roaringCookieRuns is the lower half of a cookie whose upper 16 bits hold the number of containers minus 1. Such a
+	// cookie is followed by a bitset that marks the run containers.
 	roaringCookieRuns = 12347
 
 	roaringOffsetThreshold = 4    // a bitmap with run containers has offsets if it has at least this many containers
@@ -46,20 +47,20 @@ func (d *Decoder) bitmap(v Visitor) error {
 	return v.Text(text)
 }
 
-// fieldReader consumes consecutive fields from a byte slice. short is set once a read runs past the end.
+// fieldReader consumes consecutive fields from a byte slice. It sets truncated once a read runs past the end.
 type fieldReader struct {
-	left  []byte
-	short bool
+	rest      []byte
+	truncated bool
 }
 
 // take returns the next n bytes, or nil if fewer remain.
 func (f *fieldReader) take(n int) []byte {
-	if n > len(f.left) {
-		f.left, f.short = nil, true
+	if n > len(f.rest) {
+		f.rest, f.truncated = nil, true
 		return nil
 	}
-	b := f.left[:n]
-	f.left = f.left[n:]
+	b := f.rest[:n]
+	f.rest = f.rest[n:]
 	return b
 }
 
@@ -71,13 +72,14 @@ func (f *fieldReader) number(n int) (u int) {
 	return u
 }
 
-// unpackBitmap sets the bits of the Roaring bitmap packed in text, which must consist of size zero bytes. It returns
-// false if packed is malformed or has a bit beyond size bytes. If text is nil, it only validates.
-func unpackBitmap(text []byte, size int, packed []byte) bool {
-	f := fieldReader{left: packed}
+// unpackBitmap decodes the serialized Roaring bitmap in src and sets the corresponding bits in dst, which must be
+// zeroed and size bytes long. It returns false if src is malformed or sets a bit outside dst. If dst is nil, it only
+// validates src.
+func unpackBitmap(dst []byte, size int, src []byte) bool {
+	f := fieldReader{rest: src}
 	switch bitmaps := f.number(8); {
 	case bitmaps == 0:
-		return !f.short && len(f.left) == 0
+		return !f.truncated && len(f.rest) == 0
 	case bitmaps != 1 || f.number(4) != 0:
 		return false
 	}
@@ -92,28 +94,28 @@ func unpackBitmap(text []byte, size int, packed []byte) bool {
 	default:
 		return false
 	}
-	table := fieldReader{left: f.take(4 * containers)}
+	table := fieldReader{rest: f.take(4 * containers)}
 	if runs == nil || containers >= roaringOffsetThreshold {
 		f.take(4 * containers)
 	}
-	for i := 0; i < containers && !f.short; i++ {
+	for i := 0; i < containers && !f.truncated; i++ {
 		from, n := table.number(2)*containerBytes, table.number(2)+1
 		from, to := min(from, size), min(from+containerBytes, size)
 		var container []byte
-		if text != nil {
-			container = text[from:to]
+		if dst != nil {
+			container = dst[from:to]
 		}
 		if !unpackContainer(container, to-from, &f, n, runs != nil && runs[i/8]>>(i%8)&1 != 0) {
 			return false
 		}
 	}
-	return !f.short && len(f.left) == 0
+	return !f.truncated && len(f.rest) == 0
 }
 
-// unpackContainer is unpackBitmap for one container of cardinality n.
-func unpackContainer(text []byte, size int, f *fieldReader, n int, runs bool) bool {
+// unpackContainer is like unpackBitmap for a single container of cardinality n, which it reads from f.
+func unpackContainer(dst []byte, size int, f *fieldReader, n int, isRunContainer bool) bool {
 	switch {
-	case runs:
+	case isRunContainer:
 		next := 0
 		for range f.number(2) {
 			first := f.number(2)
@@ -121,7 +123,7 @@ func unpackContainer(text []byte, size int, f *fieldReader, n int, runs bool) bo
 			if first < next || last >= 8*size {
 				return false
 			}
-			setBits(text, first, last)
+			setBits(dst, first, last)
 			next = last + 1
 		}
 	case n <= roaringMaxArraySize:
@@ -130,32 +132,32 @@ func unpackContainer(text []byte, size int, f *fieldReader, n int, runs bool) bo
 			if bit >= 8*size {
 				return false
 			}
-			setBits(text, bit, bit)
+			setBits(dst, bit, bit)
 		}
 	default:
 		for i, b := range f.take(containerBytes) {
 			if i >= size && b != 0 {
 				return false
 			}
-			if i < len(text) {
-				text[i] = bits.Reverse8(b) // Redis numbers the bits of a byte from the most significant one
+			if i < len(dst) {
+				dst[i] = bits.Reverse8(b) // Redis numbers the bits of a byte from the most significant one
 			}
 		}
 	}
 	return true
 }
 
-// setBits sets the bits from first to last, inclusive. It does nothing if text is nil.
-func setBits(text []byte, first, last int) {
-	if text == nil {
+// setBits sets the bits in the inclusive range [first, last]. It does nothing if dst is nil.
+func setBits(dst []byte, first, last int) {
+	if dst == nil {
 		return
 	}
 	for ; first <= last; first++ {
 		if first%8 == 0 && first+7 <= last {
-			text[first/8] = 0xFF
+			dst[first/8] = 0xFF
 			first += 7
 			continue
 		}
-		text[first/8] |= 0x80 >> (first % 8)
+		dst[first/8] |= 0x80 >> (first % 8)
 	}
 }

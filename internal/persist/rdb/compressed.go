@@ -37,8 +37,8 @@ func (p *countingReader) Read(b []byte) (int, error) {
 // unreliable in such files; the frames have their own checksums.
 func (r *Reader) decompress() (err error) {
 	s := &r.dec.src
-	begun := bytes.NewReader(bytes.Clone(s.buf[envelopeSize:]))
-	r.compressed = &countingReader{in: io.MultiReader(begun, s.in), read: int64(envelopeSize)}
+	buffered := bytes.NewReader(bytes.Clone(s.buf[envelopeSize:]))
+	r.compressed = &countingReader{in: io.MultiReader(buffered, s.in), read: int64(envelopeSize)}
 	var in io.Reader
 	switch string(s.buf[:envelopeSize]) {
 	case envelopeLZ4:
@@ -51,7 +51,7 @@ func (r *Reader) decompress() (err error) {
 	default:
 		return s.fail(ReasonCompression)
 	}
-	*s = source{in: in, hold: -1, limit: s.limit, noSum: true}
+	*s = source{in: in, keepFrom: -1, limit: s.limit, noSum: true}
 	r.opt.NoChecksum = true
 	return nil
 }

@@ -21,7 +21,7 @@ type Decoder struct {
 	// Sanitized counts the fully validated blobs.
 	Sanitized int64
 
-	// strict rejects defects that are repaired in files but that Redis rejects in a RESTORE payload.
+	// strict is set for RESTORE payloads. It rejects certain defects that are tolerated in files, as Redis does.
 	strict bool
 
 	src   source
@@ -80,7 +80,8 @@ func (d *Decoder) value(t Type, v Visitor) error {
 	return d.asError(t, err)
 }
 
-// asError converts a Reason or ErrDuplicate returned by a Visitor into an *Error. Other errors are returned unchanged.
+// asError converts err into an *Error if it is a Reason or ErrDuplicate from a Visitor. Other errors are returned
+// unchanged.
 func (d *Decoder) asError(t Type, err error) error {
 	var e *Error
 	if errors.As(err, &e) {
@@ -95,6 +96,7 @@ func (d *Decoder) asError(t Type, err error) error {
 	return err
 }
 
+// duplicateReason returns the Reason that Redis reports for a duplicate element in a value of type t.
 func duplicateReason(t Type) Reason {
 	switch t {
 	case TypeHashZiplist:
@@ -136,7 +138,7 @@ func (d *Decoder) pair() (a, b []byte, err error) {
 	if a, err = d.str(); err != nil {
 		return nil, nil, err
 	}
-	if d.src.in != nil { // the next read may move the window
+	if d.src.in != nil { // the next read may overwrite the input buffer that holds the first string
 		d.saved = append(d.saved[:0], a...)
 		a = d.saved
 	}
@@ -158,7 +160,8 @@ func (d *Decoder) elements(t Type, v Visitor) (n uint64, err error) {
 	return n, v.Elements(d.hint(n))
 }
 
-// hint caps an untrusted element count by the available input, given that each element takes at least one byte.
+// hint limits the untrusted element count n to the number of available input bytes, because each element takes at least
+// one byte.
 func (d *Decoder) hint(n uint64) int {
 	limit := uint64(len(d.src.buf) - d.src.pos)
 	if d.src.in != nil {
@@ -380,23 +383,24 @@ func (d *Decoder) hash(t Type, v Visitor) error {
 	return nil
 }
 
-// valkeyExpire reads the expiry time that follows a field and its value in TypeHashValkey2, where -1 means none. Valkey
-// has no upper limit for the time, so it is capped at the latest time that Redis accepts from a client.
+// valkeyExpire reads the expiry time that follows a field and its value in TypeHashValkey2, where -1 means no expiry.
+// Valkey has no upper limit for the time, so it is capped at the latest time that Redis accepts from a client.
+// valkeyExpire also returns the field name and value, copied if the read could overwrite them.
 func (d *Decoder) valkeyExpire(name, value []byte) (_, _ []byte, expire int64, err error) {
 	if d.src.in != nil {
-		kept := len(name)
-		d.saved = append(d.saved[:kept], value...)
-		name, value = d.saved[:kept], d.saved[kept:]
+		nameLen := len(name)
+		d.saved = append(d.saved[:nameLen], value...)
+		name, value = d.saved[:nameLen], d.saved[nameLen:]
 	}
 	u, err := d.src.uint64()
-	return name, value, min(max(int64(u), 0), hashExpireSet), err
+	return name, value, min(max(int64(u), 0), hashExpireClientMax), err
 }
 
-// elementsTTL decodes a hash of (expiry, field, value) or a set of (expiry, member). An expiry of 0 means none. Except
-// in TypeHashTTLPreGA, the value starts with its earliest expiry time, and each expiry is stored as the difference from
-// that time plus 1.
+// elementsTTL decodes a hash stored as (expiry, field, value) tuples, or a set stored as (expiry, member) pairs. An
+// expiry of 0 means no expiry. Except in TypeHashTTLPreGA, the elements are preceded by their earliest expiry time, and
+// each expiry is stored as (expiry - earliest + 1).
 func (d *Decoder) elementsTTL(t Type, v Visitor) error {
-	first := uint64(1)
+	minExpiry := uint64(1)
 	if t != TypeHashTTLPreGA {
 		u, err := d.src.uint64()
 		if err != nil {
@@ -405,7 +409,7 @@ func (d *Decoder) elementsTTL(t Type, v Visitor) error {
 		if u > hashExpireMax+1 {
 			return d.src.failText(ReasonFieldExpire, strconv.FormatUint(u, 10))
 		}
-		first = u
+		minExpiry = u
 	}
 	n, err := d.elements(t, v)
 	if err != nil {
@@ -417,7 +421,7 @@ func (d *Decoder) elementsTTL(t Type, v Visitor) error {
 			return err
 		}
 		if expire != 0 {
-			expire += first - 1
+			expire += minExpiry - 1
 		}
 		if expire > hashExpireMax {
 			return d.src.failText(ReasonFieldExpire, strconv.FormatUint(expire, 10))

@@ -48,7 +48,7 @@
 //
 // # Adding a type
 //
-// A type needs a constant and a row in typeRows, which records the format version that introduced it. Add its decoding
+// A type needs a constant and an entry in typeInfos, with the format version that introduced it. Add its decoding
 // to decode.go, its skipping to skip.go, and an example to encodings_test.go. Package snapshot maps values in memory to
 // types; see the section on versions there.
 //

@@ -32,7 +32,7 @@ func (d Doing) String() string {
 	}[d]
 }
 
-// Reason identifies a defect in the input. It implements error so that a Visitor can return it.
+// Reason identifies a defect in the input. It implements the error interface so that a Visitor can return it.
 type Reason uint8
 
 // The defects that a Reader or Decoder reports.

@@ -29,7 +29,7 @@ const (
 // Type identifies the encoding of a value. It is the byte that precedes the key, plus typeValkey for Valkey-only types.
 type Type uint8
 
-// The value types. See typeRows for details.
+// The value types. See typeInfos for details.
 const (
 	TypeString           Type = 0
 	TypeList             Type = 1
@@ -73,14 +73,14 @@ const (
 	TypeHashValkey2 Type = typeValkey + 22
 )
 
-// typeRow describes a Type. since is the format version that introduced it.
-type typeRow struct {
+// typeInfo describes a Type. Its field since is the format version that introduced the Type.
+type typeInfo struct {
 	name  string // name in redis-check-rdb
 	kind  Kind
 	since int
 }
 
-var typeRows = [256]typeRow{
+var typeInfos = [256]typeInfo{
 	TypeString:           {"string", KindString, 1},
 	TypeList:             {"list-linked", KindList, 1},
 	TypeSet:              {"set-hashtable", KindSet, 1},
@@ -111,8 +111,8 @@ var typeRows = [256]typeRow{
 	TypeStream5: {"stream-v5", KindStream, 14}, // adds released pending entries (8.8)
 	TypeArray:   {"array", KindArray, 14},      // (8.8)
 
-	// Hashes that share a template of field names (8.10). Values are a listpack or an array, and the names are either
-	// inline or referenced by template ID.
+	// Hashes that share a template, which is a list of field names (8.10). The field values are stored as a listpack or
+	// an array. The template is either stored inline or referenced by ID.
 	TypeHashPackTemplate:    {"hash-template-listpack", KindHash, 15},
 	TypeHashPackTemplateRef: {"hash-template-listpack-ref", KindHash, 15},
 	TypeHashTemplate:        {"hash-template-array", KindHash, 15},
@@ -120,8 +120,8 @@ var typeRows = [256]typeRow{
 
 	TypeBitmap: {"bitmap", KindString, 16}, // a Roaring bitmap (8.12)
 
-	// Sets with member expiry (8.12). They count as version 14 because that is the newest version that a Writer
-	// supports.
+	// Sets with member expiry (8.12). They are listed as version 14 so that a Writer, which supports no later Redis
+	// version, can write them.
 	TypeSetPackTTL: {"set-listpack-md", KindSet, 14},
 	TypeSetTTL:     {"set-hashtable-md", KindSet, 14},
 
@@ -130,7 +130,7 @@ var typeRows = [256]typeRow{
 
 // String returns the name of the encoding, such as "hash-listpack".
 func (t Type) String() string {
-	if name := typeRows[t].name; name != "" {
+	if name := typeInfos[t].name; name != "" {
 		return name
 	}
 	return "type " + strconv.Itoa(int(t))
@@ -140,11 +140,11 @@ func (t Type) String() string {
 func (t Type) Byte() byte { return byte(t % typeValkey) }
 
 // Since returns the format version that introduced t.
-func (t Type) Since() int { return typeRows[t].since }
+func (t Type) Since() int { return typeInfos[t].since }
 
 // In reports whether files of the given format version may contain t.
 func (t Type) In(version int) bool {
-	since := typeRows[t].since
+	since := typeInfos[t].since
 	if version >= VersionValkey && t < typeValkey {
 		return since <= versionCommon
 	}
@@ -152,7 +152,7 @@ func (t Type) In(version int) bool {
 }
 
 // Kind returns the data type of values encoded as t.
-func (t Type) Kind() Kind { return typeRows[t].kind }
+func (t Type) Kind() Kind { return typeInfos[t].kind }
 
 // Kind is a data type as reported by the TYPE command.
 type Kind uint8
@@ -175,8 +175,8 @@ func (k Kind) String() string {
 	return [...]string{"string", "list", "set", "zset", "hash", "stream", "array", "module"}[k]
 }
 
-// typeOf returns the Type that the byte c denotes in a file of the given version, and whether it is known. As in Redis,
-// all Redis types are accepted in Redis files of any version.
+// typeOf returns the Type that the byte c denotes in a file of the given version, and reports whether that Type is
+// known. As in Redis, all Redis types are accepted in Redis files of any version.
 func typeOf(c byte, version int) (t Type, ok bool) {
 	t = Type(c)
 	switch {
@@ -185,7 +185,7 @@ func typeOf(c byte, version int) (t Type, ok bool) {
 	case version >= VersionValkey && !t.In(versionCommon):
 		t += typeValkey
 	}
-	return t, typeRows[t].since != 0
+	return t, typeInfos[t].since != 0
 }
 
 // nameOfUnknown describes the unknown or unsupported type byte c, for error messages.
@@ -262,6 +262,6 @@ const (
 )
 
 const (
-	hashExpireMax = 1<<48 - 1 // the latest expiry time of a hash field, in Unix ms
-	hashExpireSet = 1<<46 - 1 // the latest expiry time that Redis accepts from clients
+	hashExpireMax       = 1<<48 - 1 // the latest expiry time of a hash field, in Unix ms
+	hashExpireClientMax = 1<<46 - 1 // the latest expiry time that Redis accepts from clients
 )

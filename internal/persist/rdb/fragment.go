@@ -1,35 +1,35 @@
 package rdb
 
-// Fragment is a section of an RDB file whose strings have not been compressed yet. Compression is most of the encoding
-// cost, so values are encoded as fragments under the shard lock, and another Writer compresses them later without the
-// lock.
+// Fragment is a section of an RDB file whose strings have not been compressed yet. Compression accounts for most of the
+// encoding cost. Values are therefore encoded as fragments while their shard is locked, and another Writer compresses
+// the fragments after the lock is released.
 type Fragment struct {
-	Text []byte
-	long []longString
+	Text        []byte
+	longStrings []longString
 }
 
-// longString locates a string to compress within a Fragment. Its length prefix is Text[at:from], and its content is
-// Text[from:to].
-type longString struct{ at, from, to int }
+// longString locates a string that is to be compressed. In the Fragment, its length prefix is Text[prefix:start], and
+// its content is Text[start:end].
+type longString struct{ prefix, start, end int }
 
 // NewFragmentWriter returns a Writer that defers compression. Use TakeFragment to obtain its output.
 func NewFragmentWriter(o WriteOptions) *Writer { return &Writer{opt: o, deferCompression: true} }
 
-// TakeFragment returns the data written since the previous call. The Writer then reuses the memory of used, which is
-// either a fragment that is no longer needed or the zero Fragment.
-func (w *Writer) TakeFragment(used Fragment) Fragment {
-	f := Fragment{w.buf, w.long}
-	w.buf, w.long = used.Text[:0], used.long[:0]
+// TakeFragment returns the data written since the previous call. The Writer continues in the buffers of recycled, which
+// is either a Fragment that is no longer needed or the zero Fragment.
+func (w *Writer) TakeFragment(recycled Fragment) Fragment {
+	f := Fragment{w.buf, w.longStrings}
+	w.buf, w.longStrings = recycled.Text[:0], recycled.longStrings[:0]
 	return f
 }
 
 // WriteFragment writes f, compressing its strings where that saves space.
 func (w *Writer) WriteFragment(f Fragment) {
 	done := 0
-	for _, s := range f.long {
-		w.buf = append(w.buf, f.Text[done:s.at]...)
-		w.Blob(f.Text[s.from:s.to])
-		done = s.to
+	for _, s := range f.longStrings {
+		w.buf = append(w.buf, f.Text[done:s.prefix]...)
+		w.Blob(f.Text[s.start:s.end])
+		done = s.end
 	}
 	w.buf = append(w.buf, f.Text[done:]...)
 	w.flushIfFull()

@@ -26,9 +26,9 @@ func checkIntset(b []byte, deep bool) bool { return intset.Validate(b, deep) == 
 // message for both.
 var errListpackDuplicate = errors.New("listpack with dup elements")
 
-// checkTuples checks that b is a non-empty listpack. If deep is set, it also checks that b consists of tuples of group
-// elements, and that the first elements of the tuples are unique. r is the reason to report.
-func (d *Decoder) checkTuples(b []byte, group int, r Reason, deep bool) error {
+// checkTuples checks that b is a non-empty listpack. If deep is set, it also checks that b consists of tuples of
+// tupleSize elements each, and that no two tuples have the same first element. r is the reason to report.
+func (d *Decoder) checkTuples(b []byte, tupleSize int, r Reason, deep bool) error {
 	ok, empty := checkListpack(b, deep)
 	switch {
 	case !ok:
@@ -39,12 +39,12 @@ func (d *Decoder) checkTuples(b []byte, group int, r Reason, deep bool) error {
 		return nil
 	}
 	n := listpack.NumElements(b)
-	if n%group != 0 {
+	if n%tupleSize != 0 {
 		return d.src.fail(r)
 	}
-	d.names.reset(n / group)
+	d.names.reset(n / tupleSize)
 	for i, pos := 0, listpack.First(b); pos != listpack.End; i, pos = i+1, listpack.Next(b, pos) {
-		if i%group == 0 && !d.names.add(b, pos) {
+		if i%tupleSize == 0 && !d.names.add(b, pos) {
 			e := d.src.fail(r)
 			e.Err = errListpackDuplicate
 			return e
@@ -91,8 +91,8 @@ func (d *Decoder) hashPackTTL(t Type, v Visitor) error {
 	return EachExpiring(b, v.Field)
 }
 
-// checkExpiries checks the expiry times in a valid listpack of hash fields. ok reports whether all are in range, and
-// ordered whether they are ascending.
+// checkExpiries checks the expiry times in a valid listpack of hash fields. It reports whether the times are in
+// ascending order, and whether they are all in range.
 func checkExpiries(b []byte) (ordered, ok bool) {
 	ordered, last := true, uint64(0)
 	for pos := listpack.First(b); pos != listpack.End; pos = listpack.Next(b, pos) {
@@ -108,8 +108,8 @@ func checkExpiries(b []byte) (ordered, ok bool) {
 	return ordered, true
 }
 
-// EachExpiring calls visit for each field of a listpack that was passed to Visitor.ExpiringPack.
-func EachExpiring(pack []byte, visit func(name, value []byte, expireMs int64) error) error {
+// EachExpiring calls fn for each field of a listpack that was passed to Visitor.ExpiringPack.
+func EachExpiring(pack []byte, fn func(name, value []byte, expireMs int64) error) error {
 	var scratch [2][20]byte
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
 		name := listpack.GetBytes(pack, pos, scratch[0][:])
@@ -117,7 +117,7 @@ func EachExpiring(pack []byte, visit func(name, value []byte, expireMs int64) er
 		value := listpack.GetBytes(pack, pos, scratch[1][:])
 		pos = listpack.Next(pack, pos)
 		ms, _ := listpack.Int(pack, pos)
-		if err := visit(name, value, ms); err != nil {
+		if err := fn(name, value, ms); err != nil {
 			return err
 		}
 	}
@@ -178,7 +178,7 @@ func (d *Decoder) zsetListpack(v Visitor) error {
 	if !d.Deep {
 		return v.Listpack(b)
 	}
-	ordered, err := d.scores(b, nil)
+	ordered, err := d.checkScores(b, nil)
 	if err != nil {
 		return err
 	}
@@ -188,19 +188,19 @@ func (d *Decoder) zsetListpack(v Visitor) error {
 	if err := v.Elements(listpack.NumElements(b) / 2); err != nil {
 		return err
 	}
-	_, err = d.scores(b, v)
+	_, err = d.checkScores(b, v)
 	return err
 }
 
-// scores validates the scores in a valid listpack and reports whether the members are in order. If v is not nil, scores
-// also passes it each member.
-func (d *Decoder) scores(b []byte, v Visitor) (ordered bool, err error) {
+// checkScores validates the scores in the well-formed listpack b and reports whether the members are in order. If v is
+// not nil, checkScores also passes each member to v.
+func (d *Decoder) checkScores(b []byte, v Visitor) (ordered bool, err error) {
 	var texts [2][20]byte
 	var last []byte
-	lastScore, which := math.Inf(-1), 0
+	lastScore, bufIndex := math.Inf(-1), 0
 	ordered = true
 	for pos := listpack.First(b); pos != listpack.End; pos = listpack.Next(b, pos) {
-		member := listpack.GetBytes(b, pos, texts[which][:])
+		member := listpack.GetBytes(b, pos, texts[bufIndex][:])
 		pos = listpack.Next(b, pos)
 		score, ok := packScore(b, pos)
 		if !ok {
@@ -214,7 +214,7 @@ func (d *Decoder) scores(b []byte, v Visitor) (ordered bool, err error) {
 		if score < lastScore || score == lastScore && last != nil && bytes.Compare(last, member) > 0 {
 			ordered = false
 		}
-		last, lastScore, which = member, score, 1-which
+		last, lastScore, bufIndex = member, score, 1-bufIndex
 	}
 	return ordered, nil
 }
@@ -253,7 +253,7 @@ func (t *nameTable) reset(n int) {
 
 // add adds the element at pos and reports whether it was absent.
 func (t *nameTable) add(b []byte, pos int) bool {
-	var digits, others [20]byte
+	var digits, otherDigits [20]byte
 	name := listpack.GetBytes(b, pos, digits[:])
 	mask := len(t.slots) - 1
 	for i := int(maphash.Bytes(t.seed, name)) & mask; ; i = (i + 1) & mask {
@@ -262,7 +262,7 @@ func (t *nameTable) add(b []byte, pos int) bool {
 			t.slots[i] = uint32(pos)
 			return true
 		}
-		if bytes.Equal(listpack.GetBytes(b, int(at), others[:]), name) {
+		if bytes.Equal(listpack.GetBytes(b, int(at), otherDigits[:]), name) {
 			return false
 		}
 	}

@@ -17,94 +17,94 @@ const (
 	lzfRatioMax = lzfMatchMax / 3
 )
 
-// decompress decompresses in into out and returns out. ok is false unless the result fills out exactly; the content of
-// out is then undefined.
-func decompress(out, in []byte) (_ []byte, ok bool) {
+// decompress decompresses src into dst and returns dst. ok is false unless the result is exactly len(dst) bytes long.
+// After a failure, the content of dst is undefined.
+func decompress(dst, src []byte) (_ []byte, ok bool) {
 	o := 0
-	for i := 0; i < len(in); {
-		c := int(in[i])
+	for i := 0; i < len(src); {
+		c := int(src[i])
 		i++
 		if c < lzfLiteralsMax {
 			n := c + 1
-			if n > len(in)-i || n > len(out)-o {
-				return out, false
+			if n > len(src)-i || n > len(dst)-o {
+				return dst, false
 			}
-			copy(out[o:o+n], in[i:])
+			copy(dst[o:o+n], src[i:])
 			i += n
 			o += n
 			continue
 		}
 		n := c >> 5
 		if n == 7 {
-			if i == len(in) {
-				return out, false
+			if i == len(src) {
+				return dst, false
 			}
-			n += int(in[i])
+			n += int(src[i])
 			i++
 		}
 		n += 2
-		if i == len(in) {
-			return out, false
+		if i == len(src) {
+			return dst, false
 		}
-		back := (c&0x1F)<<8 + int(in[i]) + 1
+		back := (c&0x1F)<<8 + int(src[i]) + 1
 		i++
-		if back > o || n > len(out)-o {
-			return out, false
+		if back > o || n > len(dst)-o {
+			return dst, false
 		}
-		copyBack(out, o, back, n)
+		copyBack(dst, o, back, n)
 		o += n
 	}
-	return out, o == len(out)
+	return dst, o == len(dst)
 }
 
 // copyBack copies n bytes from out[o-back:] to out[o:]. If the ranges overlap, the bytes repeat.
-func copyBack(out []byte, o, back, n int) {
+func copyBack(dst []byte, o, back, n int) {
 	if back >= n {
-		copy(out[o:o+n], out[o-back:])
+		copy(dst[o:o+n], dst[o-back:])
 		return
 	}
 	for done := 0; done < n; { // the copied range doubles in each iteration
-		done += copy(out[o+done:o+n], out[o-back:o+done])
+		done += copy(dst[o+done:o+n], dst[o-back:o+done])
 	}
 }
 
 // compressor is an LZF compressor. Its hash table maps each three-byte sequence to the position where it last occurred.
 //
-// Positions keep increasing from one string to the next. Entries of earlier strings are recognized by being below the
-// current string's start, so the 256 KiB table never needs to be cleared between strings.
+// Positions keep increasing from one string to the next. An entry whose position is below the start of the current
+// string is stale and is ignored, so the 256 KiB table never needs to be cleared between strings.
 type compressor struct {
 	table *[1 << lzfTableBits]uint32
 	next  uint32 // the start position of the next string
 }
 
-// lzfHash returns the table slot for the three bytes at in[i:]. It is liblzf's hash function, so the matches and the
+// lzfHash returns the table slot for the three bytes at src[i:]. It is liblzf's hash function, so the matches and the
 // output are identical to Redis's.
-func lzfHash(in []byte, i int) uint32 {
-	h := uint32(in[i])<<16 | uint32(in[i+1])<<8 | uint32(in[i+2])
+func lzfHash(src []byte, i int) uint32 {
+	h := uint32(src[i])<<16 | uint32(src[i+1])<<8 | uint32(src[i+2])
 	return (h>>(24-lzfTableBits) - h*5) & (1<<lzfTableBits - 1)
 }
 
-// compress appends the compressed form of in to dst. ok is false if that would take maxSize bytes or more.
-func (c *compressor) compress(dst, in []byte, maxSize int) (_ []byte, ok bool) {
-	if uint64(c.next)+uint64(len(in)) >= 1<<32-1 || c.table == nil {
+// compress appends the compressed form of src to dst. ok is false if that would take maxSize bytes or more.
+func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) {
+	if uint64(c.next)+uint64(len(src)) >= 1<<32-1 || c.table == nil {
 		c.table, c.next = new([1 << lzfTableBits]uint32), 1
 	}
 	base := c.next
-	c.next += uint32(len(in))
+	c.next += uint32(len(src))
 	start := len(dst)
 	limit := start + maxSize
 	dst = append(dst, 0) // placeholder for the control byte of the first run
 	run, i := 0, 0       // length of the current literal run; index of the next input byte
-	for i < len(in)-2 {
-		slot := &c.table[lzfHash(in, i)]
+	for i < len(src)-2 {
+		slot := &c.table[lzfHash(src, i)]
 		ref := int(*slot) - int(base)
 		*slot = base + uint32(i)
 		// As in liblzf, a match never refers to the first byte.
-		if ref <= 0 || i-ref > lzfOffsetMax || in[ref] != in[i] || in[ref+1] != in[i+1] || in[ref+2] != in[i+2] {
+		if ref <= 0 || i-ref > lzfOffsetMax || src[ref] != src[i] || src[ref+1] != src[i+1] || src[ref+2] != src[i+2] {
 			if len(dst) >= limit {
 				return dst[:start], false
 			}
-			dst, run = appendLiteral(dst, in[i], run)
+			dst, run = appendLiteral(dst, src[i], run)
 			i++
 			continue
 		}
@@ -115,25 +115,27 @@ func (c *compressor) compress(dst, in []byte, maxSize int) (_ []byte, ok bool) {
 		if end+4 >= limit {
 			return dst[:start], false
 		}
-		n := matchLength(in, ref, i)
+		n := matchLength(src, ref, i)
 		dst = appendMatch(endRun(dst, run), i-ref-1, n)
 		dst, run = append(dst, 0), 0
 		i += n
 		// Only the last two positions of a match are hashed.
-		if i < len(in)-2 {
-			c.table[lzfHash(in, i-2)] = base + uint32(i-2)
-			c.table[lzfHash(in, i-1)] = base + uint32(i-1)
+		if i < len(src)-2 {
+			c.table[lzfHash(src, i-2)] = base + uint32(i-2)
+			c.table[lzfHash(src, i-1)] = base + uint32(i-1)
 		}
 	}
 	if len(dst)+3 > limit {
 		return dst[:start], false
 	}
-	for ; i < len(in); i++ {
-		dst, run = appendLiteral(dst, in[i], run)
+	for ; i < len(src); i++ {
+		dst, run = appendLiteral(dst, src[i], run)
 	}
 	return endRun(dst, run), true
 }
 
+// appendLiteral adds c to the current literal run, which has run bytes so far. It returns the output and the new run
+// length.
 func appendLiteral(dst []byte, c byte, run int) ([]byte, int) {
 	dst = append(dst, c)
 	run++
@@ -153,21 +155,22 @@ func endRun(dst []byte, run int) []byte {
 	return dst
 }
 
-// matchLength returns the length of the match between in[ref:] and in[i:], whose first three bytes are known to be
+// matchLength returns the length of the match between src[ref:] and src[i:], whose first three bytes are known to be
 // equal. As in liblzf, a match excludes the last two bytes of the input, unless it starts 19 or 20 bytes before the
 // end.
-func matchLength(in []byte, ref, i int) int {
-	limit := min(len(in)-i-2, lzfMatchMax)
+func matchLength(src []byte, ref, i int) int {
+	limit := min(len(src)-i-2, lzfMatchMax)
 	if limit > 16 {
 		limit = max(limit, 19)
 	}
 	n := lzfMatchMin
-	for n < limit && in[ref+n] == in[i+n] {
+	for n < limit && src[ref+n] == src[i+n] {
 		n++
 	}
 	return n
 }
 
+// appendMatch appends a back-reference that copies n bytes.
 func appendMatch(dst []byte, offset, n int) []byte {
 	n -= 2
 	if n < 7 {

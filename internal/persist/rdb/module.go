@@ -30,10 +30,10 @@ func moduleID(name string, version int) (id uint64) {
 	return id<<10 | uint64(version)
 }
 
-// Module writes a value in the format of a Redis module type. save writes the value's fields.
-func (w *Writer) Module(name string, version int, save func(to object.Writer)) {
+// Module writes a value in the format of a Redis module type. It calls writeFields to write the value's fields.
+func (w *Writer) Module(name string, version int, writeFields func(to object.Writer)) {
 	w.BeginModule(name, version)
-	w.ModulePart(save)
+	w.ModulePart(writeFields)
 	w.EndModule()
 }
 
@@ -42,7 +42,7 @@ func (w *Writer) Module(name string, version int, save func(to object.Writer)) {
 func (w *Writer) BeginModule(name string, version int) { w.Len(moduleID(name, version)) }
 
 // ModulePart writes the next fields of a module value.
-func (w *Writer) ModulePart(save func(to object.Writer)) { save(moduleWriter{w}) }
+func (w *Writer) ModulePart(writeFields func(to object.Writer)) { writeFields(moduleWriter{w}) }
 
 // EndModule ends a module value.
 func (w *Writer) EndModule() { w.Len(moduleEOF) }
@@ -86,14 +86,14 @@ func (m *Module) Uint() (uint64, error) {
 	return n[0], err
 }
 
-// Uints reads len(into) unsigned integers.
-func (m *Module) Uints(into []uint64) (err error) {
-	for i := 0; i < len(into) && err == nil; i++ {
+// Uints fills dst with the next unsigned integers.
+func (m *Module) Uints(dst []uint64) (err error) {
+	for i := 0; i < len(dst) && err == nil; i++ {
 		if !m.ended {
-			i += m.d.src.shortUints(into[i:])
+			i += m.d.src.shortUints(dst[i:])
 		}
-		if i < len(into) {
-			into[i], err = m.expect(moduleUint)
+		if i < len(dst) {
+			dst[i], err = m.expect(moduleUint)
 		}
 	}
 	return err
@@ -101,16 +101,16 @@ func (m *Module) Uints(into []uint64) (err error) {
 
 // shortUints is the fast path of Uints. It reads module fields as long as they are already buffered and are integers of
 // at most 32 bits, which covers nearly all fields of a vector set. It returns the number of fields read.
-func (s *source) shortUints(into []uint64) (n int) {
+func (s *source) shortUints(dst []uint64) (n int) {
 	rest := s.buf[s.pos:]
-	for ; n < len(into) && len(rest) >= 6 && rest[0] == moduleUint && rest[1] <= len32Bit; n++ {
+	for ; n < len(dst) && len(rest) >= 6 && rest[0] == moduleUint && rest[1] <= len32Bit; n++ {
 		switch first := rest[1]; {
 		case first == len32Bit:
-			into[n], rest = uint64(binary.BigEndian.Uint32(rest[2:])), rest[6:]
+			dst[n], rest = uint64(binary.BigEndian.Uint32(rest[2:])), rest[6:]
 		case first < len14Bit:
-			into[n], rest = uint64(first), rest[2:]
+			dst[n], rest = uint64(first), rest[2:]
 		default:
-			into[n], rest = uint64(first&^lenMask)<<8|uint64(rest[2]), rest[3:]
+			dst[n], rest = uint64(first&^lenMask)<<8|uint64(rest[2]), rest[3:]
 		}
 	}
 	s.pos = len(s.buf) - len(rest)
@@ -135,9 +135,9 @@ func (m *Module) Text() ([]byte, error) {
 	return m.text, err
 }
 
-func (m *Module) expect(what uint64) (n uint64, err error) {
+func (m *Module) expect(wantOp uint64) (n uint64, err error) {
 	op, n, err := m.next()
-	if err == nil && op != what {
+	if err == nil && op != wantOp {
 		err = m.d.src.failText(ReasonModuleOpcode, ModuleName(m.id))
 	}
 	return n, err
@@ -189,9 +189,9 @@ func (s *source) skipModule(id uint64) error {
 	}
 }
 
-// moduleField reads the opcode of the next field and, for a number, its bits. For a string, it calls text to consume
-// the string.
-func (s *source) moduleField(id uint64, text func() error) (op, n uint64, err error) {
+// moduleField reads the next field of a module value and returns its opcode. If the field is a number, n holds its raw
+// bits. If it is a string, moduleField calls readString to consume it.
+func (s *source) moduleField(id uint64, readString func() error) (op, n uint64, err error) {
 	op, err = s.number()
 	if err != nil {
 		return op, 0, err
@@ -213,7 +213,7 @@ func (s *source) moduleField(id uint64, text func() error) (op, n uint64, err er
 		n, err = s.uint64()
 	case moduleString:
 		reason = ReasonModuleString
-		err = text()
+		err = readString()
 	default:
 		return op, 0, s.failText(ReasonModuleOpcode, ModuleName(id))
 	}

@@ -24,7 +24,7 @@ func TestModuleUints(t *testing.T) {
 	w.ModulePart(func(to object.Writer) { to.Uint(1 << 20) }) // the data after the value looks like another integer
 	file := w.Take()
 	for _, in := range []io.Reader{bytes.NewReader(file), iotest.OneByteReader(bytes.NewReader(file))} {
-		m := &Module{d: &Decoder{src: source{in: in, hold: -1}}}
+		m := &Module{d: &Decoder{src: source{in: in, keepFrom: -1}}}
 		got := make([]uint64, len(want))
 		if err := m.Uints(got); err != nil || !slices.Equal(got, want) {
 			t.Errorf("read %v, %v", got, err)

@@ -19,7 +19,7 @@ func AppendFooter(b []byte, start, version int) []byte {
 }
 
 // VerifyPayload checks the footer of a DUMP payload. It returns the payload without its footer, and the format version.
-// The error is ErrPayload if the version is unknown or, unless noChecksum is set, the checksum is wrong.
+// It returns ErrPayload if the version is unknown or the checksum is wrong. noChecksum disables the checksum test.
 func VerifyPayload(payload []byte, noChecksum bool) (value []byte, version int, err error) {
 	n := len(payload) - footerSize
 	if n < 0 {

@@ -18,8 +18,9 @@ type ReadOptions struct {
 	NoChecksum bool // do not compute the checksum (rdbchecksum no)
 	AnyVersion bool // attempt to read unknown format versions (rdb-version-check relaxed)
 	Deep       bool // sets Decoder.Deep for Reader.Value
-	// MaxBuffered is the size in bytes of the largest value that is buffered in Record.Raw. Larger values are Streamed.
-	// 0 means 1 MiB. If it is negative, all values are Streamed, so errors in values are reported by Value.
+	// MaxBuffered is the size in bytes of the largest value that is buffered in Record.Raw. A larger value is streamed
+	// instead (see Record.Streamed). 0 means 1 MiB. If MaxBuffered is negative, all values are streamed, so errors in
+	// values are reported by Reader.Value.
 	MaxBuffered int
 }
 
@@ -34,21 +35,21 @@ type Reader struct {
 	pending bool  // the value of a streamed record has not been read yet
 	err     error // sticky error, returned by all later calls to Next
 
-	compressed *countingReader // nil unless the file is compressed as a whole
-	writer     string          // the server that wrote the file, such as "Redis 8.12.0", if known
-	name, aux  []byte          // storage for Record.Name and Record.Aux
-	scratch    []byte
+	compressed    *countingReader // nil unless the file is compressed as a whole
+	serverVersion string          // the server that wrote the file, such as "Redis 8.12.0", if known
+	name, aux     []byte          // storage for Record.Name and Record.Aux
+	scratch       []byte
 }
 
-// NewReader returns a Reader for the file that starts at the current position of in. It may read past the end of the
-// file; see Rest.
-func NewReader(in io.Reader, o ReadOptions) *Reader {
+// NewReader returns a Reader for the RDB file that starts at the current position of src. The Reader may read past the
+// end of the RDB file; see Rest.
+func NewReader(src io.Reader, o ReadOptions) *Reader {
 	if o.MaxBuffered == 0 {
 		o.MaxBuffered = defaultMaxBuffered
 	}
 	r := &Reader{opt: o}
 	r.dec.Deep = o.Deep
-	r.dec.src = source{in: in, hold: -1, limit: o.MaxBuffered, noSum: o.NoChecksum}
+	r.dec.src = source{in: src, keepFrom: -1, limit: o.MaxBuffered, noSum: o.NoChecksum}
 	r.clearKey()
 	return r
 }
@@ -77,9 +78,9 @@ func (r *Reader) Rest() io.Reader {
 	return io.MultiReader(strings.NewReader(string(r.dec.src.buf[r.dec.src.pos:])), r.dec.src.in)
 }
 
-// Next returns the next record, which is valid until the following call. It first skips any Streamed value that Value
-// has not read. After the RecordEnd record, Next returns io.EOF. Any other error is an *Error and is returned by all
-// later calls.
+// Next returns the next record, which is valid until the following call. If the caller has not read the previous
+// record's streamed value, Next skips that value first. After the RecordEnd record, Next returns io.EOF. Any other
+// error is an *Error and is returned by all later calls.
 func (r *Reader) Next() (*Record, error) {
 	if r.err != nil {
 		return nil, r.err
@@ -134,6 +135,7 @@ func (r *Reader) next() error {
 // clearKey resets the attributes that apply to a single key.
 func (r *Reader) clearKey() { r.rec.Expire, r.rec.Idle, r.rec.Freq, r.rec.NoEvict = -1, -1, -1, false }
 
+// header reads the magic string and the format version.
 func (r *Reader) header() error {
 	b, err := r.dec.src.take(headerSize)
 	if err == nil && string(b[:len(compressedMagic)]) == compressedMagic {
@@ -177,8 +179,8 @@ func leadingInt(b []byte) (n int) {
 	return n
 }
 
-// opcode reads the data of the opcode c and reports whether that completed a record. If not, c either is an attribute
-// of the next key or is a type byte.
+// opcode reads the data that follows the opcode c, and reports whether a record is now complete. It returns false if c
+// is an attribute of the next key or a type byte.
 func (r *Reader) opcode(c byte) (done bool, err error) {
 	s := &r.dec.src
 	switch c {
@@ -255,8 +257,8 @@ func (r *Reader) keyMeta() error {
 	})
 }
 
-func (r *Reader) counts(into ...*uint64) error {
-	for _, p := range into {
+func (r *Reader) counts(dst ...*uint64) error {
+	for _, p := range dst {
 		n, err := r.dec.src.count()
 		if err != nil {
 			return err
@@ -304,8 +306,8 @@ func (r *Reader) command() error {
 	return err
 }
 
-// respLength reads a RESP line that consists of the prefix mark and a length.
-func (r *Reader) respLength(mark byte) (size uint64, err error) {
+// respLength reads a RESP line that consists of the given prefix and a length.
+func (r *Reader) respLength(prefix byte) (size uint64, err error) {
 	var line [24]byte
 	n := 0
 	for ; n < len(line) && (n == 0 || line[n-1] != '\n'); n++ {
@@ -315,17 +317,17 @@ func (r *Reader) respLength(mark byte) (size uint64, err error) {
 	}
 	digits, ok := bytes.CutSuffix(line[1:n], []byte("\r\n"))
 	size, err = strconv.ParseUint(string(digits), 10, 64)
-	if line[0] != mark || !ok || err != nil || size >= lengthMax {
+	if line[0] != prefix || !ok || err != nil || size >= lengthMax {
 		return 0, r.dec.src.fail(ReasonCommand)
 	}
 	return size, nil
 }
 
-// text reads a string and copies it into *into.
-func (r *Reader) text(into *[]byte) error {
+// text reads a string and copies it into *dst.
+func (r *Reader) text(dst *[]byte) error {
 	b, err := r.dec.src.str(&r.scratch)
 	if err == nil {
-		*into = append((*into)[:0], b...)
+		*dst = append((*dst)[:0], b...)
 	}
 	return err
 }
@@ -339,9 +341,9 @@ func (r *Reader) auxField() error {
 	r.rec.Name, r.rec.Aux = r.name, r.aux
 	switch string(r.name) {
 	case "redis-ver":
-		r.writer = "Redis " + string(r.aux)
+		r.serverVersion = "Redis " + string(r.aux)
 	case "valkey-ver":
-		r.writer = "Valkey " + string(r.aux)
+		r.serverVersion = "Valkey " + string(r.aux)
 	}
 	return err
 }
@@ -359,8 +361,8 @@ func (r *Reader) moduleAux() error {
 	return nil
 }
 
-// function reads a function library. The 7.0 release candidates stored the name and engine separately, so for that
-// format function builds the shebang line from them.
+// function reads a function library. The 7.0 release candidates stored the library name and engine separately from the
+// code. For that format, the shebang line is built from those two fields.
 func (r *Reader) function(c byte) error {
 	r.rec.Kind, r.doing = RecordFunction, DoingReadFunctions
 	if c == opFunction {
@@ -375,11 +377,11 @@ func (r *Reader) function(c byte) error {
 	if err := r.libraryField(&engine, "engine name"); err != nil {
 		return err
 	}
-	described, err := r.dec.src.count()
+	hasDescription, err := r.dec.src.count()
 	if err != nil {
 		return libraryError(err, "library description indicator")
 	}
-	if described != 0 {
+	if hasDescription != 0 {
 		if err := r.libraryField(&description, "library description"); err != nil {
 			return err
 		}
@@ -392,22 +394,22 @@ func (r *Reader) function(c byte) error {
 	return nil
 }
 
-func (r *Reader) libraryField(into *[]byte, what string) error {
-	return libraryError(r.text(into), what)
+func (r *Reader) libraryField(dst *[]byte, fieldName string) error {
+	return libraryError(r.text(dst), fieldName)
 }
 
-func libraryError(err error, what string) error {
+func libraryError(err error, fieldName string) error {
 	if e, ok := err.(*Error); ok && e.Reason == ReasonEOF {
-		e.Reason, e.Detail = ReasonFunction, "Failed loading "+what
+		e.Reason, e.Detail = ReasonFunction, "Failed loading "+fieldName
 	}
 	return err
 }
 
-// badType is the error for an unknown type or opcode. It names the server that wrote the file, if that is known.
+// badType returns the error for an unknown type or opcode. The error names the server that wrote the file, if known.
 func (r *Reader) badType(c byte) error {
 	e := r.dec.src.failText(ReasonType, nameOfUnknown(c, r.version))
-	if r.writer != "" {
-		e.Err = errors.New("the file was written by " + r.writer)
+	if r.serverVersion != "" {
+		e.Err = errors.New("the file was written by " + r.serverVersion)
 	}
 	return e
 }
@@ -437,10 +439,10 @@ func (r *Reader) key(c byte, start int64) error {
 		r.rec.Streamed, r.pending = true, true
 		return nil
 	}
-	s.hold = s.pos
+	s.keepFrom = s.pos
 	err := s.skipValue(t)
-	from := s.hold
-	s.hold = -1
+	from := s.keepFrom
+	s.keepFrom = -1
 	if errors.Is(err, errTooLarge) {
 		s.pos = from
 		r.rec.Streamed, r.pending = true, true
@@ -454,8 +456,8 @@ func (r *Reader) key(c byte, start int64) error {
 	return nil
 }
 
-// Value decodes the value of the record that Next has just returned. A Streamed value is decoded as it is read, and any
-// other value from Record.Raw.
+// Value decodes the value of the record that Next has just returned. A streamed value is decoded as it is read from the
+// input. Any other value is decoded from Record.Raw.
 func (r *Reader) Value(v Visitor) error {
 	if r.rec.Kind == RecordKey && !r.rec.Streamed {
 		d := Decoder{Deep: r.dec.Deep}
@@ -477,11 +479,11 @@ func (r *Reader) Value(v Visitor) error {
 	return r.sticky(err)
 }
 
-// ModuleAux calls read to consume the data of a RecordModuleAux record, and then skips any unread fields.
-func (r *Reader) ModuleAux(read func(m *Module)) error {
+// ModuleAux calls fn to consume the data of a RecordModuleAux record, and then skips any unread fields.
+func (r *Reader) ModuleAux(fn func(m *Module)) error {
 	r.pending = false
 	m := &Module{id: r.rec.Module, d: &r.dec}
-	read(m)
+	fn(m)
 	if m.ended {
 		return nil
 	}
@@ -512,6 +514,7 @@ func (r *Reader) skipValue() error {
 	return r.rec.annotate(r.dec.src.skipValue(r.rec.Type))
 }
 
+// end reads and verifies the checksum at the end of the file.
 func (r *Reader) end() error {
 	r.rec.Kind, r.rec.Checksum, r.doing = RecordEnd, 0, DoingChecksum
 	if r.version < 5 {

@@ -58,19 +58,19 @@ func (r *Record) annotate(err error) error {
 // Batch holds copies of keys and their undecoded values, for transfer to another goroutine. The zero value is an empty
 // batch.
 type Batch struct {
-	records []batched
+	records []batchEntry
 	bytes   []byte
 }
 
-// batched is a record in a Batch. It stores offsets instead of slices, because Batch.bytes may be reallocated.
-type batched struct {
+// batchEntry is a record in a Batch. It stores offsets instead of slices, because Batch.bytes may be reallocated.
+type batchEntry struct {
 	record    Record
 	name, raw int
 }
 
-// Add adds a copy of a key record, which must not be Streamed.
+// Add adds a copy of a key record, whose Streamed field must be false.
 func (b *Batch) Add(r *Record) {
-	c := batched{record: *r, name: len(b.bytes), raw: len(b.bytes) + len(r.Name)}
+	c := batchEntry{record: *r, name: len(b.bytes), raw: len(b.bytes) + len(r.Name)}
 	b.bytes = append(append(b.bytes, r.Name...), r.Raw...)
 	b.records = append(b.records, c)
 }

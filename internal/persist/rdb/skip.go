@@ -10,9 +10,9 @@ func (s *source) skipValue(t Type) error {
 	case TypeZSet:
 		return s.skipEach(s.skipTextScore)
 	case TypeZSet2:
-		return s.skipEach(func() error { return s.skipThen(8) })
+		return s.skipEach(func() error { return s.skipStringAndBytes(8) })
 	case TypeQuicklist2:
-		return s.skipEach(s.skipNode)
+		return s.skipEach(s.skipQuicklistNode)
 	case TypeHashPackTTL, TypeSetPackTTL:
 		if err := s.skip(8); err != nil {
 			return err
@@ -24,7 +24,7 @@ func (s *source) skipValue(t Type) error {
 				return err
 			}
 		}
-		return s.skipEach(s.skipExpiring)
+		return s.skipEach(s.skipHashFieldWithTTL)
 	case TypeSetTTL:
 		if err := s.skip(8); err != nil {
 			return err
@@ -40,10 +40,10 @@ func (s *source) skipValue(t Type) error {
 			if err := s.skipString(); err != nil {
 				return err
 			}
-			return s.skipThen(8)
+			return s.skipStringAndBytes(8)
 		})
 	case TypeBitmap:
-		return s.skipNode()
+		return s.skipQuicklistNode()
 	case TypeHashTemplate, TypeHashTemplateRef, TypeHashPackTemplate, TypeHashPackTemplateRef:
 		return s.skipTemplateHash(t)
 	case TypeStream, TypeStream2, TypeStream3, TypeStream4, TypeStream5:
@@ -63,11 +63,11 @@ func (s *source) skipValue(t Type) error {
 	return s.skipString() // a string or a blob
 }
 
-// skipEach reads a count and calls one that many times.
-func (s *source) skipEach(one func() error) error {
+// skipEach reads a count n and calls skipItem n times.
+func (s *source) skipEach(skipItem func() error) error {
 	n, err := s.count()
 	for ; err == nil && n > 0; n-- {
-		err = one()
+		err = skipItem()
 	}
 	return err
 }
@@ -79,14 +79,15 @@ func (s *source) skipPair() error {
 	return s.skipString()
 }
 
-// skipThen skips a string and the n bytes after it.
-func (s *source) skipThen(n uint64) error {
+// skipStringAndBytes skips a string and the n bytes after it.
+func (s *source) skipStringAndBytes(n uint64) error {
 	if err := s.skipString(); err != nil {
 		return err
 	}
 	return s.skip(n)
 }
 
+// skipTextScore skips a sorted set member and its score, which is stored as text.
 func (s *source) skipTextScore() error {
 	if err := s.skipString(); err != nil {
 		return err
@@ -98,15 +99,15 @@ func (s *source) skipTextScore() error {
 	return s.skip(uint64(n))
 }
 
-// skipNode skips a number and a string.
-func (s *source) skipNode() error {
+// skipQuicklistNode skips a node's container type and its blob. A bitmap value has the same layout.
+func (s *source) skipQuicklistNode() error {
 	if _, err := s.count(); err != nil {
 		return err
 	}
 	return s.skipString()
 }
 
-func (s *source) skipExpiring() error {
+func (s *source) skipHashFieldWithTTL() error {
 	if _, err := s.number(); err != nil {
 		return err
 	}
@@ -123,33 +124,34 @@ func (s *source) skipNumbers(n int) error {
 	return nil
 }
 
+// skipStream skips a stream's entries, metadata, consumer groups and idempotent producer state.
 func (s *source) skipStream(t Type) error {
 	if err := s.skipEach(s.skipPair); err != nil {
 		return err
 	}
-	info, group := 3, 2
+	numStreamFields, numGroupFields := 3, 2
 	if t != TypeStream {
-		info, group = 8, 3
+		numStreamFields, numGroupFields = 8, 3
 	}
-	if err := s.skipNumbers(info); err != nil {
+	if err := s.skipNumbers(numStreamFields); err != nil {
 		return err
 	}
-	times := uint64(8)
+	timestampBytes := uint64(8)
 	if t.hasActiveTime() {
-		times = 16
+		timestampBytes = 16
 	}
 	if err := s.skipEach(func() error {
 		if err := s.skipString(); err != nil {
 			return err
 		}
-		if err := s.skipNumbers(group); err != nil {
+		if err := s.skipNumbers(numGroupFields); err != nil {
 			return err
 		}
 		if err := s.skipEach(s.skipPending); err != nil {
 			return err
 		}
 		if err := s.skipEach(func() error {
-			if err := s.skipThen(times); err != nil {
+			if err := s.skipStringAndBytes(timestampBytes); err != nil {
 				return err
 			}
 			return s.skipEach(s.skipID)
@@ -165,6 +167,7 @@ func (s *source) skipStream(t Type) error {
 
 func (s *source) skipID() error { return s.skip(16) }
 
+// skipProducers skips a stream's idempotent producer (IDMP) state.
 func (s *source) skipProducers() error {
 	if err := s.skipNumbers(2); err != nil {
 		return err
@@ -185,6 +188,7 @@ func (s *source) skipProducers() error {
 	return s.skipNumbers(2)
 }
 
+// skipPending skips an entry of a pending entries list: its ID, delivery time and delivery count.
 func (s *source) skipPending() error {
 	if err := s.skip(16 + 8); err != nil {
 		return err

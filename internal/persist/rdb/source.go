@@ -24,27 +24,29 @@ const (
 //	      base            base+pos
 //	input  |----- parsed -----|------ read, not yet parsed ----|- not yet read ...
 //	buf    [..................|................................]
-//	                hold: bytes from this index on must stay in buf; -1 if there are none
+//
+// While a value is being buffered, keepFrom is its start, and buf[keepFrom:] must not be discarded. Otherwise keepFrom
+// is -1.
 type source struct {
-	buf    []byte
-	pos    int
-	base   int64
-	in     io.Reader // nil if buf holds the whole input
-	hold   int
-	limit  int // maximum number of bytes from hold on; exceeding it causes errTooLarge
-	sum    uint64
-	summed int // sum covers the input up to buf[:summed]
-	noSum  bool
+	buf      []byte
+	pos      int
+	base     int64
+	in       io.Reader // nil if buf holds the whole input
+	keepFrom int
+	limit    int // maximum number of bytes to keep after keepFrom; exceeding it causes errTooLarge
+	sum      uint64
+	summed   int // buf[summed:] is not yet included in the checksum
+	noSum    bool
 
 	templates templates // the file's hash templates
 }
 
-// errTooLarge reports that the held bytes would exceed source.limit.
+// errTooLarge reports that buffering a value would exceed source.limit.
 var errTooLarge = errors.New("value is too large to buffer")
 
 // reset makes b the whole input. offset is the file offset of b[0].
 func (s *source) reset(b []byte, offset int64) {
-	*s = source{buf: b, base: offset, hold: -1, noSum: true}
+	*s = source{buf: b, base: offset, keepFrom: -1, noSum: true}
 }
 
 func (s *source) offset() int64 { return s.base + int64(s.pos) }
@@ -68,10 +70,10 @@ func (s *source) take(n uint64) ([]byte, error) {
 	return s.buf[from:s.pos:s.pos], nil
 }
 
-// skip skips n bytes, buffering them only if hold is set.
+// skip skips n bytes. They are kept in the window only if a value is being buffered.
 func (s *source) skip(n uint64) error {
 	for n > uint64(len(s.buf)-s.pos) {
-		if s.hold >= 0 || s.in == nil {
+		if s.keepFrom >= 0 || s.in == nil {
 			if err := s.fill(n); err != nil {
 				return err
 			}
@@ -92,20 +94,20 @@ func (s *source) fill(n uint64) error {
 	if s.in == nil {
 		return s.fail(ReasonEOF)
 	}
-	if s.hold >= 0 && uint64(s.pos-s.hold)+n > uint64(s.limit) {
+	if s.keepFrom >= 0 && uint64(s.pos-s.keepFrom)+n > uint64(s.limit) {
 		return errTooLarge
 	}
-	for idle := 0; uint64(len(s.buf)-s.pos) < n; {
+	for emptyReads := 0; uint64(len(s.buf)-s.pos) < n; {
 		if len(s.buf) == cap(s.buf) {
 			s.slide()
 		}
 		got, err := s.in.Read(s.buf[len(s.buf):cap(s.buf)])
 		s.buf = s.buf[:len(s.buf)+got]
-		idle++
+		emptyReads++
 		if got > 0 {
-			idle = 0
+			emptyReads = 0
 		}
-		if idle > maxEmptyReads {
+		if emptyReads > maxEmptyReads {
 			err = io.ErrNoProgress
 		}
 		if err != nil && uint64(len(s.buf)-s.pos) < n {
@@ -127,26 +129,26 @@ func (s *source) readError(err error) error {
 // at most fourfold at a time, so its size stays proportional to the data received.
 func (s *source) slide() {
 	drop := s.pos
-	if s.hold >= 0 {
-		drop = s.hold
+	if s.keepFrom >= 0 {
+		drop = s.keepFrom
 	}
 	s.addSum(drop)
 	left := s.buf[drop:]
-	into := s.buf[:0]
+	newBuf := s.buf[:0]
 	switch {
 	case cap(s.buf) > 2*windowSize && len(left) < windowSize/2:
-		into = make([]byte, 0, windowSize) // shrink after a large string
+		newBuf = make([]byte, 0, windowSize) // shrink after a large string
 	case cap(s.buf) < windowSize:
-		into = make([]byte, 0, max(windowMin, 4*cap(s.buf)))
+		newBuf = make([]byte, 0, max(windowMin, 4*cap(s.buf)))
 	case 2*len(left) >= cap(s.buf):
-		into = make([]byte, 0, 2*cap(s.buf))
+		newBuf = make([]byte, 0, 2*cap(s.buf))
 	}
-	s.buf = append(into, left...)
+	s.buf = append(newBuf, left...)
 	s.base += int64(drop)
 	s.pos -= drop
 	s.summed = 0
-	if s.hold >= 0 {
-		s.hold = 0
+	if s.keepFrom >= 0 {
+		s.keepFrom = 0
 	}
 }
 
@@ -179,7 +181,7 @@ func (s *source) uint64() (uint64, error) {
 	return binary.LittleEndian.Uint64(b), nil
 }
 
-// length reads a length. If encoded is true, n is a special string encoding instead.
+// length reads a length. If encoded is true, n identifies a special string encoding instead.
 func (s *source) length() (n uint64, encoded bool, err error) {
 	c, err := s.byte()
 	if err != nil {
@@ -233,7 +235,7 @@ func (s *source) stringLength() (n uint64, encoded bool, err error) {
 	return n, encoded, err
 }
 
-// str reads a string. The result points into the window, like that of take, or into scratch.
+// str reads a string. The result points into either the window or scratch, and is valid until the next read.
 func (s *source) str(scratch *[]byte) ([]byte, error) {
 	n, encoded, err := s.stringLength()
 	switch {

@@ -9,7 +9,8 @@ import (
 	"vermilion/internal/storage/streampack"
 )
 
-// truncated replaces the reason of a ReasonEOF error with r, which identifies the truncated section of the value.
+// truncated returns err. If err reports the end of the input (ReasonEOF), truncated first sets its reason to r, which
+// identifies the section of the value that is incomplete.
 func (d *Decoder) truncated(err error, r Reason) error {
 	if e, ok := err.(*Error); ok && e.Reason == ReasonEOF {
 		e.Reason = r
@@ -18,8 +19,8 @@ func (d *Decoder) truncated(err error, r Reason) error {
 }
 
 // numbers reads one number into each pointer. r is the reason to report for truncated input.
-func (d *Decoder) numbers(r Reason, into ...*uint64) error {
-	for _, p := range into {
+func (d *Decoder) numbers(r Reason, dst ...*uint64) error {
+	for _, p := range dst {
 		n, err := d.src.number()
 		if err != nil {
 			return d.truncated(err, r)
@@ -39,6 +40,7 @@ func (d *Decoder) timeMs(r Reason) (int64, error) {
 	return int64(u), d.truncated(err, r)
 }
 
+// stream decodes a stream: its entries, metadata, consumer groups and idempotent producer state.
 func (d *Decoder) stream(t Type, v Visitor) error {
 	packs, err := d.streamPacks(v)
 	if err != nil {
@@ -66,9 +68,9 @@ func (d *Decoder) stream(t Type, v Visitor) error {
 	if err != nil {
 		return err
 	}
-	names := map[string]bool{}
+	seenNames := map[string]bool{}
 	for ; groups > 0; groups-- {
-		if err := d.streamGroup(t, v, names, info.Added); err != nil {
+		if err := d.streamGroup(t, v, seenNames, info.Added); err != nil {
 			return err
 		}
 	}
@@ -174,8 +176,8 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 	return n, nil
 }
 
-// validEntries reports whether a well-formed listpack holds valid stream entries. In files, a listpack with only
-// deleted entries is accepted, because Redis can produce one.
+// validEntries reports whether a well-formed listpack holds valid stream entries. A listpack whose entries are all
+// deleted is accepted in a file, because Redis can write such a listpack, but not in a RESTORE payload.
 func (d *Decoder) validEntries(pack []byte) bool {
 	if !streampack.Valid(pack) {
 		return false
@@ -187,24 +189,26 @@ func (d *Decoder) validEntries(pack []byte) bool {
 // recount repairs a listpack whose only defect is the element count in its header. Streams do not use that count, and
 // Redis does not check it.
 func (d *Decoder) recount(pack []byte) (_ []byte, ok bool) {
-	const count, unknown = 4, 1<<16 - 1
+	const countOffset, unknownCount = 4, 1<<16 - 1
 	if ok, _ := checkListpack(pack, false); !ok {
 		return pack, false
 	}
 	d.saved = append(d.saved[:0], pack...)
-	binary.LittleEndian.PutUint16(d.saved[count:], unknown)
+	binary.LittleEndian.PutUint16(d.saved[countOffset:], unknownCount)
 	if ok, _ := checkListpack(d.saved, true); !ok {
 		return pack, false
 	}
-	binary.LittleEndian.PutUint16(d.saved[count:], uint16(min(listpack.NumElements(d.saved), unknown)))
+	binary.LittleEndian.PutUint16(d.saved[countOffset:], uint16(min(listpack.NumElements(d.saved), unknownCount)))
 	return d.saved, true
 }
 
 // pendingList is a group's pending entries list (PEL). An entry maps to true once it has been assigned to a consumer or
-// released.
+// released by XNACK.
 type pendingList map[StreamID]bool
 
-func (d *Decoder) streamGroup(t Type, v Visitor, names map[string]bool, added uint64) error {
+// streamGroup decodes a consumer group. seenNames holds the names of the earlier groups, and entriesAdded is the number
+// of entries ever added to the stream.
+func (d *Decoder) streamGroup(t Type, v Visitor, seenNames map[string]bool, entriesAdded uint64) error {
 	b, err := d.str()
 	if err != nil {
 		return d.truncated(err, ReasonStreamGroupName)
@@ -221,14 +225,14 @@ func (d *Decoder) streamGroup(t Type, v Visitor, names map[string]bool, added ui
 		case g.Read == math.MaxUint64:
 		case g.Read > math.MaxInt64:
 			return d.src.fail(ReasonStreamRead)
-		case g.Read > added: // before Redis 8.8, XSETID could leave a group in this state
-			g.Read = added
+		case g.Read > entriesAdded: // before Redis 8.8, XSETID could leave a group in this state
+			g.Read = entriesAdded
 		}
 	}
-	if names[string(g.Name)] {
+	if seenNames[string(g.Name)] {
 		return d.src.failText(ReasonStreamDuplicateGroup, string(g.Name))
 	}
-	names[string(g.Name)] = true
+	seenNames[string(g.Name)] = true
 	if err := v.StreamGroup(g); err != nil {
 		return err
 	}
@@ -316,16 +320,16 @@ func (d *Decoder) streamPEL(v Visitor) (p pendingList, err error) {
 	return p, nil
 }
 
-func (d *Decoder) streamConsumer(t Type, v Visitor, pel pendingList, names map[string]bool) error {
+func (d *Decoder) streamConsumer(t Type, v Visitor, pel pendingList, seenNames map[string]bool) error {
 	b, err := d.str()
 	if err != nil {
 		return d.truncated(err, ReasonStreamConsumerName)
 	}
-	if names[string(b)] {
+	if seenNames[string(b)] {
 		return d.src.fail(ReasonStreamDuplicateConsumer)
 	}
 	c := StreamConsumer{Name: bytes.Clone(b)}
-	names[string(b)] = true
+	seenNames[string(b)] = true
 	if c.SeenMs, err = d.timeMs(ReasonStreamSeenTime); err != nil {
 		return err
 	}

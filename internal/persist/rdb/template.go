@@ -23,7 +23,7 @@ func (r *Reader) template() error {
 	if err != nil {
 		return err
 	}
-	if r.rec.templates != nil { // copy-on-write: records returned earlier may be being decoded concurrently
+	if r.rec.templates != nil { // copy-on-write, because other goroutines may still be decoding earlier records
 		r.rec.templates, s.templates = nil, maps.Clone(s.templates)
 	}
 	if s.templates == nil {
@@ -49,16 +49,16 @@ func (s *source) names() (names [][]byte, err error) {
 
 // templateNames reads the field names of a hash, which are stored as a listpack, as an array, or as a template ID.
 func (s *source) templateNames(t Type) ([][]byte, error) {
-	const packed, each = 0, 1
+	const asListpack, asArray = 0, 1
 	kind, err := s.count()
 	switch {
 	case err != nil:
 		return nil, err
 	case t == TypeHashTemplateRef:
 		return s.templateOf(kind)
-	case kind == each:
+	case kind == asArray:
 		return s.names()
-	case kind != packed:
+	case kind != asListpack:
 		return nil, s.fail(ReasonTemplate)
 	}
 	var scratch []byte

@@ -23,8 +23,9 @@ type Visitor interface {
 	// Intset receives a whole set of integers.
 	Intset(set []byte) error
 
-	// Elements announces about n list elements, set or sorted set members, or hash fields. n is only a hint: it is the
-	// count stated in the input, capped by the size of the available input, or 0 if the input states none.
+	// Elements is called before a sequence of list elements, set or sorted set members, or hash fields. n is only a
+	// size hint: the count stated in the input, capped by the size of the available input. It is 0 if the input states
+	// no count.
 	Elements(n int) error
 
 	// Element receives a list element or a set member. The Visitor must detect duplicate set members and return
@@ -94,7 +95,8 @@ type ProducerRecord struct {
 //	{StreamGroup StreamPending ... {StreamConsumer StreamOwned ...} ... StreamReleased ...} ...
 //	StreamIdempotency
 type StreamVisitor interface {
-	// StreamPack receives a listpack of entries whose IDs are relative to master. Master IDs are ascending.
+	// StreamPack receives a listpack of entries whose IDs are stored relative to the given master ID. The listpacks
+	// arrive in ascending order of master ID.
 	StreamPack(master StreamID, pack []byte) error
 	StreamInfo(info StreamInfo) error
 	StreamGroup(g StreamGroup) error

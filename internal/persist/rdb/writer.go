@@ -59,7 +59,7 @@ type Writer struct {
 	packed  []byte
 
 	deferCompression bool
-	long             []longString // strings in buf whose compression is deferred
+	longStrings      []longString // strings in buf whose compression is deferred
 }
 
 // NewWriter returns a Writer that writes to out. If out is nil, all data stays in the buffer; see Take.
@@ -70,10 +70,10 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	return &Writer{out: out, opt: o}
 }
 
-// Append makes a Writer without an output append to b from now on.
+// Append sets the buffer to b, so that later data is appended to b. It is for a Writer whose io.Writer is nil.
 func (w *Writer) Append(b []byte) { w.buf = b }
 
-// Take returns the buffer of a Writer without an output. The Writer continues with an empty buffer.
+// Take returns the buffered data and leaves the Writer with an empty buffer. It is for a Writer whose io.Writer is nil.
 func (w *Writer) Take() []byte {
 	b := w.buf
 	w.buf = nil
@@ -128,7 +128,7 @@ type Info struct {
 	Functions []string // source code of the function libraries
 	Indexes   []string // one AuxIndex value for each search index
 
-	Links iter.Seq[[]byte] // the AuxLinks values, written at the end of the file; may be nil
+	IndexData iter.Seq[[]byte] // the AuxIndexData values, written at the end of the file; may be nil
 }
 
 // Header writes the start of a file: the magic string, the auxiliary fields and the function libraries.
@@ -159,14 +159,14 @@ func (w *Writer) Header(i Info) {
 // AuxIndex is the auxiliary field that holds the commands that create a search index. Other servers ignore it.
 const AuxIndex = "search-index"
 
-// AuxLinks is the auxiliary field that holds a chunk of a search index's HNSW graph or posting lists. Any number of
+// AuxIndexData is the auxiliary field that holds a chunk of a search index's HNSW graph or posting lists. Any number of
 // these fields may follow the keys.
-const AuxLinks = "search-links"
+const AuxIndexData = "search-links"
 
-// Links writes an AuxLinks field.
-func (w *Writer) Links(part []byte) {
+// IndexData writes an AuxIndexData field.
+func (w *Writer) IndexData(part []byte) {
 	w.buf = append(w.buf, opAux)
-	w.String([]byte(AuxLinks))
+	w.String([]byte(AuxIndexData))
 	w.Blob(part)
 }
 
@@ -231,7 +231,8 @@ func (w *Writer) Function(code []byte) {
 	w.String(code)
 }
 
-// SelectDB selects the database for the following keys, and writes its number of keys and of keys with an expiry.
+// SelectDB selects the database for the following keys. It also writes the database's size hints: the total number of
+// keys, and the number of keys with an expiry.
 func (w *Writer) SelectDB(db int, keys, expires uint64) {
 	w.ReselectDB(db)
 	w.buf = append(w.buf, opResizeDB)
@@ -347,7 +348,7 @@ func (w *Writer) Blob(b []byte) {
 	at := len(w.buf)
 	w.buf = appendLen(w.buf, uint64(len(b)))
 	if compress && w.deferCompression {
-		w.long = append(w.long, longString{at, len(w.buf), len(w.buf) + len(b)})
+		w.longStrings = append(w.longStrings, longString{at, len(w.buf), len(w.buf) + len(b)})
 	}
 	if len(b) > flushSize && w.out != nil {
 		w.writeDirect(b)
@@ -357,6 +358,7 @@ func (w *Writer) Blob(b []byte) {
 	w.flushIfFull()
 }
 
+// compressed writes b as an LZF-compressed string if that saves space, and reports whether it did.
 func (w *Writer) compressed(b []byte) bool {
 	packed, ok := w.lzf.compress(w.packed[:0], b, len(b)-compressMinSaving)
 	w.packed = packed

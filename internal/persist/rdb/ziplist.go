@@ -46,9 +46,9 @@ func (z *ziplist) next() (text []byte, done, ok bool) {
 		return nil, true, z.matchesHeader()
 	}
 	start, end := z.pos, len(z.b)-1
-	before := int(z.b[start])
+	prevSize := int(z.b[start])
 	p := start + 1
-	if before == ziplistLongLen {
+	if prevSize == ziplistLongLen {
 		if end-p < 4 {
 			return nil, false, false
 		}
@@ -56,9 +56,9 @@ func (z *ziplist) next() (text []byte, done, ok bool) {
 		if uint64(long) > uint64(len(z.b)) {
 			return nil, false, false
 		}
-		before, p = int(long), p+4
+		prevSize, p = int(long), p+4
 	}
-	if before != z.prevSize || p >= end {
+	if prevSize != z.prevSize || p >= end {
 		return nil, false, false
 	}
 	if text, p, ok = z.content(p, end); !ok {
@@ -81,7 +81,8 @@ func (z *ziplist) matchesHeader() bool {
 	return count == math.MaxUint16 || count == z.count
 }
 
-// content returns the element whose encoding byte is at p, and the offset after it, which is at most end.
+// content returns the element whose encoding byte is at offset p, and the offset that follows the element. ok is false
+// if the element extends past the offset end.
 func (z *ziplist) content(p, end int) (text []byte, after int, ok bool) {
 	c := z.b[p]
 	if c >= 0xC0 {
@@ -177,8 +178,8 @@ func (d *Decoder) zsetZiplist(v Visitor) error {
 	})
 }
 
-// ziplistPairs reads a ziplist and passes its elements to visit in pairs.
-func (d *Decoder) ziplistPairs(v Visitor, r Reason, visit func(a, b []byte) error) error {
+// ziplistPairs reads a ziplist and calls fn for each pair of consecutive elements.
+func (d *Decoder) ziplistPairs(v Visitor, r Reason, fn func(a, b []byte) error) error {
 	blob, err := d.str()
 	if err != nil {
 		return err
@@ -205,7 +206,7 @@ func (d *Decoder) ziplistPairs(v Visitor, r Reason, visit func(a, b []byte) erro
 		if !ok || done {
 			return d.src.fail(r)
 		}
-		if err := visit(d.saved, b); err != nil {
+		if err := fn(d.saved, b); err != nil {
 			return err
 		}
 	}
@@ -256,9 +257,10 @@ const (
 	zipmapLong = 0xFE
 )
 
-// zipmapText returns the string whose length is at p, and the offset after it. free is 1 for a value, which has a
-// free-byte count and padding, and 0 for a field. ok is false if the string extends past the end marker.
-func zipmapText(b []byte, p, free int) (text []byte, after int, ok bool) {
+// zipmapText returns the string whose length is stored at offset p, and the offset that follows the string. freeLenSize
+// is the size of the free-byte count: 1 for a value, which may be followed by padding, and 0 for a field. ok is false
+// if the string extends past the end marker.
+func zipmapText(b []byte, p, freeLenSize int) (text []byte, after int, ok bool) {
 	end := len(b) - 1
 	length, size := uint64(b[p]), 1
 	if b[p] >= zipmapLong {
@@ -270,12 +272,12 @@ func zipmapText(b []byte, p, free int) (text []byte, after int, ok bool) {
 			return nil, 0, false
 		}
 	}
-	p += size + free
+	p += size + freeLenSize
 	if p > end || length > uint64(end-p) {
 		return nil, 0, false
 	}
 	after = p + int(length)
-	if free == 1 {
+	if freeLenSize == 1 {
 		after += int(b[p-1])
 	}
 	return b[p : p+int(length)], after, after <= end

@@ -4,7 +4,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// ArrayLast writes the index of an array's last insertion.
+// ArrayLast writes the index of the element that was most recently inserted into a Redis array.
 func (v valueWriter) ArrayLast(i uint64) { v.w.ArrayLast(i) }
 
 // ArrayValue writes an array element.
@@ -19,7 +19,7 @@ func (v valueWriter) ArrayValue(i uint64, value types.ArrayValue) {
 	}
 }
 
-// ArrayLast records the index of an array's last insertion, for ARSEEK.
+// ArrayLast records the index of the most recently inserted element, which ARSEEK restores.
 func (v valueCommands) ArrayLast(i uint64) { v.Last(i) }
 
 // ArrayValue adds an array element.

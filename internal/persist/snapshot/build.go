@@ -21,13 +21,13 @@ var ErrUnsupported = errors.New("not supported by this server")
 // ErrFull is returned for a value that does not fit in its shard.
 var ErrFull = errors.New("not enough memory for the value in its shard")
 
-// builder is an rdb.Visitor that builds a decoded value in an arena. It is reused for many values. For each one, call
-// begin, run the decoder, and then call add or drop.
+// builder is an rdb.Visitor that builds a decoded value in an arena. It is reused for many values. For each value, call
+// begin, run the decoder, and then call either add or drop.
 //
-// Each kind of value has its own fields, and only those of the current kind are set.
+// Each kind of value has its own fields, and only the fields for the current kind are set.
 type builder struct {
 	cfg    *config.Config
-	budget *budget.Budget // the budget of a RESTORE command; nil for no limit
+	budget *budget.Budget // the resource budget of a RESTORE command; nil for no limit
 
 	a    *arena.Arena
 	kind rdb.Kind
@@ -39,11 +39,11 @@ type builder struct {
 	zset *types.TempZSet
 	list *types.ListBuilder
 
-	stream *types.TempStream
-	array  *types.TempArray
-	old    bool // the stream was written by Redis 5 or 6
+	stream    *types.TempStream
+	array     *types.TempArray
+	oldStream bool // the stream was written by Redis 5 or 6
 
-	object entry.Type // the type of a value that was stored as a module value
+	objectType entry.Type // the type of a value that was stored as a module value
 
 	storage struct { // backing storage for the pointers above, so that small collections need no heap allocation
 		hash types.TempHash
@@ -65,7 +65,7 @@ func (b *builder) begin(a *arena.Arena, kind rdb.Kind) {
 func (b *builder) drop() {
 	switch {
 	case b.root != 0 && b.kind == rdb.KindModule:
-		types.FreeDetached(b.a, types.Detached{Type: b.object, Encoding: b.enc, Root: b.root})
+		types.FreeDetached(b.a, types.Detached{Type: b.objectType, Encoding: b.enc, Root: b.root})
 	case b.root != 0:
 		b.a.Free(b.root)
 	case b.hash != nil:
@@ -112,7 +112,7 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 	}
 	t := entryTypes[b.kind]
 	if b.kind == rdb.KindModule {
-		t = b.object
+		t = b.objectType
 	}
 	e := db.Add(w, k, t, b.enc, b.root)
 	if b.list != nil {
@@ -184,26 +184,26 @@ func (b *builder) Listpack(pack []byte) error {
 	return nil
 }
 
-// eachElement calls visit for each element of a listpack.
-func eachElement(pack []byte, visit func(e []byte) error) error {
+// eachElement calls fn for each element of a listpack.
+func eachElement(pack []byte, fn func(e []byte) error) error {
 	var digits [20]byte
 	for pos := listpack.First(pack); pos != listpack.End; pos = listpack.Next(pack, pos) {
-		if err := visit(listpack.GetBytes(pack, pos, digits[:])); err != nil {
+		if err := fn(listpack.GetBytes(pack, pos, digits[:])); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// eachPair calls visit for each pair of consecutive elements in a listpack.
-func eachPair(pack []byte, visit func(x, y []byte) error) error {
+// eachPair calls fn for each pair of consecutive elements in a listpack.
+func eachPair(pack []byte, fn func(x, y []byte) error) error {
 	var xDigits, yDigits [20]byte
 	for pos := listpack.First(pack); pos != listpack.End; {
 		x := listpack.GetBytes(pack, pos, xDigits[:])
 		pos = listpack.Next(pack, pos)
 		y := listpack.GetBytes(pack, pos, yDigits[:])
 		pos = listpack.Next(pack, pos)
-		if err := visit(x, y); err != nil {
+		if err := fn(x, y); err != nil {
 			return err
 		}
 	}
@@ -240,8 +240,8 @@ func (b *builder) Intset(set []byte) error {
 	return nil
 }
 
-// Elements implements rdb.Visitor. A set with more members than an intset may have starts as a hash table, regardless
-// of its content.
+// Elements implements rdb.Visitor. A set with more than set-max-intset-entries members starts as a hash table,
+// regardless of its content.
 func (b *builder) Elements(n int) error {
 	switch {
 	case b.kind != rdb.KindSet:
@@ -326,8 +326,8 @@ type Restored struct {
 	decoder rdb.Decoder
 }
 
-// Restore decodes a value returned by rdb.VerifyPayload into the arena a, whose shard must be locked. longestBitmap
-// sets [rdb.Decoder.LongestBitmap]. Values that take much more memory than their payload are charged to b.
+// Restore decodes a value returned by rdb.VerifyPayload into the given arena, whose shard must be locked. longestBitmap
+// sets [rdb.Decoder.LongestBitmap]. Values that take much more memory than their payload are charged to the budget b.
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {

@@ -7,43 +7,43 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// chunk is a section of the output. It holds keys of one shard, encoded under the shard's lock.
+// chunk is a section of a snapshot's output. It holds keys of one shard, encoded under the shard's lock.
 type chunk struct {
 	rdb.Fragment     // a CommandSaver uses only Text, which needs no compression
-	first        int // the database that must be selected before the chunk
-	last         int // the database that is selected after the chunk
+	firstDB      int // the database that must be selected before the chunk
+	lastDB       int // the database that is selected after the chunk
 }
 
 // chunkSize is the size in bytes at which a chunk is queued for writing.
 const chunkSize = 32 << 10
 
-// chunkState is the state of a shard's current chunk. Except for keys, its fields are used under the shard's lock or
-// with the gate held exclusively.
+// chunkState is the state of a shard's current chunk. The counter numKeys is atomic. The other fields require either
+// the shard's lock or exclusive access to the gate (the global big-reader lock).
 type chunkState struct {
-	first, db int // databases of the chunk's first and last key; -1 if it has no keys
-	keys      atomic.Int64
-	_         [40]byte // padding to reduce false sharing between shards
+	firstDB, lastDB int // databases of the chunk's first and last key; -1 if it has no keys
+	numKeys         atomic.Int64
+	_               [40]byte // padding to reduce false sharing between shards
 }
 
-// add counts a key of database db, and reports whether the chunk must select db first.
-func (p *chunkState) add(db int) (selects bool) {
-	p.keys.Store(p.keys.Load() + 1)
-	if p.first < 0 {
-		p.first, p.db = db, db
+// add counts a key of database db, and reports whether the chunk must select that database before the key.
+func (p *chunkState) add(db int) (needsSelect bool) {
+	p.numKeys.Store(p.numKeys.Load() + 1)
+	if p.firstDB < 0 {
+		p.firstDB, p.lastDB = db, db
 	}
-	selects = p.db != db
-	p.db = db
-	return selects
+	needsSelect = p.lastDB != db
+	p.lastDB = db
+	return needsSelect
 }
 
-// finish returns the chunk for d and resets the state.
+// finish returns a chunk with the content d and resets the state.
 func (p *chunkState) finish(d rdb.Fragment) chunk {
-	done := chunk{d, p.first, p.db}
-	p.first, p.db = -1, -1
-	return done
+	c := chunk{d, p.firstDB, p.lastDB}
+	p.firstDB, p.lastDB = -1, -1
+	return c
 }
 
-// chunkQueue passes finished chunks from the workers to the walker.
+// chunkQueue passes finished chunks from the goroutines that encode keys to the goroutine that writes the snapshot.
 type chunkQueue struct {
 	mu    sync.Mutex
 	full  []chunk
@@ -54,10 +54,10 @@ type chunkQueue struct {
 const maxSpareChunks = 32
 
 // push queues a finished chunk.
-func (p *chunkQueue) push(done chunk) {
+func (p *chunkQueue) push(c chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.full = append(p.full, done)
+	p.full = append(p.full, c)
 }
 
 // spareFragment returns a recycled buffer for a new chunk, or the zero Fragment if there is none.

@@ -15,27 +15,28 @@ import (
 )
 
 // CommandSaver encodes a snapshot as the commands that recreate it. This is the format of an AOF base file with
-// aof-use-rdb-preamble no. CommandSaver follows the same concurrency rules as Saver.
+// aof-use-rdb-preamble no. CommandSaver follows the same concurrency rules as Saver, where the walker is the goroutine
+// that traverses the keyspace.
 type CommandSaver struct {
 	valueCommands // encodes the current large value; used only by the walker
 
 	space   *keyspace.Space
 	total   int64
 	shards  []shardCommands
-	blessed keyspace.BlessedKeys // keys exempt from eviction, as of the start
+	blessed keyspace.BlessedKeys // keys exempt from eviction (BLESS), as of the start of the snapshot
 	chunkQueue
 	largeValues atomic.Int64 // number of large values written
 
 	// Used only by the walker.
-	main   commands.Buffer
-	db     int    // the database selected in the output, or -1
-	big    bool   // a large value is being written
-	key    []byte // key of the large value
-	expiry int64
-	text   []byte // bytes collected so far, if the large value is a string or single-block object
-	flat   entry.Type
+	main         commands.Buffer
+	db           int    // the database selected in the output, or -1
+	inLargeValue bool   // a large value is being written
+	key          []byte // key of the large value
+	expiry       int64
+	largeBuf     []byte // bytes collected so far, if the large value is stored as one contiguous byte string
+	largeType    entry.Type
 
-	payload *rdb.Writer // DUMP payload so far, if the large value is an object that arrives in chunks
+	payload *rdb.Writer // DUMP payload so far, if the large value has a module type and arrives in chunks
 }
 
 // shardCommands encodes the keys of one shard.
@@ -48,8 +49,9 @@ type shardCommands struct {
 // SetVersion does nothing, because commands have no format version.
 func (s *CommandSaver) SetVersion(rdb.WrittenFile) error { return nil }
 
-// NewCommandSaver starts the output with a timestamp annotation if aof-timestamp-enabled is set, followed by the
-// function libraries and the commands that create the search indexes. w must hold the gate exclusively.
+// NewCommandSaver returns a CommandSaver. Its output starts with a timestamp annotation if aof-timestamp-enabled is
+// set, followed by the function libraries and the commands that create the search indexes. w must hold the gate (the
+// global big-reader lock) exclusively.
 func NewCommandSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, libraries, indexes []string,
 ) *CommandSaver {
@@ -59,7 +61,7 @@ func NewCommandSaver(
 	s.Value = &commands.Value{}
 	s.defaults = defaultIdempotency(cfg)
 	for i := range s.shards {
-		s.shards[i].first = -1
+		s.shards[i].firstDB = -1
 		s.shards[i].value = valueCommands{&commands.Value{}, s.defaults}
 	}
 	if cfg.AofTimestampEnabled {
@@ -84,7 +86,7 @@ func (s *CommandSaver) Total() int64 { return s.total }
 func (s *CommandSaver) Written() int64 {
 	n := s.largeValues.Load()
 	for i := range s.shards {
-		n += s.shards[i].keys.Load()
+		n += s.shards[i].numKeys.Load()
 	}
 	return n
 }
@@ -134,30 +136,30 @@ func AppendCommands(dst []byte, cfg *config.Config, a *arena.Arena, e entry.Entr
 
 // BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
 func (s *CommandSaver) BeginLarge(db int, f *types.Frozen) {
-	s.big = true
+	s.inLargeValue = true
 	s.selectDB(db)
 	s.key = append(s.key[:0], f.Key()...)
 	s.expiry = -1
 	if ms, ok := f.Expiry(); ok {
 		s.expiry = ms
 	}
-	s.flat = f.Type()
-	if types.IsFlat(s.flat) {
-		s.text = make([]byte, 0, f.Len())
+	s.largeType = f.Type()
+	if types.IsFlat(s.largeType) {
+		s.largeBuf = make([]byte, 0, f.Len())
 	} else if formatOf(f.Type()).kind == rdb.KindModule {
 		s.beginPayload(f.Type())
 	}
 	s.Begin(&s.main, s.key, formatOf(f.Type()).kind)
 }
 
-// Text receives a chunk of a large string or object.
-func (s *CommandSaver) Text(data []byte) { s.text = append(s.text, data...) }
+// Text receives the next chunk of a large value that is stored as one contiguous byte string.
+func (s *CommandSaver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
 
 // EndLarge ends a large value.
 func (s *CommandSaver) EndLarge() {
-	if s.text != nil {
-		types.VisitFlat(s.flat, s.text, s.valueCommands)
-		s.text = nil
+	if s.largeBuf != nil {
+		types.VisitFlat(s.largeType, s.largeBuf, s.valueCommands)
+		s.largeBuf = nil
 	} else if s.payload != nil {
 		s.endPayload()
 	}
@@ -168,7 +170,7 @@ func (s *CommandSaver) EndLarge() {
 	if s.blessed.Has(s.db, s.key) {
 		bless(&s.main, s.key)
 	}
-	s.big = false
+	s.inLargeValue = false
 	s.largeValues.Add(1)
 }
 
@@ -180,12 +182,12 @@ func (s *CommandSaver) selectDB(db int) {
 	}
 }
 
-// All is like [Saver.All].
-func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, pace func()) error {
-	return writeAll(s, s.space, w, write, pace)
+// All writes all keys and ends the output; see [Saver.All].
+func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, throttle func()) error {
+	return writeAll(s, s.space, w, write, throttle)
 }
 
-// End is like [Saver.End].
+// End writes all remaining data; see [Saver.End].
 func (s *CommandSaver) End(write func([]byte) error) error {
 	for i := range s.shards {
 		if to := &s.shards[i]; len(to.Buf) != 0 {
@@ -196,9 +198,9 @@ func (s *CommandSaver) End(write func([]byte) error) error {
 	return s.Drain(write)
 }
 
-// Drain is like [Saver.Drain].
+// Drain calls write with the data encoded since the previous Drain; see [Saver.Drain].
 func (s *CommandSaver) Drain(write func([]byte) error) error {
-	if err := s.drainMain(write); err != nil || s.big {
+	if err := s.drainMain(write); err != nil || s.inLargeValue {
 		return err
 	}
 	for {
@@ -206,14 +208,14 @@ func (s *CommandSaver) Drain(write func([]byte) error) error {
 		if !ok {
 			return nil
 		}
-		s.selectDB(p.first)
+		s.selectDB(p.firstDB)
 		if err := s.drainMain(write); err != nil {
 			return err
 		}
 		if err := write(p.Text); err != nil {
 			return err
 		}
-		s.db = p.last
+		s.db = p.lastDB
 		s.chunkQueue.recycle(p.Fragment)
 	}
 }

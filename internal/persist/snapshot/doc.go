@@ -6,8 +6,8 @@
 //	Load           rdb.Reader ──> keyspace    startup, DEBUG RELOAD, full synchronization
 //	Dump, Restore  a single value             DUMP and RESTORE
 //
-// The keys are followed by the posting lists and HNSW graphs of search indexes (rdb.AuxLinks). Unlike the keys, that
-// data is not a point-in-time snapshot, so the indexes check it against the keys after loading.
+// The keys are followed by the posting lists and HNSW graphs of search indexes (rdb.AuxIndexData). Unlike the keys,
+// that data is not a point-in-time snapshot, so the indexes check it against the keys after loading.
 //
 // # Versions
 //
@@ -15,12 +15,12 @@
 // data, unless rdb-version selects one. That version may be known only at the end, when Saver.SetVersion patches it
 // into the header. DUMP chooses a version for each value.
 //
-// Each data type has a list of RDB encodings in the table formats. A value uses the first one that exists in the format
+// Each data type has a list of RDB encodings in the formats table. A value uses the first one that exists in the format
 // version and can represent the value:
 //
-//	entry.Set: {TypeSetIntset, block: IntSet}       an intset, copied unchanged
-//	           {TypeSetListpack, block: Listpack}   a listpack, copied unchanged; from version 11 on
-//	           {TypeSet}                            any set, member by member
+//	entry.Set: {TypeSetIntset, blobEncoding: IntSet}       an intset, copied unchanged
+//	           {TypeSetListpack, blobEncoding: Listpack}   a listpack, copied unchanged; from version 11 on
+//	           {TypeSet}                                   any set, member by member
 //
 // Optional features of a value, such as field expiry, are bits of types.Features. Each encoding lists the features that
 // it supports, and is skipped for a value with other features. If no encoding is left, saving fails with a

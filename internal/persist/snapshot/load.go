@@ -20,12 +20,13 @@ import (
 type LoadOptions struct {
 	Cfg *config.Config
 
-	// Workers access the keyspace. The first one parses the file, and the others insert the keys. A single worker does
-	// both, and may hold the gate exclusively. Multiple workers must be outside the gate, and no other worker may
+	// Workers are the handles through which Load accesses the keyspace. The first worker parses the file, and the
+	// others insert the keys. If there is only one worker, it does both, and it may hold the gate (the global
+	// big-reader lock) exclusively. If there are several, none of them may hold the gate, and no other worker may
 	// modify data during the load.
 	Workers []*keyspace.Worker
-	// Guards is needed if Workers belong to a staging keyspace, which has its own gate. It holds one worker of the live
-	// keyspace for each of Workers, because the live keyspace's gate is what protects the configuration.
+	// Guards is needed when loading into a staging keyspace, which has a separate gate. The configuration is protected
+	// by the gate of the live keyspace, so Guards provides one worker of the live keyspace for each element of Workers.
 	Guards []*keyspace.Worker
 
 	// DropExpired skips expired keys, as a master does. In Valkey compatibility mode it also removes expired fields and
@@ -51,9 +52,9 @@ type LoadOptions struct {
 	Command func(db int, args [][]byte) error
 	// Empty, if not nil, is called for each key that is skipped because it has no elements. Calls may be concurrent.
 	Empty func(key string)
-	// Invalid, if not nil, is called for each invalid value and each duplicate key, which are then skipped instead of
-	// aborting the load. Calls may be concurrent. With this option, every value is buffered completely, so that the
-	// load can continue after its end.
+	// Invalid, if not nil, is called for each invalid value and each duplicate key. Such keys are then skipped instead
+	// of aborting the load. Calls may be concurrent. With this option, every value is buffered completely, so that the
+	// load can resume after an invalid value.
 	Invalid func(*KeyError)
 }
 
@@ -71,7 +72,7 @@ type Loaded struct {
 
 // Load reads an RDB file into the keyspace. It may read past the end of the file. After an error, the keys loaded so
 // far remain in the keyspace.
-func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (done Loaded, err error) {
+func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (stats Loaded, err error) {
 	l := &loader{LoadOptions: o, space: space}
 	options := rdb.ReadOptions{
 		NoChecksum: !o.Cfg.Rdbchecksum || o.SkipChecksum, Deep: true,
@@ -81,45 +82,47 @@ func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (done Loaded, err 
 		options.MaxBuffered = math.MaxInt
 	}
 	l.in = rdb.NewReader(&unlockingReader{l, in}, options)
-	l.own = l.newInserter(0)
+	l.mainInserter = l.newInserter(0)
 	l.delay.Read = l.readSettings
 	inserters := l.startInserters()
 	err = l.readRecords(inserters)
 	l.stopInserters(inserters)
-	if failed := l.failed.Load(); failed != nil {
+	if failed := l.firstErr.Load(); failed != nil {
 		err = *failed
 	}
-	done = Loaded{Keys: l.keys.Load(), Expired: l.expired.Load(), Empty: l.empty.Load(), Size: l.in.Consumed()}
-	return done, err
+	stats = Loaded{Keys: l.keys.Load(), Expired: l.expired.Load(), Empty: l.empty.Load(), Size: l.in.Consumed()}
+	return stats, err
 }
 
+// loader holds the state of one call to Load.
 type loader struct {
 	LoadOptions
-	space *keyspace.Space
-	in    *rdb.Reader
-	own   *inserter
+	space        *keyspace.Space
+	in           *rdb.Reader
+	mainInserter *inserter
 
-	reported int64 // offset of the last progress report
-	step     int64 // bytes between progress reports
-	delay    Delay
+	reported         int64 // offset of the last progress report
+	progressInterval int64 // bytes between progress reports
+	delay            Delay
 
 	spare    chan *batch
-	wait     sync.WaitGroup
+	wg       sync.WaitGroup
 	inflight sync.WaitGroup // counts the dispatched batches that are not finished
-	failed   atomic.Pointer[error]
+	firstErr atomic.Pointer[error]
 
 	keys, expired, empty atomic.Int64
 }
 
-// unlockingReader reads the file. A large value is inserted while it is being read, with its shard locked. Read
-// releases that lock while it waits for input, because a master may stall indefinitely.
+// unlockingReader reads the file. A large value is inserted while it is being read, with its shard locked. The Read
+// method releases that lock while it waits for input, because the input may come from a master that stalls
+// indefinitely.
 type unlockingReader struct {
 	l  *loader
 	in io.Reader
 }
 
 func (s *unlockingReader) Read(p []byte) (int, error) {
-	if f := s.l.own; f.locked {
+	if f := s.l.mainInserter; f.locked {
 		f.unlock()
 		defer f.lock(f.shard)
 	}
@@ -144,8 +147,8 @@ const (
 	batchKeys    = 256
 	batchesAhead = 16 // queue length for each worker
 
-	// prefetchDistance is the number of keys by which hash bucket prefetches run ahead of insertion, so that the cache
-	// misses of several keys overlap.
+	// prefetchDistance is how many keys ahead an inserter prefetches hash buckets, so that the cache misses of several
+	// keys overlap.
 	prefetchDistance = 8
 )
 
@@ -175,7 +178,7 @@ func (l *loader) startInserters() (inserters []*inserter) {
 		f := l.newInserter(worker)
 		f.queue = make(chan *batch, batchesAhead)
 		inserters = append(inserters, f)
-		l.wait.Add(1)
+		l.wg.Add(1)
 		go crash.Guarded(f.run)()
 	}
 	l.spare = make(chan *batch, l.space.Shards()+len(inserters)*(batchesAhead+1))
@@ -186,13 +189,13 @@ func (l *loader) stopInserters(inserters []*inserter) {
 	for _, f := range inserters {
 		close(f.queue)
 	}
-	l.wait.Wait()
+	l.wg.Wait()
 }
 
 func (f *inserter) run() {
-	defer f.l.wait.Done()
+	defer f.l.wg.Done()
 	for b := range f.queue {
-		if f.l.failed.Load() == nil {
+		if f.l.firstErr.Load() == nil {
 			f.insertBatch(b)
 		}
 		b.keys.Reset()
@@ -218,7 +221,7 @@ func (f *inserter) insertBatch(b *batch) {
 		r = b.keys.Record(i)
 		k := keyspace.Key{Name: r.Name, Hash: p.hash}
 		if err := f.add(r, p.db, k, decode); err != nil {
-			f.l.failed.CompareAndSwap(nil, &err)
+			f.l.firstErr.CompareAndSwap(nil, &err)
 			return
 		}
 	}
@@ -243,6 +246,7 @@ func (f *inserter) unlock() {
 	f.leave()
 }
 
+// enter acquires shared access to the gates that the inserter needs, except a gate that it already holds exclusively.
 func (f *inserter) enter() {
 	if f.guard != nil {
 		f.guard.Enter()
@@ -265,7 +269,7 @@ func (f *inserter) leave() {
 func (l *loader) readRecords(inserters []*inserter) error {
 	pending := make([]*batch, l.space.Shards())
 	l.delay.Refresh()
-	for l.failed.Load() == nil {
+	for l.firstErr.Load() == nil {
 		r, err := l.in.Next()
 		switch {
 		case err == io.EOF:
@@ -273,7 +277,7 @@ func (l *loader) readRecords(inserters []*inserter) error {
 		case err != nil:
 			return err
 		}
-		if l.in.Offset()-l.reported >= l.step {
+		if l.in.Offset()-l.reported >= l.progressInterval {
 			l.report()
 			l.delay.Refresh()
 		}
@@ -302,9 +306,9 @@ func (l *loader) report() {
 
 // readSettings rereads the progress interval and returns key-load-delay. Both may change during the load.
 func (l *loader) readSettings() (delay int) {
-	l.own.enter()
-	defer l.own.leave()
-	l.step = l.Cfg.LoadingProcessEventsIntervalBytes
+	l.mainInserter.enter()
+	defer l.mainInserter.leave()
+	l.progressInterval = l.Cfg.LoadingProcessEventsIntervalBytes
 	return l.Cfg.KeyLoadDelay
 }
 
@@ -341,9 +345,9 @@ func (l *loader) key(r *rdb.Record, inserters []*inserter, pending []*batch) err
 		l.delay.Sleep(l.report)
 	}
 	if len(inserters) == 0 || r.Streamed || l.delay.On() {
-		l.own.lock(shard)
-		defer l.own.unlock()
-		return l.own.add(r, db, k, l.in.Value)
+		l.mainInserter.lock(shard)
+		defer l.mainInserter.unlock()
+		return l.mainInserter.add(r, db, k, l.in.Value)
 	}
 	b := pending[shard]
 	if b == nil {
@@ -397,10 +401,10 @@ func (l *loader) dispatchAll(inserters []*inserter, pending []*batch) error {
 	return nil
 }
 
-// refuse returns the error for a key whose value cannot be loaded, or nil if the key is to be skipped.
+// refuse handles a key whose value cannot be loaded. It returns the error that aborts the load, or nil to skip the key.
 func (l *loader) refuse(r *rdb.Record, err error) error {
 	invalid := &KeyError{DB: r.DB, Key: string(r.Name), Err: err}
-	// Never skip a value for lack of space: it is valid and would fit in a larger shard.
+	// Never skip a value for lack of memory. The value is valid and would fit in a larger shard.
 	if l.Invalid == nil || errors.Is(err, ErrFull) {
 		return invalid
 	}
@@ -416,8 +420,8 @@ func (l *loader) refuseDuplicate(r *rdb.Record) error {
 	return l.refuse(r, fmt.Errorf("%w; the value that was loaded first is kept", ErrDuplicateKey))
 }
 
-// add inserts one key, whose shard must be locked. decode decodes the key's value.
-func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode func(rdb.Visitor) error) error {
+// add inserts one key, whose shard must be locked. The callback decodeValue passes the key's value to a visitor.
+func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeValue func(rdb.Visitor) error) error {
 	defer crash.GuardKey(k.Name)
 	l := f.l
 	if l.DropExpired && r.Expire >= 0 && r.Expire < f.w.Now {
@@ -428,7 +432,7 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decode fu
 		return nil
 	}
 	f.build.begin(db.Arena(k), r.Type.Kind())
-	if err := decode(&f.build); err != nil {
+	if err := decodeValue(&f.build); err != nil {
 		f.build.drop()
 		if errors.Is(err, rdb.ReasonEmptyKey) {
 			l.empty.Add(1)

@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/types"
 )
 
-// Object writes an object as a module value.
+// Object writes an object (a value of a type that Redis implements as a module, such as JSON) as an RDB module value.
 func (v valueWriter) Object(t entry.Type, save func(to object.Writer)) {
 	v.w.Module(t.String(), types.ObjectVersion(t), save)
 }
@@ -39,7 +39,8 @@ func (v valueCommands) ObjectPart(func(to object.Writer)) {
 	panic("BUG: snapshot: ObjectPart called for a small object")
 }
 
-// Object adds a RESTORE command for an object, so that object types need no commands of their own for this purpose.
+// Object adds a RESTORE command for an object. This way, object types need no type-specific commands to recreate a
+// value.
 func (v valueCommands) Object(t entry.Type, save func(to object.Writer)) {
 	w := rdb.NewWriter(nil, rdb.WriteOptions{})
 	w.Type(rdb.TypeModule2)
@@ -58,6 +59,6 @@ func (b *builder) Module(m *rdb.Module) error {
 	if err != nil {
 		return err
 	}
-	b.object, b.enc, b.root = t, entry.Native, root
+	b.objectType, b.enc, b.root = t, entry.Native, root
 	return nil
 }

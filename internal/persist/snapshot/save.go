@@ -15,38 +15,38 @@ import (
 	"vermilion/internal/types"
 )
 
-// Saver encodes a snapshot as an RDB stream. It implements all methods of keyspace.SnapshotSink except Pace.
+// Saver encodes a snapshot as an RDB stream. It implements all methods of keyspace.SnapshotSink except BetweenSteps.
 //
 //	event loop about to modify a key ── Key ──> chunk of shard 0 ──┐
 //	another event loop ──────────────── Key ──> chunk of shard 1 ──┼──> Drain: compress, checksum ──> output
 //	walker ──────────────────────────── Key ──> chunk of shard 2 ──┤
 //	walker ─────────── BeginLarge, Element ... EndLarge ───────────┘
 //
-// The walker is the goroutine that traverses the keyspace. Under a shard's lock, a key is only copied into a chunk. The
-// walker compresses and writes the chunks without holding any lock. A value must be contiguous in the stream, so chunks
-// stay queued while a large value is being written.
+// The walker is the goroutine that traverses the keyspace. The only work done under a shard's lock is copying a key and
+// its value into a chunk. The walker compresses and writes the chunks without holding any lock. A value must be
+// contiguous in the stream, so chunks stay queued while a large value is being written.
 type Saver struct {
 	valueWriter // encodes the elements of the current large value; used only by the walker
 
 	space   *keyspace.Space
-	policy  config.EvictionPolicy // as of the start
+	policy  config.EvictionPolicy // as of the start of the snapshot
 	total   int64                 // number of keys at the start
 	shards  []shardSaver
-	blessed keyspace.BlessedKeys // keys exempt from eviction, as of the start
+	blessed keyspace.BlessedKeys // keys exempt from eviction (BLESS), as of the start
 	chunkQueue
-	largeValues atomic.Int64     // number of large values written
-	links       iter.Seq[[]byte] // persisted search index data, or nil
-	version     int              // format version; 0 selects the oldest one that can represent the data
-	needs       atomic.Int64     // the oldest sufficient version so far; used if version is 0
-	versionErr  atomic.Pointer[VersionError]
+	largeValues     atomic.Int64     // number of large values written
+	searchIndexData iter.Seq[[]byte] // posting lists and HNSW graphs of the search indexes, or nil
+	version         int              // format version; 0 selects the oldest one that can represent the data
+	requiredVersion atomic.Int64     // the oldest version that can represent the data so far; used if version is 0
+	versionErr      atomic.Pointer[VersionError]
 
 	// Used only by the walker.
-	main *rdb.Writer
-	db   int // the database selected in main
-	out  output
-	big  bool   // a large value is being written
-	text []byte // bytes collected so far, if the large value is a string or single-block object
-	flat entry.Type
+	main         *rdb.Writer
+	db           int // the database selected in main
+	out          output
+	inLargeValue bool   // a large value is being written
+	largeBuf     []byte // bytes collected so far, if the large value is stored as one contiguous byte string
+	largeType    entry.Type
 }
 
 // shardSaver encodes the keys of one shard.
@@ -90,8 +90,8 @@ func (s *Saver) chooseEncoding(
 // requireVersion records that the stream needs at least the given format version.
 func (s *Saver) requireVersion(version int) {
 	for {
-		had := s.needs.Load()
-		if had >= int64(version) || s.needs.CompareAndSwap(had, int64(version)) {
+		current := s.requiredVersion.Load()
+		if current >= int64(version) || s.requiredVersion.CompareAndSwap(current, int64(version)) {
 			return
 		}
 	}
@@ -103,7 +103,7 @@ func (s *Saver) SetVersion(f rdb.WrittenFile) error {
 	if s.version != 0 {
 		return nil
 	}
-	return rdb.SetVersion(f, int(s.needs.Load()))
+	return rdb.SetVersion(f, int(s.requiredVersion.Load()))
 }
 
 // Options returns the configured options for writing a file in the given format version.
@@ -111,22 +111,23 @@ func Options(cfg *config.Config, version int) rdb.WriteOptions {
 	return rdb.WriteOptions{Version: version, Compress: cfg.Rdbcompression, NoChecksum: !cfg.Rdbchecksum}
 }
 
-// NewSaver starts a stream with the header and the sizes of all databases. w must hold the gate exclusively.
+// NewSaver starts a stream with the header and the sizes of all databases. w must hold the gate (the global big-reader
+// lock) exclusively.
 func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {
 	s := &Saver{
 		policy: cfg.MaxmemoryPolicy, space: space, shards: make([]shardSaver, space.Shards()),
-		db: -1, version: o.Version, links: info.Links,
+		db: -1, version: o.Version, searchIndexData: info.IndexData,
 	}
 	s.requireVersion(rdb.VersionMin)
-	// Servers that need an older version would reject the no-evict opcode.
+	// Older RDB versions have no no-evict opcode, so it is omitted when such a version is requested.
 	if o.Version == 0 || o.Version == rdb.Version {
 		s.blessed = space.BlessedKeys()
 	}
 	for i := range s.shards {
 		s.shards[i].w = rdb.NewFragmentWriter(o)
-		s.shards[i].first = -1
+		s.shards[i].firstDB = -1
 	}
 	s.main = rdb.NewWriter(&s.out, o)
 	s.valueWriter.w = s.main
@@ -149,7 +150,7 @@ func (s *Saver) Total() int64 { return s.total }
 func (s *Saver) Written() int64 {
 	n := s.largeValues.Load()
 	for i := range s.shards {
-		n += s.shards[i].keys.Load()
+		n += s.shards[i].numKeys.Load()
 	}
 	return n
 }
@@ -202,7 +203,7 @@ func (s *Saver) selectDB(db int) {
 
 // BeginLarge starts a large value, whose content arrives through the types.Visitor methods.
 func (s *Saver) BeginLarge(db int, f *types.Frozen) {
-	s.big = true
+	s.inLargeValue = true
 	s.selectDB(db)
 	re, _ := s.chooseEncoding(f.Key(), f.Type(), f.Encoding(), f.Features())
 	s.rdbType = re.rdbType
@@ -210,7 +211,7 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	if ms, ok := f.Expiry(); ok {
 		k.Expire = ms
 	}
-	switch { // this runs outside the gate, so lfu-decay-time cannot be read and the counter is not decayed
+	switch { // the gate is not held here, so lfu-decay-time cannot be read and the LFU counter is not decayed
 	case s.policy&config.EvictLFU != 0:
 		k.Freq = keyspace.LFUCounter(f.Clock())
 	case s.policy&config.EvictLRU != 0:
@@ -222,9 +223,9 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	if re.hasMinExpiry() {
 		s.main.TimeMs(s.minExpiry)
 	}
-	s.flat = f.Type()
-	if types.IsFlat(s.flat) {
-		s.text = make([]byte, 0, f.Len())
+	s.largeType = f.Type()
+	if types.IsFlat(s.largeType) {
+		s.largeBuf = make([]byte, 0, f.Len())
 	} else if re.rdbType == rdb.TypeModule2 {
 		s.main.BeginModule(f.Type().String(), types.ObjectVersion(f.Type()))
 	} else {
@@ -232,24 +233,24 @@ func (s *Saver) BeginLarge(db int, f *types.Frozen) {
 	}
 }
 
-// Text receives a chunk of a large string or object.
-func (s *Saver) Text(data []byte) { s.text = append(s.text, data...) }
+// Text receives the next chunk of a large value that is stored as one contiguous byte string.
+func (s *Saver) Text(data []byte) { s.largeBuf = append(s.largeBuf, data...) }
 
 // EndLarge ends a large value.
 func (s *Saver) EndLarge() {
-	if s.text != nil {
-		types.VisitFlat(s.flat, s.text, s.valueWriter)
-		s.text = nil
+	if s.largeBuf != nil {
+		types.VisitFlat(s.largeType, s.largeBuf, s.valueWriter)
+		s.largeBuf = nil
 	} else if s.rdbType == rdb.TypeModule2 {
 		s.main.EndModule()
 	}
-	s.big = false
+	s.inLargeValue = false
 	s.largeValues.Add(1)
 }
 
-// All writes all keys and ends the stream. It calls pace after each hash bucket. w must hold the gate exclusively.
-func (s *Saver) All(w *keyspace.Worker, write func([]byte) error, pace func()) error {
-	return writeAll(s, s.space, w, write, pace)
+// All writes all keys and ends the stream. It calls throttle after each hash bucket. w must hold the gate exclusively.
+func (s *Saver) All(w *keyspace.Worker, write func([]byte) error, throttle func()) error {
+	return writeAll(s, s.space, w, write, throttle)
 }
 
 // encoder is implemented by Saver and CommandSaver.
@@ -263,14 +264,14 @@ type encoder interface {
 // goroutines of writeAll rarely wait for each other.
 const drainEvery = 512
 
-// writeAll implements All for any encoder. The calling goroutine reads the keys, and a second goroutine compresses and
-// writes.
-func writeAll(to encoder, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, pace func()) error {
+// writeAll implements the All method for any encoder. The calling goroutine reads the keys, while a second goroutine
+// compresses and writes the chunks.
+func writeAll(enc encoder, space *keyspace.Space, w *keyspace.Worker, write func([]byte) error, throttle func()) error {
 	more, done := make(chan struct{}, 1), make(chan error, 1)
 	go func() {
 		defer crash.Guard()
 		for range more {
-			if err := to.Drain(write); err != nil {
+			if err := enc.Drain(write); err != nil {
 				done <- err
 				return
 			}
@@ -278,8 +279,8 @@ func writeAll(to encoder, space *keyspace.Space, w *keyspace.Worker, write func(
 		done <- nil
 	}()
 	buckets := 0
-	err := eachKey(space, w, to, func() error {
-		pace()
+	err := eachKey(space, w, enc, func() error {
+		throttle()
 		buckets++
 		if buckets%drainEvery != 0 {
 			return nil
@@ -298,20 +299,20 @@ func writeAll(to encoder, space *keyspace.Space, w *keyspace.Worker, write func(
 	if err := <-done; err != nil {
 		return err
 	}
-	return to.End(write)
+	return enc.End(write)
 }
 
-// eachKey passes all keys to an encoder and calls between after each hash bucket. w must hold the gate exclusively.
-func eachKey(space *keyspace.Space, w *keyspace.Worker, to encoder, between func() error) (err error) {
+// eachKey passes all keys to an encoder and calls afterBucket after each hash bucket. w must hold the gate exclusively.
+func eachKey(space *keyspace.Space, w *keyspace.Worker, enc encoder, afterBucket func() error) (err error) {
 	var refs []arena.Ref
 	for i := range space.Databases() {
 		space.DB(i).Tables(func(keys, _ *table.Table, a *arena.Arena) {
 			for b := 0; b < keys.Buckets() && err == nil; b++ {
 				refs = keys.Bucket(a, b, refs[:0])
 				for _, r := range refs {
-					to.Key(w, i, a, entry.At(a, r))
+					enc.Key(w, i, a, entry.At(a, r))
 				}
-				err = between()
+				err = afterBucket()
 			}
 		})
 	}
@@ -328,11 +329,11 @@ func (s *Saver) End(write func([]byte) error) error {
 	if err := s.Drain(write); err != nil {
 		return err
 	}
-	s.out.write = write
+	s.out.writeFn = write
 	defer s.out.end()
-	if s.links != nil {
-		for part := range s.links {
-			s.main.Links(part)
+	if s.searchIndexData != nil {
+		for part := range s.searchIndexData {
+			s.main.IndexData(part)
 			if s.main.Err() != nil {
 				break
 			}
@@ -342,12 +343,13 @@ func (s *Saver) End(write func([]byte) error) error {
 }
 
 func (s *Saver) writeChunk(p chunk) {
-	s.selectDB(p.first)
+	s.selectDB(p.firstDB)
 	s.main.WriteFragment(p.Fragment)
-	s.db = p.last
+	s.db = p.lastDB
 }
 
-// Drain passes the data encoded since the last call to write. Only the walker may call it, and it must hold no locks.
+// Drain calls write with the data encoded since the previous Drain. Only the walker may call Drain, and it must hold no
+// locks.
 func (s *Saver) Drain(write func([]byte) error) error {
 	if err := s.versionErr.Load(); err != nil {
 		return err
@@ -356,7 +358,7 @@ func (s *Saver) Drain(write func([]byte) error) error {
 		return err
 	}
 	defer s.out.end()
-	for !s.big {
+	for !s.inLargeValue {
 		p, ok := s.chunkQueue.pop()
 		if !ok {
 			break
@@ -367,26 +369,26 @@ func (s *Saver) Drain(write func([]byte) error) error {
 	return s.main.Err()
 }
 
-// output is the destination of the stream. Between begin and end it passes data to write. At other times a shard may be
-// locked, so it buffers the data in memory.
+// output is the destination of the stream. Between calls to its begin and end methods, it passes data directly to
+// writeFn. At other times a shard may be locked, so it buffers the data in memory.
 type output struct {
-	buf   []byte
-	write func([]byte) error // nil while buffering
+	buf     []byte
+	writeFn func([]byte) error // nil while buffering
 }
 
 // Write implements io.Writer.
 func (o *output) Write(b []byte) (int, error) {
-	if o.write != nil {
-		return len(b), o.write(b)
+	if o.writeFn != nil {
+		return len(b), o.writeFn(b)
 	}
 	o.buf = append(o.buf, b...)
 	return len(b), nil
 }
 
-// begin passes the buffered data to write, and makes later data go there directly.
-func (o *output) begin(write func([]byte) error) error {
+// begin calls writeFn with the buffered data, and then sends all later data directly to writeFn.
+func (o *output) begin(writeFn func([]byte) error) error {
 	if len(o.buf) != 0 {
-		if err := write(o.buf); err != nil {
+		if err := writeFn(o.buf); err != nil {
 			return err
 		}
 		o.buf = o.buf[:0]
@@ -394,11 +396,11 @@ func (o *output) begin(write func([]byte) error) error {
 			o.buf = nil // release the memory after a large string
 		}
 	}
-	o.write = write
+	o.writeFn = writeFn
 	return nil
 }
 
-func (o *output) end() { o.write = nil }
+func (o *output) end() { o.writeFn = nil }
 
 const maxRetainedOutput = 256 << 10
 

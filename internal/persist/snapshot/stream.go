@@ -57,8 +57,8 @@ func (v valueWriter) StreamConsumer(c types.ConsumerInfo) {
 // StreamOwned writes a pending entry of the consumer.
 func (v valueWriter) StreamOwned(p types.Delivery) { v.w.ID(p.ID) }
 
-// StreamReleased writes the pending entries that belong to no consumer. Older RDB types cannot store them, and are
-// chosen only if there are none.
+// StreamReleased writes the pending entries that belong to no consumer (XNACK). Older RDB types cannot store such
+// entries, so those types are chosen only for streams without any.
 func (v valueWriter) StreamReleased(all []types.Delivery) {
 	if v.rdbType != rdb.TypeStream5 {
 		return
@@ -69,8 +69,8 @@ func (v valueWriter) StreamReleased(all []types.Delivery) {
 	}
 }
 
-// StreamIdempotency writes the stream's idempotent producer state. Older RDB types cannot store it, and are chosen only
-// if there are no producers.
+// StreamIdempotency writes the stream's idempotent producer state. Older RDB types cannot store that state, so those
+// types are chosen only for streams without producers.
 func (v valueWriter) StreamIdempotency(i types.Idempotency) {
 	if v.rdbType != rdb.TypeStream5 && v.rdbType != rdb.TypeStream4 {
 		return
@@ -121,7 +121,7 @@ func (v valueCommands) StreamConsumer(c types.ConsumerInfo) { v.Consumer(c.Name,
 // StreamOwned assigns a pending entry to the current consumer.
 func (v valueCommands) StreamOwned(p types.Delivery) { v.Owned(p.ID, p.DeliveredMs, p.Count) }
 
-// StreamReleased releases pending entries.
+// StreamReleased adds the commands that recreate the pending entries that belong to no consumer (XNACK).
 func (v valueCommands) StreamReleased(all []types.Delivery) {
 	for _, p := range all {
 		v.Released(p.ID, p.Count)
@@ -188,8 +188,8 @@ func (b *builder) StreamPack(master rdb.StreamID, pack []byte) error {
 // StreamInfo implements rdb.Visitor. The length and the first ID have already been computed from the listpacks.
 func (b *builder) StreamInfo(i rdb.StreamInfo) error {
 	s := b.streamToBuild()
-	b.old = i.Old
-	if b.old {
+	b.oldStream = i.Old
+	if b.oldStream {
 		i.Added = s.Info().Length
 	}
 	if i.Length != s.Info().Length {
@@ -204,7 +204,7 @@ func (b *builder) StreamInfo(i rdb.StreamInfo) error {
 // StreamGroup implements rdb.Visitor.
 func (b *builder) StreamGroup(g rdb.StreamGroup) error {
 	read := int64(g.Read)
-	if b.old {
+	if b.oldStream {
 		read = b.stream.Position(g.Last)
 	}
 	b.stream.AddGroup(g.Name, g.Last, read)

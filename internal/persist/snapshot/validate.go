@@ -24,12 +24,12 @@ func NewValidator() (*Validator, error) {
 	return &Validator{arena: a, build: builder{cfg: config.Defaults()}}, nil
 }
 
-// Validate returns the error with which Load would refuse a value of the given kind. decode passes the value to a
-// visitor, as [rdb.Reader.Value] does.
-func (v *Validator) Validate(kind rdb.Kind, decode func(rdb.Visitor) error) error {
+// Validate returns the error that Load would report for a value of the given kind, or nil. The callback decodeValue
+// passes the value to a visitor, as [rdb.Reader.Value] does.
+func (v *Validator) Validate(kind rdb.Kind, decodeValue func(rdb.Visitor) error) error {
 	v.build.begin(v.arena, kind)
 	defer v.build.drop()
-	return decode(&v.build)
+	return decodeValue(&v.build)
 }
 
 // Close releases the Validator's memory.

@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// format describes how the values of one data type are written. The table formats has one for each type; package types
-// defines the in-memory representations.
+// format describes how the values of one data type are written to an RDB file. Package types defines their in-memory
+// representations.
 type format struct {
 	kind      rdb.Kind
 	encodings []rdbEncoding // in order of preference
@@ -20,50 +20,51 @@ type format struct {
 // rdbEncoding is an RDB type, together with the conditions under which it can represent a value.
 type rdbEncoding struct {
 	rdbType rdb.Type
-	// block is the in-memory encoding that this RDB type stores unchanged as a single blob. If it is entry.Raw, the RDB
-	// type accepts any in-memory encoding and stores the elements or blocks one by one.
-	block    entry.Encoding
-	supports types.Features
+	// blobEncoding is the in-memory encoding that this RDB type stores unchanged as a single blob. The value entry.Raw
+	// means that the RDB type accepts any in-memory encoding and stores the elements or list nodes one by one.
+	blobEncoding entry.Encoding
+	supports     types.Features
 }
 
+// formats holds the format of each core data type.
 var formats = [entry.NumTypes]format{
 	entry.String: {rdb.KindString, []rdbEncoding{{rdbType: rdb.TypeString}}},
 	entry.List:   {rdb.KindList, []rdbEncoding{{rdbType: rdb.TypeQuicklist2}}},
 	entry.Set: {rdb.KindSet, []rdbEncoding{
-		{rdbType: rdb.TypeSetIntset, block: entry.IntSet},
-		{rdbType: rdb.TypeSetListpack, block: entry.Listpack},
+		{rdbType: rdb.TypeSetIntset, blobEncoding: entry.IntSet},
+		{rdbType: rdb.TypeSetListpack, blobEncoding: entry.Listpack},
 		{rdbType: rdb.TypeSet},
 		{rdbType: rdb.TypeSetTTL, supports: types.ExpiringElements},
 	}},
 	entry.ZSet: {rdb.KindZSet, []rdbEncoding{
-		{rdbType: rdb.TypeZSetListpack, block: entry.Listpack},
+		{rdbType: rdb.TypeZSetListpack, blobEncoding: entry.Listpack},
 		{rdbType: rdb.TypeZSet2},
 	}},
 	entry.Hash: {rdb.KindHash, []rdbEncoding{
-		{rdbType: rdb.TypeHashListpack, block: entry.Listpack},
-		{rdbType: rdb.TypeHashPackTTL, block: entry.ListpackEx, supports: types.ExpiringElements},
+		{rdbType: rdb.TypeHashListpack, blobEncoding: entry.Listpack},
+		{rdbType: rdb.TypeHashPackTTL, blobEncoding: entry.ListpackEx, supports: types.ExpiringElements},
 		{rdbType: rdb.TypeHash},
 		{rdbType: rdb.TypeHashTTL, supports: types.ExpiringElements},
 		{rdbType: rdb.TypeHashValkey2, supports: types.ExpiringElements},
 	}},
 	entry.Stream: {rdb.KindStream, []rdbEncoding{
-		{rdbType: rdb.TypeStream5, supports: types.StreamProducers | types.StreamReleased | streamDetails},
-		{rdbType: rdb.TypeStream4, supports: types.StreamProducers | streamDetails},
-		{rdbType: rdb.TypeStream3, supports: streamDetails},
-		{rdbType: rdb.TypeStream2, supports: streamDetails},
+		{rdbType: rdb.TypeStream5, supports: types.StreamProducers | types.StreamReleased | optionalStreamFeatures},
+		{rdbType: rdb.TypeStream4, supports: types.StreamProducers | optionalStreamFeatures},
+		{rdbType: rdb.TypeStream3, supports: optionalStreamFeatures},
+		{rdbType: rdb.TypeStream2, supports: optionalStreamFeatures},
 	}},
 	entry.Array: {rdb.KindArray, []rdbEncoding{{rdbType: rdb.TypeArray}}},
 }
 
-// streamDetails are the stream features that may be dropped if the requested format version lacks them: idempotency
-// settings (before version 13) and consumer active times (before version 11). Servers that need those versions do not
-// use these features.
-const streamDetails = types.StreamConsumers | types.StreamSettings
+// optionalStreamFeatures are the stream features that may be dropped if the requested format version lacks them. These
+// are idempotency settings (added in version 13) and consumer active times (added in version 11). Servers that require
+// an older version do not use these features.
+const optionalStreamFeatures = types.StreamConsumers | types.StreamSettings
 
-// minLosslessVersion returns the oldest format version that preserves the streamDetails among features.
+// minLosslessVersion returns the oldest format version that preserves all optionalStreamFeatures that a value uses.
 func minLosslessVersion(t entry.Type, features types.Features) int {
 	switch {
-	case t != entry.Stream || features&streamDetails == 0:
+	case t != entry.Stream || features&optionalStreamFeatures == 0:
 		return rdb.VersionMin
 	case features&types.StreamSettings == 0:
 		return 11
@@ -71,7 +72,7 @@ func minLosslessVersion(t entry.Type, features types.Features) int {
 	return 13
 }
 
-// objectFormat is the format of all object types (see types.ObjectType).
+// objectFormat is the format of all types that are saved as module values (see types.ObjectType).
 var objectFormat = format{rdb.KindModule, []rdbEncoding{{rdbType: rdb.TypeModule2}}}
 
 func formatOf(t entry.Type) *format {
@@ -85,17 +86,20 @@ func formatOf(t entry.Type) *format {
 // the value. It returns false if there is none.
 func chooseEncoding(t entry.Type, enc entry.Encoding, features types.Features, version int) (rdbEncoding, bool) {
 	for _, re := range formatOf(t).encodings {
-		if (re.block == entry.Raw || re.block == enc) && features&^re.supports == 0 && re.rdbType.In(version) {
+		if (re.blobEncoding == entry.Raw || re.blobEncoding == enc) && features&^re.supports == 0 &&
+			re.rdbType.In(version) {
 			return re, true
 		}
 	}
 	return rdbEncoding{}, false
 }
 
-// oldestEncoding returns the oldest format version, starting at from, that can represent the value, and the value's
-// encoding in that version.
-func oldestEncoding(t entry.Type, enc entry.Encoding, features types.Features, from int) (re rdbEncoding, version int) {
-	for version = from; version < rdb.Version; version++ {
+// oldestEncoding returns the oldest format version that can represent the value and is at least minVersion. It also
+// returns the value's encoding in that version.
+func oldestEncoding(
+	t entry.Type, enc entry.Encoding, features types.Features, minVersion int,
+) (re rdbEncoding, version int) {
+	for version = minVersion; version < rdb.Version; version++ {
 		if re, ok := chooseEncoding(t, enc, features, version); ok {
 			return re, version
 		}
@@ -119,7 +123,7 @@ func (re rdbEncoding) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
 	case e.Encoding() == entry.Int:
 		w.Int(e.Integer())
 		return
-	case re.block != entry.Raw:
+	case re.blobEncoding != entry.Raw:
 		w.Blob(types.Packed(a, e))
 		return
 	case e.Type() != entry.String && re.rdbType != rdb.TypeModule2:
@@ -145,8 +149,8 @@ func (v valueWriter) Element(member []byte, expiry int64) {
 	v.w.String(member)
 }
 
-// expiry writes an element's expiry time, if the RDB type stores it before the element. The stored value is the
-// difference from the earliest expiry time plus 1, or 0 for no expiry.
+// expiry writes an element's expiry time, if the RDB type stores it before the element. The stored value is (ms -
+// minExpiry + 1), or 0 for no expiry.
 func (v valueWriter) expiry(ms int64) {
 	if v.rdbType != rdb.TypeHashTTL && v.rdbType != rdb.TypeSetTTL {
 		return
@@ -178,9 +182,9 @@ func (v valueWriter) Member(member []byte, score float64) {
 
 // Block writes a listpack node of a list.
 func (v valueWriter) Block(pack []byte) {
-	const long = 8 << 10 // by default, Redis stores elements larger than this many bytes in plain nodes
-	if len(pack) > long && listpack.NumElements(pack) == 1 {
-		if text, _, _ := listpack.Get(pack, listpack.First(pack)); len(text) > long {
+	const maxPackedSize = 8 << 10 // by default, Redis stores elements larger than this many bytes in plain nodes
+	if len(pack) > maxPackedSize && listpack.NumElements(pack) == 1 {
+		if text, _, _ := listpack.Get(pack, listpack.First(pack)); len(text) > maxPackedSize {
 			v.w.PlainNode(text)
 			return
 		}
@@ -188,7 +192,7 @@ func (v valueWriter) Block(pack []byte) {
 	v.w.PackedNode(pack)
 }
 
-// compressors pools compressing writers, because each has a 256 KiB hash table.
+// compressors is a pool of Writers with compression enabled. They are reused because each has a 256 KiB hash table.
 var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.WriteOptions{Compress: true}) }}
 
 // Dump returns the DUMP payload for the value of e. It uses the oldest format version that can represent the value, so

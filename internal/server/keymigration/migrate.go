@@ -29,8 +29,8 @@ const (
 	errMigrateTarget  = "ERR Target instance replied with error: "
 )
 
-// migration is the state of one MIGRATE command. The command holds the shard locks and blocks its event loop from
-// serializing the keys until deleting them, so that no concurrent write is lost.
+// migration is the state of one MIGRATE command. From serializing the keys until deleting them, the command holds the
+// shard locks and blocks its event loop, so that no concurrent write is lost.
 type migration struct {
 	host, port string
 	db         int64         // database on the target
@@ -79,16 +79,16 @@ func parseMigrateArgs(c *command.Ctx) (m *migration, ok bool) {
 	m = &migration{host: string(c.Args[1]), port: string(c.Args[2])}
 options:
 	for i := 6; i < len(c.Args); i++ {
-		more := len(c.Args) - 1 - i
+		remaining := len(c.Args) - 1 - i
 		switch {
 		case c.Is(i, "copy"):
 			m.copy = true
 		case c.Is(i, "replace"):
 			m.replace = true
-		case c.Is(i, "auth") && more >= 1:
+		case c.Is(i, "auth") && remaining >= 1:
 			m.auth = []string{"AUTH", string(c.Args[i+1])}
 			i++
-		case c.Is(i, "auth2") && more >= 2:
+		case c.Is(i, "auth2") && remaining >= 2:
 			m.auth = []string{"AUTH", string(c.Args[i+1]), string(c.Args[i+2])}
 			i += 2
 		case c.Is(i, "keys"):
@@ -146,7 +146,8 @@ func (m *migration) run(c *command.Ctx, conns *Migrator) (failure string) {
 	}
 }
 
-// exchange sends the request and reads all replies. If the connection fails, failure is the error reply.
+// exchange sends the request and reads all replies. If the connection fails, it also returns the error reply for the
+// client.
 func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, err error) {
 	var setup [][]string
 	if m.auth != nil {
@@ -166,13 +167,13 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 			return errMigrateRead, err
 		}
 	}
-	ready := m.targetError == "" // if AUTH or SELECT failed, the keys went to the wrong database or were rejected
+	setupOK := m.targetError == "" // if AUTH or SELECT failed, the keys were rejected or went to the wrong database
 	for _, k := range m.keys {
 		ok, err := m.receive(t)
 		if err != nil {
 			return errMigrateRead, err
 		}
-		if ok && ready {
+		if ok && setupOK {
 			m.accepted = append(m.accepted, k)
 		}
 	}
@@ -189,11 +190,11 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 		restore = "RESTORE-ASKING"
 	}
 	for _, k := range m.keys {
-		e, left := c.DB.Peek(k), int64(0)
+		e, ttl := c.DB.Peek(k), int64(0)
 		if expiry, ok := e.Expiry(); ok {
-			left = max(expiry-time.Now().UnixMilli(), 1) // 0 would mean no expiry
+			ttl = max(expiry-time.Now().UnixMilli(), 1) // 0 would mean no expiry
 		}
-		argv := [][]byte{[]byte(restore), k.Name, num.AppendInt(nil, left), c.Payload(k, e)}
+		argv := [][]byte{[]byte(restore), k.Name, num.AppendInt(nil, ttl), c.Payload(k, e)}
 		if m.replace {
 			argv = append(argv, []byte("REPLACE"))
 		}

@@ -34,17 +34,17 @@ func (p *progressSignal) broadcast() {
 	}
 }
 
-// Await is the equivalent of WAIT for a goroutine outside the gate. It requests acknowledgments from the replicas, and
-// calls reached inside the gate whenever there may have been progress. The argument of reached holds the offsets that
-// cover all writes before the call to Await.
+// Await is the equivalent of WAIT for a background goroutine, which must not hold the gate (the global big-reader
+// lock). It requests acknowledgments from the replicas, and calls isDone with the gate held whenever there may have
+// been progress. isDone receives the offsets that cover all writes made before Await was called.
 //
-// Await returns nil as soon as reached returns true, or the cause of ctx if ctx is done first.
-func (m *Master) Await(ctx context.Context, reached func(to propagate.Offsets) bool) error {
-	const recheck = 100 * time.Millisecond // reached may also depend on state that does not signal progress
-	to := m.Changes.Offsets()
+// Await returns nil as soon as isDone returns true. If ctx is canceled first, Await returns the cause.
+func (m *Master) Await(ctx context.Context, isDone func(target propagate.Offsets) bool) error {
+	const recheck = 100 * time.Millisecond // isDone may also depend on state that does not signal progress
+	target := m.Changes.Offsets()
 	for asked := false; ; asked = true {
 		progress, done := m.progressed.next(), false
-		if err := m.WithGate(func(*keyspace.Worker) { done = reached(to) }); err != nil || done {
+		if err := m.WithGate(func(*keyspace.Worker) { done = isDone(target) }); err != nil || done {
 			return err
 		}
 		if !asked {
@@ -60,8 +60,8 @@ func (m *Master) Await(ctx context.Context, reached func(to propagate.Offsets) b
 	}
 }
 
-// OnDisk reports whether the append-only file is either synced up to to.File or disabled. The caller must be inside the
+// OnDisk reports whether the append-only file is either disabled or synced up to target.File. The caller must hold the
 // gate.
-func (m *Master) OnDisk(to propagate.Offsets) bool {
-	return !m.persist.AOF.Enabled() || m.persist.Synced(to.File)
+func (m *Master) OnDisk(target propagate.Offsets) bool {
+	return !m.persist.AOF.Enabled() || m.persist.Synced(target.File)
 }

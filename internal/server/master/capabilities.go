@@ -77,21 +77,22 @@ func (r *Replica) noteValkeyVersion(version string) bool {
 // rdbVersion returns the RDB version for the replica's snapshot. This is the value of rdb-version (0 means auto), or an
 // older version if the replica needs one.
 //
-// A replica that announces no version gets the oldest one. If that version cannot represent the data, the snapshot
-// fails, and the next attempt uses the version that the data requires, in case the replica is newer than assumed.
+// A replica that announces no version gets the oldest supported version. If that version cannot represent the data, the
+// snapshot fails. The next attempt then uses the version that the data requires, in case the replica is newer than
+// assumed.
 func (r *Replica) rdbVersion() int {
-	own := r.master.Cfg.RdbVersion
+	configured := r.master.Cfg.RdbVersion
 	switch {
 	case r.legacySync && !r.rdbChannel || !r.eof:
-		return own // the replica receives this server's own RDB file
-	case r.maxRDBVersion == rdb.VersionValkey || own == rdb.VersionValkey && r.maxRDBVersion > own:
+		return configured // the replica receives this server's own RDB file
+	case r.maxRDBVersion == rdb.VersionValkey || configured == rdb.VersionValkey && r.maxRDBVersion > configured:
 		return r.maxRDBVersion
-	case own == 0 && r.maxRDBVersion >= rdb.Version:
-		return own
-	case own == rdb.VersionValkey || own == 0:
-		own = rdb.Version
+	case configured == 0 && r.maxRDBVersion >= rdb.Version:
+		return configured
+	case configured == rdb.VersionValkey || configured == 0:
+		configured = rdb.Version
 	}
-	return min(own, max(r.maxRDBVersion, r.master.requiredVersion, rdb.VersionMin))
+	return min(configured, max(r.maxRDBVersion, r.master.requiredVersion, rdb.VersionMin))
 }
 
 // snapshotKind holds the options that replicas must agree on to share a snapshot.
@@ -110,9 +111,9 @@ func (r *Replica) requiredKind() snapshotKind {
 // old.
 func (m *Master) noteVersionError(err error) {
 	m.requiredVersion = 0
-	var refused *snapshot.VersionError
-	if errors.As(err, &refused) {
-		m.requiredVersion = refused.Needs
+	var versionErr *snapshot.VersionError
+	if errors.As(err, &versionErr) {
+		m.requiredVersion = versionErr.Needs
 		m.Log.Warningf("%v", err)
 	}
 }

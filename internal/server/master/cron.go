@@ -29,7 +29,8 @@ func (m *Master) tickReplicas(w *keyspace.Worker, now time.Time) {
 	m.notifyLoops(nil)
 }
 
-// eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate exclusively.
+// eachSecond pings replicas, enforces their timeouts and frees unused resources. w holds the gate (the global
+// big-reader lock) exclusively.
 func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	cfg, age := m.Cfg, now.Unix()-m.Lifecycle.Started.Unix()
 	m.expireRetainedReaders(w)
@@ -61,8 +62,8 @@ func (m *Master) eachSecond(w *keyspace.Worker, now time.Time) {
 	m.removeSyncFile()
 }
 
-// cancelUnneededSnapshot cancels a snapshot that was started for replicas once none of them is left, unless save rules
-// are configured and the file is useful anyway. The gate must be held exclusively.
+// cancelUnneededSnapshot cancels a snapshot for replicas if all of those replicas have disconnected. If save rules are
+// configured, the snapshot continues, because its file is useful anyway. The gate must be held exclusively.
 func (m *Master) cancelUnneededSnapshot() {
 	b := m.persist.Saving
 	if b == nil || b != m.syncSnapshot || len(m.Cfg.Save) != 0 {
@@ -75,13 +76,13 @@ func (m *Master) cancelUnneededSnapshot() {
 	}
 }
 
-// stuck reports whether the replica's pending output, which is now unsent bytes, has not changed for more than the
-// given number of seconds.
-func (r *Replica) stuck(unsent int, now int64, seconds int) bool {
-	if unsent == 0 || unsent != r.stuckAt {
-		r.stuckAt, r.stuckSince = unsent, now
+// stuck reports whether the size of the replica's pending output has stayed the same for more than timeoutSec seconds.
+// pendingBytes is its current size.
+func (r *Replica) stuck(pendingBytes int, now int64, timeoutSec int) bool {
+	if pendingBytes == 0 || pendingBytes != r.lastPendingBytes {
+		r.lastPendingBytes, r.stuckSince = pendingBytes, now
 	}
-	return now-r.stuckSince > int64(seconds)*1000
+	return now-r.stuckSince > int64(timeoutSec)*1000
 }
 
 // expireBacklog frees the backlog after repl-backlog-ttl seconds without replicas. Later writes are not appended to the
@@ -98,7 +99,7 @@ func (m *Master) expireBacklog(now time.Time) {
 }
 
 // CountGoodReplicas recounts the replicas that have sent an acknowledgment within min-replicas-max-lag. Any goroutine
-// inside the gate may call it.
+// that holds the gate may call it.
 func (m *Master) CountGoodReplicas() {
 	lag, good := int64(m.Cfg.MinReplicasMaxLag), int32(0)
 	now := time.Now().Unix()

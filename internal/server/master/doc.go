@@ -9,7 +9,7 @@
 // cursor in it (a replication.Reader). After an event loop iteration that extended the stream, every loop with replicas
 // is woken once. A replica is sent the next chunk only when its connection has no pending output.
 //
-// A snapshot and the stream readers of its replicas are created together, with the gate held exclusively. The list of
-// replicas is guarded by a leaf mutex. Any goroutine may read a replica's acknowledged offsets; its other state belongs
-// to its event loop, as the session does.
+// A snapshot and the stream readers of its replicas are created together, with the gate (the global big-reader lock)
+// held exclusively. The list of replicas is guarded by a leaf mutex. Any goroutine may read a replica's acknowledged
+// offsets; its other state belongs to its event loop, as the session does.
 package master

@@ -10,18 +10,19 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// In dual-channel replication, a replica receives its snapshot over a rdbChannel connection, the RDB channel, while the
+// In dual-channel replication, a replica receives its snapshot over a second connection, the RDB channel, while the
 // stream already flows over the main channel. The master therefore does not have to buffer the stream until the
 // snapshot ends. See replication.DualChannel for the protocol. Each connection is a separate session:
 //
 //	main channel    waitRDBChannel ──> streamingDuringSnapshot ──> Online
 //	RDB channel     waitSnapshot ────> snapshotRunning ──────────> snapshotDelivered
 //
-// With a Redis replica, the main channel waits for the RDB channel. With a Valkey replica, the RDB channel waits for
-// the main channel, which requests the stream only after the snapshot has started or even ended. The RDB channel then
-// holds a stream reader, which is retained for a grace period after that connection closes.
+// With a Redis replica, the main channel waits for the RDB channel. A Valkey replica instead requests the stream on its
+// main channel only after the snapshot has started, or even ended. Until then, the RDB channel holds a stream reader to
+// keep the data in the backlog. If the RDB channel closes first, its reader is retained for a grace period.
 
-// graceSec is that grace period in seconds. DEBUG DELAY-RDB-CLIENT-FREE-SECONDS overrides it.
+// graceSec is the time in seconds for which a closed RDB channel's reader is retained. DEBUG
+// DELAY-RDB-CLIENT-FREE-SECONDS overrides it.
 const graceSec = 60
 
 // replyDualChannel sends the reply to PSYNC that directs a replica to request its snapshot over an RDB channel.
@@ -64,18 +65,18 @@ func (m *Master) removeUnpaired(r *Replica) bool {
 }
 
 // parsePeerID parses argument i as the client ID of the replica's other connection. If no unpaired connection has that
-// ID, it replies with the error text unknown, followed by the ID.
-func (r *Replica) parsePeerID(c *command.Ctx, i int, unknown string) (id int64, ok bool) {
+// ID, it replies with an error that consists of errPrefix and the ID.
+func (r *Replica) parsePeerID(c *command.Ctx, i int, errPrefix string) (id int64, ok bool) {
 	id, ok = c.IntArg(i)
 	if ok && r.master.findUnpaired(id) == nil {
-		c.Error(unknown + strconv.FormatInt(id, 10))
+		c.Error(errPrefix + strconv.FormatInt(id, 10))
 		return 0, false
 	}
 	return id, ok
 }
 
-// inheritOptions copies the snapshot options of the main channel to the RDB channel r. The gate must be held
-// exclusively.
+// inheritOptions copies the snapshot options of the main channel to the RDB channel r. The gate (the global big-reader
+// lock) must be held exclusively.
 func (r *Replica) inheritOptions() {
 	if mainChannel := r.master.findUnpaired(r.mainChannelID); mainChannel != nil {
 		r.maxRDBVersion = mainChannel.maxRDBVersion
@@ -146,16 +147,16 @@ func (r *Replica) AppendFlags(dst []byte) []byte {
 	return dst
 }
 
-// unpair is called when a replica connection closes; was is its last state. Unless the snapshot is complete, unpair
+// unpair is called when a replica connection closes in the state lastState. Unless the snapshot is complete, unpair
 // also closes the replica's other connection. It reports whether the stream reader must be retained for the grace
 // period.
-func (r *Replica) unpair(was replicaState) (keep bool) {
-	if r.rdbChannel && was == snapshotDelivered && r.master.findUnpaired(r.ID) != nil {
+func (r *Replica) unpair(lastState replicaState) (keep bool) {
+	if r.rdbChannel && lastState == snapshotDelivered && r.master.findUnpaired(r.ID) != nil {
 		r.closedAt = r.Loop.Worker.Now
 		return true
 	}
 	r.master.removeUnpaired(r)
-	if other := r.peer; other != nil && was != snapshotDelivered && was != Online {
+	if other := r.peer; other != nil && lastState != snapshotDelivered && lastState != Online {
 		other.runOnLoop(func() {
 			if other.State != snapshotDelivered && other.State != Online {
 				other.Kill(errSync)
@@ -165,7 +166,7 @@ func (r *Replica) unpair(was replicaState) (keep bool) {
 	return false
 }
 
-// runOnLoop runs f inside the gate on the replica's event loop, unless the connection has closed by then.
+// runOnLoop runs f on the replica's event loop with the gate held, unless the connection has closed by then.
 func (r *Replica) runOnLoop(f func()) {
 	r.Post(func() {
 		r.Loop.Enter()
@@ -194,7 +195,7 @@ func (m *Master) expireRetainedReaders(w *keyspace.Worker) {
 			continue
 		default:
 			m.Log.Noticef("Dual channel replication: Replica main channel failed to establish PSYNC within the grace "+
-				"period (%d rdbChannels). Freeing RDB client %d.", waited, r.ID)
+				"period (%d seconds). Freeing RDB client %d.", waited, r.ID)
 		}
 		m.removeUnpaired(r)
 		r.reader.Close()

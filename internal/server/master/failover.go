@@ -1,12 +1,14 @@
 package master
 
 // Failover is the state of the FAILOVER command. Writes are paused until a replica has caught up; that replica then
-// becomes the master, and this server becomes its replica. Fields are written with the gate held exclusively.
+// becomes the master, and this server becomes its replica. Fields are written with the gate (the global big-reader
+// lock) held exclusively.
 type Failover struct {
 	State failoverState
 	Host  string // the target replica; "" selects the first replica that catches up
 	Port  int
-	Until int64 // deadline in Unix ms at which the failover is aborted, or forced if Force is set; 0 for none
+	// Unix time in ms at which the failover is aborted or, with Force, carried out anyway; 0 for no deadline
+	Until int64
 	Force bool
 }
 

@@ -60,16 +60,16 @@ func (m *Master) InfoReplicas(i *infotext.Writer) {
 	}
 }
 
-// valkeyStateAndType returns the state and type fields of a replica in Valkey's INFO. state is the state's name in
-// Redis.
-func (r *Replica) valkeyStateAndType(state string) (string, string) {
+// valkeyStateAndType returns the state and type fields of a replica in Valkey's INFO. redisState is the name that Redis
+// uses for the replica's state.
+func (r *Replica) valkeyStateAndType(redisState string) (string, string) {
 	switch {
 	case r.rdbChannel:
-		return state, "type=rdb-channel"
+		return redisState, "type=rdb-channel"
 	case r.State == streamingDuringSnapshot:
 		return "bg_transfer", "type=main-channel"
 	}
-	return state, "type=replica"
+	return redisState, "type=replica"
 }
 
 // InfoStream writes the INFO fields that describe the replication stream and its backlog.

@@ -18,8 +18,8 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Master is the subsystem that serves this server's replicas. Unless noted otherwise, fields are read inside the gate
-// and written with the gate held exclusively.
+// Master is the subsystem that serves this server's replicas. Unless noted otherwise, reading a field requires holding
+// the gate (the global big-reader lock), and writing one requires holding it exclusively.
 type Master struct {
 	*engine.Engine
 	scripts *scripting.Scripting
@@ -37,7 +37,8 @@ type Master struct {
 	good            atomic.Int32 // number of replicas within min-replicas-max-lag
 	NoReplicasSince atomic.Int64 // Unix time in seconds since which there have been no replicas
 
-	// deadline of the write pause after a process stall, in ns since Started, or 0; see afterStall
+	// stallCheckDeadline is the deadline of the write pause that follows a process stall, in nanoseconds since server
+	// startup. It is 0 if there is no such pause; see afterStall.
 	stallCheckDeadline atomic.Int64
 
 	announced atomic.Int64 // replication offset when the replicas' loops were last woken
@@ -118,28 +119,28 @@ type Replica struct {
 	replicaOptions
 	State      replicaState
 	legacySync bool // the replica used SYNC and sends no acknowledgments
-	// Cursor in the stream; nil if not assigned yet or if only a snapshot was requested.
+	// reader is the replica's cursor in the stream. It is nil if not assigned yet, or if only a snapshot was requested.
 	reader       *replication.Reader
 	start        int64     // replication offset of its snapshot
 	waitFirstAck bool      // online, but the stream is withheld until the first REPLCONF ACK
-	since        int64     // Unix ms at which it started to wait for a snapshot
+	waitingSince int64     // Unix ms at which it started to wait for a snapshot
 	file         fsys.File // the RDB file being sent
 	preamble     string    // the header line to send before the file
-	// The other connection of a dual-channel replica, or nil; written with the gate held exclusively.
+	// peer is the other connection of a dual-channel replica, or nil. It is written with the gate held exclusively.
 	peer     *Replica
 	closedAt int64  // Unix ms at which the connection closed, if its reader is retained
-	next     func() // calls sendNext from outside the gate
+	next     func() // acquires the gate and calls sendNext
 
-	Acked         atomic.Int64 // acknowledged replication offset; -1 if there is none and the replica is not online
+	Acked         atomic.Int64 // acknowledged replication offset; -1 until the replica acknowledges or comes online
 	synced        atomic.Int64 // offset up to which the replica has fsynced its append-only file
 	confirmOffset atomic.Int64 // offset that the replica must acknowledge after a process stall, or 0; see afterStall
 	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online
 
-	stuckAt    int   // pending output at the last tick, in bytes
-	stuckSince int64 // Unix ms since which stuckAt has not changed; see stuck
+	lastPendingBytes int   // pending output at the last tick, in bytes
+	stuckSince       int64 // Unix ms since which the pending output has not changed; see stuck
 }
 
-// replicaOptions holds the settings that a replica has sent with REPLCONF.
+// replicaOptions holds the settings that a replica has sent with REPLCONF. The field comments describe that replica.
 type replicaOptions struct {
 	Port           int    // listening port; 0 if unknown
 	address        string // announced IP address; if "", the connection's address is used
@@ -155,9 +156,9 @@ type replicaOptions struct {
 
 	dualChannel replication.DualChannel // the dual-channel variant that it supports
 	rdbChannel  bool                    // this connection is an RDB channel
-	// Client ID of the main channel, if this is the RDB channel of a Redis replica.
+	// mainChannelID is the client ID of the main channel, if this is the RDB channel of a Redis replica.
 	mainChannelID int64
-	// Client ID of the RDB channel, if this is the main channel of a Valkey replica.
+	// rdbChannelID is the client ID of the RDB channel, if this is the main channel of a Valkey replica.
 	rdbChannelID int64
 	noCompress   bool // requested a snapshot without string compression
 	noChecksum   bool // requested a snapshot without a checksum
@@ -201,7 +202,7 @@ func (r *Replica) Leave() {
 	if r.State == notSyncing {
 		return
 	}
-	m, was := r.master, r.State
+	m, lastState := r.master, r.State
 	l := m.loopState(r.Loop)
 	kind := ""
 	if r.rdbChannel {
@@ -209,7 +210,7 @@ func (r *Replica) Leave() {
 	}
 	m.Log.Noticef("Connection with replica%s %s lost.", kind, r.Label())
 	r.State = notSyncing
-	if keep := r.unpair(was); r.reader != nil && !keep {
+	if keep := r.unpair(lastState); r.reader != nil && !keep {
 		r.reader.Close()
 	}
 	r.closeFile()
@@ -240,14 +241,13 @@ func (r *Replica) closeFile() {
 	}
 }
 
-// Each calls visit for each replica, oldest first. visit may access only atomic fields, unless the gate is held
-// exclusively.
-func (m *Master) Each(visit func(r *Replica)) {
+// Each calls fn for each replica, oldest first. Unless the gate is held exclusively, fn may access only atomic fields.
+func (m *Master) Each(fn func(r *Replica)) {
 	m.mu.Lock()
 	list := slices.Clone(m.list)
 	m.mu.Unlock()
 	for _, r := range list {
-		visit(r)
+		fn(r)
 	}
 }
 

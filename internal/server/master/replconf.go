@@ -94,15 +94,15 @@ func (m *Master) replconf(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// flagArg parses argument i as 0 or 1. On failure it replies with an error and returns was.
-func flagArg(c *command.Ctx, i int, was bool) (on, ok bool) {
+// flagArg parses argument i as 0 or 1. On failure it replies with an error and returns oldValue.
+func flagArg(c *command.Ctx, i int, oldValue bool) (on, ok bool) {
 	n, ok := c.IntArg(i)
 	switch {
 	case !ok:
-		return was, false
+		return oldValue, false
 	case n < 0 || n > 1:
 		c.Error(errFlagRange)
-		return was, false
+		return oldValue, false
 	}
 	return n == 1, true
 }

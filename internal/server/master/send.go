@@ -16,7 +16,7 @@ import (
 const sendChunkSize = 128 << 10
 
 // sendNext sends the next chunk of the RDB file or the stream, once the previous chunk has been written to the socket.
-// It runs inside the gate on the replica's event loop.
+// It runs on the replica's event loop with the gate (the global big-reader lock) held.
 func (r *Replica) sendNext() {
 	if r.IsClosed() {
 		return
@@ -63,8 +63,8 @@ func (r *Replica) sendFile() {
 	}
 }
 
-// finishFullSync is called once the replica has been sent its whole snapshot. It runs either inside the gate on the
-// replica's event loop, or with the gate held exclusively.
+// finishFullSync is called once the replica has been sent its whole snapshot. It runs either on the replica's event
+// loop with the gate held, or with the gate held exclusively.
 func (r *Replica) finishFullSync() {
 	m := r.master
 	if r.rdbOnly {
@@ -85,15 +85,16 @@ func (r *Replica) finishFullSync() {
 	r.Post(r.next)
 }
 
-// DropIfTooSlow disconnects the replica if its unread part of the stream exceeds client-output-buffer-limit, and
-// reports whether it did. Up to that limit, the stream retains data for the replica.
+// DropIfTooSlow disconnects the replica if the stream data that it has yet to receive exceeds
+// client-output-buffer-limit, and reports whether it did. Up to that limit, the stream retains data for the replica.
 func (r *Replica) DropIfTooSlow() bool {
 	if r.reader == nil {
 		return false
 	}
 	cfg := r.master.Cfg
 	lim := cfg.ClientOutputBufferLimit[config.ClientReplica]
-	if lim.Hard > 0 { // below the backlog size, a disconnected replica would just reconnect and resume from the backlog
+	// a limit below the backlog size is pointless: the replica would reconnect and resume from the backlog
+	if lim.Hard > 0 {
 		lim.Hard = max(lim.Hard, uint64(cfg.ReplBacklogSize))
 	}
 	unread := r.reader.Unread()

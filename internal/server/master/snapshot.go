@@ -21,17 +21,17 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// disklessTransfer streams one snapshot directly to the sockets of several replicas. The walking goroutine sends a
-// chunk only after all replicas have taken the previous one:
+// disklessTransfer streams one snapshot directly to the sockets of several replicas. The goroutine that writes the
+// snapshot sends a chunk only after the previous chunk has been sent to all replicas:
 //
-//	walker: write(chunk) ──> wait for the previous chunk ──> post to each replica's loop ──> next chunk
-//	loops:                                                   queue the chunk ... sent ──> signal the walker
+//	writer: write(chunk) ──> wait for the previous chunk ──> post to each replica's loop ──> next chunk
+//	loops:                                                   queue the chunk ... sent ──> signal the writer
 type disklessTransfer struct {
 	mu          sync.Mutex // only the locks needed to queue output on a connection are acquired under it
 	progress    sync.Cond
 	b           *persistence.BackgroundSave
 	list        []*disklessTarget // replicas that are still connected
-	chunk       []byte            // overwritten only after all replicas have taken it
+	chunk       []byte            // overwritten only after it has been sent to all replicas
 	dualChannel bool              // the replicas receive the snapshot over RDB channels
 }
 
@@ -40,28 +40,28 @@ type disklessTarget struct {
 	busy bool // the current chunk has not been fully sent
 }
 
-// startDisklessTransfer starts a snapshot that is streamed directly to the replicas in list. w must hold the gate
-// exclusively, and no snapshot may be running.
-func (m *Master) startDisklessTransfer(w *keyspace.Worker, list []*Replica, kind snapshotKind) {
+// startDisklessTransfer starts a snapshot that is streamed directly to the given replicas. w must hold the gate (the
+// global big-reader lock) exclusively, and no snapshot may be running.
+func (m *Master) startDisklessTransfer(w *keyspace.Worker, replicas []*Replica, kind snapshotKind) {
 	o := snapshot.Options(m.Cfg, cmp.Or(kind.version, rdb.Version))
 	o.Compress, o.NoChecksum = o.Compress && !kind.noCompress, o.NoChecksum || kind.noChecksum
 	b := m.persist.BeginSnapshot(snapshot.NewSaver(m.Space, w, m.Cfg, m.persist.FileInfo(), o))
 	t := &disklessTransfer{b: b, dualChannel: kind.dualChannel}
 	t.progress.L = &t.mu
-	for _, r := range list {
+	for _, r := range replicas {
 		t.list = append(t.list, &disklessTarget{r: r})
 	}
 	b.OnCancel = t.wake
 	m.persist.Saving, m.diskless, m.syncSnapshot = b, t, b
-	to := "parent process pipe"
+	target := "parent process pipe"
 	if kind.dualChannel {
-		to = "replica socket"
+		target = "replica socket"
 	}
-	m.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), to)
+	m.Log.Noticef("Background RDB transfer started by pid %d to %s", os.Getpid(), target)
 	go m.runDisklessTransfer(b, t)
 }
 
-// write sends a chunk to all replicas, after waiting until they have taken the previous chunk.
+// write sends a chunk to all replicas, after waiting until the previous chunk has been sent.
 func (t *disklessTransfer) write(p []byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,9 +69,9 @@ func (t *disklessTransfer) write(p []byte) error {
 		return err
 	}
 	t.chunk = append(t.chunk[:0], p...)
-	for _, to := range t.list {
-		to.busy = true
-		to.r.Post(func() { t.sendChunk(to) })
+	for _, target := range t.list {
+		target.busy = true
+		target.r.Post(func() { t.sendChunk(target) })
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (t *disklessTransfer) write(p []byte) error {
 // wait waits until the current chunk has been sent to all replicas or the snapshot is canceled. The caller must hold
 // mu.
 func (t *disklessTransfer) wait() error {
-	for !t.b.IsCanceled() && slices.ContainsFunc(t.list, func(to *disklessTarget) bool { return to.busy }) {
+	for !t.b.IsCanceled() && slices.ContainsFunc(t.list, func(target *disklessTarget) bool { return target.busy }) {
 		t.progress.Wait()
 	}
 	if t.b.IsCanceled() {
@@ -88,7 +88,7 @@ func (t *disklessTransfer) wait() error {
 	return nil
 }
 
-// wake makes the goroutine in wait check its condition again.
+// wake makes a blocked call to t.wait check its condition again.
 func (t *disklessTransfer) wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,18 +96,18 @@ func (t *disklessTransfer) wake() {
 }
 
 // sendChunk queues the current chunk on a replica's connection. It runs on the replica's event loop.
-func (t *disklessTransfer) sendChunk(to *disklessTarget) {
-	to.r.Loop.Enter()
-	defer to.r.Loop.Leave()
+func (t *disklessTransfer) sendChunk(target *disklessTarget) {
+	target.r.Loop.Enter()
+	defer target.r.Loop.Leave()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !slices.Contains(t.list, to) {
+	if !slices.Contains(t.list, target) {
 		return
 	}
-	to.r.send(append(to.r.Conn.Begin(), t.chunk...))
-	to.r.Conn.WhenSent(func() {
+	target.r.send(append(target.r.Conn.Begin(), t.chunk...))
+	target.r.Conn.WhenSent(func() {
 		t.mu.Lock()
-		to.busy = false
+		target.busy = false
 		t.mu.Unlock()
 		t.progress.Signal()
 	})
@@ -116,9 +116,9 @@ func (t *disklessTransfer) sendChunk(to *disklessTarget) {
 // remove removes a disconnected replica from the transfer. Removing the last replica cancels the snapshot.
 func (t *disklessTransfer) remove(r *Replica) {
 	t.mu.Lock()
-	before := len(t.list)
-	t.list = slices.DeleteFunc(t.list, func(to *disklessTarget) bool { return to.r == r })
-	last := before != 0 && len(t.list) == 0
+	prevLen := len(t.list)
+	t.list = slices.DeleteFunc(t.list, func(target *disklessTarget) bool { return target.r == r })
+	last := prevLen != 0 && len(t.list) == 0
 	t.mu.Unlock()
 	t.progress.Signal()
 	if last && t.b.Cancel() && !t.dualChannel {
@@ -156,26 +156,26 @@ func (m *Master) runDisklessTransfer(b *persistence.BackgroundSave, t *disklessT
 	default:
 		m.Log.Warningf("Background transfer error")
 	}
-	for _, to := range slices.Clone(t.list) {
-		m.finishDisklessSync(p.Walker, to.r, err)
+	for _, target := range slices.Clone(t.list) {
+		m.finishDisklessSync(p.Walker, target.r, err)
 	}
 	p.Walker.OpenAndLeave()
 	close(b.Done)
 }
 
-// writerWithHeader returns a function like write that prepends text to the first chunk.
-func (t *disklessTransfer) writerWithHeader(text string) func([]byte) error {
+// writerWithHeader returns a wrapper around t.write that prepends a header to the first chunk.
+func (t *disklessTransfer) writerWithHeader(header string) func([]byte) error {
 	return func(p []byte) error {
-		if text != "" {
-			p, text = append([]byte(text), p...), ""
+		if header != "" {
+			p, header = append([]byte(header), p...), ""
 		}
 		return t.write(p)
 	}
 }
 
 // finishDisklessSync is called for each replica when its diskless transfer ends. The stream is withheld until the
-// replica acknowledges the snapshot, so that the replica can detect the marker at the end of the data it has read. w
-// holds the gate exclusively.
+// replica acknowledges the snapshot, because the replica looks for the end marker only in the last bytes that it has
+// read. w holds the gate exclusively.
 func (m *Master) finishDisklessSync(w *keyspace.Worker, r *Replica, err error) {
 	if err != nil {
 		m.failSync(w, r)

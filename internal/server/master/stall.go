@@ -10,9 +10,10 @@ import (
 // stallCheckTimeout is the longest time for which writes wait for replicas to respond after a process stall.
 const stallCheckTimeout = time.Second
 
-// afterStall is called after a process stall, with the gate held exclusively by w. Acknowledgments sent before the
-// stall, even unread ones, do not prove that the replicas are still attached. If min-replicas-to-write is set, writes
-// are therefore paused until enough replicas have acknowledged a new PING.
+// afterStall is called after a process stall, when the whole server has not run for a while. w holds the gate (the
+// global big-reader lock) exclusively. Acknowledgments sent before the stall, even unread ones, do not prove that the
+// replicas are still attached. If min-replicas-to-write is set, writes are therefore paused until enough replicas have
+// acknowledged a new PING.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.Each(func(r *Replica) { r.stuckSince = w.Now })
 	needed := m.Cfg.MinReplicasToWrite > 0 && m.Cfg.MinReplicasMaxLag > 0 && m.Changes.IsMaster
@@ -41,10 +42,10 @@ func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 	}
 	w.CloseGate()
 	defer w.OpenAndLeave()
-	silent := false
-	m.Each(func(r *Replica) { silent = silent || !r.confirmed() })
+	unconfirmed := false
+	m.Each(func(r *Replica) { unconfirmed = unconfirmed || !r.confirmed() })
 	m.CountGoodReplicas()
-	if m.tooFewReplicas() && silent && int64(time.Since(m.Lifecycle.Started)) < until {
+	if m.tooFewReplicas() && unconfirmed && int64(time.Since(m.Lifecycle.Started)) < until {
 		return
 	}
 	m.stallCheckDeadline.Store(0)
@@ -53,19 +54,20 @@ func (m *Master) finishStallCheck(w *keyspace.Worker, _ time.Time) {
 }
 
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
-func (m *Master) adjustTimestamps(by time.Duration) {
-	ms, sec := by.Milliseconds(), int64(by.Seconds())
+func (m *Master) adjustTimestamps(delta time.Duration) {
+	ms, sec := delta.Milliseconds(), int64(delta.Seconds())
 	engine.ShiftTime(&m.Failover.Until, ms)
 	m.NoReplicasSince.Add(sec)
 	m.Each(func(r *Replica) {
 		engine.ShiftTimeAtomic(&r.ackedAt, sec)
-		for _, t := range []*int64{&r.since, &r.closedAt, &r.stuckSince} {
+		for _, t := range []*int64{&r.waitingSince, &r.closedAt, &r.stuckSince} {
 			engine.ShiftTime(t, ms)
 		}
 	})
 }
 
-// confirmed reports whether the replica has sent a current acknowledgment since the last process stall.
+// confirmed reports whether the replica has acknowledged the PING that followed the last process stall, or had no such
+// PING to acknowledge.
 func (r *Replica) confirmed() bool {
 	confirmOffset := r.confirmOffset.Load()
 	return confirmOffset == 0 || r.Acked.Load() >= confirmOffset

@@ -8,9 +8,10 @@ import (
 // the stream's offset with the last announced offset. If the stream has grown, each loop that has replicas is woken
 // once and sends them the new data.
 
-// notifyLoops makes all event loops send new stream data to their replicas. It is called outside the gate, by the cron
-// and at the end of each loop iteration. own is the calling loop, or nil.
-func (m *Master) notifyLoops(own *engine.Loop) {
+// notifyLoops makes all event loops send new stream data to their replicas. It is called without holding the gate (the
+// global big-reader lock), by the cron and at the end of each loop iteration. callerLoop is the calling event loop, or
+// nil.
+func (m *Master) notifyLoops(callerLoop *engine.Loop) {
 	end := m.Changes.Replicas.End.Load()
 	if m.announced.Load() == end {
 		return
@@ -19,7 +20,7 @@ func (m *Master) notifyLoops(own *engine.Loop) {
 	for _, other := range m.loops {
 		switch {
 		case other.numReplicas.Load() == 0:
-		case other.Loop == own:
+		case other.Loop == callerLoop:
 			other.sendStream()
 		case !other.notified.Swap(true):
 			other.Post(other.sendStream)
@@ -45,9 +46,8 @@ func (m *Master) RequestAcks() {
 	m.Changes.Replicate(-1, []byte("REPLCONF"), []byte("GETACK"), []byte("*"))
 }
 
-// sendStream sends new stream data to the loop's replicas. It is called outside the gate. The data is written before
-// the replies to clients, so that if the process stalls or exits in between, replicas have seen more than clients, not
-// less.
+// sendStream sends new stream data to the loop's replicas. It is called without holding the gate. The data is written
+// before the replies to clients, so that replicas are ahead of clients if the process stalls or exits in between.
 func (l *replicaLoop) sendStream() {
 	l.notified.Store(false)
 	l.Enter()

@@ -20,7 +20,8 @@ import (
 //	               │                               └────────────────────────────^       diskless
 //	               └── +CONTINUE ───────────────────────────────────────────────^       partial resynchronization
 
-// syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate held exclusively.
+// syncCommand implements SYNC and PSYNC replicationid offset [FAILOVER]. It runs with the gate (the global big-reader
+// lock) held exclusively.
 func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	if s.IsReplica() || s.IsMonitor() {
 		return // no reply, as in Redis
@@ -50,13 +51,13 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	if len(c.Args) == 1 {
 		r.legacySync = true
 	} else {
-		wanted, ok := num.ParseInt(c.Args[2])
+		psyncOffset, ok := num.ParseInt(c.Args[2])
 		if !ok {
 			c.Error(command.ErrNotInteger)
 			m.Log.Warningf("Replica %s asks for synchronization but with a wrong offset", r.Label())
 			return
 		}
-		if m.tryPartialResync(r, c, string(c.Args[1]), wanted) {
+		if m.tryPartialResync(r, c, string(c.Args[1]), psyncOffset) {
 			m.PartialSyncs++
 			return
 		}
@@ -72,13 +73,13 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 	m.requestFullSync(r, c.W)
 }
 
-// tryPartialResync attempts a partial resynchronization and reports whether it succeeded. id and wanted are the
-// arguments of PSYNC, so wanted is the 1-based number of the first missing byte.
-func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted int64) bool {
+// tryPartialResync attempts a partial resynchronization and reports whether it succeeded. id and psyncOffset are the
+// arguments of PSYNC, so psyncOffset is the 1-based number of the first missing byte.
+func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, psyncOffset int64) bool {
 	st := m.Changes.Stream.State()
-	reader, ok := m.Changes.Stream.ReaderAt(id, wanted-1)
+	reader, ok := m.Changes.Stream.ReaderAt(id, psyncOffset-1)
 	if !ok {
-		m.logPartialResyncFailure(r, &st, id, wanted)
+		m.logPartialResyncFailure(r, &st, id, psyncOffset)
 		return false
 	}
 	r.reader = reader
@@ -96,14 +97,14 @@ func (m *Master) tryPartialResync(r *Replica, c *command.Ctx, id string, wanted 
 		c.Status("CONTINUE")
 	}
 	m.Log.Noticef("Partial resynchronization request from %s accepted. Sending %d bytes of backlog starting from "+
-		"offset %d.", r.Label(), reader.Unread(), wanted)
+		"offset %d.", r.Label(), reader.Unread(), psyncOffset)
 	m.CountGoodReplicas()
 	r.Conn.WhenSent(r.next)
 	return true
 }
 
 // logPartialResyncFailure logs why a partial resynchronization is not possible.
-func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id string, wanted int64) {
+func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id string, psyncOffset int64) {
 	name := r.Label()
 	switch {
 	case strings.HasPrefix(id, "?"):
@@ -111,13 +112,13 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 	case !strings.EqualFold(id, st.ID) && !strings.EqualFold(id, st.PrevID):
 		m.Log.Noticef("Partial resynchronization not accepted: Replication ID mismatch (Replica asked for '%s', my "+
 			"replication IDs are '%s' and '%s')", id, st.ID, st.PrevID)
-	case !st.HasPrefix(id, wanted-1):
+	case !st.HasPrefix(id, psyncOffset-1):
 		m.Log.Noticef("Partial resynchronization not accepted: Requested offset for second ID was %d, but I can "+
-			"reply up to %d", wanted, st.PrevEnd+1)
+			"reply up to %d", psyncOffset, st.PrevEnd+1)
 	default:
 		m.Log.Noticef("Unable to partial resync with replica %s for lack of backlog (Replica request was: %d).",
-			name, wanted)
-		if wanted > st.Offset {
+			name, psyncOffset)
+		if psyncOffset > st.Offset {
 			m.Log.Warningf("Warning: replica %s tried to PSYNC with an offset that is greater than the master "+
 				"replication offset.", name)
 		}
@@ -128,7 +129,7 @@ func (m *Master) logPartialResyncFailure(r *Replica, st *replication.State, id s
 // for a later one. w holds the gate exclusively.
 func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 	cfg, saving := m.Cfg, m.persist.Saving
-	r.since = w.Now
+	r.waitingSince = w.Now
 	if cfg.ReplDisableTcpNodelay {
 		r.Conn.SetNoDelay(false)
 	}
@@ -165,7 +166,8 @@ func (m *Master) requestFullSync(r *Replica, w *keyspace.Worker) {
 	}
 }
 
-// findJoinableReplica returns a replica whose running snapshot and stream offset r can share, or nil.
+// findJoinableReplica returns a replica that is waiting for the running snapshot, provided that r can share that
+// snapshot and its stream offset. Otherwise it returns nil.
 func (m *Master) findJoinableReplica(r *Replica) (first *Replica) {
 	m.Each(func(o *Replica) {
 		if first == nil && o.State == snapshotRunning && (!o.rdbOnly || r.rdbOnly) {
@@ -199,7 +201,7 @@ func (m *Master) syncIsDue(now int64) bool {
 	m.Each(func(r *Replica) {
 		if r.State == waitSnapshot {
 			waiting++
-			longest = max(longest, now-r.since)
+			longest = max(longest, now-r.waitingSince)
 		}
 	})
 	maxReplicas := cfg.ReplDisklessSyncMaxReplicas
@@ -227,9 +229,9 @@ func (m *Master) startSync(w *keyspace.Worker) {
 		}
 	})
 	// The RDB file on disk always uses the configured version, so any other version requires a diskless transfer.
-	sockets := eof && (m.Cfg.ReplDisklessSync || want.version != m.Cfg.RdbVersion)
+	diskless := eof && (m.Cfg.ReplDisklessSync || want.version != m.Cfg.RdbVersion)
 	target := "disk"
-	if sockets {
+	if diskless {
 		target = "replicas sockets"
 	}
 	if want.dualChannel {
@@ -249,7 +251,7 @@ func (m *Master) startSync(w *keyspace.Worker) {
 		return
 	}
 	m.Changes.Replicas.DB = -1 // the stream after the snapshot must start with a SELECT
-	if sockets {
+	if diskless {
 		m.startDisklessTransfer(w, list, want)
 	} else {
 		m.persist.StartSave(w)

@@ -10,16 +10,17 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// acksWait is a blocked WAIT or WAITAOF command, which waits until enough servers have the session's last write.
+// acksWait is a blocked WAIT or WAITAOF command, which waits until enough servers have acknowledged the session's last
+// write.
 type acksWait struct {
 	*engine.Blocked
 	goal
-	then func(answer func(reply []byte)) // see WhenAcknowledged; if nil, the reply is the number of acknowledgments
+	onReached func(sendReply func(reply []byte)) // see WhenAcknowledged; nil for WAIT and WAITAOF
 }
 
-// goal is the condition that an acksWait waits for: a number of replicas that have reached given offsets.
+// goal is the condition that ends an acksWait: a minimum number of replicas must reach the target offsets.
 type goal struct {
-	to       propagate.Offsets
+	target   propagate.Offsets
 	replicas int64
 	synced   bool // WAITAOF: count only writes that are fsynced to the AOF
 	local    bool // WAITAOF: also require a local fsync
@@ -41,12 +42,12 @@ func (m *Master) wait(s *engine.Session, c *command.Ctx) {
 		c.Error(errWaitReplica)
 		return
 	}
-	wanted, ok := c.IntArg(1)
+	numReplicas, ok := c.IntArg(1)
 	if !ok {
 		return
 	}
-	if until, ok := c.BlockArg(2); ok {
-		m.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted})
+	if deadline, ok := c.BlockArg(2); ok {
+		m.await(s, c, deadline, goal{target: lastWriteOffsets(s, c), replicas: numReplicas})
 	}
 }
 
@@ -60,15 +61,15 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 		c.Error(errFlagRange)
 		return
 	}
-	wanted, ok := c.IntArgOr(2, command.ErrNotPositive)
+	numReplicas, ok := c.IntArgOr(2, command.ErrNotPositive)
 	if !ok {
 		return
 	}
-	if wanted < 0 {
+	if numReplicas < 0 {
 		c.Error(command.ErrNotPositive)
 		return
 	}
-	until, ok := c.BlockArg(3)
+	deadline, ok := c.BlockArg(3)
 	switch {
 	case !ok:
 	case m.IsReplica():
@@ -76,40 +77,42 @@ func (m *Master) waitAOF(s *engine.Session, c *command.Ctx) {
 	case local != 0 && !m.persist.AOF.Enabled():
 		c.Error(errWaitNoAOF)
 	default:
-		m.await(s, c, until, goal{to: lastWriteOffsets(s, c), replicas: wanted, synced: true, local: local != 0})
+		m.await(s, c, deadline, goal{target: lastWriteOffsets(s, c), replicas: numReplicas, synced: true,
+			local: local != 0})
 	}
 }
 
 // lastWriteOffsets returns the AOF and replication offsets as of the session's last write.
 func lastWriteOffsets(s *engine.Session, c *command.Ctx) propagate.Offsets {
 	now := s.Loop.Engine.Changes.Offsets()
-	// Nothing has been written since the current batch began, or this is the batch's first command.
+	// The session's recorded offsets are current if nothing has been written since this batch of pipelined commands
+	// began, or if this is the batch's first command.
 	if now == s.Loop.BatchOffsets || len(s.Loop.Argv) != 0 && &c.Args[0] == &s.Loop.Argv[0] {
 		return s.LastWrite
 	}
 	return now
 }
 
-// await replies with the number of acknowledgments when the goal is reached or the deadline until passes. A blocked
-// command belongs to its session's event loop, which rechecks the goal whenever a replica or the AOF makes progress.
-func (m *Master) await(s *engine.Session, c *command.Ctx, until int64, g goal) {
+// await replies with the number of acknowledgments when the goal is reached or the deadline passes. A blocked command
+// belongs to its session's event loop, which rechecks the goal whenever a replica or the AOF makes progress.
+func (m *Master) await(s *engine.Session, c *command.Ctx, deadline int64, g goal) {
 	reply, reached := m.progress(g)
 	if reached || !c.MayBlock() {
 		c.Buf = append(c.Buf, reply...)
 		return
 	}
-	s.Block(c, until)
+	s.Block(c, deadline)
 	m.addWait(s, &acksWait{Blocked: s.Blocked, goal: g}, func() []byte {
 		reply, _ := m.progress(g)
 		return reply
 	})
 }
 
-// addWait registers w with the blocked session's event loop, which rechecks it on progress. late returns the reply in
-// case of a timeout.
-func (m *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
+// addWait registers w with the blocked session's event loop, which rechecks it on progress. timeoutReply returns the
+// reply in case of a timeout.
+func (m *Master) addWait(s *engine.Session, w *acksWait, timeoutReply func() []byte) {
 	l := m.loopState(s.Loop)
-	w.OnTimeout = late
+	w.OnTimeout = timeoutReply
 	w.OnEnd = func() {
 		i := slices.Index(l.awaiting, w)
 		l.awaiting = slices.Delete(l.awaiting, i, i+1)
@@ -120,17 +123,18 @@ func (m *Master) addWait(s *engine.Session, w *acksWait, late func() []byte) {
 	m.needAcks.Store(true)
 }
 
-// WhenAcknowledged blocks the session until all online replicas have acknowledged the command that it has just
-// propagated. It then calls do on a new goroutine to produce the reply. If the deadline until (Unix ms) passes first,
-// the session gets an error.
+// WhenAcknowledged blocks the session until all online replicas have acknowledged the command that the session has just
+// propagated. It then calls fn on a new goroutine to produce the reply. If the deadline (Unix ms) passes first, the
+// session gets an error.
 func (m *Master) WhenAcknowledged(
-	s *engine.Session, c *command.Ctx, until int64, do func(answer func(reply []byte)),
+	s *engine.Session, c *command.Ctx, deadline int64, fn func(sendReply func(reply []byte)),
 ) {
-	to := m.Changes.Offsets()
-	to.Stream += int64(engine.RequestSize(c.Args)) // the command is appended to the stream only when its unit ends
-	s.Block(c, until)
-	online := m.countAcknowledged(goal{}) // the other replicas receive the command with or after their snapshot
-	w := &acksWait{Blocked: s.Blocked, goal: goal{to: to, replicas: online}, then: do}
+	target := m.Changes.Offsets()
+	target.Stream += int64(engine.RequestSize(c.Args)) // the command has not been appended to the stream yet
+	s.Block(c, deadline)
+	// replicas that are not online receive the command with or after their snapshot
+	online := m.countAcknowledged(goal{})
+	w := &acksWait{Blocked: s.Blocked, goal: goal{target: target, replicas: online}, onReached: fn}
 	m.addWait(s, w, func() []byte {
 		s.Loop.CountError(engine.ErrTooFewReplicas, 1)
 		return []byte("-" + engine.ErrTooFewReplicas + "\r\n")
@@ -152,15 +156,15 @@ func (m *Master) AllVermilion() bool {
 	return len(m.list) != 0 && !slices.ContainsFunc(m.list, func(r *Replica) bool { return !r.isVermilion })
 }
 
-// progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs inside the
-// gate on an event loop.
+// progress returns the WAIT or WAITAOF reply for the current state, and whether g has been reached. It runs on an event
+// loop with the gate (the global big-reader lock) held.
 func (m *Master) progress(g goal) (reply []byte, reached bool) {
 	n := m.countAcknowledged(g)
 	if !g.synced {
 		return resp.AppendInt(nil, n), n >= g.replicas
 	}
 	local := int64(0)
-	if m.persist.Synced(g.to.File) {
+	if m.persist.Synced(g.target.File) {
 		local = 1
 	}
 	reply = resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), local), n)
@@ -172,11 +176,11 @@ func (m *Master) countAcknowledged(g goal) (n int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, r := range m.list {
-		has := r.Acked.Load()
-		if g.synced && has >= 0 {
-			has = r.synced.Load()
+		offset := r.Acked.Load()
+		if g.synced && offset >= 0 {
+			offset = r.synced.Load()
 		}
-		if has >= 0 && has >= g.to.Stream {
+		if offset >= 0 && offset >= g.target.Stream {
 			n++
 		}
 	}
@@ -210,18 +214,18 @@ func (l *replicaLoop) serveAcked() {
 			continue
 		}
 		w.Done = true
-		if w.then == nil {
+		if w.onReached == nil {
 			l.FinishBlocked(w.Blocked, reply)
 			continue
 		}
-		answer := func(reply []byte) {
+		sendReply := func(reply []byte) {
 			w.Session.Post(func() {
 				l.Enter()
 				l.FinishBlocked(w.Blocked, reply)
 				l.Leave()
 			})
 		}
-		go crash.Guarded(func() { w.then(answer) })()
+		go crash.Guarded(func() { w.onReached(sendReply) })()
 	}
 	l.EnforceClientLimits()
 	l.Leave()

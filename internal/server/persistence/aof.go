@@ -18,36 +18,36 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// aofState is the state of the append-only file (AOF). Writes are appended to the AOF as canonical commands, in
-// execution order:
+// aofState is the state of the append-only file (AOF). Writes are appended to the AOF as commands, in execution order:
 //
 //	handler ── keyspace.Hooks.Log ── propagate.Log ──> aof.Log   under the locks that protect the write
 //	end of an event loop iteration ── Flush ─────────> file      before replies are sent
 //	                                  wait ──────────> disk      with appendfsync always
 //
-// Unless noted otherwise, fields are read inside the gate and written with the gate held exclusively.
+// Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
+// requires holding it exclusively.
 type aofState struct {
 	Set   *aof.Set
 	Owned bool     // this server loaded or wrote the files of Set
 	Log   *aof.Log // nil while the AOF is off or waits for its initial rewrite to start
-	// live is a copy of Log for event loops outside the gate. After StopAOF it keeps the stopped log until the log's
-	// files are complete.
-	live atomic.Pointer[aof.Log]
+	// liveLog is a copy of Log that event loops can read without holding the gate. After StopAOF, it still refers to
+	// the stopped log until that log's files are complete.
+	liveLog atomic.Pointer[aof.Log]
 
-	flushed atomic.Int64 // log offset up to which Flush has been called
-	acked   sync.Cond    // signaled when the log makes progress or fails
-	lost    atomic.Bool  // at shutdown, the log lacks writes whose replies were waiting for it
+	flushed    atomic.Int64 // log offset up to which Flush has been called
+	acked      sync.Cond    // signaled when the log makes progress or fails
+	writesLost atomic.Bool  // some writes with pending replies could not be logged at shutdown
 
 	closed <-chan struct{} // closed when the files of the last stopped log are complete; nil if no log was stopped
 
-	waiting   bool // appendonly is yes, and the log starts with the next rewrite
-	Rewriting *rewrite
-	scheduled bool
-	Failed    bool // the last rewrite failed
-	lastSecs  int64
-	rewrites  int64
-	failures  int64 // consecutive failed rewrites
-	Limiter   aof.Limiter
+	waitRewrite bool // appendonly is yes, but the log will start only with the next rewrite
+	Rewriting   *rewrite
+	scheduled   bool
+	Failed      bool // the last rewrite failed
+	lastSecs    int64
+	rewrites    int64
+	failures    int64 // consecutive failed rewrites
+	Limiter     aof.Limiter
 }
 
 func (a *aofState) init() {
@@ -56,11 +56,13 @@ func (a *aofState) init() {
 }
 
 // Enabled reports whether writes are logged, or will be once the initial rewrite starts (aof_enabled in INFO).
-func (a *aofState) Enabled() bool { return a.Log != nil || a.waiting }
+func (a *aofState) Enabled() bool { return a.Log != nil || a.waitRewrite }
 
 // Initializing reports whether the AOF is enabled but its first base file is not on disk yet. Until then, the AOF alone
 // cannot restore the data.
-func (a *aofState) Initializing() bool { return a.waiting || a.Rewriting != nil && a.Rewriting.initial }
+func (a *aofState) Initializing() bool {
+	return a.waitRewrite || a.Rewriting != nil && a.Rewriting.initial
+}
 
 // openSet opens the AOF file set in the configured directory.
 func (p *Persistence) openSet() (*aof.Set, error) {
@@ -99,11 +101,11 @@ func (p *Persistence) notifyLogProgress() {
 	}
 }
 
-// Synced reports whether the log has been fsynced up to the offset to. Writes that precede the current log are in the
-// files that the log continues. The caller must be inside the gate.
-func (p *Persistence) Synced(to int64) bool {
+// Synced reports whether the log has been fsynced up to the given offset. Writes from before the current log was opened
+// count as synced, because they are in the AOF's earlier files. The caller must hold the gate.
+func (p *Persistence) Synced(offset int64) bool {
 	a := &p.AOF
-	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(to, p.Changes.File.End.Load())
+	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(offset, p.Changes.File.End.Load())
 }
 
 // StartAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
@@ -140,7 +142,7 @@ func (p *Persistence) recordOrigin() error {
 	return p.AOF.Set.RecordOrigin(p.preloadFile)
 }
 
-// attachLog makes log the destination of all subsequent writes.
+// attachLog sends all subsequent writes to the given log.
 func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 	if !w.GateClosed() {
 		w.CloseGate()
@@ -148,9 +150,9 @@ func (p *Persistence) attachLog(w *keyspace.Worker, log *aof.Log) {
 	}
 	a := &p.AOF
 	a.Log = log
-	p.Changes.SetAOF(log) // must precede the store to live; see awaitLoggedWrites
+	p.Changes.SetAOF(log) // must precede the store to liveLog; see awaitLoggedWrites
 	a.flushed.Store(0)
-	a.live.Store(log)
+	a.liveLog.Store(log)
 }
 
 // writeBase writes the whole dataset as the base file of a new AOF. Meanwhile, clients get LOADING errors and the
@@ -175,51 +177,53 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	return err
 }
 
-// flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs outside the gate.
+// flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs without holding
+// the gate.
 func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
 	p.awaitLoggedWrites(l)
-	if p.AOF.lost.Load() {
+	if p.AOF.writesLost.Load() {
 		l.CloseWriters(errNotLogged)
 	}
 }
 
-// errNotLogged closes connections after SHUTDOWN FORCE, which exits even though the disk is full.
+// errNotLogged is the reason for closing a connection whose writes were not logged. This can happen with SHUTDOWN
+// FORCE, which exits even if the disk is full.
 var errNotLogged = errors.New("shutting down before this client's writes reached the append-only file")
 
-// awaitLoggedWrites passes the writes that all event loops have logged to the operating system. With appendfsync always
-// it waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
+// awaitLoggedWrites flushes the logged writes of all event loops to the operating system. With appendfsync always, it
+// then waits for the fsync. Otherwise it waits only if a large amount of data has yet to be written.
 func (p *Persistence) awaitLoggedWrites(l *engine.Loop) {
 	a := &p.AOF
 	// Load the log before the offset. Otherwise the offset could belong to an earlier log, and this log might never
 	// reach it.
-	log := a.live.Load()
-	to := p.Changes.File.End.Load()
-	if log == nil || to == 0 { // common case: the AOF is off
+	log := a.liveLog.Load()
+	offset := p.Changes.File.End.Load()
+	if log == nil || offset == 0 { // common case: the AOF is off
 		return
 	}
 	began := l.Clock.Now()
-	if a.flushed.Load() != to {
+	if a.flushed.Load() != offset {
 		l.Worker.Enter()
 		if a.Log == log {
 			time.Sleep(time.Duration(p.Debug.LogFlushSleep) * time.Microsecond)
 			log.Flush()
-			a.flushed.Store(to) // only after Flush, because other loops send their replies once they see this offset
+			a.flushed.Store(offset) // must follow Flush: other loops send replies once they see this offset
 		}
 		l.Worker.Leave()
 	}
-	p.awaitAck(log, to)
+	p.awaitAck(log, offset)
 	l.AddAOFWriteTime(l.Clock.Now() - began)
 }
 
-// awaitAck waits until log has acknowledged the offset to, or until log is stopped. It exits the process if the log has
-// a fatal error.
-func (p *Persistence) awaitAck(log *aof.Log, to int64) {
+// awaitAck waits until the log has acknowledged the given offset or is stopped. It exits the process if the log has a
+// fatal error.
+func (p *Persistence) awaitAck(log *aof.Log, offset int64) {
 	a := &p.AOF
-	if log.Acked() >= to {
+	if log.Acked() >= offset {
 		return
 	}
 	a.acked.L.Lock()
-	for log.Acked() < to && log.Fatal() == nil && a.live.Load() == log {
+	for log.Acked() < offset && log.Fatal() == nil && a.liveLog.Load() == log {
 		a.acked.Wait()
 	}
 	a.acked.L.Unlock()
@@ -237,7 +241,7 @@ func (p *Persistence) StopAOF() {
 		p.Log.Noticef("Killing running AOF rewrite child: %d", os.Getpid())
 		p.CancelRewrite()
 	}
-	a.waiting, a.scheduled = false, false
+	a.waitRewrite, a.scheduled = false, false
 	if a.Log == nil {
 		return
 	}
@@ -258,7 +262,7 @@ func (p *Persistence) StopAOF() {
 	}()
 }
 
-// logClosing reports whether the files of a stopped log are still being written. The caller must be inside the gate.
+// logClosing reports whether the files of a stopped log are still being written. The caller must hold the gate.
 func (a *aofState) logClosing() bool {
 	select {
 	case <-a.closed:
@@ -268,8 +272,8 @@ func (a *aofState) logClosing() bool {
 	}
 }
 
-// PendingAOFCloses returns channels that are closed when a canceled rewrite and a stopped log have finished with their
-// files. The caller must be inside the gate.
+// PendingAOFCloses returns one channel each for a canceled rewrite and a stopped log that are still using their files.
+// Each channel is closed when its files are no longer in use. The caller must hold the gate.
 func (p *Persistence) PendingAOFCloses() (list []<-chan struct{}) {
 	a := &p.AOF
 	if a.Rewriting != nil && a.Rewriting.IsCanceled() {
@@ -292,7 +296,7 @@ func (p *Persistence) CloseAOF() {
 	}
 	switch err := a.Log.Close(); { // the log has already reported any error
 	case err != nil:
-		a.lost.Store(a.Log.Acked() < p.Changes.File.End.Load())
+		a.writesLost.Store(a.Log.Acked() < p.Changes.File.End.Load())
 	case !a.Initializing():
 		a.Set.RecordEnd(p.Changes.Replicas.End.Load())
 	}
@@ -306,9 +310,9 @@ func (p *Persistence) detachLog() {
 	p.clearLiveLog()
 }
 
-// clearLiveLog releases all goroutines that wait for a log that has ended.
+// clearLiveLog wakes all goroutines that are waiting for a log that has ended.
 func (p *Persistence) clearLiveLog() {
-	p.AOF.live.Store(nil)
+	p.AOF.liveLog.Store(nil)
 	p.Conditions.Set(engine.AOFFailed, false)
 	p.notifyLogProgress()
 }
@@ -325,7 +329,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 		p.StopAOF()
 		return nil
 	}
-	a.waiting, a.scheduled = true, true
+	a.waitRewrite, a.scheduled = true, true
 	if p.SnapshotRunning() {
 		p.Log.Noticef("AOF was enabled but there is already another background operation. An AOF background was " +
 			"scheduled to start when possible.")

@@ -23,7 +23,7 @@ type replayer struct {
 	exclusive bool // w holds the gate exclusively for the whole load
 	ctx       command.Ctx
 	multi     bool
-	queue     [][][]byte // copies of the commands since MULTI
+	queue     [][][]byte // copies of the commands queued since MULTI
 	refs      []cmdtable.KeyRef
 }
 
@@ -63,7 +63,7 @@ func (r *replayer) run(args [][]byte) error {
 	return r.execute(row, args)
 }
 
-// lookup returns the row of a command or subcommand, or nil if it is unknown.
+// lookup returns the command table entry (row) for a command or subcommand, or nil if it is unknown.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
 	row := r.persist.Commands.Lookup(args[0])
 	if row == nil {
@@ -112,7 +112,8 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 	return nil
 }
 
-// enter acquires the locks that a command needs, unless the gate is held exclusively for the whole load.
+// enter acquires the locks that a command needs. It acquires none if the gate (the global big-reader lock) is held
+// exclusively for the whole load.
 func (r *replayer) enter(lock cmdtable.LockClass) {
 	r.w.Now = r.persist.Space.Now().UnixMilli()
 	if r.exclusive {
@@ -203,18 +204,18 @@ func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int
 	}
 }
 
-// setExpiryMode sets how expired keys are handled. w must hold the gate exclusively or be outside the gate.
+// setExpiryMode sets how expired keys are handled. w must hold the gate either exclusively or not at all.
 func (p *Persistence) setExpiryMode(w *keyspace.Worker, m keyspace.ExpiryMode) {
 	exclusively(w, func() { p.Space.SetExpiryMode(m) })
 }
 
-// setLoadStats stores the statistics of a load for INFO. w must hold the gate exclusively or be outside the gate.
-func (p *Persistence) setLoadStats(w *keyspace.Worker, done snapshot.Loaded) {
-	exclusively(w, func() { p.Loaded = done })
+// setLoadStats stores the statistics of a load for INFO. w must hold the gate either exclusively or not at all.
+func (p *Persistence) setLoadStats(w *keyspace.Worker, stats snapshot.Loaded) {
+	exclusively(w, func() { p.Loaded = stats })
 }
 
-// exclusively runs f with the gate held exclusively by w. w must either hold it that way already or be outside the
-// gate.
+// exclusively runs f while w holds the gate exclusively. On entry, w must hold the gate either exclusively or not at
+// all.
 func exclusively(w *keyspace.Worker, f func()) {
 	if w.GateClosed() {
 		f()
@@ -225,12 +226,12 @@ func exclusively(w *keyspace.Worker, f func()) {
 
 // loadPreamble loads the RDB preamble of an AOF file and returns its length in bytes.
 func (p *Persistence) loadPreamble(in io.Reader, workers []*keyspace.Worker, state *Loading) (int64, error) {
-	done, err := p.LoadFrom(in, state, workers, loadPreamble)
+	stats, err := p.LoadFrom(in, state, workers, loadPreamble)
 	if err != nil {
 		return 0, err
 	}
-	p.setLoadStats(workers[0], done)
-	return done.Size, nil
+	p.setLoadStats(workers[0], stats)
+	return stats.Size, nil
 }
 
 var errLoadAOF = errors.New("the append only file can't be loaded")
@@ -256,7 +257,7 @@ func (p *Persistence) ReloadAOF(w *keyspace.Worker) error {
 	hook := p.Space.Hooks.Log
 	p.Space.Hooks.Log = nil
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}, Functions: p.scripts.Lua.Libraries}
-	p.SetLoading(state) // for clients that are served while a slow script in the file is suspended
+	p.SetLoading(state) // other clients may be served during a slow script in the file, and must see the loading state
 	defer func() {
 		p.Space.Hooks.Log = hook
 		p.SetLoading(nil)

@@ -23,7 +23,7 @@ func (p *Persistence) rewriteHandlers() map[string]engine.Handler {
 // rewrite is a running AOF rewrite, that is, a snapshot being written as a new base file.
 type rewrite struct {
 	*BackgroundSave
-	logRewrite  *aof.Rewrite // the log's side of the rewrite; nil if there is no log
+	logRewrite  *aof.Rewrite // the rewrite's state in package aof; nil if no log is open
 	initial     bool         // this is the initial rewrite of a newly enabled AOF
 	rdbPreamble bool         // aof-use-rdb-preamble
 
@@ -32,7 +32,7 @@ type rewrite struct {
 	incrementalSync bool // aof-rewrite-incremental-fsync
 }
 
-// bgrewriteaof implements BGREWRITEAOF. It runs with the gate held exclusively.
+// bgrewriteaof implements BGREWRITEAOF. It runs with the gate (the global big-reader lock) held exclusively.
 func (p *Persistence) bgrewriteaof(s *engine.Session, c *command.Ctx) {
 	a := &p.AOF
 	switch {
@@ -64,7 +64,7 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 		}
 	}
 	switch {
-	case a.waiting:
+	case a.waitRewrite:
 		var log *aof.Log
 		r.initial = true
 		if log, r.logRewrite, err = a.Set.Enable(p.logOptions()); err == nil {
@@ -80,7 +80,7 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 		p.Log.Warningf("Can't rewrite the append only file: %v", err)
 		return err
 	}
-	a.waiting = false
+	a.waitRewrite = false
 	r.BackgroundSave = p.BeginSnapshot(p.newBaseEncoder(w))
 	a.Rewriting = r
 	p.Log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
@@ -88,9 +88,9 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	return nil
 }
 
-// findSet opens the AOF file set at the currently configured location. It is called while there is no log. Foreign
-// files, which this server neither loaded nor wrote, may hold more data than the server does, so they are preserved
-// under another name.
+// findSet opens the AOF file set at the currently configured location. It is called while no log is open. It reports
+// whether it found foreign files, which this server neither loaded nor wrote. Such files may hold more data than the
+// server does, so they are preserved under another name.
 func (p *Persistence) findSet() (foreign bool, err error) {
 	a := &p.AOF
 	if !a.Owned || a.Set == nil || a.Set.Dir != p.Cfg.Dir() {
@@ -158,8 +158,8 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	if r.initial { // the log has been closed; the cron retries
 		p.detachLog()
 		// If the data is incomplete, ChangeLoading restarts the AOF later.
-		a.waiting = p.Cfg.Appendonly && !p.Incomplete()
-		a.scheduled = a.waiting
+		a.waitRewrite = p.Cfg.Appendonly && !p.Incomplete()
+		a.scheduled = a.waitRewrite
 	}
 	if errors.Is(err, ErrCanceled) {
 		p.Log.Warningf("Background AOF rewrite terminated by signal %d", 10)
@@ -172,8 +172,8 @@ func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	p.Log.Warningf("Background AOF rewrite terminated with error")
 }
 
-// writeRewrite writes the snapshot to a file and installs that file as the base. It always ends both the snapshot and
-// the log's rewrite.
+// writeRewrite writes the snapshot to a file and installs that file as the AOF base. Whether or not it succeeds, it
+// ends both the snapshot and r.logRewrite.
 func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 	file, err := p.createRewrite(r, dir)
 	if err == nil && r.logRewrite != nil {
@@ -207,7 +207,7 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 }
 
 func (p *Persistence) createRewrite(r *rewrite, dir string) (*File, error) {
-	file := &File{fs: p.FS, dir: dir, temp: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
+	file := &File{fs: p.FS, dir: dir, tempName: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
 	if err := file.create(); err != nil {
 		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
 			logfile.Strerror(err))
@@ -233,8 +233,8 @@ func (p *Persistence) CancelRewrite() {
 	}
 }
 
-// maybeStartRewrite starts a scheduled or automatic rewrite if one is due, and reports whether it tried to. w must hold
-// the gate exclusively, and no snapshot may be running.
+// maybeStartRewrite starts a scheduled or automatic rewrite if one is due, and reports whether it made an attempt. w
+// must hold the gate exclusively, and no snapshot may be running.
 func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool {
 	a, cfg := &p.AOF, p.Cfg
 	if a.scheduled {
@@ -243,7 +243,7 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 			return false
 		}
 		if p.startRewrite(w) != nil {
-			a.scheduled = a.waiting // avoid retrying ten times a second
+			a.scheduled = a.waitRewrite // retry only an initial rewrite; others would be retried ten times a second
 			a.Limiter.Failed()
 		}
 		return true
@@ -260,15 +260,15 @@ func (p *Persistence) maybeStartRewrite(w *keyspace.Worker, now time.Time) bool 
 		return false
 	}
 	stats := a.Log.Stats()
-	grown := growthPercent(&stats)
-	if stats.CurrentSize <= int64(cfg.AutoAofRewriteMinSize) || grown < int64(cfg.AutoAofRewritePercentage) {
+	growth := growthPercent(&stats)
+	if stats.CurrentSize <= int64(cfg.AutoAofRewriteMinSize) || growth < int64(cfg.AutoAofRewritePercentage) {
 		return false
 	}
 	if limited, minutes := a.Limiter.Limited(now.Unix()); limited {
 		p.logRewriteBackoff(minutes)
 		return false
 	}
-	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", grown)
+	p.Log.Noticef("Starting automatic rewriting of AOF on %d%% growth", growth)
 	_ = p.startRewrite(w) // the error has been logged
 	return true
 }

@@ -22,24 +22,26 @@ import (
 )
 
 // backup is the state of the BACKUP command. A backup is an append-only file in its own directory, and is complete once
-// it is sealed.
+// BACKUP SEAL has closed it.
 //
 // A backup is independent of the server's own AOF, which may be rewritten, enabled or disabled in the meantime. Clients
-// never wait for the backup's disk. Fields are read inside the gate and written with the gate held exclusively.
+// never wait for backup data to reach the disk. Reading a field requires holding the gate (the global big-reader lock),
+// and writing one requires holding it exclusively.
 type backup struct {
 	backupState
 	set *aof.Set
-	// Receives writes once the snapshot has started; nil before its file exists and after the end.
+	// log receives the writes made since the snapshot started. It is nil until its file has been created, and again
+	// after the backup has ended.
 	log        *aof.Log
-	logRewrite *aof.Rewrite // the log's rewrite, which completes when base is written
+	logRewrite *aof.Rewrite // the log's initial rewrite, which completes when the base file has been written
 	base       *rewrite     // the base file being written, or nil
 
-	created chan struct{} // closed when START has created the files or failed to
-	closed  chan struct{} // closed when SEAL has finished with the files; nil before SEAL
+	created chan struct{} // closed when BACKUP START has finished creating the files, successfully or not
+	closed  chan struct{} // closed when BACKUP SEAL has closed the files; nil before BACKUP SEAL
 }
 
-// A backup fails because the disk is too slow if its unwritten data exceeds backupSoftLimit bytes and does not shrink
-// for backupStallTimeout, or if that data exceeds backupHardLimit bytes.
+// A backup fails if the disk is too slow. That is the case if the unwritten data exceeds backupHardLimit bytes, or if
+// it exceeds backupSoftLimit bytes and does not shrink for backupStallTimeout.
 const (
 	backupSoftLimit    = 64 << 20
 	backupStallTimeout = 30 * time.Second
@@ -86,10 +88,10 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 	if p.refuseBackup(c, "start") {
 		return
 	}
-	before, removed := p.backup.backupState, p.backupRemoved
-	answer, waits := func([]byte) {}, c.MayBlock() && !p.removingBackup()
-	if waits {
-		answer = s.AwaitReply(c)
+	prevState, removed := p.backup.backupState, p.backupRemoved
+	sendReply, deferReply := func([]byte) {}, c.MayBlock() && !p.removingBackup()
+	if deferReply {
+		sendReply = s.AwaitReply(c)
 	} else {
 		c.OK()
 	}
@@ -106,15 +108,16 @@ func (p *Persistence) startBackup(s *engine.Session, c *command.Ctx) {
 		}
 		b, refusal := p.createBackupFiles(files, options)
 		close(created)
-		b.backupState = before
-		if !waits {
+		b.backupState = prevState
+		if !deferReply {
 			b.backupState = backupState{phase: backupFailed, reason: refusal}
 		}
-		p.finishOnCron(answer, func(w *resp.Writer) { p.finishStart(w, created, b, refusal) })
+		p.finishOnCron(sendReply, func(w *resp.Writer) { p.finishStart(w, created, b, refusal) })
 	}()
 }
 
-// createBackupFiles creates an empty append-only file in the backup directory. On failure, refusal is the reason.
+// createBackupFiles creates an empty append-only file in the backup directory. On failure, it returns the reason in
+// refusal.
 func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOptions) (b backup, refusal string) {
 	refusal = p.prepareBackupDir(files)
 	if refusal != "" {
@@ -130,9 +133,9 @@ func (p *Persistence) createBackupFiles(files aof.Options, options aof.LogOption
 	return b, refusal
 }
 
-// finishStart completes BACKUP START after the files have been created. It starts the snapshot, unless another one is
-// running, and writes the reply. If the backup was refused, the directory is left untouched and BACKUP STATUS shows the
-// state of b. The gate must be held exclusively.
+// finishStart completes BACKUP START after createBackupFiles has returned b and refusal. It starts the snapshot, unless
+// another snapshot is running, and writes the reply. If refusal is not empty, the directory is left untouched, and b
+// supplies the state that BACKUP STATUS shows. The gate must be held exclusively.
 func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backup, refusal string) {
 	current := &p.backup
 	switch {
@@ -155,15 +158,15 @@ func (p *Persistence) finishStart(w *resp.Writer, created chan struct{}, b backu
 	}
 }
 
-// finishOnCron completes a subcommand that waited for the disk. It runs do on the cron goroutine with the gate held
-// exclusively, and passes the resulting reply to answer.
-func (p *Persistence) finishOnCron(answer func(reply []byte), do func(w *resp.Writer)) {
+// finishOnCron completes a subcommand that waited for the disk. It runs writeReply on the cron goroutine with the gate
+// held exclusively, and passes the resulting reply to sendReply.
+func (p *Persistence) finishOnCron(sendReply func(reply []byte), writeReply func(w *resp.Writer)) {
 	select {
 	case <-p.Cron.Quit:
 	case p.Cron.Calls <- func() {
 		w := resp.Writer{Proto: 2}
-		p.Cron.Worker.Exclusively(func() { do(&w) })
-		answer(w.Buf)
+		p.Cron.Worker.Exclusively(func() { writeReply(&w) })
+		sendReply(w.Buf)
 	}:
 	}
 }
@@ -299,19 +302,19 @@ func (p *Persistence) removeBackup() {
 	if b.set != nil { // the dir parameter may have changed since the backup started
 		files = b.set.Options
 	}
-	before, removed := p.backupRemoved, make(chan struct{})
+	prevRemoved, removed := p.backupRemoved, make(chan struct{})
 	p.backupRemoved = removed
 	go func() {
 		defer crash.Guard()
 		defer close(removed)
-		if before != nil {
-			<-before
+		if prevRemoved != nil {
+			<-prevRemoved
 		}
 		if b.created != nil {
 			<-b.created
 		}
 		if b.base != nil {
-			<-b.base.Done // otherwise its writer could remove a file of the next backup
+			<-b.base.Done // otherwise the goroutine that writes the base could remove a file of the next backup
 		}
 		if b.closed != nil { // otherwise SEAL could recreate the manifest
 			<-b.closed
@@ -322,8 +325,7 @@ func (p *Persistence) removeBackup() {
 	}()
 }
 
-// removingBackup reports whether the files of the last backup are still being removed. The caller must be inside the
-// gate.
+// removingBackup reports whether the files of the last backup are still being removed. The caller must hold the gate.
 func (p *Persistence) removingBackup() bool {
 	select {
 	case <-p.backupRemoved:
@@ -349,9 +351,9 @@ func (p *Persistence) replyWhenRemoved(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// sealBackup implements BACKUP SEAL: the backup contains all writes so far and no later ones. It runs with the gate
-// held exclusively. Only the calling client waits for the files to be synced. Inside a transaction the reply is
-// immediate, and BACKUP STATUS reports completion.
+// sealBackup implements BACKUP SEAL, after which the backup contains all writes so far and no later ones. It runs with
+// the gate held exclusively. Only the calling client waits for the files to be synced. Inside a transaction the reply
+// is immediate, and BACKUP STATUS reports completion.
 func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	b := &p.backup
 	if p.refuseBackup(c, "seal") {
@@ -359,24 +361,24 @@ func (p *Persistence) sealBackup(s *engine.Session, c *command.Ctx) {
 	}
 	p.Changes.Attach(&p.backupSink, nil)
 	b.phase, b.closed = backupSealing, make(chan struct{})
-	answer := func([]byte) {}
+	sendReply := func([]byte) {}
 	if c.MayBlock() {
-		answer = s.AwaitReply(c)
+		sendReply = s.AwaitReply(c)
 	} else {
 		c.OK()
 	}
-	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), answer)
+	go p.closeBackup(*b, p.Changes.Replicas.End.Load(), sendReply)
 }
 
-// closeBackup completes the files of a backup that ends at the replication offset end. It runs on its own goroutine.
-func (p *Persistence) closeBackup(b backup, end int64, answer func(reply []byte)) {
+// closeBackup completes the files of a backup that ends at the given replication offset. It runs on its own goroutine.
+func (p *Persistence) closeBackup(b backup, endOffset int64, sendReply func(reply []byte)) {
 	defer crash.Guard()
 	err := b.log.Close()
 	if err == nil {
-		b.set.RecordEnd(end)
+		b.set.RecordEnd(endOffset)
 	}
 	close(b.closed)
-	p.finishOnCron(answer, func(w *resp.Writer) { p.finishSeal(w, b.log, err) })
+	p.finishOnCron(sendReply, func(w *resp.Writer) { p.finishSeal(w, b.log, err) })
 }
 
 // finishSeal records the result of BACKUP SEAL and writes the reply. The gate must be held exclusively.
@@ -472,13 +474,13 @@ func (p *Persistence) tickBackup(w *keyspace.Worker, now time.Time) {
 // backupIsSlow reports whether the disk fails to keep up with writes, that is, whether the backlog is large and not
 // shrinking. A single large value does not trigger this condition.
 func (p *Persistence) backupIsSlow(log *aof.Log, now time.Time) bool {
-	b, waiting := &p.backlog, log.Stats().BufferLength
-	if waiting <= backupSoftLimit || b.log != log {
+	b, unwritten := &p.backlog, log.Stats().BufferLength
+	if unwritten <= backupSoftLimit || b.log != log {
 		*b = backupBacklog{log: log}
-	} else if b.since.IsZero() || waiting < b.minSize {
-		b.since, b.minSize = now, waiting
+	} else if b.since.IsZero() || unwritten < b.minSize {
+		b.since, b.minSize = now, unwritten
 	}
-	return waiting > backupHardLimit || !b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout
+	return unwritten > backupHardLimit || !b.since.IsZero() && now.Sub(b.since) >= backupStallTimeout
 }
 
 var errSlowBackup = errors.New("the disk can't keep up with the write rate")

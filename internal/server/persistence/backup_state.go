@@ -8,7 +8,8 @@ const (
 	backupPending                  // waiting for another snapshot to end
 	backupSnapshotting             // writing the base file
 	backupIncrementing             // appending writes until BACKUP SEAL
-	backupSealing                  // no more writes are accepted; the buffered ones are being written and synced
+	// new commands are no longer appended to the backup; buffered data is being written and synced
+	backupSealing
 	backupSealed
 	backupFailed
 )
@@ -20,9 +21,10 @@ var backupPhaseNames = [...]string{
 // backupState is the state that BACKUP STATUS reports. It determines which subcommands are valid.
 //
 //	idle ──START──> pending ──> snapshotting ──> incrementing ──SEAL──> sealed ──CLEANUP, backup-sealed-ttl──> idle
-//	                   └─────────────┴───ABORT, failure──┴──> failed ──START, CLEANUP──>
+//	                   └─────────────┴───ABORT, failure──┴──> failed
 //
-// While SEAL waits for the disk, STATUS still reports incrementing, because Redis has no intermediate state.
+// From the failed state, START leads to pending and CLEANUP leads to idle. While SEAL waits for the disk, STATUS still
+// reports incrementing, because Redis has no intermediate state.
 type backupState struct {
 	phase      backupPhase
 	reason     string // why the backup failed
@@ -51,7 +53,8 @@ func (s *backupState) refusal(subcommand string) string {
 	return ""
 }
 
-// expired reports whether the backup was sealed at least ttl seconds before now. A ttl of 0 means no expiry.
-func (s *backupState) expired(now, ttl int64) bool {
-	return s.phase == backupSealed && ttl != 0 && now-s.end >= ttl
+// expired reports whether the backup was sealed at least ttl seconds ago. nowSec is the current Unix time. A ttl of 0
+// means no expiry.
+func (s *backupState) expired(nowSec, ttl int64) bool {
+	return s.phase == backupSealed && ttl != 0 && nowSec-s.end >= ttl
 }

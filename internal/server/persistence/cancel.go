@@ -9,11 +9,12 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Only one snapshot runs at a time, whether it is for BGSAVE, a full synchronization, an AOF base or a backup.
+// This file implements the cancellation of snapshots. Only one snapshot runs at a time, whether it is for BGSAVE, a
+// full synchronization, an AOF base or a backup.
 //
-// BackgroundSave.Cancel returns immediately. The snapshot ends shortly afterward, and its file is not renamed.
-// CancelSave, CancelRewrite and CancelBackup each cancel one kind of snapshot and clean up the related state.
-// CloseGateAfterSnapshots cancels any kind and waits for it to end.
+// BackgroundSave.Cancel returns immediately. The snapshot ends shortly afterward, and its temporary file never gets its
+// final name. CancelSave, CancelRewrite and CancelBackup each cancel one kind of snapshot and clean up the related
+// state. CloseGateAfterSnapshots cancels any kind and waits for it to end.
 
 // ErrCanceled is the error of a snapshot that was canceled.
 var ErrCanceled = errors.New("the snapshot was canceled")
@@ -32,8 +33,9 @@ func (b *BackgroundSave) Cancel() (first bool) {
 // IsCanceled reports whether Cancel has been called. Any goroutine may call it.
 func (b *BackgroundSave) IsCanceled() bool { return b.canceled.Load() }
 
-// SnapshotRunning reports whether a new snapshot has to wait, either because one of any kind is running, or because a
-// canceled snapshot or a stopped log has not finished with its files. The caller must be inside the gate.
+// SnapshotRunning reports whether a new snapshot has to wait. That is the case while any snapshot is running, and while
+// a canceled snapshot or a stopped AOF log is still using its files. The caller must hold the gate (the global
+// big-reader lock).
 func (p *Persistence) SnapshotRunning() bool {
 	return p.running != nil || p.Saving != nil || p.AOF.logClosing()
 }
@@ -45,8 +47,8 @@ func (p *Persistence) CancelSave() {
 	}
 }
 
-// CancelSaveAndRemove is CancelSave for shutdown. It also removes the temporary file, because the process may exit
-// before the snapshot does so.
+// CancelSaveAndRemove is like CancelSave, but also removes the temporary file. It is used at shutdown, when the process
+// may exit before the snapshot removes that file itself.
 func (p *Persistence) CancelSaveAndRemove() {
 	p.CancelSave()
 	p.renameMu.Lock() // after this, the snapshot has either created its file or never will
@@ -55,7 +57,7 @@ func (p *Persistence) CancelSaveAndRemove() {
 }
 
 // MarkEnded records that b is no longer running. The gate must be held exclusively. The caller must close b.Done after
-// leaving the gate.
+// releasing the gate.
 func (p *Persistence) MarkEnded(b *BackgroundSave) {
 	if p.running == b {
 		p.running = nil
@@ -66,8 +68,8 @@ func (p *Persistence) MarkEnded(b *BackgroundSave) {
 }
 
 // CloseGateAfterSnapshots acquires the gate exclusively at a moment when no snapshot is running, so that the caller can
-// replace the dataset or its files. It cancels a running snapshot and waits outside the gate for it to end. If ctx is
-// done, it stops waiting and returns, also with the gate held.
+// replace the dataset or its files. If a snapshot is running, it cancels the snapshot and releases the gate while
+// waiting for it to end. If ctx is done, it stops waiting. It always returns with the gate held.
 func (p *Persistence) CloseGateAfterSnapshots(w *keyspace.Worker, ctx context.Context) {
 	for {
 		p.CloseGateBetweenScripts(w, ctx)

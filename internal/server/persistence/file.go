@@ -21,7 +21,7 @@ func saveErrorf(format string, args ...any) error { return saveError(fmt.Sprintf
 type File struct {
 	fs              fsys.FS
 	dir             string
-	temp            string
+	tempName        string
 	f               fsys.File
 	written         int64 // bytes written since the last fsync
 	incrementalSync bool  // rdb-save-incremental-fsync
@@ -31,12 +31,12 @@ type File struct {
 // syncStep is the number of bytes between incremental fsyncs, which keep the final fsync short.
 const syncStep = 4 << 20
 
-// CreateRDB creates the temporary file temp in dir. Any goroutine may call it.
-func (p *Persistence) CreateRDB(dir, temp string, incrementalSync bool) (*File, error) {
-	r := &File{fs: p.FS, dir: dir, temp: temp, incrementalSync: incrementalSync}
+// CreateRDB creates a temporary RDB file named tempName in dir. Any goroutine may call it.
+func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*File, error) {
+	r := &File{fs: p.FS, dir: dir, tempName: tempName, incrementalSync: incrementalSync}
 	if err := r.create(); err != nil {
 		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s",
-			temp, dir, logfile.Strerror(err))
+			tempName, dir, logfile.Strerror(err))
 	}
 	p.tempDir.Store(&dir)
 	return r, nil
@@ -44,7 +44,7 @@ func (p *Persistence) CreateRDB(dir, temp string, incrementalSync bool) (*File, 
 
 // create opens the file under its temporary name.
 func (r *File) create() (err error) {
-	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.temp), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.tempName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
 	return err
 }
 
@@ -88,9 +88,9 @@ func (r *File) Sync() error {
 func (r *File) Rename(name string) error {
 	release := fsys.Hold(r.fs, filepath.Join(r.dir, name))
 	defer func() { go crash.Guarded(release)() }()
-	if err := r.fs.Rename(filepath.Join(r.dir, r.temp), filepath.Join(r.dir, name)); err != nil {
+	if err := r.fs.Rename(filepath.Join(r.dir, r.tempName), filepath.Join(r.dir, name)); err != nil {
 		return saveErrorf("Error moving temp DB file %s on the final destination %s (in server root dir %s): %s",
-			r.temp, name, r.dir, logfile.Strerror(err))
+			r.tempName, name, r.dir, logfile.Strerror(err))
 	}
 	if err := r.fs.SyncDir(r.dir); err != nil {
 		return r.writeError("fsyncFileDir", err)
@@ -103,7 +103,7 @@ func (r *File) Remove() {
 	if r.f != nil {
 		_ = r.f.Close()
 	}
-	_ = r.fs.Remove(filepath.Join(r.dir, r.temp)) // the file may already be gone
+	_ = r.fs.Remove(filepath.Join(r.dir, r.tempName)) // the file may already be gone
 }
 
 // writeError returns the error for a failed step, which is named after the corresponding step in Redis.

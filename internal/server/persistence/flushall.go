@@ -9,8 +9,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// flushAll implements FLUSHALL for an event loop. It cancels a running snapshot, whose file would restore the flushed
-// data.
+// flushAll implements FLUSHALL for an event loop. It cancels a running snapshot, because a restart from that snapshot's
+// file would bring the flushed data back.
 func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 	p.CancelSave()
 	w.Dirty += p.Space.FlushAll(w, lazy)
@@ -21,31 +21,31 @@ func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 
 // saveAfterFlush replaces the RDB file after FLUSHALL, so that a restart does not restore the flushed data. The
 // snapshot is tiny, so it is encoded in memory immediately and written in the background. The returned channel is
-// closed when the write has succeeded or failed. w must hold the gate exclusively.
+// closed when the write has succeeded or failed. w must hold the gate (the global big-reader lock) exclusively.
 func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{}) {
 	saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
-	var text []byte
+	var data []byte
 	_ = saver.All(w, func(chunk []byte) error { // writing to memory cannot fail
-		text = append(text, chunk...)
+		data = append(data, chunk...)
 		return nil
 	}, func() {})
 	b := &BackgroundSave{snapshotEncoder: saver, Began: time.Now(), dirty: p.dirty(), Done: make(chan struct{})}
-	before := p.Saving
+	prev := p.Saving
 	p.Saving = b
-	go p.runSaveAfterFlush(b, before, text, p.Cfg.Dir(), p.Cfg.Dbfilename)
+	go p.runSaveAfterFlush(b, prev, data, p.Cfg.Dir(), p.Cfg.Dbfilename)
 	return b.Done
 }
 
-// runSaveAfterFlush writes the file for FLUSHALL once the canceled snapshot before, if any, has ended. It runs on its
-// own goroutine.
-func (p *Persistence) runSaveAfterFlush(b, before *BackgroundSave, text []byte, dir, name string) {
+// runSaveAfterFlush writes the RDB file for FLUSHALL. It first waits for the canceled snapshot prev, if any, to end. It
+// runs on its own goroutine.
+func (p *Persistence) runSaveAfterFlush(b, prev *BackgroundSave, data []byte, dir, name string) {
 	defer crash.Guard()
-	if before != nil {
-		<-before.Done
+	if prev != nil {
+		<-prev.Done
 	}
 	file, err := p.createUnlessCanceled(b, dir, false)
 	if err == nil {
-		if err = file.Write(text); err == nil {
+		if err = file.Write(data); err == nil {
 			err = file.Finish(b)
 		}
 		if err == nil {

@@ -30,7 +30,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer) {
 	i.Num("rdb_changes_since_last_save", p.dirty()-p.savedDirty)
 	i.Num("rdb_bgsave_in_progress", infotext.Flag(p.Saving != nil))
 	i.Num("rdb_last_save_time", p.lastSave.Load())
-	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.failed))
+	i.Word("rdb_last_bgsave_status", infotext.OkOrErr(!p.saveFailed))
 	i.Num("rdb_last_bgsave_time_sec", p.LastSaveSecs)
 	i.Num("rdb_current_bgsave_time_sec", p.Saving.seconds())
 	i.Num("rdb_saves", p.saves)

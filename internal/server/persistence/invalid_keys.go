@@ -9,10 +9,11 @@ import (
 	"vermilion/internal/persist/snapshot"
 )
 
+// rescueHint is logged when an invalid key aborts a load.
 const rescueHint = "To load the other keys of a file on disk, copy it to a safe place and start the server once " +
 	"with --rdb-skip-invalid-keys yes."
 
-// isInvalidKey reports whether err is about one key, so that rdb-skip-invalid-keys may help.
+// isInvalidKey reports whether a load error concerns a single key, in which case rdb-skip-invalid-keys may help.
 func isInvalidKey(err error) bool {
 	if errors.Is(err, snapshot.ErrDuplicateKey) {
 		return true
@@ -38,7 +39,8 @@ func (k *invalidKeys) handler(skip bool) func(*snapshot.KeyError) {
 	}
 }
 
-// finish is called after a successful load.
+// finish is called after a successful load. If keys were skipped, it logs their number and prevents partial
+// resynchronization.
 func (k *invalidKeys) finish(state *Loading) {
 	skipped := k.count.Load()
 	if skipped == 0 {

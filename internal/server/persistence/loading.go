@@ -26,12 +26,13 @@ import (
 // Loading is the state of a server that is loading its dataset. Clients are served but cannot access data, and files on
 // disk are not modified.
 //
-// A server is in this state from New until the initial load has finished. A replica is also in this state while it
-// loads its master's snapshot. Code that reads, saves or removes data checks [engine.Engine.Loading] first.
+// A server is in this state from its creation until the initial load has finished. A replica is also in this state
+// while it loads its master's snapshot. Code that reads, saves or removes data checks [engine.Engine.Loading] first.
 type Loading struct {
 	engine.LoadState
-	expired func(db int, name []byte) // if not nil, receives the skipped expired keys instead of Stream
-	used    atomic.Int64              // rdb_used_mem: memory usage in bytes when the file was saved
+	// if not nil, is called for each skipped expired key, which is then not recorded in Stream
+	expired func(db int, name []byte)
+	used    atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
 	Stream  savedStream
 
 	Functions *script.Libraries // receives the function libraries of the file
@@ -47,8 +48,8 @@ func (l *Loading) noteExpired(db int, name []byte) {
 	}
 }
 
-// ChangeLoading starts loading, or ends loading if state is nil. At the end it applies any change to appendonly that
-// was made in the meantime. The gate must be held exclusively.
+// ChangeLoading enters the loading state, or leaves it if state is nil. On leaving, it applies any change to appendonly
+// that was made in the meantime. The gate (the global big-reader lock) must be held exclusively.
 func (p *Persistence) ChangeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()
@@ -59,7 +60,8 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 	}
 }
 
-// SetLoading sets only the state that [engine.Engine.Loading] and INFO report; see ChangeLoading.
+// SetLoading sets the loading state that [engine.Engine.Loading] and INFO report. Unlike ChangeLoading, it does not
+// apply deferred changes.
 func (p *Persistence) SetLoading(state *Loading) {
 	p.Load.Store(state)
 	if state == nil {
@@ -84,8 +86,8 @@ func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	if p.IsReplica() {
 		mode = LoadReplica
 	}
-	done, found, err := p.loadRDB(path, p.Loaders, mode)
-	p.setLoadStats(p.Loaders[0], done)
+	stats, found, err := p.loadRDB(path, p.Loaders, mode)
+	p.setLoadStats(p.Loaders[0], stats)
 	if err != nil {
 		p.logFatalLoadError(err)
 		return err
@@ -119,14 +121,14 @@ func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 // loadRDB loads the RDB file at path, if it exists, and logs the result.
 func (p *Persistence) loadRDB(
 	path string, workers []*keyspace.Worker, mode loadMode,
-) (done snapshot.Loaded, found bool, err error) {
+) (stats snapshot.Loaded, found bool, err error) {
 	f, err := p.FS.OpenFile(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return done, false, nil
+		return stats, false, nil
 	}
 	if err != nil {
 		p.Log.Warningf("Can't open the RDB file %s: %s", path, logfile.Strerror(err))
-		return done, false, err
+		return stats, false, err
 	}
 	defer f.Close()
 	state := p.Load.Load()
@@ -138,8 +140,8 @@ func (p *Persistence) loadRDB(
 	if info, err := f.Stat(); err == nil {
 		state.Total.Store(info.Size())
 	}
-	done, err = p.LoadFrom(f, state, workers, mode)
-	return done, true, err
+	stats, err = p.LoadFrom(f, state, workers, mode)
+	return stats, true, err
 }
 
 // loadMode is the purpose of a load.
@@ -155,16 +157,16 @@ const (
 // LoadFrom loads an RDB stream into the keyspace that the workers belong to.
 func (p *Persistence) LoadFrom(
 	in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode,
-) (done snapshot.Loaded, err error) {
+) (stats snapshot.Loaded, err error) {
 	for _, w := range workers {
 		w.NoEvents = true
 		defer func() { w.NoEvents = false }()
 	}
 	var guards []*keyspace.Worker
-	server := workers[0]               // a worker that can acquire the server's own gate
+	liveWorker := workers[0]           // a worker of the live keyspace, whose gate protects the server's state
 	if workers[0].Space() != p.Space { // the master's data is being loaded into a staging keyspace
 		guards = p.Loaders
-		server = guards[0]
+		liveWorker = guards[0]
 	}
 	var command func(db int, args [][]byte) error
 	if guards == nil {
@@ -179,13 +181,13 @@ func (p *Persistence) LoadFrom(
 		if guards != nil { // the old data keeps its own indexes until the load completes
 			state.Indexes = append(state.Indexes, definitions...)
 		} else {
-			exclusively(server, func() { p.RestoreIndexes(definitions...) })
+			exclusively(liveWorker, func() { p.RestoreIndexes(definitions...) })
 		}
 	}
 	var empty atomic.Int64
 	space := workers[0].Space()
 	skipper := invalidKeys{log: p.Log}
-	done, err = snapshot.Load(space, in, snapshot.LoadOptions{
+	stats, err = snapshot.Load(space, in, snapshot.LoadOptions{
 		Invalid:      skipper.handler(p.Cfg.RdbSkipInvalidKeys && mode != LoadReplica),
 		Cfg:          p.Cfg,
 		Workers:      workers,
@@ -195,14 +197,14 @@ func (p *Persistence) LoadFrom(
 		DropExpired:  mode != loadPreamble && mode != LoadReplica,
 		Progress:     state.Loaded.Store,
 		Function: func(code string) error {
-			return p.scripts.LoadLibrary(server, state.Functions, code, mode == loadMerge)
+			return p.scripts.LoadLibrary(liveWorker, state.Functions, code, mode == loadMerge)
 		},
 		Aux: func(name, value string) {
 			switch name {
 			case rdb.AuxIndex:
 				restore(value)
-			case rdb.AuxLinks:
-				exclusively(server, func() { p.indexes.LoadContents(value) })
+			case rdb.AuxIndexData:
+				exclusively(liveWorker, func() { p.indexes.LoadContents(value) })
 			default:
 				p.handleAux(state, name, value)
 			}
@@ -219,21 +221,21 @@ func (p *Persistence) LoadFrom(
 	exclusively(workers[0], func() { space.Loaded(workers[0]) })
 	if err != nil {
 		p.logCorruption(err)
-		return done, err
+		return stats, err
 	}
 	skipper.finish(state)
-	if done.Empty != 0 {
+	if stats.Empty != 0 {
 		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.",
-			done.Keys, done.Expired, done.Empty)
+			stats.Keys, stats.Expired, stats.Empty)
 	} else {
-		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d.", done.Keys, done.Expired)
+		p.Log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d.", stats.Keys, stats.Expired)
 	}
-	return done, nil
+	return stats, nil
 }
 
-// loadModuleAux reads the index and dictionary definitions that Redis's search module has stored in m, and passes them
-// to restore. It ignores the data of other modules.
-func (p *Persistence) loadModuleAux(m *rdb.Module, restore func(definitions ...string)) {
+// loadModuleAux reads the index and dictionary definitions that Redis's search module has stored in m, and calls
+// restoreFn with them. It ignores the data of other modules.
+func (p *Persistence) loadModuleAux(m *rdb.Module, restoreFn func(definitions ...string)) {
 	var definitions []string
 	var err error
 	switch name, version := m.Type(); name {
@@ -242,7 +244,7 @@ func (p *Persistence) loadModuleAux(m *rdb.Module, restore func(definitions ...s
 	case rdbimport.DictionariesType:
 		definitions, err = rdbimport.ReadDictionaries(m.Next)
 	}
-	restore(definitions...)
+	restoreFn(definitions...)
 	if err != nil {
 		p.Log.Warningf("Can't read all search index definitions: %v", err)
 	}
@@ -302,7 +304,7 @@ func (p *Persistence) handleAux(state *Loading, name, value string) {
 	}
 }
 
-// logFatalLoadError logs that the server is exiting because it cannot load its file.
+// logFatalLoadError logs that the server is exiting because it cannot load the RDB file.
 func (p *Persistence) logFatalLoadError(err error) {
 	var corrupt *rdb.Error
 	switch {
@@ -368,8 +370,8 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 	if merge {
 		mode = loadMerge
 	}
-	done, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, mode)
-	p.Loaded = done
+	stats, found, err := p.loadRDB(filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename), []*keyspace.Worker{w}, mode)
+	p.Loaded = stats
 	if err != nil || !found {
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")
 	}

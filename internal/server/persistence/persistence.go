@@ -13,20 +13,20 @@ import (
 	"vermilion/internal/server/scripting"
 )
 
-// Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, fields are
-// read inside the gate and written with the gate held exclusively.
+// Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
+// field requires holding the gate (the global big-reader lock), and writing one requires holding it exclusively.
 type Persistence struct {
 	*engine.Engine
 	scripts *scripting.Scripting
 	indexes *registry.Registry
 
 	lastSave     atomic.Int64    // Unix time in seconds of the last successful save
-	savedDirty   int64           // result of dirty as of that save
-	failed       bool            // the last BGSAVE failed
+	savedDirty   int64           // the dataset's change count (see dirty) as of that save
+	saveFailed   bool            // the last BGSAVE failed
 	lastTry      int64           // Unix time in seconds at which the last BGSAVE started
 	LastSaveSecs int64           // duration of the last BGSAVE; -1 if there was none
 	saves        int64           // number of SAVE and BGSAVE attempts
-	LastCopied   int64           // BackgroundSave.Copied of the last BGSAVE
+	LastCopied   int64           // copy-on-write bytes of the last BGSAVE; see BackgroundSave.Copied
 	scheduled    bool            // start BGSAVE when the running snapshot ends
 	Saving       *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
 	AOF          aofState
@@ -42,7 +42,8 @@ type Persistence struct {
 	Starting sync.Mutex              // held during the initial load
 
 	renameMu sync.Mutex // held while a snapshot file is created or renamed, which may be slow
-	// Identity of the RDB file; changed under renameMu, or with the gate held exclusively while no snapshot runs.
+	// KnownFile identifies the RDB file that this server last loaded or wrote. Changing it requires either renameMu, or
+	// exclusive access to the gate while no snapshot is running.
 	KnownFile  FileIdentity
 	skippedRDB bool                   // the RDB file was not loaded because of preload-file; guarded like KnownFile
 	tempDir    atomic.Pointer[string] // directory of the last temporary file, or nil
@@ -62,8 +63,9 @@ type Persistence struct {
 	Loaders        []*keyspace.Worker // used for loading
 	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
-	preloadFile   string        // preload-file at startup; the parameter itself is reset by clearPreloadFile
-	backupRemoved chan struct{} // closed when the files of the last backup have been removed; nil if none was removed
+	preloadFile string // preload-file at startup; the parameter itself is reset by clearPreloadFile
+	// closed when the files of the last backup have been removed; nil before the first removal
+	backupRemoved chan struct{}
 	backlog       backupBacklog // used only by the cron
 }
 
@@ -81,8 +83,8 @@ func New(e *engine.Engine, scripts *scripting.Scripting, indexes *registry.Regis
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.maybeStartSnapshot, p.tickAOF, p.tickBackup)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
 	e.Hooks.DiskError = p.DiskErrorReply
-	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(by time.Duration) {
-		sec := int64(by.Seconds())
+	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
+		sec := int64(delta.Seconds())
 		engine.ShiftTimeAtomic(&p.lastSave, sec)
 		engine.ShiftTime(&p.lastTry, sec)
 	})
@@ -126,8 +128,8 @@ func (p *Persistence) dirty() (n int64) {
 	return n
 }
 
-// maybeStartSnapshot starts a pending backup, a due AOF rewrite, or a BGSAVE that a save rule or BGSAVE SCHEDULE calls
-// for. The cron calls it outside the gate.
+// maybeStartSnapshot starts at most one of the following: a pending backup, an AOF rewrite that is due, or a BGSAVE
+// that a save rule or BGSAVE SCHEDULE requires. The cron calls it without holding the gate.
 func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 	if p.Loading() {
 		return
@@ -138,8 +140,8 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 		return
 	}
 	w.Now = p.Space.Now().UnixMilli()
-	changes, passed := p.dirty()-p.savedDirty, now.Unix()-p.lastSave.Load()
-	wait := p.failed && now.Unix()-p.lastTry <= retryDelay
+	changes, elapsed := p.dirty()-p.savedDirty, now.Unix()-p.lastSave.Load()
+	backingOff := p.saveFailed && now.Unix()-p.lastTry <= retryDelay
 	if p.backup.phase == backupPending && p.backup.log != nil {
 		p.beginBackup(w)
 		return
@@ -148,19 +150,19 @@ func (p *Persistence) maybeStartSnapshot(w *keyspace.Worker, now time.Time) {
 		return
 	}
 	for _, rule := range p.Cfg.Save {
-		if changes >= int64(rule.Changes) && passed > int64(rule.Seconds) && !wait {
+		if changes >= int64(rule.Changes) && elapsed > int64(rule.Seconds) && !backingOff {
 			p.Log.Noticef("%d changes in %d seconds. Saving...", rule.Changes, rule.Seconds)
 			p.StartSave(w)
 			return
 		}
 	}
-	if p.scheduled && !wait {
+	if p.scheduled && !backingOff {
 		p.StartSave(w)
 	}
 }
 
-// Incomplete reports whether the keyspace holds only part of the dataset, or none of it, and so must not be saved. The
-// caller must be inside the gate.
+// Incomplete reports whether the keyspace lacks some or all of the dataset, in which case it must not be saved. The
+// caller must hold the gate.
 func (p *Persistence) Incomplete() bool {
 	return p.Conditions.Any(engine.IsLoading | engine.DataDiscarded)
 }
@@ -173,7 +175,7 @@ func (p *Persistence) Quiescent() bool {
 
 // DiskErrorReply returns the MISCONF error reply for write commands while persistence is failing, or "".
 func (p *Persistence) DiskErrorReply() string {
-	if !p.failed || !p.Cfg.StopWritesOnBgsaveError || len(p.Cfg.Save) == 0 {
+	if !p.saveFailed || !p.Cfg.StopWritesOnBgsaveError || len(p.Cfg.Save) == 0 {
 		return p.aofWriteError()
 	}
 	return "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. " +

@@ -10,29 +10,29 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// OpenAtStart opens the AOF file set at startup and reports whether the server should load preload-file instead. In
-// that case the AOF is not read at all, because it may be the damaged data that the backup is meant to replace;
-// StartAOF preserves it under another name. logged is the value of appendonly at startup. The gate must be held
-// exclusively.
+// OpenAtStart opens the AOF file set at startup and reports whether the server should load preload-file, a backup to
+// restore, instead. In that case the AOF is not read at all, because it may be the damaged data that the backup is
+// meant to replace; StartAOF preserves it under another name. appendOnly is the value of the appendonly parameter at
+// startup. The gate (the global big-reader lock) must be held exclusively.
 //
-// A supervisor restarts a crashed server with the same parameters. An AOF that was created from the same preload-file
-// holds the writes acknowledged since then, so it takes precedence over preload-file until the server starts once
-// without that parameter.
-func (p *Persistence) OpenAtStart(logged bool) (preload bool, err error) {
+// A supervisor restarts a crashed server with the same parameters, including preload-file. By then, the AOF that was
+// created from that file also holds newer acknowledged writes. Such an AOF therefore takes precedence over
+// preload-file, until the server has been started once without the parameter.
+func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
 	if err = aof.RecoverStaged(p.aofLocation()); err != nil {
 		return false, err
 	}
-	own := aof.NewSet(p.aofLocation())
+	set := aof.NewSet(p.aofLocation())
 	p.preloadFile = p.Cfg.PreloadFile
 	switch file := p.preloadFile; {
 	case file == "":
-		own.ClearOrigin()
-	case logged && own.Origin() == file:
+		set.ClearOrigin()
+	case appendOnly && set.Origin() == file:
 		p.Log.Warningf("Ignoring preload-file and loading the append-only file, which was created from %s. "+
 			"To restore the backup again, move the directory %s away.", file, p.Cfg.Appenddirname)
-	case logged && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.aofLocation())):
+	case appendOnly && p.isSameFile(strings.TrimPrefix(file, "aof:"), aof.ManifestPath(p.aofLocation())):
 	default:
-		p.AOF.Set = own
+		p.AOF.Set = set
 		return true, nil
 	}
 	p.AOF.Set, err = p.openSet()
@@ -56,8 +56,8 @@ func (p *Persistence) LoadPreloadFile(state *Loading) error {
 		p.Log.Warningf("The preload-file %s can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
 		return err
 	}
-	if own := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, own) {
-		p.KnownFile.record(p.FS, own)
+	if rdbPath := filepath.Join(p.Cfg.Dir(), p.Cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, rdbPath) {
+		p.KnownFile.record(p.FS, rdbPath)
 	} else {
 		p.skippedRDB = true
 	}

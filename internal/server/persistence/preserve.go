@@ -19,17 +19,17 @@ import (
 // In both cases the old data is first preserved in a file named by PreservedName, and the name is logged.
 // docs/reliability.md describes this for operators.
 
-// ShrinkFactor is the factor by which new data must be smaller than the data it replaces for the old data to be
-// preserved.
+// ShrinkFactor is the threshold for preserving old data: the old data must be at least ShrinkFactor times as large as
+// its replacement.
 const ShrinkFactor = 10
 
 // PreservedName returns an unused file name in dir of the form name.kept-<Unix time>.
 func (p *Persistence) PreservedName(dir, name string) string {
 	for at := time.Now().Unix(); ; at++ {
-		kept := fmt.Sprintf("%s.kept-%d", name, at)
-		// An error other than "not found" will recur when the name is used.
-		if _, err := p.FS.Stat(filepath.Join(dir, kept)); err != nil {
-			return kept
+		newName := fmt.Sprintf("%s.kept-%d", name, at)
+		// Errors other than "not found" are ignored here, because they will recur when the name is used.
+		if _, err := p.FS.Stat(filepath.Join(dir, newName)); err != nil {
+			return newName
 		}
 	}
 }
@@ -49,8 +49,8 @@ func (v *FileIdentity) record(files fsys.FS, path string) {
 	}
 }
 
-// InstallRDB renames a complete file to name, making it the server's RDB file. If a snapshot that was canceled too late
-// is renaming its own file, InstallRDB waits for that rename.
+// InstallRDB gives a complete file its final name, making it the server's RDB file. If a canceled snapshot had already
+// begun to rename its own file, InstallRDB waits for that rename.
 func (p *Persistence) InstallRDB(file *File, name string) error {
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
@@ -70,31 +70,33 @@ func (p *Persistence) installRDB(file *File, name string) error {
 	return nil
 }
 
-// preserveForeignFile renames the file that is about to be replaced if this server neither loaded nor wrote it, and
-// either it is much larger than its replacement or the server started from preload-file.
+// preserveForeignFile keeps the existing RDB file under another name before it is replaced. This applies only to a file
+// that this server neither loaded nor wrote, and only if the file is much larger than its replacement or the server
+// started from preload-file.
 func (p *Persistence) preserveForeignFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
 	old, err := p.FS.Stat(path)
 	if err != nil || !old.Mode().IsRegular() || p.KnownFile == (FileIdentity{old.Size(), old.ModTime()}) {
 		return nil
 	}
-	now, err := p.FS.Stat(filepath.Join(file.dir, file.temp))
-	if err != nil || old.Size() < ShrinkFactor*now.Size() && !p.skippedRDB {
+	replacement, err := p.FS.Stat(filepath.Join(file.dir, file.tempName))
+	if err != nil || old.Size() < ShrinkFactor*replacement.Size() && !p.skippedRDB {
 		return nil // if Stat failed, the rename will report the problem
 	}
-	kept := p.PreservedName(file.dir, name)
-	if err := p.FS.Rename(path, filepath.Join(file.dir, kept)); err != nil {
+	newName := p.PreservedName(file.dir, name)
+	if err := p.FS.Rename(path, filepath.Join(file.dir, newName)); err != nil {
 		return saveErrorf("Can't preserve the file %s, which this server never loaded, as %s: %s",
-			name, kept, logfile.Strerror(err))
+			name, newName, logfile.Strerror(err))
 	}
-	has := "much less data"
+	condition := "much less data"
 	if p.skippedRDB {
-		has = "started from a backup"
+		condition = "started from a backup"
 	}
 	p.Log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
-		name, old.Size(), has, now.Size(), kept)
+		name, old.Size(), condition, replacement.Size(), newName)
 	return nil
 }
 
-// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must be inside the gate.
+// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must hold the gate (the global
+// big-reader lock).
 func (p *Persistence) PersistenceEnabled() bool { return len(p.Cfg.Save) != 0 || p.Cfg.Appendonly }

@@ -14,8 +14,8 @@ type ReplPosition struct {
 	DB     int // database selected at this position
 }
 
-// savedStream is the replication state found in the RDB file that a master loads at startup. It allows replicas of the
-// server that wrote the file to resynchronize partially, provided that they are not ahead of the file.
+// savedStream is the replication state found in the RDB file that a master loads at startup. With it, former replicas
+// can resynchronize partially after the restart, provided that their offsets are not ahead of the file.
 type savedStream struct {
 	ReplPosition
 

@@ -37,16 +37,17 @@ type BackgroundSave struct {
 	data     *keyspace.Snapshot
 	cfg      *config.Config
 	Began    time.Time
-	dirty    int64            // change count when the snapshot started
-	canceled atomic.Bool      // set by Cancel
-	walk     *keyspace.Worker // the worker that walks the keys not modified during the snapshot
-	Done     chan struct{}
+	dirty    int64       // change count when the snapshot started
+	canceled atomic.Bool // set by Cancel
+	// the worker that traverses the keyspace; keys modified before it reaches them are encoded by other workers
+	walker *keyspace.Worker
+	Done   chan struct{}
 
 	OnCancel func() // called on cancellation; may be nil
 
-	Copied atomic.Int64 // bytes of keys that were encoded early because they were about to be modified (copy-on-write)
+	Copied atomic.Int64 // bytes that were encoded early because their keys were about to be modified (copy-on-write)
 
-	// Used only by the walking goroutine.
+	// Used only by the goroutine that traverses the keyspace.
 	write      func([]byte) error
 	err        error
 	pace       pacer
@@ -63,7 +64,7 @@ type snapshotEncoder interface {
 	EndLarge()
 	Drain(write func([]byte) error) error
 	End(write func([]byte) error) error
-	// All encodes the whole dataset at once; w holds the gate exclusively.
+	// All encodes the whole dataset at once; w holds the gate (the global big-reader lock) exclusively.
 	All(w *keyspace.Worker, write func([]byte) error, pace func()) error
 	// SetVersion stores the format version in the complete file, after End.
 	SetVersion(f rdb.WrittenFile) error
@@ -127,7 +128,7 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 // FileInfo returns the server metadata to store in an RDB file.
 func (p *Persistence) FileInfo() rdb.Info {
 	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.UsedMemory(), Functions: p.scripts.LibraryCodes(),
-		Indexes: p.indexes.Definitions(), Links: p.indexes.SaveContents()}
+		Indexes: p.indexes.Definitions(), IndexData: p.indexes.SaveContents()}
 	info.Server, info.Version = p.Cfg.Identity()
 	if p.IsReplica() {
 		var at ReplPosition
@@ -147,7 +148,7 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	file, err := p.CreateRDB(p.Cfg.Dir(), tempRDB(), p.Cfg.RdbSaveIncrementalFsync)
 	if err == nil {
 		saver := snapshot.NewSaver(p.Space, w, p.Cfg, p.FileInfo(), snapshot.Options(p.Cfg, p.Cfg.RdbVersion))
-		pace := pacer{on: p.Cfg.RdbKeySaveDelay != 0}
+		pace := pacer{enabled: p.Cfg.RdbKeySaveDelay != 0}
 		setting := func() int { return p.Cfg.RdbKeySaveDelay }
 		err = saver.All(w, file.Write, func() { pace.delay(setting, saver, func() bool { return false }) })
 		if err == nil {
@@ -169,17 +170,17 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	return nil
 }
 
-// recordSave records a successful save that covers the first dirty changes.
-func (p *Persistence) recordSave(dirty int64, at time.Time) {
+// recordSave records a successful save. changeCount is the dataset's change count (see dirty) when the save began.
+func (p *Persistence) recordSave(changeCount int64, at time.Time) {
 	p.clearPreloadFile()
-	p.savedDirty = dirty
+	p.savedDirty = changeCount
 	p.lastSave.Store(at.Unix())
 	p.setSaveFailed(false)
 }
 
 // setSaveFailed records whether the last snapshot failed. The gate must be held exclusively.
 func (p *Persistence) setSaveFailed(failed bool) {
-	p.failed = failed
+	p.saveFailed = failed
 	p.failures++
 	if !failed {
 		p.failures = 0
@@ -206,11 +207,11 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 
 // BeginSnapshot starts a point-in-time snapshot of the dataset. The gate must be held exclusively, and the caller must
 // call WriteSnapshot afterward.
-func (p *Persistence) BeginSnapshot(into snapshotEncoder) *BackgroundSave {
+func (p *Persistence) BeginSnapshot(enc snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
-		snapshotEncoder: into, cfg: p.Cfg,
-		Began: time.Now(), dirty: p.dirty(), walk: p.Walker, Done: make(chan struct{}),
-		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{on: p.Cfg.RdbKeySaveDelay != 0},
+		snapshotEncoder: enc, cfg: p.Cfg,
+		Began: time.Now(), dirty: p.dirty(), walker: p.Walker, Done: make(chan struct{}),
+		rates: &p.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.Cfg.RdbKeySaveDelay != 0},
 	}
 	p.running = b
 	p.Snapshots++
@@ -225,13 +226,14 @@ func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry
 	if b.IsCanceled() {
 		return
 	}
-	if w != b.walk {
+	if w != b.walker {
 		b.Copied.Add(int64(snapshot.Bytes(a, e)))
 	}
 	b.snapshotEncoder.Key(w, db, a, e)
 }
 
-// BetweenSteps implements keyspace.SnapshotSink. It writes the encoded data so far and throttles the walk.
+// BetweenSteps implements keyspace.SnapshotSink. It writes the data encoded so far and throttles the keyspace
+// traversal.
 func (b *BackgroundSave) BetweenSteps() bool {
 	if b.IsCanceled() {
 		b.err = ErrCanceled
@@ -247,22 +249,22 @@ func (b *BackgroundSave) BetweenSteps() bool {
 
 // keyDelay returns the current value of rdb-key-save-delay.
 func (b *BackgroundSave) keyDelay() int {
-	b.walk.Enter()
-	defer b.walk.Leave()
+	b.walker.Enter()
+	defer b.walker.Leave()
 	return b.cfg.RdbKeySaveDelay
 }
 
-// The walk runs in time slices of timeSlice. After each slice it yields the CPU, or sleeps if clients keep the server
+// The keyspace traversal runs in time slices. After each slice it yields the CPU, or sleeps if clients keep the server
 // busy.
 const (
 	timeSlice = 250 * time.Microsecond
 	busyRate  = 10_000 // commands per second at which the server counts as busy
 
-	maxUnwritten = 16 << 20 // bytes of encoded but unwritten data at which the walk stops sleeping
+	maxUnwritten = 16 << 20 // the traversal no longer sleeps once this many bytes are encoded but unwritten
 )
 
-// slicePause returns how long the walk sleeps between time slices. The pause is longer if every core runs an event
-// loop, because all CPU time of the walk is then taken from clients.
+// slicePause returns how long the traversal sleeps between time slices. The pause is longer if every core runs an event
+// loop, because the traversal then takes all of its CPU time away from clients.
 func (p *Persistence) slicePause() time.Duration {
 	if len(p.Loops) >= runtime.NumCPU() {
 		return 5 * timeSlice
@@ -271,7 +273,7 @@ func (p *Persistence) slicePause() time.Duration {
 }
 
 // throttle yields or sleeps at the end of a time slice. The sleep shrinks as unwritten data accumulates, so that the
-// walk never has to catch up in one burst.
+// snapshot never has to catch up in one burst.
 func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
@@ -285,10 +287,10 @@ func (b *BackgroundSave) throttle() {
 	b.sliceStart = time.Now()
 }
 
-// WriteSnapshot walks the dataset and passes the encoded bytes to write. It always ends the keyspace snapshot.
-func (p *Persistence) WriteSnapshot(b *BackgroundSave, write func([]byte) error) error {
+// WriteSnapshot traverses the dataset and calls writeFn with the encoded bytes. It always ends the keyspace snapshot.
+func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) error) error {
 	b.write = func(chunk []byte) error {
-		err := write(chunk)
+		err := writeFn(chunk)
 		b.throttle()
 		return err
 	}
@@ -312,22 +314,22 @@ func (p *Persistence) EndSnapshot(b *BackgroundSave) {
 
 // pacer slows a snapshot down according to rdb-key-save-delay.
 type pacer struct {
-	on   bool  // the delay was already set at the previous call or at the start
-	keys int64 // number of keys written as of the last sleep
+	enabled bool  // rdb-key-save-delay was nonzero at the previous call, or at the start of the snapshot
+	keys    int64 // number of keys written as of the last sleep
 }
 
-// delay sleeps for the keys written to into since the last sleep. now returns the current setting n: a positive n means
-// n microseconds per key, and a negative n means one microsecond per -n keys. The sleep ends early if the setting
-// becomes 0 or stop returns true.
-func (p *pacer) delay(now func() int, into snapshotEncoder, stop func() bool) {
-	setting := now()
+// delay sleeps in proportion to the number of keys that enc has written since the last sleep. readSetting returns the
+// current value n of rdb-key-save-delay. A positive n means n microseconds per key, and a negative n means one
+// microsecond per -n keys. The sleep ends early if the setting becomes 0 or isCanceled returns true.
+func (p *pacer) delay(readSetting func() int, enc snapshotEncoder, isCanceled func() bool) {
+	setting := readSetting()
 	if setting == 0 {
-		p.on = false
+		p.enabled = false
 		return
 	}
-	keys := into.Written()
-	if !p.on {
-		p.on, p.keys = true, keys
+	keys := enc.Written()
+	if !p.enabled {
+		p.enabled, p.keys = true, keys
 	}
 	us := (keys - p.keys) * int64(setting)
 	if setting < 0 {
@@ -336,14 +338,14 @@ func (p *pacer) delay(now func() int, into snapshotEncoder, stop func() bool) {
 	if us > 0 {
 		p.keys = keys
 	}
-	for ; us > 0 && !stop() && now() != 0; us -= 10000 {
+	for ; us > 0 && !isCanceled() && readSetting() != 0; us -= 10000 {
 		time.Sleep(time.Duration(min(us, 10000)) * time.Microsecond)
 	}
 }
 
-// WriteRDB writes a snapshot to a temporary file in dir and calls name to rename the complete file. It always ends the
-// keyspace snapshot.
-func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, incrementalSync bool, name func(*File) error) error {
+// WriteRDB writes a snapshot to a temporary file in dir, and calls install to give the complete file its final name. It
+// always ends the keyspace snapshot.
+func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, incrementalSync bool, install func(*File) error) error {
 	file, err := p.createUnlessCanceled(b, dir, incrementalSync)
 	if err != nil {
 		b.Cancel()
@@ -352,7 +354,7 @@ func (p *Persistence) WriteRDB(b *BackgroundSave, dir string, incrementalSync bo
 	}
 	if err = p.WriteSnapshot(b, file.Write); err == nil {
 		if err = file.Finish(b); err == nil {
-			err = name(file)
+			err = install(file)
 		}
 	}
 	if err != nil {
@@ -366,7 +368,8 @@ func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSy
 	defer crash.Guard()
 	err := p.WriteRDB(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.Walker.CloseGate()
-	// A newer file may have replaced this one, and must not be sent to a replica in its place.
+	// After a cancellation, a newer file may have replaced this one. That file must not be sent to replicas as this
+	// snapshot.
 	if err == nil && b.IsCanceled() {
 		err = ErrCanceled
 	}

@@ -12,15 +12,16 @@ import (
 	"vermilion/internal/replication"
 )
 
-// Log is the propagation log: the sequence of all writes as canonical commands, in execution order. A unit, which holds
-// the writes of one command or transaction, is encoded once and passed to every sink. Each sink filters the commands
-// that it needs.
+// Log is the propagation log: the sequence of all writes as commands, in execution order. It is made of units, each
+// holding the changes of one command or transaction. A unit is encoded once and passed to every sink, which selects the
+// commands that it needs.
 //
 //	handler ── keyspace.Hooks.Log ── Worker.Record ──┬──> aof.Log              the append-only file
 //	                                                 ├──> aof.Log              a backup in progress
 //	                                                 └──> replication.Stream   replicas
 //
-// Unless noted otherwise, fields are read inside the gate and written with the gate held exclusively.
+// Unless noted otherwise, reading a field requires holding the gate (the global big-reader lock), and writing one
+// requires holding it exclusively.
 type Log struct {
 	space    *keyspace.Space
 	mu       sync.Mutex // orders units from different shards; only the sinks' locks are acquired under it
@@ -41,12 +42,12 @@ type Log struct {
 
 // Sink is a destination of the propagation log, together with its current offset.
 type Sink struct {
-	// Accepts reports whether the sink receives a RESP-encoded command that was logged for the destinations to.
-	Accepts func(to keyspace.LogTarget, command []byte) bool
+	// Accepts reports whether the sink should receive a RESP-encoded command that was logged for the given target.
+	Accepts func(target keyspace.LogTarget, command []byte) bool
 	DB      int          // the sink's selected database, or -1; guarded by Log.mu
 	End     atomic.Int64 // offset of the end of the last unit
 
-	to          appender
+	dst         appender
 	selectBytes int64 // total size of the SELECT commands inserted for this sink; guarded by Log.mu
 }
 
@@ -54,9 +55,9 @@ type Sink struct {
 type appender interface{ Append(unit []byte) (end int64) }
 
 // ForFile is the Sink.Accepts filter for the append-only file and for backups.
-func ForFile(to keyspace.LogTarget, _ []byte) bool { return to != keyspace.ToReplicas }
+func ForFile(target keyspace.LogTarget, _ []byte) bool { return target != keyspace.ToReplicas }
 
-func forReplicas(to keyspace.LogTarget, _ []byte) bool { return to != keyspace.ToAOF }
+func forReplicas(target keyspace.LogTarget, _ []byte) bool { return target != keyspace.ToAOF }
 
 // Offsets holds an AOF offset (File) and a replication offset (Stream).
 type Offsets struct{ File, Stream int64 }
@@ -107,12 +108,12 @@ const maxRetainedBuffer = 64 << 10
 func (c *Log) dispatch(r *keyspace.Record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.Replicas.End.Load() - c.Replicas.selectBytes
+	prevOffset := c.Replicas.End.Load() - c.Replicas.selectBytes
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
 	if c.Replicating {
-		r.ReplicatedBytes += c.Replicas.End.Load() - c.Replicas.selectBytes - before
+		r.ReplicatedBytes += c.Replicas.End.Load() - c.Replicas.selectBytes - prevOffset
 	} else if c.IsMaster {
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
@@ -120,27 +121,27 @@ func (c *Log) dispatch(r *keyspace.Record) {
 
 // deliver appends the accepted commands of a unit to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
-	unit, from := r.Text, 0
+	unit, start := r.Text, 0
 	for _, cmd := range r.Commands {
-		if cmd.DB != sink.DB || !sink.Accepts(cmd.To, r.Text[from:cmd.End]) {
+		if cmd.DB != sink.DB || !sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
 			unit = c.filterUnit(sink, r)
 			break
 		}
-		from = cmd.End
+		start = cmd.End
 	}
 	if len(unit) != 0 {
-		sink.End.Store(sink.to.Append(unit))
+		sink.End.Store(sink.dst.Append(unit))
 	}
 }
 
-// filterUnit returns the commands of a unit that sink accepts, with SELECT commands inserted as needed. As in Redis,
-// the SELECT for a transaction comes after MULTI. The result is valid until the next call.
+// filterUnit returns those commands of a unit that the sink accepts, with SELECT commands inserted as needed. As in
+// Redis, the SELECT for a transaction comes after MULTI. The result is valid until the next call.
 func (c *Log) filterUnit(sink *Sink, r *keyspace.Record) []byte {
-	out, from, accepted := c.filtered[:0], 0, false
+	out, start, accepted := c.filtered[:0], 0, false
 	for i, cmd := range r.Commands {
-		command := r.Text[from:cmd.End]
-		from = cmd.End
-		if frame := len(r.Commands) > 1 && (i == 0 || i == len(r.Commands)-1); !frame {
+		command := r.Text[start:cmd.End]
+		start = cmd.End
+		if isMultiOrExec := len(r.Commands) > 1 && (i == 0 || i == len(r.Commands)-1); !isMultiOrExec {
 			if !sink.Accepts(cmd.To, command) {
 				continue
 			}
@@ -172,18 +173,19 @@ func appendSelect(dst []byte, db int) []byte {
 	return resp.AppendBulk(dst, num.AppendInt(digits[:0], int64(db)))
 }
 
-// Attach connects sink to the destination to, or detaches sink if to is nil. The first command that sink receives is
-// preceded by a SELECT. The gate must be held exclusively.
-func (c *Log) Attach(sink *Sink, to appender) {
-	sink.to, sink.DB = to, -1
+// Attach connects a sink to the destination dst, or detaches the sink if dst is nil. The first command that the sink
+// receives is preceded by a SELECT. The gate must be held exclusively.
+func (c *Log) Attach(sink *Sink, dst appender) {
+	sink.dst, sink.DB = dst, -1
 	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == sink })
-	if to != nil {
+	if dst != nil {
 		c.sinks = append(c.sinks, sink)
 	}
 	c.updateHook()
 }
 
-// A Tap is called for each propagated command, under the locks of the command's keys. It must not block or retain argv.
+// A Tap is a callback that observes each propagated command, under the locks of the command's keys. It must not block
+// or retain argv.
 type Tap func(db int, argv [][]byte)
 
 // SetTap sets the tap, or removes it if tap is nil. The gate must be held exclusively.
@@ -211,14 +213,14 @@ func (c *Log) UpdateReplicaSink() {
 	}
 }
 
-// SetAOF attaches file as the append-only file, or detaches the current one if file is nil. The gate must be held
+// SetAOF attaches f as the append-only file, or detaches the current file if f is nil. The gate must be held
 // exclusively.
-func (c *Log) SetAOF(file *aof.Log) {
+func (c *Log) SetAOF(f *aof.Log) {
 	c.File.End.Store(0)
-	if file == nil {
+	if f == nil {
 		c.Attach(&c.File, nil)
 	} else {
-		c.Attach(&c.File, file)
+		c.Attach(&c.File, f)
 	}
 }
 
@@ -240,7 +242,7 @@ func (c *Log) SetIsMaster(isMaster bool) {
 }
 
 // Replicate sends a command to the replicas but not to the append-only file. A db of -1 means that the command does not
-// depend on the selected database. The caller must be inside the gate.
+// depend on the selected database. The caller must hold the gate.
 func (c *Log) Replicate(db int, argv ...[]byte) {
 	if !c.Replicating {
 		return

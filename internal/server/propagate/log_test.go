@@ -114,7 +114,7 @@ func TestSinksReceiveWrites(t *testing.T) {
 // there is no file, or to the stream while the server is a replica.
 func TestNewFileSelectsItsDatabase(t *testing.T) {
 	l, w, read := begin(t)
-	file := l.File.to.(*aof.Log)
+	file := l.File.dst.(*aof.Log)
 	w.Log(5, words("SET a 1")...)
 	l.SetAOF(nil)
 	w.Log(5, words("SET b 1")...)

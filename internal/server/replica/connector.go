@@ -27,7 +27,7 @@ type connector struct {
 	ctx        context.Context // canceled when the server stops replicating from this master
 	master     config.Master
 	conn       net.Conn
-	main       *connector // the main channel's connector, if this one is for the RDB channel; see dualChannelSync
+	main       *connector // the main channel's connector, if this connector is for the RDB channel; see dualChannelSync
 
 	timeout       time.Duration // repl-timeout at the start of the current attempt
 	singleChannel bool          // the RDB channel failed, so the next attempt uses a single connection
@@ -83,11 +83,11 @@ func (f *connector) attempt() error {
 		f.markDisconnected()
 		return err
 	}
-	taken := conn
+	sessionConn := conn
 	if s.buffered != nil {
-		taken = s.buffered
+		sessionConn = s.buffered
 	}
-	if !release() || f.replicator.Poll.Adopt(taken, s) != nil {
+	if !release() || f.replicator.Poll.Adopt(sessionConn, s) != nil {
 		return errNoLink // replication was stopped, or the server is shutting down
 	}
 	select {
@@ -158,14 +158,14 @@ func (f *connector) dial() (err error) {
 	log := f.replicator.Log
 	log.Noticef("MASTER <-> REPLICA sync started")
 	err = f.connect()
-	var unknown *net.DNSError
+	var dnsErr *net.DNSError
 	switch {
 	case err == nil:
 		log.Noticef("Non blocking connect for SYNC fired the event.")
 		return nil
 	case f.ctx.Err() != nil:
 		return errNoLink
-	case errors.As(err, &unknown):
+	case errors.As(err, &dnsErr):
 		log.Warningf("Unable to connect to MASTER: %v", err)
 	case listen.IsTimeout(err):
 		log.Warningf("Timeout connecting to the MASTER...")
@@ -178,32 +178,32 @@ func (f *connector) dial() (err error) {
 
 // connect opens a TCP or TLS connection to the master.
 func (f *connector) connect() (err error) {
-	d, encrypt := f.dialer()
+	d, useTLS := f.dialer()
 	ctx, cancel := context.WithTimeout(f.ctx, f.timeout)
 	defer cancel()
 	f.conn, err = d.DialContext(ctx, "tcp", net.JoinHostPort(f.master.Host, strconv.Itoa(f.master.Port)))
-	if err == nil && encrypt {
+	if err == nil && useTLS {
 		f.conn, err = f.replicator.Ports.Connect(ctx, f.conn)
 	}
 	return err
 }
 
-// dialer returns a dialer that binds to bind-source-addr, if that is a valid address. encrypt is the value of
+// dialer returns a dialer that binds to bind-source-addr, if that is a valid address. useTLS is the value of
 // tls-replication.
-func (f *connector) dialer() (d *net.Dialer, encrypt bool) {
+func (f *connector) dialer() (d *net.Dialer, useTLS bool) {
 	rp, cfg := f.replicator, f.replicator.Cfg
 	rp.w.Enter()
-	from, keepAlive, encrypt, multipath := cfg.BindSourceAddr, cfg.TcpKeepalive, cfg.TlsReplication, cfg.ReplMptcp
+	sourceAddr, keepAlive, useTLS, multipath := cfg.BindSourceAddr, cfg.TcpKeepalive, cfg.TlsReplication, cfg.ReplMptcp
 	rp.w.Leave()
 	d = &net.Dialer{KeepAlive: time.Duration(keepAlive) * time.Second}
 	if keepAlive == 0 {
 		d.KeepAlive = -1
 	}
-	if ip := net.ParseIP(from); ip != nil {
+	if ip := net.ParseIP(sourceAddr); ip != nil {
 		d.LocalAddr = &net.TCPAddr{IP: ip}
 	}
 	d.SetMultipathTCP(multipath)
-	return d, encrypt
+	return d, useTLS
 }
 
 // synchronize performs the handshake and then a partial or full synchronization. It returns the state for the master's
@@ -233,7 +233,7 @@ func (f *connector) completeFailover(ok bool) {
 	defer w.OpenAndLeave()
 	w.Now = rp.Space.Now().UnixMilli()
 	switch {
-	case rp.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT came first
+	case rp.replicas.Failover.State != master.FailoverInProgress: // FAILOVER ABORT has already ended the failover
 	case ok:
 		rp.endFailover(w.Now)
 	default:
@@ -298,8 +298,9 @@ func (f *connector) write(p []byte) error {
 	return err
 }
 
-// Read implements io.Reader for the connection to the master. It fails after repl-timeout without data. The timeout is
-// counted in one-second waits instead of wall-clock time, so that a process stall does not cause a false timeout.
+// Read implements io.Reader for the connection to the master. It fails if no data arrives for repl-timeout seconds. It
+// counts expired one-second deadlines instead of measuring elapsed time, so that a stall of this process does not cause
+// a false timeout.
 func (f *connector) Read(p []byte) (n int, err error) {
 	for waited := int64(0); ; waited++ {
 		f.conn.SetReadDeadline(time.Now().Add(time.Second))
@@ -319,7 +320,8 @@ const maxLine = 1024
 
 var errLongLine = errors.New("the line is too long")
 
-// readLine reads one line. It reads byte by byte, because the data after the line belongs to other readers.
+// readLine reads one line. It reads byte by byte, so as not to consume the snapshot or stream data that follows the
+// line.
 func (f *connector) readLine() (string, error) {
 	var line []byte
 	for b := []byte{0}; len(line) < maxLine; {
@@ -358,8 +360,9 @@ func (f *connector) resume(o replication.Outcome) (*masterStream, error) {
 	return f.newMasterStream(db, true), nil
 }
 
-// newMasterStream returns the state for a master's session that starts in database db. acks is true if the master
+// newMasterStream returns the state for the master's session, with database db selected. sendAcks is true if the master
 // expects REPLCONF ACK.
-func (f *connector) newMasterStream(db int, acks bool) *masterStream {
-	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, acks: acks, ended: make(chan struct{})}
+func (f *connector) newMasterStream(db int, sendAcks bool) *masterStream {
+	return &masterStream{replicator: f.replicator, link: f.ctx, initialDB: db, sendAcks: sendAcks,
+		ended: make(chan struct{})}
 }

@@ -39,15 +39,15 @@ func (f *connector) dualChannelSync(h *replication.Handshake, o replication.Outc
 	})()
 	rp.Debug.StopIfRequested(engine.BeforeSnapshot)
 	handshake := &replication.SnapshotHandshake{Handshake: h, DualChannel: o.DualChannel, Client: o.Client}
-	from, err := rdbChannel.runHandshake(handshake)
+	snapshotStart, err := rdbChannel.runHandshake(handshake)
 	if err != nil {
 		rp.Log.Noticef("Aborting rdb channel sync")
 		f.singleChannel = true
 		return nil, err
 	}
 	rp.Log.Noticef("Starting to receive RDB and replication stream in parallel.")
-	b := rp.startBuffering(f, rdbChannel, o.DualChannel, from)
-	m, err := rdbChannel.fullSync(from)
+	b := rp.startBuffering(f, rdbChannel, o.DualChannel, snapshotStart)
+	m, err := rdbChannel.fullSync(snapshotStart)
 	if err != nil {
 		f.conn.Close()
 		b.stop()
@@ -75,9 +75,9 @@ type streamBuffer struct {
 	stopping atomic.Bool
 }
 
-// startBuffering starts a goroutine that buffers the stream from the snapshot position from.
+// startBuffering starts a goroutine that buffers the stream, beginning at the offset of the snapshot.
 func (rp *Replicator) startBuffering(
-	main, rdbChannel *connector, variant replication.DualChannel, from replication.Outcome,
+	main, rdbChannel *connector, variant replication.DualChannel, snapshotStart replication.Outcome,
 ) *streamBuffer {
 	b := &streamBuffer{
 		main: main, rdbChannel: rdbChannel, variant: variant,
@@ -97,7 +97,7 @@ func (rp *Replicator) startBuffering(
 		var err error
 		if variant == replication.DualChannelValkey {
 			rp.Debug.StopIfRequested(engine.SnapshotBegun)
-			if err = main.requestStream(from); err == nil {
+			if err = main.requestStream(snapshotStart); err == nil {
 				b.logAccepted(rp)
 			}
 		}
@@ -114,9 +114,9 @@ func (rp *Replicator) startBuffering(
 }
 
 // requestStream asks a Valkey master for the stream that follows a snapshot.
-func (f *connector) requestStream(from replication.Outcome) error {
+func (f *connector) requestStream(snapshotStart replication.Outcome) error {
 	line := ""
-	for _, words := range from.StreamRequest() {
+	for _, words := range snapshotStart.StreamRequest() {
 		err := f.send([][]string{words})
 		for line = ""; err == nil && line == ""; {
 			line, err = f.readLine()
@@ -136,12 +136,12 @@ func (f *connector) requestStream(from replication.Outcome) error {
 
 // logAccepted logs that the stream has started, and whether the snapshot had been loaded by then.
 func (b *streamBuffer) logAccepted(rp *Replicator) {
-	loaded, meanwhile := b.loaded.Load(), ", RDB load in background"
+	loaded, suffix := b.loaded.Load(), ", RDB load in background"
 	if loaded {
-		meanwhile = ""
+		suffix = ""
 	}
 	rp.Log.Noticef("Dual channel replication: MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization%s.",
-		meanwhile)
+		suffix)
 	if loaded {
 		rp.Log.Debugf("Dual channel replication: Psync established after rdb load")
 	}
@@ -177,12 +177,12 @@ func (b *streamBuffer) mainChannelFailed(rp *Replicator, err error) {
 		return
 	}
 	rp.Log.Warningf("Main channel error while reading from master: %s", connErrorText(err))
-	switch whole := b.rdbChannel.received.Load(); {
-	case rp.persist.Load.Load() == nil && !whole:
+	switch complete := b.rdbChannel.received.Load(); {
+	case rp.persist.Load.Load() == nil && !complete:
 		rp.Log.Noticef("Aborting rdb channel sync")
 	default:
 		rp.Log.Noticef("Aborting rdb channel sync while loading the RDB.")
-		if whole {
+		if complete {
 			rp.Log.Noticef("After loading RDB, replica will try psync with master.")
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"vermilion/internal/server/master"
 )
 
-// failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate held
-// exclusively.
+// failoverCommand implements FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds]. It runs with the gate (the
+// global big-reader lock) held exclusively.
 func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 	if rp.Cfg.ClusterEnabled {
 		c.Error("ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.")
@@ -49,9 +49,9 @@ func (rp *Replicator) failoverCommand(s *engine.Session, c *command.Ctx) {
 // parseFailoverArgs parses the arguments of FAILOVER. On failure it replies with an error, and ok is false.
 func parseFailoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
 	for i := 1; i < len(c.Args); i++ {
-		left := len(c.Args) - 1 - i
+		remaining := len(c.Args) - 1 - i
 		switch {
-		case c.Is(i, "timeout") && left >= 1 && f.Until == 0:
+		case c.Is(i, "timeout") && remaining >= 1 && f.Until == 0:
 			ms, ok := c.IntArg(i + 1)
 			if !ok {
 				return f, false
@@ -62,7 +62,7 @@ func parseFailoverArgs(c *command.Ctx) (f master.Failover, ok bool) {
 			}
 			f.Until = c.Now() + ms
 			i++
-		case c.Is(i, "to") && left >= 2 && f.Host == "":
+		case c.Is(i, "to") && remaining >= 2 && f.Host == "":
 			port, ok := c.IntArg(i + 2)
 			if !ok {
 				return f, false
@@ -113,11 +113,11 @@ func (rp *Replicator) findReplica(host string, port int) (found *master.Replica)
 }
 
 // abortFailover keeps or restores this server's master role and resumes writes. w must hold the gate exclusively.
-func (rp *Replicator) abortFailover(w *keyspace.Worker, why string) {
+func (rp *Replicator) abortFailover(w *keyspace.Worker, reason string) {
 	if f := &rp.replicas.Failover; f.Host != "" {
-		rp.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, why)
+		rp.Log.Noticef("FAILOVER to %s:%d aborted: %s", f.Host, f.Port, reason)
 	} else {
-		rp.Log.Noticef("FAILOVER to any replica aborted: %s", why)
+		rp.Log.Noticef("FAILOVER to any replica aborted: %s", reason)
 	}
 	if rp.replicas.Failover.State == master.FailoverInProgress {
 		rp.Promote(w)
@@ -135,9 +135,9 @@ func (rp *Replicator) endFailover(now int64) {
 // tickFailover advances a waiting failover once a replica has caught up or the deadline has passed.
 func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	w.Enter()
-	waits := rp.replicas.Failover.State == master.FailoverWaitingForSync
+	waiting := rp.replicas.Failover.State == master.FailoverWaitingForSync
 	w.Leave()
-	if !waits {
+	if !waiting {
 		return
 	}
 	w.CloseGate()
@@ -159,8 +159,8 @@ func (rp *Replicator) tickFailover(w *keyspace.Worker, _ time.Time) {
 	end := rp.Changes.Stream.State().Offset
 	var ready *master.Replica
 	rp.replicas.Each(func(r *master.Replica) {
-		wanted := f.Host == "" || r.Port == f.Port && strings.EqualFold(r.Host(), f.Host)
-		if ready == nil && wanted && r.Acked.Load() == end {
+		isCandidate := f.Host == "" || r.Port == f.Port && strings.EqualFold(r.Host(), f.Host)
+		if ready == nil && isCandidate && r.Acked.Load() == end {
 			ready = r
 		}
 	})
@@ -179,8 +179,8 @@ func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
 	rp.SetMaster(w, config.Master{Host: f.Host, Port: f.Port})
 }
 
-// takeOver promotes this replica at the request of its master, whose session is s. If the request is invalid, takeOver
-// replies with an error and returns false.
+// takeOver promotes this replica at the request of its master, which sent PSYNC ... FAILOVER on session s. If the
+// request is invalid, takeOver replies with an error and returns false.
 func (rp *Replicator) takeOver(s *engine.Session, c *command.Ctx) bool {
 	rp.Log.Noticef("Failover request received for replid %s.", c.Args[1])
 	switch {

@@ -24,9 +24,9 @@ import (
 
 // fullSync replaces the dataset with the master's RDB snapshot. There are three modes, selected by repl-diskless-load:
 //
-//	to disk     socket ─> temp-*.rdb ─> keyspace; the file is then renamed to dbfilename
-//	to parser   socket ─> keyspace, which is flushed first
-//	swapdb      socket ─> a staging keyspace, which then replaces the live one
+//	disk-based   socket ─> temp-*.rdb ─> keyspace; the file is then renamed to dbfilename
+//	diskless     socket ─> keyspace, which is flushed first
+//	swapdb       socket ─> a staging keyspace, which then replaces the live one
 //
 // Only swapdb keeps the old data if loading fails. The other modes leave the keyspace empty, never partially loaded.
 func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
@@ -45,14 +45,14 @@ func (f *connector) fullSync(o replication.Outcome) (*masterStream, error) {
 		return nil, err
 	}
 	mode, dir := f.loadMode()
-	where := "to parser"
+	destination := "to parser"
 	if mode == config.DisklessLoadDisabled {
-		where = "to disk"
+		destination = "to disk"
 	}
 	if payload.Mark != "" {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", where)
+		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving streamed RDB from master with EOF %s", destination)
 	} else {
-		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, where)
+		rp.Log.Noticef("MASTER <-> REPLICA sync: receiving %d bytes from master %s", payload.Size, destination)
 	}
 	rp.Mu.Lock()
 	rp.total, rp.read = payload.Size, 0
@@ -123,14 +123,14 @@ func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
 type snapshotLoad struct {
 	*connector
 	origin replication.Outcome
-	async  bool // the current data has the same replication ID, so it may be served during the load
+	async  bool // the current data has the same replication ID as the snapshot, so clients may read it during the load
 	size   int64
 	loaded snapshot.Loaded
 	db     int // the database selected in the master's stream
 }
 
 // loadViaFile stores the snapshot in a temporary file and then loads that file.
-func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
+func (c *snapshotLoad) loadViaFile(src io.Reader, dir string) error {
 	rp, name := c.replicator, fmt.Sprintf("temp-%d.%d.rdb", time.Now().Unix(), os.Getpid())
 	file, err := rp.persist.CreateRDB(dir, name, true)
 	if err != nil {
@@ -138,7 +138,7 @@ func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
 		return errNoLink
 	}
 	defer file.Remove()
-	if err := c.store(in, file); err != nil {
+	if err := c.store(src, file); err != nil {
 		return err
 	}
 	c.received.Store(true)
@@ -169,10 +169,10 @@ func (c *snapshotLoad) loadViaFile(in io.Reader, dir string) error {
 func (c *snapshotLoad) installFile(file *persistence.File) {
 	rp, w := c.replicator, c.replicator.w
 	w.Enter()
-	name, saves := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
-	drop := rp.Cfg.RdbDelSyncFiles && !saves
+	name, persistent := rp.Cfg.Dbfilename, rp.persist.PersistenceEnabled()
+	drop := rp.Cfg.RdbDelSyncFiles && !persistent
 	w.Leave()
-	if !saves { // preserveDataset saved nothing, so protect any file that a user saved manually
+	if !persistent { // preserveDataset saved nothing, so treat an existing RDB file as one to preserve
 		rp.persist.KnownFile = persistence.FileIdentity{}
 	}
 	if drop {
@@ -183,11 +183,11 @@ func (c *snapshotLoad) installFile(file *persistence.File) {
 	}
 }
 
-// store writes the snapshot to file and syncs it.
-func (c *snapshotLoad) store(in io.Reader, file *persistence.File) error {
+// store copies the snapshot from src to a file and syncs the file.
+func (c *snapshotLoad) store(src io.Reader, file *persistence.File) error {
 	log, buf := c.replicator.Log, make([]byte, 64<<10)
 	for {
-		n, err := in.Read(buf)
+		n, err := src.Read(buf)
 		if n > 0 {
 			if err := file.Write(buf[:n]); err != nil {
 				log.Warningf("Write error or short write writing to the DB dump file needed for MASTER <-> REPLICA "+
@@ -234,11 +234,11 @@ func (c *snapshotLoad) logSocketFailure(err error) {
 }
 
 // loadFromSocket loads the snapshot directly into the keyspace.
-func (c *snapshotLoad) loadFromSocket(in io.Reader) error {
+func (c *snapshotLoad) loadFromSocket(src io.Reader) error {
 	if err := c.begin(nil); err != nil {
 		return err
 	}
-	if err := c.load(in, c.replicator.persist.Loaders); err != nil {
+	if err := c.load(src, c.replicator.persist.Loaders); err != nil {
 		c.logSocketFailure(err)
 		return c.abandon(nil)
 	}
@@ -246,7 +246,7 @@ func (c *snapshotLoad) loadFromSocket(in io.Reader) error {
 }
 
 // loadAndSwap loads the snapshot into a staging keyspace and then swaps that keyspace in.
-func (c *snapshotLoad) loadAndSwap(in io.Reader) error {
+func (c *snapshotLoad) loadAndSwap(src io.Reader) error {
 	var staging *keyspace.Space
 	if err := c.begin(&staging); err != nil {
 		return err
@@ -255,7 +255,7 @@ func (c *snapshotLoad) loadAndSwap(in io.Reader) error {
 	for i := range workers {
 		workers[i] = staging.NewWorker()
 	}
-	if err := c.load(in, workers); err != nil {
+	if err := c.load(src, workers); err != nil {
 		c.logSocketFailure(err)
 		return c.abandon(staging)
 	}
@@ -266,8 +266,8 @@ func (c *snapshotLoad) loadAndSwap(in io.Reader) error {
 	return c.finish(staging)
 }
 
-// begin puts the server into the loading state. If staging is not nil, begin stores a new staging keyspace there.
-// Otherwise it flushes the current data.
+// begin puts the server into the loading state. If staging is not nil, begin creates a staging keyspace and stores it
+// in *staging. Otherwise it flushes the current data.
 func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	rp, w := c.replicator, c.replicator.w
 	w.Exclusively(func() {
@@ -280,10 +280,10 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	defer c.startKeepalive()()
 	rp.persist.CloseGateAfterSnapshots(w, c.ctx)
 	defer func() {
-		ends := rp.persist.PendingAOFCloses()
+		closes := rp.persist.PendingAOFCloses()
 		w.OpenAndLeave()
 		// Wait for the old AOF to close, so that the new AOF can start as soon as the data is loaded.
-		for _, end := range ends {
+		for _, end := range closes {
 			<-end
 		}
 	}()
@@ -313,8 +313,8 @@ func (c *snapshotLoad) begin(staging **keyspace.Space) (err error) {
 	return nil
 }
 
-// discardHistory discards the old replication history and disconnects the replicas that depend on it. The gate must be
-// held exclusively.
+// discardHistory discards the old replication history and disconnects the replicas that depend on it. The gate (the
+// global big-reader lock) must be held exclusively.
 func (c *snapshotLoad) discardHistory() {
 	c.replicator.discardCachedMaster()
 	c.replicator.replicas.DisconnectAll(c.replicator.w)
@@ -329,9 +329,9 @@ func (c *snapshotLoad) flush() {
 
 // startKeepalive sends the master a newline every second until stop is called.
 func (c *snapshotLoad) startKeepalive() (stop func()) {
-	quit, to := make(chan struct{}), c.connector
+	quit, channel := make(chan struct{}), c.connector
 	if c.main != nil {
-		to = c.main
+		channel = c.main
 	}
 	var pings sync.WaitGroup
 	pings.Go(func() {
@@ -343,7 +343,7 @@ func (c *snapshotLoad) startKeepalive() (stop func()) {
 			case <-quit:
 				return
 			case <-tick.C:
-				_ = to.write([]byte("\n")) // the next read reports any connection error
+				_ = channel.write([]byte("\n")) // the next read reports any connection error
 			}
 		}
 	})
@@ -353,33 +353,33 @@ func (c *snapshotLoad) startKeepalive() (stop func()) {
 	}
 }
 
-// load parses the snapshot from in, using the given workers.
-func (c *snapshotLoad) load(in io.Reader, workers []*keyspace.Worker) error {
+// load parses the snapshot from src, using the given workers.
+func (c *snapshotLoad) load(src io.Reader, workers []*keyspace.Worker) error {
 	defer c.startKeepalive()()
 	state := c.replicator.persist.Load.Load()
-	done, err := c.replicator.persist.LoadFrom(cancelableReader{c, in}, state, workers, persistence.LoadReplica)
+	stats, err := c.replicator.persist.LoadFrom(cancelableReader{c, src}, state, workers, persistence.LoadReplica)
 	if err != nil {
 		return err
 	}
-	if n, err := in.Read(make([]byte, 1)); n != 0 || err != io.EOF {
+	if n, err := src.Read(make([]byte, 1)); n != 0 || err != io.EOF {
 		c.replicator.Log.Warningf("Replication stream EOF marker is broken")
 		return io.ErrUnexpectedEOF
 	}
-	c.loaded, c.db = done, state.Stream.DB
+	c.loaded, c.db = stats, state.Stream.DB
 	return nil
 }
 
 // cancelableReader is a reader that fails once the server stops replicating from this master.
 type cancelableReader struct {
-	c  *snapshotLoad
-	in io.Reader
+	c   *snapshotLoad
+	src io.Reader
 }
 
 func (s cancelableReader) Read(p []byte) (int, error) {
 	if err := s.c.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return s.in.Read(p)
+	return s.src.Read(p)
 }
 
 // abandon ends a failed load and discards the partially loaded data.
@@ -398,7 +398,8 @@ func (c *snapshotLoad) discard(staging *keyspace.Space) {
 		c.replicator.Log.Noticef("MASTER <-> REPLICA sync: Discarding temporary DB in background")
 	} else {
 		c.flush()
-		p := c.replicator.persist // the files on disk now hold more data than the keyspace, so treat them as foreign
+		// the files on disk now hold more data than the keyspace, so preserve them if they are replaced
+		p := c.replicator.persist
 		p.KnownFile, p.AOF.Owned = persistence.FileIdentity{}, false
 		c.replicator.Engine.Conditions.Set(engine.DataDiscarded, true)
 	}

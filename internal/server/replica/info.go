@@ -18,9 +18,9 @@ type linkStats struct {
 }
 
 // recordTransition updates the statistics for a change of the link state.
-func (r *linkStats) recordTransition(from, to replication.LinkState) {
+func (r *linkStats) recordTransition(prev, next replication.LinkState) {
 	now := time.Now().Unix()
-	switch to {
+	switch next {
 	case replication.LinkNone:
 		r.attempts, r.totalAttempts, r.upSince = 0, 0, 0
 	case replication.LinkConnecting:
@@ -33,10 +33,10 @@ func (r *linkStats) recordTransition(from, to replication.LinkState) {
 			r.downSince = 0
 		}
 	case replication.LinkConnect:
-		if from == replication.LinkConnected {
+		if prev == replication.LinkConnected {
 			r.attempts, r.upSince = 0, 0
 		}
-		if from != replication.LinkNone && r.downSince == 0 {
+		if prev != replication.LinkNone && r.downSince == 0 {
 			r.downSince = now
 		}
 	}
@@ -57,12 +57,13 @@ func (r *linkStats) writeInfo(i *infotext.Writer, now int64, s *masterStream) {
 	i.Num("total_disconnect_time_sec", down)
 }
 
-// InfoReplica writes the INFO fields that only a replica has. The gate must be held exclusively.
+// InfoReplica writes the INFO fields that only a replica has. The gate (the global big-reader lock) must be held
+// exclusively.
 func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 	cfg, now := rp.Cfg, time.Now().Unix()
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	applied, read, silence := int64(1), int64(1), int64(-1)
+	applied, read, idleSecs := int64(1), int64(1), int64(-1)
 	if rp.Session != nil || rp.CanResume {
 		applied = rp.Changes.Stream.State().Offset
 		read = applied
@@ -70,7 +71,7 @@ func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 	if s := rp.Session; s != nil {
 		read += int64(s.Buffers.Unread + len(s.transaction))
 		read += rp.BufferedBytes()
-		silence = max(now-s.LastActive()/1000, 0)
+		idleSecs = max(now-s.LastActive()/1000, 0)
 	}
 	status := "down"
 	if rp.state == replication.LinkConnected {
@@ -80,7 +81,7 @@ func (rp *Replicator) InfoReplica(i *infotext.Writer) {
 	i.Word("master_host", cfg.Replicaof.Host)
 	i.Num("master_port", int64(cfg.Replicaof.Port))
 	i.Word("master_link_status", status)
-	i.Num("master_last_io_seconds_ago", silence)
+	i.Num("master_last_io_seconds_ago", idleSecs)
 	i.Num("master_sync_in_progress", infotext.Flag(syncing))
 	i.Num("slave_read_repl_offset", read)
 	i.Num("slave_repl_offset", applied)

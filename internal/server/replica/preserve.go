@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/server/persistence"
 )
 
-// preserveBeforeFileLoad calls preserveDataset with the number of keys in the master's RDB file at path.
+// preserveBeforeFileLoad counts the keys in the RDB file received from the master, and then calls preserveDataset.
 func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 	w := c.replicator.w
 	w.Enter()
@@ -22,9 +22,9 @@ func (c *snapshotLoad) preserveBeforeFileLoad(path string) error {
 	return c.preserveDataset(masterKeys)
 }
 
-// preserveDataset saves the replica's dataset to a separate file before the master's data replaces it. It does so only
-// if persistence is enabled and the master has far fewer keys; masterKeys is the master's key count. If it returns an
-// error, the caller must keep the current data.
+// preserveDataset saves the replica's dataset to a separate file before the master's data replaces it. This guards
+// against a master that has restarted without its data, so it applies only if the master has far fewer keys and
+// persistence is enabled. If preserveDataset returns an error, the caller must keep the current data.
 func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 	defer c.startKeepalive()()
 	rp, w := c.replicator, c.replicator.w
@@ -58,7 +58,7 @@ func (c *snapshotLoad) preserveDataset(masterKeys int64) error {
 	return nil
 }
 
-// countKeys returns the number of keys in an RDB file. It stops counting at limit.
+// countKeys returns the number of keys in an RDB file, up to the given limit.
 func countKeys(files fsys.FS, path string, limit int64) (n int64, err error) {
 	f, err := files.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {

@@ -21,7 +21,8 @@ func (rp *Replicator) replicaofHandlers() map[string]engine.Handler {
 	}
 }
 
-// replicaof implements REPLICAOF host port | NO ONE. It runs with the gate held exclusively.
+// replicaof implements REPLICAOF host port | NO ONE. It runs with the gate (the global big-reader lock) held
+// exclusively.
 func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 	current := rp.Cfg.Replicaof
 	if rp.Cfg.ClusterEnabled {

@@ -19,15 +19,15 @@ import (
 )
 
 // Replicator is the subsystem that maintains a replica's link to its master, Cfg.Replicaof. A connector goroutine
-// establishes the link. The master then becomes a client session on an event loop, with the differences that
-// masterStream implements.
+// establishes the link. The master's connection then becomes a client session on an event loop; masterStream implements
+// the ways in which that session is special.
 //
 //	REPLICAOF ──> connector ── dial ── handshake ──┬── snapshot ──┬──> session that runs the master's commands
 //	                 ^                             └── +CONTINUE ─┘       │
 //	                 └──────────────────────── connection lost ───────────┘
 //
-// REPLICAOF stops the connector and the session with the gate held exclusively. The connector also holds the gate
-// exclusively when it replaces data, and first checks that it has not been stopped.
+// REPLICAOF stops the connector and the session with the gate (the global big-reader lock) held exclusively. The
+// connector also holds the gate exclusively when it replaces data, and first checks that it has not been stopped.
 type Replicator struct {
 	*engine.Engine
 	scripts  *scripting.Scripting
@@ -39,14 +39,15 @@ type Replicator struct {
 	stop context.CancelFunc // stops the connector; nil if there is none; written with the gate held exclusively
 	done chan struct{}      // closed when the last connector has exited; nil if there was none
 
-	timeoutSecs atomic.Int64 // repl-timeout in seconds, for use outside the gate
+	timeoutSecs atomic.Int64 // a copy of repl-timeout, in seconds, that can be read without the gate
 
 	LastReceived atomic.Int64 // Unix ms at which the master's session last received data
 
 	buffered     atomic.Pointer[netpoll.ReadAhead] // stream data buffered during dual-channel replication
 	bufferedPeak atomic.Int64                      // peak size of that buffer, in bytes
 
-	// Unix ms of the last warning about applying writes despite disk errors; used only by the master's session
+	// diskErrorLoggedAt is the Unix time in ms of the last warning about applying writes despite disk errors. Only the
+	// master's session uses it.
 	diskErrorLoggedAt int64
 
 	Mu        sync.Mutex // leaf lock; guards the fields below
@@ -55,7 +56,7 @@ type Replicator struct {
 	Session   *masterStream // the master's session, or nil
 	CanResume bool          // the offset is valid for a partial resynchronization (a "cached master" in Redis)
 	db        int           // the database that the master had selected when its last session ended
-	DownSince int64         // Unix time in seconds; 0 if the link is up or never was
+	DownSince int64         // Unix time in seconds; 0 if the link is up or has never been up
 	total     int64         // size in bytes of the snapshot being transferred; -1 before the transfer starts
 	read      int64         // bytes of the snapshot received so far
 	lastIO    int64         // Unix time in seconds
@@ -83,8 +84,8 @@ func New(
 }
 
 // adjustTimestamps shifts the stored wall-clock times after the system clock was set. The gate is held exclusively.
-func (rp *Replicator) adjustTimestamps(by time.Duration) {
-	ms, sec := by.Milliseconds(), int64(by.Seconds())
+func (rp *Replicator) adjustTimestamps(delta time.Duration) {
+	ms, sec := delta.Milliseconds(), int64(delta.Seconds())
 	engine.ShiftTimeAtomic(&rp.LastReceived, ms)
 	engine.ShiftTime(&rp.diskErrorLoggedAt, ms)
 	rp.Mu.Lock()
@@ -123,22 +124,22 @@ func (rp *Replicator) recordRead(n int) {
 // replicating already.
 func (rp *Replicator) StartReplicating() {
 	ctx, stop := context.WithCancel(context.Background())
-	before, done := rp.done, make(chan struct{})
+	prevDone, done := rp.done, make(chan struct{})
 	rp.stop, rp.done = stop, done
 	rp.setState(replication.LinkConnect)
 	f := &connector{replicator: rp, ctx: ctx, master: rp.Cfg.Replicaof}
 	go func() {
 		defer crash.Guard()
 		defer close(done)
-		if before != nil {
-			<-before
+		if prevDone != nil {
+			<-prevDone
 		}
 		f.run()
 	}()
 }
 
-// disconnect closes the link to the master, if any. It does not wait for the connector, which no longer modifies data.
-// w must hold the gate exclusively.
+// disconnect closes the link to the master, if any. It does not wait for the connector to exit, because a stopped
+// connector no longer modifies data. w must hold the gate exclusively.
 func (rp *Replicator) disconnect(w *keyspace.Worker) {
 	if rp.stop == nil {
 		return
@@ -165,12 +166,12 @@ func (rp *Replicator) StopReplicating(w *keyspace.Worker) {
 	}
 }
 
-// SetMaster makes this server a replica of master. It returns the number of blocked clients that were unblocked with an
-// error as a result. w must hold the gate exclusively.
-func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (ended int) {
+// SetMaster makes this server a replica of the given master. It returns the number of blocked clients that were
+// unblocked with an error as a result. w must hold the gate exclusively.
+func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (unblocked int) {
 	wasMaster := !rp.IsReplica()
 	rp.disconnect(w)
-	ended = rp.unblockClients(w, master)
+	unblocked = rp.unblockClients(w, master)
 	rp.Cfg.Replicaof = master
 	if wasMaster {
 		rp.Changes.SetIsMaster(false)
@@ -178,7 +179,7 @@ func (rp *Replicator) SetMaster(w *keyspace.Worker, master config.Master) (ended
 	}
 	rp.roleChanged()
 	rp.StartReplicating()
-	return ended
+	return unblocked
 }
 
 // resumeFromOwnStream treats this server's own offset as if it came from a master. This allows a partial
@@ -206,7 +207,7 @@ func (rp *Replicator) Promote(w *keyspace.Worker) {
 	rp.Changes.SetIsMaster(true)
 	rp.replicas.NoReplicasSince.Store(time.Now().Unix())
 	rp.roleChanged()
-	// The current data is now authoritative; files with the old data are preserved.
+	// The current data is now authoritative. Files with the old data will be preserved under another name.
 	rp.Engine.Conditions.Set(engine.DataDiscarded, false)
 	if !rp.persist.AOF.Enabled() {
 		// A full synchronization may have stopped the AOF; any error is logged.
@@ -227,13 +228,13 @@ func (rp *Replicator) discardCachedMaster() {
 // unblockClients disconnects blocked clients, or redirects them to the master, because a replica would never serve
 // them. Clients that only read may stay blocked. It returns the number of unblocked clients. w must hold the gate
 // exclusively.
-func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (ended int) {
+func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (unblocked int) {
 	for _, s := range rp.Clients() {
 		b := s.Blocked
 		if b == nil || rp.mayStayBlocked(s) || !b.Cancel(w) {
 			continue
 		}
-		ended++
+		unblocked++
 		text := engine.ErrRoleChanged
 		redirected := s.Settings.Redirectable && rp.Slots == nil && len(b.Keys) != 0
 		if redirected {
@@ -252,7 +253,7 @@ func (rp *Replicator) unblockClients(w *keyspace.Worker, master config.Master) (
 			s.Loop.Leave()
 		})
 	}
-	return ended
+	return unblocked
 }
 
 // roleChanged updates all state that depends on whether this server is a master. The gate must be held exclusively.
@@ -266,8 +267,8 @@ func (rp *Replicator) roleChanged() {
 	}
 }
 
-// mayStayBlocked reports whether a replica can complete the command on which s is blocked. In a cluster, any node can
-// coordinate search commands.
+// mayStayBlocked reports whether a replica can complete the command on which s is blocked. In a cluster, that is true
+// of search commands, because any node can coordinate them.
 func (rp *Replicator) mayStayBlocked(s *engine.Session) bool {
 	if rp.Slots != nil {
 		return s.LastRow().Cats&cmdtable.CatSearch != 0

@@ -25,22 +25,24 @@ type masterStream struct {
 	*engine.Session                 // nil until an event loop has adopted the connection
 	link            context.Context // canceled when the server stops replicating from this master
 	initialDB       int             // the database selected at the start of the session
-	acks            bool            // the master expects REPLCONF ACK
+	sendAcks        bool            // the master expects REPLCONF ACK
 	ended           chan struct{}   // closed when the session has ended
 
-	// stream data buffered during the full synchronization, which is applied first; nil if none is left
+	// buffered holds the stream data received during a dual-channel synchronization, which is applied first. It is nil
+	// if no such data is left.
 	buffered     *netpoll.ReadAhead
 	bufferedSize int64 // initial size of that buffer, in bytes
 
 	appended    int    // bytes of the current read that have already been appended to the stream
-	transaction []byte // the bytes of an open transaction, which are appended to the stream only as a whole
+	transaction []byte // the bytes of an open transaction, which are appended to the stream only when it is complete
 	broken      bool   // a protocol error occurred, so the replication offset is no longer reliable
 	lastAck     int64  // Unix ms
 
-	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is a pair of offsets
-	// sampled together. Once the AOF is synced up to checkpoint.File, synced advances to checkpoint.Stream.
+	// These fields track the fsynced replication offset for WAITAOF on the master. checkpoint is an AOF offset and a
+	// replication offset that were sampled together. Once the AOF is synced up to checkpoint.File, syncedUpTo advances
+	// to checkpoint.Stream.
 	checkpoint propagate.Offsets
-	synced     int64
+	syncedUpTo int64
 	pendingAck atomic.Int64 // send another acknowledgment once this offset is synced; 0 if none is pending
 }
 
@@ -48,22 +50,23 @@ type masterStream struct {
 func (m *masterStream) syncedOffset() int64 {
 	p := m.replicator.persist
 	if !p.AOF.Enabled() {
-		m.checkpoint, m.synced = propagate.Offsets{}, 0
+		m.checkpoint, m.syncedUpTo = propagate.Offsets{}, 0
 		return -1
 	}
 	for range 2 {
 		if !p.Synced(m.checkpoint.File) {
 			break
 		}
-		m.synced = max(m.synced, m.checkpoint.Stream)
+		m.syncedUpTo = max(m.syncedUpTo, m.checkpoint.Stream)
 		// Read the replication offset first, so that the AOF offset covers everything before it.
 		m.checkpoint.Stream = m.replicator.Changes.Replicas.End.Load()
 		m.checkpoint.File = m.replicator.Changes.File.End.Load()
 	}
-	return m.synced
+	return m.syncedUpTo
 }
 
-// onAOFProgress sends a pending acknowledgment once the AOF has synced far enough. Any goroutine may call it.
+// onAOFProgress sends a pending acknowledgment once the AOF has been synced up to its offset. Any goroutine may call
+// it.
 func (rp *Replicator) onAOFProgress() {
 	rp.Mu.Lock()
 	m := rp.Session
@@ -73,7 +76,7 @@ func (rp *Replicator) onAOFProgress() {
 	}
 	m.Post(func() {
 		m.Loop.Enter()
-		if owed := m.pendingAck.Load(); !m.IsClosed() && owed != 0 && m.syncedOffset() >= owed {
+		if pending := m.pendingAck.Load(); !m.IsClosed() && pending != 0 && m.syncedOffset() >= pending {
 			m.pendingAck.Store(0)
 			m.sendAck()
 		}
@@ -129,7 +132,7 @@ func (m *masterStream) CountInput(bytes int) {
 	rp.LastReceived.Store(m.Loop.Worker.Now)
 }
 
-// Begin is called before the commands of each read are executed.
+// Begin is called after each read from the socket, before the received commands are executed.
 func (m *masterStream) Begin() {
 	m.appended = 0
 	if m.buffered != nil {
@@ -150,10 +153,11 @@ func (m *masterStream) checkBufferDrained() {
 	m.buffered = nil
 }
 
-// Applied appends the bytes of the executed commands, up to in[:n], to this server's replication stream.
-func (m *masterStream) Applied(in []byte, n int) {
+// Applied is called when the commands in input[:n] have been executed. It appends their bytes to this server's
+// replication stream.
+func (m *masterStream) Applied(input []byte, n int) {
 	changes := m.replicator.Changes
-	raw := in[m.appended:n]
+	raw := input[m.appended:n]
 	m.appended = n
 	switch {
 	case m.IsClosed():
@@ -171,8 +175,8 @@ func (m *masterStream) Applied(in []byte, n int) {
 	changes.AppendStream(raw)
 }
 
-// Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK follows when it
-// is.
+// Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
+// sync.
 func (m *masterStream) Acknowledge() {
 	if onDisk, offset := m.sendAck(); onDisk >= 0 && onDisk < offset {
 		m.pendingAck.Store(offset)
@@ -181,7 +185,7 @@ func (m *masterStream) Acknowledge() {
 
 // sendAck sends the master the processed offset and the fsynced offset (see syncedOffset), and returns both.
 func (m *masterStream) sendAck() (onDisk, offset int64) {
-	if !m.acks {
+	if !m.sendAcks {
 		return -1, 0
 	}
 	m.lastAck = m.Loop.Worker.Now
@@ -197,7 +201,8 @@ func (m *masterStream) sendAck() (onDisk, offset int64) {
 // Tick enforces repl-timeout and sends an acknowledgment once a second.
 func (m *masterStream) Tick(nowMs int64) {
 	rp := m.replicator
-	m.Buffers.InputCap = m.Conn.InputCap() // the last command may have been large, and the next one may not arrive soon
+	// refresh the buffer size now; after a large command, the next read may not come soon
+	m.Buffers.InputCap = m.Conn.InputCap()
 	m.CountMemory()
 	if m.buffered != nil && m.buffered.Len() == 0 {
 		m.checkBufferDrained()
@@ -238,7 +243,8 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 	return ""
 }
 
-// isClusterControl reports whether row is one of the CLUSTER subcommands that a master sends to its replicas.
+// isClusterControl reports whether a command table entry (row) is one of the CLUSTER subcommands that a master sends to
+// its replicas.
 func isClusterControl(row *cmdtable.Row) bool {
 	return row == setSlotRow || row == failoverRow || row == syncSlotsRow
 }

@@ -20,13 +20,14 @@ func (m *Manager) handlers() map[string]engine.Handler {
 	}
 }
 
-func (m *Manager) inCluster(run engine.Handler) engine.Handler {
+// inCluster wraps a handler so that it fails unless cluster mode is enabled.
+func (m *Manager) inCluster(handler engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if m.member.Node == nil {
 			c.Error("ERR This instance has cluster support disabled")
 			return
 		}
-		run(s, c)
+		handler(s, c)
 	}
 }
 
@@ -40,7 +41,8 @@ func parseSlot(c *command.Ctx, i int) (slot int, ok bool) {
 	return int(n), true
 }
 
-// parseRanges parses the arguments from i on as pairs of first and last slot. On failure it replies with an error.
+// parseRanges parses the arguments from index i onward as slot ranges, each given by its first and last slot. On
+// failure it replies with an error.
 func parseRanges(c *command.Ctx, i int) (ranges []cluster.Range, ok bool) {
 	if i >= len(c.Args) || (len(c.Args)-i)%2 != 0 {
 		c.WrongSubcommandArity()
@@ -77,31 +79,31 @@ const errUnknownArgument = "ERR unknown argument"
 // migration implements CLUSTER MIGRATION IMPORT start end ... | CANCEL ID id|ALL | STATUS ID id|ALL.
 func (m *Manager) migration(_ *engine.Session, c *command.Ctx) {
 	byID := len(c.Args) == 5 && c.Is(3, "id")
-	known := byID || len(c.Args) == 4 && c.Is(3, "all")
-	chosen := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
+	validSelector := byID || len(c.Args) == 4 && c.Is(3, "all")
+	matchFn := func(t *task) bool { return !byID || t.id == string(c.Args[4]) }
 	switch {
 	case c.Is(2, "import"):
 		m.importSlots(c)
 	case !c.Is(2, "cancel") && !c.Is(2, "status"):
 		c.Error(errUnknownArgument)
-	case len(c.Args) > 5 || !known && (c.Is(3, "id") || c.Is(3, "all")):
+	case len(c.Args) > 5 || !validSelector && (c.Is(3, "id") || c.Is(3, "all")):
 		c.WrongSubcommandArity()
-	case !known:
+	case !validSelector:
 		c.Error(errUnknownArgument)
 	case c.Is(2, "cancel"):
-		c.Int(int64(m.cancel(c.W, chosen)))
+		c.Int(int64(m.cancel(c.W, matchFn)))
 	default:
-		m.replyTasks(c, chosen)
+		m.replyTasks(c, matchFn)
 	}
 }
 
-// replyTasks replies with the status of the tasks for which chosen returns true.
-func (m *Manager) replyTasks(c *command.Ctx, chosen func(t *task) bool) {
+// replyTasks replies with the status of the tasks for which matchFn returns true.
+func (m *Manager) replyTasks(c *command.Ctx, matchFn func(t *task) bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n, mark := 0, c.Mark()
 	for _, t := range m.tasksInDisplayOrder() {
-		if chosen(t) {
+		if matchFn(t) {
 			t.replyRedis(c)
 			n++
 		}
@@ -118,7 +120,7 @@ func (m *Manager) importSlots(c *command.Ctx) {
 	slots := cluster.SetOf(ranges)
 	if t := m.overlapping(&slots, nil); t != nil {
 		for _, r := range ranges {
-			if one := cluster.SetOf([]cluster.Range{r}); one.Overlaps(&t.slots) {
+			if rangeSlots := cluster.SetOf([]cluster.Range{r}); rangeSlots.Overlaps(&t.slots) {
 				c.Error(fmt.Sprintf("ERR overlapping import exists for slot range: %d-%d", r.From, r.To))
 				return
 			}
@@ -139,17 +141,17 @@ func (m *Manager) importSlots(c *command.Ctx) {
 	c.BulkString(t.id)
 }
 
-// migrateSlots implements CLUSTER MIGRATESLOTS SLOTSRANGE start end ... NODE id SLOTSRANGE ... It creates one task for
-// each group of ranges.
+// migrateSlots implements CLUSTER MIGRATESLOTS. Its arguments are one or more groups of the form "SLOTSRANGE start end
+// ... NODE id", and it creates one task for each group.
 func (m *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 	var tasks []*task
-	var before cluster.SlotSet // slots of the groups parsed so far
+	var seenSlots cluster.SlotSet // slots of the groups parsed so far
 	var err error
 	m.member.Node.Read(func(s *cluster.State) {
 		err = s.CheckCanExport()
 		for i := 2; err == nil && i < len(c.Args); {
 			t := &task{source: s.Self.ID, isExport: true}
-			if i, err = m.parseGroup(c, i, s, t, &before); err == nil {
+			if i, err = m.parseGroup(c, i, s, t, &seenSlots); err == nil {
 				tasks = append(tasks, t)
 			}
 		}
@@ -166,10 +168,12 @@ func (m *Manager) migrateSlots(_ *engine.Session, c *command.Ctx) {
 
 const errSyntax = failureReason("syntax error")
 
-// parseGroup parses SLOTSRANGE start end ... NODE id, starting at argument i, into t. It returns the index of the next
-// group. The group's slots must not overlap before, and are added to it. Errors are checked in the same order as in
-// Valkey.
-func (m *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, before *cluster.SlotSet) (int, error) {
+// parseGroup parses one group of the form "SLOTSRANGE start end ... NODE id" into t, starting at argument i. It returns
+// the index of the next group. The group's slots must not overlap seenSlots, and are added to seenSlots. Errors are
+// checked in the same order as in Valkey.
+func (m *Manager) parseGroup(
+	c *command.Ctx, i int, s *cluster.State, t *task, seenSlots *cluster.SlotSet,
+) (int, error) {
 	if !c.Is(i, "slotsrange") {
 		return 0, errSyntax
 	}
@@ -189,12 +193,12 @@ func (m *Manager) parseGroup(c *command.Ctx, i int, s *cluster.State, t *task, b
 		return 0, failureReason(fmt.Sprintf("I am already migrating slot %d.", slot))
 	}
 	switch {
-	case before.Overlaps(&slots):
+	case seenSlots.Overlaps(&slots):
 		return 0, failureReason("Slot ranges in migrations overlap")
 	case i+1 >= len(c.Args) || !c.Is(i, "node"):
 		return 0, errSyntax
 	}
-	before.AddAll(&slots)
+	seenSlots.AddAll(&slots)
 	t.target = string(c.Args[i+1])
 	return i + 2, s.CheckExportTo(&slots, t.target)
 }
@@ -259,39 +263,41 @@ func (m *Manager) getSlotMigrations(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
-// syncSlots implements CLUSTER SYNCSLOTS, the internal protocol between nodes.
+// syncSlots implements CLUSTER SYNCSLOTS, the internal protocol between the source and the target of a migration. The
+// package comment shows the sequence of subcommands.
 func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 	switch word := strings.ToLower(string(c.Args[2])); {
 	case c.MustObey:
 		m.receiveFromMaster(c)
 	case !c.MayBlock() || len(c.Args) < 5:
-		c.Error(errForeignPeer)
-	case word == "send":
+		c.Error(errIncompatiblePeer)
+	case word == "send": // the target asks the source to start an export
 		m.handleSend(s, c)
-	case word == "bring":
+	case word == "bring": // the source starts an import session on the target
 		m.handleBring(s, c)
-	case word == "copied":
+	case word == "copied": // the source has sent all snapshots
 		m.handleCopied(s, c)
-	case word == "progress":
+	case word == "progress": // the source reports its progress
 		m.handleProgress(s, c)
-	case word == "secure":
+	case word == "secure": // the source asks the target to replicate and persist the keys
 		m.handleSecure(s, c)
-	case word == "paused":
+	case word == "paused": // the source has paused writes to the slots
 		m.handlePaused(s, c)
-	case word == "take":
+	case word == "take": // the source asks the target to take ownership
 		m.handleTake(s, c)
-	case word == "ended":
+	case word == "ended": // the source asks for the outcome of an interrupted cutover
 		m.handleEnded(s, c)
 	default:
-		c.Error(errForeignPeer)
+		c.Error(errIncompatiblePeer)
 	}
 }
 
-const errForeignPeer = "ERR Atomic slot migration works between Vermilion nodes only; use redis-cli --cluster " +
+const errIncompatiblePeer = "ERR Atomic slot migration works between Vermilion nodes only; use redis-cli --cluster " +
 	"reshard for other nodes"
 
-// handleSend implements CLUSTER SYNCSLOTS SEND task target range... The client is the target, which has received
-// CLUSTER MIGRATION IMPORT. The reply is sent when the migration has succeeded or failed.
+// handleSend implements CLUSTER SYNCSLOTS SEND task target range..., which asks this node to export slots. The sender
+// is the target, which has received CLUSTER MIGRATION IMPORT. The reply is sent when the migration has succeeded or
+// failed.
 func (m *Manager) handleSend(s *engine.Session, c *command.Ctx) {
 	ranges, ok := parseRanges(c, 5)
 	if !ok {

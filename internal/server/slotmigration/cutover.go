@@ -13,41 +13,42 @@ import (
 )
 
 const (
-	// replicaTimeout is how long either side waits for its replicas before writes are paused.
+	// replicaTimeout is how long the source or the target waits for its own replicas before writes are paused.
 	replicaTimeout = 10 * time.Second
-	// queryTimeout is how long a source with an unresolved export waits for each node that it queries.
+	// queryTimeout is how long the source waits for each node that it asks about the outcome of an interrupted cutover.
 	queryTimeout = time.Second
 )
 
-// apply applies an event to the cluster state with the gate held exclusively. It returns the event's error, or an error
-// if the server is shutting down.
-func (m *Manager) apply(event func(s *cluster.State) error) error {
-	var refused error
+// apply calls fn to modify the cluster state, with the gate (the global big-reader lock) held exclusively. It returns
+// the error from fn, or an error if the server is shutting down.
+func (m *Manager) apply(fn func(s *cluster.State) error) error {
+	var fnErr error
 	err := m.exclusively(func(w *keyspace.Worker) {
 		m.DetectStall(w)
-		m.member.Node.Apply(w, func(s *cluster.State) { refused = event(s) })
+		m.member.Node.Apply(w, func(s *cluster.State) { fnErr = fn(s) })
 	})
-	return errors.Join(err, refused)
+	return errors.Join(err, fnErr)
 }
 
 // awaitPersisted waits until all changes to the cluster state so far are on disk.
 func (m *Manager) awaitPersisted(ctx context.Context) error {
-	kept := make(chan struct{})
-	m.member.Node.WhenDurable(func() { close(kept) })
+	persisted := make(chan struct{})
+	m.member.Node.WhenDurable(func() { close(persisted) })
 	select {
-	case <-kept:
+	case <-persisted:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// pauseTimeout returns the maximum duration of the write pause. The caller must be inside the gate.
+// pauseTimeout returns the maximum duration of the write pause. The caller must hold the gate.
 func (m *Manager) pauseTimeout() time.Duration {
 	return time.Duration(min(m.Cfg.ClusterSlotMigrationWritePauseTimeout, m.Cfg.ClusterNodeTimeout)) * time.Millisecond
 }
 
-// cutOver transfers ownership of the slots to the target. It returns only when the owner is known, or on shutdown.
+// cutOver transfers ownership of the slots to the target, in a protocol similar to two-phase commit. It returns only
+// when it is known which node owns the slots, or on shutdown.
 func (j *exportJob) cutOver() error {
 	t := j.task
 	err := j.manager.apply(func(s *cluster.State) error { return s.PrepareExport(t.id, &t.slots, t.target) })
@@ -64,21 +65,22 @@ func (j *exportJob) cutOver() error {
 		return nil
 	}
 	j.link.Close()
-	if ended := j.manager.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); ended != nil {
-		return ended
+	if abortErr := j.manager.apply(func(s *cluster.State) error { s.AbortExport(t.id); return nil }); abortErr != nil {
+		return abortErr
 	}
 	return j.resolve(err)
 }
 
-// awaitPrepared waits until the export record is on disk and on all replicas that could be elected master.
+// awaitPrepared waits until the record of the pending cutover is on disk and on all replicas that could be elected
+// master.
 func (j *exportJob) awaitPrepared() error {
 	const errTimeout = failureReason("A replica of the source does not answer")
 	ctx, cancel := context.WithTimeoutCause(j.ctx, replicaTimeout, errTimeout)
 	defer cancel()
-	_, err := j.manager.awaitReplicas(ctx, func(_, missing, _ int) bool {
+	_, err := j.manager.awaitReplicas(ctx, func(_, numMissing, _ int) bool {
 		electable := 0
 		j.manager.member.Node.Read(func(s *cluster.State) { electable = s.ElectableReplicas() })
-		return missing == 0 && j.manager.replicas.Count() >= electable
+		return numMissing == 0 && j.manager.replicas.Count() >= electable
 	})
 	if err != nil {
 		return err
@@ -86,13 +88,14 @@ func (j *exportJob) awaitPrepared() error {
 	return j.manager.awaitPersisted(j.ctx)
 }
 
-// pauseAndOffer pauses writes to the slots, sends the rest of the stream, and sends TAKE to the target.
+// pauseAndOffer pauses writes to the slots, sends the rest of the stream, and then sends TAKE, which asks the target to
+// take ownership.
 func (j *exportJob) pauseAndOffer() error {
 	m, t := j.manager, j.task
 	began := time.Now()
 	err := m.apply(func(s *cluster.State) error {
 		limit := m.pauseTimeout()
-		if j.answer == nil { // Valkey uses the manual failover timeout for this limit
+		if j.sendReply == nil { // Valkey uses the manual failover timeout for this limit
 			limit = min(limit, time.Duration(m.Cfg.ClusterManualFailoverTimeout)*time.Millisecond)
 		}
 		j.link.Deadline = began.Add(limit)
@@ -128,8 +131,8 @@ func (j *exportJob) pauseAndOffer() error {
 	}))
 }
 
-// offer passes the point after which the migration cannot be canceled. It returns the result of
-// cluster.State.OfferExport.
+// offer commits the source to asking the target to take ownership. After that, the migration can no longer be canceled.
+// offer returns the result of cluster.State.OfferExport.
 func (j *exportJob) offer() (epoch uint64, err error) {
 	for held := true; held; {
 		if err := j.withGate(func(*keyspace.Worker) { held = j.manager.Debug.HoldMigrationBeforeCutover }); err != nil {
@@ -153,9 +156,9 @@ func (j *exportJob) offer() (epoch uint64, err error) {
 	return epoch, err
 }
 
-// resolve queries other nodes until the outcome of the job's export is known. failure is the error that interrupted the
-// cutover. resolve returns nil if the slots have moved, and otherwise failure or a shutdown error.
-func (j *exportJob) resolve(failure error) error {
+// resolve queries other nodes until the outcome of the job's export is known. cutoverErr is the error that interrupted
+// the cutover. resolve returns nil if the slots have moved. Otherwise it returns cutoverErr or a shutdown error.
+func (j *exportJob) resolve(cutoverErr error) error {
 	m, t := j.manager, j.task
 	for round := 0; ; round++ {
 		var export *cluster.Export
@@ -167,8 +170,8 @@ func (j *exportJob) resolve(failure error) error {
 				if e, _ := s.Export(); e != nil && e.ID == t.id && s.Self.Is(cluster.Master) {
 					export, shard, others = e, s.Self.Shard(), [...]string{s.Arbiter(), s.Witness()}
 				}
-				kept := s.Self.Is(cluster.Replica) || s.Self.Slots.Overlaps(&t.slots)
-				moved = !kept || s.Owns(t.target, &t.slots)
+				mayStillOwn := s.Self.Is(cluster.Replica) || s.Self.Slots.Overlaps(&t.slots)
+				moved = !mayStillOwn || s.Owns(t.target, &t.slots)
 			})
 		})
 		switch {
@@ -177,12 +180,12 @@ func (j *exportJob) resolve(failure error) error {
 		case export == nil && moved && t.committed:
 			return nil
 		case export == nil:
-			return failure
+			return cutoverErr
 		case round == 0:
 			const format = "Slot migration %s: it is not known whether node %s has taken slots %s. The slots are " +
 				"unavailable until the outcome is known: %v"
-			m.Log.Warningf(format, t.id, t.target, t.rangesText(), failure)
-			m.setPhase(t, phaseOffered, "The outcome is not known yet: "+failure.Error())
+			m.Log.Warningf(format, t.id, t.target, t.rangesText(), cutoverErr)
+			m.setPhase(t, phaseOffered, "The outcome is not known yet: "+cutoverErr.Error())
 		case m.sleep(100*time.Millisecond) != nil:
 			return context.Cause(m.ctx)
 		}
@@ -194,7 +197,7 @@ func (j *exportJob) resolve(failure error) error {
 	}
 }
 
-// queryOutcome asks the node id for the outcome of an export, and reports whether it got an answer.
+// queryOutcome asks the node with the given ID for the outcome of an export, and reports whether it got an answer.
 func (m *Manager) queryOutcome(id string, export *cluster.Export, shard string) bool {
 	ctx, cancel := context.WithTimeout(m.ctx, queryTimeout)
 	defer cancel()
@@ -212,14 +215,14 @@ func (m *Manager) queryOutcome(id string, export *cluster.Export, shard string) 
 }
 
 // replyOutcome writes the reply that queryOutcome reads.
-func replyOutcome(to *resp.Writer, o cluster.Outcome) {
-	to.Array(2)
-	to.BulkString(o.Owner)
-	to.Int(int64(o.Epoch))
+func replyOutcome(w *resp.Writer, o cluster.Outcome) {
+	w.Array(2)
+	w.BulkString(o.Owner)
+	w.Int(int64(o.Epoch))
 }
 
-// resumeExport starts a job to resolve an in-doubt export that this master has loaded from its cluster configuration
-// file or inherited from its former master.
+// resumeExport starts a job to determine the outcome of an interrupted cutover, if there is one. This master may have
+// loaded such an export from its cluster configuration file, or inherited it from its former master.
 func (m *Manager) resumeExport(s *cluster.State) {
 	export, phase := s.Export()
 	if phase != cluster.ExportUnresolved || s.Self.Is(cluster.Replica) {

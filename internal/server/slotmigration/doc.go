@@ -6,15 +6,15 @@
 // subcommands, interleaved with the data as ordinary commands:
 //
 //	source (source.go, cutover.go)                 target (target.go)
-//	BRING ───────────────────────────────────────> starts an import session and hides the slots' keys
+//	BRING ───────────────────────────────────────> starts an import session; clients cannot see the keys
 //	a snapshot of each slot, followed by ────────> applies the commands, and propagates them to its own
 //	  that slot's replication stream (stream.go)     replicas and append-only file
 //	PROGRESS, COPIED ────────────────────────────> updates its task status
 //	SECURE ──────────────────────────────────────> replies once its replicas and its disk have the keys
 //	pauses writes to the slots, sends the rest
 //	PAUSED ──────────────────────────────────────> accepts TAKE until the node timeout has elapsed
-//	TAKE ────────────────────────────────────────> claims the slots and replies with the new epoch
-//	trims the keys in the background (trim.go)
+//	TAKE ────────────────────────────────────────> takes ownership and replies with the new epoch
+//	deletes its keys in the background (trim.go)
 //
 // The target replies to data commands only if they fail, so the source uses PING for backpressure. A target that
 // receives CLUSTER MIGRATION IMPORT starts the migration by sending SEND to the source. A source that gets no reply to

@@ -19,7 +19,7 @@ import (
 // link is a peer connection to another node.
 type link struct {
 	*listen.Link
-	to string // the peer's role in the migration: "target" or "source"
+	peerRole string // the peer's role in the migration: "target" or "source"
 }
 
 // peerError is an error reply from the other node.
@@ -30,8 +30,8 @@ func (r peerError) Error() string { return string(r) }
 // withCompatibilityHint adds a hint to err if it looks like the reply of a Redis or Valkey node, which use a different
 // migration protocol.
 func withCompatibilityHint(err error) error {
-	for _, foreign := range []string{"ERR syntax error", "nknown subcommand", "only allowed for internal clients"} {
-		if strings.Contains(err.Error(), foreign) {
+	for _, fragment := range []string{"ERR syntax error", "nknown subcommand", "only allowed for internal clients"} {
+		if strings.Contains(err.Error(), fragment) {
 			return fmt.Errorf("%w (atomic slot migration works between Vermilion nodes only)", err)
 		}
 	}
@@ -42,17 +42,18 @@ const errIdleTimeout = failureReason("Timed out after too long with no interacti
 
 var errNoNode = errors.New("the node is no longer known")
 
-// dial connects to the node id and authenticates as a replica would. side is that node's role, "target" or "source".
-func (m *Manager) dial(ctx context.Context, id, side string) (l link, err error) {
-	l.to = side
-	var at config.Master
+// dial connects to the node with the given ID and authenticates as a replica would. peerRole is that node's role in the
+// migration, "target" or "source".
+func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err error) {
+	l.peerRole = peerRole
+	var addr config.Master
 	var login []string
 	var timeout time.Duration
 	encrypted, source := false, ""
 	err = m.WithGate(func(*keyspace.Worker) {
 		m.member.Node.Read(func(s *cluster.State) {
 			if n := s.Node(id); n != nil {
-				at = m.member.Node.Address(n)
+				addr = m.member.Node.Address(n)
 			}
 		})
 		cfg := m.Cfg
@@ -65,13 +66,13 @@ func (m *Manager) dial(ctx context.Context, id, side string) (l link, err error)
 			}
 		}
 	})
-	if err == nil && at.Host == "" {
+	if err == nil && addr.Host == "" {
 		err = errNoNode
 	}
 	if err != nil {
 		return l, err
 	}
-	l.Link, err = m.Ports.Dial(ctx, source, net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), encrypted, timeout)
+	l.Link, err = m.Ports.Dial(ctx, source, net.JoinHostPort(addr.Host, strconv.Itoa(addr.Port)), encrypted, timeout)
 	if err != nil {
 		return l, fmt.Errorf("connect to node %s: %w", id, err)
 	}
@@ -101,31 +102,31 @@ func (l link) connError(err error) error {
 	case listen.IsTimeout(err):
 		return errIdleTimeout
 	}
-	return failureReason(fmt.Sprintf("Connection lost to %s: %v", l.to, err))
+	return failureReason(fmt.Sprintf("Connection lost to %s: %v", l.peerRole, err))
 }
 
 // call sends a command and waits for its reply.
-func (l link) call(words ...string) (resp.Value, error) {
-	if err := l.Send(resp.AppendCommand(nil, words...)); err != nil {
+func (l link) call(args ...string) (resp.Value, error) {
+	if err := l.Send(resp.AppendCommand(nil, args...)); err != nil {
 		return resp.Value{}, l.connError(err)
 	}
 	return l.receive()
 }
 
-// tryCall is like call for an optional command. It returns an error reply as rejected instead of err.
-func (l link) tryCall(words ...string) (rejected peerError, err error) {
-	if _, err = l.call(words...); errors.As(err, &rejected) {
+// tryCall is like call, but for an optional command. It returns an error reply separately from connection errors.
+func (l link) tryCall(args ...string) (rejected peerError, err error) {
+	if _, err = l.call(args...); errors.As(err, &rejected) {
 		err = nil
 	}
 	return rejected, err
 }
 
-// syncSlotsCommand returns a CLUSTER SYNCSLOTS command that consists of words, followed by the first and last slot of
+// syncSlotsCommand returns a CLUSTER SYNCSLOTS command with the given arguments, followed by the first and last slot of
 // each range.
-func syncSlotsCommand(ranges []cluster.Range, words ...string) []string {
-	words = append([]string{"CLUSTER", "SYNCSLOTS"}, words...)
+func syncSlotsCommand(ranges []cluster.Range, args ...string) []string {
+	args = append([]string{"CLUSTER", "SYNCSLOTS"}, args...)
 	for _, r := range ranges {
-		words = append(words, strconv.Itoa(r.From), strconv.Itoa(r.To))
+		args = append(args, strconv.Itoa(r.From), strconv.Itoa(r.To))
 	}
-	return words
+	return args
 }

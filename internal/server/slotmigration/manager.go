@@ -36,9 +36,9 @@ type Manager struct {
 	jobs    []*exportJob // exports from this node; the first one runs and the others are queued
 	stopped bool         // no more goroutines may be started
 
-	// Written with the gate held exclusively.
+	// Written with the gate (the global big-reader lock) held exclusively.
 	imports       []*importSession
-	trimmingSlots cluster.SlotSet // slots whose keys are being trimmed
+	trimmingSlots cluster.SlotSet // slots whose leftover keys are being deleted (trimmed)
 	announced     announcedState
 
 	trimming atomic.Bool
@@ -78,8 +78,8 @@ func (m *Manager) spawn(f func()) {
 	}
 }
 
-// exclusively calls f with the gate held exclusively, at a moment when no script is suspended. It returns an error if
-// the server is shutting down.
+// exclusively calls f with the gate held exclusively, at a moment when no long-running script is in progress. It
+// returns an error if the server is shutting down.
 func (m *Manager) exclusively(f func(w *keyspace.Worker)) error {
 	for {
 		done := false
@@ -134,12 +134,13 @@ func (m *Manager) add(t *task) *task {
 	return t
 }
 
-// overlapping returns an active task other than except that includes one of the slots, or nil.
-func (m *Manager) overlapping(slots *cluster.SlotSet, except *task) *task {
+// overlapping returns an active task that includes any of the given slots, or nil. It skips ignoredTask, which may be
+// nil.
+func (m *Manager) overlapping(slots *cluster.SlotSet, ignoredTask *task) *task {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := slices.IndexFunc(m.tasks, func(t *task) bool {
-		return t != except && !t.finished() && t.slots.Overlaps(slots)
+		return t != ignoredTask && !t.finished() && t.slots.Overlaps(slots)
 	})
 	if i < 0 {
 		return nil
@@ -149,8 +150,8 @@ func (m *Manager) overlapping(slots *cluster.SlotSet, except *task) *task {
 
 // IsMigrating reports whether slot is part of an active migration.
 func (m *Manager) IsMigrating(slot int) bool {
-	one := cluster.SetOf([]cluster.Range{{From: slot, To: slot}})
-	return m.overlapping(&one, nil) != nil
+	slots := cluster.SetOf([]cluster.Range{{From: slot, To: slot}})
+	return m.overlapping(&slots, nil) != nil
 }
 
 // failureReason is the reason why a migration failed, in the wording of Redis or Valkey.
@@ -158,8 +159,8 @@ type failureReason string
 
 func (r failureReason) Error() string { return string(r) }
 
-// cancelReason is the reason why a migration was canceled by another operation on this node or its slots. Unlike a
-// failed migration, a canceled one is not retried.
+// cancelReason is the reason why a migration was canceled by an event such as a user request, a failover or shutdown.
+// Unlike a failed migration, a canceled one is not retried.
 type cancelReason string
 
 func (d cancelReason) Error() string { return string(d) }
@@ -169,29 +170,29 @@ const (
 	errDemoted  = cancelReason("Cancelled due to failover: this node is a replica now")
 )
 
-// endTask marks t as failed or canceled, depending on the type of why.
-func (m *Manager) endTask(t *task, why error) {
+// endTask marks t as canceled if err is a cancelReason, and as failed otherwise.
+func (m *Manager) endTask(t *task, err error) {
 	p := phaseFailed
-	if errors.As(why, new(cancelReason)) {
+	if errors.As(err, new(cancelReason)) {
 		p = phaseCanceled
 	}
-	m.setPhase(t, p, why.Error())
+	m.setPhase(t, p, err.Error())
 }
 
-// cancel cancels the tasks for which chosen returns true, and returns their number. Once the slots have been offered to
-// the target, a task can be canceled only after its export has been in doubt for some time. w holds the gate
-// exclusively.
-func (m *Manager) cancel(w *keyspace.Worker, chosen func(t *task) bool) (n int) {
+// cancel cancels the tasks for which matchFn returns true, and returns their number. Once the source has asked the
+// target to take ownership, a task can be canceled only if its outcome has remained unknown for some time. w holds the
+// gate exclusively.
+func (m *Manager) cancel(w *keyspace.Worker, matchFn func(t *task) bool) (n int) {
 	m.mu.Lock()
-	tasks := slices.DeleteFunc(slices.Clone(m.tasks), func(t *task) bool { return t.finished() || !chosen(t) })
+	tasks := slices.DeleteFunc(slices.Clone(m.tasks), func(t *task) bool { return t.finished() || !matchFn(t) })
 	m.mu.Unlock()
 	var list []*task
 	for _, t := range tasks {
-		possible := !t.committed
+		cancelable := !t.committed
 		if t.committed && t.isExport {
-			m.member.Node.Apply(w, func(s *cluster.State) { possible = s.ForceExport(t.id) })
+			m.member.Node.Apply(w, func(s *cluster.State) { cancelable = s.ForceExport(t.id) })
 		}
-		if possible {
+		if cancelable {
 			list = append(list, t)
 		}
 	}

@@ -14,28 +14,28 @@ import (
 // If all its replicas are Vermilion servers, a master informs them about migrations with these CLUSTER SYNCSLOTS
 // subcommands:
 //
-//	STALE range...             the keys in these slots must be hidden
-//	EXPORT [record]            the cutover of which this master is the source, or none
-//	GIVEN node epoch range...  that node has taken these slots from this master
-//	FROM node range...         this master is importing these slots from that node
-//	TAKEN range...             this master has accepted these slots
+//	STALE range...             the keys in these slots must be hidden from clients
+//	EXPORT [record]            this master is the source of this pending cutover; without a record, of none
+//	GIVEN node epoch range...  the given node has taken ownership of these slots from this master
+//	FROM node range...         this master is importing these slots from the given node
+//	TAKEN range...             this master has committed to taking ownership of these slots
 
-// announcedState is the migration state that was last sent to the replicas. It is written with the gate held
-// exclusively.
+// announcedState is the migration state that was last sent to the replicas. It is written with the gate (the global
+// big-reader lock) held exclusively.
 type announcedState struct {
 	stale  cluster.SlotSet
 	export *cluster.Export
-	syncs  int64 // result of syncs at that time
+	syncs  int64 // the result of Manager.syncs when this state was sent
 }
 
 // OnClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
-// resumes any in-doubt export.
+// resumes any export whose outcome is unknown.
 func (m *Manager) OnClusterChange(s *cluster.State) {
 	m.notifyReplicas(s)
 	m.resumeExport(s)
 }
 
-// syncs returns the number of full and partial replica synchronizations so far. The caller must be inside the gate.
+// syncs returns the number of full and partial replica synchronizations so far. The caller must hold the gate.
 func (m *Manager) syncs() int64 { return m.replicas.FullSyncs + m.replicas.PartialSyncs }
 
 // notifyReplicas replicates changes to the migration state, or the whole state if a replica has synchronized since the
@@ -44,32 +44,32 @@ func (m *Manager) notifyReplicas(s *cluster.State) {
 	if s.WritesPausedUntil() != 0 { // the replication offset must not advance during a manual failover
 		return
 	}
-	before := m.announced
+	prev := m.announced
 	export, _ := s.Export()
 	m.announced = announcedState{stale: s.Stale(), export: export, syncs: m.syncs()}
 	if m.IsReplica() {
 		m.announced.syncs = -1 // forces the whole state to be sent after a promotion
 		return
 	}
-	all := before.syncs != m.announced.syncs
-	if before.export != nil && export != before.export {
-		for _, o := range s.NewOwners(&before.export.Slots) {
+	sendAll := prev.syncs != m.announced.syncs
+	if prev.export != nil && export != prev.export {
+		for _, o := range s.NewOwners(&prev.export.Slots) {
 			m.replicate(o.Slots.Ranges(), "GIVEN", o.Owner.ID, strconv.FormatUint(o.Owner.ConfigEpoch, 10))
 		}
 	}
 	switch {
-	case export == before.export && !all:
+	case export == prev.export && !sendAll:
 	case export == nil:
 		m.replicate(nil, "EXPORT")
 	default:
 		m.replicate(nil, "EXPORT", export.String())
 	}
-	if m.announced.stale != before.stale || all {
+	if m.announced.stale != prev.stale || sendAll {
 		m.replicate(m.announced.stale.Ranges(), "STALE")
 	}
 }
 
-// replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must be inside the gate.
+// replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must hold the gate.
 func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
 	if !m.replicas.AllVermilion() {
 		return
@@ -81,30 +81,35 @@ func (m *Manager) replicate(ranges []cluster.Range, words ...string) {
 	m.Changes.Replicate(-1, argv...)
 }
 
-// awaitReplicas waits until enough returns true, and returns the final value of acked. The arguments of enough count
-// the online replicas: acked have acknowledged all writes before the call, failed have not and are marked FAIL, and
-// missing are the rest.
-func (m *Manager) awaitReplicas(ctx context.Context, enough func(acked, missing, failed int) bool) (int, error) {
-	var acked, missing, failed int
+// awaitReplicas waits until isDone returns true, and returns the final value of numAcked. The arguments of isDone
+// divide the online replicas into three groups:
+//
+//   - numAcked have acknowledged all writes made before the call to awaitReplicas.
+//   - numMissing have not acknowledged those writes yet.
+//   - numFailed have not acknowledged them either, and are marked FAIL.
+func (m *Manager) awaitReplicas(
+	ctx context.Context, isDone func(numAcked, numMissing, numFailed int) bool,
+) (int, error) {
+	var numAcked, numMissing, numFailed int
 	err := m.replicas.Await(ctx, func(to propagate.Offsets) bool {
-		acked, missing, failed = 0, 0, 0
+		numAcked, numMissing, numFailed = 0, 0, 0
 		m.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
 			case offset < 0: // the replica is not online
 			case offset >= to.Stream:
-				acked++
+				numAcked++
 			case m.hasFailed(r.Node):
-				failed++
+				numFailed++
 			default:
-				missing++
+				numMissing++
 			}
 		})
-		return enough(acked, missing, failed)
+		return isDone(numAcked, numMissing, numFailed)
 	})
-	return acked, err
+	return numAcked, err
 }
 
-// hasFailed reports whether the node id is marked FAIL. The caller must be inside the gate.
+// hasFailed reports whether the node with the given ID is marked FAIL. The caller must hold the gate.
 func (m *Manager) hasFailed(id string) (failed bool) {
 	m.member.Node.Read(func(s *cluster.State) {
 		n := s.Node(id)
@@ -115,7 +120,7 @@ func (m *Manager) hasFailed(id string) (failed bool) {
 
 // receiveFromMaster handles CLUSTER SYNCSLOTS from this replica's master. Unknown subcommands are ignored.
 func (m *Manager) receiveFromMaster(c *command.Ctx) {
-	var event func(s *cluster.State)
+	var update func(s *cluster.State)
 	ok := true
 	switch strings.ToLower(string(c.Args[2])) {
 	case "stale":
@@ -123,29 +128,29 @@ func (m *Manager) receiveFromMaster(c *command.Ctx) {
 		if len(c.Args) > 3 {
 			slots, ok = parseSlotSet(c, 3)
 		}
-		event = func(s *cluster.State) { s.SetStale(slots) }
+		update = func(s *cluster.State) { s.SetStale(slots) }
 	case "taken":
 		var slots cluster.SlotSet
 		slots, ok = parseSlotSet(c, 3)
-		event = func(s *cluster.State) { s.ReplicateImport(&slots) }
+		update = func(s *cluster.State) { s.ReplicateImport(&slots) }
 	case "from":
 		var slots cluster.SlotSet
 		slots, ok = parseSlotSet(c, 4)
-		event = func(s *cluster.State) { s.ReplicateImportSource(&slots, string(c.Args[3])) }
+		update = func(s *cluster.State) { s.ReplicateImportSource(&slots, string(c.Args[3])) }
 	case "given":
-		event, ok = parseGiven(c)
+		update, ok = parseGiven(c)
 	case "export":
-		event, ok = parseExport(c)
+		update, ok = parseExport(c)
 	case "establish":
-		event, ok = parseValkeyImport(c)
+		update, ok = parseValkeyImport(c)
 	case "conf":
-		event = parseRedisTask(c)
+		update = parseRedisTask(c)
 	}
 	if !ok {
 		return
 	}
-	if event != nil {
-		m.member.Node.Apply(c.W, event)
+	if update != nil {
+		m.member.Node.Apply(c.W, update)
 	}
 	c.OK()
 }
@@ -156,7 +161,7 @@ func parseSlotSet(c *command.Ctx, i int) (slots cluster.SlotSet, ok bool) {
 	return cluster.SetOf(ranges), ok
 }
 
-func parseGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
+func parseGiven(c *command.Ctx) (update func(*cluster.State), ok bool) {
 	slots, ok := parseSlotSet(c, 5)
 	if !ok {
 		return nil, false
@@ -165,7 +170,7 @@ func parseGiven(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	return func(s *cluster.State) { s.ReplicateTransfer(&slots, string(c.Args[3]), uint64(epoch)) }, ok
 }
 
-func parseExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
+func parseExport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 	var export *cluster.Export
 	if len(c.Args) > 3 {
 		var err error
@@ -177,7 +182,8 @@ func parseExport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	return func(s *cluster.State) { s.ReplicateExport(export) }, true
 }
 
-// hide returns the event that hides slots on a replica while its master imports them.
+// hide returns a function that updates a replica's cluster state to hide the keys of slots that its master is
+// importing.
 func hide(slots cluster.SlotSet) func(*cluster.State) {
 	return func(s *cluster.State) {
 		stale := s.Stale()
@@ -186,8 +192,8 @@ func hide(slots cluster.SlotSet) func(*cluster.State) {
 	}
 }
 
-// parseValkeyImport parses a Valkey master's ESTABLISH SOURCE node NAME job SLOTSRANGE range...
-func parseValkeyImport(c *command.Ctx) (event func(*cluster.State), ok bool) {
+// parseValkeyImport parses the subcommand "ESTABLISH SOURCE node NAME job SLOTSRANGE range..." from a Valkey master.
+func parseValkeyImport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 	from := 3
 	for from < len(c.Args) && !c.Is(from, "slotsrange") {
 		from += 2
@@ -196,8 +202,8 @@ func parseValkeyImport(c *command.Ctx) (event func(*cluster.State), ok bool) {
 	return hide(slots), ok
 }
 
-// parseRedisTask parses a Redis master's CONF ASM-TASK id:source:target:operation:state:ranges. It returns nil unless
-// the operation is an import.
+// parseRedisTask parses the subcommand "CONF ASM-TASK id:source:target:operation:state:ranges" from a Redis master. It
+// returns nil unless the operation is an import.
 func parseRedisTask(c *command.Ctx) func(*cluster.State) {
 	if len(c.Args) != 5 || !c.Is(3, "asm-task") {
 		return nil

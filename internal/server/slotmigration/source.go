@@ -18,19 +18,20 @@ import (
 const (
 	copyStep        = 64          // keys read per lock acquisition
 	chunkBytes      = 64 << 10    // bytes buffered before they are sent
-	maxWrite        = 1 << 20     // bytes that must be written within the link's timeout
-	maxUnanswered   = 64          // outstanding PINGs, one per chunk, before the source waits for a reply
-	trimWaitTimeout = time.Minute // how long to wait for the target to trim leftover keys of the slots
+	maxWrite        = 1 << 20     // bytes per write; each write must complete within the link's timeout
+	maxUnanswered   = 64          // maximum number of unanswered PINGs; one PING follows each chunk
+	trimWaitTimeout = time.Minute // how long to wait for the target to delete leftover keys of the slots
 	progressPeriod  = 200 * time.Millisecond
 )
 
-// exportJob runs a task on its source. It is a keyspace.Listener, so that it is canceled when the dataset is replaced.
+// exportJob runs a slot migration on the source node. It implements keyspace.Listener so that it is canceled when the
+// dataset is replaced.
 type exportJob struct {
-	manager *Manager
-	task    *task
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	answer  func(reply []byte) // sends the reply to SEND if the target requested the migration; otherwise nil
+	manager   *Manager
+	task      *task
+	ctx       context.Context
+	cancel    context.CancelCauseFunc
+	sendReply func(reply []byte) // replies to the target's SEND request; nil if there was no such request
 
 	// Used only by the job's goroutine.
 	link       link
@@ -43,9 +44,9 @@ type exportJob struct {
 	reported   time.Time // when PROGRESS was last sent
 }
 
-// startExport queues an export job for t. If answer is not nil, it receives the reply when the job ends.
-func (m *Manager) startExport(t *task, answer func(reply []byte)) {
-	j := &exportJob{manager: m, task: t, answer: answer}
+// startExport queues an export job for t. If sendReply is not nil, it is called with the reply when the job ends.
+func (m *Manager) startExport(t *task, sendReply func(reply []byte)) {
+	j := &exportJob{manager: m, task: t, sendReply: sendReply}
 	j.ctx, j.cancel = context.WithCancelCause(m.ctx)
 	m.mu.Lock()
 	m.jobs = append(m.jobs, j)
@@ -85,8 +86,8 @@ func (j *exportJob) finish(err error) {
 		j.manager.setPhase(j.task, phaseSucceeded, "")
 		reply.OK()
 	}
-	if j.answer != nil {
-		j.answer(reply.Buf)
+	if j.sendReply != nil {
+		j.sendReply(reply.Buf)
 	}
 	j.cancel(nil)
 }
@@ -113,7 +114,7 @@ func (j *exportJob) run() error {
 	}
 	defer j.manager.exclusively(j.detach)
 	j.manager.setPhase(j.task, phaseSnapshot, "")
-	if j.answer != nil {
+	if j.sendReply != nil {
 		if err := j.sendLibraries(); err != nil {
 			return err
 		}
@@ -134,7 +135,8 @@ func (j *exportJob) run() error {
 	return j.cutOver()
 }
 
-// announce sends BRING to the target. It retries while the target is trimming leftover keys.
+// announce sends BRING, which starts an import session on the target. It retries while the target is deleting leftover
+// keys.
 func (j *exportJob) announce() error {
 	for began := time.Now(); ; {
 		_, err := j.link.call(syncSlotsCommand(j.task.ranges, "BRING", j.task.id, j.task.source)...)
@@ -153,8 +155,8 @@ func (j *exportJob) announce() error {
 	}
 }
 
-// sendLibraries copies this node's function libraries to the target. The target may be a new node without them, and
-// clients that follow the slots still call them. Redis does this too; Valkey does not.
+// sendLibraries copies this node's function libraries to the target. The target may be a new node that lacks the
+// libraries, and clients that are redirected there will still call the functions. Redis does this too; Valkey does not.
 func (j *exportJob) sendLibraries() error {
 	var payload []byte
 	err := j.withGate(func(*keyspace.Worker) {
@@ -172,7 +174,8 @@ func (j *exportJob) sendLibraries() error {
 	return err
 }
 
-// attach connects the job to the keyspace and the propagation log. The gate is held exclusively.
+// attach connects the job to the keyspace and the propagation log. The gate (the global big-reader lock) is held
+// exclusively.
 func (j *exportJob) attach(*keyspace.Worker) {
 	m := j.manager
 	j.stream = slotStream{cfg: m.Cfg, commands: m.Commands, copying: -1, overflow: func() { j.cancel(errOverflow) }}
@@ -196,8 +199,7 @@ func (j *exportJob) detach(*keyspace.Worker) {
 
 const errOverflow = failureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
 
-// cancelInvalidExports cancels the jobs that the current cluster state makes impossible. The caller must be inside the
-// gate.
+// cancelInvalidExports cancels the jobs that the current cluster state makes impossible. The caller must hold the gate.
 func (m *Manager) cancelInvalidExports() {
 	m.member.Node.Read(func(s *cluster.State) {
 		m.mu.Lock()
@@ -247,11 +249,11 @@ func (j *exportJob) copy() error {
 // copySlot takes the snapshot of one slot and sends it in chunks of about chunkBytes.
 func (j *exportJob) copySlot(slot int) error {
 	for begun, done := false, false; !done; {
-		_, before := j.stream.size()
+		_, prevKeys := j.stream.size()
 		delay := 0
 		err := j.withGate(func(w *keyspace.Worker) {
 			delay = j.manager.Cfg.RdbKeySaveDelay
-			// A suspended script has modified keys but not yet propagated the writes.
+			// A long-running script has modified keys but has not yet propagated the writes.
 			if !begun && j.manager.Conditions.Any(engine.ScriptBusy) {
 				return
 			}
@@ -275,7 +277,7 @@ func (j *exportJob) copySlot(slot int) error {
 			_, err = j.send()
 		}
 		if err == nil && delay > 0 {
-			err = j.applyKeyDelay(int(keys - before))
+			err = j.applyKeyDelay(int(keys - prevKeys))
 		}
 		if err != nil {
 			return err
@@ -300,7 +302,7 @@ func (j *exportJob) applyKeyDelay(keys int) error {
 	}
 }
 
-// withGate calls f inside the gate. It returns an error instead if the job was canceled or this node has become a
+// withGate calls f with the gate held. It returns an error instead if the job was canceled or this node has become a
 // replica.
 func (j *exportJob) withGate(f func(w *keyspace.Worker)) error {
 	if j.ctx.Err() != nil {
@@ -348,22 +350,22 @@ func (j *exportJob) send() (bytes int64, err error) {
 	return bytes, j.awaitReplies(maxUnanswered)
 }
 
-// handleProgress updates and returns the task's progress. keys is the total number of keys copied, and bytes is the
-// size of the current chunk.
-func (j *exportJob) noteProgress(keys, bytes int64) progress {
+// noteProgress updates and returns the task's progress. keysCopied is the total number of keys copied, and chunkSize is
+// the size of the current chunk in bytes.
+func (j *exportJob) noteProgress(keysCopied, chunkSize int64) progress {
 	j.manager.mu.Lock()
 	defer j.manager.mu.Unlock()
 	p := &j.task.progress
-	p.keysSent, p.keysTotal = keys, max(p.keysTotal, keys)
-	p.bytesSent += bytes
-	if keys != 0 {
-		perKey := float64(time.Since(j.began).Milliseconds()) / float64(keys)
-		p.timeLeft = int64(perKey * float64(p.keysTotal-keys))
+	p.keysSent, p.keysTotal = keysCopied, max(p.keysTotal, keysCopied)
+	p.bytesSent += chunkSize
+	if keysCopied != 0 {
+		perKey := float64(time.Since(j.began).Milliseconds()) / float64(keysCopied)
+		p.timeLeft = int64(perKey * float64(p.keysTotal-keysCopied))
 	}
 	return *p
 }
 
-// awaitReplies waits until at most maxPending chunks have not yet been applied by the target.
+// awaitReplies waits until the target has applied all but at most maxPending of the chunks sent.
 func (j *exportJob) awaitReplies(maxPending int) error {
 	for j.unanswered > maxPending {
 		reply, err := j.link.receive()
@@ -391,12 +393,12 @@ func (j *exportJob) catchUp() error {
 		}
 		lag, _ := j.stream.size()
 		j.manager.update(func() { j.task.unsentBytes = int64(lag) })
-		var held, near, late bool
+		var held, caughtUp, timedOut bool
 		err := j.withGate(func(*keyspace.Worker) {
 			cfg := j.manager.Cfg
 			held = j.manager.Debug.HoldMigrationBeforePause
-			near = int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
-			late = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
+			caughtUp = int64(lag) <= int64(cfg.ClusterSlotMigrationHandoffMaxLagBytes)
+			timedOut = time.Since(began).Milliseconds() > cfg.ClusterSlotMigrationSyncBufferDrainTimeout
 		})
 		switch {
 		case err != nil:
@@ -404,9 +406,9 @@ func (j *exportJob) catchUp() error {
 		case held:
 			time.Sleep(10 * time.Millisecond)
 			began = time.Now()
-		case near:
+		case caughtUp:
 			return nil
-		case late:
+		case timedOut:
 			return failureReason("Sync buffer drain timeout: keys change faster than they can be sent")
 		}
 	}

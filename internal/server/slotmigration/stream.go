@@ -17,8 +17,8 @@ import (
 	"vermilion/internal/types"
 )
 
-// slotStream buffers the data that the source sends. For each slot in turn, that is a snapshot, followed by every
-// command propagated for the slot since its snapshot started.
+// slotStream buffers the data that the source of a slot migration sends. The slots are copied one after another. The
+// data for a slot is its snapshot, followed by every command propagated for that slot since the snapshot started.
 //
 // Slots are independent, because all keys of a propagated command are in the same slot. Transactions need no
 // MULTI/EXEC, because clients cannot see the keys on the target until the migration ends.
@@ -32,14 +32,14 @@ type slotStream struct {
 	copying int             // the slot whose snapshot is running, or -1
 	ready   commandBuffer   // commands that are ready to be sent
 	held    commandBuffer   // commands for the slot being copied, held back until its snapshot ends
-	backlog int             // bytes of propagated commands in ready
+	backlog int             // bytes of propagated commands that are ready to be sent
 	keys    int64           // number of keys copied so far
 }
 
 // commandBuffer is a sequence of RESP-encoded commands.
 type commandBuffer struct {
 	text []byte
-	db   int // the database selected at the end of text; -1 if unknown
+	db   int // the database selected after the last command; -1 if unknown
 }
 
 func (b *commandBuffer) selectDB(db int) {
@@ -68,11 +68,12 @@ func (st *slotStream) endSlot() {
 	st.copying, st.held = -1, commandBuffer{}
 }
 
-// take returns the data that is ready to be sent and the number of keys copied so far. spare becomes the next buffer.
-func (st *slotStream) take(spare []byte) (text []byte, keys int64) {
+// take returns the data that is ready to be sent and the number of keys copied so far. The stream reuses spareBuf for
+// later data.
+func (st *slotStream) take(spareBuf []byte) (text []byte, keys int64) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	text, st.ready.text, st.backlog = st.ready.text, spare[:0], 0
+	text, st.ready.text, st.backlog = st.ready.text, spareBuf[:0], 0
 	return text, st.keys
 }
 
@@ -103,10 +104,10 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 		st.held.selectDB(db)
 		st.held.append(argv...)
 	case st.copied.Has(slot):
-		before := len(st.ready.text)
+		prevLen := len(st.ready.text)
 		st.ready.selectDB(db)
 		st.ready.append(argv...)
-		st.backlog += len(st.ready.text) - before
+		st.backlog += len(st.ready.text) - prevLen
 	default:
 		return
 	}
@@ -116,8 +117,8 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 	}
 }
 
-// writtenSlot returns the slot to which a propagated command writes, or -1. A write command without key arguments
-// either is propagated as commands with keys, or cancels the migration (see exportJob.Emptied).
+// writtenSlot returns the slot to which a propagated command writes, or -1. Write commands without key arguments can be
+// ignored: each of them either is propagated as commands with keys, or cancels the migration (see exportJob.Flushed).
 func (st *slotStream) writtenSlot(argv [][]byte) int {
 	row := st.commands.Lookup(argv[0])
 	if row == nil { // renamed commands are propagated under their original names
@@ -175,12 +176,12 @@ var (
 
 // restoreCommand returns the RESTORE command that recreates a key, including its expiry and its LRU or LFU data.
 func (st *slotStream) restoreCommand(w *keyspace.Worker, a *arena.Arena, e entry.Entry) [][]byte {
-	until := int64(0)
+	expireAt := int64(0)
 	if ms, ok := e.Expiry(); ok {
-		until = max(ms, 1) // 0 would mean no expiry
+		expireAt = max(ms, 1) // 0 would mean no expiry
 	}
 	payload := snapshot.Dump(a, e, rdb.WriteOptions{Compress: st.cfg.Rdbcompression})
-	argv := append(make([][]byte, 0, 7), restoreWord, e.Key(), num.AppendInt(nil, until), payload, absttlWord)
+	argv := append(make([][]byte, 0, 7), restoreWord, e.Key(), num.AppendInt(nil, expireAt), payload, absttlWord)
 	switch policy := st.cfg.MaxmemoryPolicy; {
 	case policy&config.EvictLFU != 0:
 		argv = append(argv, []byte("FREQ"), num.AppendInt(nil, int64(w.Frequency(e))))

@@ -14,16 +14,18 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// importSession runs a task on its target. It is the engine.Importer of the client session over which the source sends
-// the keys. It is also a keyspace.Listener, in order to detect changes to the imported keys by other clients.
+// importSession runs a slot migration on the target node. It is the engine.Importer of the client session over which
+// the source sends the keys. It also implements keyspace.Listener, to detect when other clients change the imported
+// keys.
 //
-// It is used either with the gate held exclusively, or inside the gate on the session's event loop.
+// It is used either with the gate (the global big-reader lock) held exclusively, or on the session's event loop with
+// the gate held in shared mode.
 type importSession struct {
-	manager *Manager
-	task    *task
-	session *engine.Session
-	broken  atomic.Bool // the imported keys differ from the source's; any worker may set it
-	paused  int64       // cluster.State.Now when PAUSED was received, or 0
+	manager  *Manager
+	task     *task
+	session  *engine.Session
+	broken   atomic.Bool // the imported keys differ from the source's; any worker may set it
+	pausedAt int64       // the cluster time (cluster.State.Now) at which the source reported its write pause, or 0
 }
 
 // importOf returns the import session for slot, or nil. The gate must be held exclusively.
@@ -46,13 +48,13 @@ func (imp *importSession) Failed() { imp.broken.Store(true) }
 
 // Leave implements engine.Importer.
 func (imp *importSession) Leave() {
-	if imp.task.committed { // the slots have been accepted, so claim ends the import
+	if imp.task.committed { // this node has committed to taking the slots, so the claim method will end the import
 		return
 	}
 	imp.manager.mu.Lock()
-	known := imp.task.phase >= phaseSucceeded // the task already has a result
+	hasResult := imp.task.phase >= phaseSucceeded // the task already has a result
 	imp.manager.mu.Unlock()
-	if !known {
+	if !hasResult {
 		imp.manager.setPhase(imp.task, phaseFailed, "Connection lost to source. Run CLUSTER GETSLOTMIGRATIONS there "+
 			"for details.")
 	}
@@ -61,8 +63,8 @@ func (imp *importSession) Leave() {
 	})
 }
 
-// handleBring implements CLUSTER SYNCSLOTS BRING task source range... The client is the source, and its session becomes
-// an import session.
+// handleBring implements CLUSTER SYNCSLOTS BRING task source range..., which starts an import. The sender is the
+// source, and its session becomes an import session.
 func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	ranges, ok := parseRanges(c, 5)
 	if !ok {
@@ -87,9 +89,9 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 		}
 	}
 	var err error
-	me := ""
+	selfID := ""
 	m.member.Node.Apply(c.W, func(state *cluster.State) {
-		me, err = state.Self.ID, state.BeginImport(&slots, source)
+		selfID, err = state.Self.ID, state.BeginImport(&slots, source)
 	})
 	switch {
 	case err != nil:
@@ -100,7 +102,7 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 		return
 	}
 	if t == nil {
-		t = m.add(&task{id: id, ranges: ranges, source: source, target: me})
+		t = m.add(&task{id: id, ranges: ranges, source: source, target: selfID})
 	}
 	m.setPhase(t, phaseSnapshot, "")
 	imp := &importSession{manager: m, task: t, session: s}
@@ -170,25 +172,25 @@ func checkedImport(s *engine.Session, c *command.Ctx) *importSession {
 func (m *Manager) awaitKeysOnReplicas(timeout time.Duration) (int, error) {
 	ctx, cancel := context.WithTimeoutCause(m.ctx, timeout, errReplicaLagging)
 	defer cancel()
-	return m.awaitReplicas(ctx, func(acked, missing, failed int) bool {
-		return missing == 0 && (acked != 0 || failed == 0)
+	return m.awaitReplicas(ctx, func(numAcked, numMissing, numFailed int) bool {
+		return numMissing == 0 && (numAcked != 0 || numFailed == 0)
 	})
 }
 
-// handleSecure implements CLUSTER SYNCSLOTS SECURE task source. Because the source is about to delete its copy, the
-// reply waits until the replicas have the imported keys. It also waits, up to a timeout, for the append-only file to be
-// synced.
+// handleSecure implements CLUSTER SYNCSLOTS SECURE task source, which asks the target to make the imported keys
+// durable. Because the source is about to delete its copy, the reply waits until this node's replicas have the keys. It
+// also waits, up to a timeout, for the append-only file to be synced.
 func (m *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
 	imp := checkedImport(s, c)
 	if imp == nil {
 		return
 	}
-	syncs := m.Cfg.Appendfsync != config.FsyncNo
+	waitForFsync := m.Cfg.Appendfsync != config.FsyncNo
 	s.Loop.DeferReplyFunc(c, func() []byte {
 		if _, err := m.awaitKeysOnReplicas(replicaTimeout); err != nil {
 			return imp.refuse(err)
 		}
-		if syncs {
+		if waitForFsync {
 			ctx, cancel := context.WithTimeout(m.ctx, replicaTimeout)
 			defer cancel()
 			_ = m.replicas.Await(ctx, m.replicas.OnDisk) // as with other writes, a slow disk does not cause a failure
@@ -198,24 +200,25 @@ func (m *Manager) handleSecure(s *engine.Session, c *command.Ctx) {
 }
 
 // refuse records why the import has failed and returns the error reply.
-func (imp *importSession) refuse(why error) []byte {
-	imp.manager.endTask(imp.task, why)
+func (imp *importSession) refuse(reason error) []byte {
+	imp.manager.endTask(imp.task, reason)
 	reply := resp.Writer{Proto: 2}
-	reply.Error("ERR " + why.Error())
+	reply.Error("ERR " + reason.Error())
 	return reply.Buf
 }
 
-// handlePaused implements CLUSTER SYNCSLOTS PAUSED task source.
+// handlePaused implements CLUSTER SYNCSLOTS PAUSED task source, which reports that the source has paused writes to the
+// slots.
 func (m *Manager) handlePaused(s *engine.Session, c *command.Ctx) {
 	if imp := checkedImport(s, c); imp != nil {
-		m.member.Node.Read(func(state *cluster.State) { imp.paused = state.Now })
+		m.member.Node.Read(func(state *cluster.State) { imp.pausedAt = state.Now })
 		c.OK()
 	}
 }
 
-// handleTake implements CLUSTER SYNCSLOTS TAKE task epoch, which the source sends after it has paused writes and sent
-// all keys. The reply is the epoch under which this node owns the slots. An error reply guarantees that this node will
-// not take the slots.
+// handleTake implements CLUSTER SYNCSLOTS TAKE task epoch, which asks this node to take ownership of the slots. The
+// source sends it after pausing writes and sending all keys. The reply is the epoch under which this node owns the
+// slots. An error reply guarantees that this node will not take the slots.
 func (m *Manager) handleTake(s *engine.Session, c *command.Ctx) {
 	imp := checkedImport(s, c)
 	if imp == nil {
@@ -241,13 +244,13 @@ func (m *Manager) handleTake(s *engine.Session, c *command.Ctx) {
 // accept commits this node to taking the slots and informs its replicas. The gate is held exclusively.
 func (imp *importSession) accept(state *cluster.State, epoch uint64) error {
 	m, t := imp.manager, imp.task
-	if imp.session.IsClosed() { // the source may already have learned that it still owns the slots
+	if imp.session.IsClosed() { // the source may already have been told that it still owns the slots
 		return failureReason("Connection lost to source")
 	}
 	if imp.broken.Load() {
 		return errBroken
 	}
-	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, imp.paused); err != nil {
+	if err := state.AcceptImport(t.id, &t.slots, t.source, epoch, imp.pausedAt); err != nil {
 		return err
 	}
 	m.update(func() { t.committed = true })
@@ -263,10 +266,10 @@ func (imp *importSession) claim(replicas int) []byte {
 	var err error
 	for epoch == 0 && err == nil {
 		ctx, cancel := context.WithTimeout(m.ctx, time.Second)
-		_, late := m.awaitReplicas(ctx, func(acked, _, _ int) bool { return acked >= replicas })
+		_, waitErr := m.awaitReplicas(ctx, func(numAcked, _, _ int) bool { return numAcked >= replicas })
 		cancel()
 		err = m.apply(func(s *cluster.State) (err error) {
-			epoch, err = s.ClaimImport(t.id, late == nil)
+			epoch, err = s.ClaimImport(t.id, waitErr == nil)
 			return err
 		})
 		if epoch == 0 && err == nil {
@@ -279,8 +282,8 @@ func (imp *importSession) claim(replicas int) []byte {
 	_ = m.exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Apply(w, func(s *cluster.State) { s.FinishImport(t.id) })
 		m.removeImport(imp)
-		// Disconnect instead of replying. An error reply would wrongly guarantee that this node's successor will not
-		// take the slots.
+		// Disconnect instead of replying. An error reply would guarantee that the slots will not be taken, but the
+		// replica that replaces this node may still take them.
 		if err != nil {
 			m.endTask(t, errDemoted)
 			imp.session.KillAsync(w, err)
@@ -301,29 +304,30 @@ func (m *Manager) removeImport(imp *importSession) {
 	}
 }
 
-// abortImport ends the import session of the task id, unless its slots have already been accepted. w must hold the gate
-// exclusively.
-func (m *Manager) abortImport(w *keyspace.Worker, id string, why error) {
+// abortImport ends the import session of the task with the given ID, unless this node has already committed to taking
+// its slots. w must hold the gate exclusively.
+func (m *Manager) abortImport(w *keyspace.Worker, id string, reason error) {
 	for _, imp := range slices.Clone(m.imports) {
 		if imp.task.id == id && !imp.task.committed {
-			m.endTask(imp.task, why)
-			imp.session.KillAsync(w, why)
+			m.endTask(imp.task, reason)
+			imp.session.KillAsync(w, reason)
 		}
 	}
 }
 
-// afterStall aborts imports that were in their cutover during a process stall. The clock may have missed the stall, so
-// the target cannot determine whether TAKE arrives too late. w holds the gate exclusively.
+// afterStall is called after a process stall, and aborts the imports that were in their cutover. The clock may not have
+// advanced during the stall, so this node cannot tell whether the source's TAKE request has timed out. w holds the gate
+// exclusively.
 func (m *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
 	for _, imp := range slices.Clone(m.imports) {
-		if imp.paused != 0 {
+		if imp.pausedAt != 0 {
 			m.abortImport(w, imp.task.id, failureReason("The target's process was paused during the cutover"))
 		}
 	}
 }
 
-// handleEnded implements CLUSTER SYNCSLOTS ENDED export shard, with which a source queries the outcome of an in-doubt
-// export. The reply is a cluster.Outcome.
+// handleEnded implements CLUSTER SYNCSLOTS ENDED export shard, with which a source asks for the outcome of an
+// interrupted cutover. The reply is a cluster.Outcome.
 func (m *Manager) handleEnded(s *engine.Session, c *command.Ctx) {
 	export, err := cluster.ParseExport(string(c.Args[3]))
 	if err != nil {
@@ -393,7 +397,7 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 	}
 }
 
-// requestSlots sends SEND to the source of t and waits until the migration has succeeded or failed.
+// requestSlots asks the source of t to export the slots (SEND), and waits until the migration has succeeded or failed.
 func (m *Manager) requestSlots(t *task) {
 	m.setPhase(t, phaseConnecting, "")
 	l, err := m.dial(m.ctx, t.source, "source")
@@ -407,7 +411,7 @@ func (m *Manager) requestSlots(t *task) {
 	}
 	m.mu.Lock()
 	t.requestPending = false
-	accepted := t.committed // if so, claim ends the task
+	accepted := t.committed // if so, the claim method ends the task
 	m.mu.Unlock()
 	if err != nil && !accepted {
 		m.endTask(t, withCompatibilityHint(err))
@@ -415,34 +419,34 @@ func (m *Manager) requestSlots(t *task) {
 }
 
 // sourceAvailable reports whether the source of t can still send its slots.
-func (m *Manager) sourceAvailable(t *task) (yes bool) {
+func (m *Manager) sourceAvailable(t *task) (ok bool) {
 	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Read(func(s *cluster.State) {
-			yes = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
+			ok = s.CheckMigration(&t.slots, t.source, t.target) == nil && !s.Node(t.source).Is(cluster.Fail)
 		})
 	})
-	return yes
+	return ok
 }
 
 // refreshSource sets the source of t to the current owner of its slots, which may have changed in a failover. It
 // returns an error if the slots can no longer be imported.
-func (m *Manager) refreshSource(t *task) (why error) {
+func (m *Manager) refreshSource(t *task) (reason error) {
 	_ = m.WithGate(func(*keyspace.Worker) { // fails only at shutdown
 		m.member.Node.Read(func(s *cluster.State) {
 			source, err := s.SourceOf(&t.slots)
 			switch {
 			case s.Self.Is(cluster.Replica):
-				why = errDemoted
+				reason = errDemoted
 			case err == nil:
 				m.mu.Lock()
 				t.source = source
 				m.mu.Unlock()
 			case !s.Down():
-				why = cancelReason("Cancelled due to slots configuration updated: " + err.Error())
+				reason = cancelReason("Cancelled due to slots configuration updated: " + err.Error())
 			}
 		})
 	})
-	return why
+	return reason
 }
 
 // retry restarts the tasks of CLUSTER MIGRATION IMPORT that failed at least a second ago.
@@ -460,8 +464,8 @@ func (m *Manager) retry(now time.Time) {
 	m.mu.Unlock()
 	for _, t := range list {
 		m.spawn(func() {
-			if why := m.refreshSource(t); why != nil {
-				m.endTask(t, why)
+			if reason := m.refreshSource(t); reason != nil {
+				m.endTask(t, reason)
 				return
 			}
 			m.requestSlots(t)

@@ -28,8 +28,8 @@ const (
 	phaseCanceled
 )
 
-// phaseNames holds the names of the phases in Redis and Valkey. Where source and target use different names, these are
-// the source's; see task.state.
+// phaseNames holds the names of the phases in Redis and Valkey. Some phases have other names on the target; see
+// task.state.
 var phaseNames = [...]struct{ redis, valkey string }{
 	phaseQueued:     {"none", "connecting"},
 	phaseConnecting: {"connecting", "connecting"},
@@ -56,8 +56,9 @@ func (t *task) state() (redis, valkey string) {
 	return phaseNames[t.phase].redis, phaseNames[t.phase].valkey
 }
 
-// task is this node's record of one migration, as source or as target. The identifying fields at the top are set at
-// creation, and Manager.mu guards the rest. committed is changed only while the gate is also held exclusively.
+// task is this node's record of one migration, as source or as target. The first group of fields is set at creation,
+// and Manager.mu guards the rest. Changing task.committed also requires holding the gate (the global big-reader lock)
+// exclusively.
 type task struct {
 	id             string
 	ranges         []cluster.Range
@@ -67,9 +68,11 @@ type task struct {
 	retryOnFailure bool   // created by CLUSTER MIGRATION IMPORT on this node, and therefore retried after a failure
 
 	phase phase
-	// The slots have been offered or accepted, so the task can no longer simply be canceled.
-	committed                        bool
-	requestPending                   bool   // SEND has been sent to the source, and its reply is outstanding
+	// committed is set once the source has asked the target to take ownership, or the target has agreed to. The task
+	// can then no longer be canceled in the normal way.
+	committed bool
+	// this node has asked the source to export the slots (SEND), and is waiting for the reply
+	requestPending                   bool
 	lastError                        string // the reason for the last failure
 	retries                          int
 	created, started, changed, ended int64 // Unix ms; 0 if not reached yet
@@ -109,6 +112,7 @@ func (m *Manager) update(f func()) {
 	f()
 }
 
+// finished reports whether the task has ended and will not be retried.
 func (t *task) finished() bool {
 	return t.phase >= phaseSucceeded && !(t.retryOnFailure && t.phase == phaseFailed)
 }
@@ -141,7 +145,7 @@ func (m *Manager) setPhase(t *task, p phase, problem string) {
 	}
 }
 
-// pruneTasks removes the oldest finished tasks beyond the configured limit. The caller must be inside the gate.
+// pruneTasks removes the oldest finished tasks beyond the configured limit. The caller must hold the gate.
 func (m *Manager) pruneTasks() {
 	limit, finished := m.Cfg.ClusterSlotMigrationMaxArchivedTasks, 0
 	if m.Cfg.Compatibility == config.ValkeyCompatible {
@@ -191,7 +195,8 @@ func (m *Manager) tasksInDisplayOrder() (list []*task) {
 	return list
 }
 
-// WriteInfo writes Redis's slot migration fields of CLUSTER INFO: the number of active tasks and the state of trimming.
+// WriteInfo writes the slot migration fields of Redis's CLUSTER INFO: the number of active tasks, and the progress of
+// deleting the keys of migrated slots (trimming).
 func (m *Manager) WriteInfo(i *infotext.Writer, s *cluster.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

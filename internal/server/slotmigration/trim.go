@@ -13,7 +13,8 @@ import (
 // trimStep is the number of keys deleted per lock acquisition.
 const trimStep = 64
 
-// trimStats holds the statistics of background trimming.
+// trimStats holds the statistics of trimming, which is the background deletion of keys in slots that this node does not
+// own.
 type trimStats struct {
 	started, completed, canceled atomic.Int64 // trims since startup; a trim is canceled if the node becomes a replica
 	keys, deleted                atomic.Int64 // total and deleted keys of the latest trim
@@ -42,7 +43,8 @@ func (s *trimStats) writeInfo(i *infotext.Writer) {
 	i.Num("cluster_slot_migration_stats_active_trim_cancelled", s.canceled.Load())
 }
 
-// trimStaleSlots deletes the keys of all stale slots, except slots that are being imported.
+// trimStaleSlots deletes the keys of all stale slots, which are slots that this node does not own but may hold keys
+// for. It skips slots that are being imported.
 func (m *Manager) trimStaleSlots() {
 	var list []int
 	keys := 0
@@ -85,9 +87,9 @@ func (m *Manager) trimSlot(slot int) bool {
 				more = !isReplica && m.Slots.Owner[slot] != m.Slots.Self
 				if more && !paused {
 					w.Now = m.Space.Now().UnixMilli()
-					before := w.Dirty
+					prevDirty := w.Dirty
 					cursor, more = m.Space.DB(i).EmptySlotStep(w, slot, cursor, trimStep)
-					m.trims.deleted.Add(int64(w.Dirty - before))
+					m.trims.deleted.Add(int64(w.Dirty - prevDirty))
 				}
 			})
 			if err == nil && paused && more { // data must not change during a client pause

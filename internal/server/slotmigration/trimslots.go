@@ -8,12 +8,12 @@ import (
 	"vermilion/internal/command"
 )
 
-// trimSlots implements TRIMSLOTS RANGES count start end ..., which deletes the keys of slots that have moved to another
-// node.
+// trimSlots implements "TRIMSLOTS RANGES count start end ...", which deletes the keys of slots that have moved to
+// another node.
 //
-// A Redis master propagates this command to its append-only file and replicas. In that case the keys are deleted
-// synchronously, because new keys for the same slots may follow. For ordinary clients, trimStaleSlots deletes the keys
-// in the background.
+// A Redis master propagates this command to its append-only file and replicas. When the command comes from such a file
+// or master, the keys are deleted synchronously, because new keys for the same slots may follow. When it comes from an
+// ordinary client, trimStaleSlots deletes the keys in the background.
 func (m *Manager) trimSlots(c *command.Ctx) {
 	if !c.Cfg.ClusterEnabled {
 		c.Error("ERR This instance has cluster support disabled")

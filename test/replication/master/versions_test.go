@@ -103,7 +103,7 @@ func TestDowngrade(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !strings.Contains(string(data), rdb.AuxLinks) {
+			if !strings.Contains(string(data), rdb.AuxIndexData) {
 				t.Error("the file has no links of vectors")
 			}
 			if err := os.WriteFile(filepath.Join(dir, "dump.rdb"), data, 0o600); err != nil {
