@@ -280,7 +280,7 @@ func TestPushdown(t *testing.T) {
 			ahead := plan(steps.Pushdown()).Rows(elem, docs)
 			hits := ahead.Hits()
 			if err := ahead.Err(); err != nil || len(hits) > test.maxDocs {
-				t.Errorf("%s: a part has %d documents, %v", test.args, len(hits), err)
+				t.Errorf("%s: pushdown kept %d documents, error %v", test.args, len(hits), err)
 			}
 			all.AddSkipped(ahead.Total() - len(hits))
 			together = append(together, hits...)
@@ -291,7 +291,7 @@ func TestPushdown(t *testing.T) {
 		}
 		if sorts := strings.Contains(test.args, "SORTBY") || test.maxDocs == 0; sorts && rows.Total() != living &&
 			!strings.Contains(test.args, "GROUPBY") {
-			t.Errorf("%s: %d documents count", test.args, rows.Total())
+			t.Errorf("%s: got total %d", test.args, rows.Total())
 		}
 	}
 }

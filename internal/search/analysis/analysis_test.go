@@ -37,7 +37,7 @@ func TestPhonetic(t *testing.T) {
 	} {
 		for word := range strings.FieldsSeq(words) {
 			if got := string(AppendPhonetic([]byte("x"), []byte(word))); got != "x"+want {
-				t.Errorf("%s sounds like %s, want %s", word, got[1:], want)
+				t.Errorf("phonetic code of %s = %s, want %s", word, got[1:], want)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func FuzzSound(f *testing.F) {
 	f.Add("accident")
 	f.Fuzz(func(t *testing.T, word string) {
 		if got := AppendPhonetic(nil, []byte(word)); len(got) > 4 {
-			t.Errorf("%q sounds like %s", word, got)
+			t.Errorf("phonetic code of %q = %s", word, got)
 		}
 	})
 }

@@ -127,7 +127,7 @@ func TestFlush(t *testing.T) {
 	old := c.file(0)
 	c.nodes[0].Flush(c.now)
 	if !Flushing(c.report()) {
-		t.Error("one of two masters was just flushed")
+		t.Error("Flushing = false after flushing one of two masters, want true")
 	}
 	c.want("a")
 	c.now = c.now.Add(voteLifetime + time.Second)

@@ -87,10 +87,10 @@ func TestBudgetSuspendsExpensiveSearches(t *testing.T) {
 		}
 		execution, o := Begin(ix, q), Options{SortBy: ByScore, Offset: c.offset, Limit: 10}
 		if done := execution.RunWithin(40*time.Microsecond, &o); done != want {
-			t.Errorf("%s is done within its budget: %v", text, done)
+			t.Errorf("%s: RunWithin = %v, want the opposite", text, done)
 		}
 		if found, _ := execution.Finish(&o); found.Total == 0 {
-			t.Errorf("%s finds nothing", text)
+			t.Errorf("%s: got no results", text)
 		}
 	}
 }

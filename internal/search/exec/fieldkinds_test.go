@@ -113,7 +113,7 @@ func TestHighlights(t *testing.T) {
 	q := &query.Or{Attributes: defaultAttrs(), Children: []query.Node{phoneticWord("run"), phoneticWord("smyth")}}
 	hits := find(t, ix, q, Options{SortBy: ByScore, Limit: 1, WithTerms: true}).Hits
 	if len(hits) != 1 {
-		t.Fatal("nothing was found")
+		t.Fatal("got no results")
 	}
 	got := ""
 	for _, w := range ix.Highlights(hits[0].Terms, nameField, "english", []byte(text)) {
@@ -152,10 +152,10 @@ func TestMalformedAndHugeValues(t *testing.T) {
 	}
 	one := &query.NumericRange{Attributes: defaultAttrs(), Field: numbersField, Min: 1, Max: 1}
 	if got := keysOf(t, ix, one); got != "0 1 2 3 4 5" {
-		t.Errorf("number 1 is in %s", got)
+		t.Errorf("search for number 1: got keys %s, want 0 1 2 3 4 5", got)
 	}
 	if got := keysOf(t, ix, shapeQuery("INTERSECTS", "POLYGON((0 0, 0 9, 9 9, 9 0))")); got != "3" {
-		t.Errorf("there are shapes in %s", got)
+		t.Errorf("shape search: got keys %s, want 3", got)
 	}
 }
 

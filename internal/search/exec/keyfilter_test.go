@@ -33,7 +33,7 @@ func TestKeyFilter(t *testing.T) {
 			} {
 				found := find(t, ix, q, o)
 				if found.Total != want {
-					t.Errorf("%s, %T: %d documents, not %d", algorithm, q, found.Total, want)
+					t.Errorf("%s, %T: got %d documents, want %d", algorithm, q, found.Total, want)
 				}
 				for _, hit := range found.Hits {
 					if !endsWith7(hit.Key) {

@@ -38,7 +38,7 @@ func TestMatcherAgreesWithSearch(t *testing.T) {
 		}
 	}
 	if n := len(found[0]); n == 0 || n == documents {
-		t.Errorf("%d vectors are near", n)
+		t.Errorf("got %d vectors within the radius, want some but not all", n)
 	}
 	for _, d := range docs {
 		if err := m.Load(d); err != nil {

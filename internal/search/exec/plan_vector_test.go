@@ -41,7 +41,7 @@ func TestDistancePrecision(t *testing.T) {
 		named.DistanceField = "d"
 		near := find(t, ix, &query.KNN{Attributes: named, K: 1, Vector: c.bytes(0)}, Options{Limit: 1, SortBy: -1})
 		if got := near.Hits[0].Distances[0].Value; got != c.distance {
-			t.Errorf("%s: the distance is %v, not %v", c.kind, got, c.distance)
+			t.Errorf("%s: got distance %v, want %v", c.kind, got, c.distance)
 		}
 		within := &query.VectorRange{Attributes: defaultAttrs(), Vector: c.bytes(0), Radius: c.radius}
 		if n := find(t, ix, within, Options{SortBy: -1}).Total; n != c.found {
@@ -122,7 +122,7 @@ func TestFilteredKNNWithHNSW(t *testing.T) {
 		}
 		slices.Sort(keys)
 		if !slices.Equal(keys, []string{"101", "103", "97", "99"}) {
-			t.Errorf("the nearest odd ones to 100 are %v", keys)
+			t.Errorf("nearest odd vectors to 100: got %v", keys)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func TestRestoreWhileDocumentsChange(t *testing.T) {
 	put(newModelDocument(r, "doc:80"))
 	ix.ExpungeDeletes()
 	if restored := ix.FinishRestore(); restored != 79 {
-		t.Errorf("%d documents were restored", restored)
+		t.Errorf("got %d restored documents", restored)
 	}
 	put(docs[81])
 	for range 2 {

@@ -178,7 +178,7 @@ func TestSegmentsWithoutTerms(t *testing.T) {
 		}
 	}
 	if r := find(t, ix, without, Options{SortBy: ByScore}); r.Total != searchedBufferDocs+1 {
-		t.Errorf("%d documents lack the word", r.Total)
+		t.Errorf("got %d documents without the word", r.Total)
 	}
 }
 

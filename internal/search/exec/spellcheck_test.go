@@ -36,7 +36,7 @@ func TestSpellcheck(t *testing.T) {
 	}
 	_, known = Spellcheck(ix, "red", nil, 1, nil)
 	if !known {
-		t.Error("red is not known")
+		t.Error("Spellcheck does not report red as indexed")
 	}
 
 	no := &query.Not{Attributes: defaultAttrs(), Child: &query.Fuzzy{Attributes: defaultAttrs(), Text: "wind", Distance: 1}}

@@ -171,7 +171,7 @@ func TestLongAndDeepExpressions(t *testing.T) {
 	}
 	parts := strings.Repeat("%s", 1100)
 	if got := evalString("format('" + parts + "'" + strings.Repeat(",'"+parts+"'", 1100) + ")"); got[0] != '-' {
-		t.Errorf("format made a text of %d bytes", len(got))
+		t.Errorf("format returned %d bytes", len(got))
 	}
 }
 

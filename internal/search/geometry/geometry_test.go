@@ -130,7 +130,7 @@ func TestAgainstCells(t *testing.T) {
 			t.Fatalf("%s within %s is %v", a, b, got)
 		}
 		if meet && !matches(t, "INTERSECTS", a, b, true) {
-			t.Fatalf("%s does not meet %s", a, b)
+			t.Fatalf("%s INTERSECTS %s = false, want true", a, b)
 		}
 	}
 }
@@ -162,7 +162,7 @@ func TestErrors(t *testing.T) {
 		t.Errorf("points without a comma: %v", err)
 	}
 	if _, err := AppendEncoded(nil, "POLYGON((1 1, 1 9, 1 5, 9 1, 1 1))", false); err == nil {
-		t.Error("a spike on a sphere is taken")
+		t.Error("a spherical polygon with a spike was accepted")
 	}
 	for _, good := range []string{
 		"POLYGON((-100 0, 0 0, 100 0, 0 40, -100 0))",

@@ -96,7 +96,7 @@ func TestLargeDocumentsAreReleased(t *testing.T) {
 	}
 	fill(loaded)
 	if restored := loaded.FinishRestore(); restored != 200 {
-		t.Fatalf("%d documents were restored", restored)
+		t.Fatalf("got %d restored documents", restored)
 	}
 	for name, ix := range map[string]*Index{"built": built, "loaded": loaded} {
 		full := ix.Stats().Bytes

@@ -41,7 +41,7 @@ func TestExpire(t *testing.T) {
 		slices.Sort(changed)
 		slices.Sort(want)
 		if !slices.Equal(changed, want) {
-			t.Fatalf("at %d: %v have lost fields, want %v", now, changed, want)
+			t.Fatalf("at %d: got expired fields in %v, want %v", now, changed, want)
 		}
 		if n := ix.NumDocs(); n != len(keyExpiry) {
 			t.Fatalf("at %d: %d documents, want %d", now, n, len(keyExpiry))

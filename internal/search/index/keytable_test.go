@@ -33,11 +33,11 @@ func TestKeyTable(t *testing.T) {
 	}
 	for key, id := range want {
 		if ix.ID([]byte(key)) != id || !ix.Delete([]byte(key)) {
-			t.Fatalf("key %s is lost", key)
+			t.Fatalf("key %s not found", key)
 		}
 	}
 	if empty := ix.keys.bytes(); empty > full/5 {
-		t.Errorf("of %d bytes %d are left without a key", full, empty)
+		t.Errorf("of %d bytes, %d remain after deleting all keys", full, empty)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestMaintainFlushesIdleBuffer(t *testing.T) {
 	}
 	for i := range largeBufferDocs {
 		if i == 10 && (isSealed(0) || isSealed(time.Hour)) {
-			t.Fatal("ten documents were flushed")
+			t.Fatal("a write buffer of only ten documents was flushed")
 		}
 		putText(t, ix, fmt.Sprint(i), strings.Repeat(fmt.Sprint(" w", i%50), 20))
 	}

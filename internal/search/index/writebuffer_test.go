@@ -110,7 +110,7 @@ func TestTokenDedupKeepsStatistics(t *testing.T) {
 			want = append(want, 3*i+1, 3*i+2)
 		}
 		if got := positionsOf(s, "+walk"); len(got) != 1 || got[0] != fmt.Sprintf("a%v", want) {
-			t.Errorf("the stem is in %v", got)
+			t.Errorf("got stem positions %v", got)
 		}
 		s.Release()
 		ix.Flush()

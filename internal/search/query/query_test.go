@@ -118,7 +118,7 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, dialect byte) {
 		o := Options{Dialect: int(dialect&3) + 1, Slop: -1, Params: maps.Clone(params)}
 		if explain(text, o) == "" {
-			t.Error("nothing was explained")
+			t.Error("got no explanation")
 		}
 	})
 }

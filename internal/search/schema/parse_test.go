@@ -65,7 +65,7 @@ func FuzzParse(f *testing.F) {
 		s, err := Parse(bytes.Fields([]byte(text)))
 		if err != nil {
 			if strings.ContainsAny(err.Error(), "\r\n") {
-				t.Errorf("%q: the error %q has lines", text, err)
+				t.Errorf("%q: error %q contains a line break", text, err)
 			}
 			return
 		}

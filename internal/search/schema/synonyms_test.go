@@ -35,7 +35,7 @@ func TestSynonymsAgainstMap(t *testing.T) {
 		t.Errorf("%d words with sum %x differ from the model's %d with %x", all.Len(), all.Fingerprint(), len(model), sum)
 	}
 	if !early.Equal(Synonyms{}.With("0", []string{"w0"})) || early.Equal(all) {
-		t.Error("an earlier version has changed")
+		t.Error("With modified an earlier Synonyms value")
 	}
 }
 
@@ -47,6 +47,6 @@ func TestSmallUpdateDoesNotCopyAllSynonyms(t *testing.T) {
 	before := Synonyms{}.With("numbers", words)
 	after := before.With("other", []string{"a"}).With("other", []string{"b"})
 	if reflect.ValueOf(after[0].groups).Pointer() != reflect.ValueOf(before[0].groups).Pointer() {
-		t.Error("the words were copied")
+		t.Error("With copied the first layer, want it shared")
 	}
 }

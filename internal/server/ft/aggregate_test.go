@@ -123,7 +123,7 @@ func TestHybridCursors(t *testing.T) {
 
 	want(t, c, "CONFIG SET search-index-cursor-limit 1", "OK")
 	if reply := doHybrid(c, line); !strings.Contains(reply.Str, "INDEX_CURSOR_LIMIT") {
-		t.Errorf("with room for one cursor the reply is %s", reply)
+		t.Errorf("with memory for one cursor: got %s", reply)
 	}
 	if info := flat(c.Do("FT.INFO", "i")); !strings.Contains(info, "global_total 0") {
 		t.Errorf("a cursor is left: %s", info)

@@ -25,7 +25,7 @@ func TestChineseWords(t *testing.T) {
 			found = append(found, key.Str)
 		}
 		if got := strings.Join(found, " "); got != want {
-			t.Errorf("%s finds %q, want %q", query, got, want)
+			t.Errorf("%s: got %q, want %q", query, got, want)
 		}
 	}
 	c.Want("ft.search idx 服务器|支持 inkeys 1 1 highlight",

@@ -291,7 +291,7 @@ func testInternalConnections(t *testing.T, shards []shard) {
 		}
 		one := servertest.NewClient(t, dialUnix(t, n.server.Socket))
 		if reply := one.Receive(); reply.Str != "ERR max number of clients reached" {
-			t.Errorf("one client too many: %s", reply)
+			t.Errorf("connection beyond the client limit: got %s", reply)
 		}
 	}
 }

@@ -46,11 +46,11 @@ func TestDebug(t *testing.T) {
 		want(t, c, step[0], step[1])
 	}
 	if left := c.Line("_FT.DEBUG TTL j").Int; left < 900000 || left > 1000000 {
-		t.Errorf("the index goes in %d seconds", left)
+		t.Errorf("the index expires in %d seconds", left)
 	}
 	want(t, c, "FT.CREATE k SCHEMA t TEXT", "OK")
 	want(t, c, "FT.CREATE k REPLACE TEMPORARY 1000000 SCHEMA t TEXT", "OK")
 	if left := c.Line("_FT.DEBUG TTL k").Int; left < 900000 {
-		t.Errorf("the index that became temporary goes in %d seconds", left)
+		t.Errorf("the index that became temporary expires in %d seconds", left)
 	}
 }

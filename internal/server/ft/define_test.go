@@ -58,7 +58,7 @@ func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 
 	wantOK(c, "acl setuser reader on nopass %R~* +@all|auth reader x")
 	if r := c.Line("ft.create c temporary 0 schema t text"); !strings.HasPrefix(r.Str, "NOPERM") {
-		t.Errorf("a user who may only read has created a temporary index: %s", r)
+		t.Errorf("a read-only user created a temporary index: %s", r)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestDocsExamples(t *testing.T) {
 	}
 	for len(wantEvents) >= 3 {
 		if got, want := flat(watcher.Receive()), strings.Join(wantEvents[:3], " "); got != want {
-			t.Errorf("the watcher hears %s, not %s", got, want)
+			t.Errorf("watcher: got event %s, want %s", got, want)
 		}
 		wantEvents = wantEvents[3:]
 	}

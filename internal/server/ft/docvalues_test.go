@@ -19,7 +19,7 @@ func TestRoundAsReply(t *testing.T) {
 	for _, f := range numbers {
 		want, _ := num.ParseFloat(expression.AppendNumber(nil, f))
 		if got := roundAsReply(f); math.Float64bits(got) != math.Float64bits(want) {
-			t.Fatalf("asShown(%v) = %v, want %v", f, got, want)
+			t.Fatalf("roundAsReply(%v) = %v, want %v", f, got, want)
 		}
 	}
 }

@@ -82,10 +82,10 @@ func TestCacheReachesSteadyState(t *testing.T) {
 				t.Fatal("nothing was evicted")
 			}
 			slices.Sort(sizes)
-			minArgs, steady := sizes[0], sizes[len(sizes)/2]
-			t.Logf("keys: least %d, median %d, most %d", minArgs, steady, sizes[len(sizes)-1])
-			if minArgs < steady/2 || steady < capacity/3000 {
-				t.Errorf("the cache has %d keys, and at times %d", steady, minArgs)
+			minKeys, steady := sizes[0], sizes[len(sizes)/2]
+			t.Logf("keys: min %d, median %d, max %d", minKeys, steady, sizes[len(sizes)-1])
+			if minKeys < steady/2 || steady < capacity/3000 {
+				t.Errorf("unsteady cache size: median %d keys, minimum %d", steady, minKeys)
 			}
 
 			c.Want(fmt.Sprint("CONFIG SET maxmemory ", empty+capacity/2), "OK")

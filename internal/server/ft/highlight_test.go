@@ -57,7 +57,7 @@ func TestSynonyms(t *testing.T) {
 			c.Do(append([]string{"FT.SYNUPDATE"}, strings.Fields(test.update)...)...)
 		}
 		if got := found(c, "idx", test.query); got != test.want {
-			t.Errorf("after %q %s finds %q, want %q", test.update, test.query, got, test.want)
+			t.Errorf("after %q, %s: got %q, want %q", test.update, test.query, got, test.want)
 		}
 	}
 	before := fmt.Sprint(c.Do("FT.SYNDUMP", "idx"))
@@ -66,7 +66,7 @@ func TestSynonyms(t *testing.T) {
 		t.Errorf("synonyms were %s, and after a restart %s", before, after)
 	}
 	if got := found(c, "idx", "vehicle"); got != "d:1 d:2" {
-		t.Errorf("after a restart vehicle finds %q", got)
+		t.Errorf("search for vehicle after a restart: got %q", got)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestHybrid(t *testing.T) {
 	long := strings.Repeat("red|", 100_000) + "red" // takes longer than one millisecond
 	timedOut := c.Do("FT.HYBRID", "idx", "SEARCH", long, "VSIM", "@v", "$q", "TIMEOUT", "1", "PARAMS", "2", "q", vector(1, 0))
 	if !strings.Contains(timedOut.String(), "Timeout limit was reached (SEARCH)") {
-		t.Errorf("a search that takes long: %s", timedOut)
+		t.Errorf("slow search: got %s, want a timeout warning", timedOut)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestInfoOfVectors(t *testing.T) {
 		t.Errorf("FT.INFO: %s, want %s", info, compressed)
 	}
 	if info := flat(c.Do("FT.INFO", "idx")); !strings.Contains(info, "gc_stats bytes_collected 0 total_ms_run 0") {
-		t.Errorf("FT.INFO: %s, want figures of a garbage collection", info)
+		t.Errorf("FT.INFO: got %s, want garbage collection statistics", info)
 	}
 	c.Do("HSET", "d", "v", vector(1, 0))
 	for field, want := range map[string]string{"number_of_indexes": "1", "total_num_docs_in_indexes": "1"} {

@@ -35,7 +35,7 @@ func TestLegacyDocumentCommands(t *testing.T) {
 			found(c, "i", "one")
 		}
 		if got := c.Line(step.line).String(); got != step.want {
-			t.Errorf("%s: %s, not %s", step.line, got, step.want)
+			t.Errorf("%s: got %s, want %s", step.line, got, step.want)
 		}
 	}
 }

@@ -69,10 +69,10 @@ func TestCostlyWatchEnds(t *testing.T) {
 	cheap.Do("FT.WATCH", "i", "w7")
 	c.Do("HSET", "d", "t", numbered(1000, "w#"))
 	if got := event(costly); got != "unwatch The query takes too much work to be compared with each change" {
-		t.Errorf("the costly watch tells %s", got)
+		t.Errorf("costly watch: got event %s, want unwatch", got)
 	}
 	if got := event(cheap); got != "match d" {
-		t.Errorf("the cheap watch tells %s", got)
+		t.Errorf("cheap watch: got event %s, want match d", got)
 	}
 	c.Do("DEL", "d")
 	if again := costly.Do("FT.WATCH", "i", query); again.Type == resp.TypeError || again.Str == name {

@@ -122,7 +122,7 @@ func TestPanicEndsCursor(t *testing.T) {
 		t.Fatal(got)
 	}
 	if got := infoOf(c, "i", "cursor_stats"); !strings.Contains(got, "global_total :0") {
-		t.Errorf("the cursor is still there: %s", got)
+		t.Errorf("the cursor still exists: %s", got)
 	}
 }
 

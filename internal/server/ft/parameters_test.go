@@ -40,7 +40,7 @@ func TestParameters(t *testing.T) {
 		want(t, c, step.line, step.want)
 	}
 	if all := c.Do("FT.CONFIG", "GET", "*"); len(all.Elems) < 40 {
-		t.Errorf("FT.CONFIG knows %d parameters", len(all.Elems))
+		t.Errorf("FT.CONFIG returned %d parameters", len(all.Elems))
 	}
 }
 
@@ -68,7 +68,7 @@ func TestOnOOMPolicy(t *testing.T) {
 		"search_coord_total_query_warnings_oom": "2", "search_coord_total_query_errors_oom": "2",
 	} {
 		if got := c.InfoField(name); got != want {
-			t.Errorf("%s is %q, not %q", name, got, want)
+			t.Errorf("%s = %q, want %q", name, got, want)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestInfoSections(t *testing.T) {
 		"search_gc_bytes_collected": "0",
 	} {
 		if got := c.InfoField(name); got != want {
-			t.Errorf("%s is %q, not %q", name, got, want)
+			t.Errorf("%s = %q, want %q", name, got, want)
 		}
 	}
 }
@@ -177,7 +177,7 @@ func TestExpandedNumbers(t *testing.T) {
 	} {
 		r := c.Do(command...).String()
 		if !strings.Contains(r, ",2.25") || command[0] == "FT.AGGREGATE" && !strings.Contains(r, `"four" => :9`) {
-			t.Errorf("%s replies %s", command[0], r)
+			t.Errorf("%s: got %s", command[0], r)
 		}
 	}
 }

@@ -102,10 +102,10 @@ func TestGraphSurvivesReload(t *testing.T) {
 	for turn := 1; turn <= 2; turn++ {
 		c.Want("debug reload", "OK")
 		if after := nearest(c, "i"); !slices.Equal(after, before) {
-			t.Errorf("reload %d: %d of %d nearest vectors are others", turn, missed(before, after), len(before))
+			t.Errorf("reload %d: %d of %d nearest neighbors differ", turn, missed(before, after), len(before))
 		}
 		if n := restoredVectors(c); n != turn*numVectors {
-			t.Errorf("reload %d: %d vectors have their links from the file, not %d", turn, n, turn*numVectors)
+			t.Errorf("reload %d: restored the links of %d vectors, want %d", turn, n, turn*numVectors)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
 	}
 	if n := c.InfoField("search_documents_indexed_by_file"); n != "997" {
-		t.Errorf("%s documents have their words from the file", n)
+		t.Errorf("got %s documents restored from persisted segments", n)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestGraphWithChangedVectors(t *testing.T) {
 	// of vectors that were replaced or deleted after it ended.
 	changedLater := third - third/2 + deleted
 	if n := restoredVectors(c); n < third || n > numVectors-changedLater {
-		t.Errorf("%d of %d vectors have their links from the file", n, numVectors)
+		t.Errorf("restored the links of %d of %d vectors", n, numVectors)
 	}
 }
 
@@ -199,9 +199,9 @@ func TestCorruptGraph(t *testing.T) {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))
 	}
 	if n := restoredVectors(c); n >= numVectors {
-		t.Errorf("%d vectors have their links from a damaged file", n)
+		t.Errorf("restored the links of %d vectors from a corrupt file", n)
 	}
 	if n := len(strings.Fields(found(c, "i", "*"))); n != numVectors {
-		t.Errorf("%d documents are there", n)
+		t.Errorf("got %d documents, want all", n)
 	}
 }

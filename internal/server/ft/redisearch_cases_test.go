@@ -140,7 +140,7 @@ func TestPrefixExpansionLimit(t *testing.T) {
 		for _, command := range []string{"FT.SEARCH", "FT.AGGREGATE"} {
 			reply := c.Do(command, "i", query)
 			if got := flat(reply.Elems[len(reply.Elems)-1]); got != warning {
-				t.Errorf("%s %s: the warning is %q, not %q", command, query, got, warning)
+				t.Errorf("%s %s: got warning %q, want %q", command, query, got, warning)
 			}
 		}
 	}

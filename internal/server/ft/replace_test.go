@@ -96,7 +96,7 @@ func TestCommandsWhileReplaced(t *testing.T) {
 			}
 			awaitReplaced(c, "i")
 			if got := found(c, "i", test.query); got != test.want {
-				t.Errorf("%s finds %q, not %q", test.query, got, test.want)
+				t.Errorf("%s: got %q, want %q", test.query, got, test.want)
 			}
 		})
 	}
@@ -188,7 +188,7 @@ func TestReplaceSurvivesCrash(t *testing.T) {
 // memory is freed.
 func TestReplaceWithoutMemory(t *testing.T) {
 	if race.Enabled {
-		t.Skip("the data is in Go's heap then, and what tests before have left there counts")
+		t.Skip("race builds keep data on the Go heap, where garbage from earlier tests counts as used memory")
 	}
 	const keys = 4000
 	c := startSmall(t)

@@ -36,7 +36,7 @@ func found(c *servertest.Client, index, query string) string {
 	}
 	slices.Sort(keys)
 	if n := int(r.Elems[0].Int); n != len(keys) {
-		c.T.Errorf("%s %s: %d documents are said to match %v", index, query, n, keys)
+		c.T.Errorf("%s %s: got total %d with matches %v", index, query, n, keys)
 	}
 	return strings.Join(keys, " ")
 }
@@ -74,7 +74,7 @@ func TestIndexFollowsData(t *testing.T) {
 			}
 		}
 		if got := found(c, "i", test.query); got != test.want {
-			t.Errorf("%s: %s finds %q, not %q", test.script, test.query, got, test.want)
+			t.Errorf("%s: %s: got %q, want %q", test.script, test.query, got, test.want)
 		}
 	}
 	c.Want("flushall", "OK")
@@ -286,7 +286,7 @@ func TestProfileAggregate(t *testing.T) {
 		for _, step := range shard[len(shard)-1].Elems {
 			entries := step.Elems // Type, name, Time, time, Results processed, count
 			if took, err := strconv.ParseFloat(entries[3].Str, 64); err != nil || took < 0 {
-				t.Errorf("%s: %s took %q", test.steps, entries[1].Str, entries[3].Str)
+				t.Errorf("%s: step %s has invalid time %q", test.steps, entries[1].Str, entries[3].Str)
 			}
 			steps = append(steps, fmt.Sprint(entries[1].Str, " ", entries[5].Int))
 		}
@@ -344,7 +344,7 @@ func TestIntegerVectorInJSON(t *testing.T) {
 // A backfill stops if indexing all keys would exceed maxmemory.
 func TestIndexWithoutMemory(t *testing.T) {
 	if race.Enabled {
-		t.Skip("the data is in Go's heap then, and what tests before have left there counts")
+		t.Skip("race builds keep data on the Go heap, where garbage from earlier tests counts as used memory")
 	}
 	const keys = 4000
 	c := startSmall(t)
@@ -416,7 +416,7 @@ func TestSearchesWithConcurrentWriters(t *testing.T) {
 	}
 	slices.Sort(want)
 	if got := found(c, "i", "@n:[100 300]"); got != strings.Join(want, " ") {
-		t.Errorf("found %s, not %s", got, want)
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

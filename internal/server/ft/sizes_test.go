@@ -25,7 +25,7 @@ func TestDefinitionsAreCounted(t *testing.T) {
 		before := ft.CountedMemory(ts.Engine)
 		c.Want(strings.Replace(line, "LONG", strings.Repeat("x", size), 1), "OK")
 		if grown := ft.CountedMemory(ts.Engine) - before; grown < size || grown > 10*size {
-			t.Errorf("%.50s with %d bytes counts %d", line, size, grown)
+			t.Errorf("%.50s with %d bytes: counted memory grew by %d", line, size, grown)
 		}
 		c.Want("FT.DROPINDEX i", "OK")
 		if left := ft.CountedMemory(ts.Engine) - empty; left != 0 {
@@ -58,7 +58,7 @@ func TestCursorsShareOneLimit(t *testing.T) {
 		t.Fatalf("a fourth cursor: %.100s", got)
 	}
 	if counted := ft.CountedMemory(ts.Engine) - before; counted < 30e6 {
-		t.Errorf("three cursors count %d bytes", counted)
+		t.Errorf("three cursors account for %d bytes", counted)
 	}
 	if got := c.Line(fmt.Sprint("FT.CURSOR READ i ", ids[1])); got.IsError() {
 		t.Errorf("an older cursor: %s", got)
@@ -88,6 +88,6 @@ func TestCursorCountsItsHits(t *testing.T) {
 	before := ft.CountedMemory(ts.Engine)
 	c.Line("FT.AGGREGATE i * WITHCURSOR COUNT 1")
 	if counted := ft.CountedMemory(ts.Engine) - before; counted < 100*100 {
-		t.Errorf("the cursor counts %d bytes", counted)
+		t.Errorf("the cursor accounts for %d bytes", counted)
 	}
 }

@@ -26,7 +26,7 @@ func TestTimeoutPolicy(t *testing.T) {
 		t.Errorf("found %v, error %v", found, err)
 	}
 	if q.counters.timeoutErrors.Load() != 1 || q.counters.timeoutWarnings.Load() != 1 {
-		t.Error("both are to be counted")
+		t.Error("want one timeout error and one timeout warning in the counters")
 	}
 }
 

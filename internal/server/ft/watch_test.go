@@ -18,7 +18,7 @@ func event(c *servertest.Client) string {
 	c.T.Helper()
 	v := c.Receive()
 	if len(v.Elems) != 3 {
-		c.T.Fatalf("%s is no message", v)
+		c.T.Fatalf("got %s, want a three-element event", v)
 	}
 	return v.Elems[0].Str + " " + v.Elems[2].Str
 }
@@ -77,7 +77,7 @@ func TestWatch(t *testing.T) {
 			test.want = strings.TrimPrefix(test.want+","+dropped, ",")
 		}
 		if got := strings.Join(eventsUntilEnd(watcher), ","); got != test.want {
-			t.Errorf("%s: %s tells %s, not %s", test.query, test.script, got, test.want)
+			t.Errorf("%s: %s: got events %s, want %s", test.query, test.script, got, test.want)
 		}
 		watcher.Conn.Close()
 	}
@@ -106,7 +106,7 @@ func TestWatchVectorRange(t *testing.T) {
 	}
 	c.Want("ft.dropindex i", "OK")
 	if got := strings.Join(eventsUntilEnd(watcher), ","); got != "match d,unmatch d,unwatch The index was dropped" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got unexpected events %s", got)
 	}
 }
 
@@ -142,7 +142,7 @@ func TestWatchSubscriptionLifecycle(t *testing.T) {
 	}
 	c.Want("client kill type pubsub", "1")
 	if !watcher.Closed() {
-		t.Error("it goes on")
+		t.Error("the watcher's connection is still open, want it closed")
 	}
 }
 
@@ -160,11 +160,11 @@ func TestWatchACL(t *testing.T) {
 	c.Want("acl setuser u %R~e:*", "OK") // the user may still read d:*
 	c.Want("hset d:1 t fox", "1")
 	if got := event(watcher); got != "match d:1" {
-		t.Errorf("heard %s", got)
+		t.Errorf("got unexpected events %s", got)
 	}
 	c.Want("acl setuser u resetkeys %R~e:*", "OK")
 	if !watcher.Closed() {
-		t.Error("it goes on")
+		t.Error("the watcher's connection is still open, want it closed")
 	}
 }
 
@@ -232,7 +232,7 @@ func TestWatchWithConcurrentWriters(t *testing.T) {
 	for i := range last {
 		for key, word := range last[i] {
 			if strings.Contains(matching, key+" ") != (word == "match") {
-				t.Errorf("watcher %d: %s %s is not so", i, word, key)
+				t.Errorf("watcher %d: last event %s %s disagrees with the search result", i, word, key)
 			}
 		}
 	}

@@ -166,7 +166,7 @@ func TestCoverageRepeatsInvalidResults(t *testing.T) {
 	r := report{flags: reportMaster | reportAnswered | reportInvalid, covered: allSlots}
 	c.evaluate([]partialResult{{node: "a", report: r}})
 	if c.complete() || !c.scopeFor("a").blockMigrate || c.scopeFor("b").blockMigrate {
-		t.Errorf("complete: %v; to hold: %v", c.complete(), slices.Collect(maps.Keys(c.blockMigrate)))
+		t.Errorf("complete = %v, nodes that must block MIGRATE = %v", c.complete(), slices.Collect(maps.Keys(c.blockMigrate)))
 	}
 }
 
