@@ -10,7 +10,7 @@ import (
 
 const (
 	clockMask  = 1<<24 - 1
-	lfuInitial = 5 // the counter of a new key, so that it is not evicted before its next access
+	lfuInitial = 5 // initial counter of a new key, so that the key is not evicted before it can be accessed again
 )
 
 func lruClock(nowMs int64) uint32 { return uint32(nowMs/1000) & clockMask }
@@ -71,7 +71,8 @@ func (w *Worker) incrementCounter(c uint32) uint32 {
 // Frequency returns the LFU counter of an entry, for OBJECT FREQ.
 func (w *Worker) Frequency(e entry.Entry) int { return int(w.s.decayedCounter(w.Now, e)) }
 
-// IdleSeconds returns the time since an entry's last access under an LRU policy, for OBJECT IDLETIME.
+// IdleSeconds returns the time since an entry's last access, for OBJECT IDLETIME. It is meaningful only under an LRU
+// policy.
 func (w *Worker) IdleSeconds(e entry.Entry) int64 {
 	return IdleSeconds(w.Now, e.Clock())
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Scope lists the databases and keys that the ACL check of one command covered. In the invariants build, a worker with
-// a scope panics when it accesses any other database or key, because the handler then interprets its arguments
-// differently from the check. Other builds never create a Scope.
+// Scope lists the databases and keys that the ACL check of one command covered. In builds with the invariants tag, a
+// worker that has a scope panics when it accesses any other database or key. Such an access means that the command's
+// handler and the ACL check interpret the arguments differently. Other builds never create a Scope.
 type Scope struct {
 	Command  string // for the panic message
 	AllDBs   bool
@@ -25,7 +25,7 @@ var scopeSeed = maphash.MakeSeed()
 
 // Reset empties the scope for another command.
 func (s *Scope) Reset(command string) {
-	const keep = 64 // clearing a map takes time in proportion to the largest size that it has had
+	const keep = 64 // clearing a map takes time proportional to the largest size that it has had
 	if s.keys == nil || len(s.keys) > keep {
 		s.keys = map[uint64]bool{}
 	}
@@ -56,8 +56,8 @@ func (s *Scope) violation(what string) ScopeViolation {
 // Scope returns the worker's scope, or nil if its accesses are not checked.
 func (w *Worker) Scope() *Scope { return w.scope }
 
-// SetScope sets the worker's scope, and returns a function that restores the previous one. With a nil scope nothing is
-// checked, which is right for work that the server does for itself in the middle of a command.
+// SetScope sets the worker's scope, and returns a function that restores the previous one. A nil scope disables the
+// checks. Use it for the server's own work during a command, such as expiring keys.
 func (w *Worker) SetScope(scope *Scope) (restore func()) {
 	previous := w.scope
 	w.scope = scope
@@ -87,7 +87,8 @@ func (w *Worker) mustCoverKey(db *DB, k Key) {
 	panic(s.violation(fmt.Sprintf("the key %q", k.Name)))
 }
 
-// holderMustCoverKey is mustCoverKey for methods that are not given the worker.
+// holderMustCoverKey is like mustCoverKey, for methods that have no Worker argument. It checks the worker that holds
+// the key's lock.
 func (db *DB) holderMustCoverKey(k Key) {
 	w := db.s.gateHolder
 	if w == nil {

@@ -6,10 +6,10 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Blessed keys are exempt from eviction. They are rare, so each partition keeps their names in a map, which is nil
-// until the first key is blessed.
+// A blessed key is a key that is exempt from eviction. Such keys are rare, so each partition keeps their names in a
+// map, which is nil until the first key is blessed.
 
-// Bless sets whether the existing key k is exempt from eviction, and reports whether that is a change.
+// Bless sets whether the existing key k is exempt from eviction, and reports whether the setting changed.
 func (db *DB) Bless(w *Worker, k Key, on bool) (changed bool) {
 	p := db.partition(k)
 	switch {
@@ -34,8 +34,8 @@ func (p *partition) isBlessed(name []byte) bool {
 	return ok
 }
 
-// ScanBlessed visits the names of blessed keys from cursor on, a whole shard at a time, until it has visited at least
-// count. It returns the next cursor, or 0 at the end. The guarantees of SCAN apply.
+// ScanBlessed visits the names of blessed keys, starting at cursor. It processes a whole shard at a time, until it has
+// visited at least count names. It returns the next cursor, or 0 at the end. The guarantees of SCAN apply.
 func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name string)) uint64 {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -69,7 +69,7 @@ func (b BlessedKeys) Has(db int, name []byte) bool {
 	return ok
 }
 
-// CountBlessed returns the number of blessed keys. The gate must be held exclusively.
+// CountBlessed returns the number of blessed keys. The gate (the global big-reader lock) must be held exclusively.
 func (s *Space) CountBlessed() (n int) {
 	if !s.anyBlessed.Load() {
 		return 0

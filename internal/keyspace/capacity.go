@@ -15,23 +15,23 @@ const elementOverhead = 64
 // HasCapacity reports whether size more bytes fit in k's shard.
 func (db *DB) HasCapacity(k Key, size int) bool { return db.arena(k).CanAlloc(size) }
 
-// HasCapacityToChange reports whether k's shard has the capacity to write the first n bytes of a string, which may need
-// a new block. e is k's entry, or nil.
+// HasCapacityToChange reports whether k's shard has enough memory for a write to the first n bytes of the string at k.
+// Such a write may need a new block, if the string grows or is pinned for a zero-copy reply. e is k's entry, or nil.
 func (db *DB) HasCapacityToChange(k Key, e entry.Entry, n int) bool {
-	have := 0
+	oldLen := 0
 	if !e.IsNil() {
-		have = StringLen(e)
+		oldLen = StringLen(e)
 	}
-	if max(n, have) < PinThreshold {
+	if max(n, oldLen) < PinThreshold {
 		return true
 	}
 	a := db.arena(k)
-	stays := n <= have && !a.IsPinned(e.Root())
-	return stays || a.CanAlloc(grownCapacity(max(n, have)))
+	inPlace := n <= oldLen && !a.IsPinned(e.Root())
+	return inPlace || a.CanAlloc(grownCapacity(max(n, oldLen)))
 }
 
-// CombinedSize returns an upper bound on the size of a value built from the values of keys, whose shards must be
-// locked. Measuring is slow, so it returns 0 if the keyspace is so small that any such value fits.
+// CombinedSize returns an upper bound on the size of a value computed from the given keys, whose shards must be locked.
+// Measuring the keys is slow, so CombinedSize returns 0 if the keyspace is so small that any such value fits.
 func (db *DB) CombinedSize(keys []Key) (size int) {
 	if 4*db.s.UsedMemory() < db.s.options.shardSize {
 		return 0
@@ -45,7 +45,7 @@ func (db *DB) CombinedSize(keys []Key) (size int) {
 	return size
 }
 
-// NearlyFull reports whether any shard is nearly full. w must be outside the gate.
+// NearlyFull reports whether any shard is nearly full. w must be outside the gate (not holding the global lock).
 func (s *Space) NearlyFull(w *Worker) (full bool) {
 	for i := range s.shards {
 		s.withArena(w, i, func(a *arena.Arena) { full = full || a.NearlyFull() })

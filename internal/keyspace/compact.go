@@ -13,8 +13,9 @@ import (
 // shard's keys relocates the blocks in them.
 
 const (
-	minFragmentedBytes   = 256 << 10        // a shard is compacted if more bytes than this are fragmented
-	minFragmentedDivisor = 16               // and if they are more than 1/minFragmentedDivisor of its used memory
+	minFragmentedBytes = 256 << 10 // a shard is compacted only if its fragmented bytes exceed this number
+	// the fragmented bytes must also exceed the shard's used memory divided by this
+	minFragmentedDivisor = 16
 	compactStep          = 32 << 10         // approximate bytes moved per lock acquisition
 	compactBuckets       = 64               // buckets scanned per lock acquisition
 	compactHeadroom      = 64 << 20         // bytes that must be free, because a value exists twice while it moves
@@ -31,8 +32,8 @@ type compaction struct {
 	refs          []arena.Ref
 }
 
-// Compact compacts for about the time budget, with pauses as in ExpireCycle, and reports whether there is more to do. w
-// must be outside the gate.
+// Compact runs compaction for about the given time budget, with short pauses between bursts of work. It reports whether
+// there is more to do. w must be outside the gate (not holding the global lock).
 func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	c := &s.compaction
 	if !c.running && !s.beginCompacting(w) {
@@ -50,8 +51,8 @@ func (s *Space) Compact(w *Worker, budget time.Duration) (more bool) {
 	return c.running
 }
 
-// hasIncrementalReader reports whether a snapshot or a Copier is active. They read values in steps, so values must not
-// move.
+// hasIncrementalReader reports whether a snapshot or a Copier is active. Both read values in several steps, so values
+// must not move in the meantime.
 func (s *Space) hasIncrementalReader() bool { return s.snapshot != nil || s.copier != nil }
 
 // beginCompacting advances to the next shard, starts a scan if the shard is fragmented, and reports whether it did.
@@ -104,8 +105,8 @@ func (s *Space) compactStep(w *Worker, a *arena.Arena) {
 	}
 }
 
-// relocate moves the entry r and the blocks of its value out of any slabs that are being evacuated. It returns the
-// approximate number of bytes moved.
+// relocate moves the entry in block r, and the blocks of its value, out of any slabs that are being evacuated. It
+// returns the approximate number of bytes moved.
 func (db *DB) relocate(a *arena.Arena, p *partition, r arena.Ref) (bytes int) {
 	e := entry.At(a, r)
 	bytes = types.Relocate(a, e)

@@ -16,9 +16,9 @@ import (
 // If the source changes, the Copier starts over. Callers should therefore postpone writes to the source; changes that
 // cannot wait, such as expiry, FLUSHALL or a script, are still handled correctly. A Space has at most one Copier.
 type Copier struct {
-	db     *DB
-	from   []byte // name of the source key
-	shards [2]int // the shards of the source and the destination
+	db      *DB
+	srcName []byte // name of the source key
+	shards  [2]int // the shards of the source and the destination
 
 	// These fields are protected by the locks of both shards.
 	watch    Watcher // detects changes to the source
@@ -28,32 +28,33 @@ type Copier struct {
 }
 
 const (
-	slowCopyBlocks   = 4096      // a value with more blocks is slow to copy
-	slowCopyBytes    = 4 << 20   // so is a value with more bytes; either takes about 2 ms
+	slowCopyBlocks   = 4096      // a value with more blocks than this is slow to copy (about 2 ms)
+	slowCopyBytes    = 4 << 20   // a value with more bytes than this is slow to copy (about 2 ms)
 	copyStepElements = 256       // maximum elements copied per lock acquisition
 	copyStepBytes    = 256 << 10 // maximum bytes copied per lock acquisition
-	maxCopyAttempts  = 4         // the Copier gives up after this many starts
+	maxCopyAttempts  = 4         // the Copier gives up after this many attempts
 )
 
-// SlowToCopy reports whether copying k's value to the key to would hold the locks for too long. It returns false if a
+// SlowToCopy reports whether copying k's value to dstKey would hold the locks for too long. It returns false if a
 // Copier has already made the copy.
-func (db *DB) SlowToCopy(w *Worker, k, to Key) bool {
+func (db *DB) SlowToCopy(w *Worker, k, dstKey Key) bool {
 	e := db.Peek(k)
-	if e.IsNil() || db.s.copier.hasCopy(w, db, k, db.arena(to)) {
+	if e.IsNil() || db.s.copier.hasCopy(w, db, k, db.arena(dstKey)) {
 		return false
 	}
 	a := db.arena(k)
 	return types.FreeEffort(a, e) > slowCopyBlocks || types.MemoryUsage(a, e, 16) > slowCopyBytes
 }
 
-// HasCapacityToCopy reports whether a copy of k's value fits in the shard of the key to.
-func (db *DB) HasCapacityToCopy(w *Worker, k, to Key) bool {
-	return db.s.copier.hasCopy(w, db, k, db.arena(to)) || db.HasCapacity(to, db.CombinedSize([]Key{k}))
+// HasCapacityToCopy reports whether a copy of k's value fits in the shard of dstKey.
+func (db *DB) HasCapacityToCopy(w *Worker, k, dstKey Key) bool {
+	return db.s.copier.hasCopy(w, db, k, db.arena(dstKey)) || db.HasCapacity(dstKey, db.CombinedSize([]Key{k}))
 }
 
-// BeginCopier returns a Copier that copies k's value for the key to. The gate must be held exclusively.
-func (db *DB) BeginCopier(k, to Key) *Copier {
-	db.s.copier = &Copier{db: db, from: bytes.Clone(k.Name), shards: [2]int{db.s.ShardOf(k), db.s.ShardOf(to)}}
+// BeginCopier returns a Copier that prepares a copy of k's value for dstKey. The gate (the global big-reader lock) must
+// be held exclusively.
+func (db *DB) BeginCopier(k, dstKey Key) *Copier {
+	db.s.copier = &Copier{db: db, srcName: bytes.Clone(k.Name), shards: [2]int{db.s.ShardOf(k), db.s.ShardOf(dstKey)}}
 	return db.s.copier
 }
 
@@ -85,7 +86,7 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 			return false
 		}
 	}
-	// COPY will report the lack of memory
+	// Give up if memory is short. The COPY command will report the error.
 	if !c.value.DestArena().CanAllocFromReserve(2*copyStepBytes + c.value.MaxOvershoot()) {
 		c.drop(w)
 		return false
@@ -96,7 +97,7 @@ func (c *Copier) step(w *Worker, tries *int) (more bool) {
 
 // begin starts a copy and reports whether there is anything to copy.
 func (c *Copier) begin(w *Worker) bool {
-	k, into := c.db.s.Key(c.from), c.db.s.shards[c.shards[1]].a
+	k, dstArena := c.db.s.Key(c.srcName), c.db.s.shards[c.shards[1]].a
 	if c.db.s.ShardOf(k) != c.shards[0] { // the key was deleted, and its name now maps to another shard
 		return false
 	}
@@ -104,14 +105,14 @@ func (c *Copier) begin(w *Worker) bool {
 	if e.IsNil() || c.db.Expired(w, e) || !c.db.SlowToCopy(w, k, k) {
 		return false
 	}
-	if e.Type() == entry.VectorSet { // the key was replaced meanwhile by a value that cannot be copied
+	if e.Type() == entry.VectorSet { // the key now holds a vector set, which cannot be copied incrementally
 		return false
 	}
-	if e.Type() == entry.String && !into.CanAlloc(e.StringLen()) {
+	if e.Type() == entry.String && !dstArena.CanAlloc(e.StringLen()) {
 		return false
 	}
 	c.watch.Watch(w, c.db, k)
-	c.value, c.begun = types.BeginCopy(into, c.db.arena(k), e), true
+	c.value, c.begun = types.BeginCopy(dstArena, c.db.arena(k), e), true
 	return true
 }
 
@@ -122,20 +123,20 @@ func (c *Copier) drop(w *Worker) {
 	}
 	c.watch.Unwatch(w)
 	sh := c.db.s.shards[c.shards[1]]
-	// otherwise the arena has been replaced
+	// Free the partial copy, unless a flush has replaced its whole arena.
 	if rest := c.value.Partial(); rest.Root != 0 && sh.a == c.value.DestArena() {
 		sh.discard(c.db.s, trash{value: rest, implicit: true})
 	}
 	c.begun, c.complete = false, false
 }
 
-// hasCopy reports whether c has a complete copy of k's current value in the arena into. c may be nil. Both shards must
-// be locked.
-func (c *Copier) hasCopy(w *Worker, db *DB, k Key, into *arena.Arena) bool {
-	if c == nil || c.db != db || string(c.from) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
+// hasCopy reports whether c has a complete copy of k's current value in dstArena. c may be nil. Both shards must be
+// locked.
+func (c *Copier) hasCopy(w *Worker, db *DB, k Key, dstArena *arena.Arena) bool {
+	if c == nil || c.db != db || string(c.srcName) != string(k.Name) || !w.holds(db.s.shards[c.shards[1]]) {
 		return false
 	}
-	return c.complete && c.value.DestArena() == into && !c.watch.Changed()
+	return c.complete && c.value.DestArena() == dstArena && !c.watch.Changed()
 }
 
 // transferTo makes the copy the value of e.

@@ -64,8 +64,8 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	return e
 }
 
-// Write returns k's entry for modification in place, after preserving it for any snapshot. The entry is nil if the key
-// does not exist or has expired.
+// Write returns k's entry for modification in place, after letting any running snapshot capture the old value. The
+// entry is nil if the key does not exist or has expired.
 func (db *DB) Write(w *Worker, k Key) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -93,7 +93,8 @@ func (db *DB) Peek(k Key) entry.Entry {
 	return e
 }
 
-// Add creates the key k, which must not exist, for a collection whose root block is in the key's arena.
+// Add creates the key k, which must not exist, with a collection as its value. The collection's root block must be in
+// the arena of k's shard.
 func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref) entry.Entry {
 	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
 	e := db.insert(w, k, &s)
@@ -127,8 +128,8 @@ func (db *DB) insert(w *Worker, k Key, s *entry.Shape) entry.Entry {
 	return e
 }
 
-// move reallocates the entry at p with shape s and returns the new entry. It keeps the access clock and the snapshot
-// bit, and also the expiry and the payload if the new shape allows.
+// move reallocates the entry at p with shape (memory layout) s and returns the new entry. It keeps the access clock and
+// the snapshot bit. It also keeps the expiry and the payload if the new shape allows.
 func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	a := db.arena(k)
 	old := p.Ref()
@@ -157,8 +158,8 @@ func (db *DB) move(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.En
 	return n
 }
 
-// Delete deletes k and reports whether it existed. An expired key does not count, unless this server only hides expired
-// keys. See freeValue for lazy.
+// Delete deletes k and reports whether it existed. An expired key is treated as not existing, except on a server that
+// leaves expiry to another node, such as a replica. If lazy is true, a large value is freed in the background.
 func (db *DB) Delete(w *Worker, k Key, lazy bool) bool {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -183,7 +184,7 @@ func (db *DB) remove(w *Worker, k Key, e entry.Entry, p table.Probe, lazy bool) 
 	db.unlink(w, k, e, p)
 }
 
-// unlink removes the entry at p from all tables and frees it, but not its value.
+// unlink removes the entry at p from all tables and frees the entry. It does not free the entry's value.
 func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	a, r := db.arena(k), p.Ref()
 	if e.HasExpiry() {
@@ -198,8 +199,8 @@ func (db *DB) unlink(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	a.Free(r)
 }
 
-// freeValue frees e's value. It does so in the background if lazy is set and the value is large, or if the value is
-// very large.
+// freeValue frees e's value. A large value is freed in the background if lazy is true, and a very large value always
+// is.
 func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	a, limit := db.arena(k), forcedLazyFreeThreshold
 	if e.Frozen() && types.TransferToSnapshot(a, e) {
@@ -215,51 +216,51 @@ func (db *DB) freeValue(w *Worker, k Key, e entry.Entry, lazy bool) {
 	types.Free(a, e)
 }
 
-// Transfer moves k, with its expiry, to the key to of database dst, which must not exist. The value is copied only if
-// the keys are in different shards.
-func (db *DB) Transfer(w *Worker, k Key, dst *DB, to Key) {
+// Transfer moves k, with its expiry, to dstKey in database dst. dstKey must not exist. The value is copied only if the
+// two keys are in different shards.
+func (db *DB) Transfer(w *Worker, k Key, dst *DB, dstKey Key) {
 	e, _ := db.find(k)
 	db.preserve(w, k, e)
 	s := entry.ShapeOf(e)
-	s.KeyLen = len(to.Name)
-	n := dst.insert(w, to, &s)
+	s.KeyLen = len(dstKey.Name)
+	n := dst.insert(w, dstKey, &s)
 	e, p := db.find(k) // the insert may have changed the table
-	if from, into := db.arena(k), dst.arena(to); from == into {
+	if srcArena, dstArena := db.arena(k), dst.arena(dstKey); srcArena == dstArena {
 		n.CopyPayload(e)
 		n.SetFrozen(e.Frozen())
 	} else {
-		types.Copy(into, n, from, e)
-		types.Free(from, e)
+		types.Copy(dstArena, n, srcArena, e)
+		types.Free(srcArena, e)
 	}
 	n.SetClock(e.Clock())
 	if ms, ok := e.Expiry(); ok {
 		n.SetExpiry(ms)
-		dst.indexExpiry(w, to, ms)
+		dst.indexExpiry(w, dstKey, ms)
 	}
 	if db.Blessed(k) {
-		dst.Bless(w, to, true)
+		dst.Bless(w, dstKey, true)
 	}
-	dst.scheduleNew(w, to, n)
+	dst.scheduleNew(w, dstKey, n)
 	db.unlink(w, k, e, p)
 }
 
-// Copy copies k, with its expiry, to the key to of database dst, which must not exist.
-func (db *DB) Copy(w *Worker, k Key, dst *DB, to Key) {
+// Copy copies k, with its expiry, to dstKey in database dst. dstKey must not exist.
+func (db *DB) Copy(w *Worker, k Key, dst *DB, dstKey Key) {
 	e, _ := db.find(k)
 	s := entry.ShapeOf(e)
-	s.KeyLen = len(to.Name)
-	n := dst.insert(w, to, &s)
+	s.KeyLen = len(dstKey.Name)
+	n := dst.insert(w, dstKey, &s)
 	e, _ = db.find(k)
-	if c := db.s.copier; c.hasCopy(w, db, k, dst.arena(to)) {
+	if c := db.s.copier; c.hasCopy(w, db, k, dst.arena(dstKey)) {
 		c.transferTo(w, n)
 	} else {
-		types.Copy(dst.arena(to), n, db.arena(k), e)
+		types.Copy(dst.arena(dstKey), n, db.arena(k), e)
 	}
 	if ms, ok := e.Expiry(); ok {
 		n.SetExpiry(ms)
-		dst.indexExpiry(w, to, ms)
+		dst.indexExpiry(w, dstKey, ms)
 	}
-	dst.scheduleNew(w, to, n)
+	dst.scheduleNew(w, dstKey, n)
 }
 
 // Len returns the number of keys, including expired keys that have not been deleted yet. It locks the shards one at a
@@ -298,7 +299,7 @@ func (db *DB) readShards(w *Worker, f func(i int)) {
 }
 
 // Tables calls visit with the key table, the expiry index and the arena of each partition, for statistics. The gate
-// must be held exclusively.
+// (the global big-reader lock) must be held exclusively.
 func (db *DB) Tables(visit func(keys, expires *table.Table, a *arena.Arena)) {
 	for i := range db.partitions {
 		visit(&db.partitions[i].keys, &db.partitions[i].expires.Table, db.s.shard(i).a)

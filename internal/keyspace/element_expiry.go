@@ -9,9 +9,10 @@ import (
 	"vermilion/internal/types"
 )
 
-// Hash fields and set members can expire; package types stores their times. A key with such elements is in its shard's
-// element expiry index, under the time of its earliest element or an earlier time, and its entry is marked Volatile.
-// The index is not updated when an element loses its expiry, which at worst causes one needless visit.
+// Hash fields and set members (elements) can expire; package types stores their expiry times. Each shard has an element
+// expiry index of the keys with such elements, and their entries are marked Volatile. A key is indexed under a time no
+// later than its earliest element expiry. The index is not updated when an element loses its expiry, which at worst
+// causes one needless visit.
 
 const maxElementsPerStep = 256 // elements removed per lock acquisition
 
@@ -28,8 +29,8 @@ var expiringElements = [entry.NumTypes]struct {
 // elementIndex returns the element expiry index of k's shard.
 func (db *DB) elementIndex(k Key) *expiryIndex { return &db.elements[db.shardOf(k).index] }
 
-// ElementExpiryTime returns the Unix time in ms by which the worker treats elements as expired, or 0 if it must see all
-// elements.
+// ElementExpiryTime returns the Unix time in ms against which the worker checks element expiries, or 0 if the worker
+// must treat all elements as live.
 func (w *Worker) ElementExpiryTime() int64 {
 	if w.s.expiry == ExpireKeep || w.FromMaster || w.ImportSource {
 		return 0
@@ -56,7 +57,7 @@ func (db *DB) ScheduleElementExpiry(w *Worker, k Key) {
 	e.SetVolatile(ok)
 }
 
-// scheduleNew is ScheduleElementExpiry for an entry that has just received its value.
+// scheduleNew is like ScheduleElementExpiry, for an entry that has just received its value.
 func (db *DB) scheduleNew(w *Worker, k Key, e entry.Entry) {
 	if e.Encoding().Expiring() {
 		db.ScheduleElementExpiry(w, k)
@@ -105,11 +106,11 @@ func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, limit int) (n int,
 	return n, db.afterElementsExpired(w, k, e, false)
 }
 
-// afterElementsExpired updates the index and notifies listeners after expired elements were removed, and reports
-// whether any elements remain. It deletes an empty key unless keep is set.
-func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keep bool) (exists bool) {
+// afterElementsExpired updates the index and notifies listeners after expired elements were removed. It reports whether
+// any elements remain. It deletes an empty key unless keepEmpty is true.
+func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keepEmpty bool) (exists bool) {
 	exists = types.NumItems(db.arena(k), e) > 0
-	if exists || keep {
+	if exists || keepEmpty {
 		db.ScheduleElementExpiry(w, k)
 	} else {
 		e, p := db.find(k)
@@ -120,12 +121,12 @@ func (db *DB) afterElementsExpired(w *Worker, k Key, e entry.Entry, keep bool) (
 	return exists
 }
 
-// ExpireNamed removes those of the named elements that have expired from k, whose entry is e. It deletes k if it
-// becomes empty, and reports whether k still has elements.
+// ExpireNamed checks the named elements of k and removes those that have expired. e is k's entry. ExpireNamed reports
+// whether k still has elements.
 //
-// If keep is set, an empty key is not deleted; the caller must add elements or delete it. Otherwise, as in Redis, the
-// removal of the last element publishes only the "del" event.
-func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep bool) (exists bool) {
+// If k becomes empty and keepEmpty is false, k is deleted. As in Redis, the removal of the last element then publishes
+// only the "del" event. If keepEmpty is true, the empty key remains, and the caller must add elements or delete it.
+func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keepEmpty bool) (exists bool) {
 	if !db.hasExpiredElements(w, k, e) {
 		return true
 	}
@@ -141,7 +142,7 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep 
 		w.Log(db.Index, kind.command, k.Name, names[i])
 		left--
 		n++
-		if (left > 0 || keep) && w.NeedsElementNames() {
+		if (left > 0 || keepEmpty) && w.NeedsElementNames() {
 			removed = append(removed, names[i])
 		}
 	}
@@ -149,13 +150,14 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keep 
 		return true
 	}
 	w.Stats.ExpiredElements += int64(n)
-	if left > 0 || n > 1 || keep {
+	if left > 0 || n > 1 || keepEmpty {
 		w.NotifyElements(kind.class, kind.event, db, k.Name, removed)
 	}
-	return db.afterElementsExpired(w, k, e, keep)
+	return db.afterElementsExpired(w, k, e, keepEmpty)
 }
 
-// expireElementsOf continues a pass over an element expiry index and returns the number of elements removed.
+// expireElementsOf continues the active expire cycle's scan of an element expiry index. It returns the number of
+// elements removed.
 func (db *DB) expireElementsOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	set := dueTags(d.pass.since, w.Now)
 	for range maxBucketsPerStep {
@@ -187,7 +189,7 @@ func (db *DB) expireElementsRef(w *Worker, sh *Shard, r arena.Ref, limit int) (r
 	removed, exists := db.ExpireElements(w, k, e, limit)
 	w.Stats.ExpiredElementsActive += int64(removed)
 	if removed == 0 && exists {
-		db.ScheduleElementExpiry(w, k) // not due yet; assign a nearer tag
+		db.ScheduleElementExpiry(w, k) // nothing has expired yet; reschedule the key with a more precise time
 	}
 	return removed
 }

@@ -22,11 +22,11 @@ type evictionPool struct {
 	dbs    []*DB // cached result of Space.nonEmptyDBs
 	rounds int   // rounds until dbs is refreshed
 
-	sawBlessed bool // a blessed key was sampled since the last victim
+	sawBlessed bool // a blessed (non-evictable) key was sampled since the last victim was selected
 }
 
-// If sampling finds only blessed keys, it is retried. If that fails too, memory use may exceed maxmemory by a margin,
-// so that writes do not fail immediately.
+// Blessed keys are exempt from eviction. If sampling finds only blessed keys, it is retried up to maxBlessedRetries
+// times. If the retries fail too, memory use may exceed maxmemory by a margin, so that writes do not fail immediately.
 const (
 	maxBlessedRetries       = 64
 	blessedOvershootDivisor = 4 // the margin is maxmemory divided by this
@@ -39,24 +39,25 @@ type candidate struct {
 	score uint64 // the highest score is evicted first
 }
 
-// Evict evicts keys according to maxmemory-policy until over returns 0 or less, and reports whether it got there. w
-// must be inside the gate and hold no shard locks.
-func (s *Space) Evict(w *Worker, over func() int64) bool {
+// Evict evicts keys according to maxmemory-policy until excessBytes returns 0 or less, and reports whether it
+// succeeded. w must be inside the gate (holding the global lock in shared mode) and hold no shard locks.
+func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	policy := s.cfg.MaxmemoryPolicy
 	if policy == config.NoEviction {
-		return over() <= 0
+		return excessBytes() <= 0
 	}
-	for over() > 0 {
+	for excessBytes() > 0 {
 		db, name := s.selectVictim(w, policy)
 		if db == nil {
-			return w.pool.sawBlessed && over() <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
+			return w.pool.sawBlessed && excessBytes() <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
 		}
 		db.evict(w, s.Key(name), policy)
 	}
 	return true
 }
 
-// evict deletes a victim if it still exists and is still eligible. Its shard has been unlocked since it was selected.
+// evict deletes the victim k if it still exists and is still eligible. The checks are needed because k's shard was
+// unlocked after k was selected.
 func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.LockShard(db.shardOf(k).index)
 	defer w.Unlock()
@@ -70,7 +71,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	if lazy {
 		db.freeValue(w, k, e, true)
 	} else {
-		types.Free(db.arena(k), e) // free it synchronously, or more keys would be evicted for the same memory
+		types.Free(db.arena(k), e) // free synchronously; otherwise more keys would be evicted before memory use drops
 	}
 	db.unlink(w, k, e, p)
 	db.logDeletion(w, lazy, k.Name)
@@ -139,7 +140,7 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 }
 
 // sample adds up to maxmemory-samples random keys of the database to the worker's eviction pool, and reports whether it
-// found any. It takes them from several partitions if necessary.
+// found any. It takes the keys from several partitions if necessary.
 func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	start, left := w.Rng.IntN(len(db.partitions)), db.s.cfg.MaxmemorySamples
 	for n := 0; n < len(db.partitions) && left > 0; n++ {
@@ -163,8 +164,8 @@ func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	return left < db.s.cfg.MaxmemorySamples
 }
 
-// appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Such entries are
-// related only by their hashes, and cost fewer cache misses than independent samples.
+// appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Hashing makes
+// such entries as good as independent samples, and reading them causes fewer cache misses.
 func appendSample(refs []arena.Ref, a *arena.Arena, t *table.Table, n int, rng *rand.Rand) []arena.Ref {
 	if t.Len() == 0 {
 		return refs

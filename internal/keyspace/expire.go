@@ -14,20 +14,21 @@ type ExpiryMode uint8
 
 // The expiry modes.
 const (
-	ExpireDelete ExpiryMode = iota // delete them, as a master does
-	// treat them as missing, as a replica does until its master sends DEL; also in import-mode
+	ExpireDelete ExpiryMode = iota // delete expired keys, as a master does
+	// treat expired keys as missing but keep them, as a replica does until its master sends DEL; also used in
+	// import-mode
 	ExpireHide
-	ExpireKeep // treat them as live, as during loading; always so for a Worker with FromMaster set
+	ExpireKeep // treat expired keys as live, as during loading; a Worker with FromMaster set always does this
 )
 
-// SetExpiryMode sets the expiry mode. The gate must be held exclusively.
+// SetExpiryMode sets the expiry mode. The gate (the global big-reader lock) must be held exclusively.
 func (s *Space) SetExpiryMode(m ExpiryMode) { s.expiry = m }
 
 // ExpiryMode returns the expiry mode.
 func (s *Space) ExpiryMode() ExpiryMode { return s.expiry }
 
 // SetActiveExpire enables or disables the active expire cycle.
-func (s *Space) SetActiveExpire(on bool) { s.noActive.Store(!on) }
+func (s *Space) SetActiveExpire(on bool) { s.noActiveExpire.Store(!on) }
 
 // expired reports whether e, which must have an expiry, has to be treated as missing.
 func (db *DB) expired(w *Worker, e entry.Entry) bool {
@@ -38,7 +39,7 @@ func (db *DB) expired(w *Worker, e entry.Entry) bool {
 // Expired reports whether e has expired. It is for entries that come from Peek or a scan.
 func (db *DB) Expired(w *Worker, e entry.Entry) bool { return e.HasExpiry() && db.expired(w, e) }
 
-// dropExpired deletes an expired entry, unless this server only hides it.
+// dropExpired deletes an expired entry if this server is responsible for deleting it.
 func (db *DB) dropExpired(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	if db.s.deletesExpired(k) {
 		db.expire(w, k, e, p)
@@ -50,8 +51,8 @@ func (s *Space) deletesExpired(k Key) bool {
 	return s.expiry == ExpireDelete && (s.Migrating == nil || !s.Migrating(s.SlotOf(k)))
 }
 
-// expire deletes an expired entry and propagates the deletion. As in Redis, writers do so even on a writable replica,
-// where readers only hide the key; otherwise the key would exist twice.
+// expire deletes an expired entry and propagates the deletion. On a writable replica, reads only hide an expired key,
+// but writes call expire, as in Redis. Otherwise a write would create a second entry for the same key.
 func (db *DB) expire(w *Worker, k Key, e entry.Entry, p table.Probe) {
 	w.Stats.Expired++
 	lazy := w.s.cfg.LazyfreeLazyExpire
@@ -90,7 +91,8 @@ func (db *DB) Persist(w *Worker, k Key, e entry.Entry) (entry.Entry, bool) {
 	return db.move(k, e, p, &s), true
 }
 
-// The parameters of the timing wheel; see the package comment.
+// Each entry of an expiry index has a one-byte tag, which is its slot in a two-level timing wheel. Near tags are for
+// expiries in the next few seconds, and far tags for later ones. See the package comment.
 
 const (
 	nearShift = 8  // a near tag covers 256 ms
@@ -99,21 +101,22 @@ const (
 	farTags   = 127
 )
 
-func nearTag(unit int64) uint8 { return uint8(uint64(unit)%nearTags) + 1 }
-func farTag(unit int64) uint8  { return uint8(uint64(unit)%farTags) + 1 + nearTags }
+func nearTag(interval int64) uint8 { return uint8(uint64(interval)%nearTags) + 1 }
+func farTag(interval int64) uint8  { return uint8(uint64(interval)%farTags) + 1 + nearTags }
 
-// expiryTag returns the tag for an expiry at ms that is set at the time now, both in Unix ms. An expiry in the current
-// or the next far interval gets a near tag, and a later one gets the far tag of its interval. An expiry beyond the
-// range of the wheel gets an earlier far tag, chosen by k's hash to spread the work, and is retagged at that time.
+// expiryTag returns the tag for a key that expires at ms, given the current time; both are in Unix ms. An expiry in the
+// current or the next far interval gets a near tag. A later expiry gets the far tag of its interval. An expiry beyond
+// the range of the wheel gets an earlier far tag and is retagged when that tag is due. The earlier tag depends on k's
+// hash, to spread the retagging work.
 func expiryTag(k Key, ms, now int64) uint8 {
-	unit, present := ms>>farShift, now>>farShift
-	if unit <= present+1 {
+	interval, current := ms>>farShift, now>>farShift
+	if interval <= current+1 {
 		return nearTag(ms >> nearShift)
 	}
-	if unit > present+farTags-2 {
-		unit = present + farTags/2 + int64(k.Hash%(farTags/2))
+	if interval > current+farTags-2 {
+		interval = current + farTags/2 + int64(k.Hash%(farTags/2))
 	}
-	return farTag(unit)
+	return farTag(interval)
 }
 
 // tagCount counts the entries of a shard by tag, over all databases.
@@ -134,8 +137,8 @@ func (c *tagCount) drop(tag uint8) {
 	}
 }
 
-// expiryIndex is a hash table of entries, tagged by the time at which to visit them; see the package comment. Its
-// methods require the lock of its shard, sh.
+// expiryIndex is a hash table of entries, each tagged with the time at which the expire cycle should visit it. The
+// caller of its methods must hold the lock of the index's shard.
 type expiryIndex struct {
 	table.Table
 	pass expiryPass
@@ -158,6 +161,7 @@ func (d *expiryIndex) find(a *arena.Arena, k Key, r arena.Ref) table.Probe {
 	return p
 }
 
+// repoint updates the index after k's entry has moved to block r.
 func (d *expiryIndex) repoint(a *arena.Arena, k Key, old, r arena.Ref) {
 	p := d.find(a, k, old)
 	p.Replace(r)
@@ -177,8 +181,8 @@ func (d *expiryIndex) remove(sh *Shard, k Key, r arena.Ref, hash table.Hash) {
 	d.Delete(sh.a, k.Hash, p, hash)
 }
 
-// empty removes all entries.
-func (d *expiryIndex) empty(sh *Shard) {
+// removeAll removes all entries.
+func (d *expiryIndex) removeAll(sh *Shard) {
 	d.EachTag(sh.a, sh.tags.drop)
 	d.Clear(sh.a)
 	d.pass = expiryPass{}
@@ -209,16 +213,16 @@ func (db *DB) unindexExpiry(k Key, r arena.Ref) {
 // looking for tags that have become due since earlier passes.
 //
 // The direction matters. Deleting entries shrinks the table, which moves entries from the end to lower buckets that the
-// pass has yet to visit. Growth moves entries the other way, so a pass can miss them; each pass therefore covers the
-// time since the start of the pass before the previous one.
+// pass has yet to visit. Growing the table moves entries to higher buckets, so a pass can miss them. Each pass
+// therefore also looks for the tags that were due during the previous two passes.
 type expiryPass struct {
-	left   uint32 // buckets left to scan; 0 between passes
-	began  int64  // start of this pass in Unix ms; 0 if the index has been empty
-	before int64  // start of the previous pass
-	since  int64  // start of the pass before that
+	left      uint32 // buckets left to scan; 0 between passes
+	began     int64  // start of this pass in Unix ms; 0 if the index has been empty
+	prevBegan int64  // start of the previous pass
+	since     int64  // start of the pass before that
 }
 
-// start starts a pass at the time now. It returns false if no entry of the shard has a due tag.
+// start begins a pass, given the current Unix time in ms. It returns false if no entry of the shard has a due tag.
 func (d *expiryIndex) start(sh *Shard, now int64) bool {
 	e := &d.pass
 	if d.Len() == 0 {
@@ -227,21 +231,22 @@ func (d *expiryIndex) start(sh *Shard, now int64) bool {
 		}
 		return false
 	}
-	if set := dueTags(e.before, now); !set.Intersects(&sh.tags.present) {
-		*e = expiryPass{began: now, before: now, since: now}
+	if set := dueTags(e.prevBegan, now); !set.Intersects(&sh.tags.present) {
+		*e = expiryPass{began: now, prevBegan: now, since: now}
 		return false
 	}
-	*e = expiryPass{began: now, before: e.began, since: e.before, left: uint32(d.Buckets())}
+	*e = expiryPass{began: now, prevBegan: e.began, since: e.prevBegan, left: uint32(d.Buckets())}
 	return true
 }
 
-// extendLookback makes the next passes cover tags from the time ms on. That time can precede the last pass: the clock
-// is frozen during a long script, a replica applies its master's old expiry times, and the system clock can step back.
+// extendLookback makes the next passes look for tags as old as the time ms. That time can be earlier than the last
+// pass, because the clock stands still during a long script, a replica applies its master's old expiry times, and the
+// system clock can jump back.
 func (e *expiryPass) extendLookback(ms int64) {
 	if e.began == 0 {
-		e.began, e.before = ms, ms
+		e.began, e.prevBegan = ms, ms
 	}
-	e.began, e.before = min(e.began, ms), min(e.before, ms)
+	e.began, e.prevBegan = min(e.began, ms), min(e.prevBegan, ms)
 }
 
 const (
@@ -249,21 +254,23 @@ const (
 	maxKeysPerStep    = 32  // keys deleted per lock acquisition
 )
 
-// ExpireCycle runs the active expire cycle: it deletes expired keys and elements in all databases. It works for at most
-// budget, with up to pausesPerCycle pauses. It continues where the previous call stopped, so only one goroutine may
-// call it. w must be outside the gate. It returns the number of deletions, the time worked, and whether it visited
-// every index.
+// ExpireCycle runs the active expire cycle, which deletes expired keys and elements in all databases. It works for at
+// most the given time budget, with up to pausesPerCycle pauses. It returns the number of deletions, the time worked,
+// and whether it visited every index.
+//
+// Each call continues where the previous call stopped, so only one goroutine may call ExpireCycle. w must be outside
+// the gate.
 func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worked time.Duration, done bool) {
-	if s.noActive.Load() {
+	if s.noActiveExpire.Load() {
 		return 0, 0, true
 	}
 	pace := NewPacer()
 	indexes := s.expiryIndexes()
 	for todo := indexes; todo > 0; {
-		n, passed := s.expireStep(w, s.expireNext, s.Now().UnixMilli())
+		n, finished := s.expireStep(w, s.expireNext, s.Now().UnixMilli())
 		removed += n
-		s.expireNext = (s.expireNext + passed) % indexes
-		todo -= passed
+		s.expireNext = (s.expireNext + finished) % indexes
+		todo -= finished
 		done = todo <= 0
 		worked = pace.Worked()
 		if worked > budget {
@@ -284,43 +291,43 @@ func (s *Space) ExpireCycle(w *Worker, budget time.Duration) (removed int, worke
 // expiryIndexes returns the total number of expiry indexes.
 func (s *Space) expiryIndexes() int { return len(s.dbs) * (s.partitions + len(s.shards)) }
 
-// expireStep continues the pass over the index numbered next, at the time now in Unix ms. It returns the number of
-// deletions and the number of indexes finished.
+// expireStep continues the pass over the expiry index with the given number. now is the current Unix time in ms.
+// expireStep returns the number of deletions and the number of indexes finished.
 //
-// Indexes are numbered by shard and then by database, with the element expiry index before those of the partitions.
-// That lets one lock acquisition skip many empty indexes, which are the majority.
-func (s *Space) expireStep(w *Worker, next int, now int64) (removed, passed int) {
+// Indexes are numbered by shard and then by database, with the element expiry index before the key expiry indexes of
+// the partitions. This order lets one lock acquisition skip many empty indexes, which are the majority.
+func (s *Space) expireStep(w *Worker, index int, now int64) (removed, finished int) {
 	w.Enter()
 	defer w.Leave()
 	if s.expiry != ExpireDelete {
-		return 0, s.expiryIndexes() - next
+		return 0, s.expiryIndexes() - index
 	}
-	each := 1 + s.partitions/len(s.shards) // indexes per shard and database
-	all := each * len(s.dbs)
-	i, n := next/all, next%all
+	perDB := 1 + s.partitions/len(s.shards) // indexes per shard and database
+	perShard := perDB * len(s.dbs)
+	i, n := index/perShard, index%perShard
 	w.LockShard(i)
 	defer w.Unlock()
 	w.Now = now
 	sh := s.shards[i]
-	db, d := s.dbs[n/each], s.dbs[n/each].expiryIndexAt(i, n%each)
+	db, d := s.dbs[n/perDB], s.dbs[n/perDB].expiryIndexAt(i, n%perDB)
 	for d.pass.left == 0 && !d.start(sh, now) {
 		n++
-		passed++
-		if n == all || passed > maxBucketsPerStep {
-			return 0, passed
+		finished++
+		if n == perShard || finished > maxBucketsPerStep {
+			return 0, finished
 		}
-		db = s.dbs[n/each]
-		d = db.expiryIndexAt(i, n%each)
+		db = s.dbs[n/perDB]
+		d = db.expiryIndexAt(i, n%perDB)
 	}
-	if n%each == 0 {
+	if n%perDB == 0 {
 		removed = db.expireElementsOf(w, sh, d)
 	} else {
 		removed = db.expireKeysOf(w, sh, d)
 	}
 	if d.pass.left == 0 {
-		passed++
+		finished++
 	}
-	return removed, passed
+	return removed, finished
 }
 
 // expiryIndexAt returns this database's nth expiry index in the given shard.
@@ -331,7 +338,8 @@ func (db *DB) expiryIndexAt(shard, n int) *expiryIndex {
 	return &db.partitions[shard+(n-1)*len(db.s.shards)].expires
 }
 
-// next returns the entries with a tag in set from the next bucket of the pass. ok is false at the end of the pass.
+// next advances the pass by one bucket and returns that bucket's entries whose tags are in the given set. ok is false
+// at the end of the pass.
 func (d *expiryIndex) next(w *Worker, a *arena.Arena, set *table.TagSet) (refs []arena.Ref, ok bool) {
 	d.pass.left = min(d.pass.left, uint32(d.Buckets()))
 	if d.pass.left == 0 {
@@ -360,7 +368,7 @@ func (db *DB) expireKeysOf(w *Worker, sh *Shard, d *expiryIndex) (removed int) {
 	return removed
 }
 
-// expireRef deletes the entry in block r and returns 1 if it has expired. Otherwise it retags the entry and returns 0.
+// expireRef deletes the entry in block r if it has expired, and returns 1. Otherwise it retags the entry and returns 0.
 func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 	e := entry.At(a, r)
 	if !db.expired(w, e) {
@@ -386,12 +394,12 @@ func (db *DB) expireRef(w *Worker, a *arena.Arena, r arena.Ref) int {
 func dueTags(from, to int64) (set table.TagSet) {
 	from = min(from, to)
 	last := to >> nearShift
-	for unit := max(from>>nearShift, last-nearTags+1); unit <= last; unit++ {
-		set.Add(nearTag(unit))
+	for interval := max(from>>nearShift, last-nearTags+1); interval <= last; interval++ {
+		set.Add(nearTag(interval))
 	}
 	last = to>>farShift + 1
-	for unit := max(from>>farShift, last-farTags+1); unit <= last; unit++ {
-		set.Add(farTag(unit))
+	for interval := max(from>>farShift, last-farTags+1); interval <= last; interval++ {
+		set.Add(farTag(interval))
 	}
 	return set
 }

@@ -36,7 +36,7 @@ func tagged(s *Space, now int64) (entries, buckets int) {
 	for _, db := range s.dbs {
 		for i := range db.partitions {
 			p := &db.partitions[i]
-			set := dueTags(p.expires.pass.before, now) // the next pass covers the time since pass.before
+			set := dueTags(p.expires.pass.prevBegan, now) // the next pass covers the time since pass.before
 			for b := range p.expires.Buckets() {
 				entries += len(p.expires.Tagged(s.shard(i).a, b, &set, nil))
 			}

@@ -7,8 +7,9 @@ import (
 	"vermilion/internal/config"
 )
 
-// Hooks are the callbacks for propagation and keyspace events. The worker that made a change calls them under the locks
-// of that change, so they must not block. Any of them may be nil. They are set with the gate held exclusively.
+// Hooks are the callbacks for propagation and keyspace events. The worker that made a change calls the hooks while it
+// still holds the locks for that change, so hooks must not block. Any hook may be nil. Hooks are set with the gate (the
+// global big-reader lock) held exclusively.
 type Hooks struct {
 	// Log receives the records of the propagation log in order: the commands of clients, and the deletions caused by
 	// expiry and eviction. Worker.LogTo selects the AOF, the replicas or both.
@@ -30,20 +31,20 @@ type Listener interface {
 	Flushed(w *Worker, dbs []*DB)
 	// Swapped is called, with the gate held exclusively, after a and b have exchanged their contents.
 	Swapped(w *Worker, a, b *DB)
-	// Loaded is called, with the gate held exclusively, after keys were loaded from a file or a master without calls of
-	// Changed.
+	// Loaded is called, with the gate held exclusively, after keys were loaded from a file or a master. Changed is not
+	// called for those keys.
 	Loaded(w *Worker)
 }
 
-// Listen registers l if on is set, and unregisters it otherwise. The gate must be held exclusively.
+// Listen registers l if enable is true, and unregisters it otherwise. The gate must be held exclusively.
 //
 // A listener may call Listen from Flushed, Swapped or Loaded. The list is copied on write, so the notification in
-// progress still reaches every listener that was registered when it began.
-func (s *Space) Listen(l Listener, on bool) {
+// progress still reaches every listener that was registered when the notification began.
+func (s *Space) Listen(l Listener, enable bool) {
 	i := slices.Index(s.Listeners, l)
-	if on && i < 0 {
+	if enable && i < 0 {
 		s.Listeners = append(slices.Clone(s.Listeners), l)
-	} else if !on && i >= 0 {
+	} else if !enable && i >= 0 {
 		s.Listeners = slices.Delete(slices.Clone(s.Listeners), i, i+1)
 	}
 }

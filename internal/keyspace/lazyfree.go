@@ -15,12 +15,13 @@ const (
 	lazyFreeThreshold = 64
 	// values with more blocks, about 0.5 ms of work, are always freed in the background
 	forcedLazyFreeThreshold = 8192
-	lazyStep                = 512                  // blocks freed per lock acquisition
-	lazyBurst               = time.Millisecond / 4 // see Pacer; a million members then take 150 ms
+	lazyStep                = 512 // blocks freed per lock acquisition
+	// work time between pauses (see Pacer); freeing a million members then takes 150 ms
+	lazyBurst = time.Millisecond / 4
 
-	// maxTrash is the number of values that may be queued in a shard; further ones are freed synchronously. Otherwise
-	// clients that keep creating and unlinking large values could exhaust memory, because background freeing gets the
-	// lock only between their commands.
+	// maxTrash is the number of values that may be queued in a shard; further values are freed synchronously. Without
+	// this limit, clients that keep creating and unlinking large values could exhaust memory, because the background
+	// goroutine gets the shard's lock only between their commands.
 	maxTrash = 16
 )
 
@@ -28,11 +29,11 @@ const (
 type trash struct {
 	value    types.Detached
 	implicit bool // Redis would have freed the value synchronously, so it does not count as lazily freed
-	// the table of a flushed partition, to be freed with its entries and values; nil for a single value
+	// keys is the table of a flushed partition, to be freed with its entries and values. It is nil for a single value.
 	keys *table.Table
-	db   int // the index that the keys' database had when snapshot began
-	// snapshot is the snapshot that was running at the time of the flush, or nil. It still reads the same table, so
-	// entries are captured before they are freed.
+	db   int // the index that the flushed database had when the snapshot began
+	// snapshot is the snapshot that was running at the time of the flush, or nil. That snapshot still reads the flushed
+	// table, so each entry is added to the snapshot before it is freed.
 	snapshot *Snapshot
 }
 
@@ -97,7 +98,8 @@ func (s *Space) freeStep(w *Worker, i int) (more bool) {
 	return s.freeSome(w, s.shards[i])
 }
 
-// freeSome does one step of freeing the shard's newest trash, and reports whether any trash remains.
+// freeSome does one step of freeing the item that was queued last in the shard, and reports whether any queued items
+// remain.
 func (s *Space) freeSome(w *Worker, sh *Shard) (more bool) {
 	n := len(sh.trash)
 	if n == 0 {
@@ -156,7 +158,8 @@ func (s *Space) freeEntries(w *Worker, sh *Shard, t trash) {
 	}
 }
 
-// FlushAll empties all databases and returns the number of keys removed. The gate must be held exclusively.
+// FlushAll empties all databases and returns the number of keys removed. The gate (the global big-reader lock) must be
+// held exclusively.
 func (s *Space) FlushAll(w *Worker, lazy bool) (removed int64) {
 	return s.flush(w, s.dbs, lazy)
 }
@@ -169,8 +172,8 @@ func (s *Space) Flush(w *Worker, db *DB, lazy bool) (removed int64) {
 // minReplaceBytes is the data size below which deleting key by key is faster than replacing the arenas.
 const minReplaceBytes = 1 << 20
 
-// flush empties the given databases. If all other databases are empty, it takes constant time, by swapping in an empty
-// staging keyspace. It deletes key by key if there is no address space for that.
+// flush empties the given databases. If all other databases are empty, it takes constant time, because it swaps in a
+// new, empty keyspace. Otherwise, or if there is no address space for a new keyspace, it deletes key by key.
 func (s *Space) flush(w *Worker, dbs []*DB, lazy bool) (removed int64) {
 	removed = s.countKeys(dbs)
 	s.publishUsed()
@@ -211,7 +214,7 @@ func (s *Space) countKeys(dbs []*DB) (n int64) {
 func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 	db.touchAllWatched(w, nil)
 	for i, sh := range s.shards {
-		db.elements[i].empty(sh)
+		db.elements[i].removeAll(sh)
 	}
 	old := db.partitions
 	db.partitions = make([]partition, len(old))
@@ -221,7 +224,7 @@ func (s *Space) emptyDB(w *Worker, db *DB, lazy bool) {
 		if n == 0 {
 			continue
 		}
-		p.expires.empty(sh)
+		p.expires.removeAll(sh)
 		sh.trash = append(sh.trash, trash{keys: &p.keys, db: db.origin, snapshot: s.snapshot})
 		s.lazy.pending.Add(n)
 	}

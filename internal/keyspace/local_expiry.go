@@ -1,8 +1,8 @@
 package keyspace
 
-// A replica normally leaves the deletion of expired keys to its master. But the master does not know about the writes
-// of a writable replica's own clients. The replica therefore tracks the keys to which they give an expiry, and deletes
-// those itself.
+// A replica normally leaves the deletion of expired keys to its master. However, the master never sees the writes that
+// clients make directly on a writable replica. The replica therefore tracks the keys on which its own clients have set
+// an expiry, and deletes those keys itself.
 
 // localKey is a key whose expiry was set by a client of a writable replica.
 type localKey struct {
@@ -12,7 +12,8 @@ type localKey struct {
 
 const localExpiryBatch = 256 // keys examined per lock acquisition
 
-// SetLocalExpiry enables or disables that tracking. The gate must be held exclusively.
+// SetLocalExpiry enables or disables the tracking of locally set expiries. The gate (the global big-reader lock) must
+// be held exclusively.
 func (s *Space) SetLocalExpiry(on bool) {
 	if s.localExpiry == on {
 		return
@@ -26,7 +27,7 @@ func (s *Space) SetLocalExpiry(on bool) {
 	}
 }
 
-// trackLocalExpiry records that k has been given an expiry, unless that came from the master or from a file.
+// trackLocalExpiry records that k has been given an expiry, unless the expiry came from the master or from a file.
 func (db *DB) trackLocalExpiry(w *Worker, k Key) {
 	if w.s.localExpiry && !w.FromMaster && !w.NoEvents {
 		db.shardOf(k).localExpiries[localKey{db, string(k.Name)}] = struct{}{}

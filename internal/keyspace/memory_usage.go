@@ -9,9 +9,9 @@ import (
 )
 
 // MemoryUsage returns the bytes used by k: its entry, its value, and its share of the tables that refer to it. The
-// value's size is estimated from about samples elements. ok is false if the key does not exist; an expired key still
-// counts.
-func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
+// value's size is estimated from approximately numSamples elements. ok is false if the key does not exist. An expired
+// key that has not been deleted yet is treated as existing.
+func (db *DB) MemoryUsage(k Key, numSamples int) (bytes int, ok bool) {
 	if invariants.Enabled {
 		db.holderMustCoverKey(k)
 	}
@@ -20,7 +20,7 @@ func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
 		return 0, false
 	}
 	a, partition := db.arena(k), db.partition(k)
-	bytes = a.Size(p.Ref()) + types.MemoryUsage(a, e, samples) + tableShare(a, &partition.keys)
+	bytes = a.Size(p.Ref()) + types.MemoryUsage(a, e, numSamples) + tableShare(a, &partition.keys)
 	if e.HasExpiry() {
 		bytes += tableShare(a, &partition.expires.Table)
 	}
@@ -30,8 +30,8 @@ func (db *DB) MemoryUsage(k Key, samples int) (bytes int, ok bool) {
 	return bytes, true
 }
 
-// tableShare returns a table's memory per entry. It is capped, so that the few entries of a sparse table are not
-// charged for all of it.
+// tableShare returns a table's memory per entry. The result is capped, so that the few entries of a sparse table are
+// not charged for the whole table.
 func tableShare(a *arena.Arena, t *table.Table) int {
 	const halfEmpty = 16 // bytes per entry of a half-full table
 	return min((t.Bytes(a)+t.Len()-1)/t.Len(), halfEmpty)

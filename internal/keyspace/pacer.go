@@ -3,8 +3,9 @@ package keyspace
 import "time"
 
 const (
-	pauseDuration  = time.Millisecond // sleep between bursts; Go's timers are not accurate below this
-	pausesPerCycle = 50               // so that a cron cycle fits in its 100 ms
+	pauseDuration = time.Millisecond // sleep between bursts; Go's timers are not accurate below this
+	// maximum pauses per background job, so that a cron cycle fits in its 100 ms period
+	pausesPerCycle = 50
 )
 
 // Pacer makes a background goroutine sleep between short bursts of work. A goroutine that never sleeps keeps its core
@@ -20,10 +21,10 @@ func NewPacer() Pacer { return Pacer{began: time.Now()} }
 // Worked returns the total time spent in bursts.
 func (p *Pacer) Worked() time.Duration { return p.worked + time.Since(p.began) }
 
-// Step sleeps if the current burst has lasted at least burst. It must be called without locks, between small steps of
-// work.
-func (p *Pacer) Step(burst time.Duration) {
-	if d := time.Since(p.began); d >= burst {
+// Step sleeps if the current burst has lasted maxBurst or longer. It must be called without locks, between small steps
+// of work.
+func (p *Pacer) Step(maxBurst time.Duration) {
+	if d := time.Since(p.began); d >= maxBurst {
 		p.worked += d
 		time.Sleep(pauseDuration)
 		p.began = time.Now()

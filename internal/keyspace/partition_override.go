@@ -8,14 +8,15 @@ import (
 	"vermilion/internal/types"
 )
 
-// A key's partition follows from the hash of its name, so RENAME usually changes the partition and the shard. The value
-// would have to be copied to the other arena, which for a million elements locks both shards for half a second. Instead
-// a large value stays in place, and the new name is mapped to the value's partition:
+// A key's partition (hash table) is determined by the hash of its name, so RENAME usually moves a key to another
+// partition and shard. The value would have to be copied to the other shard's arena, which for a million elements locks
+// both shards for half a second. Instead, a large value stays in place, and an override maps the new name to the
+// value's partition:
 //
 //	RENAME tmp live      before: Key("live") = partition 3      tmp  ──> partition 9: a million elements
 //	                     after:  Key("live") = partition 9      live ──> partition 9: the same value
 //
-// If later versions of live are also built under the name tmp, no further override is needed. Cluster mode has no
+// If later versions of "live" are also built under the name "tmp", no further override is needed. Cluster mode has no
 // overrides, because both names of a RENAME must be in the same slot.
 
 // partitionOverride maps a name to a partition other than the one its hash selects.
@@ -39,35 +40,35 @@ func (s *Space) applyOverride(h uint64) uint64 {
 // be computed again.
 func (s *Space) OverrideEpoch() int64 { return s.overrideEpoch }
 
-// CostlyToMove reports whether moving k's value to the key to would copy a large value between shards.
-func (db *DB) CostlyToMove(k, to Key) bool {
+// CostlyToMove reports whether renaming k to dstKey would copy a large value between shards.
+func (db *DB) CostlyToMove(k, dstKey Key) bool {
 	e := db.Peek(k)
-	if e.IsNil() || db.arena(k) == db.arena(to) {
+	if e.IsNil() || db.arena(k) == db.arena(dstKey) {
 		return false
 	}
 	_, large := types.ReadCost(db.arena(k), e)
 	return large
 }
 
-// OverridePartition maps the name of to to the partition of k and returns the rehashed key. It does nothing if any
-// database has a key with that name. The gate must be held exclusively.
-func (s *Space) OverridePartition(w *Worker, to, k Key) Key {
-	if s.existsInAnyDB(to) {
-		return to
+// OverridePartition maps dstKey's name to the partition of k, and returns dstKey with its new hash. It does nothing if
+// any database has a key with that name. The gate (the global big-reader lock) must be held exclusively.
+func (s *Space) OverridePartition(w *Worker, dstKey, k Key) Key {
+	if s.existsInAnyDB(dstKey) {
+		return dstKey
 	}
-	s.moveName(w, to, s.partitionOf(k.Hash))
-	looked := 0
+	s.moveName(w, dstKey, s.partitionOf(k.Hash))
+	examined := 0
 	for _, at := range s.overrides { // map iteration order makes this a random sample
-		looked++
-		if looked > overrideGCSample {
+		examined++
+		if examined > overrideGCSample {
 			break
 		}
 		old := s.Key([]byte(at.name))
-		if at.name != string(to.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
+		if at.name != string(dstKey.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
 			s.moveName(w, old, s.partitionOf(maphash.Bytes(s.seed, old.Name)))
 		}
 	}
-	return s.Key(to.Name)
+	return s.Key(dstKey.Name)
 }
 
 // existsInAnyDB reports whether any database has a key with k's name.
@@ -84,7 +85,7 @@ func (s *Space) existsInAnyDB(k Key) bool {
 	return false
 }
 
-// isAwaitedOrWatched reports whether a client is blocked on or watches a key with k's name.
+// isAwaitedOrWatched reports whether any client is blocked on, or watches, a key with k's name.
 func (s *Space) isAwaitedOrWatched(k Key) bool {
 	sh := s.shards[s.ShardOf(k)]
 	if sh.waiting[string(k.Name)] != nil {
@@ -108,11 +109,11 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 		s.overrides[h] = partitionOverride{string(k.Name), partition}
 	}
 	s.overrideEpoch++
-	now := s.Key(k.Name)
-	from, to := s.shards[s.ShardOf(k)], s.shards[s.ShardOf(now)]
+	moved := s.Key(k.Name)
+	from, to := s.shards[s.ShardOf(k)], s.shards[s.ShardOf(moved)]
 	if l := from.waiting[string(k.Name)]; l != nil {
 		delete(from.waiting, string(k.Name))
-		l.key.Hash = now.Hash
+		l.key.Hash = moved.Hash
 		to.addWaiting(l)
 	}
 	for _, db := range s.dbs {
@@ -125,13 +126,13 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 			delete(from.watched, id)
 			to.addWatched(id, list)
 			for _, it := range list {
-				it.key.Hash = now.Hash
+				it.key.Hash = moved.Hash
 			}
 		}
 	}
-	correct := func(other *Key) {
+	updateHash := func(other *Key) {
 		if other.Hash == k.Hash && string(other.Name) == string(k.Name) {
-			other.Hash = now.Hash
+			other.Hash = moved.Hash
 		}
 	}
 	for _, sh := range s.shards {
@@ -142,14 +143,14 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 			for _, waiter := range l.queue {
 				for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
 					for i := range keys {
-						correct(&keys[i])
+						updateHash(&keys[i])
 					}
 				}
 			}
 		}
 	}
 	for i := range w.Ready {
-		correct(&w.Ready[i].Key)
+		updateHash(&w.Ready[i].Key)
 	}
 }
 

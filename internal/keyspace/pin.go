@@ -20,8 +20,8 @@ type PinnedBuffer struct {
 // PinThreshold is the length in bytes above which pinning a string is cheaper than copying it.
 const PinThreshold = 64 << 10
 
-// Pin pins p until Unpin is called. ok is false unless p points into a block that can be pinned, in a shard that the
-// worker has locked.
+// Pin keeps the bytes of p unchanged in memory until Unpin is called. It succeeds only if p points into an arena block
+// that supports pinning, and the worker has locked that block's shard.
 func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 	for i, sh := range w.s.shards {
 		if !w.holds(sh) {
@@ -38,14 +38,14 @@ func (w *Worker) Pin(p []byte) (pin PinnedBuffer, ok bool) {
 	return pin, false
 }
 
-// PinForReceive allocates and pins a buffer of front+size bytes in k's shard, for receiving a command whose value
-// starts at offset front. DB.SetString then stores the value without copying it. w must be inside the gate and hold no
-// shard locks.
-func (w *Worker) PinForReceive(k Key, front, size int) (pin PinnedBuffer, ok bool) {
+// PinForReceive allocates and pins a buffer of valueOffset+size bytes in k's shard. The buffer is for receiving a
+// command whose value starts at valueOffset. DB.SetString then stores the value without copying it. w must be inside
+// the gate (holding the global lock in shared mode) and hold no shard locks.
+func (w *Worker) PinForReceive(k Key, valueOffset, size int) (pin PinnedBuffer, ok bool) {
 	pin.shard = w.s.ShardOf(k)
 	w.LockShard(pin.shard)
 	defer w.Unlock()
-	pin.Bytes, pin.block = w.s.shards[pin.shard].a.Receive(front, size)
+	pin.Bytes, pin.block = w.s.shards[pin.shard].a.Receive(valueOffset, size)
 	return pin, pin.block != nil
 }
 
@@ -59,8 +59,8 @@ func (w *Worker) Unpin(pin PinnedBuffer) {
 	w.Unlock()
 }
 
-// RetainedBytes returns the memory that is kept only because of the pin, after the key was changed or deleted. Several
-// pins of the same string divide it evenly.
+// RetainedBytes returns the memory that is kept only because of the pin, after the key was changed or deleted. If the
+// string has several pins, each is charged an equal share.
 func (pin *PinnedBuffer) RetainedBytes() int {
 	if n := pin.block.Retainers(); n != 0 {
 		return len(pin.Bytes) / n

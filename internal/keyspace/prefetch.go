@@ -16,12 +16,13 @@ const (
 )
 
 // Prefetch loads the buckets of the keys, and then their entries, into the CPU cache, so that the cache misses overlap.
-// The caller must be inside the gate, but needs no shard locks.
+// The caller must be inside the gate (holding the global lock in shared mode), but needs no shard locks.
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]
 	for i, k := range keys {
-		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k))) // another core may have used the lock last
+		// prefetch the shard's mutex, which may be in another core's cache
+		prefetch.ForWrite(unsafe.Pointer(db.shardOf(k)))
 		lines[i] = db.partition(k).keys.BucketLine(db.arena(k), k.Hash)
 	}
 	prefetch.Lines(lines)

@@ -1,10 +1,11 @@
 package keyspace
 
-// A unit is the group of records that one command or transaction propagates, including the deletions of keys that it
-// found expired. The records must be replayed atomically, so a unit of several records is wrapped in MULTI and EXEC.
+// A unit is the group of records that one command or transaction propagates to the AOF and the replicas. It includes
+// the deletions of keys that the command found expired. The records must be replayed atomically, so a unit of several
+// records is wrapped in MULTI and EXEC.
 //
 // A single record is passed to Hooks.Log without copying. Records are buffered until the end of the unit only if
-// another one may follow.
+// another record may follow.
 type unit struct {
 	open    bool
 	records []record
@@ -58,7 +59,8 @@ func (w *Worker) Log(db int, argv ...[]byte) {
 	u.records = append(u.records, record{db, len(argv), w.LogTo})
 }
 
-// LogLast is Log for the last record of a unit; EndUnit must follow. It avoids the copy if that is the only record.
+// LogLast is like Log, for the last record of a unit; the caller must then call EndUnit. If the unit has no other
+// records, LogLast avoids copying the arguments.
 func (w *Worker) LogLast(db int, argv ...[]byte) {
 	if len(w.unit.records) == 0 {
 		w.unit.open = false
@@ -75,9 +77,9 @@ func (w *Worker) EndUnit() {
 	}
 }
 
-// SplitUnit propagates the records of the open unit so far and starts a new unit. CONFIG SET appendonly inside a
-// transaction needs that: an AOF that ends there must get the earlier changes, and one that starts there already has
-// them in its base file.
+// SplitUnit propagates the records of the open unit so far and starts a new unit. It is needed for CONFIG SET
+// appendonly inside a transaction. If the AOF is being turned off, it must still receive the transaction's earlier
+// changes. If it is being turned on, it must not receive them, because its base file already contains them.
 func (w *Worker) SplitUnit() {
 	if len(w.unit.records) != 0 {
 		w.flushUnit(&w.unit)
@@ -102,7 +104,7 @@ type RecordEntry struct {
 
 func (w *Worker) flushUnit(u *unit) {
 	log := w.s.Hooks.Log
-	if log == nil { // the unit itself has disabled propagation, as REPLICAOF in a transaction can
+	if log == nil { // the transaction itself has disabled propagation, for example with REPLICAOF
 		u.reset()
 		return
 	}

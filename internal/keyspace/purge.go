@@ -12,9 +12,10 @@ const (
 	purgeDivisor = 32      // one call releases 1/purgeDivisor of a shard's idle memory, but at least purgeStep
 )
 
-// Purge returns to the operating system some of the memory that has been free since the previous call. Called ten times
-// per second, it releases most of it within seconds, while a workload that keeps freeing and allocating retains its
-// memory. It works for about the time budget, with pauses as in ExpireCycle. w must be outside the gate.
+// Purge returns to the operating system some of the memory that has been free since the previous call. When Purge is
+// called ten times per second, most idle memory is released within seconds, but a workload that keeps freeing and
+// allocating retains its memory. Purge works for about the given time budget, with short pauses between bursts of work.
+// w must be outside the gate (not holding the global lock).
 func (s *Space) Purge(w *Worker, budget time.Duration) {
 	pace := NewPacer()
 	for i := range s.shards {

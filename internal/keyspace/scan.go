@@ -8,26 +8,27 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// Scan visits count entries from cursor on, or fewer at the end, and returns the next cursor, which is 0 at the end.
-// count must be at least 1. visit is called under the shard's lock and must not change anything.
+// Scan visits count entries starting at cursor, or fewer at the end, and returns the next cursor, which is 0 at the
+// end. count must be at least 1. visit is called under the shard's lock and must not change anything.
 //
 // As with SCAN in Redis, every key that exists from the first call to the last is visited. The cursor is
 //
 //	cursor within the partition's table << log2(partitions) | partition
 //
-// It fits in table.CursorBits unless the bucket numbers need more bits, which takes more keys than it does in Redis. To
-// stay within that size, a call visits more than count entries if the remaining bits cannot distinguish the last ones.
+// The cursor fits in table.CursorBits bits, unless a table has too many buckets for that; Redis reaches the same limit
+// with fewer keys. A cursor of that size cannot always point between two given entries. In that case Scan visits more
+// than count entries.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
 	partitionBits := db.s.partitionBits()
 	i := int(cursor & db.s.mask)
 	page := table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}
 	for {
-		had := i
+		prev := i
 		i = db.lockNextNonEmpty(w, i)
 		if i == len(db.partitions) {
 			return 0
 		}
-		if i != had {
+		if i != prev {
 			page.Cursor = 0
 		}
 		a := db.s.shard(i).a
@@ -48,15 +49,17 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 // partitionBits returns the number of cursor bits that hold the partition.
 func (s *Space) partitionBits() uint8 { return uint8(bits.Len64(s.mask)) }
 
-// ScanSlots is Scan for the hash slots from slot to last, in ascending order. cursor is the position within the first
-// slot, with 0 for its start. It returns the slot and cursor at which to continue; at the end, the slot is greater than
-// last. The cursor leaves enough bits free for a slot number.
-func (db *DB) ScanSlots(w *Worker, slot, last int, cursor uint64, count int, visit func(e entry.Entry)) (int, uint64) {
+// ScanSlots is like Scan, for the hash slots in [slot, lastSlot] in ascending order. cursor is the position within the
+// first slot, or 0 for its start. ScanSlots returns the slot and cursor at which to continue; at the end, the returned
+// slot is greater than lastSlot. The cursor leaves enough bits free for a slot number.
+func (db *DB) ScanSlots(
+	w *Worker, slot, lastSlot int, cursor uint64, count int, visit func(e entry.Entry),
+) (int, uint64) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
 	}
 	page := table.Page{Cursor: cursor, Remaining: count, Reserved: db.s.partitionBits()}
-	for ; slot <= last; slot++ {
+	for ; slot <= lastSlot; slot++ {
 		w.LockSlot(slot)
 		keys, a := &db.partitions[slot].keys, db.s.shard(slot).a
 		for more := keys.Len() != 0; more; more = page.More() {
@@ -74,9 +77,9 @@ func (db *DB) ScanSlots(w *Worker, slot, last int, cursor uint64, count int, vis
 	return slot, 0
 }
 
-// lockNextNonEmpty returns the first non-empty partition from i on and locks its shard. If there is none, it returns
-// len(db.partitions) and locks nothing. Partitions are ordered by shard, so the successor of i is i plus the number of
-// shards. That lets one lock acquisition skip the many empty partitions of a cluster node.
+// lockNextNonEmpty returns the first non-empty partition at or after i, and locks its shard. If there is none, it
+// returns len(db.partitions) and locks nothing. Partitions are visited shard by shard, so the successor of i is i plus
+// the number of shards. This order lets one lock acquisition skip the many empty partitions of a cluster node.
 func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -99,12 +102,12 @@ func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 // deleted meanwhile may be missed; all others are visited at least once.
 func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	for i, cursor := 0, uint64(0); ; {
-		had := i
+		prev := i
 		i = db.lockNextNonEmpty(w, i)
 		if i == len(db.partitions) {
 			return
 		}
-		if i != had {
+		if i != prev {
 			cursor = 0
 		}
 		a := db.s.shard(i).a
@@ -122,8 +125,8 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 	}
 }
 
-// RandomKey appends the name of a random key to dst. ok is false if there are no keys. Expired keys are skipped, and
-// deleted if this server may delete them.
+// RandomKey appends the name of a random key to dst. ok is false if there are no keys. RandomKey skips expired keys,
+// and deletes them if this server is responsible for expiry.
 func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 	if invariants.Enabled {
 		w.mustCoverDB(db)
@@ -157,7 +160,7 @@ func (db *DB) RandomKey(w *Worker, dst []byte) (name []byte, ok bool) {
 }
 
 // randomPartition selects a partition with a probability proportional to its size. It also returns the number of keys
-// in the database, excluding hidden slots.
+// in the database, excluding those in hidden slots (see Space.Hidden).
 func (db *DB) randomPartition(w *Worker) (index, keys int) {
 	keys = db.VisibleLen(w)
 	if keys == 0 {

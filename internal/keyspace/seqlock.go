@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 )
 
-// SeqLock is a sequence lock for data that a Listener derives from keys, such as an index. A listener is notified of
-// one key at a time, so such data is inconsistent while a command that changes several keys, a transaction or a script
-// is half done. The lock lets a reader inside the gate find that out without locking any key, and writers never wait
-// for it. The zero value is ready to use.
+// SeqLock is a sequence lock for data that a Listener derives from keys, such as a search index. A listener is notified
+// of one key at a time, so its data is inconsistent while a multi-key command, a transaction or a script is half done.
+// A reader inside the gate (holding the global lock in shared mode) can use the SeqLock to detect that state without
+// locking any key. Writers never wait for readers. The zero value is ready to use.
 type SeqLock struct{ begun, ended atomic.Uint64 }
 
 // BeginRead returns the version for Validate. ok is false if a writer is active.
@@ -20,17 +20,17 @@ func (l *SeqLock) BeginRead() (version uint64, ok bool) {
 // Validate reports whether no writer has been active since BeginRead returned the version.
 func (l *SeqLock) Validate(version uint64) bool { return l.begun.Load() == version }
 
-// MarkCompound declares that the worker may make several changes before it unlocks its shards. Locking several keys
-// implies that.
+// MarkCompound declares that the worker may make several changes before it unlocks its shards. Worker.Lock does this
+// automatically when it locks several keys.
 func (w *Worker) MarkCompound() {
 	if !w.closed {
 		w.compound = true
 	}
 }
 
-// BeginWrite makes the worker a writer of l until it unlocks its shards. A listener calls it before it changes the
-// derived data. It does nothing for a single change, which the listener must apply atomically, nor while the gate is
-// closed, which keeps readers out.
+// BeginWrite makes the worker a writer of l until the worker unlocks its shards. A listener calls BeginWrite before it
+// changes the derived data. The call has no effect if the command makes only one change, which the listener must apply
+// atomically. It also has no effect if the worker holds the gate exclusively, because there are no readers then.
 func (w *Worker) BeginWrite(l *SeqLock) {
 	if w.compound && !slices.Contains(w.writing, l) {
 		l.begun.Add(1)

@@ -9,11 +9,11 @@ import (
 )
 
 // SlotSnapshot is a copy-on-write snapshot of one hash slot at a time, across all databases. Each key that the slot had
-// at Begin is passed to the sink exactly once, with its value at that time: either when Step scans it, or before a
-// command changes it.
+// when Begin was called is passed to the sink exactly once, with its value at that time. That happens either when Step
+// scans the key or just before a command changes it.
 //
-// Unlike a Snapshot it does not mark entries, so both can run at the same time. A key is done if the scan has passed
-// its hash. Keys that are changed or created ahead of the scan are remembered by name.
+// Unlike a Snapshot, a SlotSnapshot does not mark entries, so both can run at the same time. Instead, a key has been
+// handled if the scan has passed its hash. Keys that are changed or created ahead of the scan are remembered by name.
 type SlotSnapshot struct {
 	s    *Space
 	sink func(w *Worker, db *DB, k Key, e entry.Entry)
@@ -30,9 +30,9 @@ type dbKey struct {
 	name string
 }
 
-// NewSlotSnapshot starts a SlotSnapshot; only one can exist at a time. Any worker may call sink, under the lock of the
-// key, so sink must not block. The gate must be held exclusively. The snapshot becomes invalid if a database is flushed
-// or swapped.
+// NewSlotSnapshot starts a SlotSnapshot; only one can exist at a time. The sink may be called by any worker, under the
+// key's lock, so it must not block. The caller must hold the gate (the global big-reader lock) exclusively. The
+// snapshot becomes invalid if a database is flushed or swapped.
 func (s *Space) NewSlotSnapshot(sink func(w *Worker, db *DB, k Key, e entry.Entry)) *SlotSnapshot {
 	if s.slotSnapshot != nil {
 		panic("BUG: keyspace: a slot snapshot begins while one is running")
@@ -76,6 +76,7 @@ func (ss *SlotSnapshot) Step(w *Worker, n int) (done bool) {
 	return true
 }
 
+// scanned passes an entry found by the scan to the sink, unless a writer has already handled that key.
 func (ss *SlotSnapshot) scanned(w *Worker, db *DB, e entry.Entry) {
 	if _, done := ss.ahead[dbKey{db.Index, string(e.Key())}]; !done {
 		ss.sink(w, db, ss.s.Key(e.Key()), e)
@@ -84,7 +85,7 @@ func (ss *SlotSnapshot) scanned(w *Worker, db *DB, e entry.Entry) {
 
 // preserve is called before the key k changes. e is its entry, or nil if the key is about to be created.
 func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
-	if int(ss.slot.Load()) != ss.s.partitionOf(k.Hash) || ss.passed(db, k) {
+	if int(ss.slot.Load()) != ss.s.partitionOf(k.Hash) || ss.hasPassed(db, k) {
 		return
 	}
 	if _, done := ss.ahead[dbKey{db.Index, string(k.Name)}]; done {
@@ -96,8 +97,8 @@ func (ss *SlotSnapshot) preserve(w *Worker, db *DB, k Key, e entry.Entry) {
 	}
 }
 
-// passed reports whether the scan has passed k. The scan proceeds in the order of the bit-reversed hashes.
-func (ss *SlotSnapshot) passed(db *DB, k Key) bool {
+// hasPassed reports whether the scan has passed k. The scan proceeds in the order of the bit-reversed hashes.
+func (ss *SlotSnapshot) hasPassed(db *DB, k Key) bool {
 	if db.Index != ss.db {
 		return db.Index < ss.db
 	}

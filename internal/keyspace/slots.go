@@ -6,8 +6,9 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// In cluster mode, each hash slot is one partition. Unless noted otherwise, the functions in this file require the lock
-// of the slot's shard, or the gate held exclusively.
+// In cluster mode, each hash slot is one partition (hash table) of a database. Unless noted otherwise, the caller of a
+// function in this file must hold the lock of the slot's shard, or hold the gate (the global big-reader lock)
+// exclusively.
 
 // SlotOf returns the hash slot of a key. It is valid only in cluster mode and needs no lock.
 func (s *Space) SlotOf(k Key) int { return s.partitionOf(k.Hash) }
@@ -26,7 +27,8 @@ func (s *Space) SlotLen(slot int) (n int) {
 	return n
 }
 
-// isHiddenSlot reports whether a partition is a hidden slot; see Space.Hidden.
+// isHiddenSlot reports whether a partition is a hidden slot, whose keys are being imported or are left over from a
+// migration. See Space.Hidden.
 func (s *Space) isHiddenSlot(partition int) bool { return s.Hidden != nil && s.Hidden(partition) }
 
 // VisibleSlotLen is like SlotLen, but returns 0 for a hidden slot.
@@ -74,7 +76,7 @@ func (db *DB) EachInSlot(w *Worker, slot, limit int, visit func(e entry.Entry)) 
 }
 
 // EmptySlot deletes all keys of a slot, in all databases, and propagates the deletions. It publishes keyspace events
-// only if notify is set, which is for keys that are lost rather than migrated.
+// only if notify is true. Callers set notify when the keys are lost, as opposed to migrated to another node.
 func (s *Space) EmptySlot(w *Worker, slot int, notify bool) {
 	for _, db := range s.dbs {
 		db.emptySlot(w, slot, notify)

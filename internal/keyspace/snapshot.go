@@ -9,19 +9,19 @@ import (
 	"vermilion/internal/types"
 )
 
-// Snapshot is a point-in-time view of all keys that is streamed to a sink while commands keep changing them. It uses
-// copy-on-write per entry instead of fork.
+// Snapshot is a point-in-time view of all keys that is streamed to a sink while commands keep changing the keys. It
+// uses copy-on-write per entry instead of fork. To capture an entry means to pass it to the sink.
 //
 // Every entry has a snapshot bit. Starting a snapshot flips the bit's meaning, which marks all entries as not captured
 // in constant time. Walk captures the entries bucket by bucket and updates their bits. A worker that is about to change
 // an uncaptured entry captures it first, and new entries count as captured. So every key that existed at the start is
 // captured exactly once, with its value at that time.
 //
-// A value that is too large to capture at once is frozen (types.Frozen) and queued. Walk reads the queued values in
-// steps.
+// A value that is too large to capture at once is frozen and queued, and Walk later reads it in steps. Writers can
+// still change a frozen value, but they keep the old elements for the snapshot; see types.Frozen.
 //
-// The snapshot keeps references to the tables and arenas. If Space.ReplaceWith replaces all data, the old ones live
-// until the snapshot ends.
+// The snapshot keeps references to the tables and arenas. If Space.ReplaceWith replaces all data, the old tables and
+// arenas live until the snapshot ends.
 type Snapshot struct {
 	s          *Space
 	sink       SnapshotSink
@@ -45,7 +45,7 @@ type frozenKey struct {
 // EndLarge, with calls of BetweenSteps and Key in between.
 type SnapshotSink interface {
 	// Key receives an entry with a small value, from database db and arena a. It is called under the shard's lock or
-	// with the gate held exclusively.
+	// with the gate (the global big-reader lock) held exclusively.
 	Key(w *Worker, db int, a *arena.Arena, e entry.Entry)
 	// BeginLarge starts a key of database db with a large value. Its f.Len elements follow, several per lock
 	// acquisition. BeginLarge and EndLarge are called without locks.
@@ -81,18 +81,18 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 // Walk captures all remaining entries and reads all large values, in small steps. It reports whether it finished; the
 // sink can abort it. w must be outside the gate. The same goroutine must then call End.
 func (sn *Snapshot) Walk(w *Worker) (complete bool) {
-	sn.complete = sn.eachStep(w, func() bool { return sn.sink.BetweenSteps() && sn.readFrozen(w) })
+	sn.complete = sn.captureAll(w, func() bool { return sn.sink.BetweenSteps() && sn.readFrozen(w) })
 	return sn.complete
 }
 
-// eachStep captures all remaining entries and calls between, without locks, after each step. It stops and returns false
-// if between does.
-func (sn *Snapshot) eachStep(w *Worker, between func() bool) bool {
+// captureAll captures all remaining entries in small steps. After each step it calls afterStep without holding locks.
+// If afterStep returns false, captureAll stops and returns false.
+func (sn *Snapshot) captureAll(w *Worker, afterStep func() bool) bool {
 	for db, parts := range sn.partitions {
 		for i := range parts {
 			for cursor, more := uint64(0), true; more; {
 				cursor, more = sn.step(w, db, i, cursor)
-				if !between() {
+				if !afterStep() {
 					return false
 				}
 			}
@@ -196,15 +196,15 @@ func (sn *Snapshot) abort(w *Worker) {
 	w.CloseGate()
 	sn.aborted = true
 	w.OpenAndLeave()
-	matters := func() bool {
+	isCurrent := func() bool {
 		w.Enter()
 		defer w.Leave()
 		return sn.isCurrent()
 	}
-	if !sn.eachStep(w, matters) {
+	if !sn.captureAll(w, isCurrent) {
 		return
 	}
-	for k, ok := sn.nextFrozen(); ok && matters(); k, ok = sn.nextFrozen() {
+	for k, ok := sn.nextFrozen(); ok && isCurrent(); k, ok = sn.nextFrozen() {
 		for !k.step(w, func() bool { return k.Cancel(lazyStep) }) {
 		}
 		sn.dropFirstFrozen()
@@ -225,7 +225,7 @@ func (db *DB) preserve(w *Worker, k Key, e entry.Entry) {
 	}
 }
 
-// capture adds an uncaptured entry to the snapshot. It returns the cost in the units of types.ReadCost.
+// capture adds an uncaptured entry to the snapshot. It returns the cost of doing so, on the scale of types.ReadCost.
 func (sn *Snapshot) capture(w *Worker, shard, db int, e entry.Entry) (weight int) {
 	e.SetSnapshotBit(sn.bit)
 	if sn.aborted {

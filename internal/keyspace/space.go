@@ -19,7 +19,8 @@ const (
 	// ClusterSlots is the number of hash slots in cluster mode.
 	ClusterSlots = crc.Slots
 
-	// hash bits from 40 on select the partition; bits 0-31 select the bucket, and bits 32-39 are the tag
+	// bits 0-31 of a key's hash select the bucket, bits 32-39 are its tag in the bucket, and the rest select the
+	// partition
 	partitionShift = 40
 )
 
@@ -37,7 +38,8 @@ type Space struct {
 	partitions int
 	cluster    bool
 
-	// keyed by the plain hash of the name; written with the gate held exclusively
+	// overrides holds the partition overrides by the unmodified hash of the name. It is written with the gate (the
+	// global big-reader lock) held exclusively.
 	overrides     map[uint64]partitionOverride
 	overrideEpoch int64
 
@@ -46,21 +48,22 @@ type Space struct {
 	workers    []*Worker // protected by gateMu
 	gateHolder *Worker   // the worker that holds the gate exclusively, or nil
 
-	clockOffset  atomic.Int64 // in ns; see Now
-	expiry       ExpiryMode
-	localExpiry  bool          // see SetLocalExpiry
-	expireNext   int           // the expiry index at which ExpireCycle continues; owned by its caller
-	noActive     atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
-	anyBlessed   atomic.Bool   // a key has been blessed at some time
-	snapshot     *Snapshot     // the running snapshot of the current data, or nil
-	slotSnapshot *SlotSnapshot // may be nil; written with the gate held exclusively
-	snapshotBit  bool          // the bit of all entries, except those that a running snapshot has not captured
-	copier       *Copier       // may be nil; written with the gate held exclusively
-	lazy         lazyFreer
-	compaction   compaction // owned by the caller of Compact
-	lfu          bool
-	lrm          bool       // the policy is "least recently modified", so reads do not update access clocks
-	hash         table.Hash // hashes an entry's key, for resizing tables
+	clockOffset    atomic.Int64 // in ns; see Now
+	expiry         ExpiryMode
+	localExpiry    bool          // see SetLocalExpiry
+	expireNext     int           // the expiry index at which ExpireCycle continues; owned by its caller
+	noActiveExpire atomic.Bool   // DEBUG SET-ACTIVE-EXPIRE 0
+	anyBlessed     atomic.Bool   // some key has been exempted from eviction at some time; see DB.Bless
+	snapshot       *Snapshot     // the running snapshot of the current data, or nil
+	slotSnapshot   *SlotSnapshot // may be nil; written with the gate held exclusively
+	// the snapshot bit of every entry, except entries that a running snapshot has yet to capture
+	snapshotBit bool
+	copier      *Copier // may be nil; written with the gate held exclusively
+	lazy        lazyFreer
+	compaction  compaction // owned by the caller of Compact
+	lfu         bool
+	lrm         bool       // the policy is "least recently modified", so reads do not update access clocks
+	hash        table.Hash // hashes an entry's key, for resizing tables
 
 	// Hidden, if not nil, reports whether a slot's keys are invisible, because they are still being imported or are
 	// left over from a migration. Commands that list or count keys skip such slots. It is written with the gate held
@@ -88,8 +91,8 @@ type Shard struct {
 	watched       map[watchKey][]*watch
 	localExpiries map[localKey]struct{} // see SetLocalExpiry
 	used          atomic.Int64
-	last          int64
-	tags          tagCount // counts for all expiry indexes; its size also keeps shards off each other's cache lines
+	lastUsed      int64
+	tags          tagCount // tag counts of all the shard's expiry indexes; also pads Shard against false sharing
 	holder        *Worker  // the holder of mu; only in the invariants build
 }
 
@@ -97,7 +100,7 @@ type Shard struct {
 type partition struct {
 	keys    table.Table
 	expires expiryIndex
-	blessed map[string]struct{} // see Bless
+	blessed map[string]struct{} // names of the keys that are exempt from eviction; see Bless
 }
 
 // DB is one logical database.
@@ -107,7 +110,7 @@ type DB struct {
 	s          *Space
 	partitions []partition
 	elements   []expiryIndex // the element expiry indexes, by shard
-	origin     int           // the index that its contents had when the running snapshot began
+	origin     int           // the index of the database that held this data when the running snapshot began
 }
 
 // Options configure a new Space.
@@ -125,8 +128,8 @@ type Options struct {
 	shardSize int64 // in bytes
 }
 
-// minPreferredShardSize is the size in bytes below which New prefers fewer shards to smaller ones, because every value
-// must fit in one shard.
+// minPreferredShardSize is the smallest desirable shard size in bytes, given that every value must fit in one shard. If
+// the address space is limited, New reduces the number of shards rather than make them smaller than this.
 const minPreferredShardSize = 4 << 30
 
 // New returns an empty keyspace. It uses fewer shards than requested if the address space is limited.
@@ -146,7 +149,7 @@ func New(o Options) (*Space, error) {
 	return open(o)
 }
 
-// open is New with a fixed number and size of shards.
+// open is like New, but uses exactly the number and size of shards given in o.
 func open(o Options) (*Space, error) {
 	s := &Space{cfg: o.Config, options: o, seed: maphash.MakeSeed(), partitions: o.Shards, cluster: o.Cluster}
 	s.heldWords = (o.Shards + 63) / 64
@@ -174,8 +177,9 @@ func open(o Options) (*Space, error) {
 	return s, nil
 }
 
-// Release unmaps all arenas, for a process that keeps running; there is not enough address space for hundreds of
-// keyspaces. w must hold the gate exclusively and never release it, so any worker that tries to enter blocks forever.
+// Release unmaps all arenas. A process that creates many keyspaces must call it, because there is not enough address
+// space for hundreds of them. w must hold the gate exclusively and never release it, so that any worker that tries to
+// enter blocks forever.
 func (s *Space) Release(w *Worker) {
 	if !w.closed {
 		panic("keyspace: Release with the gate open")
@@ -244,8 +248,8 @@ func (db *DB) Arena(k Key) *arena.Arena { return db.shardOf(k).a }
 
 // publish makes the arena's memory use visible to other workers.
 func (sh *Shard) publish() {
-	if u := sh.a.Used(); u != sh.last {
-		sh.last = u
+	if u := sh.a.Used(); u != sh.lastUsed {
+		sh.lastUsed = u
 		sh.used.Store(u)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // NewStaging returns an empty staging keyspace, which can be filled while s is in use and then be passed to
-// ReplaceWith. The gate must be held exclusively.
+// ReplaceWith. The gate (the global big-reader lock) must be held exclusively.
 func (s *Space) NewStaging() (*Space, error) {
 	t, err := open(s.options)
 	if err != nil {
@@ -24,8 +24,8 @@ func (s *Space) NewStaging() (*Space, error) {
 // released in the background, after any running snapshot has ended. The gate must be held exclusively.
 func (s *Space) ReplaceWith(w *Worker, t *Space) { s.replaceWith(w, t, s.dbs) }
 
-// replaceWith is ReplaceWith when only the databases dbs have keys. Listeners are notified only of those, so that they
-// keep their state for other databases.
+// replaceWith is like ReplaceWith, for the case that only the databases in dbs have keys. Listeners are told that only
+// those databases were flushed, so they keep their state for the others.
 func (s *Space) replaceWith(w *Worker, t *Space, dbs []*DB) {
 	for i, db := range s.dbs {
 		db.touchAllWatched(w, t.dbs[i])

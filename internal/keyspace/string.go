@@ -52,7 +52,8 @@ func (db *DB) SetRaw(w *Worker, k Key, val []byte, enc entry.Encoding, expiry in
 	return e
 }
 
-// overwrite frees any old value of k and returns an entry of shape s. The caller must write the payload.
+// overwrite frees any old value of k and returns an entry with shape (memory layout) s. The caller must write the
+// payload.
 func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.shardOf(k))
@@ -73,22 +74,22 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 		return e
 	}
 	db.preserve(w, k, e)
-	had, clock := e.HasExpiry(), e.Clock()
+	hadExpiry, clock := e.HasExpiry(), e.Clock()
 	old, _ := e.Expiry()
-	s.Expiry = expiry >= 0 || expiry == KeepExpiry && had
+	s.Expiry = expiry >= 0 || expiry == KeepExpiry && hadExpiry
 	r := p.Ref()
 	if !s.Matches(e) {
 		e, r = db.reshape(w, k, e, p, s)
 	}
 	w.initMetadata(e)
 	if w.s.lfu {
-		e.SetClock(clock) // Redis keeps the LFU counter of an overwritten key
-		w.touch(e)        // and counts the write as an access
+		e.SetClock(clock) // as in Redis, an overwritten key keeps its LFU counter
+		w.touch(e)        // the write counts as an access
 	}
 	switch {
 	case expiry >= 0:
 		e.SetExpiry(expiry)
-		if had {
+		if hadExpiry {
 			db.retagExpiry(w, k, r, expiry)
 		} else {
 			db.indexExpiry(w, k, expiry)
@@ -102,7 +103,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 // reshape frees the value of e, the entry at p, and reinitializes the entry with shape s. It reallocates the entry if
 // necessary.
 func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.Shape) (entry.Entry, arena.Ref) {
-	had := e.HasExpiry()
+	hadExpiry := e.HasExpiry()
 	if e.Type() != entry.String || e.OutOfLine() {
 		db.unscheduleElements(w, k, e, p.Ref())
 		db.freeValue(w, k, e, w.s.cfg.LazyfreeLazyServerDel)
@@ -111,14 +112,14 @@ func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.S
 	if size := s.Size(); !a.CanReuse(r, size) {
 		n := a.Alloc(size)
 		p.Replace(n)
-		if had && s.Expiry {
+		if hadExpiry && s.Expiry {
 			db.repointExpiry(k, r, n)
-		} else if had {
+		} else if hadExpiry {
 			db.unindexExpiry(k, r)
 		}
 		a.Free(r)
 		r = n
-	} else if had && !s.Expiry {
+	} else if hadExpiry && !s.Expiry {
 		db.unindexExpiry(k, r)
 	}
 	return s.Init(a, r, k.Name), r
@@ -145,17 +146,17 @@ func StringLen(e entry.Entry) int {
 	return e.StringLen()
 }
 
-// PrepareStringWrite must be called before the bytes [from, to) of a string are changed in place, because a snapshot or
-// a zero-copy reply may still need them. The range may extend beyond the string. e is the result of Write for k, and
-// may be nil.
-func (db *DB) PrepareStringWrite(k Key, e entry.Entry, from, to int) {
+// PrepareStringWrite must be called before the byte range [start, end) of a string is changed in place, because a
+// snapshot or a zero-copy reply may still need the old bytes. The range may extend beyond the string. e is the result
+// of Write for k, and may be nil.
+func (db *DB) PrepareStringWrite(k Key, e entry.Entry, start, end int) {
 	if e.IsNil() {
 		return
 	}
 	if e.Frozen() {
-		types.PreserveBytes(db.arena(k), e, from, to)
+		types.PreserveBytes(db.arena(k), e, start, end)
 	}
-	if e.OutOfLine() && from < e.StringLen() {
+	if e.OutOfLine() && start < e.StringLen() {
 		copyIfPinned(db.arena(k), e)
 	}
 }
@@ -167,8 +168,9 @@ func copyIfPinned(a *arena.Arena, e entry.Entry) {
 	}
 }
 
-// Resize sets the length of the string at k to n and returns it for writing; see also PrepareStringWrite. It creates a
-// missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the result of Write for k.
+// Resize sets the length of the string at k to n and returns the string for writing; see also PrepareStringWrite.
+// Resize creates a missing key, pads with zeros, keeps the expiry, and sets the encoding to raw. e is the result of
+// Write for k.
 func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	a := db.arena(k)
 	switch {
@@ -179,14 +181,14 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 		old := num.AppendInt(digits[:0], e.Integer())
 		e = db.SetRaw(w, k, old, entry.Raw, KeepExpiry)
 	}
-	have := e.StringLen()
+	oldLen := e.StringLen()
 	e.SetEncoding(entry.Raw)
 	switch {
 	case e.OutOfLine() && n <= entry.InlineMax:
 		short := append([]byte(nil), a.View(e.Root(), n)...)
 		return db.SetRaw(w, k, short, entry.Raw, KeepExpiry).Inline()
 	case e.OutOfLine():
-		return db.resizeOutline(a, e, have, n)
+		return db.resizeOutOfLine(a, e, oldLen, n)
 	case n > entry.InlineMax:
 		return db.moveOutOfLine(k, a, e, n)
 	}
@@ -199,8 +201,8 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 	}
 	e.SetStringLen(n)
 	b := e.Inline()
-	if n > have {
-		clear(b[have:])
+	if n > oldLen {
+		clear(b[oldLen:])
 	}
 	return b
 }
@@ -223,7 +225,7 @@ func (db *DB) newString(w *Worker, k Key, n int) []byte {
 	return db.zeros(k, db.insert(w, k, &s), n)
 }
 
-// zeros gives a new string entry a value of n zero bytes and returns it.
+// zeros gives a new string entry a value of n zero bytes and returns that value.
 func (db *DB) zeros(k Key, e entry.Entry, n int) []byte {
 	if !e.OutOfLine() {
 		b := e.Inline()
@@ -238,23 +240,24 @@ func (db *DB) zeros(k Key, e entry.Entry, n int) []byte {
 	return b
 }
 
-func (db *DB) resizeOutline(a *arena.Arena, e entry.Entry, have, n int) []byte {
+// resizeOutOfLine changes the length of an out-of-line string from oldLen to n, and returns the string.
+func (db *DB) resizeOutOfLine(a *arena.Arena, e entry.Entry, oldLen, n int) []byte {
 	r := e.Root()
 	if n > a.Size(r) {
-		r = a.Realloc(r, have, grownCapacity(n))
+		r = a.Realloc(r, oldLen, grownCapacity(n))
 		types.MoveRoot(a, e, r)
 	}
-	if n < have && e.Frozen() {
-		types.PreserveBytes(a, e, n, have)
+	if n < oldLen && e.Frozen() {
+		types.PreserveBytes(a, e, n, oldLen)
 	}
-	if n < have || a.IsReceiving(r) {
+	if n < oldLen || a.IsReceiving(r) {
 		copyIfPinned(a, e)
 		r = e.Root()
 	}
 	e.SetStringLen(n)
 	b := a.View(r, n)
-	if n > have {
-		clear(b[have:])
+	if n > oldLen {
+		clear(b[oldLen:])
 	}
 	return b
 }
@@ -273,7 +276,7 @@ func (db *DB) moveOutOfLine(k Key, a *arena.Arena, e entry.Entry, n int) []byte 
 	return b
 }
 
-// moveString is move for an inline string that needs a larger block.
+// moveString is like DB.move, for an inline string that needs a larger block.
 func (db *DB) moveString(k Key, e entry.Entry, p table.Probe, s *entry.Shape) entry.Entry {
 	old := e.Inline()
 	a := db.arena(k)

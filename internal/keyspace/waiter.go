@@ -14,7 +14,7 @@ import (
 // those keys too; see LockServing.
 type Waiter struct {
 	Keys         []Key // in the order in which they are tried
-	ExtraKeys    []Key // further keys that serving changes
+	ExtraKeys    []Key // other keys that the command changes when it is served, such as the destination of BLMOVE
 	DB           *DB
 	Type         entry.Type // the type of value that the command waits for
 	WakeOnDelete bool       // also serve the waiter when a key is deleted or changes its type
@@ -27,9 +27,9 @@ type Waiter struct {
 
 // waitList is the FIFO queue of the waiters for one key name, across all databases.
 type waitList struct {
-	key           Key // owns its name, because a waiter's memory may be reused once it is served
+	key           Key // has its own copy of the name, because a waiter's memory may be reused once the waiter is served
 	backing       []*Waiter
-	queue         []*Waiter // the live part of backing
+	queue         []*Waiter // the subslice of the backing array that is in use
 	deleteWaiters int       // number of waiters with WakeOnDelete
 
 	visited bool // the list is in Worker.visitedLists
@@ -155,7 +155,7 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 		}
 	}
 	ready := ReadyKey{db, l.key}
-	if e.IsNil() { // other workers may serve the waiters and reuse l before ServeDeleted runs
+	if e.IsNil() { // copy the name: other workers may serve the waiters and reuse l before ServeDeleted runs
 		ready.Key = k.Clone()
 	}
 	w.Ready = append(w.Ready, ready)
@@ -164,7 +164,8 @@ func (db *DB) signal(w *Worker, sh *Shard, k Key) {
 // Signal marks k as ready for its waiters, as Modified does, although its value has not changed.
 func (db *DB) Signal(w *Worker, k Key) { db.signal(w, db.shardOf(k), k) }
 
-// signalAll calls signal for all awaited keys of the given databases. The gate must be held exclusively.
+// signalAll calls signal for all awaited keys of the given databases. The gate (the global big-reader lock) must be
+// held exclusively.
 func (s *Space) signalAll(w *Worker, dbs ...*DB) {
 	for _, sh := range s.shards {
 		for name := range sh.waiting {
@@ -189,12 +190,12 @@ func (w *Worker) ServeReady() {
 	w.Ready, w.served = w.Ready[:0], 0
 }
 
-// ServeDeleted is ServeReady for keys that expired or were evicted while only their own shard was locked. The worker
-// must hold no shard locks.
+// ServeDeleted is like ServeReady, for keys that expired or were evicted while only their own shard was locked. It
+// takes the necessary locks itself, so the worker must hold no shard locks.
 func (w *Worker) ServeDeleted() {
-	lost := w.Ready
+	deleted := w.Ready
 	w.Ready = nil
-	for _, r := range lost {
+	for _, r := range deleted {
 		w.LockServing(r.DB, []Key{r.Key})
 		r.DB.Signal(w, r.Key)
 		w.ServeReady()
@@ -220,8 +221,8 @@ func (w *Worker) serve(l *waitList, r ReadyKey) {
 	}
 }
 
-// LockServing is Lock for a command that may change the keys. If a key has waiters, it also locks, transitively, all
-// keys that serving them would touch.
+// LockServing is like Lock, for a command that may change the keys. If a key has waiters, LockServing also locks,
+// transitively, all keys that serving those waiters would access.
 func (w *Worker) LockServing(db *DB, keys []Key) {
 	w.Lock(db, keys)
 	if w.closed {
@@ -254,8 +255,8 @@ func (w *Worker) anyWaiting(db *DB, keys []Key) bool {
 	return false
 }
 
-// addServingShards adds to set the shards that serving k's waiters would touch. It can inspect only the queues in
-// shards that are already locked.
+// addServingShards updates the bit set with the shards that serving k's waiters would access. It can inspect only the
+// queues in shards that are already locked.
 func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	i := w.s.partitionOf(k.Hash) & (len(w.s.shards) - 1)
 	set[i/64] |= 1 << (i % 64)
@@ -280,18 +281,18 @@ func (w *Worker) addServingShards(set *[maxShards / 64]uint64, k Key) {
 	}
 }
 
-// CountAwaitedKeys returns the numbers of keys that have waiters, that have waiters with WakeOnDelete, and that are
-// watched. The gate must be held exclusively.
-func (s *Space) CountAwaitedKeys() (awaited, awaitedLost, watched int) {
+// CountAwaitedKeys returns three counts: the keys that have waiters, the keys that have waiters with WakeOnDelete, and
+// the watched keys. The gate must be held exclusively.
+func (s *Space) CountAwaitedKeys() (awaited, awaitedOnDelete, watched int) {
 	for i := range s.shards {
 		sh := s.shards[i]
 		awaited += len(sh.waiting)
 		for _, list := range sh.waiting {
 			if list.deleteWaiters != 0 {
-				awaitedLost++
+				awaitedOnDelete++
 			}
 		}
 		watched += len(sh.watched)
 	}
-	return awaited, awaitedLost, watched
+	return awaited, awaitedOnDelete, watched
 }

@@ -7,11 +7,11 @@ import (
 	"vermilion/internal/base/invariants"
 )
 
-// Watcher detects changes to a set of keys, for WATCH. It belongs to one event loop, but any worker that changes a
-// watched key marks it, under that key's lock.
+// Watcher detects changes to a set of keys, for WATCH. A Watcher belongs to one event loop, but any worker that changes
+// a watched key sets the Watcher's changed flag, under that key's lock.
 //
 // A key that had already expired when it was watched counts as missing, so its deletion is not a change. A key that
-// expires later counts as changed even before it is deleted; Expired checks for that.
+// expires later counts as changed even before it is deleted; the Expired method detects that case.
 type Watcher struct {
 	changed atomic.Bool
 	watches []*watch
@@ -126,8 +126,8 @@ func (wr *Watcher) Bytes() int64 {
 	return int64(len(wr.watches)) * int64(unsafe.Sizeof(watch{})+unsafe.Sizeof(wr))
 }
 
-// touchWatched marks the watchers of k as changed. It removes their watches from k's list, because one change is
-// enough.
+// touchWatched marks the watchers of k as changed. It removes their watches from k's list, because further changes make
+// no difference to them.
 func (db *DB) touchWatched(sh *Shard, k Key) {
 	list := sh.watched[watchKey{db, string(k.Name)}]
 	if list == nil {
@@ -150,6 +150,7 @@ func (db *DB) touchWatched(sh *Shard, k Key) {
 	sh.keepWatched(watchKey{db, string(k.Name)}, list, kept)
 }
 
+// keepWatched replaces a key's list of watches with kept, which is a prefix of the same slice.
 func (sh *Shard) keepWatched(id watchKey, list, kept []*watch) {
 	if len(kept) == 0 {
 		delete(sh.watched, id)
@@ -159,27 +160,28 @@ func (sh *Shard) keepWatched(id watchKey, list, kept []*watch) {
 	sh.watched[id] = kept
 }
 
-// touchAllWatched marks the watchers of db's keys before its contents are replaced by those of the database with, or
-// flushed if with is nil. A key that is missing or expired both before and after has not changed. The gate must be held
-// exclusively.
-func (db *DB) touchAllWatched(w *Worker, with *DB) {
+// touchAllWatched marks the watchers of db's keys as changed. It is called before db's contents are replaced by those
+// of replacement, which is nil for a flush. A key that is missing or expired both before and after does not count as
+// changed. The gate (the global big-reader lock) must be held exclusively.
+func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
 	for _, sh := range db.s.shards {
 		for id, list := range sh.watched {
 			if id.db == db {
-				db.touchReplaced(w, sh, id, list, with)
+				db.touchReplaced(w, sh, id, list, replacement)
 			}
 		}
 	}
 }
 
-func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, with *DB) {
+// touchReplaced does the work of touchAllWatched for one key.
+func (db *DB) touchReplaced(w *Worker, sh *Shard, id watchKey, list []*watch, replacement *DB) {
 	k := db.s.Key([]byte(id.key))
 	before, _ := db.find(k)
 	existsAfter, stale := false, false
-	if with != nil {
-		after, _ := with.find(k)
+	if replacement != nil {
+		after, _ := replacement.find(k)
 		existsAfter = !after.IsNil()
-		stale = existsAfter && with.Expired(w, after)
+		stale = existsAfter && replacement.Expired(w, after)
 	}
 	if before.IsNil() && !existsAfter {
 		return

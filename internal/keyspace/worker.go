@@ -12,7 +12,10 @@ import (
 )
 
 // Worker is the handle through which a thread accesses the keyspace. It must be used by one goroutine at a time, its
-// owner. Other goroutines may read its fields only with the gate held exclusively.
+// owner. Other goroutines may read its fields only while they hold the gate exclusively.
+//
+// The gate is the global big-reader lock. A worker that is inside the gate holds it in shared mode, and a worker that
+// has closed the gate holds it exclusively. See the package comment.
 type Worker struct {
 	Now          int64 // the current command's Unix time in ms; set by the owner
 	Dirty        int64 // number of changes, for rdb_changes_since_last_save
@@ -27,8 +30,8 @@ type Worker struct {
 	Ready        []ReadyKey        // keys with waiters that the current command has changed
 	Debt         backpressure.Debt // items that the worker has added to overloaded background queues
 
-	// Backpressure is set by a listener whose background work cannot keep up with the worker's writes. The owner should
-	// clear the field, call the function, and pause the writer until resume is called.
+	// Backpressure is set by a listener whose background work cannot keep up with the worker's writes. The worker's
+	// owner should clear the field, call the function, and pause the writing client until the listener calls resume.
 	Backpressure func(resume func())
 
 	served int // number of keys in Ready that ServeReady has handled
@@ -120,7 +123,7 @@ func (w *Worker) Leave() {
 // CloseGate acquires the gate exclusively: it leaves the gate if the worker is inside, and then waits until all other
 // workers have left. Until OpenGate, the caller may access everything that the gate protects.
 func (w *Worker) CloseGate() {
-	if w.closed { // a crash report is better than a silent deadlock
+	if w.closed { // panic rather than deadlock silently
 		panic("keyspace: the worker already holds the gate exclusively")
 	}
 	if w.inside {
@@ -160,7 +163,7 @@ func (w *Worker) Exclusively(f func()) {
 	f()
 }
 
-// GateHolder returns the worker that holds the gate exclusively. It may be called only while a worker does.
+// GateHolder returns the worker that holds the gate exclusively. It may be called only while there is such a worker.
 func (s *Space) GateHolder() *Worker { return s.gateHolder }
 
 // GateClosed reports whether this worker holds the gate exclusively. If so, it needs no shard locks.

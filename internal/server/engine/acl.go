@@ -25,7 +25,7 @@ func (s *Session) refuseByACL(c *command.Ctx, row *cmdtable.Row) string {
 	return "NOPERM " + DenialText(v, s.User, row)
 }
 
-// DenialText returns the explanation of a NOPERM error. It does not name the key or channel.
+// DenialText returns the explanation in a NOPERM error. The text does not name the key or channel.
 func DenialText(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	switch v {
 	case acl.DeniedKey:
@@ -39,7 +39,8 @@ func DenialText(v acl.Verdict, u *acl.User, row *cmdtable.Row) string {
 	}
 }
 
-// refuseByACLInExec is refuseByACL for a command that was allowed when it was queued.
+// refuseByACLInExec is like refuseByACL, but rechecks a queued command during EXEC. The ACL rules may have changed
+// since the command was queued.
 func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 	reason := "no permission to execute the command or subcommand"
 	switch s.CheckACL(c, row) {
@@ -59,7 +60,7 @@ func (s *Session) refuseByACLInExec(c *command.Ctx, row *cmdtable.Row) string {
 // CheckACL checks a command against the rules of the session's user, and records a denial in the ACL log.
 func (s *Session) CheckACL(c *command.Ctx, row *cmdtable.Row) acl.Verdict {
 	db := c.DB.Index
-	if t := s.multi; t != nil && t.exec == nil && inTransaction(row) {
+	if t := s.multi; t != nil && t.exec == nil && isQueuedInMulti(row) {
 		db = t.db // the command is being queued, possibly after a SELECT
 	}
 	if invariants.Enabled {
@@ -107,5 +108,5 @@ func (s *Session) authenticateByCertificate(names listen.CertifiedNames) {
 	}, e.Cfg.AcllogMaxLen)
 }
 
-// ArgText returns an argument as error messages show it: up to its first zero byte.
+// ArgText returns an argument for use in an error message, truncated at its first zero byte.
 func ArgText(arg []byte) string { return command.ErrorArg(arg, len(arg)) }

@@ -5,14 +5,15 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// The invariants build asserts that a handler accesses only the databases and keys that the ACL check covered. It does
-// so for every client, whatever its permissions, so that any test can find a handler that disagrees with the command
-// table. Session.CheckACL records a keyspace.Scope, and Loop.Handle sets it on the worker while the handler runs.
-// Checks that the handler makes itself, as for SORT ... BY, widen the scope.
+// In builds with the invariants tag, the engine asserts that a command handler accesses only the databases and keys
+// that the ACL check covered. The assertion applies to every client, whatever its permissions, so that any test can
+// expose a handler that disagrees with the command table. Session.CheckACL records a keyspace.Scope, and Loop.Handle
+// sets that scope on the worker while the handler runs. ACL checks that the handler makes itself, as for SORT ... BY,
+// widen the scope.
 
-// recordScope returns the databases and keys that the ACL check covers for a command line. selected is the index of the
-// current database. If scope is not nil, it is reused.
-func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, selected int) *keyspace.Scope {
+// recordScope returns the databases and keys that the ACL check covers for a command line. currentDB is the index of
+// the selected database. If scope is not nil, its memory is reused.
+func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, currentDB int) *keyspace.Scope {
 	if scope == nil {
 		scope = new(keyspace.Scope)
 	}
@@ -26,13 +27,14 @@ func recordScope(scope *keyspace.Scope, row *cmdtable.Row, argv [][]byte, select
 		scope.AddKey(argv[ref.Pos])
 	}
 	var dbBuf [4]cmdtable.DBRef
-	for _, ref := range row.Databases(argv, selected, len(keys) != 0, dbBuf[:0]) {
+	for _, ref := range row.Databases(argv, currentDB, len(keys) != 0, dbBuf[:0]) {
 		scope.DBs = append(scope.DBs, ref.DB)
 	}
 	return scope
 }
 
-// handlerScope returns the scope for the handler of the command that was checked last, or nil for no restriction.
+// handlerScope returns the scope recorded by the session's latest ACL check, or nil if the command's handler is
+// unrestricted.
 func (s *Session) handlerScope(row *cmdtable.Row) *keyspace.Scope {
 	switch {
 	case s.Roles.Master != nil, s.exemptFromACL(row): // not subject to the ACL

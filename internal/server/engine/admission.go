@@ -10,9 +10,9 @@ import (
 	"vermilion/internal/config"
 )
 
-// conditions is a bit set of the server states that make the engine refuse or postpone commands. A healthy standalone
-// server has none, so admitting a command takes a single load. The responsible subsystem sets each bit, with the gate
-// held exclusively unless noted otherwise.
+// conditions is a bit set of the server states that make the engine refuse or postpone commands. On a healthy
+// standalone server no bit is set, so admitting a command takes a single atomic load. Each bit is set by the
+// responsible subsystem, with the gate (the global big-reader lock) held exclusively unless noted otherwise.
 type conditions struct{ word atomic.Uint32 }
 
 type condition uint32
@@ -25,40 +25,40 @@ const (
 	AOFFailed                            // the AOF cannot be written; set by any goroutine
 	LacksReplicas                        // min-replicas-to-write forbids writes; set inside the gate
 	HasMaster                            // this server is a replica
-	MasterLinkDown                       // the link to the master is down; set under the link's lock
-	// a replica has dropped its old data but lacks the master's, so it neither serves nor saves data
+	MasterLinkDown                       // the link to the master is down; set under the replication link's mutex
+	// this replica has dropped its old data and has not received the master's, so it neither serves nor saves data
 	DataDiscarded
 	IsLoading            // data is being loaded
-	ScriptBusy           // a slow script is suspended
+	ScriptBusy           // a long-running script is suspended, and other clients get -BUSY
 	isPaused             // a pause is in effect; see pauseReason
 	pausesSlots          // writes to the slots in SlotMap.Paused are postponed
-	ShardNearlyFull      // set under the lock of that shard
+	ShardNearlyFull      // a keyspace shard is almost out of memory; set under that shard's lock
 	IsCopying            // a backgroundCopy is active
-	SamplesClusterChecks // see cluster_check.go
+	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
 )
 
 // Set sets or clears the given conditions.
-func (c *conditions) Set(which condition, on bool) {
+func (c *conditions) Set(mask condition, on bool) {
 	if on {
-		c.word.Or(uint32(which))
+		c.word.Or(uint32(mask))
 	} else {
-		c.word.And(^uint32(which))
+		c.word.And(^uint32(mask))
 	}
 }
 
 // Any reports whether any of the given conditions holds.
-func (c *conditions) Any(of condition) bool { return c.word.Load()&uint32(of) != 0 }
+func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask) != 0 }
 
-// postponing is the set of conditions that sessions may be waiting out. While one holds, the loops keep ticking at full
-// rate.
+// postponing is the set of conditions under which commands may be postponed. While any of them holds, the event loops
+// keep ticking at full rate.
 const postponing = DataDiscarded | IsLoading | ScriptBusy | isPaused | pausesSlots | IsCopying
 
-// refuse runs the admission checks, in the order of processCommand in Redis. It returns the error for the command, or
-// "".
+// refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
+// command is refused, and "" otherwise.
 func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	e := s.Loop.Engine
 	if row.Flags&cmdtable.Protected != 0 {
-		if text := e.protectedCommand(s, row); text != "" {
+		if text := e.refuseProtected(s, row); text != "" {
 			if e.Cfg.Compatibility == config.ValkeyCompatible && s.needsAuth() {
 				return errNoAuth
 			}
@@ -82,11 +82,11 @@ func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) st
 	if text := s.refuseByACL(c, row); text != "" {
 		return text
 	}
-	now := condition(e.Conditions.word.Load())
-	if now == 0 && s.Class == config.ClientNormal && !s.monitoring {
+	active := condition(e.Conditions.word.Load())
+	if active == 0 && s.Class == config.ClientNormal && !s.monitoring {
 		return ""
 	}
-	return s.refuseByConditions(now, c, row, p)
+	return s.refuseByConditions(active, c, row, p)
 }
 
 // refuseInMulti returns the error for a command that is not allowed in a transaction, or "".
@@ -104,34 +104,35 @@ func (e *Engine) refuseInMulti(row *cmdtable.Row) string {
 	return ""
 }
 
-// refuseByConditions is the slow part of refuse, for when a condition holds or the client is not a normal one.
-func (s *Session) refuseByConditions(now condition, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
-	if now&IsClustered != 0 {
+// refuseByConditions is the slow path of refuse. It runs if any condition bit is set, or if the client is of a special
+// kind, such as a subscriber or a monitor.
+func (s *Session) refuseByConditions(active condition, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
+	if active&IsClustered != 0 {
 		if text := s.Redirect(c, row, p); text != "" {
 			return text
 		}
 	}
-	if now&SamplesClusterChecks != 0 {
+	if active&SamplesClusterChecks != 0 {
 		s.sampleClusterCheck(c, row, p)
 	}
-	if now&HasMaster != 0 && s.mustRedirectToMaster(row) {
+	if active&HasMaster != 0 && s.mustRedirectToMaster(row) {
 		if s.awaitsFailover(row) {
 			return "" // mustWait will postpone the command
 		}
 		return RedirectionTo(s.Loop.Engine.Cfg.Replicaof)
 	}
-	if now&(HasMaxmemory|ScriptBusy) == HasMaxmemory {
+	if active&(HasMaxmemory|ScriptBusy) == HasMaxmemory {
 		s.Loop.OverMaxmemory = !s.Loop.PerformEvictions()
 		if s.Loop.OverMaxmemory && s.DeniedOnOOM(row) {
 			return command.ErrOOM
 		}
 	}
-	if now&(RDBFailed|AOFFailed) != 0 {
+	if active&(RDBFailed|AOFFailed) != 0 {
 		if text := s.RefuseOnDiskError(row); text != "" {
 			return text
 		}
 	}
-	if now&LacksReplicas != 0 && s.Writes(row) {
+	if active&LacksReplicas != 0 && s.Writes(row) {
 		return ErrTooFewReplicas
 	}
 	if text := s.RefuseIfReadOnly(row); text != "" {
@@ -148,7 +149,7 @@ func (s *Session) refuseByConditions(now condition, c *command.Ctx, row *cmdtabl
 	if text := s.refuseIfLoading(row); text != "" {
 		return text
 	}
-	if now&ScriptBusy != 0 && row.Flags&cmdtable.AllowBusy == 0 && !s.Loop.Engine.Hooks.Scripts.IsDebugging() {
+	if active&ScriptBusy != 0 && row.Flags&cmdtable.AllowBusy == 0 && !s.Loop.Engine.Hooks.Scripts.IsDebugging() {
 		return s.Loop.Engine.Hooks.Scripts.BusyError()
 	}
 	if s.monitoring || s.IsReplica() {
@@ -162,7 +163,7 @@ const (
 	ErrTooFewReplicas = "NOREPLICAS Not enough good replicas to write."
 )
 
-// hasFlag reports whether the command has any of the flags f. For EXEC, the queued commands count too.
+// hasFlag reports whether the command has any of the flags in f. For EXEC, it also checks the queued commands.
 func (s *Session) hasFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
 	return row.Flags&f != 0 || row == ExecRow && s.multi != nil && s.multi.flags&f != 0
 }
@@ -175,9 +176,9 @@ func (s *Session) lacksFlag(row *cmdtable.Row, f cmdtable.Flags) bool {
 // Writes reports whether the command may change data.
 func (s *Session) Writes(row *cmdtable.Row) bool { return s.hasFlag(row, cmdtable.Write) }
 
-// protectedCommand returns the error for DEBUG or MODULE if enable-debug-command or enable-module-command forbids it,
-// or "".
-func (e *Engine) protectedCommand(s *Session, row *cmdtable.Row) string {
+// refuseProtected returns the error for DEBUG or MODULE if enable-debug-command or enable-module-command forbids the
+// command, and "" otherwise.
+func (e *Engine) refuseProtected(s *Session, row *cmdtable.Row) string {
 	name, allow := "DEBUG", e.Cfg.EnableDebugCommand
 	if row.Name == "module" || row.Parent != nil && row.Parent.Name == "module" {
 		name, allow = "MODULE", e.Cfg.EnableModuleCommand
@@ -203,14 +204,14 @@ func (s *Session) mustRedirectToMaster(row *cmdtable.Row) bool {
 	return s.Writes(row) || !s.Settings.ReadOnly && s.hasFlag(row, cmdtable.ReadOnly)
 }
 
-// awaitsFailover reports whether the command would be redirected to a master that is still being promoted, and that
-// would redirect the client back.
+// awaitsFailover reports whether the command should wait for a failover to finish. That is the case if the client would
+// be redirected to a master that is still being promoted, and that would redirect the client back here.
 func (s *Session) awaitsFailover(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return e.Pause.By[PausedByFailover].Kind != NotPaused && e.IsReplica() && s.mustRedirectToMaster(row)
 }
 
-// RedirectionTo returns the -REDIRECT error for a master.
+// RedirectionTo returns the -REDIRECT error that sends a client to the given master.
 func RedirectionTo(master config.Master) string {
 	return fmt.Sprintf("REDIRECT %s:%d", master.Host, master.Port)
 }
@@ -224,8 +225,8 @@ func (s *Session) RefuseIfReadOnly(row *cmdtable.Row) string {
 	return ""
 }
 
-// mustBroadcast reports whether this node has to run the command on all masters of the cluster; see Hooks.Broadcast. It
-// does so even if it is a replica.
+// mustBroadcast reports whether this node has to run the command on all masters of the cluster; see Hooks.Broadcast.
+// Replicas broadcast such commands too.
 func (s *Session) mustBroadcast(row *cmdtable.Row) bool {
 	e := s.Loop.Engine
 	return row.Flags&cmdtable.Broadcast != 0 && e.Slots != nil && e.Slots.Sharded &&
@@ -247,7 +248,7 @@ func (s *Session) RefuseIfStale(row *cmdtable.Row) string {
 	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
 }
 
-// ErrDataDiscarded is the reply to commands under the condition DataDiscarded.
+// ErrDataDiscarded is the error reply while the DataDiscarded condition holds.
 const ErrDataDiscarded = "MASTERDOWN This replica has discarded its old data and has not yet received the MASTER's."
 
 // refuseIfLoading returns the LOADING error if the command needs data that is still being loaded, or "".
@@ -272,12 +273,12 @@ var (
 // ErrLoading is the reply to commands that need data while it is being loaded.
 const ErrLoading = "LOADING Redis is loading the dataset in memory"
 
-// loadingGracePeriod is how long after the start of loading commands are postponed instead of refused.
+// loadingGracePeriod is the initial period of loading, during which commands are postponed rather than refused.
 const loadingGracePeriod = 100 * time.Millisecond
 
-// awaitsLoading reports whether a command should be postponed until loading ends, instead of getting LOADING. That is
-// always so for a small data set, however long a busy machine takes to load it. As in Redis, small means less than
-// loading-process-events-interval-bytes.
+// awaitsLoading reports whether a command should be postponed until loading ends, instead of getting a LOADING error.
+// Commands are postponed during loadingGracePeriod, and for the whole load if the data set is small. As in Redis, a
+// data set is small if its size is below loading-process-events-interval-bytes.
 func (s *Session) awaitsLoading(row *cmdtable.Row) bool {
 	state := s.Loop.Engine.Lifecycle.Loading.Load()
 	if state == nil || state.Async || s.Roles.Master != nil || s.refuseIfLoading(row) == "" {
@@ -298,8 +299,8 @@ func (s *Session) RefuseOnDiskError(row *cmdtable.Row) string {
 
 var pingRow = cmdtable.Lookup([]byte("ping"))
 
-// refuseSubscribed returns the error for a command that a RESP2 subscriber may not send, or "". The client could not
-// tell such a reply from a message.
+// refuseSubscribed returns the error for a command that a RESP2 subscriber may not send, or "". In RESP2, a client
+// cannot distinguish the reply to such a command from a published message.
 func (s *Session) refuseSubscribed(row *cmdtable.Row) string {
 	if s.Proto != 2 || row.Flags&cmdtable.AllowSubscribed != 0 {
 		return ""
@@ -321,6 +322,6 @@ type LoadState struct {
 	Began  time.Time
 	Total  atomic.Int64 // bytes to read; -1 if the master streams a snapshot of unknown size
 	Loaded atomic.Int64
-	Slow   atomic.Bool // a script is running, so even a small file may take long
-	Async  bool        // the old data is served meanwhile
+	Slow   atomic.Bool // a script is running as part of the load, so even a small file may take a long time
+	Async  bool        // the old data is served while the new data loads
 }

@@ -11,17 +11,19 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// backgroundCopy is a COPY of a value that is too large to copy under the shard locks. A goroutine makes the copy in
-// small steps (keyspace.Copier) while the session is postponed. The command then runs again and installs the copy, so
-// it is still atomic, also in the propagation log. Commands that would change the source are postponed until then.
+// backgroundCopy is a COPY command whose value is too large to copy while holding the shard locks. A goroutine copies
+// the value in small steps (keyspace.Copier) while the command is postponed. The command then runs again and installs
+// the finished copy, so COPY is still atomic, for clients as well as in the AOF and on replicas. Commands that would
+// change the source key are postponed until then.
 //
-// Only one background copy is active at a time; further ones wait.
+// Only one background copy is active at a time; other large COPY commands wait for it.
 type backgroundCopy struct {
 	*keyspace.Copier
-	from     string
+	srcName  string
 	owner    atomic.Pointer[Session] // nil once the command has run or its session has closed
 	finished chan struct{}           // closed when owner becomes nil
-	// ready is set, with the gate held exclusively, when the copy is complete or has failed. The command can then run.
+	// ready is set, with the gate (the global big-reader lock) held exclusively, when the copy is complete or has
+	// failed. The COPY command can then run again.
 	ready bool
 }
 
@@ -36,7 +38,8 @@ func (l *Loop) startBackgroundCopy(s *Session, c *command.Ctx) {
 	s.postponeAndKeepAlive()
 	if e.activeCopy == nil {
 		from, to := c.Keys[0], c.Keys[1]
-		k := &backgroundCopy{Copier: c.DB.BeginCopier(from, to), from: string(from.Name), finished: make(chan struct{})}
+		k := &backgroundCopy{Copier: c.DB.BeginCopier(from, to), srcName: string(from.Name),
+			finished: make(chan struct{})}
 		k.owner.Store(s)
 		e.activeCopy = k
 		e.Conditions.Set(IsCopying, true)
@@ -44,6 +47,7 @@ func (l *Loop) startBackgroundCopy(s *Session, c *command.Ctx) {
 	}
 }
 
+// run copies the value, resumes the postponed session, and cleans up once the COPY command has run.
 func (k *backgroundCopy) run(e *Engine) {
 	w := e.copyWorker
 	k.Run(w, func() bool {
@@ -87,7 +91,7 @@ func (s *Session) postponeForCopy(c *command.Ctx, row *cmdtable.Row) (waits bool
 	if own := s.ownCopy(); own != nil {
 		waits = !own.ready
 	} else if k != nil && s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) {
-		waits = slices.ContainsFunc(c.Keys, func(of keyspace.Key) bool { return string(of.Name) == k.from })
+		waits = slices.ContainsFunc(c.Keys, func(key keyspace.Key) bool { return string(key.Name) == k.srcName })
 	}
 	if waits {
 		s.postponeAndKeepAlive()
@@ -95,8 +99,8 @@ func (s *Session) postponeForCopy(c *command.Ctx, row *cmdtable.Row) (waits bool
 	return waits
 }
 
-// postponeScriptForCopy is postponeForCopy for a script that will hold the gate exclusively. Only its declared keys are
-// considered.
+// postponeScriptForCopy is like postponeForCopy, for a script that will hold the gate exclusively. It considers only
+// the keys that the script declares.
 func (s *Session) postponeScriptForCopy(c *command.Ctx, row *cmdtable.Row) bool {
 	c.Keys = s.Loop.AppendKeys(c.Keys[:0], row, c.Args)
 	return s.postponeForCopy(c, row)

@@ -9,14 +9,16 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// maxBatch is the number of pipelined commands that are parsed before the first of them runs.
+// maxBatch is the maximum size of a batch: the pipelined commands that are parsed together before the first of them
+// runs.
 const maxBatch = keyspace.MaxPrefetch
 
-// retainedArgs is the number of arguments for which a loop always keeps memory.
+// retainedArgs is the capacity of Loop.Argv up to which its memory is never released.
 const retainedArgs = 4096
 
-// shrinkArgv frees the memory left by commands with very many arguments, once a whole tick has passed without such a
-// command. A client that keeps sending them causes no new allocations.
+// shrinkArgv frees the argument buffers that were enlarged for commands with very many arguments, once a whole tick has
+// passed without such a command. The delay avoids reallocating the buffers for a client that keeps sending large
+// commands.
 func (l *Loop) shrinkArgv() {
 	if cap(l.Argv) > retainedArgs && l.peakArgs < cap(l.Argv)/4 && l.ScriptCaller == nil {
 		l.Argv, l.refs, l.Ctx.Keys = nil, nil, nil
@@ -36,8 +38,8 @@ type ParsedCommand struct {
 	keyScoped bool // it runs a script that needs only the locks of its declared keys
 }
 
-// keyPositions returns, by row ID, the argument index of a command's key if it has exactly one key at a fixed position,
-// and 0 otherwise.
+// keyPositions returns a table indexed by command ID. An element is the argument index of the command's key if the
+// command has exactly one key at a fixed position, and 0 otherwise.
 func keyPositions() []int {
 	at := make([]int, cmdtable.Count())
 	for _, row := range cmdtable.All() {
@@ -51,36 +53,37 @@ func keyPositions() []int {
 	return at
 }
 
-// parseBatch parses up to maxBatch complete commands from the start of in into l.batch. parsed is the number of bytes
-// used, including trailing empty commands, and more reports whether further commands may follow. A protocol error is
-// stored in l.badInput, to be reported after the commands that precede it.
-func (l *Loop) parseBatch(s *Session, in []byte) (parsed int, more bool) {
+// parseBatch parses up to maxBatch complete commands from the start of input into l.batch. It returns the number of
+// bytes parsed, including trailing empty commands, and whether more commands may follow. A protocol error is stored in
+// l.badInput, and is reported after the preceding commands have run.
+func (l *Loop) parseBatch(s *Session, input []byte) (parsed int, more bool) {
 	l.peakArgs = max(l.peakArgs, len(l.Argv))
 	l.badInput = nil
 	limit := maxBatch
 	authenticated := !s.needsAuth()
-	// AUTH changes the limits for the next command, and the buffer of receiveInPlace holds only one command.
+	// Parse a single command if it may be AUTH, which changes the parser limits for the next command, or if the input
+	// is in the buffer of receiveInPlace, which holds only one command.
 	if !authenticated || s.Conn.HasReceiveBuffer() {
 		limit = 1
 	}
 	limits := &l.Limits
-	if s.replicates() || s.Auth.Peer { // peers may send arguments of any size
+	if s.replicates() || s.Auth.Peer { // other servers may send arguments of any size
 		limits = &masterLimits
 	}
 	l.batch, l.Argv = l.batch[:0], l.Argv[:0]
 	for more = true; more && len(l.batch) < limit; {
 		if limit > 1 && s.Parser.BetweenCommands() {
-			parsed += l.parseComplete(in, parsed, limits)
+			parsed += l.parseComplete(input, parsed, limits)
 			if len(l.batch) == maxBatch {
 				break
 			}
 		}
 		from := len(l.Argv)
-		argv, n, ok, err := s.Parser.Next(l.Argv, in[parsed:], limits, authenticated)
+		argv, n, ok, err := s.Parser.Next(l.Argv, input[parsed:], limits, authenticated)
 		l.Argv = argv
 		if !ok {
 			l.badInput, more = err, false
-			if err == nil && !s.replicates() { // a master's lengths are unchecked, so its buffer grows as data arrives
+			if err == nil && !s.replicates() { // lengths from a master are not checked, so do not preallocate for them
 				s.Conn.Want(s.Parser.Want())
 			}
 			break
@@ -110,12 +113,12 @@ func (l *Loop) discardLookahead(s *Session) {
 	s.Conn.Want(0)
 }
 
-// parseComplete appends the complete commands in in[from:] to the batch, as many as fit, and returns their total
-// length.
-func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length int) {
+// parseComplete appends as many complete commands from input[offset:] to the batch as fit. It returns their total
+// length in bytes.
+func (l *Loop) parseComplete(input []byte, offset int, limits *resp.Limits) (length int) {
 	var lines [maxBatch]resp.Line
 	first := len(l.Argv)
-	n, argv := resp.ParseBatch(lines[len(l.batch):], l.Argv, in[from:], limits)
+	n, argv := resp.ParseBatch(lines[len(l.batch):], l.Argv, input[offset:], limits)
 	l.Argv = argv
 	var row *cmdtable.Row
 	for _, line := range lines[len(l.batch):][:n] {
@@ -123,7 +126,7 @@ func (l *Loop) parseComplete(in []byte, from int, limits *resp.Limits) (length i
 			row = l.Engine.Commands.Lookup(argv[first])
 		}
 		l.batch = append(l.batch, ParsedCommand{
-			from: first, to: line.Args, end: from + line.End, Size: line.End - length, row: row,
+			from: first, to: line.Args, end: offset + line.End, Size: line.End - length, row: row,
 		})
 		first, length = line.Args, line.End
 	}
@@ -139,7 +142,7 @@ func (l *Loop) prefetch() {
 		if p.row == nil {
 			continue
 		}
-		if at := l.Engine.oneKey[p.row.ID]; at > 0 && at < p.to-p.from {
+		if at := l.Engine.keyIndex[p.row.ID]; at > 0 && at < p.to-p.from {
 			l.keys = append(l.keys, l.Worker.Space().Key(l.Argv[p.from+at]))
 			p.key = len(l.keys)
 			p.fast = p.Size < largeRequestBytes && l.Engine.fastPath[p.row.ID] && p.row.ArityOK(p.to-p.from)
@@ -159,23 +162,23 @@ func (l *Loop) keyOf(p *ParsedCommand) keyspace.Key {
 	return l.keys[p.key-1]
 }
 
-// rehash hashes the keys of the batch, and the keys in others, again if a partition override has changed since they
-// were hashed. See keyspace.Space.OverrideEpoch.
-func (l *Loop) rehash(others []keyspace.Key) {
+// rehash recomputes the hashes of the batch's keys and of extraKeys if they are out of date. That happens when RENAME
+// has assigned a key name to a different partition; see keyspace.Space.OverrideEpoch.
+func (l *Loop) rehash(extraKeys []keyspace.Key) {
 	s := l.Worker.Space()
 	if l.hashedAt == s.OverrideEpoch() {
 		return
 	}
 	l.hashedAt = s.OverrideEpoch()
-	for _, keys := range [...][]keyspace.Key{l.keys, others} {
+	for _, keys := range [...][]keyspace.Key{l.keys, extraKeys} {
 		for i := range keys {
 			keys[i] = s.Key(keys[i].Name)
 		}
 	}
 }
 
-// masterLimits are the parser limits for a master, which are as wide as possible: the master has already accepted what
-// it sends.
+// masterLimits are the parser limits for the replication stream. They are as high as possible, because the master has
+// already accepted the commands that it sends.
 var masterLimits = resp.Limits{
 	MaxBulkLen: entry.MaxLen, MaxInline: resp.DefaultLimits().MaxInline, MaxMultibulk: math.MaxInt32,
 }

@@ -10,7 +10,7 @@ import (
 // Handler runs a command that needs the client's session.
 type Handler func(s *Session, c *command.Ctx)
 
-// BindSessionless is Bind for handlers that need no session, so that their commands can be replayed from a file.
+// BindSessionless is like Bind, for handlers that need no session. Such commands can also be replayed from an AOF.
 func (e *Engine) BindSessionless(family command.Handlers) {
 	for name, h := range family {
 		row := cmdtable.ServerTable().LookupFullName([]byte(name))
@@ -41,5 +41,5 @@ func (e *Engine) Handler(row *cmdtable.Row) command.Handler { return e.handlers[
 // SessionHandler returns the handler of a command that needs a session, or nil.
 func (e *Engine) SessionHandler(row *cmdtable.Row) Handler { return e.sessionHandlers[row.ID] }
 
-// IsBound reports whether the row has either kind of handler.
+// IsBound reports whether the command has a handler, with or without a session.
 func (e *Engine) IsBound(row *cmdtable.Row) bool { return e.bound[row.ID] }

@@ -16,15 +16,16 @@ import (
 
 var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 
-// Blocked is a command that waits for its reply, usually for data in one of its keys. Its session reads no input
-// meanwhile.
+// Blocked is a blocked command, such as BLPOP, that usually waits for data in one of its keys. Its session reads no
+// input while the command is blocked.
 //
-// The first of four events ends the wait: a write to one of the keys, the timeout, CLIENT UNBLOCK, or the end of the
-// session. The thread that handles the event sets Done, under the locks of all the keys or with the gate held
-// exclusively. It then removes the Waiter from the keys' queues and sends the reply to the session's loop.
+// The wait ends with the first of four events: a write to one of the keys, the timeout, CLIENT UNBLOCK, or the end of
+// the session. The thread that handles the event sets Done, under the locks of all the keys or with the gate (the
+// global big-reader lock) held exclusively. That thread then removes the Waiter from the keys' queues and sends the
+// reply to the session's event loop.
 //
-// Blocked holds a copy of the session state that serving the command needs, so that another loop can serve it without
-// accessing the session.
+// Blocked holds a copy of the session state that is needed to serve the command, so that another event loop can serve
+// the command without accessing the session.
 type Blocked struct {
 	keyspace.Waiter
 
@@ -46,11 +47,12 @@ type Blocked struct {
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
 	// The outcome, for statistics.
-	took    int64 // time to serve the command, in ns
-	failed  bool
-	refused bool // the command was no longer allowed when it woke up
+	durationNs int64 // time to serve the command, in ns
+	failed     bool
+	refused    bool // the command was no longer allowed when it woke up
 
-	// text holds the copied arguments and key names. inline avoids allocations for commands of usual size.
+	// text holds the copied arguments and key names. The arrays in the inline field are the initial storage of the
+	// slices, which avoids allocations for commands of typical size.
 	text   []byte
 	inline struct {
 		keys [2]keyspace.Key
@@ -59,14 +61,14 @@ type Blocked struct {
 	}
 }
 
-// Block blocks the session without waiting for any key. The caller ends the wait through Session.Blocked, unless the
-// timeout until (Unix ms; 0 for none) passes first.
-func (s *Session) Block(c *command.Ctx, until int64) {
-	c.Suspension = command.Suspension{Deadline: until}
+// Block blocks the session without waiting for any key. The wait ends when the caller finishes Session.Blocked, or at
+// the deadline, which is in Unix ms and 0 for no timeout.
+func (s *Session) Block(c *command.Ctx, deadline int64) {
+	c.Suspension = command.Suspension{Deadline: deadline}
 	s.block(c, c.Row)
 }
 
-// block blocks the session as c.Suspension requests. The keys must be locked.
+// block blocks the session on the keys and with the timeout given in c.Suspension. The keys must be locked.
 func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	b := s.spareBlocked
 	s.spareBlocked = nil
@@ -113,9 +115,11 @@ func (b *Blocked) copyBytes(p []byte) []byte {
 	return b.text[from:len(b.text):len(b.text)]
 }
 
-// serve runs a blocked command because one of its keys is ready, and reports whether the command replied. If so, it
-// sends the reply to the session. The command is propagated as a separate unit. serve runs on the loop that changed the
-// key, under the locks of the writing command and of all keys of b.
+// serve reruns a blocked command because one of its keys is ready, and reports whether the command produced a reply. If
+// so, serve sends the reply to the blocked session. The command is propagated separately from the write that woke it.
+//
+// serve runs on the event loop that changed the key. That loop holds the locks of the writing command and of all of b's
+// keys.
 func (l *Loop) serve(b *Blocked) bool {
 	if invariants.Enabled {
 		l.servingScope = recordScope(l.servingScope, b.row, b.args, b.DB.Index)
@@ -148,19 +152,20 @@ func (l *Loop) serve(b *Blocked) bool {
 		l.CountErrors(c)
 	}
 	ns := max(l.Clock.Now()-began, 0)
-	b.took, b.failed = ns, c.Errors != 0
+	b.durationNs, b.failed = ns, c.Errors != 0
 	l.FinishBlocked(b, c.Buf)
 	if b.Tracking != nil {
 		b.Tracking.Served(l)
 	}
 	if ns >= l.Clock.slowThreshold {
-		l.recordSlow(b.Session, b.row, b.args, 1, ns) // the session fields that it reads do not change while blocked
+		// safe: recordSlow reads only session fields that are constant while blocked
+		l.recordSlow(b.Session, b.row, b.args, 1, ns)
 	}
 	l.recordSize(b.Session, b.row, b.args, RequestSize(b.args), len(c.Buf))
 	if l.hot != nil {
 		l.countHot(b.row, b.args, ns)
 	}
-	if l.uses != nil {
+	if l.keyUses != nil {
 		l.CountKeyUses(b.Session, b.Session.DB.Index, b.row, b.args)
 	}
 	if l.slots != nil {
@@ -198,7 +203,7 @@ func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
 	if b.Session.Loop == l {
 		b.Session.Unblock(b, reply)
 		if cap(b.text) == len(b.inline.text) {
-			b.Session.spareBlocked = b // only safe here: another loop might still be using b
+			b.Session.spareBlocked = b // reuse b only in this branch; in the other, two loops refer to it
 		}
 	} else {
 		b.Session.Loop.MailReply(b, reply)
@@ -320,7 +325,7 @@ func (b *Blocked) end() {
 	}
 }
 
-// extractReply removes the reply bytes from offset mark on and returns them.
+// extractReply removes the bytes of c.Buf that start at offset mark, and returns them.
 func (s *Session) extractReply(c *command.Ctx, mark int) []byte {
 	s.Loop.copyPinned(c, mark)
 	reply := slices.Clone(c.Buf[mark:])
@@ -328,27 +333,28 @@ func (s *Session) extractReply(c *command.Ctx, mark int) []byte {
 	return reply
 }
 
-// ReplyLater blocks the session and calls find on a new goroutine. The result of find is the reply.
-func (s *Session) ReplyLater(c *command.Ctx, find func() []byte) {
-	answer := s.AwaitReply(c)
+// ReplyLater blocks the session and calls buildReply on a new goroutine. The result is sent as the reply.
+func (s *Session) ReplyLater(c *command.Ctx, buildReply func() []byte) {
+	sendReply := s.AwaitReply(c)
 	go func() {
 		defer crash.Guard()
-		answer(find())
+		sendReply(buildReply())
 	}()
 }
 
-// AwaitReply blocks the session until answer is called with the reply. Any goroutine may call answer.
-func (s *Session) AwaitReply(c *command.Ctx) (answer func(reply []byte)) {
+// AwaitReply blocks the session until the returned function is called with the reply. Any goroutine may call that
+// function.
+func (s *Session) AwaitReply(c *command.Ctx) (sendReply func(reply []byte)) {
 	later := s.AwaitReplyFunc(c)
 	return func(reply []byte) { later(func() []byte { return reply }) }
 }
 
-// AwaitReplyFunc is like AwaitReply, but answer takes a function that builds the reply. The function is called on the
-// session's loop, inside the gate, and only if the session is still blocked.
-func (s *Session) AwaitReplyFunc(c *command.Ctx) (answer func(reply func() []byte)) {
+// AwaitReplyFunc is like AwaitReply, but the returned function takes a callback that builds the reply. The callback
+// runs on the session's loop, inside the gate, and only if the session is still blocked.
+func (s *Session) AwaitReplyFunc(c *command.Ctx) (sendReply func(reply func() []byte)) {
 	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
-	b.text = nil // prevents the reuse of b, because answer may be called after the wait was canceled
+	b.text = nil // prevent reuse of b, because sendReply may be called after the wait was canceled
 	return func(reply func() []byte) {
 		s.Post(func() {
 			l.Enter()

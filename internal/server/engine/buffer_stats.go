@@ -1,8 +1,8 @@
 package engine
 
 // queryBuffer simulates the size of Redis's per-client query buffer, for the qbuf-free field of CLIENT LIST. Redis
-// allocates that buffer when a command arrives incomplete, and frees it when the client is idle. Here clients share
-// their loop's buffer, so the simulation uses no memory.
+// allocates that buffer when it reads an incomplete command, and frees it when the client is idle. In this server the
+// clients of an event loop share one buffer, so only the size is tracked.
 type queryBuffer struct{ size, peak int }
 
 const (
@@ -18,24 +18,24 @@ func (r *queryBuffer) record(n int) {
 	r.peak = max(r.peak, n)
 }
 
-// resize shrinks the buffer, as Redis does: completely if the client is idle, and otherwise if it is more than twice
-// the recent peak. unread is the size of the incomplete command, and want is the size needed for its next argument. It
-// is called on every tick.
-func (r *queryBuffer) resize(idleMs int64, unread, want int) {
+// resize shrinks the simulated buffer by Redis's rules. It drops all free space if the client is idle, and otherwise
+// shrinks a buffer that is more than twice its recent peak. unread is the size of the incomplete command, and needed is
+// the size required for that command's next argument. resize is called on every tick.
+func (r *queryBuffer) resize(idleMs int64, unread, needed int) {
 	if r.size-unread > minQueryBufferWaste {
 		switch {
 		case idleMs > queryIdleMs:
 			r.size = unread
 		case r.size > queryBufferShrinkThreshold && r.size/2 > r.peak:
-			r.size = max(unread, r.peak, want)
+			r.size = max(unread, r.peak, needed)
 		}
 	}
-	r.peak = max(unread, want)
+	r.peak = max(unread, needed)
 }
 
 // replyBuffer simulates the size and peak use of Redis's per-client reply buffer, for the rbs and rbp fields of CLIENT
-// LIST. Operators and tests use them to see how large a client's replies are. Here clients share their loop's buffer,
-// so the simulation uses no memory.
+// LIST. Operators and tests use these fields to see how large a client's replies are. In this server the clients of an
+// event loop share one buffer, so only the sizes are tracked.
 type replyBuffer struct {
 	size, peak int
 	since      int64 // when peak was last reset, in Unix ms
@@ -50,9 +50,9 @@ const (
 	DefaultPeakReset = 5000
 )
 
-// limitedOutput returns how much of unsent bytes counts toward client-output-buffer-limit. As in Redis, the first
-// maxReplyBuffer bytes are free, so that a client can still raise a tiny limit, and the rest is rounded up to whole
-// blocks.
+// limitedOutput converts a number of unsent bytes to the amount that counts toward client-output-buffer-limit. As in
+// Redis, the first maxReplyBuffer bytes do not count, so that a client can still raise a tiny limit, and the rest is
+// rounded up to whole blocks.
 func limitedOutput(unsent int) int64 {
 	over := max(0, int64(unsent)-maxReplyBuffer)
 	return (over + replyBlock - 1) / replyBlock * replyBlock
@@ -62,14 +62,14 @@ func newReplyBuffer(nowMs int64) replyBuffer {
 	return replyBuffer{size: maxReplyBuffer, peak: maxReplyBuffer, since: nowMs}
 }
 
-// record records a turn with n bytes of output.
+// record records that n bytes of output were pending in one event loop iteration.
 func (r *replyBuffer) record(n int) { r.peak = max(r.peak, min(n, r.size)) }
 
-// resize shrinks the buffer if the recent peak is less than half of it, and grows it if the peak filled it. waiting is
-// the amount of unsent output. It is called on every tick.
-func (r *replyBuffer) resize(l *Loop, nowMs int64, waiting int) {
-	set := &l.Engine.Debug
-	if set.NoReplyBufferResize {
+// resize shrinks the simulated buffer if the recent peak is less than half its size, and grows the buffer if the peak
+// filled it. unsent is the number of unsent output bytes. resize is called on every tick.
+func (r *replyBuffer) resize(l *Loop, nowMs int64, unsent int) {
+	settings := &l.Engine.Debug
+	if settings.NoReplyBufferResize {
 		return
 	}
 	switch half := r.size / 2; {
@@ -80,7 +80,7 @@ func (r *replyBuffer) resize(l *Loop, nowMs int64, waiting int) {
 		r.size = min(2*r.size, maxReplyBuffer)
 		l.Count.ReplyExpands++
 	}
-	if set.PeakResetMs >= 0 && nowMs-r.since > set.PeakResetMs {
-		r.peak, r.since = min(waiting, r.size), nowMs
+	if settings.PeakResetMs >= 0 && nowMs-r.since > settings.PeakResetMs {
+		r.peak, r.since = min(unsent, r.size), nowMs
 	}
 }

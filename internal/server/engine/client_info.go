@@ -9,13 +9,13 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// Clients returns all sessions, ordered by ID. The gate must be held exclusively.
+// Clients returns all sessions, ordered by ID. The gate (the global big-reader lock) must be held exclusively.
 func (e *Engine) Clients() []*Session {
 	return slices.SortedFunc(e.AllClients, func(a, b *Session) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // AllClients iterates over all sessions in no particular order, without making a copy. No session may be added or
-// removed meanwhile.
+// removed during the iteration.
 func (e *Engine) AllClients(yield func(*Session) bool) {
 	for _, l := range e.Loops {
 		for _, s := range l.Sessions {
@@ -26,18 +26,18 @@ func (e *Engine) AllClients(yield func(*Session) bool) {
 	}
 }
 
-// AppendInfo appends the session's CLIENT LIST line to dst, without a newline. running is the command line that the
+// AppendInfo appends the session's CLIENT LIST line to dst, without a newline. runningArgs is the command line that the
 // session is executing, or nil.
-func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
+func (s *Session) AppendInfo(dst []byte, nowMs int64, runningArgs [][]byte) []byte {
 	_, argv := s.Parser.Pending()
 	queued, queuedBytes := -1, 0
 	if t := s.multi; t != nil {
 		queued, queuedBytes = len(t.commands), t.argBytes()
 		if t.exec != nil {
-			running = t.exec
+			runningArgs = t.exec
 		}
 	}
-	for _, a := range running {
+	for _, a := range runningArgs {
 		argv += len(a)
 	}
 	buffered, chunks := s.Buffers.Backlog, 0
@@ -48,16 +48,16 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
 	shared, retained := s.pinnedBytes()
 	line := infoLine{dst}
 	line.num("id=", s.ID)
-	line.word(" addr=", s.Conn.RemoteAddr())
-	line.word(" laddr=", s.Conn.LocalAddr())
+	line.str(" addr=", s.Conn.RemoteAddr())
+	line.str(" laddr=", s.Conn.LocalAddr())
 	line.num(" fd=", int64(s.fd))
-	line.word(" name=", string(s.Settings.Name))
+	line.str(" name=", string(s.Settings.Name))
 	line.num(" age=", s.Age(nowMs))
 	line.num(" idle=", s.Idle(nowMs))
-	line.word(" flags=", s.Flags())
+	line.str(" flags=", s.Flags())
 	valkey := s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible
 	if valkey {
-		line.word(" capa=", s.Capabilities())
+		line.str(" capa=", s.Capabilities())
 	}
 	line.num(" db=", int64(s.DB.Index))
 	line.num(" sub=", s.subscriptions(channels.Channel))
@@ -66,11 +66,12 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
 	line.num(" multi=", int64(queued))
 	line.num(" watch=", s.WatchedKeys())
 	unread, size := s.Buffers.Unread, s.queryBuffer.size
-	if running != nil { // the command is in the loop's shared input buffer
+	if runningArgs != nil { // the command is in the loop's shared input buffer
 		size = max(size, minQueryBuffer)
 	}
 	free := max(0, size-unread)
-	if running != nil && len(s.Loop.Engine.Loops) > 1 { // Redis with I/O threads has emptied the buffer by now
+	// with I/O threads, Redis reports an empty query buffer at this point
+	if runningArgs != nil && len(s.Loop.Engine.Loops) > 1 {
 		unread = 0
 	}
 	line.num(" qbuf=", int64(unread))
@@ -87,13 +88,13 @@ func (s *Session) AppendInfo(dst []byte, nowMs int64, running [][]byte) []byte {
 		line.num(" omem-unshared=", retained)
 	}
 	line.num(" tot-mem=", s.totalMemory()+retained+int64(argv))
-	line.word(" events=", s.events())
-	line.word(" cmd=", s.LastCommand())
-	line.word(" user=", s.User.Name)
+	line.str(" events=", s.events())
+	line.str(" cmd=", s.LastCommand())
+	line.str(" user=", s.User.Name)
 	line.num(" redir=", s.Redirection())
 	line.num(" resp=", int64(s.Proto))
-	line.word(" lib-name=", s.Settings.Lib.Name)
-	line.word(" lib-ver=", s.Settings.Lib.Version)
+	line.str(" lib-name=", s.Settings.Lib.Name)
+	line.str(" lib-ver=", s.Settings.Lib.Version)
 	if !valkey {
 		line.num(" io-thread=", int64(s.Loop.Index))
 	}
@@ -126,7 +127,7 @@ func (s *Session) Redirection() int64 {
 // infoLine builds a line of name=value pairs. Callers pass each name with its separators, as in " name=".
 type infoLine struct{ b []byte }
 
-func (l *infoLine) word(name, value string) { l.b = append(append(l.b, name...), value...) }
+func (l *infoLine) str(name, value string) { l.b = append(append(l.b, name...), value...) }
 
 func (l *infoLine) num(name string, n int64) {
 	l.b = append(l.b, name...)
@@ -151,7 +152,7 @@ func (s *Session) Age(nowMs int64) int64 { return nowMs/1000 - s.created/1000 }
 // Idle returns the number of seconds since the client's latest input.
 func (s *Session) Idle(nowMs int64) int64 { return max(0, nowMs/1000-s.lastActive/1000) }
 
-// CapabilityLetters are all letters that Capabilities can return.
+// CapabilityLetters lists all letters that Capabilities can return.
 const CapabilityLetters = "r"
 
 // Capabilities returns the letters for the capabilities that the client has declared with CLIENT CAPA.
@@ -162,7 +163,7 @@ func (s *Session) Capabilities() string {
 	return ""
 }
 
-// FlagLetters are the letters that the flags field of CLIENT LIST can have in this server, in Redis or in Valkey.
+// FlagLetters lists all letters that can appear in the flags field of CLIENT LIST, in this server, Redis or Valkey.
 const FlagLetters = "ACEIMNOPRSTUbcdegiortuxB"
 
 // Flags returns the flags field of CLIENT LIST.

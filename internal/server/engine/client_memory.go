@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// minLimit is the lowest effective value of maxmemory-clients and maxmemory-scripts. With less, no client could send a
-// command and no script could be cached.
+// minLimit is the lowest effective value of maxmemory-clients and maxmemory-scripts. With a lower limit, no client
+// could send a command and no script could be cached.
 const minLimit = 128 << 10
 
 // MemoryLimit converts a value of maxmemory-clients or maxmemory-scripts to bytes. 0 means no limit.
@@ -23,8 +23,8 @@ func MemoryLimit(cfg *config.Config, limit int64) int64 {
 	return max(limit, minLimit)
 }
 
-// CountMemory updates the session's share of the client memory. It is called on the session's loop inside the gate, or
-// with the gate held exclusively.
+// CountMemory recomputes the session's memory use and updates the loop's totals. It is called on the session's loop
+// inside the gate (holding the global lock in shared mode), or with the gate held exclusively.
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
 	if m := s.totalMemory() + retained; !s.closed && (m != s.memory || retained != s.retained) {
@@ -32,19 +32,21 @@ func (s *Session) CountMemory() {
 	}
 }
 
-// setMemory sets the session's share of its loop's client memory. retained is the part that the keyspace also counts.
+// setMemory records the session's memory use and updates the loop's totals. The retained bytes are included in memory;
+// they are values kept alive for zero-copy replies, which the keyspace also counts.
 func (s *Session) setMemory(memory, retained int64) {
-	l, more := s.Loop, memory-s.memory
-	l.clientMemory.Add(more)
+	l, delta := s.Loop, memory-s.memory
+	l.clientMemory.Add(delta)
 	if s.noEvict {
-		l.noEvictMemory.Add(more)
+		l.noEvictMemory.Add(delta)
 	}
 	l.retainedMemory.Add(retained - s.retained)
 	s.memory, s.retained = memory, retained
 }
 
 // totalMemory returns the size of the session, its buffers, and its state such as subscriptions. It excludes the
-// replies of the current turn, which are in the loop's shared buffer, and pinned buffers (see pinnedBytes).
+// replies of the current event loop iteration, which are in the loop's shared buffer, and values pinned for zero-copy
+// replies (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
 	return sessionMemory + int64(s.Buffers.InputCap) + int64(s.Buffers.Backlog) + s.multiMemory() + s.roleMemory() +
 		int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
@@ -104,12 +106,13 @@ func (e *Engine) evictClients(w *keyspace.Worker) {
 	e.Log.Warningf("Over client maxmemory after evicting all evictable clients")
 }
 
-// evictClients is Engine.evictClients for a loop that is inside the gate.
+// evictClients is like Engine.evictClients, but acquires the gate exclusively if necessary. The loop must be inside the
+// gate.
 func (l *Loop) evictClients() {
 	if !l.Engine.clientsOverLimit() {
 		return
 	}
-	if l.Worker.GateClosed() { // the gate was kept between two scripts
+	if l.Worker.GateClosed() { // still held exclusively between two pipelined scripts
 		l.Engine.evictClients(l.Worker)
 		return
 	}

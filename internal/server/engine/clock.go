@@ -13,20 +13,20 @@ import (
 // maxGroup is the maximum number of commands that are timed together.
 const maxGroup = 16
 
-// clock provides a loop with the time and measures the duration of commands. Consecutive cheap commands of the same row
-// form a group, which is timed as a whole; each command is assigned the average. A command is cheap if it has Redis's
-// "fast" flag or, like SET, takes constant time.
+// clock is an event loop's time source, and measures the duration of commands. To save clock reads, consecutive calls
+// of the same cheap command form a group that is timed as a whole, and each call is assigned the average. A command is
+// cheap if it has Redis's "fast" flag or, like SET, takes constant time.
 //
-// Times are in nanoseconds since base. The clock synchronizes with the system clock ten times per second. In between it
-// uses the CPU's cycle counter, if that is reliable.
+// Times are in nanoseconds since the base field. The clock synchronizes with the system clock ten times per second.
+// Between synchronizations it uses the CPU's cycle counter, if the counter is reliable.
 type clock struct {
 	base  time.Time
 	exact bool // every command is timed separately
 
 	synced     int64         // time of the last synchronization
-	syncedWall int64         // the keyspace's Unix time at synced, in ns
-	offset     time.Duration // of the keyspace's clock from the system clock
-	counter    uint64        // the cycle counter at synced
+	syncedWall int64         // Unix time of the last synchronization in ns, including offset
+	offset     time.Duration // how far the keyspace's clock is ahead of the system clock
+	counter    uint64        // the cycle counter at the last synchronization
 	firstSync  int64
 	firstCount uint64
 	rate       uint64 // ns per cycle, in 32.32 fixed point; while it is 0, every read uses the system clock
@@ -42,7 +42,8 @@ type clock struct {
 	batchWall int64 // the same time in Unix ms
 }
 
-// calibrationNs is how long the cycle counter's rate is measured before the counter is used.
+// calibrationNs is the calibration period of the cycle counter. The counter is not used until its rate has been
+// measured for this long.
 const calibrationNs = int64(500 * time.Millisecond)
 
 func newClock() clock {
@@ -52,8 +53,8 @@ func newClock() clock {
 	return k
 }
 
-// Sync synchronizes with the system clock. The second argument is the offset of the keyspace's clock from it.
-func (k *clock) Sync(now time.Time, ahead time.Duration) {
+// Sync synchronizes with the system clock. offset is how far the keyspace's clock is ahead of the system clock.
+func (k *clock) Sync(now time.Time, offset time.Duration) {
 	t, c := int64(now.Sub(k.base)), ticks.Read()
 	elapsed, counts := t-k.firstSync, c-k.firstCount
 	if reliableTicks && elapsed >= calibrationNs && counts != 0 {
@@ -64,7 +65,7 @@ func (k *clock) Sync(now time.Time, ahead time.Duration) {
 		}
 		k.rate = rate
 	}
-	k.synced, k.syncedWall, k.counter, k.offset = t, now.Add(ahead).UnixNano(), c, ahead
+	k.synced, k.syncedWall, k.counter, k.offset = t, now.Add(offset).UnixNano(), c, offset
 }
 
 var reliableTicks = ticks.Reliable()
@@ -92,8 +93,8 @@ func (k *clock) start() int64 {
 	return k.batchWall
 }
 
-// stale reports whether the clock needs to be synchronized. That includes the case that time seems to have run
-// backwards because the cycle counter was reset.
+// stale reports whether the clock needs to be synchronized. It also returns true if time appears to have run backwards
+// because the cycle counter was reset.
 func (k *clock) stale() bool { return uint64(k.batch-k.synced) >= uint64(CronPeriod) }
 
 // wall converts t, a time during the current batch, to Unix ms.
@@ -102,8 +103,8 @@ func (k *clock) wall(t int64) int64 { return k.batchWall + (t-k.batch)/1e6 }
 // BeganAt returns the start time of the current top-level command.
 func (k *clock) BeganAt() time.Time { return time.Unix(0, k.syncedWall+k.Began-k.synced) }
 
-// cheapRows returns, by row ID, which commands may be timed in groups.
-func cheapRows() []bool {
+// cheapCommands returns a table, indexed by command ID, of the commands that may be timed in groups.
+func cheapCommands() []bool {
 	cheap := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
 		constant := row.Lock == cmdtable.LockKeys && strings.HasPrefix(row.Complexity, "O(1)")
@@ -112,14 +113,14 @@ func cheapRows() []bool {
 	return cheap
 }
 
-// setExact disables groups if the configuration needs the duration of each command, or if always is set.
-func (k *clock) setExact(cfg *config.Config, always bool) {
+// setExact makes the clock time each command separately if the configuration requires that, or if force is true.
+func (k *clock) setExact(cfg *config.Config, force bool) {
 	slow := cfg.SlowlogLogSlowerThan
-	k.exact = always || slow >= 0 && slow < 1000 || // a group must not hide a slow command
+	k.exact = force || slow >= 0 && slow < 1000 || // a group must not hide a slow command
 		cfg.ClusterEnabled && cfg.ClusterSlotStatsEnabled&config.SlotStatsCPU != 0 // a group may span slots
 }
 
-// Begin is called before a command runs.
+// Begin is called before a command runs. It adds the command to the current group, or starts a new group.
 func (k *clock) Begin(l *Loop, s *Session, row *cmdtable.Row, args [][]byte) {
 	if k.n != 0 && (k.row != row || k.n == maxGroup) {
 		k.Flush(l)
@@ -133,7 +134,7 @@ func (k *clock) Begin(l *Loop, s *Session, row *cmdtable.Row, args [][]byte) {
 // Restart restarts the timing of the current command, to exclude a wait for other threads.
 func (k *clock) Restart() { k.Began = k.Now() }
 
-// end is called after a command has run.
+// end is called after a command has run. It ends the group unless the command may be timed with the next one.
 func (k *clock) end(l *Loop, row *cmdtable.Row) {
 	k.n++
 	if k.exact || !l.Engine.cheap[row.ID] {
@@ -141,11 +142,12 @@ func (k *clock) end(l *Loop, row *cmdtable.Row) {
 	}
 }
 
-// slowReadNs is the duration from which a read noticeably delays other clients. It is about one network round trip.
+// slowReadNs is the duration at which a read command starts to delay other clients noticeably. It is about one network
+// round trip.
 const slowReadNs = 50_000
 
-// CountCalls updates the statistics for n commands of one row that took ns nanoseconds in total. args is the first
-// command.
+// CountCalls updates the statistics for n calls of one command that took ns nanoseconds in total. args holds the
+// arguments of the first call.
 func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	l.Stats[row.ID].add(n, ns, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands += n
@@ -158,7 +160,7 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	if l.hot != nil {
 		l.countHot(row, args, ns)
 	}
-	if l.uses != nil && l.ScriptCaller == nil {
+	if l.keyUses != nil && l.ScriptCaller == nil {
 		l.CountKeyUses(s, s.DB.Index, row, args)
 	}
 }

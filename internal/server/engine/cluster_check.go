@@ -19,7 +19,8 @@ func samplesClusterChecks(cfg *config.Config) bool {
 // command runs a script, the script's commands are not checked.
 const SlotUnchecked = -2
 
-// sampleClusterCheck checks a command if it is sampled, and stores the slot of its keys in Loop.Slot as Redirect does.
+// sampleClusterCheck checks a random sample of commands for keys in different slots. Like Redirect, it stores the slot
+// of the keys in Loop.Slot.
 func (s *Session) sampleClusterCheck(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	s.Loop.Slot = SlotUnchecked
 	if s.Loop.Engine.routed[row.ID] && c.SampleClusterCheck() {

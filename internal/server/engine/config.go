@@ -6,7 +6,8 @@ import (
 	"vermilion/internal/config"
 )
 
-// watchConfig registers the engine's callbacks for changed parameters. They run with the gate held exclusively.
+// watchConfig registers the engine's callbacks for changed parameters. They run with the gate (the global big-reader
+// lock) held exclusively.
 func (e *Engine) watchConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
@@ -91,7 +92,8 @@ func (e *Engine) watchSlotStatsConfig() {
 	cfg := e.Cfg
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
-			if fresh := newSlotCounter(cfg); fresh == nil || l.slots == nil { // otherwise keep the counts
+			// if the statistics stay enabled, keep the counts
+			if fresh := newSlotCounter(cfg); fresh == nil || l.slots == nil {
 				l.slots = fresh
 			}
 		}

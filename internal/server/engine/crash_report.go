@@ -41,9 +41,10 @@ const (
 	reportArgLen = 128 // bytes shown of each argument
 )
 
-// ReportGoroutinePanic implements crash.Reporter: it is ReportPanic for a goroutine that is not running a command. The
-// goroutine may still hold locks, and other goroutines must not go on to save what it left half done. So the report
-// does not wait for the gate, and omits the parts that need it.
+// ReportGoroutinePanic implements crash.Reporter. It is like ReportPanic, for a goroutine that is not running a
+// command. That goroutine may still hold locks, and the process must exit before other goroutines can save
+// half-modified data. The report therefore does not wait for the gate (the global big-reader lock), and omits the
+// sections that need the gate.
 func (e *Engine) ReportGoroutinePanic(p *crash.Panic) {
 	log := e.Log
 	log.Raw(logfile.Warning, reportStart)
@@ -92,8 +93,8 @@ func (e *Engine) CrashReport(signal int) {
 // crashState holds the sections of a crash report that need the gate.
 type crashState struct{ info, clients string }
 
-// stateAtCrash collects those sections with the gate held exclusively. If that times out, it returns only what is
-// available without the gate.
+// stateAtCrash collects the INFO and CLIENT LIST sections with the gate held exclusively. If acquiring the gate times
+// out, it returns only the information that is available without the gate.
 func (e *Engine) stateAtCrash() crashState {
 	found := make(chan crashState, 1)
 	go func() {
@@ -163,29 +164,29 @@ func logReportSection(log *logfile.Logger, title string, text func() string) {
 	log.Raw(logfile.Warning, textOrPanic(text))
 }
 
-// textOrPanic returns the result of text or, if text panics, a note with the reason. The state that text describes may
-// be corrupt.
-func textOrPanic(text func() string) (made string) {
+// textOrPanic returns the result of describe. If describe panics, which can happen because the server's state may be
+// corrupt, textOrPanic returns a note with the panic value instead.
+func textOrPanic(describe func() string) (result string) {
 	defer func() {
-		if again := recover(); again != nil {
-			made = fmt.Sprintf("(not available: %v)\n", again)
+		if reason := recover(); reason != nil {
+			result = fmt.Sprintf("(not available: %v)\n", reason)
 		}
 	}()
-	return text()
+	return describe()
 }
 
 // currentClient describes the running client and its command, with secrets redacted.
 func (l *Loop) currentClient(s *Session) string {
 	args := l.Ctx.Args
 	text := []byte(l.Engine.redactNames(string(s.AppendInfo(nil, l.Worker.Now, args)) + "\n"))
-	name := 1 // number of words in the command's name
+	nameWords := 1 // number of words in the command's name
 	if row := l.Ctx.Row; row != nil {
 		args = slowlog.Redacted(row, args)
-		name += strings.Count(row.FullName(), "|")
+		nameWords += strings.Count(row.FullName(), "|")
 	}
 	for i, a := range args[:min(len(args), reportArgs)] {
 		shown := string(a[:min(len(a), reportArgLen)])
-		if i >= name {
+		if i >= nameWords {
 			shown = l.Engine.redact(shown)
 		}
 		text = fmt.Appendf(text, "argv[%d]: %q\n", i, shown)
@@ -193,8 +194,8 @@ func (l *Loop) currentClient(s *Session) string {
 	return string(text)
 }
 
-// clientsAtCrash returns CLIENT LIST for all clients if this loop holds the gate exclusively, and otherwise for its
-// own.
+// clientsAtCrash returns CLIENT LIST for all clients if this loop holds the gate exclusively, and otherwise only for
+// this loop's clients.
 func (l *Loop) clientsAtCrash() string {
 	if l.Worker.GateClosed() {
 		return l.Engine.clientList(l.Engine.Clients(), l.Worker.Now)

@@ -20,7 +20,7 @@ type cron struct {
 	ExpireBehind  atomic.Bool // the last expire cycle ran out of time
 	wasNearlyFull bool        // a shard was nearly full in the previous cycle
 
-	idle atomic.Bool // the cron runs at CronPeriodIdle; Wake ends that
+	idle atomic.Bool // the cron has slowed down to CronPeriodIdle, until Wake is called
 
 	wake  chan struct{}
 	Calls chan func() // functions to run immediately on the cron's goroutine
@@ -29,8 +29,9 @@ type cron struct {
 }
 
 const (
-	CronPeriod     = 100 * time.Millisecond
-	CronPeriodIdle = 500 * time.Millisecond // on an idle server, the wakeups cost more than the work
+	CronPeriod = 100 * time.Millisecond
+	// a longer period, because on an idle server the wakeups cost more than the work
+	CronPeriodIdle = 500 * time.Millisecond
 )
 
 func newCron(s *Engine) *cron {
@@ -130,7 +131,8 @@ func (c *cron) run() {
 	}
 }
 
-// detectStall must be called after each wait of the cron.
+// detectStall checks whether the process was stalled; see Engine.DetectStall. The cron must call it whenever it wakes
+// up.
 func (c *cron) detectStall() {
 	c.Worker.Enter()
 	c.engine.DetectStall(c.Worker)
@@ -166,18 +168,18 @@ func (c *cron) runJobs(jobs []cronJob, now time.Time) {
 	}
 }
 
-// serveDeleted passes keys that the cron has deleted to an event loop, which serves the commands that are blocked on
-// them.
+// serveDeleted hands the keys that the cron has deleted to an event loop, which then serves the commands that are
+// blocked on those keys.
 func (c *cron) serveDeleted() {
-	lost := c.Worker.Ready
-	if len(lost) == 0 {
+	deleted := c.Worker.Ready
+	if len(deleted) == 0 {
 		return
 	}
 	c.Worker.Ready = nil
 	l := c.engine.Loops[0]
 	l.Post(func() {
 		l.Enter()
-		l.Worker.Ready = lost
+		l.Worker.Ready = deleted
 		l.Worker.ServeDeleted()
 		l.EnforceClientLimits()
 		l.Leave()
@@ -190,11 +192,12 @@ const purgeBudget = 25 * time.Millisecond
 // compactBudget is the time per cycle for compaction.
 const compactBudget = 3 * time.Millisecond
 
-// timePerExpiredKey is the working time that each expired key justifies.
+// timePerExpiredKey is the work time per expired key that does not lengthen the pause before the next expire cycle.
 const timePerExpiredKey = 20 * time.Microsecond
 
-// expire runs an active expire cycle and returns the time until the next one. Cycles that find little use at most a
-// tenth of a core. Cycles that find many keys repeat, using the share of a core that active-expire-effort allows.
+// expire runs an active expire cycle and returns the delay until the next cycle. If few keys have expired, the delay
+// limits the cycles to a tenth of a core. If many have, the cycles run without delay and use the share of a core that
+// active-expire-effort allows.
 func (c *cron) expire() (pause time.Duration) {
 	c.Worker.Enter()
 	effort, threshold := c.engine.Cfg.ActiveExpireEffort, c.engine.Cfg.LatencyMonitorThreshold
@@ -207,7 +210,8 @@ func (c *cron) expire() (pause time.Duration) {
 	return 10 * (worked - time.Duration(removed)*timePerExpiredKey)
 }
 
-// ExpireAll deletes all expired keys. It makes two passes, because the first may have started before the keys expired.
+// ExpireAll deletes all expired keys. It makes two passes, because the first call may only finish a pass that started
+// before the keys expired.
 func (c *cron) ExpireAll() {
 	for range 2 {
 		for done := false; !done; {

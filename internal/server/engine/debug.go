@@ -8,16 +8,16 @@ import (
 	"vermilion/internal/base/process"
 )
 
-// debugSettings are the settings of the DEBUG command. Non-atomic fields are written with the gate held exclusively and
-// read inside the gate.
+// debugSettings are the settings of the DEBUG command. Non-atomic fields are written with the gate (the global
+// big-reader lock) held exclusively and read inside the gate.
 type debugSettings struct {
 	PauseCron           atomic.Bool // suspends all periodic work
 	AllowExpired        bool        // expired keys stay accessible
-	PeakResetMs         int64       // how long the peak of a session's replyBuffer is remembered; negative for forever
-	NoReplyBufferResize bool        // replyBuffer keeps its size
+	PeakResetMs         int64       // interval at which a session's replyBuffer peak is reset; negative for never
+	NoReplyBufferResize bool        // disables the resizing of replyBuffer
 	LogFlushSleep       int64       // sleep before each write to the AOF, in µs
 
-	GraceSec int64 // how long the backlog is kept for a Valkey replica after its snapshot; 0 for the default
+	GraceSec int64 // seconds to keep the backlog for a Valkey replica after its snapshot; 0 for the default
 
 	HoldMigrationBeforePause   bool // outgoing slot migrations stop before they pause writes
 	HoldMigrationBeforeCutover bool // outgoing slot migrations stop before they transfer ownership
@@ -25,7 +25,7 @@ type debugSettings struct {
 	StopAt atomic.Uint32 // the SyncStage values at which the process stops itself
 }
 
-// SyncStage is a stage of a full synchronization at which tests can have the process stop.
+// SyncStage is a stage of a full synchronization at which tests can make the process stop itself.
 type SyncStage uint32
 
 // The stages.

@@ -8,12 +8,12 @@ import (
 	"vermilion/internal/command"
 )
 
-// DeferredReply holds back the reply to a command that ran with the gate held exclusively until background work,
-// usually disk I/O, is done. Only that command's client waits. If the command is part of a transaction or a script, the
-// whole reply is held back.
+// DeferredReply delays the reply to a command until background work, usually disk I/O, is done. It is for commands that
+// run with the gate (the global big-reader lock) held exclusively, so that only the command's own client waits for the
+// work. If the command is part of a transaction or a script, the reply to the whole transaction or script is delayed.
 type DeferredReply struct {
 	mu      sync.Mutex
-	pending int // outstanding calls of done, plus 1 until the command has returned
+	pending int // number of unfinished background jobs, plus 1 until the command has returned
 	late    []lateReply
 	send    func() // sends the reply; nil until the command has returned
 }
@@ -24,14 +24,15 @@ type lateReply struct {
 	text []byte
 }
 
-// DeferReply holds back the reply to the current command until done is called. Any goroutine may call done. If it
-// passes a text, that is the command's reply, and the command must not reply itself. The gate must be held exclusively.
+// DeferReply delays the reply to the current command until the returned function is called, which any goroutine may do.
+// If that function is given a non-nil text, the text becomes the command's reply, and the handler must not write a
+// reply of its own. The gate must be held exclusively.
 func (l *Loop) DeferReply() (done func(text []byte)) {
 	if l.Deferred == nil {
 		l.Deferred = &DeferredReply{pending: 1}
 	}
 	d, row := l.Deferred, l.Ctx.Row
-	d.mu.Lock() // earlier done functions may be running
+	d.mu.Lock() // background jobs of earlier commands may be finishing concurrently
 	defer d.mu.Unlock()
 	i := len(d.late)
 	d.late = append(d.late, lateReply{at: len(l.Ctx.Buf)})
@@ -47,26 +48,26 @@ func (l *Loop) DeferReply() (done func(text []byte)) {
 	}
 }
 
-// DeferReplyUntil holds back the reply to the current command until the channel is closed.
-func (l *Loop) DeferReplyUntil(over <-chan struct{}) {
+// DeferReplyUntil delays the reply to the current command until the channel is closed.
+func (l *Loop) DeferReplyUntil(finished <-chan struct{}) {
 	done := l.DeferReply()
 	go func() {
 		defer crash.Guard()
-		<-over
+		<-finished
 		done(nil)
 	}()
 }
 
-// DeferReplyFunc calls find on a new goroutine and uses its result as the reply to the current command. Inside a script
-// the command replies OK immediately, and only the script's own reply is held back.
-func (l *Loop) DeferReplyFunc(c *command.Ctx, find func() []byte) {
+// DeferReplyFunc calls buildReply on a new goroutine and uses the result as the reply to the current command. Inside a
+// script, the command replies OK immediately, and only the script's own reply is delayed.
+func (l *Loop) DeferReplyFunc(c *command.Ctx, buildReply func() []byte) {
 	done, scripted := l.DeferReply(), c.InScript
 	if scripted {
 		c.OK()
 	}
 	go func() {
 		defer crash.Guard()
-		text := find()
+		text := buildReply()
 		if scripted {
 			text = nil
 		}
@@ -74,13 +75,13 @@ func (l *Loop) DeferReplyFunc(c *command.Ctx, find func() []byte) {
 	}()
 }
 
-// countLateError adds an error reply that arrived after its command returned to the statistics.
+// countLateError updates the error statistics for an error reply that was produced after its command had returned.
 func (l *Loop) countLateError(row *cmdtable.Row, text []byte) {
 	l.Stats[row.ID].Failed++
 	l.CountError(string(text[1:len(text)-2]), 1)
 }
 
-// end is called with mu held, once for each call of done and once when the command has returned.
+// end decrements d.pending and sends the reply when the count reaches zero. d.mu must be held.
 func (d *DeferredReply) end() {
 	d.pending--
 	if d.pending == 0 {
@@ -88,34 +89,34 @@ func (d *DeferredReply) end() {
 	}
 }
 
-// assemble inserts the late replies into reply, which started at offset from of the output buffer.
-func (d *DeferredReply) assemble(reply []byte, from int) []byte {
+// assemble returns reply with the late replies inserted. start is the offset that reply had in the output buffer.
+func (d *DeferredReply) assemble(reply []byte, start int) []byte {
 	var all []byte
 	for _, late := range d.late {
-		if n := late.at - from; late.text != nil && n <= len(reply) { // otherwise CLIENT REPLY has suppressed it
+		if n := late.at - start; late.text != nil && n <= len(reply) { // skip replies that CLIENT REPLY has suppressed
 			all = append(append(all, reply[:n]...), late.text...)
-			reply, from = reply[n:], late.at
+			reply, start = reply[n:], late.at
 		}
 	}
 	return append(all, reply...)
 }
 
-// blockOnDeferredReply blocks the session if the command has deferred its reply, which starts at offset from. A master
-// gets no replies and is never blocked.
-func (l *Loop) blockOnDeferredReply(s *Session, c *command.Ctx, row *cmdtable.Row, from int) {
+// blockOnDeferredReply blocks the session if the command has deferred its reply. start is the offset of the reply in
+// the output buffer. The master's session gets no replies and is never blocked.
+func (l *Loop) blockOnDeferredReply(s *Session, c *command.Ctx, row *cmdtable.Row, start int) {
 	d := l.Deferred
 	l.Deferred = nil
 	if d == nil || !c.MayBlock() || s.Blocked != nil {
 		return
 	}
 	took := max(l.Clock.Now()-l.Clock.Began, 0)
-	reply, answer := s.extractReply(c, from), s.AwaitReply(c)
-	s.Blocked.took = took
+	reply, answer := s.extractReply(c, start), s.AwaitReply(c)
+	s.Blocked.durationNs = took
 	if took >= l.Clock.slowThreshold {
 		l.recordSlow(s, row, c.Args, 1, took)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.send = func() { answer(d.assemble(reply, from)) }
+	d.send = func() { answer(d.assemble(reply, start)) }
 	d.end()
 }

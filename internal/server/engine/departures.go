@@ -10,17 +10,17 @@ import (
 	"vermilion/internal/command"
 )
 
-// Departures tracks keys that leave this node for another one. A reader that runs off the event loops uses it to find
-// out whether its result may lack such keys, and to keep MIGRATE waiting while it retries. It is safe for concurrent
-// use.
+// Departures tracks the removal of keys that have migrated to another cluster node. It serves readers that run outside
+// the event loops. Such a reader can detect that its result may be missing migrated keys, and can make MIGRATE wait
+// while it retries. Departures is safe for concurrent use.
 //
-// Readers that call Hold and MIGRATE commands take turns, as in a phase-fair lock (Brandenburg and Anderson 2009), so
-// neither starves. The turns only ensure progress: MIGRATE in a transaction cannot wait, so readers must still check
-// Since.
+// Readers that call Hold alternate with MIGRATE commands, as in a phase-fair lock (Brandenburg and Anderson 2009), so
+// that neither side starves. This only guarantees progress, not exclusion: a MIGRATE inside a transaction cannot wait,
+// so readers must still call Since.
 type Departures struct {
 	begun, ended atomic.Uint64 // a sequence lock with several writers
 
-	mu             sync.Mutex // no other lock is taken under it
+	mu             sync.Mutex // leaf lock
 	readers        int        // readers in the current phase
 	migrations     int        // MIGRATE commands in the current phase
 	nextReaders    []chan struct{}
@@ -34,14 +34,14 @@ func (d *Departures) Record(remove func()) {
 	remove()
 }
 
-// Mark returns the present state, for Since.
+// Mark returns a version number to pass to Since.
 func (d *Departures) Mark() uint64 { return d.ended.Load() }
 
-// Since reports whether keys may have left since Mark returned mark.
+// Since reports whether keys may have been migrated away since the call of Mark that returned mark.
 func (d *Departures) Since(mark uint64) bool { return d.begun.Load() != mark }
 
-// Hold waits until no MIGRATE runs, and makes further ones wait until release is called. The caller must be outside
-// the gate.
+// Hold waits until no MIGRATE command is running, and then makes new MIGRATE commands wait until release is called. The
+// caller must be outside the gate (not holding the global lock).
 func (d *Departures) Hold() (release func()) {
 	d.mu.Lock()
 	if d.migrations == 0 && len(d.nextMigrations) == 0 {
@@ -56,6 +56,7 @@ func (d *Departures) Hold() (release func()) {
 	return d.endRead
 }
 
+// endRead ends one reader's Hold. The last reader of a phase resumes the waiting MIGRATE commands.
 func (d *Departures) endRead() {
 	var next []func()
 	d.mu.Lock()
@@ -70,8 +71,8 @@ func (d *Departures) endRead() {
 	}
 }
 
-// beginMigration reports whether a MIGRATE may run now. If not, it calls suspend, and calls the returned function when
-// the command's turn has come. In both cases endMigration must follow.
+// beginMigration reports whether a MIGRATE command may run now. If not, it calls suspend, which returns a function that
+// is called once the command may run. In both cases the caller must eventually call endMigration.
 func (d *Departures) beginMigration(suspend func() (resume func())) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -83,6 +84,7 @@ func (d *Departures) beginMigration(suspend func() (resume func())) bool {
 	return false
 }
 
+// endMigration ends one MIGRATE command. The last command of a phase wakes the waiting readers.
 func (d *Departures) endMigration() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -97,11 +99,12 @@ func (d *Departures) endMigration() {
 	d.nextReaders = nil
 }
 
-// migrateTurnTimeout is how long readers wait for a MIGRATE that was resumed. It may never run: its client can be
-// killed or paused meanwhile.
+// migrateTurnTimeout is how long readers wait for a resumed MIGRATE command. The command may never run, because its
+// client can be killed or paused in the meantime.
 const migrateTurnTimeout = time.Second
 
-// callMigrate is Call for MIGRATE, which is postponed while readers hold the keys. See Departures.
+// callMigrate is like Call, but postpones the MIGRATE command while any reader is between Departures.Hold and its
+// release.
 func (l *Loop) callMigrate(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	d := &l.Engine.Departures
 	suspend := func() func() {

@@ -24,7 +24,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 	c.Args = l.Argv[p.from:p.to:p.to]
 	s.setZeroCopy(c)
 	if s.Roles.Master != nil && p.row == replconfRow {
-		s.Roles.Master.Acknowledge() // a master sends only REPLCONF GETACK
+		s.Roles.Master.Acknowledge() // the only REPLCONF that a master sends is GETACK
 		s.appendPendingPush(c)
 		return
 	}
@@ -52,7 +52,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
 			s.postpone()
 			return
-		} else if s.multi != nil && inTransaction(row) {
+		} else if s.multi != nil && isQueuedInMulti(row) {
 			if l.slots != nil {
 				l.beginSlotStats(s, c)
 			}
@@ -131,7 +131,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 	s.appendPendingPush(c)
 }
 
-// appendPendingPush appends the messages that the command pushed to its own session after the reply.
+// appendPendingPush appends, after the command's reply, any push messages that the command sent to its own session.
 func (s *Session) appendPendingPush(c *command.Ctx) {
 	if l := s.Loop; len(l.PendingPush) != 0 {
 		c.Buf = append(c.Buf, l.PendingPush...)
@@ -139,7 +139,7 @@ func (s *Session) appendPendingPush(c *command.Ctx) {
 	}
 }
 
-// mute discards the reply from offset mark on, as CLIENT REPLY requires.
+// mute discards the part of c.Buf that starts at offset mark, and advances the state of CLIENT REPLY SKIP.
 func (s *Session) mute(c *command.Ctx, mark int) {
 	c.Buf = c.Buf[:mark]
 	switch s.Settings.Replies {
@@ -150,8 +150,9 @@ func (s *Session) mute(c *command.Ctx, mark int) {
 	}
 }
 
-// resolve returns the row of the command or subcommand in c.Args and checks its arity. row is the row of the first
-// word, or nil. On failure, resolve replies with an error and returns nil.
+// resolve returns the command table entry (row) of the command or subcommand in c.Args, and checks its arity. The row
+// argument is the entry for c.Args[0], or nil if there is none. On failure, resolve replies with an error and returns
+// nil.
 func (l *Loop) resolve(s *Session, c *command.Ctx, row *cmdtable.Row) *cmdtable.Row {
 	s.lastRow = nil
 	if row == nil {
@@ -219,8 +220,8 @@ func (l *Loop) rejectUnknown(s *Session, c *command.Ctx) {
 	s.rejectMalformed(c, nil, string(b))
 }
 
-// rejectMalformed rejects an unknown command, for which row is nil, or a wrong number of arguments. In Valkey
-// compatibility mode an unauthenticated client gets NOAUTH instead, which reveals nothing.
+// rejectMalformed rejects a command that is unknown (row is nil) or has the wrong number of arguments. In Valkey
+// compatibility mode, an unauthenticated client gets NOAUTH instead, so that it cannot learn which commands exist.
 func (s *Session) rejectMalformed(c *command.Ctx, row *cmdtable.Row, text string) {
 	unauthenticated := s.needsAuth() && (row == nil || row.Flags&cmdtable.NoAuth == 0)
 	if unauthenticated && s.Loop.Engine.Cfg.Compatibility == config.ValkeyCompatible {
@@ -236,7 +237,7 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		l.beginSlotStats(s, c)
 	}
 	l.Clock.Begin(l, s, row, c.Args)
-	failed := c.Errors
+	prevErrors := c.Errors
 	l.checkCapacity = l.needsCapacityCheck(row, p.Size)
 	lock := row.LockFor(c.Args)
 	if row == ExecRow {
@@ -262,10 +263,10 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		l.Handle(s, c, row)
 	}
 	l.checkCapacity = false
-	l.account(s, c, row, p.Size, failed)
+	l.account(s, c, row, p.Size, prevErrors)
 }
 
-// callExclusive runs a command with the gate held exclusively.
+// callExclusive runs a command with the gate (the global big-reader lock) held exclusively.
 func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w, text := l.Worker, ""
 	if !w.GateClosed() {
@@ -277,14 +278,14 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		text = l.RefuseIfShardFull(s, c, row)
 	}
 	switch {
-	case s.closed: // killed while waiting for the gate; a former master's command must not run
+	case s.closed: // killed while waiting for the gate; in particular, a former master's command must not run
 	case s.postponed:
 	case text != "":
 		s.reject(c, row, text)
 	default:
-		from := c.Mark()
+		replyStart := c.Mark()
 		l.runAndPropagate(s, c, row)
-		l.blockOnDeferredReply(s, c, row, from)
+		l.blockOnDeferredReply(s, c, row, replyStart)
 	}
 	if len(w.Ready) != 0 {
 		l.serveReady()
@@ -327,9 +328,9 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	w.Unlock()
 }
 
-// account updates the statistics after a command of size bytes has run and released its locks. failed is the value of
-// c.Errors before the command.
-func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, failed int) {
+// account updates the statistics after a command has run and released its locks. size is the request size in bytes, and
+// prevErrors is the value of c.Errors before the command.
+func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, prevErrors int) {
 	if len(l.Worker.Ready) != 0 { // the command has deleted expired keys that clients are blocked on
 		l.Worker.ServeDeleted()
 	}
@@ -337,7 +338,7 @@ func (l *Loop) account(s *Session, c *command.Ctx, row *cmdtable.Row, size, fail
 		l.Clock.Flush(l) // the command is counted when it is served
 		return
 	}
-	if c.Errors != failed {
+	if c.Errors != prevErrors {
 		l.Stats[row.ID].Failed++
 	}
 	l.recordSize(s, row, c.Args, size, c.ReplySize(l.ReplyMark))
@@ -351,9 +352,9 @@ func (l *Loop) serveReady() {
 	l.Worker.ServeReady()
 }
 
-// closeGate acquires the gate exclusively for a command and returns an error if the command is no longer allowed, or
-// "". The server's state may have changed during the wait. If a pause has started, closeGate postpones the command,
-// because a pause guarantees that there are no more writes.
+// closeGate acquires the gate exclusively for a command. The server's state may change during the wait, so closeGate
+// repeats the admission checks and returns their error, or "". If a client pause has started, closeGate postpones the
+// command, because a pause guarantees that no further writes happen.
 func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	e, w := s.Loop.Engine, s.Loop.Worker
 	if s.Roles.Master != nil {
@@ -401,7 +402,8 @@ func (e *Engine) CloseGateBetweenScripts(w *keyspace.Worker, ctx context.Context
 	}
 }
 
-// runAndPropagate runs the handler and propagates its effects as one unit. The caller holds the locks.
+// runAndPropagate runs the handler and propagates its changes to the AOF and the replicas as one atomic unit. The
+// caller holds the locks.
 func (l *Loop) runAndPropagate(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if !c.Propagating() {
 		l.Handle(s, c, row)
@@ -446,7 +448,7 @@ func (l *Loop) hashKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 		return
 	}
 	c.Keys = c.Keys[:0]
-	if p.key != 0 && l.Engine.oneKey[row.ID] != 0 {
+	if p.key != 0 && l.Engine.keyIndex[row.ID] != 0 {
 		c.Keys = append(c.Keys, l.keyOf(p))
 		return
 	}
@@ -469,16 +471,16 @@ func (l *Loop) RoutingKeys(row *cmdtable.Row, argv [][]byte) []cmdtable.KeyRef {
 	return l.refs
 }
 
-// Propagate adds a command, or its rewritten form, to the open propagation unit. isLast is set if nothing else will be
-// added to the unit.
+// Propagate adds a command, or its rewritten form, to the open unit (the propagated changes of one command or
+// transaction). isLast must be true only if nothing else will be added to the unit.
 func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	if c.NoPropagate || row.Propagate == cmdtable.PropagateNone {
 		return
 	}
-	one := [1][][]byte{c.Args}
+	original := [1][][]byte{c.Args}
 	records := c.Rewritten
 	if len(records) == 0 {
-		records = one[:]
+		records = original[:]
 	}
 	last := len(records) - 1
 	for i, argv := range records {

@@ -43,7 +43,7 @@ type Engine struct {
 	Conditions conditions
 	Departures Departures
 
-	// These fields are written with the gate held exclusively.
+	// These fields are written with the gate (the global big-reader lock) held exclusively.
 	Users *acl.Users
 	Slots *SlotMap // nil outside cluster mode
 	Pause pause
@@ -54,17 +54,18 @@ type Engine struct {
 
 	builtin *cmdtable.Table // see BuiltinCommands
 
-	// These slices are indexed by row ID.
+	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
 	sessionHandlers []Handler
-	bound           []bool // the row has either kind of handler
-	oneKey          []int  // see keyPositions
-	fastPath        []bool // see fastPathRows
-	cheap           []bool // see cheapRows
-	routed          []bool // see routedRows
-	combining       []bool // see combiningRows
+	bound           []bool // the command has a handler in one of the two slices above
+	keyIndex        []int  // see keyPositions
+	fastPath        []bool // see fastPathCommands
+	cheap           []bool // see cheapCommands
+	routed          []bool // see routedCommands
+	largeResult     []bool // see largeResultCommands
 
-	// taskPool runs offloaded tasks. They must never wait for the gate, because FLUSHALL holds it and waits for them.
+	// taskPool runs the slow parts of commands in the background; see suspend.go. These tasks must never wait for the
+	// gate, because FLUSHALL holds the gate while it waits for them.
 	taskPool   *cores.Pool
 	copyWorker *keyspace.Worker // the worker of activeCopy's goroutine
 	shared     sharedWorker
@@ -75,7 +76,7 @@ type Engine struct {
 
 	// These fields are written with the gate held exclusively.
 	lastStallEnd int64           // see LastStallEnd
-	clockSteps   time.Duration   // sum of the steps of the system clock that DetectStall has found
+	clockSteps   time.Duration   // total of the system clock jumps that DetectStall has detected
 	inExec       bool            // see InExclusiveExec
 	clientLimit  int64           // maxmemory-clients in bytes; 0 for no limit
 	activeCopy   *backgroundCopy // nil if no background copy is in progress
@@ -96,7 +97,8 @@ type processHooks struct {
 type lifecycle struct {
 	Started time.Time
 	Loading atomic.Pointer[LoadState] // nil unless data is being loaded
-	// Unix ms until which a shutdown waits for replicas; 0 if none is waiting
+	// ShutdownDeadline is the Unix time in ms until which a shutdown waits for replicas, or 0 if no shutdown is
+	// waiting.
 	ShutdownDeadline atomic.Int64
 	Exiting          atomic.Bool // the final save is done, and no more commands run
 }
@@ -116,8 +118,8 @@ type diagnostics struct {
 
 const shardsPerLoop = 8
 
-// internalClients is the number of client IDs that are skipped at startup. Redis assigns them to its internal script
-// clients, and some programs depend on the first ID that they see.
+// internalClients is the number of client IDs that are skipped at startup. Redis assigns these IDs to its internal
+// script clients, and some programs depend on the ID of the first real client.
 const internalClients = 3
 
 // New returns an engine for the configuration. It does not listen yet.
@@ -152,14 +154,14 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		handlers:        make([]command.Handler, cmdtable.Count()),
 		sessionHandlers: make([]Handler, cmdtable.Count()),
 		bound:           make([]bool, cmdtable.Count()),
-		oneKey:          keyPositions(),
-		cheap:           cheapRows(),
-		routed:          routedRows(),
+		keyIndex:        keyPositions(),
+		cheap:           cheapCommands(),
+		routed:          routedCommands(),
 
 		taskPool: cores.NewPool(MaxBackgroundReaders),
 
-		combining: combiningRows(),
-		Changes:   propagate.New(space, cfg.ReplBacklogSize),
+		largeResult: largeResultCommands(),
+		Changes:     propagate.New(space, cfg.ReplBacklogSize),
 
 		Shared: command.NewShared(),
 	}
@@ -174,7 +176,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	for i, h := range e.handlers {
 		e.bound[i] = h != nil
 	}
-	e.fastPath = e.fastPathRows()
+	e.fastPath = e.fastPathCommands()
 	e.Bind(blockedHandlers, monitorHandlers, multiHandlers, watchHandlers)
 	for range n {
 		e.Loops = append(e.Loops, newLoop(e))

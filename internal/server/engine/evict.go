@@ -8,9 +8,9 @@ import (
 	"vermilion/internal/observe/latency"
 )
 
-// PerformEvictions evicts keys while memory use is over maxmemory and the policy allows it, and reports whether memory
-// is within the limit. If that takes longer than maxmemory-eviction-tenacity allows, it leaves the rest to the cron and
-// returns true.
+// PerformEvictions evicts keys while memory use is over maxmemory and the policy allows eviction. It reports whether
+// memory use is now within the limit. If eviction takes longer than maxmemory-eviction-tenacity allows,
+// PerformEvictions leaves the remaining work to the cron and returns true.
 func (l *Loop) PerformEvictions() bool {
 	if l.Engine.Pause.Kind != NotPaused || l.Engine.Loading() { // the data must not change, or is incomplete
 		return true
@@ -18,8 +18,8 @@ func (l *Loop) PerformEvictions() bool {
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
 		return true
 	}
-	over := l.Engine.MemoryOverLimit
-	if over() <= 0 {
+	excessBytes := l.Engine.MemoryOverLimit
+	if excessBytes() <= 0 {
 		l.Engine.Counters.OverLimit.record(false)
 		return true
 	}
@@ -31,31 +31,33 @@ func (l *Loop) PerformEvictions() bool {
 	began := l.Clock.Now()
 	l.evictClients() // evict clients before keys
 	l.PushBeforeReply = true
-	until, started, late := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
+	deadline, started, timedOut := began+evictionLimit(l.Engine.Cfg.MaxmemoryEvictionTenacity), false, false
 	fits := l.Worker.Space().Evict(l.Worker, func() int64 {
-		more := over()
-		if started && more > 0 && l.Clock.Now() > until {
+		excess := excessBytes()
+		if started && excess > 0 && l.Clock.Now() > deadline {
 			l.Engine.Cron.EvictPending.Store(true)
-			late = true
+			timedOut = true
 			return 0
 		}
 		started = true // always try one key, to find out whether any can be evicted
-		return more
+		return excess
 	})
-	l.Engine.Counters.OverLimit.record(late || !fits)
+	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
 		l.Worker.ServeDeleted()
 	}
 	l.PushBeforeReply = false
 	l.prependPendingPush()
-	l.Engine.Diagnostics.Latency.Record(latency.EvictionCycle, l.Clock.Now()-began, l.Engine.Cfg.LatencyMonitorThreshold)
+	l.Engine.Diagnostics.Latency.Record(latency.EvictionCycle, l.Clock.Now()-began,
+		l.Engine.Cfg.LatencyMonitorThreshold)
 	l.Clock.Restart()
 	return fits
 }
 
 const (
-	evictBudget = 25 * time.Millisecond  // eviction time per cron cycle
-	evictBurst  = 500 * time.Microsecond // eviction time without leaving the gate
+	evictBudget = 25 * time.Millisecond // eviction time per cron cycle
+	// longest eviction run between two releases of the gate (the global big-reader lock)
+	evictBurst = 500 * time.Microsecond
 )
 
 // evictionLimit returns how many nanoseconds a command may spend on eviction. As in Redis, the limit grows linearly to
@@ -86,9 +88,9 @@ func (c *cron) evictPending() {
 	}
 }
 
-// EvictAndWait makes the cron evict keys until memory use is below maxmemory, as far as the policy allows. It is for
-// background work that allocates while there may be no commands to trigger eviction. The caller must be outside the
-// gate.
+// EvictAndWait makes the cron evict keys until memory use is below maxmemory, as far as the policy allows. Background
+// jobs that allocate memory call it, because there may be no client commands to trigger eviction. The caller must be
+// outside the gate.
 func (c *cron) EvictAndWait() {
 	more := make(chan bool, 1)
 	step := func() { more <- !c.engine.Loading() && c.evictSome() }

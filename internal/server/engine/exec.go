@@ -6,10 +6,11 @@ import (
 	"vermilion/internal/command"
 )
 
-// execLocks returns the lock class for EXEC, and sets c.Keys to the keys of the queued commands, the keys of EXEC's
-// conditions, and the watched keys. Locking them all keeps other clients out from the check of the watched keys until
-// the last command. If a queued command needs more than its keys, EXEC needs the gate exclusively. A queued SELECT
-// makes no difference, because a key has the same shard in every database.
+// execLocks returns the lock class for EXEC and sets c.Keys to the keys to lock: those of the queued commands, those in
+// EXEC's optional conditions, and the watched keys. All of them stay locked from the check of the watched keys until
+// the last command has run. If a queued command needs more than key locks, EXEC must hold the gate (the global
+// big-reader lock) exclusively. A queued SELECT does not affect the locks, because a key name maps to the same shard in
+// every database.
 func (s *Session) execLocks(c *command.Ctx) cmdtable.LockClass {
 	c.Keys = c.Keys[:0]
 	if s.multi == nil || s.multi.aborted || s.watchedChanged() {
@@ -54,19 +55,21 @@ func execMulti(s *Session, c *command.Ctx) {
 	s.DiscardMulti(c.W)
 }
 
-// conditionsHold reports whether the conditions of EXEC hold. If not, it replies.
+// conditionsHold reports whether the conditions given as arguments of EXEC hold. If they do not, it writes EXEC's
+// reply.
 func (s *Session) conditionsHold(c *command.Ctx, t *transaction) bool {
-	hold, wrong := c.ExecConditions(t.conditions, t.watched)
+	hold, errText := c.ExecConditions(t.conditions, t.watched)
 	switch {
-	case wrong != "":
-		c.Error("EXECABORT Transaction discarded because of: " + wrong)
+	case errText != "":
+		c.Error("EXECABORT Transaction discarded because of: " + errText)
 	case !hold:
 		c.NullArray()
 	}
 	return hold
 }
 
-// runQueue runs the queued commands. They all see the same time. On entry, c.Keys holds the keys of all of them.
+// runQueue runs the queued commands, all with the same current time. On entry, c.Keys holds the keys of all the
+// commands.
 func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 	if invariants.Enabled { // each command is checked separately
 		defer c.W.SetScope(nil)()
@@ -108,7 +111,8 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 	l.ReplyMark = len(c.Buf) // CLIENT REPLY has already been applied to each command
 }
 
-// runQueued runs one command of a transaction. It is Call without the steps that EXEC does once for all commands.
+// runQueued runs one command of a transaction. It is like Call, but omits the steps that EXEC performs once for the
+// whole transaction.
 func (l *Loop) runQueued(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	dirty, mark, closing := l.Worker.Dirty, len(c.Buf), s.Closing
 	c.ZeroCopy = c.ZeroCopy && !closing && !s.Muted()

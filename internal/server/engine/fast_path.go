@@ -7,21 +7,21 @@ import (
 	"vermilion/internal/config"
 )
 
-// Most commands have a single key, and neither the client nor the server is in a special state. Such commands take a
-// fast path that skips the admission checks of execute, all of which would pass.
+// Usually a command has a single key, and neither the client nor the server is in a special state. Such a command takes
+// a fast path that skips the admission checks of Session.execute, because all of them would pass.
 
-// fastPathRows returns, by row ID, which commands can take the fast path.
-func (e *Engine) fastPathRows() []bool {
+// fastPathCommands returns a table, indexed by command ID, of the commands that can take the fast path.
+func (e *Engine) fastPathCommands() []bool {
 	const special = cmdtable.Blocking | cmdtable.Protected | cmdtable.ScriptRunner | cmdtable.RunsTask
 	fast := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
-		fast[row.ID] = e.oneKey[row.ID] > 0 && e.handlers[row.ID] != nil && row.Sub == nil && row.Flags&special == 0
+		fast[row.ID] = e.keyIndex[row.ID] > 0 && e.handlers[row.ID] != nil && row.Sub == nil && row.Flags&special == 0
 	}
 	return fast
 }
 
 // mayUseFastPath reports whether the session's state allows the fast path. The result can be changed only by a command
-// on the slow path, or by a goroutine that holds the gate exclusively.
+// on the slow path, or by a goroutine that holds the gate (the global big-reader lock) exclusively.
 func (s *Session) mayUseFastPath() bool {
 	return s.Class == config.ClientNormal && !s.replicates() && s.Auth.Authenticated && s.User.Unrestricted() &&
 		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking &&
@@ -47,7 +47,7 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	c.Args, c.Row, s.lastRow = l.Argv[p.from:p.to:p.to], row, row
 	c.Keys = append(c.Keys[:0], l.keyOf(p))
 	if invariants.Enabled {
-		s.CheckACL(c, row) // always passes, but records the scope
+		s.CheckACL(c, row) // always passes, but records which keys the handler may access
 	}
 	l.Clock.Begin(l, s, row, c.Args)
 	c.ZeroCopy = s.zeroCopy

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// heapTrimmer returns unused Go heap to the operating system after a burst of load. By itself, the runtime collects
-// only when the heap has doubled or after two minutes, so the buffers of large replies would stay that long.
+// heapTrimmer returns unused Go heap to the operating system after a burst of load. Without it, the buffers of large
+// replies would stay allocated for a long time, because the runtime collects garbage only when the heap has doubled or
+// two minutes have passed.
 type heapTrimmer struct {
 	next      time.Time
 	allocated uint64 // total bytes allocated, as of the last check
@@ -18,7 +19,8 @@ type heapTrimmer struct {
 const (
 	heapPeriod    = time.Second
 	heapIdleBytes = 1 << 20 // the server is idle if it allocates fewer bytes per period
-	heapWaste     = 2 << 20 // reclaimable bytes that justify a collection, if they are also a quarter of the live heap
+	// minimum reclaimable bytes for a forced collection; they must also exceed 1/4 of the live heap
+	heapWaste = 2 << 20
 )
 
 func newHeapTrimmer() *heapTrimmer {

@@ -5,22 +5,22 @@ import (
 	"vermilion/internal/observe/hotkeys"
 )
 
-// SetHotKeySearch makes all loops add the cost of their commands to search, or stops that if search is nil. The gate
-// must be held exclusively.
-func (e *Engine) SetHotKeySearch(search *hotkeys.Session) {
+// SetHotKeySearch starts a HOTKEYS run: all event loops add the cost of their commands to the given session. A nil
+// session stops the run. The gate (the global big-reader lock) must be held exclusively.
+func (e *Engine) SetHotKeySearch(session *hotkeys.Session) {
 	for _, l := range e.Loops {
 		l.hot = nil
-		if search != nil {
-			l.hot = search.NewTally()
+		if session != nil {
+			l.hot = session.NewTally()
 		}
 		l.updateTimingMode()
 	}
-	if search != nil {
-		e.Diagnostics.HotKeys = search
+	if session != nil {
+		e.Diagnostics.HotKeys = session
 	}
 }
 
-// countHot adds a command's cost to the hot key search. The commands of a script count as part of the script.
+// countHot adds a command's cost to the current HOTKEYS run. The commands of a script count as part of the script.
 func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	if l.ScriptCaller != nil {
 		return
@@ -37,7 +37,7 @@ func (l *Loop) countHot(row *cmdtable.Row, args [][]byte, ns int64) {
 	clear(l.hotNames)
 }
 
-// expireHotKeySearch stops the loop's counting when the search's duration has passed.
+// expireHotKeySearch stops this loop's counting once the duration of the HOTKEYS run has elapsed.
 func (l *Loop) expireHotKeySearch() {
 	if l.hot != nil && !l.Engine.Diagnostics.HotKeys.Active(l.Worker.Now) {
 		l.hot = nil
@@ -45,38 +45,38 @@ func (l *Loop) expireHotKeySearch() {
 	}
 }
 
-// updateTimingMode makes the clock time each command separately while hot keys or key uses are counted.
-func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.uses != nil) }
+// updateTimingMode makes the clock time each command separately while a HOTKEYS run or hotkeys-top-k is active.
+func (l *Loop) updateTimingMode() { l.Clock.setExact(l.Engine.Cfg, l.hot != nil || l.keyUses != nil) }
 
-// ResetKeyUses restarts the counting of key accesses with the current hotkeys-top-k settings. If keep is set, the
-// previous result stays available until there is a new one. The gate must be held exclusively.
-func (e *Engine) ResetKeyUses(keep bool) {
+// ResetKeyUses restarts the counting of key accesses with the current hotkeys-top-k settings. If keepResult is true,
+// the previous result stays available until there is a new one. The gate must be held exclusively.
+func (e *Engine) ResetKeyUses(keepResult bool) {
 	cfg, now := e.Cfg, e.Space.Now().UnixMilli()
-	var before []hotkeys.KeyRate
-	if keep && e.Diagnostics.KeyUses != nil {
-		before = e.Diagnostics.KeyUses.Result(now, e.Space.Flushes)
+	var previous []hotkeys.KeyRate
+	if keepResult && e.Diagnostics.KeyUses != nil {
+		previous = e.Diagnostics.KeyUses.Result(now, e.Space.Flushes)
 	}
 	e.Diagnostics.KeyUses = nil
 	if cfg.HotkeysTopK != 0 {
 		e.Diagnostics.KeyUses = hotkeys.NewRateTracker(cfg.HotkeysTopK, cfg.HotkeysSamplingPercentage,
-			cfg.HotkeysWindowSeconds, now, e.Space.Flushes, before)
+			cfg.HotkeysWindowSeconds, now, e.Space.Flushes, previous)
 	}
 	for _, l := range e.Loops {
-		l.uses = nil
+		l.keyUses = nil
 		if e.Diagnostics.KeyUses != nil {
-			l.uses = e.Diagnostics.KeyUses.NewTally()
+			l.keyUses = e.Diagnostics.KeyUses.NewTally()
 		}
 		l.updateTimingMode()
 	}
 }
 
-// CountKeyUses counts an access to each key of a command. It ignores commands from the master, and counts a script's
-// commands instead of the script.
+// CountKeyUses counts an access to each key of a command. It ignores commands from the master. It also ignores commands
+// such as EVAL, because the commands that a script runs are counted individually.
 func (l *Loop) CountKeyUses(s *Session, db int, row *cmdtable.Row, args [][]byte) {
-	if l.uses == nil || s.Roles.Master != nil || runsScript(row) || !l.uses.ShouldSample() {
+	if l.keyUses == nil || s.Roles.Master != nil || runsScript(row) || !l.keyUses.ShouldSample() {
 		return
 	}
 	for _, ref := range l.RoutingKeys(row, args) {
-		l.uses.Add(l.Worker.Now, l.Engine.Space.Flushes, db, args[ref.Pos])
+		l.keyUses.Add(l.Worker.Now, l.Engine.Space.Flushes, db, args[ref.Pos])
 	}
 }

@@ -32,11 +32,11 @@ type Loop struct {
 	peakArgs     int               // the largest len(Argv) since the last tick
 	BatchOffsets propagate.Offsets // the propagation offsets before the batch
 	badInput     error
-	// the hash slot of the current command; -1 if it has no keys, or SlotUnchecked
+	// Slot is the hash slot of the current command. It is -1 if the command has no keys; see also SlotUnchecked.
 	Slot   int
 	queued []keyspace.Key // scratch for the keys of a transaction
 
-	replyStart int          // offset in Ctx.Buf of the replies that have not been counted yet
+	replyStart int          // offset in Ctx.Buf of the first reply byte that is not yet in the output statistics
 	pinCount   int          // number of buffers pinned by the loop's sessions
 	ReplyMark  int          // offset in Ctx.Buf from which CLIENT REPLY may discard the current reply
 	spareMulti *transaction // reused by the next MULTI; may be nil
@@ -67,17 +67,18 @@ type Loop struct {
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
-	KeepGate     bool         // the next command also runs a script, so the gate stays exclusively held
+	// the next command also runs a script, so keep holding the gate (the global big-reader lock) exclusively
+	KeepGate bool
 
 	Clock        clock
-	clockStepped bool // the system clock has stepped; written with the gate held exclusively
+	clockStepped bool // the system clock has jumped; written with the gate held exclusively
 	sizes        sizeLimits
 
 	slots    *slotCounter       // nil unless per-slot statistics are enabled
-	hot      *hotkeys.Tally     // nil unless a hot key search is running
+	hot      *hotkeys.Tally     // nil unless a HOTKEYS run is active
 	hotBytes int64              // request and reply size of the latest command
-	hotNames [][]byte           // scratch for its key names
-	uses     *hotkeys.RateTally // nil unless key accesses are counted
+	hotNames [][]byte           // scratch for the key names in countHot
+	keyUses  *hotkeys.RateTally // nil unless key accesses are counted
 
 	Stats      []RowStats
 	ErrorStats map[string]int64 // INFO errorstats, by error code
@@ -92,7 +93,7 @@ type Loop struct {
 	slowRead       bool          // the last command was a read that took slowReadNs or more
 	recent         recentClients // the latest clients whose last command was not a slow read
 	wakeCron       bool          // a client sent input while the cron was idle; the next tick wakes the cron
-	published      published
+	published      publishedCounters
 }
 
 // loopCounters are one loop's share of the counters in INFO stats.
@@ -108,7 +109,7 @@ type loopCounters struct {
 	Batches         int64 // batches parsed
 	Prefetches      int64 // batches whose keys were prefetched
 	Prefetched      int64 // keys prefetched
-	BusyTurns       int64 // turns with client input
+	BusyTurns       int64 // turns (event loop iterations) with client input
 	MaxTurnNs       int64 // duration of the longest turn
 	MaxTurnCommands int64 // the most commands in one turn
 	LogNs           int64 // time spent writing to the AOF
@@ -128,7 +129,7 @@ type turn struct {
 	took     int64 // ns
 	logging  int64 // ns spent writing to the AOF
 	commands int64 // Count.Commands at the start of the turn
-	cpu      int64 // the thread's CPU time at the start of the turn, in ns; 0 without off-cpu-tracking
+	cpu      int64 // the thread's CPU time at the start of the turn, in ns; 0 if off-cpu-tracking is disabled
 }
 
 // beginTurn is called on the first client input of a turn.
@@ -177,7 +178,8 @@ func (l *Loop) loadConfig() {
 // Post schedules f to run on the loop; see netpoll.Loop.Post.
 func (l *Loop) Post(f func()) bool { return l.Engine.Poll.Loops()[l.Index].Post(f) }
 
-// Enter enters the gate, updates the time and checks for a process stall. A loop must call it first after every wait.
+// Enter enters the gate, updates the current time and checks for a process stall. A loop must call Enter before
+// anything else whenever it wakes up.
 func (l *Loop) Enter() {
 	l.Worker.Enter()
 	l.Worker.Now = l.Clock.start()
@@ -203,16 +205,16 @@ func (e *Engine) Open(c *netpoll.Conn) {
 		return
 	}
 	l.Enter()
-	from := c.UserData // set for an outgoing connection, or by the TLS handshake
+	userData := c.UserData // set for an outgoing connection, or by the TLS handshake
 	sess := newSession(l, c)
 	c.UserData = sess
 	l.add(sess)
 	l.clientMemory.Add(sess.memory)
-	switch from := from.(type) {
+	switch userData := userData.(type) {
 	case SessionInitializer:
-		from.InitSession(sess)
+		userData.InitSession(sess)
 	case listen.CertifiedNames:
-		sess.authenticateByCertificate(from)
+		sess.authenticateByCertificate(userData)
 	}
 	l.Leave()
 	if e.Log.Enabled(0) || e.Log.Enabled(1) {
@@ -275,7 +277,7 @@ func (l *Loop) detach(s *Session) {
 	l.remove(s)
 }
 
-// Data implements netpoll.Handler. It runs all complete commands in in.
+// Data implements netpoll.Handler. It runs all complete commands in the input.
 func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	s, ok := c.UserData.(*Session)
 	if !ok {
@@ -287,7 +289,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 		return s.Roles.Tunnel.Receive(in)
 	}
 	if s.ScriptSuspended {
-		if n, listens := e.Hooks.Scripts.Receive(s, in); listens {
+		if n, handled := e.Hooks.Scripts.Receive(s, in); handled {
 			return n
 		}
 	}
@@ -295,7 +297,8 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	switch {
 	case s.closed || e.Lifecycle.Exiting.Load(): // writes after the final save would be lost
 		consumed = len(in)
-	case s.replicates() && e.Conditions.Any(ScriptBusy): // a script is suspended; Session.tick resumes the session
+	case s.replicates() && e.Conditions.Any(ScriptBusy):
+		// a script is suspended; Session.tick resumes this session later
 		s.postpone()
 	case s.awaitsWork: // resumed early by ResumePostponed; keep waiting
 		s.postponeAndKeepAlive()
@@ -315,7 +318,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 			s.receiveInPlace(in[consumed:])
 		}
 		s.updateBufferStats(c, len(in)-consumed)
-		c.LowPriority = l.slowRead // its next command is probably slow too, so serve it last
+		c.LowPriority = l.slowRead // the client's next command is probably slow too, so serve it last
 		if !l.slowRead && !s.halted() {
 			l.recent.record(s.ID, l.Worker.Now)
 		}
@@ -365,7 +368,7 @@ func (l *Loop) endReplies(s *Session) {
 func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 	for more := true; more && !s.halted() && !s.yields(); {
 		var parsed int
-		l.Clock.Flush(l) // parseBatch overwrites the arguments of the current group
+		l.Clock.Flush(l) // end the timing group, whose arguments parseBatch will overwrite
 		parsed, more = l.parseBatch(s, in[consumed:])
 		if n := len(l.batch); n != 0 {
 			s.traffic.parsed += int64(n)
@@ -392,7 +395,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 			l.Worker.Backpressure = nil
 			await(s.awaitWork())
 		}
-		// if another loop wrote, WAIT merely waits a little longer
+		// The offsets also change when another loop writes. That is harmless: WAIT then waits a little longer.
 		if now := l.Engine.Changes.Offsets(); now != l.BatchOffsets {
 			s.LastWrite = now
 		}
@@ -441,7 +444,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			l.beginReplies(s, s.Conn.Unsent())
 		}
 		if loggedOut || s.halted() {
-			if l.Worker.GateClosed() { // it was kept for the next script
+			if l.Worker.GateClosed() { // the gate was being held for the next script, which will not run now
 				l.Worker.OpenGate()
 			}
 			return consumed, loggedOut
@@ -450,7 +453,8 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 	return consumed, false
 }
 
-// finish undoes begin, reports any protocol error, and returns the final number of bytes consumed.
+// finish reverses the setup done by Loop.begin, reports any protocol error, and returns the final number of bytes
+// consumed.
 func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	if s.Roles.Master != nil {
 		s.Roles.Master.Applied(in, consumed)
@@ -466,8 +470,7 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	return consumed
 }
 
-// setFromMaster switches the loop to the rules for a master's commands, which are never refused and never block, or
-// back.
+// setFromMaster enables or disables the rules for commands from a master, which are never refused and never block.
 func (l *Loop) setFromMaster(on bool) {
 	l.Worker.FromMaster, l.Ctx.MustObey = on, on
 	l.Ctx.SetMayBlock(!on)
@@ -478,8 +481,8 @@ func (s *Session) halted() bool {
 	return s.Closing || s.postponed || s.awaitsWork || s.ScriptSuspended || s.Blocked != nil || s.Roles.Tunnel != nil
 }
 
-// yields reports whether the session must leave its remaining commands to the next turn, because they have pushed much
-// output that should be sent first.
+// yields reports whether the session must leave its remaining commands for the next turn. That happens when its
+// commands have pushed a lot of output to other clients, which should be sent first.
 func (s *Session) yields() bool {
 	if s.Loop.pushedBytes < maxPushPerTurn {
 		return false

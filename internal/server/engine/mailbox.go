@@ -5,11 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// mailbox is a FIFO queue through which other goroutines send output to a loop's sessions: pub/sub messages, MONITOR
-// lines, replies to blocked commands, and invalidation messages. All payloads are stored back to back in one buffer:
+// mailbox is a FIFO queue through which other goroutines send output to an event loop's sessions: pub/sub messages,
+// MONITOR lines, replies to blocked commands, and invalidation messages. Each message has a payload of two parts, such
+// as a channel name and a text. All payloads are stored back to back in one buffer:
 //
-//	messages   {Deliver, 4, 2} {Deliver, ...}    a function and the lengths of two payload parts
-//	text       newshi ...
+//	messages   {Deliver, 4, 2} {Deliver, ...}    a function and the lengths of the two parts
+//	text       newshi ...                        here "news" and "hi"
 type mailbox struct {
 	mu           sync.Mutex
 	messages     []Message
@@ -17,11 +18,11 @@ type mailbox struct {
 	wakeupPosted bool // a wakeup has been posted to the loop and has not started
 	nonEmpty     atomic.Bool
 
-	// These fields belong to the loop: the messages that it has fetched, and its position in them.
-	taken     []Message
-	takenText []byte
-	next      int // index in taken
-	nextText  int // offset in takenText
+	// These fields belong to the loop. They hold the messages that it has fetched, and its position in those messages.
+	spare       []Message
+	fetchedText []byte
+	next        int // index of the next message in fetched
+	nextText    int // offset of the next payload in fetchedText
 }
 
 // Message is an entry in a mailbox. The loop calls Deliver with Arg and the two parts of the payload, which are valid
@@ -46,16 +47,17 @@ func (l *Loop) Mail(m Message, first, second []byte) {
 	b.mu.Lock()
 	b.messages = append(b.messages, m)
 	b.text = append(append(b.text, first...), second...)
-	call := !b.wakeupPosted
+	needsWakeup := !b.wakeupPosted
 	b.wakeupPosted = true
 	b.nonEmpty.Store(true)
 	b.mu.Unlock()
-	if call {
+	if needsWakeup {
 		l.Post(l.mailWakeup) // a stopped loop has no sessions, so failure is harmless
 	}
 }
 
-// onMailWakeup delivers the messages in the mailbox. If there are too many for one turn, it schedules itself again.
+// onMailWakeup delivers the messages in the mailbox. If there are too many for one event loop iteration, it schedules
+// itself again.
 func (l *Loop) onMailWakeup() {
 	b := &l.box
 	b.mu.Lock()
@@ -73,51 +75,52 @@ func (l *Loop) onMailWakeup() {
 		return
 	}
 	b.mu.Lock()
-	call := !b.wakeupPosted
+	needsWakeup := !b.wakeupPosted
 	b.wakeupPosted = true
 	b.mu.Unlock()
-	if call {
+	if needsWakeup {
 		l.Post(l.mailWakeup)
 	}
 }
 
-// DrainMailbox delivers all messages in the loop's mailbox. The loop must be inside the gate.
+// DrainMailbox delivers all messages in the loop's mailbox. The loop must be inside the gate (holding the global lock
+// in shared mode).
 func (l *Loop) DrainMailbox() {
 	for l.fetchMail() {
 		l.deliverNext()
 	}
 }
 
-// fetchMail reports whether there is a message to deliver. When all fetched messages are delivered, it fetches the new
-// ones.
+// fetchMail reports whether there is a message to deliver. If all previously fetched messages have been delivered, it
+// first fetches the new messages.
 func (l *Loop) fetchMail() bool {
 	b := &l.box
-	if b.next < len(b.taken) {
+	if b.next < len(b.spare) {
 		return true
 	}
 	if !b.nonEmpty.Load() {
 		return false
 	}
-	taken, text := b.taken[:0], b.takenText[:0]
-	if cap(taken) > maxRetainedMessages || cap(text) > maxRetainedMailBytes {
-		taken, text = nil, nil
+	spare, text := b.spare[:0], b.fetchedText[:0]
+	if cap(spare) > maxRetainedMessages || cap(text) > maxRetainedMailBytes {
+		spare, text = nil, nil
 	}
 	b.mu.Lock()
-	b.taken, b.messages = b.messages, taken
-	b.takenText, b.text = b.text, text
+	b.spare, b.messages = b.messages, spare
+	b.fetchedText, b.text = b.text, text
 	b.nonEmpty.Store(false)
 	b.mu.Unlock()
 	b.next, b.nextText = 0, 0
-	return len(b.taken) > 0
+	return len(b.spare) > 0
 }
 
 func (l *Loop) deliverNext() {
 	b := &l.box
-	m := b.taken[b.next]
-	first := b.takenText[b.nextText:][:m.first]
-	second := b.takenText[b.nextText+m.first:][:m.second]
+	m := b.spare[b.next]
+	first := b.fetchedText[b.nextText:][:m.first]
+	second := b.fetchedText[b.nextText+m.first:][:m.second]
 	b.next++
 	b.nextText += m.first + m.second
-	b.taken[b.next-1].Arg = nil // the reused buffer must not keep the argument alive
+	b.spare[b.next-1].Arg = nil // the reused buffer must not keep the argument alive
 	m.Deliver(l, m.Arg, first, second)
 }

@@ -27,8 +27,9 @@ func (e *Engine) MemoryOverLimit() int64 {
 	return e.UsedMemory() - e.NotCountedMemory() - int64(e.Cfg.Maxmemory)
 }
 
-// NotCountedMemory returns the part of UsedMemory that must not cause eviction. Evicting would only enlarge the buffers
-// of slow replicas, and memory that is about to be released has been accounted for by earlier deletions.
+// NotCountedMemory returns the part of UsedMemory that must not cause eviction. That includes the replication buffers
+// of slow replicas, which eviction would only enlarge, and memory that will soon be released as a result of earlier
+// deletions.
 func (e *Engine) NotCountedMemory() int64 {
 	if e.Hooks.Reclaimable == nil {
 		return e.ReplicaBufferMemory()
@@ -41,16 +42,16 @@ func (e *Engine) ReplicaBufferMemory() int64 {
 	return max(0, e.Changes.Stream.Memory()-e.Cfg.ReplBacklogSize)
 }
 
-// PeakMemory records used as a sample of UsedMemory and returns the highest sample.
-func (e *Engine) PeakMemory(used int64) int64 {
+// PeakMemory records a sample of UsedMemory and returns the highest sample so far.
+func (e *Engine) PeakMemory(sample int64) int64 {
 	for {
 		peak := e.Counters.peakMemory.Load()
-		if used <= peak {
+		if sample <= peak {
 			return peak
 		}
-		if e.Counters.peakMemory.CompareAndSwap(peak, used) {
+		if e.Counters.peakMemory.CompareAndSwap(peak, sample) {
 			e.Counters.PeakTime.Store(time.Now().Unix())
-			return used
+			return sample
 		}
 	}
 }

@@ -14,7 +14,8 @@ import (
 
 var monitorHandlers = map[string]Handler{"monitor": monitor}
 
-// monitors counts the MONITOR clients, in total and per loop. Every command reads total, so it has its own cache line.
+// monitors counts the MONITOR clients, in total and per event loop. Every command reads the total field, so that field
+// has its own cache line.
 type monitors struct {
 	_     [64]byte
 	total atomic.Int32
@@ -35,8 +36,8 @@ func monitor(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// StopMonitor takes the session out of MONITOR mode. It is called on the session's loop inside the gate, or with the
-// gate held exclusively.
+// StopMonitor takes the session out of MONITOR mode. It is called on the session's loop inside the gate (holding the
+// global lock in shared mode), or with the gate held exclusively.
 func (s *Session) StopMonitor() {
 	if !s.monitoring {
 		return
@@ -55,9 +56,9 @@ func (l *Loop) feedMonitors(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	l.line = s.appendMonitorLine(l.line[:0], time.Now(), c, slowlog.Redacted(row, c.Args))
 	l.DrainMailbox()
 	l.feedLocalMonitors(l.line)
-	own := l.Index
+	self := l.Index
 	for i := range l.Engine.monitors.loops {
-		if i != own && l.Engine.monitors.loops[i].Load() != 0 {
+		if i != self && l.Engine.monitors.loops[i].Load() != 0 {
 			l.Engine.Loops[i].Mail(Message{Deliver: deliverMonitorLine}, l.line, nil)
 		}
 	}

@@ -16,7 +16,7 @@ var multiHandlers = map[string]Handler{
 	"discard": discardMulti,
 }
 
-// The rows of commands that need special handling in a transaction.
+// The command table entries (rows) of commands that need special handling in a transaction.
 var (
 	MultiRow   = cmdtable.Lookup([]byte("multi"))
 	ExecRow    = cmdtable.Lookup([]byte("exec"))
@@ -46,13 +46,13 @@ type transaction struct {
 	args     [][]byte
 
 	db         int            // the database that will be selected after the queued commands
-	flags      cmdtable.Flags // the flags that any command has
-	lacks      cmdtable.Flags // the flags that any command lacks
+	flags      cmdtable.Flags // the flags that at least one queued command has
+	lacks      cmdtable.Flags // the flags that at least one queued command lacks
 	runsScript bool           // a command runs a script or function
 	aborted    bool           // a command was rejected, so EXEC will fail
 
 	exec                [][]byte // the command line of EXEC; nil before EXEC
-	conditions, watched int      // start indexes in Ctx.Keys of the keys of EXEC's conditions and of the watched keys
+	conditions, watched int      // where the keys of EXEC's conditions and the watched keys start in Ctx.Keys
 }
 
 type queuedCommand struct {
@@ -66,7 +66,8 @@ const (
 	maxSpareArgs = 1 << 10  // a transaction with more arguments is not reused
 )
 
-// queue appends a copy of a command line. flags are the row's flags or, for a script, the flags that it declares.
+// queue appends a copy of a command line. flags holds the command's flags or, for a script, the flags that the script
+// declares.
 func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]byte) {
 	for _, a := range argv {
 		t.text = append(t.text, a...)
@@ -87,8 +88,8 @@ func (t *transaction) bytes() int64 {
 		int64(cap(t.commands))*int64(unsafe.Sizeof(queuedCommand{}))
 }
 
-// unpack builds t.args and appends the hashed keys of all commands to keys. It also reports whether any command needs
-// the gate exclusively.
+// unpack builds t.args and appends the hashed keys of all commands to keys. It also reports whether any command must
+// hold the gate (the global big-reader lock) exclusively.
 func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, exclusive bool) {
 	t.args = t.args[:0]
 	for from, i := 0, 0; i < len(t.ends); i++ {
@@ -106,7 +107,7 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 		case cmdtable.LockWorld, cmdtable.LockSelf:
 			exclusive = true
 		}
-		if q.row == renameRow || q.row == renamenxRow { // this lets them avoid copying a large value
+		if q.row == renameRow || q.row == renamenxRow { // with exclusive access, RENAME need not copy a large value
 			exclusive = true
 		}
 		q.keys, from = len(keys), q.args
@@ -114,8 +115,8 @@ func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, 
 	return keys, exclusive
 }
 
-// inTransaction reports whether the command is queued after MULTI, instead of running immediately.
-func inTransaction(row *cmdtable.Row) bool {
+// isQueuedInMulti reports whether the command is queued after MULTI, instead of running immediately.
+func isQueuedInMulti(row *cmdtable.Row) bool {
 	switch row {
 	case ExecRow, discardRow, MultiRow, watchRow, quitRow, ResetRow:
 		return false

@@ -29,8 +29,8 @@ const (
 )
 
 // pause is the state of client pauses. Affected commands are postponed until the pause times out or is ended, for
-// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. It is written with the gate held
-// exclusively.
+// example by CLIENT UNPAUSE. Keys neither expire nor are evicted meanwhile. It is written with the gate (the global
+// big-reader lock) held exclusively.
 type pause struct {
 	Kind pauseKind // the strictest kind over all reasons
 	end  int64     // when that kind ends, in Unix ms
@@ -41,7 +41,7 @@ type pause struct {
 }
 
 // DescribePause returns the reason, kind and remaining milliseconds of the current pause, for INFO.
-func (e *Engine) DescribePause(now int64) (why, what string, ms int64) {
+func (e *Engine) DescribePause(now int64) (reason, kind string, ms int64) {
 	p := &e.Pause
 	if p.Kind == NotPaused || p.end <= now {
 		if e.Conditions.Any(pausesSlots) {
@@ -54,14 +54,14 @@ func (e *Engine) DescribePause(now int64) (why, what string, ms int64) {
 	}
 	for i, by := range p.By {
 		if by.Kind == p.Kind && by.end == p.end {
-			why = names[i]
+			reason = names[i]
 		}
 	}
-	what = "write"
+	kind = "write"
 	if p.Kind == PauseAll {
-		what = "all"
+		kind = "all"
 	}
-	return why, what, p.end - now
+	return reason, kind, p.end - now
 }
 
 // shift moves the ends of all pauses by ms milliseconds.
@@ -77,11 +77,11 @@ func (p *pause) shift(ms int64) {
 	}
 }
 
-// NoDeadline is the end time of a pause that lasts until EndPause.
+// NoDeadline is the end time of a pause that lasts until EndPause is called.
 const NoDeadline = math.MaxInt64
 
-// ClientPause implements CLIENT PAUSE timeout [WRITE|ALL], with the gate held exclusively. It can only extend and
-// tighten an existing pause.
+// ClientPause implements CLIENT PAUSE timeout [WRITE|ALL], with the gate held exclusively. If a pause is already in
+// effect, the command can only make it longer or stricter.
 func ClientPause(s *Session, c *command.Ctx) {
 	kind := PauseAll
 	switch {
@@ -103,10 +103,11 @@ func ClientPause(s *Session, c *command.Ctx) {
 	c.OK()
 }
 
-// PauseClients starts a pause, or extends and tightens the existing pause with the same reason. Times are in Unix ms.
-// If the resulting end is not after now, the pause ends. The gate must be held exclusively.
-func (e *Engine) PauseClients(why pauseReason, kind pauseKind, now, end int64) {
-	p := &e.Pause.By[why]
+// PauseClients starts a pause. If a pause with the same reason exists, it can only become longer or stricter. Times are
+// in Unix ms. The pause ends immediately if its resulting end time is not in the future. The gate must be held
+// exclusively.
+func (e *Engine) PauseClients(reason pauseReason, kind pauseKind, now, end int64) {
+	p := &e.Pause.By[reason]
 	p.Kind, p.end = max(p.Kind, kind), max(p.end, end)
 	e.updatePause(now)
 }
@@ -118,8 +119,8 @@ func ClientUnpause(s *Session, c *command.Ctx) {
 }
 
 // EndPause ends the pause with the given reason. The gate must be held exclusively.
-func (e *Engine) EndPause(why pauseReason, now int64) {
-	e.Pause.By[why].Kind = NotPaused
+func (e *Engine) EndPause(reason pauseReason, now int64) {
+	e.Pause.By[reason].Kind = NotPaused
 	e.updatePause(now)
 }
 
@@ -127,7 +128,7 @@ func (e *Engine) EndPause(why pauseReason, now int64) {
 // must be held exclusively.
 func (e *Engine) updatePause(now int64) {
 	p := &e.Pause
-	before := p.Kind
+	prevKind := p.Kind
 	p.Kind, p.end = NotPaused, 0
 	for i := range p.By {
 		by := &p.By[i]
@@ -145,7 +146,7 @@ func (e *Engine) updatePause(now int64) {
 	}
 	e.Conditions.Set(isPaused, p.Kind != NotPaused)
 	e.ApplyExpiryMode()
-	if p.Kind >= before {
+	if p.Kind >= prevKind {
 		return
 	}
 	e.ResumePostponed()
@@ -187,7 +188,8 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 	if e.Conditions.Any(pausesSlots) && s.writesPausedSlots(row) {
 		return true
 	}
-	if e.Pause.Kind == NotPaused || s.IsReplica() { // the pause may be waiting for a replica's acknowledgment
+	// replicas are exempt, because the pause may be waiting for their acknowledgments
+	if e.Pause.Kind == NotPaused || s.IsReplica() {
 		return false
 	}
 	if e.Pause.Kind == PauseAll || s.awaitsFailover(row) {
@@ -207,13 +209,13 @@ func (s *Session) postpone() {
 	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
 
-// resumeOnLoop is resume for a caller on the session's loop, inside the gate.
+// resumeOnLoop is like resume, for a caller that runs on the session's loop, inside the gate.
 func (s *Session) resumeOnLoop() {
 	s.postponed = false
 	s.Conn.ResumeRead()
 }
 
-// awaitWork postpones the session until done is called. Any goroutine may call done.
+// awaitWork postpones the session until the returned function is called. Any goroutine may call that function.
 func (s *Session) awaitWork() (done func()) {
 	l := s.Loop
 	s.awaitsWork = true

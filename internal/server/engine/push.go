@@ -1,7 +1,7 @@
 package engine
 
-// maxPushPerTurn is the number of bytes that a loop pushes to its sessions before it writes them out. Without a limit,
-// one pipeline of PUBLISH commands to many subscribers could exhaust memory.
+// maxPushPerTurn is the number of bytes that an event loop pushes to its sessions before it writes the output to the
+// sockets. Without a limit, one pipeline of PUBLISH commands to many subscribers could exhaust memory.
 const maxPushPerTurn = 1 << 20
 
 // MaxRetainedBuffer is the largest scratch buffer, in bytes, that is kept for reuse.
@@ -31,8 +31,8 @@ func (s *Session) Push(msg []byte) {
 	}
 }
 
-// prependPendingPush writes the messages held for the running session before its next reply, which must not have
-// started.
+// prependPendingPush appends the held push messages to the running session's output, so that they precede its next
+// reply. No part of that reply may have been written yet.
 func (l *Loop) prependPendingPush() {
 	if len(l.PendingPush) != 0 {
 		l.Ctx.Buf = append(l.Ctx.Buf, l.PendingPush...)
@@ -41,15 +41,15 @@ func (l *Loop) prependPendingPush() {
 	}
 }
 
-// BeforeReply calls send, and places any messages that it pushes to the running session before the current reply.
-// Inside a transaction or a script they follow the reply as usual.
-func (l *Loop) BeforeReply(send func()) {
+// BeforeReply calls fn. Any messages that fn pushes to the running session are placed before the current reply. Inside
+// a transaction or a script, the messages follow the reply as usual.
+func (l *Loop) BeforeReply(fn func()) {
 	if l.Running == nil || l.PushBeforeReply || !l.Ctx.MayBlock() || runsScript(l.Ctx.Row) {
-		send()
+		fn()
 		return
 	}
 	l.PushBeforeReply = true
-	send()
+	fn()
 	l.PushBeforeReply = false
 	l.prependPendingPush()
 }

@@ -22,13 +22,13 @@ const (
 	RateOutput
 	RateReplInput
 	RateReplOutput
-	RateTurns // event loop turns
+	RateTurns // event loop iterations
 	RateWork  // CPU time of the event loops, in µs
 	rateCount
 )
 
-// published holds a loop's counters as of its last tick, for the cron to read.
-type published [rateCount]atomic.Int64
+// publishedCounters holds a loop's counters as of its last tick, for the cron to read.
+type publishedCounters [rateCount]atomic.Int64
 
 func (l *Loop) publish() {
 	l.published[RateCommands].Store(l.Count.Commands)
@@ -37,6 +37,7 @@ func (l *Loop) publish() {
 	l.published[RateReplOutput].Store(l.Count.ReplOutput)
 }
 
+// sample records the rate of each counter since the previous call.
 func (r *Rates) sample(s *Engine, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -48,7 +49,7 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 			sum += l.published[i].Load()
 		}
 		switch i {
-		case RateReplInput: // also counted outside the loops
+		case RateReplInput: // counted globally, because some replication input is read outside the loops
 			sum = s.Counters.ReplInput.Load()
 		case RateTurns:
 			sum = int64(loops.Turns)
@@ -64,9 +65,9 @@ func (r *Rates) sample(s *Engine, now time.Time) {
 }
 
 // KBPerSecond returns the sum of the given byte rates in KiB per second.
-func (r *Rates) KBPerSecond(of ...int) float64 {
+func (r *Rates) KBPerSecond(rates ...int) float64 {
 	sum := int64(0)
-	for _, i := range of {
+	for _, i := range rates {
 		sum += r.Get(i)
 	}
 	return float64(sum) / 1024

@@ -3,7 +3,7 @@ package engine
 import "vermilion/internal/net/netpoll"
 
 // Move implements netpoll.Options.Move: it moves sessions to other event loops to balance the load. It holds the gate
-// exclusively, so no other thread sees a session in transit.
+// (the global big-reader lock) exclusively, so no other thread sees a session in transit.
 func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	l := e.Loops[from.Index]
 	if e.Conditions.Any(ScriptBusy) { // a loop may be about to resume a suspended script
@@ -22,8 +22,8 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 	})
 }
 
-// movable reports whether the session can change loops. It cannot if its loop has other references to it, or if mail
-// may be on its way to it.
+// movable reports whether the session can move to another event loop. It cannot if the current loop has other
+// references to the session, or if the loop's mailbox may hold messages for it.
 func (s *Session) movable() bool {
 	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring &&
 		s.Settings.ScriptDebug == ScriptDebugOff &&

@@ -2,14 +2,14 @@ package engine
 
 import "vermilion/internal/cmdtable"
 
-// The value of a large SET is read from the socket directly into the arena block that will store it; see
-// keyspace.Worker.PinForReceive. The block serves as the connection's input buffer for that one command, and counts as
-// client memory until the command has run.
+// The value of a large SET is read from the socket directly into the keyspace memory (an arena block) that will store
+// it; see keyspace.Worker.PinForReceive. The block serves as the connection's input buffer for that one command, and
+// counts as client memory until the command has run.
 
 const (
 	optionsReserve    = 128      // bytes after the value, for its CRLF and options such as EX 10
 	receiveTimeoutMs  = 1000     // after this time, a client that is still sending is switched to an ordinary buffer
-	maxReceiveInPlace = 16 << 20 // bytes; copying a larger value to an ordinary buffer would stall the loop
+	maxReceiveInPlace = 16 << 20 // in bytes; for a larger value, the switch to an ordinary buffer would stall the loop
 )
 
 // valueArgIndex returns the index of the argument that a command stores as the string value of its first key, or 0.
@@ -23,15 +23,15 @@ func valueArgIndex(row *cmdtable.Row) int {
 	return 0
 }
 
-// receiveInPlace makes the connection read into an arena block if rest is an incomplete command that is waiting for
-// such a value.
-func (s *Session) receiveInPlace(rest []byte) {
+// receiveInPlace makes the connection read directly into an arena block, if the unparsed input is an incomplete command
+// such as SET whose large value is still arriving.
+func (s *Session) receiveInPlace(unparsed []byte) {
 	l := s.Loop
 	if !s.zeroCopy || s.Conn.HasReceiveBuffer() || s.halted() || s.replicates() || s.multi != nil ||
-		l.Engine.Conditions.Any(ScriptBusy|IsLoading) || len(rest) >= s.Parser.Want() {
+		l.Engine.Conditions.Any(ScriptBusy|IsLoading) || len(unparsed) >= s.Parser.Want() {
 		return
 	}
-	first, argument, length := s.Parser.PendingBulk(rest)
+	first, argument, length := s.Parser.PendingBulk(unparsed)
 	if argument < len(first) || length > maxReceiveInPlace {
 		return
 	}
@@ -42,6 +42,6 @@ func (s *Session) receiveInPlace(rest []byte) {
 	if !ok {
 		return
 	}
-	s.receivesSince = l.Worker.Now
-	s.Conn.UseReceiveBuffer(append(pin.Bytes[:0], rest...), func() { l.unpin(pin) })
+	s.receiveStart = l.Worker.Now
+	s.Conn.UseReceiveBuffer(append(pin.Bytes[:0], unparsed...), func() { l.unpin(pin) })
 }

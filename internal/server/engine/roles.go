@@ -10,7 +10,8 @@ import (
 
 // Scripts is the engine's interface to the scripting subsystem. It is used only for commands such as EVAL and FCALL.
 type Scripts interface {
-	// EffectiveRow returns the row to use for the admission checks, with the flags that the script declares.
+	// EffectiveRow returns the command table entry to use for the admission checks, with the flags that the script
+	// declares.
 	EffectiveRow(l *Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row
 	// KeyScoped reports whether the script needs only the locks of its declared keys.
 	KeyScoped(s *Session, row *cmdtable.Row, argv [][]byte) bool
@@ -21,9 +22,9 @@ type Scripts interface {
 	BusyError() string
 	// IsDebugging reports whether the suspended script is stopped in the debugger.
 	IsDebugging() bool
-	// Receive offers the input of a session whose script is suspended. listens is false unless the debugger takes the
-	// input.
-	Receive(s *Session, in []byte) (consumed int, listens bool)
+	// Receive is called with new input from a session whose script is suspended. handled is true only if the debugger
+	// consumes the input.
+	Receive(s *Session, in []byte) (consumed int, handled bool)
 	// SessionClosed is called when a session whose script is suspended has closed.
 	SessionClosed(s *Session)
 }
@@ -35,7 +36,7 @@ type roles struct {
 	Subscriber Subscriber     // the client has subscriptions
 	Tracking   TrackingClient // the client uses client-side caching, or receives another client's invalidations
 	Importer   Importer       // the client is the source of an atomic slot migration
-	Tunnel     Tunnel         // the client's input is passed on instead of being parsed
+	Tunnel     Tunnel         // the client's input is forwarded instead of being parsed
 }
 
 // Replica is the role of a session that is, or is about to become, a replica of this server.
@@ -46,11 +47,11 @@ type Replica interface {
 	DropIfTooSlow() bool
 	// AppendFlags appends the role's CLIENT LIST flags.
 	AppendFlags(dst []byte) []byte
-	// UnexpectedReply is called when a command of the replica has produced a reply. The connection may carry only the
-	// replication stream.
+	// UnexpectedReply is called when a command sent by the replica has produced a reply. That is an error, because the
+	// connection must carry only the replication stream.
 	UnexpectedReply(c *command.Ctx)
-	// Leave unregisters the replica. It is called on the session's loop inside the gate, or with the gate held
-	// exclusively.
+	// Leave unregisters the replica. It is called on the session's loop inside the gate (holding the global lock in
+	// shared mode), or with the gate held exclusively.
 	Leave()
 }
 
@@ -66,8 +67,8 @@ type Master interface {
 	CountInput(bytes int)
 	// Begin is called before the commands of one read are run.
 	Begin()
-	// Applied is called when the commands in read[:n] have run.
-	Applied(read []byte, n int)
+	// Applied is called when the commands in input[:n] have run.
+	Applied(input []byte, n int)
 	// Acknowledge answers REPLCONF GETACK.
 	Acknowledge()
 	// Refuse returns the error for a command that is invalid in a replication stream or that this server cannot apply,
@@ -113,8 +114,8 @@ type TrackingClient interface {
 	Replied()
 	// Served is called on loop l after l has served the session's blocked command.
 	Served(l *Loop)
-	// Redirection returns the ID of the client that receives the invalidations: 0 for this client, or -1 if tracking is
-	// off.
+	// Redirection returns the ID of the client that receives the invalidations, 0 if this client receives them itself,
+	// or -1 if tracking is off.
 	Redirection() int64
 	// AppendFlags appends the role's CLIENT LIST flags.
 	AppendFlags(dst []byte) []byte
@@ -136,7 +137,8 @@ func (s *Session) roleMemory() (n int64) {
 	return n
 }
 
-// Tunnel receives all input of a session, which is then not parsed as commands.
+// Tunnel is the role of a session whose input is passed to a subsystem as raw bytes, instead of being parsed as
+// commands.
 type Tunnel interface {
 	// Receive handles input and returns the number of bytes consumed.
 	Receive(in []byte) (consumed int)

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/net/netpoll"
 )
 
-// In Sentinel mode the engine has the commands of cmdtable.SentinelTable, one event loop and an empty keyspace. The
-// Sentinel logic attaches through the functions in this file. It runs on that loop, as commands do, so it needs no
-// locks.
+// In Sentinel mode the engine has the commands of cmdtable.SentinelTable, a single event loop and an empty keyspace.
+// The Sentinel logic attaches to the engine through the functions in this file. Like the commands, that logic runs on
+// the single event loop, so it needs no locks of its own.
 
 // Override replaces the handler of the named command. It must be called before the server starts.
 func (e *Engine) Override(name string, h command.Handler) {
@@ -21,8 +21,8 @@ func (e *Engine) Override(name string, h command.Handler) {
 	e.handlers[row.ID], e.bound[row.ID] = h, true
 }
 
-// Post runs f on the first loop, inside the gate, after the functions that were posted earlier. Any goroutine may call
-// it once the server has started.
+// Post runs f on the first loop, inside the gate (holding the global lock in shared mode), after the functions that
+// were posted earlier. Any goroutine may call it once the server has started.
 func (e *Engine) Post(f func()) {
 	l := e.Loops[0]
 	l.Post(func() { l.runInGate(f) })
@@ -56,8 +56,8 @@ func (l *Loop) receiveOutbound(p OutboundHandler, in []byte) (consumed int) {
 // Adopt hands nc to the event loop, which passes its events to p. On error, nc is closed.
 func (e *Engine) Adopt(nc net.Conn, p OutboundHandler) error { return e.Poll.Adopt(nc, p) }
 
-// AtEndOfTurn registers f to run on the loop, inside the gate, at the end of every turn. It must be called before the
-// server starts.
+// AtEndOfTurn registers f to run on the loop, inside the gate, at the end of every turn (event loop iteration).
+// AtEndOfTurn must be called before the server starts.
 func (e *Engine) AtEndOfTurn(f func()) {
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, func(l *Loop) {
 		l.Enter()
@@ -72,8 +72,8 @@ func (e *Engine) AtTick(f func()) {
 	e.Hooks.ticks = append(e.Hooks.ticks, func(l *Loop) { l.runInGate(f) })
 }
 
-// TickPeriod returns the interval between the ticks of an event loop, or 0 for the default. A Sentinel's is random, so
-// that Sentinels that started together do not act in lockstep.
+// TickPeriod returns the interval between the ticks of an event loop, or 0 for the default. In Sentinel mode the
+// interval is random, so that Sentinels that started together do not act in lockstep.
 func (e *Engine) TickPeriod() time.Duration {
 	if !e.Cfg.Sentinel {
 		return 0
@@ -81,12 +81,12 @@ func (e *Engine) TickPeriod() time.Duration {
 	return 50*time.Millisecond + rand.N(50*time.Millisecond)
 }
 
-// ReplyLater removes the handler's reply from offset mark on and passes it to find, on a new goroutine. The client is
-// blocked until find returns the final reply.
-func (e *Engine) ReplyLater(c *command.Ctx, mark int, find func(reply []byte) []byte) {
+// ReplyLater removes the handler's reply, which starts at offset mark of c.Buf, and passes it to buildReply on a new
+// goroutine. The client is blocked until buildReply returns the final reply.
+func (e *Engine) ReplyLater(c *command.Ctx, mark int, buildReply func(reply []byte) []byte) {
 	client := e.Loops[0].Running
 	reply := client.extractReply(c, mark)
-	client.ReplyLater(c, func() []byte { return find(reply) })
+	client.ReplyLater(c, func() []byte { return buildReply(reply) })
 }
 
 // tableOf returns the command table for the server's mode.

@@ -16,8 +16,8 @@ import (
 	"vermilion/internal/server/propagate"
 )
 
-// Session is the state of one client connection. Its event loop accesses it inside the gate; other goroutines must hold
-// the gate exclusively.
+// Session is the state of one client connection. Its event loop accesses it inside the gate (holding the global lock in
+// shared mode); other goroutines must hold the gate exclusively.
 type Session struct {
 	ID     int64
 	Loop   *Loop
@@ -36,7 +36,7 @@ type Session struct {
 	Closing         bool              // no more commands run: after QUIT, a protocol error or CLIENT KILL
 	ScriptSuspended bool              // its command is a slow script that has been suspended; see Scripts.Run
 	Blocked         *Blocked          // its blocked command, or nil
-	LastWrite       propagate.Offsets // the propagation offsets after its last write; see WAIT
+	LastWrite       propagate.Offsets // the AOF and replication offsets after its last write; see WAIT
 	Fieldsets       command.Fieldsets // see HIMPORT
 
 	index      int   // position in Loop.Sessions
@@ -62,8 +62,8 @@ type Session struct {
 	offloaded      *offloadedTask // the task of its suspended command, or nil
 	endMigrateTurn func()         // set while its MIGRATE is postponed; see callMigrate
 
-	pinned        []keyspace.PinnedBuffer // the values of unsent zero-copy replies, oldest first
-	receivesSince int64                   // Unix ms; see receiveInPlace
+	pinned       []keyspace.PinnedBuffer // the values of unsent zero-copy replies, oldest first
+	receiveStart int64                   // when receiveInPlace last switched the input buffer, in Unix ms
 
 	traffic     traffic
 	replyBuffer replyBuffer
@@ -77,7 +77,7 @@ type Session struct {
 type Auth struct {
 	Authenticated bool
 	Peer          bool // the client is another node of the cluster and has presented the cluster's secret
-	ViaBusPort    bool // the client is a peer that connected to the bus port; it does not count as a client
+	ViaBusPort    bool // the client is another node that connected to the bus port; not counted as a client
 }
 
 // clientSettings are the options that a client sets for its own connection.
@@ -111,7 +111,8 @@ func (s *Session) IsMonitor() bool { return s.monitoring }
 // InMulti reports whether the session is queuing or executing a transaction.
 func (s *Session) InMulti() bool { return s.multi != nil }
 
-// LastRow returns the row of the session's latest command, or nil if there was none or it was unknown.
+// LastRow returns the command table entry of the session's latest command, or nil if there was no command or it was
+// unknown.
 func (s *Session) LastRow() *cmdtable.Row { return s.lastRow }
 
 // LastActive returns the time of the client's latest input, in Unix ms.
@@ -120,7 +121,7 @@ func (s *Session) LastActive() int64 { return s.lastActive }
 // MemoryUsage returns the session's size in bytes, as of the last CountMemory.
 func (s *Session) MemoryUsage() int64 { return s.memory }
 
-// CountOutput adds n bytes that the caller has written to the connection to the session's statistics.
+// CountOutput updates the session's statistics after the caller has written n bytes to the connection.
 func (s *Session) CountOutput(n int) { s.traffic.output += int64(n) }
 
 // Library identifies the client library, as set by CLIENT SETINFO.
@@ -292,10 +293,10 @@ func (s *Session) overOutputLimit(unsent int) bool {
 	return true
 }
 
-// ExceedsOutputLimit reports whether waiting bytes of output exceed the hard limit, or have exceeded the soft limit for
-// too long.
-func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, waiting int64) bool {
-	hard, soft := lim.Hard > 0 && waiting >= int64(lim.Hard), lim.Soft > 0 && waiting >= int64(lim.Soft)
+// ExceedsOutputLimit reports whether the given amount of unsent output exceeds the hard limit, or has exceeded the soft
+// limit for too long.
+func (s *Session) ExceedsOutputLimit(lim *config.OutputBufferLimit, unsent int64) bool {
+	hard, soft := lim.Hard > 0 && unsent >= int64(lim.Hard), lim.Soft > 0 && unsent >= int64(lim.Soft)
 	switch {
 	case !soft:
 		s.softSince = 0
@@ -323,10 +324,10 @@ func (s *Session) tick() {
 	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.PinnedBytes()
 	s.CountMemory()
 	s.Parser.Release()
-	if s.Conn.HasReceiveBuffer() && now-s.receivesSince > receiveTimeoutMs {
+	if s.Conn.HasReceiveBuffer() && now-s.receiveStart > receiveTimeoutMs {
 		s.Conn.DetachReceiveBuffer()
 	}
-	// Retry a postponed command unless a pause, a script or its own background copy still holds it back.
+	// Retry a postponed command, unless it still has to wait for a pause, a script or its own background COPY.
 	if e := s.Loop.Engine; s.postponed && e.Pause.Kind == NotPaused && (!e.Conditions.Any(ScriptBusy) || e.Loading()) &&
 		s.ownCopy() == nil {
 		s.resumeOnLoop()
@@ -370,8 +371,8 @@ func (s *Session) KillAsync(w *keyspace.Worker, err error) {
 	conn.Loop().Post(func() { conn.Close(err) }) // a stopped loop has already closed the connection
 }
 
-// KillOnBehalfOf closes s for a command of the session caller. If they are the same session, it is closed after its
-// reply. The gate must be held exclusively.
+// KillOnBehalfOf closes s at the request of another session, as in CLIENT KILL. If caller is s itself, s is closed
+// after its reply has been sent. The gate must be held exclusively.
 func (s *Session) KillOnBehalfOf(caller *Session, err error) {
 	if s == caller {
 		s.CloseAfterReply()

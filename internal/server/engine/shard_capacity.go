@@ -9,45 +9,46 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// A shard can fill up before maxmemory is reached: it holds at most shard-max-size bytes (32 GiB by default), the
-// address space may be limited, or the system may be out of memory. A handler cannot stop halfway, so the engine checks
-// the capacity of a command's shards before it runs a command that may add much data. While any shard is nearly full,
-// it checks every command.
+// A shard of the keyspace can fill up before maxmemory is reached: it holds at most shard-max-size bytes (32 GiB by
+// default), the address space may be limited, or the system may be out of memory. A handler cannot stop halfway, so
+// before the engine runs a command that may add a lot of data, it checks the capacity of the command's shards. While
+// any shard is nearly full, the engine checks every command.
 
-// largeRequestBytes is the request size from which the capacity is checked. Each argument may become an element, which
-// needs argumentOverhead bytes in addition to its data.
+// Requests of at least largeRequestBytes get a capacity check. The check assumes that each argument becomes an element
+// of a collection, and needs argumentOverhead bytes in addition to its data.
 const (
 	largeRequestBytes = 64 << 10
 	argumentOverhead  = 64
 )
 
-// combiningRows returns, by row ID, which commands build a possibly large value from the values of their keys, either
-// to store it or, for set operations, to reply it. COPY checks the capacity itself.
-func combiningRows() []bool {
-	combining := make([]bool, cmdtable.Count())
+// largeResultCommands returns a table, indexed by command ID, of the commands that compute a possibly large result from
+// their source keys and store it (SUNIONSTORE) or return it (SUNION). COPY is excluded because it checks the capacity
+// itself.
+func largeResultCommands() []bool {
+	largeResult := make([]bool, cmdtable.Count())
 	for _, row := range cmdtable.All() {
 		reads := slices.ContainsFunc(row.Keys, func(s cmdtable.KeySpec) bool { return s.Flags&cmdtable.RO != 0 })
 		_, last, _ := row.FirstLastStep()
 		sets := row.Cats&(cmdtable.CatSet|cmdtable.CatSortedSet) != 0 && last != 1
-		combining[row.ID] = row != copyRow && reads && (row.Flags&cmdtable.DenyOOM != 0 || sets)
+		largeResult[row.ID] = row != copyRow && reads && (row.Flags&cmdtable.DenyOOM != 0 || sets)
 	}
-	return combining
+	return largeResult
 }
 
-// needsCapacityCheck reports whether a command of size bytes needs the capacity check.
+// needsCapacityCheck reports whether a command needs the capacity check, given its request size in bytes.
 func (l *Loop) needsCapacityCheck(row *cmdtable.Row, size int) bool {
-	return size >= largeRequestBytes || l.Engine.combining[row.ID] || row == ExecRow ||
+	return size >= largeRequestBytes || l.Engine.largeResult[row.ID] || row == ExecRow ||
 		l.Engine.Conditions.Any(ShardNearlyFull)
 }
 
 // RefuseIfShardFull returns an error if the shards of the command's keys lack the capacity for it, or "". The keys must
 // be locked. Commands that only delete keys are never refused.
 func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) string {
-	grows, writes, combines := s.hasFlag(row, cmdtable.DenyOOM), s.Writes(row), l.Engine.combining[row.ID]
+	grows, writes, largeResult := s.hasFlag(row, cmdtable.DenyOOM), s.Writes(row), l.Engine.largeResult[row.ID]
 	switch {
 	case !c.ChecksCapacity(), row.Lock != cmdtable.LockKeys && (row != ExecRow || !grows):
 		return ""
-	case !combines && !grows && (!writes || row.Keys[0].Flags&cmdtable.RM != 0):
+	case !largeResult && !grows && (!writes || row.Keys[0].Flags&cmdtable.RM != 0):
 		return ""
 	}
 	size := 0
@@ -61,7 +62,7 @@ func (l *Loop) RefuseIfShardFull(s *Session, c *command.Ctx, row *cmdtable.Row) 
 			size += len(a) + argumentOverhead
 		}
 	}
-	if combines {
+	if largeResult {
 		size += c.DB.CombinedSize(c.Keys)
 	}
 	for _, k := range c.Keys {

@@ -9,12 +9,14 @@ import (
 
 // sharedWorker is a keyspace worker for goroutines that have none of their own.
 type sharedWorker struct {
-	mu       sync.Mutex       // held during WithGate
-	w        *keyspace.Worker // created on first use
-	disabled bool             // written under mu and with the gate held exclusively; read under either
+	mu sync.Mutex       // held during WithGate
+	w  *keyspace.Worker // created on first use
+	// writing requires both mu and the exclusive gate; reading requires mu or being inside the gate (holding the global
+	// lock in shared mode)
+	disabled bool
 }
 
-var errServerEnds = errors.New("the server is ending")
+var errServerStopping = errors.New("the server is ending")
 
 // WithGate calls f inside the gate, with a shared worker. It returns an error if the server is stopping.
 func (e *Engine) WithGate(f func(w *keyspace.Worker)) error {
@@ -22,7 +24,7 @@ func (e *Engine) WithGate(f func(w *keyspace.Worker)) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.disabled {
-		return errServerEnds
+		return errServerStopping
 	}
 	if v.w == nil {
 		v.w = e.Space.NewWorker()
@@ -33,8 +35,8 @@ func (e *Engine) WithGate(f func(w *keyspace.Worker)) error {
 	return nil
 }
 
-// DisableWithGate makes all later calls of WithGate fail. It must be called from a function that WithGate runs, with
-// the gate held exclusively.
+// DisableWithGate makes all later calls of WithGate fail. It must be called from a callback of WithGate, with the gate
+// held exclusively.
 func (e *Engine) DisableWithGate() { e.shared.disabled = true }
 
 // WithGateDisabled reports whether DisableWithGate was called. The caller must be inside the gate.

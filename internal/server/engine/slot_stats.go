@@ -13,8 +13,8 @@ type SlotStats struct {
 	In, Out int64 // bytes of requests; bytes of replies and of replication output
 }
 
-// slotCounter holds one loop's per-slot statistics. It exists only if cluster-slot-stats-enabled is set. The commands
-// in a transaction or a script count as part of it.
+// slotCounter holds one event loop's per-slot statistics. It exists only if cluster-slot-stats-enabled is set. Commands
+// inside a transaction or a script are charged as part of the enclosing EXEC or script command.
 type slotCounter struct {
 	stats      [cluster.Slots]SlotStats
 	current    int   // the slot charged for the current command, or -1
@@ -47,22 +47,23 @@ func (l *Loop) beginSlotStats(s *Session, c *command.Ctx) {
 	}
 }
 
-// endSlotStats charges the request, reply and replication bytes of a command that has run or was refused.
+// endSlotStats charges the current slot for the request, reply and replication bytes of a command that has run or was
+// refused.
 func (l *Loop) endSlotStats(s *Session, c *command.Ctx, request int) {
 	u := l.slots
 	if s.Blocked != nil || u.current < 0 { // a blocked command is charged when it finishes
 		return
 	}
 	if c.Row == ExecRow {
-		request += len("*1\r\n$5\r\nMULTI\r\n") // MULTI itself had no slot
+		request += len("*1\r\n$5\r\nMULTI\r\n") // MULTI was not charged when it ran, because it has no slot
 	}
 	use := &u.stats[u.current]
 	use.In += int64(request)
 	if !s.Muted() {
 		use.Out += int64(c.ReplySize(u.mark))
 	}
-	if fed := l.Worker.Record.ReplicatedBytes - u.replicated; fed != 0 {
-		use.Out += fed * int64(l.Engine.Counters.Replicas.Load())
+	if replicated := l.Worker.Record.ReplicatedBytes - u.replicated; replicated != 0 {
+		use.Out += replicated * int64(l.Engine.Counters.Replicas.Load())
 	}
 }
 
@@ -87,7 +88,7 @@ func (u *slotCounter) chargeCPU(slot int, ns int64) {
 	u.stats[slot].Us += ns / 1000
 }
 
-// chargeUnblocked charges the request and reply bytes of a blocked command that has finished.
+// chargeUnblocked charges a finished blocked command's slot for the command's request and reply bytes.
 func (l *Loop) chargeUnblocked(b *Blocked, reply []byte) {
 	if l.slots == nil || len(b.Keys) == 0 {
 		return
@@ -106,8 +107,8 @@ func (l *Loop) ChargeShardMessage(channel []byte, bytes int) {
 	}
 }
 
-// SlotStats returns a slot's counters since the last reset or since this node acquired the slot. The gate must be held
-// exclusively.
+// SlotStats returns a slot's counters since the last reset or since this node acquired the slot. The gate (the global
+// big-reader lock) must be held exclusively.
 func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	for _, l := range e.Loops {
 		if l.slots != nil {
@@ -118,9 +119,10 @@ func (e *Engine) SlotStats(slot int) (sum SlotStats) {
 	return sum
 }
 
-// resetSlotStats resets the counters of the slots that this node has gained or lost compared with before.
-func (e *Engine) resetSlotStats(before *[cluster.Slots]bool) {
-	for slot, ours := range before {
+// resetSlotStats resets the counters of the slots that this node has gained or lost. wasOurs holds the previous result
+// of SlotMap.IsOurs for each slot.
+func (e *Engine) resetSlotStats(wasOurs *[cluster.Slots]bool) {
+	for slot, ours := range wasOurs {
 		if ours == e.Slots.IsOurs(slot) {
 			continue
 		}

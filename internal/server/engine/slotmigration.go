@@ -5,15 +5,16 @@ import (
 	"vermilion/internal/command"
 )
 
-// Importer is the role of the session on which the source of an atomic slot migration sends its keys and its
-// replication stream.
+// Importer is the role of an import session: the connection over which the source node of an atomic slot migration
+// sends its keys and its replication stream to this node.
 type Importer interface {
 	// Imports reports whether the session may write to a slot that the source still serves.
 	Imports(slot int) bool
-	// Failed is called when one of the session's commands has failed, so that the keys here differ from the source's.
+	// Failed is called when one of the session's commands has failed, which means that the imported keys differ from
+	// the source's.
 	Failed()
-	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
-	// held exclusively.
+	// Leave is called when the session closes. It is called on the session's loop inside the gate (holding the global
+	// lock in shared mode), or with the gate held exclusively.
 	Leave()
 }
 
@@ -23,7 +24,8 @@ const (
 	errSlotPaused    = "TRYAGAIN The slot is about to move to another node"
 )
 
-// replicates reports whether the session applies another server's stream, whose sizes that server has accepted.
+// replicates reports whether the session applies the command stream of a master or of a migration source. Size limits
+// do not apply to such a stream, because the other server has already accepted its commands.
 func (s *Session) replicates() bool { return s.Roles.Master != nil || s.Roles.Importer != nil }
 
 // importsData reports whether the command is a write from the source of a slot migration.
@@ -31,7 +33,8 @@ func (s *Session) importsData(row *cmdtable.Row) bool {
 	return s.Roles.Importer != nil && row.Flags&cmdtable.Write != 0 && s.Loop.Engine.routed[row.ID]
 }
 
-// importRow returns the row of an importer's command that rename-command has hidden, or nil.
+// importRow looks up a command from the migration source by its original name, in case rename-command has hidden that
+// name. It returns nil unless the command is a write of the migration.
 func (s *Session) importRow(name []byte) *cmdtable.Row {
 	if row := cmdtable.Lookup(name); row != nil && s.importsData(row) {
 		return row
@@ -39,14 +42,15 @@ func (s *Session) importRow(name []byte) *cmdtable.Row {
 	return nil
 }
 
-// exemptFromACL reports whether the command belongs to the stream of a slot migration. Like a master's stream it is not
-// checked, because starting the migration already required permission.
+// exemptFromACL reports whether the command belongs to the stream of a slot migration. Like a master's stream, that
+// stream bypasses the ACL, because starting the migration already required permission.
 func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
 	return s.Roles.Importer != nil && s.multi == nil && (s.importsData(row) || row == selectRow || row == pingRow)
 }
 
-// callImported runs a write of a slot migration as a replica would: nothing expires, and size limits do not apply. It
-// causes no keyspace notifications, because the source has sent them. Only errors are replied.
+// callImported runs a write from the migration source as a replica would: nothing expires, and size limits do not
+// apply. The write causes no keyspace notifications, because the source has already sent them. A reply is sent only if
+// the command fails.
 func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if l.Slot < 0 || !s.Roles.Importer.Imports(l.Slot) {
 		s.reject(c, row, errNotImported)
@@ -64,9 +68,9 @@ func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *Pa
 	}
 }
 
-// writesPausedSlots reports whether a command may write to a slot that is about to change its owner. Redirect has set
-// Loop.Slot. A script with keys in another slot runs, and gets an error if it writes to such a slot, as it would a
-// moment later.
+// writesPausedSlots reports whether a command may write to a slot whose writes are paused because its owner is about to
+// change. Redirect must have set Loop.Slot. A script whose declared keys are in another slot is allowed to run. If it
+// then writes to a paused slot, it gets an error, just as it would after the change of owner.
 func (s *Session) writesPausedSlots(row *cmdtable.Row) bool {
 	l := s.Loop
 	if !s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) {

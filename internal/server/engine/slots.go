@@ -15,32 +15,35 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate held exclusively and
-// read inside the gate.
+// SlotMap is the event loops' copy of the cluster's slot assignment. It is written with the gate (the global big-reader
+// lock) held exclusively and read inside the gate.
 type SlotMap struct {
 	Served [cluster.Slots]bool // this node owns the slot, the cluster is up, and the slot is not migrating
 	Owner  [cluster.Slots]*Endpoint
 	Moves  map[int]SlotMove
 	Down   bool
 
-	// During the cutover of a slot migration, writes to the Paused slots wait. Commands on Uncertain slots are refused.
+	// While a slot migration transfers ownership, writes to the Paused slots wait. Commands on the Uncertain slots, for
+	// which the outcome of the transfer is unknown, are refused.
 	Paused, Uncertain cluster.SlotSet
-	// Hidden slots belong to other nodes, but may have keys here that are being imported or trimmed.
+	// Hidden slots belong to other nodes, but may have keys on this node that are being imported or deleted.
 	Hidden cluster.SlotSet
 
 	Self      *Endpoint
 	Master    *Endpoint // this node's master, or nil
 	endpoints map[*cluster.Node]*Endpoint
 
-	// Sharded is set if other masters own slots or are about to, so that this node has only a part of the keys.
+	// Sharded is set if other masters own slots, or are about to own some. This node then has only a part of the
+	// cluster's keys.
 	Sharded bool
 
-	// LossCount counts how often this node or its master has lost each slot. Subscribers of the slot's shard channels
-	// must then be unsubscribed.
+	// LossCount counts how often this node or its master has lost each slot. When a count changes, the subscribers of
+	// that slot's shard channels must be unsubscribed.
 	LossCount [cluster.Slots]uint32
 }
 
-// SlotMove describes a slot that is migrating to the node To or, if To is nil, being imported by this node.
+// SlotMove describes a key-by-key slot migration. To is the target node if this node is the source, and nil if this
+// node is importing the slot.
 type SlotMove struct{ To *Endpoint }
 
 // Endpoint is the address at which clients reach a node.
@@ -69,21 +72,21 @@ func (m *SlotMap) Update(s *cluster.State) {
 			Port:     s.ClientPort(n, cluster.ClientTransport{}),
 			TLSPort:  s.ClientPort(n, cluster.ClientTransport{TLS: true}),
 		}
-		kept := former[n]
-		if kept == nil || *kept != end {
-			kept = new(end) // a copy, so that unchanged endpoints cost no allocation
+		endpoint := former[n]
+		if endpoint == nil || *endpoint != end {
+			endpoint = new(end) // allocate a copy here, so that unchanged endpoints cost no allocation
 		}
-		ends[n] = kept
+		ends[n] = endpoint
 	}
 	m.Down, m.Self, m.Master, m.endpoints, m.Moves = s.Down(), ends[s.Self], ends[s.Self.Master], ends, nil
 	var owner *cluster.Node
-	var end, was *Endpoint // the owner's current and previous endpoint
+	var end, prevEnd *Endpoint // the owner's current and previous endpoint
 	for slot := range cluster.Slots {
 		if n := s.Owner(slot); n != owner { // adjacent slots usually have the same owner
-			owner, end, was = n, ends[n], former[n]
+			owner, end, prevEnd = n, ends[n], former[n]
 		}
-		if had := m.Owner[slot]; had != end {
-			if had != was && had != nil && (had == self || had == master) && end != m.Self {
+		if prevOwner := m.Owner[slot]; prevOwner != end {
+			if prevOwner != prevEnd && prevOwner != nil && (prevOwner == self || prevOwner == master) && end != m.Self {
 				m.LossCount[slot]++
 			}
 			m.Owner[slot] = end
@@ -120,7 +123,7 @@ func (m *SlotMap) IsOurs(slot int) bool {
 	return owner != nil && (owner == m.Self || owner == m.Master)
 }
 
-// RangeEnd returns the last slot of the contiguous range that starts at slot and has a single owner.
+// RangeEnd returns the last slot of the contiguous range that starts at the given slot and has a single owner.
 func (m *SlotMap) RangeEnd(slot int) int {
 	for slot+1 < cluster.Slots && m.Owner[slot+1] == m.Owner[slot] {
 		slot++
@@ -143,8 +146,8 @@ const (
 	ErrSlotUnbound     = "CLUSTERDOWN Hash slot not served"
 )
 
-// redirection returns the error that redirects a client to e. word is MOVED or ASK.
-func (e *Endpoint) redirection(s *Session, word string, slot int) string {
+// redirection returns the error that redirects a client to e. code is MOVED or ASK.
+func (e *Endpoint) redirection(s *Session, code string, slot int) string {
 	ip, port, client := e.IP, e.Port, s.Audience()
 	if client.IPv6 {
 		ip = e.IPv6
@@ -153,7 +156,7 @@ func (e *Endpoint) redirection(s *Session, word string, slot int) string {
 		port = e.TLSPort
 	}
 	host := PreferredHost(s.Loop.Engine.Cfg, ip, e.Hostname)
-	return word + " " + strconv.Itoa(slot) + " " + host + ":" + strconv.Itoa(port)
+	return code + " " + strconv.Itoa(slot) + " " + host + ":" + strconv.Itoa(port)
 }
 
 // PreferredHost returns a node's IP address or hostname, according to cluster-preferred-endpoint-type.
@@ -169,8 +172,9 @@ func PreferredHost(cfg *config.Config, ip, hostname string) string {
 	return hostname
 }
 
-// routedRows returns, by row ID, which commands are routed by slot: those with keys or shard channels, and EXEC.
-func routedRows() []bool {
+// routedCommands returns a table, indexed by command ID, of the commands that are routed by slot: those with keys or
+// shard channels, and EXEC.
+func routedCommands() []bool {
 	routed := make([]bool, cmdtable.Count())
 	for _, top := range cmdtable.All() {
 		for _, row := range append([]*cmdtable.Row{top}, top.Sub...) {
@@ -205,7 +209,7 @@ func (s *Session) routedKeys(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand
 	return c.Keys
 }
 
-// redirectKeys is Redirect for the given keys. If the command comes from a script, they are already locked.
+// redirectKeys is like Redirect, for the given keys. If the command comes from a script, the keys are already locked.
 func (s *Session) redirectKeys(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key) string {
 	if len(keys) == 0 {
 		return ""
@@ -242,7 +246,8 @@ func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
 	return keys
 }
 
-// redirectSlowPath is redirectKeys for keys in Loop.Slot when that slot is not in SlotMap.Served.
+// redirectSlowPath is the slow path of redirectKeys. It runs when the keys' slot, Loop.Slot, is not marked in
+// SlotMap.Served.
 func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool) string {
 	l := s.Loop
 	m, cfg, slot := l.Engine.Slots, l.Engine.Cfg, l.Slot
@@ -274,16 +279,16 @@ func (s *Session) redirectSlowPath(c *command.Ctx, row *cmdtable.Row, keys []key
 		if row == migrateRow {
 			return ""
 		}
-		missing, all := 0, len(keys)
+		missing, total := 0, len(keys)
 		if !sharded && row != clusterscanRow {
-			var stays bool
-			missing, all, stays = s.countMissingKeys(c, row, keys, locked)
-			if !stays {
+			var sameDB bool
+			missing, total, sameDB = s.countMissingKeys(c, row, keys, locked)
+			if !sameDB {
 				return ErrTryAgain
 			}
 		}
 		switch asked := s.Settings.Asking || row.Flags&cmdtable.Asking != 0; {
-		case move.To != nil && missing == all:
+		case move.To != nil && missing == total:
 			return move.To.redirection(s, "ASK", slot)
 		case move.To != nil && missing != 0, move.To == nil && asked && missing != 0 && hasDistinctKeys(keys):
 			return ErrTryAgain
@@ -302,12 +307,12 @@ func isSharded(row *cmdtable.Row) bool {
 	return row == ssubscribeRow || row == sunsubscribeRow || row == SPublishRow
 }
 
-// countMissingKeys returns how many keys of a command do not exist here, and how many keys it has. It follows any
-// SELECT in a transaction. stays is false if the command moves or copies a key to another database, because the
-// destination key may already have been migrated.
+// countMissingKeys returns how many of a command's keys do not exist on this node, and the total number of its keys.
+// For a transaction, it takes queued SELECT commands into account. sameDB is false if the command moves or copies a key
+// to another database. Such a command cannot run, because the destination key may already have been migrated.
 func (s *Session) countMissingKeys(
 	c *command.Ctx, row *cmdtable.Row, keys []keyspace.Key, locked bool,
-) (missing, all int, stays bool) {
+) (missing, total int, sameDB bool) {
 	l, db := s.Loop, c.DB
 	if s.multi != nil && row != ExecRow && !c.InScript && l.Worker.Space().Databases() > 1 {
 		return 0, len(keys), true // the command may be queued after a SELECT; EXEC will check
@@ -317,7 +322,7 @@ func (s *Session) countMissingKeys(
 		defer l.Worker.Unlock()
 	}
 	if row != ExecRow || s.multi == nil {
-		return l.missing(db, keys), len(keys), !l.leavesDB(db, row, c.Args)
+		return l.countMissing(db, keys), len(keys), !l.leavesDB(db, row, c.Args)
 	}
 	from := 0
 	for _, q := range s.multi.commands {
@@ -332,14 +337,14 @@ func (s *Session) countMissingKeys(
 			return 0, 0, false
 		}
 		keys = l.AppendKeys(nil, q.row, argv)
-		missing, all = missing+l.missing(db, keys), all+len(keys)
+		missing, total = missing+l.countMissing(db, keys), total+len(keys)
 	}
 	keys = l.AppendKeys(nil, ExecRow, c.Args)
-	return missing + l.missing(c.DB, keys), all + len(keys), true
+	return missing + l.countMissing(c.DB, keys), total + len(keys), true
 }
 
-// missing returns how many of the keys, which must be locked, do not exist in db.
-func (l *Loop) missing(db *keyspace.DB, keys []keyspace.Key) (n int) {
+// countMissing returns how many of the keys do not exist in db. The keys must be locked.
+func (l *Loop) countMissing(db *keyspace.DB, keys []keyspace.Key) (n int) {
 	for _, k := range keys {
 		if e := db.Peek(k); e.IsNil() || db.Expired(l.Worker, e) {
 			n++
@@ -361,8 +366,8 @@ func (l *Loop) leavesDB(db *keyspace.DB, row *cmdtable.Row, argv [][]byte) bool 
 	return row == moveRow
 }
 
-// recheckSlot repeats Redirect once the command's keys are locked. MIGRATE may have removed them meanwhile, and if the
-// loop has left the gate, the slot may have moved.
+// recheckSlot repeats Redirect once the command's keys are locked. In the meantime MIGRATE may have removed the keys,
+// and if the loop has left the gate, the slot may have moved to another node.
 func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	l := s.Loop
 	if l.Slot < 0 || s.Roles.Master != nil || l.Engine.Slots.Served[l.Slot] {
@@ -381,9 +386,9 @@ func (s *Session) recheckSlot(c *command.Ctx, row *cmdtable.Row) string {
 	return s.redirectSlowPath(c, row, keys, true)
 }
 
-// ChangeSlots calls change to update the slot map. It then redirects the clients that are blocked on keys or subscribed
-// to shard channels that are no longer served here. w must hold the gate exclusively.
-func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
+// ChangeSlots calls update to modify the slot map. It then redirects the clients that are blocked on keys, or
+// subscribed to shard channels, that this node no longer serves. w must hold the gate exclusively.
+func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 	if e.Loops[0].slots != nil {
 		var ours [cluster.Slots]bool
 		for slot := range ours {
@@ -392,7 +397,7 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 		defer e.resetSlotStats(&ours)
 	}
 	paused := e.Slots.Paused
-	change(e.Slots)
+	update(e.Slots)
 	e.Conditions.Set(pausesSlots, e.Slots.Paused != cluster.SlotSet{})
 	paused.RemoveAll(&e.Slots.Paused)
 	if paused != (cluster.SlotSet{}) {
@@ -404,15 +409,15 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, change func(*SlotMap)) {
 	}
 }
 
-// redirectBlocked unblocks, with a cluster error, the clients whose keys are no longer served here. w must hold the
-// gate exclusively.
+// redirectBlocked sends a cluster error to each blocked client whose keys this node no longer serves, and unblocks the
+// client. w must hold the gate exclusively.
 func (e *Engine) redirectBlocked(w *keyspace.Worker) {
 	for _, s := range e.Clients() {
 		b := s.Blocked
 		if b == nil || len(b.Keys) == 0 {
 			continue
 		}
-		text := e.Slots.unreachable(e.Space, b)
+		text := e.Slots.redirectionFor(e.Space, b)
 		if text == "" || !b.Cancel(w) {
 			continue
 		}
@@ -426,9 +431,9 @@ func (e *Engine) redirectBlocked(w *keyspace.Worker) {
 	}
 }
 
-// unreachable returns the cluster error for a blocked command whose keys, which share one slot, are not served here, or
-// "".
-func (m *SlotMap) unreachable(space *keyspace.Space, b *Blocked) string {
+// redirectionFor returns the cluster error for a blocked command, or "" if this node still serves the command's keys.
+// All the keys are in one slot.
+func (m *SlotMap) redirectionFor(space *keyspace.Space, b *Blocked) string {
 	slot := space.SlotOf(b.Keys[0])
 	owner := m.Owner[slot]
 	switch {
@@ -456,7 +461,8 @@ func hasDistinctKeys(keys []keyspace.Key) bool {
 	return false
 }
 
-// isRedirection reports whether text is a cluster error or -REDIRECT. EXEC replies such errors unchanged.
+// isRedirection reports whether text is a cluster error or -REDIRECT. EXEC returns such errors unchanged, instead of
+// wrapping them in EXECABORT.
 func isRedirection(text string) bool {
 	switch word, _, _ := strings.Cut(text, " "); word {
 	case "MOVED", "ASK", "CROSSSLOT", "TRYAGAIN", "CLUSTERDOWN", "REDIRECT":

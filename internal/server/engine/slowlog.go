@@ -11,7 +11,7 @@ import (
 	"vermilion/internal/observe/slowlog"
 )
 
-// slowLimit returns the duration in ns from which a command may enter the slow log or the latency monitor.
+// slowLimit returns the shortest duration, in ns, that the slow log or the latency monitor records.
 func (l *Loop) slowLimit() int64 {
 	cfg, limit := l.Engine.Cfg, int64(noLimit)
 	if t := cfg.SlowlogLogSlowerThan; t >= 0 && t < noLimit/1000 {
@@ -23,8 +23,8 @@ func (l *Loop) slowLimit() int64 {
 	return limit
 }
 
-// recordSlow records n commands of one row that took ns nanoseconds in total, which is at least slowLimit. args is the
-// first command. If n > 1, the entry notes that the commands were timed together.
+// recordSlow records n calls of one command that took ns nanoseconds in total, which is at least slowLimit. args holds
+// the arguments of the first call. If n > 1, the log entry notes that the calls were timed together.
 func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns int64) {
 	e, cfg := l.Engine, l.Engine.Cfg
 	event := latency.Command
@@ -40,13 +40,14 @@ func (l *Loop) recordSlow(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	entry.CPU = l.cpuTime(ns) / 1000
 	e.Diagnostics.SlowLog.Add(entry, cfg.SlowlogMaxLen)
 	if cfg.SlowlogMaxLen != 0 {
-		one := SlowStats{Count: 1, SumUs: ns / 1000, MaxUs: ns / 1000}
-		l.Stats[row.ID].Slow.Add(one)
-		l.Count.Slow.Add(one)
+		stats := SlowStats{Count: 1, SumUs: ns / 1000, MaxUs: ns / 1000}
+		l.Stats[row.ID].Slow.Add(stats)
+		l.Count.Slow.Add(stats)
 	}
 }
 
-// logEntry returns a log entry for n commands of one row, of which args is the first.
+// logEntry returns a log entry for n calls of one command. args holds the arguments of the first call, and value is the
+// measured duration or size.
 func (l *Loop) logEntry(s *Session, row *cmdtable.Row, args [][]byte, n, value int64) slowlog.Entry {
 	cfg := l.Engine.Cfg
 	shown := slowlog.CopyArgs(row, args, cfg.SlowlogEntryMaxArgc, cfg.SlowlogEntryMaxStringLen)
@@ -65,20 +66,20 @@ func (l *Loop) cpuUsed() int64 { return int64(l.Engine.Poll.Loops()[l.Index].CPU
 // minOffCPUNs is the shortest command duration for which the off-CPU time is estimated.
 const minOffCPUNs = int64(10 * time.Millisecond)
 
-// cpuTime returns an upper bound on the CPU time of a command that has just taken ns nanoseconds, or 0 if that is
-// unknown. It is only a bound because CPU time is measured per turn, and the thread may have been descheduled before
-// the command.
+// cpuTime returns an upper bound on the CPU time of a command that has just taken ns nanoseconds, or 0 if no bound is
+// known. The result is not exact because CPU time is measured per turn (event loop iteration), and the thread may have
+// been descheduled earlier in the turn.
 func (l *Loop) cpuTime(ns int64) int64 {
-	passed := l.Clock.Now() - l.turn.began
-	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > passed { // a suspended script can span several turns
+	elapsed := l.Clock.Now() - l.turn.began
+	if l.turn.cpu == 0 || ns < minOffCPUNs || ns > elapsed { // a suspended script can span several turns
 		return 0
 	}
-	offCPU := passed - (l.cpuUsed() - l.turn.cpu)
-	before := passed - ns
+	offCPU := elapsed - (l.cpuUsed() - l.turn.cpu)
+	before := elapsed - ns
 	return ns - min(max(offCPU-before, 0), ns)
 }
 
-// sizeLimits are the sizes in bytes from which a command enters the large request log and the large reply log.
+// sizeLimits are the minimum sizes, in bytes, for the large request log and the large reply log.
 type sizeLimits struct{ request, reply int }
 
 func sizeLimitsOf(cfg *config.Config) sizeLimits {

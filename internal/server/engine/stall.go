@@ -14,7 +14,7 @@ import (
 // The process can stall at any moment and for any length of time, for example when its virtual machine is suspended or
 // migrated, or when it swaps. To other servers a stall looks like a crash, so they may fail over. Each thread therefore
 // checks the clock after every wait, before it does anything else. If the previous check was too long ago, it notifies
-// the subsystems with the gate held exclusively:
+// the subsystems with the gate (the global big-reader lock) held exclusively:
 //
 //	event loops ───┐
 //	cron ──────────┼──> DetectStall: no check for a second?  ──> Hooks.AfterStall
@@ -35,9 +35,9 @@ const (
 // exclusively, it still does afterwards.
 func (e *Engine) DetectStall(w *keyspace.Worker) {
 	last, now := e.lastStallCheck.Load(), time.Now()
-	ran := int64(now.Sub(e.Lifecycle.Started))
-	if ran-last < int64(stallThreshold) && e.clockError(now).Abs() < clockStepThreshold {
-		e.lastStallCheck.CompareAndSwap(last, max(last, ran))
+	uptime := int64(now.Sub(e.Lifecycle.Started))
+	if uptime-last < int64(stallThreshold) && e.clockError(now).Abs() < clockStepThreshold {
+		e.lastStallCheck.CompareAndSwap(last, max(last, uptime))
 		return
 	}
 	if !w.GateClosed() {
@@ -66,10 +66,11 @@ func (e *Engine) clockError(now time.Time) time.Duration {
 	return time.Duration(now.UnixNano()-e.Lifecycle.Started.UnixNano()) - now.Sub(e.Lifecycle.Started) - e.clockSteps
 }
 
-// applyClockStep shifts all wall-clock deadlines by a step of the system clock, so that no client waits longer or
-// shorter because of it. The expiry times of keys are absolute and do not move. The gate must be held exclusively.
-func (e *Engine) applyClockStep(by time.Duration) {
-	ms := by.Milliseconds()
+// applyClockStep shifts all wall-clock deadlines by the amount that the system clock has jumped, so that the jump does
+// not lengthen or shorten any client's wait. The expiry times of keys are absolute and do not move. The gate must be
+// held exclusively.
+func (e *Engine) applyClockStep(delta time.Duration) {
+	ms := delta.Milliseconds()
 	for _, l := range e.Loops {
 		l.clockStepped = true
 		for _, b := range l.timeouts {
@@ -86,28 +87,31 @@ func (e *Engine) applyClockStep(by time.Duration) {
 	ShiftTime(&e.lastStallEnd, ms)
 	ShiftTimeAtomic(&e.Lifecycle.ShutdownDeadline, ms)
 	for _, f := range e.Hooks.ClockStepped {
-		f(by)
+		f(delta)
 	}
 }
 
-// ShiftTime adds by to *t, unless *t is 0, which stands for no time.
-func ShiftTime(t *int64, by int64) {
+// ShiftTime adds delta to *t, unless *t is 0, which means that the time is not set.
+func ShiftTime(t *int64, delta int64) {
 	if *t != 0 {
-		*t += by
+		*t += delta
 	}
 }
 
-// ShiftTimeAtomic is ShiftTime for a time that is read outside the gate.
-func ShiftTimeAtomic(t *atomic.Int64, by int64) {
+// ShiftTimeAtomic is like ShiftTime, for a time that is read outside the gate.
+func ShiftTimeAtomic(t *atomic.Int64, delta int64) {
 	if t.Load() != 0 {
-		t.Add(by)
+		t.Add(delta)
 	}
 }
 
-// confirmReplies is called, outside the gate, at the end of a turn that was long enough to contain a stall, before the
-// replies are sent. A cluster node waits until it has found out whether it was replaced. If it was, its successor may
-// lack the writes that the replies would acknowledge, so those connections are closed without a reply. The same cannot
-// be done for min-replicas-to-write, because this loop may have to read the replicas' acknowledgments.
+// confirmReplies prevents a master from acknowledging writes that may have been lost in a failover. It is called
+// outside the gate, before the replies are sent, at the end of a turn (event loop iteration) that was long enough to
+// contain a stall.
+//
+// A cluster node waits here until it knows whether a replica has replaced it. If so, the new master may lack the latest
+// writes, so the writers' connections are closed without a reply. The same check is not possible for
+// min-replicas-to-write, because this very loop may have to read the replicas' acknowledgments.
 func (l *Loop) confirmReplies() {
 	e := l.Engine
 	for l.Enter(); e.Pause.By[PausedByCluster].Kind != NotPaused; l.Enter() {
@@ -124,12 +128,12 @@ func (l *Loop) confirmReplies() {
 
 // CloseWriters closes the connections of clients that have written data and have unsent replies, because a reply might
 // acknowledge a lost write. It must be called at the end of a turn, outside the gate.
-func (l *Loop) CloseWriters(why error) {
+func (l *Loop) CloseWriters(reason error) {
 	l.Enter()
 	defer l.Leave()
 	for _, s := range slices.Clone(l.Sessions) {
 		if s.LastWrite != (propagate.Offsets{}) && s.Class == config.ClientNormal && s.Conn.Unsent() != 0 {
-			s.Kill(why)
+			s.Kill(reason)
 		}
 	}
 }

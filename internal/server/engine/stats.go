@@ -51,16 +51,16 @@ func (r *RowStats) add(calls, ns int64, tracked bool) {
 	_ = r.Hist.RecordValues(min(max(ns/calls, histMin), histMax), calls) // in range, so it cannot fail
 }
 
-// countUnblocked counts a blocked command, when its wait has ended.
+// countUnblocked updates the command statistics for a blocked command whose wait has ended.
 func (l *Loop) countUnblocked(b *Blocked) {
 	r := &l.Stats[b.row.ID]
 	if b.refused {
 		r.Rejected++
 		return
 	}
-	r.add(1, b.took, l.Engine.Cfg.LatencyTracking)
+	r.add(1, b.durationNs, l.Engine.Cfg.LatencyTracking)
 	l.Count.Commands++
-	l.Count.CommandNs += b.took
+	l.Count.CommandNs += b.durationNs
 	if b.failed {
 		r.Failed++
 	}
@@ -77,15 +77,15 @@ func (l *Loop) CountErrors(c *command.Ctx) {
 	l.CountError(c.LastError, int64(c.Errors))
 }
 
-// Scripts can invent any number of error codes. Beyond maxErrorCodes, a loop replaces its counts by the single entry
-// errorStatsStopped, until CONFIG RESETSTAT.
+// Scripts can invent any number of error codes. If a loop has seen more than maxErrorCodes codes, it replaces all its
+// counts with the single entry errorStatsStopped, until CONFIG RESETSTAT.
 const (
 	maxErrorCodes     = 128
 	errorStatsStopped = "ERRORSTATS_DISABLED"
 )
 
-// errorCode returns the word under which INFO errorstats counts an error. As in Redis, that is the first word if it is
-// short and more text follows.
+// errorCode returns the code under which INFO errorstats counts an error. As in Redis, the code is the first word of
+// the error if that word is short and more text follows, and ERR otherwise.
 func errorCode(text string) string {
 	const maxCodeLen = 30
 	end := strings.IndexAny(text, " \r\n")
@@ -95,22 +95,22 @@ func errorCode(text string) string {
 	return text[:end]
 }
 
-// CountError counts n errors with the code of text.
+// CountError counts n errors under the error code at the start of text.
 func (l *Loop) CountError(text string, n int64) {
 	l.Count.Errors += n
-	word := errorCode(text)
-	switch _, known := l.ErrorStats[word]; {
+	code := errorCode(text)
+	switch _, known := l.ErrorStats[code]; {
 	case known:
-		l.ErrorStats[word] += n
+		l.ErrorStats[code] += n
 	case l.ErrorStats[errorStatsStopped] != 0:
 	case len(l.ErrorStats) < maxErrorCodes:
-		l.ErrorStats[strings.Clone(word)] = n
+		l.ErrorStats[strings.Clone(code)] = n
 	default:
 		log := l.Engine.Log
 		log.Warningf("Errorstats stopped adding new errors: there are too many error codes, possibly from scripts " +
 			"that call error_reply. Use CONFIG RESETSTAT to start again.")
 		log.Warningf("Current errors code list: %s", strings.Join(slices.Sorted(maps.Keys(l.ErrorStats)), ", "))
-		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // as in Redis; here the garbage collector frees them
+		l.Worker.Stats.LazyFreed += int64(len(l.ErrorStats)) // Redis frees these entries lazily and counts them
 		clear(l.ErrorStats)
 		l.ErrorStats[errorStatsStopped] = 1
 	}
@@ -136,7 +136,9 @@ type counters struct {
 	peakMemory       atomic.Int64
 	PeakTime         atomic.Int64 // Unix seconds
 	StartMemory      int64
-	pollBefore       netpoll.Stats // the netpoll counters at the last CONFIG RESETSTAT; needs the gate exclusively
+	// the netpoll counters at the last CONFIG RESETSTAT; accessed with the gate (the global big-reader lock) held
+	// exclusively
+	pollBefore netpoll.Stats
 }
 
 // overLimit measures how long memory use has stayed over maxmemory despite eviction.
@@ -145,20 +147,21 @@ type overLimit struct {
 	total atomic.Int64 // total duration of the finished periods, in ns
 }
 
-// record is called after each eviction with whether memory is still over the limit. Any goroutine may call it.
-func (o *overLimit) record(over bool) {
+// record is called after each eviction. isOver says whether memory use is still over the limit. Any goroutine may call
+// record.
+func (o *overLimit) record(isOver bool) {
 	switch since := o.since.Load(); {
-	case over && since == 0:
+	case isOver && since == 0:
 		o.since.CompareAndSwap(0, time.Now().UnixNano())
-	case !over && since != 0 && o.since.CompareAndSwap(since, 0):
+	case !isOver && since != 0 && o.since.CompareAndSwap(since, 0):
 		o.total.Add(max(0, time.Now().UnixNano()-since))
 	}
 }
 
-// Times returns the total time over the limit and the length of the current period. over is whether memory is over the
-// limit now.
-func (o *overLimit) Times(over bool) (total, current time.Duration) {
-	if !over {
+// Times returns the total time spent over the limit and the length of the current period. isOver says whether memory
+// use is over the limit now.
+func (o *overLimit) Times(isOver bool) (total, current time.Duration) {
+	if !isOver {
 		o.record(false)
 	}
 	if since := o.since.Load(); since != 0 {
@@ -172,7 +175,7 @@ func (o *overLimit) reset() {
 	o.total.Store(0)
 }
 
-// CommandStats holds command statistics, indexed by loop and then by row ID.
+// CommandStats holds command statistics, indexed by event loop and then by command ID.
 type CommandStats [][]RowStats
 
 // CommandStats returns the loops' live statistics. The gate must be held exclusively while they are used.
@@ -197,7 +200,7 @@ func (all CommandStats) Clone() (copies CommandStats) {
 	return copies
 }
 
-// Total returns the sum of one row's statistics over all loops. The histogram may be shared with a loop.
+// Total returns the sum of one command's statistics over all loops. The returned histogram may be shared with a loop.
 func (all CommandStats) Total(id int) (t RowStats) {
 	merged := false
 	for _, stats := range all {
@@ -296,18 +299,19 @@ func (e *Engine) ResetStats() {
 	}
 }
 
-// UnexpectedError logs and counts the failure of a command that had succeeded at its origin, such as the master. row is
-// nil for an unknown command. If fatal is set, it panics.
-func (e *Engine) UnexpectedError(from, to string, c *command.Ctx, row *cmdtable.Row, fatal bool) {
+// UnexpectedError logs and counts the failure of a command that had succeeded at its origin, such as the master.
+// localRole and origin name the two sides in the log message. row is nil for an unknown command. If fatal is true,
+// UnexpectedError panics.
+func (e *Engine) UnexpectedError(localRole, origin string, c *command.Ctx, row *cmdtable.Row, fatal bool) {
 	name := "<unknown>"
 	if row != nil {
 		name = row.FullName()
 	}
 	e.Log.Warningf("== CRITICAL == This %s is sending an error to its %s: '-%s' after processing the command '%s'",
-		from, to, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
+		localRole, origin, e.redact(c.LastError[:min(len(c.LastError), 4096)]), name)
 	e.Counters.UnexpectedErrors.Add(1)
 	if fatal {
 		panic(fmt.Sprintf("This %s panicked sending an error to its %s after processing the command '%s'",
-			from, to, name))
+			localRole, origin, name))
 	}
 }

@@ -13,25 +13,29 @@ type hooks struct {
 	// Scripts runs scripts and functions.
 	Scripts Scripts
 
-	EndOfTurn    []func(l *Loop) // run at the end of a loop's turn, outside the gate, before replies are written
+	// run at the end of each event loop iteration, outside the gate (not holding the global lock), before replies are
+	// written
+	EndOfTurn    []func(l *Loop)
 	ticks        []func(l *Loop) // run on each tick of a loop, outside the gate
-	CronUrgent   []cronJob       // run in every cron cycle, also while loading, and after Wake
+	CronUrgent   []cronJob       // run in every cron cycle, even while loading, and on cron.Wake
 	CronPeriodic []cronJob       // run in every cron cycle, except while loading
 	StatsReset   []func()        // run by CONFIG RESETSTAT, with the gate held exclusively
 	SlotsChanged []func()        // run after the slot map has changed, with the gate held exclusively
 	Memory       []func() int64  // return the bytes that subsystems use outside the keyspace; called on any goroutine
 
-	// Reclaimable, if not nil, returns how much of Memory is about to be released. It is called on any goroutine.
+	// Reclaimable, if not nil, returns how many of the bytes reported by Memory are about to be released. It may be
+	// called on any goroutine.
 	Reclaimable func() int64
 
-	// These run after a process stall and after a step of the system clock, with the gate held exclusively.
-	AfterStall   []func(w *keyspace.Worker, still time.Duration)
-	ClockStepped []func(by time.Duration)
+	// AfterStall runs after the process was stalled, and ClockStepped after the system clock has jumped. Both run with
+	// the gate held exclusively.
+	AfterStall   []func(w *keyspace.Worker, duration time.Duration)
+	ClockStepped []func(delta time.Duration)
 
-	// ReadCluster calls read with this node's cluster state. It is nil outside cluster mode. Any goroutine may call it.
-	ReadCluster func(read func(s *cluster.State))
-	// Broadcast replaces the handler of a command with the flag cmdtable.Broadcast when the cluster has other masters.
-	// It runs the command on all of them and replies.
+	// ReadCluster calls fn with this node's cluster state. It is nil outside cluster mode. Any goroutine may call it.
+	ReadCluster func(fn func(s *cluster.State))
+	// Broadcast runs a command on all masters of the cluster and writes the reply. It is called instead of the
+	// command's handler if the command has the flag cmdtable.Broadcast and the cluster has other masters.
 	Broadcast Handler
 	// MustPostpone reports whether a command with the flag cmdtable.MayPostpone has to wait. It is called inside the
 	// gate, and again at every tick while the command is postponed.

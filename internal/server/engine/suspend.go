@@ -14,53 +14,56 @@ import (
 // This file is the engine's side of suspending and resuming commands; suspend.go in package command documents the
 // protocol. Commands that wait for keys are in blocked.go, and those that wait for a copy in background_copy.go.
 //
-// A task takes 0.1 ms or more, during which the event loop cannot serve its other clients. So the task may be offloaded
-// to a background thread while its session is postponed:
+// A task is the slow part of a command and needs no locks. It takes 0.1 ms or more, during which the event loop could
+// not serve its other clients. The task may therefore be offloaded to a background thread while its session is
+// postponed:
 //
 //	event loop   command suspends      GET  SET  GET ...      command runs again and replies
 //	                  │                                       ▲
-//	thread pool       └──> Task.Run, without locks or gate ───┘
+//	thread pool       └──> Task.Run, without any locks ───────┘
 //
-// The second run is checked like a new command, so it notices a slot that has moved or an ACL that has changed.
+// When the command runs again, it goes through the same checks as a new command, in case its slot has moved or the ACL
+// has changed.
 
 // MaxBackgroundReaders is the size of each thread pool for slow reads. It leaves half of the cores to the event loops,
 // but is at least 4, so that a few slow reads cannot hold up all the others.
 var MaxBackgroundReaders = max(runtime.NumCPU()/2, 4)
 
-// recentClients records when the last two clients that ran only fast commands were active on a loop.
+// recentClients records the activity of the last two clients that ran only fast commands on an event loop.
 type recentClients struct {
 	id     int64        // the ID of the most recent client
 	at     atomic.Int64 // when that client was last active, in Unix ms; read by other loops
-	before int64        // when a different client was last active, in Unix ms
+	prevAt int64        // when the client before that one was last active, in Unix ms
 }
 
-// recentClientMs is how long after its last command such a client is expected to send more.
+// recentClientMs is how long a client counts as active after its last command.
 const recentClientMs = 100
 
 func (q *recentClients) record(id, now int64) {
 	at := q.at.Load()
 	if id != q.id {
-		q.id, q.before = id, at
+		q.id, q.prevAt = id, at
 	}
 	if at != now {
 		q.at.Store(now)
 	}
 }
 
-// WouldDelayOthers reports whether a slow command of this session would probably delay another client. That client
-// would wait for this loop, or for a core: unlike the background threads, event loops run at normal priority.
+// WouldDelayOthers reports whether running a slow command of this session on the event loop would probably delay
+// another client. The other client could be waiting for this loop or, on another loop, for a CPU core, because event
+// loops run at a higher priority than background threads.
 func (s *Session) WouldDelayOthers() bool {
 	since := s.Loop.Worker.Now - recentClientMs
 	return slices.ContainsFunc(s.Loop.Engine.Loops, func(l *Loop) bool {
 		if l == s.Loop && l.recent.id == s.ID {
-			return l.recent.before > since
+			return l.recent.prevAt > since
 		}
 		return l.recent.at.Load() > since
 	})
 }
 
-// callSuspendable is callOnKeys for a command that may suspend itself in order to run again. It reports whether the
-// command is done; if not, the session has been postponed or closed.
+// callSuspendable is like callOnKeys, for a command that may suspend itself in order to run again. It reports whether
+// the command is done; if not, the session has been postponed or closed.
 func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
 	switch t := s.offloaded; {
 	case t != nil:
@@ -121,8 +124,8 @@ func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
 	})
 }
 
-// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate, so that it
-// does not delay other event loops.
+// runTaskInline runs a task on the event loop and then resumes its command. The task runs outside the gate (not holding
+// the global lock), so that it does not delay other event loops.
 func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task command.Task) {
 	w := l.Worker
 	w.Leave()

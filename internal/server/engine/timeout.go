@@ -81,7 +81,7 @@ func (l *Loop) setTimer() {
 }
 
 // retryBlocked runs a blocked command again at its retry time, although its keys have not changed. It must be called on
-// the session's loop, inside the gate and without shard locks.
+// the session's loop, inside the gate (holding the global lock in shared mode) and without shard locks.
 func (l *Loop) retryBlocked(b *Blocked) {
 	w := l.Worker
 	w.LockServing(b.DB, b.Keys)
@@ -89,7 +89,7 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	if b.Done { // its reply is in the mailbox
 		return
 	}
-	if l.Engine.holdsWrites(b.Keys[0]) {
+	if l.Engine.writesPaused(b.Keys[0]) {
 		const recheck = 10 // ms
 		b.retryAt = w.Now + recheck
 		l.addTimeout(b)
@@ -103,8 +103,8 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	l.addTimeout(b)
 }
 
-// holdsWrites reports whether writes to k are currently paused.
-func (e *Engine) holdsWrites(k keyspace.Key) bool {
+// writesPaused reports whether writes to k are currently paused.
+func (e *Engine) writesPaused(k keyspace.Key) bool {
 	return e.Conditions.Any(isPaused|ScriptBusy) ||
 		e.Conditions.Any(pausesSlots) && e.Slots.Paused.Has(e.Space.SlotOf(k))
 }
@@ -116,7 +116,7 @@ func (l *Loop) HandleTimeouts() {
 		b := heap.Pop(&l.timeouts).(*Blocked)
 		if b.Deadline == 0 || b.Deadline >= l.Worker.Now {
 			l.retryBlocked(b)
-		} else if l.cancelBlocked(b) { // otherwise it has just been served
+		} else if l.cancelBlocked(b) { // if canceling fails, the command has just been served
 			l.FinishBlocked(b, b.timeoutReply())
 		}
 	}

@@ -12,7 +12,8 @@ import (
 // CronPeriod.
 const minWatchdogPeriod = 2 * int(CronPeriod/time.Millisecond)
 
-// ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate must be held exclusively.
+// ApplyWatchdog starts or stops the watchdog according to watchdog-period. The gate (the global big-reader lock) must
+// be held exclusively.
 func (e *Engine) ApplyWatchdog() {
 	e.StopWatchdog()
 	if e.Cfg.WatchdogPeriod == 0 {
@@ -46,7 +47,7 @@ func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 		}
 		stuck := false
 		for i, l := range e.Loops {
-			// count from the start of the watchdog at the earliest
+			// ignore any time before the watchdog started
 			heartbeat := max(l.heartbeat.Load(), began.UnixNano())
 			stuck = stuck || time.Now().UnixNano()-heartbeat > int64(period) && !e.Poll.Loops()[i].Asleep()
 		}
@@ -57,9 +58,9 @@ func (e *Engine) watchLoops(period time.Duration, stop <-chan struct{}) {
 	}
 }
 
-// LogStacks logs the stacks of all goroutines under the heading why. Any goroutine may call it.
-func (e *Engine) LogStacks(why string) {
-	e.Log.Raw(logfile.Warning, "\n"+why+"\n"+allStacks()+"--------\n\n")
+// LogStacks logs the stacks of all goroutines under the given heading. Any goroutine may call it.
+func (e *Engine) LogStacks(heading string) {
+	e.Log.Raw(logfile.Warning, "\n"+heading+"\n"+allStacks()+"--------\n\n")
 }
 
 // allStacks returns the stack traces of all goroutines.

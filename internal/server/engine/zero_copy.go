@@ -7,12 +7,12 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Large strings are sent directly from the keyspace, so that a slow client does not hold a copy. Such a string is
-// pinned: it stays unchanged in memory until the kernel has accepted it, whatever happens to its key. See
-// command.Ctx.Bulk.
+// Large strings are sent directly from the keyspace, so that the server holds no extra copy for a slow client. Such a
+// string is pinned: it stays unchanged in memory until the kernel has accepted it, even if its key is modified or
+// deleted. See command.Ctx.Bulk.
 
-// pinOverhead is the approximate size in bytes of the bookkeeping for one pinned buffer, here, in the keyspace and in
-// netpoll.
+// pinOverhead is the approximate size in bytes of the bookkeeping for one pinned buffer, summed over the engine, the
+// keyspace and netpoll.
 const pinOverhead = 200
 
 // setZeroCopy enables zero-copy replies for the next command if the session can use them.
@@ -45,7 +45,8 @@ func (s *Session) unpinOldest() {
 	w.Leave()
 }
 
-// copyPinned copies the pinned buffers from offset mark on into the reply, and unpins them.
+// copyPinned turns the zero-copy parts of the reply at or after offset mark into ordinary copies, and unpins their
+// buffers.
 func (l *Loop) copyPinned(c *command.Ctx, mark int) {
 	for last := len(c.Holes) - 1; last >= 0 && c.Holes[last] >= mark; last-- {
 		pin := c.Pinned[last]
@@ -55,15 +56,15 @@ func (l *Loop) copyPinned(c *command.Ctx, mark int) {
 	}
 }
 
-// unpin releases a pinned buffer. The loop must be outside the gate.
+// unpin releases a pinned buffer. The loop must be outside the gate (not holding the global lock).
 func (l *Loop) unpin(pin keyspace.PinnedBuffer) {
 	l.Worker.Enter()
 	l.Worker.Unpin(pin)
 	l.Worker.Leave()
 }
 
-// pinnedBytes returns the size of the session's pinned buffers. retained is the part that is in memory only for
-// replies, because the keys have been changed or deleted.
+// pinnedBytes returns the total size of the session's pinned buffers, and the part that is retained only for replies
+// because the keys have been changed or deleted.
 func (s *Session) pinnedBytes() (shared, retained int64) {
 	add := func(pins []keyspace.PinnedBuffer) {
 		for i := range pins {
