@@ -130,7 +130,7 @@ func TestPayload(t *testing.T) {
 	for line, sent := range map[string]string{fmt.Sprintf("$%d", len(data)): data, "$EOF:" + mark: data + mark} {
 		p, ok := ParsePayload(line)
 		if !ok {
-			t.Fatalf("%s is no payload", line)
+			t.Fatalf("ParsePayload(%s) failed", line)
 		}
 		for name, pieces := range map[string]func(io.Reader) io.Reader{
 			"whole": func(r io.Reader) io.Reader { return r }, "halves": iotest.HalfReader, "bytes": iotest.OneByteReader, "end with data": iotest.DataErrReader,
@@ -140,17 +140,17 @@ func TestPayload(t *testing.T) {
 				t.Errorf("%.10s in %s: %d bytes, %v", line, name, len(got), err)
 			}
 			if _, err := io.ReadAll(p.Reader(pieces(strings.NewReader(sent[:len(sent)-1])))); !errors.Is(err, io.ErrUnexpectedEOF) {
-				t.Errorf("%.10s in %s, cut short: %v", line, name, err)
+				t.Errorf("%.10s in %s, truncated: got %v, want ErrUnexpectedEOF", line, name, err)
 			}
 		}
 	}
 	rest := bytes.NewReader([]byte("abcde"))
 	if got, _ := io.ReadAll(Payload{Size: 3}.Reader(rest)); string(got) != "abc" || rest.Len() != 2 {
-		t.Errorf("read %q, %d bytes are left", got, rest.Len())
+		t.Errorf("read %q with %d bytes left, want abc with 2 left", got, rest.Len())
 	}
 	for _, line := range []string{"", "$", "$-1", "$x", "+OK", "$EOF:short"} {
 		if _, ok := ParsePayload(line); ok {
-			t.Errorf("%q is taken for a payload", line)
+			t.Errorf("ParsePayload(%q) succeeded, want failure", line)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func TestStream(t *testing.T) {
 				at := rapid.IntRange(0, len(all)+1).Draw(t, "offset")
 				r, ok := s.ReaderAt(s.State().ID, int64(at))
 				if want := at <= len(all) && int64(at) >= s.State().First; ok != want {
-					t.Fatalf("following from %d of %d: %v, want %v", at, len(all), ok, want)
+					t.Fatalf("ReaderAt offset %d of %d: ok = %v, want %v", at, len(all), ok, want)
 				}
 				if ok {
 					readers[r] = at
@@ -56,11 +56,11 @@ func TestStream(t *testing.T) {
 				for r, at := range readers {
 					need = min(need, int64(at))
 					if r.Offset() != int64(at) || r.Unread() != int64(len(all)-at) {
-						t.Fatalf("a reader at %d says %d, %d behind", at, r.Offset(), r.Unread())
+						t.Fatalf("reader at %d: Offset = %d, Unread = %d", at, r.Offset(), r.Unread())
 					}
 				}
 				if st.First > max(0, need) || st.Memory > int64(len(all))-st.First+2*blockSize {
-					t.Fatalf("kept from %d on in %d bytes, needed from %d", st.First, st.Memory, need)
+					t.Fatalf("backlog starts at %d and uses %d bytes, but must start at %d", st.First, st.Memory, need)
 				}
 			},
 		})
@@ -71,7 +71,7 @@ func TestHistory(t *testing.T) {
 	s := NewStream(1 << 20)
 	old := s.State().ID
 	if _, ok := s.ReaderAt(old, 0); ok {
-		t.Error("followed a stream without a backlog")
+		t.Error("ReaderAt succeeded without a backlog")
 	}
 	s.CreateBacklog()
 	s.Append([]byte("12345"))
@@ -86,7 +86,7 @@ func TestHistory(t *testing.T) {
 		{s.State().ID, 9, false}, {NewID(), 0, false}, {NoID, 0, false}, {"", 0, false},
 	} {
 		if _, ok := s.ReaderAt(c.id, c.offset); ok != c.want {
-			t.Errorf("follow %s from %d: %v", c.id, c.offset, ok)
+			t.Errorf("ReaderAt(%s, %d): unexpected ok = %v", c.id, c.offset, ok)
 		}
 	}
 }
@@ -98,10 +98,10 @@ func TestResetHistory(t *testing.T) {
 	old := s.State()
 	s.ResetHistory()
 	if st := s.State(); st.ID == old.ID || st.PrevID != NoID || st.Offset != 3 {
-		t.Errorf("after %+v came %+v", old, st)
+		t.Errorf("state changed from %+v to %+v, want a new history at offset 3", old, st)
 	}
 	if _, ok := s.ReaderAt(old.ID, 3); ok {
-		t.Error("somebody went on under the old ID")
+		t.Error("ReaderAt succeeded with the old replication ID")
 	}
 }
 
@@ -110,7 +110,7 @@ func TestRestart(t *testing.T) {
 	r := s.ReaderAtEnd()
 	s.Append([]byte("123"))
 	if got := string(r.AppendTo(nil, 2)); got != "12" {
-		t.Errorf("read %q", got)
+		t.Errorf("read %q, want 12", got)
 	}
 	r.Close()
 	r.Close()
@@ -118,10 +118,10 @@ func TestRestart(t *testing.T) {
 	s.Restart(h, 1000)
 	s.Append([]byte("abc"))
 	if st := s.State(); st.Offset != 1003 || st.First != 1000 || st.ID != h.ID {
-		t.Errorf("after a restart at 1000: %+v", st)
+		t.Errorf("unexpected state after Restart at offset 1000: %+v", st)
 	}
 	again, ok := s.ReaderAt(h.ID, 1001)
 	if !ok || string(again.AppendTo(nil, 100)) != "bc" {
-		t.Error("the restarted stream can't be followed")
+		t.Error("failed to read the restarted stream")
 	}
 }

@@ -102,7 +102,7 @@ func TestCrashesUnderLoad(t *testing.T) {
 		w.load()
 		w.settings.Settings = aof.Settings{Fsync: config.FsyncAlways, Timestamps: true}
 		if !w.openLog() {
-			t.Fatal("the log does not open")
+			t.Fatal("failed to open the log")
 		}
 		w.fs.CrashAt(1 + w.rng.IntN(400))
 		var order sync.Mutex // orders the records and guards the shared state
@@ -284,7 +284,7 @@ func (w *world) load() (state int, outcome aof.Outcome, err error) {
 			case "EXEC":
 				for _, n := range queue {
 					if n != state {
-						return fmt.Errorf("record %d follows %d", n, state-1)
+						return fmt.Errorf("got record %d after record %d", n, state-1)
 					}
 					state++
 				}
@@ -293,7 +293,7 @@ func (w *world) load() (state int, outcome aof.Outcome, err error) {
 				if queued {
 					queue = append(queue, n)
 				} else if n != state {
-					return fmt.Errorf("record %d follows %d", n, state-1)
+					return fmt.Errorf("got record %d after record %d", n, state-1)
 				} else {
 					state++
 				}

@@ -82,13 +82,13 @@ func TestLoadPreamble(t *testing.T) {
 		outcome := d.set.Load(withPreamble(s), true)
 		if c.keys == nil {
 			if outcome != Failed {
-				t.Errorf("%s: outcome %d", c.name, outcome)
+				t.Errorf("%s: unexpected load outcome %d", c.name, outcome)
 			}
 		} else if outcome != Loaded || !maps.Equal(s.keys, c.keys) {
 			t.Errorf("%s: outcome %d, keys %v", c.name, outcome, s.keys)
 		}
 		if !d.logged(c.log) {
-			t.Errorf("%s: log %q", c.name, d.text)
+			t.Errorf("%s: expected message is missing from log %q", c.name, d.text)
 		}
 	}
 }
@@ -180,7 +180,7 @@ func TestCorruptTail(t *testing.T) {
 			t.Errorf("up to %d bytes: outcome %d, log %q", c.maxTail, outcome, d.text)
 		}
 		if outcome == Truncated && d.set.Load(newStore().handler(), false) != Loaded {
-			t.Error("the file is still damaged")
+			t.Error("second Load failed, want the truncated file to load")
 		}
 	}
 }
@@ -191,7 +191,7 @@ func TestHandlerEndsLoading(t *testing.T) {
 	h.Command = func([][]byte) error { return errors.New("no thanks") }
 	if outcome := d.set.Load(h, true); outcome != Failed ||
 		!d.logged("Unrecoverable error reading the append only file a: no thanks") {
-		t.Errorf("outcome %d, log %q", outcome, d.text)
+		t.Errorf("unexpected load outcome %d or log %q", outcome, d.text)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestBadManifestRefusesToStart(t *testing.T) {
 	fmt.Fprint(f, "file a seq 1 type x\n")
 	var bad *ManifestError
 	if _, err := OpenSet(d.options()); !errors.As(err, &bad) || bad.Line != 1 || !d.logged("Unknown AOF file type\n") {
-		t.Errorf("error %v, log %q", err, d.text)
+		t.Errorf("unexpected error %v or log %q", err, d.text)
 	}
 	d.fs.SetHook(func(op faulty.Op, name string) error {
 		if op == faulty.Open {
@@ -214,6 +214,6 @@ func TestBadManifestRefusesToStart(t *testing.T) {
 	})
 	if _, err := OpenSet(d.options()); !errors.Is(err, syscall.EACCES) ||
 		!d.logged("Fatal error: can't open the AOF manifest file d/a.manifest for reading: Permission denied") {
-		t.Errorf("error %v, log %q", err, d.text)
+		t.Errorf("unexpected error %v or log %q", err, d.text)
 	}
 }

@@ -98,7 +98,7 @@ func TestFlushWritesAtOnce(t *testing.T) {
 		d.log.Flush()
 		d.wantFile("a.1.incr.aof", "one")
 		if end := d.log.Append([]byte("two")); d.log.Acked() < end {
-			t.Errorf("policy %v: replies must wait", policy)
+			t.Errorf("policy %v: Acked is behind the appended data, want replies not to wait", policy)
 		}
 	}
 }
@@ -116,14 +116,14 @@ func TestEverysecSyncsOncePerSecond(t *testing.T) {
 	d.log.Tick(d.now, 100*time.Millisecond)
 	d.log.Settle()
 	if syncs != 0 || d.log.Stats().Synced != 0 {
-		t.Errorf("%d syncs within the second", syncs)
+		t.Errorf("got %d syncs in the first second, want 0", syncs)
 	}
 	d.tick(1)
 	d.log.Settle()
 	d.tick(1)
 	d.log.Settle()
 	if stats := d.log.Stats(); syncs != 1 || stats.Synced != 3 {
-		t.Errorf("%d syncs, position %d", syncs, stats.Synced)
+		t.Errorf("got %d syncs up to position %d, want 1 up to position 3", syncs, stats.Synced)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestEverysecAtRest(t *testing.T) {
 				if stats := d.log.Stats(); stats.Synced == stats.Written {
 					since = time.Time{}
 				} else if wait := now.Add(pause).Sub(since); wait > time.Second {
-					t.Fatalf("first write at %v: one waits for %v until the next Tick", first, wait)
+					t.Fatalf("first write at %v: data stays unsynced for %v, want at most 1s", first, wait)
 				}
 			}
 			d.write("x")
@@ -176,7 +176,7 @@ func TestSlowSync(t *testing.T) {
 	d.tick(1)
 	d.write("three")
 	if stats := d.log.Stats(); stats.BufferLength != len("twothree") || stats.PendingSyncs != 1 || stats.DelayedSyncs != 0 {
-		t.Errorf("while the sync runs: %+v", stats)
+		t.Errorf("unexpected stats during the sync: %+v", stats)
 	}
 	d.wantFile("a.1.incr.aof", "one")
 	d.tick(1)
@@ -189,7 +189,7 @@ func TestSlowSync(t *testing.T) {
 	stats := d.log.Stats()
 	if stats.DelayedSyncs != 1 || stats.Synced != 0 || !d.logged("Asynchronous AOF fsync is taking too long (disk is busy?). "+
 		"Writing the AOF buffer without waiting for fsync to complete, this may slow down Redis.") {
-		t.Errorf("after two seconds: %+v, log %q", stats, d.text)
+		t.Errorf("unexpected stats or log after two seconds: %+v, log %q", stats, d.text)
 	}
 	d.log.ResetDelayedSyncs()
 	d.fs.SetHook(nil)
@@ -197,7 +197,7 @@ func TestSlowSync(t *testing.T) {
 	d.tick(1)
 	d.log.Settle()
 	if stats := d.log.Stats(); stats.Synced != int64(len("onetwothree")) || stats.PendingSyncs != 0 || stats.DelayedSyncs != 0 {
-		t.Errorf("at the end: %+v", stats)
+		t.Errorf("unexpected final stats: %+v", stats)
 	}
 }
 
@@ -221,7 +221,7 @@ func TestAppendBackpressure(t *testing.T) {
 	}()
 	select {
 	case <-appended:
-		t.Error("there was room for more")
+		t.Error("Append returned, want it to block on the full buffer")
 	default:
 	}
 	d.fs.SetHook(nil)
@@ -261,7 +261,7 @@ func TestGroupCommit(t *testing.T) {
 					t.Error(err)
 				}
 				if d.log.Acked() < end {
-					t.Error("synced, but not acknowledged")
+					t.Error("Acked is behind the synced position")
 				}
 			}
 		}()
@@ -269,7 +269,7 @@ func TestGroupCommit(t *testing.T) {
 	loops.Wait()
 	d.log.Settle()
 	if syncs > 400 {
-		t.Errorf("%d syncs for 400 records", syncs)
+		t.Errorf("got %d syncs for 400 records, want at most 400", syncs)
 	}
 	d.fs.Restart()
 	d.wantFile("a.1.incr.aof", want.String())
@@ -289,14 +289,14 @@ func TestFullDiskRecovers(t *testing.T) {
 	d.fs.SetCapacity(base + 2)
 	d.write("two")
 	if err := d.log.WriteError(); !errors.Is(err, syscall.ENOSPC) || d.log.Stats().LastWriteGood {
-		t.Errorf("error %v, %+v", err, d.log.Stats())
+		t.Errorf("unexpected write error %v or stats %+v", err, d.log.Stats())
 	}
 	d.wantFile("a.1.incr.aof", "one")
 	if !d.logged("Short write while writing to the AOF file: (nwritten=2, expected=3)") {
-		t.Errorf("log %q", d.text)
+		t.Errorf("expected message is missing from log %q", d.text)
 	}
 	if err := d.log.Drain(); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("Drain on a full disk: %v", err)
+		t.Errorf("Drain on a full disk = %v, want ENOSPC", err)
 	}
 	d.fs.SetCapacity(-1)
 	d.write("three")
@@ -305,7 +305,7 @@ func TestFullDiskRecovers(t *testing.T) {
 	d.log.Settle()
 	d.wantFile("a.1.incr.aof", "onetwothree")
 	if err := d.log.WriteError(); err != nil || !d.logged("AOF write error looks solved, Redis can write again.") {
-		t.Errorf("error %v, log %q", err, d.text)
+		t.Errorf("unexpected error %v or log %q", err, d.text)
 	}
 }
 
@@ -323,7 +323,7 @@ func TestShortWriteCannotBeUndone(t *testing.T) {
 	d.wantFile("a.1.incr.aof", "on")
 	if !d.logged("Could not remove short write from the append-only file.  Redis may refuse to load the AOF the next " +
 		"time it starts.  ftruncate: Input/output error") {
-		t.Errorf("log %q", d.text)
+		t.Errorf("expected message is missing from log %q", d.text)
 	}
 	d.fs.SetCapacity(-1)
 	d.tick(1)
@@ -343,13 +343,13 @@ func TestFailedSyncUnderEverysec(t *testing.T) {
 	d.tick(1)
 	d.log.Settle()
 	if err := d.log.WriteError(); !errors.Is(err, syscall.EIO) || !d.logged("Fail to fsync the AOF file: Input/output error") {
-		t.Errorf("error %v, log %q", err, d.text)
+		t.Errorf("unexpected error %v or log %q", err, d.text)
 	}
 	d.fs.SetHook(nil)
 	d.tick(1)
 	d.log.Settle()
 	if stats := d.log.Stats(); d.log.WriteError() != nil || stats.Synced != 3 {
-		t.Errorf("error %v, %+v", d.log.WriteError(), stats)
+		t.Errorf("unexpected write error %v or stats %+v", d.log.WriteError(), stats)
 	}
 }
 
@@ -373,10 +373,10 @@ func TestErrorsUnderAlwaysAreFatal(t *testing.T) {
 		}
 		<-notified
 		if d.log.Acked() >= end || d.log.Fatal() == nil || !errors.Is(d.log.Fatal(), syscall.EIO) {
-			t.Errorf("%s: acknowledged %d, fatal %v", op, d.log.Acked(), d.log.Fatal())
+			t.Errorf("%s: Acked = %d, Fatal = %v; want unacknowledged data and EIO", op, d.log.Acked(), d.log.Fatal())
 		}
 		if _, err := d.log.BeginRewrite(0); err == nil {
-			t.Errorf("%s: a rewrite begins", op)
+			t.Errorf("%s: BeginRewrite succeeded after a fatal error", op)
 		}
 	}
 }
@@ -388,12 +388,12 @@ func TestNoFsyncOnRewrite(t *testing.T) {
 	d.log.Flush()
 	d.log.Settle()
 	if stats := d.log.Stats(); d.log.Acked() != end || stats.Synced != 0 {
-		t.Errorf("while suspended: acknowledged %d, %+v", d.log.Acked(), stats)
+		t.Errorf("syncing suspended: Acked = %d, stats %+v; want all acknowledged, none synced", d.log.Acked(), stats)
 	}
 	d.log.SetBackground(false)
 	d.log.Settle()
 	if stats := d.log.Stats(); d.log.Acked() != end || stats.Synced != end {
-		t.Errorf("afterwards: acknowledged %d, %+v", d.log.Acked(), stats)
+		t.Errorf("syncing resumed: Acked = %d, stats %+v; want all acknowledged and synced", d.log.Acked(), stats)
 	}
 }
 
@@ -403,12 +403,12 @@ func TestPolicyChange(t *testing.T) {
 	d.tick(5)
 	d.log.Settle()
 	if stats := d.log.Stats(); stats.Synced != 0 {
-		t.Errorf("appendfsync no synced: %+v", stats)
+		t.Errorf("appendfsync no: got stats %+v, want nothing synced", stats)
 	}
 	d.log.Configure(Settings{Fsync: config.FsyncAlways})
 	d.log.Settle()
 	if stats := d.log.Stats(); stats.Synced != 3 {
-		t.Errorf("appendfsync always left something: %+v", stats)
+		t.Errorf("appendfsync always: got stats %+v, want everything synced", stats)
 	}
 }
 
@@ -425,7 +425,7 @@ func TestRewriteSizes(t *testing.T) {
 	d := newTestLog(t, everysec, nil)
 	d.write("0123456789")
 	if stats := d.log.Stats(); stats.CurrentSize != 10 || stats.RewriteBase != 0 {
-		t.Errorf("before: %+v", stats)
+		t.Errorf("unexpected stats before the rewrite: %+v", stats)
 	}
 	r, err := d.log.BeginRewrite(5)
 	if err != nil {
@@ -436,11 +436,11 @@ func TestRewriteSizes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := d.log.BeginRewrite(0); err == nil {
-		t.Error("two rewrites at once")
+		t.Error("second BeginRewrite succeeded, want an error")
 	}
 	d.log.Drain()
 	if stats := d.log.Stats(); stats.CurrentSize != 13 {
-		t.Errorf("while it runs: %+v", stats)
+		t.Errorf("unexpected stats during the rewrite: %+v", stats)
 	}
 	f, _ := d.fs.OpenFile("temp", os.O_WRONLY|os.O_CREATE, 0o644)
 	f.Write([]byte("base"))
@@ -449,14 +449,14 @@ func TestRewriteSizes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if stats := d.log.Stats(); stats.CurrentSize != 7 || stats.RewriteBase != 7 {
-		t.Errorf("after: %+v", stats)
+		t.Errorf("unexpected stats after the rewrite: %+v", stats)
 	}
 	d.wantFile("a.2.base.aof", "base")
 	d.wantFile("a.2.incr.aof", "abc")
 	d.wantFile("a.manifest", "file a.2.base.aof seq 2 type b\nfile a.2.incr.aof seq 2 type i startoffset 5\n")
 	entries, err := d.fs.ReadDir("d")
 	if err != nil || len(entries) != 3 {
-		t.Errorf("files %v, %v", entries, err)
+		t.Errorf("ReadDir = %v, %v; want 3 files", entries, err)
 	}
 }
 
@@ -496,7 +496,7 @@ func TestOpenCleansUp(t *testing.T) {
 	d.wantFile("a.manifest", "file a.2.base.rdb seq 2 type b\nfile a.2.incr.aof seq 2 type i\n")
 	d.wantFile("a.2.incr.aof", "oldnew")
 	if entries, err := d.fs.ReadDir("d"); err != nil || len(entries) != 3 {
-		t.Errorf("files %v, %v", entries, err)
+		t.Errorf("ReadDir = %v, %v; want 3 files", entries, err)
 	}
 	if stats := log.Stats(); stats.CurrentSize != 12 || stats.RewriteBase != 6 {
 		t.Errorf("%+v", stats)
@@ -524,7 +524,7 @@ func TestReadOnlyDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := r.Ready(); !errors.Is(err, syscall.EROFS) {
-		t.Errorf("a rewrite begins: %v", err)
+		t.Errorf("Ready = %v, want EROFS", err)
 	}
 	d.fs.SetReadOnly(false)
 	d.write("one")

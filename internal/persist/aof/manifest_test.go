@@ -144,7 +144,7 @@ func TestManifestRoundTrip(t *testing.T) {
 	m.Base.Name = strings.ReplaceAll(m.Base.Name, "\\", "") // would be rejected as a path
 	got, err := ParseManifest(strings.NewReader(strings.ReplaceAll(text, `\\`, "")))
 	if err != nil || !reflect.DeepEqual(got, m) {
-		t.Errorf("%q came back as %+v, %v", text, got, err)
+		t.Errorf("round trip of %q: got %+v, %v", text, got, err)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestManifestNames(t *testing.T) {
 	m.retire(4)
 	m.Base = nil
 	if base, incr := m.newBase("a", true), m.newIncr("a", 0); base.Seq != 2 || incr.Seq != 4 {
-		t.Errorf("new base %d, new incr %d", base.Seq, incr.Seq)
+		t.Errorf("got base seq %d and incr seq %d, want 2 and 4", base.Seq, incr.Seq)
 	}
 }
 
@@ -183,7 +183,7 @@ func FuzzManifest(f *testing.F) {
 			return // the manifest has only comments
 		}
 		if err != nil && !tooLong(m) || err == nil && !reflect.DeepEqual(again, m) {
-			t.Errorf("%+v came back as %+v, %v", m, again, err)
+			t.Errorf("round trip of %+v: got %+v, %v", m, again, err)
 		}
 	})
 }

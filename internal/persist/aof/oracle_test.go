@@ -132,7 +132,7 @@ func TestReadsRedisFiles(t *testing.T) {
 		}
 		got := newStore()
 		if outcome := set.Load(got.handler(), false); outcome != Loaded {
-			t.Fatalf("%s: outcome %d", when, outcome)
+			t.Fatalf("%s: unexpected load outcome %d", when, outcome)
 		}
 		if want := oracleKeys(s); !maps.Equal(got.keys, want) {
 			t.Errorf("%s: %d keys, redis has %d", when, len(got.keys), len(want))
@@ -228,7 +228,7 @@ func shortDir(t *testing.T) string {
 // the resulting files.
 func TestLoadsAsRedis(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	set := string(command("SET", "k", "v"))
 	const (
@@ -270,7 +270,7 @@ func TestLoadsAsRedis(t *testing.T) {
 				want := inDir(t, files, func(dir string) []string { return loadWithRedis(t, dir, truncated) })
 				got := inDir(t, files, func(dir string) []string { return loadWithPackage(t, dir, truncated) })
 				if got != want {
-					t.Errorf("we log and leave\n%s\nredis\n%s", got, want)
+					t.Errorf("got log and files\n%s\nwant, as from Redis,\n%s", got, want)
 				}
 			})
 		}

@@ -67,7 +67,7 @@ func TestReaderPassesOnErrors(t *testing.T) {
 	broken := errors.New("broken")
 	r := NewReader(io.MultiReader(strings.NewReader("*1\r\n$1\r\na\r\n*1"), iotest.ErrReader(broken)), 100)
 	if commands, err := readAll(r); commands != `["a"]@111` || err != broken {
-		t.Errorf("read %s, %v", commands, err)
+		t.Errorf("got commands %s and error %v, want one command and the read error", commands, err)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestReaderLongCommands(t *testing.T) {
 		}
 	}
 	if _, err := r.Next(); err != io.EOF {
-		t.Errorf("at the end: %v", err)
+		t.Errorf("Next at the end = %v, want io.EOF", err)
 	}
 }
 
@@ -102,10 +102,10 @@ func TestReaderMemory(t *testing.T) {
 	in := "*2000000000\r\n$1000000000000\r\n" + strings.Repeat("x", 1<<20)
 	r := NewReader(strings.NewReader(in), 0)
 	if _, err := r.Next(); err != ErrTruncated {
-		t.Errorf("error %v", err)
+		t.Errorf("unexpected error %v", err)
 	}
 	if len(r.buf) > 4*len(in) {
-		t.Errorf("%d bytes of memory for a file of %d", len(r.buf), len(in))
+		t.Errorf("buffer has %d bytes for an input of %d, want at most 4 times as many", len(r.buf), len(in))
 	}
 }
 
@@ -120,7 +120,7 @@ func FuzzReader(f *testing.F) {
 			t.Fatalf("whole: %s, %v; in pieces: %s, %v", commands, err, pieces, pieceErr)
 		}
 		if err != io.EOF && err != ErrTruncated && err != ErrFormat {
-			t.Fatalf("error %v", err)
+			t.Fatalf("unexpected error %v", err)
 		}
 		// The input up to the last complete command is a valid file.
 		valid := whole.Offset()

@@ -166,6 +166,6 @@ func TestWriterAllocatesNothing(t *testing.T) {
 	}
 	write()
 	if n := testing.AllocsPerRun(10, write); n > 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }

@@ -124,7 +124,7 @@ func (c *collector) Listpack(pack []byte) error {
 			c.add(fmt.Sprintf("%s=%v", texts[i], f))
 			i++
 		default:
-			return fmt.Errorf("a listpack for a %s", c.kind)
+			return fmt.Errorf("unexpected listpack for a %s", c.kind)
 		}
 	}
 	return nil

@@ -180,7 +180,7 @@ func TestEncodings(t *testing.T) {
 				t.Errorf("got  %s\nwant %q", got, c.want)
 			}
 			if len(keys) != 2 {
-				t.Errorf("%d keys", len(keys))
+				t.Errorf("unexpected number of keys: %d", len(keys))
 			}
 		})
 	}
@@ -249,7 +249,7 @@ func TestTemplates(t *testing.T) {
 			f.len(6).text("1")
 		}
 		if _, _, err := readAll(bytes.NewReader(f.end()), ReadOptions{}, true); !errors.Is(err, ReasonTemplate) {
-			t.Errorf("type %d with a template that is not there: %v", typ, err)
+			t.Errorf("type %d with an undefined template: got %v, want ReasonTemplate", typ, err)
 		}
 	}
 }
@@ -259,14 +259,14 @@ func TestKeyMeta(t *testing.T) {
 	f := newFile("REDIS0017").raw(opNoEvict).raw(opKeyMeta).len(1).raw(1, 2, 3, 4).len(moduleUint).len(7).len(moduleEOF)
 	f.key(0, "a").text("1").key(0, "b").text("2")
 	if keys, _ := readEveryWay(t, f.end()); len(keys) != 2 {
-		t.Errorf("%d keys", len(keys))
+		t.Errorf("unexpected number of keys: %d", len(keys))
 	}
 }
 
 func TestValkeySlotImport(t *testing.T) {
 	f := newFile("VALKEY080").raw(opSlotImport).text(strings.Repeat("n", 40)).len(2).len(0).len(5).len(7).len(9).key(0, "a").text("1")
 	if keys, _ := readEveryWay(t, f.end()); len(keys) != 1 {
-		t.Errorf("%d keys", len(keys))
+		t.Errorf("unexpected number of keys: %d", len(keys))
 	}
 }
 
@@ -322,23 +322,23 @@ func TestCompressed(t *testing.T) {
 	}
 	for name, file := range map[string][]byte{"lz4": packed.Bytes(), "zstd": zipped.Bytes()} {
 		if keys, err := skipAll(file); keys != 1000 || err != nil {
-			t.Errorf("%s: %d keys, %v", name, keys, err)
+			t.Errorf("%s: got %d keys, %v; want 1000, nil", name, keys, err)
 		}
 		if _, err := skipAll(file[:len(file)/2]); err == nil {
-			t.Errorf("%s: half a file was read", name)
+			t.Errorf("%s: reading a truncated file succeeded", name)
 		}
 		damaged := bytes.Clone(file)
 		damaged[len(file)/2] ^= 1
 		if _, err := skipAll(damaged); err == nil {
-			t.Errorf("%s: a damaged file was read", name)
+			t.Errorf("%s: reading a corrupt file succeeded", name)
 		}
 	}
 	greedy := []byte(envelopeZstd + "\x28\xb5\x2f\xfd\x00\x98\x4b\x00\x00R") // requests a 512 MB window
 	if _, err := skipAll(greedy); !errors.Is(err, zstd.ErrWindowSizeExceeded) {
-		t.Errorf("a large window: %v", err)
+		t.Errorf("oversized zstd window: got %v, want ErrWindowSizeExceeded", err)
 	}
 	if _, err := skipAll([]byte("VCS\x01\x03\x00\x01..")); !errors.Is(err, ReasonCompression) {
-		t.Errorf("unknown method: %v", err)
+		t.Errorf("unknown compression method: got %v, want ReasonCompression", err)
 	}
 }
 
@@ -466,7 +466,7 @@ func TestCorruptValues(t *testing.T) {
 				_, _, err := readAll(bytes.NewReader(f.b), ReadOptions{Deep: deep, MaxBuffered: hold}, true)
 				if c.deep && !deep {
 					if errors.Is(err, c.reason) {
-						t.Errorf("case %d: found without walking: %v", i, err)
+						t.Errorf("case %d: got %v without deep validation", i, err)
 					}
 					continue
 				}
@@ -497,7 +497,7 @@ func TestEmptyValues(t *testing.T) {
 	}
 	keys, others := readEveryWay(t, f.key(0, "a").text("b").end())
 	if len(keys) != 1 || strings.Count(fmt.Sprint(others), "empty empty") != 12 {
-		t.Errorf("%d keys; %q", len(keys), others)
+		t.Errorf("got %d keys and other records %q, want 1 key and 12 empty keys", len(keys), others)
 	}
 }
 
@@ -562,7 +562,7 @@ func TestHeaders(t *testing.T) {
 	} {
 		_, err := NewReader(bytes.NewReader(newFile(head).end()), ReadOptions{AnyVersion: true}).Next()
 		if (err == nil) != ok {
-			t.Errorf("%s as any version: %v", head, err)
+			t.Errorf("%s with AnyVersion: unexpected result %v", head, err)
 		}
 	}
 }
@@ -579,6 +579,6 @@ func TestRest(t *testing.T) {
 	}
 	rest, err := io.ReadAll(r.Rest())
 	if err != nil || string(rest) != "*1\r\n$4\r\nPING\r\n" {
-		t.Errorf("%q, %v", rest, err)
+		t.Errorf("Rest = %q, %v; want the PING command", rest, err)
 	}
 }

@@ -36,7 +36,7 @@ func TestFragment(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(atOnce.Bytes(), completed.Bytes()) {
-			t.Errorf("%+v: %d bytes at once, %d by way of drafts, and not the same", o, atOnce.Len(), completed.Len())
+			t.Errorf("%+v: direct output (%d bytes) differs from output via fragments (%d bytes)", o, atOnce.Len(), completed.Len())
 		}
 	}
 }

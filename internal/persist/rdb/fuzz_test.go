@@ -22,7 +22,7 @@ func FuzzReader(f *testing.F) {
 		streamed, _, errStreamed := readAll(bytes.NewReader(file), ReadOptions{Deep: true, MaxBuffered: -1}, false)
 		cut, _, errCut := readAll(bytes.NewReader(file), ReadOptions{Deep: true}, true)
 		if (errStreamed == nil) != (errCut == nil) {
-			t.Fatalf("streamed: %v, cut: %v", errStreamed, errCut)
+			t.Fatalf("errors differ: streamed %v, buffered %v", errStreamed, errCut)
 		}
 		if errStreamed != nil {
 			checkError(t, file, errStreamed)
@@ -31,11 +31,11 @@ func FuzzReader(f *testing.F) {
 		}
 		for name, k := range streamed {
 			if a, b := k.value, cut[name].value; len(a) != len(b) {
-				t.Fatalf("%s: streamed %q, cut %q", name, a, b)
+				t.Fatalf("%s: values differ: streamed %q, buffered %q", name, a, b)
 			}
 		}
 		if _, err := skipAll(file); err != nil {
-			t.Fatalf("read but not skipped: %v", err)
+			t.Fatalf("file can be decoded, but skipping failed: %v", err)
 		}
 	})
 }
@@ -62,7 +62,7 @@ func checkError(t *testing.T, file []byte, err error) {
 	var e *Error
 	if !errors.As(err, &e) {
 		if err.Error() != "odd" { // an error from the collector itself
-			t.Fatalf("not an *Error: %v", err)
+			t.Fatalf("got %v, want an *Error", err)
 		}
 		return
 	}
@@ -115,11 +115,11 @@ func TestOversizedLengths(t *testing.T) {
 			_, _, err := readAll(bytes.NewReader(file), ReadOptions{MaxBuffered: hold, Deep: true}, true)
 			runtime.ReadMemStats(&after)
 			if err == nil {
-				t.Errorf("type %d %x, hold %d: no error", c.typ, c.claim, hold)
+				t.Errorf("type %d %x, MaxBuffered %d: got no error", c.typ, c.claim, hold)
 			}
 			allocated := after.TotalAlloc - before.TotalAlloc
 			if allocated > 4*windowSize {
-				t.Errorf("type %d %x, hold %d: %d bytes allocated", c.typ, c.claim, hold, allocated)
+				t.Errorf("type %d %x, MaxBuffered %d: allocated %d bytes, want at most 4 windows", c.typ, c.claim, hold, allocated)
 			}
 		}
 	}

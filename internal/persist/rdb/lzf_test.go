@@ -23,17 +23,17 @@ func FuzzLZF(f *testing.F) {
 			return
 		}
 		if len(out) > len("before")+len(plain)-compressMinSaving {
-			t.Fatalf("%d bytes became %d", len(plain), len(out)-len("before"))
+			t.Fatalf("compressed %d bytes to %d, want a larger saving", len(plain), len(out)-len("before"))
 		}
 		if len(plain) > (len(out)-len("before"))*lzfRatioMax {
-			t.Fatalf("%d bytes became %d, which is more than the format can express", len(plain), len(out)-len("before"))
+			t.Fatalf("compressed %d bytes to %d, which exceeds the maximum LZF ratio", len(plain), len(out)-len("before"))
 		}
 		back, ok := decompress(make([]byte, len(plain)), out[len("before"):])
 		if !ok || !bytes.Equal(back, plain) {
-			t.Fatalf("%q comes back as %q", plain, back)
+			t.Fatalf("round trip of %q: got %q", plain, back)
 		}
 		if _, ok := decompress(make([]byte, len(plain)+1), out[len("before"):]); ok {
-			t.Fatal("decompresses to more than it was")
+			t.Fatal("decompress succeeded with an oversized output buffer")
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestLZFManyStrings(t *testing.T) {
 func TestDecompressRefuses(t *testing.T) {
 	for _, packed := range []string{"\x00", "\x05abc", "\x20", "\xe0", "\xe0\x01", "\x00a\x20\x05", "\x00a\xe0\xff\x00", "\x03abcdef"} {
 		if out, ok := decompress(make([]byte, 4), []byte(packed)); ok {
-			t.Errorf("%q decompresses to %q", packed, out)
+			t.Errorf("decompress(%q) = %q, want failure", packed, out)
 		}
 	}
 }

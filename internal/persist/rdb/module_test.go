@@ -27,11 +27,11 @@ func TestModuleUints(t *testing.T) {
 		m := &Module{d: &Decoder{src: source{in: in, keepFrom: -1}}}
 		got := make([]uint64, len(want))
 		if err := m.Uints(got); err != nil || !slices.Equal(got, want) {
-			t.Errorf("read %v, %v", got, err)
+			t.Errorf("Uints: unexpected result %v, %v", got, err)
 		}
 		for range 2 {
 			if n, err := m.Uint(); err == nil {
-				t.Errorf("read %d behind the end", n)
+				t.Errorf("Uint past the end = %d, want an error", n)
 			}
 		}
 	}

@@ -93,7 +93,7 @@ func queryValue(t *testing.T, s *oracletest.Server, name string) []string {
 			return fmt.Sprintf("%s=%v", a, f)
 		})
 	default:
-		t.Fatalf("%s is a %s", name, kind)
+		t.Fatalf("%s has unexpected kind %s", name, kind)
 	}
 	return parts
 }
@@ -121,7 +121,7 @@ func saved(t *testing.T, s *oracletest.Server) []byte {
 // TestReadsOracle reads files of the real servers, written with and without compression and checksum.
 func TestReadsOracle(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	for _, server := range []string{oracletest.Redis7, oracletest.Redis8, oracletest.Valkey9} {
 		t.Run(server, func(t *testing.T) { readsOracle(t, oracletest.StartReal(t, server, "--list-max-listpack-size", "128")) })
@@ -154,10 +154,10 @@ func readsOracle(t *testing.T, s *oracletest.Server) {
 			}
 		}
 		if got := keys["5/other"].value; fmt.Sprint(got) != "[db]" {
-			t.Errorf("other is %q", got)
+			t.Errorf("key other = %q, want [db]", got)
 		}
 		if !strings.Contains(fmt.Sprint(others), "#!lua name=lib") || !strings.Contains(fmt.Sprint(others), "-ver ") {
-			t.Errorf("records %q", others)
+			t.Errorf("got records %q, want a library and a version field", others)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func checkStream(t *testing.T, s *oracletest.Server, name string, got []string) 
 				return info[i+1]
 			}
 		}
-		t.Fatalf("no %s", name)
+		t.Fatalf("%s is missing", name)
 		return oracletest.Reply{}
 	}
 	id := func(text string) string { return "{Ms:" + strings.Replace(text, "-", " Seq:", 1) + "}" }
@@ -317,7 +317,7 @@ func TestOracleReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if int64(out.Len()) != w.Size() {
-			t.Errorf("Size %d, but %d bytes", w.Size(), out.Len())
+			t.Errorf("Size = %d, want %d", w.Size(), out.Len())
 		}
 		if err := os.WriteFile(filepath.Join(dir, "dump.rdb"), out.Bytes(), 0o600); err != nil {
 			t.Fatal(err)
@@ -401,25 +401,25 @@ func TestVerifyPayload(t *testing.T) {
 	w.String([]byte("hello"))
 	good := AppendFooter(w.Take(), 5, Version)[5:]
 	if value, version, err := VerifyPayload(good, false); err != nil || version != Version || string(value) != "\x00\x05hello" {
-		t.Fatalf("%q %d %v", value, version, err)
+		t.Fatalf("VerifyPayload: unexpected result %q, %d, %v", value, version, err)
 	}
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 1
 		if _, _, err := VerifyPayload(bad, false); err != ErrPayload {
-			t.Errorf("byte %d changed: %v", i, err)
+			t.Errorf("byte %d changed: got %v, want ErrPayload", i, err)
 		}
 		if _, _, err := VerifyPayload(bad, true); err != nil && i != len(good)-10 && i != len(good)-9 {
-			t.Errorf("byte %d changed, not to be noticed: %v", i, err)
+			t.Errorf("byte %d changed, checksum disabled: got %v, want nil", i, err)
 		}
 		if _, _, err := VerifyPayload(good[:i], false); err != ErrPayload {
-			t.Errorf("cut at %d: %v", i, err)
+			t.Errorf("truncated at %d: got %v, want ErrPayload", i, err)
 		}
 	}
 	if _, _, err := VerifyPayload(AppendFooter([]byte("\x00\x05hello"), 0, 79), false); err != ErrPayload {
-		t.Errorf("of a version that is not known: %v", err)
+		t.Errorf("unknown version: got %v, want ErrPayload", err)
 	}
 	if _, _, err := VerifyPayload(make([]byte, 12), false); err != nil {
-		t.Errorf("nothing but zeros, which Redis takes for an empty string: %v", err)
+		t.Errorf("all-zero payload: got %v, want nil as in Redis", err)
 	}
 }

@@ -19,11 +19,11 @@ func TestFunctionPayload(t *testing.T) {
 		}
 		for n := range min(len(value), 100) {
 			if _, err := ReadFunctions(value[:n]); n != 0 && n != len(codes[0])+2 && !errors.Is(err, ErrBadFunction) {
-				t.Errorf("the first %d bytes: %v", n, err)
+				t.Errorf("truncated at %d: got %v, want ErrBadFunction", n, err)
 			}
 		}
 	}
 	if _, err := ReadFunctions([]byte{0, 1, 'x'}); !errors.Is(err, ErrNoFunction) {
-		t.Errorf("a string: %v", err)
+		t.Errorf("string payload: got %v, want ErrNoFunction", err)
 	}
 }

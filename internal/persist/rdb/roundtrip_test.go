@@ -127,7 +127,7 @@ func TestRoundTrip(t *testing.T) {
 			want["9/"+name] = drawKey(t, w, name)
 		}
 		if err := w.End(); err != nil || w.Size() != int64(out.Len()) {
-			t.Fatalf("%d of %d bytes, %v", w.Size(), out.Len(), err)
+			t.Fatalf("Size = %d, output has %d bytes, End = %v", w.Size(), out.Len(), err)
 		}
 		o := ReadOptions{Deep: rapid.Bool().Draw(t, "deep"), MaxBuffered: rapid.SampledFrom([]int{-1, 0, 10, 1000}).Draw(t, "hold")}
 		keys, _, err := readAll(&trickle{b: out.Bytes()}, o, rapid.Bool().Draw(t, "batch"))
@@ -146,7 +146,7 @@ func TestRoundTrip(t *testing.T) {
 			bad := bytes.Clone(out.Bytes())
 			bad[rapid.IntRange(headerSize, n-1).Draw(t, "at")] ^= 1 << rapid.IntRange(0, 7).Draw(t, "bit")
 			if _, _, err := readAll(bytes.NewReader(bad), ReadOptions{Deep: true}, true); err == nil {
-				t.Fatal("a changed bit was not found")
+				t.Fatal("a flipped bit was not detected")
 			}
 		}
 	})
@@ -177,7 +177,7 @@ func TestWriterKeepsItsFirstError(t *testing.T) {
 			w.Blob(make([]byte, flushSize-10))
 		}
 		if err := w.End(); !errors.Is(err, errFull) || !errors.Is(w.Err(), errFull) || !errors.Is(w.Flush(), errFull) {
-			t.Errorf("%v, %v", err, w.Err())
+			t.Errorf("unexpected result: %v, %v", err, w.Err())
 		}
 	}
 }

@@ -94,7 +94,7 @@ func TestBigValuesWhileOthersChange(t *testing.T) {
 		walk := space.BeginSnapshot(p)
 		walker.OpenAndLeave()
 		if !walk.Walk(walker) {
-			t.Fatal("cut short")
+			t.Fatal("the snapshot ended early")
 		}
 		walk.End(walker)
 		if err := p.End(p.write); err != nil {

@@ -67,7 +67,7 @@ func TestCommandSaver(t *testing.T) {
 	probabilistic.MakeCountMin(types.Object(a, e), 1, 1)
 	s := NewCommandSaver(space, w, cfg, nil, nil)
 	if s.Total() != 6 {
-		t.Errorf("Total %d", s.Total())
+		t.Errorf("Total = %d, want 6", s.Total())
 	}
 	var got strings.Builder
 	if err := s.All(w, func(b []byte) error { got.Write(b); return nil }, func() {}); err != nil {
@@ -98,6 +98,6 @@ func TestCommandSaver(t *testing.T) {
 		t.Errorf("script %q, want %q", got.String(), want)
 	}
 	if s.Written() != 6 {
-		t.Errorf("Written %d", s.Written())
+		t.Errorf("Written = %d, want 6", s.Written())
 	}
 }

@@ -69,7 +69,7 @@ func TestLoadSkipsEmpty(t *testing.T) {
 			}
 		}})
 		if err != nil || done.Keys != 5 || done.Empty != 5 || named.Load() != 5 {
-			t.Errorf("%+v, %v, %d named", done, err, named.Load())
+			t.Errorf("Load = %+v, %v with %d empty keys reported; want 5 keys and 5 empty keys", done, err, named.Load())
 		}
 	})
 }
@@ -96,7 +96,7 @@ func TestLoadMergesOrRefusesExistingKeys(t *testing.T) {
 		}
 		if _, err := load(space, file, LoadOptions{Cfg: cfg, Workers: list}); err == nil ||
 			!strings.HasPrefix(err.Error(), "RDB has duplicated key '") {
-			t.Errorf("loaded twice: %v", err)
+			t.Errorf("second Load = %v, want a duplicate key error", err)
 		}
 	})
 }
@@ -116,7 +116,7 @@ func TestLoadSkipsDuplicateKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(skipped) != 1 || skipped[0].Key != "twice" || !errors.Is(skipped[0], ErrDuplicateKey) {
-			t.Errorf("skipped %v", skipped)
+			t.Errorf("skipped keys = %v, want only the duplicate", skipped)
 		}
 		want := data{"0/twice": first, "0/other": w.data["0/other"]}
 		if got, _ := contents(t, save(t, space, list[0], cfg)); difference(got, want) != "" {
@@ -177,11 +177,11 @@ func TestLoadRunsCommands(t *testing.T) {
 		data := []byte(file.String())
 		_, err := load(space, data, LoadOptions{Cfg: cfg, Workers: list, Command: run})
 		if err != nil || !slices.Equal(sizes, []int{300, 600, 900}) {
-			t.Errorf("%v, %v", sizes, err)
+			t.Errorf("unexpected result: %v, %v", sizes, err)
 		}
 		space, list = newSpace(t, cfg, 4, workers)
 		if _, err := load(space, data, LoadOptions{Cfg: cfg, Workers: list}); !errors.Is(err, ErrUnsupported) {
-			t.Errorf("nobody runs commands: %v", err)
+			t.Errorf("Load without a Command callback = %v, want ErrUnsupported", err)
 		}
 	})
 }
@@ -245,12 +245,12 @@ func TestLoadDamaged(t *testing.T) {
 		space, list := newSpace(t, cfg, 4, workers)
 		for cut := 0; cut < len(file); cut += 1 + cut/50 {
 			if _, err := load(space, file[:cut], LoadOptions{Cfg: cfg, Workers: list, Merge: true}); err == nil {
-				t.Errorf("%d of %d bytes were loaded", cut, len(file))
+				t.Errorf("Load succeeded with only %d of %d bytes", cut, len(file))
 			}
 			bad := bytes.Clone(file)
 			bad[cut] ^= 0x55
 			if _, err := load(space, bad, LoadOptions{Cfg: cfg, Workers: list, Merge: true}); err == nil {
-				t.Errorf("byte %d is wrong and nobody noticed", cut)
+				t.Errorf("corruption of byte %d was not detected", cut)
 			}
 		}
 	})
@@ -271,7 +271,7 @@ func TestLoadReportsProgressAndAux(t *testing.T) {
 		_, err := load(space, file, LoadOptions{Cfg: cfg, Workers: list,
 			Progress: func(at int64) { seen = append(seen, at) }, Aux: func(name, value string) { aux[name] = value }})
 		if err != nil || !slices.IsSorted(seen) || len(seen) < 10 || seen[len(seen)-1] != int64(len(file)) {
-			t.Errorf("%v, %v of %d bytes", err, seen, len(file))
+			t.Errorf("Load = %v with unexpected progress reports %v for %d bytes", err, seen, len(file))
 		}
 		if aux["redis-ver"] != "7.0.15" || aux["redis-bits"] != "64" {
 			t.Errorf("%v", aux)
@@ -302,7 +302,7 @@ func TestReadingLargeValuesDoesNotBlockWorkers(t *testing.T) {
 		space, list := newSpace(t, cfg, 4, workers)
 		done, err := Load(space, &gateCloser{bytes.NewReader(w.file(t)), space.NewWorker()}, LoadOptions{Cfg: cfg, Workers: list})
 		if err != nil || done.Keys != 3 {
-			t.Errorf("%+v, %v", done, err)
+			t.Errorf("Load = %+v, %v; want 3 keys", done, err)
 		}
 	})
 }

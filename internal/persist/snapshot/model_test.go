@@ -215,7 +215,7 @@ func load(s *keyspace.Space, file []byte, o LoadOptions) (Loaded, error) {
 	}
 	done, err := Load(s, bytes.NewReader(file), o)
 	if err == nil && done.Size != int64(len(file)) {
-		err = fmt.Errorf("%d bytes are left", int64(len(file))-done.Size)
+		err = fmt.Errorf("%d bytes were not consumed", int64(len(file))-done.Size)
 	}
 	return done, err
 }
@@ -234,7 +234,7 @@ func save(t testing.TB, s *keyspace.Space, w *keyspace.Worker, cfg *config.Confi
 		t.Fatal(err)
 	}
 	if saver.Written() != saver.Total() {
-		t.Errorf("%d keys written, %d in all", saver.Written(), saver.Total())
+		t.Errorf("Written = %d, want %d", saver.Written(), saver.Total())
 	}
 	return file
 }

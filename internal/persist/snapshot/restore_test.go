@@ -149,7 +149,7 @@ func tryRestore(t *testing.T, w *keyspace.Worker, cfg *config.Config, value []by
 	before := a.Used()
 	defer func() {
 		if a.Used() != before {
-			t.Errorf("%d bytes of the arena are lost", a.Used()-before)
+			t.Errorf("leaked %d bytes of the arena", a.Used()-before)
 		}
 		if err := a.Check(); err != nil {
 			t.Error(err)
@@ -160,13 +160,13 @@ func tryRestore(t *testing.T, w *keyspace.Worker, cfg *config.Config, value []by
 		r, err := Restore(a, cfg, value, version, 0, nil)
 		if err != nil {
 			if dump != nil {
-				t.Fatalf("what DUMP says is refused: %v", err)
+				t.Fatalf("restoring a DUMP payload failed: %v", err)
 			}
 			return false
 		}
 		again := Dump(a, r.Add(w, db, k), rdb.WriteOptions{})
 		if dump != nil && len(again) != len(dump) {
-			t.Errorf("%q is dumped as %q", dump, again)
+			t.Errorf("round trip of payload %q: got %q", dump, again)
 		}
 		db.Delete(w, k, false)
 		dump, version = again, rdb.Version
@@ -189,11 +189,11 @@ func TestRestore(t *testing.T) {
 			cfg.HashMaxListpackEntries, cfg.ZsetMaxListpackEntries, cfg.SetMaxIntsetEntries = entries, entries, entries
 			_, list := newSpace(t, cfg, 1, 1)
 			if !tryRestore(t, list[0], cfg, value, rdb.Version) {
-				t.Errorf("payload %d is refused", i)
+				t.Errorf("restoring payload %d failed", i)
 			}
 			for cut := 0; cut < len(value); cut += 1 + cut/20 {
 				if tryRestore(t, list[0], cfg, value[:cut], rdb.Version) {
-					t.Errorf("%d bytes of payload %d are restored", cut, i)
+					t.Errorf("restoring only %d bytes of payload %d succeeded", cut, i)
 				}
 			}
 		}
@@ -210,7 +210,7 @@ func TestRestoreLongBitmap(t *testing.T) {
 	for longest, want := range map[int]bool{0: true, 1 << 20: true, 1<<20 - 1: false} {
 		r, err := Restore(a, config.Defaults(), []byte(value), 16, longest, nil)
 		if (err == nil) != want {
-			t.Errorf("up to %d bytes: %v", longest, err)
+			t.Errorf("limit of %d bytes: unexpected result %v", longest, err)
 		}
 		if err == nil {
 			r.Drop()

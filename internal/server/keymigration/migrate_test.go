@@ -68,10 +68,10 @@ func TestMigrateCachesConnection(t *testing.T) {
 	done := func() {
 		t.Helper()
 		if v := c.Receive(); v.Str != "OK" {
-			t.Errorf("MIGRATE: %s", v)
+			t.Errorf("MIGRATE = %s, want OK", v)
 		}
 		if n := c.InfoField("migrate_cached_sockets"); n != "1" {
-			t.Errorf("%s sockets are kept", n)
+			t.Errorf("migrate_cached_sockets = %s, want 1", n)
 		}
 	}
 	send(0)
@@ -99,7 +99,7 @@ func TestMigrateInClusterMode(t *testing.T) {
 	target.accept()
 	target.want("SELECT 0", "RESTORE-ASKING k")
 	if v := c.Receive(); v.Str != "OK" {
-		t.Errorf("MIGRATE: %s", v)
+		t.Errorf("MIGRATE = %s, want OK", v)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestMigrateDoesNotBlockOtherLoops(t *testing.T) {
 	}
 	target.want("SELECT 0", "RESTORE k")
 	if v := c.Receive(); v.Str != "OK" {
-		t.Errorf("MIGRATE: %s", v)
+		t.Errorf("MIGRATE = %s, want OK", v)
 	}
 }
 

@@ -82,7 +82,7 @@ func TestPSYNC(t *testing.T) {
 	c.Want("config set rdb-key-save-delay 1000", "OK")
 	f, reply := psync(ts, "?", -1)
 	if len(reply) != 3 || reply[0] != "FULLRESYNC" {
-		t.Fatalf("PSYNC ? -1: %q", reply)
+		t.Fatalf("PSYNC ? -1 = %q, want FULLRESYNC", reply)
 	}
 	c.Want("set key:1 during", "OK")
 	file := f.snapshot()
@@ -92,7 +92,7 @@ func TestPSYNC(t *testing.T) {
 		}
 	})
 	if got := copied.Dial().Digest(); got != before {
-		t.Errorf("the snapshot has data %s, and %s was there when it began", got, before)
+		t.Errorf("snapshot digest = %s, want %s", got, before)
 	}
 	f.wantStream("*[$SELECT $0 ]", "*[$set $key:1 $during ]")
 	id := reply[1]
@@ -101,7 +101,7 @@ func TestPSYNC(t *testing.T) {
 	c.Want("set missed 1", "OK")
 	f, reply = psync(ts, id, had+1)
 	if fmt.Sprint(reply) != fmt.Sprint([]string{"CONTINUE", id}) {
-		t.Fatalf("after the cut: %q", reply)
+		t.Fatalf("PSYNC after reconnecting = %q, want CONTINUE", reply)
 	}
 	c.Want("set later 1", "OK")
 	f.wantStream("*[$set $missed $1 ]", "*[$set $later $1 ]")
@@ -115,7 +115,7 @@ func TestPSYNC(t *testing.T) {
 	}{{strings.Repeat("0", 40), had + 1}, {id, had + 1000}, {id, 0}} {
 		_, reply = psync(ts, ask.id, ask.from)
 		if reply[0] != "FULLRESYNC" {
-			t.Errorf("PSYNC %s %d: %q", ask.id, ask.from, reply)
+			t.Errorf("PSYNC %s %d = %q, want FULLRESYNC", ask.id, ask.from, reply)
 		}
 	}
 	for field, want := range map[string]string{"sync_full": "5", "sync_partial_ok": "1", "sync_partial_err": "3"} {
@@ -144,11 +144,11 @@ func TestWAIT(t *testing.T) {
 		return strings.Contains(admin.InfoField("slave0"), fmt.Sprintf("offset=%d,", length-1))
 	})
 	if admin.InfoField("blocked_clients") != "1" {
-		t.Error("WAIT ends although the replica lacks the last byte")
+		t.Error("WAIT returned before the replica acknowledged the last byte")
 	}
 	f.Send("REPLCONF", "ACK", strconv.Itoa(length))
 	if v := c.Receive(); v.Int != 1 {
-		t.Errorf("WAIT: %s", v)
+		t.Errorf("WAIT = %s, want 1", v)
 	}
 	c.Want("wait 1 0", "1")
 }
@@ -163,12 +163,12 @@ func TestSlowReplicaIsDropped(t *testing.T) {
 	for i := 0; c.InfoField("connected_slaves") == "1"; i++ {
 		c.Do("SET", "k", value)
 		if i == 1000 {
-			t.Fatal("it is 100 MB behind and still there")
+			t.Fatal("the replica lags by 100 MB but was not disconnected")
 		}
 	}
 	log, err := os.ReadFile(ts.LogFile)
 	if err != nil || !strings.Contains(string(log), "scheduled to be closed ASAP for overcoming of output buffer limits") {
-		t.Errorf("%v; the log is\n%s", err, log)
+		t.Errorf("output buffer limit message is missing (read error %v); log:\n%s", err, log)
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 // TestResetDelayedSyncs blocks a sync until writing proceeds without it. INFO counts that event until CONFIG RESETSTAT.
 func TestResetDelayedSyncs(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	disk := faulty.New(1)
 	c := servertest.StartWithAOF(t, disk).Dial()
@@ -40,7 +40,7 @@ func TestResetDelayedSyncs(t *testing.T) {
 	})
 	c.Want("config resetstat", "OK")
 	if n := c.InfoField("aof_delayed_fsync"); n != "0" {
-		t.Errorf("aof_delayed_fsync:%s after CONFIG RESETSTAT", n)
+		t.Errorf("aof_delayed_fsync = %s after CONFIG RESETSTAT, want 0", n)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestAOFIncludesBlockedClients(t *testing.T) {
 	c.AwaitField("blocked_clients", "1")
 	c.Want("rpush from 1 2", "2")
 	if got := blocked.Receive().Str; got != "1" {
-		t.Fatalf("moved %q", got)
+		t.Fatalf("blocked client got %q, want 1", got)
 	}
 	want := c.Digest()
 	if got := afterRestart(t, disk, ts); got != want {
@@ -172,13 +172,13 @@ func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 		before := synced.Load()
 		c.Line("incr n")
 		if synced.Load() == before {
-			t.Fatal("a reply without a sync")
+			t.Fatal("got a reply before the write was synced")
 		}
 	}
 	before := synced.Load()
 	c.Want("get n", "100")
 	if synced.Load() != before {
-		t.Error("a read was synced")
+		t.Error("a read command caused an fsync")
 	}
 	ts.Stop()
 	disk.Restart() // all acknowledged writes must survive the machine crash
@@ -319,7 +319,7 @@ func TestShutdownDuringInitialRewrite(t *testing.T) {
 		}
 	}
 	if _, err := disk.Stat("/appendonlydir/appendonly.aof.manifest"); err != nil {
-		t.Errorf("there is no log: %v", err)
+		t.Errorf("the AOF manifest is missing: %v", err)
 	}
 }
 
@@ -373,7 +373,7 @@ func TestAutomaticRewrite(t *testing.T) {
 // so survives a process kill.
 func TestLargeChangeIsWrittenBeforeItsReply(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	disk := faulty.New(1)
 	c := servertest.StartWithAOF(t, disk).Dial()
@@ -399,7 +399,7 @@ func TestLargeChangeIsWrittenBeforeItsReply(t *testing.T) {
 			t.Fatal(v.Str)
 		}
 		if n := written() - before; n < size {
-			t.Fatalf("%d: %d bytes were written before the reply", i, n)
+			t.Fatalf("round %d: only %d bytes were written before the reply", i, n)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestBackupState(t *testing.T) {
 			t.Errorf("%s allows%s, want%s", name, got, want)
 		}
 		if s.expired(110, 0) || s.expired(109, 10) || s.expired(110, 10) != (name == "sealed") {
-			t.Errorf("%s ends at the wrong time", name)
+			t.Errorf("state %s: wrong result from expired", name)
 		}
 	}
 }

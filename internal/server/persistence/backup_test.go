@@ -80,7 +80,7 @@ func TestBackup(t *testing.T) {
 				c.Want("backup start", "OK")
 				awaitBackup(c, "incrementing")
 				if n := len(c.Line("backup list").Elems); n != 1 || c.InfoField("backup_in_progress") != "1" {
-					t.Errorf("%d files before SEAL", n)
+					t.Errorf("got %d files before SEAL, want 1 and a backup in progress", n)
 				}
 				for line := range strings.SplitSeq(between, "|") {
 					if line != "" {
@@ -99,7 +99,7 @@ func TestBackup(t *testing.T) {
 				c.Want("backup start", "-ERR A sealed backup exists, CLEANUP it first")
 				c.Want("backup cleanup", "OK")
 				if left, err := disk.ReadDir("/backupdir"); err != nil || len(left) != 0 {
-					t.Errorf("left after CLEANUP: %v, %v", left, err)
+					t.Errorf("backup directory after CLEANUP: got %v, %v; want no files", left, err)
 				}
 			})
 		}
@@ -140,7 +140,7 @@ func TestBackupAborted(t *testing.T) {
 					t.Fatalf("%s: %v", end, done)
 				}
 				if backupField(c, "state") != "failed" || backupField(c, "error") != reason {
-					t.Errorf("state %s, error %s", backupField(c, "state"), backupField(c, "error"))
+					t.Errorf("got state %s and error %s, want state failed with the expected reason", backupField(c, "state"), backupField(c, "error"))
 				}
 				c.Await("the end of its files", func() bool { return backupEmpty(disk) })
 				c.Want("backup seal", "-ERR No backup ready to seal (must be in the incrementing state)")
@@ -178,7 +178,7 @@ func TestBackupOnFailingDisk(t *testing.T) {
 	c.Want("set a 1", "OK")
 	awaitBackup(c, "failed")
 	if reason := backupField(c, "error"); reason != "No space left on device" {
-		t.Errorf("error %q", reason)
+		t.Errorf("backup error = %q, want a full disk", reason)
 	}
 	c.Want("set a 2", "OK")
 	c.Await("the end of its files", func() bool { return backupEmpty(disk) })
@@ -191,7 +191,7 @@ func TestBackupOnFailingDisk(t *testing.T) {
 	full.Store(true)
 	c.Want("set a 3", "OK")
 	if v := c.Line("backup seal"); !v.IsError() || backupField(c, "state") != "failed" {
-		t.Errorf("SEAL: %v, state %s", v, backupField(c, "state"))
+		t.Errorf("SEAL = %v in state %s, want an error and state failed", v, backupField(c, "state"))
 	}
 }
 
@@ -221,7 +221,7 @@ func TestBackupOnSlowDisk(t *testing.T) {
 			c.Want("set a 2", "OK")
 			c.Want("backup seal", "-ERR The backup is being sealed")
 			if state := backupField(c, "state"); state != "incrementing" || c.InfoField("backup_in_progress") != "1" {
-				t.Errorf("state %s before all is on the disk", state)
+				t.Errorf("state = %s before the data is synced, want incrementing", state)
 			}
 			c.Want("backup cleanup", "-ERR Backup is in progress")
 			switch end {
@@ -244,7 +244,7 @@ func TestBackupOnSlowDisk(t *testing.T) {
 			switch end {
 			case "backup abort", "debug reload":
 				if v := sealer.Receive(); !v.IsError() {
-					t.Errorf("SEAL: %v", v)
+					t.Errorf("unexpected reply to SEAL: %v", v)
 				}
 				if v := ender.Receive(); v.Str != "OK" {
 					t.Errorf("%s: %v", end, v)
@@ -254,7 +254,7 @@ func TestBackupOnSlowDisk(t *testing.T) {
 				c.Want("backup seal", "OK")
 			case "":
 				if v := sealer.Receive(); v.Str != "OK" {
-					t.Errorf("SEAL: %v", v)
+					t.Errorf("unexpected reply to SEAL: %v", v)
 				}
 			}
 			awaitBackup(c, "sealed")
@@ -298,14 +298,14 @@ func TestBackupStartOnSlowDisk(t *testing.T) {
 			switch end {
 			case "":
 				if v := starter.Receive(); v.Str != "OK" {
-					t.Errorf("START: %v", v)
+					t.Errorf("START = %v, want OK", v)
 				}
 			case "backup abort":
 				if v := starter.Receive(); !v.IsError() {
-					t.Errorf("START of a backup that was given up: %v", v)
+					t.Errorf("START of an aborted backup = %v, want an error", v)
 				}
 				if v := ender.Receive(); v.Str != "OK" || !backupEmpty(disk) {
-					t.Errorf("ABORT: %v", v)
+					t.Errorf("ABORT = %v, want OK and an empty backup directory", v)
 				}
 				c.Want("backup start", "OK")
 			}
@@ -324,7 +324,7 @@ func TestBackupStartOnSlowDisk(t *testing.T) {
 // stalled disk blocks no client, however much it writes.
 func TestBackupOfLargeWrites(t *testing.T) {
 	if testing.Short() || race.Enabled {
-		t.Skip("takes seconds, and a minute with the race detector")
+		t.Skip("skipping slow test in short mode and with the race detector")
 	}
 	disk := faulty.New(1)
 	var stuck atomic.Bool
@@ -352,7 +352,7 @@ func TestBackupOfLargeWrites(t *testing.T) {
 		return err == nil && info.Size() > 5*int64(len(value))
 	})
 	if state := backupField(c, "state"); state != "incrementing" {
-		t.Errorf("state %s after much at once", state)
+		t.Errorf("state = %s after a burst of writes, want incrementing", state)
 	}
 	stuck.Store(true)
 	defer close(goOn)
@@ -380,7 +380,7 @@ func TestBackupOfAnEarlierProcess(t *testing.T) {
 	disk.Kill()
 	c = servertest.StartWithAOF(t, disk).Dial()
 	if backupField(c, "state") != "idle" {
-		t.Errorf("state %s after a restart", backupField(c, "state"))
+		t.Errorf("state = %s after a restart, want idle", backupField(c, "state"))
 	}
 	c.Want("backup start", "-ERR Backup directory backupdir is not empty, CLEANUP it first")
 	c.Want("backup cleanup", "OK")

@@ -35,7 +35,7 @@ func TestListenersNotifiedAfterLoading(t *testing.T) {
 	c.Want("debug reload", "OK")
 	w.Exclusively(func() {
 		if want := []string{"emptied", "key key loaded"}; !slices.Equal(l.events, want) {
-			t.Errorf("heard %q, want %q", l.events, want)
+			t.Errorf("got %q, want %q", l.events, want)
 		}
 	})
 }

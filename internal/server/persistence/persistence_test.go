@@ -56,11 +56,11 @@ func TestSaveCountsAndRepliesAsRedis(t *testing.T) {
 	c.Want("set a 1", "OK")
 	c.Want("set b 2", "OK")
 	if got := c.InfoField("rdb_changes_since_last_save"); got != "2" {
-		t.Errorf("%s changes", got)
+		t.Errorf("rdb_changes_since_last_save = %s, want 2", got)
 	}
 	c.Want("save", "OK")
 	if got := c.InfoField("rdb_changes_since_last_save"); got != "0" {
-		t.Errorf("%s changes after SAVE", got)
+		t.Errorf("rdb_changes_since_last_save = %s after SAVE, want 0", got)
 	}
 	c.Want("bgsave", "Background saving started")
 	c.AwaitField("rdb_bgsave_in_progress", "0")
@@ -70,7 +70,7 @@ func TestSaveCountsAndRepliesAsRedis(t *testing.T) {
 	c.AwaitField("rdb_bgsave_in_progress", "0")
 	c.AwaitField("rdb_saves", "3")
 	if got := names(t, files); fmt.Sprint(got) != "[dump.rdb]" {
-		t.Errorf("files: %v", got)
+		t.Errorf("unexpected files: %v", got)
 	}
 	c.Want("multi", "OK")
 	c.Want("bgsave", "QUEUED")
@@ -106,7 +106,7 @@ func TestBlessedKeysAreKept(t *testing.T) {
 		c.Want("bless get large", "*[$NO-EVICT ]")
 		c.Want("bless get plain", "*[]")
 		if n := c.InfoField("blessed_keys"); n != "2" {
-			t.Errorf("after %s: %s blessed keys", reload, n)
+			t.Errorf("after %s: blessed_keys = %s, want 2", reload, n)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestSaveRule(t *testing.T) {
 	}
 	c.AwaitField("rdb_changes_since_last_save", "0")
 	if got := names(t, files); fmt.Sprint(got) != "[dump.rdb]" {
-		t.Errorf("files: %v", got)
+		t.Errorf("unexpected files: %v", got)
 	}
 }
 
@@ -173,10 +173,10 @@ func TestFailedSaves(t *testing.T) {
 			cl.AwaitField("rdb_last_bgsave_status", "ok")
 			cl.Want("set c 3", "OK")
 			if got := names(t, files); fmt.Sprint(got) != "[dump.rdb]" {
-				t.Errorf("files: %v", got)
+				t.Errorf("unexpected files: %v", got)
 			}
 			if log, _ := os.ReadFile(ts.LogFile); !strings.Contains(string(log), c.line) || !strings.Contains(string(log), "Background saving error") {
-				t.Errorf("the log has no %q:\n%s", c.line, log)
+				t.Errorf("log does not contain %q:\n%s", c.line, log)
 			}
 		})
 	}
@@ -193,10 +193,10 @@ func refusedForSave(t *testing.T, c *servertest.Client) {
 	c.Want("get a", "1")
 	c.Want("multi", "OK")
 	if v := c.Line("set a 2"); !strings.HasPrefix(v.Str, "MISCONF ") {
-		t.Errorf("queued: %s", v.Str)
+		t.Errorf("SET in MULTI = %s, want MISCONF", v.Str)
 	}
 	if v := c.Line("exec"); !strings.HasPrefix(v.Str, "EXECABORT ") {
-		t.Errorf("exec: %s", v.Str)
+		t.Errorf("EXEC = %s, want EXECABORT", v.Str)
 	}
 	c.Want("config set stop-writes-on-bgsave-error no", "OK")
 	c.Want("set a 1", "OK")
@@ -205,7 +205,7 @@ func refusedForSave(t *testing.T, c *servertest.Client) {
 	c.Want("config set stop-writes-on-bgsave-error yes", "QUEUED")
 	c.Line("exec")
 	if v := c.Line("set a 3"); !strings.HasPrefix(v.Str, "MISCONF ") {
-		t.Errorf("again: %s", v.Str)
+		t.Errorf("second SET = %s, want MISCONF", v.Str)
 	}
 }
 
@@ -234,16 +234,16 @@ func TestFlushAllEndsBgsave(t *testing.T) {
 	c.Want("bgsave", "-ERR Background save already in progress")
 	c.Want("save", "-ERR Background save already in progress")
 	if got := c.InfoField("current_save_keys_total"); got != "2000" {
-		t.Errorf("%s keys in all", got)
+		t.Errorf("current_save_keys_total = %s, want 2000", got)
 	}
 	c.Want("flushall", "OK")
 	c.AwaitField("rdb_bgsave_in_progress", "0")
 	c.AwaitField("rdb_last_bgsave_status", "ok")
 	if got := names(t, files); len(got) != 0 {
-		t.Errorf("files: %v", got)
+		t.Errorf("unexpected files: %v", got)
 	}
 	if log, _ := os.ReadFile(ts.LogFile); !strings.Contains(string(log), "Background saving terminated by signal 10") {
-		t.Errorf("the log is\n%s", log)
+		t.Errorf("cancellation message is missing from log:\n%s", log)
 	}
 }
 
@@ -259,21 +259,21 @@ func TestBgsaveProgress(t *testing.T) {
 		c.Do("SET", "key:"+strconv.Itoa(i), value)
 		copied, _ = strconv.Atoi(c.InfoField("current_cow_size"))
 		if i == 3000 {
-			t.Fatalf("%d bytes copied", copied)
+			t.Fatalf("timed out with a copy-on-write size of only %d bytes", copied)
 		}
 	}
 	c.Await("a key is saved", func() bool { return c.InfoField("current_fork_perc") != "0.00" })
 	c.Want("config set rdb-key-save-delay 0", "OK")
 	c.AwaitField("rdb_bgsave_in_progress", "0")
 	if copied, _ := strconv.Atoi(c.InfoField("rdb_last_cow_size")); copied < 4096 {
-		t.Errorf("%d bytes copied in all", copied)
+		t.Errorf("rdb_last_cow_size = %d, want at least 4096", copied)
 	}
 }
 
 // TestBgsaveIsPointInTime checks that the file holds the data as of the start of BGSAVE, regardless of later writes.
 func TestBgsaveIsPointInTime(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	files, data := onFaulty(t)
 	ts := servertest.Start(t, 2, data)
@@ -306,7 +306,7 @@ func TestBgsaveIsPointInTime(t *testing.T) {
 			s.Cfg.Host.Getwd = func() (string, error) { return dataDir, nil }
 		})
 		if got, want := again.Dial().Digest(), begun; got != want {
-			t.Errorf("%s was loaded, %s was there when the save began", got, want)
+			t.Errorf("loaded digest = %s, want %s as of the start of the save", got, want)
 		}
 		again.Stop()
 	}
@@ -366,7 +366,7 @@ func TestFinalSaveHasAllAcknowledgedWrites(t *testing.T) {
 		for acknowledged[i].Load() < 20 {
 			select {
 			case <-asked:
-				t.Fatal("it has ended")
+				t.Fatal("the operation ended earlier than expected")
 			default:
 			}
 		}
@@ -385,7 +385,7 @@ func TestFinalSaveHasAllAcknowledgedWrites(t *testing.T) {
 	for i := range acknowledged {
 		if v := again.Dial().Line(fmt.Sprint("get k", i)); v.Str != strconv.FormatInt(acknowledged[i].Load(), 10) {
 			if n, _ := strconv.ParseInt(v.Str, 10, 64); n < acknowledged[i].Load() {
-				t.Errorf("k%d is %s, and %d was acknowledged", i, v.Str, acknowledged[i].Load())
+				t.Errorf("k%d = %s, want at least the acknowledged value %d", i, v.Str, acknowledged[i].Load())
 			}
 		}
 	}
@@ -431,7 +431,7 @@ func TestLoading(t *testing.T) {
 	c.AwaitField("loading_total_bytes", strconv.Itoa(len(content(t, files, "dump.rdb"))))
 	for _, field := range []string{"loading_start_time", "loading_rdb_used_mem", "loading_loaded_bytes", "loading_loaded_perc", "loading_eta_seconds"} {
 		if c.InfoField(field) == "" {
-			t.Errorf("no %s", field)
+			t.Errorf("%s is missing", field)
 		}
 	}
 	c.Want("config set key-load-delay 0", "OK")
@@ -556,12 +556,12 @@ func TestLoadDataRefuses(t *testing.T) {
 				s.Cfg.Host.Getwd = func() (string, error) { return dataDir, nil }
 			})
 			if ts.LoadData() == nil {
-				t.Error("it was loaded")
+				t.Error("LoadData succeeded, want an error")
 			}
 			log, _ := os.ReadFile(ts.LogFile)
 			for _, line := range tt.want {
 				if !strings.Contains(string(log), line) {
-					t.Errorf("the log has no %q:\n%s", line, log)
+					t.Errorf("log does not contain %q:\n%s", line, log)
 				}
 			}
 			if content(t, files, "dump.rdb") != tt.file {

@@ -119,7 +119,7 @@ func TestPreloadOwnLog(t *testing.T) {
 		ts.Dial().Want("incr a", want)
 	}
 	if n := countPreserved(disk, "appendonlydir"); n != 0 {
-		t.Errorf("%d directories kept", n)
+		t.Errorf("got %d preserved directories, want 0", n)
 	}
 }
 
@@ -137,11 +137,11 @@ func TestPreloadFails(t *testing.T) {
 		"rdb:/old/empty.aof", "aof:/old/empty.aof", "aof:/old/lost.manifest", "aof:/old/damaged.aof",
 	} {
 		if notLoaded(t, disk, file).LoadData() == nil {
-			t.Errorf("%s was loaded", file)
+			t.Errorf("loading %s succeeded, want an error", file)
 		}
 	}
 	if n := countPreserved(disk, "appendonlydir"); n != 0 {
-		t.Errorf("%d directories kept", n)
+		t.Errorf("got %d preserved directories, want 0", n)
 	}
 	servertest.StartWithAOF(t, disk).Dial().Want("get a", "1")
 }
@@ -168,7 +168,7 @@ const sealed = "aof:/backupdir/appendonly.aof.manifest"
 // crash. The next startup, without the parameter, must have either the old data or the backup's data.
 func TestPreloadInterrupted(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds")
+		t.Skip("skipping slow test in short mode")
 	}
 	for name, end := range map[string]func(disk *faulty.FS){
 		"error": func(disk *faulty.FS) { disk.SetHook(nil) }, "kill": (*faulty.FS).Kill, "crash": (*faulty.FS).Restart,
@@ -190,12 +190,12 @@ func TestPreloadInterrupted(t *testing.T) {
 					got := servertest.StartWithAOF(t, disk).Dial().Line("get a").Str
 					found[got]++
 					if got != "1" && got != "2" {
-						t.Errorf("a is %s", got)
+						t.Errorf("a = %s, want 1 or 2", got)
 					}
 				})
 			}
 			if found["1"] == 0 || found["2"] == 0 {
-				t.Errorf("found %v", found)
+				t.Errorf("got outcomes %v, want both 1 and 2", found)
 			}
 		})
 	}

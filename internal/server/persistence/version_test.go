@@ -39,7 +39,7 @@ func TestOldestVersion(t *testing.T) {
 	base := func(name string) {
 		t.Helper()
 		if got := version("appendonlydir/" + name); got != "REDIS0010" {
-			t.Errorf("%s begins with %s", name, got)
+			t.Errorf("%s has header %s, want REDIS0010", name, got)
 		}
 	}
 	base("appendonly.aof.1.base.rdb") // written at startup
@@ -73,6 +73,6 @@ func TestOldestVersion(t *testing.T) {
 	c.Want("config set rdb-version 14", "OK")
 	c.Want("save", "OK")
 	if got := version("dump.rdb"); got != "REDIS0014" {
-		t.Errorf("with rdb-version 14 it begins with %s", got)
+		t.Errorf("header with rdb-version 14 = %s, want REDIS0014", got)
 	}
 }

@@ -98,7 +98,7 @@ func TestSinksReceiveWrites(t *testing.T) {
 	log(keyspace.ToAll, 4, "SET d 1")
 
 	if reach := l.Offsets(); reach.Stream != l.Stream.State().Offset || reach.File == 0 {
-		t.Errorf("%+v, and the stream has %d bytes", reach, l.Stream.State().Offset)
+		t.Errorf("Offsets = %+v, want stream offset %d and a nonzero file offset", reach, l.Stream.State().Offset)
 	}
 	const begin = "SELECT 0|SET a 1|SET a 2|SELECT 3|SET b 1|MULTI|SELECT 2|SET c 1|"
 	file, stream := read()
@@ -160,7 +160,7 @@ func TestFilterBySomeKeys(t *testing.T) {
 	unit("SET other:1 3", "SET other:2 3")
 	unit("SET other:1 4", "SET other:2 4", "SET mine:1 4")
 	if f.End.Load() != int64(got.Len()) {
-		t.Errorf("the follower stands at %d, and has %d bytes", f.End.Load(), got.Len())
+		t.Errorf("sink offset = %d, want %d", f.End.Load(), got.Len())
 	}
 	l.Attach(&f, nil)
 	unit("SET mine:1 5")

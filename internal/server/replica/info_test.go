@@ -29,7 +29,7 @@ func TestInfoCountsReplication(t *testing.T) {
 			return alone >= size
 		})
 		if all < alone {
-			t.Errorf("%s: %d bytes of replication, %d altogether", direction, alone, all)
+			t.Errorf("%s: %d replication bytes exceed the total of %d", direction, alone, all)
 		}
 	}
 	master := servertest.Start(t, 2)

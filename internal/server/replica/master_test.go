@@ -87,7 +87,7 @@ func (l *masterLinkEnd) acked(offset int) {
 	for {
 		v := l.Receive() // the replica sends only acknowledgments
 		if len(v.Elems) != 3 || v.Elems[0].Str != "REPLCONF" || v.Elems[1].Str != "ACK" {
-			l.T.Fatalf("the replica sent %s", servertest.Flat(v))
+			l.T.Fatalf("the replica sent %s, want REPLCONF ACK", servertest.Flat(v))
 		}
 		if v.Elems[2].Str == fmt.Sprint(offset) {
 			return
@@ -146,7 +146,7 @@ func TestFailedFullSyncs(t *testing.T) {
 				io.Copy(io.Discard, l.Conn) // until the replica disconnects
 				switch n := c.Line("dbsize").Int; {
 				case load == "swapdb" && n != 1, n > 1:
-					t.Errorf("%d keys after %.30q", n, payload)
+					t.Errorf("got %d keys after loading the invalid payload %.30q", n, payload)
 				}
 				c.Want("replicaof no one", "OK")
 			}
@@ -160,7 +160,7 @@ func TestFailedFullSyncs(t *testing.T) {
 			c.Want("dbsize", "101")
 			c.Want("get k42", "42")
 			if left, _ := filepath.Glob(filepath.Join(ts.Cfg.Dir(), "temp-*")); len(left) != 0 {
-				t.Errorf("left behind: %q", left)
+				t.Errorf("leftover temporary files: %q", left)
 			}
 		})
 	}
@@ -219,11 +219,11 @@ func TestStream(t *testing.T) {
 		}
 	}
 	if v := c.Do("ROLE"); len(v.Elems) != 5 || v.Elems[0].Str != "slave" || v.Elems[3].Str != "connected" || v.Elems[4].Int != int64(sent) {
-		t.Errorf("ROLE is %s", v)
+		t.Errorf("unexpected reply to ROLE: %s", v)
 	}
 	c.Want("replicaof no one", "OK")
 	if !l.Closed() {
-		t.Error("the link outlives the role")
+		t.Error("the link to the master is still open after the role change")
 	}
 	c.Want("set a 5", "OK")
 }
@@ -243,7 +243,7 @@ func TestDemotionUnblocksClients(t *testing.T) {
 	c.Want(m.replicaofCommand(), "OK")
 	for _, w := range waiting {
 		if got := servertest.Flat(w.Receive()); !strings.HasPrefix(got, "-UNBLOCKED ") || !w.Closed() {
-			t.Errorf("got %s", got)
+			t.Errorf("got %s, want UNBLOCKED and a closed connection", got)
 		}
 	}
 }
@@ -255,7 +255,7 @@ func TestBrokenStream(t *testing.T) {
 		l.write(text)
 		l = m.accept()
 		if l.psync != "? -1" {
-			t.Errorf("after %.20q the replica asks for %s", text, l.psync)
+			t.Errorf("after %.20q: replica sent PSYNC %s, want ? -1", text, l.psync)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestPromotion(t *testing.T) {
 	c.Want("replicaof no one", "OK")
 	id, _ := replPosition(c)
 	if id == testID {
-		t.Error("the new master has the history of the old one, which may go on")
+		t.Error("the promoted replica kept the old master's replication ID")
 	}
 	sibling := ts.Dial()
 	sibling.Want("replconf capa psync2", "OK")
@@ -57,7 +57,7 @@ func TestDemotedMasterResumes(t *testing.T) {
 	id, offset := replPosition(c)
 	c.Want(m.replicaofCommand(), "OK")
 	if got, want := m.accept().psync, fmt.Sprintf("%s %d", id, offset+1); got != want || offset == 0 {
-		t.Errorf("it asks for %s, want %s", got, want)
+		t.Errorf("replica sent PSYNC %s, want %s", got, want)
 	}
 }
 
@@ -77,16 +77,16 @@ func TestFailover(t *testing.T) {
 	replica.Send("REPLCONF", "ACK", strconv.Itoa(offset-1))
 	time.Sleep(3 * engine.CronPeriod) // gives the cron time to check whether the replica has caught up
 	if state := c.InfoField("master_failover_state"); state != "waiting-for-sync" {
-		t.Errorf("%s although the replica lacks a byte", state)
+		t.Errorf("failover state = %s while the replica lags, want waiting-for-sync", state)
 	}
 	replica.Send("REPLCONF", "ACK", strconv.Itoa(offset))
 	l := m.accept()
 	if want := fmt.Sprintf("%s %d", id, offset+1); l.psync != want {
-		t.Errorf("it asks for %s, want %s", l.psync, want)
+		t.Errorf("replica sent PSYNC %s, want %s", l.psync, want)
 	}
 	l.write("+CONTINUE " + testID + "\r\n")
 	c.AwaitField("master_failover_state", "no-failover")
 	if v := writer.Receive(); v.Str != "READONLY You can't write against a read only replica." {
-		t.Errorf("the write that waited: %s", v)
+		t.Errorf("paused write got %s, want READONLY", v)
 	}
 }

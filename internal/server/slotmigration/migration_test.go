@@ -143,14 +143,14 @@ func TestWriteDuringCutover(t *testing.T) {
 	source.Do("EVAL", "return redis.call('set', KEYS[1], 'script')", "1", "{d}other")
 	source.Want("get {d}other", "script")
 	if reply := source.Do("EVAL", "return redis.call('set', '{a}', 'x')", "1", "{d}other"); !reply.IsError() {
-		t.Errorf("a script writes to the paused slot: %s", servertest.Flat(reply))
+		t.Errorf("script writing to the paused slot got %s, want an error", servertest.Flat(reply))
 	}
 	script := source.server.Dial()
 	script.Send("EVAL", "return redis.call('set', '{a}', 'undeclared')", "0")
 	source.AwaitField("blocked_clients", "2")
 	source.Want("debug slotmigration prevent-failover 0", "OK")
 	if got := servertest.Flat(writer.Receive()); got != moved+target.port() {
-		t.Errorf("the writer got %s", got)
+		t.Errorf("the writer got %s, want MOVED", got)
 	}
 	target.Want("get {a}", "before")
 }
@@ -168,7 +168,7 @@ func TestImportSlots(t *testing.T) {
 	}
 	target.Await("all moves are over", func() bool { return target.infoContains("cluster_slot_migration_active_tasks:0") })
 	if nodes := target.Line("cluster nodes").Str; !strings.Contains(nodes, " 0-8191 15490-15499\n") {
-		t.Errorf("the target has not got all slots:\n%s", nodes)
+		t.Errorf("the target does not own all slots:\n%s", nodes)
 	}
 	target.Want("get {a}", "value")
 	target.Want("fcall one 0", "1")
@@ -215,6 +215,6 @@ func TestIdleMigrationPings(t *testing.T) {
 		return pings >= 2
 	})
 	if took := time.Since(began); pings > 1+int(took/time.Second) {
-		t.Errorf("%d PINGs in %v", pings, took)
+		t.Errorf("got %d PINGs in %v, want at most one per second", pings, took)
 	}
 }

@@ -164,7 +164,7 @@ func TestEveryWriteMigrates(t *testing.T) {
 				source.must(e.command, words)
 				want[i] = source.describe(e.keys)
 				if want[i] == before {
-					t.Errorf("%s changes nothing", e.command)
+					t.Errorf("%s did not change the data", e.command)
 				}
 			}
 			source.Want(hold+" 0", "OK")
@@ -191,7 +191,7 @@ func TestKeylessWritesDuringMigration(t *testing.T) {
 		source.Want("debug slotmigration prevent-pause 0", "OK")
 		source.Await("its end", func() bool { return source.infoContains("cluster_slot_migration_active_tasks:0") })
 		if got := source.status()["state"].Str; got != state && got != "success" {
-			t.Errorf("after %s the migration is %s", line, got)
+			t.Errorf("after %s: unexpected migration state %s", line, got)
 		}
 		source.awaitEmpty()
 		target.awaitEmpty()
@@ -233,7 +233,7 @@ func TestBlockedClaimDuringCutover(t *testing.T) {
 	source.Line("blpop {d}other 0.05") // this timer fires after that of XREADGROUP
 	source.Want("debug slotmigration prevent-failover 0", "OK")
 	if got := servertest.Flat(second.Receive()); got != moved+target.port() {
-		t.Errorf("the blocked client gets %s", got)
+		t.Errorf("the blocked client got %s, want MOVED", got)
 	}
 }
 
@@ -292,7 +292,7 @@ func TestStreamIsBounded(t *testing.T) {
 	source.holdMigration(target)
 	source.Do("SET", "{a}", strings.Repeat("x", 200_000))
 	if message := source.awaitState("failed"); !strings.Contains(message, "client-output-buffer-limit") {
-		t.Errorf("the migration fails with %q", message)
+		t.Errorf("migration failed with %q, want an output buffer limit error", message)
 	}
 	source.Want("strlen {a}", "200000")
 }
@@ -307,7 +307,7 @@ func TestProgress(t *testing.T) {
 		status := n.status()
 		if status["keys_total"].Int != 300 || status["keys_sent"].Int != 300 || status["bytes_sent"].Int < 300*20 ||
 			status["time_left_ms"].Int != 0 {
-			t.Errorf("the status is %v", status)
+			t.Errorf("unexpected status %v", status)
 		}
 	}
 }
@@ -324,6 +324,6 @@ func TestReplicationUserMigrates(t *testing.T) {
 	source.Want("debug slotmigration prevent-pause 0", "OK")
 	source.awaitState("success")
 	if log := target.Line("acl log"); len(log.Elems) != 0 {
-		t.Errorf("the target has denied %s", servertest.Flat(log))
+		t.Errorf("the target's ACL log is %s, want it empty", servertest.Flat(log))
 	}
 }
