@@ -365,7 +365,8 @@ func (p *luaProgram) libraryCall() string {
 		return "coroutine.yield(" + p.values() + ")"
 	}
 	v, w := p.value, p.value
-	switch p.IntN(36) {
+	choice := p.IntN(36)
+	switch choice {
 	case 0:
 		return "show(" + v() + ")"
 	case 1:
@@ -422,6 +423,14 @@ func (p *luaProgram) libraryCall() string {
 		return "next(t" + p.pick("", ", 1", ", 'x'", ", 99") + ")"
 	case 25:
 		return "setmetatable(" + p.table() + ", {" + p.handler() + "})"
+	}
+	return p.otherLibraryCall(choice)
+}
+
+// otherLibraryCall continues libraryCall for the choices from 26 on: Redis's own libraries, errors and coroutines.
+func (p *luaProgram) otherLibraryCall(choice int) string {
+	v, w := p.value, p.value
+	switch choice {
 	case 26:
 		return "cut(cjson.encode(" + v() + "))" // repeated escaping of quotes would grow a string exponentially
 	case 27:

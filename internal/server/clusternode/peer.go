@@ -47,7 +47,7 @@ func (b *busLink) acceptPeer(in *bufio.Reader) {
 // peerConn is the UserData of a peer connection until it has a session.
 type peerConn struct{}
 
-// InitSession implements engine.Newcomer. The session is authenticated as a cluster node and is not counted as a
+// InitSession implements engine.SessionInitializer. The session is authenticated as a cluster node and is not counted as a
 // client.
 func (peerConn) InitSession(s *engine.Session) {
 	s.User, s.Auth.Authenticated, s.Auth.Peer, s.Auth.ViaBusPort = acl.ClusterNode, true, true, true

@@ -94,7 +94,7 @@ func (s *Sentinel) LocalIP(c *sentinel.Conn) string {
 	return k.conn.Local.Addr().String()
 }
 
-// Open implements server.Peer.
+// Open implements engine.OutboundHandler.
 func (k *socket) Open(c *netpoll.Conn) {
 	k.conn = c
 	if k.closed {
@@ -105,10 +105,10 @@ func (k *socket) Open(c *netpoll.Conn) {
 	k.out = nil
 }
 
-// Closed implements server.Peer.
+// Closed implements engine.OutboundHandler.
 func (k *socket) Closed() { k.s.state.Closed(now(), k.peer) }
 
-// Data implements server.Peer.
+// Data implements engine.OutboundHandler.
 func (k *socket) Data(in []byte) (consumed int) {
 	if len(in) < k.need {
 		return 0

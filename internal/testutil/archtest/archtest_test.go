@@ -49,7 +49,7 @@ func parse(text string) (r rules, err error) {
 		case kind == "tests" && arrow:
 			r.tests = append(r.tests, rule{from, strings.Fields(to)})
 		default:
-			return r, fmt.Errorf("layers.txt:%d: cannot be understood: %s", n+1, line)
+			return r, fmt.Errorf("layers.txt:%d: invalid line: %s", n+1, line)
 		}
 	}
 	return r, nil
@@ -66,12 +66,12 @@ func matchesAny(patterns []string, folder string) bool {
 	return slices.ContainsFunc(patterns, func(p string) bool { return matches(p, folder) })
 }
 
-// layer is the number of a folder's layer, counted from the top; -1 if it is in none.
+// layer returns the index of a folder's layer, counted from the top, or -1 if the folder is in no layer.
 func (r *rules) layer(folder string) int {
 	return slices.IndexFunc(r.layers, func(patterns []string) bool { return matchesAny(patterns, folder) })
 }
 
-// verdict says what is wrong with one import, or nothing.
+// verdict returns the reason why an import is forbidden, or "" if it is allowed.
 func (r *rules) verdict(from, to string) string {
 	if matchesAny(r.free, from) {
 		return ""
@@ -87,7 +87,7 @@ func (r *rules) verdict(from, to string) string {
 	a, b := r.layer(from), r.layer(to)
 	switch {
 	case a < 0 || b < 0 || a < b:
-		return "" // a folder without a layer is reported by itself
+		return "" // a folder without a layer is reported separately
 	case a > b:
 		return fmt.Sprintf("that points upwards (%s lies above %s)", strings.Join(r.layers[b], " "), strings.Join(r.layers[a], " "))
 	}
@@ -99,12 +99,12 @@ func (r *rules) verdict(from, to string) string {
 	return "that points sideways, in one layer"
 }
 
-// allowsTest says that the external tests of a folder may import another one wherever that lies.
+// allowsTest reports whether the external tests of a folder may import another folder regardless of its layer.
 func (r *rules) allowsTest(from, to string) bool {
 	return slices.ContainsFunc(r.tests, func(t rule) bool { return matches(t.from, from) && matchesAny(t.to, to) })
 }
 
-// pkg is what the test wants of `go list -json`.
+// pkg holds the fields of `go list -json` that the test needs.
 type pkg struct {
 	ImportPath                         string
 	Imports, TestImports, XTestImports []string
@@ -198,14 +198,14 @@ func TestVerdict(t *testing.T) {
 		}
 	}
 	if !r.allowsTest("base/num", "left") || r.allowsTest("base/num", "right") || r.allowsTest("right", "left") {
-		t.Error("external tests may import something else than what the line about them names")
+		t.Error("allowsTest does not follow the rule for tests")
 	}
 	if r.layer("topmost") >= 0 {
-		t.Error("a name that only begins like a layer belongs to it")
+		t.Error("a folder matches a layer that is only a prefix of its name")
 	}
 	for _, bad := range []string{"strange: a b", "only: a b", "tests: a", "free: a -> b", "sideways: a"} {
 		if _, err := parse(bad); err == nil {
-			t.Errorf("%q was understood", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }

@@ -1,10 +1,12 @@
-// Package archtest checks the structure of the code.
+// Package archtest has no code, only tests that enforce the project's structure and style.
 //
-// layers.txt lists the folders of the project as layers, from the top to the bottom. A package may import what lies in
-// layers below its own, and nothing beside it or above it. What the package needs from above it declares as a small
-// interface or function, which its owner fills in. The test reads the imports from the go tool and names every one that
-// points another way.
-//
-// exceptions.txt lists the functions that are too long, the exported names that no other package needs, and how many
-// lines are too wide. Nothing may be added to the lists, and what is mended has to be removed.
+//   - layers.txt lists the packages in layers. A package may import only packages of lower layers. If it needs
+//     something from a higher layer, it declares a small interface or callback that the higher layer implements.
+//   - Lines have at most 120 columns, functions have at most 80 lines, and exported functions are used by another
+//     package. exceptions.txt lists the few exceptions. An entry that is no longer needed fails the test too.
+//   - Every package has a package comment, and the header of an if statement has no side effect.
+//   - retired.txt lists nonstandard terms that must not return to names, comments or documentation.
+//   - The central structs of the server have a limited number of exported fields.
+//   - Every goroutine of the server recovers from a panic in order to write a crash report.
+//   - The hot functions in the profile for profile-guided optimization still exist.
 package archtest
