@@ -32,8 +32,8 @@ func (c Call) WithArg(v Value) Call {
 	return c
 }
 
-// Upvalue returns the i-th value, counted from 0, that was passed to [NewFunction].
-func (c Call) Upvalue(i int) Value { return c.t.frames[len(c.t.frames)-1].fn.values[i] }
+// upvalue returns the i-th value, counted from 0, that was passed to [NewFunction].
+func (c Call) upvalue(i int) Value { return c.t.frames[len(c.t.frames)-1].fn.values[i] }
 
 // Push pushes a result.
 func (c Call) Push(v Value) { c.t.push(v) }
@@ -254,8 +254,8 @@ func (c Call) writable(i int) *Table {
 // Work charges n steps to the step budget. Long-running functions call it so that the script can be interrupted.
 func (c Call) Work(n int) { c.t.work(n) }
 
-// CheckStack raises an error with the message msg unless n more results fit on the stack.
-func (c Call) CheckStack(n int, msg string) {
+// checkStack raises an error with the message msg unless n more results fit on the stack.
+func (c Call) checkStack(n int, msg string) {
 	if n > maxResults || c.t.top-c.base+n > maxResults {
 		c.Fail("%s", msg)
 	}

@@ -58,7 +58,7 @@ func (c Call) newCoroutine() *Thread {
 }
 
 func resumeWrapped(c Call) int {
-	results, err := c.t.resume(c.Upvalue(0).asThread(), c.t.stack[c.base:c.t.top])
+	results, err := c.t.resume(c.upvalue(0).asThread(), c.t.stack[c.base:c.t.top])
 	if err == nil {
 		return c.Return(results...)
 	}

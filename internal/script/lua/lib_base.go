@@ -151,9 +151,9 @@ func nextElement(table, index Value) (k, v Value, ok bool) {
 	return Number(float64(i)), v, true
 }
 
-func pairs(c Call) int { return c.Return(c.Upvalue(0), c.Table(1).Value(), Value{}) }
+func pairs(c Call) int { return c.Return(c.upvalue(0), c.Table(1).Value(), Value{}) }
 
-func ipairs(c Call) int { return c.Return(c.Upvalue(0), c.Table(1).Value(), Number(0)) }
+func ipairs(c Call) int { return c.Return(c.upvalue(0), c.Table(1).Value(), Number(0)) }
 
 func nextIndex(c Call) int {
 	i := c.Int32(2) + 1
@@ -270,7 +270,7 @@ func unpack(c Call) int {
 		return 0
 	}
 	n := to - from + 1
-	c.CheckStack(n, "too many results to unpack")
+	c.checkStack(n, "too many results to unpack")
 	c.Work(n >> 2)
 	for i := from; i <= to; i++ {
 		c.Push(t.Index(i))

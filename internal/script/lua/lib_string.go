@@ -67,7 +67,7 @@ func stringByte(c Call) int {
 	if from > to {
 		return 0
 	}
-	c.CheckStack(to-from+1, "stack overflow (string slice too long)")
+	c.checkStack(to-from+1, "stack overflow (string slice too long)")
 	c.Work((to - from) >> 2)
 	for _, b := range []byte(text[from-1 : to]) {
 		c.Push(Number(float64(b)))
