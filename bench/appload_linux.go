@@ -58,26 +58,28 @@ func measureApps(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 
 // appRow formats the medians over all rounds as table cells. In each round, our server's sample comes first.
 func appRow(rounds [][]sample) (row string) {
-	of := func(figure func(round []sample) float64) float64 { return medianOf(rounds, figure) }
+	medianBy := func(metric func(round []sample) float64) float64 { return medianOf(rounds, metric) }
 	for i := range rounds[0] {
-		cpu := of(func(r []sample) float64 { return r[i].cpu })
-		p50, p99 := of(func(r []sample) float64 { return r[i].p50 }), of(func(r []sample) float64 { return r[i].p99 })
+		cpu := medianBy(func(r []sample) float64 { return r[i].cpu })
+		p50, p99 := medianBy(func(r []sample) float64 { return r[i].p50 }), medianBy(func(r []sample) float64 {
+			return r[i].p99
+		})
 		if i == 0 {
 			row += fmt.Sprintf(" %.1f | %.3f / %.3f |", cpu, p50, p99)
 			continue
 		}
 		row += fmt.Sprintf(" %.1f | **%.2f** | %.3f / %.3f | **%.2f** |",
-			cpu, of(func(r []sample) float64 { return r[0].cpu / r[i].cpu }),
-			p50, p99, of(func(r []sample) float64 { return r[0].p50 / r[i].p50 }))
+			cpu, medianBy(func(r []sample) float64 { return r[0].cpu / r[i].cpu }),
+			p50, p99, medianBy(func(r []sample) float64 { return r[0].p50 / r[i].p50 }))
 	}
 	return row
 }
 
-// medianOf returns the median of figure over all rounds.
-func medianOf[Round any](rounds []Round, figure func(Round) float64) float64 {
+// medianOf applies metric to each round and returns the median of the results.
+func medianOf[Round any](rounds []Round, metric func(Round) float64) float64 {
 	var all []float64
 	for _, round := range rounds {
-		all = append(all, figure(round))
+		all = append(all, metric(round))
 	}
 	return median(all)
 }
@@ -99,8 +101,8 @@ func measureInRotation[T any](
 	all := make([][]T, rounds)
 	for round := range all {
 		all[round] = make([]T, len(servers))
-		for turn := range servers {
-			which := (round + turn) % len(servers)
+		for slot := range servers {
+			which := (round + slot) % len(servers)
 			var err error
 			if all[round][which], err = measure(servers[which]); err != nil {
 				return nil, fmt.Errorf("%s: %w", servers[which].Name, err)
@@ -171,6 +173,7 @@ func (w *appWorker) close() {
 	}
 }
 
+// repeats the steps the given number of times and records the duration of each pass.
 func (w *appWorker) work(steps []step, operations int) error {
 	for range operations {
 		w.operation++
@@ -183,6 +186,7 @@ func (w *appWorker) work(steps []step, operations int) error {
 	return nil
 }
 
+// performs the steps once, opening connections as needed.
 func (w *appWorker) runSteps(steps []step) (err error) {
 	for _, st := range steps {
 		c := w.conns[st.conn]
@@ -249,7 +253,7 @@ func (w *appWorker) value(name string) string {
 	return appTexts[name]
 }
 
-// lastID returns the last line of the last reply that begins with a digit.
+// lastID returns the job ID or stream entry ID in the most recent reply: the last line that begins with a digit.
 func (w *appWorker) lastID() string {
 	for _, line := range slices.Backward(bytes.Split(w.lastReply, []byte("\r\n"))) {
 		if len(line) > 0 && '0' <= line[0] && line[0] <= '9' {

@@ -9,8 +9,9 @@ type app struct {
 	steps   []step
 }
 
-// step is one action of a worker on one of its connections. The worker sends the commands, which are separated by " ;
-// ", in a single write, and then reads the given number of replies. A later step reads any remaining replies.
+// step is one action of a worker on one of its connections. The worker sends all the commands in a single write and
+// then reads the given number of replies. A later step reads any remaining replies. Commands are separated by a
+// semicolon with a space on each side.
 //
 // Commands may contain these variables:
 //   - $n: the operation number
@@ -103,6 +104,7 @@ var apps = []app{
 	}},
 }
 
+// holds the payloads that steps can refer to as variables.
 var appTexts = map[string]string{
 	"json": `{"class":"SendMail","args":["someone@example.com","Welcome",{"template":"welcome","retries":3}],` +
 		`"queue":"default","jid":"b4a577edbccf1d805744efa9","created_at":1700000000.123,"locale":"en"}`,

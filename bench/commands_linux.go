@@ -102,13 +102,13 @@ func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		return err
 	}
 	defer stopAll(servers[:])
-	known, err := servers[0].commands()
+	supported, err := servers[0].commands()
 	if err != nil {
 		return err
 	}
 	var example string
 	for _, b := range benchmarks {
-		if !hasAll(known, b.needs) || s.quick && !b.short {
+		if !hasAll(supported, b.needs) || s.quick && !b.short {
 			continue
 		}
 		for _, pipeline := range []int{1, 16, 64} {
@@ -141,6 +141,7 @@ func measureCommands(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
+// starts both servers, each with one event loop and pinned to serverCPU.
 func startPair(pair [2]oracle.Binary) (servers [2]*server, err error) {
 	for i, bin := range pair {
 		if servers[i], err = start(bin, serverCPU, "--io-threads", "1"); err != nil {
@@ -161,12 +162,12 @@ func stopAll(servers []*server) {
 	}
 }
 
-// measurePair runs the rounds of one row.
+// measurePair runs the rounds of one report row, alternating which server goes first.
 func measurePair(servers [2]*server, b benchmark, l load, rounds int) ([][2]sample, error) {
 	all := make([][2]sample, rounds)
 	for round := range rounds {
-		for turn := range 2 {
-			which := (round + turn) % 2
+		for slot := range 2 {
+			which := (round + slot) % 2
 			srv := servers[which]
 			if _, err := srv.do("FLUSHALL"); err != nil {
 				return nil, err
@@ -191,23 +192,23 @@ func measurePair(servers [2]*server, b benchmark, l load, rounds int) ([][2]samp
 	return all, nil
 }
 
-func hasAll(known map[string]bool, names []string) bool {
-	return !slices.ContainsFunc(names, func(n string) bool { return !known[n] })
+func hasAll(supported map[string]bool, names []string) bool {
+	return !slices.ContainsFunc(names, func(n string) bool { return !supported[n] })
 }
 
 // table collects the rows of a Markdown table.
 type table struct{ head, rows string }
 
-// newTable returns an empty table that compares the setups a and b. The argument rate is the unit of throughput.
-func newTable(a, b, rate string) table {
+// newTable returns an empty table that compares the setups named a and b. rateUnit labels the throughput columns.
+func newTable(a, b, rateUnit string) table {
 	const head = "| row | %[1]s us | %[2]s us | **ratio** | %[1]s %[3]s | %[2]s %[3]s | " +
 		"%[1]s p50 / p99 / p99.9 ms | %[2]s p50 / p99 / p99.9 ms |\n|---|--:|--:|--:|--:|--:|--:|--:|\n"
-	return table{head: fmt.Sprintf(head, a, b, rate)}
+	return table{head: fmt.Sprintf(head, a, b, rateUnit)}
 }
 
 // add appends a row with the medians over all rounds, and returns the row.
 func (t *table) add(name string, rounds [][2]sample) string {
-	of := func(f func([2]sample) float64) float64 {
+	medianBy := func(f func([2]sample) float64) float64 {
 		v := make([]float64, len(rounds))
 		for i, r := range rounds {
 			v[i] = f(r)
@@ -215,7 +216,7 @@ func (t *table) add(name string, rounds [][2]sample) string {
 		return median(v)
 	}
 	side := func(i int, f func(sample) float64) float64 {
-		return of(func(r [2]sample) float64 { return f(r[i]) })
+		return medianBy(func(r [2]sample) float64 { return f(r[i]) })
 	}
 	latency := func(i int) string {
 		return fmt.Sprintf("%.3f / %.3f / %.3f", side(i, func(s sample) float64 { return s.p50 }),
@@ -224,7 +225,7 @@ func (t *table) add(name string, rounds [][2]sample) string {
 	cpu := func(s sample) float64 { return s.cpu }
 	rps := func(s sample) float64 { return s.rps }
 	row := fmt.Sprintf("| %s | %.3f | %.3f | **%.2f** | %.0f | %.0f | %s | %s |\n", name,
-		side(0, cpu), side(1, cpu), of(func(r [2]sample) float64 { return r[0].cpu / r[1].cpu }),
+		side(0, cpu), side(1, cpu), medianBy(func(r [2]sample) float64 { return r[0].cpu / r[1].cpu }),
 		side(0, rps), side(1, rps), latency(0), latency(1))
 	t.rows += row
 	return strings.TrimSuffix(row, "\n")

@@ -14,7 +14,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// dialog is a workload of multi-command exchanges that redis-benchmark cannot generate. Results are per exchange.
+// dialog is a workload of multi-command exchanges that redis-benchmark cannot generate. Results are per exchange. A
+// participant is the set of connections that performs one exchange, such as a consumer and a producer.
 //
 // In each round, all participants first send their requests and then read their replies. The load generator runs on the
 // server's core at idle priority, so the server is scheduled once all requests are sent and runs until it has answered
@@ -34,7 +35,8 @@ var dialogs = []dialog{
 
 const dialogValue = "0123456789abcdef0123456789abcdef"
 
-// blockingPop returns a BLPOP for one client and the RPUSH with which a second client unblocks it.
+// blockingPop returns two requests: a BLPOP for the first client, and an RPUSH for the second client that unblocks the
+// first.
 func blockingPop(participant int) [][]byte {
 	key := fmt.Sprint("queue:", participant)
 	return [][]byte{oracle.AppendCommand(nil, "BLPOP", key, "0"), oracle.AppendCommand(nil, "RPUSH", key, dialogValue)}
@@ -92,8 +94,8 @@ func measureDialogs(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 func (d *dialog) measure(servers [2]*server, n, participants, rounds int) ([][2]sample, error) {
 	all := make([][2]sample, rounds)
 	for round := range rounds {
-		for turn := range 2 {
-			which := (round + turn) % 2
+		for slot := range 2 {
+			which := (round + slot) % 2
 			var err error
 			if all[round][which], err = d.run(servers[which], n, participants); err != nil {
 				return nil, fmt.Errorf("%s with %s: %w", d.name, servers[which].Name, err)
@@ -131,7 +133,7 @@ func setPolicy(policy uint32) error {
 
 // run performs n exchanges, divided among the participants.
 func (d *dialog) run(s *server, n, participants int) (sample, error) {
-	var turns [][]*blockingConn // turns[k] holds the k-th connection of every participant
+	var connsByStep [][]*blockingConn // connsByStep[k] holds the k-th connection of every participant
 	for i := range participants {
 		for k, request := range d.requests(i) {
 			l, err := dialBlocking(s.Addr, request)
@@ -139,13 +141,13 @@ func (d *dialog) run(s *server, n, participants int) (sample, error) {
 				return sample{}, err
 			}
 			defer l.socket.Close()
-			if k == len(turns) {
-				turns = append(turns, nil)
+			if k == len(connsByStep) {
+				connsByStep = append(connsByStep, nil)
 			}
-			turns[k] = append(turns[k], l)
+			connsByStep[k] = append(connsByStep[k], l)
 		}
 	}
-	lines := slices.Concat(turns...)
+	conns := slices.Concat(connsByStep...)
 	release, err := pinThread(serverCPU)
 	if err != nil {
 		return sample{}, err
@@ -163,7 +165,7 @@ func (d *dialog) run(s *server, n, participants int) (sample, error) {
 	var times []float64 // milliseconds
 	for range n / participants {
 		start := time.Now()
-		if err := d.round(lines); err != nil {
+		if err := d.round(conns); err != nil {
 			return sample{}, err
 		}
 		times = append(times, ms(time.Since(start)))
@@ -176,10 +178,11 @@ func (d *dialog) run(s *server, n, participants int) (sample, error) {
 	return summarize(after-before, elapsed, n, times), nil
 }
 
-// summarize computes the sample for n operations. The times are in milliseconds.
-func summarize(cpu, elapsed time.Duration, n int, times []float64) sample {
-	slices.Sort(times)
-	at := func(share float64) float64 { return times[int(share*float64(len(times)))] }
+// summarize computes CPU time per operation, throughput and latency percentiles for n operations. The latencies are in
+// milliseconds.
+func summarize(cpu, elapsed time.Duration, n int, latencies []float64) sample {
+	slices.Sort(latencies)
+	at := func(share float64) float64 { return latencies[int(share*float64(len(latencies)))] }
 	return sample{
 		cpu: float64(cpu) / float64(time.Microsecond) / float64(n),
 		rps: float64(n) / elapsed.Seconds(), p50: at(0.5), p99: at(0.99), p99_9: at(0.999),
@@ -187,13 +190,13 @@ func summarize(cpu, elapsed time.Duration, n int, times []float64) sample {
 }
 
 // round performs one exchange for every participant.
-func (d *dialog) round(lines []*blockingConn) error {
-	for _, l := range lines {
+func (d *dialog) round(conns []*blockingConn) error {
+	for _, l := range conns {
 		if _, err := l.socket.Write(l.request); err != nil {
 			return err
 		}
 	}
-	for _, l := range lines {
+	for _, l := range conns {
 		for range d.replies {
 			if r, err := oracle.ReadReply(l.in); err != nil || r.IsError() {
 				return fmt.Errorf("%q: %s, %w", l.request, r, err)

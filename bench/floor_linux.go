@@ -72,8 +72,8 @@ func serveFloor() error {
 	}
 }
 
-// answer reads once and replies to each command that starts in the data read. It counts '*' bytes, which occur nowhere
-// else in the benchmark's requests. Raw system calls bypass the Go scheduler.
+// answer reads from fd once and writes +OK for each command that starts in the data. It finds the commands by counting
+// '*' bytes, which occur nowhere else in the benchmark's requests. It uses raw system calls to bypass the Go scheduler.
 func answer(fd uintptr, in, out []byte) {
 	n, _, err := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&in[0])), uintptr(len(in)))
 	if err != 0 || n == 0 {
@@ -85,7 +85,7 @@ func answer(fd uintptr, in, out []byte) {
 	}
 }
 
-// startFloor starts the floor server on the servers' core.
+// startFloor starts the floor server on the same core as the servers under test.
 func startFloor() (cmd *exec.Cmd, port string, err error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -135,7 +135,7 @@ func measureFloor(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// aboveFloor measures one row.
+// aboveFloor runs the load against the floor and both servers, and returns the report row.
 func (l load) aboveFloor(name string, rounds int, pair [2]oracle.Binary) (row string, err error) {
 	floor, port, err := startFloor()
 	if err != nil {

@@ -17,19 +17,19 @@ type largeData struct {
 	steps []largeStep
 }
 
-// largeStep is one operation on the data set. The function do returns once the operation has finished or is running in
+// largeStep is one operation on the data set. Its run function returns once the operation has finished or is running in
 // the background.
 type largeStep struct {
 	name string
-	do   func(srv *server, c *oracle.Client) error
+	run  func(srv *server, c *oracle.Client) error
 }
 
 var collectionSteps = []largeStep{
-	{"RENAME", onLarge("RENAME", "key", "live")},
-	{"COPY", onLarge("COPY", "live", "copy")},
+	{"RENAME", commandStep("RENAME", "key", "live")},
+	{"COPY", commandStep("COPY", "live", "copy")},
 	{"save", saveLarge},
 	{"full sync", syncLarge},
-	{"DEL", onLarge("DEL", "live")},
+	{"DEL", commandStep("DEL", "live")},
 	{"expiry", expireLarge},
 }
 
@@ -39,12 +39,13 @@ var largeRows = []largeData{
 	{"hash", collectionOf("HSET", scored(0)), 10_000_000, collectionSteps},
 	{"list", collectionOf("RPUSH", members(0)), 10_000_000, collectionSteps},
 	{"keys", addKeys, 20_000_000, []largeStep{
-		{"save", saveLarge}, {"full sync", syncLarge}, {"FLUSHALL", onLarge("FLUSHALL")},
+		{"save", saveLarge}, {"full sync", syncLarge}, {"FLUSHALL", commandStep("FLUSHALL")},
 	}},
 }
 
-func onLarge(argv ...string) func(*server, *oracle.Client) error {
-	return func(_ *server, c *oracle.Client) error { return must(c.Do(argv...)) }
+// returns a step function that sends the command argv.
+func commandStep(argv ...string) func(*server, *oracle.Client) error {
+	return func(_ *server, c *oracle.Client) error { return replyErr(c.Do(argv...)) }
 }
 
 func saveLarge(_ *server, c *oracle.Client) error { return saveInBackground(c) }
@@ -59,7 +60,7 @@ func syncLarge(srv *server, _ *oracle.Client) error {
 }
 
 func expireLarge(_ *server, c *oracle.Client) error {
-	if err := must(c.Do("PEXPIRE", "copy", "1")); err != nil {
+	if err := replyErr(c.Do("PEXPIRE", "copy", "1")); err != nil {
 		return err
 	}
 	return waitForEmpty(c, 0)
@@ -124,11 +125,11 @@ func (d *largeData) maxLatencies(bin oracle.Binary) (longest []float64, err erro
 	load := largeStep{"load", func(_ *server, c *oracle.Client) error { return d.load(c, d.n) }}
 	steps := append([]largeStep{load}, d.steps...)
 	for _, step := range steps {
-		seen, err := probeLatencies(withCooldown(func() error { return step.do(srv, c) }), srv.Addr, 1)
+		observed, err := probeLatencies(withCooldown(func() error { return step.run(srv, c) }), srv.Addr, 1)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
 		}
-		longest = append(longest, ms(seen[len(seen)-1]))
+		longest = append(longest, ms(observed[len(observed)-1]))
 		progress("%s: %s, %s: %.2f ms", bin.Name, d.name, step.name, longest[len(longest)-1])
 	}
 	return longest, nil

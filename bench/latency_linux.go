@@ -17,8 +17,8 @@ const (
 )
 
 // measureLatency loads many keys at a constant pipeline depth while a probe client sends a GET every millisecond. The
-// load generator shares a core with the probe and the server has its own, so the probe measures the server's queueing
-// delay and its pauses for table growth, memory mapping and garbage collection.
+// server has a core to itself; the load generator and the probe share another. The probe therefore measures the
+// server's queueing delay and its pauses for table growth, memory mapping and garbage collection.
 func measureLatency(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	if !s.wants("latency/load") {
 		return nil
@@ -45,6 +45,7 @@ func measureLatency(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
+// runs the measurement on a new server and returns the report row.
 func probeDuringLoad(bin oracle.Binary, keys int) (row string, err error) {
 	srv, err := start(bin, serverCPU)
 	if err != nil {
@@ -68,7 +69,7 @@ func probeDuringLoad(bin oracle.Binary, keys int) (row string, err error) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	var seen []time.Duration
+	var observed []time.Duration
 	for tick := time.NewTicker(probeEvery); ; {
 		select {
 		case err := <-done:
@@ -79,16 +80,17 @@ func probeDuringLoad(bin oracle.Binary, keys int) (row string, err error) {
 			if err != nil {
 				return "", err
 			}
-			slices.Sort(seen)
-			at := func(q float64) float64 { return ms(seen[min(len(seen)-1, int(q*float64(len(seen))))]) }
-			return fmt.Sprintf("| %s | %d | %.3f | %.3f | %.3f | %.3f | %s |", bin.Name, len(seen), at(0.5), at(0.99),
+			slices.Sort(observed)
+			at := func(q float64) float64 { return ms(observed[min(len(observed)-1, int(q*float64(len(observed))))]) }
+			return fmt.Sprintf("| %s | %d | %.3f | %.3f | %.3f | %.3f | %s |", bin.Name, len(observed), at(0.5),
+				at(0.99),
 				at(0.999), at(1), size.Text), nil
 		case <-tick.C:
 			began := time.Now()
 			if _, err := probe.Do("GET", "key:000000000000"); err != nil {
 				return "", err
 			}
-			seen = append(seen, time.Since(began))
+			observed = append(observed, time.Since(began))
 		}
 	}
 }

@@ -53,9 +53,9 @@ func (s *server) restart() error {
 	if err := s.Stop(); err != nil {
 		return err
 	}
-	again, err := oracle.Launch(s.Binary, s.dir, s.opts)
+	restarted, err := oracle.Launch(s.Binary, s.dir, s.opts)
 	if err == nil {
-		s.Server = again
+		s.Server = restarted
 	}
 	return err
 }
@@ -100,11 +100,11 @@ func (s *server) commands() (map[string]bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	known := map[string]bool{}
+	supported := map[string]bool{}
 	for _, e := range r.Elems {
-		known[strings.ToLower(string(e.Text))] = true
+		supported[strings.ToLower(string(e.Text))] = true
 	}
-	return known, nil
+	return supported, nil
 }
 
 // load is one run of redis-benchmark.
@@ -117,9 +117,9 @@ type load struct {
 	serverCPUs *unix.CPUSet
 }
 
-// argv returns the arguments for redis-benchmark. The arguments in at give the server's address.
-func (l load) argv(at ...string) []string {
-	argv := append(at, "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline),
+// argv returns the arguments for redis-benchmark. addrArgs are the options that give the server's address.
+func (l load) argv(addrArgs ...string) []string {
+	argv := append(addrArgs, "-n", strconv.Itoa(l.n), "-P", strconv.Itoa(l.pipeline),
 		"-c", strconv.Itoa(l.conns), "-r", strconv.Itoa(keySpace), "-d", "32", "--precision", "3")
 	if l.threads > 1 {
 		argv = append(argv, "--threads", strconv.Itoa(l.threads))
@@ -136,11 +136,11 @@ type sample struct {
 
 // drive runs the load against s.
 func (l load) drive(s *server) (sample, error) {
-	at := []string{"-s", s.Addr}
+	addrArgs := []string{"-s", s.Addr}
 	if _, port, found := strings.Cut(s.Addr, ":"); found && s.Network == "tcp" {
-		at = []string{"-p", port}
+		addrArgs = []string{"-p", port}
 	}
-	result, err := l.driveProcess(s.PID(), at...)
+	result, err := l.driveProcess(s.PID(), addrArgs...)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", s.Name, err)
 	}
@@ -148,12 +148,12 @@ func (l load) drive(s *server) (sample, error) {
 }
 
 // driveProcess runs the load against the server with the given process ID.
-func (l load) driveProcess(pid int, at ...string) (sample, error) {
+func (l load) driveProcess(pid int, addrArgs ...string) (sample, error) {
 	before, err := cpuTime(pid)
 	if err != nil {
 		return sample{}, err
 	}
-	cmd := exec.Command("redis-benchmark", l.argv(at...)...)
+	cmd := exec.Command("redis-benchmark", l.argv(addrArgs...)...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	set := loadCPU
@@ -181,18 +181,18 @@ func (l load) driveProcess(pid int, at ...string) (sample, error) {
 // parseBenchmark parses redis-benchmark's verbose report, the only format that includes p99.9. It takes p99.9 from the
 // first step of the latency distribution at or above 99.9%.
 func parseBenchmark(text string) (sample, error) {
-	if at := strings.Index(text, "Error"); at >= 0 {
-		return sample{}, fmt.Errorf("benchmark failed: %q", text[at:min(len(text), at+200)])
+	if addrArgs := strings.Index(text, "Error"); addrArgs >= 0 {
+		return sample{}, fmt.Errorf("benchmark failed: %q", text[addrArgs:min(len(text), addrArgs+200)])
 	}
 	var s sample
-	lines := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
-	for i, line := range lines {
+	conns := strings.Split(strings.ReplaceAll(text, "\r", "\n"), "\n")
+	for i, line := range conns {
 		f := strings.Fields(line)
 		switch {
 		case len(f) >= 3 && f[0] == "throughput":
 			s.rps, _ = strconv.ParseFloat(f[2], 64)
-		case len(f) == 6 && f[0] == "avg" && i+1 < len(lines):
-			if v := strings.Fields(lines[i+1]); len(v) == 6 {
+		case len(f) == 6 && f[0] == "avg" && i+1 < len(conns):
+			if v := strings.Fields(conns[i+1]); len(v) == 6 {
 				s.p50, _ = strconv.ParseFloat(v[2], 64)
 				s.p99, _ = strconv.ParseFloat(v[4], 64)
 			}

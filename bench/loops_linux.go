@@ -51,7 +51,8 @@ func measureLoops(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// measureSharing runs the rounds of one row. The first server gets the whole load; then the other two each get half.
+// measureSharing runs the rounds of one report row. In each round, the two-loop server gets the whole load, and the two
+// single-loop servers each get half of it.
 func measureSharing(servers []*server, b benchmark, n, pipeline, rounds int) ([][2]sample, error) {
 	all := make([][2]sample, rounds)
 	for round := range rounds {
@@ -66,8 +67,8 @@ func measureSharing(servers []*server, b benchmark, n, pipeline, rounds int) ([]
 				}
 			}
 		}
-		for turn := range 2 {
-			which := (round + turn) % 2
+		for slot := range 2 {
+			which := (round + slot) % 2
 			l, group := load{args: b.args, n: n, pipeline: pipeline, conns: 50, threads: 2}, servers[:1]
 			if which == 1 {
 				l, group = load{args: b.args, n: n / 2, pipeline: pipeline, conns: 25}, servers[1:]
@@ -90,15 +91,15 @@ func driveAll(l load, servers []*server) (total sample, err error) {
 	}
 	done.Wait()
 	k := float64(len(servers))
-	for i, one := range samples {
+	for i, result := range samples {
 		if errs[i] != nil {
 			return sample{}, errs[i]
 		}
-		total.cpu += one.cpu / k
-		total.rps += one.rps
-		total.p50 += one.p50 / k
-		total.p99 += one.p99 / k
-		total.p99_9 += one.p99_9 / k
+		total.cpu += result.cpu / k
+		total.rps += result.rps
+		total.p50 += result.p50 / k
+		total.p99 += result.p99 / k
+		total.p99_9 += result.p99_9 / k
 	}
 	return total, nil
 }

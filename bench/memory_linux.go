@@ -16,40 +16,41 @@ type dataset struct {
 	argv func(i int) []string
 }
 
+// returns the i-th key name, which is 16 bytes long.
 func key16(i int) string { return fmt.Sprintf("key:%012d", i) }
 
-// letters returns a non-numeric string of n bytes. The strings are distinct for i below one billion, and are not
+// testValue returns a non-numeric string of n bytes. The strings are distinct for i below one billion, and are not
 // ordered by i.
-func letters(n, i int) string { return fmt.Sprintf("v%0*d", n-1, i*2654435761%1_000_000_007) }
+func testValue(n, i int) string { return fmt.Sprintf("v%0*d", n-1, i*2654435761%1_000_000_007) }
 
 var datasets = []dataset{
 	{"string, key 16, value 32", []string{"set"}, func(i int) []string {
-		return []string{"SET", key16(i), letters(32, i)}
+		return []string{"SET", key16(i), testValue(32, i)}
 	}},
 	{"string, key 16, integer", []string{"set"}, func(i int) []string {
 		return []string{"SET", key16(i), strconv.Itoa(1_000_000_000 + i)}
 	}},
 	{"string, key 16, value 32, TTL", []string{"set"}, func(i int) []string {
-		return []string{"SET", key16(i), letters(32, i), "EX", strconv.Itoa(100_000 + i%1000)}
+		return []string{"SET", key16(i), testValue(32, i), "EX", strconv.Itoa(100_000 + i%1000)}
 	}},
 	{"field of one big hash, 12+16", []string{"hset"}, func(i int) []string {
-		return []string{"HSET", "hash", fmt.Sprintf("f:%010d", i), letters(16, i)}
+		return []string{"HSET", "hash", fmt.Sprintf("f:%010d", i), testValue(16, i)}
 	}},
 	{"hash of 10 fields, 8+16", []string{"hset"}, func(i int) []string {
 		argv := []string{"HSET", key16(i)}
 		for f := range 10 {
-			argv = append(argv, fmt.Sprintf("field:%02d", f), letters(16, i*10+f))
+			argv = append(argv, fmt.Sprintf("field:%02d", f), testValue(16, i*10+f))
 		}
 		return argv
 	}},
 	{"member of one big set, 16", []string{"sadd"}, func(i int) []string {
-		return []string{"SADD", "set", letters(16, i)}
+		return []string{"SADD", "set", testValue(16, i)}
 	}},
 	{"member of one big zset, 16", []string{"zadd"}, func(i int) []string {
 		return []string{"ZADD", "zset", strconv.Itoa(i), fmt.Sprintf("m:%014d", i)}
 	}},
 	{"item of one list, 16", []string{"rpush"}, func(i int) []string {
-		return []string{"RPUSH", "list", letters(16, i)}
+		return []string{"RPUSH", "list", testValue(16, i)}
 	}},
 	{"entry of one stream, 2 fields", []string{"xadd"}, func(i int) []string {
 		return []string{"XADD", "stream", "*", "f1", strconv.Itoa(i), "f2", strconv.Itoa(i)}
@@ -127,9 +128,9 @@ func measureEmpty(w *bytes.Buffer, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// measureGrowth returns the memory that a new server needs for n elements. The result known is false if the server
-// lacks a required command.
-func measureGrowth(bin oracle.Binary, d dataset, n int) (grown footprint, known bool, err error) {
+// measureGrowth returns the memory that a new server needs for n elements. supported is false if the server lacks a
+// required command.
+func measureGrowth(bin oracle.Binary, d dataset, n int) (grown footprint, supported bool, err error) {
 	srv, err := start(bin, nil)
 	if err != nil {
 		return grown, false, err

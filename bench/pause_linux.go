@@ -10,8 +10,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// pauseRow describes work that the server does in the background, or in many small commands, while a probe client
-// measures latency.
+// pauseRow describes one row of the latency report: work that the server does in the background, or in many small
+// commands, while a probe client measures latency.
 type pauseRow struct {
 	name    string
 	prepare func(c *oracle.Client, n int) error // may be nil
@@ -45,10 +45,11 @@ func collectionOf(verb string, element func(int) []string) func(*oracle.Client, 
 }
 
 func command(argv ...string) func(*oracle.Client, int) error {
-	return func(c *oracle.Client, _ int) error { return must(c.Do(argv...)) }
+	return func(c *oracle.Client, _ int) error { return replyErr(c.Do(argv...)) }
 }
 
-func must(r oracle.Reply, err error) error {
+// returns err, or an error if r is an error reply.
+func replyErr(r oracle.Reply, err error) error {
 	if err == nil && r.IsError() {
 		err = fmt.Errorf("%s", r)
 	}
@@ -56,7 +57,7 @@ func must(r oracle.Reply, err error) error {
 }
 
 func addKeys(c *oracle.Client, n int) error {
-	return pipeline(c, n, func(i int) []string { return []string{"SET", key16(i), letters(32, i)} })
+	return pipeline(c, n, func(i int) []string { return []string{"SET", key16(i), testValue(32, i)} })
 }
 
 func deleteKeys(c *oracle.Client, n int) error {
@@ -99,7 +100,7 @@ func pipeline(c *oracle.Client, n int, argv func(i int) []string) error {
 			return err
 		}
 		for range sent {
-			if err := must(c.Read()); err != nil {
+			if err := replyErr(c.Read()); err != nil {
 				return err
 			}
 		}
@@ -120,14 +121,14 @@ func measurePauses(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 		var p99_9, longest [2][]float64
 		for round := range s.rounds {
-			for turn := range 2 {
-				which := (round + turn) % 2
-				seen, err := probeDuring(pair[which], row, n)
+			for slot := range 2 {
+				which := (round + slot) % 2
+				observed, err := probeDuring(pair[which], row, n)
 				if err != nil {
 					return fmt.Errorf("%s: %s: %w", pair[which].Name, row.name, err)
 				}
-				p99_9[which] = append(p99_9[which], ms(seen[len(seen)*999/1000]))
-				longest[which] = append(longest[which], ms(seen[len(seen)-1]))
+				p99_9[which] = append(p99_9[which], ms(observed[len(observed)*999/1000]))
+				longest[which] = append(longest[which], ms(observed[len(observed)-1]))
 			}
 		}
 		line := fmt.Sprintf("| pause/%s | %.3f | %.3f | %.3f | %.3f | %.3f | %.3f |", row.name, median(p99_9[0]),
@@ -151,7 +152,7 @@ func measurePauses(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 }
 
 // probeDuring runs the row's work on a new server and returns the probe client's latencies, sorted.
-func probeDuring(bin oracle.Binary, row pauseRow, n int) (seen []time.Duration, err error) {
+func probeDuring(bin oracle.Binary, row pauseRow, n int) (observed []time.Duration, err error) {
 	srv, err := start(bin, nil)
 	if err != nil {
 		return nil, err
@@ -174,11 +175,12 @@ func probeDuring(bin oracle.Binary, row pauseRow, n int) (seen []time.Duration, 
 	return probeLatencies(withCooldown(func() error { return row.work(worker, n) }), srv.Addr, 1)
 }
 
-// withCooldown runs work on a new goroutine. It sends the result on the returned channel after the cooldown period.
-func withCooldown(work func() error) <-chan error {
+// withCooldown calls fn on a new goroutine, waits for the cooldown period, and then sends fn's result on the returned
+// channel.
+func withCooldown(fn func() error) <-chan error {
 	done := make(chan error, 1)
 	go func() {
-		err := work()
+		err := fn()
 		time.Sleep(cooldown)
 		done <- err
 	}()

@@ -37,8 +37,9 @@ const stallThreshold = 4 * time.Millisecond
 // follow it. The probe is a separate process so that the load generator's garbage collector does not delay it.
 const probeArg = "probe-client"
 
-// probeLatencies sends GETs for random keys until done delivers a result, and returns their latencies, sorted.
-func probeLatencies(done <-chan error, addr string, keys int) (seen []time.Duration, err error) {
+// probeLatencies starts a probe client, which sends GETs for random keys until a result arrives on doneCh. It returns
+// the latencies, sorted.
+func probeLatencies(doneCh <-chan error, addr string, keys int) (observed []time.Duration, err error) {
 	path, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -56,23 +57,23 @@ func probeLatencies(done <-chan error, addr string, keys int) (seen []time.Durat
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	workErr := <-done
+	workErr := <-doneCh
 	stop.Close()
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		ns, err := strconv.ParseInt(lines.Text(), 10, 64)
+	for conns := bufio.NewScanner(out); conns.Scan(); {
+		ns, err := strconv.ParseInt(conns.Text(), 10, 64)
 		if err != nil {
 			return nil, fmt.Errorf("read the probe client's output: %w", err)
 		}
-		seen = append(seen, time.Duration(ns))
+		observed = append(observed, time.Duration(ns))
 	}
 	if err := cmp.Or(workErr, cmd.Wait()); err != nil {
 		return nil, err
 	}
-	if len(seen) == 0 {
+	if len(observed) == 0 {
 		return nil, errors.New("the probe client received no reply")
 	}
-	slices.Sort(seen)
-	return seen, nil
+	slices.Sort(observed)
+	return observed, nil
 }
 
 // runProbe is the probe client's main function. It sends requests until its standard input is closed, and then prints

@@ -8,7 +8,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// quietRates are request rates per second. Most deployed servers receive no more than this.
+// quietRates are the request rates to measure, per second. Most deployed servers stay within this range.
 var quietRates = []int{0, 5, 20, 100, 500}
 
 // measureQuiet writes the table of idle and lightly loaded servers with default settings.
@@ -30,8 +30,8 @@ func measureQuiet(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 		}
 		var cpu, p50 [2][]float64
 		for round := range s.rounds {
-			for turn := range servers {
-				which := (round + turn) % len(servers)
+			for slot := range servers {
+				which := (round + slot) % len(servers)
 				used, median, err := servers[which].trickle(rate)
 				if err != nil {
 					return fmt.Errorf("%s: %w", name, err)
@@ -56,7 +56,8 @@ func measureQuiet(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
-// trickle sends rate PINGs, evenly spread over one second.
+// trickle sends the given number of PINGs, evenly spread over one second. It returns the server's CPU time in
+// milliseconds per second and the median latency in microseconds.
 func (s *server) trickle(rate int) (cpuMs, p50us float64, err error) {
 	client, err := s.Dial()
 	if err != nil {

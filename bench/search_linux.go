@@ -14,7 +14,7 @@ import (
 )
 
 // searchData is a synthetic corpus. Each document has a text of 20 words, one of 1000 tags and one of 1000 numbers. The
-// first documents also have a vector. Word frequencies follow a Zipf distribution, as in natural language.
+// first len(vectors) documents also have a vector. Word frequencies follow a Zipf distribution, as in natural language.
 type searchData struct {
 	words   []string // in order of decreasing frequency
 	texts   []string
@@ -22,8 +22,8 @@ type searchData struct {
 }
 
 const (
-	commonWords  = 20  // nearly every text contains some of these
-	typicalWords = 500 // words of a lower rank than this are typical query terms
+	commonWords  = 20  // the most frequent words; nearly every text contains some of them
+	typicalWords = 500 // words with a frequency rank from commonWords up to this limit serve as typical query terms
 
 	maxWithVectors = 100_000 // maximum number of documents with a vector
 )
@@ -84,12 +84,12 @@ var searchRows = []searchRow{
 	}, false},
 	{"tag", func(_ *searchData, i int) string { return fmt.Sprintf("@tag:{t%d}", i%1000) }, false},
 	{"number", func(_ *searchData, i int) string { return fmt.Sprintf("@number:[%d %[1]d]", i%1000) }, false},
-	{"nearest", always("*=>[KNN 10 @vector $v AS distance]"), true},
-	{"nearest_of_half", always("(@number:[0 499])=>[KNN 10 @vector $v AS distance]"), true},
-	{"within_radius", always("@vector:[VECTOR_RANGE 0.2 $v]=>{$YIELD_DISTANCE_AS: distance}"), true},
+	{"nearest", fixedQuery("*=>[KNN 10 @vector $v AS distance]"), true},
+	{"nearest_of_half", fixedQuery("(@number:[0 499])=>[KNN 10 @vector $v AS distance]"), true},
+	{"within_radius", fixedQuery("@vector:[VECTOR_RANGE 0.2 $v]=>{$YIELD_DISTANCE_AS: distance}"), true},
 }
 
-func always(query string) func(*searchData, int) string {
+func fixedQuery(query string) func(*searchData, int) string {
 	return func(*searchData, int) string { return query }
 }
 
@@ -131,6 +131,7 @@ func measureSearch(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
+// runs all search measurements on a new server and writes the report rows.
 func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries int) error {
 	srv, err := start(bin, nil)
 	if err != nil {
@@ -161,7 +162,7 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 	}
 	var others []work
 	for _, r := range searchRows {
-		search := func(c *oracle.Client, i int) error { return must(c.Do(r.command(data, i)...)) }
+		search := func(c *oracle.Client, i int) error { return replyErr(c.Do(r.command(data, i)...)) }
 		others = append(others, search)
 		cpu, latencies, err := srv.timeCalls(queries, func(i int) error { return search(c, i) })
 		if err != nil {
@@ -170,13 +171,13 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 		row(r.name, cpu, latencies, "")
 	}
 	others = append(others, func(c *oracle.Client, i int) error {
-		return must(c.Do(data.put("document:", i*31%len(data.texts))...))
+		return replyErr(c.Do(data.put("document:", i*31%len(data.texts))...))
 	})
 	if err := srv.writeGetRows(row, others); err != nil {
 		return err
 	}
 	create := "FT.CREATE second PREFIX 1 other: SCHEMA text TEXT tag TAG number NUMERIC"
-	if err := must(c.Do(strings.Fields(create)...)); err != nil {
+	if err := replyErr(c.Do(strings.Fields(create)...)); err != nil {
 		return err
 	}
 	latencies, err := srv.probeDuringWork(others)
@@ -187,29 +188,29 @@ func measureIndex(w *bytes.Buffer, bin oracle.Binary, data *searchData, queries 
 }
 
 // fillIndex creates the index and writes the documents twice: first under a key prefix that is not indexed, then under
-// the indexed prefix.
+// the indexed prefix. The difference between the two runs is the cost of indexing.
 func (s *server) fillIndex(
 	c *oracle.Client, data *searchData, row func(_, _ string, _ []time.Duration, _ string),
 ) error {
 	create := strings.Fields("FT.CREATE index PREFIX 1 document: SCHEMA text TEXT tag TAG number NUMERIC " +
 		"vector VECTOR HNSW 6 TYPE FLOAT32 DISTANCE_METRIC COSINE DIM " + strconv.Itoa(vectorDim))
-	if err := must(c.Do(create...)); err != nil {
+	if err := replyErr(c.Do(create...)); err != nil {
 		return err
 	}
-	for _, some := range []struct {
+	for _, batch := range []struct {
 		name     string
 		from, to int
 	}{{"HSET", len(data.vectors), len(data.texts)}, {"HSET_with_vector", 0, len(data.vectors)}} {
-		alone, plain, err := s.write(c, data, "other:", some.from, some.to)
+		cpuUnindexed, bytesUnindexed, err := s.write(c, data, "other:", batch.from, batch.to)
 		if err != nil {
 			return err
 		}
-		cpu, bytes, err := s.write(c, data, "document:", some.from, some.to)
+		cpu, bytes, err := s.write(c, data, "document:", batch.from, batch.to)
 		if err != nil {
 			return err
 		}
-		row(some.name+"_without_index", alone, nil, "")
-		row(some.name, cpu, nil, strconv.FormatInt(bytes-plain, 10))
+		row(batch.name+"_without_index", cpuUnindexed, nil, "")
+		row(batch.name, cpu, nil, strconv.FormatInt(bytes-bytesUnindexed, 10))
 	}
 	return nil
 }

@@ -53,11 +53,11 @@ func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) 
 		for _, bin := range pair {
 			var rounds []underLoad
 			for range s.rounds {
-				seen, err := f.measure(bin, keys)
+				observed, err := f.measure(bin, keys)
 				if err != nil {
 					return fmt.Errorf("%s: %s: %w", bin.Name, f.command, err)
 				}
-				rounds = append(rounds, seen)
+				rounds = append(rounds, observed)
 			}
 			line := f.row(bin, rounds)
 			progress("%s", line)
@@ -84,25 +84,28 @@ func measureBackgroundFiles(w *bytes.Buffer, s settings, pair [2]oracle.Binary) 
 
 // row formats the table row for one server's rounds.
 func (f *backgroundFile) row(bin oracle.Binary, rounds []underLoad) string {
-	of := func(figure func(*underLoad) float64) (median_, best float64) {
+	medianAndMin := func(metric func(*underLoad) float64) (median_, best float64) {
 		var all []float64
 		for i := range rounds {
-			all = append(all, figure(&rounds[i]))
+			all = append(all, metric(&rounds[i]))
 		}
 		return median(all), slices.Min(all)
 	}
-	took, _ := of(func(u *underLoad) float64 { return u.during.took.Seconds() })
-	rps, _ := of(func(u *underLoad) float64 { return u.before.rps })
-	left, _ := of(func(u *underLoad) float64 { return 100 * u.during.rps / u.before.rps })
-	memory, _ := of(func(u *underLoad) float64 { return float64(u.before.memory) / (1 << 20) })
-	more, _ := of(func(u *underLoad) float64 { return 100 * (float64(u.during.memory)/float64(u.before.memory) - 1) })
-	p99Before, _ := of(func(u *underLoad) float64 { return u.before.quantile(0.999) })
-	p99, _ := of(func(u *underLoad) float64 { return u.during.quantile(0.999) })
-	maxBefore, bestBefore := of(func(u *underLoad) float64 { return u.before.quantile(1) })
-	longest, best := of(func(u *underLoad) float64 { return u.during.quantile(1) })
+	took, _ := medianAndMin(func(u *underLoad) float64 { return u.during.took.Seconds() })
+	rps, _ := medianAndMin(func(u *underLoad) float64 { return u.before.rps })
+	rpsPercent, _ := medianAndMin(func(u *underLoad) float64 { return 100 * u.during.rps / u.before.rps })
+	memory, _ := medianAndMin(func(u *underLoad) float64 { return float64(u.before.memory) / (1 << 20) })
+	extraMemoryPercent, _ := medianAndMin(func(u *underLoad) float64 {
+		return 100 * (float64(u.during.memory)/float64(u.before.memory) - 1)
+	})
+	p99Before, _ := medianAndMin(func(u *underLoad) float64 { return u.before.quantile(0.999) })
+	p99, _ := medianAndMin(func(u *underLoad) float64 { return u.during.quantile(0.999) })
+	maxBefore, bestBefore := medianAndMin(func(u *underLoad) float64 { return u.before.quantile(1) })
+	longest, best := medianAndMin(func(u *underLoad) float64 { return u.during.quantile(1) })
 	return fmt.Sprintf("| save/%s under load | %s | %.1f | %.0f | **%.0f %%** | %.0f | **%+.0f %%** | %.2f | %.2f "+
 		"| %.2f / %.2f | %.2f / %.2f |",
-		f.command, bin.Name, took, rps, left, memory, more, p99Before, p99, maxBefore, bestBefore, longest, best)
+		f.command, bin.Name, took, rps, rpsPercent, memory, extraMemoryPercent, p99Before, p99, maxBefore, bestBefore,
+		longest, best)
 }
 
 func (st *observation) quantile(q float64) float64 {
@@ -111,10 +114,10 @@ func (st *observation) quantile(q float64) float64 {
 
 // measure fills a server with the given number of keys and puts it under load. It observes the server for five seconds,
 // then starts the background write and observes the server until the write finishes.
-func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, err error) {
+func (f *backgroundFile) measure(bin oracle.Binary, keys int) (observed underLoad, err error) {
 	srv, err := startHighPriority(bin, serverCPU, f.args...)
 	if err != nil {
-		return seen, err
+		return observed, err
 	}
 	defer func() {
 		if stopErr := srv.stop(); err == nil {
@@ -122,12 +125,12 @@ func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, e
 		}
 	}()
 	if err := fill(srv, datasets[0], keys); err != nil {
-		return seen, err
+		return observed, err
 	}
 	load := exec.Command("redis-benchmark", "-s", srv.Addr, "-t", "set", "-n", "2000000000", "-r", strconv.Itoa(keys),
 		"-d", "32", "-P", "16", "-c", "50", "-q")
 	if err := startOn(loadCPU, load); err != nil {
-		return seen, err
+		return observed, err
 	}
 	defer func() {
 		_ = load.Process.Kill()
@@ -135,21 +138,21 @@ func (f *backgroundFile) measure(bin oracle.Binary, keys int) (seen underLoad, e
 	}()
 	time.Sleep(time.Second)
 	began := time.Now()
-	if seen.before, err = observe(srv, keys, func(*oracle.Client) (bool, error) {
+	if observed.before, err = observe(srv, keys, func(*oracle.Client) (bool, error) {
 		return time.Since(began) > 5*time.Second, nil
 	}); err != nil {
-		return seen, err
+		return observed, err
 	}
 	begun := false
-	seen.during, err = observe(srv, keys, func(c *oracle.Client) (done bool, err error) {
+	observed.during, err = observe(srv, keys, func(c *oracle.Client) (done bool, err error) {
 		if !begun {
 			begun = true
-			return false, must(c.Do(f.command))
+			return false, replyErr(c.Do(f.command))
 		}
 		running, err := infoField(c, f.running)
 		return running == 0, err
 	})
-	return seen, err
+	return observed, err
 }
 
 // startHighPriority starts a server at nice level -20, so that other processes on the machine do not add to its
@@ -164,8 +167,9 @@ func startHighPriority(bin oracle.Binary, set *unix.CPUSet, args ...string) (*se
 	return start(bin, set, args...)
 }
 
-// observe measures a server until done, which it polls every 100 ms, returns true.
-func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st observation, err error) {
+// observe measures a server's throughput, latency and memory. It calls isDone every 100 ms and stops when isDone
+// returns true.
+func observe(srv *server, keys int, isDone func(*oracle.Client) (bool, error)) (st observation, err error) {
 	c, err := srv.Dial()
 	if err != nil {
 		return st, err
@@ -182,7 +186,7 @@ func observe(srv *server, keys int, done func(*oracle.Client) (bool, error)) (st
 			st.memory = max(st.memory, memory)
 			stopped := false
 			if err == nil {
-				stopped, err = done(c)
+				stopped, err = isDone(c)
 			}
 			if stopped || err != nil {
 				end <- err
@@ -305,17 +309,17 @@ var mixed = dataset{name: "mixed", argv: func(i int) []string {
 	k := key16(i)
 	switch i % 10 {
 	case 0:
-		return []string{"HSET", k, "name", letters(12, i), "age", strconv.Itoa(i % 100), "city", letters(8, i/10)}
+		return []string{"HSET", k, "name", testValue(12, i), "age", strconv.Itoa(i % 100), "city", testValue(8, i/10)}
 	case 1:
-		return []string{"RPUSH", k, letters(10, i), letters(12, i+1), strconv.Itoa(i)}
+		return []string{"RPUSH", k, testValue(10, i), testValue(12, i+1), strconv.Itoa(i)}
 	case 2:
-		return []string{"SADD", k, letters(10, i), letters(10, i+1), letters(10, i+2)}
+		return []string{"SADD", k, testValue(10, i), testValue(10, i+1), testValue(10, i+2)}
 	case 3:
-		return []string{"ZADD", k, "1", letters(10, i), strconv.Itoa(i), letters(10, i+1)}
+		return []string{"ZADD", k, "1", testValue(10, i), strconv.Itoa(i), testValue(10, i+1)}
 	case 4, 5:
 		return []string{"SET", k, strconv.Itoa(i), "EX", "100000"}
 	}
-	return []string{"SET", k, letters(32, i)}
+	return []string{"SET", k, testValue(32, i)}
 }}
 
 // round times one SAVE, one BGSAVE and one restart that loads the file.
@@ -327,7 +331,7 @@ func (f *fileServer) round() error {
 	defer c.Close()
 	c.Timeout = 5 * time.Minute
 	began := time.Now()
-	if err := must(c.Do("SAVE")); err != nil {
+	if err := replyErr(c.Do("SAVE")); err != nil {
 		return err
 	}
 	f.took["SAVE"] = append(f.took["SAVE"], time.Since(began).Seconds())
@@ -350,7 +354,7 @@ func (f *fileServer) round() error {
 
 // saveInBackground runs BGSAVE and waits for it to finish.
 func saveInBackground(c *oracle.Client) error {
-	if err := must(c.Do("BGSAVE")); err != nil {
+	if err := replyErr(c.Do("BGSAVE")); err != nil {
 		return err
 	}
 	for {

@@ -21,13 +21,13 @@ func cpus(n int) *unix.CPUSet {
 	return &set
 }
 
-// startOn starts cmd on the given CPUs, or on all CPUs if set is nil. A child process inherits the affinity of the
-// thread that creates it, and passes the affinity on to all of its threads.
-func startOn(set *unix.CPUSet, cmd *exec.Cmd) error {
-	if set == nil {
+// startOn starts cmd on the CPUs in cpuSet, or on all CPUs if cpuSet is nil. A child process inherits the affinity of
+// the thread that creates it, and passes the affinity on to all of its threads.
+func startOn(cpuSet *unix.CPUSet, cmd *exec.Cmd) error {
+	if cpuSet == nil {
 		return cmd.Start()
 	}
-	release, err := pinThread(set)
+	release, err := pinThread(cpuSet)
 	if err != nil {
 		return err
 	}
@@ -69,8 +69,8 @@ func machine() string {
 	cpu := "unknown CPU"
 	if f, err := os.Open("/proc/cpuinfo"); err == nil {
 		defer f.Close()
-		for lines := bufio.NewScanner(f); lines.Scan(); {
-			if name, ok := strings.CutPrefix(lines.Text(), "model name"); ok {
+		for conns := bufio.NewScanner(f); conns.Scan(); {
+			if name, ok := strings.CutPrefix(conns.Text(), "model name"); ok {
 				cpu = strings.Trim(name, "\t :")
 				break
 			}

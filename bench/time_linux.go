@@ -22,10 +22,10 @@ type collection struct {
 // longRow describes a command to time. A command that is too fast to time in one run is repeated.
 type longRow struct {
 	name    string
-	before  string // optional setup command, run before each measurement
-	command string // K/2 expands to the first collection's middle index, and +n to that index plus n
-	script  string // if set, run with EVAL and no keys instead of command
-	times   int    // runs per measurement; 0 means 1
+	setup   string // optional setup command, run before each measurement
+	command string // the word K/2 stands for the middle index of the first collection, and +n for that index plus n
+	script  string // if set, this script is run with EVAL and command is ignored
+	repeats int    // runs per measurement; 0 means 1
 }
 
 // scenario is a group of long-running commands that use the same data.
@@ -51,8 +51,8 @@ func scored(from int) func(int) []string {
 	return func(i int) []string { return []string{scatteredNumber(3 * i), member(from + i)} }
 }
 
-// inTown is a query that matches a sixth of the geo points.
-const inTown = "GEOSEARCH places FROMLONLAT 2.4 48.9 BYRADIUS 2 km"
+// geoQuery is a query that matches a sixth of the geo points.
+const geoQuery = "GEOSEARCH places FROMLONLAT 2.4 48.9 BYRADIUS 2 km"
 
 // geoPoint returns the longitude, latitude and name of point i in an area of 7 by 11 km.
 func geoPoint(i int) []string {
@@ -86,10 +86,10 @@ var scenarios = []scenario{
 			{name: "SDIFF/few", command: "SDIFF a few"},
 			{name: "SDIFF/three", command: "SDIFF a few b"},
 			{name: "SMEMBERS", command: "SMEMBERS a"},
-			{name: "COPY/set", before: "DEL d", command: "COPY a d"},
-			{name: "DEL/set", before: "COPY a d", command: "DEL d"},
-			{name: "UNLINK/set", before: "COPY a d", command: "UNLINK d"},
-			{name: "RENAME/set", before: "COPY a d REPLACE", command: "RENAME d live"},
+			{name: "COPY/set", setup: "DEL d", command: "COPY a d"},
+			{name: "DEL/set", setup: "COPY a d", command: "DEL d"},
+			{name: "UNLINK/set", setup: "COPY a d", command: "UNLINK d"},
+			{name: "RENAME/set", setup: "COPY a d REPLACE", command: "RENAME d live"},
 		},
 	},
 	{
@@ -114,9 +114,9 @@ var scenarios = []scenario{
 			{name: "ZREVRANGE", command: "ZREVRANGE a 0 99999"},
 			{name: "ZRANGEBYSCORE", command: "ZRANGEBYSCORE a 1000 +inf LIMIT 0 100000"},
 			{name: "ZRANGESTORE", command: "ZRANGESTORE d a 0 99999"},
-			{name: "ZREMRANGEBYRANK", before: "COPY a d REPLACE", command: "ZREMRANGEBYRANK d 1000 -1001"},
-			{name: "COPY/zset", before: "DEL d", command: "COPY a d"},
-			{name: "DEL/zset", before: "COPY a d REPLACE", command: "DEL d"},
+			{name: "ZREMRANGEBYRANK", setup: "COPY a d REPLACE", command: "ZREMRANGEBYRANK d 1000 -1001"},
+			{name: "COPY/zset", setup: "DEL d", command: "COPY a d"},
+			{name: "DEL/zset", setup: "COPY a d REPLACE", command: "DEL d"},
 		},
 	},
 	{
@@ -124,16 +124,16 @@ var scenarios = []scenario{
 			return []collection{{"long", "RPUSH", 10 * n, members(0)}, {"list", "RPUSH", n, members(0)}}
 		},
 		rows: []longRow{
-			{name: "LRANGE/middle/100", command: "LRANGE long K/2 +99", times: 200},
+			{name: "LRANGE/middle/100", command: "LRANGE long K/2 +99", repeats: 200},
 			{name: "LRANGE/middle/100000", command: "LRANGE long K/2 +99999"},
-			{name: "LINDEX/middle", command: "LINDEX long K/2", times: 200},
-			{name: "LSET/middle", command: "LSET long K/2 v", times: 200},
+			{name: "LINDEX/middle", command: "LINDEX long K/2", repeats: 200},
+			{name: "LSET/middle", command: "LSET long K/2 v", repeats: 200},
 			{name: "LPOS", command: "LPOS list nothing"},
 			{name: "LREM", command: "LREM list 0 nothing"},
-			{name: "LTRIM", before: "COPY list d REPLACE", command: "LTRIM d 1000 1999"},
-			{name: "LPOP/many", before: "COPY list d REPLACE", command: "LPOP d 500000"},
-			{name: "COPY/list", before: "DEL d", command: "COPY list d"},
-			{name: "DEL/list", before: "COPY list d REPLACE", command: "DEL d"},
+			{name: "LTRIM", setup: "COPY list d REPLACE", command: "LTRIM d 1000 1999"},
+			{name: "LPOP/many", setup: "COPY list d REPLACE", command: "LPOP d 500000"},
+			{name: "COPY/list", setup: "DEL d", command: "COPY list d"},
+			{name: "DEL/list", setup: "COPY list d REPLACE", command: "DEL d"},
 		},
 	},
 	{
@@ -167,20 +167,20 @@ var scenarios = []scenario{
 			}
 		},
 		rows: []longRow{
-			{name: "small/SINTER", command: "SINTER a b", times: 3000},
-			{name: "small/GEOSEARCH", command: inTown, times: 3000},
-			{name: "small/GEOSEARCH/ASC", command: inTown + " ASC", times: 3000},
-			{name: "small/PFADD", command: "PFADD log " + member(7), times: 10000},
-			{name: "small/SORT/BY", command: "SORT list BY w_* GET w_*", times: 3000},
-			{name: "small/BITCOUNT/64KB", before: "SETRANGE text 65535 x", command: "BITCOUNT text", times: 10000},
+			{name: "small/SINTER", command: "SINTER a b", repeats: 3000},
+			{name: "small/GEOSEARCH", command: geoQuery, repeats: 3000},
+			{name: "small/GEOSEARCH/ASC", command: geoQuery + " ASC", repeats: 3000},
+			{name: "small/PFADD", command: "PFADD log " + member(7), repeats: 10000},
+			{name: "small/SORT/BY", command: "SORT list BY w_* GET w_*", repeats: 3000},
+			{name: "small/BITCOUNT/64KB", setup: "SETRANGE text 65535 x", command: "BITCOUNT text", repeats: 10000},
 		},
 	},
 	{
 		data: func(int) []collection { return []collection{{}} },
 		rows: []longRow{
-			{name: "GET/100KB", before: "SETRANGE text 99999 x", command: "GET text", times: 200},
-			{name: "GET/500KB", before: "SETRANGE text 499999 x", command: "GET text", times: 200},
-			{name: "GET/5MB", before: "SETRANGE text 4999999 x", command: "GET text", times: 20},
+			{name: "GET/100KB", setup: "SETRANGE text 99999 x", command: "GET text", repeats: 200},
+			{name: "GET/500KB", setup: "SETRANGE text 499999 x", command: "GET text", repeats: 200},
+			{name: "GET/5MB", setup: "SETRANGE text 4999999 x", command: "GET text", repeats: 20},
 			{name: "Lua/loop", script: "local s = 0 for i = 1, 1e7 do s = s + i end return s"},
 			{name: "Lua/remainder", script: "local s = 0 for i = 1, 5e6 do s = s + i % 7 end return s"},
 			{name: "Lua/recursion", script: "local function f(n) if n < 2 then return n end return f(n-1) + f(n-2) " +
@@ -192,7 +192,7 @@ var scenarios = []scenario{
 			{name: "Lua/text", script: "local n = 0 for i = 1, 3e5 do n = n + #('id:' .. i):upper():sub(2, 5) end " +
 				"return n"},
 			{name: "Lua/pattern", script: "local s, n = ('k=v; '):rep(1e4), 0 for k, v in s:gmatch('(%w+)=(%w+)') " +
-				"do n = n + #k end return n", times: 10},
+				"do n = n + #k end return n", repeats: 10},
 			{name: "Lua/cjson", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end " +
 				"return #cjson.decode(cjson.encode(t))"},
 			{name: "Lua/cmsgpack", script: "local t = {} for i = 1, 2e4 do t[i] = {id = i, name = 'n' .. i} end " +
@@ -235,6 +235,7 @@ func measureTimes(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
+// loads the data into both servers, times each command, and returns the report rows.
 func measureScenario(data []collection, rows []longRow, rounds int, pair [2]oracle.Binary) (text string, err error) {
 	servers, err := startPair(pair)
 	if err != nil {
@@ -256,8 +257,8 @@ func measureScenario(data []collection, rows []longRow, rounds int, pair [2]orac
 	for _, row := range rows {
 		all := make([][2]span, rounds)
 		for round := range rounds {
-			for turn := range 2 {
-				which := (round + turn) % 2
+			for slot := range 2 {
+				which := (round + slot) % 2
 				if all[round][which], err = timers[which].run(row, data[0].n); err != nil {
 					return "", fmt.Errorf("%s: %s: %w", servers[which].Name, row.name, err)
 				}
@@ -270,22 +271,22 @@ func measureScenario(data []collection, rows []longRow, rounds int, pair [2]orac
 	return text, nil
 }
 
-// load adds the elements, batch elements per command.
-func (d collection) load(c *oracle.Client, batch int) error {
+// load adds the collection's elements, sending batchSize elements per command.
+func (d collection) load(c *oracle.Client, batchSize int) error {
 	var out []byte
 	for i := 0; i < d.n; {
 		argv := []string{d.command}
 		if d.key != "" {
 			argv = append(argv, d.key)
 		}
-		for end := min(i+batch, d.n); i < end; i++ {
+		for end := min(i+batchSize, d.n); i < end; i++ {
 			argv = append(argv, d.element(i)...)
 		}
 		out = oracle.AppendCommand(out[:0], argv...)
 		if err := c.Write(out); err != nil {
 			return err
 		}
-		if err := must(c.Read()); err != nil {
+		if err := replyErr(c.Read()); err != nil {
 			return fmt.Errorf("%s %s: %w", d.command, d.key, err)
 		}
 	}
@@ -297,7 +298,7 @@ type span struct{ wall, cpu time.Duration }
 
 // line formats the table row.
 func (row longRow) line(rounds [][2]span) string {
-	of := func(f func([2]span) float64) float64 {
+	medianBy := func(f func([2]span) float64) float64 {
 		var v []float64
 		for _, r := range rounds {
 			v = append(v, f(r))
@@ -306,10 +307,14 @@ func (row longRow) line(rounds [][2]span) string {
 	}
 	return fmt.Sprintf("| time/%s | `%s` | %.3f | %.3f | **%.2f** | %.3f | %.3f | **%.2f** |", row.name,
 		cmp.Or(row.script, row.command),
-		of(func(r [2]span) float64 { return ms(r[0].wall) }), of(func(r [2]span) float64 { return ms(r[1].wall) }),
-		of(func(r [2]span) float64 { return float64(r[0].wall) / float64(r[1].wall) }),
-		of(func(r [2]span) float64 { return ms(r[0].cpu) }), of(func(r [2]span) float64 { return ms(r[1].cpu) }),
-		of(func(r [2]span) float64 { return float64(r[0].cpu) / float64(r[1].cpu) }))
+		medianBy(func(r [2]span) float64 { return ms(r[0].wall) }), medianBy(func(r [2]span) float64 {
+			return ms(r[1].wall)
+		}),
+		medianBy(func(r [2]span) float64 { return float64(r[0].wall) / float64(r[1].wall) }),
+		medianBy(func(r [2]span) float64 { return ms(r[0].cpu) }), medianBy(func(r [2]span) float64 {
+			return ms(r[1].cpu)
+		}),
+		medianBy(func(r [2]span) float64 { return float64(r[0].cpu) / float64(r[1].cpu) }))
 }
 
 // timer times commands on one connection.
@@ -327,38 +332,39 @@ func newTimer(srv *server) (*timer, error) {
 	return &timer{srv: srv, c: c, buf: make([]byte, 256<<10)}, nil
 }
 
-// settle is how long the server stays idle after a command, so that background work is charged to that command and not
-// to the next.
-const settle = 30 * time.Millisecond
+// settleTime is how long the server stays idle after a command, so that background work is charged to that command and
+// not to the next.
+const settleTime = 30 * time.Millisecond
 
 // run measures one run of a row on a collection of n elements.
 func (t *timer) run(row longRow, n int) (sp span, err error) {
-	if row.before != "" {
-		if err := must(t.c.Do(strings.Fields(row.before)...)); err != nil {
-			return sp, fmt.Errorf("%s: %w", row.before, err)
+	if row.setup != "" {
+		if err := replyErr(t.c.Do(strings.Fields(row.setup)...)); err != nil {
+			return sp, fmt.Errorf("%s: %w", row.setup, err)
 		}
 	}
-	time.Sleep(settle)
-	if _, err := t.c.Do("PING"); err != nil { // wake the server, or the wakeup would be half of a short command's time
+	time.Sleep(settleTime)
+	// wake the server first; otherwise the wakeup would account for half the time of a short command
+	if _, err := t.c.Do("PING"); err != nil {
 		return sp, err
 	}
 	argv := expand(row.command, n)
 	if row.script != "" {
 		argv = []string{"EVAL", row.script, "0"}
 	}
-	times := max(row.times, 1)
+	times := max(row.repeats, 1)
 	before, err := cpuTime(t.srv.PID())
 	if err != nil {
 		return sp, err
 	}
 	for range times {
 		start := time.Now()
-		if err := t.once(argv); err != nil {
+		if err := t.runOnce(argv); err != nil {
 			return sp, err
 		}
 		sp.wall += time.Since(start)
 	}
-	time.Sleep(settle)
+	time.Sleep(settleTime)
 	after, err := cpuTime(t.srv.PID())
 	return span{sp.wall / time.Duration(times), (after - before) / time.Duration(times)}, err
 }
@@ -378,9 +384,9 @@ func expand(command string, n int) []string {
 	return argv
 }
 
-// once sends a command followed by a PING, and reads until the PING's reply arrives. It does not parse the replies,
+// runOnce sends a command followed by a PING, and reads until the PING's reply arrives. It does not parse the replies,
 // because parsing would cost as much as generating them.
-func (t *timer) once(argv []string) error {
+func (t *timer) runOnce(argv []string) error {
 	const end = "$16\r\nthe end of reply\r\n"
 	out := oracle.AppendCommand(oracle.AppendCommand(nil, argv...), "PING", "the end of reply")
 	if err := t.c.Write(out); err != nil {

@@ -20,17 +20,17 @@ type valueRow struct {
 }
 
 var valueRows = []valueRow{
-	{"RENAME_set_of_300000", addMembers, cpuOf(200, 1, func(i int) []string {
+	{"RENAME_set_of_300000", addMembers, cpuPerCommand(200, 1, func(i int) []string {
 		return []string{"RENAME", key16(i), key16((i + 1) % 200)}
 	})},
-	{"GET_500KB", setValue(500_000), cpuOf(1000, 1, getValue)},
-	{"GET_100KB/P4", setValue(100_000), cpuOf(4000, 4, getValue)},
-	{"SET_500KB", nil, cpuOf(1000, 1, func(i int) []string {
+	{"GET_500KB", setValue(500_000), cpuPerCommand(1000, 1, getValue)},
+	{"GET_100KB/P4", setValue(100_000), cpuPerCommand(4000, 4, getValue)},
+	{"SET_500KB", nil, cpuPerCommand(1000, 1, func(i int) []string {
 		return []string{"SET", key16(i % 100), megabyte[:440_000+i*7919%120_000]}
 	})},
-	{"SET_that_evicts/P100", fillCache, cpuOf(200_000, 100, setNewKey)},
+	{"SET_that_evicts/P100", fillCache, cpuPerCommand(200_000, 100, setNewKey)},
 	{"INFO_with_a_million_keys", func(c *oracle.Client) error { return addKeys(c, 1_000_000) },
-		cpuOf(500, 1, func(int) []string { return []string{"INFO"} })},
+		cpuPerCommand(500, 1, func(int) []string { return []string{"INFO"} })},
 	{"MiB_for_slow_readers", setValue(1_000_000), slowReaders},
 	{"MiB_after_all_sizes", nil, afterAllSizes},
 }
@@ -38,11 +38,11 @@ var valueRows = []valueRow{
 var megabyte = strings.Repeat("0123456789", 100_000)
 
 func addMembers(c *oracle.Client) error {
-	return pipeline(c, 300_000, func(i int) []string { return []string{"SADD", key16(0), letters(16, i)} })
+	return pipeline(c, 300_000, func(i int) []string { return []string{"SADD", key16(0), testValue(16, i)} })
 }
 
 func setValue(size int) func(c *oracle.Client) error {
-	return func(c *oracle.Client) error { return must(c.Do("SET", "value", megabyte[:size])) }
+	return func(c *oracle.Client) error { return replyErr(c.Do("SET", "value", megabyte[:size])) }
 }
 
 func getValue(int) []string { return []string{"GET", "value"} }
@@ -56,15 +56,15 @@ func setNewKey(int) []string {
 }
 
 func fillCache(c *oracle.Client) error {
-	if err := must(c.Do("CONFIG", "SET", "maxmemory", "40mb", "maxmemory-policy", "allkeys-lru")); err != nil {
+	if err := replyErr(c.Do("CONFIG", "SET", "maxmemory", "40mb", "maxmemory-policy", "allkeys-lru")); err != nil {
 		return err
 	}
 	return pipeline(c, 400_000, setNewKey)
 }
 
-// cpuOf returns a function that sends n commands at the given pipeline depth and measures the server's CPU time per
-// command, in microseconds.
-func cpuOf(n, depth int, argv func(i int) []string) func(*server, *oracle.Client) (float64, error) {
+// cpuPerCommand returns a function that sends n commands at the given pipeline depth and measures the server's CPU
+// time per command, in microseconds.
+func cpuPerCommand(n, depth int, argv func(i int) []string) func(*server, *oracle.Client) (float64, error) {
 	return func(srv *server, c *oracle.Client) (float64, error) {
 		before, err := cpuTime(srv.PID())
 		for from := 0; from < n && err == nil; from += depth {

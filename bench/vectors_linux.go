@@ -55,11 +55,12 @@ func (d vectorData) blob(i int) string {
 }
 
 func (d vectorData) add(c *oracle.Client, i int) error {
-	return must(c.Do("VADD", "vectors", "FP32", d.blob(i), strconv.Itoa(i), "SETATTR", fmt.Sprintf(`{"n":%d}`, i%1000)))
+	return replyErr(c.Do("VADD", "vectors", "FP32", d.blob(i), strconv.Itoa(i), "SETATTR",
+		fmt.Sprintf(`{"n":%d}`, i%1000)))
 }
 
-// nearest returns the names of the exact nearest neighbors of to, found by brute force.
-func (d vectorData) nearest(to []float32) (names []string) {
+// nearest returns the names of the exact nearest neighbors of query, found by brute force.
+func (d vectorData) nearest(query []float32) (names []string) {
 	type near struct {
 		i       int
 		product float32
@@ -68,7 +69,7 @@ func (d vectorData) nearest(to []float32) (names []string) {
 	for i, v := range d {
 		n := near{i: i}
 		for j, x := range v {
-			n.product += x * to[j]
+			n.product += x * query[j]
 		}
 		if len(best) == vectorNeighbors && n.product <= best[vectorNeighbors-1].product {
 			continue
@@ -109,17 +110,18 @@ func measureVectors(w *bytes.Buffer, s settings, pair [2]oracle.Binary) error {
 	return nil
 }
 
+// runs all vector set measurements on a new server and writes the report rows.
 func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors vectorData) error {
 	srv, err := start(bin, nil)
 	if err != nil {
 		return err
 	}
 	defer srv.stop()
-	known, err := srv.commands()
+	supported, err := srv.commands()
 	if err != nil {
 		return err
 	}
-	if !known["vadd"] {
+	if !supported["vadd"] {
 		progress("%s does not support vector sets", bin.Name)
 		return nil
 	}
@@ -149,7 +151,7 @@ func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors ve
 	found := make([]oracle.Reply, len(queryVectors))
 	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) (err error) {
 		found[i], err = c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "COUNT", strconv.Itoa(vectorNeighbors))
-		return must(found[i], err)
+		return replyErr(found[i], err)
 	})
 	if err != nil {
 		return err
@@ -157,7 +159,7 @@ func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors ve
 	row("VSIM", cpu, latencies, fmt.Sprintf("%.3f", data.recall(queryVectors, found)))
 
 	cpu, latencies, err = srv.timeCalls(len(queryVectors), func(i int) error {
-		return must(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "FILTER", ".n == 7"))
+		return replyErr(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i), "FILTER", ".n == 7"))
 	})
 	if err != nil {
 		return err
@@ -165,20 +167,20 @@ func measureVectorSets(w *bytes.Buffer, bin oracle.Binary, data, queryVectors ve
 	row("VSIM_FILTER", cpu, latencies, "")
 
 	search := func(c *oracle.Client, i int) error {
-		return must(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i)))
+		return replyErr(c.Do("VSIM", "vectors", "FP32", queryVectors.blob(i)))
 	}
 	return srv.writeGetRows(row, append(slices.Repeat([]work{search}, vectorSearchers), data.add))
 }
 
-// timeCalls calls do n times. It returns the server's CPU time per call in microseconds, and the latency of each call.
-func (s *server) timeCalls(n int, do func(i int) error) (cpu string, latencies []time.Duration, err error) {
+// timeCalls calls fn n times. It returns the server's CPU time per call in microseconds, and the latency of each call.
+func (s *server) timeCalls(n int, fn func(i int) error) (cpu string, latencies []time.Duration, err error) {
 	before, err := cpuTime(s.PID())
 	if err != nil {
 		return "", nil, err
 	}
 	for i := range n {
 		began := time.Now()
-		if err := do(i); err != nil {
+		if err := fn(i); err != nil {
 			return "", nil, err
 		}
 		latencies = append(latencies, time.Since(began))
@@ -204,7 +206,8 @@ func (d vectorData) recall(queryVectors vectorData, found []oracle.Reply) float6
 // work is an operation that a client repeats.
 type work func(c *oracle.Client, i int) error
 
-// writeGetRows writes the latency of GET on an idle server, and while other clients write and search.
+// writeGetRows writes two report rows with the latency of GET: one for an idle server, and one while other clients
+// write and search.
 func (s *server) writeGetRows(
 	row func(name, cpu string, latencies []time.Duration, recall string), concurrent []work,
 ) error {
@@ -222,20 +225,20 @@ func (s *server) writeGetRows(
 	return nil
 }
 
-// probeDuringWork returns the latencies of GET while one client runs each of the given operations in a loop.
-func (s *server) probeDuringWork(all []work) (latencies []time.Duration, err error) {
+// probeDuringWork returns the latencies of GET while each of the given operations runs in a loop on its own connection.
+func (s *server) probeDuringWork(operations []work) (latencies []time.Duration, err error) {
 	var end atomic.Bool
 	workers := 0
-	failed := make(chan error, len(all))
+	errCh := make(chan error, len(operations))
 	defer func() {
 		end.Store(true)
 		for range workers {
-			if workErr := <-failed; err == nil {
+			if workErr := <-errCh; err == nil {
 				err = workErr
 			}
 		}
 	}()
-	for _, do := range all {
+	for _, do := range operations {
 		c, err := s.Dial()
 		if err != nil {
 			return nil, err
@@ -247,7 +250,7 @@ func (s *server) probeDuringWork(all []work) (latencies []time.Duration, err err
 			for i := 0; !end.Load() && err == nil; i++ {
 				err = do(c, i)
 			}
-			failed <- err
+			errCh <- err
 		}()
 	}
 	done := make(chan error, 1)

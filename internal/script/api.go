@@ -107,14 +107,13 @@ func (m *vm) openScripts(server Server) {
 	m.open(redis, server)
 }
 
-// raise raises an error in the style of the redis table's functions: an error table whose message has no source
-// position.
+// raise raises an error the way the redis.* functions do: as an error table whose message has no source position.
 func (c call) raise(text string) int {
 	c.Throw(c.m.apiError(text))
 	return 0
 }
 
-// apiError returns the error table that raise throws.
+// apiError returns the error table for an error in a redis.* function.
 func (m *vm) apiError(text string) lua.Value {
 	if m.valkey {
 		text = valkeyReplacer.Replace(text)
@@ -163,6 +162,7 @@ func (c call) arguments() (args [][]byte, errMsg string) {
 // maxRetainedBytes is the largest scratch buffer that a VM retains between commands.
 const maxRetainedBytes = 64 << 10
 
+// releases the argument buffers if they have grown too large to retain.
 func (m *vm) trimScratch() {
 	if cap(m.bytes) > maxRetainedBytes {
 		m.bytes = nil
@@ -172,16 +172,16 @@ func (m *vm) trimScratch() {
 	}
 }
 
-// redisCall implements redis.call if raise is true, and otherwise redis.pcall, which returns errors instead of raising
-// them.
-func redisCall(c call, raise bool) int {
+// redisCall implements redis.call and redis.pcall. If raiseErrors is true (redis.call), errors are raised; otherwise
+// they are returned as values.
+func redisCall(c call, raiseErrors bool) int {
 	m := c.m
 	if m.run == nil {
 		return c.raise("redis.call/pcall can only be called inside a script invocation")
 	}
 	args, errMsg := c.arguments()
 	if errMsg != "" {
-		if raise {
+		if raiseErrors {
 			return c.raise(errMsg)
 		}
 		return c.Return(m.apiError(errMsg))
@@ -199,23 +199,24 @@ func redisCall(c call, raise bool) int {
 	if debugger != nil && debugger.step {
 		debugger.printTruncated("<reply> " + describeReply(v))
 	}
-	if raise && reply[0] == '-' {
+	if raiseErrors && reply[0] == '-' {
 		c.Throw(v)
 	}
 	return c.Return(v)
 }
 
+// implements redis.acl_check_cmd.
 func aclCheckCommand(c call) int {
 	c.requireRunning("acl_check_cmd")
 	args, errMsg := c.arguments()
 	if errMsg != "" {
 		return c.raise(errMsg)
 	}
-	known, complete, allowed := c.m.run.Host.Allowed(args)
+	exists, validArity, allowed := c.m.run.Host.Allowed(args)
 	switch {
-	case !known:
+	case !exists:
 		return c.raise("Invalid command passed to redis.acl_check_cmd()")
-	case !complete:
+	case !validArity:
 		return c.raise("Wrong number of args for redis.acl_check_cmd()")
 	}
 	return c.Return(lua.Bool(allowed))

@@ -24,7 +24,7 @@ var bitFunctions = []libraryFunc{
 	{"tohex", toHex},
 }
 
-// bits returns the low 32 bits of argument i, rounded to an integer.
+// bits rounds argument i to an integer and returns its low 32 bits.
 func (c call) bits(i int) uint32 {
 	const magic = 1<<52 + 1<<51 // adding this moves the integer part to the low bits of the mantissa
 	return uint32(math.Float64bits(c.Number(i) + magic))
@@ -34,6 +34,7 @@ func (c call) returnBits(b uint32) int {
 	return c.ReturnNumber(float64(int32(b)))
 }
 
+// returns a library function that folds all its arguments with f.
 func combine(f func(a, b uint32) uint32) function {
 	return func(c call) int {
 		b := c.bits(1)
@@ -44,6 +45,7 @@ func combine(f func(a, b uint32) uint32) function {
 	}
 }
 
+// returns a library function that applies f to a value and a shift count, taken modulo 32.
 func shift(f func(b, n uint32) uint32) function {
 	return func(c call) int { return c.returnBits(f(c.bits(1), c.bits(2)&31)) }
 }

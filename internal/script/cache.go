@@ -24,7 +24,7 @@ type Script struct {
 	Body  string // source code
 	proto *lua.Proto
 
-	lastUsed atomic.Int64 // value of cache.lruClock at the last run, or pinned or wasEvicted
+	lastUsed atomic.Int64 // value of cache.lruClock at the last run, or one of the constants pinned and wasEvicted
 }
 
 // bytes returns the memory accounted to the script.
@@ -43,7 +43,7 @@ const (
 const maxEvalScripts = 500
 
 // cache is the script cache. Scripts loaded by EVAL are evicted in LRU order. Interpreters may look up and load scripts
-// concurrently; all other operations require the gate to be held exclusively.
+// concurrently. For all other operations, the caller must hold the server's global lock (the gate) exclusively.
 type cache struct {
 	mu           sync.Mutex // guards the following fields
 	scripts      map[string]*Script
@@ -57,7 +57,7 @@ type cache struct {
 	evictedBytes atomic.Int64 // cumulative size of all evicted scripts
 }
 
-// Flush removes all scripts from the cache and resets their interpreters.
+// Flush removes all scripts from the cache and resets all interpreters.
 func (e *Engine) Flush() {
 	e.scripts, e.evictable, e.sourceBytes, e.evalBytes, e.json = map[string]*Script{}, nil, 0, 0, newJSONConfig()
 	for _, i := range e.interpreters {
@@ -128,11 +128,11 @@ func (e *Engine) compile(sha, body string) (*Script, error) {
 func (c *cache) insert(s *Script, pin bool) *Script {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if first := c.scripts[s.SHA1]; first != nil {
-		if pin && first.lastUsed.Swap(pinned) != pinned {
-			c.removeEvictable(first)
+	if cached := c.scripts[s.SHA1]; cached != nil {
+		if pin && cached.lastUsed.Swap(pinned) != pinned {
+			c.removeEvictable(cached)
 		}
-		return first
+		return cached
 	}
 	if pin {
 		s.lastUsed.Store(pinned)
@@ -154,7 +154,7 @@ func (c *cache) removeEvictable(s *Script) {
 }
 
 // reserve evicts scripts until there is capacity for n more scripts with the given total size. The caller must hold
-// c.mu or hold the gate exclusively.
+// c.mu or have exclusive access to the cache.
 func (c *cache) reserve(n int, bytes int64) {
 	for len(c.evictable)+n > maxEvalScripts || c.maxEvalBytes != 0 && c.evalBytes+bytes > c.maxEvalBytes {
 		if len(c.evictable)+n <= 1 {

@@ -13,8 +13,8 @@ type call struct {
 // function is a library function. It pushes its results and returns their count.
 type function func(c call) int
 
-// libraryFunc is a named library function. Lists of them are in Redis's registration order, which affects the iteration
-// order of pairs.
+// libraryFunc is a named library function. Functions are listed in the order in which Redis registers them, because
+// that order affects how Lua's pairs iterates over the library table.
 type libraryFunc struct {
 	name string
 	f    function
@@ -41,15 +41,15 @@ func (m *vm) library(list []libraryFunc) *lua.Table {
 // text returns argument i as a string; ok is false unless it is a string or a number.
 func (c call) text(i int) (text string, ok bool) { return c.Arg(i).ToString() }
 
-// returnScratch pushes out, which was built in the VM's scratch buffer, as the result. A small buffer is copied and
-// reused; a large one is handed over to the string.
-func (c call) returnScratch(out []byte) int {
-	c.m.scratch = out
-	if cap(out) > maxRetainedBytes {
+// returnScratch pushes the contents of buf as a string result. buf must have been built in the VM's scratch buffer. A
+// small buffer is copied and then reused; a large buffer becomes the string's storage.
+func (c call) returnScratch(buf []byte) int {
+	c.m.scratch = buf
+	if cap(buf) > maxRetainedBytes {
 		c.m.scratch = nil
-		return c.ReturnBytes(out)
+		return c.ReturnBytes(buf)
 	}
-	return c.Return(c.m.Bytes(out))
+	return c.Return(c.m.Bytes(buf))
 }
 
 // Limits of the library. They mirror the limits in package lua.

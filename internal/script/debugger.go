@@ -25,7 +25,7 @@ type Debugger struct {
 	breakpointCalled bool // redis.breakpoint was called
 	inREPL           bool // a debugger command is executing; its Lua code is not traced
 	began            time.Time
-	timeout          time.Duration // stop after running this long without a pause; 0 means never
+	timeout          time.Duration // pause the script after it has run this long; 0 means never
 	maxLen           int           // maximum bytes shown per value; 0 means unlimited
 	hinted           bool          // the hint about maxlen is no longer needed
 	lines            []string      // pending output
@@ -40,8 +40,8 @@ const (
 	debuggedFile   = "user_script"
 )
 
-// NewDebugger returns a debugger for the script source body. The script stops before its first line, and whenever it
-// has run for timeout without stopping.
+// NewDebugger returns a debugger for the script whose source code is body. The debugger pauses the script before its
+// first line, and again whenever the script has run uninterrupted for the duration timeout.
 func NewDebugger(body string, timeout time.Duration, exchange func([]string) ([]string, bool)) *Debugger {
 	return &Debugger{
 		Exchange: exchange, source: strings.Split(strings.TrimRight(body, "\r\n"), "\n"), step: true,
@@ -208,6 +208,7 @@ func (d *Debugger) setMaxLen(args []string) {
 	}
 }
 
+// implements the break command, which lists, adds or removes breakpoints.
 func (d *Debugger) setBreakpoints(args []string) {
 	if len(args) == 0 {
 		if len(d.breakpoints) == 0 {
@@ -275,16 +276,17 @@ func (m *vm) evaluate(d *Debugger, code string) {
 			return
 		}
 	}
-	v, failed := m.thread.Run(m.Bind(p))
-	if failed != nil {
-		text, _ := errorText(failed.Value)
+	v, luaErr := m.thread.Run(m.Bind(p))
+	if luaErr != nil {
+		text, _ := errorText(luaErr.Value)
 		d.printf("<error> %s", strings.TrimPrefix(text, "ERR "))
 		return
 	}
 	d.printTruncated("<retval> " + describeValue(v, 0))
 }
 
-// runCommand runs a Redis command. Step mode is enabled meanwhile, so that the command and its reply are printed.
+// runCommand runs a Redis command. It enables step mode for the duration of the call, so that the command and its reply
+// are printed.
 func (m *vm) runCommand(d *Debugger, args []string) {
 	values := make([]lua.Value, len(args))
 	for i, a := range args {

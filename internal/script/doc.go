@@ -12,7 +12,8 @@
 // The globals and all library tables are read-only, so no state survives from one script to the next. The local
 // variables of a function library persist between calls.
 //
-// In general an Engine is not safe for concurrent use, and the server holds the gate exclusively while a script runs.
-// The exception is key-scoped scripts (keyscope.go), which may run concurrently, each on its event loop's own
-// [Interpreter]. While they run, the only permitted change to the Engine is loading scripts.
+// In general an Engine is not safe for concurrent use, and the server holds its global lock (the gate) exclusively
+// while a script runs. The exception is key-scoped scripts, which provably access only the keys in KEYS (see
+// keyscope.go). They may run concurrently, each on its event loop's own [Interpreter]. While they run, the only
+// permitted change to the Engine is loading scripts.
 package script

@@ -12,7 +12,7 @@ type Host interface {
 	Call(args [][]byte, proto int) (reply []byte)
 	// Allowed reports whether the command exists, whether its argument count is valid, and whether the client's ACL
 	// user may run it.
-	Allowed(args [][]byte) (counted, complete, allowed bool)
+	Allowed(args [][]byte) (exists, validArity, allowed bool)
 	// SetRepl sets the propagation targets of subsequent writes.
 	SetRepl(to Repl)
 	// Log writes a line to the server log at the given level: 0 debug, 1 verbose, 2 notice, 3 warning.
@@ -24,7 +24,7 @@ type Host interface {
 	Error(text string, counted bool)
 }
 
-// Repl is the set of targets to which a script's writes are propagated; see redis.set_repl.
+// Repl is the set of targets (AOF, replicas) to which a script's writes are propagated; see redis.set_repl.
 type Repl int
 
 // Propagation targets.
@@ -62,8 +62,9 @@ type Engine struct {
 	functions *vm
 }
 
-// New returns an empty engine. server is called whenever a VM is created. If keyRange is nil, no script is KeyScoped.
-// collate compares strings for < and table.sort; if it is nil, they are compared bytewise.
+// New returns an empty engine. The server function is called for version information whenever a VM is created. If
+// keyRange is nil, no script is KeyScoped. The collate function compares strings for < and table.sort; if it is nil,
+// strings are compared bytewise.
 func New(server func() Server, keyRange KeyRangeFunc, collate func(a, b string) int) *Engine {
 	e := &Engine{server: server, keyRange: keyRange, collate: collate, random: unseeded, json: newJSONConfig()}
 	e.Libraries = newLibraries()

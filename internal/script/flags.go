@@ -11,8 +11,8 @@ import (
 // Flags are the flags that a script or function declares, such as no-writes.
 type Flags uint8
 
-// Script flags. Declared is set for functions and for scripts with a shebang line. The absence of another flag is
-// meaningful only if Declared is set.
+// Script flags. Declared is set for functions and for scripts with a shebang line. Without Declared, the script has no
+// way to state its flags, so an unset flag says nothing about the script.
 const (
 	NoWrites Flags = 1 << iota
 	AllowOOM

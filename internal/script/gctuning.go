@@ -7,8 +7,9 @@ import (
 )
 
 // The server keeps its data outside the Go heap, so the heap is small, and a compute-heavy script would trigger garbage
-// collection constantly. GOGC is therefore raised while a long script runs. The target is a fixed amount of garbage
-// rather than a fixed ratio, because a script can make the heap large.
+// collection constantly. GOGC is therefore raised while a long script runs. The tuner aims for a fixed amount of
+// garbage per collection rather than a fixed ratio, because a script can make the heap large. Run time is measured in
+// calls of the VM's Interrupt hook, which runs periodically.
 const (
 	longRun          = 8        // number of Interrupt calls after which a run counts as long
 	gcUpdateInterval = 64       // number of Interrupt calls between two GOGC adjustments
@@ -16,7 +17,7 @@ const (
 	maxGCPercent     = 800      // upper limit for GOGC
 )
 
-// gcTuner adjusts GOGC for the long runs of all VMs.
+// gcTuner raises GOGC while any VM is running a long script.
 type gcTuner struct {
 	sync.Mutex
 	runs         int

@@ -60,7 +60,8 @@ func (i *Interpreter) Load(body []byte) (*Script, error) {
 	return i.remember(s), err
 }
 
-// maxStaleBytes is the approximate limit on the size of the evicted scripts that a local cache keeps alive.
+// maxStaleBytes is the approximate limit on the memory that a local cache retains for scripts that the engine has
+// already evicted.
 const maxStaleBytes = 1 << 20
 
 // remember adds s to the local cache, unless s is nil, and returns s.

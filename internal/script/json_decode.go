@@ -17,11 +17,11 @@ type jsonDecoder struct {
 	pos   int
 	depth int
 
-	token  jsonToken
-	begin  int       // start offset of the current token
-	value  lua.Value // value of a string, number, boolean or null token
-	errMsg string    // description of an invalid token
-	texts  stringCache
+	token   jsonToken
+	begin   int       // start offset of the current token
+	value   lua.Value // value of a string, number, boolean or null token
+	errMsg  string    // description of an invalid token
+	strings stringCache
 }
 
 // stringCache is a direct-mapped cache of short decoded strings. It saves allocations because the objects in an array
@@ -33,7 +33,7 @@ func (t *stringCache) value(m *vm, text string) lua.Value {
 		return m.Text(text)
 	}
 	v := &t[(int(text[0])*31+int(text[len(text)-1])*7+len(text))%len(t)]
-	if known, ok := v.AsString(); !ok || known != text {
+	if cached, ok := v.AsString(); !ok || cached != text {
 		*v = m.Text(text)
 	}
 	return *v
@@ -90,6 +90,7 @@ var jsonTokenByByte = func() (tokens [256]jsonToken) {
 	return tokens
 }()
 
+// implements cjson.decode.
 func decodeJSON(c call, cfg *jsonConfig) lua.Value {
 	if c.Len() != 1 {
 		c.FailArg(1, "expected 1 argument")
@@ -298,31 +299,31 @@ func (d *jsonDecoder) scanNumber() {
 // scanString scans a string.
 func (d *jsonDecoder) scanString() {
 	d.pos++
-	from := d.pos
-	var out []byte // the decoded content before from; nil until the first escape
+	start := d.pos
+	var out []byte // the decoded content up to offset start; nil until the first escape
 	for ; d.pos < len(d.in); d.pos++ {
 		if d.pos%(64<<10) == 0 { // allow interruption in long strings
 			d.c.Work(1000)
 		}
 		switch d.in[d.pos] {
 		case '"':
-			chunk := d.in[from:d.pos]
+			chunk := d.in[start:d.pos]
 			d.pos++
 			d.token = stringToken
 			if out == nil {
-				d.value = d.texts.value(d.c.m, chunk)
+				d.value = d.strings.value(d.c.m, chunk)
 			} else {
 				d.value = d.c.m.Bytes(append(out, chunk...))
 			}
 			return
 		case '\\':
 			var errMsg string
-			out, errMsg = d.escape(append(out, d.in[from:d.pos]...))
+			out, errMsg = d.escape(append(out, d.in[start:d.pos]...))
 			if errMsg != "" {
 				d.setInvalid(errMsg)
 				return
 			}
-			from = d.pos
+			start = d.pos
 			d.pos--
 		case 0:
 			d.setInvalid("unexpected end of string")
@@ -354,21 +355,22 @@ func (d *jsonDecoder) escape(out []byte) (_ []byte, errMsg string) {
 
 // unicodeEscape decodes the \uXXXX escape or surrogate pair at the start of text. length is 0 if the escape is invalid.
 func unicodeEscape(text string) (r rune, length int) {
-	r, ok := fourDigits(text)
+	r, ok := parseHexEscape(text)
 	if !ok || r&0xfc00 == 0xdc00 {
 		return 0, 0
 	}
 	if r&0xfc00 != 0xd800 {
 		return r, 6
 	}
-	low, ok := fourDigits(text[6:])
+	low, ok := parseHexEscape(text[6:])
 	if !ok || low&0xfc00 != 0xdc00 {
 		return 0, 0
 	}
 	return (r&0x3ff<<10 | low&0x3ff) + 0x10000, 12
 }
 
-func fourDigits(text string) (rune, bool) {
+// parses the \uXXXX escape at the start of text.
+func parseHexEscape(text string) (rune, bool) {
 	if len(text) < 6 || text[:2] != `\u` {
 		return 0, false
 	}

@@ -101,6 +101,7 @@ func jsonSetting(n *int, high int) function {
 	}
 }
 
+// is like jsonSetting, for a boolean setting.
 func jsonToggle(on *bool) function {
 	return func(c call) int {
 		*on = c.boolSetting(1, *on)
@@ -108,10 +109,11 @@ func jsonToggle(on *bool) function {
 	}
 }
 
-// intSetting returns argument i, which must be an integer in [low, high], or current if the argument is absent.
-func (c call) intSetting(i, current, low, high int) int {
+// intSetting returns argument i, which must be an integer in [low, high]. If the argument is absent, it returns
+// fallback.
+func (c call) intSetting(i, fallback, low, high int) int {
 	if c.IsNoneOrNil(i) {
-		return current
+		return fallback
 	}
 	n := c.Int(i)
 	if n < low || n > high {
@@ -120,13 +122,14 @@ func (c call) intSetting(i, current, low, high int) int {
 	return n
 }
 
-// boolSetting returns argument i, which must be a boolean, "on" or "off", or current if the argument is absent.
-func (c call) boolSetting(i int, current bool) bool {
+// boolSetting returns argument i, which must be a boolean, "on" or "off". If the argument is absent, it returns
+// fallback.
+func (c call) boolSetting(i int, fallback bool) bool {
 	if v := c.Arg(i); v.Type() == lua.TypeBoolean {
 		return v.Truth()
 	}
 	if c.IsNoneOrNil(i) {
-		return current
+		return fallback
 	}
 	return c.Option(i, "", invalidOptions[:2]...) == invalidOn
 }
@@ -198,12 +201,12 @@ func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 	return int(last)
 }
 
-// maxIndex returns the larger of last and f. Like cjson's C code, it converts a number that overflows an int to
+// maxIndex returns the larger of highest and f. Like cjson's C code, it converts a number that overflows an int to
 // math.MinInt32.
-func maxIndex(last int32, f float64) int32 {
+func maxIndex(highest int32, f float64) int32 {
 	switch {
-	case f <= float64(last):
-		return last
+	case f <= float64(highest):
+		return highest
 	case f > math.MaxInt32:
 		return math.MinInt32
 	}

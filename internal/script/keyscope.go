@@ -6,14 +6,15 @@ import (
 	"vermilion/internal/script/lua"
 )
 
-// KeyRangeFunc returns the key positions of a command: the arguments first, first+step, ..., last. The command name is
-// argument 0, and a negative last counts from the end. first is 0 if the command accesses no keys. ok is false if the
-// command may access other data, or if the key positions depend on keyword arguments.
+// KeyRangeFunc returns the key positions of a command: first, first+step, and so on up to last. The command name is at
+// position 0, and a negative value of last counts from the end. first is 0 if the command accesses no keys. ok is false
+// if the command may access other data, or if the key positions depend on keyword arguments.
 type KeyRangeFunc func(command string) (first, last, step int, ok bool)
 
 // keyAnalyzer decides whether a script is key-scoped: for any arguments, it accesses only the keys in KEYS and finishes
-// quickly. Such a script can run concurrently with other commands. This must be known in advance, because a script's
-// effects cannot be rolled back. Most scripts qualify, since they are short and follow the rules for Redis Cluster:
+// quickly. Such a script can run concurrently with other commands. The decision must be made before the script runs,
+// because a script's effects cannot be rolled back. Most scripts qualify, since they are short and follow the rules for
+// Redis Cluster:
 //
 //	if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end
 //
@@ -39,6 +40,7 @@ type abstractValue struct {
 	constant int // index into Constants for stringConst and numberConst, or into libraries for libraryTable
 }
 
+// classifies an abstract value.
 type role uint8
 
 const (
@@ -85,7 +87,7 @@ func isKeyScoped(p *lua.Proto, keyRange KeyRangeFunc) bool {
 	return true
 }
 
-// hasOnlyFlatForLoops reports whether all backward jumps belong to for loops and no loops are nested.
+// hasOnlyFlatForLoops reports whether every backward jump in p belongs to a Lua "for" loop, and no loops are nested.
 func hasOnlyFlatForLoops(p *lua.Proto) bool {
 	end := -1 // end of the previous loop
 	for pc, i := range p.Code {
@@ -100,25 +102,26 @@ func hasOnlyFlatForLoops(p *lua.Proto) bool {
 	return true
 }
 
-// merge joins the register state from into the state before instruction pc, and queues pc if that state changed.
-func (c *keyAnalyzer) merge(pc int, from []abstractValue) {
-	to := c.states[pc]
-	if to == nil {
-		c.states[pc] = slices.Clone(from)
+// merge joins the register state src into the state recorded for instruction pc, and queues pc if the recorded state
+// changed.
+func (c *keyAnalyzer) merge(pc int, src []abstractValue) {
+	dst := c.states[pc]
+	if dst == nil {
+		c.states[pc] = slices.Clone(src)
 		c.worklist = append(c.worklist, pc)
 		return
 	}
 	changed := false
-	for i := range to {
-		if to[i] == from[i] {
+	for i := range dst {
+		if dst[i] == src[i] {
 			continue
 		}
-		both := abstractValue{}
-		if to[i].isData() && from[i].isData() {
-			both.role = plainData
+		joined := abstractValue{}
+		if dst[i].isData() && src[i].isData() {
+			joined.role = plainData
 		}
-		changed = changed || to[i] != both
-		to[i] = both
+		changed = changed || dst[i] != joined
+		dst[i] = joined
 	}
 	if changed {
 		c.worklist = append(c.worklist, pc)
@@ -178,7 +181,8 @@ func (c *keyAnalyzer) step(pc int) bool {
 	return true
 }
 
-// compute applies an instruction that neither jumps nor calls to r, and reports whether the instruction is allowed.
+// compute updates the register state r for an instruction that is neither a jump nor a call. It reports whether the
+// instruction is allowed.
 func (c *keyAnalyzer) compute(r []abstractValue, i lua.Instruction) bool {
 	a, b := int(i.A()), int(i.B())
 	result := abstractValue{role: plainData}
@@ -379,7 +383,7 @@ func memberValue(library, name string) abstractValue {
 	return abstractValue{}
 }
 
-// call applies a call instruction to r and reports whether the call is allowed.
+// call updates the register state r for a call instruction and reports whether the call is allowed.
 func (c *keyAnalyzer) call(r []abstractValue, i lua.Instruction) bool {
 	a, b := int(i.A()), int(i.B())
 	result := abstractValue{role: plainData}
@@ -423,18 +427,18 @@ func (c *keyAnalyzer) call(r []abstractValue, i lua.Instruction) bool {
 	return true
 }
 
-// areData reports whether the n-1 registers starting at from hold data. If n is 0, it checks the registers up to the
-// start of a variable-length result list.
-func (c *keyAnalyzer) areData(r []abstractValue, from, n int) bool {
+// areData reports whether the n-1 registers beginning at index start hold data. As in the bytecode, n == 0 means a
+// variable count; areData then checks all registers up to the first multiKeys or multiData marker.
+func (c *keyAnalyzer) areData(r []abstractValue, start, n int) bool {
 	if n == 0 {
-		for ; r[from].role != multiKeys && r[from].role != multiData; from++ {
-			if !r[from].isData() {
+		for ; r[start].role != multiKeys && r[start].role != multiData; start++ {
+			if !r[start].isData() {
 				return false
 			}
 		}
 		return true
 	}
-	for _, v := range r[from : from+n-1] {
+	for _, v := range r[start : start+n-1] {
 		if !v.isData() {
 			return false
 		}
@@ -444,32 +448,32 @@ func (c *keyAnalyzer) areData(r []abstractValue, from, n int) bool {
 
 // checkCommand reports whether the arguments of a redis.call name a known command and have elements of KEYS in all key
 // positions.
-func (c *keyAnalyzer) checkCommand(r []abstractValue, from, n int) bool {
-	if !c.areData(r, from, n) || n == 1 || r[from].role != stringConst {
+func (c *keyAnalyzer) checkCommand(r []abstractValue, start, n int) bool {
+	if !c.areData(r, start, n) || n == 1 || r[start].role != stringConst {
 		return false
 	}
-	name, _ := c.Constants[r[from].constant].AsString()
+	name, _ := c.Constants[r[start].constant].AsString()
 	first, last, step, ok := c.keyRange(name)
 	if !ok || first == 0 {
 		return ok
 	}
-	open := n == 0
+	variadic := n == 0
 	args := n - 1
-	if open {
-		for args = 0; r[from+args].isData(); args++ {
+	if variadic {
+		for args = 0; r[start+args].isData(); args++ {
 		}
 	}
 	switch {
 	case last >= 0:
-	case !open:
+	case !variadic:
 		last += args
-	case last == -1 && step == 1 && r[from+args].role == multiKeys:
+	case last == -1 && step == 1 && r[start+args].role == multiKeys:
 		last = args - 1
 	default:
 		return false
 	}
 	for i := first; i <= last; i += step {
-		if i >= args || r[from+i].role != keyElement {
+		if i >= args || r[start+i].role != keyElement {
 			return false
 		}
 	}

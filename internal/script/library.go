@@ -90,14 +90,14 @@ func (l *Libraries) Delete(name string) bool {
 // Clear removes all libraries.
 func (l *Libraries) Clear() { *l = *newLibraries() }
 
-// Replace replaces the contents of l with the libraries of other.
-func (l *Libraries) Replace(other *Libraries) { *l = *other }
+// Replace replaces the contents of l with the libraries in src.
+func (l *Libraries) Replace(src *Libraries) { *l = *src }
 
-// Merge adds the libraries of other to l. A library that already exists is replaced if replace is true, and is an error
+// Merge adds the libraries in src to l. If a library already exists, Merge overwrites it if replace is true and fails
 // otherwise. On error, l is unchanged.
-func (l *Libraries) Merge(other *Libraries, replace bool) error {
+func (l *Libraries) Merge(src *Libraries, replace bool) error {
 	joined := Libraries{maps.Clone(l.libraries), maps.Clone(l.functions), l.bytes}
-	for _, lib := range other.All() {
+	for _, lib := range src.All() {
 		if old := joined.libraries[lib.Name]; old != nil {
 			if !replace {
 				return fmt.Errorf("ERR Library %s already exists", lib.Name)
@@ -105,7 +105,7 @@ func (l *Libraries) Merge(other *Libraries, replace bool) error {
 			joined.unlink(old)
 		}
 	}
-	for _, lib := range other.All() {
+	for _, lib := range src.All() {
 		if err := joined.add(lib); err != nil {
 			return err
 		}
@@ -192,8 +192,8 @@ func validName(name string) bool {
 	return name != ""
 }
 
-// parseHeader parses the shebang line of a library, such as "#!lua name=mylib". body starts with that line's newline,
-// so that line numbers are preserved.
+// parseHeader parses the shebang line of a library, such as "#!lua name=mylib". The returned body starts with that
+// line's newline, so that line numbers are preserved.
 func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", "", "", errors.New("ERR Missing library metadata")
@@ -222,9 +222,9 @@ func parseHeader(code string) (name, language, body string, err error) {
 	return name, list[0][2:], code[end:], nil
 }
 
-// openFunctions initializes the VM for functions. The environment of functions is an empty table whose __index points
-// to the real globals. While a library is being loaded, __index points to a table that exposes only a reduced redis
-// table.
+// openFunctions initializes the VM for functions. Functions run in an empty environment table whose __index metafield
+// points to the real globals. While a library is being loaded, __index points instead to loadGlobals, which contains
+// only a reduced version of the redis API.
 func (m *vm) openFunctions(server Server) {
 	m.open(m.newRedisTable(server), server)
 	redis := m.library([]libraryFunc{{"register_function", registerFunction}})
@@ -259,8 +259,8 @@ func (m *vm) load(l *loadContext, body string) error {
 		m.loading = nil
 		m.setVisibleGlobals(m.realGlobals)
 	}()
-	if _, failed := m.call(m.Bind(p)); failed != nil {
-		text, _ := errorText(failed.Value)
+	if _, luaErr := m.call(m.Bind(p)); luaErr != nil {
+		text, _ := errorText(luaErr.Value)
 		if abortErr := m.AbortReason(); abortErr != nil {
 			text = "ERR " + abortErr.Error()
 		}
@@ -298,6 +298,7 @@ func registerFunction(c call) int {
 	return 0
 }
 
+// parses the positional form of redis.register_function.
 func (f *Function) readArguments(c call) (errMsg string) {
 	var ok bool
 	if f.Name, ok = cloneString(c.Arg(1)); !ok {
@@ -310,6 +311,7 @@ func (f *Function) readArguments(c call) (errMsg string) {
 	return ""
 }
 
+// parses the form of redis.register_function that takes a table of named arguments.
 func (f *Function) readTable(c call) (errMsg string) {
 	t := c.Arg(1).AsTable()
 	if t == nil {
@@ -386,7 +388,8 @@ func (e *Engine) CallFunction(f *Function, r *Run) {
 	e.functions.execute(r, f.fn, e.functions.copyList(r.Keys), e.functions.copyList(r.Args))
 }
 
-// copyList returns an array of copies of texts. They are copied because a function may retain them.
+// copyList returns a Lua array with a copy of each string in texts. The copies are needed because a function may retain
+// the strings after it returns.
 func (m *vm) copyList(texts [][]byte) lua.Value {
 	t := m.NewList(len(texts))
 	for i, text := range texts {

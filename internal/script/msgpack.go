@@ -8,9 +8,10 @@ import (
 )
 
 // maxMsgpackDepth is the maximum table nesting that cmsgpack.pack encodes. Deeper tables are encoded as nil, so that
-// cyclic tables terminate.
+// encoding a cyclic table terminates.
 const maxMsgpackDepth = 16
 
+// returns a new cmsgpack library table.
 func (m *vm) openMsgpack() *lua.Table {
 	t := m.library([]libraryFunc{
 		{"pack", msgpackPack},
@@ -64,13 +65,13 @@ func (c call) appendMsgpack(out []byte, v lua.Value, depth int) []byte {
 	return append(out, 0xc0)
 }
 
-// appendLength appends the MessagePack header of a string, array or map of length n. Lengths below fixLimit are stored
-// in the type byte fix. Larger lengths use the type byte type8 (0 if the type has no 8-bit form), type16, or type16+1
-// for 32 bits.
-func appendLength(out []byte, n int, fix byte, fixLimit int, type8, type16 byte) []byte {
+// appendLength appends the MessagePack header of a string, array or map of length n. A length below fixLimit is packed
+// into the type byte fixType. Larger lengths follow a separate type byte: type8 for 8 bits, type16 for 16 bits, or
+// type16+1 for 32 bits. type8 is 0 if the type has no 8-bit form.
+func appendLength(out []byte, n int, fixType byte, fixLimit int, type8, type16 byte) []byte {
 	switch {
 	case n < fixLimit:
-		return append(out, fix|byte(n))
+		return append(out, fixType|byte(n))
 	case n <= math.MaxUint8 && type8 != 0:
 		return append(out, type8, byte(n))
 	case n <= math.MaxUint16:
@@ -165,12 +166,12 @@ func msgpackUnpack(c call, limit, offset int) int {
 
 const errTooMany = "stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)"
 
-// msgpackReader decodes MessagePack values from the front of in.
+// msgpackReader decodes consecutive MessagePack values from a string.
 type msgpackReader struct {
-	c     call
-	in    string
-	depth int
-	texts stringCache
+	c       call
+	in      string
+	depth   int
+	strings stringCache
 }
 
 // take consumes and returns the next n bytes.
@@ -232,7 +233,7 @@ func (u *msgpackReader) value() lua.Value {
 	return lua.Value{}
 }
 
-func (u *msgpackReader) text(n int) lua.Value { return u.texts.value(u.c.m, u.take(n)) }
+func (u *msgpackReader) text(n int) lua.Value { return u.strings.value(u.c.m, u.take(n)) }
 
 // beginTable creates a table and keeps it on the Lua stack until endTable, so that memory accounting can reach it.
 func (u *msgpackReader) beginTable() *lua.Table {

@@ -109,15 +109,15 @@ func countEntries(t *lua.Table) (n int) {
 	return n
 }
 
-// replyError writes the error reply for an uncaught error v raised at position at. abortErr is not nil if the host
+// replyError writes the error reply for the uncaught error v, which was raised at pos. abortErr is not nil if the host
 // aborted the run.
-func (r *Run) replyError(v lua.Value, at sourcePosition, abortErr error) {
+func (r *Run) replyError(v lua.Value, pos sourcePosition, abortErr error) {
 	text, counted := errorText(v)
 	if abortErr != nil {
 		text, counted = "ERR "+abortErr.Error(), false
 	}
-	if at.source != "" {
-		text += " script: " + r.name + ", on " + at.source + ":" + strconv.Itoa(at.line) + "."
+	if pos.source != "" {
+		text += " script: " + r.name + ", on " + pos.source + ":" + strconv.Itoa(pos.line) + "."
 	}
 	r.Host.Error(text, counted)
 }
@@ -138,7 +138,7 @@ func errorText(v lua.Value) (text string, counted bool) {
 // countedField is the field of an error table that marks the error as already included in the error statistics.
 const countedField = "ignore_error_stats_update"
 
-// errorTable returns an error table, as returned by redis.pcall, with the message text.
+// errorTable returns the table {err = text}, which is how redis.pcall represents an error.
 func (m *vm) errorTable(text string, counted bool) lua.Value {
 	t := m.NewTable(0, 0)
 	t.SetField("err", m.Text(text))
@@ -264,7 +264,7 @@ func (p *replyParser) wrap(name string, v lua.Value) lua.Value {
 	return t.Value()
 }
 
-// withCode prefixes the error message text with ERR if it is a single word and therefore has no error code.
+// withCode adds the error code ERR to a message that consists of a single word and therefore has no code.
 func withCode(text string) string {
 	if strings.Contains(text, " ") {
 		return text

@@ -45,9 +45,9 @@ func newFormatParser(c call) formatParser {
 	return formatParser{c: c, format: format, order: binary.LittleEndian, align: 1}
 }
 
-// next returns the next option, its size, and the padding needed to align it at offset pos. more is false at the end of
+// next returns the next option, its size, and the padding needed to align it at offset pos. ok is false at the end of
 // the format.
-func (l *formatParser) next(pos int) (option byte, size, padding int, more bool) {
+func (l *formatParser) next(pos int) (option byte, size, padding int, ok bool) {
 	if l.pos == len(l.format) {
 		return 0, 0, 0, false
 	}
@@ -122,8 +122,8 @@ func structPack(c call) int {
 	c.Call = c.WithArg(lua.Value{}) // as in C, a missing argument is reported as "got nil"
 	l, out, arg := newFormatParser(c), c.m.scratch[:0], 1
 	for {
-		option, size, padding, more := l.next(len(out))
-		if !more {
+		option, size, padding, ok := l.next(len(out))
+		if !ok {
 			return c.returnScratch(out)
 		}
 		for ; padding > 0; padding-- {
@@ -163,7 +163,7 @@ func structPack(c call) int {
 	}
 }
 
-// appendInteger appends the low size bytes of f. Bytes beyond 64 bits are zero.
+// appendInteger converts f to an integer and appends it as size bytes, truncating or zero-extending its 64 bits.
 func appendInteger(out []byte, f float64, size int, order byteOrder) []byte {
 	var b [maxIntegerSize]byte
 	binary.LittleEndian.PutUint64(b[:], lua.Unsigned(f))
@@ -204,8 +204,8 @@ func structUnpack(c call) int {
 	}
 	last := lua.Value{}
 	for n := 0; ; {
-		option, size, padding, more := l.next(pos)
-		if !more {
+		option, size, padding, ok := l.next(pos)
+		if !ok {
 			c.Push(lua.Number(float64(pos + 1)))
 			return n + 1
 		}
@@ -260,8 +260,8 @@ func isAlphanumeric(b byte) bool { return lua.InClass(b, 'w') }
 func structSize(c call) int {
 	l, pos := newFormatParser(c), 0
 	for {
-		option, size, padding, more := l.next(pos)
-		if !more {
+		option, size, padding, ok := l.next(pos)
+		if !ok {
 			return c.ReturnNumber(float64(pos))
 		}
 		switch {

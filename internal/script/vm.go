@@ -24,7 +24,7 @@ type vm struct {
 	random  *random
 	json    *jsonConfig
 	args    [][]byte // scratch: the arguments of a command
-	ends    []int    // scratch: the end offset of each argument in bytes
+	ends    []int    // scratch: the end offset of each argument within the bytes field
 	bytes   []byte   // scratch: the concatenated arguments
 	scratch []byte   // output buffer for library functions
 }
@@ -96,7 +96,9 @@ func seal(t *lua.Table) {
 // pcall is Redis's variant of Lua's pcall. It converts an error table, such as one raised by redis.call, to its
 // message.
 func pcall(c call) int {
-	if c.Len() == 0 { // without arguments, Redis's pcall ends up calling its own first result, true
+	// As in Redis, pcall() without arguments tries to call the value true, which is already on the stack as its first
+	// result.
+	if c.Len() == 0 {
 		c.Call = c.WithArg(lua.True)
 	}
 	n, err := c.Protect(nil)
@@ -131,7 +133,7 @@ func (m *vm) recordErrorPosition(c lua.Call) int {
 	return c.Return(c.Arg(1))
 }
 
-// call calls f and returns its first result or its uncaught error.
+// call runs f and returns its first result or its uncaught error.
 func (m *vm) call(f *lua.Function, args ...lua.Value) (lua.Value, *lua.Error) {
 	m.errorPos, m.interrupts = sourcePosition{}, 0
 	globals := m.Globals

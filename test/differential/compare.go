@@ -47,12 +47,13 @@ func isFlat(r oracle.Reply) bool {
 	return r.Type == '%' || len(r.Elems) > 0 && len(r.Elems[0].Elems) == 0
 }
 
-// elements returns an aggregate's elements, or its pairs if paired is set, in sorted order.
-func elements(r oracle.Reply, paired bool) []string {
+// elements returns an aggregate's elements in sorted order. If asPairs is true, it sorts and returns consecutive pairs
+// of elements.
+func elements(r oracle.Reply, asPairs bool) []string {
 	var list []string
 	for i := 0; i < len(r.Elems); i++ {
 		text := string(r.Elems[i].Raw)
-		if paired && i+1 < len(r.Elems) {
+		if asPairs && i+1 < len(r.Elems) {
 			i++
 			text += string(r.Elems[i].Raw)
 		}
@@ -62,6 +63,7 @@ func elements(r oracle.Reply, paired bool) []string {
 	return list
 }
 
+// reports whether a and b are equal, except that integers may differ by up to tolerance.
 func near(a, b oracle.Reply, tolerance int64) bool {
 	if a.Type != b.Type || len(a.Elems) != len(b.Elems) {
 		return false
@@ -76,7 +78,7 @@ func near(a, b oracle.Reply, tolerance int64) bool {
 	}
 	m, ok1 := a.Int()
 	n, ok2 := b.Int()
-	// A negative result means that there is no TTL, so it is never near an actual TTL.
+	// A negative result means that there is no TTL, so it never matches an actual TTL.
 	return ok1 && ok2 && (m < 0) == (n < 0) && max(m-n, n-m) <= tolerance
 }
 
@@ -87,7 +89,8 @@ func sameShape(a, b oracle.Reply) bool {
 // newerStats lists the MEMORY STATS fields that were added after Redis 8.0.
 var newerStats = []string{"clients.normal.shared", "clients.normal.unshared"}
 
-// names returns the field names of a reply: the keys of a map, sorted, or the fields of a text such as INFO, in order.
+// names returns the field names in a reply. For a map, these are the keys, sorted. For text such as INFO, they are the
+// field names in their original order.
 func names(r oracle.Reply) []string {
 	var list []string
 	if r.Elems != nil {

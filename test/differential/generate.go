@@ -137,7 +137,7 @@ func readArgs(list oracle.Reply) []ArgSpec {
 // Generator generates pseudo-random commands from their specs. The output is determined by a seed.
 type Generator struct {
 	// Value, if not nil, chooses the value of an argument with the given name and type. If it returns "", the generator
-	// chooses.
+	// picks a value itself.
 	Value func(name, typ string) string
 
 	rng  *rand.Rand
@@ -145,7 +145,7 @@ type Generator struct {
 	keys []string // keys to choose from
 	// The index of the numkeys argument in the command being generated, and the number of keys generated after it.
 	numKeysAt, numKeys int
-	countAt            int // index of a count, such as numfields, for the next repeated argument; 0 if none
+	countAt            int // index of a count argument, such as numfields, still to be filled in; 0 if none
 }
 
 // keyPool has keys of each type and two that do not exist. It is small, so that commands often use the same keys.
@@ -168,13 +168,13 @@ ZADD zset 1 m1 2 m2 3.5 m3
 XADD stream 1-1 f v
 `
 
-// NewGenerator returns a generator that uses the given keys, or the default key pool if there are none. Generated
-// timestamps that should lie in the near future are about an hour after now.
-func NewGenerator(seed uint64, now time.Time, keys ...string) *Generator {
+// NewGenerator returns a generator that uses the given keys, or the default key pool if there are none. Future
+// timestamps in the generated commands are relative to baseTime.
+func NewGenerator(seed uint64, baseTime time.Time, keys ...string) *Generator {
 	if len(keys) == 0 {
 		keys = keyPool
 	}
-	return &Generator{rng: rand.New(rand.NewPCG(seed, 1)), now: now.Unix(), keys: keys}
+	return &Generator{rng: rand.New(rand.NewPCG(seed, 1)), now: baseTime.Unix(), keys: keys}
 }
 
 func pick[T any](g *Generator, list []T) T { return list[g.rng.IntN(len(list))] }
@@ -200,6 +200,7 @@ func (g *Generator) Command(s Spec) []string {
 	return argv
 }
 
+// makes argv malformed by adding, replacing, deleting or duplicating an argument.
 func (g *Generator) corrupt(argv []string) []string {
 	at := g.rng.IntN(len(argv))
 	switch {
@@ -321,13 +322,12 @@ func Prelude() []Step {
 	return script.Steps
 }
 
-// Sequence generates the steps for one seed: the prelude, then up to n commands. The argument now is passed to
-// NewGenerator.
-func Sequence(seed uint64, specs []Spec, n int, now time.Time) ([]Step, error) {
+// Sequence generates the steps for one seed: the prelude, then up to n commands. baseTime is passed to NewGenerator.
+func Sequence(seed uint64, specs []Spec, n int, baseTime time.Time) ([]Step, error) {
 	if len(specs) == 0 {
 		return nil, fmt.Errorf("no commands to choose from")
 	}
-	g := NewGenerator(seed, now)
+	g := NewGenerator(seed, baseTime)
 	steps := Prelude()
 	for range n {
 		argv := g.Command(pick(g, specs))
@@ -341,8 +341,8 @@ func Sequence(seed uint64, specs []Spec, n int, now time.Time) ([]Step, error) {
 	return steps, nil
 }
 
-// repliesTwice reports whether Redis 8.8 may send two replies to a command, which would shift all later ones. It does
-// so for SET with GET and a malformed digest; see TestDiffTwoRepliesToSet.
+// repliesTwice reports whether Redis 8.8 may send two replies to a command, which would misalign all later replies.
+// This happens for SET with GET and a malformed digest; see TestDiffTwoRepliesToSet.
 func repliesTwice(argv []string) bool {
 	const digestLength = 16
 	at := slices.IndexFunc(argv, func(arg string) bool { return arg == "IFDEQ" || arg == "IFDNE" })
@@ -415,8 +415,8 @@ var modes = map[string]Step{
 	"spop":                {Mode: Shape},
 }
 
-// modeOf returns the comparison mode for argv. It uses argv rather than the spec, because a malformed command may have
-// turned into a different command.
+// modeOf returns the comparison mode for argv. It uses argv rather than the spec, because corrupting a command may turn
+// it into a different command.
 func modeOf(argv []string) Step {
 	name := strings.ToLower(argv[0])
 	if len(argv) > 1 {
@@ -456,15 +456,15 @@ var excluded = func() map[string]bool {
 	return m
 }()
 
-// Generable returns the server's commands that are safe to run in random order: all except the excluded and the
-// blocking commands.
+// Generable returns the server's commands that are safe to run in random order. It omits blocking commands and those in
+// the excluded list.
 func Generable(server Dialer) ([]Spec, error) {
 	specs, err := ReadSpecs(server)
 	return slices.DeleteFunc(specs, func(s Spec) bool { return excluded[s.Name] || s.Flags["blocking"] }), err
 }
 
-// Unreplicated reports whether argv may change Redis's data without being propagated to replicas. BITFIELD first
-// extends the string, and with OVERFLOW FAIL it may then make no change that triggers propagation.
+// Unreplicated reports whether argv may change Redis's data without being propagated to replicas. This happens with
+// BITFIELD and OVERFLOW FAIL: Redis first extends the string, and if all operations then fail, it propagates nothing.
 func Unreplicated(argv []string) bool {
 	return strings.EqualFold(argv[0], "BITFIELD") && slices.ContainsFunc(argv, func(arg string) bool {
 		return strings.EqualFold(arg, "FAIL")

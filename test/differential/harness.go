@@ -19,7 +19,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Indexes of the two servers.
+// Indexes of the two servers: ours is Vermilion, and real is the reference server.
 const (
 	ours = iota
 	real
@@ -65,8 +65,8 @@ type process struct {
 	*oracle.Server
 	crashReported bool   // a crash was already reported; further crashes are not
 	nodes         []byte // initial nodes.conf; nil outside cluster mode
-	logs          bool   // AOF is enabled
-	seen          int    // number of AOF bytes already compared
+	appendOnly    bool   // AOF is enabled
+	aofOffset     int    // number of AOF bytes already compared
 }
 
 // Restart starts a new server process. If the previous process had crashed, Restart marks the test as failed but
@@ -92,18 +92,18 @@ func (p *process) Restart() error {
 			// The other nodes in nodes.conf never respond.
 			"--cluster-node-timeout", "3600000", "--cluster-require-full-coverage", "no")
 	}
-	if p.logs {
+	if p.appendOnly {
 		args = append(slices.Clone(args), "--appendonly", "yes", "--appendfsync", "no")
 	}
 	s, err := oracle.Launch(p.bin, dir, oracle.Options{Args: args})
-	p.Server, p.seen = s, 0
+	p.Server, p.aofOffset = s, 0
 	if err == nil && p.nodes != nil {
 		err = p.awaitClusterOK()
 	}
 	return err
 }
 
-// awaitClusterOK waits until the node serves its slots, which it does two seconds after starting.
+// awaitClusterOK waits until the node serves its slots, which takes two seconds after startup.
 func (p *process) awaitClusterOK() error {
 	c, err := p.Dial()
 	if err != nil {
@@ -118,7 +118,8 @@ func (p *process) awaitClusterOK() error {
 	return errors.New("the node does not serve its slots")
 }
 
-// Dead sends a PING instead of checking the process, because connections close before the process's exit is visible.
+// Dead reports whether the server fails to answer a PING. Checking the process would be unreliable, because connections
+// close before the process's exit is visible.
 func (p *process) Dead() bool {
 	c, err := p.Dial()
 	if err != nil {
@@ -166,7 +167,7 @@ func newProcesses(t testing.TB, proto int, ourServer, realServer oracle.Binary, 
 	t.Helper()
 	var both [sides]Side
 	for i, bin := range [sides]oracle.Binary{ours: ourServer, real: realServer} {
-		p := &process{t: t, bin: bin, nodes: nodes, logs: logs}
+		p := &process{t: t, bin: bin, nodes: nodes, appendOnly: logs}
 		if err := p.Restart(); err != nil {
 			t.Fatal(err)
 		}
@@ -189,8 +190,8 @@ func newHarness(both [sides]Side, proto int) *Harness {
 	return &Harness{sides: both, proto: proto, conns: map[string]*[sides]*oracle.Client{}}
 }
 
-// taints lists the commands whose effects FLUSHALL does not undo. The value lists the affected subcommands; an empty
-// value means the whole command.
+// taints lists the commands whose effects FLUSHALL does not undo. Each map value lists the affected subcommands; an
+// empty value means the whole command.
 var taints = map[string]string{
 	"acl":    "setuser deluser setrole delrole load log",
 	"client": "pause unpause no-evict", "cluster": "", "config": "set resetstat",
@@ -272,9 +273,9 @@ func (h *Harness) conn(name string) (*[sides]*oracle.Client, error) {
 
 // Difference describes one mismatch between the two servers.
 type Difference struct {
-	Steps []Step // steps that reproduce it; unless State is set, the last step's replies differ
+	Steps []Step // steps that reproduce the mismatch; unless State is set, it is in the last step's replies
 	State bool   // the replies match, but the stored data differs afterward
-	Flaky bool   // replaying the steps did not reproduce it
+	Flaky bool   // replaying the steps did not reproduce the mismatch
 	Ours  string
 	Real  string
 }
@@ -341,8 +342,8 @@ func (h *Harness) step(s Step) (replies [sides]oracle.Reply, err error) {
 	return h.roundTrip(s, pair), nil
 }
 
-// roundTrip sends a step's command to both servers and then reads the replies. A closed connection counts as a reply,
-// and closes the connection to the other server as well.
+// roundTrip sends a step's command to both servers and then reads the replies. If one server closes the connection,
+// that counts as its reply, and the harness closes the connection to the other server too.
 func (h *Harness) roundTrip(s Step, pair *[sides]*oracle.Client) (replies [sides]oracle.Reply) {
 	var errs [sides]error
 	if s.Action == Scan {
@@ -372,8 +373,8 @@ func (h *Harness) roundTrip(s Step, pair *[sides]*oracle.Client) (replies [sides
 	return replies
 }
 
-// dropFailed closes a pair of connections after one has failed, and returns a placeholder reply that describes the
-// failure.
+// dropFailed closes both connections of a pair after either has failed, and returns a placeholder reply that describes
+// the failure.
 func (h *Harness) dropFailed(conn string, err error) oracle.Reply {
 	text := "(connection closed)"
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -440,7 +441,7 @@ func (h *Harness) logged() (replies [sides]oracle.Reply, err error) {
 			return replies, err
 		}
 		var lines []byte
-		for r := bufio.NewReader(bytes.NewReader(data[p.seen:])); ; {
+		for r := bufio.NewReader(bytes.NewReader(data[p.aofOffset:])); ; {
 			command, err := oracle.ReadReply(r)
 			if err != nil {
 				break
@@ -451,7 +452,7 @@ func (h *Harness) logged() (replies [sides]oracle.Reply, err error) {
 			}
 			lines[len(lines)-1] = '\n'
 		}
-		p.seen = len(data)
+		p.aofOffset = len(data)
 		replies[i] = oracle.Reply{Type: '$', Raw: fmt.Appendf(nil, "$%d\r\n%s\r\n", len(lines), lines), Text: lines}
 	}
 	return replies, nil

@@ -19,8 +19,8 @@ type luaProgram struct {
 	yields   bool // the current function runs in a coroutine
 }
 
-// luaPrelude starts every program. The counter N bounds loops and recursion, cut truncates strings, and key and show
-// hide addresses.
+// luaPrelude starts every program. It defines the counter N, which bounds loops and recursion, and some helpers: cut()
+// truncates strings, and key() and show() hide addresses.
 const luaPrelude = `local N = 0
 local function cut(...) local v = {...} for i = 1, select('#', ...) do if type(v[i]) == 'string' then v[i] = v[i]:sub(1, 40) end end return unpack(v, 1, select('#', ...)) end
 local function copy(...) N = N + 10 if N > 60 then return end return cmsgpack.unpack(cmsgpack.pack(...)) end
@@ -107,7 +107,7 @@ func (p *luaProgram) declaration() {
 	p.names = append(p.names, names...)
 }
 
-// short returns the expression that f generates, wrapped in a call of cut if it may yield a long string.
+// short returns the expression that f generates, wrapped in a call to cut() if it may yield a long string.
 func (p *luaProgram) short(f func() string) string {
 	before := p.lengthen
 	p.lengthen = false
@@ -158,7 +158,7 @@ func (p *luaProgram) condition() {
 	p.write("end")
 }
 
-// loop writes a loop that ends, at the latest, when N exceeds its limit.
+// loop writes a loop that is guaranteed to end, because it breaks when the counter N exceeds its limit.
 func (p *luaProgram) loop() {
 	if p.loops > 1 {
 		p.assignment()

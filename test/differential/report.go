@@ -26,16 +26,16 @@ func (d Difference) String() string {
 		}
 		b.WriteString(s.String() + "\n")
 	}
-	what := ""
+	prefix := ""
 	if d.State {
-		what = "stored "
+		prefix = "stored "
 	}
 	if d.Flaky {
 		fmt.Fprintf(&b, "# seen once; not reproduced in %d replays\n", replays)
 	}
 	for i, text := range [sides]string{ours: d.Ours, real: d.Real} {
 		text = strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n#      ")
-		fmt.Fprintf(&b, "#   %s%s: %s\n", what, sideNames[i], text)
+		fmt.Fprintf(&b, "#   %s%s: %s\n", prefix, sideNames[i], text)
 	}
 	return b.String()
 }
@@ -51,23 +51,23 @@ var collected struct {
 // same instant, so their results occasionally differ by a millisecond or a second. A real bug is reproducible.
 const maxFlaky = 3
 
-// Report fails the test with the differences, shortest first. The argument replay describes how to reproduce them.
-func Report(t testing.TB, found []Difference, replay string) {
+// Report fails the test with the differences, shortest first. replayCommand tells the reader how to reproduce them.
+func Report(t testing.TB, found []Difference, replayCommand string) {
 	t.Helper()
 	slices.SortStableFunc(found, func(a, b Difference) int { return len(a.Steps) - len(b.Steps) })
 	for _, d := range found {
-		text := fmt.Sprintf("%s, reproduce with: %s\n%s", t.Name(), replay, d)
-		complain := t.Errorf
+		text := fmt.Sprintf("%s, reproduce with: %s\n%s", t.Name(), replayCommand, d)
+		report := t.Errorf
 		collected.Lock()
 		if d.Flaky {
 			collected.flaky++
 			if collected.flaky <= maxFlaky {
-				complain = t.Logf
+				report = t.Logf
 			}
 		}
 		collected.list = append(collected.list, "# "+text)
 		collected.Unlock()
-		complain("%s", text)
+		report("%s", text)
 	}
 }
 

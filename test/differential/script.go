@@ -84,10 +84,10 @@ type Script struct {
 	Steps   []Step
 	Only    int    // 2 or 3 to run with only that RESP version; 0 for both
 	Cluster bool   // run the servers as cluster nodes
-	Real    string // the reference server, by its name in package oracletest
+	Real    string // name of the reference server, as defined in package oracletest
 	Logs    bool   // enable AOF, because a step reads the file
-	// Recorded is set if the reference replies are stored in files next to the script, because no package provides the
-	// reference server.
+	// Recorded is set if the reference replies are stored in files next to the script, because the required server
+	// version is not available as an installable package.
 	Recorded bool
 }
 

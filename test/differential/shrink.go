@@ -11,26 +11,26 @@ const (
 	maxShrinkTime  = 20 * time.Second
 )
 
-// Shrink minimizes a failing sequence by delta debugging (Zeller and Hildebrandt, 2002). It removes chunks of steps as
-// long as fails remains true, starting with halves and ending with single steps. The last keep steps are never removed.
-// Initially, fails(steps) must be true.
-func Shrink(steps []Step, keep int, fails func([]Step) bool) []Step {
-	return ShrinkWithin(maxShrinkPlays, maxShrinkTime, steps, keep, fails)
+// Shrink minimizes a failing sequence by delta debugging (Zeller and Hildebrandt, 2002). It removes chunks of steps,
+// starting with halves and ending with single steps, as long as stillFails returns true for the remainder. The last
+// keepLast steps are never removed. Initially, stillFails(steps) must be true.
+func Shrink(steps []Step, keepLast int, stillFails func([]Step) bool) []Step {
+	return ShrinkWithin(maxShrinkPlays, maxShrinkTime, steps, keepLast, stillFails)
 }
 
-// ShrinkWithin is Shrink for steps of any type. It gives up after maxPlays calls of fails, or after maxTime.
-func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keep int, fails func([]S) bool) []S {
+// ShrinkWithin is like Shrink, for steps of any type. It gives up after maxPlays calls of stillFails, or after maxTime.
+func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keepLast int, stillFails func([]S) bool) []S {
 	plays, start := 0, time.Now()
-	for size := max(1, (len(steps)-keep)/2); ; size = max(1, size/2) {
+	for size := max(1, (len(steps)-keepLast)/2); ; size = max(1, size/2) {
 		removed := false
-		for at := 0; at < len(steps)-keep; {
-			end := min(at+size, len(steps)-keep)
+		for at := 0; at < len(steps)-keepLast; {
+			end := min(at+size, len(steps)-keepLast)
 			rest := slices.Concat(steps[:at], steps[end:])
 			plays++
 			if plays > maxPlays || time.Since(start) > maxTime {
 				return steps
 			}
-			if fails(rest) {
+			if stillFails(rest) {
 				steps, removed = rest, true
 			} else {
 				at = end
@@ -45,10 +45,10 @@ func ShrinkWithin[S any](maxPlays int, maxTime time.Duration, steps []S, keep in
 // replays is the number of attempts to reproduce a difference.
 const replays = 5
 
-// isFlaky reports whether all attempts to reproduce the difference fail.
-func isFlaky(steps []Step, fails func([]Step) bool) bool {
+// isFlaky reports whether the difference cannot be reproduced in any of several replays.
+func isFlaky(steps []Step, stillFails func([]Step) bool) bool {
 	for range replays {
-		if fails(steps) {
+		if stillFails(steps) {
 			return false
 		}
 	}
@@ -58,7 +58,7 @@ func isFlaky(steps []Step, fails func([]Step) bool) bool {
 // ShrinkReply minimizes the steps that lead to a differing reply.
 func (h *Harness) ShrinkReply(d Difference) (Difference, error) {
 	var err error
-	fails := func(steps []Step) bool {
+	stillFails := func(steps []Step) bool {
 		if err != nil {
 			return false
 		}
@@ -76,9 +76,9 @@ func (h *Harness) ShrinkReply(d Difference) (Difference, error) {
 		d.Ours, d.Real = last.Ours, last.Real
 		return true
 	}
-	d.Flaky = isFlaky(d.Steps, fails)
+	d.Flaky = isFlaky(d.Steps, stillFails)
 	if !d.Flaky {
-		d.Steps = Shrink(d.Steps, 1, fails)
+		d.Steps = Shrink(d.Steps, 1, stillFails)
 	}
 	return d, err
 }
@@ -86,7 +86,7 @@ func (h *Harness) ShrinkReply(d Difference) (Difference, error) {
 // ShrinkState minimizes the steps that lead to differing stored data.
 func (h *Harness) ShrinkState(d Difference) (Difference, error) {
 	var err error
-	fails := func(steps []Step) bool {
+	stillFails := func(steps []Step) bool {
 		if err != nil {
 			return false
 		}
@@ -103,9 +103,9 @@ func (h *Harness) ShrinkState(d Difference) (Difference, error) {
 		d.Ours, d.Real = a, b
 		return true
 	}
-	d.Flaky = isFlaky(d.Steps, fails)
+	d.Flaky = isFlaky(d.Steps, stillFails)
 	if !d.Flaky {
-		d.Steps = Shrink(d.Steps, 0, fails)
+		d.Steps = Shrink(d.Steps, 0, stillFails)
 	}
 	return d, err
 }

@@ -13,8 +13,8 @@ import (
 // databases is the default number of databases.
 const databases = 16
 
-// listNode is the default maximum size of a quicklist node, in bytes.
-const listNode = 8 << 10
+// quicklistNodeBytes is the default maximum size of a quicklist node, in bytes.
+const quicklistNodeBytes = 8 << 10
 
 // State describes all data on a server. It maps a database and key to a one-line description of the value.
 type State map[string]string
@@ -89,8 +89,8 @@ func (h *Harness) readState(c *oracle.Client) (State, error) {
 			return nil, err
 		}
 		size, _ := replies[1].Int()
-		// KEYS omits expired keys, but DBSIZE counts them until they are deleted. So DBSIZE is certainly wrong only if
-		// it is too small.
+		// KEYS omits expired keys, but DBSIZE counts them until they are deleted. A DBSIZE that is too large may
+		// therefore be correct; only one that is too small is reported.
 		if keys := int64(len(replies[2].Elems)); size < keys {
 			state[fmt.Sprintf("db%d size", db)] = fmt.Sprintf("DBSIZE %d, KEYS finds %d", size, keys)
 		}
@@ -131,8 +131,8 @@ var contents = map[string]struct {
 
 // readKey returns a one-line description of a key, or "" if the key has expired in the meantime.
 func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
-	ask := [][]string{{"TYPE", key}, {"PTTL", key}, {"OBJECT", "ENCODING", key}}
-	replies, err := pipeline(c, ask...)
+	queries := [][]string{{"TYPE", key}, {"PTTL", key}, {"OBJECT", "ENCODING", key}}
+	replies, err := pipeline(c, queries...)
 	if err != nil {
 		return "", err
 	}
@@ -154,14 +154,14 @@ func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
 		}
 		text += " " + content.order(r)
 		longElement = typ == "list" &&
-			slices.ContainsFunc(r.Elems, func(e oracle.Reply) bool { return len(e.Text) > listNode })
+			slices.ContainsFunc(r.Elems, func(e oracle.Reply) bool { return len(e.Text) > quicklistNodeBytes })
 	}
 	// Compare DUMP payloads, except where they legitimately differ:
 	//   - A hash table's elements are in table order.
 	//   - A stream includes the times when its consumers were last seen.
 	//   - A listpackex includes a field expiration time that may be stale.
 	//   - Vermilion writes a small set with an RDB type that old servers can load; Redis does not.
-	//   - A list element larger than a node gets its own node in Redis 8, but not in Redis 7.
+	//   - A list element larger than a quicklist node gets its own node in Redis 8, but not in Redis 7.
 	//   - The HNSW levels of a vector set's elements are random.
 	smallSet := typ == "set" && encoding == "listpack"
 	nondeterministic := typ == "stream" || typ == "vectorset"
@@ -171,7 +171,7 @@ func (h *Harness) readKey(c *oracle.Client, key string) (string, error) {
 			return "", err
 		}
 		const footer = 10        // RDB version and checksum, which are not part of the value
-		const maxShown = 1 << 20 // hash longer payloads; SETBIT can create 512 MB
+		const maxShown = 1 << 20 // longer payloads are hashed, since SETBIT can create a 512 MB value
 		if payload := r.Text[:max(0, len(r.Text)-footer)]; len(payload) > maxShown {
 			text += fmt.Sprintf(" dump=%x", sha256.Sum256(payload))
 		} else {

@@ -122,7 +122,7 @@ func RemoveBuild() {
 	}
 }
 
-// Main is the body of a TestMain: it runs the tests, then removes the build.
+// Main is the body of a TestMain: it runs the tests, then deletes the server binary built for them.
 func Main(m *testing.M) int {
 	defer RemoveBuild()
 	return m.Run()

@@ -31,21 +31,21 @@ func (c *Client) Digest(t testing.TB) string {
 // values returns a description of each key in the selected database.
 func (c *Client) values(t testing.TB) (list []string) {
 	t.Helper()
-	read := map[string]string{} // types of the keys to read directly instead of with DEBUG DIGEST-VALUE
+	directTypes := map[string]string{} // types of the keys to read without DEBUG DIGEST-VALUE
 	for _, kind := range []string{"zset", "hash"} {
 		for _, key := range c.Must(t, "SCAN", "0", "COUNT", "1000000000", "TYPE", kind).Elems[1].Elems {
-			read[string(key.Text)] = kind
+			directTypes[string(key.Text)] = kind
 		}
 	}
 	others := []string{"DEBUG", "DIGEST-VALUE"}
 	for _, key := range c.Must(t, "KEYS", "*").Elems {
 		name := string(key.Text)
-		if read[name] == "" {
+		if directTypes[name] == "" {
 			others = append(others, name)
 			continue
 		}
 		var elements []string
-		if read[name] == "hash" {
+		if directTypes[name] == "hash" {
 			pairs := c.Must(t, "HGETALL", name).Elems
 			for i := 0; i+1 < len(pairs); i += 2 {
 				elements = append(elements, fmt.Sprintf("%q %q", pairs[i].Text, pairs[i+1].Text))

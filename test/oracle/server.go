@@ -50,8 +50,7 @@ type Options struct {
 	TCP bool
 	// Env is added to the environment.
 	Env []string
-	// Wrap, if set, is called instead of (*exec.Cmd).Start, for instance to
-	// start the process on given CPUs.
+	// Wrap, if set, is called instead of the command's Start method, for example to start the process on specific CPUs.
 	Wrap func(cmd *exec.Cmd) error
 }
 
@@ -65,7 +64,7 @@ type Server struct {
 
 	cmd    *exec.Cmd
 	exited chan struct{} // closed when the process has exited
-	err    error         // result of Wait; valid once exited is closed
+	err    error         // result of Wait; valid once the exited channel is closed
 }
 
 // Start starts bin and stops it at the end of the test.
@@ -125,8 +124,8 @@ func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 		s.Network, s.Addr = "tcp", fmt.Sprintf("127.0.0.1:%d", port)
 		args = append(args, "--bind", "127.0.0.1", "--port", fmt.Sprint(port))
 	} else {
-		// The socket is not in dir, because a test directory's path can exceed the 107 bytes that a socket address
-		// holds.
+		// The socket goes in a separate directory, because a test directory's path can exceed the 107-byte limit of a
+		// socket address.
 		sockDir, err := os.MkdirTemp("", "vs")
 		if err != nil {
 			return nil, err
@@ -146,7 +145,7 @@ func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 	return s, nil
 }
 
-// run starts the process, and a goroutine that collects its log and waits for it to exit.
+// run starts the process and a goroutine that collects the process's log and waits for it to exit.
 func (s *Server) run(wrap func(*exec.Cmd) error) error {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -329,9 +328,9 @@ func (s *Server) OpenFiles() (int, error) {
 	return len(list), err
 }
 
-// RunToEnd runs bin with exactly the given arguments and waits for it to exit. It is meant for starts that are expected
-// to fail. It returns the exit code and the combined output. A program that does not exit in time is killed, and its
-// exit code is -1.
+// RunToEnd runs bin with exactly the given arguments and waits for it to exit. It is meant for tests in which startup
+// is expected to fail. It returns the exit code and the combined output. A program that does not exit in time is
+// killed, and its exit code is -1.
 func RunToEnd(bin Binary, dir string, stdin string, args ...string) (exit int, output string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()

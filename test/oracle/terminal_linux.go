@@ -14,15 +14,15 @@ import (
 // promptTimeout is how long a program may take to show its prompt again. Only a failing test reaches it.
 const promptTimeout = time.Minute
 
-// ReadUntil appends the terminal's output to shown until the newly appended output ends with text.
-func ReadUntil(terminal *os.File, shown *strings.Builder, text string) error {
+// ReadUntil reads from the terminal and appends to transcript until the new output ends with suffix.
+func ReadUntil(terminal *os.File, transcript *strings.Builder, suffix string) error {
 	if err := terminal.SetReadDeadline(time.Now().Add(promptTimeout)); err != nil {
 		return err
 	}
 	var buf [4096]byte
-	for start := shown.Len(); !strings.HasSuffix(shown.String()[start:], text); {
+	for start := transcript.Len(); !strings.HasSuffix(transcript.String()[start:], suffix); {
 		n, err := terminal.Read(buf[:])
-		shown.Write(buf[:n])
+		transcript.Write(buf[:n])
 		if err != nil {
 			return err
 		}

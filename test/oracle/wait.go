@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Eventually polls until ok returns true. The condition must be certain to occur: the timeout exists only to end a
-// failing test. The argument what describes the condition in the failure message.
-func Eventually(t testing.TB, what string, ok func() bool) {
+// Eventually polls cond until it returns true. The condition must be certain to occur: the timeout exists only to end a
+// failing test. The description appears in the failure message.
+func Eventually(t testing.TB, description string, cond func() bool) {
 	t.Helper()
 	const limit = time.Minute
 	for start := time.Now(); time.Since(start) < limit; time.Sleep(5 * time.Millisecond) {
-		if ok() {
+		if cond() {
 			return
 		}
 	}
-	t.Fatalf("timed out after %v waiting for: %s", limit, what)
+	t.Fatalf("timed out after %v waiting for: %s", limit, description)
 }
 
 // Info returns the value of an INFO field, or "" if the field is absent.

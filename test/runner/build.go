@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// The flags of the builds that tests run in. Each one compiles most of the project again, so there are few.
+// Compiler flags for each build variant. There are few variants, because each one recompiles most of the project.
 var (
 	plainBuild      = []string(nil)
 	invariantsBuild = []string{"-tags", "invariants"}
-	// checkedBuild finds data races and broken invariants, and runs about ten times slower.
+	// checkedBuild detects data races and invariant violations, and runs about ten times slower.
 	checkedBuild = []string{"-race", "-tags", "invariants"}
-	// releaseBuild is what users get.
+	// releaseBuild uses the same flags as the released binaries.
 	releaseBuild = []string{"-pgo=auto"}
 )
 
-// buildEnv returns the environment that a build needs.
+// buildEnv returns the environment variables required for building with the given flags.
 func buildEnv(flags []string) []string {
 	if slices.Contains(flags, "-race") {
 		return []string{"CGO_ENABLED=1"} // the race detector is written in C
@@ -25,15 +25,16 @@ func buildEnv(flags []string) []string {
 	return nil
 }
 
-// A server is a build of redis-server that black-box suites share.
+// A server is a redis-server binary that is built once and shared by the black-box suites.
 type server struct {
 	path  string
 	flags []string
-	// suiteFlags build the suites themselves. Some suites are also the tool that they test, such as redis-migrate.
+	// suiteFlags are the flags for compiling the test suites themselves. They matter because some suites also run as
+	// the tool under test, such as redis-migrate.
 	suiteFlags []string
 }
 
-// server names a build of redis-server. Its method build makes it.
+// server returns the description of a redis-server build with the given flags. Call its build method to compile it.
 func (p *project) server(name string, flags []string) *server {
 	return &server{path: filepath.Join(p.scratch, name, "redis-server"), flags: flags}
 }
@@ -43,11 +44,14 @@ func (s *server) build(j *job) error {
 	return j.exec(command{env: buildEnv(s.flags), args: args})
 }
 
-// buildSetting is the environment variable that makes a test build the same server by itself; see package oracle.
+// buildSetting returns the environment variable assignment that makes a test compile the same server on its own; see
+// package oracle.
 func (s *server) buildSetting() string { return "VERMILION_BUILD=" + strings.Join(s.flags, " ") }
 
+// installs the tools and reference servers that the tests need.
 func install(j *job) error { return j.exec(words("test/install-tools"), words("test/install-servers")) }
 
+// fails if any source file is not formatted with gofmt.
 func checkFormat(j *job) error {
 	files, err := j.output(command{args: append([]string{"gofmt", "-l"}, sourceFolders...)})
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// A part of the full run stands alone. Split a part that takes more than 20 minutes on two cores.
+// A part is a section of the full test run that can be run on its own. Split any part that takes more than 20 minutes
+// on two cores.
 type part struct {
 	name    string
 	summary string
@@ -34,7 +35,7 @@ var parts = []part{
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
 }
 
-// runFull runs the named parts, or all if there are no names.
+// runFull runs the named parts, or all parts if names is empty.
 func runFull(ctx context.Context, names []string) error {
 	if slices.Equal(names, []string{"--list"}) {
 		fmt.Print(listParts())
@@ -50,10 +51,10 @@ func runFull(ctx context.Context, names []string) error {
 	}
 	var failures []error
 	for _, part := range selected {
-		again := fmt.Sprintf("%s test/full %s", strings.Join(c.settings(), " "), part.name)
-		fmt.Printf("##### %s\n", again)
+		replayCommand := fmt.Sprintf("%s test/full %s", strings.Join(c.settings(), " "), part.name)
+		fmt.Printf("##### %s\n", replayCommand)
 		plan := func(p *project) []phase { return part.plan(p, c) }
-		failures = append(failures, runPlan(ctx, again, plan))
+		failures = append(failures, runPlan(ctx, replayCommand, plan))
 		if ctx.Err() != nil {
 			break
 		}
@@ -84,7 +85,8 @@ func selectParts(names []string) ([]part, error) {
 	return selected, nil
 }
 
-// fullCampaigns returns campaigns of full size with a new seed, unless the environment sets the scale or the seed.
+// fullCampaigns returns the settings for the randomized tests (campaigns) of a full run: full scale and a new seed.
+// Environment variables can override both.
 func fullCampaigns(getenv func(string) string) (campaigns, error) {
 	c := campaigns{scale: 1, seed: campaign.NewSeed()}
 	var err error
@@ -107,9 +109,9 @@ func fullUnits(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
 		{name: "unit tests", needs: installed,
-			run: c.tests(plainBuild, units.first("internal/cluster"))},
+			run: c.tests(plainBuild, units.prioritize("internal/cluster"))},
 		{name: "unit tests, invariants", needs: installed, after: []string{"unit tests"},
-			run: c.tests(invariantsBuild, units.in(invariantPackages...))},
+			run: c.tests(invariantsBuild, units.within(invariantPackages...))},
 	}
 }
 
@@ -117,36 +119,38 @@ func fullSuites(p *project, c campaigns) []phase {
 	return suitePhases(p.blackBoxSuites().except(soakSuite), p.server("release", releaseBuild), c)
 }
 
-// raceFactor scales campaigns under the race detector, which makes each case about ten times slower.
+// raceFactor reduces the size of randomized tests under the race detector, which makes each case about ten times
+// slower.
 const raceFactor = 0.05
 
 const serverTree = "internal/server"
 
 func raceServer(p *project, c campaigns) []phase {
-	return racePhases(p.unitPackages().in(serverTree).first(concurrentPackages...), c)
+	return racePhases(p.unitPackages().within(serverTree).prioritize(concurrentPackages...), c)
 }
 
 func raceUnits(p *project, c campaigns) []phase {
-	return racePhases(p.unitPackages().except(serverTree).first("internal/keyspace", "internal/cluster"), c)
+	return racePhases(p.unitPackages().except(serverTree).prioritize("internal/keyspace", "internal/cluster"), c)
 }
 
 func racePhases(units packageSet, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
-		{name: "unit tests, race", needs: installed, run: c.times(raceFactor).tests(checkedBuild, units)},
+		{name: "unit tests, race", needs: installed, run: c.scaled(raceFactor).tests(checkedBuild, units)},
 	}
 }
 
-// commandSuites send every command to a server.
+// commandSuites are the black-box suites that exercise every command.
 var commandSuites = []string{"test/differential", "test/crossfeature"}
 
-// raceNodes leaves out the soak: it measures resident memory, which the race detector multiplies.
+// raceNodes runs the multi-node suites under the race detector. It omits the soak test, because that test measures
+// resident memory, which the race detector inflates.
 func raceNodes(p *project, c campaigns) []phase {
-	return raceSuitePhases(p, p.blackBoxSuites().in(waitingSuites...).except(soakSuite), c)
+	return raceSuitePhases(p, p.blackBoxSuites().within(waitingSuites...).except(soakSuite), c)
 }
 
 func raceCommands(p *project, c campaigns) []phase {
-	return raceSuitePhases(p, p.blackBoxSuites().in(commandSuites...), c)
+	return raceSuitePhases(p, p.blackBoxSuites().within(commandSuites...), c)
 }
 
 func raceSuites(p *project, c campaigns) []phase {
@@ -159,7 +163,7 @@ func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: checked.build},
-		{name: "suites, race", needs: ready, run: c.times(raceFactor).suites(checked, suites, "-p=2")},
+		{name: "suites, race", needs: setupPhases, run: c.scaled(raceFactor).suites(checked, suites, "-p=2")},
 	}
 }
 
@@ -174,6 +178,7 @@ func soak(p *project, c campaigns) []phase {
 	}
 }
 
+// cross-compiles the project for other platforms and runs the static checks.
 func otherSystems(*project, campaigns) []phase {
 	var builds []command
 	for _, target := range []string{"linux/amd64", "linux/arm64", "darwin/arm64", "freebsd/amd64", "windows/amd64"} {
@@ -183,7 +188,7 @@ func otherSystems(*project, campaigns) []phase {
 		}
 		builds = append(builds, command{
 			env: []string{"GOOS=" + system, "GOARCH=" + processor},
-			// Nothing runs these builds, so they need no optimization or debug information.
+			// These binaries are never run, so they need no optimization or debug information.
 			args: []string{"go", "build", "-gcflags=all=-N -l -dwarf=false", "./..."},
 		})
 	}
@@ -195,7 +200,7 @@ func otherSystems(*project, campaigns) []phase {
 	}
 }
 
-// vetOtherBuilds vets the packages that have files for the tags "invariants" and "race".
+// vetOtherBuilds vets the packages that have files specific to the build tags "invariants" and "race".
 func vetOtherBuilds(j *job) error {
 	invariants := words("go vet -tags invariants ./internal/base/invariants")
 	for _, tree := range invariantPackages {
@@ -206,12 +211,13 @@ func vetOtherBuilds(j *job) error {
 	return j.exec(invariants, race)
 }
 
-// staticcheck checks both modules, with the version that the main module pins.
+// staticcheck runs staticcheck on the main module and the dist module, using the version that the main module pins.
 func staticcheck(j *job) error {
 	dist := `staticcheck=$(go tool -n staticcheck) && cd dist && go vet ./... && "$staticcheck" ./...`
 	return j.exec(words("go tool staticcheck ./..."), command{args: []string{"sh", "-c", dist}})
 }
 
+// tests the release builds and the installation of the OS packages.
 func packages(*project, campaigns) []phase {
 	installation := testRun{packages: []string{"./" + packagingSuite}}
 	dist := testRun{dir: "dist", packages: []string{"./..."}}

@@ -10,26 +10,28 @@ import (
 	"time"
 )
 
-// fullFuzzTime is how long each target is fuzzed at scale 1. The go command keeps the inputs that reached new code in
-// its cache, so successive runs build on each other.
+// fullFuzzTime is how long each target is fuzzed at scale 1. The go command caches the inputs that increased coverage,
+// so successive runs build on each other.
 const fullFuzzTime = 4 * time.Second
 
-// Go reports an input as hung after 10 s. If the time for fuzzing ends before that, it kills the worker and passes.
+// Go's fuzzer reports an input as hung only after 10 s. If the fuzzing time ends earlier, Go kills the stuck worker
+// process and reports success. To catch such hangs, the runner repeats the target with more time.
 const (
-	// workerGrace is how long Go waits for a worker before it kills it.
+	// workerGrace is how long Go waits for a worker process to stop before killing it.
 	workerGrace = 2 * time.Second
-	// repeatExtraTime is added to the time of a target that may hang: 10 s to find the input again, and Go's 10 s.
+	// repeatExtraTime is the additional fuzzing time for a repeat: 10 s to find the input again, plus Go's 10 s hang
+	// timeout.
 	repeatExtraTime = 20 * time.Second
-	// maxIdleRepeats limits the time that repeats can waste on a busy machine.
+	// maxIdleRepeats is the maximum number of repeats that find no hang. It limits the time wasted on a busy machine.
 	maxIdleRepeats = 8
 )
 
-// A fuzzTarget is a function FuzzXxx.
+// A fuzzTarget identifies a FuzzXxx function.
 type fuzzTarget struct{ pkg, name string }
 
 var (
 	fuzzFunction = regexp.MustCompile(`(?m)^func (Fuzz\w*)\(`)
-	// These match the output of "go test -fuzz".
+	// The following patterns match the output of "go test -fuzz".
 	failingInput = regexp.MustCompile(`Failing input written|failure while testing seed corpus`)
 	triedInputs  = regexp.MustCompile(`execs: [1-9]`)
 	fuzzProgress = regexp.MustCompile(`(?m)^fuzz: elapsed: (\w+),`)
@@ -52,14 +54,15 @@ func (p *project) fuzzTargets() ([]fuzzTarget, error) {
 	return targets, nil
 }
 
+// returns the phases that fuzz every target in the project.
 func fuzzing(p *project, c campaigns) []phase {
-	each := max(time.Second, time.Duration(float64(fullFuzzTime)*c.scale))
+	timePerTarget := max(time.Second, time.Duration(float64(fullFuzzTime)*c.scale))
 	run := func(j *job) error {
 		targets, err := p.fuzzTargets()
 		if err != nil {
 			return err
 		}
-		f := &fuzzer{job: j, each: each}
+		f := &fuzzer{job: j, timePerTarget: timePerTarget}
 		var failures []error
 		for _, target := range targets {
 			failures = append(failures, f.fuzz(target))
@@ -72,20 +75,20 @@ func fuzzing(p *project, c campaigns) []phase {
 	return []phase{{name: "install", run: install}, {name: "fuzz", needs: installed, run: run}}
 }
 
-// A fuzzer fuzzes targets one after the other.
+// A fuzzer runs fuzz targets one at a time.
 type fuzzer struct {
-	job         *job
-	each        time.Duration
-	idleRepeats int // repeats that found nothing
+	job           *job
+	timePerTarget time.Duration
+	idleRepeats   int // number of repeats that found no hang
 }
 
-// fuzz fuzzes one target. The go command writes an input that fails or hangs to the package's testdata/fuzz, where
-// every later "go test" finds it.
+// fuzz fuzzes one target. If an input fails or hangs, the go command saves it in the package's testdata/fuzz directory,
+// so that every later "go test" reruns it.
 func (f *fuzzer) fuzz(target fuzzTarget) error {
 	j := f.job
 	start := time.Now()
-	output, err := f.attempt(target, f.each)
-	if err == nil && killedWorker(output, f.each) {
+	output, err := f.attempt(target, f.timePerTarget)
+	if err == nil && killedWorker(output, f.timePerTarget) {
 		output, err = f.repeat(target, output)
 	}
 	j.tests = append(j.tests, testResult{pkg: target.pkg, name: target.name, elapsed: time.Since(start)})
@@ -101,17 +104,17 @@ func (f *fuzzer) fuzz(target fuzzTarget) error {
 	return fmt.Errorf("%s in %s: %w", target.name, target.pkg, err)
 }
 
-// repeat fuzzes a target again whose worker was killed, for long enough that Go reports a hang. A killed worker is no
-// failure by itself, because a busy machine can cause it too. first is the output of the first attempt.
-func (f *fuzzer) repeat(target fuzzTarget, first string) (output string, err error) {
+// repeat reruns a target whose worker process was killed, for long enough that Go can report a hang. A killed worker
+// alone is not a failure, because a busy machine can also cause it. firstOutput is the output of the first attempt.
+func (f *fuzzer) repeat(target fuzzTarget, firstOutput string) (output string, err error) {
 	if f.idleRepeats == maxIdleRepeats {
 		f.job.tests = append(f.job.tests, testResult{
 			pkg: target.pkg, name: target.name, skipped: "the check for a hang, because the machine is too busy",
 		})
-		return first, nil
+		return firstOutput, nil
 	}
 	f.job.console.printf("%s in %s did not stop in time; looking for a hang\n", target.name, target.pkg)
-	output, err = f.attempt(target, f.each+repeatExtraTime)
+	output, err = f.attempt(target, f.timePerTarget+repeatExtraTime)
 	if err == nil {
 		f.idleRepeats++
 	}
@@ -131,7 +134,7 @@ func (f *fuzzer) attempt(target fuzzTarget, duration time.Duration) (output stri
 	return output, err
 }
 
-// killedWorker reports whether fuzzing took so much longer than duration that Go may have had to kill a worker.
+// killedWorker reports whether fuzzing overran the given duration by so much that Go may have killed a worker process.
 func killedWorker(output string, duration time.Duration) bool {
 	lines := fuzzProgress.FindAllStringSubmatch(output, -1)
 	if len(lines) == 0 {

@@ -16,7 +16,7 @@ func TestFuzzLooksForHangAfterKilledWorker(t *testing.T) {
 	esac`})
 	fuzz := func(name string, times int) phase {
 		return phase{name: name, run: func(j *job) (err error) {
-			f := &fuzzer{job: j, each: 4 * time.Second}
+			f := &fuzzer{job: j, timePerTarget: 4 * time.Second}
 			for range times {
 				err = f.fuzz(fuzzTarget{"a", name})
 			}

@@ -17,30 +17,31 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// module is the first element of all import paths of the project.
+// module is the module path, the prefix of all import paths in the project.
 const module = "vermilion"
 
-// A testRun is one invocation of "go test".
+// A testRun is one invocation of "go test". For each failure it records a replay: a shell command that reproduces the
+// failure.
 type testRun struct {
-	dir      string   // of the Go module, if it is not the main one
-	build    []string // flags that change what is compiled, such as -race; a replay needs them too
+	dir      string   // directory of the Go module; empty for the main module
+	build    []string // flags that affect compilation, such as -race; also used in replays
 	flags    []string // flags that select and schedule tests
-	env      []string // NAME=value; a replay needs them too
-	server   *server  // the server that black-box tests start, if there are any
+	env      []string // NAME=value pairs; also used in replays
+	server   *server  // the server that black-box tests start; nil for unit tests
 	packages []string
-	args     []string // flags of the tests themselves
+	args     []string // flags passed to the test binaries
 }
 
-// A testResult is the outcome of a test, or of a subtest that was skipped.
+// A testResult is the outcome of a top-level test, or of a skipped subtest.
 type testResult struct {
 	pkg, name string // pkg is relative to the root of the project
 	elapsed   time.Duration
 	skipped   string // the reason, if the test was skipped
 }
 
-// run runs the tests as a job. It prints a line for each package and the whole output of each test that fails.
+// run runs the tests in job j. It prints one line per package, and the full output of each failed test.
 func (r testRun) run(j *job) error {
-	// A suite may kill a server without reading its log, so the race reports of servers are collected in files.
+	// A suite may kill a server without reading its log, so the servers write their race reports to files instead.
 	raceReports, err := os.MkdirTemp("", "vermilion-races")
 	if err != nil {
 		return err
@@ -72,11 +73,12 @@ func (r testRun) run(j *job) error {
 	return nil
 }
 
-// command returns the run's "go test". Servers write their race reports into the folder raceReports.
+// command returns the "go test" command line for the run. Servers write their race reports to the directory
+// raceReports.
 func (r testRun) command(raceReports string) command {
-	// Results depend on servers and browsers that the go command does not know of, so none may come from its cache.
-	// The timeout is for a package, and grows with campaigns beyond their full size.
-	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if it is not set
+	// -count=1 disables the test cache, because results depend on servers and browsers that the go command does not
+	// track. The timeout applies per package, and grows if the randomized tests are scaled above 1.
+	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if the variable is not set
 	timeout := fmt.Sprintf("-timeout=%.0fm", 20*max(1, scale))
 	args := slices.Concat(r.goTest(), []string{"-json", "-count=1", timeout}, r.flags, r.packages, r.args)
 	env := slices.Clone(r.env)
@@ -87,7 +89,7 @@ func (r testRun) command(raceReports string) command {
 	return command{env: env, args: args}
 }
 
-// printFiles prints the files in a folder and returns their number.
+// printFiles prints the contents of all files in a directory and returns the number of files.
 func printFiles(console *console, folder string) int {
 	files, _ := filepath.Glob(filepath.Join(folder, "*"))
 	for _, file := range files {
@@ -100,7 +102,7 @@ func printFiles(console *console, folder string) int {
 	return len(files)
 }
 
-// goTest returns the arguments that the run and its replays begin with.
+// goTest returns the leading arguments shared by the run and its replays.
 func (r testRun) goTest() []string {
 	args := []string{"go", "test"}
 	if r.dir != "" {
@@ -109,8 +111,8 @@ func (r testRun) goTest() []string {
 	return append(args, r.build...)
 }
 
-// replayPrefix returns what all replays of the run begin with. A test that lacks a program must fail there as it does
-// in the run, and not be skipped.
+// replayPrefix returns the environment and leading arguments shared by all replays of the run. As in the run itself, a
+// test fails instead of being skipped if a required program is missing.
 func (r testRun) replayPrefix() command {
 	env := append([]string{oracletest.RequireVariable + "=1"}, r.env...)
 	if r.server != nil {
@@ -119,8 +121,8 @@ func (r testRun) replayPrefix() command {
 	return command{env: env, args: append(r.goTest(), "-count=1")}
 }
 
-// replayRace returns the command that repeats the whole run, since a server's race report does not name the test. A
-// server that finds a race exits, so that its test notices.
+// replayRace returns the command that reproduces a data race in a server. It repeats the whole run, because a race
+// report does not name the test. It also makes the server exit on the first race, so that the responsible test fails.
 func (r testRun) replayRace() command {
 	c := r.replayPrefix()
 	c.env = append(c.env, "GORACE=halt_on_error=1")
@@ -128,11 +130,11 @@ func (r testRun) replayRace() command {
 	return c
 }
 
-// replay returns the command that repeats one test of the run, or a whole package if test is empty.
-func (r testRun) replay(pkg, test string) command {
+// replay returns the command that reruns one test, or the whole package if testName is empty.
+func (r testRun) replay(pkg, testName string) command {
 	c := r.replayPrefix()
-	if test != "" {
-		c.args = append(c.args, "-run", "^"+test+"$")
+	if testName != "" {
+		c.args = append(c.args, "-run", "^"+testName+"$")
 	}
 	c.args = append(c.args, "./"+strings.TrimPrefix(pkg, r.dir+"/"))
 	c.args = append(c.args, r.args...)
@@ -148,7 +150,7 @@ type event struct {
 	Elapsed float64 // seconds
 }
 
-// testID identifies a test or subtest, or a package if test is empty.
+// testID identifies a test or subtest. If the test field is empty, it identifies a package.
 type testID struct{ pkg, test string }
 
 // An eventLog is an io.Writer that consumes the output of "go test -json".
@@ -156,11 +158,11 @@ type eventLog struct {
 	job     *job
 	run     testRun
 	partial []byte              // an incomplete last line
-	output  map[testID][]string // of the tests that have not ended
-	ended   map[testID]bool     // has an entry for each top-level test that has started
-	open    []string            // packages that have started and not ended
-	failed  map[string]bool     // packages
-	passed  int                 // tests
+	output  map[testID][]string // buffered output of the tests that are still running
+	ended   map[testID]bool     // for each top-level test that has started, whether it has ended
+	open    []string            // packages that have started but not ended
+	failed  map[string]bool     // set of failed packages
+	passed  int                 // number of passed tests
 }
 
 // Write implements io.Writer.
@@ -174,7 +176,7 @@ func (l *eventLog) Write(p []byte) (int, error) {
 		l.partial = rest
 		var e event
 		if json.Unmarshal(line, &e) != nil {
-			l.job.console.printf("%s\n", line) // a message of the go command itself
+			l.job.console.printf("%s\n", line) // not JSON: a message from the go command itself
 			continue
 		}
 		l.handle(e)
@@ -238,7 +240,7 @@ func (l *eventLog) endPackage(id testID, action string) {
 	if action != "fail" {
 		complete := l.checkComplete(id.pkg, strings.Join(lines, ""))
 		if complete && action == "pass" && len(lines) > 0 {
-			l.job.console.printf("%s", lines[len(lines)-1]) // "ok", the package and its time
+			l.job.console.printf("%s", lines[len(lines)-1]) // the summary line: "ok", the package and its duration
 		}
 		return
 	}
@@ -256,8 +258,8 @@ func (l *eventLog) endPackage(id testID, action string) {
 	}
 }
 
-// failOpenPackages fails the packages that have no result. If a test exits the process with status 0, the go command
-// reports the package's success as that test's.
+// failOpenPackages marks the packages that never reported a result as failed. This happens when a test calls
+// os.Exit(0), because the go command then attributes the package's success to that test.
 func (l *eventLog) failOpenPackages() {
 	for _, pkg := range l.open {
 		l.job.console.printf("FAIL\t%s: the process exited during a test\n", pkg)
@@ -265,8 +267,8 @@ func (l *eventLog) failOpenPackages() {
 	}
 }
 
-// checkComplete reports whether a package that did not fail has run its tests to their end, and records a failure if
-// not. The go command looks only at the exit status of the test binary.
+// checkComplete reports whether a package that reported no failure really ran its tests to completion, and records a
+// failure if it did not. The check is needed because the go command looks only at the exit status of the test binary.
 func (l *eventLog) checkComplete(pkg, output string) bool {
 	started := false
 	for id, ended := range l.ended {
@@ -287,26 +289,26 @@ func (l *eventLog) checkComplete(pkg, output string) bool {
 	return !l.failed[pkg]
 }
 
-// nothingToRun matches the output for a package in which the go command or m.Run has found no test to run.
+// nothingToRun matches the output for a package in which the go command or m.Run found no tests to run.
 var nothingToRun = regexp.MustCompile(`\[no test files\]|no tests to run`)
 
-// mayRunNothing reports whether it is in order that a package with this output has started no test.
+// mayRunNothing reports whether it is acceptable that the package started no tests, given its output.
 func (r testRun) mayRunNothing(pkg, output string) bool {
 	if !nothingToRun.MatchString(output) {
-		return false // TestMain has not called m.Run
+		return false // TestMain did not call m.Run
 	}
 	filtered := slices.ContainsFunc(r.flags, func(flag string) bool { return strings.HasPrefix(flag, "-run=") })
 	if filtered || !slices.Contains(r.packages, "./"+pkg) {
 		return true
 	}
-	// Either the package has only benchmarks and examples, or build constraints hide its tests.
+	// Either the package has only benchmarks and examples, which is fine, or build constraints hide its tests.
 	names, err := testNames(pkg)
 	return err == nil && len(names) == 0
 }
 
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
 
-// testNames returns the tests and fuzz targets in a package's folder, whatever the build constraints of their files.
+// testNames returns the tests and fuzz targets in a package's directory, regardless of build constraints.
 func testNames(pkg string) ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(pkg, "*_test.go"))
 	if err != nil {
@@ -333,7 +335,7 @@ func (l *eventLog) addFailure(id testID) {
 	}
 }
 
-// logLine matches a message of t.Log or t.Skip.
+// logLine matches a line printed by t.Log or t.Skip.
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
 
 // skipReason returns the first line of the last message in the output of a skipped test.

@@ -10,13 +10,15 @@ import (
 	"syscall"
 )
 
-// interruptTree interrupts root and terminates its descendants, which it returns. The go command does not pass signals
-// on: after an interrupt it only waits for its children and removes its temporary files.
+// interruptTree sends SIGINT to the process root and SIGTERM to all its descendants, and returns the descendants. They
+// must be signaled directly because the go command does not forward signals: after an interrupt it only waits for its
+// children and removes its temporary files.
 //
-// A process group for each command would be simpler, but sudo could not ask for a password in it, and it would miss the
-// signals that a terminal or a supervisor sends to the group of the whole run.
+// Giving each command its own process group would be simpler, but has two drawbacks. sudo could not prompt for a
+// password, and the command would miss the signals that a terminal or supervisor sends to the runner's process group.
 func interruptTree(root *os.Process) ([]*os.Process, error) {
-	// Look before the interrupt, after which root may exit, and again, because it starts children until then.
+	// List the descendants twice: before the interrupt, because root may exit right after it, and afterward, because
+	// root may have started more children in between.
 	pids := descendants(root.Pid)
 	rootErr := root.Signal(os.Interrupt)
 	pids = append(pids, descendants(root.Pid)...)
@@ -27,20 +29,20 @@ func interruptTree(root *os.Process) ([]*os.Process, error) {
 		if err != nil {
 			continue
 		}
-		p.Signal(syscall.SIGTERM) // it may have ended by itself
+		p.Signal(syscall.SIGTERM) // ignore the error: the process may already have exited
 		signaled = append(signaled, p)
 	}
 	return signaled, rootErr
 }
 
-// descendants returns the processes below root. It finds none on a system without Linux's /proc.
+// descendants returns the PIDs of all descendants of the process root. It returns nil on systems without Linux's /proc.
 func descendants(root int) []int {
 	children := map[int][]int{}
 	folders, _ := filepath.Glob("/proc/[0-9]*")
 	for _, folder := range folders {
 		stat, err := os.ReadFile(filepath.Join(folder, "stat"))
 		if err != nil {
-			continue // the process has ended
+			continue // the process has exited
 		}
 		// The format is "pid (name) state parent ...", and the name may contain anything.
 		var state string

@@ -1,13 +1,13 @@
-// Command runner runs the project's tests. It is started by the scripts test/all and test/full, from the root of the
-// project; CONTRIBUTING.md describes both runs.
+// Command runner runs the project's tests. The scripts test/all (the standard run) and test/full (the full run) start
+// it from the root of the project; CONTRIBUTING.md describes both runs.
 //
 //	runner standard          the standard run
 //	runner full [PART...]    the full run, or some of its parts
 //
-// A run is a graph of phases (standard.go, full.go). Each phase starts when its predecessors have ended, so suites
-// that mostly wait for timeouts overlap with phases that compile or compute. A failure does not end the run: one run
-// shows everything. The report at the end has the skipped tests, the slowest tests, the time of each phase, and a
-// command that replays each failure.
+// A run is a dependency graph of phases, defined in standard.go and full.go. Each phase starts when its predecessors
+// have ended, so suites that mostly wait for timeouts overlap with CPU-bound phases. The run continues after a failure,
+// so that a single run reports all failures. The final report lists the skipped tests, the slowest tests, the duration
+// of each phase, and a command that reproduces each failure.
 package main
 
 import (
@@ -35,8 +35,8 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	os.Setenv("CGO_ENABLED", "0")
 	os.Setenv(oracletest.RequireVariable, "1")
-	// Profile-guided optimization would compile everything a second time, and "go test" would repeat vet for each
-	// build. Both have phases of their own.
+	// Disable profile-guided optimization, which would compile everything a second time. Also disable vet, which "go
+	// test" would repeat for each build variant. Separate phases cover both.
 	os.Setenv("GOFLAGS", strings.TrimSpace(os.Getenv("GOFLAGS")+" -pgo=off -vet=off"))
 	switch {
 	case len(args) == 1 && args[0] == "standard":
@@ -47,15 +47,15 @@ func run(ctx context.Context, args []string) error {
 	return errors.New("usage: test/all\n       test/full [PART...]")
 }
 
-// runPlan runs the phases that plan returns and prints the report.
-func runPlan(ctx context.Context, name string, plan func(*project) []phase) error {
+// runPlan runs the phases returned by makePhases and prints the report.
+func runPlan(ctx context.Context, name string, makePhases func(*project) []phase) error {
 	start := time.Now()
 	p, err := openProject()
 	if err != nil {
 		return err
 	}
 	defer p.close()
-	jobs, err := runPhases(ctx, &console{out: os.Stdout}, p.withFinalCheck(plan(p)))
+	jobs, err := runPhases(ctx, &console{out: os.Stdout}, p.withFinalCheck(makePhases(p)))
 	if err != nil {
 		return err
 	}

@@ -16,17 +16,17 @@ import (
 // A phase is one step of a run, such as "vet" or "unit tests".
 type phase struct {
 	name string
-	// after names the phases that must end before this one starts, whether or not they pass.
+	// after lists the phases that must end before this phase starts, whether or not they pass.
 	after []string
-	// needs names the phases that must pass before this one starts. If one fails, this phase is not run.
+	// needs lists the phases that must pass before this phase starts. If any of them fails, this phase is not run.
 	needs []string
-	// background lowers the priority of the phase's processes, so that they use only the CPU time that the tests
-	// with real timeouts leave.
+	// background lowers the priority of the phase's processes, so that they do not take CPU time from tests that depend
+	// on wall-clock timeouts.
 	background bool
 	run        func(*job) error
 }
 
-// A job is a phase that is being run, and afterwards its result.
+// A job is one execution of a phase, together with its result.
 type job struct {
 	phase
 	ctx     context.Context
@@ -34,9 +34,9 @@ type job struct {
 	done    chan struct{} // closed when the fields below are final
 
 	start, end time.Time
-	cpu        time.Duration // of all child processes
+	cpu        time.Duration // CPU time of all child processes
 	tests      []testResult
-	replays    []string // shell commands that repeat what failed
+	replays    []string // shell commands that reproduce the failures
 	err        error
 }
 
@@ -52,7 +52,8 @@ func (c *console) printf(format string, args ...any) {
 	fmt.Fprintf(c.out, format, args...)
 }
 
-// checkPhases checks that names are unique and that each phase refers only to earlier ones, which rules out cycles.
+// checkPhases checks that phase names are unique and that each phase depends only on earlier phases, which rules out
+// cycles.
 func checkPhases(phases []phase) error {
 	seen := map[string]bool{}
 	for _, p := range phases {
@@ -69,7 +70,7 @@ func checkPhases(phases []phase) error {
 	return nil
 }
 
-// runPhases starts each phase as soon as its predecessors have ended, and returns when all phases have.
+// runPhases starts each phase as soon as its predecessors have ended, and returns after all phases have ended.
 func runPhases(ctx context.Context, console *console, phases []phase) ([]*job, error) {
 	if err := checkPhases(phases); err != nil {
 		return nil, err
@@ -89,7 +90,7 @@ func runPhases(ctx context.Context, console *console, phases []phase) ([]*job, e
 	return ordered, nil
 }
 
-// execute waits for the job's predecessors among jobs and then runs it.
+// execute waits for the job's predecessors and then runs the job. jobs maps phase names to their jobs.
 func (j *job) execute(jobs map[string]*job) {
 	defer close(j.done)
 	for _, name := range slices.Concat(j.after, j.needs) {
@@ -117,13 +118,13 @@ func (j *job) execute(jobs map[string]*job) {
 	j.console.printf("=== %s: passed in %v\n", j.name, j.end.Sub(j.start).Round(time.Second))
 }
 
-// A command is a program with its arguments and its additions to the environment.
+// A command is a program with its arguments and extra environment variables.
 type command struct {
 	env  []string // NAME=value
 	args []string
 }
 
-// words returns the command whose arguments are the words of line.
+// words splits a command line at white space and returns it as a command.
 func words(line string) command { return command{args: strings.Fields(line)} }
 
 // String returns the command as it would be typed into a shell.
@@ -154,12 +155,13 @@ func (j *job) process(c command) *exec.Cmd {
 	}
 	cmd := exec.CommandContext(j.ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), c.env...)
-	// A server that a crashed test has left behind keeps the output pipe open.
+	// Limit the wait for output, because a server left behind by a crashed test keeps the output pipe open.
 	cmd.WaitDelay = 10 * time.Second
 	return cmd
 }
 
-// wait runs cmd to its end and adds its CPU time to the job's. If the run is canceled, it ends cmd and its descendants.
+// wait runs cmd to completion and adds its CPU time to the job's total. If the run is canceled, wait terminates cmd and
+// its descendants.
 func (j *job) wait(cmd *exec.Cmd) error {
 	var signaled []*os.Process
 	cmd.Cancel = func() (err error) {
@@ -168,7 +170,7 @@ func (j *job) wait(cmd *exec.Cmd) error {
 	}
 	err := cmd.Run()
 	for _, p := range signaled {
-		p.Kill() // most have ended by now
+		p.Kill() // most have already exited
 	}
 	if state := cmd.ProcessState; state != nil {
 		j.cpu += state.UserTime() + state.SystemTime()
@@ -186,7 +188,7 @@ func (j *job) output(c command) (string, error) {
 	return text.String(), err
 }
 
-// exec runs the commands in turn and prints their output. It goes on after a failure and returns the first.
+// exec runs the commands in order and prints their output. It continues after a failure and returns the first error.
 func (j *job) exec(commands ...command) error {
 	var first error
 	for _, c := range commands {

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// sourceFolders are the top-level folders with Go code. All but dist belong to the main module.
+// sourceFolders are the top-level directories that contain Go code. All except dist belong to the main module.
 var sourceFolders = []string{"bench", "cmd", "dist", "docs", "internal", "redistest", "test"}
 
-// A project is the checkout that is being tested, which is the working directory.
+// A project is the checkout under test, located in the working directory.
 type project struct {
-	files   []string // below sourceFolders when the run began, sorted, with slashes
-	scratch string   // temporary folder for the run's builds
+	files   []string // all files in sourceFolders at the start of the run; sorted, slash-separated
+	scratch string   // temporary directory for the binaries built during the run
 }
 
 func openProject() (*project, error) {
@@ -49,7 +49,7 @@ func listFiles() ([]string, error) {
 	return files, nil
 }
 
-// A packageSet is a list of packages, each named by its folder, as in "internal/net/resp".
+// A packageSet is a list of packages, each named by its directory, as in "internal/net/resp".
 type packageSet []string
 
 // testedPackages returns the packages of the main module that have tests.
@@ -64,12 +64,12 @@ func (p *project) testedPackages() packageSet {
 	return slices.Compact(all)
 }
 
-// inTree reports whether path is root or lies below it.
-func inTree(path, root string) bool { return path == root || strings.HasPrefix(path, root+"/") }
+// inTree reports whether path is the directory dir or is inside it.
+func inTree(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
 
-// in returns the packages of s that are in the given trees, in the order of the trees. "go test" starts packages in the
-// order of its arguments, so the slowest should come first.
-func (s packageSet) in(trees ...string) packageSet {
+// within returns the packages of s that are in the given directory trees, ordered by tree. "go test" starts packages in
+// the order of its arguments, so the slowest trees should be listed first.
+func (s packageSet) within(trees ...string) packageSet {
 	var found packageSet
 	for _, tree := range trees {
 		for _, pkg := range s {
@@ -81,18 +81,18 @@ func (s packageSet) in(trees ...string) packageSet {
 	return found
 }
 
-// except returns the packages of s that are in none of the given trees.
+// except returns the packages of s that are in none of the given directory trees.
 func (s packageSet) except(trees ...string) packageSet {
-	excluded := s.in(trees...)
+	excluded := s.within(trees...)
 	return slices.DeleteFunc(slices.Clone(s), func(pkg string) bool { return slices.Contains(excluded, pkg) })
 }
 
-// first returns s with the packages in the given trees moved to the front.
-func (s packageSet) first(trees ...string) packageSet {
-	return append(s.in(trees...), s.except(trees...)...)
+// prioritize returns s with the packages in the given directory trees moved to the front.
+func (s packageSet) prioritize(trees ...string) packageSet {
+	return append(s.within(trees...), s.except(trees...)...)
 }
 
-// patterns returns the packages as arguments of the go command.
+// patterns returns the packages as arguments for the go command.
 func (s packageSet) patterns() []string {
 	var patterns []string
 	for _, pkg := range s {
@@ -101,20 +101,20 @@ func (s packageSet) patterns() []string {
 	return patterns
 }
 
-// withFinalCheck appends a phase that fails if the tests have left files in the source tree. A server that a test
-// starts must save into the test's own folder.
+// withFinalCheck appends a phase that fails if the tests have left new files in the source tree. Servers started by a
+// test must write their files to that test's temporary directory.
 func (p *project) withFinalCheck(phases []phase) []phase {
 	check := phase{name: "no files left behind", run: func(*job) error {
 		files, err := listFiles()
 		if err != nil {
 			return err
 		}
-		left := slices.DeleteFunc(files, func(file string) bool {
-			_, known := slices.BinarySearch(p.files, file)
-			return known
+		newFiles := slices.DeleteFunc(files, func(file string) bool {
+			_, existed := slices.BinarySearch(p.files, file)
+			return existed
 		})
-		if len(left) > 0 {
-			return fmt.Errorf("the tests left %s", strings.Join(left, ", "))
+		if len(newFiles) > 0 {
+			return fmt.Errorf("the tests left %s", strings.Join(newFiles, ", "))
 		}
 		return nil
 	}}

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// slowestShown is the length of the report's list of slow tests.
+// slowestShown is the number of slow tests that the report lists.
 const slowestShown = 20
 
-// writeReport summarizes a run that began at start, and reports whether all of its jobs passed.
+// writeReport summarizes a run and reports whether all of its jobs passed. start is the time at which the run began.
 func writeReport(w io.Writer, start time.Time, jobs []*job) (passed bool) {
 	writeSkipped(w, jobs)
 	writeSlowest(w, jobs)
@@ -22,7 +22,7 @@ func writeReport(w io.Writer, start time.Time, jobs []*job) (passed bool) {
 	return writeFailures(w, jobs)
 }
 
-// writeSkipped lists the skipped tests by reason, so that nothing goes untested unnoticed.
+// writeSkipped lists the skipped tests, grouped by reason, so that gaps in coverage are visible.
 func writeSkipped(w io.Writer, jobs []*job) {
 	byReason := map[string][]string{}
 	for _, j := range jobs {
@@ -92,7 +92,7 @@ func writePhases(w io.Writer, start time.Time, jobs []*job) {
 	table.Flush()
 }
 
-// writeFailures lists the jobs that failed with the commands that replay them, and reports whether there are none.
+// writeFailures lists the failed jobs and the commands that reproduce them. It returns true if no job failed.
 func writeFailures(w io.Writer, jobs []*job) (passed bool) {
 	passed = true
 	for _, j := range jobs {

@@ -147,7 +147,7 @@ func TestGroupsNamePackages(t *testing.T) {
 	groups := slices.Concat(invariantPackages, concurrentPackages, harnessPackages, waitingSuites, slowSuites,
 		loadSuites, sharedStructures, serialPackages, []string{packagingSuite, soakSuite})
 	for _, tree := range groups {
-		if len(all.in(tree)) == 0 {
+		if len(all.within(tree)) == 0 {
 			t.Errorf("%s has no tests", tree)
 		}
 	}
@@ -157,9 +157,9 @@ func TestGroupsNamePackages(t *testing.T) {
 func TestPatternsNameTests(t *testing.T) {
 	all := openRealProject(t).testedPackages()
 	for pattern, packages := range map[string]packageSet{
-		loadTests:       all.in(loadSuites...),
+		loadTests:       all.within(loadSuites...),
 		concurrentTests: sharedStructures,
-		bulkTests:       all.in(concurrentPackages...).except(serialPackages...),
+		bulkTests:       all.within(concurrentPackages...).except(serialPackages...),
 	} {
 		var names []string
 		for _, pkg := range packages {

@@ -7,40 +7,42 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// Groups of packages, as trees of folders. A package in none of them is a plain unit test, or a black-box suite if it
-// is below test/, so a new package is covered without a change here.
+// Groups of packages; each entry stands for a directory tree. A package that is in no group is treated as a black-box
+// suite if it is under test/, and as an ordinary unit test otherwise. New packages are therefore tested without any
+// change here.
 var (
-	// invariantPackages are tested with -tags invariants, which poisons freed memory and checks the order of locks.
-	// Only the full run tests them in the plain build too.
+	// invariantPackages are tested with -tags invariants, which poisons freed memory and checks lock ordering. Only the
+	// full run also tests them without the tag.
 	invariantPackages = []string{
 		"internal/keyspace", "internal/command", "internal/storage", "internal/types", "internal/vector",
 	}
 
 	// concurrentPackages share memory between goroutines throughout. The standard run repeats their short tests under
-	// the race detector. Those of internal/server start whole servers, so they reach the packages below too.
+	// the race detector. The tests in internal/server start whole servers, so they also cover the lower-level packages.
 	concurrentPackages = []string{
 		"internal/server/engine", "internal/server", "internal/net/netpoll", "internal/persist/aof", "redistest",
 	}
 
-	// slowUnderRace take the longest of the concurrentPackages. They start first, because their phase ends the run.
+	// slowUnderRace are the slowest of the concurrentPackages. They start first, because their phase is the last to
+	// finish.
 	slowUnderRace = []string{
 		"internal/server/ft", "internal/server/engine", "internal/server/slotmigration", "internal/server/persistence",
 	}
 
-	// serialPackages are among the concurrentPackages, but do little concurrently. They run under the race detector
-	// only in the full run.
+	// serialPackages are inside the concurrentPackages trees, but use little concurrency. Only the full run tests them
+	// under the race detector.
 	serialPackages = []string{
 		"internal/server/admin", "internal/server/propagate", "internal/server/clusternode",
 		"internal/server/keymigration", "internal/server/info", "internal/server/listen", "internal/server/node",
 	}
 
-	// sharedStructures are mostly tested by one goroutine. The standard run repeats only their concurrentTests under
-	// the race detector.
+	// sharedStructures are concurrent data structures whose tests are mostly single-threaded. The standard run repeats
+	// only the tests that match concurrentTests under the race detector.
 	sharedStructures = []string{
 		"internal/keyspace", "internal/search/exec", "internal/vector/hnsw", "internal/base/logfile",
 	}
 
-	// harnessPackages are below test/ but are no black-box suites.
+	// harnessPackages are under test/ but are not black-box suites.
 	harnessPackages = []string{"test/oracle", "test/runner"}
 
 	// waitingSuites spend most of their time waiting for the timeouts of clusters, Sentinels and replicas.
@@ -49,49 +51,50 @@ var (
 		"test/migrate", "test/soak", "test/encryption",
 	}
 
-	// slowSuites take the longest of the other suites, so they start first.
+	// slowSuites are the slowest of the remaining suites, so they start first.
 	slowSuites = []string{"test/differential", "test/console"}
 
-	// loadSuites have the loadTests.
+	// loadSuites contain the tests that match loadTests.
 	loadSuites = []string{"test/robustness", "test/linearizability"}
 )
 
 const (
-	// packagingSuite installs packages in a container, which needs root. Only the full run has it.
+	// packagingSuite installs OS packages in a container, which requires root. It is part of the full run only.
 	packagingSuite = "test/scenarios/packages"
 	soakSuite      = "test/soak"
 
-	// loadTests send commands from many clients at once. The standard run repeats them against a server that is built
-	// with the race detector.
+	// loadTests matches the tests that send commands from many clients at once. The standard run repeats them against a
+	// server built with the race detector.
 	loadTests = "MixedLoad|RandomBytes|BlockedLoad|Histories"
-	// concurrentTests are the tests of sharedStructures that have several goroutines. TestBigSnapshotIsPointInTime
-	// is left to the full run: the race detector takes up to 30 s for it, in the phase that ends last.
+	// concurrentTests matches the multi-goroutine tests in sharedStructures. TestBigSnapshotIsPointInTime is left to
+	// the full run, because it takes up to 30 s under the race detector and would lengthen the last phase.
 	concurrentTests = "Concurrent|GateExcludes|LocksConserve|ScanGuarantee|TestSnapshotIsPointInTime|" +
 		"FreeInBackground|WhileDocumentsChange|LinkMoved"
-	// bulkTests move so much data that the race detector takes 20 s or more for each. It is left to the full run.
+	// bulkTests matches the tests that move so much data that each takes 20 s or more under the race detector. Only the
+	// full run executes them with the race detector.
 	bulkTests = "TestCopyIsOvertaken|TestCopyOfLargeValue|TestVectorBackpressure|TestCacheReachesSteadyState|" +
 		"TestBackfillOfReplicaIgnoresLimit"
 )
 
 func (p *project) unitPackages() packageSet {
 	all := p.testedPackages()
-	return append(all.except("test"), all.in(harnessPackages...)...)
+	return append(all.except("test"), all.within(harnessPackages...)...)
 }
 
 func (p *project) blackBoxSuites() packageSet {
-	return p.testedPackages().in("test").except(harnessPackages...).except(packagingSuite)
+	return p.testedPackages().within("test").except(harnessPackages...).except(packagingSuite)
 }
 
-// campaigns are the size and the first seed of the randomized tests; see package campaign.
+// campaigns holds the settings for the randomized tests: their size and their first seed. See package campaign.
 type campaigns struct {
 	scale float64
 	seed  uint64
 }
 
-// times returns c with its scale multiplied by factor.
-func (c campaigns) times(factor float64) campaigns { return campaigns{c.scale * factor, c.seed} }
+// scaled returns c with its scale multiplied by factor.
+func (c campaigns) scaled(factor float64) campaigns { return campaigns{c.scale * factor, c.seed} }
 
-// settings returns the environment variables that select c.
+// settings returns the environment variables that pass c to the tests.
 func (c campaigns) settings() []string {
 	return []string{
 		campaign.ScaleVariable + "=" + strconv.FormatFloat(c.scale, 'g', 4, 64),
@@ -99,7 +102,7 @@ func (c campaigns) settings() []string {
 	}
 }
 
-// env returns the settings, and their translation for rapid, the library that runs the property tests.
+// env returns the variables from settings, plus the equivalent variables for rapid, the property testing library.
 func (c campaigns) env() []string {
 	const fullChecks = 500
 	return append(c.settings(),
@@ -108,7 +111,7 @@ func (c campaigns) env() []string {
 	)
 }
 
-// tests returns the body of a phase that runs packages in a build.
+// tests returns the body of a phase that tests the packages, compiled with the given build flags.
 func (c campaigns) tests(build []string, packages packageSet, flags ...string) func(*job) error {
 	env := slices.Concat(buildEnv(build), c.env())
 	r := testRun{build: build, flags: flags, env: env, packages: packages.patterns()}
@@ -122,7 +125,7 @@ func (c campaigns) suites(s *server, suites packageSet, flags ...string) func(*j
 	return r.run
 }
 
-// commands returns the body of a phase that runs command lines.
+// commands returns the body of a phase that runs the given command lines.
 func commands(lines ...string) func(*job) error {
 	var list []command
 	for _, line := range lines {
@@ -131,48 +134,51 @@ func commands(lines ...string) func(*job) error {
 	return func(j *job) error { return j.exec(list...) }
 }
 
-// suitePhases builds a server and runs black-box suites against it. Two suites that wait run next to one that computes.
+// suitePhases returns the phases that build a server and run black-box suites against it. Two mostly idle suites run in
+// parallel with one CPU-bound suite.
 func suitePhases(suites packageSet, s *server, c campaigns) []phase {
-	waiting := suites.in(waitingSuites...)
-	others := suites.except(waitingSuites...).first(slowSuites...)
+	waiting := suites.within(waitingSuites...)
+	others := suites.except(waitingSuites...).prioritize(slowSuites...)
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
-		{name: "waiting suites", needs: ready, run: c.suites(s, waiting, "-p=2")},
-		{name: "other suites", needs: ready, run: c.suites(s, others, "-p=1")},
+		{name: "waiting suites", needs: setupPhases, run: c.suites(s, waiting, "-p=2")},
+		{name: "other suites", needs: setupPhases, run: c.suites(s, others, "-p=1")},
 	}
 }
 
-// ready are the first two phases of suitePhases.
-var ready = []string{"install", "build"}
+// setupPhases names the first two phases of suitePhases, which the test phases depend on.
+var setupPhases = []string{"install", "build"}
 
-// standardRun has three builds: plain, with invariants, and with the race detector. Its campaigns have a fixed size and
-// fixed seeds. The black-box suites have priority, because their servers must answer within real timeouts.
+// standardRun returns the phases of the standard run. It uses three build variants: plain, with invariants, and with
+// the race detector. Its randomized tests have a fixed size and fixed seeds. The black-box suites get CPU priority,
+// because their servers must respond within wall-clock timeouts.
 func standardRun(p *project) []phase {
 	c := campaigns{scale: campaign.DefaultScale}
 	units := p.unitPackages()
-	concurrent := units.in(concurrentPackages...).except(serialPackages...).first(slowUnderRace...)
+	concurrent := units.within(concurrentPackages...).except(serialPackages...).prioritize(slowUnderRace...)
 	suites := p.blackBoxSuites()
 	checked := p.server("checked", checkedBuild)
 	raceBuilt := []string{"build, race"}
 	dist := testRun{dir: "dist", flags: []string{"-short"}, packages: []string{"./..."}}
 	return append(suitePhases(suites, p.server("plain", plainBuild), c), []phase{
 		{name: "gofmt", run: checkFormat},
-		// These two need nothing that is installed, so they fill the time that the installation takes.
+		// The vet and dist phases need no installed tools, so they run while the installation is in progress.
 		{name: "vet", after: []string{"build"}, background: true, run: commands("go vet ./...")},
 		{name: "dist", after: []string{"vet"}, background: true, run: dist.run},
 
-		{name: "unit tests", needs: ready, background: true,
+		{name: "unit tests", needs: setupPhases, background: true,
 			run: c.tests(plainBuild, units.except(invariantPackages...), "-p=2")},
-		{name: "unit tests, invariants", needs: ready, after: []string{"dist", "waiting suites"}, background: true,
-			run: c.tests(invariantsBuild, units.in(invariantPackages...), "-p=2")},
+		{name: "unit tests, invariants", needs: setupPhases, after: []string{"dist", "waiting suites"},
+			background: true,
+			run:        c.tests(invariantsBuild, units.within(invariantPackages...), "-p=2")},
 
-		{name: "build, race", needs: ready, after: []string{"unit tests, invariants"}, background: true,
+		{name: "build, race", needs: setupPhases, after: []string{"unit tests, invariants"}, background: true,
 			run: checked.build},
 		{name: "unit tests, race", needs: raceBuilt, after: []string{"unit tests"}, background: true,
-			run: c.times(0.1).tests(checkedBuild, concurrent, "-p=3", "-short", "-skip="+bulkTests)},
+			run: c.scaled(0.1).tests(checkedBuild, concurrent, "-p=3", "-short", "-skip="+bulkTests)},
 		{name: "load, race", needs: raceBuilt, after: []string{"other suites"},
-			run: c.times(0.5).suites(checked, suites.in(loadSuites...), "-p=1", "-run="+loadTests)},
+			run: c.scaled(0.5).suites(checked, suites.within(loadSuites...), "-p=1", "-run="+loadTests)},
 		{name: "data structures, race", needs: raceBuilt, after: []string{"load, race"}, background: true,
 			run: c.tests(checkedBuild, sharedStructures, "-run="+concurrentTests)},
 	}...)

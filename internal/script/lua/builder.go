@@ -25,7 +25,7 @@ type builder struct {
 	pending int // list of jumps whose target is the next instruction
 	free    int // the first unused register
 
-	declared []int // indexes into Proto.locals: locals in scope, then locals not yet in scope
+	declared []int // indexes into Proto.locals: first the locals in scope, then those declared but not yet in scope
 	active   int   // number of locals in scope; they occupy the lowest registers
 	captured []variable
 	block    *block
@@ -59,6 +59,7 @@ func newBuilder(c *compiler, outer *builder, line int) *builder {
 	return &builder{Proto: p, outer: outer, compiler: c, pending: noJump}
 }
 
+// appends an instruction, resolves the pending jumps to it, and returns its index.
 func (b *builder) emit(op Op, a, x, y, d int) (pc int) {
 	b.patch(b.pending, len(b.Code), noRegister, len(b.Code))
 	b.pending = noJump
@@ -78,29 +79,30 @@ func (b *builder) jump() (pc int) {
 	return b.concatJumps(pc, pending)
 }
 
-// concatJumps appends the jump list more to list and returns the combined list.
-func (b *builder) concatJumps(list, more int) int {
-	if more == noJump {
-		return list
+// concatJumps appends the jump list tail to the jump list head and returns the combined list.
+func (b *builder) concatJumps(head, tail int) int {
+	if tail == noJump {
+		return head
 	}
-	if list == noJump {
-		return more
+	if head == noJump {
+		return tail
 	}
-	pc := list
+	pc := head
 	for b.Code[pc].D() != noJump {
 		pc = b.Code[pc].D()
 	}
-	b.Code[pc] = b.Code[pc].withD(more)
-	return list
+	b.Code[pc] = b.Code[pc].withD(tail)
+	return head
 }
 
-// patch resolves the jumps in list. Jumps that also store a value in register go to withValue; all others go to target.
-func (b *builder) patch(list, withValue, register, target int) {
+// patch resolves the jumps in list. An OpTestSet jump, which also stores a value in the given register, gets the target
+// valueTarget. All other jumps get defaultTarget.
+func (b *builder) patch(list, valueTarget, register, defaultTarget int) {
 	for list != noJump {
 		next := b.Code[list].D()
-		to := target
+		to := defaultTarget
 		if b.patchTestRegister(list, register) {
-			to = withValue
+			to = valueTarget
 		}
 		b.Code[list] = b.Code[list].withD(to)
 		list = next
@@ -235,8 +237,8 @@ func (b *builder) nilOrBoolConstant(v Value) int {
 	return b.nilBoolConstants[i] - 1
 }
 
-// declare adds a local variable that is not yet in scope. n is the number of previously declared variables that are
-// also not yet in scope.
+// declare adds a local variable that is not yet in scope. n is its position among the variables that the current
+// statement declares.
 func (b *builder) declare(name string, n int) {
 	b.checkLimit(b.active+n+1, maxLocals, "local variables")
 	if len(b.locals) >= maxLocalNames {
@@ -278,12 +280,12 @@ func (b *builder) leaveBlock() {
 	b.patchHere(bl.breaks)
 }
 
-// resolve looks up name in this function and the enclosing functions; ok is false if name is a global. captured is true
-// when the lookup is made on behalf of a nested function.
-func (b *builder) resolve(name string, captured bool) (v variable, ok bool) {
+// resolve looks up name in this function and the enclosing functions; ok is false if name is a global. isCapture is
+// true when the lookup is made on behalf of a nested function.
+func (b *builder) resolve(name string, isCapture bool) (v variable, ok bool) {
 	for i := b.active - 1; i >= 0; i-- {
 		if b.locals[b.declared[i]].name == name {
-			if captured {
+			if isCapture {
 				b.markCaptured(i)
 			}
 			return variable{index: i}, true
@@ -298,7 +300,8 @@ func (b *builder) resolve(name string, captured bool) (v variable, ok bool) {
 	return variable{upvalue: true, index: b.upvalue(name, v)}, true
 }
 
-// markCaptured marks the block that declares the variable in register, so that the block closes its upvalues on exit.
+// markCaptured records that a closure captures the variable in the given register, so that the declaring block closes
+// its upvalues on exit.
 func (b *builder) markCaptured(register int) {
 	bl := b.block
 	for bl != nil && bl.locals > register {
@@ -309,7 +312,8 @@ func (b *builder) markCaptured(register int) {
 	}
 }
 
-// upvalue returns the index of the upvalue for v, a variable of the enclosing function, adding it if necessary.
+// upvalue returns the index of the upvalue that refers to v, a variable of the enclosing function. It adds the upvalue
+// if necessary.
 func (b *builder) upvalue(name string, v variable) int {
 	for i := range b.captured {
 		if b.captured[i] == v {

@@ -18,7 +18,8 @@ type Instruction uint64
 // Op is an opcode.
 type Op uint8
 
-// Opcodes. The target of a jump is the absolute instruction index d.
+// Opcodes. In the comments, a, b and c stand for registers unless noted, and "d: ..." lists the flags stored in d. The
+// target of a jump is the absolute instruction index d.
 const (
 	OpTrace      Op = iota // calls the trace hook, then executes the real instruction at this pc
 	OpMove                 // a = b
@@ -57,8 +58,8 @@ const (
 	OpConcat // a = b .. ... .. c
 
 	OpJump
-	OpStep    // starts a repeat loop; charges one step per iteration
-	OpEq      // if (b == c) == (a&1 != 0) then jump; a: also ConstantB<<1, ConstantC<<1
+	OpStep    // starts a repeat loop; counts each iteration so that the loop can be interrupted
+	OpEq      // if (b == c) == (a&1 != 0) then jump; a>>1 holds ConstantB and ConstantC
 	OpLt      // like OpEq, for b < c
 	OpLe      // like OpEq, for b <= c
 	OpTest    // if truth(a) == (c != 0) then jump
@@ -172,8 +173,8 @@ func (p *Proto) localName(pc, register int) string {
 
 const maxChunkName = 60 // bytes, including C's terminating NUL
 
-// chunkName formats source for error messages, like luaO_chunkid. A source that starts with '=' or '@' is a name; any
-// other source is the code itself. size is the length of the buffer that C would use.
+// chunkName formats a chunk's source string for error messages, like luaO_chunkid. A source that starts with '=' or '@'
+// is a name; any other source is the code itself. The result is shortened to fit a C buffer of size bytes.
 func chunkName(source string, size int) string {
 	if end := strings.IndexByte(source, 0); end >= 0 {
 		source = source[:end]

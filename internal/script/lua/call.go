@@ -55,7 +55,7 @@ func (c Call) ReturnNumber(f float64) int {
 	return 1
 }
 
-// ReturnBytes pushes a string that takes ownership of b, and returns 1.
+// ReturnBytes pushes b as a string and returns 1. The string takes ownership of b.
 func (c Call) ReturnBytes(b []byte) int {
 	c.t.state.charge(len(b))
 	c.t.push(Bytes(b))
@@ -215,16 +215,16 @@ func (c Call) Function(i int) *Function {
 	return f
 }
 
-// Option returns the index in names of string argument i. If the argument is absent and fallback is not empty, it
-// returns the index of fallback.
-func (c Call) Option(i int, fallback string, names ...string) int {
+// Option looks up string argument i in choices and returns its index. If the argument is absent and fallback is not
+// empty, it returns the index of fallback.
+func (c Call) Option(i int, fallback string, choices ...string) int {
 	text := ""
 	if fallback != "" {
 		text = c.textOr(i, fallback)
 	} else {
 		text = c.Text(i)
 	}
-	for n, name := range names {
+	for n, name := range choices {
 		if name == text {
 			return n
 		}
@@ -251,7 +251,8 @@ func (c Call) writable(i int) *Table {
 	return t
 }
 
-// Work charges n steps to the step budget. Long-running functions call it so that the script can be interrupted.
+// Work charges n steps to the step budget, which determines how often the Interrupt hook runs. Long-running functions
+// call Work so that the script can be interrupted.
 func (c Call) Work(n int) { c.t.work(n) }
 
 // checkStack raises an error with the message msg unless n more results fit on the stack.

@@ -17,12 +17,12 @@ type expression struct {
 type exprKind int
 
 const (
-	kindVoid        exprKind = iota // no value
-	kindNil                         // unused
-	kindTrue                        // unused
-	kindFalse                       // unused
+	kindVoid        exprKind = iota // no value; index is unused
+	kindNil                         // index is unused
+	kindTrue                        // index is unused
+	kindFalse                       // index is unused
 	kindConstant                    // constant index
-	kindNumber                      // unused; the value is expression.number
+	kindNumber                      // index is unused; the value is expression.number
 	kindLocal                       // register of the variable
 	kindUpvalue                     // upvalue index
 	kindGlobal                      // constant index of the name
@@ -116,8 +116,8 @@ func (b *builder) emitIndex(table, key int) (pc int) {
 	return b.emit(OpGetConst, 0, table, k, 0)
 }
 
-// loadNil sets n registers, starting at from, to nil.
-func (b *builder) loadNil(from, n int) { b.emit(OpLoadNil, from, from+n-1, 0, 0) }
+// loadNil sets n consecutive registers to nil, beginning with register start.
+func (b *builder) loadNil(start, n int) { b.emit(OpLoadNil, start, start+n-1, 0, 0) }
 
 // dischargeToRegister stores the value of e in register. It does not handle comparisons or pending jumps.
 func (b *builder) dischargeToRegister(e *expression, register int) {
@@ -154,13 +154,13 @@ func (b *builder) toRegister(e *expression, register int) {
 	if e.hasJumps() {
 		loadFalse, loadTrue := noJump, noJump
 		if b.needsValue(e.whenTrue) || b.needsValue(e.whenFalse) {
-			over := noJump
+			skipJump := noJump
 			if e.kind != kindJump {
-				over = b.jump()
+				skipJump = b.jump()
 			}
 			loadFalse = b.emit(OpLoadBool, register, 0, 1, 0)
 			loadTrue = b.emit(OpLoadBool, register, 1, 0, 0)
-			b.patchHere(over)
+			b.patchHere(skipJump)
 		}
 		after := len(b.Code)
 		b.patch(e.whenFalse, after, register, loadFalse)
@@ -223,19 +223,19 @@ func (b *builder) toOperand(e *expression) int {
 	return e.index + constantOffset
 }
 
-// store assigns e to a variable or field.
-func (b *builder) store(to, e *expression) {
-	switch to.kind {
+// store assigns e to the variable or field dst.
+func (b *builder) store(dst, e *expression) {
+	switch dst.kind {
 	case kindLocal:
 		b.releaseExpr(e)
-		b.toRegister(e, to.index)
+		b.toRegister(e, dst.index)
 		return
 	case kindUpvalue:
-		b.emit(OpSetUpvalue, b.toAnyRegister(e), to.index, 0, 0)
+		b.emit(OpSetUpvalue, b.toAnyRegister(e), dst.index, 0, 0)
 	case kindGlobal:
-		b.emit(OpSetGlobal, b.toAnyRegister(e), 0, 0, to.index)
+		b.emit(OpSetGlobal, b.toAnyRegister(e), 0, 0, dst.index)
 	case kindIndexed:
-		b.setField(to.index, to.key, b.toOperand(e))
+		b.setField(dst.index, dst.key, b.toOperand(e))
 	}
 	b.releaseExpr(e)
 }

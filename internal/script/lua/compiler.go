@@ -49,12 +49,13 @@ func (c *compiler) intern(s string) string {
 	return s
 }
 
-// Compile compiles Lua source code into a prototype. source names the code in error messages: a source that starts with
-// '=' or '@' is a name, and any other source is taken to be the code itself. Errors have the form "name:line: message".
+// Compile compiles Lua source code into a prototype. The source argument identifies the chunk in error messages. If it
+// starts with '=' or '@', the rest is used as a name; otherwise it is quoted as code. Errors have the form "name:line:
+// message".
 func Compile(code, source string) (*Proto, error) { return compile(code, source, 0, func(int) {}) }
 
-// compile is like Compile but starts at nesting depth levels and reports its steps to work.
-func compile(code, source string, levels int, work func(steps int)) (p *Proto, err error) {
+// compile is like Compile but starts at the given nesting depth, and calls chargeSteps to account for its CPU time.
+func compile(code, source string, levels int, chargeSteps func(steps int)) (p *Proto, err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
@@ -67,7 +68,7 @@ func compile(code, source string, levels int, work func(steps int)) (p *Proto, e
 	c := &compiler{chunkSource: source, chunkName: chunkName(source, maxChunkName), levels: levels,
 		interned: map[string]string{}}
 	c.lexer = lexer{source: code, name: chunkName(source, maxErrorName), line: 1, lastLine: 1,
-		ahead: lexeme{token: tokenEOF}, work: work}
+		ahead: lexeme{token: tokenEOF}, work: chargeSteps}
 	c.builder = newBuilder(c, nil, 0)
 	c.varargs = true
 	c.next()
@@ -104,14 +105,14 @@ func (c *compiler) expect(t token) {
 	c.next()
 }
 
-// expectClosing consumes the token t, which closes the token opening on the given line.
-func (c *compiler) expectClosing(t, opening token, line int) {
+// expectClosing consumes the closing token t. Its matching token is openToken, which was found on the given line.
+func (c *compiler) expectClosing(t, openToken token, line int) {
 	switch {
 	case c.accept(t):
 	case line == c.lexer.line:
 		c.expected(t)
 	default:
-		c.failAtToken("'" + t.String() + "' expected (to close '" + opening.String() + "' at line " +
+		c.failAtToken("'" + t.String() + "' expected (to close '" + openToken.String() + "' at line " +
 			strconv.Itoa(line) + ")")
 	}
 }
@@ -209,21 +210,21 @@ func (c *compiler) ifStatement(line int) {
 		c.scope()
 		return whenFalse
 	}
-	over, whenFalse := noJump, then()
+	endJumps, whenFalse := noJump, then()
 	for c.token == tokenElseif {
-		over = c.concatJumps(over, c.jump())
+		endJumps = c.concatJumps(endJumps, c.jump())
 		c.patchHere(whenFalse)
 		whenFalse = then()
 	}
 	if c.token == tokenElse {
-		over = c.concatJumps(over, c.jump())
+		endJumps = c.concatJumps(endJumps, c.jump())
 		c.patchHere(whenFalse)
 		c.next()
 		c.scope()
 	} else {
-		over = c.concatJumps(over, whenFalse)
+		endJumps = c.concatJumps(endJumps, whenFalse)
 	}
-	c.patchHere(over)
+	c.patchHere(endJumps)
 	c.expectClosing(tokenEnd, tokenIf, line)
 }
 
@@ -338,7 +339,7 @@ func (c *compiler) forIn(name string) {
 	c.forBody(OpForIn, base, line, names-3)
 }
 
-// forBody compiles the body of a for loop whose variables have just been declared. op is the loop instruction that
+// forBody compiles the body of a "for" loop whose variables have just been declared. op is the loop instruction that
 // follows the body.
 func (c *compiler) forBody(op Op, base, line, names int) {
 	c.activateLocals(3)
@@ -389,7 +390,7 @@ func (c *compiler) localStatement() {
 	c.activateLocals(names)
 }
 
-// adjust pads a list of n expressions, whose last is e, so that it yields one value per variable.
+// adjust pads a list of n expressions so that it yields one value per variable. e is the last expression of the list.
 func (c *compiler) adjust(variables, n int, e *expression) {
 	extra := variables - n
 	if e.isMultiValue() {
@@ -496,8 +497,8 @@ func (c *compiler) assignment(t *target, n int) {
 	c.store(&t.expression, &e)
 }
 
-// checkConflict copies the local variable in register to a temporary if an earlier target of the same assignment uses
-// the variable as a table or key.
+// checkConflict handles assignments such as "a[i], i = 1, 2". If an earlier target uses the local variable in the given
+// register as its table or key, that target is changed to use a temporary copy of the variable.
 func (c *compiler) checkConflict(t *target, register int) {
 	conflict := false
 	for ; t != nil; t = t.prev {

@@ -36,10 +36,10 @@ func setFenv(c Call) int {
 }
 
 // functionAt returns the function selected by the first argument, which is a function or a call level (0 is the running
-// function, 1 its caller). If caller is true, it ignores the argument and uses level 1.
-func (c Call) functionAt(caller bool) *Function {
+// function, 1 its caller). If useCaller is true, it ignores the argument and uses level 1.
+func (c Call) functionAt(useCaller bool) *Function {
 	level := 1
-	if !caller {
+	if !useCaller {
 		if f := c.Arg(1).AsFunction(); f != nil {
 			return f
 		}
@@ -60,12 +60,12 @@ func (c Call) functionAt(caller bool) *Function {
 
 // proxy is an empty userdata created by newproxy.
 type proxy struct {
-	meta *Table
-	seen uint32 // mark epoch; see marker
+	meta      *Table
+	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
 }
 
-// newProxy implements newproxy. With the argument true the proxy gets a new metatable, with another proxy it shares
-// that proxy's metatable, and with no argument it has no metatable.
+// newProxy implements newproxy. If the argument is true, the proxy gets a new metatable. If it is another proxy, the
+// two share a metatable. Without an argument, the proxy has no metatable.
 func newProxy(c Call) int {
 	p := &proxy{}
 	switch from := c.Arg(1); {

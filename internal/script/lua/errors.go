@@ -74,9 +74,9 @@ func (t *Thread) position(level int) string {
 	return f.fn.proto.name + ":" + strconv.Itoa(f.line()) + ": "
 }
 
-// protectedCall calls the value at stack index at and recovers any Lua error. After an error it unwinds the frames and
-// pops the function and its arguments.
-func (t *Thread) protectedCall(at, results int) (err *Error) {
+// protectedCall calls the value at stack[funcIndex] and recovers any Lua error. After an error it unwinds the frames
+// and pops the function and its arguments.
+func (t *Thread) protectedCall(funcIndex, results int) (err *Error) {
 	s := t.state
 	frames, calls := len(t.frames), s.calls
 	defer func() {
@@ -86,18 +86,18 @@ func (t *Thread) protectedCall(at, results int) (err *Error) {
 		}
 		err = s.errorFromPanic(r)
 		t.high = max(t.high, t.top, t.firstFree())
-		t.closeUpvalues(at)
+		t.closeUpvalues(funcIndex)
 		t.frames = t.frames[:frames]
 		if t.overflow && frames < maxFrames {
 			t.overflow = false
 			t.frames = t.frames[:frames:min(cap(t.frames), maxFrames)]
 		}
-		t.top, s.calls, s.running = at, calls, t
+		t.top, s.calls, s.running = funcIndex, calls, t
 		if s.abortErr != nil && calls > 0 {
 			panic(err) // pcall cannot catch an abort; only the outermost call returns it
 		}
 	}()
-	t.call(at, results)
+	t.call(funcIndex, results)
 	return nil
 }
 
@@ -147,8 +147,8 @@ func (n varInfo) String() string {
 	return n.kind + " '" + n.name + "'"
 }
 
-// nameOf returns the origin of the value that register holds at instruction pc. It uses the same symbolic execution as
-// PUC-Rio's getobjname, which does not follow every path to pc.
+// nameOf returns the origin of the value in the given register at instruction pc. It uses the same symbolic execution
+// as PUC-Rio's getobjname, which does not follow every path to pc.
 func (p *Proto) nameOf(pc, register int) varInfo {
 	if local := p.localName(pc, register); local != "" {
 		return varInfo{"local", local}
@@ -183,8 +183,8 @@ func (p *Proto) constantName(k int) string {
 	return "?"
 }
 
-// lastWrite returns the index of the last instruction before pc that writes register. If there is none, it returns the
-// index of the function's final instruction.
+// lastWrite returns the index of the last instruction before pc that writes to the given register. If there is none, it
+// returns the index of the function's final instruction.
 func (p *Proto) lastWrite(pc, register int) int {
 	last := len(p.Code) - 1
 	for at := 0; at < pc; at++ {
@@ -208,7 +208,7 @@ func (i Instruction) Jumps() bool {
 	return false
 }
 
-// writes reports whether the instruction writes register.
+// writes reports whether the instruction writes to the given register.
 func (i Instruction) writes(register int) bool {
 	a := int(i.A())
 	switch i.Op() {

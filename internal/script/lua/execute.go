@@ -5,14 +5,15 @@ import (
 	"unsafe"
 )
 
-// execute is the interpreter loop. It runs the top frame, and any Lua functions that the frame calls, until fewer than
-// level frames remain. It returns false if the coroutine yields first.
+// execute is the interpreter loop. It runs the top frame, and any Lua functions that the frame calls, until the number
+// of frames drops below level. It returns false if the coroutine yields first.
 //
 // Registers are accessed through a 256-element window of the stack, so 8-bit operands need no bounds checks. Fast paths
 // are handled inline and end with "continue". Everything else goes to executeSlow, which reports whether the cached
-// stack and frame pointers are still valid; if they are not, "continue frames" reloads them. Across calls, pc is saved
-// in the frame and then reloaded. If the local variable stayed live across calls, Go would spill it on every
-// instruction.
+// stack and frame pointers are still valid; if they are not, "continue frames" reloads them.
+//
+// Before any Go function call, pc is saved in the frame, and it is reloaded afterward. If the local variable stayed
+// live across calls, Go would spill it on every instruction.
 func (t *Thread) execute(level int) (done bool) {
 frames:
 	for {
@@ -67,7 +68,7 @@ frames:
 					r[i.A()] = *v
 					continue
 				}
-			case OpGetField: // fast path: the key is in its main position
+			case OpGetField: // fast path: the key is in its main position, the node that it hashes to
 				if table := r[i.B()].AsTable(); table != nil && len(table.nodes) > 0 {
 					n := &table.nodes[i.D()&(len(table.nodes)-1)]
 					if n.key == constants[i.C()] && n.val.p != nil {
@@ -102,7 +103,8 @@ frames:
 
 			case OpAdd:
 				if x, y := &r[i.B()], &r[i.C()]; x.isNumber() && y.isNumber() {
-					r[i.A()].setNumber(y.number() + x.number()) // this order yields x if both are NaN; see nanResult
+					// the operands are swapped so that x's NaN is the result if both are NaN; see nanResult
+					r[i.A()].setNumber(y.number() + x.number())
 					continue
 				}
 			case OpSub:
@@ -267,12 +269,12 @@ func (t *Thread) savePC(pc int) *frame {
 	return f
 }
 
-// number is like float but loads the value directly into a floating-point register.
+// number is like the float method but loads the value directly into a floating-point register.
 func (v *Value) number() float64 { return *(*float64)(unsafe.Pointer(&v.n)) }
 
 func (v *Value) setNumber(f float64) {
 	v.n = math.Float64bits(f)
-	if !v.isNumber() { // a pointer write costs more than a read
+	if !v.isNumber() { // skip the pointer write if possible, because it costs more than this check
 		v.p = numberSentinel()
 	}
 }

@@ -1,10 +1,11 @@
 package lua
 
 // This file implements the instructions that the interpreter loop does not handle inline: slow paths, calls and
-// returns.
+// returns. A result named valid reports whether the loop's cached frame pointer f and register window r can still be
+// used; they become invalid when the stack may have been reallocated.
 
-// setRegister stores v in a register after an operation that may have reallocated the stack. It always returns false,
-// so that the slow paths can return its result.
+// setRegister stores v in a register after an operation that may have reallocated the stack. It always returns valid ==
+// false, so that a slow path can end with "return t.setRegister(...)".
 func (t *Thread) setRegister(f *frame, register uint8, v Value) (valid bool) {
 	t.stack[int(f.base)+int(register)] = v
 	return false
@@ -25,6 +26,7 @@ func (t *Thread) getTable(f *frame, i Instruction, r *[window]Value) (valid bool
 	return t.setRegister(f, i.A(), t.index(r[i.B()], *key, int(f.base)+int(i.B())))
 }
 
+// is the slow path of OpSetTable and OpSetField.
 func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	key, v, hash := &r[i.B()], &r[i.C()], uint32(0)
 	p, constant := f.fn.proto, i.D()
@@ -41,7 +43,7 @@ func (t *Thread) setTable(f *frame, i Instruction, r *[window]Value) (valid bool
 	}
 	if table := r[i.A()].AsTable(); table != nil && !table.readonly && table.meta == nil {
 		if constant == ConstantB && len(table.nodes) > 0 && key.isString() {
-			// the main position is empty, so the key is absent
+			// The node that the key hashes to is empty, so the key is absent and can be inserted there.
 			if n := &table.nodes[int(hash)&(len(table.nodes)-1)]; n.key.p == nil {
 				n.key, n.hash, n.val, table.absent = *key, hash, *v, 0
 				return true
@@ -133,7 +135,7 @@ func compareOperands(i Instruction, r *[window]Value, constants []Value) (x, y *
 // compare is the slow path of comparisons whose operands are not both numbers.
 func (t *Thread) compare(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	x, y := compareOperands(i, r, f.fn.proto.Constants)
-	valid = x.n != tagTable || y.n != tagTable // two tables may invoke a metamethod
+	valid = x.n != tagTable || y.n != tagTable // comparing two tables may invoke a metamethod
 	holds := false
 	switch i.Op() {
 	case OpEq:
@@ -236,6 +238,7 @@ func (t *Thread) callFunction(f *frame, i Instruction, r *[window]Value) callOut
 	return entered
 }
 
+// executes OpTailCall. It returns false if the callee yielded.
 func (t *Thread) tailCall(f *frame, i Instruction) bool {
 	t.work(1)
 	at := int(f.base) + int(i.A())
@@ -251,7 +254,7 @@ func (t *Thread) tailCall(f *frame, i Instruction) bool {
 	return true
 }
 
-// replaceFrame completes a tail call by moving the top frame over its caller's frame.
+// replaceFrame completes a tail call by overwriting the caller's frame with the top frame.
 func (t *Thread) replaceFrame() {
 	last := len(t.frames) - 1
 	f, caller := &t.frames[last], &t.frames[last-1]
@@ -266,11 +269,13 @@ func (t *Thread) replaceFrame() {
 	t.frames = t.frames[:last]
 }
 
+// executes OpReturn.
 func (t *Thread) returnFrom(f *frame, i Instruction, r *[window]Value) {
 	if t.open != nil && t.open.index >= int(f.base) {
 		t.closeUpvalues(int(f.base))
 	}
-	if f.results == int32(i.B())-1 && uint32(f.results) <= 1 { // common case: zero or one result, as the caller expects
+	// common case: returns exactly the 0 or 1 results expected
+	if f.results == int32(i.B())-1 && uint32(f.results) <= 1 {
 		t.stack[f.function] = r[i.A()] // harmless if the caller expects no result
 		t.frames = t.frames[:len(t.frames)-1]
 		t.top = int(f.function) + int(f.results)
@@ -327,14 +332,14 @@ func (t *Thread) forIn(f *frame, i Instruction, r *[window]Value) (valid bool) {
 	return false
 }
 
-// setList stores a batch of table constructor elements, starting at array offset from.
-func (t *Thread) setList(table *Table, from int, values []Value) {
-	table.reserve(from + len(values))
-	copy(table.array[from:], values)
+// setList stores a batch of table constructor elements, beginning at array offset start.
+func (t *Thread) setList(table *Table, start int, values []Value) {
+	table.reserve(start + len(values))
+	copy(table.array[start:], values)
 }
 
-// varargs copies the frame's extra arguments to the registers starting at a. results is the number of values to copy,
-// or allResults.
+// varargs copies the frame's extra arguments to consecutive registers, beginning with register a. results is the number
+// of values to copy, or allResults.
 func (t *Thread) varargs(f *frame, a, results int) {
 	first := int(f.function) + 1 + f.fn.proto.params
 	given, to := int(f.base)-first, int(f.base)+a
@@ -349,17 +354,18 @@ func (t *Thread) varargs(f *frame, a, results int) {
 	clear(t.stack[to+n : to+results])
 }
 
-// callTraceHook calls State.Trace if the instruction at pc starts a line. It returns true on its first call for an
-// instruction, so that execute reloads its state, and false when execute retries the instruction.
+// callTraceHook calls State.Trace if the instruction at pc starts a line. It is called twice per instruction. The first
+// call runs the hook and returns true, which makes execute reload its state and retry the instruction. The second call
+// returns false, and the instruction is then executed.
 func (t *Thread) callTraceHook(f *frame, pc int) bool {
 	if f.hookDone {
 		f.hookDone = false
 		return false
 	}
-	p, before := f.fn.proto, f.lastTraced
+	p, prevPC := f.fn.proto, f.lastTraced
 	f.lastTraced, f.hookDone = int32(pc), true
 	f.pc = int32(pc + 1) // make the instruction appear to be executing
-	if pc == 0 || pc <= int(before) || p.lines[pc] != p.lines[before] {
+	if pc == 0 || pc <= int(prevPC) || p.lines[pc] != p.lines[prevPC] {
 		t.state.Trace(t, p.name, int(p.lines[pc]))
 	}
 	t.frames[len(t.frames)-1].pc = int32(pc)

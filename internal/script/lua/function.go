@@ -8,7 +8,7 @@ type Function struct {
 	upvalues []*upvalue
 	env      *Table // the global variables
 	*builtin
-	seen uint32 // mark epoch; see marker
+	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
 }
 
 // builtin holds the fields that only Go functions have.
@@ -16,8 +16,8 @@ type builtin struct {
 	native Native
 	values []Value // see Call.Upvalue
 
-	// iterate is set for the iterators of pairs and ipairs. Generic for loops use it to avoid a full call. ok is false
-	// if the arguments are invalid.
+	// iterate is set for the iterators of pairs and ipairs. Lua's generic "for" loop calls it directly to avoid the
+	// cost of a full call. ok is false if the arguments are invalid.
 	iterate func(state, control Value) (k, v Value, ok bool)
 }
 
@@ -27,7 +27,7 @@ type Native func(c Call) int
 // upvalue is a local variable captured by a closure. While the variable is in scope, the upvalue is open and points
 // into the stack. Closing the upvalue copies the value into the upvalue itself.
 type upvalue struct {
-	ptr    *Value // points to the stack slot while open, then to closed
+	ptr    *Value // points to the stack slot while open, and to the field closed afterward
 	closed Value
 	index  int      // stack index while open
 	next   *upvalue // the open upvalue with the next lower index
@@ -35,7 +35,8 @@ type upvalue struct {
 
 const functionBytes = int(unsafe.Sizeof(Function{}) + unsafe.Sizeof(upvalue{}))
 
-// NewFunction returns a function implemented in Go. The function can read values with [Call.Upvalue].
+// NewFunction returns a function implemented in Go. The extra values become its upvalues, which it can read with
+// [Call.Upvalue].
 func NewFunction(native Native, values ...Value) *Function {
 	f := &struct {
 		Function
@@ -109,7 +110,7 @@ func (t *Thread) findUpvalue(index int) *upvalue {
 	return u
 }
 
-// closeUpvalues closes the open upvalues at stack index index and above.
+// closeUpvalues closes the open upvalues that point to stack[index] or above.
 func (t *Thread) closeUpvalues(index int) {
 	for t.open != nil && t.open.index >= index {
 		u := t.open

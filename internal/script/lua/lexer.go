@@ -92,16 +92,16 @@ type syntaxError string
 
 func (e syntaxError) Error() string { return string(e) }
 
-// fail raises a syntax error at the current line. near is the offending token, or 0.
-func (l *lexer) fail(msg string, near token) {
+// fail raises a syntax error at the current line. nearToken is the offending token, or 0.
+func (l *lexer) fail(msg string, nearToken token) {
 	text := fmt.Sprintf("%s:%d: %s", l.name, l.line, msg)
-	switch near {
+	switch nearToken {
 	case 0:
 	case tokenName, tokenString, tokenNumber:
 		read, _, _ := strings.Cut(l.tokenText, "\x00")
 		text += " near '" + read + "'"
 	default:
-		text += " near '" + near.String() + "'"
+		text += " near '" + nearToken.String() + "'"
 	}
 	panic(syntaxError(text))
 }
@@ -300,35 +300,35 @@ func (l *lexer) longBracket(bracket int) (level int) {
 	return level
 }
 
-// longString scans a long string or comment that starts at offset begin. The read offset must be at the second opening
-// bracket.
-func (l *lexer) longString(level, begin int, unfinished string) string {
+// longString scans a long string or comment that starts at offset begin, and fails with errMsg if it is unterminated.
+// The read offset must be at the second opening bracket.
+func (l *lexer) longString(level, begin int, errMsg string) string {
 	l.pos++
 	if c := l.char(0); c == '\n' || c == '\r' {
 		l.newline()
 	}
-	from := l.pos
-	var text []byte // the content before from; nil until a line ending needs normalizing to \n
+	start := l.pos
+	var text []byte // the content up to offset start; nil until a line ending needs normalizing to \n
 	for {
 		switch c := l.char(0); c {
 		case endOfInput:
-			l.fail(unfinished, tokenEOF)
+			l.fail(errMsg, tokenEOF)
 		case ']':
-			before := l.pos
+			end := l.pos
 			if l.longBracket(']') == level {
 				l.pos++
 				l.tokenText = l.source[begin:l.pos]
 				if text == nil {
-					return l.source[from:before]
+					return l.source[start:end]
 				}
-				return string(append(text, l.source[from:before]...))
+				return string(append(text, l.source[start:end]...))
 			}
 		case '\n', '\r':
-			before := l.pos
+			end := l.pos
 			l.newline()
-			if l.source[before:l.pos] != "\n" {
-				text = append(append(text, l.source[from:before]...), '\n')
-				from = l.pos
+			if l.source[end:l.pos] != "\n" {
+				text = append(append(text, l.source[start:end]...), '\n')
+				start = l.pos
 			}
 		default:
 			l.pos++

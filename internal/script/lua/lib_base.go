@@ -4,8 +4,8 @@ import (
 	"strings"
 )
 
-// libraryFunc is a named library function. Lists of them are in PUC-Rio's registration order, which affects the
-// iteration order of pairs.
+// libraryFunc is a named library function. Functions are listed in the order in which PUC-Rio's Lua registers them,
+// because that order affects how pairs iterates over the library table.
 type libraryFunc struct {
 	name string
 	f    Native
@@ -32,11 +32,11 @@ func (s *State) OpenLibrary() {
 	s.Globals.SetField("pairs", NewFunction(pairs, forPairs.Value()).Value())
 	s.Globals.SetField("ipairs", NewFunction(ipairs, forIndexes.Value()).Value())
 
-	texts := library(stringFunctions)
-	texts.SetField("gfind", texts.Field("gmatch"))
-	s.Globals.SetField("string", texts.Value())
+	stringLib := library(stringFunctions)
+	stringLib.SetField("gfind", stringLib.Field("gmatch"))
+	s.Globals.SetField("string", stringLib.Value())
 	s.StringMetatable = NewTable(0, 1)
-	s.StringMetatable.SetField("__index", texts.Value())
+	s.StringMetatable.SetField("__index", stringLib.Value())
 	s.Globals.SetField("table", library(tableFunctions).Value())
 	s.Globals.SetField("math", openMath().Value())
 	s.Globals.SetField("coroutine", library(coroutineFunctions).Value())
@@ -329,7 +329,7 @@ func pcall(c Call) int {
 	return n
 }
 
-// xpcall implements xpcall(f, handler). It calls f without arguments in protected mode. On error, the result of handler
+// xpcall implements xpcall(f, handler). It calls f without arguments in protected mode. On error, the handler's result
 // replaces the error value.
 func xpcall(c Call) int {
 	c.Any(2)

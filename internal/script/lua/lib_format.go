@@ -110,7 +110,7 @@ func (d *directive) append(c Call, out []byte, i int) []byte {
 		if b != 0 {
 			return d.pad(out, "", string([]byte{b}))
 		}
-		d.width = max(d.width-1, 0) // C's output stops at the NUL; only the padding before it remains
+		d.width = max(d.width-1, 0) // C's output stops at the NUL, so only the padding before it is kept
 		if d.left {
 			d.width = 0
 		}

@@ -18,7 +18,8 @@ func mathUnary(f func(float64) float64) Native {
 	}
 }
 
-// mathUnaryPositiveNaN is like mathUnary, for functions that return a positive NaN on a domain error in C.
+// mathUnaryPositiveNaN is like mathUnary, for functions whose C versions return a NaN with a clear sign bit on a domain
+// error.
 func mathUnaryPositiveNaN(f func(float64) float64) Native {
 	return func(c Call) int {
 		x := c.Number(1)
@@ -98,11 +99,12 @@ func modf(c Call) int {
 	return c.Return(Number(whole), Number(math.Copysign(fraction, f)))
 }
 
-// mathExtreme implements math.max and math.min. It returns the argument that sorts first according to before.
-func mathExtreme(c Call, before func(a, b float64) bool) int {
+// mathExtreme implements math.max and math.min. It returns the best argument, where isBetter(a, b) reports whether a is
+// preferable to b.
+func mathExtreme(c Call, isBetter func(a, b float64) bool) int {
 	best := c.Number(1)
 	for i := 2; i <= c.n; i++ {
-		if f := c.Number(i); before(f, best) {
+		if f := c.Number(i); isBetter(f, best) {
 			best = f
 		}
 	}

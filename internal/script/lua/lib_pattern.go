@@ -4,11 +4,11 @@ import "strings"
 
 // This file implements the string functions that use patterns: find, match, gmatch and gsub.
 
-// findOrMatch implements string.find if find is true, and string.match otherwise.
-func findOrMatch(c Call, find bool) int {
+// findOrMatch implements string.find if isFind is true, and string.match otherwise.
+func findOrMatch(c Call, isFind bool) int {
 	text, pattern := c.Text(1), c.Text(2)
 	from := min(max(absolutePosition(c.intOr(3, 1), len(text))-1, 0), len(text))
-	if find && (c.Arg(4).Truth() || !strings.ContainsAny(cString(pattern), special)) {
+	if isFind && (c.Arg(4).Truth() || !strings.ContainsAny(cString(pattern), patternSpecials)) {
 		i := c.indexOf(text, pattern, from)
 		if i < 0 {
 			return c.Return(Value{})
@@ -27,7 +27,7 @@ func findOrMatch(c Call, find bool) int {
 			s = m.skip(s, begin)
 		}
 		if end := m.matchAt(s); end != noMatch {
-			if !find {
+			if !isFind {
 				return m.pushCaptures(s, end)
 			}
 			n := c.Return(Number(float64(s+1)), Number(float64(end)))
@@ -43,18 +43,18 @@ func findOrMatch(c Call, find bool) int {
 	return c.Return(Value{})
 }
 
-// indexOf returns the offset of the first occurrence of substr in text at or after from, or -1. It searches in blocks
-// so that the script can be interrupted.
-func (c Call) indexOf(text, substr string, from int) int {
+// indexOf returns the offset of the first occurrence of substr in text at or after offset start, or -1. It searches in
+// blocks so that the script can be interrupted.
+func (c Call) indexOf(text, substr string, start int) int {
 	for {
-		to := min(from+blockBytes+len(substr), len(text))
-		if i := strings.Index(text[from:to], substr); i >= 0 {
-			return from + i
+		to := min(start+blockBytes+len(substr), len(text))
+		if i := strings.Index(text[start:to], substr); i >= 0 {
+			return start + i
 		}
 		if to == len(text) {
 			return -1
 		}
-		from += blockBytes
+		start += blockBytes
 		c.Work(blockSteps)
 	}
 }
@@ -63,8 +63,8 @@ func (c Call) indexOf(text, substr string, from int) int {
 type gmatchIterator struct {
 	text, pattern string
 	at            int // offset at which the next search starts
-	begin         firstClass
-	begun         bool
+	first         firstClass
+	initialized   bool
 }
 
 // gmatch implements string.gmatch, which returns an iterator over the matches.
@@ -75,12 +75,12 @@ func gmatch(c Call) int {
 
 func (i *gmatchIterator) next(c Call) int {
 	m := c.newMatcher(i.text, i.pattern)
-	if !i.begun {
-		i.begin, i.begun = m.findFirstClass(), true
+	if !i.initialized {
+		i.first, i.initialized = m.findFirstClass(), true
 	}
 	n := 0
 	for s := i.at; s <= len(m.text); s++ {
-		s = m.skip(s, i.begin)
+		s = m.skip(s, i.first)
 		if end := m.matchAt(s); end != noMatch {
 			i.at = end
 			if end == s {
@@ -90,15 +90,15 @@ func (i *gmatchIterator) next(c Call) int {
 			break
 		}
 	}
-	m.release() // not deferred; after an error, the next search allocates a new matcher
+	m.release() // not deferred; if an error skips this, the next search allocates a new matcher
 	return n
 }
 
 // gsub implements string.gsub(text, pattern, replacement [, limit]).
 func gsub(c Call) int {
-	text, pattern, with := c.Text(1), cString(c.Text(2)), c.Arg(3)
+	text, pattern, replacement := c.Text(1), cString(c.Text(2)), c.Arg(3)
 	limit := c.Int32Or(4, len(text)+1)
-	switch with.Type() {
+	switch replacement.Type() {
 	case TypeString, TypeNumber, TypeTable, TypeFunction:
 	default:
 		c.FailArg(3, "string/function/table expected")
@@ -122,7 +122,7 @@ func gsub(c Call) int {
 		if end != noMatch {
 			n++
 			before := len(out)
-			out = m.replace(out, with, s, end)
+			out = m.replace(out, replacement, s, end)
 			if len(out) > maxStringLen {
 				c.FailPlain("%s", errNoMemory)
 			}
@@ -144,20 +144,20 @@ func gsub(c Call) int {
 }
 
 // replace appends the replacement for the match text[start:end].
-func (m *matcher) replace(out []byte, with Value, start, end int) []byte {
+func (m *matcher) replace(out []byte, replacement Value, start, end int) []byte {
 	var v Value
-	switch with.Type() {
+	switch replacement.Type() {
 	case TypeFunction:
 		top := m.c.t.top
-		m.c.t.push(with)
+		m.c.t.push(replacement)
 		m.pushCaptures(start, end)
 		m.c.t.call(top, 1)
 		v = m.c.t.stack[top]
 		m.c.t.top = top
 	case TypeTable:
-		v = m.c.t.index(with, m.captureValue(0, start, end), -1)
+		v = m.c.t.index(replacement, m.captureValue(0, start, end), -1)
 	default:
-		text, _ := with.ToString()
+		text, _ := replacement.ToString()
 		return m.expand(out, text, start, end)
 	}
 	if !v.Truth() {

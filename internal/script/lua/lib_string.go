@@ -117,7 +117,8 @@ func stringReverse(c Call) int {
 	return c.Return(Bytes(out))
 }
 
-// flipCase returns the first argument with the case of all letters in class inverted.
+// flipCase implements string.upper and string.lower. It inverts the case of those letters in the first argument that
+// belong to the given character class.
 func (c Call) flipCase(class uint8) int {
 	text := c.Text(1)
 	out := c.t.state.makeBytes(len(text))

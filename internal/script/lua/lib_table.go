@@ -139,27 +139,28 @@ func tableRemove(c Call) int {
 	return c.Return(v)
 }
 
-// sorter implements table.sort as an in-place quicksort. It makes the same comparisons as PUC-Rio's ltablib.c, because
-// a comparison function can observe them, and they determine the result if the order is inconsistent.
+// sorter implements table.sort as an in-place quicksort. It makes the same comparisons as PUC-Rio's ltablib.c, for two
+// reasons: a script's comparison function can observe them, and they determine the result if that function is
+// inconsistent.
 type sorter struct {
-	c  Call
-	t  *Table
-	by Value // the comparison function, or nil
+	c   Call
+	t   *Table
+	cmp Value // the comparison function, or nil
 }
 
 func tableSort(c Call) int {
 	s := sorter{c: c, t: c.Table(1)}
 	n := s.t.Len()
 	if !c.IsNoneOrNil(2) {
-		s.by = c.Function(2).Value()
+		s.cmp = c.Function(2).Value()
 	}
 	s.sort(1, n)
 	return 0
 }
 
 func (s *sorter) less(a, b Value) bool {
-	if s.by.p != nil {
-		return s.c.callValue(s.by, a, b).Truth()
+	if s.cmp.p != nil {
+		return s.c.callValue(s.cmp, a, b).Truth()
 	}
 	s.c.Work(1)
 	return s.c.t.less(a, b)

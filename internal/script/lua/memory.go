@@ -10,7 +10,7 @@ import (
 type memory struct {
 	allocated   int // bytes allocated since the last measurement
 	live        int // bytes reachable at the last measurement
-	nextMeasure int // value of allocated that triggers the next measurement
+	nextMeasure int // the next measurement happens when the allocated field exceeds this
 	limit       int // in bytes; 0 means unlimited
 	epoch       uint32
 }
@@ -22,8 +22,8 @@ const minMeasureInterval = 16 << 20
 // memory".
 func (s *State) SetLimit(bytes int) { s.limit = bytes }
 
-// Memory returns the memory in use, in bytes. Up to half of it may be allocations made since the last measurement,
-// which may already be garbage.
+// Memory returns the memory in use, in bytes. Up to half of the result may consist of recent allocations that are
+// already garbage.
 func (s *State) Memory() int {
 	if s.allocated > s.live {
 		s.collect()
@@ -42,7 +42,8 @@ func (s *State) charge(bytes int) {
 	}
 }
 
-// checkLimit measures the reachable memory and raises an error if allocating bytes more would exceed the limit.
+// checkLimit measures the reachable memory and raises an error if an allocation of the given size would exceed the
+// limit.
 func (s *State) checkLimit(bytes int) {
 	s.live = s.reachable()
 	s.allocated, s.nextMeasure = bytes, max(minMeasureInterval, s.live)
@@ -59,7 +60,7 @@ func (s *State) checkLimit(bytes int) {
 // reachable marks all reachable objects and returns their total size in bytes.
 func (s *State) reachable() int {
 	s.epoch++
-	w := marker{state: s, epoch: s.epoch, texts: map[unsafe.Pointer]struct{}{}, protos: map[*Proto]struct{}{}}
+	w := marker{state: s, epoch: s.epoch, longStrings: map[unsafe.Pointer]struct{}{}, protos: map[*Proto]struct{}{}}
 	w.visit(s.Globals.Value())
 	w.visit(s.main.Value())
 	w.visit(s.running.Value())
@@ -91,20 +92,20 @@ func (s *State) reachable() int {
 	return w.bytes
 }
 
-// marker traverses the object graph. An object is marked when its seen field equals the current epoch.
+// marker traverses the object graph. An object counts as marked if its markEpoch field equals the current epoch.
 type marker struct {
-	state   *State
-	steps   int
-	epoch   uint32
-	bytes   int
-	pending []Value
-	texts   map[unsafe.Pointer]struct{} // long strings already counted; many values may share one
-	protos  map[*Proto]struct{}
-	proto   *Proto // the last prototype visited; many closures may share it
-	weak    []*Table
+	state       *State
+	steps       int
+	epoch       uint32
+	bytes       int
+	pending     []Value
+	longStrings map[unsafe.Pointer]struct{} // long strings already counted; many values may share one
+	protos      map[*Proto]struct{}
+	proto       *Proto // the last prototype visited; many closures may share it
+	weak        []*Table
 }
 
-// longString is the length in bytes from which shared strings are counted only once.
+// Strings of at least longString bytes are counted only once, even if several values share them.
 const longString = 64
 
 func (w *marker) visit(v Value) {
@@ -128,8 +129,8 @@ func (w *marker) visit(v Value) {
 func (w *marker) text(v Value) {
 	if n := int(v.n & lengthMask); n < longString {
 		w.bytes += n
-	} else if _, ok := w.texts[v.p]; !ok {
-		w.texts[v.p] = struct{}{}
+	} else if _, ok := w.longStrings[v.p]; !ok {
+		w.longStrings[v.p] = struct{}{}
 		w.bytes += n
 	}
 }
@@ -138,14 +139,14 @@ func (w *marker) text(v Value) {
 func (w *marker) mark(v Value) *uint32 {
 	switch v.n &^ lengthMask {
 	case tagTable:
-		return &v.AsTable().seen
+		return &v.AsTable().markEpoch
 	case tagFunction:
-		return &v.AsFunction().seen
+		return &v.AsFunction().markEpoch
 	case tagThread:
-		return &v.asThread().seen
+		return &v.asThread().markEpoch
 	case tagUserdata:
 		if p := v.asProxy(); p != nil {
-			return &p.seen
+			return &p.markEpoch
 		}
 	}
 	return nil

@@ -6,7 +6,7 @@ type event uint8
 const (
 	eventIndex event = iota
 	eventNewIndex
-	eventEq // Table.absent caches the absence of the metamethods up to here
+	eventEq // for this event and those above, Table.absent caches that there is no metamethod
 	eventAdd
 	eventSub
 	eventMul

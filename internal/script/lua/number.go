@@ -36,7 +36,7 @@ func ParseNumber(text string) (f float64, ok bool) {
 	if len(text) < 3 || strings.ContainsAny(text, "_pP") {
 		return 0, false
 	}
-	f, err := strconv.ParseFloat(text, 64) // the input is invalid, overflows or underflows
+	f, err := strconv.ParseFloat(text, 64) // reached only for input that is invalid, overflows or underflows
 	if err != nil && f == 0 && !strings.ContainsAny(text, "eE") {
 		return 0, false
 	}

@@ -6,7 +6,8 @@ import (
 )
 
 // This file implements the general case of Lua's operators, including metamethods, string-to-number coercion and
-// errors. The functions take the stack indexes of their operands to name them in error messages; -1 denotes a constant.
+// errors. Some functions also take the stack index of an operand, so that error messages can name the variable; the
+// index is -1 for a constant.
 
 // maxMetaChain is the maximum length of a chain of __index or __newindex tables.
 const maxMetaChain = 100
@@ -40,7 +41,7 @@ func (s *State) field(v, key Value, hash uint32) (value Value, found bool) {
 }
 
 // index returns v[key].
-func (t *Thread) index(v, key Value, at int) Value {
+func (t *Thread) index(v, key Value, stackIndex int) Value {
 	for range maxMetaChain {
 		var handler Value
 		if table := v.AsTable(); table != nil {
@@ -55,20 +56,20 @@ func (t *Thread) index(v, key Value, at int) Value {
 		} else {
 			handler = t.state.metamethod(v, eventIndex)
 			if handler.p == nil {
-				t.typeError(v, "index", at)
+				t.typeError(v, "index", stackIndex)
 			}
 		}
 		if handler.n == tagFunction {
 			return t.callValue(handler, v, key)
 		}
-		v, at = handler, -1
+		v, stackIndex = handler, -1
 	}
 	t.fail("loop in gettable")
 	return Value{}
 }
 
-// setIndex performs v[key] = to.
-func (t *Thread) setIndex(v, key, to Value, at int) {
+// setIndex performs v[key] = val.
+func (t *Thread) setIndex(v, key, val Value, stackIndex int) {
 	for range maxMetaChain {
 		var handler Value
 		if table := v.AsTable(); table != nil {
@@ -82,20 +83,20 @@ func (t *Thread) setIndex(v, key, to Value, at int) {
 				handler = table.meta.metamethod(eventNewIndex)
 			}
 			if handler.p == nil {
-				*slot = to
+				*slot = val
 				return
 			}
 		} else {
 			handler = t.state.metamethod(v, eventNewIndex)
 			if handler.p == nil {
-				t.typeError(v, "index", at)
+				t.typeError(v, "index", stackIndex)
 			}
 		}
 		if handler.n == tagFunction {
-			t.callValue(handler, v, key, to)
+			t.callValue(handler, v, key, val)
 			return
 		}
-		v, at = handler, -1
+		v, stackIndex = handler, -1
 	}
 	t.fail("loop in settable")
 }
@@ -162,8 +163,8 @@ func (t *Thread) arithmetic(op Op, a, b Value, x, y int) Value {
 	return Value{}
 }
 
-// callBinaryMetamethod calls the metamethod for e of a or, failing that, of b. done is false if neither has one.
-func (t *Thread) callBinaryMetamethod(a, b Value, e event) (v Value, done bool) {
+// callBinaryMetamethod calls a's metamethod for the event e or, if a has none, b's. ok is false if neither has one.
+func (t *Thread) callBinaryMetamethod(a, b Value, e event) (v Value, ok bool) {
 	handler := t.state.metamethod(a, e)
 	if handler.p == nil {
 		handler = t.state.metamethod(b, e)
@@ -175,7 +176,7 @@ func (t *Thread) callBinaryMetamethod(a, b Value, e event) (v Value, done bool) 
 }
 
 // length returns #v.
-func (t *Thread) length(v Value, at int) Value {
+func (t *Thread) length(v Value, stackIndex int) Value {
 	if table := v.AsTable(); table != nil {
 		return Number(float64(table.Len()))
 	}
@@ -185,7 +186,7 @@ func (t *Thread) length(v Value, at int) Value {
 	if length, done := t.callBinaryMetamethod(v, Value{}, eventLen); done {
 		return length
 	}
-	t.typeError(v, "get length of", at)
+	t.typeError(v, "get length of", stackIndex)
 	return Value{}
 }
 
@@ -266,9 +267,9 @@ func (t *Thread) lessEqual(a, b Value) bool {
 	return false
 }
 
-// callOrderMetamethod compares a and b with their metamethod for e. done is false unless both have the same type and
-// the same metamethod.
-func (t *Thread) callOrderMetamethod(a, b Value, e event) (v, done bool) {
+// callOrderMetamethod compares a and b with their metamethod for the event e. ok is false unless both have the same
+// type and the same metamethod.
+func (t *Thread) callOrderMetamethod(a, b Value, e event) (v, ok bool) {
 	if a.Type() != b.Type() {
 		return false, false
 	}
@@ -279,7 +280,7 @@ func (t *Thread) callOrderMetamethod(a, b Value, e event) (v, done bool) {
 	return t.callValue(handler, a, b).Truth(), true
 }
 
-// concat concatenates the n values at stack index first, from right to left, and stores the result at first.
+// concat concatenates the n values in stack[first:first+n], from right to left, and stores the result in stack[first].
 func (t *Thread) concat(first, n int) {
 	for n > 1 {
 		last := first + n - 1

@@ -1,7 +1,7 @@
 package lua
 
-// expressions compiles an expression list and returns its length and last expression. The values of the other
-// expressions are left in consecutive registers.
+// expressions compiles an expression list. It returns the number of expressions and the last expression. The values of
+// the other expressions are left in consecutive registers.
 func (c *compiler) expressions() (n int, e expression) {
 	e = c.expression()
 	for n = 1; c.accept(','); n++ {
@@ -269,8 +269,8 @@ func (c *compiler) parameters() {
 	c.reserve(c.active)
 }
 
-// fieldsPerList is the number of array elements that a table constructor accumulates in registers before it stores
-// them.
+// fieldsPerList is the number of array elements that a table constructor accumulates in registers before it stores them
+// in the table.
 const fieldsPerList = 50
 
 // constructor is the state of a table constructor being compiled.
@@ -308,7 +308,7 @@ func (c *compiler) table() expression {
 	return e
 }
 
-// tableField compiles name = expression or [expression] = expression.
+// tableField compiles a table constructor field of the form "name = expr" or "[expr] = expr".
 func (c *compiler) tableField(t *constructor) {
 	free := c.free
 	var key expression

@@ -23,7 +23,7 @@ func (c Call) newMatcher(text, pattern string) *matcher {
 	s := c.t.state
 	m := s.matcher
 	s.matcher = nil
-	if m == nil { // a gsub callback may start a nested match
+	if m == nil { // the cached matcher may be in use, because a gsub callback can start a nested match
 		m = &matcher{}
 	}
 	m.c, m.text, m.pattern, m.depth = c, text, pattern, 0
@@ -38,7 +38,7 @@ func (m *matcher) release() {
 // firstClass is the character class that every match of a pattern must start with. It is used to skip positions that
 // cannot match.
 type firstClass struct {
-	class, end int  // offsets in the pattern; equal if a match can start with anything
+	class, end int  // start and end of the class in the pattern; equal if a match can start with anything
 	literal    bool // the class is a single character
 }
 
@@ -61,8 +61,8 @@ func (m *matcher) findFirstClass() (b firstClass) {
 	return firstClass{p, end, end == p+1 && m.pattern[p] != '.'}
 }
 
-// skip returns the next offset, at or after s, at which to attempt a match. It scans at most one block, so the byte at
-// the result may not be in the class.
+// skip returns the next offset, at or after s, at which to attempt a match. It scans at most blockBytes bytes, so the
+// byte at the returned offset is not guaranteed to be in the class b.
 func (m *matcher) skip(s int, b firstClass) int {
 	if b.class == b.end || s >= len(m.text) {
 		return s
@@ -97,7 +97,7 @@ const (
 	noMatch         = -1
 )
 
-const special = "^$*+?.([%-"
+const patternSpecials = "^$*+?.([%-"
 
 // cString truncates s at its first NUL byte, as C's string functions do.
 func cString(s string) string {
@@ -129,6 +129,7 @@ func (m *matcher) match(s, p int) int {
 	return end
 }
 
+// matches the pattern items from offset p onward. It returns the end offset of the match, or noMatch.
 func (m *matcher) matchItems(s, p int) int {
 	for p < len(m.pattern) {
 		switch m.pattern[p] {
@@ -201,8 +202,8 @@ func (m *matcher) matchItems(s, p int) int {
 	return s
 }
 
-// escape matches %b, %f or a back reference at p. done is false for all other escapes, which are character classes.
-func (m *matcher) escape(s, p int) (next, end int, done bool) {
+// escape matches %b, %f or a back reference at p. handled is false for all other escapes, which are character classes.
+func (m *matcher) escape(s, p int) (next, end int, handled bool) {
 	switch kind := m.pattern[p+1]; {
 	case kind == 'b':
 		return m.balanced(s, p+2), p + 4, true
@@ -260,6 +261,7 @@ func (m *matcher) balanced(s, p int) int {
 	return noMatch
 }
 
+// matches the class pattern[p:end] with the quantifier * or +, and then the rest of the pattern.
 func (m *matcher) matchGreedy(s, p, end int, atLeastOne bool) int {
 	n := m.span(s, p, end)
 	m.c.Work(n >> 4)
@@ -305,6 +307,7 @@ func (m *matcher) span(s, p, end int) (n int) {
 	return n
 }
 
+// matches the class pattern[p:end] with the quantifier -, and then the rest of the pattern.
 func (m *matcher) matchLazy(s, p, end int) int {
 	for {
 		if e := m.match(s, end+1); e != noMatch {
@@ -392,7 +395,7 @@ func (m *matcher) inSet(b byte, p, end int) bool {
 	return !in
 }
 
-// patternClasses maps the class letters of patterns to bits in classes.
+// patternClasses maps a class letter, such as the a in %a, to the corresponding bits of the lexer's classes table.
 var patternClasses = [256]uint8{
 	'a': lower | upper, 'c': control, 'd': digit, 'l': lower, 'p': punctuation, 's': blank, 'u': upper,
 	'w': lower | upper | digit, 'x': digit | hexLetter,

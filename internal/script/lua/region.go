@@ -9,13 +9,13 @@ import (
 // region is a small bump allocator for the values that a call creates. [State.Recycle] resets it between calls. When it
 // is full, allocations fall back to the Go heap, so short scripts create no garbage and long scripts are not limited.
 type region struct {
-	// The unused remainders of the arrays in all.
+	// The unallocated tails of the backing arrays.
 	tables []Table
 	values []Value
 	nodes  []node
 	bytes  []byte
 
-	all *regionArrays // nil until the first Recycle
+	backing *regionArrays // nil until the first Recycle
 
 	// spare holds one discarded node array for each small power-of-two size. Growing tables pass through these sizes,
 	// so reusing the arrays avoids most intermediate allocations.
@@ -29,14 +29,14 @@ type regionArrays struct {
 	bytes  [4096]byte
 }
 
-// Recycle reclaims the region memory of all previous calls. None of their values may still be in use. That holds if all
-// tables that outlive a call are sealed and the host retains no results.
+// Recycle reclaims the region memory of all previous calls. The caller must ensure that no value from those calls is
+// still in use. This is the case if all tables that outlive a call are read-only and the host retains no results.
 func (s *State) Recycle() {
 	r := &s.region
-	if r.all == nil {
-		r.all = &regionArrays{}
+	if r.backing == nil {
+		r.backing = &regionArrays{}
 	} else {
-		all := r.all
+		all := r.backing
 		clear(all.tables[:len(all.tables)-len(r.tables)])
 		clear(all.values[:len(all.values)-len(r.values)])
 		clear(all.nodes[:len(all.nodes)-len(r.nodes)])
@@ -44,7 +44,8 @@ func (s *State) Recycle() {
 			poison(all.bytes[:])
 		}
 	}
-	r.tables, r.values, r.nodes, r.bytes = r.all.tables[:], r.all.values[:], r.all.nodes[:], r.all.bytes[:]
+	r.tables, r.values, r.nodes, r.bytes = r.backing.tables[:], r.backing.values[:], r.backing.nodes[:],
+		r.backing.bytes[:]
 	clear(r.spare[:])
 }
 
@@ -151,7 +152,7 @@ func (r *region) makeNodes(n int) []node {
 	return nodes
 }
 
-// freeNodes saves a node array that is no longer in use for reuse.
+// freeNodes keeps a discarded node array so that makeNodes can reuse it.
 func (r *region) freeNodes(nodes []node) {
 	if class := bits.Len(uint(len(nodes))); class > 0 && class < len(r.spare) && r != &noRegion {
 		clear(nodes)

@@ -24,7 +24,7 @@ type State struct {
 	calls    int       // depth of nested calls on the Go stack
 	budget   int       // steps left until the next Interrupt
 	abortErr error     // the error returned by Interrupt
-	onAbort  *Function // the handler passed to Call; invoked on abort to record the position
+	onAbort  *Function // the message handler passed to Call; invoked on abort to record the position
 
 	memory
 	region  region
@@ -62,7 +62,7 @@ func (s *State) NewList(n int) *Table {
 	return s.NewTable(n, 0)
 }
 
-// StringList returns an array of strings that share the bytes of texts.
+// StringList returns a Lua array of strings. The strings share memory with the elements of texts.
 func (s *State) StringList(texts [][]byte) *Table {
 	t := s.NewList(len(texts))
 	for i, text := range texts {

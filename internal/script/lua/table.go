@@ -14,17 +14,18 @@ import (
 // When the hash part is full, both parts are resized. The new array size is the largest power of two for which more
 // than half of the slots would be in use.
 type Table struct {
-	array    []Value
-	nodes    []node // the length is zero or a power of two
-	meta     *Table
-	state    *State // the state charged for the memory, or nil
-	free     int32  // the search for a free node continues below this index
-	seen     uint32 // mark epoch; see marker
-	absent   uint8  // bitmask of the metamethods known to be absent; see metamethod
-	readonly bool
+	array     []Value
+	nodes     []node // the length is zero or a power of two
+	meta      *Table
+	state     *State // the state charged for the memory, or nil
+	free      int32  // the search for a free node continues downward from this index
+	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
+	absent    uint8  // bitmask of the metamethods known to be absent; see metamethod
+	readonly  bool
 }
 
-// node is an entry in the hash part. A node whose value is set to nil keeps its key, so that next can continue from it.
+// node is an entry in the hash part. A node whose value is set to nil keeps its key, so that Lua's next function can
+// continue iterating from it.
 type node struct {
 	key, val Value
 	hash     uint32 // hash of a string key
@@ -59,7 +60,7 @@ func (t *Table) setNodes(nodes []node) { t.nodes, t.free = nodes, int32(len(node
 // ceilLog2 returns the base-2 logarithm of n, rounded up. n must be positive.
 func ceilLog2(n int) int { return bits.Len(uint(n - 1)) }
 
-// hashString is the string hash function of Redis's Lua. It determines the iteration order of next.
+// hashString is the string hash function of Redis's Lua. It determines the order in which tables are iterated.
 func hashString(s string) uint32 {
 	h := uint32(len(s))
 	step := len(s)>>12 + 1 // long strings are sampled
@@ -206,28 +207,28 @@ func (t *Table) insert(key Value, hash uint32) *Value {
 		return t.rehash(key, hash)
 	}
 	at := t.mainPosition(key, hash)
-	home := &t.nodes[at]
-	if home.val.p != nil {
+	mainNode := &t.nodes[at]
+	if mainNode.val.p != nil {
 		empty := t.freeNode()
 		if empty < 0 {
 			return t.rehash(key, hash)
 		}
-		if other := t.mainPosition(home.key, home.hash); other != at {
+		if other := t.mainPosition(mainNode.key, mainNode.hash); other != at {
 			// The colliding node is not in its main position. Move it to the free node and take its slot.
 			for int(t.nodes[other].next)-1 != at {
 				other = int(t.nodes[other].next) - 1
 			}
 			t.nodes[other].next = int32(empty + 1)
-			t.nodes[empty] = *home
-			home.next = 0
+			t.nodes[empty] = *mainNode
+			mainNode.next = 0
 		} else {
-			t.nodes[empty].next = home.next
-			home.next = int32(empty + 1)
-			home = &t.nodes[empty]
+			t.nodes[empty].next = mainNode.next
+			mainNode.next = int32(empty + 1)
+			mainNode = &t.nodes[empty]
 		}
 	}
-	home.key, home.hash, home.val = key, hash, Value{}
-	return &home.val
+	mainNode.key, mainNode.hash, mainNode.val = key, hash, Value{}
+	return &mainNode.val
 }
 
 // freeNode returns the index of a node that has never held a key, or -1.
@@ -255,20 +256,20 @@ func (c *keyHistogram) add(key Value) (isIndex bool) {
 
 // rehash resizes both parts to fit one more key, and inserts the key.
 func (t *Table) rehash(key Value, hash uint32) *Value {
-	all, numbers := 1, key.isNumber() || len(t.array) > 0
+	total, numbers := 1, key.isNumber() || len(t.array) > 0
 	for i := range t.nodes {
 		if t.nodes[i].val.p != nil {
-			all++
+			total++
 			numbers = numbers || t.nodes[i].key.isNumber()
 		}
 	}
 	if !numbers { // fast path for tables without numeric keys
-		t.resize(0, all)
+		t.resize(0, total)
 		return t.insert(key, hash)
 	}
 	var c keyHistogram
 	indexes := t.countArray(&c)
-	all += indexes
+	total += indexes
 	for i := range t.nodes {
 		if t.nodes[i].val.p != nil && c.add(t.nodes[i].key) {
 			indexes++
@@ -277,8 +278,8 @@ func (t *Table) rehash(key Value, hash uint32) *Value {
 	if c.add(key) {
 		indexes++
 	}
-	size, within := arraySize(&c, indexes)
-	t.resize(size, all-within)
+	size, used := arraySize(&c, indexes)
+	t.resize(size, total-used)
 	if i := arrayIndex(key); uint(i) < uint(len(t.array)) {
 		return &t.array[i]
 	}
@@ -298,22 +299,22 @@ func (t *Table) countArray(c *keyHistogram) (n int) {
 	return n
 }
 
-// arraySize returns the largest power of two, size, for which more than half of the keys 1 to size are present. within
-// is the number of those keys that are present.
-func arraySize(c *keyHistogram, indexes int) (size, within int) {
+// arraySize returns the best size for the array part: the largest power of two such that more than half of the keys 1
+// to size are present. used is the number of those keys that are present.
+func arraySize(c *keyHistogram, indexes int) (size, used int) {
 	sum := 0
 	for i, power := 0, 1; power/2 < indexes; i, power = i+1, power*2 {
 		if c[i] > 0 {
 			sum += c[i]
 			if sum > power/2 {
-				size, within = power, sum
+				size, used = power, sum
 			}
 		}
 		if sum == indexes {
 			break
 		}
 	}
-	return size, within
+	return size, used
 }
 
 // resize reallocates both parts and reinserts the entries.
@@ -413,8 +414,8 @@ func (t *Table) Next(key Value) (k, v Value, ok bool) {
 	return k, v, true
 }
 
-// nextFrom returns the first non-nil entry at or after position i. Positions number the array part from 0, followed by
-// the nodes.
+// nextFrom returns the first non-nil entry at or after position i. Positions start at 0 and count the array slots
+// first, then the nodes.
 func (t *Table) nextFrom(i int) (k, v Value) {
 	for ; i < len(t.array); i++ {
 		if t.array[i].p != nil {

@@ -19,11 +19,11 @@ type Thread struct {
 	handler *Function // the current message handler, or nil
 
 	// Coroutine state.
-	status   status
-	resumer  *Thread
-	calls    int    // State.calls when the coroutine was resumed
-	overflow bool   // a stack overflow error is being handled
-	seen     uint32 // mark epoch; see marker
+	status    status
+	resumer   *Thread
+	calls     int    // State.calls when the coroutine was resumed
+	overflow  bool   // a stack overflow error is being handled
+	markEpoch uint32 // epoch in which the memory measurement last visited this object; see marker
 }
 
 // frame is the activation record of a function call.
@@ -54,7 +54,7 @@ func (s *State) newThread() *Thread {
 
 const threadBytes = int(unsafe.Sizeof(Thread{})) + (window+64)*valueBytes
 
-// ensureStack grows the stack, if necessary, so that it has window slots starting at index.
+// ensureStack grows the stack, if necessary, so that a full register window fits at the given index.
 func (t *Thread) ensureStack(index int) {
 	if index+window <= len(t.stack) {
 		return
@@ -91,7 +91,7 @@ func (t *Thread) pushFrame(f frame) {
 			t.fail("stack overflow")
 		}
 	}
-	if len(t.frames) == cap(t.frames) { // cap the capacity at the limit, so that the fast paths need no limit check
+	if len(t.frames) == cap(t.frames) { // never grow beyond the frame limit, so the fast paths need no limit check
 		t.frames = append(make([]frame, 0, min(max(2*len(t.frames), 8), 2*maxFrames)), t.frames...)
 		if len(t.frames) < maxFrames {
 			t.frames = t.frames[:len(t.frames):min(cap(t.frames), maxFrames)]
@@ -109,18 +109,18 @@ const (
 	yielded
 )
 
-// beginCall starts a call of the value at stack index at. The arguments are the values above it, up to top.
-func (t *Thread) beginCall(at, results int) callOutcome {
-	f := t.stack[at].AsFunction()
+// beginCall starts a call of the value at stack[funcIndex]. The arguments are the values above it, up to t.top.
+func (t *Thread) beginCall(funcIndex, results int) callOutcome {
+	f := t.stack[funcIndex].AsFunction()
 	if f == nil {
-		f = t.insertCallMetamethod(at)
+		f = t.insertCallMetamethod(funcIndex)
 	}
 	if f.proto == nil {
-		return t.enterNative(f, at, results)
+		return t.enterNative(f, funcIndex, results)
 	}
-	p, base := f.proto, at+1
+	p, base := f.proto, funcIndex+1
 	if p.varargs {
-		base = t.adjustVarargs(p, at)
+		base = t.adjustVarargs(p, funcIndex)
 	} else {
 		t.ensureStack(base)
 		for t.top < base+p.params {
@@ -130,20 +130,20 @@ func (t *Thread) beginCall(at, results int) callOutcome {
 	}
 	t.ensureStack(base)
 	t.high = max(t.high, base+p.registers)
-	t.pushFrame(frame{fn: f, function: int32(at), base: int32(base), results: int32(results)})
+	t.pushFrame(frame{fn: f, function: int32(funcIndex), base: int32(base), results: int32(results)})
 	return entered
 }
 
 // adjustVarargs moves the fixed parameters of a vararg function above all of its arguments and returns the frame's
 // base.
-func (t *Thread) adjustVarargs(p *Proto, at int) (base int) {
-	given := t.top - at - 1
+func (t *Thread) adjustVarargs(p *Proto, funcIndex int) (base int) {
+	given := t.top - funcIndex - 1
 	for ; given < p.params; given++ {
 		t.push(Value{})
 	}
 	var arg Value
 	if p.argTable {
-		extra := t.stack[at+1+p.params : t.top]
+		extra := t.stack[funcIndex+1+p.params : t.top]
 		list := t.state.NewTable(len(extra), 1)
 		copy(list.array, extra)
 		list.SetField("n", Number(float64(len(extra))))
@@ -152,7 +152,7 @@ func (t *Thread) adjustVarargs(p *Proto, at int) (base int) {
 	base = t.top
 	t.ensureStack(base + p.params + 1)
 	for i := range p.params {
-		from := &t.stack[at+1+i]
+		from := &t.stack[funcIndex+1+i]
 		t.stack[base+i] = *from
 		*from = Value{}
 	}
@@ -160,22 +160,22 @@ func (t *Thread) adjustVarargs(p *Proto, at int) (base int) {
 	return base
 }
 
-func (t *Thread) enterNative(f *Function, at, results int) callOutcome {
+func (t *Thread) enterNative(f *Function, funcIndex, results int) callOutcome {
 	t.ensureStack(t.top)
-	t.pushFrame(frame{fn: f, function: int32(at), base: int32(at + 1), results: int32(results)})
-	return t.runNative(f, at)
+	t.pushFrame(frame{fn: f, function: int32(funcIndex), base: int32(funcIndex + 1), results: int32(results)})
+	return t.runNative(f, funcIndex)
 }
 
 // runNative runs a Go function whose frame has already been pushed.
-func (t *Thread) runNative(f *Function, at int) callOutcome {
-	n := f.native(Call{t, at + 1, t.top - at - 1})
+func (t *Thread) runNative(f *Function, funcIndex int) callOutcome {
+	n := f.native(Call{t, funcIndex + 1, t.top - funcIndex - 1})
 	if n < 0 {
 		return yielded
 	}
 	if last := len(t.frames) - 1; n == 1 && t.frames[last].results == 1 { // common case: one result
 		t.high = max(t.high, t.top)
-		t.stack[at] = t.stack[t.top-1]
-		t.frames, t.top = t.frames[:last], at+1
+		t.stack[funcIndex] = t.stack[t.top-1]
+		t.frames, t.top = t.frames[:last], funcIndex+1
 		return returned
 	}
 	t.finishCall(t.top - n)
@@ -200,21 +200,22 @@ func (t *Thread) finishCall(first int) {
 	t.top = to + n
 }
 
-// insertCallMetamethod handles a call of a non-function value. It inserts the value's __call metamethod at stack index
-// at and returns the metamethod.
-func (t *Thread) insertCallMetamethod(at int) *Function {
-	f := t.state.metamethod(t.stack[at], eventCall).AsFunction()
+// insertCallMetamethod handles a call of a non-function value. It inserts the value's __call metamethod at
+// stack[funcIndex] and returns the metamethod.
+func (t *Thread) insertCallMetamethod(funcIndex int) *Function {
+	f := t.state.metamethod(t.stack[funcIndex], eventCall).AsFunction()
 	if f == nil {
-		t.typeError(t.stack[at], "call", at)
+		t.typeError(t.stack[funcIndex], "call", funcIndex)
 	}
 	t.push(Value{})
-	copy(t.stack[at+1:t.top], t.stack[at:t.top-1])
-	t.stack[at] = f.Value()
+	copy(t.stack[funcIndex+1:t.top], t.stack[funcIndex:t.top-1])
+	t.stack[funcIndex] = f.Value()
 	return f
 }
 
-// call calls the value at stack index at and runs it to completion. The results are stored starting at the same index.
-func (t *Thread) call(at, results int) {
+// call calls the value at stack[funcIndex] and runs it to completion. The results are stored starting at the same
+// index.
+func (t *Thread) call(funcIndex, results int) {
 	s := t.state
 	s.budget--
 	if s.budget < 0 {
@@ -229,7 +230,7 @@ func (t *Thread) call(at, results int) {
 			panic(&Error{Value: String(errHandling)})
 		}
 	}
-	if t.beginCall(at, results) == entered {
+	if t.beginCall(funcIndex, results) == entered {
 		t.execute(len(t.frames))
 	}
 	s.calls--
@@ -245,7 +246,7 @@ func (t *Thread) firstFree() int {
 	return t.top
 }
 
-// callValue calls f and returns its first result. It leaves top unchanged.
+// callValue calls f and returns its first result. It leaves t.top unchanged.
 func (t *Thread) callValue(f Value, args ...Value) Value {
 	top, at := t.top, t.firstFree()
 	t.ensureStack(at + len(args))
@@ -256,7 +257,7 @@ func (t *Thread) callValue(f Value, args ...Value) Value {
 	return t.stack[at]
 }
 
-// trimStack clears the stale values above top so that they can be garbage collected, and shrinks an oversized stack.
+// trimStack clears the stale values above t.top so that they can be garbage collected, and shrinks an oversized stack.
 func (t *Thread) trimStack() {
 	if t.high > t.top {
 		clear(t.stack[t.top:min(t.high+1, len(t.stack))])

@@ -12,15 +12,16 @@ import (
 )
 
 // coroutine runs an event loop's script commands on a separate stack, using iter.Pull. A slow script can therefore be
-// suspended between two instructions while the event loop serves its other clients, and resumed later:
+// suspended between two instructions while the event loop serves its other clients, and resumed later. The script holds
+// the global lock (the gate) exclusively while it runs, and releases it while suspended:
 //
 //	event loop   Run ── next ┐            ┌─> other sessions (BUSY), timers ┐             ┌─> reply
 //	coroutine                └─ script ───┘ yield                           └─ script ────┘
 //	gate                        exclusive │ released                        │ exclusive   │ released
 //
-// Both sides run on the event loop's thread, never at the same time. The command's state in the event loop and the
-// worker is saved in suspended. While the script is suspended the dataset does not change: no keys expire or are
-// evicted, and other commands get a BUSY error.
+// The event loop and the coroutine share one thread and never run at the same time. On suspension, the per-command
+// state of the event loop and its worker is saved in a suspendedCommand. While the script is suspended the dataset does
+// not change: no keys expire or are evicted, and other commands get a BUSY error.
 type coroutine struct {
 	next  func() (done, ok bool)
 	stop  func()
@@ -46,12 +47,12 @@ type suspendedCommand struct {
 	pendingPush []byte
 	deferred    *engine.DeferredReply
 	began       int64 // start time of the command, by the event loop's clock
-	work        keyspace.CommandState
+	workerState keyspace.CommandState
 	expiry      keyspace.ExpiryMode
 }
 
-// Run implements engine.Scripts. It replaces Loop.Call for commands that may run a script. done is false if the script
-// was suspended.
+// Run implements engine.Scripts. It is used instead of Loop.Call for commands that may run a script, and executes the
+// command on the coroutine. It returns false if the script was suspended.
 func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
 	l := g.forLoop(s.Loop)
 	a := &l.coro
@@ -165,7 +166,7 @@ func (r *scriptRun) yieldToClients() {
 		r.scripts.forLoop(l).coro.yield(false)
 		return
 	}
-	// There is no event loop, because the AOF is being loaded at startup.
+	// No event loop is running, because the AOF is being loaded at startup. Just release and reacquire the gate.
 	w.OpenAndLeave()
 	w.CloseGate()
 }
@@ -181,7 +182,7 @@ func (l *scriptLoop) suspend() {
 	l.Ctx.Buf = l.Ctx.Buf[:min(f.mark, len(l.Ctx.Buf))]
 	l.Ctx.Keys, l.Ctx.Args, l.Ctx.Rewritten, l.Ctx.MaySuspend = nil, nil, nil, command.ForKeys
 	l.Clock.Restart()
-	f.work = l.Worker.SaveCommandState()
+	f.workerState = l.Worker.SaveCommandState()
 	f.expiry = space.ExpiryMode()
 	space.SetExpiryMode(keyspace.ExpireHide)
 	l.Worker.OpenGate()
@@ -190,8 +191,8 @@ func (l *scriptLoop) suspend() {
 	}
 }
 
-// resume continues the suspended command until it yields again or finishes. It must be called between two commands of
-// the event loop.
+// resume continues the suspended command until it yields again or finishes. It must not be called while the event loop
+// is executing another command.
 func (l *scriptLoop) resume() {
 	a := &l.coro
 	l.Enter()
@@ -202,7 +203,7 @@ func (l *scriptLoop) resume() {
 	} else {
 		l.scripts.ApplyExpiryMode() // the mode may have changed during the suspension
 	}
-	l.Worker.RestoreCommandState(f.work)
+	l.Worker.RestoreCommandState(f.workerState)
 	l.Ctx, l.PendingPush, l.Deferred = f.ctx, f.pendingPush, f.deferred
 	l.Clock.Begin(l.Loop, a.s, a.row, a.args)
 	l.Clock.Began = f.began

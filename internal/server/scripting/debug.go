@@ -27,7 +27,8 @@ func scriptDebug(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// IsDebugging implements engine.Scripts. As in Redis, other clients wait until the debugging session ends.
+// IsDebugging implements engine.Scripts. It reports whether a script is being debugged. As in Redis, other clients wait
+// until the debugging session ends.
 func (g *Scripting) IsDebugging() bool { return g.debugging.Load() }
 
 // debug runs a script in the debugger and then closes the client's connection. Whenever the debugger stops, the script
@@ -68,18 +69,18 @@ func (a *coroutine) exchange(lines []string) (command []string, ok bool) {
 	return a.debugInput, len(a.debugInput) != 0
 }
 
-// Receive implements engine.Scripts. If the debugger is waiting for input, Receive passes it the first command in the
-// buffer in.
-func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, handled bool) {
+// Receive implements engine.Scripts. If the debugger is waiting for input, Receive parses the first command in buf and
+// passes it to the debugger.
+func (g *Scripting) Receive(s *engine.Session, buf []byte) (consumed int, handled bool) {
 	l := g.forLoop(s.Loop)
 	if !l.coro.awaitingInput {
 		return 0, false
 	}
-	args, n, ok, err := s.Parser.Next(nil, in, &l.Limits, true)
+	args, n, ok, err := s.Parser.Next(nil, buf, &l.Limits, true)
 	switch {
 	case err != nil:
 		s.Conn.Close(err)
-		return len(in), true
+		return len(buf), true
 	case !ok:
 		s.Conn.Want(s.Parser.Want())
 		return 0, true
@@ -90,7 +91,7 @@ func (g *Scripting) Receive(s *engine.Session, in []byte) (consumed int, handled
 	if len(l.coro.debugInput) != 0 {
 		l.resume()
 	}
-	if n < len(in) {
+	if n < len(buf) {
 		s.Conn.ResumeRead()
 	}
 	return n, true

@@ -4,7 +4,7 @@
 //
 // A script is key-scoped if static analysis shows that it accesses only its declared keys. Such a script locks those
 // keys like an ordinary command and runs in the event loop's own interpreter. All other scripts, and all functions,
-// hold the gate exclusively and run on a coroutine:
+// hold the gate (the global big-reader lock) exclusively and run on a coroutine:
 //
 //	event loop:  command ── run coroutine ── finished? ── reply
 //	                           │                └ no: release the gate, serve others (BUSY), reacquire, resume

@@ -31,9 +31,9 @@ func (g *Scripting) scriptHandlers() map[string]engine.Handler {
 	}
 }
 
-// Scripting is the server subsystem for scripts and functions. A script that is not key-scoped holds the gate
-// exclusively. The fields are written only while the gate is held exclusively, and may be read while it is held in
-// either mode.
+// Scripting is the server subsystem for scripts and functions. A key-scoped script, one that provably accesses only its
+// declared keys, locks just those keys. Any other script holds the gate (the global big-reader lock) exclusively.
+// Writing the fields requires the gate in exclusive mode; reading them requires it in either mode.
 type Scripting struct {
 	*engine.Engine
 
@@ -41,7 +41,7 @@ type Scripting struct {
 	loops       []*scriptLoop
 	Running     *scriptRun                              // the script that holds the gate exclusively, or nil
 	DebugInCopy func(s *engine.Session, c *command.Ctx) // runs a script under SCRIPT DEBUG YES
-	// set by DEBUG SET-DISABLE-DENY-SCRIPTS; lets scripts run any command
+	// AllowAll lets scripts run any command. It is set by DEBUG SET-DISABLE-DENY-SCRIPTS.
 	AllowAll  bool
 	replayRun scriptRun // runs the scripts found in an AOF
 
@@ -114,8 +114,8 @@ func (g *Scripting) keyRange(command string) (first, last, step int, ok bool) {
 	return row.FixedKeys()
 }
 
-// maxKeyScopedArgs is the maximum number of arguments for running a script as key-scoped. The script may loop over its
-// arguments while other clients wait for its keys.
+// maxKeyScopedArgs is the maximum number of arguments with which a script still runs as key-scoped. The limit is needed
+// because the script may loop over its arguments while other clients wait for its keys.
 const maxKeyScopedArgs = 1000
 
 // KeyScoped implements engine.Scripts. It reports whether the command can run with only its keys locked; see
@@ -146,12 +146,12 @@ const (
 )
 
 // splitKeysAndArgs splits the arguments after numkeys into keys and other arguments. If numkeys is invalid, it writes
-// an error reply and ok is false.
-func splitKeysAndArgs(c *command.Ctx, notNumber string) (keys, args [][]byte, ok bool) {
+// an error reply and ok is false. errNotNumber is the reply for a numkeys that is not an integer.
+func splitKeysAndArgs(c *command.Ctx, errNotNumber string) (keys, args [][]byte, ok bool) {
 	n, ok := num.ParseInt(c.Args[2])
 	switch {
 	case !ok:
-		c.Error(notNumber)
+		c.Error(errNotNumber)
 	case n > int64(len(c.Args)-3):
 		c.Error(errManyKeys)
 	case n < 0:
@@ -262,25 +262,25 @@ func (l *scriptLoop) declaredFlags(row *cmdtable.Row, argv [][]byte) script.Flag
 	return 0
 }
 
-// EffectiveRow implements engine.Scripts. If the script or function declares flags, it returns a copy of row with the
-// corresponding command flags.
+// EffectiveRow implements engine.Scripts. If the script or function declares flags, it returns a copy of row (the
+// command table entry) with the corresponding command flags. Otherwise it returns row.
 func (g *Scripting) EffectiveRow(l *engine.Loop, row *cmdtable.Row, argv [][]byte) *cmdtable.Row {
 	flags := g.forLoop(l).declaredFlags(row, argv)
 	if flags&script.Declared == 0 {
 		return row
 	}
-	as := *row
-	as.Flags &^= cmdtable.Stale | cmdtable.DenyOOM | cmdtable.Write | cmdtable.MayReplicate
+	effective := *row
+	effective.Flags &^= cmdtable.Stale | cmdtable.DenyOOM | cmdtable.Write | cmdtable.MayReplicate
 	if flags&script.NoWrites == 0 {
-		as.Flags |= cmdtable.Write
+		effective.Flags |= cmdtable.Write
 	}
 	if flags&(script.NoWrites|script.AllowOOM) == 0 {
-		as.Flags |= cmdtable.DenyOOM
+		effective.Flags |= cmdtable.DenyOOM
 	}
 	if flags&script.AllowStale != 0 {
-		as.Flags |= cmdtable.Stale
+		effective.Flags |= cmdtable.Stale
 	}
-	return &as
+	return &effective
 }
 
 func (g *Scripting) scriptExists(s *engine.Session, c *command.Ctx) {

@@ -88,14 +88,14 @@ func (g *Scripting) functionFlush(c *command.Ctx) {
 
 // countLazyFreed adds flushed scripts or functions, and their interpreters, to the lazyfreed_objects statistic. Like
 // Redis, it counts them only if the flush is asynchronous and removes more than 64 entries.
-func countLazyFreed(c *command.Ctx, codes, interpreters int) {
+func countLazyFreed(c *command.Ctx, entries, interpreters int) {
 	const lazyfreeThreshold = 64
 	async := c.Cfg.LazyfreeLazyUserFlush
 	if len(c.Args) > 2 {
 		async = c.Is(2, "async")
 	}
-	if async && codes > lazyfreeThreshold {
-		c.W.Stats.LazyFreed += int64(codes + interpreters)
+	if async && entries > lazyfreeThreshold {
+		c.W.Stats.LazyFreed += int64(entries + interpreters)
 	}
 }
 
@@ -216,7 +216,7 @@ func replyFunction(c *command.Ctx, f *script.Function) {
 
 func (g *Scripting) functionStats(c *command.Ctx) {
 	r, engine := g.Running, g.Lua
-	if r != nil && !r.function {
+	if r != nil && !r.isFunction {
 		c.Error(r.BusyError())
 		return
 	}
@@ -270,13 +270,13 @@ func (g *Scripting) LibraryCodes() (codes []string) {
 	return codes
 }
 
-// LoadLibrary loads a library that was read from a file into the set to. It acquires the gate exclusively unless w
-// already holds it.
-func (g *Scripting) LoadLibrary(w *keyspace.Worker, to *script.Libraries, code string, replace bool) error {
+// LoadLibrary loads a library that was read from a file and adds it to dst. It acquires the global lock (gate)
+// exclusively unless w already holds it.
+func (g *Scripting) LoadLibrary(w *keyspace.Worker, dst *script.Libraries, code string, replace bool) error {
 	if !w.GateClosed() {
 		w.CloseGate()
 		defer w.OpenAndLeave()
 	}
-	_, err := g.Lua.LoadLibrary(to, code, script.LoadOptions{Replace: replace, Log: g.logFromScript})
+	_, err := g.Lua.LoadLibrary(dst, code, script.LoadOptions{Replace: replace, Log: g.logFromScript})
 	return err
 }

@@ -11,11 +11,12 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// SelectRow is the command table row of SELECT.
+// SelectRow is the command table entry for SELECT.
 var SelectRow = cmdtable.Lookup([]byte("select"))
 
-// An AOF contains the commands that modify function libraries. An AOF written by an older Redis version may also
-// contain scripts, because those versions logged scripts verbatim instead of their effects.
+// This file replays scripting commands from an AOF. Every AOF can contain the commands that modify function libraries.
+// An AOF written by an older Redis version may also contain scripts, because those versions logged scripts verbatim
+// instead of their effects.
 
 // replayHandlers holds the scripting commands that must be replayed from an AOF, because later commands may depend on
 // their effects.
@@ -38,8 +39,8 @@ func (g *Scripting) replayScript(c *command.Ctx) { g.replayRun.eval(nil, c, nil)
 
 func (g *Scripting) replayFunction(c *command.Ctx) { g.replayRun.fcall(nil, c) }
 
-// ReplayHandler returns the handler that replays a command from an AOF. It returns nil for a command that modifies no
-// data and is skipped; Redis 2.6 logged such commands, for example SAVE and DEBUG RELOAD.
+// ReplayHandler returns the handler that replays a command from an AOF. It returns nil if the command modifies no data
+// and should be skipped. Redis 2.6 logged such commands, for example SAVE and DEBUG RELOAD.
 func (g *Scripting) ReplayHandler(row *cmdtable.Row) command.Handler {
 	if h := g.Handler(row); h != nil {
 		return h
@@ -72,7 +73,7 @@ func (r *scriptRun) replay(row *cmdtable.Row) {
 	case row == publishRow, row == engine.SPublishRow:
 		c.Int(0)
 	default:
-		// The gate is held exclusively, so the temporary session can use any event loop.
+		// The global lock (gate) is held exclusively, so the temporary session can use any event loop.
 		s := &engine.Session{
 			Loop: r.scripts.Engine.Loops[0], DB: c.DB, Proto: c.Proto,
 			User: r.scripts.Users.Default(), Auth: engine.Auth{Authenticated: true},

@@ -23,15 +23,15 @@ type scriptRun struct {
 	l           *scriptLoop // nil while an AOF is being loaded
 	interpreter *script.Interpreter
 
-	s   *engine.Session // the calling session; nil while an AOF is being loaded
-	out *command.Ctx    // context of the EVAL or FCALL command
-	c   command.Ctx     // context of the commands that the script calls
+	s         *engine.Session // the calling session; nil while an AOF is being loaded
+	callerCtx *command.Ctx    // context of the EVAL or FCALL command
+	c         command.Ctx     // context of the commands that the script calls
 
-	fieldsets command.Fieldsets // for HIMPORT
+	fieldsets command.Fieldsets // the script's own field sets for the HIMPORT command
 
 	name           string // SHA1 or function name
 	command        [][]byte
-	function       bool
+	isFunction     bool
 	readOnly       bool // write commands are rejected
 	allowOOM       bool // writes are allowed above maxmemory
 	wrote          bool // the script has run a write command and can no longer be killed
@@ -41,14 +41,16 @@ type scriptRun struct {
 	repl           script.Repl
 	db             *keyspace.DB // the session's selected database, restored by end
 
-	began   time.Time // time of the first Interrupt call; zero before that
+	began   time.Time // time of the first Interrupt call, or zero if there has been none
 	slow    bool      // the script has exceeded busy-reply-threshold
 	yielded time.Time // when the script last yielded to other clients
 	Killed  atomic.Bool
 }
 
 // begin starts a run. If the script may not run now, begin writes an error reply and returns false.
-func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags script.Flags, function bool) (ok bool) {
+func (r *scriptRun) begin(
+	s *engine.Session, c *command.Ctx, name string, flags script.Flags, isFunction bool,
+) (ok bool) {
 	ro := c.Row == evalRoRow || c.Row == evalshaRoRow || c.Row == fcallRoRow
 	if s != nil {
 		if flags&script.NoCluster != 0 {
@@ -61,9 +63,9 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 		r.db, r.overMaxmemory, r.slot = s.DB, c.Cfg.Maxmemory > 0 && r.l.OverMaxmemory, r.l.Slot
 	}
 	c.W.MarkCompound()
-	r.s, r.out = s, c
+	r.s, r.callerCtx = s, c
 	r.allowCrossSlot = flags&script.Declared == 0 || flags&script.AllowCrossSlot != 0
-	r.name, r.command, r.function = name, c.Args, function
+	r.name, r.command, r.isFunction = name, c.Args, isFunction
 	r.readOnly = ro || flags&script.NoWrites != 0
 	r.allowOOM = flags&script.AllowOOM != 0
 	r.wrote, r.slow, r.repl = false, false, script.ReplAll
@@ -84,7 +86,7 @@ func (r *scriptRun) begin(s *engine.Session, c *command.Ctx, name string, flags 
 
 // end finishes the run.
 func (r *scriptRun) end() {
-	if r.out.W.GateClosed() {
+	if r.callerCtx.W.GateClosed() {
 		r.scripts.Running = nil
 	}
 	if r.l != nil {
@@ -96,11 +98,12 @@ func (r *scriptRun) end() {
 	if cap(r.c.Buf) > engine.MaxRetainedBuffer {
 		r.c.Buf = nil
 	}
-	r.s, r.out, r.command, r.c.Args = nil, nil, nil, nil
+	r.s, r.callerCtx, r.command, r.c.Args = nil, nil, nil, nil
 }
 
-// checkScriptFlags returns the error for a script that may not run now, given its flags, or "". Outside a transaction,
-// most of these checks have already been made through EffectiveRow.
+// checkScriptFlags checks whether a script with the given flags may run now. It returns the error reply, or "" if the
+// script may run. Outside a transaction, command dispatch has already made most of these checks, using the flags from
+// EffectiveRow.
 func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
 	e := s.Loop.Engine
 	switch {
@@ -128,7 +131,8 @@ func checkScriptFlags(s *engine.Session, flags script.Flags, ro bool) string {
 	return ""
 }
 
-// checkFirstWrite returns the error with which a script's first write command is rejected, or "".
+// checkFirstWrite checks whether a script may execute its first write command. It returns the error reply, or "" if the
+// write is allowed.
 func checkFirstWrite(s *engine.Session, row *cmdtable.Row) string {
 	if s.Roles.Master != nil {
 		return ""
@@ -192,8 +196,8 @@ var valkeyReplacer = strings.NewReplacer("This Redis command", "This Valkey comm
 
 const errUnknownScripted = "ERR Unknown Redis command called from script"
 
-// checkCommand returns the error with which a command called by the script is rejected, or "". row is nil for an
-// unknown command.
+// checkCommand checks whether the script may call a command. It returns the error reply, or "" if the call is allowed.
+// row is the command table entry, or nil for an unknown command.
 func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	c := &r.c
 	switch {
@@ -217,7 +221,7 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	if r.readOnly && row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
 		return "ERR Write commands are not allowed from read-only scripts."
 	}
-	if r.s == nil || r.wrote { // a script that has already written is not stopped halfway
+	if r.s == nil || r.wrote { // once a script has written, let it finish rather than stop halfway
 		return ""
 	}
 	if row.Flags&cmdtable.Write != 0 {
@@ -269,7 +273,7 @@ var propagationTargets = [...]keyspace.LogTarget{
 }
 
 // Allowed implements script.Host.
-func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
+func (r *scriptRun) Allowed(args [][]byte) (exists, validArity, allowed bool) {
 	row := r.scripts.Commands.Resolve(args)
 	if row == nil || !r.scripts.Implements(row) {
 		return false, false, false
@@ -277,10 +281,10 @@ func (r *scriptRun) Allowed(args [][]byte) (known, complete, allowed bool) {
 	if !row.Accepts(args) {
 		return true, false, false
 	}
-	if r.out.User == nil {
+	if r.callerCtx.User == nil {
 		return true, true, true
 	}
-	v, _ := r.out.User.Check(row, args, r.c.DB.Index)
+	v, _ := r.callerCtx.User.Check(row, args, r.c.DB.Index)
 	return true, true, v == acl.Allowed
 }
 
@@ -297,19 +301,19 @@ func (g *Scripting) logFromScript(level int, text string) {
 // Error implements script.Host.
 func (r *scriptRun) Error(text string, counted bool) {
 	if !counted || r.l == nil {
-		r.out.Error(text)
+		r.callerCtx.Error(text)
 		return
 	}
-	r.out.Writer.Error(text)
-	r.l.Stats[r.out.Row.ID].Failed++
+	r.callerCtx.Writer.Error(text)
+	r.l.Stats[r.callerCtx.Row.ID].Failed++
 }
 
 // Interrupt implements script.Host.
 func (r *scriptRun) Interrupt() (killed bool) {
-	if !r.out.W.GateClosed() { // a key-scoped script finishes quickly and never makes the server busy
+	if !r.callerCtx.W.GateClosed() { // a key-scoped script finishes quickly and never makes the server busy
 		return false
 	}
-	threshold := time.Duration(r.out.Cfg.BusyReplyThreshold) * time.Millisecond
+	threshold := time.Duration(r.callerCtx.Cfg.BusyReplyThreshold) * time.Millisecond
 	now := time.Now()
 	if r.began.IsZero() {
 		r.began = now
@@ -342,7 +346,7 @@ const busyTimeSlice = time.Millisecond
 
 // killCommand returns the name of the command that can kill this run.
 func (r *scriptRun) killCommand() string {
-	if r.function {
+	if r.isFunction {
 		return "function kill"
 	}
 	return "script kill"
@@ -357,8 +361,8 @@ func (r *scriptRun) BusyError() string {
 // BusyError implements engine.Scripts.
 func (g *Scripting) BusyError() string { return g.Running.BusyError() }
 
-// kill implements SCRIPT KILL or, if function is true, FUNCTION KILL.
-func (g *Scripting) kill(c *command.Ctx, function bool) {
+// kill implements FUNCTION KILL if isFunction is true, and SCRIPT KILL otherwise.
+func (g *Scripting) kill(c *command.Ctx, isFunction bool) {
 	r := g.Running
 	switch {
 	case r == nil:
@@ -366,7 +370,7 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 	case r.wrote:
 		c.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either " +
 			"wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.")
-	case r.function != function:
+	case r.isFunction != isFunction:
 		c.Error(r.BusyError())
 	default:
 		r.Killed.Store(true)
@@ -374,8 +378,8 @@ func (g *Scripting) kill(c *command.Ctx, function bool) {
 	}
 }
 
-// checkCluster returns an error if the keys of a command called by the script are not served by this node, or are in a
-// different hash slot than the script's earlier keys. Otherwise it returns "".
+// checkCluster applies the cluster rules to a command called by the script. It returns an error reply if this node does
+// not serve the keys, or if they are in a different hash slot than the script's earlier keys. Otherwise it returns "".
 func (r *scriptRun) checkCluster(row *cmdtable.Row) string {
 	if r.s == nil || r.s.Roles.Master != nil {
 		return ""

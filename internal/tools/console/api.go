@@ -65,8 +65,8 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 }
 
 // readJSON decodes the request body and reports whether it succeeded. On failure it sends an error response.
-func readJSON(w http.ResponseWriter, r *http.Request, into any) bool {
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(into); err != nil {
+func readJSON(w http.ResponseWriter, r *http.Request, dst any) bool {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(dst); err != nil {
 		writeError(w, http.StatusBadRequest, "malformed request: "+err.Error())
 		return false
 	}
@@ -100,7 +100,7 @@ func (a *api) authorized(next func(http.ResponseWriter, *http.Request, *session)
 // loginRequest is the body of /api/login and /api/session.
 type loginRequest struct {
 	User, Password string
-	Commands       []string // commands for which the page needs the user's permissions
+	Commands       []string // the response reports whether the user may run each of these commands
 	Begin          bool     // if there is no session, try to log in without a password
 }
 
@@ -121,6 +121,7 @@ func (a *api) session(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// responds with the session's token and user, and with the user's permission for each of the commands.
 func writeSession(w http.ResponseWriter, r *http.Request, v *session, commands []string) {
 	ctx, cancel := context.WithTimeoutCause(r.Context(), commandTimeout, errCommandTimeout)
 	defer cancel()
@@ -183,8 +184,9 @@ func (a *api) authenticate(w http.ResponseWriter, r *http.Request, request login
 	cookie, v, err := a.sessions.login(request.User, request.Password)
 	var replyErr remote.ReplyError
 	isRefused := errors.As(err, &replyErr)
-	// Only rejected credentials count as a failed attempt. The page sends empty credentials to test whether a login is
-	// required, and a server at maxclients rejects the connection without checking them.
+	// Only rejected credentials count as a failed attempt. Two other refusals are not counted: the page sends empty
+	// credentials to test whether a login is required, and a server at maxclients rejects the connection without
+	// checking the credentials.
 	isFull := strings.HasPrefix(string(replyErr), "ERR max number of clients")
 	if !isRefused || isFull || request.User+request.Password == "" {
 		limiter.refund(from)
@@ -200,8 +202,8 @@ func (a *api) authenticate(w http.ResponseWriter, r *http.Request, request login
 	}
 }
 
-// setReadOnly switches the session's read-only mode on or off. It stays on for a server that is configured as
-// read-only.
+// setReadOnly switches the session's read-only mode on or off. The mode cannot be turned off for a server that is
+// configured as read-only.
 func (a *api) setReadOnly(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct{ On bool }
 	if readJSON(w, r, &q) {
@@ -227,6 +229,7 @@ func (a *api) setCookie(w http.ResponseWriter, value string, age int) {
 
 var errCommandTimeout = fmt.Errorf("the server did not reply within %v", commandTimeout)
 
+// runs a batch of commands, optionally as a compare-and-set, and responds with their replies.
 func (a *api) command(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB       int
@@ -290,7 +293,7 @@ func (a *api) stream(w http.ResponseWriter, r *http.Request, v *session) {
 		return
 	}
 	command, err := parseCommand(q.Command)
-	if err == nil && !command.is(streamingCommands) {
+	if err == nil && !command.isOneOf(streamingCommands) {
 		err = fmt.Errorf("%q is not a streaming command", command)
 	}
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 
 const (
 	reviewTimeout      = 10 * time.Minute // time after which an unaccepted plan expires
-	jobShutdownTimeout = 30 * time.Second // time that shutdown waits for the slot in migration
+	jobShutdownTimeout = 30 * time.Second // how long shutdown waits for the current slot migration
 	maxJobMessages     = 50               // messages kept per job
 )
 
@@ -32,8 +32,8 @@ type clusterJobs struct {
 	job *clusterJob // nil if there is no job or its result was dismissed
 }
 
-// clusterJob is one run of the cluster manager (redis-cli --cluster) with the user's credentials. It reports to the
-// page instead of a terminal, and continues when the browser is closed.
+// clusterJob is one run of the cluster manager (redis-cli --cluster) with the user's credentials. It reports its
+// progress to the web page instead of a terminal, and keeps running if the browser is closed.
 type clusterJob struct {
 	action, user string
 	accepted     chan struct{} // signals that the user has accepted the plan
@@ -61,10 +61,10 @@ type jobState struct {
 	Messages []string `json:"told"`    // errors, or the reason why there was nothing to do
 }
 
-// timeLeft estimates the remaining time of the plan from the progress made in elapsed. It returns 0 if there is not
-// enough data for an estimate.
+// timeLeft estimates the remaining time of the plan from the progress made so far, which took the duration elapsed. It
+// returns 0 if there is not enough data for an estimate.
 func (s *jobState) timeLeft(elapsed time.Duration) time.Duration {
-	// A slot takes about six round trips, and every ten keys take two more.
+	// Moving a slot takes about six round trips, plus two for every ten keys, so a slot costs as much as 30 keys.
 	const keysPerSlot = 30
 	total := 0
 	for _, c := range s.Changes {
@@ -137,6 +137,7 @@ type clusterRequest struct {
 	Sure    bool     // accept: the user has confirmed the change; see checkWrite
 }
 
+// handles /api/cluster; see clusterRequest.
 func (a *api) cluster(w http.ResponseWriter, r *http.Request, v *session) {
 	var q clusterRequest
 	if !readJSON(w, r, &q) {
@@ -171,9 +172,9 @@ func (a *api) cluster(w http.ResponseWriter, r *http.Request, v *session) {
 	writeJSON(w, http.StatusOK, jobs.status(v.user))
 }
 
-// allowedActions returns the cluster actions whose commands the user may run on the node member.
-func (v *session) allowedActions(ctx context.Context, member string) (names []string, err error) {
-	if err := v.checkHost(ctx, member); err != nil {
+// allowedActions returns the cluster actions for which the user has all required permissions on the node at nodeAddr.
+func (v *session) allowedActions(ctx context.Context, nodeAddr string) (names []string, err error) {
+	if err := v.checkHost(ctx, nodeAddr); err != nil {
 		return nil, err
 	}
 	var all []string
@@ -181,7 +182,7 @@ func (v *session) allowedActions(ctx context.Context, member string) (names []st
 		all = append(all, action.needs...)
 	}
 	// If the check fails, allow nothing, because "add-node" can connect to any host.
-	permitted, err := v.checkPermissions(ctx, member, all, nil)
+	permitted, err := v.checkPermissions(ctx, nodeAddr, all, nil)
 	names = []string{}
 	for _, action := range clusterActions {
 		if err == nil && !slices.Contains(permitted[:len(action.needs)], false) {
@@ -239,9 +240,9 @@ func (c *clusterJobs) start(ctx context.Context, v *session, q clusterRequest) e
 	return nil
 }
 
-// control accepts, stops or dismisses the current job if the user has the permissions to start such a job. The
-// permissions of the user who started the job are not checked again, so that this user can stop it even when the
-// servers do not respond.
+// control accepts, stops or dismisses the current job. The user must have the permissions to start such a job. The
+// check is skipped for the user who started the job, so that this user can stop it even when the servers do not
+// respond.
 func (c *clusterJobs) control(ctx context.Context, v *session, q clusterRequest) error {
 	job := c.current()
 	if job != nil && job.user != v.user {
@@ -269,7 +270,7 @@ func (c *clusterJobs) control(ctx context.Context, v *session, q clusterRequest)
 	return nil
 }
 
-// shutdown stops the current job before its next slot and waits for it, for at most jobShutdownTimeout.
+// shutdown stops the current job before its next slot, and waits up to jobShutdownTimeout for the job to end.
 func (c *clusterJobs) shutdown() {
 	if job := c.current(); job != nil && !isClosed(job.ended) {
 		job.stop()
@@ -349,7 +350,8 @@ func (r *clusterJob) accept(plan string) error {
 }
 
 // stop ends the job before the next slot. A second call closes the connections, so that the job does not wait for an
-// unresponsive node. The slot in migration then stays open until "fix" closes it.
+// unresponsive node. The slot that was being migrated then stays in the migrating state until the "fix" action repairs
+// it.
 func (r *clusterJob) stop() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,10 +23,10 @@ const (
 	maxShownBytes     = 1 << 20                // longer replies are truncated
 	maxRedirects      = 5                      // cluster redirections followed per command
 	smallDatabaseKeys = 10_000                 // KEYS needs no confirmation in a database with fewer keys
-	slowCommand       = 500 * time.Millisecond // the duration of slower commands is printed
+	slowCommand       = 500 * time.Millisecond // for commands slower than this, the duration is printed
 )
 
-// commandLines holds a session's command lines and their shared command help.
+// commandLines holds a session's terminals and the command help that they share.
 type commandLines struct {
 	helpOnce sync.Once
 	help     shell.Help
@@ -35,8 +35,8 @@ type commandLines struct {
 	all []*commandLine // most recently used last
 }
 
-// commandLine is the state of one command line in the page. It has a dedicated connection, so the effects of MULTI,
-// WATCH, SELECT and HELLO persist between lines.
+// commandLine is the state of one redis-cli-style terminal in the page. It has a dedicated connection, so the effects
+// of MULTI, WATCH, SELECT and HELLO persist between lines.
 type commandLine struct {
 	id      string // chosen by the page
 	session *session
@@ -129,8 +129,8 @@ type output struct {
 	DB     int    `json:"db"`               // currently selected database
 }
 
-// line runs a command line and streams each reply as an output, one line of JSON each. Canceling the request aborts the
-// command.
+// line runs one input line and streams the replies, each as an output value on its own line of JSON. Canceling the
+// request aborts the command.
 func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		ID   string
@@ -211,18 +211,18 @@ func (l *commandLine) prompt() string {
 	return text + "> "
 }
 
-// run runs a command and passes its formatted replies to show. Canceling ctx closes the connection, which is the only
-// way to stop MONITOR or a blocking command.
-func (l *commandLine) run(ctx context.Context, args command, show func(string)) {
-	if args.is(unsupportedCommands) && !strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
-		show(fmt.Sprintf("(error) %s is not supported in the console\n", strings.ToUpper(args[0])))
+// run runs a command and calls display with each formatted reply. Canceling ctx closes the connection, which is the
+// only way to stop MONITOR or a blocking command.
+func (l *commandLine) run(ctx context.Context, args command, display func(string)) {
+	if args.isOneOf(unsupportedCommands) && !strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
+		display(fmt.Sprintf("(error) %s is not supported in the console\n", strings.ToUpper(args[0])))
 		return
 	}
 	start := time.Now()
 	var to redirection
 	for range maxRedirects {
 		if err := l.connect(); err != nil {
-			show(fmt.Sprintf("Could not connect: %v\n", err))
+			display(fmt.Sprintf("Could not connect: %v\n", err))
 			l.host = "" // the cluster node may be gone; fall back to the configured server
 			return
 		}
@@ -234,12 +234,12 @@ func (l *commandLine) run(ctx context.Context, args command, show func(string)) 
 			_, err = c.Do("ASKING")
 		}
 		if err == nil {
-			last, err = l.exchange(args, show)
+			last, err = l.exchange(args, display)
 		}
 		if !stop() || err != nil {
 			l.disconnect()
 			if ctx.Err() == nil {
-				show(fmt.Sprintf("Error: connection lost: %v\n", err))
+				display(fmt.Sprintf("Error: connection lost: %v\n", err))
 			}
 			return
 		}
@@ -249,15 +249,15 @@ func (l *commandLine) run(ctx context.Context, args command, show func(string)) 
 			break
 		}
 		if err := l.session.checkHost(ctx, to.host); err != nil {
-			show(err.Error() + "\n")
+			display(err.Error() + "\n")
 			return
 		}
 		l.disconnect()
 		l.host = to.host
-		show("-> Redirected to " + to.host + "\n")
+		display("-> Redirected to " + to.host + "\n")
 	}
 	if took := time.Since(start); took >= slowCommand {
-		show(fmt.Sprintf("(%.2fs)\n", took.Seconds()))
+		display(fmt.Sprintf("(%.2fs)\n", took.Seconds()))
 	}
 }
 
@@ -299,9 +299,9 @@ func (l *commandLine) disconnect() {
 	l.conn, l.inMulti = nil, false
 }
 
-// exchange sends a command, shows every reply to it, and returns the last reply.
-func (l *commandLine) exchange(args command, show func(string)) (r resp.Value, err error) {
-	isStream := args.is(streamingCommands) && !l.inMulti
+// exchange sends a command, displays all its replies, and returns the last reply.
+func (l *commandLine) exchange(args command, display func(string)) (r resp.Value, err error) {
+	isStream := args.isOneOf(streamingCommands) && !l.inMulti
 	confirmations := 1
 	if strings.HasSuffix(strings.ToUpper(args[0]), "UNSUBSCRIBE") {
 		confirmations = max(1, len(args)-1)
@@ -322,7 +322,7 @@ func (l *commandLine) exchange(args command, show func(string)) (r resp.Value, e
 		if more := len(text) - maxShownBytes; more > 0 {
 			text = fmt.Appendf(text[:maxShownBytes], "\n... and %d more bytes\n", more)
 		}
-		show(string(text))
+		display(string(text))
 		if r.IsError() || !isStream && (r.Type != resp.TypePush || shell.IsMessage(r)) {
 			confirmations--
 		}
@@ -367,7 +367,8 @@ var dangerousCommands = map[string]string{
 	"FUNCTION FLUSH": "deletes all functions",
 }
 
-// warningFor returns the warning to confirm before running a command in database db, or "" if none is needed.
+// warningFor returns the warning that the user must confirm before the command runs in database db, or "" if there is
+// none.
 func (v *session) warningFor(ctx context.Context, args command, db int) string {
 	if len(args) == 0 {
 		return ""

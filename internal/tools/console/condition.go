@@ -21,25 +21,26 @@ type condition struct {
 	}
 }
 
-// runIf runs changes if the condition still holds, following cluster redirections. It returns the JSON response.
-func (v *session) runIf(ctx context.Context, host string, db int, cond *condition, checks, changes []command) (
+// runIf runs the write commands if the condition still holds, following cluster redirections. checks are the commands
+// that evaluate the condition. It returns the JSON response.
+func (v *session) runIf(ctx context.Context, host string, db int, cond *condition, checks, writes []command) (
 	[]byte, error) {
-	at := redirection{host: host}
+	dest := redirection{host: host}
 	for range maxRedirects {
-		result, to, err := v.runIfAt(ctx, at, db, cond, checks, changes)
+		result, to, err := v.runIfAt(ctx, dest, db, cond, checks, writes)
 		if to.host == "" {
 			return result, v.cause(ctx, err)
 		}
-		at, db = to, 0
+		dest, db = to, 0
 	}
-	return nil, fmt.Errorf("too many cluster redirections; the last one was to %s", at.host)
+	return nil, fmt.Errorf("too many cluster redirections; the last one was to %s", dest.host)
 }
 
-// runIfAt is one attempt of runIf at a single node, which may return a redirection. WATCH and MULTI ensure that the key
-// does not change between the check and the write.
-func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *condition, checks, changes []command) (
+// runIfAt makes one attempt of runIf on a single node. If the node redirects the request, the redirection is returned.
+// WATCH and MULTI ensure that the key does not change between the check and the write.
+func (v *session) runIfAt(ctx context.Context, dest redirection, db int, cond *condition, checks, writes []command) (
 	result []byte, to redirection, err error) {
-	c, release, err := v.acquire(ctx, at.host, db)
+	c, release, err := v.acquire(ctx, dest.host, db)
 	if err != nil {
 		return nil, to, err
 	}
@@ -48,50 +49,50 @@ func (v *session) runIfAt(ctx context.Context, at redirection, db int, cond *con
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	defer context.AfterFunc(v.ctx, func() { c.Close() })()
 	for {
-		now, err := pipeline(c, at.prepare(checks)) // ASKING before MULTI applies to the whole transaction
+		current, err := pipeline(c, dest.prepare(checks)) // ASKING before MULTI applies to the whole transaction
 		if err != nil {
 			return nil, to, err
 		}
-		now = at.strip(now)
-		if i := slices.IndexFunc(now, isDenied); i >= 0 {
-			return appendTyped(nil, "unsure", now[i].Str), to, nil
+		current = dest.strip(current)
+		if i := slices.IndexFunc(current, isDenied); i >= 0 {
+			return appendTyped(nil, "unsure", current[i].Str), to, nil
 		}
 		if cond.Key != nil {
-			to = parseRedirection(now[0], cmp.Or(at.host, v.server.Hosts[0]))
+			to = parseRedirection(current[0], cmp.Or(dest.host, v.server.Hosts[0]))
 			if to.host != "" {
 				return nil, to, nil
 			}
-			if now[0].IsError() {
-				return nil, to, remote.ReplyError(now[0].Str)
+			if current[0].IsError() {
+				return nil, to, remote.ReplyError(current[0].Str)
 			}
-			now = now[1 : len(now)-1]
+			current = current[1 : len(current)-1]
 		}
-		if !cond.holds(now) {
-			return appendNamed(nil, "now", now), to, nil
+		if !cond.holds(current) {
+			return appendNamed(nil, "now", current), to, nil
 		}
 		if cond.Key == nil {
-			replies, err := pipeline(c, changes)
+			replies, err := pipeline(c, writes)
 			return appendNamed(nil, "replies", replies), to, err
 		}
-		replies, err := pipeline(c, append(slices.Clip(changes), command{"EXEC"}))
+		replies, err := pipeline(c, append(slices.Clip(writes), command{"EXEC"}))
 		if err != nil {
 			return nil, to, err
 		}
-		done := replies[len(changes)]
+		execReply := replies[len(writes)]
 		switch {
-		case done.Null:
+		case execReply.Null:
 			continue // the key changed after the check, but the condition may still hold
-		case isDenied(done):
-			return appendTyped(nil, "unsure", done.Str), to, nil
-		case !done.IsError():
-			replies = done.Elems
+		case isDenied(execReply):
+			return appendTyped(nil, "unsure", execReply.Str), to, nil
+		case !execReply.IsError():
+			replies = execReply.Elems
 		}
 		return appendNamed(nil, "replies", replies), to, nil
 	}
 }
 
-// checks returns the commands that evaluate the condition, between WATCH and MULTI if the condition has a key. It
-// returns nil for a nil condition.
+// checks returns the commands that evaluate the condition. If the condition has a key, they are preceded by WATCH and
+// followed by MULTI. It returns nil for a nil condition.
 func (cond *condition) checks() ([]command, error) {
 	if cond == nil {
 		return nil, nil
@@ -112,9 +113,9 @@ func (cond *condition) checks() ([]command, error) {
 func isDenied(r resp.Value) bool { return r.IsError() && isDenial(r.Str, false) }
 
 // holds reports whether the current replies equal the replies that the user saw.
-func (cond *condition) holds(now []resp.Value) bool {
+func (cond *condition) holds(current []resp.Value) bool {
 	for i, s := range cond.Seen {
-		if !slices.EqualFunc(flatten(now[i]), s.Reply, equals) {
+		if !slices.EqualFunc(flatten(current[i]), s.Reply, equals) {
 			return false
 		}
 	}

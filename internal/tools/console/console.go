@@ -51,7 +51,7 @@ type options struct {
 	targets        []*target
 	listen         string
 	cert, key      string // certificate and key files for HTTPS; empty for HTTP
-	plain          bool   // allow plain HTTP on a non-loopback address
+	allowPlainHTTP bool   // allow plain HTTP on a non-loopback address
 	proxy          netip.Addr
 	names          []string // accepted host names, in addition to localhost and IP addresses
 	sessionTimeout time.Duration
@@ -87,7 +87,7 @@ func parseOptions(args []string, stderr io.Writer) (*options, error) {
 	f.StringVar(&o.listen, "listen", "127.0.0.1:8001", "`address` to listen on; port 0 picks a free port")
 	f.StringVar(&o.cert, "page-cert", "", "certificate `file` for serving HTTPS")
 	f.StringVar(&o.key, "page-key", "", "private key `file` for --page-cert")
-	f.BoolVar(&o.plain, "plain", false, "allow remote access over plain HTTP, for use behind an HTTPS proxy")
+	f.BoolVar(&o.allowPlainHTTP, "plain", false, "allow remote access over plain HTTP, for use behind an HTTPS proxy")
 	f.TextVar(&o.proxy, "proxy", netip.Addr{},
 		"IP `address` of a reverse proxy whose X-Forwarded-For header is trusted")
 	f.Func("name", "host `name` to accept in addition to localhost; may be repeated", func(name string) error {
@@ -139,7 +139,7 @@ func serve(ctx context.Context, o *options, stdout, stderr io.Writer) error {
 	}
 	defer l.Close()
 	address := l.Addr().(*net.TCPAddr)
-	if !address.IP.IsLoopback() && o.cert == "" && !o.plain {
+	if !address.IP.IsLoopback() && o.cert == "" && !o.allowPlainHTTP {
 		return fmt.Errorf("refusing to send passwords and data over the network unencrypted: "+
 			"use --page-cert and --page-key for HTTPS, or --plain if %s is behind an HTTPS proxy", address)
 	}

@@ -6,7 +6,7 @@ import (
 	"vermilion/internal/tools/console/decode"
 )
 
-// decodeValue decompresses and deserializes a value that the page sends.
+// decodeValue handles /api/decode. It decompresses and deserializes a value sent by the web page.
 func (a *api) decodeValue(w http.ResponseWriter, r *http.Request, _ *session) {
 	var q struct{ Value any }
 	if !readJSON(w, r, &q) {

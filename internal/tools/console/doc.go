@@ -7,20 +7,20 @@
 //	  ctx.run()   ◀── replies as JSON ── reply.go ◀── resp.Value ◀──
 //
 // The page is a single-page application of plain ES modules, without a framework or a build step. Views send Redis
-// commands and render the replies; Go code exists only for what commands cannot do. Authorization is left to the
+// commands and render the replies; Go handlers exist only where commands are not enough. Authorization is left to the
 // server's ACL: each session logs in with the user's own credentials, and every command runs as that user.
 //
 // # HTTP API
 //
-// All requests are POSTs with a JSON body. All but the first three need the session's CSRF token in the header
+// All requests are POSTs with a JSON body. All but the first three below need the session's CSRF token in the header
 // X-Console-Token. With several servers, each has its own sessions and its own path, such as /orders/api/command.
 //
 //	/api/servers     -> the list of servers; see target
 //	/api/session     {commands: ["DEL", "CONFIG SET", ...], begin} -> {token, user, server, db, may, open, reading,
-//	                 fixed}, plus {master, sentinels} with Sentinels. may holds one boolean for each command, open is
-//	                 true if no password was needed, reading is the read-only mode, and fixed is true if that mode
-//	                 cannot be turned off. Without a session the status is 401, unless begin is set and the server
-//	                 needs no password.
+//	                 fixed}, plus {master, sentinels} with Sentinels. "may" holds one boolean for each command.
+//	                 "open" is true if no password was needed. "reading" is true in read-only mode, and "fixed" is
+//	                 true if that mode cannot be turned off. Without a session the status is 401, unless "begin" is
+//	                 set and the server needs no password.
 //	/api/login       {user, password, commands} -> as /api/session
 //	/api/logout      ends the session and closes its connections and streams
 //	/api/reading     {on} turns read-only mode on or off
@@ -32,12 +32,12 @@
 //	/api/import      an exported file as the body, with ?db=0&replace=1 -> {keys, skipped, errors}
 //	/api/decode      {value} -> {steps: ["gzip", "msgpack"], text}; see package decode
 //	/api/stream      {db, node, command: ["MONITOR"]} -> one line of JSON per message, until the request is canceled
-//	/api/line        {id, db, line, sure} -> the output of a command line; see output. The page chooses id.
+//	/api/line        {id, db, line, sure} -> the output of a command line; see output. The page chooses "id".
 //	/api/complete    {db, line, tab} -> {hint, summary, lines}: argument hint and completions
 //	/api/parameters  -> descriptions of the parameters of redis.conf
 //	/api/cluster     {action, ...} runs redis-cli --cluster as the user; see clusterRequest
 //
-// node is the host:port of another node in the same cluster or replication group, or "" for the configured server.
+// "node" is the host:port of another node in the same cluster or replication group, or "" for the configured server.
 // A failed request returns {error: "..."} with a status of 400 or above; an error reply to a command is an ordinary
 // reply. A write to a production server returns {ask: "..."}, and runs only when it is repeated with {sure: true}.
 //
@@ -58,7 +58,7 @@
 //
 // Arguments are strings, or {"bytes": "base64"} if they are not valid UTF-8. Replies keep their RESP types:
 //
-//	bulk string    "text", or {"bytes": "base64"}; {"cut": [prefix, total length]} if it is longer than keep
+//	bulk string    "text", or {"bytes": "base64"}; {"cut": [prefix, total length]} if it is longer than "keep"
 //	integer        12, or {"integer": "9007199254740993"} outside JavaScript's safe range
 //	null, bool     null, true, false
 //	array          [...]
@@ -78,7 +78,7 @@
 // # Adding a view
 //
 // Write page/views/NAME.js and list it in page/views/index.js. The view appears in the navigation if the user may run
-// the commands in needs.
+// the commands listed in "needs".
 //
 //	import { h } from '../ui.js';
 //
@@ -94,7 +94,7 @@
 // There is no unmount hook. Leaving the view aborts ctx.signal, which cancels everything started through ctx; pass the
 // signal to any listener on document or window. page/context.js documents ctx, page/ui.js has the tables, dialogs and
 // number formats, and page/chart.js has the charts. Styles for one view go in page/views/NAME.css, inside
-// .view.NAME { }. To prevent cross-site scripting, insert data from the server only as text, through h.
+// .view.NAME { }. To prevent cross-site scripting, insert data from the server only as text, through the helper h.
 //
 // The editor for a data type is page/views/values/TYPE.js, listed in the index.js of that folder.
 //

@@ -132,7 +132,7 @@ func (e *exporter) key(key string) error {
 	return err
 }
 
-// singleValue exports a value that the command readCommand returns in one reply.
+// singleValue exports a value that can be read with a single command, readCommand, and recreated with writeCommand.
 func (e *exporter) singleValue(key, writeCommand string, readCommand ...string) error {
 	value, err := e.do(readCommand...)
 	if err != nil || value.Null { // the key may have been deleted in the meantime
@@ -147,7 +147,7 @@ func (e *exporter) singleValue(key, writeCommand string, readCommand ...string) 
 }
 
 // dump exports a key as a RESTORE command, for values that other commands cannot recreate exactly. Only servers that
-// support the same type and RDB version can import it.
+// support the same type and RDB version can import the result.
 func (e *exporter) dump(key string) error {
 	value, err := e.do("DUMP", key)
 	if err == nil && !value.Null {
@@ -166,15 +166,16 @@ func (e *exporter) list(key string) error {
 	}
 }
 
-// scan passes the elements of a key to write in batches. As with any SCAN command, elements may repeat.
-func (e *exporter) scan(key, command string, write func(key string, batch []string) error) error {
+// scan iterates over the elements of a key and calls writeBatch for each batch. As with any SCAN command, elements may
+// repeat.
+func (e *exporter) scan(key, command string, writeBatch func(key string, batch []string) error) error {
 	for cursor := "0"; ; {
 		reply, err := e.do(command, key, cursor, "COUNT", strconv.Itoa(exportBatch))
 		if err != nil || len(reply.Elems) != 2 {
 			return err
 		}
 		if batch := texts(reply.Elems[1].Elems); len(batch) > 0 {
-			if err := write(key, batch); err != nil {
+			if err := writeBatch(key, batch); err != nil {
 				return err
 			}
 		}

@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// newHandler returns the handler for the pages and APIs of all servers. names lists the accepted host names other than
-// localhost. cookie is the name of the session cookie, which must differ between consoles because browsers share
-// cookies across ports. Each server has its own path and sessions, so the browser sends a cookie only to the path that
-// set it.
-func newHandler(all []*sessions, names []string, cookie string, secure bool) http.Handler {
+// newHandler returns the handler for the pages and APIs of all servers. hostNames lists the accepted host names other
+// than localhost. cookieName is the name of the session cookie. It must differ between console processes, because
+// browsers share cookies across ports. Each server has its own URL path and its own sessions, and its cookie is scoped
+// to that path.
+func newHandler(all []*sessions, hostNames []string, cookieName string, secure bool) http.Handler {
 	files := newStaticFiles()
 	mux := http.NewServeMux()
 	var targets []*target
@@ -20,7 +20,7 @@ func newHandler(all []*sessions, names []string, cookie string, secure bool) htt
 	}
 	for _, s := range all {
 		path := s.target.Path
-		a := &api{sessions: s, targets: targets, path: path, cookie: cookie, secure: secure}
+		a := &api{sessions: s, targets: targets, path: path, cookie: cookieName, secure: secure}
 		serverMux := http.NewServeMux()
 		a.register(serverMux)
 		serverMux.HandleFunc("GET /", files.serve)
@@ -31,21 +31,21 @@ func newHandler(all []*sessions, names []string, cookie string, secure bool) htt
 		mux.Handle("/{$}", http.RedirectHandler(targets[0].Path, http.StatusFound))
 	}
 	csrf := http.NewCrossOriginProtection()
-	return guard(names, files.policy, csrf.Handler(mux))
+	return guard(hostNames, files.policy, csrf.Handler(mux))
 }
 
 // guard sets the security headers and rejects unknown Host headers to prevent DNS rebinding. IP addresses cannot be
 // rebound and are always accepted.
-func guard(names []string, policy string, next http.Handler) http.Handler {
+func guard(hostNames []string, policy string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("X-Frame-Options", "DENY")
 		h.Set("Referrer-Policy", "no-referrer")
-		// Cross-Origin-Opener-Policy keeps a page that opened the console from holding a reference to its window. The
-		// header makes the browser start a new process, which takes about 100 ms, so it is omitted when the user typed
-		// the URL or reloaded the page.
+		// Cross-Origin-Opener-Policy prevents a page that opened the console from keeping a reference to the console's
+		// window. The header makes the browser start a new process, which takes about 100 ms, so it is omitted when the
+		// user typed the URL or reloaded the page.
 		if from := r.Header.Get("Sec-Fetch-Site"); from != "none" && from != "same-origin" {
 			h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		}
@@ -56,7 +56,7 @@ func guard(names []string, policy string, next http.Handler) http.Handler {
 			host = name
 		}
 		host = strings.ToLower(strings.Trim(host, "[]"))
-		if host != "localhost" && net.ParseIP(host) == nil && !slices.Contains(names, host) {
+		if host != "localhost" && net.ParseIP(host) == nil && !slices.Contains(hostNames, host) {
 			writeError(w, http.StatusMisdirectedRequest, "unknown host name; allow it with the option --name "+host)
 			return
 		}

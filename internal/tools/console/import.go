@@ -34,8 +34,8 @@ type importer struct {
 	replace bool // overwrite existing keys instead of skipping them
 
 	key     string // key of the previous line
-	hasKey  bool   // key is valid
-	skip    bool   // skip the remaining commands for key
+	hasKey  bool   // false until the first key has been read
+	skip    bool   // skip the remaining commands for the current key
 	pending []command
 
 	Keys    int      `json:"keys"`    // keys written
@@ -71,6 +71,7 @@ func (a *api) importFile(w http.ResponseWriter, r *http.Request, v *session) {
 	writeJSON(w, http.StatusOK, i)
 }
 
+// processes one line of the file.
 func (i *importer) line(text string) error {
 	args, ok := words.Strings(text)
 	switch {
@@ -98,7 +99,7 @@ func (i *importer) line(text string) error {
 	return i.flush()
 }
 
-// startKey flushes the commands of the previous key and decides whether to skip or replace key.
+// startKey flushes the commands of the previous key and decides whether to skip or replace the new key.
 func (i *importer) startKey(key string) error {
 	if err := i.flush(); err != nil {
 		return err

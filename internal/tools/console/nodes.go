@@ -13,33 +13,34 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// checkHost returns an error unless the user may connect to the node name. This keeps the console from being used as a
-// proxy into its network (server-side request forgery).
+// checkHost returns an error unless the user may connect to the node at addr. This keeps the console from being used as
+// a proxy into its network (server-side request forgery).
 //
 // Allowed nodes are those that the configured server reports as its cluster peers, master or replicas, and transitively
-// the nodes that those report. Sentinels often have no users of their own, so they are allowed only for a user who may
-// run REPLICAOF, the command that Sentinels issue.
-func (v *session) checkHost(ctx context.Context, name string) error {
-	if name == "" || v.isKnownHost(name) {
+// the nodes that those report. Sentinels often have no ACL users of their own. They are therefore allowed only if the
+// user may run REPLICAOF, the command that Sentinels issue.
+func (v *session) checkHost(ctx context.Context, addr string) error {
+	if addr == "" || v.isKnownHost(addr) {
 		return nil
 	}
-	if v.server.Master != "" && slices.Contains(v.server.Hosts, name) {
+	if v.server.Master != "" && slices.Contains(v.server.Hosts, addr) {
 		permitted, err := v.checkPermissions(ctx, "", []string{"REPLICAOF"}, nil)
 		if err == nil && !permitted[0] {
 			err = errors.New("access to the Sentinels requires permission to run REPLICAOF")
 		}
-		if err == nil { // cache the result: the check fails while the master is down, when Sentinels matter most
+		if err == nil { // cache the result, since the check cannot run while the master is down
 			v.mu.Lock()
-			v.nodes[name] = true
+			v.nodes[addr] = true
 			v.mu.Unlock()
 		}
 		return err
 	}
 	v.mu.Lock()
-	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...) // the configured server may be down
+	// also ask known nodes, in case the configured server is down
+	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...)
 	v.mu.Unlock()
 	visited := map[string]bool{}
-	failed := fmt.Errorf("%s is not a node of this cluster or replication group", name)
+	lastErr := fmt.Errorf("%s is not a node of this cluster or replication group", addr)
 	for ; len(next) > 0; next = next[1:] {
 		host := next[0]
 		if visited[host] {
@@ -52,7 +53,7 @@ func (v *session) checkHost(ctx context.Context, name string) error {
 				return err
 			}
 			if host == "" {
-				failed = err
+				lastErr = err
 			}
 			continue
 		}
@@ -62,12 +63,12 @@ func (v *session) checkHost(ctx context.Context, name string) error {
 			v.nodes[host] = true
 		}
 		v.mu.Unlock()
-		if v.isKnownHost(name) {
+		if v.isKnownHost(addr) {
 			return nil
 		}
 		next = append(next, hosts...)
 	}
-	return failed
+	return lastErr
 }
 
 func (v *session) isKnownHost(host string) bool {
@@ -123,9 +124,9 @@ type redirection struct {
 	asking bool   // ASK: the slot is being migrated, so ASKING must precede the command
 }
 
-// parseRedirection parses a MOVED or ASK reply that was sent by the node at from. It returns the zero value for other
-// replies.
-func parseRedirection(r resp.Value, from string) redirection {
+// parseRedirection parses a MOVED or ASK reply. sender is the address of the node that sent the reply. It returns the
+// zero value for other replies.
+func parseRedirection(r resp.Value, sender string) redirection {
 	fields := strings.Fields(r.Str)
 	if !r.IsError() || len(fields) != 3 || fields[0] != "MOVED" && fields[0] != "ASK" {
 		return redirection{}
@@ -135,23 +136,23 @@ func parseRedirection(r resp.Value, from string) redirection {
 		return redirection{}
 	}
 	if host == "" { // the node's address is unknown; use the sender's host
-		host, _, _ = net.SplitHostPort(from)
+		host, _, _ = net.SplitHostPort(sender)
 	}
 	return redirection{net.JoinHostPort(host, port), fields[0] == "ASK"}
 }
 
 // followRedirects reruns each redirected command on the node that its reply names, and updates replies in place.
-func (v *session) followRedirects(ctx context.Context, from string, commands []command, replies []resp.Value) error {
-	return v.followRedirectsN(ctx, cmp.Or(from, v.server.Hosts[0]), commands, replies, maxRedirects)
+func (v *session) followRedirects(ctx context.Context, sender string, commands []command, replies []resp.Value) error {
+	return v.followRedirectsN(ctx, cmp.Or(sender, v.server.Hosts[0]), commands, replies, maxRedirects)
 }
 
 // followRedirectsN follows at most limit redirections per command, because nodes with different views of the cluster
 // may redirect in a cycle.
-func (v *session) followRedirectsN(ctx context.Context, from string, commands []command, replies []resp.Value,
+func (v *session) followRedirectsN(ctx context.Context, sender string, commands []command, replies []resp.Value,
 	limit int) error {
 	byTarget := map[redirection][]int{} // indexes into commands
 	for i, r := range replies {
-		to := parseRedirection(r, from)
+		to := parseRedirection(r, sender)
 		if to.host == "" || limit == 0 || commands[i].mayForge() && v.checkHost(ctx, to.host) != nil {
 			continue
 		}

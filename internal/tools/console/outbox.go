@@ -15,10 +15,10 @@ const (
 const overflowText = "Stopped: messages arrived faster than the page could read them."
 
 // outbox is a bounded buffer of lines waiting to be sent to the browser. The goroutine that reads from the server never
-// blocks on it, and closes the connection when it is full. Otherwise the server would buffer the unread output, without
-// any limit in the case of MONITOR.
+// blocks on the outbox; if the outbox is full, it closes the server connection. If it blocked instead, the server would
+// buffer the unread output, without any limit in the case of MONITOR.
 type outbox struct {
-	changed chan struct{} // signals new lines or the end
+	changed chan struct{} // signaled when lines are added or the stream ends
 
 	mu    sync.Mutex
 	lines []byte

@@ -23,12 +23,12 @@ var statefulCommands = []string{"AUTH", "HELLO", "RESET", "QUIT", "SELECT", "MUL
 	"ASKING", "READONLY", "READWRITE", "CLIENT TRACKING", "CLIENT CACHING", "CLIENT SETNAME", "CLIENT SETINFO",
 	"CLIENT NO-EVICT", "CLIENT NO-TOUCH", "CLIENT IMPORT-SOURCE", "CLIENT CAPA", "SCRIPT DEBUG"}
 
-// transactionEnders end a transaction. In a permission check, the commands after them would really run, and EXEC would
-// also run the commands before it.
+// transactionEnders end a transaction. checkPermissions must not queue them: the commands after them would be executed
+// for real, and EXEC would also execute the commands before it.
 var transactionEnders = []string{"EXEC", "DISCARD", "RESET", "QUIT"}
 
-// is reports whether list contains the command's name, alone or with its subcommand.
-func (c command) is(list []string) bool {
+// isOneOf reports whether list contains the command's name, alone or with its subcommand.
+func (c command) isOneOf(list []string) bool {
 	name := strings.ToUpper(c[0])
 	if slices.Contains(list, name) {
 		return true
@@ -36,8 +36,8 @@ func (c command) is(list []string) bool {
 	return len(c) > 1 && slices.Contains(list, name+" "+strings.ToUpper(c[1]))
 }
 
-// mayForge reports whether the reply may come from a script, a function or a module. Such a reply can imitate a cluster
-// redirection, and the user's password must not be sent to the host that it names.
+// mayForge reports whether the command's reply may come from a script, a function or a module. Such a reply can imitate
+// a cluster redirection, so the user's password must not be sent to the host named in the reply without a check.
 func (c command) mayForge() bool {
 	row := cmdtable.Lookup([]byte(c[0]))
 	return row == nil || row.Flags&cmdtable.ScriptRunner != 0
@@ -47,7 +47,7 @@ func (c command) mayForge() bool {
 func parseCommands(all [][]any) (commands []command, err error) {
 	for _, args := range all {
 		c, err := parseCommand(args)
-		if err == nil && (c.is(streamingCommands) || c.is(unsupportedCommands)) {
+		if err == nil && (c.isOneOf(streamingCommands) || c.isOneOf(unsupportedCommands)) {
 			err = fmt.Errorf("%q is not supported here, because it has no single reply", c)
 		}
 		if err != nil {
@@ -59,7 +59,7 @@ func parseCommands(all [][]any) (commands []command, err error) {
 }
 
 func changesConnState(commands []command) bool {
-	return slices.ContainsFunc(commands, func(c command) bool { return c.is(statefulCommands) })
+	return slices.ContainsFunc(commands, func(c command) bool { return c.isOneOf(statefulCommands) })
 }
 
 // safeCommands have no side effects but lack the read-only flag in the command table. Like read-only commands, they can
@@ -70,11 +70,11 @@ var safeCommands = []string{"INFO", "SELECT", "CONFIG GET", "CLIENT LIST", "SLOW
 
 func (c command) isSafe() bool {
 	row := lookup(c)
-	return row != nil && row.Flags&cmdtable.ReadOnly != 0 || c.is(safeCommands)
+	return row != nil && row.Flags&cmdtable.ReadOnly != 0 || c.isOneOf(safeCommands)
 }
 
-// nonWriteCommands are further commands that change neither the data nor the server. Any other command that is not
-// safe, including an unknown module command, counts as a write.
+// nonWriteCommands lists further commands that change neither the data nor the server. Any command that is not in this
+// list and fails isSafe counts as a write, including unknown module commands.
 var nonWriteCommands = []string{
 	"PING", "ECHO", "TIME", "ROLE", "COMMAND", "WAIT", "LOLWUT", "HOTKEYS", "PUBSUB", "MONITOR",
 	"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "AUTH", "HELLO", "RESET",
@@ -89,22 +89,22 @@ var nonWriteCommands = []string{
 
 // isWrite reports whether the command may change data or server state that other clients can observe.
 func (c command) isWrite() bool {
-	return !c.isSafe() && !c.is(nonWriteCommands) && !c.isMigrationStatus()
+	return !c.isSafe() && !c.isOneOf(nonWriteCommands) && !c.isMigrationStatus()
 }
 
-// isMigrationStatus reports whether c is the only form of CLUSTER MIGRATION that changes nothing.
+// isMigrationStatus reports whether c is CLUSTER MIGRATION STATUS, the only read-only form of that subcommand.
 func (c command) isMigrationStatus() bool {
-	return len(c) > 2 && c.is([]string{"CLUSTER MIGRATION"}) && strings.EqualFold(c[2], "STATUS")
+	return len(c) > 2 && c.isOneOf([]string{"CLUSTER MIGRATION"}) && strings.EqualFold(c[2], "STATUS")
 }
 
-// lookup returns the command table row of the command or subcommand at the start of name, or nil.
-func lookup(name []string) *cmdtable.Row {
-	if len(name) == 0 {
+// lookup returns the command table entry for the command or subcommand at the start of args, or nil.
+func lookup(args []string) *cmdtable.Row {
+	if len(args) == 0 {
 		return nil
 	}
-	row := cmdtable.Lookup([]byte(name[0]))
-	if row != nil && row.Sub != nil && len(name) > 1 {
-		row = row.LookupSub([]byte(name[1]))
+	row := cmdtable.Lookup([]byte(args[0]))
+	if row != nil && row.Sub != nil && len(args) > 1 {
+		row = row.LookupSub([]byte(args[1]))
 	}
 	return row
 }
@@ -112,9 +112,9 @@ func lookup(name []string) *cmdtable.Row {
 // checkPermissions reports for each named command whether host supports it and the user may run it. If key is not nil,
 // the permission must cover that key.
 //
-// Most users may not query their own ACL. But the server checks a command when it is queued, so the commands are queued
-// in a transaction that is then discarded. If the user may not run MULTI, only safe commands are tested, by executing
-// them, and all others count as denied.
+// Most users may not query their own ACL. However, the server checks a command's permissions when it queues the command
+// in a transaction. checkPermissions therefore queues the commands after MULTI and then discards the transaction. If
+// the user may not run MULTI, it executes the side-effect-free commands instead, and reports all others as denied.
 func (v *session) checkPermissions(ctx context.Context, host string, names []string, key *string) (
 	permitted []bool, err error) {
 	c, release, err := v.acquire(ctx, host, 0)
@@ -156,7 +156,7 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 		blocked := v.readOnly.Load() && probe(name, key).isWrite()
 		permitted[i] = !denied && !blocked
 	}
-	if inMulti { // without MULTI, SELECT may have run, so the connection is not reusable
+	if inMulti { // outside MULTI, a SELECT may have been executed, so the connection is not reusable
 		_, err = c.Do("DISCARD")
 		isClean = err == nil
 	}
@@ -166,7 +166,8 @@ func (v *session) checkPermissions(ctx context.Context, host string, names []str
 	return permitted, err
 }
 
-// probe returns the command that tests the permission for name, on key if key is not nil.
+// probe returns a command that tests whether the user may run the named command. If key is not nil, the command uses
+// that key.
 func probe(name string, key *string) command {
 	c := command(withPlaceholders(name))
 	if row := lookup(c); key != nil && row != nil {
@@ -176,17 +177,18 @@ func probe(name string, key *string) command {
 			}
 		}
 	}
-	if c.is(transactionEnders) {
+	if c.isOneOf(transactionEnders) {
 		c = command{"PING"} // every user may end a transaction, so queue PING instead
 	}
 	return c
 }
 
 // isDenial reports whether an error reply denies the command itself rather than its placeholder arguments: the command
-// is unknown, the ACL forbids it, or the server is a read-only replica. A denied key counts only if ofKey is set.
-func isDenial(text string, ofKey bool) bool {
+// is unknown, the ACL forbids it, or the server is a read-only replica. An ACL error about a key counts only if
+// checkKey is true.
+func isDenial(text string, checkKey bool) bool {
 	return strings.HasPrefix(text, "ERR unknown ") || strings.HasPrefix(text, "READONLY ") ||
-		strings.HasPrefix(text, "NOPERM ") && (ofKey || !strings.Contains(text, " key")) &&
+		strings.HasPrefix(text, "NOPERM ") && (checkKey || !strings.Contains(text, " key")) &&
 			!strings.Contains(text, " channel")
 }
 
@@ -206,8 +208,8 @@ func withPlaceholders(name string) []string {
 	return args
 }
 
-// arities holds the arity of module commands, as a fallback for the command table. Servers check the number of
-// arguments before the ACL.
+// arities holds the arity of module commands that are missing from the command table. The arity is needed because
+// servers check the number of arguments before the ACL.
 var arities = map[string]int{
 	"JSON.GET": 2, "JSON.SET": 4, "JSON.DEL": 2,
 	"VINFO": 2, "VADD": 5, "VREM": 3, "VSETATTR": 4, "VRANGE": 4, "VSIM": 4, "VEMB": 3, "VRANDMEMBER": 2,

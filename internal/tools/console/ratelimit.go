@@ -12,7 +12,7 @@ import (
 const (
 	loginBurst          = 10               // failed logins that an address may make in a row
 	loginInterval       = 10 * time.Second // after the burst, one more attempt is allowed per interval
-	maxTrackedAddresses = 10_000           // addresses that the limiter tracks
+	maxTrackedAddresses = 10_000           // maximum number of addresses that the limiter tracks
 	evictionSamples     = 20               // addresses sampled when one must be evicted
 	ipv6PrefixBits      = 64               // a host can choose the remaining bits of its IPv6 address freely
 )
@@ -30,10 +30,10 @@ type loginLimiter struct {
 
 // acquire records an attempt and returns 0. If the address has no attempts left, it returns the time until the next
 // attempt is allowed.
-func (a *loginLimiter) acquire(from netip.Prefix, now time.Time) (wait time.Duration) {
+func (a *loginLimiter) acquire(client netip.Prefix, now time.Time) (wait time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	fullAt, known := a.fullAt[from]
+	fullAt, tracked := a.fullAt[client]
 	if fullAt.Before(now) {
 		fullAt = now
 	}
@@ -42,19 +42,19 @@ func (a *loginLimiter) acquire(from netip.Prefix, now time.Time) (wait time.Dura
 	if wait > 0 {
 		return wait
 	}
-	if !known && len(a.fullAt) >= maxTrackedAddresses {
+	if !tracked && len(a.fullAt) >= maxTrackedAddresses {
 		a.evict()
 	}
-	a.fullAt[from] = fullAt
+	a.fullAt[client] = fullAt
 	return 0
 }
 
-// refund takes back an attempt that was not a wrong password.
-func (a *loginLimiter) refund(from netip.Prefix) {
+// refund undoes acquire, for an attempt that did not fail because of a wrong password.
+func (a *loginLimiter) refund(client netip.Prefix) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if fullAt, known := a.fullAt[from]; known {
-		a.fullAt[from] = fullAt.Add(-loginInterval)
+	if fullAt, tracked := a.fullAt[client]; tracked {
+		a.fullAt[client] = fullAt.Add(-loginInterval)
 	}
 }
 

@@ -54,14 +54,14 @@ func appendReply(dst []byte, v resp.Value) []byte {
 
 // appendTruncated appends a truncated string and its full length. It drops an incomplete UTF-8 sequence at the end.
 func appendTruncated(dst []byte, v resp.Value) []byte {
-	begin := v.Str
-	for i := 1; i < utf8.UTFMax && !utf8.ValidString(begin) && i < len(v.Str); i++ {
-		begin = v.Str[:len(v.Str)-i]
+	prefix := v.Str
+	for i := 1; i < utf8.UTFMax && !utf8.ValidString(prefix) && i < len(v.Str); i++ {
+		prefix = v.Str[:len(v.Str)-i]
 	}
-	if !utf8.ValidString(begin) {
-		begin = v.Str
+	if !utf8.ValidString(prefix) {
+		prefix = v.Str
 	}
-	dst = appendString(append(dst, `{"cut":[`...), begin)
+	dst = appendString(append(dst, `{"cut":[`...), prefix)
 	return append(strconv.AppendInt(append(dst, ','), v.Int, 10), `]}`...)
 }
 
@@ -76,11 +76,12 @@ func appendReplies(dst []byte, values []resp.Value) []byte {
 	return append(dst, ']')
 }
 
-// appendNamed appends an object whose only field, name, is an array of replies.
+// appendNamed appends the JSON object {name: [values...]}.
 func appendNamed(dst []byte, name string, values []resp.Value) []byte {
 	return append(appendReplies(append(dst, `{"`+name+`":`...), values), '}')
 }
 
+// appends the JSON object {kind: text}.
 func appendTyped(dst []byte, kind, text string) []byte {
 	return append(appendString(append(dst, `{"`+kind+`":`...), text), '}')
 }

@@ -12,14 +12,14 @@ import (
 
 const (
 	scanCount     = 1000                   // COUNT of each SCAN
-	scanBudget    = 200 * time.Millisecond // per request, after which the page receives a progress update
-	scanPause     = time.Millisecond       // pause after a step that measures keys; about as long as the step
+	scanBudget    = 200 * time.Millisecond // time limit per request; the page then receives a progress update
+	scanPause     = time.Millisecond       // pause after a step that measures key sizes; roughly the duration of a step
 	memorySamples = 20_000                 // SAMPLES of MEMORY USAGE; the size of larger keys is extrapolated
 )
 
-// scan runs SCAN steps on one server until it has enough keys or its time is up. The loop runs here because a round
-// trip to the browser per step would dominate the time when few keys match. Measuring keys is expensive, so in that
-// mode scan pauses between steps to leave time for other clients.
+// scan runs SCAN steps on one server until it has enough keys or its time is up. The loop runs here rather than in the
+// browser, because a browser round trip per step would dominate the time when few keys match. Measuring key sizes is
+// expensive, so when sizes are requested, scan pauses between steps to leave time for other clients.
 func (a *api) scan(w http.ResponseWriter, r *http.Request, v *session) {
 	var q struct {
 		DB                          int

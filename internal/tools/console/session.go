@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	maxSessions    = 200              // beyond this, evict ends a session
+	maxSessions    = 200              // at this limit, a new login evicts another session
 	maxConns       = 8                // per session and host; further requests wait
-	pingAfterIdle  = time.Second      // a connection that was idle for longer is checked with PING
-	pingTimeout    = 2 * time.Second  // time limit of that PING
+	pingAfterIdle  = time.Second      // a connection idle for longer than this is checked with PING
+	pingTimeout    = 2 * time.Second  // timeout for the health-check PING
 	maxReplyBytes  = 64 << 20         // limited because the browser must hold the reply in memory
 	maxReplyValues = 2_000_000        // elements per reply
 	expiryInterval = 15 * time.Second // interval between checks for idle sessions
@@ -182,8 +182,8 @@ func (v *session) lastUse() time.Time {
 	return v.used
 }
 
-// acquire returns a connection to host for exclusive use, with database db selected. The caller must close the
-// connection or pass it to putIdle, and then call release.
+// acquire returns a connection to host for exclusive use, with database db selected. When finished, the caller must
+// close the connection or pass it to putIdle, and then call the returned release function.
 func (v *session) acquire(ctx context.Context, host string, db int) (c *remote.Conn, release func(), err error) {
 	v.mu.Lock()
 	slots := v.slots[host] // per host, so that an unresponsive host does not block requests to others
@@ -269,7 +269,8 @@ func (v *session) takeIdle(ctx context.Context, host string) *remote.Conn {
 	}
 }
 
-// putIdle returns a connection to the pool. Apart from the selected database, its state must be unchanged.
+// putIdle returns a connection to the pool. The caller must not have changed any connection state except the selected
+// database.
 func (v *session) putIdle(host string, c *remote.Conn) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -323,8 +324,8 @@ func truncateLimit(ctx context.Context) int64 {
 	return n
 }
 
-// cause returns the real reason for err. A connection that was closed by a timeout or a logout only reports that it is
-// closed.
+// cause returns the real reason for err. It is needed because a connection that was closed by a timeout or a logout
+// reports only a generic "closed" error.
 func (v *session) cause(ctx context.Context, err error) error {
 	switch {
 	case err == nil:

@@ -20,8 +20,8 @@ var page embed.FS
 // staticFiles serves the embedded page.
 //
 // The style sheets are inlined in index.html, so the first paint needs only one request. The JavaScript files are
-// served unchanged as ES modules. index.html preloads all of them, which spares the browser one round trip per level of
-// imports. Their URLs contain a hash of all modules, so browsers can cache them without revalidation.
+// served unchanged as ES modules. index.html preloads all of them, which saves one round trip per level of imports. The
+// modules' URLs contain a hash of their combined content, so browsers can cache them without revalidation.
 type staticFiles struct {
 	byPath map[string]staticFile
 	policy string // Content-Security-Policy: allows only these files and requests to the same origin

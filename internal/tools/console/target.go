@@ -118,8 +118,8 @@ func (a *api) servers(w http.ResponseWriter, _ *http.Request) {
 // errReadOnly is the error for a write in read-only mode.
 var errReadOnly = errors.New("the console is in read-only mode; nothing was changed")
 
-// checkWrite applies the console's own write policy to commands. In read-only mode, a write yields errReadOnly. On a
-// production server, an unconfirmed write yields a question that the user must confirm first.
+// checkWrite applies the console's write policy to the commands. In read-only mode, a write yields errReadOnly. On a
+// production server, an unconfirmed write yields a confirmation prompt to show to the user.
 func (v *session) checkWrite(commands []command, confirmed bool) (question string, err error) {
 	for _, c := range commands {
 		switch {
@@ -137,10 +137,10 @@ func (v *session) checkWrite(commands []command, confirmed bool) (question strin
 	return "", nil
 }
 
-const maxQuestionChars = 300 // characters of the command shown in the question
+const maxQuestionChars = 300 // maximum length of the command in a confirmation prompt
 
-// allowWrite calls checkWrite and reports whether the request may proceed. If not, it sends the error or the question
-// as the response.
+// allowWrite calls checkWrite and reports whether the request may proceed. If not, it responds with the error or the
+// confirmation prompt.
 func (v *session) allowWrite(w http.ResponseWriter, commands []command, confirmed bool) bool {
 	question, err := v.checkWrite(commands, confirmed)
 	switch {

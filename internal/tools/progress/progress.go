@@ -26,7 +26,8 @@ type Bar struct {
 	next  int64
 }
 
-// minWidth is the number of columns that the bar and its figures need. A wrapped line could not be erased.
+// minWidth is the number of columns that the bar and its counters need. In a narrower terminal the line would wrap and
+// could not be erased.
 const minWidth = 60
 
 // Visible reports whether standard error is a terminal that is wide enough for a bar.
@@ -71,7 +72,8 @@ func (b *Bar) Set(done int64) {
 		return
 	}
 	b.next = done + b.step
-	b.bar.Set64(min(done, b.limit)) // the library ends a full bar, but total may be an underestimate
+	// never reach 100%: the library would finish the bar, but the total may be an underestimate
+	b.bar.Set64(min(done, b.limit))
 }
 
 // End erases the bar.

@@ -18,13 +18,14 @@ type SlotRange struct {
 
 // SlotNode is a cluster node that serves a SlotRange.
 type SlotNode struct {
-	Host string // "?" if the node should announce a host name but has none
+	Host string // "?" if the node is configured to announce a host name but has none
 	Port int
 	ID   string // empty if the server is too old to report node IDs
 }
 
 // ParseSlots parses a reply to CLUSTER SLOTS and returns the ranges in the order of the reply. queriedHost is the host
-// that sent the reply; it replaces the empty host of a node whose address is unknown. The error is ErrMalformedSlots.
+// that sent the reply; it is used for any node whose host is empty in the reply. The only possible error is
+// ErrMalformedSlots.
 func ParseSlots(reply resp.Value, queriedHost string) ([]SlotRange, error) {
 	if reply.Type != resp.TypeArray {
 		return nil, ErrMalformedSlots

@@ -25,7 +25,7 @@ type URI struct {
 	user, password string // percent-encoded
 }
 
-// AtSign selects the "@" that ends the credentials of a URI that contains several.
+// AtSign selects which "@" ends the credentials when a URI contains more than one.
 type AtSign int
 
 const (

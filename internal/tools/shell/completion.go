@@ -11,13 +11,13 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// Command returns the entry of the command or subcommand at the start of words, or nil if none matches.
-func (h Help) Command(words []string) *Entry {
+// Command returns the help entry for the command or subcommand at the start of argv, or nil if none matches.
+func (h Help) Command(argv []string) *Entry {
 	var best *Entry
 	for i := range h {
 		e := &h[i]
-		if e.Group != "" && len(e.Words) <= len(words) &&
-			slices.EqualFunc(e.Words, words[:len(e.Words)], strings.EqualFold) &&
+		if e.Group != "" && len(e.Words) <= len(argv) &&
+			slices.EqualFunc(e.Words, argv[:len(e.Words)], strings.EqualFold) &&
 			(best == nil || len(e.Words) > len(best.Words)) {
 			best = e
 		}
@@ -25,16 +25,16 @@ func (h Help) Command(words []string) *Entry {
 	return best
 }
 
-// Hint returns the syntax of the arguments that may follow line, or "" for an unknown command. words is line split into
-// arguments.
-func (h Help) Hint(line string, words []string) string {
-	e := h.Command(words)
+// Hint returns the syntax of the arguments that may follow the typed line, or "" for an unknown command. argv is the
+// line split into arguments.
+func (h Help) Hint(line string, argv []string) string {
+	e := h.Command(argv)
 	if e == nil {
 		return ""
 	}
 	// Skip the arguments that are already typed, stopping at the first optional argument.
 	hint := e.Params
-	for typed := len(words) - len(e.Words); typed > 0 && hint != "" && hint[0] != '['; hint = hint[1:] {
+	for typed := len(argv) - len(e.Words); typed > 0 && hint != "" && hint[0] != '['; hint = hint[1:] {
 		if hint[0] == ' ' {
 			typed--
 		}
@@ -48,10 +48,10 @@ func (h Help) Hint(line string, words []string) string {
 // QueryFunc runs a command on the server to look up completions. An error or an error reply yields no completions.
 type QueryFunc func(args ...string) (resp.Value, error)
 
-// Completions returns the possible completions of line as whole lines. words is line split into arguments, or empty if
-// line ends inside quotes. Command names and options come from h. Configuration parameters, keys, JSON paths, search
-// indexes and index fields are looked up with query.
-func (h Help) Completions(line string, words []string, query QueryFunc) (lines []string) {
+// Completions returns the possible completions of the typed line, each as a whole line. argv is the line split into
+// arguments, or empty if the line ends inside quotes. Command names and options come from h. Configuration parameters,
+// keys, JSON paths, search indexes and index fields are looked up by calling query.
+func (h Help) Completions(line string, argv []string, query QueryFunc) (lines []string) {
 	topic, isHelp := strings.CutPrefix(strings.ToLower(line), "help ")
 	start := line[:len(line)-len(topic)]
 	if !isHelp {
@@ -66,20 +66,20 @@ func (h Help) Completions(line string, words []string, query QueryFunc) (lines [
 	if len(lines) > 0 || isHelp {
 		return lines
 	}
-	if len(words) == 0 {
+	if len(argv) == 0 {
 		return h.completeQuotedQuery(line, query)
 	}
-	last := ""
+	partial := ""
 	if !strings.HasSuffix(line, " ") {
-		last, words = words[len(words)-1], words[:len(words)-1]
+		partial, argv = argv[len(argv)-1], argv[:len(argv)-1]
 	}
-	if !strings.HasSuffix(line, last) {
+	if !strings.HasSuffix(line, partial) {
 		return nil // the last word is quoted
 	}
-	start = line[:len(line)-len(last)]
-	if e := h.Command(words); e != nil {
+	start = line[:len(line)-len(partial)]
+	if e := h.Command(argv); e != nil {
 		for _, token := range e.tokens {
-			if last != "" && hasPrefixFold(token, last) {
+			if partial != "" && hasPrefixFold(token, partial) {
 				lines = append(lines, start+token)
 			}
 		}
@@ -89,16 +89,16 @@ func (h Help) Completions(line string, words []string, query QueryFunc) (lines [
 	}
 	var names []string
 	switch {
-	case isParameterPosition(words):
-		names = completeParameters(last, query)
-	case isKeyPosition(words):
-		names = completeKeys(last, query)
-	case isPathPosition(words):
-		names = completePaths(words[1], last, query)
-	case h.isIndexPosition(words):
-		names = completeIndexes(last, query)
-	case h.isFieldPosition(words, last):
-		names = completeFields(words[1], last, query)
+	case isParameterPosition(argv):
+		names = completeParameters(partial, query)
+	case isKeyPosition(argv):
+		names = completeKeys(partial, query)
+	case isPathPosition(argv):
+		names = completePaths(argv[1], partial, query)
+	case h.isIndexPosition(argv):
+		names = completeIndexes(partial, query)
+	case h.isFieldPosition(argv, partial):
+		names = completeFields(argv[1], partial, query)
 	}
 	for _, name := range names {
 		lines = append(lines, start+name)
@@ -110,29 +110,29 @@ func hasPrefixFold(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
-// isKeyPosition reports whether the argument after words is a key.
-func isKeyPosition(words []string) bool {
-	if len(words) == 0 {
+// isKeyPosition reports whether the argument that follows argv is a key.
+func isKeyPosition(argv []string) bool {
+	if len(argv) == 0 {
 		return false
 	}
-	row := cmdtable.Lookup([]byte(words[0]))
+	row := cmdtable.Lookup([]byte(argv[0]))
 	if row == nil {
 		return false
 	}
-	if len(words) > 1 {
-		if sub := row.LookupSub([]byte(words[1])); sub != nil {
+	if len(argv) > 1 {
+		if sub := row.LookupSub([]byte(argv[1])); sub != nil {
 			row = sub
 		}
 	}
 	first, last, step := row.FirstLastStep()
-	at := len(words)
+	at := len(argv)
 	return first > 0 && at >= first && (last < 0 || at <= last) && (at-first)%step == 0
 }
 
-// isParameterPosition reports whether the argument after words is the name of a configuration parameter.
-func isParameterPosition(words []string) bool {
-	return len(words) > 1 && strings.EqualFold(words[0], "config") &&
-		(strings.EqualFold(words[1], "get") || strings.EqualFold(words[1], "set") && len(words)%2 == 0)
+// isParameterPosition reports whether the argument that follows argv is the name of a configuration parameter.
+func isParameterPosition(argv []string) bool {
+	return len(argv) > 1 && strings.EqualFold(argv[0], "config") &&
+		(strings.EqualFold(argv[1], "get") || strings.EqualFold(argv[1], "set") && len(argv)%2 == 0)
 }
 
 // completeParameters returns the server's configuration parameters that begin with prefix.
@@ -153,8 +153,8 @@ func escapeGlob(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(s)
 }
 
-// Key completion stops scanning after maxKeyCompletions keys or after keyScanTimeout, before the delay is noticeable.
-// keyScanCount keeps each SCAN short.
+// Key completion stops scanning after maxKeyCompletions keys or after keyScanTimeout, so that the user notices no
+// delay. keyScanCount keeps each SCAN short.
 const (
 	maxKeyCompletions = 50
 	keyScanCount      = 1000

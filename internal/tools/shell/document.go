@@ -9,7 +9,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// IsDocument reports whether the reply to the command args is a JSON document.
+// IsDocument reports whether the command in args replies with a JSON document.
 func IsDocument(args []string) bool { return strings.EqualFold(args[0], "json.get") }
 
 // maxUnindented is the length in bytes of the longest document that is printed on one line.
@@ -30,9 +30,9 @@ func AppendDocument(dst []byte, v *resp.Value) (_ []byte, ok bool) {
 	return append(text.Bytes(), '\n'), err == nil
 }
 
-// isPathPosition reports whether the argument after words is a JSONPath into the key that words name.
-func isPathPosition(words []string) bool {
-	return len(words) == 2 && hasPrefixFold(words[0], "json.") || len(words) > 2 && IsDocument(words)
+// isPathPosition reports whether the argument that follows argv is a JSONPath.
+func isPathPosition(argv []string) bool {
+	return len(argv) == 2 && hasPrefixFold(argv[0], "json.") || len(argv) > 2 && IsDocument(argv)
 }
 
 // completePaths returns the JSONPaths of the document's members that begin with prefix. It omits names that require

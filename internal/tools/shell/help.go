@@ -15,7 +15,7 @@ type Help []Entry
 // Entry documents one command, subcommand or command group.
 type Entry struct {
 	Name    string   // "GET", "CONFIG SET", "@string"
-	Words   []string // Name split into words
+	Words   []string // the name, split into words
 	Params  string   // syntax of the arguments
 	Summary string
 	Since   string
@@ -23,21 +23,22 @@ type Entry struct {
 	tokens  []string // literal keywords in the syntax, such as NX
 }
 
-// Topic returns the commands whose names begin with words, or the commands of a group if words[0] is "@group".
-func (h Help) Topic(words []string) (found []*Entry) {
-	group, byGroup := strings.CutPrefix(words[0], "@")
+// Topic returns the commands whose names begin with the words in argv. If argv[0] has the form "@group", it returns the
+// commands of that group.
+func (h Help) Topic(argv []string) (found []*Entry) {
+	group, byGroup := strings.CutPrefix(argv[0], "@")
 	for i := range h {
 		e := &h[i]
-		if e.Group != "" && (byGroup && strings.EqualFold(group, e.Group) || !byGroup && e.startsWith(words)) {
+		if e.Group != "" && (byGroup && strings.EqualFold(group, e.Group) || !byGroup && e.startsWith(argv)) {
 			found = append(found, e)
 		}
 	}
 	return found
 }
 
-// startsWith reports whether words is a prefix of the entry's name.
-func (e *Entry) startsWith(words []string) bool {
-	return len(words) <= len(e.Words) && slices.EqualFunc(words, e.Words[:len(words)], strings.EqualFold)
+// startsWith reports whether the entry's name begins with the words in argv.
+func (e *Entry) startsWith(argv []string) bool {
+	return len(argv) <= len(e.Words) && slices.EqualFunc(argv, e.Words[:len(argv)], strings.EqualFold)
 }
 
 // builtinDocs returns Vermilion's reply to COMMAND DOCS, generated from the command table.

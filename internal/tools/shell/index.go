@@ -6,18 +6,18 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// isIndexPosition reports whether the argument after words is the name of an existing search index.
-func (h Help) isIndexPosition(words []string) bool {
-	e := h.Command(words)
-	return e != nil && len(words) == 1 && strings.HasPrefix(strings.ToLower(words[0]), "ft.") &&
-		strings.HasPrefix(e.Params+" ", "index ") && !strings.EqualFold(words[0], "ft.create")
+// isIndexPosition reports whether the argument that follows argv is the name of an existing search index.
+func (h Help) isIndexPosition(argv []string) bool {
+	e := h.Command(argv)
+	return e != nil && len(argv) == 1 && strings.HasPrefix(strings.ToLower(argv[0]), "ft.") &&
+		strings.HasPrefix(e.Params+" ", "index ") && !strings.EqualFold(argv[0], "ft.create")
 }
 
-// isFieldPosition reports whether the partial argument last, which follows words, may name a field of a search index.
-// Fields appear after an "@" and, in search commands, after the query as arguments of SORTBY and RETURN.
-func (h Help) isFieldPosition(words []string, last string) bool {
-	return len(words) > 1 && h.isIndexPosition(words[:1]) &&
-		(strings.Contains(last, "@") || len(words) > 3 && last != "" && IsSearch(words))
+// isFieldPosition reports whether the partly typed argument that follows argv may name a field of a search index. Field
+// names appear after an "@". In search commands, they also appear as arguments of SORTBY and RETURN.
+func (h Help) isFieldPosition(argv []string, partial string) bool {
+	return len(argv) > 1 && h.isIndexPosition(argv[:1]) &&
+		(strings.Contains(partial, "@") || len(argv) > 3 && partial != "" && IsSearch(argv))
 }
 
 // completeQuotedQuery completes a field name if line ends inside a quoted search query. It returns whole lines.
@@ -66,9 +66,9 @@ func completeFields(index, text string, query QueryFunc) (texts []string) {
 			continue
 		}
 		for _, field := range value.Elems {
-			for property, is := range pairs(field) {
-				if property == "attribute" && strings.HasPrefix(is.Str, text[at:]) {
-					texts = append(texts, text[:at]+is.Str)
+			for property, val := range pairs(field) {
+				if property == "attribute" && strings.HasPrefix(val.Str, text[at:]) {
+					texts = append(texts, text[:at]+val.Str)
 				}
 			}
 		}

@@ -96,7 +96,7 @@ func isMultiline(v *resp.Value) bool {
 	return false
 }
 
-// IsVerbatim reports whether the reply to the command args is preformatted text, which is printed unquoted in every
+// IsVerbatim reports whether the command in args replies with preformatted text, which is printed unquoted in every
 // output mode.
 func IsVerbatim(args []string) bool {
 	is := func(i int, names ...string) bool {

@@ -20,7 +20,7 @@ func IsSearch(args []string) bool {
 }
 
 const (
-	maxCellBytes   = 1000 // bytes of a value that are considered for a cell
+	maxCellBytes   = 1000 // values are cut to this many bytes before formatting
 	minColumnWidth = 6    // narrowest width to which a column is shrunk
 	gap            = "  "
 	ellipsis       = "…" // marks a truncated value
@@ -28,14 +28,14 @@ const (
 
 // table holds the results of a search as rows and columns.
 type table struct {
-	titles []string
-	fixed  int        // number of columns before the fields: key, score, payload, sort key
-	rows   [][]string // a row may be shorter than titles
-	total  int64      // number of matching documents
+	titles  []string
+	leading int        // number of columns before the fields: key, score, payload, sort key
+	rows    [][]string // a row may be shorter than titles
+	total   int64      // number of matching documents
 }
 
-// AppendTable appends v, the reply to the search command args, as a table for a terminal of the given width. ok is
-// false if v is not a RESP2 search reply, has no rows, or does not fit.
+// AppendTable formats the search reply v as a table for a terminal of the given width, and appends it to dst. args is
+// the command that produced the reply. ok is false if v is not a RESP2 search reply, has no rows, or does not fit.
 func AppendTable(dst []byte, v *resp.Value, args []string, width int) (_ []byte, ok bool) {
 	t := newTable(args)
 	if !t.parse(v) || len(t.rows) == 0 {
@@ -71,7 +71,7 @@ func AppendTable(dst []byte, v *resp.Value, args []string, width int) (_ []byte,
 	return append(dst, ")\n"...), true
 }
 
-// newTable returns a table with the fixed columns that the command args requests.
+// newTable returns a table with the leading columns (key, score and so on) that the command in args requests.
 func newTable(args []string) (t table) {
 	if !strings.EqualFold(args[0], "ft.search") {
 		return t
@@ -83,33 +83,33 @@ func newTable(args []string) (t table) {
 			t.titles = append(t.titles, name)
 		}
 	}
-	t.fixed = len(t.titles)
+	t.leading = len(t.titles)
 	return t
 }
 
-// parse fills the table from a reply and reports whether the reply has the expected shape: the total count, then for
-// each document the fixed columns and an array of fields.
+// parse fills the table from a reply and reports whether the reply has the expected shape. That shape is the total
+// count, followed for each document by its leading columns and an array of fields.
 func (t *table) parse(v *resp.Value) bool {
-	step := t.fixed + 1
+	step := t.leading + 1
 	if v.Type != resp.TypeArray || len(v.Elems) == 0 || v.Elems[0].Type != resp.TypeInt || (len(v.Elems)-1)%step != 0 {
 		return false
 	}
 	t.total = v.Elems[0].Int
 	for document := range slices.Chunk(v.Elems[1:], step) {
 		var row []string
-		for i := range t.fixed {
+		for i := range t.leading {
 			if document[i].Type == resp.TypeArray {
 				return false
 			}
 			row = append(row, formatCell(&document[i]))
 		}
-		fields := document[t.fixed]
+		fields := document[t.leading]
 		if fields.Type != resp.TypeArray || fields.Null {
 			return false
 		}
 		for name, value := range pairs(fields) {
-			at := t.fixed + slices.Index(t.titles[t.fixed:], name)
-			if at < t.fixed {
+			at := t.leading + slices.Index(t.titles[t.leading:], name)
+			if at < t.leading {
 				at = len(t.titles)
 				t.titles = append(t.titles, name)
 			}
@@ -157,7 +157,7 @@ func (t *table) widths() []int {
 	return widths
 }
 
-// shrink narrows the widest columns until the table fits in limit, and reports whether it succeeded.
+// shrink narrows the widest columns until the table is at most limit characters wide, and reports whether it succeeded.
 func shrink(widths []int, limit int) bool {
 	sum := len(gap) * (len(widths) - 1)
 	for _, width := range widths {

@@ -5,9 +5,10 @@
 //	bytes ──▶ gzip, zlib, zstd, lz4 ──▶ msgpack, php, pickle, java, protobuf ──▶ JSON
 //
 // The input is untrusted, because any client that can write to the server controls it. The decoders therefore execute
-// no code, allocate memory only for bytes that are present, and limit the nesting depth and the output size. They are
-// written here because the existing pickle libraries either allocate whatever length the input claims or do not support
-// objects, and none preserves the order of fields.
+// no code, allocate memory only for bytes that are present, and limit the nesting depth and the output size.
+//
+// The package has its own decoders rather than using libraries. The existing pickle libraries either allocate whatever
+// length the input claims or do not support objects, and none preserves the order of fields.
 package decode
 
 import (
@@ -152,17 +153,17 @@ func (in *input) bigEndian(size int) (n uint64) {
 	return n
 }
 
-// nested calls read one nesting level deeper, enforcing maxDepth.
-func (in *input) nested(read func() any) any {
+// nested increments the nesting depth and calls readValue. It fails if the depth exceeds maxDepth.
+func (in *input) nested(readValue func() any) any {
 	in.depth++
 	if in.depth > maxDepth {
 		return in.fail()
 	}
 	defer func() { in.depth-- }()
-	return read()
+	return readValue()
 }
 
-// elements reads n elements. Each element takes at least one byte, which bounds n.
+// elements reads n elements. Each element takes at least one byte, so n cannot exceed the remaining input.
 func (in *input) elements(n int, read func() any) []any {
 	if n < 0 || n > len(in.rest) {
 		in.fail()

@@ -64,16 +64,17 @@ func (in *input) msgpackValue() any {
 	return in.fail()
 }
 
-// until reads up to and including the byte end, and returns the text before it.
-func (in *input) until(end byte) string {
-	i := strings.IndexByte(string(in.rest[:min(len(in.rest), 1000)]), end)
+// until consumes the input up to and including the byte delim, and returns the text before delim.
+func (in *input) until(delim byte) string {
+	i := strings.IndexByte(string(in.rest[:min(len(in.rest), 1000)]), delim)
 	text := string(in.take(i))
 	in.take(1)
 	return text
 }
 
-func (in *input) decimal(end byte) int {
-	n, err := strconv.Atoi(in.until(end))
+// reads a decimal integer that is terminated by delim.
+func (in *input) decimal(delim byte) int {
+	n, err := strconv.Atoi(in.until(delim))
 	if err != nil {
 		in.fail()
 	}

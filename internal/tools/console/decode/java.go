@@ -68,6 +68,7 @@ func (r *javaReader) addHandle(v any) any {
 
 func (r *javaReader) content() any { return r.nested(r.item) }
 
+// reads the next item of the stream, selected by its type code.
 func (r *javaReader) item() any {
 	switch kind := byte(r.bigEndian(1)); kind {
 	case javaNull:
@@ -155,37 +156,37 @@ const (
 
 // object reads the fields of an object, starting with those of its topmost superclass.
 func (r *javaReader) object(class *javaDescriptor) any {
-	var all []*javaDescriptor
-	// bounded, because the chain of superclasses may be cyclic
-	for c := class; c != nil && len(all) < maxDepth; c = c.super {
-		all = append([]*javaDescriptor{c}, all...)
+	var hierarchy []*javaDescriptor
+	// The loop is bounded because the chain of superclasses may be cyclic.
+	for c := class; c != nil && len(hierarchy) < maxDepth; c = c.super {
+		hierarchy = append([]*javaDescriptor{c}, hierarchy...)
 	}
-	found := object{{"class", class.name}}
+	result := object{{"class", class.name}}
 	if strings.HasPrefix(class.name, "java.lang.") && len(class.fields) == 1 { // boxed primitive
 		return r.value(class.fields[0].kind)
 	}
-	for _, c := range all {
+	for _, c := range hierarchy {
 		if r.err != nil {
 			return nil
 		}
 		if c.flags&javaSerializable != 0 {
 			for _, f := range c.fields {
-				found = append(found, field{f.name, r.value(f.kind)})
+				result = append(result, field{f.name, r.value(f.kind)})
 			}
 		}
 		if c.flags&javaSerializable == 0 || c.flags&javaWriteMethod != 0 {
-			var own []any
+			var custom []any
 			for _, item := range r.annotations() {
-				if _, isBlock := item.([]byte); !isBlock { // block data mostly holds sizes
-					own = append(own, item)
+				if _, isBlock := item.([]byte); !isBlock { // omit block data, which mostly holds sizes
+					custom = append(custom, item)
 				}
 			}
-			if len(own) > 0 {
-				found = append(found, field{"elements", own})
+			if len(custom) > 0 {
+				result = append(result, field{"elements", custom})
 			}
 		}
 	}
-	return found
+	return result
 }
 
 func (r *javaReader) array(class *javaDescriptor) any {
@@ -199,6 +200,7 @@ func (r *javaReader) array(class *javaDescriptor) any {
 	return r.elements(n, func() any { return r.value(kind) })
 }
 
+// reads a field value with the given JVM type code.
 func (r *javaReader) value(kind byte) any {
 	switch kind {
 	case 'B':

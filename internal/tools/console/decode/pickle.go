@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// pickled is a list, dictionary or object under construction. The memo may refer to it before it is complete.
+// pickled is a list, dictionary or object under construction. The memo (pickle's table of back references) may refer to
+// it before it is complete.
 type pickled struct {
 	list  []any
 	dict  object
