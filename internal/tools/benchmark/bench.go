@@ -32,9 +32,9 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return 0
 	}
 	out := &output{w: stdout}
-	b := &bench{opt: o, out: out, err: stderr, data: dataSeed}
+	b := &bench{opt: o, out: out, stderr: stderr, valueGen: dataSeed}
 	if !o.csv && !o.json {
-		b.show = newDisplay(stdout)
+		b.display = newDisplay(stdout)
 	}
 	if err := errors.Join(b.run(stdin), out.failure); err != nil {
 		fmt.Fprintln(stderr, err)
@@ -59,12 +59,12 @@ func (o *output) Write(p []byte) (int, error) {
 
 // bench is the state of one invocation of the program.
 type bench struct {
-	opt     *options
-	out     *output
-	err     io.Writer
-	targets []target // one target, or two with --compare
-	show    *display // live progress display; nil if disabled
-	data    dataState
+	opt      *options
+	out      *output
+	stderr   io.Writer
+	targets  []target // one target, or two with --compare
+	display  *display // live progress display; nil if disabled
+	valueGen valueGenerator
 }
 
 // target is the system under test: one server or the selected nodes of a cluster.
@@ -73,17 +73,18 @@ type target struct {
 	cluster *cluster
 }
 
-// job is a named test and its workload.
+// job is a named test and its workload. One run of a job against a target is called a load.
 type job struct {
 	title    string
 	dataSize int
 	src      *workload
 }
 
+// run connects to the targets and runs the selected tests, repeatedly if -l is set.
 func (b *bench) run(stdin io.Reader) error {
 	o := b.opt
 	for _, w := range o.warnings {
-		fmt.Fprintln(b.err, w)
+		fmt.Fprintln(b.stderr, w)
 	}
 	if o.tls.On {
 		if err := o.tls.prepare(); err != nil {
@@ -108,7 +109,7 @@ func (b *bench) run(stdin io.Reader) error {
 		return err
 	}
 	if o.keepAlive == 0 {
-		fmt.Fprintln(b.err, "WARNING: Keepalive disabled. You probably need 'echo 1 > "+
+		fmt.Fprintln(b.stderr, "WARNING: Keepalive disabled. You probably need 'echo 1 > "+
 			"/proc/sys/net/ipv4/tcp_tw_reuse' for Linux and "+
 			"'sudo sysctl -w net.inet.tcp.msl=1000' for Mac OS X in order to use a lot of clients/requests")
 	}
@@ -140,7 +141,7 @@ func (b *bench) header() {
 func (b *bench) connectTargets() error {
 	o := b.opt
 	if o.cluster {
-		c, err := o.discover(b.err)
+		c, err := o.discover(b.stderr)
 		if err != nil {
 			return err
 		}
@@ -151,21 +152,21 @@ func (b *bench) connectTargets() error {
 		}
 		return nil
 	}
-	ends := []endpoint{o.endpoint}
+	endpoints := []endpoint{o.endpoint}
 	if o.compare != "" {
 		second, err := parseEndpoint(o.compare)
 		if err != nil {
 			return messagef("Invalid value \"%s\" of --compare: expected HOST:PORT or a socket path", o.compare)
 		}
-		ends = append(ends, second)
+		endpoints = append(endpoints, second)
 	}
-	for _, e := range ends {
+	for _, e := range endpoints {
 		n := &node{endpoint: e}
 		if err := o.probe(n); err != nil {
 			return err
 		}
-		if !n.configured {
-			fmt.Fprintln(b.err, "WARNING: Could not fetch server CONFIG")
+		if !n.hasConfig {
+			fmt.Fprintln(b.stderr, "WARNING: Could not fetch server CONFIG")
 		}
 		b.targets = append(b.targets, target{nodes: []*node{n}})
 	}
@@ -175,7 +176,7 @@ func (b *bench) connectTargets() error {
 func (b *bench) listNodes(c *cluster) {
 	var w io.Writer = b.out
 	if b.opt.json {
-		w = b.err
+		w = b.stderr
 	}
 	role := b.opt.roles.String()
 	if b.opt.roles == allRoles {
@@ -186,36 +187,36 @@ func (b *bench) listNodes(c *cluster) {
 	role = strings.ToUpper(role[:1]) + role[1:]
 	for i, n := range c.nodes {
 		fmt.Fprintf(w, "%s %d: %s %s\n", role, i, n.id, n.endpoint)
-		if !n.configured {
-			fmt.Fprintf(b.err, "WARNING: Could not fetch node CONFIG %s\n", n.endpoint)
+		if !n.hasConfig {
+			fmt.Fprintf(b.stderr, "WARNING: Could not fetch node CONFIG %s\n", n.endpoint)
 		}
 	}
 	fmt.Fprintln(w)
 }
 
-// idle implements -I. It holds connections open until the process is killed or the server closes one.
+// idle implements -I. It holds connections open until the process is killed or the server closes a connection.
 func (b *bench) idle() error {
 	o, t := b.opt, b.targets[0]
 	fmt.Fprintf(b.out, "Creating %d idle connections and waiting forever (Ctrl+C when done)\n", o.clients)
-	if b.show != nil {
-		b.show.idle = true
+	if b.display != nil {
+		b.display.idle = true
 	}
 	src := &workload{commands: []command{{args: []string{"PING"}}}, pipeline: o.pipeline}
-	_, err := newLoad(o, src, t.nodes, t.cluster, span{}).run(b.show)
+	_, err := newLoad(o, src, t.nodes, t.cluster, span{}).run(b.display)
 	return err
 }
 
 // runJobs runs each test once.
 func (b *bench) runJobs(jobs []job) (err error) {
 	for _, j := range jobs {
-		if b.show != nil {
-			b.show.title = j.title
+		if b.display != nil {
+			b.display.title = j.title
 		}
 		if b.opt.compare != "" {
 			err = b.compare(&j)
 		} else {
 			var r *result
-			if r, err = b.load(&j, b.targets[0], b.opt.span); err == nil {
+			if r, err = b.runLoad(&j, b.targets[0], b.opt.span); err == nil {
 				b.report(r)
 			}
 		}
@@ -230,17 +231,18 @@ func (b *bench) runJobs(jobs []job) (err error) {
 	return nil
 }
 
-func (b *bench) load(j *job, t target, s span) (*result, error) {
+// runLoad runs a job against a target, after an optional warm-up, and returns the measurements.
+func (b *bench) runLoad(j *job, t target, s span) (*result, error) {
 	if b.opt.warmup != 0 {
-		if b.show != nil {
-			b.show.title = "Warming up " + j.title
-			defer func() { b.show.title = j.title }()
+		if b.display != nil {
+			b.display.title = "Warming up " + j.title
+			defer func() { b.display.title = j.title }()
 		}
-		if _, err := newLoad(b.opt, j.src, t.nodes, t.cluster, span{time: b.opt.warmup}).run(b.show); err != nil {
+		if _, err := newLoad(b.opt, j.src, t.nodes, t.cluster, span{time: b.opt.warmup}).run(b.display); err != nil {
 			return nil, err
 		}
 	}
-	r, err := newLoad(b.opt, j.src, t.nodes, t.cluster, s).run(b.show)
+	r, err := newLoad(b.opt, j.src, t.nodes, t.cluster, s).run(b.display)
 	if err != nil {
 		return nil, err
 	}
@@ -259,15 +261,15 @@ func (b *bench) compare(j *job) error {
 			time:     b.opt.time / time.Duration(rounds),
 		}
 		for turn := range 2 {
-			which := (turn + int(round)) % 2
-			r, err := b.load(j, b.targets[which], share)
+			target := (turn + int(round)) % 2
+			r, err := b.runLoad(j, b.targets[target], share)
 			if err != nil {
-				return fmt.Errorf("%s: %w", b.targets[which].nodes[0], err)
+				return fmt.Errorf("%s: %w", b.targets[target].nodes[0], err)
 			}
-			if sums[which] == nil {
-				sums[which] = r
+			if sums[target] == nil {
+				sums[target] = r
 			} else {
-				sums[which].merge(r)
+				sums[target].merge(r)
 			}
 		}
 	}
@@ -301,7 +303,7 @@ func (b *bench) jobs() ([]job, error) {
 			commands = append(commands, c)
 		}
 		b.checkTags(commands)
-		src := b.newWorkload(commands, b.data.fill(o.dataSize))
+		src := b.newWorkload(commands, b.valueGen.fill(o.dataSize))
 		src.mixed = true
 		return []job{{"MIX " + strings.Join(o.mix, " "), o.dataSize, src}}, nil
 	}
@@ -315,7 +317,7 @@ func (b *bench) jobs() ([]job, error) {
 	if len(tests) == 0 {
 		return nil, message("No test is selected")
 	}
-	value := b.data.fill(o.dataSize)
+	value := b.valueGen.fill(o.dataSize)
 	var jobs []job
 	for _, t := range tests {
 		jobs = append(jobs, job{t.title, o.dataSize, b.newWorkload([]command{{args: t.args, inline: t.inline}}, value)})
@@ -328,7 +330,7 @@ func (b *bench) warnOnce(text string) {
 	text = "WARNING: " + text
 	if !slices.Contains(b.opt.warnings, text) {
 		b.opt.warnings = append(b.opt.warnings, text)
-		fmt.Fprintln(b.err, text)
+		fmt.Fprintln(b.stderr, text)
 	}
 }
 
@@ -341,21 +343,22 @@ func (b *bench) customJob() (job, error) {
 		title = title[:len(title)-1]
 	}
 	j := job{title: strings.Join(title, " ")}
-	own, err := parseSequence(o.command)
+	cmd, err := parseSequence(o.command)
 	if err != nil {
 		return j, err
 	}
 	var value []byte // without -d, __data__ is sent literally, as in Redis
-	if o.sized {
-		value = b.data.fill(o.dataSize)
+	if o.expandData {
+		value = b.valueGen.fill(o.dataSize)
 	}
-	j.src = b.newWorkload([]command{own}, value)
-	for _, line := range own.lines() {
+	j.src = b.newWorkload([]command{cmd}, value)
+	for _, line := range cmd.lines() {
 		j.dataSize += len(resp.AppendCommandArgs(nil, j.src.expand(line, "")))
 	}
 	return j, nil
 }
 
+// newWorkload combines commands with the key and value options. value replaces the __data__ placeholder.
 func (b *bench) newWorkload(commands []command, value []byte) *workload {
 	o := b.opt
 	s := &workload{
@@ -365,7 +368,7 @@ func (b *bench) newWorkload(commands []command, value []byte) *workload {
 	if o.sequential {
 		s.counters = new([len(placeholders)]atomic.Uint64)
 	}
-	if o.sizes {
+	if o.valueSizeGiven {
 		s.dataMin = o.dataMin
 		for _, line := range commands[0].lines() {
 			s.mixed = s.mixed || slices.Contains(line, dataArg)
@@ -374,7 +377,7 @@ func (b *bench) newWorkload(commands []command, value []byte) *workload {
 	return s
 }
 
-// checkTags warns about keys without {tag}, which would be sent to the wrong cluster node.
+// checkTags warns about keys that lack the {tag} placeholder, because they would be sent to the wrong cluster node.
 func (b *bench) checkTags(commands []command) {
 	if !b.opt.cluster {
 		return
@@ -401,6 +404,7 @@ func (b *bench) checkWrites(jobs []job) error {
 	return nil
 }
 
+// checkKeys warns about each key of a command that lacks the {tag} placeholder.
 func (b *bench) checkKeys(line []string) {
 	argv := make([][]byte, len(line))
 	for i, a := range line {

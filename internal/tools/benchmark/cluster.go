@@ -22,7 +22,7 @@ const (
 	allRoles
 )
 
-// String returns the name used for such a node in reports.
+// String returns the word that reports use for a selected node.
 func (r roles) String() string { return [...]string{"master", "replica", "node"}[r] }
 
 // choose returns the selected nodes of a CLUSTER SLOTS entry. nodes[0] is the master.
@@ -43,7 +43,7 @@ type cluster struct {
 	nodes []*node
 	warn  io.Writer
 
-	mu      sync.Mutex    // guards refetch and the nodes' tags
+	mu      sync.Mutex    // serializes refetch and guards the nodes' tags
 	version atomic.Uint64 // incremented when the slot map changes
 }
 
@@ -57,45 +57,45 @@ func tagOf(slot int) string {
 type slotRange struct {
 	first, last int
 	id          string
-	at          endpoint
+	addr        endpoint
 }
 
 // fetchSlots queries a node for the slot ranges of all nodes with a selected role.
-func (o *options) fetchSlots(from endpoint) ([]slotRange, error) {
-	l, err := o.dial(from)
+func (o *options) fetchSlots(source endpoint) ([]slotRange, error) {
+	l, err := o.dial(source)
 	if err != nil {
 		return nil, err
 	}
 	defer l.Close()
 	v, err := l.do("CLUSTER", "SLOTS")
 	if err != nil {
-		return nil, messagef("Failed to fetch cluster configuration from %s: %v", from, err)
+		return nil, messagef("Failed to fetch cluster configuration from %s: %v", source, err)
 	}
 	if v.IsError() {
 		return nil, messagef("Cluster node %s replied with error:\n%s\nFailed to fetch cluster configuration from %s",
-			from, v.Str, from)
+			source, v.Str, source)
 	}
-	ranges, err := readSlots(v, from, o.roles)
+	ranges, err := readSlots(v, source, o.roles)
 	if err != nil {
-		return nil, messagef("Failed to fetch cluster configuration from %s: %v", from, err)
+		return nil, messagef("Failed to fetch cluster configuration from %s: %v", source, err)
 	}
 	return ranges, nil
 }
 
-// readSlots parses a reply to CLUSTER SLOTS and returns one slotRange for each range and each node with a selected
-// role.
-func readSlots(v resp.Value, from endpoint, which roles) (ranges []slotRange, err error) {
-	entries, err := remote.ParseSlots(v, from.host)
+// readSlots parses a reply to CLUSTER SLOTS. For each range of slots, it returns one slotRange per node that serves the
+// range in a selected role.
+func readSlots(v resp.Value, source endpoint, selected roles) (ranges []slotRange, err error) {
+	entries, err := remote.ParseSlots(v, source.host)
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
-		for _, n := range which.choose(e.Nodes) {
+		for _, n := range selected.choose(e.Nodes) {
 			if n.ID == "" {
 				return nil, remote.ErrMalformedSlots
 			}
 			at := endpoint{host: n.Host, port: n.Port}
-			ranges = append(ranges, slotRange{first: e.First, last: e.Last, id: n.ID, at: at})
+			ranges = append(ranges, slotRange{first: e.First, last: e.Last, id: n.ID, addr: at})
 		}
 	}
 	return ranges, nil
@@ -112,7 +112,7 @@ func (o *options) discover(warn io.Writer) (*cluster, error) {
 	for _, r := range ranges {
 		if !known[r.id] {
 			known[r.id] = true
-			c.nodes = append(c.nodes, &node{endpoint: r.at, id: r.id, tag: tagOf(r.first)})
+			c.nodes = append(c.nodes, &node{endpoint: r.addr, id: r.id, tag: tagOf(r.first)})
 		}
 	}
 	if len(c.nodes) == 0 || len(c.nodes) == 1 && o.roles != replicasOnly {
@@ -134,16 +134,16 @@ func (l *load) nodeFor(i, thread int) *node {
 	return l.nodes[i%len(l.nodes)]
 }
 
-// handleRedirect handles an error reply from node n. *seen is the slot map version that the connection uses. MOVED, ASK
-// and CLUSTERDOWN refresh the slot map; any other error is fatal.
-func (c *cluster) handleRedirect(n *node, seen *uint64, text string) error {
+// handleRedirect handles an error reply from node n. *slotsVersion is the version of the slot map that the connection
+// uses. MOVED, ASK and CLUSTERDOWN cause a refresh of the slot map; any other error is fatal.
+func (c *cluster) handleRedirect(n *node, slotsVersion *uint64, text string) error {
 	down := strings.HasPrefix(text, "CLUSTERDOWN")
 	if !down && !strings.HasPrefix(text, "MOVED") && !strings.HasPrefix(text, "ASK") {
 		return messagef("Error from server %s: %s", n.endpoint, text)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if current := c.version.Load(); *seen != current {
+	if current := c.version.Load(); *slotsVersion != current {
 		return nil // another connection has refreshed the slot map; the next batch uses it
 	}
 	if down {
@@ -157,10 +157,10 @@ func (c *cluster) handleRedirect(n *node, seen *uint64, text string) error {
 
 // refetch updates the hash tags of all nodes. The caller must hold c.mu.
 func (c *cluster) refetch() error {
-	const failed = "Failed to update cluster slots configuration"
+	const errPrefix = "Failed to update cluster slots configuration"
 	ranges, err := c.opt.fetchSlots(c.nodes[0].endpoint)
 	if err != nil {
-		return messagef("%s: %v", failed, err)
+		return messagef("%s: %v", errPrefix, err)
 	}
 	tags := map[string]string{}
 	for _, r := range ranges {
@@ -170,27 +170,27 @@ func (c *cluster) refetch() error {
 	}
 	for _, n := range c.nodes {
 		if tags[n.id] == "" {
-			return messagef("%s: node %s no longer has any slots", failed, n.endpoint)
+			return messagef("%s: node %s no longer has any slots", errPrefix, n.endpoint)
 		}
 		n.tag = tags[n.id]
 		delete(tags, n.id)
 	}
 	for id := range tags {
-		return messagef("%s: could not find node with ID %s in current configuration.", failed, id)
+		return messagef("%s: could not find node with ID %s in current configuration.", errPrefix, id)
 	}
 	c.version.Add(1)
 	return nil
 }
 
-// refresh returns a new generator with the node's current tag if the slot map has changed since version *seen.
-// Otherwise it returns g.
-func (c *cluster) refresh(g *generator, n *node, seen *uint64) *generator {
-	if c == nil || c.version.Load() == *seen {
+// refresh returns a new generator with the node's current hash tag if the slot map is newer than *slotsVersion, which
+// it then updates. Otherwise it returns g.
+func (c *cluster) refresh(g *generator, n *node, slotsVersion *uint64) *generator {
+	if c == nil || c.version.Load() == *slotsVersion {
 		return g
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	*seen = c.version.Load()
+	*slotsVersion = c.version.Load()
 	return g.src.newGenerator(n.tag)
 }
 

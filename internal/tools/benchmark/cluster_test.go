@@ -71,7 +71,7 @@ func TestCluster(t *testing.T) {
 			for i, l := range lines { // the number of requests per master depends on which is faster
 				lines[i] = tags.ReplaceAllStringFunc(l, func(tag string) string {
 					if tag != tagOf(0) && tag != tagOf(8001) {
-						t.Errorf("%s: the tag is of neither master's first slot", l)
+						t.Errorf("%s: the tag does not map to the first slot of either master", l)
 					}
 					return slotTag
 				})
@@ -104,7 +104,7 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	if refused != 1 {
-		t.Errorf("%d of two keys in two nodes are refused by one of them", refused)
+		t.Errorf("a node rejected %d of two keys on different nodes, want 1", refused)
 	}
 }
 
@@ -142,7 +142,7 @@ func testMoved(t *testing.T, nodes [2]*oracletest.Server, port string) {
 			t.Errorf("portable %v: %q", portable, warnings.String())
 		}
 		if got := nodes[0].Do("GET", "moved"+fmt.Sprint(i)+":"+tagOf(i+1)); got.Kind != '$' || got.Null {
-			t.Errorf("portable %v: nothing went to the slot that was left: %v", portable, got)
+			t.Errorf("portable %v: got %v, want a key in the node's remaining slot", portable, got)
 		}
 	}
 }
@@ -158,7 +158,7 @@ func TestReadSlots(t *testing.T) {
 	for _, bad := range []string{"+OK\r\n", "*1\r\n+x\r\n", strings.Replace(good, ":5", ":99999", 1), strings.Replace(good, ":0", ":6", 1)} {
 		v, _ := resp.NewReader(strings.NewReader(bad)).Read()
 		if _, err := readSlots(v, from, mastersOnly); err == nil {
-			t.Errorf("%q was understood", bad)
+			t.Errorf("parsing %q succeeded, want an error", bad)
 		}
 	}
 }

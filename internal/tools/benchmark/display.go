@@ -11,13 +11,13 @@ import (
 
 const displayEvery = 250 * time.Millisecond
 
-// display shows the progress of a load on one line of a terminal.
+// display shows the progress of a load (one test run) on one line of a terminal.
 type display struct {
 	out      io.Writer
 	title    string
 	idle     bool
 	width    int        // length of the text currently displayed
-	maxWidth func() int // returns the maximum line length; a wrapped line could not be erased
+	maxWidth func() int // returns the longest line that does not wrap; a wrapped line could not be erased
 }
 
 // newDisplay returns a display for out, or nil if out is not a terminal. A nil display shows nothing.
@@ -39,7 +39,7 @@ func newDisplay(out io.Writer) *display {
 }
 
 // start displays the progress of l until the returned function is called.
-func (d *display) start(l *load) (ended func()) {
+func (d *display) start(l *load) (stopDisplay func()) {
 	if d == nil {
 		return func() {}
 	}
@@ -69,14 +69,14 @@ func (d *display) start(l *load) (ended func()) {
 
 // progress is a snapshot of a running load's counters.
 type progress struct {
-	at       time.Duration
-	finished int64
-	sumUs    int64
-	live     int64
+	elapsed     time.Duration
+	finished    int64
+	sumUs       int64
+	connections int64
 }
 
 func (l *load) progress() progress {
-	p := progress{at: time.Duration(l.now() - l.began), live: l.live.Load()}
+	p := progress{elapsed: time.Duration(l.now() - l.began), connections: l.connections.Load()}
 	for _, w := range l.workers {
 		p.finished += w.finished.Load()
 		p.sumUs += w.sumUs.Load()
@@ -86,10 +86,11 @@ func (l *load) progress() progress {
 
 func (d *display) show(now, last progress) {
 	if d.idle {
-		d.print(fmt.Sprintf("clients: %d", now.live))
+		d.print(fmt.Sprintf("clients: %d", now.connections))
 		return
 	}
-	since := progress{at: now.at - last.at, finished: now.finished - last.finished, sumUs: now.sumUs - last.sumUs}
+	since := progress{elapsed: now.elapsed - last.elapsed, finished: now.finished - last.finished,
+		sumUs: now.sumUs - last.sumUs}
 	figures := fmt.Sprintf(": rps=%.1f (overall: %.1f) avg_msec=%.3f (overall: %.3f)",
 		since.perSecond(), now.perSecond(), since.avgMs(), now.avgMs())
 	width := d.maxWidth()
@@ -102,7 +103,7 @@ func truncate(s string, n int) string {
 	return string(runes[:max(0, min(n, len(runes)))])
 }
 
-func (p progress) perSecond() float64 { return float64(p.finished) / p.at.Seconds() }
+func (p progress) perSecond() float64 { return float64(p.finished) / p.elapsed.Seconds() }
 
 func (p progress) avgMs() float64 { return float64(p.sumUs) / float64(max(1, p.finished)) / 1000 }
 

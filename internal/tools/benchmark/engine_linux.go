@@ -19,8 +19,8 @@ import (
 const (
 	eventsPerWait = 512
 	readSize      = 64 << 10
-	rawWaitMs     = 10  // timeout of a raw wait, during which the loop holds its P
-	longWaitMs    = 100 // timeout of an idle wait, after which the loop checks whether the load has stopped
+	rawWaitMs     = 10  // epoll timeout while busy; the raw system call does not release the Go scheduler's P
+	longWaitMs    = 100 // epoll timeout while idle, which bounds how long the loop takes to notice a stop request
 	timerSlot     = -1  // identifies the timer in epoll events, in place of a connection index
 )
 
@@ -49,17 +49,17 @@ type epollEngine struct {
 
 func (e *epollEngine) connect() error {
 	generators := map[*node]*generator{}
-	prefix, commands := e.load.opt.prefix()
+	setup, commands := e.load.opt.setupCommands()
 	for i := range e.load.opt.clients {
 		t := i % len(e.loops)
 		n := e.load.nodeFor(i, t)
 		if generators[n] == nil {
 			generators[n] = e.load.src.newGenerator(n.tag)
 		}
-		c := &conn{loop: e.loops[t], slot: len(e.loops[t].conns), node: n, gen: generators[n].clone(), prefix: prefix,
-			prefixed: commands}
+		c := &conn{loop: e.loops[t], slot: len(e.loops[t].conns), node: n, gen: generators[n].clone(), setup: setup,
+			setupCount: commands}
 		if e.load.cluster != nil {
-			c.slotsSeen = e.load.cluster.version.Load()
+			c.slotsVersion = e.load.cluster.version.Load()
 		}
 		if err := c.open(true); err != nil {
 			return err
@@ -68,7 +68,7 @@ func (e *epollEngine) connect() error {
 		if err := c.watch(unix.EPOLL_CTL_ADD, 0); err != nil {
 			return err
 		}
-		e.load.live.Add(1)
+		e.load.connections.Add(1)
 	}
 	return nil
 }
@@ -99,14 +99,14 @@ func (e *epollEngine) close() {
 // loop is the event loop for the connections of one worker.
 type loop struct {
 	*worker
-	epfd, timer int
-	conns       []*conn
-	busy        int     // number of connections with a batch in flight or scheduled
-	waiting     []*conn // connections whose batch is not due yet, earliest first
-	armed       int64   // the timer's deadline; 0 if it is not set
-	quiet       bool    // the last wait returned no events
-	events      [eventsPerWait]unix.EpollEvent
-	buf         [readSize]byte
+	epfd, timer   int
+	conns         []*conn
+	busy          int     // number of connections with a batch in flight or scheduled
+	waiting       []*conn // connections whose batch is not due yet, earliest first
+	timerDeadline int64   // the timer's deadline; 0 if it is not set
+	idle          bool    // the last wait returned no events
+	events        [eventsPerWait]unix.EpollEvent
+	buf           [readSize]byte
 }
 
 func newLoop(w *worker) (*loop, error) {
@@ -126,6 +126,7 @@ func newLoop(w *worker) (*loop, error) {
 	return &loop{worker: w, epfd: epfd, timer: timer}, nil
 }
 
+// run handles events until all batches are answered or the test is stopped.
 func (lp *loop) run() error {
 	if !lp.load.opt.idle {
 		for _, c := range lp.conns {
@@ -143,7 +144,7 @@ func (lp *loop) run() error {
 		for i := range lp.events[:n] {
 			ev := &lp.events[i]
 			if ev.Fd == timerSlot {
-				lp.armed = 0
+				lp.timerDeadline = 0
 				continue
 			}
 			if err := lp.conns[ev.Fd].ready(ev.Events); err != nil {
@@ -159,8 +160,8 @@ func (lp *loop) sendDue() error {
 	for len(lp.waiting) > 0 {
 		c := lp.waiting[0]
 		if now := lp.load.now(); c.start > now {
-			if lp.armed != c.start {
-				lp.armed = c.start
+			if lp.timerDeadline != c.start {
+				lp.timerDeadline = c.start
 				spec := unix.ItimerSpec{Value: unix.NsecToTimespec(c.start - now)}
 				return unix.TimerfdSettime(lp.timer, 0, &spec, nil)
 			}
@@ -175,11 +176,11 @@ func (lp *loop) sendDue() error {
 }
 
 // wait waits for events and returns their number. While the loop is busy, it uses a raw system call, which avoids the
-// scheduler's overhead. An idle loop uses a normal system call, which releases its P.
+// Go scheduler's overhead. An idle loop uses a normal system call, so that the scheduler can reuse its P (processor).
 func (lp *loop) wait() int {
 	var n uintptr
 	var errno syscall.Errno
-	if lp.quiet {
+	if lp.idle {
 		n, _, errno = syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(lp.epfd),
 			uintptr(unsafe.Pointer(&lp.events[0])), eventsPerWait, longWaitMs, 0, 0)
 	} else {
@@ -189,46 +190,46 @@ func (lp *loop) wait() int {
 	if errno != 0 { // EINTR, from the scheduler's preemption signal
 		n = 0
 	}
-	lp.quiet = n == 0
+	lp.idle = n == 0
 	return int(n)
 }
 
-// conn is one connection of a load. Its descriptor is edge-triggered, so all readable data must be read after each
+// conn is one benchmark connection. Its descriptor is edge-triggered, so all readable data must be read after each
 // event.
 type conn struct {
-	loop      *loop
-	fd        int
-	slot      int // index in loop.conns
-	node      *node
-	gen       *generator
-	slotsSeen uint64 // the slot map version that gen was built for
+	loop         *loop
+	fd           int
+	slot         int // index in loop.conns
+	node         *node
+	gen          *generator
+	slotsVersion uint64 // the slot map version that gen was built for
 
-	prefix   []byte // setup commands, sent before the first batch
-	prefixed int    // number of commands in prefix that are not sent yet
+	setup      []byte // setup commands, sent before the first batch
+	setupCount int    // number of setup commands not yet sent
 
-	replies   replyCounter
-	out       []byte // bytes not yet written
-	start     int64  // when the batch was sent, or was due, on the load's clock
-	latency   int64  // nanoseconds until the first reply byte; -1 until it arrives
-	pending   int    // outstanding replies, including those to prefix
-	skip      int    // outstanding replies to prefix
-	connected bool
-	watched   bool // EPOLLOUT is enabled
-	parked    bool // the connection has no more batches to send
-	stale     bool // keep-alive is off and the connection has been used
+	replies        replyCounter
+	out            []byte // bytes not yet written
+	start          int64  // when the batch was sent, or was due, as a value of load.now
+	latency        int64  // nanoseconds until the first reply byte; -1 until it arrives
+	pending        int    // outstanding replies, including replies to setup commands
+	setupPending   int    // outstanding replies to setup commands
+	connected      bool
+	wantWrite      bool // EPOLLOUT is enabled
+	finished       bool // the connection has no more batches to send
+	needsReconnect bool // keep-alive is off and the connection has been used
 }
 
-// open creates and connects the socket. It blocks if wait is set, as before the load starts. Otherwise, when
-// reconnecting without keep-alive, EPOLLOUT signals that the connection is established.
-func (c *conn) open(wait bool) error {
+// open creates and connects the socket. The initial connections are opened with blocking set. Reconnections without
+// keep-alive are non-blocking, and EPOLLOUT signals when they are established.
+func (c *conn) open(blocking bool) error {
 	domain, sa := c.node.sockaddr()
 	fd, err := unix.Socket(domain, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return cannotConnect(c.node.endpoint, err)
 	}
 	c.fd = fd
-	wait = wait || domain == unix.AF_UNIX // a non-blocking connect would fail if the backlog is full
-	if !wait {
+	blocking = blocking || domain == unix.AF_UNIX // a non-blocking connect would fail if the backlog is full
+	if !blocking {
 		unix.SetNonblock(fd, true)
 	}
 	for {
@@ -237,7 +238,7 @@ func (c *conn) open(wait bool) error {
 		}
 	}
 	c.connected = err == nil
-	if err != nil && (wait || !errors.Is(err, unix.EINPROGRESS)) {
+	if err != nil && (blocking || !errors.Is(err, unix.EINPROGRESS)) {
 		unix.Close(fd)
 		return cannotConnect(c.node.endpoint, err)
 	}
@@ -265,8 +266,9 @@ func zone(a netip.Addr) uint32 {
 	return 0
 }
 
+// watch adds or modifies the socket's epoll registration. extra is EPOLLOUT or 0.
 func (c *conn) watch(op int, extra uint32) error {
-	c.watched = extra != 0
+	c.wantWrite = extra != 0
 	ev := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET | extra, Fd: int32(c.slot)}
 	return unix.EpollCtl(c.loop.epfd, op, c.fd, &ev)
 }
@@ -275,7 +277,7 @@ func (c *conn) watch(op int, extra uint32) error {
 func (c *conn) begin() error {
 	due, ok := c.loop.load.claim()
 	if !ok {
-		c.parked = true
+		c.finished = true
 		c.loop.busy--
 		return nil
 	}
@@ -289,17 +291,17 @@ func (c *conn) begin() error {
 
 // send writes the batch. If keep-alive is off and the connection has been used, it reconnects first.
 func (c *conn) send() error {
-	if c.stale {
+	if c.needsReconnect {
 		return c.reopen()
 	}
 	l := c.loop.load
-	c.gen = l.cluster.refresh(c.gen, c.node, &c.slotsSeen)
+	c.gen = l.cluster.refresh(c.gen, c.node, &c.slotsVersion)
 	c.out = c.gen.next(c.loop.rng)
 	c.pending, c.latency = l.src.batch(), -1
-	if c.prefixed > 0 {
-		c.out = append(c.prefix[:len(c.prefix):len(c.prefix)], c.out...)
-		c.skip, c.pending = c.prefixed, c.pending+c.prefixed
-		c.prefixed = 0
+	if c.setupCount > 0 {
+		c.out = append(c.setup[:len(c.setup):len(c.setup)], c.out...)
+		c.setupPending, c.pending = c.setupCount, c.pending+c.setupCount
+		c.setupCount = 0
 	}
 	if l.interval == 0 || l.opt.rateIsLimit {
 		c.start = l.now()
@@ -307,6 +309,7 @@ func (c *conn) send() error {
 	return c.flush()
 }
 
+// flush writes the buffered requests, and enables EPOLLOUT if the socket is full.
 func (c *conn) flush() error {
 	for len(c.out) > 0 {
 		n, _, errno := syscall.RawSyscall(syscall.SYS_WRITE, uintptr(c.fd),
@@ -316,7 +319,7 @@ func (c *conn) flush() error {
 			c.out = c.out[n:]
 		case syscall.EINTR:
 		case syscall.EAGAIN:
-			if c.watched {
+			if c.wantWrite {
 				return nil
 			}
 			return c.watch(unix.EPOLL_CTL_MOD, unix.EPOLLOUT)
@@ -324,7 +327,7 @@ func (c *conn) flush() error {
 			return messagef("Error writing to the server: %s", logfile.Strerror(errno))
 		}
 	}
-	if c.watched {
+	if c.wantWrite {
 		return c.watch(unix.EPOLL_CTL_MOD, 0)
 	}
 	return nil
@@ -356,9 +359,9 @@ func (c *conn) ready(events uint32) error {
 	return c.read(events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0)
 }
 
-// read consumes all available data. toEnd forces reading until EAGAIN or EOF, because the peer may have closed the
-// connection.
-func (c *conn) read(toEnd bool) error {
+// read consumes all available data. The caller sets peerClosed if the server may have closed the connection; read then
+// continues until EAGAIN or EOF instead of stopping at a short read.
+func (c *conn) read(peerClosed bool) error {
 	for buf := &c.loop.buf; ; {
 		fd := c.fd
 		n, _, errno := syscall.RawSyscall(syscall.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(&buf[0])), readSize)
@@ -367,7 +370,7 @@ func (c *conn) read(toEnd bool) error {
 			return nil
 		case errno == syscall.EINTR:
 			continue
-		case c.parked && (errno != 0 || n == 0):
+		case c.finished && (errno != 0 || n == 0):
 			return nil
 		case errno != 0:
 			return connLostError(errno, logfile.Strerror(errno))
@@ -378,7 +381,7 @@ func (c *conn) read(toEnd bool) error {
 			return err
 		}
 		// A short read has drained the socket. A different descriptor means that the connection was replaced.
-		if n < readSize && !toEnd || c.fd != fd {
+		if n < readSize && !peerClosed || c.fd != fd {
 			return nil
 		}
 	}
@@ -390,7 +393,7 @@ func (c *conn) consume(b []byte) error {
 	l := c.loop.load
 	if text := c.replies.err; text != "" {
 		c.replies.err = ""
-		if err := l.handleErrorReply(c.node, &c.slotsSeen, text); err != nil {
+		if err := l.handleErrorReply(c.node, &c.slotsVersion, text); err != nil {
 			return err
 		}
 	}
@@ -400,21 +403,21 @@ func (c *conn) consume(b []byte) error {
 	if n > c.pending {
 		return errExtraReply
 	}
-	c.skip = max(0, c.skip-n)
+	c.setupPending = max(0, c.setupPending-n)
 	c.pending -= n
 	if c.pending > 0 || n == 0 {
 		return nil
 	}
-	c.loop.record(c.latency, l.now(), c.gen.kinds)
-	c.stale = l.opt.keepAlive == 0
+	c.loop.record(c.latency, l.now(), c.gen.commandIndexes)
+	c.needsReconnect = l.opt.keepAlive == 0
 	return c.begin()
 }
 
 // reopen replaces the connection. The batch is sent once the new connection is established.
 func (c *conn) reopen() error {
 	unix.Close(c.fd)
-	c.stale, c.replies, c.watched = false, replyCounter{}, false
-	_, c.prefixed = c.loop.load.opt.prefix()
+	c.needsReconnect, c.replies, c.wantWrite = false, replyCounter{}, false
+	_, c.setupCount = c.loop.load.opt.setupCommands()
 	if err := c.open(false); err != nil {
 		return err
 	}

@@ -13,28 +13,29 @@ import (
 
 var errExtraReply = message("Error: the server sent more replies than there were requests")
 
-// concurrentWrite is the batch size from which writing and reading run concurrently, because a server may stop reading
-// until its replies are consumed.
+// Batches of at least concurrentWrite bytes are written by a separate goroutine while the replies are read, because a
+// server may stop reading until its replies are consumed.
 const concurrentWrite = 32 << 10
 
 // netEngine is the portable engine, used for TLS and on systems without epoll. It runs one goroutine per net.Conn.
 type netEngine struct {
 	load  *load
 	conns []*netConn
-	mu    sync.Mutex // guards netConn.nc, which reopen replaces while wake may use it
+	mu    sync.Mutex // guards netConn.nc, because netConn.reopen replaces it while interruptAll may be using it
 }
 
+// netConn is one benchmark connection of a netEngine.
 type netConn struct {
-	engine    *netEngine
-	worker    *worker
-	node      *node
-	nc        net.Conn
-	gen       *generator
-	slotsSeen uint64
-	rng       *rand.Rand
-	replies   replyCounter
-	prefixed  bool // the setup commands have been sent
-	buf       []byte
+	engine       *netEngine
+	worker       *worker
+	node         *node
+	nc           net.Conn
+	gen          *generator
+	slotsVersion uint64
+	rng          *rand.Rand
+	replies      replyCounter
+	setupSent    bool // the setup commands have been sent
+	buf          []byte
 }
 
 func newNetEngine(l *load) *netEngine { return &netEngine{load: l} }
@@ -57,10 +58,10 @@ func (e *netEngine) connect() error {
 			rng: l.opt.rng(maxThreads + i), buf: make([]byte, 16<<10),
 		}
 		if l.cluster != nil {
-			s.slotsSeen = l.cluster.version.Load()
+			s.slotsVersion = l.cluster.version.Load()
 		}
 		e.conns = append(e.conns, s)
-		l.live.Add(1)
+		l.connections.Add(1)
 	}
 	return nil
 }
@@ -71,15 +72,15 @@ func (e *netEngine) run() {
 		done.Go(func() {
 			if err := s.run(); err != nil {
 				e.load.fail(err)
-				e.wake()
+				e.interruptAll()
 			}
 		})
 	}
 	done.Wait()
 }
 
-// wake interrupts blocked I/O on all connections after the load has failed.
-func (e *netEngine) wake() {
+// interruptAll interrupts blocked I/O on all connections after the test has failed.
+func (e *netEngine) interruptAll() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.conns {
@@ -93,6 +94,7 @@ func (e *netEngine) close() {
 	}
 }
 
+// run sends batches until none are left.
 func (s *netConn) run() error {
 	l := s.worker.load
 	if l.opt.idle {
@@ -130,18 +132,18 @@ func (s *netConn) reopen() error {
 	s.engine.mu.Lock()
 	s.nc = nc
 	s.engine.mu.Unlock()
-	s.replies, s.prefixed = replyCounter{}, false
+	s.replies, s.setupSent = replyCounter{}, false
 	return nil
 }
 
 // batch sends one batch and waits for its replies.
 func (s *netConn) batch(start int64) error {
 	l := s.worker.load
-	s.gen = l.cluster.refresh(s.gen, s.node, &s.slotsSeen)
+	s.gen = l.cluster.refresh(s.gen, s.node, &s.slotsVersion)
 	out, pending := s.gen.next(s.rng), l.src.batch()
-	if !s.prefixed {
-		prefix, commands := l.opt.prefix()
-		out, pending, s.prefixed = append(prefix, out...), pending+commands, true
+	if !s.setupSent {
+		setup, commands := l.opt.setupCommands()
+		out, pending, s.setupSent = append(setup, out...), pending+commands, true
 	}
 	if start == 0 {
 		start = l.now()
@@ -171,13 +173,13 @@ func (s *netConn) batch(start int64) error {
 		}
 	}
 	s.worker.mu.Lock()
-	s.worker.record(latency, l.now(), s.gen.kinds)
+	s.worker.record(latency, l.now(), s.gen.commandIndexes)
 	s.worker.mu.Unlock()
 	return nil
 }
 
-// await reads until pending replies have arrived. It calls arrived after each read.
-func (s *netConn) await(pending int, arrived func()) error {
+// await reads until the given number of replies have arrived. If onRead is not nil, it is called after each read.
+func (s *netConn) await(pending int, onRead func()) error {
 	for pending > 0 {
 		n, err := s.nc.Read(s.buf)
 		if n == 0 && err != nil {
@@ -186,13 +188,13 @@ func (s *netConn) await(pending int, arrived func()) error {
 			}
 			return connLostError(err, logfile.Strerror(err))
 		}
-		if arrived != nil {
-			arrived()
+		if onRead != nil {
+			onRead()
 		}
 		got, err := s.replies.feed(s.buf[:n])
 		if text := s.replies.err; text != "" {
 			s.replies.err = ""
-			if err := s.worker.load.handleErrorReply(s.node, &s.slotsSeen, text); err != nil {
+			if err := s.worker.load.handleErrorReply(s.node, &s.slotsVersion, text); err != nil {
 				return err
 			}
 		}

@@ -2,5 +2,5 @@
 
 package benchmark
 
-// newEngine returns the engine for the load.
+// newEngine returns the portable I/O engine, because the epoll engine requires Linux.
 func newEngine(l *load) (engine, error) { return newNetEngine(l), nil }

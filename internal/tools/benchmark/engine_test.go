@@ -93,7 +93,7 @@ func invoke(portable bool, args ...string) (status int, out, bad string) {
 	}
 	o.portable = portable
 	var stdout, stderr bytes.Buffer
-	b := &bench{opt: o, out: &output{w: &stdout}, err: &stderr, data: dataSeed}
+	b := &bench{opt: o, out: &output{w: &stdout}, stderr: &stderr, valueGen: dataSeed}
 	if err := b.run(strings.NewReader("")); err != nil {
 		return 1, stdout.String(), stderr.String() + err.Error()
 	}
@@ -239,7 +239,7 @@ func TestRateCountsWaiting(t *testing.T) {
 			t.Fatal(err)
 		}
 		if median := r.latency.ValueAtPercentile(50); r.finished != 200 || median < 9_000 {
-			t.Errorf("%d requests, half of them within %d us, but the server stalled for 20000", r.finished, median)
+			t.Errorf("got %d requests with a median of %d us, want 200 and at least 9000 us after a 20 ms stall", r.finished, median)
 		}
 	})
 }
@@ -295,14 +295,14 @@ func TestMixReportsEachCommand(t *testing.T) {
 		}
 	}
 	if s.count("HSET h f VXK") == 0 {
-		t.Error("no HSET with the value of three bytes has come")
+		t.Error("the server received no HSET with the 3-byte value")
 	}
 }
 
 func TestDisplay(t *testing.T) {
 	var out bytes.Buffer
 	d := &display{out: &out, title: "GET", maxWidth: func() int { return 79 }}
-	d.show(progress{at: 5e8, finished: 1000, sumUs: 500_000}, progress{at: 25e7, finished: 250, sumUs: 125_000})
+	d.show(progress{elapsed: 5e8, finished: 1000, sumUs: 500_000}, progress{elapsed: 25e7, finished: 250, sumUs: 125_000})
 	d.print("")
 	want := "GET: rps=3000.0 (overall: 2000.0) avg_msec=0.500 (overall: 0.500)"
 	if got := out.String(); got != "\r"+want+"\r"+strings.Repeat(" ", len(want))+"\r\r" {
@@ -311,12 +311,12 @@ func TestDisplay(t *testing.T) {
 	for width, want := range map[int]string{67: "MIX 3: rps=3000.0 (overall: 2000.0) avg_msec=0.500 (overall: 0.500)", 20: ": rps=3000.0 (overal"} {
 		out.Reset()
 		d = &display{out: &out, title: "MIX 3:get 1:set", maxWidth: func() int { return width }}
-		d.show(progress{at: 5e8, finished: 1000, sumUs: 500_000}, progress{at: 25e7, finished: 250, sumUs: 125_000})
+		d.show(progress{elapsed: 5e8, finished: 1000, sumUs: 500_000}, progress{elapsed: 25e7, finished: 250, sumUs: 125_000})
 		if got := strings.Trim(out.String(), "\r"); got != want {
-			t.Errorf("with room for %d: %q", width, got)
+			t.Errorf("width %d: unexpected line %q", width, got)
 		}
 	}
 	if newDisplay(&out) != nil {
-		t.Error("a buffer is taken for a terminal")
+		t.Error("newDisplay returned a display for a buffer, want nil")
 	}
 }

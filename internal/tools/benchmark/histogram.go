@@ -7,8 +7,8 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latency bounds in microseconds, the same as in Redis. The lower bound makes the finest bucket 8 µs wide, and longer
-// latencies are clamped to the upper bound. With --rate, latency includes queuing time, so the upper bound is an hour.
+// Latency bounds in microseconds, the same as in Redis. The lower bound makes the finest bucket 8 µs wide. Latencies
+// above the upper bound are clamped to it. With --rate, latency includes queuing time, so the upper bound is an hour.
 const (
 	shortestUs    = 10
 	longestUs     = 3_000_000
@@ -23,8 +23,8 @@ func newHistogram(o *options) *hdr.Histogram {
 	return hdr.New(shortestUs, longest, o.precision)
 }
 
-// buckets returns all buckets of h, including the empty ones after the largest value, up to the power of two that
-// covers the upper bound.
+// buckets returns all buckets of h up to the next power of two above its upper bound. Unlike h.Distribution, it
+// includes the empty buckets after the largest recorded value.
 func buckets(h *hdr.Histogram) []hdr.Bar {
 	all := hdr.New(h.LowestTrackableValue(), h.HighestTrackableValue(), int(h.SignificantFigures()))
 	for v := int64(1); all.RecordValue(v) == nil; {
@@ -40,7 +40,8 @@ func buckets(h *hdr.Histogram) []hdr.Bar {
 	return bars
 }
 
-// row is one line of a cumulative distribution: Count values, or Percent percent, are at most Msec milliseconds.
+// row is one line of a cumulative latency distribution. Count and Percent give the number and percentage of requests
+// that took at most Msec milliseconds.
 type row struct {
 	Percent float64 `json:"percent"`
 	Msec    float64 `json:"msec"`
@@ -80,8 +81,8 @@ func percentileRows(bars []hdr.Bar, total int64) []row {
 	return r.list
 }
 
-// linearRows returns the distribution in steps of 0.1 ms, and of 1 ms above 2 ms. Each line reports the upper bound of
-// the bucket that contains its step.
+// linearRows returns the distribution in steps of 0.1 ms up to 2 ms, and in steps of 1 ms after that. Each latency is
+// rounded up to the upper bound of its histogram bucket.
 func linearRows(bars []hdr.Bar, total int64) []row {
 	const fine, coarse, fineUntil = 100, 1000, 2000
 	r := rows{previous: -1, total: total}

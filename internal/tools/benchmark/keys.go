@@ -30,7 +30,7 @@ type distribution struct {
 	param float64 // theta or sigma
 
 	// Constants of the method of Gray et al. ("Quickly generating billion-record synthetic databases", 1994).
-	zetaN, alpha, eta, second float64 // second is the cumulative weight of keys 0 and 1
+	zetaN, alpha, eta, zeta2 float64 // zeta2 is the combined weight of keys 0 and 1
 }
 
 // parseShape parses uniform, zipf, zipf:theta, gaussian or gaussian:sigma.
@@ -61,7 +61,7 @@ func (d distribution) withSpace(space uint64) distribution {
 	d.space = space
 	if d.shape == zipf && space > 0 {
 		d.zetaN = zeta(space, d.param)
-		d.second = 1 + math.Pow(0.5, d.param)
+		d.zeta2 = 1 + math.Pow(0.5, d.param)
 		d.alpha = 1 / (1 - d.param)
 		d.eta = (1 - math.Pow(2/float64(space), 1-d.param)) / (1 - zeta(2, d.param)/d.zetaN)
 	}
@@ -105,7 +105,7 @@ func (d *distribution) drawZipf(r *rand.Rand) uint64 {
 	switch uz := u * d.zetaN; {
 	case uz < 1 || d.space == 1:
 		return 0
-	case uz < d.second || d.space == 2:
+	case uz < d.zeta2 || d.space == 2:
 		return 1
 	}
 	k := uint64(float64(d.space) * math.Pow(d.eta*u-d.eta+1, d.alpha))

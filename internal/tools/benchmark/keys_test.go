@@ -42,7 +42,7 @@ func TestShapes(t *testing.T) {
 				want += expect[k]
 			}
 			if math.Abs(got-want) > 0.01+0.05*want {
-				t.Errorf("%s: keys %d to %d come in %.4f of all draws, not %.4f", name, part[0], part[1]-1, got, want)
+				t.Errorf("%s: keys %d to %d: got frequency %.4f, want %.4f", name, part[0], part[1]-1, got, want)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func TestZeta(t *testing.T) {
 func TestParseShapeRefuses(t *testing.T) {
 	for _, text := range []string{"", "pareto", "zipf:", "zipf:0", "zipf:1", "zipf:NaN", "gaussian:x", "uniform:0.5"} {
 		if _, err := parseShape(text); err == nil {
-			t.Errorf("%q was understood", text)
+			t.Errorf("parsing %q succeeded, want an error", text)
 		}
 	}
 }

@@ -12,7 +12,8 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// load is one run of one test against one server or cluster.
+// load is one run of one test against one server or cluster. Its timestamps are nanoseconds since l.epoch; see
+// load.now.
 type load struct {
 	opt     *options
 	src     *workload
@@ -20,19 +21,19 @@ type load struct {
 	cluster *cluster // nil outside cluster mode
 	span    span
 
-	interval      float64 // nanoseconds between batches; 0 without a rate
+	interval      float64 // nanoseconds between batches; 0 if the rate is unlimited
 	epoch         time.Time
 	issued        atomic.Int64 // number of claimed batches
-	nextAllowedAt atomic.Int64 // earliest time at which --rps allows the next batch, on the load's clock
+	nextAllowedAt atomic.Int64 // earliest time at which --rps allows the next batch
 	workers       []*worker
-	began         int64 // start time on the load's clock; written before the workers run
-	live          atomic.Int64
+	began         int64 // start time; written before the workers run
+	connections   atomic.Int64
 
 	stop    atomic.Bool
 	failure atomic.Pointer[error] // the first error
 }
 
-// span is the length of a load: a duration, or a number of requests if the duration is 0.
+// span is the length of a test run. If the duration is 0, the length is given as a number of requests.
 type span struct {
 	requests int64
 	time     time.Duration
@@ -44,13 +45,13 @@ type worker struct {
 	load *load
 	rng  *rand.Rand
 
-	mu       sync.Mutex // used only by netEngine, where several goroutines share a worker
-	latency  *hdr.Histogram
-	kinds    []*hdr.Histogram // per-command latencies of a mixed workload
-	finished atomic.Int64
-	sumUs    atomic.Int64 // sum of the latencies of the finished requests
-	lastAt   int64        // when the last batch ended, on the load's clock
-	_        [64]byte     // prevents false sharing between workers
+	mu         sync.Mutex // used only by netEngine, where several goroutines share a worker
+	latency    *hdr.Histogram
+	perCommand []*hdr.Histogram // per-command latencies of a mixed workload
+	finished   atomic.Int64
+	sumUs      atomic.Int64 // sum of the latencies of the finished requests
+	lastAt     int64        // when the last batch ended
+	_          [64]byte     // prevents false sharing between workers
 }
 
 // engine performs the network I/O of a load.
@@ -72,7 +73,7 @@ func newLoad(o *options, src *workload, nodes []*node, c *cluster, s span) *load
 		w := &worker{load: l, latency: newHistogram(o), rng: o.rng(i)}
 		if len(src.commands) > 1 {
 			for range src.commands {
-				w.kinds = append(w.kinds, newHistogram(o))
+				w.perCommand = append(w.perCommand, newHistogram(o))
 			}
 		}
 		l.workers = append(l.workers, w)
@@ -80,7 +81,7 @@ func newLoad(o *options, src *workload, nodes []*node, c *cluster, s span) *load
 	return l
 }
 
-// now returns the load's clock: nanoseconds since epoch.
+// now returns the current time in nanoseconds since l.epoch.
 func (l *load) now() int64 { return int64(time.Since(l.epoch)) }
 
 // claim reserves the next batch. ok is false if the load is over. due is the scheduled send time if a rate is set, and
@@ -101,13 +102,13 @@ func (l *load) claim() (due int64, ok bool) {
 	return due, true
 }
 
-// nextAllowed reserves and returns the time at which --rps allows the next batch. A slow server can catch up on at most
-// one second of missed batches.
+// nextAllowed reserves and returns the time at which --rps allows the next batch. After a slowdown, at most one
+// second's worth of missed batches is sent to catch up.
 func (l *load) nextAllowed() int64 {
 	for {
-		free := l.nextAllowedAt.Load()
-		at := max(free, l.now()-int64(time.Second), l.began)
-		if l.nextAllowedAt.CompareAndSwap(free, at+int64(l.interval)) {
+		earliest := l.nextAllowedAt.Load()
+		at := max(earliest, l.now()-int64(time.Second), l.began)
+		if l.nextAllowedAt.CompareAndSwap(earliest, at+int64(l.interval)) {
 			return at
 		}
 	}
@@ -127,15 +128,16 @@ func connLostError(err error, reason string) error {
 	return messagef("Error: %s", reason)
 }
 
-// record records a batch with a latency of ns nanoseconds. kinds lists its commands in a mixed workload.
-func (w *worker) record(ns, endedAt int64, kinds []uint8) {
+// record adds a finished batch with a latency of ns nanoseconds to the statistics. In a mixed workload, commandIndexes
+// identifies the command of each request in the batch.
+func (w *worker) record(ns, endedAt int64, commandIndexes []uint8) {
 	us := ns / 1000
 	clamped := min(us, w.latency.HighestTrackableValue())
 	batch := int64(w.load.src.batch())
 	w.latency.RecordValues(clamped, batch)
-	if w.kinds != nil {
-		for _, k := range kinds {
-			w.kinds[k].RecordValue(clamped)
+	if w.perCommand != nil {
+		for _, k := range commandIndexes {
+			w.perCommand[k].RecordValue(clamped)
 		}
 	}
 	w.finished.Store(w.finished.Load() + batch)
@@ -145,10 +147,10 @@ func (w *worker) record(ns, endedAt int64, kinds []uint8) {
 
 // handleErrorReply handles an error reply. After a cluster redirection, the slot map is refreshed and the load
 // continues. Any other error ends the load, because results that include errors would be misleading.
-func (l *load) handleErrorReply(n *node, seen *uint64, text string) error {
+func (l *load) handleErrorReply(n *node, slotsVersion *uint64, text string) error {
 	if l.cluster != nil {
 		if l.src.hasTag() {
-			return l.cluster.handleRedirect(n, seen, text)
+			return l.cluster.handleRedirect(n, slotsVersion, text)
 		}
 		return messagef("Error from server %s: %s", n.endpoint, text)
 	}
@@ -157,23 +159,24 @@ func (l *load) handleErrorReply(n *node, seen *uint64, text string) error {
 
 // result holds the measurements of a load.
 type result struct {
-	title    string
-	dataSize int
-	finished int64
-	elapsed  time.Duration
-	latency  *hdr.Histogram
-	kinds    []kindResult // per-command results of a mixed workload
+	title      string
+	dataSize   int
+	finished   int64
+	elapsed    time.Duration
+	latency    *hdr.Histogram
+	perCommand []commandResult // per-command results of a mixed workload
 }
 
-type kindResult struct {
+// commandResult holds the latencies of one command of a mixed workload.
+type commandResult struct {
 	name    string
 	latency *hdr.Histogram
 }
 
-// run executes the load. If show is not nil, it displays the progress.
-func (l *load) run(show *display) (*result, error) {
-	// An event loop keeps its P while it waits in the kernel, so add Ps for the display, timers and the garbage
-	// collector.
+// run executes the load and returns its measurements. If d is not nil, it shows the progress on d.
+func (l *load) run(d *display) (*result, error) {
+	// An event loop keeps its P (Go scheduler processor) while it waits in the kernel, so add Ps for the display,
+	// timers and the garbage collector.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(runtime.NumCPU(), len(l.workers)+2)))
 	e, err := newEngine(l)
 	if err != nil {
@@ -184,27 +187,28 @@ func (l *load) run(show *display) (*result, error) {
 		return nil, err
 	}
 	l.began = l.now()
-	ended := show.start(l)
+	stopDisplay := d.start(l)
 	e.run()
-	ended()
+	stopDisplay()
 	if err := l.failure.Load(); err != nil {
 		return nil, *err
 	}
 	return l.result(), nil
 }
 
+// result merges the statistics of all workers.
 func (l *load) result() *result {
 	r := &result{latency: newHistogram(l.opt)}
 	for i := range l.src.commands {
 		if len(l.src.commands) > 1 {
-			r.kinds = append(r.kinds, kindResult{l.src.commands[i].kind, newHistogram(l.opt)})
+			r.perCommand = append(r.perCommand, commandResult{l.src.commands[i].label, newHistogram(l.opt)})
 		}
 	}
 	last := l.began
 	for _, w := range l.workers {
 		r.latency.Merge(w.latency)
-		for k, h := range w.kinds {
-			r.kinds[k].latency.Merge(h)
+		for k, h := range w.perCommand {
+			r.perCommand[k].latency.Merge(h)
 		}
 		r.finished += w.finished.Load()
 		last = max(last, w.lastAt)
@@ -218,8 +222,8 @@ func (r *result) merge(other *result) {
 	r.finished += other.finished
 	r.elapsed += other.elapsed
 	r.latency.Merge(other.latency)
-	for i, k := range other.kinds {
-		r.kinds[i].latency.Merge(k.latency)
+	for i, k := range other.perCommand {
+		r.perCommand[i].latency.Merge(k.latency)
 	}
 }
 

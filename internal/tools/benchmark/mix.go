@@ -10,21 +10,21 @@ import (
 
 // parseMix parses a WEIGHT:COMMAND argument of --mix. COMMAND is either the name of a built-in test or a command line.
 func parseMix(text string, tests []test) (command, error) {
-	share, line, found := strings.Cut(text, ":")
-	weight, err := strconv.Atoi(share)
+	weightText, line, found := strings.Cut(text, ":")
+	weight, err := strconv.Atoi(weightText)
 	if !found || err != nil || weight < 1 || weight > 1_000_000 {
 		return command{}, messagef("Invalid value \"%s\" of --mix: expected WEIGHT:COMMAND, such as 9:get", text)
 	}
 	for _, t := range tests {
 		if !t.inline && !t.isSetup() && slices.Contains(t.names, strings.ToLower(line)) {
-			return command{args: t.args, kind: t.title, weight: weight}, nil
+			return command{args: t.args, label: t.title, weight: weight}, nil
 		}
 	}
 	words, ok := words.Strings(line)
 	if !ok || len(words) == 0 {
 		return command{}, messagef("Invalid value \"%s\" of --mix: the command cannot be split into words", text)
 	}
-	c := command{kind: line, weight: weight}
+	c := command{label: line, weight: weight}
 	for _, w := range words {
 		c.args = append(c.args, string(w))
 	}

@@ -26,9 +26,9 @@ type options struct {
 
 	clients, pipeline, threads int
 	span                            // the length of each test
-	counted                    bool // the number of requests was given
+	requestsGiven              bool // -n was given
 	warmup                     time.Duration
-	rateIsLimit                bool // rate is an upper limit (--rps) and not a fixed schedule (--rate)
+	rateIsLimit                bool // the rate field is an upper limit (--rps) and not a fixed schedule (--rate)
 	sequential                 bool // placeholders count up instead of being random
 	dataSize                   int
 	keepAlive                  int // the -k argument; 0 reconnects after each batch
@@ -45,19 +45,19 @@ type options struct {
 	roles                            roles // the cluster nodes that receive the load
 
 	// Options that Redis's tool does not have.
-	json        bool
-	mix         []string // unparsed WEIGHT:COMMAND arguments
-	keys        distribution
-	dataMin     int     // minimum value size; dataSize is the maximum
-	sizes       bool    // --value-size was given
-	sized       bool    // a value size was given, so __data__ is replaced in custom commands too
-	rate        float64 // requests per second; 0 for unlimited
-	compare     string  // address of the second server
-	rounds      int
-	portable    bool // use netEngine even on Linux; for tests
-	showHelp    bool
-	showVersion bool
-	warnings    []string
+	json           bool
+	mix            []string // unparsed WEIGHT:COMMAND arguments
+	keys           distribution
+	dataMin        int     // minimum value size; dataSize is the maximum
+	valueSizeGiven bool    // --value-size was given
+	expandData     bool    // a value size was given, so __data__ is replaced in custom commands too
+	rate           float64 // requests per second; 0 for unlimited
+	compare        string  // address of the second server
+	rounds         int
+	portable       bool // use netEngine even on Linux; for tests
+	showHelp       bool
+	showVersion    bool
+	warnings       []string
 }
 
 func defaultOptions() *options {
@@ -73,10 +73,11 @@ func badOption(name string) error {
 	return messagef("Invalid option \"%s\" or option argument missing", name)
 }
 
-// flag defines an option. It has either set (no argument) or value (one argument).
+// flag defines an option. Exactly one function is non-nil: set for an option without an argument, or parse for an
+// option with one.
 type flag struct {
 	set   func(o *options)
-	value func(o *options, text string) error
+	parse func(o *options, text string) error
 }
 
 func boolean(field func(o *options) *bool) flag {
@@ -84,20 +85,20 @@ func boolean(field func(o *options) *bool) flag {
 }
 
 func text(field func(o *options) *string) flag {
-	return flag{value: func(o *options, v string) error { *field(o) = v; return nil }}
+	return flag{parse: func(o *options, v string) error { *field(o) = v; return nil }}
 }
 
-// integer defines an option whose value must be an integer from lowest to highest.
-func integer(lowest, highest int64, set func(o *options, n int64)) flag {
-	return flag{value: func(o *options, v string) error {
+// integer defines an option whose value must be an integer in the range [lo, hi].
+func integer(lo, hi int64, set func(o *options, n int64)) flag {
+	return flag{parse: func(o *options, v string) error {
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
 		case err != nil && !isRange(err):
 			return fmt.Errorf("expected an integer")
-		case n < lowest:
-			return fmt.Errorf("it must be at least %d", lowest)
-		case n > highest:
-			return fmt.Errorf("it must be at most %d", highest)
+		case n < lo:
+			return fmt.Errorf("it must be at least %d", lo)
+		case n > hi:
+			return fmt.Errorf("it must be at most %d", hi)
 		}
 		set(o, n)
 		return nil
@@ -123,8 +124,8 @@ var flags = map[string]flag{
 	"-p":     integer(1, 65535, func(o *options, n int64) { o.port = int(n) }),
 	"-s":     text(func(o *options) *string { return &o.socket }),
 	"--user": text(func(o *options) *string { return &o.user }),
-	"-u":     {value: (*options).parseURI},
-	"-a": {value: func(o *options, v string) error {
+	"-u":     {parse: (*options).parseURI},
+	"-a": {parse: func(o *options, v string) error {
 		o.password, o.auth = v, true
 		return nil
 	}},
@@ -132,7 +133,7 @@ var flags = map[string]flag{
 	"-3":      boolean(func(o *options) *bool { return &o.resp3 }),
 
 	"-c":           integer(1, 1_000_000, func(o *options, n int64) { o.clients = int(n) }),
-	"-n":           integer(1, math.MaxInt64>>20, func(o *options, n int64) { o.requests, o.counted = n, true }),
+	"-n":           integer(1, math.MaxInt64>>20, func(o *options, n int64) { o.requests, o.requestsGiven = n, true }),
 	"--duration":   seconds(func(o *options) *time.Duration { return &o.time }),
 	"--warmup":     seconds(func(o *options) *time.Duration { return &o.warmup }),
 	"--rps":        integer(0, 1e9, func(o *options, n int64) { o.rate, o.rateIsLimit = float64(n), n > 0 }),
@@ -140,7 +141,7 @@ var flags = map[string]flag{
 	"-k":           integer(math.MinInt32, math.MaxInt32, func(o *options, n int64) { o.keepAlive = int(n) }),
 	"-P":           integer(math.MinInt32, 1_000_000, func(o *options, n int64) { o.pipeline = max(1, int(n)) }),
 	"-d": integer(math.MinInt32, math.MaxInt64, func(o *options, n int64) {
-		o.dataSize, o.sized = int(min(max(1, n), maxDataSize)), true
+		o.dataSize, o.expandData = int(min(max(1, n), maxDataSize)), true
 	}),
 	"-r": integer(math.MinInt64, math.MaxInt64, func(o *options, n int64) {
 		o.random, o.keySpace = true, max(0, n)
@@ -161,7 +162,7 @@ var flags = map[string]flag{
 		o.warn("-e option has no effect. We now immediately exit on error to avoid false results.")
 	}},
 	"--cluster":         boolean(func(o *options) *bool { return &o.cluster }),
-	"--rfr":             {value: (*options).parseRoles},
+	"--rfr":             {parse: (*options).parseRoles},
 	"--enable-tracking": boolean(func(o *options) *bool { return &o.tracking }),
 
 	"--tls":              boolean(func(o *options) *bool { return &o.tls.On }),
@@ -175,15 +176,15 @@ var flags = map[string]flag{
 	"--tls-ciphersuites": text(func(o *options) *string { return &o.tls.CipherSuites }),
 
 	"--json":       boolean(func(o *options) *bool { return &o.json }),
-	"--value-size": {value: (*options).parseSizes},
-	"--rate":       {value: (*options).parseRate},
+	"--value-size": {parse: (*options).parseSizes},
+	"--rate":       {parse: (*options).parseRate},
 	"--compare":    text(func(o *options) *string { return &o.compare }),
 	"--rounds":     integer(1, 1000, func(o *options, n int64) { o.rounds = int(n) }),
-	"--mix": {value: func(o *options, v string) error {
+	"--mix": {parse: func(o *options, v string) error {
 		o.mix = append(o.mix, v)
 		return nil
 	}},
-	"--keys": {value: func(o *options, v string) (err error) {
+	"--keys": {parse: func(o *options, v string) (err error) {
 		o.keys, err = parseShape(v)
 		return err
 	}},
@@ -238,7 +239,7 @@ func parseOptions(args []string) (*options, error) {
 			return nil, badOption(name)
 		default:
 			i++
-			if err := f.value(o, args[i]); name == "-u" && err != nil {
+			if err := f.parse(o, args[i]); name == "-u" && err != nil {
 				return nil, err // do not quote the URI, which may contain a password
 			} else if err != nil {
 				return nil, messagef("Invalid value \"%s\" of %s: %v", args[i], name, err)
@@ -262,7 +263,7 @@ func (o *options) check() error {
 		{o.keys.shape != uniform && o.keySpace == 0, "--keys needs a key space: -r"},
 		{o.sequential && o.keySpace == 0, "--sequential needs a key space: -r"},
 		{o.sequential && o.keys.shape != uniform, "--sequential and --keys are mutually exclusive"},
-		{o.counted && o.time != 0, "-n and --duration are mutually exclusive"},
+		{o.requestsGiven && o.time != 0, "-n and --duration are mutually exclusive"},
 		{o.compare != "" && o.cluster, "--compare and --cluster are mutually exclusive"},
 		{o.compare != "" && o.idle, "--compare and -I are mutually exclusive"},
 		{o.rolesGiven && !o.cluster, "--rfr needs --cluster"},
@@ -290,7 +291,7 @@ func (o *options) parseSizes(text string) error {
 	if err1 != nil || err2 != nil || a < 1 || b < a || b > maxDataSize {
 		return fmt.Errorf("expected a size in bytes, or a range such as 32-1024")
 	}
-	o.dataMin, o.dataSize, o.sizes, o.sized = a, b, true, true
+	o.dataMin, o.dataSize, o.valueSizeGiven, o.expandData = a, b, true, true
 	return nil
 }
 

@@ -22,7 +22,7 @@ func TestParseOptions(t *testing.T) {
 	}
 	o, err = parseOptions([]string{"-n", "5", "SET", "-k", "--csv"})
 	if err != nil || strings.Join(o.command, " ") != "SET -k --csv" || o.csv {
-		t.Errorf("options behind the command belong to it: %v %v", o, err)
+		t.Errorf("got %v, %v; want options after the command to be its arguments", o, err)
 	}
 }
 

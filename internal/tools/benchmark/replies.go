@@ -15,11 +15,11 @@ var errProtocol = message("Protocol error: the server sent something that is not
 // replyCounter is an incremental RESP parser that only counts replies. It accepts input in arbitrary chunks, parses the
 // headers and skips the payloads without buffering them. The zero value is ready to use.
 type replyCounter struct {
-	skip int64  // bytes of the current bulk string left to skip, including CRLF
-	left int64  // values remaining in the current reply; 0 between replies
-	push bool   // the current reply is a push message, which is not counted
-	line []byte // an incomplete line from the previous chunk
-	err  string // the first error reply; cleared by the caller
+	skip      int64  // bytes of the current bulk string left to skip, including CRLF
+	remaining int64  // values remaining in the current reply; 0 between replies
+	push      bool   // the current reply is a push message, which is not counted
+	line      []byte // an incomplete line from the previous chunk
+	err       string // text of the first error reply; the caller clears it after handling it
 }
 
 // feed parses the next chunk and returns the number of replies that it completes, not counting push messages.
@@ -60,8 +60,8 @@ func (r *replyCounter) feed(b []byte) (n int, err error) {
 
 // endValue records the end of a value. It returns 1 if the value completes a counted reply, and 0 otherwise.
 func (r *replyCounter) endValue() int {
-	r.left--
-	if r.left > 0 {
+	r.remaining--
+	if r.remaining > 0 {
 		return 0
 	}
 	if r.push {
@@ -77,9 +77,9 @@ func (r *replyCounter) header(line []byte) (done int, err error) {
 		return 0, errProtocol
 	}
 	kind, text := line[0], line[1:len(line)-1]
-	top := r.left == 0
+	top := r.remaining == 0
 	if top {
-		r.left = 1
+		r.remaining = 1
 	}
 	switch kind {
 	case '-':
@@ -108,7 +108,7 @@ func (r *replyCounter) header(line []byte) (done int, err error) {
 		r.skip = size + 2
 		return 0, nil
 	case '|': // attributes precede a value and do not count as one
-		r.left += 2 * size
+		r.remaining += 2 * size
 		return 0, nil
 	case '%':
 		size *= 2
@@ -116,7 +116,7 @@ func (r *replyCounter) header(line []byte) (done int, err error) {
 		r.push = r.push || top
 	}
 	if size > 0 {
-		r.left += size
+		r.remaining += size
 	}
 	return r.endValue(), nil
 }

@@ -54,7 +54,7 @@ func TestRepliesRejectInvalidInput(t *testing.T) {
 	} {
 		var r replyCounter
 		if _, err := r.feed([]byte(in)); err == nil {
-			t.Errorf("%.40q was taken for replies", in)
+			t.Errorf("feed(%.40q) succeeded, want an error", in)
 		}
 	}
 }

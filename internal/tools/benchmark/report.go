@@ -22,7 +22,7 @@ func (b *bench) report(r *result) {
 			r.title, r.perSecond(), s.Avg, s.Min, s.P50, s.P95, s.P99, s.Max)
 	case o.quiet:
 		fmt.Fprintf(b.out, "%s: %.2f requests per second, p50=%.3f msec\n", r.title, r.perSecond(), s.P50)
-		reportKinds(b.out, r)
+		reportPerCommand(b.out, r)
 	default:
 		b.reportLong(r, s)
 	}
@@ -50,7 +50,7 @@ func (b *bench) reportLong(r *result, s summary) {
 	case o.rate > 0:
 		fmt.Fprintf(w, "  fixed rate: %.2f requests per second, latency counted from when each was due\n", o.rate)
 	}
-	reportKinds(w, r)
+	reportPerCommand(w, r)
 
 	bars, total := buckets(r.latency), r.latency.TotalCount()
 	fmt.Fprintf(w, "\nLatency by percentile distribution:\n")
@@ -68,7 +68,7 @@ func (b *bench) reportLong(r *result, s summary) {
 func (b *bench) reportServer() {
 	t := b.targets[0]
 	if t.cluster == nil {
-		if n := t.nodes[0]; n.configured {
+		if n := t.nodes[0]; n.hasConfig {
 			fmt.Fprintf(b.out, "  host configuration \"save\": %s\n", n.save)
 			fmt.Fprintf(b.out, "  host configuration \"appendonly\": %s\n", n.appendonly)
 		}
@@ -76,7 +76,7 @@ func (b *bench) reportServer() {
 	}
 	fmt.Fprintf(b.out, "  cluster mode: yes (%d %ss)\n", len(t.nodes), b.opt.roles)
 	for i, n := range t.nodes {
-		if !n.configured {
+		if !n.hasConfig {
 			continue
 		}
 		save := n.save
@@ -87,8 +87,8 @@ func (b *bench) reportServer() {
 	}
 }
 
-func reportKinds(w io.Writer, r *result) {
-	for _, k := range r.kinds {
+func reportPerCommand(w io.Writer, r *result) {
+	for _, k := range r.perCommand {
 		if k.latency.TotalCount() == 0 {
 			continue
 		}
@@ -106,34 +106,34 @@ func writeRows(w io.Writer, list []row) {
 
 // jsonResult is one line of --json. Latencies are in milliseconds.
 type jsonResult struct {
-	Test       string     `json:"test"`
-	Server     string     `json:"server"`
-	Requests   int64      `json:"requests"`
-	Seconds    float64    `json:"seconds"`
-	RPS        float64    `json:"rps"`
-	TargetRPS  float64    `json:"target_rps,omitempty"`
-	Latency    summary    `json:"latency_ms"`
-	Clients    int        `json:"clients"`
-	Pipeline   int        `json:"pipeline"`
-	Threads    int        `json:"threads"`
-	KeepAlive  bool       `json:"keep_alive"`
-	DataSize   int        `json:"data_size"`
-	KeySpace   int64      `json:"key_space"`
-	Masters    int        `json:"masters,omitempty"`
-	Nodes      int        `json:"nodes,omitempty"` // number of cluster nodes, if replicas receive load
-	Commands   []jsonKind `json:"commands,omitempty"`
-	Percentile []row      `json:"percentiles"`
-	Ratio      *ratios    `json:"ratio,omitempty"`
+	Test       string        `json:"test"`
+	Server     string        `json:"server"`
+	Requests   int64         `json:"requests"`
+	Seconds    float64       `json:"seconds"`
+	RPS        float64       `json:"rps"`
+	TargetRPS  float64       `json:"target_rps,omitempty"`
+	Latency    summary       `json:"latency_ms"`
+	Clients    int           `json:"clients"`
+	Pipeline   int           `json:"pipeline"`
+	Threads    int           `json:"threads"`
+	KeepAlive  bool          `json:"keep_alive"`
+	DataSize   int           `json:"data_size"`
+	KeySpace   int64         `json:"key_space"`
+	Masters    int           `json:"masters,omitempty"`
+	Nodes      int           `json:"nodes,omitempty"` // number of cluster nodes, if replicas receive load
+	Commands   []jsonCommand `json:"commands,omitempty"`
+	Percentile []row         `json:"percentiles"`
+	Ratio      *ratios       `json:"ratio,omitempty"`
 }
 
-type jsonKind struct {
+type jsonCommand struct {
 	Command  string  `json:"command"`
 	Requests int64   `json:"requests"`
 	Latency  summary `json:"latency_ms"`
 }
 
 // reportJSON writes r as one line of JSON. vs is the baseline result for --compare, or nil.
-func (b *bench) reportJSON(r *result, vs *result) {
+func (b *bench) reportJSON(r *result, baseline *result) {
 	o, t := b.opt, b.targets[0]
 	j := jsonResult{
 		Test: r.title, Server: t.nodes[0].String(), Requests: r.finished, Seconds: r.elapsed.Seconds(),
@@ -146,11 +146,11 @@ func (b *bench) reportJSON(r *result, vs *result) {
 	} else if t.cluster != nil {
 		j.Nodes = len(t.nodes)
 	}
-	for _, k := range r.kinds {
-		j.Commands = append(j.Commands, jsonKind{k.name, k.latency.TotalCount(), summarize(k.latency)})
+	for _, k := range r.perCommand {
+		j.Commands = append(j.Commands, jsonCommand{k.name, k.latency.TotalCount(), summarize(k.latency)})
 	}
-	if vs != nil {
-		c := compareResults(vs, r)
+	if baseline != nil {
+		c := compareResults(baseline, r)
 		j.Server, j.Ratio = b.targets[1].nodes[0].String(), &c
 	}
 	line := json.NewEncoder(b.out)

@@ -135,7 +135,7 @@ func TestReadFromReplicas(t *testing.T) {
 				}
 			}
 			if status != 0 || asked != c.asked || !bytes.Contains([]byte(out), []byte(c.report)) {
-				t.Errorf("--rfr %s (portable %v): %v were asked; %d %s\n%s", c.which, portable, asked, status, bad, out)
+				t.Errorf("--rfr %s (portable %v): nodes that got requests: %v; status %d, %s\n%s", c.which, portable, asked, status, bad, out)
 			}
 		}
 	}

@@ -8,7 +8,7 @@ import (
 // test is one benchmark of the suite.
 type test struct {
 	title  string
-	names  []string // the names that select it with -t
+	names  []string // the names that select the test with -t
 	inline bool     // args[0] is sent verbatim, as an inline command
 	args   []string
 }
@@ -79,14 +79,14 @@ func selectTests(all []test, list string) (tests []test, unknown []string) {
 	return tests, unknown
 }
 
-// dataState is the state of the linear congruential generator for values. It persists across -l iterations.
-type dataState uint32
+// valueGenerator is the state of the linear congruential generator for values. It persists across -l iterations.
+type valueGenerator uint32
 
 // dataSeed makes every run generate the same values as Redis's tool.
-const dataSeed dataState = 1234
+const dataSeed valueGenerator = 1234
 
-// fill returns the next value of n printable bytes.
-func (s *dataState) fill(n int) []byte {
+// fill generates a value of n pseudo-random printable bytes.
+func (s *valueGenerator) fill(n int) []byte {
 	b := make([]byte, n)
 	for i := range b {
 		*s = *s*1103515245 + 12345

@@ -55,13 +55,13 @@ type node struct {
 	endpoint
 	addr netip.AddrPort // the resolved TCP address
 
-	// The server's persistence settings, for the report.
-	configured       bool
+	// The server's persistence settings, for the report. They are valid only if hasConfig is set.
+	hasConfig        bool
 	save, appendonly string
 
 	// The following fields are set in cluster mode.
 	id  string
-	tag string // a hash tag, with braces, that maps to one of the node's slots; guarded by cluster.mu while a load runs
+	tag string // a hash tag, with braces, that maps to one of the node's slots; guarded by cluster.mu during a test
 }
 
 // controlConn is a connection for queries such as CONFIG GET. It carries no load.
@@ -136,8 +136,8 @@ func (l *controlConn) do(args ...string) (resp.Value, error) {
 	return l.in.Read()
 }
 
-// prefix returns the encoded setup commands that each connection sends first, and their number.
-func (o *options) prefix() (b []byte, commands int) {
+// setupCommands returns the encoded setup commands that each connection sends first, and their number.
+func (o *options) setupCommands() (b []byte, commands int) {
 	add := func(args ...string) {
 		b = resp.AppendCommand(b, args...)
 		commands++
@@ -161,7 +161,7 @@ func (o *options) prefix() (b []byte, commands int) {
 }
 
 // probe connects to n to resolve its address and fetch the settings shown in the report. If the server rejects CONFIG
-// GET, n.configured stays false.
+// GET, n.hasConfig stays false.
 func (o *options) probe(n *node) error {
 	l, err := o.dial(n.endpoint)
 	if err != nil {
@@ -187,6 +187,6 @@ func (o *options) probe(n *node) error {
 		}
 		values[i] = v.Elems[1].Str
 	}
-	n.configured, n.save, n.appendonly = true, values[0], values[1]
+	n.hasConfig, n.save, n.appendonly = true, values[0], values[1]
 	return nil
 }

@@ -27,7 +27,8 @@ func (t *tlsOptions) prepare() (err error) {
 // secure performs the TLS handshake on nc.
 func (t *tlsOptions) secure(nc net.Conn) (net.Conn, error) {
 	c := tls.Client(nc, t.config)
-	nc.SetDeadline(time.Now().Add(handshakeTimeout)) // a server without TLS may wait forever for the end of a command
+	// a non-TLS server may take the handshake for an incomplete command and never reply
+	nc.SetDeadline(time.Now().Add(handshakeTimeout))
 	defer nc.SetDeadline(time.Time{})
 	if err := c.Handshake(); err != nil {
 		nc.Close()

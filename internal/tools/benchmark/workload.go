@@ -28,22 +28,22 @@ var placeholders = [...]string{
 
 // placeholderRef is an occurrence of a numeric placeholder in an encoded command.
 type placeholderRef struct {
-	at     int   // byte offset
-	which  uint8 // index in placeholders
+	offset int   // byte offset
+	index  uint8 // index in placeholders
 	repeat bool  // reuse the value of an earlier occurrence in the same command
 }
 
-// nextPlaceholder returns the first numeric placeholder in b at or after offset from. n.at is -1 if there is none. seen
-// records which placeholders have already occurred in the command.
-func nextPlaceholder(b []byte, from int, seen *[len(placeholders)]bool) (n placeholderRef) {
-	for n.at = from; ; n.at++ {
-		i := bytes.Index(b[n.at:], []byte("__rand_"))
-		n.at += i
-		if i < 0 || n.at+len(randInt) > len(b) {
-			return placeholderRef{at: -1}
+// nextPlaceholder returns the first numeric placeholder in b[start:]. If there is none, the result's offset is -1. The
+// seen array records which placeholders have already occurred in the command.
+func nextPlaceholder(b []byte, start int, seen *[len(placeholders)]bool) (n placeholderRef) {
+	for n.offset = start; ; n.offset++ {
+		i := bytes.Index(b[n.offset:], []byte("__rand_"))
+		n.offset += i
+		if i < 0 || n.offset+len(randInt) > len(b) {
+			return placeholderRef{offset: -1}
 		}
-		if which := slices.Index(placeholders[:], string(b[n.at:n.at+len(randInt)])); which >= 0 {
-			n.which, n.repeat = uint8(which), which != 0 && seen[which]
+		if which := slices.Index(placeholders[:], string(b[n.offset:n.offset+len(randInt)])); which >= 0 {
+			n.index, n.repeat = uint8(which), which != 0 && seen[which]
 			seen[which] = true
 			return n
 		}
@@ -55,7 +55,7 @@ type command struct {
 	args   []string
 	rest   [][]string // the remaining commands of a sequence
 	inline bool       // send args[0] verbatim, as an inline command
-	kind   string     // label in the report of a mixed workload
+	label  string     // label in the report of a mixed workload
 	weight int        // relative frequency in a mixed workload
 }
 
@@ -90,7 +90,7 @@ func (s *workload) firstWrite() string {
 // batch returns the number of requests that are sent together. Each command of a sequence counts as one request.
 func (s *workload) batch() int { return s.pipeline * (1 + len(s.commands[0].rest)) }
 
-// expand substitutes the node's hash tag into a command, and also the value if its size is fixed.
+// expand replaces {tag} in a command with the node's hash tag. If values have a fixed size, it also replaces __data__.
 func (s *workload) expand(line []string, tag string) [][]byte {
 	args := make([][]byte, len(line))
 	for i, a := range line {
@@ -112,24 +112,25 @@ type generator struct {
 	keys  []placeholderRef          // the numeric placeholders in buf
 	drawn [len(placeholders)]uint64 // latest value of each placeholder
 
-	mix   []template // the commands of a mixed workload
-	total int        // sum of the weights in mix
-	kinds []uint8    // index in mix of each command in the last batch
+	mix            []template // the commands of a mixed workload
+	total          int        // sum of the weights in mix
+	commandIndexes []uint8    // index in mix of each command in the last batch
 }
 
 // template is an encoded command, split at its variable parts.
 type template struct {
 	weight int
-	list   []piece
+	pieces []piece
 }
 
 // piece is literal text followed by an optional part that is generated for each request.
 type piece struct {
 	text []byte
 	end  pieceEnd
-	key  placeholderRef // used if end is endKey; key.at is ignored
+	key  placeholderRef // used if end is endKey; key.offset is ignored
 }
 
+// pieceEnd is the kind of generated part that follows the literal text of a piece.
 type pieceEnd uint8
 
 const (
@@ -144,27 +145,27 @@ func (s *workload) newGenerator(tag string) *generator {
 	if s.mixed {
 		for i := range s.commands {
 			c := &s.commands[i]
-			one, seen := template{weight: c.weight}, new([len(placeholders)]bool)
+			request, seen := template{weight: c.weight}, new([len(placeholders)]bool)
 			for _, line := range c.lines() {
-				one.list = append(one.list, s.encodePieces(s.expand(line, tag), seen)...)
+				request.pieces = append(request.pieces, s.encodePieces(s.expand(line, tag), seen)...)
 			}
-			g.mix = append(g.mix, one)
+			g.mix = append(g.mix, request)
 			g.total += c.weight
 		}
-		g.kinds = make([]uint8, s.pipeline)
+		g.commandIndexes = make([]uint8, s.pipeline)
 		return g
 	}
-	var one []byte
+	var request []byte
 	if c := &s.commands[0]; c.inline {
-		one = []byte(c.args[0])
+		request = []byte(c.args[0])
 	} else {
 		for _, line := range c.lines() {
-			one = resp.AppendCommandArgs(one, s.expand(line, tag))
+			request = resp.AppendCommandArgs(request, s.expand(line, tag))
 		}
 	}
-	g.buf = bytes.Repeat(one, s.pipeline)
+	g.buf = bytes.Repeat(request, s.pipeline)
 	if s.random {
-		g.keys = findPlaceholders(one, s.pipeline)
+		g.keys = findPlaceholders(request, s.pipeline)
 	}
 	return g
 }
@@ -176,29 +177,31 @@ func (g *generator) clone() *generator {
 		c.buf = bytes.Clone(g.buf)
 	}
 	if g.mix != nil {
-		c.buf, c.kinds = nil, make([]uint8, len(g.kinds))
+		c.buf, c.commandIndexes = nil, make([]uint8, len(g.commandIndexes))
 	}
 	return &c
 }
 
-// findPlaceholders returns the numeric placeholders in a buffer that repeats command the given number of times.
-func findPlaceholders(command []byte, times int) (list []placeholderRef) {
+// findPlaceholders returns the positions of the numeric placeholders in a batch that consists of the given number of
+// copies of an encoded command.
+func findPlaceholders(command []byte, copies int) (list []placeholderRef) {
 	var seen [len(placeholders)]bool
-	for n := nextPlaceholder(command, 0, &seen); n.at >= 0; n = nextPlaceholder(command, n.at+len(randInt), &seen) {
+	for n := nextPlaceholder(command, 0, &seen); n.offset >= 0; n = nextPlaceholder(command, n.offset+len(randInt),
+		&seen) {
 		list = append(list, n)
 	}
 	once := list
-	for i := 1; i < times; i++ {
+	for i := 1; i < copies; i++ {
 		for _, n := range once {
-			n.at += i * len(command)
+			n.offset += i * len(command)
 			list = append(list, n)
 		}
 	}
 	return list
 }
 
-// encodePieces encodes a command and splits it at its variable parts. seen records the placeholders that occurred in
-// earlier commands of the sequence.
+// encodePieces encodes a command and splits it at its variable parts. The seen array records the placeholders that
+// occurred in earlier commands of the sequence.
 func (s *workload) encodePieces(args [][]byte, seen *[len(placeholders)]bool) (list []piece) {
 	text := resp.AppendArray(nil, len(args))
 	for _, a := range args {
@@ -211,29 +214,29 @@ func (s *workload) encodePieces(args [][]byte, seen *[len(placeholders)]bool) (l
 		text = resp.AppendBulk(text, a)
 		for s.random {
 			n := nextPlaceholder(text, at, seen)
-			if n.at < 0 {
+			if n.offset < 0 {
 				break
 			}
-			list = append(list, piece{text[:n.at], endKey, n})
-			text, at = text[n.at+len(randInt):], 0
+			list = append(list, piece{text[:n.offset], endKey, n})
+			text, at = text[n.offset+len(randInt):], 0
 		}
 	}
 	return append(list, piece{text: text, end: endNothing})
 }
 
-// next returns the next batch. It is valid until the next call.
+// next returns the next batch, which is valid until the following call.
 func (g *generator) next(r *rand.Rand) []byte {
 	if g.mix == nil {
 		for _, n := range g.keys {
-			putKey(g.buf[n.at:], g.value(n, r))
+			putKey(g.buf[n.offset:], g.value(n, r))
 		}
 		return g.buf
 	}
 	g.buf = g.buf[:0]
-	for i := range g.kinds {
+	for i := range g.commandIndexes {
 		k := g.pick(r)
-		g.kinds[i] = uint8(k)
-		g.append(g.mix[k].list, r)
+		g.commandIndexes[i] = uint8(k)
+		g.append(g.mix[k].pieces, r)
 	}
 	return g.buf
 }
@@ -243,11 +246,11 @@ func (g *generator) value(n placeholderRef, r *rand.Rand) uint64 {
 	switch s := g.src; {
 	case n.repeat:
 	case s.counters != nil:
-		g.drawn[n.which] = (s.counters[n.which].Add(1) - 1) % s.keys.space
+		g.drawn[n.index] = (s.counters[n.index].Add(1) - 1) % s.keys.space
 	default:
-		g.drawn[n.which] = s.keys.draw(r)
+		g.drawn[n.index] = s.keys.draw(r)
 	}
-	return g.drawn[n.which]
+	return g.drawn[n.index]
 }
 
 // pick returns the index of a random command, chosen in proportion to its weight.
@@ -265,6 +268,7 @@ func (g *generator) pick(r *rand.Rand) int {
 	panic("BUG: benchmark: weights do not add up")
 }
 
+// append adds one request to g.buf, generating its keys and values.
 func (g *generator) append(list []piece, r *rand.Rand) {
 	for i := range list {
 		p := &list[i]

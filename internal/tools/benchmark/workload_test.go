@@ -19,7 +19,7 @@ func requests(t *testing.T, batch []byte) (lines [][]string) {
 	for len(batch) > 0 {
 		args, n, ok, err := p.Next(nil, batch, &lim, true)
 		if err != nil || !ok {
-			t.Fatalf("not requests: %q (%v)", batch, err)
+			t.Fatalf("cannot parse %q as requests: %v", batch, err)
 		}
 		var line []string
 		for _, a := range args {
@@ -40,7 +40,7 @@ func TestGeneratorReplacesKeys(t *testing.T) {
 	for range 20 {
 		lines := requests(t, f.next(rng))
 		if len(lines) != 3 {
-			t.Fatalf("%d requests in a batch of 3", len(lines))
+			t.Fatalf("got %d requests in the batch, want 3", len(lines))
 		}
 		for _, l := range lines {
 			for _, k := range []string{l[1], l[3]} {
@@ -59,7 +59,7 @@ func TestGeneratorReplacesKeys(t *testing.T) {
 		t.Errorf("only %d different keys in 120", len(seen))
 	}
 	if bytes.Contains(other.next(rng), []byte(randInt)) {
-		t.Error("a clone sends the placeholder")
+		t.Error("a cloned generator did not replace the placeholder")
 	}
 }
 
@@ -92,7 +92,7 @@ func TestGeneratorLeavesPlaceholders(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 	if got := requests(t, src.newGenerator("{06S}").next(nil))[0]; got[3] != "{06S}" {
-		t.Errorf("%q in a cluster", got)
+		t.Errorf("got %q, want {tag} replaced by {06S}", got)
 	}
 }
 
@@ -108,8 +108,8 @@ func TestGeneratorMixes(t *testing.T) {
 	gets, sizes := 0, map[int]int{}
 	for range 200 {
 		for i, l := range requests(t, f.next(rng)) {
-			if (l[0] == "GET") != (f.kinds[i] == 0) {
-				t.Fatalf("%q is noted as %d", l, f.kinds[i])
+			if (l[0] == "GET") != (f.commandIndexes[i] == 0) {
+				t.Fatalf("%q has the wrong command index %d", l, f.commandIndexes[i])
 			}
 			if l[0] == "GET" {
 				gets++
@@ -119,7 +119,7 @@ func TestGeneratorMixes(t *testing.T) {
 		}
 	}
 	if gets < 7800 || gets > 8200 {
-		t.Errorf("%d of 10000 requests are GET, not 8000", gets)
+		t.Errorf("got %d GETs in 10000 requests, want about 8000", gets)
 	}
 	if len(sizes) != 16 || sizes[5] == 0 || sizes[20] == 0 {
 		t.Errorf("sizes of values: %v", sizes)

@@ -11,11 +11,11 @@ import (
 // keyType holds the statistics that --bigkeys, --memkeys and --keystats collect for one value type.
 type keyType struct {
 	name    string
-	command string // returns the length of a value; "" if the type has no such command
+	command string // the command that returns a value's length, such as LLEN; "" if there is none
 	unit    string
 
 	count, total, biggest int64
-	biggestKey            string // quoted
+	biggestKey            string // key name, quoted for display
 }
 
 // bigKeys is the state of --bigkeys, or of --memkeys if memory is set.
@@ -27,7 +27,7 @@ type bigKeys struct {
 	lookups int64 // number of TYPE commands sent
 	sampled int64
 	keyLen  int64   // total length of the key names, in bytes
-	percent float64 // share of the keyspace scanned before the current batch
+	percent float64 // percentage of the keyspace scanned before the current batch
 }
 
 func (c *CLI) bigKeysMode() error { return (&bigKeys{cli: c}).run() }
@@ -45,6 +45,7 @@ func knownTypes() []*keyType {
 	}
 }
 
+// run scans the keyspace and prints the biggest key of each type.
 func (b *bigKeys) run() error {
 	c := b.cli
 	b.types = knownTypes()
@@ -78,7 +79,7 @@ func (b *bigKeys) addBatch(keys []resp.Value) error {
 	}
 	for i, t := range types {
 		if t == nil {
-			continue // deleted since SCAN returned it
+			continue // the key was deleted after SCAN returned it
 		}
 		b.keyLen += int64(len(keys[i].Str))
 		b.sampled++
@@ -143,7 +144,7 @@ func (b *bigKeys) typesOf(keys []resp.Value) ([]*keyType, error) {
 	return types, nil
 }
 
-// typeNamed returns the statistics of the named type, creating them if it is not a core type.
+// typeNamed returns the statistics of the named type. It creates them when a non-core type is first seen.
 func (b *bigKeys) typeNamed(name string) *keyType {
 	for _, t := range b.types {
 		if t.name == name {
@@ -161,10 +162,10 @@ func (b *bigKeys) typeNamed(name string) *keyType {
 // sizesOf pipelines a length command or MEMORY USAGE for each key and returns the results.
 func (b *bigKeys) sizesOf(keys []resp.Value, types []*keyType) ([]int64, error) {
 	conn := b.cli.conn
-	asked := func(t *keyType) bool { return t != nil && (b.memory || t.command != "") }
+	measurable := func(t *keyType) bool { return t != nil && (b.memory || t.command != "") }
 	for i, t := range types {
 		switch {
-		case !asked(t):
+		case !measurable(t):
 		case !b.memory:
 			conn.send(t.command, keys[i].Str)
 		case b.samples < 0:
@@ -175,7 +176,7 @@ func (b *bigKeys) sizesOf(keys []resp.Value, types []*keyType) ([]int64, error) 
 	}
 	sizes := make([]int64, len(keys))
 	for i, t := range types {
-		if !asked(t) {
+		if !measurable(t) {
 			continue
 		}
 		v, err := conn.reply()

@@ -22,30 +22,30 @@ import (
 // CLI is the state of one run of redis-cli. Only the goroutine that called Main may use it, except for the atomic
 // fields.
 type CLI struct {
-	opt        Options
-	stdin      *os.File
-	in         *bufio.Reader // buffers stdin
-	out        *bufio.Writer // buffers standard output
-	stderr     io.Writer
-	bar        progress.Bar // progress of long operations, on standard error
-	formatted  bool         // standard output is a terminal, or FAKETTY is set
-	atTerminal bool         // standard input and output are terminals
+	opt           Options
+	stdin         *os.File
+	in            *bufio.Reader // buffers stdin
+	out           *bufio.Writer // buffers standard output
+	stderr        io.Writer
+	bar           progress.Bar // progress of long operations, on standard error
+	humanReadable bool         // output is human-readable by default: standard output is a terminal, or FAKETTY is set
+	atTerminal    bool         // standard input and output are terminals
 
-	conn     *conn // nil while disconnected
-	host     string
-	port     int
-	wantDB   int  // the database that the user requested
-	db       int  // the database currently selected on the connection
-	inMulti  bool // between MULTI and EXEC
-	multiDB  int  // value of db when MULTI was sent
-	last     resp.Value
-	output   Output
-	document bool     // pretty-print the reply as a JSON document
-	search   []string // the search command whose reply is printed as a table, or nil
-	piping   bool     // the output is piped to a shell command
-	reissue  bool     // the last reply was a redirection; reconnect and resend the command
-	asking   bool     // the redirection was ASK; send ASKING before the command
-	shutdown bool     // SHUTDOWN was sent, so a closed connection means success
+	conn      *conn // nil while disconnected
+	host      string
+	port      int
+	wantDB    int  // the database that the user requested
+	db        int  // the database currently selected on the connection
+	inMulti   bool // between MULTI and EXEC
+	multiDB   int  // value of db when MULTI was sent
+	lastReply resp.Value
+	output    Output
+	document  bool     // pretty-print the reply as a JSON document
+	search    []string // the search command whose reply is printed as a table, or nil
+	piping    bool     // the output is piped to a shell command
+	reissue   bool     // the last reply was a redirection; reconnect and resend the command
+	asking    bool     // the redirection was ASK; send ASKING before the command
+	shutdown  bool     // SHUTDOWN was sent, so a closed connection means success
 
 	interactive bool
 	hints       bool   // show hints while typing
@@ -54,13 +54,13 @@ type CLI struct {
 	ldb         debugger
 	noConfirm   bool // set by ":set nowarnings"
 
-	// monitor and pubsub are set while the server streams messages. An interrupt ends either mode; RESET also ends
-	// pubsub.
+	// monitor and pubsub are set while the server streams messages. Ctrl-C ends either mode; RESET also ends pub/sub
+	// mode.
 	monitor, pubsub bool
 
-	streaming atomic.Pointer[conn] // the connection that an interrupt closes
-	aborted   atomic.Bool          // an interrupt closed the streaming connection
-	cancelled atomic.Bool          // an interrupt requested the end of a scan or measurement
+	streaming atomic.Pointer[conn] // the connection that Ctrl-C closes, or nil
+	aborted   atomic.Bool          // Ctrl-C closed the streaming connection
+	cancelled atomic.Bool          // Ctrl-C was pressed to stop a scan or measurement
 }
 
 // exitError is an error that ends the program with the given exit status.
@@ -88,23 +88,24 @@ func Main(args []string) int {
 	c.atTerminal = tty && term.IsTerminal(int(os.Stdin.Fd()))
 	err := c.run(args, tty || os.Getenv("FAKETTY") != "")
 	c.bar.End()
-	if flushed := c.out.Flush(); flushed != nil && err == nil {
-		err = fail("Error writing to standard output: %s\n", errText(flushed))
+	if flushErr := c.out.Flush(); flushErr != nil && err == nil {
+		err = fail("Error writing to standard output: %s\n", errText(flushErr))
 	}
-	var end *exitError
+	var exit *exitError
 	switch {
 	case err == nil:
 		return 0
-	case errors.As(err, &end):
-		io.WriteString(os.Stderr, end.text)
-		return end.status
+	case errors.As(err, &exit):
+		io.WriteString(os.Stderr, exit.text)
+		return exit.status
 	}
 	return 1
 }
 
-// run parses the options and runs the selected mode. formatted makes human-readable output the default.
-func (c *CLI) run(args []string, formatted bool) error {
-	opt, rest, err := parseOptions(args, formatted, c.stderr)
+// run parses the options and runs the selected mode. If humanReadable is set, the output format defaults to
+// human-readable instead of raw.
+func (c *CLI) run(args []string, humanReadable bool) error {
+	opt, rest, err := parseOptions(args, humanReadable, c.stderr)
 	if err != nil {
 		var usage *usageRequest
 		if errors.As(err, &usage) {
@@ -114,7 +115,7 @@ func (c *CLI) run(args []string, formatted bool) error {
 	}
 	opt.applyEnvironment()
 	hidePassword(args)
-	c.opt, c.output, c.formatted = opt, opt.Output, formatted
+	c.opt, c.output, c.humanReadable = opt, opt.Output, humanReadable
 	c.host, c.port, c.wantDB = opt.Host, opt.Port, opt.DB
 	if opt.Version {
 		fmt.Fprintf(c.out, "redis-cli %s\n", version)

@@ -33,12 +33,12 @@ func TestNumbers(t *testing.T) {
 		}
 	}
 	if micros(math.Inf(1)) != math.MaxInt64 || micros(math.NaN()) != 0 || micros(-1) != -1e6 {
-		t.Error("micros leaves the range of its result")
+		t.Error("micros is wrong for infinity, NaN or -1")
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		n, tail := rapid.Int64().Draw(t, "n"), rapid.StringMatching(`([^0-9].*)?`).Draw(t, "tail")
-		if got, rest, fits := scanInt(strconv.FormatInt(n, 10) + tail); got != n || rest != tail || !fits {
-			t.Errorf("%d%q: %d, %q, %v", n, tail, got, rest, fits)
+		if got, rest, inRange := scanInt(strconv.FormatInt(n, 10) + tail); got != n || rest != tail || !inRange {
+			t.Errorf("%d%q: %d, %q, %v", n, tail, got, rest, inRange)
 		}
 	})
 }
@@ -129,7 +129,7 @@ func FuzzFormats(f *testing.F) {
 		for c.output = Standard; c.output <= QuotedJSON; c.output++ {
 			out := c.format(v, false)
 			if c.output != Raw && !bytes.HasSuffix(out, []byte("\n")) {
-				t.Errorf("%q has no end of line", out)
+				t.Errorf("%q does not end in a newline", out)
 			}
 		}
 		if isInvalidation(v) {
@@ -146,10 +146,10 @@ func FuzzOptions(f *testing.F) {
 	f.Fuzz(func(t *testing.T, line string) {
 		o, rest, err := parseOptions(append([]string{"redis-cli"}, strings.Fields(line)...), false, io.Discard)
 		if err == nil && len(rest) > 0 && len(rest[0]) > 0 && rest[0][0] == '-' {
-			t.Errorf("%q is taken for a command", rest[0])
+			t.Errorf("option %q was parsed as a command", rest[0])
 		}
 		if o.RESP2 && o.RESP3 == 1 && err == nil {
-			t.Error("both protocols at once")
+			t.Error("-2 and -3 were accepted together, want an error")
 		}
 	})
 }
@@ -172,7 +172,7 @@ func TestReceive(t *testing.T) {
 			}
 			if len(stream) > 0 {
 				if _, err := s.receive(bytes.NewReader(stream[:len(stream)-1]), io.Discard, func(int64) {}); err == nil {
-					t.Fatal("a cut snapshot is taken for a whole one")
+					t.Fatal("receiving a truncated snapshot succeeded, want an error")
 				}
 			}
 		}
@@ -214,7 +214,7 @@ func TestPowerLaw(t *testing.T) {
 		}
 	}
 	if few < 7500 || few > 8500 {
-		t.Errorf("%d of 10000", few)
+		t.Errorf("got %d of 10000 draws among the most frequent keys, want about 8000", few)
 	}
 }
 
@@ -257,7 +257,7 @@ func TestHelpWithoutServer(t *testing.T) {
 		}
 	}
 	if got := c.completions("nosuch x"); got != nil {
-		t.Errorf("completions of nothing: %q", got)
+		t.Errorf("got completions %q for an unknown command, want none", got)
 	}
 }
 

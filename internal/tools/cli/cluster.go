@@ -14,7 +14,7 @@ import (
 
 // parseClusterCommand parses --cluster, which takes a subcommand and its arguments up to the next option. It returns
 // the number of arguments consumed.
-func (o *Options) parseClusterCommand(args []string) (taken int, err error) {
+func (o *Options) parseClusterCommand(args []string) (consumed int, err error) {
 	if o.Cluster.Command != "" {
 		return 0, &usageRequest{1}
 	}
@@ -24,27 +24,27 @@ func (o *Options) parseClusterCommand(args []string) (taken int, err error) {
 
 // parseClusterArgs consumes the positional arguments of the cluster subcommand, which may also follow other options.
 // Only the first group of positional arguments is used.
-func (o *Options) parseClusterArgs(args []string) (taken int) {
-	for taken < len(args) && !strings.HasPrefix(args[taken], "-") {
-		taken++
+func (o *Options) parseClusterArgs(args []string) (consumed int) {
+	for consumed < len(args) && !strings.HasPrefix(args[consumed], "-") {
+		consumed++
 	}
 	if len(o.Cluster.Args) == 0 {
-		o.Cluster.Args = args[:taken:taken]
+		o.Cluster.Args = args[:consumed:consumed]
 	}
-	return taken
+	return consumed
 }
 
 // parseClusterWeights parses --cluster-weight, which takes any number of ID=weight arguments.
-func (o *Options) parseClusterWeights(args []string) (taken int, err error) {
+func (o *Options) parseClusterWeights(args []string) (consumed int, err error) {
 	if o.Cluster.Weights != nil {
 		return 0, fail("WARNING: you cannot use --cluster-weight more than once. It takes a list: --cluster-weight " +
 			"a=1 b=2\n")
 	}
-	for taken < len(args) && strings.Contains(args[taken], "=") && !strings.HasPrefix(args[taken], "--") {
-		taken++
+	for consumed < len(args) && strings.Contains(args[consumed], "=") && !strings.HasPrefix(args[consumed], "--") {
+		consumed++
 	}
-	o.Cluster.Weights = args[:taken:taken]
-	return taken, nil
+	o.Cluster.Weights = args[:consumed:consumed]
+	return consumed, nil
 }
 
 // setRebalanceBy handles --cluster-by. It rejects an empty argument, such as an unset shell variable, which would

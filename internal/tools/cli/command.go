@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// execute runs a command repeat times (forever if repeat is negative), connecting first if necessary. It returns
-// errConnLost if the command could not be delivered; the cause has then been printed.
+// execute runs a command, connecting first if necessary. repeat is the number of times to run it; a negative value
+// means forever. If the command could not be delivered, execute prints the cause and returns errConnLost.
 func (c *CLI) execute(args []string, repeat int64) error {
 	if !c.ldb.active && (strings.EqualFold(args[0], "help") || args[0] == "?") {
 		c.printHelp(args[1:])
@@ -48,7 +48,7 @@ func (c *CLI) printConnError() {
 	}
 }
 
-// send sends a command repeat times and prints the replies.
+// send sends a command and prints its reply, as many times as repeat specifies.
 func (c *CLI) send(args []string, repeat int64) error {
 	verbatim := shell.IsVerbatim(args)
 	c.document = c.atTerminal && shell.IsDocument(args)
@@ -57,7 +57,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 		c.search = args
 	}
 	name := strings.ToLower(args[0])
-	c.noteDebugging(name, args)
+	c.detectDebugSession(name, args)
 	for repeat < 0 || repeat > 0 {
 		repeat--
 		switch name {
@@ -85,7 +85,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 
 // trackState updates the client's view of the connection state (database, transaction, subscription) after a reply.
 func (c *CLI) trackState(name string, args []string) {
-	failed := c.last.IsError()
+	failed := c.lastReply.IsError()
 	switch {
 	case c.conn == nil:
 		return
@@ -101,7 +101,7 @@ func (c *CLI) trackState(name string, args []string) {
 		c.inMulti, c.multiDB = true, c.db
 	case name == "exec" && len(args) == 1 && c.inMulti:
 		c.inMulti = false
-		if failed || c.last.Null {
+		if failed || c.lastReply.Null {
 			c.db, c.wantDB = c.multiDB, c.multiDB
 		}
 	case name == "discard" && len(args) == 1 && !failed:
@@ -125,7 +125,7 @@ func (c *CLI) readReply(verbatim bool) error {
 	if err != nil {
 		return c.handleReadError(err)
 	}
-	c.last = v
+	c.lastReply = v
 	switch {
 	case c.opt.FollowRedirect && v.IsError() && c.handleRedirect(v.Str):
 		return nil
@@ -154,8 +154,8 @@ func (c *CLI) handleReadError(err error) error {
 		c.disconnect()
 		return nil
 	}
-	var broken *connError
-	if c.interactive && errors.As(err, &broken) && !broken.protocol {
+	var connErr *connError
+	if c.interactive && errors.As(err, &connErr) && !connErr.protocol {
 		return errConnLost
 	}
 	return fail("Error: %s\n", err)
@@ -185,11 +185,11 @@ func (c *CLI) handleRedirect(text string) bool {
 	return true
 }
 
-// interruptible calls run. Meanwhile, Ctrl-C closes the connection instead of exiting the program.
-func (c *CLI) interruptible(run func() error) error {
+// interruptible calls fn. While fn runs, Ctrl-C closes the connection instead of exiting the program.
+func (c *CLI) interruptible(fn func() error) error {
 	c.streaming.Store(c.conn)
 	defer c.streaming.Store(nil)
-	return run()
+	return fn()
 }
 
 // monitorLoop prints MONITOR output until an interrupt or an error.
@@ -201,7 +201,7 @@ func (c *CLI) monitorLoop(verbatim bool) error {
 				c.printConnError()
 				return asExit(err)
 			}
-			if c.last.IsError() {
+			if c.lastReply.IsError() {
 				c.monitor = false
 			}
 		}

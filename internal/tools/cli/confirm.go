@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// confirmMinKeys is the database size from which KEYS and the flush commands require confirmation.
+// confirmMinKeys is the minimum number of keys at which KEYS, FLUSHDB and FLUSHALL require confirmation.
 const confirmMinKeys = 10_000
 
 // confirmDangerous prompts an interactive user before a command that blocks or empties a large database. It reports
@@ -33,8 +33,8 @@ func (c *CLI) confirmDangerous(editor Editor, args []string) bool {
 	return err == nil && strings.EqualFold(strings.TrimSpace(answer), "yes")
 }
 
-// readContinuation supports multi-line scripts at a terminal. While line has an unclosed quote, it reads and appends
-// more lines. It returns "" if the user cancels.
+// readContinuation supports multi-line scripts at a terminal. As long as the input has an unclosed quote, it reads and
+// appends more lines. It returns the complete input, or "" if the user cancels.
 func (c *CLI) readContinuation(editor Editor, line string) string {
 	word, _, _ := strings.Cut(strings.ToLower(strings.TrimLeft(line, " ")), " ")
 	if !c.atTerminal || c.ldb.active || word != "eval" && word != "eval_ro" && word != "function" && word != "script" {
@@ -47,7 +47,7 @@ func (c *CLI) readContinuation(editor Editor, line string) string {
 		}
 		end := "\n"
 		if quote == '"' && !strings.HasSuffix(line, `\`) {
-			end = `\n` // equivalent inside double quotes, and keeps the history entry on one line
+			end = `\n` // inside double quotes, this escape means a newline and keeps the history entry on one line
 		}
 		line += end + more
 	}

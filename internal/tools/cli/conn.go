@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// conn is a connection to a server. send buffers requests, and reply flushes them before reading.
+// conn is a connection to a server. The send method buffers requests, and the reply method flushes them before reading.
 type conn struct {
 	net.Conn
 	br      *bufio.Reader // also read directly during SYNC
@@ -23,7 +23,7 @@ type conn struct {
 	out     []byte        // buffered requests
 	err     error         // the *connError that broke the connection, or nil
 
-	// push handles RESP3 push messages. If push is nil, they are returned as replies.
+	// push handles RESP3 push messages. If it is nil, push messages are returned like ordinary replies.
 	push func(resp.Value)
 }
 
@@ -64,8 +64,8 @@ func (r *DialOptions) dial(socket, host string, port int) (net.Conn, error) {
 		return nil, &net.DNSError{IsNotFound: true}
 	}
 	address := net.JoinHostPort(host, strconv.Itoa(int(uint16(port))))
-	for network, first := range map[string]bool{"tcp4": r.IPv4, "tcp6": r.IPv6} {
-		if first {
+	for network, preferred := range map[string]bool{"tcp4": r.IPv4, "tcp6": r.IPv6} {
+		if preferred {
 			if c, err := d.Dial(network, address); err == nil {
 				return c, nil
 			}
@@ -76,8 +76,8 @@ func (r *DialOptions) dial(socket, host string, port int) (net.Conn, error) {
 
 // resolve looks up host and returns an address of the preferred family if there is one.
 func (r *DialOptions) resolve(host string) (*net.IPAddr, error) {
-	for network, first := range map[string]bool{"ip4": r.IPv4, "ip6": r.IPv6} {
-		if first {
+	for network, preferred := range map[string]bool{"ip4": r.IPv4, "ip6": r.IPv6} {
+		if preferred {
 			if ip, err := net.ResolveIPAddr(network, host); err == nil {
 				return ip, nil
 			}
@@ -184,12 +184,12 @@ const (
 )
 
 // connect ensures that there is an authenticated connection with the requested database and protocol. On failure it
-// prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open so
-// that the next command gets the server's own error.
-func (c *CLI) connect(how connectFlags) error {
-	if c.conn == nil || how&forceReconnect != 0 {
+// prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open, so
+// that the user sees the server's own error on the next command.
+func (c *CLI) connect(flags connectFlags) error {
+	if c.conn == nil || flags&forceReconnect != 0 {
 		c.disconnect()
-		if err := c.open(how&quietConnect != 0); err != nil {
+		if err := c.open(flags&quietConnect != 0); err != nil {
 			return err
 		}
 		for _, step := range []func() error{c.authenticate, c.selectDB, c.switchProtocol, c.setName} {
@@ -211,15 +211,16 @@ func (c *CLI) disconnect() {
 	c.refreshPrompt()
 }
 
+// open dials the server and sets c.conn. If quiet is set, it does not print an error when the server is unreachable.
 func (c *CLI) open(quiet bool) error {
 	socket, where := c.opt.Socket, c.opt.Socket
 	if socket == "" {
 		where = fmt.Sprintf("%s:%d", c.host, c.port)
 	}
 	raw, err := c.dial(socket, c.host, c.port)
-	var options tlsError
+	var tlsErr tlsError
 	switch {
-	case errors.As(err, &options):
+	case errors.As(err, &tlsErr):
 		fmt.Fprintf(c.stderr, "Could not negotiate a TLS connection: %s\n", err)
 		return errConnLost
 	case err != nil:
@@ -270,6 +271,7 @@ func (c *CLI) selectDB() error {
 	return nil
 }
 
+// switchProtocol sends HELLO 3 if the options require or prefer RESP3.
 func (c *CLI) switchProtocol() error {
 	if c.opt.RESP3 == 0 || c.opt.RESP2 {
 		return nil

@@ -17,9 +17,9 @@ type Editor interface {
 	// ReadLine returns the next line without its terminator. It returns io.EOF at the end of input or when the user
 	// quits.
 	ReadLine(prompt string) (string, error)
-	// watch returns a channel that is closed when input is available. The caller must call leave, which restores the
-	// terminal mode, before printing anything.
-	watch() (typed <-chan struct{}, leave func())
+	// watch returns a channel that is closed when input is available, and a function that restores the terminal mode.
+	// The caller must call that function before printing anything.
+	watch() (typed <-chan struct{}, restore func())
 	// addHistory adds a line to the history.
 	addHistory(line string)
 	// Close releases the terminal.
@@ -75,7 +75,7 @@ type plainEditor struct {
 	typed   chan struct{} // returned by watch; nil if no watch is pending
 }
 
-func (p *plainEditor) watch() (typed <-chan struct{}, leave func()) {
+func (p *plainEditor) watch() (typed <-chan struct{}, restore func()) {
 	if p.typed == nil {
 		p.typed = make(chan struct{})
 		go func() {
@@ -105,8 +105,9 @@ func (p *plainEditor) ReadLine(prompt string) (string, error) {
 func (p *plainEditor) addHistory(string) {}
 func (p *plainEditor) Close()            {}
 
-// askPassword reads a password, without echo if standard input is a terminal. given is false if the input is empty.
-func (c *CLI) askPassword(prompt string) (pass string, given bool, err error) {
+// askPassword reads a password, without echo if standard input is a terminal. ok is false if standard input is already
+// at EOF.
+func (c *CLI) askPassword(prompt string) (pass string, ok bool, err error) {
 	fd := int(c.stdin.Fd())
 	if !term.IsTerminal(fd) {
 		line, err := c.in.ReadString('\n')

@@ -44,10 +44,10 @@ func evalCall(script string, args []string) []string {
 
 // debugger is the state of a session with the server's Lua debugger.
 type debugger struct {
-	active bool // replies come from the debugger
-	ended  bool // the session has ended; the script's own reply follows
-	onEval bool // SCRIPT DEBUG is on, so the next EVAL starts a session
-	loop   bool // show the debugger's prompt
+	active     bool // replies come from the debugger
+	ended      bool // the session has ended; the script's own reply follows
+	onEval     bool // SCRIPT DEBUG is on, so the next EVAL starts a session
+	showPrompt bool // show the debugger's prompt
 }
 
 // errRestart requests that the script be run again.
@@ -60,16 +60,16 @@ func (c *CLI) debug(call []string) error {
 		"quit    -- End the session.\n"+
 		"restart -- Restart the script in debug mode again.\n"+
 		"help    -- Show Lua script debugging commands.\n\n")
-	how := "yes"
+	debugMode := "yes"
 	if c.opt.LDBSync {
-		how = "sync"
+		debugMode = "sync"
 	}
 	if c.conn == nil {
 		if err := c.connect(forceReconnect); err != nil {
 			return asExit(err)
 		}
 	}
-	if _, err := c.conn.do("SCRIPT", "DEBUG", how); err != nil {
+	if _, err := c.conn.do("SCRIPT", "DEBUG", debugMode); err != nil {
 		return fail("Error: %s\n", err)
 	}
 	if err := c.execute(call, c.opt.Repeat); err != nil {
@@ -81,7 +81,7 @@ func (c *CLI) debug(call []string) error {
 		fmt.Fprint(c.out, "Eval debugging session can't start:\n")
 		return asExit(c.readReply(false))
 	}
-	c.ldb.loop = true
+	c.ldb.showPrompt = true
 	if err := c.repl(); err != errRestart {
 		return err
 	}
@@ -92,8 +92,8 @@ func (c *CLI) debug(call []string) error {
 	return errRestart
 }
 
-// noteDebugging detects a debugging session that the user starts with SCRIPT DEBUG and EVAL.
-func (c *CLI) noteDebugging(name string, args []string) {
+// detectDebugSession detects a debugging session that the user starts by typing SCRIPT DEBUG and then EVAL.
+func (c *CLI) detectDebugSession(name string, args []string) {
 	switch {
 	case name == "script" && len(args) == 3 && strings.EqualFold(args[1], "debug"):
 		c.ldb.onEval = strings.EqualFold(args[2], "yes") || strings.EqualFold(args[2], "sync")
@@ -102,8 +102,8 @@ func (c *CLI) noteDebugging(name string, args []string) {
 	}
 }
 
-// debuggerStatus appends a colored line of debugger output to dst, and detects the end of the session.
-func (c *CLI) debuggerStatus(dst []byte, line string) []byte {
+// appendDebuggerLine appends a colored line of debugger output to dst, and detects the end of the session.
+func (c *CLI) appendDebuggerLine(dst []byte, line string) []byte {
 	if strings.HasPrefix(line, "<endsession>") {
 		c.ldb = debugger{ended: true}
 		c.output = Standard

@@ -138,7 +138,7 @@ func TestSnapshotFiles(t *testing.T) {
 			left, _ := os.ReadDir(dir)
 			switch {
 			case c.content == "-" && (got.Status != 1 || len(left) != 0):
-				t.Errorf("%+v, and there is %v", got, left)
+				t.Errorf("got %+v and files %v, want status 1 and no files", got, left)
 			case c.content != "-" && (got.Status != 0 || err != nil || string(content) != c.content || len(left) != 1):
 				t.Errorf("%+v, %q %v", got, content, err)
 			}

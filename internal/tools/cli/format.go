@@ -16,9 +16,9 @@ import (
 func (c *CLI) format(v resp.Value, verbatim bool) []byte {
 	raw := rawFormat{delimiter: c.opt.ElementDelimiter}
 	if c.ldb.active {
-		raw.status = c.debuggerStatus
+		raw.status = c.appendDebuggerLine
 	}
-	// Formatting the debugger's last reply changes c.output. The change must affect only later replies.
+	// Read c.output first: formatting the debugger's last reply changes it, and only later replies should be affected.
 	output := c.output
 	switch {
 	case verbatim:

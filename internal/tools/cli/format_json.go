@@ -10,8 +10,10 @@ import (
 )
 
 // appendJSON appends a reply as JSON. An error reply becomes error:"text", which is deliberately invalid JSON so that
-// it cannot be mistaken for a value. Bytes above 127 are copied unchanged. If quoted is set, they are written as \\xHH
-// instead, which decodes to the escape sequence \xHH.
+// it cannot be mistaken for a value.
+//
+// Bytes above 127 are normally copied unchanged. If quoted is set, byte 0xff, for example, is written as \\xff, which a
+// JSON parser decodes to the text \xff.
 func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	switch {
 	case v.Null:

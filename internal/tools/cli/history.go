@@ -34,8 +34,8 @@ func (h *history) load(file string) {
 }
 
 func (h *history) trim() {
-	if more := len(h.lines) - historyMax; more > 0 {
-		h.lines = slices.Delete(h.lines, 0, more)
+	if excess := len(h.lines) - historyMax; excess > 0 {
+		h.lines = slices.Delete(h.lines, 0, excess)
 	}
 }
 
@@ -52,10 +52,10 @@ func (h *history) add(line string) {
 	}
 }
 
-// find returns the index of the first line that contains text, or -1. It starts at index from and moves to older lines
-// if step is 1, or to newer lines if step is -1.
-func (h *history) find(text string, from, step int) int {
-	for i := from; i >= 0 && i < len(h.lines); i += step {
+// find returns the index of the first line that contains text, or -1. The search begins at index start, and moves to
+// older lines if step is 1, or to newer lines if step is -1.
+func (h *history) find(text string, start, step int) int {
+	for i := start; i >= 0 && i < len(h.lines); i += step {
 		if strings.Contains(h.at(i), text) {
 			return i
 		}
@@ -65,13 +65,13 @@ func (h *history) find(text string, from, step int) int {
 
 // historySearch is the state of an incremental history search (Ctrl-R, Ctrl-S). The prompt shows the match.
 type historySearch struct {
-	on      bool
-	forward bool // search from older to newer lines
-	text    string
-	line    string // the matching line, or ""
-	at      int    // history index of line
-	typed   string // the input line before the search began
-	prompt  string // the prompt before the search began
+	active      bool
+	forward     bool // search from older to newer lines
+	text        string
+	line        string // the matching line, or ""
+	index       int    // history index of the matching line
+	savedLine   string // the input line before the search began
+	savedPrompt string // the prompt before the search began
 }
 
 // isSearchKey reports whether key is handled by the history search. Any other key ends the search.
@@ -86,13 +86,14 @@ func beginsSearch(key rune) bool { return key == keyCtrlR || key == keyCtrlS }
 func (e *lineEditor) searchKey(key rune) string {
 	s, next := &e.search, false
 	switch {
-	case !s.on:
-		*s = historySearch{on: true, forward: key == keyCtrlS, text: s.typed, typed: s.typed, prompt: e.prompt}
+	case !s.active:
+		*s = historySearch{active: true, forward: key == keyCtrlS, text: s.savedLine, savedLine: s.savedLine,
+			savedPrompt: e.prompt}
 	case key == keyAccept || key == keyCancel:
-		s.on = false
-		e.showPrompt(s.prompt)
+		s.active = false
+		e.showPrompt(s.savedPrompt)
 		if key == keyCancel {
-			return s.typed
+			return s.savedLine
 		}
 		return cmp.Or(s.line, s.text)
 	case beginsSearch(key):
@@ -110,15 +111,15 @@ func (e *lineEditor) searchKey(key rune) string {
 	return ""
 }
 
-// find searches for the first match, or for the following match if next is set. If there is no following match, the
-// current match is kept.
-func (s *historySearch) find(h *history, next bool) {
+// find looks for the first line that matches the search text. If advance is set, it looks for the next match instead,
+// and keeps the current match if there is no other.
+func (s *historySearch) find(h *history, advance bool) {
 	from, step := 0, 1
 	if s.forward {
 		from, step = len(h.lines)-1, -1
 	}
-	if next {
-		from = s.at + step
+	if advance {
+		from = s.index + step
 	} else {
 		s.line = ""
 	}
@@ -126,7 +127,7 @@ func (s *historySearch) find(h *history, next bool) {
 		return
 	}
 	if at := h.find(s.text, from, step); at >= 0 {
-		s.line, s.at = h.at(at), at
+		s.line, s.index = h.at(at), at
 	}
 }
 

@@ -10,12 +10,12 @@ import (
 // hotPool holds the most frequently used keys in ascending order of count. Unused entries have count 0.
 type hotPool []struct {
 	count int64
-	key   string // quoted
+	key   string // key name, quoted for display
 }
 
 // offer inserts key if its count is high enough, evicting the coldest key if the pool is full. It reports whether the
 // key was inserted.
-func (p hotPool) offer(key string, count int64) (taken bool) {
+func (p hotPool) offer(key string, count int64) (inserted bool) {
 	above := 0
 	for above < len(p) && count > p[above].count {
 		above++

@@ -5,7 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// Private-use code points that carry editing keys and placeholders through term.Terminal.
+// These Unicode private-use code points let lineEditor pass its own editing keys and placeholders through
+// term.Terminal.
 const (
 	keyLeft = '\U00100000' + iota
 	keyRight
@@ -17,13 +18,13 @@ const (
 	keyHide   // clears the line before a history search key is handled
 	keyAccept // ends the search and accepts the match
 	keyCancel // ends the search and restores the original line
-	blank
-	rowEnd
+	wideFiller
+	wrapFiller
 	firstCluster // code points from here on are placeholders for grapheme clusters
 )
 
-// combining is the lowest code point whose display width can be 0 or 2.
-const combining = 0x300
+// firstCombining is the first combining character. All printable code points below it are one column wide.
+const firstCombining = 0x300
 
 const (
 	keyDone   = 0 // sent after each key, to signal that the key has been processed
@@ -33,8 +34,8 @@ const (
 	keyEscape = '\x1b'
 )
 
-// keys maps terminal input sequences to the keys that term.Terminal or lineEditor.handleKey understands.
-var keys = map[string]string{
+// keySequences maps terminal input sequences to the key codes that term.Terminal or lineEditor.handleKey handles.
+var keySequences = map[string]string{
 	"\x1b[D": string(keyLeft), "\x1bOD": string(keyLeft), "\x02": string(keyLeft),
 	"\x1b[C": string(keyRight), "\x1bOC": string(keyRight), "\x06": string(keyRight),
 	"\x7f": string(keyBackspace), "\x08": string(keyBackspace), "\x1b[3~": string(keyDelete),

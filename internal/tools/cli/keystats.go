@@ -18,7 +18,7 @@ var nameLengths = [...]int64{32, 256, 64 << 10, 1 << 20, 16 << 20, 128 << 20, 51
 
 // keyStats is the state of --keystats.
 type keyStats struct {
-	memory, length bigKeys // two measurements of the same keys
+	memory, length bigKeys // the same keys, measured by memory usage and by element count
 	size           int64   // total memory usage, in bytes
 	top            []sizedKey
 	sizes          *hdrhistogram.Histogram
@@ -27,9 +27,10 @@ type keyStats struct {
 	longest        int64                       // length of the longest key name, in bytes
 }
 
+// sizedKey is an entry in the list of biggest keys.
 type sizedKey struct {
 	size     int64
-	typ, key string // key is quoted
+	typ, key string // the key name is quoted for display
 }
 
 // keyStatsMode implements --keystats, which reports the memory usage and element counts of keys.
@@ -68,8 +69,8 @@ func (c *CLI) keyStatsMode() error {
 	return nil
 }
 
-// addBatch measures the keys of one SCAN reply. It keeps the top biggest keys, or all keys if top is 0.
-func (k *keyStats) addBatch(keys []resp.Value, top uint64) error {
+// addBatch measures the keys of one SCAN reply. topN is the number of biggest keys to remember; 0 means all.
+func (k *keyStats) addBatch(keys []resp.Value, topN uint64) error {
 	memoryTypes, sizes, err := k.memory.measure(keys)
 	if err != nil {
 		return err
@@ -80,7 +81,7 @@ func (k *keyStats) addBatch(keys []resp.Value, top uint64) error {
 	}
 	for i, t := range memoryTypes {
 		if t == nil || lengthTypes[i] == nil {
-			continue // deleted since SCAN returned it
+			continue // the key was deleted after SCAN returned it
 		}
 		name := keys[i].Str
 		t.add(name, sizes[i])
@@ -91,7 +92,7 @@ func (k *keyStats) addBatch(keys []resp.Value, top uint64) error {
 			fmt.Fprintf(k.memory.cli.stderr, "Value %d not added in the hdr histogram.\n", sizes[i])
 		}
 		k.addName(int64(len(name)))
-		k.addTop(sizedKey{size: sizes[i], typ: t.name}, name, top)
+		k.addTop(sizedKey{size: sizes[i], typ: t.name}, name, topN)
 	}
 	return nil
 }
@@ -122,30 +123,30 @@ func (k *keyStats) addTop(key sizedKey, name string, limit uint64) {
 }
 
 // print writes the report. total is the number of keys in the database.
-func (k *keyStats) print(to io.Writer, total int64, top uint64) {
+func (k *keyStats) print(w io.Writer, total int64, topN uint64) {
 	sampled := k.memory.sampled
-	fmt.Fprintf(to, "%6.2f%% keys scanned\nKeys sampled: %d\nKeys size:    %s\n",
+	fmt.Fprintf(w, "%6.2f%% keys scanned\nKeys sampled: %d\nKeys size:    %s\n",
 		100*min(1, ratio(sampled, total)), sampled, formatBytes(k.size))
-	fmt.Fprintf(to, "\n--- Top %d key sizes ---\n", top)
+	fmt.Fprintf(w, "\n--- Top %d key sizes ---\n", topN)
 	for i, key := range k.top {
-		fmt.Fprintf(to, "%3d %8s %-10s %s\n", i+1, formatBytes(key.size), key.typ, key.key)
+		fmt.Fprintf(w, "%3d %8s %-10s %s\n", i+1, formatBytes(key.size), key.typ, key.key)
 	}
 	memory, length := k.memory.types, k.length.types
-	fmt.Fprint(to, "\n--- Top size per type ---\n")
+	fmt.Fprint(w, "\n--- Top size per type ---\n")
 	for _, t := range memory {
 		if t.biggestKey != "" {
-			fmt.Fprintf(to, "%-10s %s is %s\n", t.name, t.biggestKey, formatBytes(t.biggest))
+			fmt.Fprintf(w, "%-10s %s is %s\n", t.name, t.biggestKey, formatBytes(t.biggest))
 		}
 	}
-	fmt.Fprint(to, "\n--- Top length and cardinality per type ---\n")
+	fmt.Fprint(w, "\n--- Top length and cardinality per type ---\n")
 	for _, t := range length {
 		if t.biggestKey != "" {
-			fmt.Fprintf(to, "%-10s %s has %s\n", t.name, t.biggestKey, t.formatLength(t.biggest))
+			fmt.Fprintf(w, "%-10s %s has %s\n", t.name, t.biggestKey, t.formatLength(t.biggest))
 		}
 	}
-	k.printSizes(to)
-	k.printNames(to)
-	fmt.Fprint(to, "\nType        Total keys  Keys % Tot size Avg size  Total length/card Avg ln/card\n"+
+	k.printSizes(w)
+	k.printNames(w)
+	fmt.Fprint(w, "\nType        Total keys  Keys % Tot size Avg size  Total length/card Avg ln/card\n"+
 		"--------- ------------ ------- -------- -------- ------------------ -----------\n")
 	for i, t := range memory {
 		if t.count == 0 {
@@ -158,49 +159,49 @@ func (k *keyStats) print(to io.Writer, total int64, top uint64) {
 				each = formatBytes(int64(math.Round(ratio(l.total, l.count))))
 			}
 		}
-		fmt.Fprintf(to, "%-10s %11d %6.2f%% %8s %8s %18s %11s\n", t.name, t.count, 100*ratio(t.count, sampled),
+		fmt.Fprintf(w, "%-10s %11d %6.2f%% %8s %8s %18s %11s\n", t.name, t.count, 100*ratio(t.count, sampled),
 			formatBytes(t.total), formatBytes(t.total/t.count), all, each)
 	}
 }
 
 // printSizes writes the cumulative distribution of memory usage per key.
-func (k *keyStats) printSizes(to io.Writer) {
+func (k *keyStats) printSizes(w io.Writer) {
 	if k.sizes.TotalCount() == 0 {
-		fmt.Fprint(to, "\nNo key size samples collected\n")
+		fmt.Fprint(w, "\nNo key size samples collected\n")
 		return
 	}
-	fmt.Fprint(to, "\nKey size Percentile Total keys\n-------- ---------- -----------\n")
+	fmt.Fprint(w, "\nKey size Percentile Total keys\n-------- ---------- -----------\n")
 	shown := int64(0)
 	for _, step := range k.sizes.CumulativeDistribution() {
 		if step.Count != shown {
 			shown = step.Count
-			fmt.Fprintf(to, "%8s %9.4f%% %11d\n", formatBytes(step.ValueAt), 100*ratio(shown, k.sizes.TotalCount()),
+			fmt.Fprintf(w, "%8s %9.4f%% %11d\n", formatBytes(step.ValueAt), 100*ratio(shown, k.sizes.TotalCount()),
 				shown)
 		}
 	}
-	fmt.Fprintf(to, "Note: 0.01%% size precision, Mean: %s, StdDeviation: %s\n", formatBytes(int64(k.sizes.Mean())),
+	fmt.Fprintf(w, "Note: 0.01%% size precision, Mean: %s, StdDeviation: %s\n", formatBytes(int64(k.sizes.Mean())),
 		formatBytes(int64(k.sizes.StdDev())))
 }
 
 // printNames writes the cumulative distribution of key name lengths.
-func (k *keyStats) printNames(to io.Writer) {
-	fmt.Fprint(to, "\nKey name length Percentile Total keys\n--------------- ---------- -----------\n")
+func (k *keyStats) printNames(w io.Writer) {
+	fmt.Fprint(w, "\nKey name length Percentile Total keys\n--------------- ---------- -----------\n")
 	sampled, shown := k.memory.sampled, int64(0)
 	for i, length := range nameLengths {
 		if k.names[i] > 0 {
 			shown += k.names[i]
-			fmt.Fprintf(to, "%15s %9.4f%% %11d\n", formatBytes(min(length, k.longest)), 100*ratio(shown, sampled),
+			fmt.Fprintf(w, "%15s %9.4f%% %11d\n", formatBytes(min(length, k.longest)), 100*ratio(shown, sampled),
 				shown)
 		}
 	}
 	if shown < sampled {
-		fmt.Fprintf(to, "%15s %9.4f%% %11d\n", "inf", 100.0, sampled)
+		fmt.Fprintf(w, "%15s %9.4f%% %11d\n", "inf", 100.0, sampled)
 	}
 	average := "0"
 	if sampled > 0 {
 		average = formatBytes(k.nameLen / sampled)
 	}
-	fmt.Fprintf(to, "Total key length is %s (%s avg)\n", formatBytes(k.nameLen), average)
+	fmt.Fprintf(w, "Total key length is %s (%s avg)\n", formatBytes(k.nameLen), average)
 }
 
 // formatLength formats n in the type's unit: bytes or elements.

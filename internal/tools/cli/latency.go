@@ -67,10 +67,10 @@ func (s *latencyStats) add(ms int64) {
 	s.count++
 }
 
-func (s *latencyStats) line(how Output) string {
+func (s *latencyStats) line(output Output) string {
 	avg := float64(s.sum) / float64(s.count)
 	format := ""
-	switch how {
+	switch output {
 	case Standard:
 		format = "min: %d, max: %d, avg: %.2f (%d samples)"
 	case CSV:
@@ -106,7 +106,7 @@ func (c *CLI) doReconnecting(args ...string) (string, error) {
 		if err := c.flush(); err != nil {
 			return "", err
 		}
-		c.connect(forceReconnect | quietConnect) // the next iteration detects a failure
+		c.connect(forceReconnect | quietConnect) // if this fails, the next iteration tries again
 		if c.conn == nil || tries > 1 {
 			time.Sleep(time.Second)
 		}

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/term"
 )
 
-// lineEditor is the Editor for terminals. It wraps a term.Terminal, which supports few keys and assumes that every
-// character is one column wide. lineEditor filters the Terminal's input and output to add the missing features.
+// lineEditor is the Editor for terminals. It wraps a term.Terminal, which supports only a few keys and assumes that
+// every character is one column wide. lineEditor filters the Terminal's input and output to add the missing features.
 //
 //	keyboard ─▶ Read ─▶ term ─▶ Write ─▶ screen
 //	  one key per call   │ ▲      adds a hint after the cursor
@@ -23,8 +23,8 @@ import (
 //
 // Unicode private-use code points carry extra information through the Terminal:
 //   - editing keys that handleKey implements;
-//   - blank, which occupies the second column of a wide character and is not printed;
-//   - rowEnd, which pads the last column of a row when a wide character wraps;
+//   - wideFiller, which occupies the second column of a wide character and is not printed;
+//   - wrapFiller, which pads the last column of a row when a wide character wraps;
 //   - placeholders for grapheme clusters of several code points.
 type lineEditor struct {
 	cli     *CLI
@@ -69,11 +69,11 @@ const (
 func (e *lineEditor) ReadLine(prompt string) (string, error) {
 	if !e.piped {
 		fd := int(e.in.Fd())
-		before, err := term.MakeRaw(fd)
+		oldState, err := term.MakeRaw(fd)
 		if err != nil {
 			return "", err
 		}
-		defer term.Restore(fd, before)
+		defer term.Restore(fd, oldState)
 	}
 	fmt.Fprint(e.out, bracketedPasteOn)
 	defer fmt.Fprint(e.out, bracketedPasteOff)
@@ -87,14 +87,15 @@ func (e *lineEditor) ReadLine(prompt string) (string, error) {
 
 // begin resets the editor for a new line.
 func (e *lineEditor) begin(prompt string, width int) {
-	e.prompt, e.width, e.empty, e.candidates, e.search.on = prompt, width, true, nil, false
+	e.prompt, e.width, e.empty, e.candidates, e.search.active = prompt, width, true, nil, false
 	e.term = term.NewTerminal(e, prompt) // an interrupted Terminal cannot be reused
 	e.term.History = e
 	e.term.AutoCompleteCallback = e.handleKey
 	e.term.SetSize(width, 24) // only the width matters
 }
 
-// showPrompt replaces the prompt. The input line must be empty, because its padding depends on the prompt's width.
+// showPrompt replaces the prompt. The input line must be empty, because the positions of its filler characters depend
+// on the prompt's width.
 func (e *lineEditor) showPrompt(prompt string) {
 	e.prompt = ""
 	e.prompt, _ = e.encodeLine(prompt, "")
@@ -126,7 +127,7 @@ func terminalWidth(terminal *os.File) int {
 	return 80
 }
 
-// pendingRead is an asynchronous read from the terminal. watch can start it before ReadLine is called.
+// pendingRead is an asynchronous read from the terminal. The watch method can start one before ReadLine is called.
 type pendingRead struct {
 	done chan struct{} // closed when the read completes
 	keys []byte
@@ -148,17 +149,17 @@ func (e *lineEditor) startRead() *pendingRead {
 	return e.pending
 }
 
-func (e *lineEditor) watch() (typed <-chan struct{}, leave func()) {
+func (e *lineEditor) watch() (typed <-chan struct{}, restore func()) {
 	if len(e.typed) > 0 {
 		now := make(chan struct{})
 		close(now)
 		return now, func() {}
 	}
-	leave = func() {}
-	if before, err := term.MakeRaw(int(e.in.Fd())); err == nil {
-		leave = func() { term.Restore(int(e.in.Fd()), before) }
+	restore = func() {}
+	if oldState, err := term.MakeRaw(int(e.in.Fd())); err == nil {
+		restore = func() { term.Restore(int(e.in.Fd()), oldState) }
 	}
-	return e.startRead().done, leave
+	return e.startRead().done, restore
 }
 
 // Read implements io.Reader for term.Terminal. Each call returns one key.
@@ -209,18 +210,18 @@ func (e *lineEditor) translate(key string) string {
 	case key == "\x04" && !e.empty:
 		key = string(keyDelete)
 	}
-	if known, ok := keys[key]; ok {
-		key = known
+	if code, ok := keySequences[key]; ok {
+		key = code
 	} else if key[0] == keyEscape || !utf8.ValidString(key) {
 		return ""
 	}
 	first, _ = utf8.DecodeRuneInString(key)
 	switch {
-	case e.search.on && first == keyTab:
+	case e.search.active && first == keyTab:
 		return string(keyHide) + string(keyAccept)
-	case e.search.on && !isSearchKey(first):
+	case e.search.active && !isSearchKey(first):
 		return string(keyHide) + string(keyAccept) + key
-	case e.search.on || beginsSearch(first):
+	case e.search.active || beginsSearch(first):
 		return string(keyHide) + key
 	}
 	return key
@@ -237,68 +238,68 @@ func dropControl(r rune) rune {
 // handleKey is the Terminal's AutoCompleteCallback, which receives every key that the Terminal does not handle. It
 // returns the new line and cursor position, and whether they replace the current ones.
 func (e *lineEditor) handleKey(line string, pos int, key rune) (string, int, bool) {
-	before, after := e.decodeLine(line[:pos]), e.decodeLine(line[pos:])
+	left, right := e.decodeLine(line[:pos]), e.decodeLine(line[pos:])
 	switch {
 	case key == keyDone:
-		e.updateHint(before, after)
-		if e.piped { // no terminal tracks the cursor, so redraw the line
+		e.updateHint(left, right)
+		if e.piped { // input comes from a pipe, so redraw the whole line after each key
 			e.term.Write(nil)
 		}
-		shown, at := e.encodeLine(before, after)
+		shown, at := e.encodeLine(left, right)
 		return shown, at, shown != line
 	case key == keyHide:
-		if !e.search.on {
-			e.search.typed = before + after
+		if !e.search.active {
+			e.search.savedLine = left + right
 		}
-		before, after = "", ""
-	case e.search.on || beginsSearch(key):
-		before = e.searchKey(key)
-	case key == keyTab && after == "":
-		before = e.nextCandidate(before)
+		left, right = "", ""
+	case e.search.active || beginsSearch(key):
+		left = e.searchKey(key)
+	case key == keyTab && right == "":
+		left = e.nextCandidate(left)
 	case key == keyCancel: // ignored outside a search
 	case key == keyPaste:
-		before += e.pasted
+		left += e.pasted
 	case key == keyLeft:
-		n := lastClusterLen(before)
-		before, after = before[:len(before)-n], before[len(before)-n:]+after
+		n := lastClusterLen(left)
+		left, right = left[:len(left)-n], left[len(left)-n:]+right
 	case key == keyRight:
-		next, rest, _, _ := uniseg.FirstGraphemeClusterInString(after, -1)
-		before, after = before+next, rest
+		next, rest, _, _ := uniseg.FirstGraphemeClusterInString(right, -1)
+		left, right = left+next, rest
 	case key == keyBackspace:
-		n := lastClusterLen(before)
-		before = before[:len(before)-n]
+		n := lastClusterLen(left)
+		left = left[:len(left)-n]
 	case key == keyDelete:
-		_, after, _, _ = uniseg.FirstGraphemeClusterInString(after, -1)
+		_, right, _, _ = uniseg.FirstGraphemeClusterInString(right, -1)
 	case key == keyDeleteWord:
-		word := strings.TrimRight(before, " ")
-		before = word[:strings.LastIndexByte(word, ' ')+1]
+		word := strings.TrimRight(left, " ")
+		left = word[:strings.LastIndexByte(word, ' ')+1]
 	case key == keyDeleteToStart:
-		before = ""
-	case key >= combining || key >= ' ' && strings.ContainsFunc(line, isReserved):
-		before += string(key) // the width of key or of other characters in the line may not be 1
+		left = ""
+	case key >= firstCombining || key >= ' ' && strings.ContainsFunc(line, isReserved):
+		left += string(key) // the line may now contain characters that are not one column wide
 	default:
 		return "", 0, false
 	}
-	shown, at := e.encodeLine(before, after)
+	shown, at := e.encodeLine(left, right)
 	return shown, at, true
 }
 
-// updateHint recomputes the hint after each key. before and after are the text on either side of the cursor.
-func (e *lineEditor) updateHint(before, after string) {
-	e.empty = before+after == ""
+// updateHint recomputes the hint after each key. left and right are the text on either side of the cursor.
+func (e *lineEditor) updateHint(left, right string) {
+	e.empty = left+right == ""
 	e.hint = ""
-	if after == "" && !e.pasting && !e.search.on {
-		e.hint = e.hintFor(before)
+	if right == "" && !e.pasting && !e.search.active {
+		e.hint = e.hintFor(left)
 	}
 }
 
-// encodeLine returns the line and cursor position in the form that term.Terminal needs: one code point per screen
-// column. Wide characters are padded, and each grapheme cluster, such as a letter with an accent, becomes one
-// placeholder.
-func (e *lineEditor) encodeLine(before, after string) (line string, pos int) {
+// encodeLine converts the text to the left and right of the cursor into a line and cursor position for term.Terminal,
+// which needs one code point per screen column. Wide characters are padded, and each grapheme cluster, such as a letter
+// with an accent, becomes one placeholder.
+func (e *lineEditor) encodeLine(left, right string) (line string, pos int) {
 	var b strings.Builder
 	column := utf8.RuneCountInString(e.prompt)
-	for _, part := range [2]string{before, after} {
+	for _, part := range [2]string{left, right} {
 		pos = b.Len()
 		for part != "" {
 			if n := strings.IndexByte(part, 'm') + 1; n > 0 && part[0] == keyEscape { // a color sequence in a prompt
@@ -310,12 +311,12 @@ func (e *lineEditor) encodeLine(before, after string) (line string, pos int) {
 			var columns int
 			character, part, columns, _ = uniseg.FirstGraphemeClusterInString(part, -1)
 			if columns == 2 && column%e.width == e.width-1 {
-				b.WriteRune(rowEnd) // the wide character wraps to the next row
+				b.WriteRune(wrapFiller) // the wide character wraps to the next row
 				column++
 			}
 			b.WriteString(e.clusterPlaceholder(character))
 			if columns == 2 {
-				b.WriteRune(blank)
+				b.WriteRune(wideFiller)
 			}
 			column += max(1, columns)
 		}
@@ -367,7 +368,7 @@ func lastClusterLen(s string) (size int) {
 }
 
 // spaces replaces tabs and row padding with spaces for display.
-var spaces = strings.NewReplacer("\t", " ", string(rune(rowEnd)), " ")
+var spaces = strings.NewReplacer("\t", " ", string(rune(wrapFiller)), " ")
 
 // Write implements io.Writer for term.Terminal. It decodes the output and appends the hint.
 func (e *lineEditor) Write(p []byte) (int, error) {
@@ -387,7 +388,7 @@ func (e *lineEditor) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// hintFor returns the hint to show after line, truncated to fit the line's last row.
+// hintFor returns the hint to show after the input line, truncated to fit the rest of the last screen row.
 func (e *lineEditor) hintFor(line string) string {
 	if !e.cli.hints {
 		return ""

@@ -218,12 +218,12 @@ func TestHistory(t *testing.T) {
 		t.Errorf("%q", again.lines)
 	}
 	if first, next := again.find("a", 0, 1), again.find("a", 1, 1); first != 0 || next != 2 || again.find("a", 3, 1) != -1 {
-		t.Errorf("found %d, then %d", first, next)
+		t.Errorf("got matches at %d and %d, want 0 and 2 and no more", first, next)
 	}
 	for i := range historyMax + 10 {
 		h.add(strconv.Itoa(i))
 	}
 	if len(h.lines) != historyMax || h.at(historyMax-1) != "10" {
-		t.Errorf("%d lines, the oldest %q", len(h.lines), h.at(historyMax-1))
+		t.Errorf("got %d lines with oldest %q, want historyMax lines with oldest 10", len(h.lines), h.at(historyMax-1))
 	}
 }

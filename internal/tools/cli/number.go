@@ -7,9 +7,9 @@ import (
 )
 
 // scanInt parses a decimal integer at the start of s, like C's strtol: it allows leading white space and a sign, and
-// stops at the first non-digit. On overflow, n is the nearest int64 and fits is false. rest is the unparsed suffix, or
-// all of s if there is no number.
-func scanInt(s string) (n int64, rest string, fits bool) {
+// stops at the first non-digit. On overflow, n is the nearest int64 and inRange is false. rest is the unparsed suffix,
+// or all of s if there is no number.
+func scanInt(s string) (n int64, rest string, inRange bool) {
 	i := 0
 	for i < len(s) && strings.IndexByte(" \t\n\v\f\r", s[i]) >= 0 {
 		i++

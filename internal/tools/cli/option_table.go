@@ -146,13 +146,14 @@ var optionTable = map[string]option{
 	"--cluster-sample-time": {true, number(func(o *Options) *int { return &o.Cluster.SampleMs })},
 }
 
-// listTable defines the options that take any number of arguments. Each function returns how many arguments it
-// consumed.
-var listTable = map[string]func(o *Options, args []string) (taken int, err error){
+// listTable defines the options that take any number of arguments. Each function returns the number of arguments that
+// it consumed.
+var listTable = map[string]func(o *Options, args []string) (consumed int, err error){
 	"--cluster":        (*Options).parseClusterCommand,
 	"--cluster-weight": (*Options).parseClusterWeights,
 }
 
+// flag returns the setter of a boolean option. Likewise, text and number return setters of string and integer options.
 func flag(field func(*Options) *bool) func(*Options, string) error {
 	return func(o *Options, _ string) error { *field(o) = true; return nil }
 }
@@ -216,11 +217,12 @@ func setTimeout(o *Options, arg string) error {
 	return nil
 }
 
-func output(how Output) func(*Options, string) error {
+// output returns the setter of an option that selects an output format.
+func output(format Output) func(*Options, string) error {
 	return func(o *Options, _ string) error {
-		o.Output = how
-		// JSON output prefers RESP3, which distinguishes maps from arrays. An explicit -3 stays mandatory.
-		if (how == JSON || how == QuotedJSON) && o.RESP3 == 0 {
+		o.Output = format
+		// JSON output prefers RESP3, which distinguishes maps from arrays. If -3 was given, RESP3 remains required.
+		if (format == JSON || format == QuotedJSON) && o.RESP3 == 0 {
 			o.RESP3 = 2
 		}
 		return nil

@@ -89,7 +89,7 @@ type Options struct {
 	Cluster clustermanager.Options // clusterMode fills in the remaining fields
 }
 
-// usageRequest is the error with which an argument requests the usage text.
+// usageRequest is returned as an error when the usage text should be printed. status is the exit status.
 type usageRequest struct{ status int }
 
 func (*usageRequest) Error() string { return "usage" }
@@ -100,14 +100,14 @@ type option struct {
 	set      func(o *Options, arg string) error
 }
 
-// parseOptions parses the options at the start of args[1:] and returns them with the remaining arguments. formatted
-// makes human-readable output the default. Warnings are written to warn.
-func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, rest []string, err error) {
+// parseOptions parses the options at the start of args[1:] and returns them with the remaining arguments. If
+// humanReadable is set, the output format defaults to human-readable instead of raw. Warnings are written to stderr.
+func parseOptions(args []string, humanReadable bool, stderr io.Writer) (o Options, rest []string, err error) {
 	o = Options{Host: "127.0.0.1", Port: 6379, Repeat: 1, ElementDelimiter: "\n", ReplyDelimiter: "\n",
 		PipeTimeoutSec: 30,
 		MemSamples:     -1, Top: 10, HotKeysCount: 16, Count: 10, Cluster: clustermanager.Defaults}
-	o.ShowPushes = formatted
-	if !formatted {
+	o.ShowPushes = humanReadable
+	if !humanReadable {
 		o.Output = Raw
 	}
 	i := 1
@@ -121,9 +121,9 @@ func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, res
 		case name == "--cluster" && i == len(args)-1:
 			return o, nil, &usageRequest{1}
 		case takeList != nil && i < len(args)-1:
-			var taken int
-			taken, err = takeList(&o, args[i+1:])
-			i += taken
+			var consumed int
+			consumed, err = takeList(&o, args[i+1:])
+			i += consumed
 		case known && opt.needsArg && i < len(args)-1:
 			i++
 			err = opt.set(&o, args[i])
@@ -134,10 +134,10 @@ func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, res
 		case o.Cluster.Command != "":
 			i += o.parseClusterArgs(args[i:]) - 1
 		default:
-			return o, args[i:], o.check(args[0], warn)
+			return o, args[i:], o.check(args[0], stderr)
 		}
 		if text, isWarning := err.(warning); isWarning {
-			io.WriteString(warn, string(text))
+			io.WriteString(stderr, string(text))
 		} else if err != nil {
 			return o, nil, err
 		}
@@ -145,7 +145,7 @@ func parseOptions(args []string, formatted bool, warn io.Writer) (o Options, res
 			return o, nil, nil
 		}
 	}
-	return o, args[i:], o.check(args[0], warn)
+	return o, args[i:], o.check(args[0], stderr)
 }
 
 // warning is a message that does not end the program.
@@ -154,7 +154,7 @@ type warning string
 func (w warning) Error() string { return string(w) }
 
 // check rejects conflicting options, and warns about a password on the command line.
-func (o *Options) check(program string, warn io.Writer) error {
+func (o *Options) check(program string, stderr io.Writer) error {
 	switch {
 	case o.Socket != "" && o.FollowRedirect:
 		return fail("Options -c and -s are mutually exclusive.\n")
@@ -164,7 +164,7 @@ func (o *Options) check(program string, warn io.Writer) error {
 		return fail("Options --ldb and --ldb-sync-mode require --eval.\nTry %s --help for more information.\n", program)
 	}
 	if !o.NoWarn && o.HasPass {
-		io.WriteString(warn, "Warning: Using a password with '-a' or '-u' option on the command line interface may "+
+		io.WriteString(stderr, "Warning: Using a password with '-a' or '-u' option on the command line interface may "+
 			"not be safe.\n")
 	}
 	switch {
@@ -190,10 +190,10 @@ func (o *Options) applyEnvironment() {
 	}
 }
 
-// dotfile returns the path of a per-user file: the value of the environment variable override, or else name in the home
-// directory. It returns "" if neither is available or the override is /dev/null.
-func dotfile(override, name string) string {
-	path := os.Getenv(override)
+// dotfile returns the path of a per-user file. The environment variable envVar, if set, supplies the path; otherwise
+// the file is in the home directory. The result is "" if neither is available or the variable is set to /dev/null.
+func dotfile(envVar, name string) string {
+	path := os.Getenv(envVar)
 	switch home := os.Getenv("HOME"); {
 	case path == "/dev/null":
 		return ""

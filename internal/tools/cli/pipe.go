@@ -12,21 +12,22 @@ import (
 	"vermilion/internal/tools/progress"
 )
 
-// magicLen is the length of the random string that is sent last with ECHO. Its reply marks the end of the replies.
+// magicLen is the length of a random string that is sent in a final ECHO command. When the server echoes the string,
+// all other replies have arrived.
 const magicLen = 20
 
 // pipeMode implements --pipe (mass insertion). It sends standard input to the server while reading the replies.
 //
-//	stdin ─▶ feed ─▶ server ─▶ collect ─▶ count
+//	stdin ─▶ sendInput ─▶ server ─▶ readReplies ─▶ countReplies
 func (c *CLI) pipeMode() error {
 	magic := make([]byte, magicLen)
 	rand.Read(magic)
-	p := &pipe{cli: c, magic: string(magic), sent: make(chan error), replies: make(chan resp.Value, 1024),
-		lost: make(chan error, 1)}
+	p := &pipe{cli: c, magic: string(magic), sendDone: make(chan error), replies: make(chan resp.Value, 1024),
+		readErr: make(chan error, 1)}
 	c.bar.Start(progress.Bytes, inputSize(c.stdin))
-	go p.feed()
-	go p.collect()
-	return p.count()
+	go p.sendInput()
+	go p.readReplies()
+	return p.countReplies()
 }
 
 // inputSize returns the size of f, or -1 if f is not a regular file.
@@ -37,22 +38,23 @@ func inputSize(f *os.File) int64 {
 	return -1
 }
 
+// pipe is the state shared by the goroutines of --pipe.
 type pipe struct {
 	cli       *CLI
 	magic     string
 	bytesSent atomic.Int64    // bytes sent so far
-	sent      chan error      // receives nil when all input is sent, or the error
+	sendDone  chan error      // receives nil when all input is sent, or the error
 	replies   chan resp.Value // replies in order of arrival
-	lost      chan error      // receives the error that ended reading
+	readErr   chan error      // receives the error that ended reading
 }
 
-// feed sends standard input, followed by the final ECHO.
-func (p *pipe) feed() {
+// sendInput sends standard input, followed by the final ECHO.
+func (p *pipe) sendInput() {
 	_, err := io.Copy(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.in)
-	p.sent <- err // report before sending ECHO, whose reply could otherwise be handled first
+	p.sendDone <- err // signal completion first, so that countReplies sees it before the reply to ECHO
 	if err == nil {
 		// The leading empty line terminates a truncated last command and is otherwise ignored. If the write fails,
-		// collect sees the error.
+		// readReplies also fails and reports the error.
 		p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
 	}
 }
@@ -65,19 +67,20 @@ func (c counter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (p *pipe) collect() {
+// readReplies forwards the server's replies to p.replies until reading fails.
+func (p *pipe) readReplies() {
 	for {
 		v, err := p.cli.conn.reply()
 		if err != nil {
-			p.lost <- err
+			p.readErr <- err
 			return
 		}
 		p.replies <- v
 	}
 }
 
-// count counts replies and errors until the reply to the final ECHO arrives.
-func (p *pipe) count() error {
+// countReplies counts replies and errors until the reply to the final ECHO arrives.
+func (p *pipe) countReplies() error {
 	c := p.cli
 	var errorCount, replyCount int64
 	var timeout <-chan time.Time
@@ -85,7 +88,7 @@ func (p *pipe) count() error {
 	allSent, done := false, false
 	for !done {
 		select {
-		case err := <-p.sent:
+		case err := <-p.sendDone:
 			if err != nil {
 				// If the server closed the connection, its last replies give the reason.
 				text := errText(err)
@@ -110,7 +113,7 @@ func (p *pipe) count() error {
 			}
 			replyCount++
 			c.bar.Set(p.bytesSent.Load())
-		case err := <-p.lost:
+		case err := <-p.readErr:
 			p.drain(&errorCount)
 			return fail("Error reading replies from server: %s\n", err)
 		case <-timeout:

@@ -65,12 +65,12 @@ func (c *CLI) fetch(s snapshot, w io.Writer) error {
 	c.bar.Start(progress.Bytes, s.size)
 	length, err := s.receive(c.conn.br, w, c.bar.Set)
 	c.bar.End()
-	var failed *snapshotError
+	var snapErr *snapshotError
 	switch {
-	case errors.As(err, &failed) && failed.reading:
+	case errors.As(err, &snapErr) && snapErr.isRead:
 		return fail("I/O Error reading RDB payload from socket\n")
 	case err != nil:
-		return fail("Error writing data to file: %s\n", errText(failed.err))
+		return fail("Error writing data to file: %s\n", errText(snapErr.err))
 	case s.mark != nil:
 		fmt.Fprintf(c.stderr, "Transfer finished with success after %d bytes\n", length)
 	default:

@@ -39,7 +39,7 @@ func (c *CLI) currentPrompt() string {
 	switch {
 	case c.conn == nil:
 		return "not connected> "
-	case c.ldb.loop:
+	case c.ldb.showPrompt:
 		return "lua debugger> "
 	}
 	return c.prompt
@@ -56,7 +56,7 @@ func (c *CLI) repl() error {
 		line, err := editor.ReadLine(c.currentPrompt())
 		switch {
 		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
-			continue // reconnecting has left subscribed mode
+			continue // Ctrl-D in subscribed mode only unsubscribes, by reconnecting
 		case err == io.EOF:
 			return errExitOK
 		case err != nil:
@@ -136,11 +136,11 @@ func (c *CLI) runTimed(command []string, repeat int64) error {
 		if c.conn != nil {
 			err = c.readReply(false)
 		}
-		undone := " -- dataset changes rolled back"
+		rollbackNote := " -- dataset changes rolled back"
 		if c.opt.LDBSync {
-			undone = ""
+			rollbackNote = ""
 		}
-		fmt.Fprintf(c.out, "\n(Lua debugging session ended%s)\n\n", undone)
+		fmt.Fprintf(c.out, "\n(Lua debugging session ended%s)\n\n", rollbackNote)
 		if err == nil {
 			err = c.connect(forceReconnect) // the server closes the connection after a debugging session
 		}
@@ -153,11 +153,11 @@ func (c *CLI) runTimed(command []string, repeat int64) error {
 
 // cutRepeatCount removes a leading repeat count from a command, as in "5 INCR n". ok is false if the count is invalid.
 func cutRepeatCount(args []string) (command []string, times int64, ok bool) {
-	n, rest, fits := scanInt(args[0])
+	n, rest, inRange := scanInt(args[0])
 	if len(args) == 1 || rest != "" {
 		return args, 1, true
 	}
-	return args[1:], n, fits && n > 0
+	return args[1:], n, inRange && n > 0
 }
 
 // isSensitive reports whether a command may contain a password. Such commands are not added to the history.

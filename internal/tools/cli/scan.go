@@ -52,9 +52,9 @@ func (s *scanner) next() ([]resp.Value, error) {
 	return v.Elems[1].Elems, nil
 }
 
-// more reports whether the scan should continue. If -i is set, it first sleeps once per sleepEvery calls of SCAN.
-func (s *scanner) more(sleepEvery int) bool {
-	if us := s.cli.opt.IntervalUs; us > 0 && s.steps%sleepEvery == 0 {
+// more reports whether the scan should continue. If -i is set, it sleeps for that interval after every n SCAN commands.
+func (s *scanner) more(n int) bool {
+	if us := s.cli.opt.IntervalUs; us > 0 && s.steps%n == 0 {
 		s.cli.out.Flush()
 		time.Sleep(time.Duration(us) * time.Microsecond)
 	}
@@ -73,7 +73,8 @@ func (c *CLI) showProgress(size int64) {
 	c.bar.Start("keys", size)
 }
 
-// pagerPause is the output delay above which the reader is assumed to be a pager. Other programs consume keys faster.
+// pagerPause is used to detect a pager such as less: if writing one batch of keys blocks for longer than this, the
+// output is assumed to go to a pager.
 const pagerPause = 50 * time.Millisecond
 
 // scanMode implements --scan, which prints all keys.

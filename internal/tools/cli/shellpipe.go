@@ -27,10 +27,10 @@ func (c *CLI) cutShell(line string) (command, shell string) {
 	}
 }
 
-// withShellPipe calls run with the output piped to the shell command. If shell is "", the output is not redirected.
-func (c *CLI) withShellPipe(shell string, run func() error) error {
+// withShellPipe calls fn with the output piped to the shell command. If shell is "", the output is not redirected.
+func (c *CLI) withShellPipe(shell string, fn func() error) error {
 	if shell == "" {
-		return run()
+		return fn()
 	}
 	name, flag := "/bin/sh", "-c"
 	if runtime.GOOS == "windows" {
@@ -49,7 +49,7 @@ func (c *CLI) withShellPipe(shell string, run func() error) error {
 	}
 	terminal := c.out
 	c.out, c.piping = bufio.NewWriter(pipe), true
-	runErr := run()
+	runErr := fn()
 	if c.out.Flush() != nil {
 		runErr = nil // the command stopped reading, as head does
 	}

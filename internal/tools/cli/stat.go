@@ -31,8 +31,9 @@ func (c *CLI) statMode() error {
 	}
 }
 
-// statLine prints one line and returns the server's total request count. before is the count at the previous line.
-func (c *CLI) statLine(info map[string]string, before int64) int64 {
+// statLine prints one line and returns the server's total request count. prevRequests is the result of the previous
+// call.
+func (c *CLI) statLine(info map[string]string, prevRequests int64) int64 {
 	field := func(name string) int64 {
 		n, _, _ := scanInt(info[name])
 		return n
@@ -45,8 +46,8 @@ func (c *CLI) statLine(info map[string]string, before int64) int64 {
 		}
 	}
 	requests, growth := field("total_commands_processed"), int64(0)
-	if before != 0 {
-		growth = requests - before
+	if prevRequests != 0 {
+		growth = requests - prevRequests
 	}
 	// The three flags form a bit mask. Loading combined with a child process has no label.
 	saving, rewriting := field("rdb_bgsave_in_progress")&1, field("aof_rewrite_in_progress")&1

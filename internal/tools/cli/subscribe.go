@@ -10,8 +10,8 @@ import (
 	"vermilion/internal/tools/shell"
 )
 
-// The server confirms each channel of these commands separately. Other messages can arrive before and between the
-// confirmations.
+// The server replies to these commands with one confirmation per channel. Other messages can arrive before and between
+// the confirmations.
 var (
 	subscribes   = []string{"subscribe", "psubscribe", "ssubscribe"}
 	unsubscribes = []string{"unsubscribe", "punsubscribe", "sunsubscribe"}
@@ -32,7 +32,7 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 		switch {
 		case !c.pubsub && confirmations == 0:
 			return nil
-		case confirmations > 0 && shell.IsMessage(c.last) && strings.EqualFold(c.last.Elems[0].Str, name):
+		case confirmations > 0 && shell.IsMessage(c.lastReply) && strings.EqualFold(c.lastReply.Elems[0].Str, name):
 			if !c.pubsub && slices.Contains(subscribes, name) {
 				c.pubsub = true
 				c.refreshPrompt()
@@ -41,7 +41,7 @@ func (c *CLI) exchange(name string, args []string, verbatim bool) error {
 			if confirmations > 0 {
 				continue
 			}
-		case shell.IsMessage(c.last) || c.last.Type == resp.TypePush:
+		case shell.IsMessage(c.lastReply) || c.lastReply.Type == resp.TypePush:
 			continue
 		}
 		if !c.pubsub {
@@ -70,13 +70,13 @@ func (c *CLI) readMessages(editor Editor) error {
 
 // awaitMessage waits for data from the server or input from editor, and reports whether the server has data.
 func (c *CLI) awaitMessage(editor Editor) bool {
-	if c.formatted && c.output != Raw {
+	if c.humanReadable && c.output != Raw {
 		fmt.Fprint(c.out, "Reading messages... (press Ctrl-C to quit or any key to type command)\r")
 		defer fmt.Fprint(c.out, "\x1b[K")
 	}
 	c.out.Flush()
-	typed, leave := editor.watch()
-	defer leave()
+	typed, restore := editor.watch()
+	defer restore()
 	arrived := make(chan error, 1)
 	go func() {
 		_, err := c.conn.br.Peek(1)

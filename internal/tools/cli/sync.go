@@ -15,7 +15,7 @@ const eofMarkLen = 40
 
 // snapshot describes the framing of an RDB payload that a master is sending.
 type snapshot struct {
-	size int64  // in bytes; -1 if the payload ends with mark
+	size int64  // in bytes; -1 if the payload ends with an EOF mark
 	mark []byte // the EOF delimiter; nil if the size is known
 }
 
@@ -69,27 +69,28 @@ func (c *CLI) startSync(request ...string) (snapshot, error) {
 	}
 }
 
-// snapshotError is an error from receive. reading distinguishes read errors from write errors.
+// snapshotError is an error from snapshot.receive. Its isRead field is true for a read error and false for a write
+// error.
 type snapshotError struct {
-	reading bool
-	err     error
+	isRead bool
+	err    error
 }
 
 func (e *snapshotError) Error() string { return e.err.Error() }
 
-// receive copies the snapshot to w and returns its length without the EOF mark. It calls progress with the number of
-// bytes copied so far.
-func (s snapshot) receive(from io.Reader, w io.Writer, progress func(bytes int64)) (length int64, err error) {
+// receive copies the snapshot from r to w and returns its length without the EOF mark. It calls onProgress with the
+// number of bytes copied so far.
+func (s snapshot) receive(r io.Reader, w io.Writer, onProgress func(bytes int64)) (length int64, err error) {
 	buf := make([]byte, 64<<10)
 	kept := 0 // bytes at the start of buf that are held back because they may begin the mark
 	for s.mark != nil || length < s.size {
-		// With a mark, this read could consume data after the snapshot. That is safe, because the master sends nothing
-		// more until the snapshot is acknowledged.
+		// If the snapshot ends with an EOF mark, this read is not limited to the snapshot. That is safe, because the
+		// master sends nothing more until the snapshot is acknowledged.
 		space := buf[kept:]
 		if s.mark == nil {
 			space = space[:min(int64(len(space)), s.size-length)]
 		}
-		n, err := from.Read(space)
+		n, err := r.Read(space)
 		if n == 0 && err != nil {
 			return length, &snapshotError{true, err}
 		}
@@ -103,7 +104,7 @@ func (s snapshot) receive(from io.Reader, w io.Writer, progress func(bytes int64
 			return length, &snapshotError{false, err}
 		}
 		length += int64(out)
-		progress(length)
+		onProgress(length)
 		if done {
 			return length, nil
 		}
@@ -143,11 +144,11 @@ func (c *CLI) printStream(request ...string) error {
 	if err != nil {
 		return err
 	}
-	bytesOf := "bytes of bulk transfer until EOF marker..."
+	description := "bytes of bulk transfer until EOF marker..."
 	if s.mark == nil {
-		bytesOf = fmt.Sprintf("%d bytes of bulk transfer...", s.size)
+		description = fmt.Sprintf("%d bytes of bulk transfer...", s.size)
 	}
-	fmt.Fprintf(c.stderr, "SYNC with master, discarding %s\n", bytesOf)
+	fmt.Fprintf(c.stderr, "SYNC with master, discarding %s\n", description)
 	length, err := s.receive(c.conn.br, io.Discard, func(int64) {})
 	if err != nil {
 		if c.aborted.CompareAndSwap(true, false) {

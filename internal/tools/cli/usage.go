@@ -8,11 +8,11 @@ import (
 // usage prints the usage text, to standard output if status is 0 and otherwise to standard error. It returns an
 // exitError with that status.
 func (c *CLI) usage(status int) error {
-	to := io.Writer(c.out)
+	w := io.Writer(c.out)
 	if status != 0 {
-		to = c.stderr
+		w = c.stderr
 	}
-	fmt.Fprintf(to, "redis-cli %s\n\nUsage: redis-cli [OPTIONS] [cmd [arg [arg ...]]]\n%s", version, usageText)
+	fmt.Fprintf(w, "redis-cli %s\n\nUsage: redis-cli [OPTIONS] [cmd [arg [arg ...]]]\n%s", version, usageText)
 	return &exitError{status: status}
 }
 

@@ -29,24 +29,24 @@ func (m *Manager) fix() error {
 	return m.runCheck()
 }
 
-// problem prints and counts a problem with the cluster.
-func (m *Manager) problem(format string, args ...any) {
+// reportProblem prints and counts a problem with the cluster.
+func (m *Manager) reportProblem(format string, args ...any) {
 	m.problems++
 	m.logf(plan.Error, format, args...)
 }
 
-// check checks the cluster, and repairs it if m.repair is set. It returns errReported if problems remain. If list is
-// set, it also prints the nodes.
-func (m *Manager) check(list bool) error {
+// check checks the cluster, and repairs it if m.repair is set. It returns errReported if problems remain. If listNodes
+// is set, it also prints the nodes.
+func (m *Manager) check(listNodes bool) error {
 	m.logf(plan.Info, ">>> Performing Cluster Check (using node %s)\n", m.nodes[0].Addr())
-	if list {
+	if listNodes {
 		m.showNodes()
 	}
 	healthy := m.awaitConsistent(3 * time.Second)
 	if healthy {
 		m.logf(plan.Success, "[OK] All nodes agree about slots configuration.\n")
 	} else {
-		m.problem("[ERR] Nodes don't agree about configuration!\n")
+		m.reportProblem("[ERR] Nodes don't agree about configuration!\n")
 	}
 
 	m.logf(plan.Info, ">>> Check for open slots...\n")
@@ -55,7 +55,7 @@ func (m *Manager) check(list bool) error {
 		closed = m.repair && m.succeeded(m.closeSlots(open))
 		healthy = closed
 		if closed {
-			m.awaitConsistent(3 * time.Second) // so that the next repair is planned on a stable configuration
+			m.awaitConsistent(3 * time.Second) // plan the next repair on a stable configuration
 		}
 	}
 
@@ -63,10 +63,10 @@ func (m *Manager) check(list bool) error {
 	if uncovered := plan.Uncovered(m.nodes); uncovered.Len() == 0 {
 		m.logf(plan.Success, "[OK] All %d slots covered.\n", crc.Slots)
 	} else {
-		m.problem("[ERR] Not all %d slots are covered by nodes.\n\n", crc.Slots)
+		m.reportProblem("[ERR] Not all %d slots are covered by nodes.\n\n", crc.Slots)
 		healthy = m.repair && m.succeeded(m.cover(uncovered))
-		if healthy && !closed { // retry, because nodes refuse to migrate keys while a slot is uncovered
-			healthy = m.succeeded(m.closeAgain())
+		if healthy && !closed { // retry the open slots, because nodes refuse to migrate keys while a slot is uncovered
+			healthy = m.succeeded(m.retryCloseSlots())
 		}
 	}
 
@@ -88,21 +88,21 @@ func (m *Manager) succeeded(err error) bool {
 	return err == nil
 }
 
-// poll waits until ok returns true or limit elapses, and reports whether ok returned true. Configuration changes need
-// time to spread through the cluster.
-func (m *Manager) poll(limit time.Duration, ok func() bool) bool {
+// poll calls cond until it returns true or the timeout elapses, and reports whether cond returned true. It is used to
+// wait for configuration changes to spread through the cluster.
+func (m *Manager) poll(timeout time.Duration, cond func() bool) bool {
 	m.Out.Flush()
-	for start := time.Now(); !ok(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(start) > limit {
+	for start := time.Now(); !cond(); time.Sleep(100 * time.Millisecond) {
+		if time.Since(start) > timeout {
 			return false
 		}
 	}
 	return true
 }
 
-// awaitConsistent waits up to limit for all nodes to agree on the slot owners, and reports whether they do.
-func (m *Manager) awaitConsistent(limit time.Duration) bool {
-	return m.poll(limit, func() bool { agree, _ := m.isConsistent(); return agree })
+// awaitConsistent waits until all nodes agree on the slot owners, and reports whether they agreed before the timeout.
+func (m *Manager) awaitConsistent(timeout time.Duration) bool {
+	return m.poll(timeout, func() bool { agree, _ := m.isConsistent(); return agree })
 }
 
 // isConsistent reports whether all nodes agree on the slot owners.
@@ -115,6 +115,8 @@ func (m *Manager) joined() (bool, error) {
 	return m.compareViews(func(view []*plan.Node) bool { return plan.Knows(view, m.nodes) })
 }
 
+// compareViews fetches CLUSTER NODES from every node. It reports whether all views agree on the slot owners and satisfy
+// the predicate.
 func (m *Manager) compareViews(accept func(view []*plan.Node) bool) (bool, error) {
 	signature := ""
 	for i, n := range m.nodes {
@@ -144,7 +146,7 @@ func (m *Manager) findOpen() []int {
 			for _, o := range list.open {
 				slots = append(slots, o.Slot)
 			}
-			m.problem("[WARNING] Node %s has slots in %s state %s.\n", n.Addr(), list.state, joinInts(slots))
+			m.reportProblem("[WARNING] Node %s has slots in %s state %s.\n", n.Addr(), list.state, joinInts(slots))
 		}
 	}
 	open := plan.Open(m.nodes)
@@ -162,7 +164,7 @@ func joinInts(slots []int) string {
 	return strings.Join(list, ",")
 }
 
-// checkFixable refuses repairs while masters are unreachable, because their slots and keys are unknown.
+// checkFixable refuses repairs while masters are unreachable, because the slots and keys of those masters are unknown.
 func (m *Manager) checkFixable() error {
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
@@ -176,7 +178,7 @@ func (m *Manager) checkFixable() error {
 	return nil
 }
 
-// closeSlots repairs slots that were left open.
+// closeSlots repairs slots that were left in migrating or importing state.
 func (m *Manager) closeSlots(open []int) error {
 	if err := m.checkFixable(); err != nil {
 		return err
@@ -204,9 +206,9 @@ func (m *Manager) closeSlots(open []int) error {
 	return nil
 }
 
-// closeAgain retries closeSlots after the uncovered slots have been assigned. A node migrates no keys until it sees
-// every slot covered, which can take until the next ping, up to half of cluster-node-timeout.
-func (m *Manager) closeAgain() error {
+// retryCloseSlots retries closeSlots after the uncovered slots have been assigned. A node migrates no keys until it
+// sees that every slot is covered. It may learn this only from the next ping, up to half of cluster-node-timeout later.
+func (m *Manager) retryCloseSlots() error {
 	m.awaitConsistent(30 * time.Second)
 	if err := m.load(m.Args); err != nil {
 		return err
@@ -248,7 +250,8 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			continue
 		}
 		for _, s := range steps {
-			if s.Action == plan.Own && i < 2 { // do not stop in the third group, whose keys must still be moved
+			// slots with keys on several masters (i == 2) cannot be canceled until the keys have moved
+			if s.Action == plan.Own && i < 2 {
 				if err := m.checkCanceled(); err != nil {
 					return err
 				}
@@ -277,7 +280,8 @@ func (m *Manager) coverAll(slots *plan.Slots, holders map[int][]plan.Holder) []p
 	})
 }
 
-// searchOwners checks all slots on all masters for slots that several masters own or have keys in.
+// searchOwners finds the slots that have several owners or keys on several masters, and repairs them if m.repair is
+// set.
 func (m *Manager) searchOwners() error {
 	all := make([]int, crc.Slots)
 	for slot := range all {

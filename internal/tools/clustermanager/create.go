@@ -54,12 +54,11 @@ func (m *Manager) create() error {
 	if err := m.loadFrom(m.nodes[0].Host, m.nodes[0].Port); err != nil {
 		return err
 	}
-	m.check(true) // prints any problems, which do not fail the creation
+	m.check(true) // problems are printed, but do not make the command fail
 	return nil
 }
 
-// openEmptyNode is like openNode for a node that will join a cluster. The node must have no keys and know no other
-// nodes.
+// openEmptyNode connects to a node that will join a cluster. The node must have no keys and know no other nodes.
 func (m *Manager) openEmptyNode(host string, port int) (*plan.Node, error) {
 	n, view, err := m.openNode(host, port)
 	if err != nil {
@@ -76,6 +75,7 @@ func (m *Manager) openEmptyNode(host string, port int) (*plan.Node, error) {
 	return n, nil
 }
 
+// showPlacement optimizes the replica assignment for anti-affinity and prints the planned layout.
 func (m *Manager) showPlacement(p plan.Placement) {
 	first := 0
 	for i, n := range p.Masters {
@@ -143,7 +143,7 @@ func (m *Manager) join() error {
 	return m.awaitJoin(nil)
 }
 
-// meet sends CLUSTER MEET with member's address to n.
+// meet tells node n to join the given cluster member, using CLUSTER MEET.
 func (m *Manager) meet(n, member *plan.Node) error {
 	// CLUSTER MEET does not accept host names.
 	ip, err := m.Resolve(member.Host)
@@ -151,7 +151,7 @@ func (m *Manager) meet(n, member *plan.Node) error {
 		return stderrf("Invalid IP address or hostname specified: %s", member.Host)
 	}
 	args := []string{"CLUSTER", "MEET", ip.String(), strconv.Itoa(member.Port)}
-	// servers before 4.0 do not accept a bus port argument
+	// Servers before Redis 4.0 do not accept a bus port argument, so omit the default.
 	if member.BusPort != 0 && member.BusPort != member.Port+10000 {
 		args = append(args, strconv.Itoa(member.BusPort))
 	}
@@ -164,10 +164,10 @@ func (m *Manager) meet(n, member *plan.Node) error {
 // so that the user can fix blocked bus ports. Otherwise it waits at most two minutes for that node to join.
 func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 	const (
-		limit   = 2 * time.Minute // a removed node is blacklisted for one minute
-		pause   = 100 * time.Millisecond
-		perDot  = 10
-		perHint = 200
+		limit        = 2 * time.Minute // a removed node is blacklisted for one minute
+		pause        = 100 * time.Millisecond
+		pollsPerDot  = 10
+		pollsPerHint = 200
 	)
 	m.Out.WriteString("Waiting for the cluster to join\n")
 	start := time.Now()
@@ -189,10 +189,10 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 		if newcomer != nil && time.Since(start) > limit {
 			return failf("\n[ERR] Node %s is not known to all others after %v.", newcomer.Addr(), limit)
 		}
-		if tries%perDot == 0 {
+		if tries%pollsPerDot == 0 {
 			m.Out.WriteByte('.')
 		}
-		if tries%perHint == 0 {
+		if tries%pollsPerHint == 0 {
 			m.showMissing()
 		}
 		m.Out.Flush()
@@ -202,31 +202,31 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 
 // showMissing prints the nodes that other nodes cannot reach over the cluster bus.
 func (m *Manager) showMissing() {
-	from := make(map[string][]string) // maps each unreachable node to the nodes that cannot reach it
+	reporters := make(map[string][]string) // maps each unreachable node to the nodes that cannot reach it
 	var missing []string
 	for _, n := range m.nodes {
 		view, myself, err := m.view(n)
 		if err != nil {
 			continue
 		}
-		for _, seen := range view {
-			if seen == myself || seen.Linked && !seen.HasFlag("handshake") {
+		for _, listed := range view {
+			if listed == myself || listed.Linked && !listed.HasFlag("handshake") {
 				continue
 			}
-			at := fmt.Sprintf("The port %d of node %s", seen.BusPort, seen.Host)
-			if !slices.Contains(missing, at) {
-				missing = append(missing, at)
+			port := fmt.Sprintf("The port %d of node %s", listed.BusPort, listed.Host)
+			if !slices.Contains(missing, port) {
+				missing = append(missing, port)
 			}
-			from[at] = append(from[at], n.Addr())
+			reporters[port] = append(reporters[port], n.Addr())
 		}
 	}
 	if len(missing) == 0 {
 		return
 	}
 	m.logf(plan.Error, "\nWarning: %d node(s) may be unreachable\n", len(missing))
-	for _, at := range missing {
-		m.logf(plan.Error, " - %s may be unreachable from:\n", at)
-		for _, addr := range from[at] {
+	for _, port := range missing {
+		m.logf(plan.Error, " - %s may be unreachable from:\n", port)
+		for _, addr := range reporters[port] {
 			m.logf(plan.Error, "   %s\n", addr)
 		}
 	}

@@ -47,9 +47,10 @@ func (m *Manager) importKeys() error {
 	return m.importFrom(source)
 }
 
+// importFrom scans the source server and migrates each key to the master that owns its slot.
 func (m *Manager) importFrom(source *plan.Node) error {
 	var owners [crc.Slots]*plan.Node
-	for _, n := range m.nodes { // check has verified that every slot has an owner
+	for _, n := range m.nodes { // the cluster check has verified that every slot has an owner
 		for slot := range n.Slots.All() {
 			owners[slot] = n
 		}

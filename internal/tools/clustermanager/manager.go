@@ -27,7 +27,7 @@ type Options struct {
 	To        string // reshard: ID of the target; "" to prompt for it
 	Slots     int    // reshard: number of slots; 0 to prompt for it
 	Weights   []string
-	Threshold float64 // rebalance: percent
+	Threshold float64 // rebalance: tolerated imbalance, in percent
 	UseEmpty  bool    // rebalance: include masters that have no slots
 	Simulate  bool
 	By        string // rebalance: the load metric; "" to balance the number of slots
@@ -93,15 +93,14 @@ type Manager struct {
 	conns       map[*plan.Node]Conn
 	lastMeet    time.Time // when CLUSTER MEET was last sent
 	unreachable int       // number of unreachable masters
-	problems    int       // number of problems that check has found
-	repair      bool      // check repairs the problems it finds
+	problems    int       // number of problems found by the cluster check
+	repair      bool      // the cluster check should also repair the problems that it finds
 
 	keyByKey map[*plan.Node]bool // source masters for which atomic slot migration is unavailable
 	inMarks  bool                // the last line of Out is an unterminated row of '#' progress marks
 }
 
-// message is an error worded for the user. It is printed to standard output, where scripts expect it, unless stderr is
-// set.
+// message is an error worded for the user. By default it is printed to standard output, where scripts expect it.
 type message struct {
 	text   string
 	stderr bool // print to standard error
@@ -113,7 +112,7 @@ func failf(format string, args ...any) error { return &message{text: fmt.Sprintf
 
 func stderrf(format string, args ...any) error { return &message{fmt.Sprintf(format, args...), true} }
 
-// errReported fails a subcommand whose error has already been printed.
+// errReported is returned by a subcommand that has failed and has already printed the reason.
 var errReported = errors.New("failed")
 
 // Run executes the subcommand and reports whether it succeeded.

@@ -58,7 +58,7 @@ func TestCompare(t *testing.T) {
 			a: holding(map[string]string{"same": "1", "other": "1", "left": "1"}, digests.a),
 			b: holding(map[string]string{"same": "1", "other": "2", "gone": "1"}, digests.b),
 		}}
-		different, err := m.compare(a, b, []string{"same", "other", "left", "gone"})
+		different, err := m.differingKeys(a, b, []string{"same", "other", "left", "gone"})
 		if err != nil || !slices.Equal(different, []string{"other"}) {
 			t.Errorf("%+v: %v, %v", digests, different, err)
 		}
@@ -89,11 +89,11 @@ func TestMoveFailsMidway(t *testing.T) {
 		t.Error(err)
 	}
 	if !from.Slots.Has(7) || to.Slots.Has(7) {
-		t.Error("the slot has moved")
+		t.Error("the slot changed owner, want it to stay with the source")
 	}
 	err = m.runStep(plan.Step{Action: plan.MoveKeys, Slot: 7, Node: from, To: to})
 	if err == nil || !strings.Contains(err.Error(), "IOERR") {
-		t.Errorf("a step that moves keys: %v", err)
+		t.Errorf("moving keys: got %v, want IOERR", err)
 	}
 }
 
@@ -232,10 +232,10 @@ func TestMoveAtomically(t *testing.T) {
 			t.Errorf("%+v: %v, %d slots moved key by key", c, err, keyByKey)
 		}
 		if c.whole && !strings.Contains(out.String(), "Moving slot 9 from a:1 to b:2: ...\n") {
-			t.Errorf("it prints %s", out.String())
+			t.Errorf("unexpected output: %s", out.String())
 		}
 		if said := strings.Contains(out.String(), c.message); !said {
-			t.Errorf("%+v: it prints %s", c, out.String())
+			t.Errorf("%+v: unexpected output: %s", c, out.String())
 		}
 	}
 }

@@ -51,8 +51,8 @@ func (m *Manager) addNode() error {
 	m.nodes = append(m.nodes, n)
 	if master == nil && m.Watcher == nil {
 		// Wait briefly so that slots can be moved to the new master right away; a master refuses to migrate slots to a
-		// node that it does not know. With a Watcher, awaitJoin is used instead, because it reports unreachable nodes
-		// and can be canceled.
+		// node that it does not know. Programmatic runs (with a Watcher) use awaitJoin instead, because it reports
+		// unreachable nodes and can be canceled.
 		m.poll(20*time.Second, func() bool {
 			joined, err := m.joined()
 			return joined || err != nil || m.introduce(n) != nil
@@ -70,8 +70,8 @@ func (m *Manager) addNode() error {
 	return nil
 }
 
-// introduce sends CLUSTER MEET for newcomer to each node that does not know it yet. Nodes ignore gossip about a node
-// that was removed recently.
+// introduce sends CLUSTER MEET with the new node's address to each node that does not know it yet. Gossip is not
+// enough, because nodes ignore gossip about a recently removed node.
 func (m *Manager) introduce(newcomer *plan.Node) error {
 	const meetInterval = 2 * time.Second
 	if time.Since(m.lastMeet) < meetInterval {
@@ -116,7 +116,7 @@ func (m *Manager) masterForNew() (*plan.Node, error) {
 func (m *Manager) copyFunctions(n *plan.Node) error {
 	m.logf(plan.Info, ">>> Getting functions from cluster\n")
 	dump, err := m.do(m.nodes[0], "FUNCTION", "DUMP")
-	if errorReply(err) != "" { // a server before 7.0
+	if errorReply(err) != "" { // servers before Redis 7.0 have no functions
 		m.logf(plan.Info, ">>> Failed retrieving Functions from the cluster, skip this step (error = '%s')\n",
 			errorReply(err))
 		return nil

@@ -15,7 +15,7 @@ const (
 	migrationAttempts = 3
 	retryPause        = time.Second
 
-	// The delay before a migration's progress is first shown, and the interval between updates.
+	// How often progress is updated on a terminal and in a log. The first update is also delayed by this long.
 	terminalPeriod = 200 * time.Millisecond
 	logPeriod      = 2 * time.Second
 )
@@ -40,26 +40,26 @@ func (g *migration) ranges() string {
 // source's error reply.
 //
 // A failure after the target has accepted the migration may be transient, such as a replica that is slow to
-// acknowledge, so the migration is retried. The final error is then not returned as an error reply, because the caller
-// would fall back to key-by-key migration and bypass the check that failed.
+// acknowledge, so the migration is retried. If all attempts fail, the result is an ordinary error. An error reply would
+// make the caller fall back to key-by-key migration, which would bypass the safety check that failed.
 func (m *Manager) migrateAtomically(g *migration) error {
-	order := []string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}
+	args := []string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}
 	for first, last := range g.slots.Ranges() {
-		order = append(order, strconv.Itoa(first), strconv.Itoa(last))
+		args = append(args, strconv.Itoa(first), strconv.Itoa(last))
 	}
-	order = append(order, "NODE", g.to.ID)
+	args = append(args, "NODE", g.to.ID)
 	for attempt := 1; ; attempt++ {
-		_, err := m.do(g.from, order...)
+		_, err := m.do(g.from, args...)
 		if err == nil {
 			err = m.awaitMigration(g)
 		}
-		why := errorReply(err)
-		if why == "" || !g.accepted {
+		reason := errorReply(err)
+		if reason == "" || !g.accepted {
 			return err
 		}
 		m.endMarks()
 		m.logf(plan.Warning, "*** The migration from %s to %s failed (attempt %d of %d): %s\n",
-			g.from.Addr(), g.to.Addr(), attempt, migrationAttempts, why)
+			g.from.Addr(), g.to.Addr(), attempt, migrationAttempts, reason)
 		if attempt == migrationAttempts {
 			return failf("*** Giving up. Slots that have already moved stay with their new owner.")
 		}
@@ -160,7 +160,7 @@ type progressLine struct {
 	visible bool // the line is currently displayed on the terminal
 }
 
-// show updates the line on a terminal, or otherwise appends a line. Updates are rate-limited.
+// show updates the line in place on a terminal, and otherwise prints a new line. Updates are rate-limited.
 func (p *progressLine) show(text string) {
 	period := logPeriod
 	if p.m.Terminal {

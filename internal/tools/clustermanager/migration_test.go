@@ -88,7 +88,7 @@ func TestMigrationProgress(t *testing.T) {
 
 // A migration that fails after the target has accepted it is retried, and never falls back to key-by-key migration.
 func TestMigrationRetry(t *testing.T) {
-	const why = "no replica has acknowledged the data"
+	const reason = "no replica has acknowledged the data"
 	for _, c := range []struct {
 		name     string
 		progress []any // shows that the target has accepted the first attempt
@@ -103,7 +103,7 @@ func TestMigrationRetry(t *testing.T) {
 			case attempt == 1 && elapsed == 0:
 				return c.progress
 			case attempt <= c.failures:
-				return []any{"state", "failed", "message", why}
+				return []any{"state", "failed", "message", reason}
 			}
 			return []any{"state", "success"}
 		})
@@ -111,7 +111,7 @@ func TestMigrationRetry(t *testing.T) {
 		if (run.err == nil) != succeeds || run.keyByKey || run.attempts != min(c.failures+1, migrationAttempts) {
 			t.Errorf("%s: %+v", c.name, run)
 		}
-		if strings.Count(run.stdout, why) != c.failures {
+		if strings.Count(run.stdout, reason) != c.failures {
 			t.Errorf("%s: want the reason %d times in\n%s", c.name, c.failures, run.stdout)
 		}
 	}

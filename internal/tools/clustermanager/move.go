@@ -26,12 +26,12 @@ func (m *Manager) runStep(s plan.Step) (err error) {
 		m.logf(s.Level, "%s", s.Text)
 	case plan.Own:
 		if err = m.forceOwnership(s.Node, s.Slot); err == nil {
-			m.moved(1, 0)
+			m.reportMoved(1, 0)
 		}
 	case plan.Assign:
 		return m.setSlot(s.Node, s.Slot, "NODE", s.To)
 	case plan.Yield:
-		return m.yield(s.Node, s.To, s.Slot)
+		return m.releaseSlot(s.Node, s.To, s.Slot)
 	case plan.Close:
 		_, err = m.do(s.Node, "CLUSTER", "SETSLOT", strconv.Itoa(s.Slot), "STABLE")
 	case plan.MoveSlot:
@@ -43,7 +43,7 @@ func (m *Manager) runStep(s plan.Step) (err error) {
 		}
 		m.printMove(s.Slot, s.Node, s.To)
 		if err = m.moveKeys(s.Slot, s.Node, s.To, multiDB, true); err == nil {
-			m.moved(1, 0)
+			m.reportMoved(1, 0)
 		}
 		m.Out.WriteByte('\n')
 	}
@@ -76,8 +76,9 @@ func (m *Manager) forceOwnership(n *plan.Node, slot int) error {
 	return nil
 }
 
-// yield makes n give up a slot to owner. The slot is left in importing state, so that MIGRATE can still move n's keys.
-func (m *Manager) yield(n, owner *plan.Node, slot int) error {
+// releaseSlot makes node n give up a slot to owner. The slot is left in importing state on n, so that MIGRATE can still
+// move n's keys.
+func (m *Manager) releaseSlot(n, owner *plan.Node, slot int) error {
 	_, err := m.do(n, "CLUSTER", "DELSLOTS", strconv.Itoa(slot))
 	if err != nil && !strings.Contains(errorReply(err), "already unassigned") {
 		return err
@@ -90,56 +91,57 @@ func (m *Manager) yield(n, owner *plan.Node, slot int) error {
 }
 
 // printMove starts the output line for a slot move. moveKeys then appends a dot for each key.
-func (m *Manager) printMove(slot int, from, to *plan.Node) {
-	fmt.Fprintf(m.Out, "Moving slot %d from %s to %s: ", slot, from.Addr(), to.Addr())
+func (m *Manager) printMove(slot int, src, dst *plan.Node) {
+	fmt.Fprintf(m.Out, "Moving slot %d from %s to %s: ", slot, src.Addr(), dst.Addr())
 	m.Out.Flush()
 }
 
 // moveSlot migrates a slot key by key. If verbose is set, it prints a line for the slot.
-func (m *Manager) moveSlot(slot int, from, to *plan.Node, verbose bool) error {
-	multiDB, err := m.isMultiDB(from)
+func (m *Manager) moveSlot(slot int, src, dst *plan.Node, verbose bool) error {
+	multiDB, err := m.isMultiDB(src)
 	if err != nil {
 		return err
 	}
-	if err := m.migrateSlot(slot, from, to, multiDB, verbose); err != nil {
+	if err := m.migrateSlot(slot, src, dst, multiDB, verbose); err != nil {
 		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it", err,
 			slot)
 	}
 	// Gossip would inform the other masters eventually, but until then they would redirect clients to the old owner.
 	var others []*plan.Node
 	for _, n := range plan.Masters(m.nodes) {
-		if n != from && n != to {
+		if n != src && n != dst {
 			others = append(others, n)
 		}
 	}
-	err = m.doAll(others, "CLUSTER", "SETSLOT", strconv.Itoa(slot), "NODE", to.ID)
-	if err != nil && !strings.Contains(errorReply(err), "Unknown node") { // the target may have just joined
+	err = m.doAll(others, "CLUSTER", "SETSLOT", strconv.Itoa(slot), "NODE", dst.ID)
+	// a master may not know a target that has just joined
+	if err != nil && !strings.Contains(errorReply(err), "Unknown node") {
 		return err
 	}
-	from.Slots.Remove(slot)
-	to.Slots.Add(slot)
-	m.moved(1, 0)
+	src.Slots.Remove(slot)
+	dst.Slots.Add(slot)
+	m.reportMoved(1, 0)
 	return nil
 }
 
 // migrateSlot performs the steps of moveSlot that involve only the source and the target. multiDB is set if they have
 // more than one database.
-func (m *Manager) migrateSlot(slot int, from, to *plan.Node, multiDB, verbose bool) error {
+func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bool) error {
 	if verbose {
-		m.printMove(slot, from, to)
+		m.printMove(slot, src, dst)
 	}
 	var err error
-	m.poll(30*time.Second, func() bool { // the target may still be deleting keys from when it last owned the slot
-		err = m.setSlot(to, slot, "IMPORTING", from)
+	m.poll(30*time.Second, func() bool { // the target may have owned the slot before and still be deleting its old keys
+		err = m.setSlot(dst, slot, "IMPORTING", src)
 		return !strings.Contains(errorReply(err), "are still being deleted")
 	})
 	if err != nil {
 		return err
 	}
-	if err := m.setSlot(from, slot, "MIGRATING", to); err != nil {
+	if err := m.setSlot(src, slot, "MIGRATING", dst); err != nil {
 		return err
 	}
-	err = m.moveKeys(slot, from, to, multiDB, verbose)
+	err = m.moveKeys(slot, src, dst, multiDB, verbose)
 	if verbose {
 		m.Out.WriteByte('\n')
 	}
@@ -148,11 +150,11 @@ func (m *Manager) migrateSlot(slot int, from, to *plan.Node, multiDB, verbose bo
 	}
 	// Update the target first. If the source gave up the slot first and the target then failed, the slot would have no
 	// owner.
-	if err := m.setSlot(to, slot, "NODE", to); err != nil {
+	if err := m.setSlot(dst, slot, "NODE", dst); err != nil {
 		return err
 	}
 	// A master that has lost its last slot may already have become a replica, and then rejects SETSLOT.
-	err = m.setSlot(from, slot, "NODE", to)
+	err = m.setSlot(src, slot, "NODE", dst)
 	if strings.Contains(errorReply(err), "SETSLOT only with masters") {
 		return nil
 	}
@@ -160,17 +162,17 @@ func (m *Manager) migrateSlot(slot int, from, to *plan.Node, multiDB, verbose bo
 }
 
 // moveKeys migrates all keys of a slot, in every database if multiDB is set.
-func (m *Manager) moveKeys(slot int, from, to *plan.Node, multiDB, dots bool) error {
-	return m.eachDatabase([]*plan.Node{from, to}, multiDB, func(db int) error {
-		return m.moveKeysOf(db, slot, from, to, dots)
+func (m *Manager) moveKeys(slot int, src, dst *plan.Node, multiDB, dots bool) error {
+	return m.eachDatabase([]*plan.Node{src, dst}, multiDB, func(db int) error {
+		return m.moveKeysInDB(db, slot, src, dst, dots)
 	})
 }
 
-// moveKeysOf migrates the keys of a slot in database db, which must be selected.
-func (m *Manager) moveKeysOf(db, slot int, from, to *plan.Node, dots bool) error {
+// moveKeysInDB migrates the keys of a slot in database db, which must be selected.
+func (m *Manager) moveKeysInDB(db, slot int, src, dst *plan.Node, dots bool) error {
 	count := strconv.Itoa(max(1, m.Pipeline)) // a count of 0 would move the slot without its keys
 	for {
-		v, err := m.do(from, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), count)
+		v, err := m.do(src, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), count)
 		if err != nil {
 			return err
 		}
@@ -178,14 +180,14 @@ func (m *Manager) moveKeysOf(db, slot int, from, to *plan.Node, dots bool) error
 		if len(keys) == 0 {
 			return nil
 		}
-		err = m.migrate(db, from, to, keys, false)
+		err = m.migrate(db, src, dst, keys, false)
 		if strings.Contains(errorReply(err), "BUSYKEY") {
-			err = m.replaceKeys(db, from, to, keys)
+			err = m.replaceKeys(db, src, dst, keys)
 		}
 		if err != nil {
 			return err
 		}
-		m.moved(0, len(keys))
+		m.reportMoved(0, len(keys))
 		if dots {
 			m.Out.WriteString(strings.Repeat(".", len(keys)))
 		}
@@ -193,8 +195,9 @@ func (m *Manager) moveKeysOf(db, slot int, from, to *plan.Node, dots bool) error
 	}
 }
 
-func (m *Manager) migrate(db int, from, to *plan.Node, keys []string, replace bool) error {
-	args := []string{"MIGRATE", announcedHost(to), strconv.Itoa(to.Port), "", strconv.Itoa(db),
+// migrate moves a batch of keys with one MIGRATE command.
+func (m *Manager) migrate(db int, src, dst *plan.Node, keys []string, replace bool) error {
+	args := []string{"MIGRATE", announcedHost(dst), strconv.Itoa(dst.Port), "", strconv.Itoa(db),
 		strconv.Itoa(m.TimeoutMs)}
 	if replace {
 		args = append(args, "REPLACE")
@@ -203,7 +206,7 @@ func (m *Manager) migrate(db int, from, to *plan.Node, keys []string, replace bo
 	var err error
 	// After the last uncovered slot is assigned, the cluster needs a moment to return to the ok state.
 	m.poll(5*time.Second, func() bool {
-		_, err = m.do(from, append(args, keys...)...)
+		_, err = m.do(src, append(args, keys...)...)
 		// the error may also come from the target
 		return !strings.Contains(errorReply(err), "CLUSTERDOWN The cluster is down")
 	})
@@ -221,13 +224,13 @@ func (m *Manager) migrateAuth() []string {
 	return []string{"AUTH2", m.User, m.Pass}
 }
 
-// replaceKeys migrates keys of which some already exist on the target, as after an interrupted move. Unless
+// replaceKeys migrates a batch of keys when some already exist on the target, as after an interrupted move. Unless
 // --cluster-replace is set, a key that exists on both nodes must have the same value on both.
-func (m *Manager) replaceKeys(db int, from, to *plan.Node, keys []string) error {
+func (m *Manager) replaceKeys(db int, src, dst *plan.Node, keys []string) error {
 	m.logf(plan.Warning, "\n*** Target key exists\n")
 	if !m.Replace {
 		m.logf(plan.Warning, "*** Checking key values on both nodes...\n")
-		different, err := m.compare(from, to, keys)
+		different, err := m.differingKeys(src, dst, keys)
 		if err != nil {
 			m.logf(plan.Error, "*** Value check failed!\n")
 			return err
@@ -236,22 +239,22 @@ func (m *Manager) replaceKeys(db int, from, to *plan.Node, keys []string) error 
 			return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
 				"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
 				"Delete the unwanted copies, or use --cluster-replace to keep the values of the source node.",
-				len(different), from.Addr(), to.Addr(), strings.Join(different, "\n    - "))
+				len(different), src.Addr(), dst.Addr(), strings.Join(different, "\n    - "))
 		}
 	}
 	m.logf(plan.Warning, "*** Replacing target keys...\n")
-	return m.migrate(db, from, to, keys, true)
+	return m.migrate(db, src, dst, keys, true)
 }
 
-// compare returns the keys that exist on both nodes with different values.
-func (m *Manager) compare(a, b *plan.Node, keys []string) (different []string, err error) {
+// differingKeys returns the keys that exist on both nodes with different values.
+func (m *Manager) differingKeys(a, b *plan.Node, keys []string) (different []string, err error) {
 	for _, read := range []func(*plan.Node, []string) ([]string, error){m.digests, m.dumps} {
 		var ofA, ofB []string
 		if ofA, err = read(a, keys); err == nil {
 			ofB, err = read(b, keys)
 		}
 		if err != nil {
-			continue // DEBUG may be disabled
+			continue // DEBUG may be disabled; fall back to DUMP
 		}
 		for i, key := range keys {
 			if ofA[i] != "" && ofB[i] != "" && ofA[i] != ofB[i] {
@@ -281,7 +284,7 @@ func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
 
 // dumps returns the DUMP payload of each key, or "" for a missing key. Equal large sets or hashes may have different
 // payloads, but different values never have equal payloads.
-func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, failed error) {
+func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, firstErr error) {
 	for _, key := range keys {
 		m.conns[n].Send("ASKING") // the node may be importing the slot
 		m.conns[n].Send("DUMP", key)
@@ -290,8 +293,8 @@ func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, failed err
 		for _, command := range []string{"ASKING", "DUMP"} {
 			v, err := m.reply(n)
 			// An ASK reply means that the key has already moved to the other node.
-			if failed == nil && !strings.HasPrefix(errorReply(err), "ASK ") {
-				failed = err
+			if firstErr == nil && !strings.HasPrefix(errorReply(err), "ASK ") {
+				firstErr = err
 			}
 			switch {
 			case command != "DUMP":
@@ -302,5 +305,5 @@ func (m *Manager) dumps(n *plan.Node, keys []string) (dumps []string, failed err
 			}
 		}
 	}
-	return dumps, failed
+	return dumps, firstErr
 }

@@ -7,9 +7,9 @@ import (
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
-// Limits of one atomic slot migration (CLUSTER MIGRATESLOTS), which is much faster than key-by-key migration and causes
-// no ASK redirections. Each migration waits once for the target's disk and replicas, which favors large batches. The
-// limits bound the work that a failure loses, and let the Watcher stop between batches.
+// Size limits of one atomic slot migration (CLUSTER MIGRATESLOTS), which is much faster than key-by-key migration and
+// causes no ASK redirections. Large batches are more efficient, because each migration waits once for the target's disk
+// and replicas. The limits bound the work lost in a failure, and let the Watcher cancel between batches.
 const (
 	maxAtomicSlots = 1024
 	maxAtomicKeys  = 1_000_000
@@ -39,51 +39,51 @@ func (m *Manager) moveSlots(steps []plan.Step, verbose bool) error {
 	return nil
 }
 
-// moveAtomically migrates a batch of the leading steps atomically and returns the number of steps done. It returns 0,
-// having changed nothing, if the slots must be migrated key by key.
+// moveAtomically runs the first few steps as one atomic migration and returns the number of steps done. If the slots
+// must be migrated key by key, it changes nothing and returns 0.
 func (m *Manager) moveAtomically(steps []plan.Step, verbose bool) (moved int, err error) {
-	from, to := steps[0].Node, steps[0].To
-	if m.KeyByKey || m.keyByKey[from] {
+	src, dst := steps[0].Node, steps[0].To
+	if m.KeyByKey || m.keyByKey[src] {
 		return 0, nil
 	}
 	slots, keys, err := m.nextBatch(steps)
 	if err != nil {
 		return 0, err
 	}
-	err = m.migrateAtomically(&migration{from: from, to: to, slots: slots})
-	switch why := errorReply(err); {
+	err = m.migrateAtomically(&migration{from: src, to: dst, slots: slots})
+	switch reason := errorReply(err); {
 	case err == nil:
-	case why == "" || m.AtomicOnly:
+	case reason == "" || m.AtomicOnly:
 		return 0, err
 	default:
-		m.keyByKey[from] = true
+		m.keyByKey[src] = true
 		if !isUnknownSubcommand(err) { // no warning for Redis or an old Valkey, which lack the command
 			m.logf(plan.Warning, "*** Atomic slot migration from %s is not possible; migrating key by key: %s\n",
-				from.Addr(), why)
+				src.Addr(), reason)
 		}
 		return 0, nil
 	}
 	for i, count := range keys {
 		slot := steps[i].Slot
-		from.Slots.Remove(slot)
-		to.Slots.Add(slot)
+		src.Slots.Remove(slot)
+		dst.Slots.Add(slot)
 		if verbose {
-			m.printMove(slot, from, to)
+			m.printMove(slot, src, dst)
 			m.Out.WriteString(strings.Repeat(".", count) + "\n")
 		}
-		m.moved(1, count)
+		m.reportMoved(1, count)
 	}
-	m.awaitConsistent(5 * time.Second) // until then, other nodes redirect clients to the old owner
+	m.awaitConsistent(5 * time.Second) // until they agree, other nodes redirect clients to the old owner
 	return len(keys), nil
 }
 
-// nextBatch returns the slots of the leading steps that fit in one atomic migration, and the number of keys in each
-// slot.
+// nextBatch takes as many leading steps as fit in one atomic migration. It returns their slots and the number of keys
+// in each slot.
 func (m *Manager) nextBatch(steps []plan.Step) (slots plan.Slots, keys []int, err error) {
-	from, to := steps[0].Node, steps[0].To
+	src, dst := steps[0].Node, steps[0].To
 	var numbers []int
 	for _, s := range steps {
-		if s.Node != from || s.To != to || len(numbers) == maxAtomicSlots {
+		if s.Node != src || s.To != dst || len(numbers) == maxAtomicSlots {
 			break
 		}
 		numbers = append(numbers, s.Slot)
@@ -93,7 +93,7 @@ func (m *Manager) nextBatch(steps []plan.Step) (slots plan.Slots, keys []int, er
 	for _, slot := range numbers {
 		count := 0
 		for _, h := range holders[slot] {
-			if h.Node == from {
+			if h.Node == src {
 				count = h.Keys
 			}
 		}

@@ -58,17 +58,17 @@ func (m *Manager) reply(n *plan.Node) (resp.Value, error) {
 }
 
 // doAll sends a command to several nodes concurrently and returns the first error.
-func (m *Manager) doAll(nodes []*plan.Node, args ...string) (failed error) {
+func (m *Manager) doAll(nodes []*plan.Node, args ...string) (firstErr error) {
 	for _, n := range nodes {
 		m.conns[n].Send(args...)
 		m.conns[n].Flush() // a write error is reported by Reply
 	}
 	for _, n := range nodes {
-		if _, err := m.reply(n); failed == nil {
-			failed = err
+		if _, err := m.reply(n); firstErr == nil {
+			firstErr = err
 		}
 	}
-	return failed
+	return firstErr
 }
 
 // view returns n's view of the cluster, from CLUSTER NODES.
@@ -105,24 +105,24 @@ func (m *Manager) connect(
 
 // openNode connects to a cluster node and returns the node and its view of the cluster.
 func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.Node, err error) {
-	at, err := m.connect(m.Dial, host, port, m.User, m.Pass)
+	dialed, err := m.connect(m.Dial, host, port, m.User, m.Pass)
 	if err != nil {
 		return nil, nil, err
 	}
-	enabled, err := m.isClusterNode(at)
+	enabled, err := m.isClusterNode(dialed)
 	switch {
 	case errorReply(err) != "":
-		return nil, nil, failf("[ERR] Node %s %s", at.Addr(), errorReply(err))
+		return nil, nil, failf("[ERR] Node %s %s", dialed.Addr(), errorReply(err))
 	case err != nil:
 		return nil, nil, err
 	case !enabled:
-		return nil, nil, failf("[ERR] Node %s is not configured as a cluster node.", at.Addr())
+		return nil, nil, failf("[ERR] Node %s is not configured as a cluster node.", dialed.Addr())
 	}
-	if view, n, err = m.view(at); err != nil {
+	if view, n, err = m.view(dialed); err != nil {
 		return nil, nil, err
 	}
-	m.conns[n] = m.conns[at]
-	delete(m.conns, at)
+	m.conns[n] = m.conns[dialed]
+	delete(m.conns, dialed)
 	// Keep using the address that was dialed. Other nodes reach n at its announced address.
 	n.AnnouncedHost, n.Host, n.Port = n.Host, host, port
 	return n, view, nil
@@ -133,7 +133,7 @@ func (m *Manager) isClusterNode(n *plan.Node) (bool, error) {
 	return strings.Contains(v.Str, "cluster_enabled:1"), err
 }
 
-// load connects to the node that args specifies, and then to all nodes that it knows.
+// load connects to the node whose address is in args, and then to all other nodes of its cluster.
 func (m *Manager) load(args []string) error {
 	host, port, err := parseAddress(args)
 	if err != nil {
@@ -142,19 +142,20 @@ func (m *Manager) load(args []string) error {
 	return m.loadFrom(host, port)
 }
 
+// loadFrom connects to the given node and to all other nodes of its cluster, and sets m.nodes.
 func (m *Manager) loadFrom(host string, port int) error {
 	first, view, err := m.openNode(host, port)
 	if err != nil {
 		return err
 	}
 	m.nodes, m.unreachable = []*plan.Node{first}, 0
-	for _, seen := range view {
-		if seen == first {
+	for _, listed := range view {
+		if listed == first {
 			continue
 		}
-		if n := m.openPeer(seen); n != nil {
+		if n := m.openPeer(listed); n != nil {
 			m.nodes = append(m.nodes, n)
-		} else if !seen.IsReplica() {
+		} else if !listed.IsReplica() {
 			m.unreachable++
 		}
 	}
@@ -168,30 +169,30 @@ func (m *Manager) loadFrom(host string, port int) error {
 
 // openPeer connects to a node listed in another node's view. It returns nil if the node is unreachable or is flagged as
 // failed in that view.
-func (m *Manager) openPeer(seen *plan.Node) *plan.Node {
-	if seen.Host == "" || seen.Port == 0 {
+func (m *Manager) openPeer(listed *plan.Node) *plan.Node {
+	if listed.Host == "" || listed.Port == 0 {
 		return nil
 	}
-	n, _, err := m.openNode(seen.Host, seen.Port)
+	n, _, err := m.openNode(listed.Host, listed.Port)
 	if err != nil {
 		m.printError(err)
 		return nil
 	}
-	if seen.HasFlag("noaddr") || seen.HasFlag("fail") {
+	if listed.HasFlag("noaddr") || listed.HasFlag("fail") {
 		return nil
 	}
 	return n
 }
 
-// setSlot sends CLUSTER SETSLOT to n. state is IMPORTING, MIGRATING or NODE, and other is the node that the state
-// refers to.
-func (m *Manager) setSlot(n *plan.Node, slot int, state string, other *plan.Node) error {
-	_, err := m.do(n, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, other.ID)
+// setSlot sends CLUSTER SETSLOT to n. state is IMPORTING, MIGRATING or NODE, and peer is the node whose ID follows the
+// state in the command.
+func (m *Manager) setSlot(n *plan.Node, slot int, state string, peer *plan.Node) error {
+	_, err := m.do(n, "CLUSTER", "SETSLOT", strconv.Itoa(slot), state, peer.ID)
 	return err
 }
 
-// hasDatabase reports whether a node has database db, and if so leaves it selected. Missing permission to SELECT is an
-// error, because a slot migration would leave that database's keys behind.
+// hasDatabase reports whether a node has database db, and if so leaves it selected. It fails if an ACL forbids SELECT,
+// because a slot migration would then leave that database's keys behind.
 func (m *Manager) hasDatabase(n *plan.Node, db int) (bool, error) {
 	_, err := m.do(n, "SELECT", strconv.Itoa(db))
 	switch text := errorReply(err); {
@@ -213,10 +214,10 @@ func (m *Manager) isMultiDB(n *plan.Node) (multiDB bool, err error) {
 	return multiDB, err
 }
 
-// eachDatabase selects each database on all nodes in turn and calls do. multiDB is the result of isMultiDB for
-// nodes[0], which also determines the number of databases. It is an error if another node has fewer.
-func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, do func(db int) error) error {
-	err := do(0)
+// eachDatabase calls fn once per database, with that database selected on all given nodes. It visits the databases of
+// nodes[0], and fails if another node has fewer. multiDB is the result of isMultiDB for nodes[0].
+func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, fn func(db int) error) error {
+	err := fn(0)
 	if !multiDB || err != nil {
 		return err
 	}
@@ -226,14 +227,14 @@ func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, do func(db int)
 			break
 		}
 		if err = m.doAll(nodes[1:], "SELECT", strconv.Itoa(db)); err == nil {
-			err = do(db)
+			err = fn(db)
 		}
 	}
 	return cmp.Or(err, m.doAll(nodes, "SELECT", "0"))
 }
 
 // countKeys returns how many keys each master has in each of the slots, in all databases.
-func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, failed error) {
+func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, firstErr error) {
 	masters := plan.Masters(m.nodes)
 	holders = make(map[int][]plan.Holder, len(slots))
 	for _, slot := range slots {
@@ -248,20 +249,20 @@ func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, failed
 	if err != nil {
 		return nil, err
 	}
-	return holders, m.eachDatabase(masters, multiDB, func(int) (failed error) {
+	return holders, m.eachDatabase(masters, multiDB, func(int) (firstErr error) {
 		for i, n := range masters {
 			for _, slot := range slots {
 				m.conns[n].Send("CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot))
 			}
 			for _, slot := range slots {
 				v, err := m.reply(n)
-				if failed == nil {
-					failed = err
+				if firstErr == nil {
+					firstErr = err
 				}
 				holders[slot][i].Keys += int(v.Int)
 			}
 		}
-		return failed
+		return firstErr
 	})
 }
 

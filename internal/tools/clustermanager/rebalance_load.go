@@ -24,7 +24,8 @@ type metric struct {
 	format     func(load float64) string
 }
 
-// enableStats does not suggest "yes", because that includes memory statistics, which can only be enabled at startup.
+// enableStats is the hint for CPU and network statistics. For Redis it does not suggest the value "yes", which includes
+// memory statistics and can only be set at startup.
 const enableStats = `Run CONFIG SET cluster-slot-stats-enabled "cpu net" on all masters (Valkey: yes).`
 
 var metrics = []metric{
@@ -59,7 +60,7 @@ const (
 
 // chosenMetric validates the options of a load-based rebalance and returns the selected metric.
 func (m *Manager) chosenMetric() (metric, error) {
-	i := slices.IndexFunc(metrics, func(by metric) bool { return by.name == m.By })
+	i := slices.IndexFunc(metrics, func(met metric) bool { return met.name == m.By })
 	switch {
 	case i < 0:
 		return metric{}, stderrf("[ERR] Invalid --cluster-by '%s': use cpu, memory, network or keys", m.By)
@@ -73,7 +74,7 @@ func (m *Manager) chosenMetric() (metric, error) {
 
 // rebalanceByLoad implements rebalance with --cluster-by. Each master gets load in proportion to its weight.
 func (m *Manager) rebalanceByLoad() error {
-	by, err := m.chosenMetric()
+	met, err := m.chosenMetric()
 	if err != nil {
 		return err
 	}
@@ -84,16 +85,16 @@ func (m *Manager) rebalanceByLoad() error {
 	if weight == 0 {
 		return failf("*** At least one master must have a weight greater than 0")
 	}
-	load, err := m.measure(by, shares)
+	load, err := m.measure(met, shares)
 	if err != nil {
 		return err
 	}
 	p := plan.BalanceLoad(shares, load, m.Threshold)
 	if len(p.Steps) > 0 {
-		m.logf(plan.Info, ">>> Rebalancing by %s across %d nodes. Total weight = %.2f\n", by.name, len(shares), weight)
+		m.logf(plan.Info, ">>> Rebalancing by %s across %d nodes. Total weight = %.2f\n", met.name, len(shares), weight)
 	}
-	m.showLoad(by, load, p)
-	m.explain(by, load, p)
+	m.showLoad(met, load, p)
+	m.explain(met, load, p)
 	if len(p.Steps) == 0 {
 		return nil
 	}
@@ -101,36 +102,36 @@ func (m *Manager) rebalanceByLoad() error {
 }
 
 // measure returns the load of all slots.
-func (m *Manager) measure(by metric, shares []plan.Share) (*plan.Load, error) {
+func (m *Manager) measure(met metric, shares []plan.Share) (*plan.Load, error) {
 	var masters []*plan.Node
 	for _, s := range shares {
 		masters = append(masters, s.Node)
 	}
-	before, err := m.readStats(by, masters)
+	prev, err := m.readStats(met, masters)
 	if err != nil {
 		return nil, err
 	}
-	if !by.cumulative {
-		return &plan.Load{Slots: before.values}, nil
+	if !met.cumulative {
+		return &plan.Load{Slots: prev.values}, nil
 	}
 	period := time.Duration(m.SampleMs) * time.Millisecond
-	m.logf(plan.Info, ">>> Measuring %s load for %s...\n", by.name, period)
+	m.logf(plan.Info, ">>> Measuring %s load for %s...\n", met.name, period)
 	m.Out.Flush()
 	rates := new(plan.Rates)
 	for i := range rates {
 		time.Sleep(period / plan.Intervals)
-		now, err := m.readStats(by, masters)
+		now, err := m.readStats(met, masters)
 		if err != nil {
 			return nil, err
 		}
-		seconds := now.time.Sub(before.time).Seconds()
+		seconds := now.time.Sub(prev.time).Seconds()
 		for slot, value := range now.values {
-			if value < before.values[slot] {
+			if value < prev.values[slot] {
 				return nil, failf("*** The statistics of slot %d were reset during the measurement. Try again.", slot)
 			}
-			rates[i][slot] = (value - before.values[slot]) / seconds
+			rates[i][slot] = (value - prev.values[slot]) / seconds
 		}
-		before = now
+		prev = now
 	}
 	return plan.Estimate(masters, rates), nil
 }
@@ -142,7 +143,7 @@ type slotStats struct {
 }
 
 // readStats queries all masters concurrently, so that their values are from the same moment.
-func (m *Manager) readStats(by metric, masters []*plan.Node) (*slotStats, error) {
+func (m *Manager) readStats(met metric, masters []*plan.Node) (*slotStats, error) {
 	stats := &slotStats{time: time.Now()}
 	for _, n := range masters {
 		m.conns[n].Send("CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", strconv.Itoa(crc.Slots-1))
@@ -156,7 +157,7 @@ func (m *Manager) readStats(by metric, masters []*plan.Node) (*slotStats, error)
 		if err != nil {
 			return nil, err
 		}
-		err = stats.add(by, n, reply)
+		err = stats.add(met, n, reply)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +167,7 @@ func (m *Manager) readStats(by metric, masters []*plan.Node) (*slotStats, error)
 
 // add records a master's reply to CLUSTER SLOT-STATS. The reply must cover exactly the slots that the master is known
 // to own.
-func (s *slotStats) add(by metric, n *plan.Node, reply resp.Value) error {
+func (s *slotStats) add(met metric, n *plan.Node, reply resp.Value) error {
 	var reported plan.Slots
 	for _, entry := range reply.Elems {
 		if len(entry.Elems) != 2 || entry.Elems[0].Int < 0 || entry.Elems[0].Int >= crc.Slots {
@@ -174,10 +175,10 @@ func (s *slotStats) add(by metric, n *plan.Node, reply resp.Value) error {
 		}
 		slot := int(entry.Elems[0].Int)
 		reported.Add(slot)
-		for _, name := range by.fields {
+		for _, name := range met.fields {
 			value, found := field(entry.Elems[1], name)
 			if !found {
-				return failf("*** Node %s does not report %s in CLUSTER SLOT-STATS.\n*** %s", n.Addr(), name, by.hint)
+				return failf("*** Node %s does not report %s in CLUSTER SLOT-STATS.\n*** %s", n.Addr(), name, met.hint)
 			}
 			s.values[slot] += float64(max(0, value.Int))
 		}
@@ -188,15 +189,15 @@ func (s *slotStats) add(by metric, n *plan.Node, reply resp.Value) error {
 	return nil
 }
 
-// showLoad prints each master's current slot count and load, and the values expected after the plan.
-func (m *Manager) showLoad(by metric, load *plan.Load, p plan.LoadPlan) {
+// showLoad prints each master's current slot count and load, and the values expected after the plan is executed.
+func (m *Manager) showLoad(met metric, load *plan.Load, p plan.LoadPlan) {
 	total := load.Total()
 	table := tabwriter.NewWriter(m.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "Master\tShare\tLoad before\tLoad after\tSlots before\tSlots after")
 	for _, master := range p.Masters {
 		fmt.Fprintf(table, "%s\t%s\t%s (%s)\t%s (%s)\t%d\t%d\n", master.Addr(), percent(master.Share, total),
-			by.format(master.Before), percent(master.Before, total),
-			by.format(master.After), percent(master.After, total), master.Slots.Len(), master.SlotsAfter)
+			met.format(master.Before), percent(master.Before, total),
+			met.format(master.After), percent(master.After, total), master.Slots.Len(), master.SlotsAfter)
 	}
 	table.Flush()
 }
@@ -209,12 +210,12 @@ func percent(part, total float64) string {
 }
 
 // explain lists the hot slots, and explains why the plan is empty or leaves masters outside the threshold.
-func (m *Manager) explain(by metric, load *plan.Load, p plan.LoadPlan) {
+func (m *Manager) explain(met metric, load *plan.Load, p plan.LoadPlan) {
 	total := load.Total()
 	for _, hot := range p.Hot {
 		m.logf(plan.Warning, "*** Slot %d is hot: it alone has %s of the load (%s), and no master has room for it.\n"+
 			"    CLUSTER GETKEYSINSLOT %[1]d 10 on %[4]s lists some of its keys.\n",
-			hot.Slot, percent(load.Slots[hot.Slot], total), by.format(load.Slots[hot.Slot]), hot.Owner.Addr())
+			hot.Slot, percent(load.Slots[hot.Slot], total), met.format(load.Slots[hot.Slot]), hot.Owner.Addr())
 	}
 	outside, beyondNoise := false, false
 	for _, master := range p.Masters {

@@ -99,7 +99,7 @@ func TestRebalanceByRate(t *testing.T) {
 				return array("cpu-usec", count, "network-bytes-in", count, "network-bytes-out", 2*count)
 			}))
 			if !ok {
-				t.Error("it fails")
+				t.Error("the rebalance failed")
 			}
 			wantAll(t, output, want, "Moving 1 slots from h:1 to h:2\n#\n")
 		})

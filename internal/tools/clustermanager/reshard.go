@@ -12,7 +12,7 @@ import (
 )
 
 // reshard implements the reshard subcommand, which moves a number of slots from some masters to another master. It
-// prompts for missing options.
+// prompts for options that were not given.
 func (m *Manager) reshard() error {
 	if err := m.load(m.Args); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (m *Manager) askSources(target *plan.Node) (sources []*plan.Node, err error
 		}
 		switch id {
 		case "all":
-			return m.allBut(target), nil
+			return m.mastersExcept(target), nil
 		case "done":
 			return sources, nil
 		case "":
@@ -123,7 +123,7 @@ func (m *Manager) askSources(target *plan.Node) (sources []*plan.Node, err error
 	}
 }
 
-func (m *Manager) allBut(target *plan.Node) (sources []*plan.Node) {
+func (m *Manager) mastersExcept(target *plan.Node) (sources []*plan.Node) {
 	for _, n := range plan.Masters(m.nodes) {
 		if n != target {
 			sources = append(sources, n)
@@ -197,7 +197,7 @@ func (m *Manager) loadShares() (shares []plan.Share, total float32, err error) {
 	return shares, total, nil
 }
 
-// weights parses the ID=weight arguments of --cluster-weight. ID may be a prefix.
+// weights parses the ID=weight arguments of --cluster-weight. A node ID may be abbreviated to a prefix.
 func (m *Manager) weights() (map[*plan.Node]float32, error) {
 	weights := make(map[*plan.Node]float32)
 	for _, arg := range m.Weights {

@@ -10,25 +10,26 @@ import (
 
 // Watcher lets a program control a run in place of a user at a terminal.
 type Watcher interface {
-	// Review receives the planned changes and reports whether to proceed. fix calls it once for each kind of problem.
+	// Review receives the planned changes and reports whether to proceed. The fix subcommand calls it once for each
+	// kind of problem.
 	Review(changes []Change) bool
 	// Next is called at points where the run can stop safely: before each slot, and while waiting for nodes to join.
 	// Returning an error stops the run.
 	Next() error
-	// Moved receives the number of slots and keys that have just reached their new owner. Each slot of a Change with
-	// Counted set is reported.
+	// Moved receives the number of slots and keys that have just reached their new owner. Over the run, the slot counts
+	// add up to the slots of all Changes that have Counted set.
 	Moved(slots, keys int)
-	// Report receives warnings, errors and the reason why there is nothing to do.
+	// Report receives warnings and errors, and an explanation if there is nothing to do.
 	Report(text string)
 }
 
 // Change is one action of a plan, applied to a set of slots. A change that concerns a whole node has no slots.
 type Change struct {
 	Text     string     // describes the action, as in "gives up"
-	From, To string     // node addresses; From is the subject of Text, and To is "" if no other node is involved
+	From, To string     // node addresses; From performs the action, and To is "" if no other node is involved
 	Slots    plan.Slots // the affected slots
 	Moves    bool       // the slots' keys move from From to To
-	Counted  bool       // each slot is reported to Watcher.Moved
+	Counted  bool       // the slots count toward the progress passed to Watcher.Moved
 	Keys     int        // number of keys to move
 }
 
@@ -141,7 +142,7 @@ func (m *Manager) changes(steps []plan.Step) (changes []Change, err error) {
 	return changes, nil
 }
 
-// checkCanceled returns an error if the Watcher wants to stop the run.
+// checkCanceled returns an error if the Watcher has canceled the run.
 func (m *Manager) checkCanceled() error {
 	if m.Watcher == nil {
 		return nil
@@ -149,7 +150,7 @@ func (m *Manager) checkCanceled() error {
 	return m.Watcher.Next()
 }
 
-func (m *Manager) moved(slots, keys int) {
+func (m *Manager) reportMoved(slots, keys int) {
 	if m.Watcher != nil {
 		m.Watcher.Moved(slots, keys)
 	}

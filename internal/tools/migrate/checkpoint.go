@@ -11,21 +11,23 @@ import (
 )
 
 // checkpoint records the progress of a migration. It is stored in the target and updated in the same transaction as the
-// data, so the two stay consistent across crashes, disconnects and restores from a backup.
+// data, so the two stay consistent across crashes, disconnects and restores from a backup. The target holds these keys:
 //
 //	redis-migrate:<source>              global checkpoint; all changes up to its offset are applied
-//	redis-migrate:<source>{tag}         per-slot checkpoint in a cluster: "<copy> <offset> <seq>"; may be ahead
-//	redis-migrate:<source>:again{tag}   set of dirty keys; see follower.markDirty
+//	redis-migrate:<source>{tag}         per-slot checkpoint in a cluster; may be ahead of the global one
+//	redis-migrate:<source>:again{tag}   set of dirty keys, which must be copied again at the end
 //
-// If the migration is limited to some databases or keys, Scope.suffix follows <source>.
+// A per-slot checkpoint has the format "<copy token> <offset> <seq>". If the migration is limited to some databases or
+// keys, a hash of that selection (Scope.suffix) follows <source>.
 type checkpoint struct {
-	Owner       string // token of the writing process; a process that takes over replaces it
-	Copy        string // token of the initial copy; per-slot checkpoints are valid only with the same token
+	// random token of the process that writes the checkpoint; replaced when another process takes over
+	Owner       string
+	Copy        string // random token of the initial copy; per-slot checkpoints with another token are stale
 	ID          string // the source's replication ID
 	Offset      int64  // replication offset
 	DB          int    // the database that the stream has selected at Offset
 	Copied      bool   // the snapshot has been copied completely
-	TTLExtended bool   // TTLs include ttlExtension
+	TTLExtended bool   // TTLs in the target are extended until the cutover; see ttlExtension
 	Empty       bool   // the target was empty when the copy began
 	Evicted     int64  // the target's evicted_keys counter before the copy
 	Seq         int    // transaction sequence number, which makes each checkpoint value unique
@@ -63,8 +65,8 @@ type stateKeys string
 const stateKeyPrefix = "redis-migrate:"
 
 // stateKeysFor returns the state key prefix for a source. The prefix depends on the scope, so that other processes can
-// migrate other databases or keys concurrently. It also serves as the connection name, so it contains no spaces, and it
-// contains no hash tag.
+// migrate other databases or keys concurrently. Spaces are replaced because the prefix also serves as the connection
+// name, and braces because they would form a hash tag.
 func stateKeysFor(s shard, scope Scope) stateKeys {
 	return stateKeys(stateKeyPrefix + strings.Map(func(r rune) rune {
 		if r <= ' ' || r > '~' || r == '{' || r == '}' || r == '/' {

@@ -21,9 +21,10 @@ type client struct {
 	retryTimeout time.Duration // how long to retry without progress
 	logf         func(format string, args ...any)
 
-	// optional; called after a lost connection, it fails if the target has lost data or another process has taken over
-	verify func() error
-	strict bool // fail if a server was restarted or replaced, because it may have lost keys
+	// verify, if not nil, is called after a connection is lost. It returns an error if the target has lost data or
+	// another process has taken over.
+	verify        func() error
+	failOnRestart bool // fail if a server was restarted or replaced, because it may have lost keys
 
 	conns        map[string]*conn
 	slots        []string          // the address of each slot's master; nil outside a cluster
@@ -44,19 +45,20 @@ type request struct {
 	text []byte // the commands, in RESP
 	n    int    // number of commands
 
-	// once is set if the request must not run twice. The request is then a transaction that sets this marker, and the
-	// client reads the marker before retrying after a lost connection.
-	once *marker
+	// marker is non-nil if the request must not run twice. The request is then a transaction that sets the marker key.
+	// After a lost connection, the client reads that key to find out whether the request has run.
+	marker *marker
 
-	replies []resp.Value // all replies if keep is set; otherwise only those that contain an error
-	at      []int        // the command index of each element of replies
-	keep    bool
+	replies      []resp.Value // all replies if keepReplies is set; otherwise only those that contain an error
+	replyIndexes []int        // for each stored reply, the index of its command
+	keepReplies  bool
 
 	mayHaveRun bool   // the request was sent, but it is unknown whether it ran
 	host       string // the server to send it to; "" for the slot's owner
-	asking     bool   // host is importing the slot, so send ASKING first
+	asking     bool   // the server is importing the slot, so send ASKING first
 }
 
+// marker is a key and a unique value that a transaction sets to record that it has run.
 type marker struct{ key, value string }
 
 func newClient(
@@ -128,34 +130,34 @@ func (c *client) close() {
 
 // conn returns a connection to host with database db selected.
 func (c *client) conn(host string, db int) (*conn, error) {
-	to := c.conns[host]
-	if to == nil {
+	cn := c.conns[host]
+	if cn == nil {
 		var err error
-		if to, err = c.endpoint.dial(host); err != nil {
+		if cn, err = c.endpoint.dial(host); err != nil {
 			return nil, err
 		}
-		if err = c.initConn(host, to); err != nil {
-			to.Close()
+		if err = c.initConn(host, cn); err != nil {
+			cn.Close()
 			return nil, err
 		}
-		c.conns[host] = to
+		c.conns[host] = cn
 	}
-	if to.db != db {
-		if _, err := to.call("SELECT", strconv.Itoa(db)); err != nil {
+	if cn.db != db {
+		if _, err := cn.call("SELECT", strconv.Itoa(db)); err != nil {
 			return nil, err
 		}
-		to.db = db
+		cn.db = db
 	}
-	return to, nil
+	return cn, nil
 }
 
 // initConn names a new connection, and records the server's run_id and capabilities.
-func (c *client) initConn(host string, to *conn) error {
+func (c *client) initConn(host string, cn *conn) error {
 	if c.name != "" {
-		err := to.takeOverName(c.name)
-		var refused replyError
+		err := cn.takeOverName(c.name)
+		var rejection replyError
 		switch {
-		case errors.As(err, &refused):
+		case errors.As(err, &rejection):
 			c.logf("cannot close the connections of earlier runs on %s; after a crash, wait a few seconds before "+
 				"restarting (%v)", host, err)
 			c.name = ""
@@ -163,31 +165,31 @@ func (c *client) initConn(host string, to *conn) error {
 			return err
 		}
 	}
-	info, err := to.info("server")
+	info, err := cn.info("server")
 	if err != nil {
 		return err
 	}
-	if c.strict && c.runIDs[host] != info["run_id"] {
+	if c.failOnRestart && c.runIDs[host] != info["run_id"] {
 		return fmt.Errorf("%w: %s", errRestarted, host)
 	}
 	c.runIDs[host] = info["run_id"]
 	// The version number does not show whether set members can expire.
-	known, err := to.call("COMMAND", "INFO", "SPEXPIREAT")
-	if refused := (replyError)(""); err != nil && !errors.As(err, &refused) {
+	known, err := cn.call("COMMAND", "INFO", "SPEXPIREAT")
+	if rejection := (replyError)(""); err != nil && !errors.As(err, &rejection) {
 		return err
 	}
 	members := len(known.Elems) == 1 && !known.Elems[0].Null
-	if c.format == 0 {
-		c.capabilities = capabilities{formatOf(info), members}
+	if c.rdbVersion == 0 {
+		c.capabilities = capabilities{rdbVersionOf(info), members}
 	} else {
-		c.capabilities = capabilities{min(c.format, formatOf(info)), c.members && members}
+		c.capabilities = capabilities{min(c.rdbVersion, rdbVersionOf(info)), c.memberTTLs && members}
 	}
 	return nil
 }
 
-// takeOverName kills the connections named name or name/..., and then gives that name to c. This fences off earlier
-// runs: otherwise, the server could still execute commands from a broken connection or a killed process after the
-// checkpoint has been read.
+// takeOverName kills the connections whose client name is the given name, optionally followed by "/" and a suffix. It
+// then assigns the name to c. This fences off earlier runs: otherwise, the server could still execute commands from a
+// broken connection or a killed process after the checkpoint has been read.
 func (c *conn) takeOverName(name string) error {
 	v, err := c.call("CLIENT", "LIST")
 	if err != nil {
@@ -215,36 +217,36 @@ func (c *client) dropConn(host string) {
 	}
 }
 
-// do runs requests in database db, retrying as needed. It returns when all have run, or with an error that retrying
-// does not fix. Error replies that affect only one request are stored in its replies.
+// do runs requests in database db, retrying as needed. It returns when all have run, or on an error that retrying does
+// not fix. An error reply that affects only one request is stored in that request instead.
 func (c *client) do(db int, reqs ...*request) error {
 	progress, logged := time.Now(), false
 	for {
-		left, why := c.try(db, reqs)
-		if len(left) == 0 {
+		remaining, cause := c.try(db, reqs)
+		if len(remaining) == 0 {
 			return nil
 		}
-		if len(left) < len(reqs) {
+		if len(remaining) < len(reqs) {
 			progress = time.Now()
 		}
-		reqs = left
+		reqs = remaining
 		var reply replyError
-		answered := errors.As(why, &reply)
+		answered := errors.As(cause, &reply)
 		redirected := answered && reply.is("MOVED", "ASK")
 		switch {
-		case errors.Is(why, errRestarted) ||
+		case errors.Is(cause, errRestarted) ||
 			answered && !reply.isTransient() && !(reply.is("READONLY") && c.endpoint.Master != ""):
-			return why
+			return cause
 		case time.Since(progress) > c.retryTimeout:
-			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, why)
+			return fmt.Errorf("gave up after %v: %w", c.retryTimeout, cause)
 		case !redirected:
 			if !logged {
-				c.logf("waiting: %v", why)
+				c.logf("waiting: %v", cause)
 				logged = true
 			}
 			time.Sleep(retryAfter)
 		case reply.is("MOVED"):
-			time.Sleep(retryAfter / 20) // the new owner takes a moment to reach all nodes
+			time.Sleep(retryAfter / 20) // give all nodes a moment to learn the slot's new owner
 		}
 		if !reply.is("ASK") {
 			c.refreshTopology() // on failure, keep the old slot map
@@ -267,7 +269,7 @@ func (e replyError) isTransient() bool {
 func (e replyError) isFatal() bool { return e.is("READONLY", "NOAUTH", "NOPERM", "WRONGPASS") }
 
 // try makes one attempt to run the requests. It returns those that must be retried, and the cause.
-func (c *client) try(db int, reqs []*request) (left []*request, why error) {
+func (c *client) try(db int, reqs []*request) (remaining []*request, cause error) {
 	var hosts []string
 	queues := map[string][]*request{}
 	for _, req := range reqs {
@@ -284,7 +286,7 @@ func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 		queues[host] = append(queues[host], req)
 	}
 	fail := func(host string, reqs []*request, err error) {
-		left, why = append(left, reqs...), err
+		remaining, cause = append(remaining, reqs...), err
 		c.dropConn(host)
 	}
 	for _, host := range hosts {
@@ -306,7 +308,7 @@ func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 				break
 			}
 			if err != nil {
-				left, why = append(left, req), err
+				remaining, cause = append(remaining, req), err
 				if req.asking {
 					req.asking, req.host = false, ""
 				}
@@ -316,35 +318,35 @@ func (c *client) try(db int, reqs []*request) (left []*request, why error) {
 			}
 		}
 	}
-	return left, why
+	return remaining, cause
 }
 
 // send writes requests to host, skipping those that have already run, and returns the ones it sent.
 func (c *client) send(host string, db int, reqs []*request) (sent []*request, err error) {
-	to, err := c.conn(host, db)
+	cn, err := c.conn(host, db)
 	if err != nil {
 		return nil, err
 	}
 	for _, req := range reqs {
-		if req.mayHaveRun && req.once != nil {
-			v, err := to.call("GET", req.once.key)
+		if req.mayHaveRun && req.marker != nil {
+			v, err := cn.call("GET", req.marker.key)
 			if err != nil {
 				return nil, err
 			}
-			if v.Str == req.once.value {
+			if v.Str == req.marker.value {
 				continue
 			}
 		}
 		sent = append(sent, req)
 	}
 	for _, req := range sent {
-		req.replies, req.at, req.mayHaveRun = nil, nil, false
+		req.replies, req.replyIndexes, req.mayHaveRun = nil, nil, false
 		if req.asking {
-			to.send("ASKING")
+			cn.send("ASKING")
 		}
-		to.out = append(to.out, req.text...)
+		cn.out = append(cn.out, req.text...)
 	}
-	if err := to.flush(); err != nil {
+	if err := cn.flush(); err != nil {
 		for _, req := range sent {
 			req.mayHaveRun = true
 		}
@@ -360,7 +362,7 @@ func (c *conn) receive(req *request) error {
 			return err
 		}
 	}
-	var again error
+	var retryErr error
 	for i := range req.n {
 		v, err := c.replies.Read()
 		if err != nil {
@@ -372,20 +374,21 @@ func (c *conn) receive(req *request) error {
 			if _, cause, ok := strings.Cut(text, "EXECABORT Transaction discarded because of: "); ok {
 				text = cause
 			}
-			if e := replyError(text); again == nil && (e.isTransient() || e.isFatal()) {
-				again = e
+			if e := replyError(text); retryErr == nil && (e.isTransient() || e.isFatal()) {
+				retryErr = e
 			}
 		}
-		if req.keep || failed || slices.ContainsFunc(v.Elems, resp.Value.IsError) {
-			req.replies, req.at = append(req.replies, v), append(req.at, i)
+		if req.keepReplies || failed || slices.ContainsFunc(v.Elems, resp.Value.IsError) {
+			req.replies, req.replyIndexes = append(req.replies, v), append(req.replyIndexes, i)
 		}
 	}
-	return again
+	return retryErr
 }
 
-// command returns a request of one command whose reply is kept. key, unless it is empty, selects the slot.
+// command builds a single-command request whose reply is kept. The request is routed to the slot of key, or to slot 0
+// if key is "".
 func (c *client) command(key string, args ...string) *request {
-	req := &request{text: resp.AppendCommand(nil, args...), n: 1, keep: true}
+	req := &request{text: resp.AppendCommand(nil, args...), n: 1, keepReplies: true}
 	if key != "" {
 		req.slot = c.slot([]byte(key))
 	}
@@ -430,8 +433,8 @@ func (c *client) broadcast(db int, args ...string) error {
 	return nil
 }
 
-// scan calls each with batches of the keys in database db that match pattern. A key may appear more than once.
-func (c *client) scan(db int, pattern string, each func(keys []string) error) error {
+// scan calls fn with batches of the keys in database db that match pattern. A key may appear more than once.
+func (c *client) scan(db int, pattern string, fn func(keys []string) error) error {
 	args := []string{"SCAN", "0", "COUNT", "1000"}
 	if pattern != "" {
 		args = append(args, "MATCH", pattern)
@@ -451,7 +454,7 @@ func (c *client) scan(db int, pattern string, each func(keys []string) error) er
 			for i, e := range v.Elems[1].Elems {
 				keys[i] = e.Str
 			}
-			if err := each(keys); err != nil {
+			if err := fn(keys); err != nil {
 				return err
 			}
 			args[1] = v.Elems[0].Str
@@ -489,7 +492,7 @@ func (c *client) databases() (map[int]dbSize, error) {
 // remove deletes keys.
 func (c *client) remove(db int, keys []string) error {
 	word := "UNLINK"
-	if c.format < 8 {
+	if c.rdbVersion < 8 {
 		word = "DEL"
 	}
 	reqs := make([]*request, len(keys))

@@ -20,7 +20,7 @@ const (
 
 // compare reads all keys, or a random sample, from both sides and reports those that differ in type, value or TTL.
 func (m *migration) compare() error {
-	if m.from == nil {
+	if m.source == nil {
 		m.report.logf("cannot compare a file source; check it with redis-check-rdb or redis-check-aof")
 		return nil
 	}
@@ -30,12 +30,12 @@ func (m *migration) compare() error {
 	}
 	defer to.close()
 	before, done := m.report.problemCount(), int64(0)
-	dbs, err := m.from.databases()
+	dbs, err := m.source.databases()
 	for db := range dbs {
 		if _, ok := m.Scope.db(db); !ok {
 			continue
 		}
-		err = errors.Join(err, m.from.scan(db, m.Scope.Match, func(keys []string) error {
+		err = errors.Join(err, m.source.scan(db, m.Scope.Match, func(keys []string) error {
 			keys = slices.DeleteFunc(keys, func(key string) bool {
 				return !m.Scope.includes([]byte(key)) || rand.Float64() >= m.Verify
 			})
@@ -90,7 +90,7 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 	var dstErr error
 	var reading sync.WaitGroup
 	reading.Go(func() { dst, dstErr = read(to, targetDB) })
-	src, err := read(m.from, db)
+	src, err := read(m.source, db)
 	reading.Wait()
 	if err = errors.Join(err, dstErr); err != nil {
 		return nil, err
@@ -99,8 +99,9 @@ func (m *migration) differences(to *client, db int, keys []string) (map[string]s
 	differ := map[string]string{}
 	for i, key := range keys {
 		ttl, dstTTL := src[2*i].replies[0].Int, dst[2*i].replies[0].Int
-		if held := dstTTL - ttlExtension.Milliseconds(); abs(ttl-held) <= toleranceMs { // the TTL is still extended
-			dstTTL = held
+		// the target's TTL still includes ttlExtension
+		if unextended := dstTTL - ttlExtension.Milliseconds(); abs(ttl-unextended) <= toleranceMs {
+			dstTTL = unextended
 		}
 		value, dstValue := src[2*i+1].replies[0], dst[2*i+1].replies[0]
 		switch {
@@ -157,5 +158,5 @@ func (m *migration) valueDifference(src, dst resp.Value) string {
 
 // compareExtra reports keys that exist only in the target.
 func (m *migration) compareExtra(to *client) error {
-	return m.eachMissing(to, func(db, from int, keys []string) error { return m.compareKeys(to, from, keys) })
+	return m.eachMissing(to, func(db, srcDB int, keys []string) error { return m.compareKeys(to, srcDB, keys) })
 }

@@ -68,10 +68,10 @@ type replyError string
 
 func (e replyError) Error() string { return string(e) }
 
-// is reports whether the error code (the first word) is one of words.
-func (e replyError) is(words ...string) bool {
+// is reports whether the error code (the first word) is one of the given codes.
+func (e replyError) is(codes ...string) bool {
 	code, _, _ := strings.Cut(string(e), " ")
-	for _, w := range words {
+	for _, w := range codes {
 		if code == w {
 			return true
 		}

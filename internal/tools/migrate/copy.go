@@ -17,12 +17,12 @@ import (
 //	rdb.Reader ──Record──> keyBatch of 1000 keys ──> worker: commands ──> target
 //	          └──value too large to buffer─────────────── chunks ──────────^
 type copier struct {
-	to         []*client // to[0] sends large values directly; the others belong to the workers
+	clients    []*client // clients[0] sends large values directly; the others belong to the workers
 	state      stateKeys
 	scope      *Scope
 	report     *report
 	limit      *limiter // limits keys per second
-	read       *limiter // limits bytes per second read with DUMP
+	readLimit  *limiter // limits bytes per second read with DUMP
 	extendTTLs bool     // add ttlExtension to expiration times
 
 	batches chan *keyBatch
@@ -46,13 +46,13 @@ const (
 
 // start starts the workers. The caller must call finish.
 func (c *copier) start() {
-	c.batches, c.current = make(chan *keyBatch, len(c.to)), &keyBatch{}
+	c.batches, c.current = make(chan *keyBatch, len(c.clients)), &keyBatch{}
 	c.pool.New = func() any { return &keyBatch{} }
-	for _, to := range c.to[1:] {
+	for _, to := range c.clients[1:] {
 		c.workers.Go(func() {
 			w := &writer{capabilities: to.capabilities}
 			for p := range c.batches {
-				if c.failed() == nil { // after a failure, keep draining so that the sender does not block
+				if c.firstError() == nil { // after a failure, keep draining so that the sender does not block
 					c.fail(c.write(to, w, p))
 				}
 				p.keys.Reset()
@@ -68,7 +68,7 @@ func (c *copier) finish() error {
 	c.dispatch()
 	close(c.batches)
 	c.workers.Wait()
-	return c.failed()
+	return c.firstError()
 }
 
 func (c *copier) fail(err error) {
@@ -79,14 +79,15 @@ func (c *copier) fail(err error) {
 	}
 }
 
-func (c *copier) failed() error {
+func (c *copier) firstError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err
 }
 
-// add queues a key for writing. If r.Streamed is set, it instead decodes the value with read and writes it immediately.
-func (c *copier) add(r *rdb.Record, read func(rdb.Visitor) error) error {
+// add queues a key for writing. A value that is too large to buffer (r.Streamed) is instead decoded with readValue and
+// written immediately.
+func (c *copier) add(r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	db, ok := c.scope.db(int(r.DB))
 	if !ok || !c.scope.includes(r.Name) || !c.scope.includesKind(r.Type.Kind()) {
 		return nil
@@ -96,7 +97,7 @@ func (c *copier) add(r *rdb.Record, read func(rdb.Visitor) error) error {
 		r.Expire += ttlExtension.Milliseconds()
 	}
 	if r.Streamed {
-		return c.copyLarge(db, r, read)
+		return c.copyLarge(db, r, readValue)
 	}
 	if db != c.current.db {
 		c.dispatch()
@@ -106,7 +107,7 @@ func (c *copier) add(r *rdb.Record, read func(rdb.Visitor) error) error {
 	if c.current.keys.Bytes() >= keyBatchBytes || c.current.keys.Len() >= keyBatchKeys {
 		c.dispatch()
 	}
-	return c.failed()
+	return c.firstError()
 }
 
 // dispatch passes the current batch to a worker.
@@ -119,6 +120,7 @@ func (c *copier) dispatch() {
 	}
 }
 
+// write sends a batch of keys to the target, and retries those that the target rejects.
 func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	n := p.keys.Len()
 	reqs, all := make([]request, n), make([]*request, 0, n)
@@ -185,29 +187,29 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 
 // copyLarge writes a large value in chunks. Each chunk is applied exactly once, because repeating a command such as
 // RPUSH would duplicate elements.
-func (c *copier) copyLarge(db int, r *rdb.Record, read func(rdb.Visitor) error) error {
-	to := c.to[0]
+func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
+	to := c.clients[0]
 	w := &writer{capabilities: to.capabilities}
 	slot := to.slot(r.Name)
 	part := c.state.chunkMarker(slot, to.isCluster())
-	name, refused := string(r.Name), ""
-	err := w.streamed(r, read, func() error {
-		req := &request{slot: slot, n: w.script.N + 3, once: &marker{part, newToken()}}
+	name, rejection := string(r.Name), ""
+	err := w.writeStreamed(r, readValue, func() error {
+		req := &request{slot: slot, n: w.script.N + 3, marker: &marker{part, newToken()}}
 		req.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
-		req.text = resp.AppendCommand(req.text, "SET", req.once.key, req.once.value)
+		req.text = resp.AppendCommand(req.text, "SET", req.marker.key, req.marker.value)
 		req.text = resp.AppendCommand(req.text, "EXEC")
 		c.report.bytes.Add(int64(len(w.script.Buf)))
 		w.script.Buf, w.script.N = w.script.Buf[:0], 0
 		if err := to.do(db, req); err != nil {
 			return err
 		}
-		if len(req.replies) > 0 && refused == "" {
-			refused = req.replies[0].String()
+		if len(req.replies) > 0 && rejection == "" {
+			rejection = req.replies[0].String()
 		}
 		return nil
 	})
-	if refused != "" {
-		c.report.problem("%.100q was not copied: %.300s", name, refused)
+	if rejection != "" {
+		c.report.problem("%.100q was not copied: %.300s", name, rejection)
 	}
 	w.reportLosses(c.report)
 	c.report.keys.Add(1)
@@ -249,11 +251,11 @@ func (c *copier) copySnapshot(in *rdb.Reader) error {
 
 // copyLibrary loads a function library into the target.
 func (c *copier) copyLibrary(code string) error {
-	if c.to[0].format < 10 {
+	if c.clients[0].rdbVersion < 10 {
 		c.report.problem("a function library was not copied: the target is older than Redis 7.0")
 		return nil
 	}
-	err := c.to[0].broadcast(0, "FUNCTION", "LOAD", "REPLACE", code)
+	err := c.clients[0].broadcast(0, "FUNCTION", "LOAD", "REPLACE", code)
 	if reply, ok := err.(replyError); ok && !reply.isFatal() {
 		c.report.problem("a function library was not copied: %s", reply)
 		return nil
@@ -285,7 +287,7 @@ func (c *copier) copyKeys(from *client, db int, names []string) error {
 			deleted = append(deleted, name)
 			continue
 		}
-		c.read.wait(len(payload.Str))
+		c.readLimit.wait(len(payload.Str))
 		r, err := recordOf(db, name, payload.Str)
 		if err != nil {
 			c.report.problem("%.100q was not copied: %v", name, err)
@@ -302,7 +304,7 @@ func (c *copier) copyKeys(from *client, db int, names []string) error {
 	if !ok {
 		return nil
 	}
-	return c.to[0].remove(to, deleted)
+	return c.clients[0].remove(to, deleted)
 }
 
 // recordOf converts a DUMP payload to a record.
@@ -321,7 +323,7 @@ func recordOf(db int, name, payload string) (*rdb.Record, error) {
 
 // close closes the connections.
 func (c *copier) close() {
-	for _, to := range c.to {
+	for _, to := range c.clients {
 		to.close()
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// monitor reports progress and starts the cutover when it is due. It returns after the cutover or when done is closed.
+// monitor reports progress and starts the cutover, the final catch-up after which applications switch to the target. It
+// returns after the cutover, or when the done channel is closed.
 func (m *migration) monitor(done <-chan struct{}) {
 	defer m.report.endPhase()
 	tick := time.NewTicker(200 * time.Millisecond)
@@ -80,7 +81,7 @@ func (m *migration) offset(s *stream) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	info, err := m.from.info(host, "replication")
+	info, err := m.source.info(host, "replication")
 	if err != nil {
 		return 0, err
 	}
@@ -100,7 +101,7 @@ func (m *migration) lag() (lag int64, err error) {
 	return lag, nil
 }
 
-// cutOver waits until the target has reached the source's current offsets, and then closes the links.
+// cutOver waits until the target has reached the source's current offsets, and then closes the replication links.
 func (m *migration) cutOver(done <-chan struct{}) error {
 	if err := m.pauseSource(); err != nil {
 		return err

@@ -23,10 +23,10 @@ type digest struct {
 
 var digestSeed = maphash.MakeSeed()
 
-// digestOf returns the hash of the value that read decodes, including its kind.
-func digestOf(kind rdb.Kind, read func(rdb.Visitor) error) (uint64, error) {
+// digestOf hashes a value and its kind. readValue passes the value to a visitor.
+func digestOf(kind rdb.Kind, readValue func(rdb.Visitor) error) (uint64, error) {
 	d := digest{kind: kind, sum: uint64(kind)}
-	err := read(&d)
+	err := readValue(&d)
 	return d.sum, err
 }
 

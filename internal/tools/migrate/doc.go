@@ -1,5 +1,6 @@
 // Package migrate implements redis-migrate, which moves a live data set between Redis-compatible servers or clusters.
-// It copies a snapshot and then replays the source's replication stream until the cutover.
+// It copies a snapshot and then replays the source's replication stream until the cutover, when applications switch to
+// the target.
 //
 //	          snapshot, changes               keys                commands
 //	master ──replLink──> spool ──┬─ rdb.Reader ──> copier ──┬─> client ──> target: server or cluster
@@ -18,8 +19,8 @@
 // (conn.takeOverName). It then reads the checkpoint and requests a partial resynchronization. If the source cannot
 // provide one, the copy restarts into an empty target.
 //
-// The initial copy needs no checkpoints, because writing a whole key is idempotent. Only the chunks of large values use
-// a marker to prevent duplicates.
+// The initial copy needs no checkpoints, because writing a whole key is idempotent. The exception is large values,
+// which are written in chunks; each chunk also sets a marker key so that it is not applied twice.
 //
 // # Commands that cannot be replayed
 //

@@ -12,10 +12,10 @@ import (
 	"vermilion/internal/persist/rdb"
 )
 
-// kinds counts values by type.
-type kinds [rdb.Kinds]int64
+// kindCounts counts values by type.
+type kindCounts [rdb.Kinds]int64
 
-func (k kinds) String() string {
+func (k kindCounts) String() string {
 	var parts []string
 	for kind, n := range k {
 		if n > 0 {
@@ -32,26 +32,26 @@ func (m *migration) dryRun() error {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
-	dbs, err := m.from.databases()
+	dbs, err := m.source.databases()
 	if err != nil {
 		return err
 	}
-	for db, has := range dbs {
+	for db, size := range dbs {
 		targetDB, ok := m.Scope.db(db)
 		if !ok {
-			m.report.logf("database %d: %d keys, not selected", db, has.keys)
+			m.report.logf("database %d: %d keys, not selected", db, size.keys)
 			continue
 		}
-		m.report.logf("database %d: %d keys, into database %d", db, has.keys, targetDB)
+		m.report.logf("database %d: %d keys, into database %d", db, size.keys, targetDB)
 		if _, err := to.run(targetDB, "", "PING"); err != nil {
 			m.report.problem("database %d cannot be selected in the target: %v", db, err)
 		}
 	}
-	taken, err := m.nonEmptyDBs(to)
+	nonEmpty, err := m.nonEmptyDBs(to)
 	if err != nil {
 		return err
 	}
-	for _, db := range taken {
+	for _, db := range nonEmpty {
 		m.report.problem("the target has keys in database %d", db)
 	}
 	if err := m.countKinds(to, dbs); err != nil {
@@ -62,22 +62,22 @@ func (m *migration) dryRun() error {
 
 // countKinds reports the number of values of each type.
 func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
-	var n kinds
+	var n kindCounts
 	limit := limiter{perSecond: m.KeysPerSecond}
 	for db := range dbs {
 		if _, ok := m.Scope.db(db); !ok {
 			continue
 		}
-		err := m.from.scan(db, m.Scope.Match, func(keys []string) error {
+		err := m.source.scan(db, m.Scope.Match, func(keys []string) error {
 			limit.wait(len(keys))
 			reqs := make([]*request, len(keys))
 			for i, key := range keys {
-				reqs[i] = m.from.command(key, "TYPE", key)
+				reqs[i] = m.source.command(key, "TYPE", key)
 			}
 			if len(reqs) == 0 {
 				return nil
 			}
-			err := m.from.do(db, reqs...)
+			err := m.source.do(db, reqs...)
 			for _, req := range reqs {
 				if len(req.replies) > 0 {
 					n.add(req.replies[0].Str)
@@ -90,12 +90,12 @@ func (m *migration) countKinds(to *client, dbs map[int]dbSize) error {
 		}
 	}
 	m.report.logf("keys by type: %s", n)
-	m.reportUnsupported(n, to.format)
+	m.reportUnsupported(n, to.rdbVersion)
 	return nil
 }
 
 // add counts one value, given its TYPE reply.
-func (k *kinds) add(name string) {
+func (k *kindCounts) add(name string) {
 	for kind := range rdb.Kind(rdb.KindModule) {
 		if kind.String() == name {
 			k[kind]++
@@ -108,7 +108,7 @@ func (k *kinds) add(name string) {
 }
 
 // reportUnsupported reports the types that the target does not support.
-func (m *migration) reportUnsupported(n kinds, format int) {
+func (m *migration) reportUnsupported(n kindCounts, format int) {
 	if n[rdb.KindStream] > 0 && format < 9 {
 		m.report.problem("%d streams cannot be copied: the target is older than Redis 5.0", n[rdb.KindStream])
 	}
@@ -122,7 +122,7 @@ func (m *migration) reportUnsupported(n kinds, format int) {
 
 // unknownCommands reports the write commands that have been used on the source but are unknown to the target.
 func (m *migration) unknownCommands(to *client) error {
-	v, err := m.from.run(0, "", "INFO", "commandstats")
+	v, err := m.source.run(0, "", "INFO", "commandstats")
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (m *migration) dryRunFiles(names []string) error {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
-	var n kinds
+	var n kindCounts
 	libraries := 0
 	for _, name := range names {
 		file, err := os.Open(name)
@@ -192,9 +192,9 @@ func (m *migration) dryRunFiles(names []string) error {
 		}
 		m.report.logf("%s: %s", name, n)
 	}
-	if libraries > 0 && to.format < 10 {
+	if libraries > 0 && to.rdbVersion < 10 {
 		m.report.problem("%d function libraries cannot be copied: the target is older than Redis 7.0", libraries)
 	}
-	m.reportUnsupported(n, to.format)
+	m.reportUnsupported(n, to.rdbVersion)
 	return m.result(nil)
 }

@@ -19,7 +19,8 @@ type Endpoint struct {
 	remote.Server
 }
 
-// parseEndpoint parses a file path, or an address in the syntax of remote.Parse without a database number.
+// parseEndpoint parses a file path or a server address. The address has the syntax of remote.Parse, but must not select
+// a database.
 func parseEndpoint(text string) (*Endpoint, error) {
 	if !strings.Contains(text, "://") {
 		info, err := os.Stat(text)

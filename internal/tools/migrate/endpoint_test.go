@@ -47,7 +47,7 @@ func TestVersions(t *testing.T) {
 		redis, valkey string
 		want          int
 	}{{"2.8.24", "", 6}, {"3.2.0", "", 7}, {"6.2.14", "", 9}, {"7.0.15", "", 10}, {"7.4.1", "", 12}, {"8.0.0", "", 12}, {"7.2.4", "8.1.1", 11}, {"7.2.4", "9.0.0", 80}} {
-		if got := formatOf(fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
+		if got := rdbVersionOf(fields{"redis_version": c.redis, "valkey_version": c.valkey}); got != c.want {
 			t.Errorf("Redis %s, Valkey %s: %d, want %d", c.redis, c.valkey, got, c.want)
 		}
 	}
@@ -64,6 +64,6 @@ func TestCheckpoint(t *testing.T) {
 		}
 	}
 	if _, ok := parseCheckpoint("something else"); ok {
-		t.Error("something else is a place")
+		t.Error("parseCheckpoint accepted invalid text")
 	}
 }

@@ -81,7 +81,7 @@ func (m *migration) migrateFiles() error {
 	sh := shard{endpoint: m.From}
 	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}
-	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
+	if s.target, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
@@ -90,7 +90,7 @@ func (m *migration) migrateFiles() error {
 	}
 	s.checkpoint.TTLExtended = true
 	f := m.newFollower(s)
-	s.to.verify = f.verifyTarget
+	s.target.verify = f.verifyTarget
 	var read, total int64
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil {

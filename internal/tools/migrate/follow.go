@@ -17,7 +17,8 @@ import (
 )
 
 // follower applies a replication stream to the target, each change exactly once. It queues the changes by slot, or in a
-// single queue outside a cluster. Each queue is sent as a transaction that also updates the queue's checkpoint.
+// single queue outside a cluster. Each queue is sent as a transaction that also updates the queue's checkpoint. For
+// example, the commands on the left, which end at offset 17, become the transactions on the right:
 //
 //	INCR a  SET b 1  INCR a     MULTI  INCR a  INCR a  SET redis-migrate:src{tag of a} 17  EXEC
 //	                            MULTI  SET b 1         SET redis-migrate:src{tag of b} 17  EXEC
@@ -25,7 +26,7 @@ import (
 // A command that spans several slots, or that fails, cannot be replayed this way. The keys that it modifies are marked
 // dirty and copied again at the end.
 type follower struct {
-	to         *client
+	target     *client
 	shard      shard
 	scope      *Scope
 	state      stateKeys
@@ -36,9 +37,9 @@ type follower struct {
 	db           int // the database that the stream has selected
 	inTx         bool
 	ackRequested bool  // the source has sent REPLCONF GETACK
-	at           int64 // end offset of the current command
+	cmdEnd       int64 // end offset of the current command
 	queues       map[int]*slotQueue
-	order        []int // the slots in queues, in order of creation
+	order        []int // the slots that have a queue, in order of creation
 	bytes        int   // total size of the queued changes
 	count        int   // number of queued changes
 	saved        int64 // the offset stored in the target
@@ -57,8 +58,8 @@ type slotQueue struct {
 
 // change describes one command in a slotQueue.
 type change struct {
-	from, db int // the database in the source and in the target
-	size     int // length in slotQueue.text
+	srcDB, db int // the database in the source and in the target
+	size      int // length in slotQueue.text
 }
 
 // A batch is flushed when it reaches either limit, even if more input is available.
@@ -91,19 +92,19 @@ func (f *follower) run(in *aof.Reader) error {
 // checkpoints that are ahead of the global one.
 func (f *follower) loadState() error {
 	f.slotOffsets = map[int]int64{}
-	all, err := f.to.dirtyKeys(f.state)
+	all, err := f.target.dirtyKeys(f.state)
 	for _, entry := range all {
 		f.dirty[entry] = true
 	}
-	if err != nil || !f.to.isCluster() {
+	if err != nil || !f.target.isCluster() {
 		return err
 	}
 	reqs := make([]*request, crc.Slots)
 	for slot := range reqs {
 		name := f.state.slot(slot)
-		reqs[slot] = f.to.command(name, "GET", name)
+		reqs[slot] = f.target.command(name, "GET", name)
 	}
-	err = f.to.do(0, reqs...)
+	err = f.target.do(0, reqs...)
 	for slot, req := range reqs {
 		var copyToken string
 		var offset int64
@@ -118,14 +119,14 @@ func (f *follower) loadState() error {
 	return err
 }
 
-// process handles one command of the stream, which ends at offset.
+// process handles one command of the stream. offset is the replication offset at the end of the command.
 func (f *follower) process(args [][]byte, offset int64) error {
 	name := "" // stays empty for an unknown command
 	row := cmdtable.Lookup(args[0])
 	if row != nil && row.Accepts(args) {
 		name = row.Name
 	}
-	f.at = offset
+	f.cmdEnd = offset
 	switch name {
 	case "multi":
 		f.inTx = true
@@ -171,17 +172,18 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 	if !ok {
 		return nil
 	}
-	if !f.dbs[db] { // if SELECT failed inside a transaction, the remaining commands would modify the wrong database
-		if _, err := f.to.run(db, "", "PING"); err != nil {
+	// check first: if SELECT failed inside a transaction, the other commands would modify the wrong database
+	if !f.dbs[db] {
+		if _, err := f.target.run(db, "", "PING"); err != nil {
 			return fmt.Errorf("the target has no database %d: %w", db, err)
 		}
 		f.dbs[db] = true
 	}
-	var waited time.Duration
+	var age time.Duration
 	if f.link != nil {
-		waited = f.link.age(f.at)
+		age = f.link.age(f.cmdEnd)
 	}
-	extendTTL(name, args, waited)
+	extendTTL(name, args, age)
 	if !f.remapDBArg(name, args) {
 		f.markDirty(row, args)
 		return nil
@@ -196,13 +198,13 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 		f.markDirty(row, args)
 		return nil
 	}
-	slot, wanted := -1, 0
+	slot, numInScope := -1, 0
 	for _, k := range keys {
 		if !f.scope.includes(args[k.Pos]) {
 			continue
 		}
-		wanted++
-		switch s := f.to.slot(args[k.Pos]); slot {
+		numInScope++
+		switch s := f.target.slot(args[k.Pos]); slot {
 		case -1, s:
 			slot = s
 		default:
@@ -210,10 +212,10 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 		}
 	}
 	switch {
-	case wanted == 0:
-	case wanted == len(keys) && slot >= 0:
+	case numInScope == 0:
+	case numInScope == len(keys) && slot >= 0:
 		var expire [][]byte
-		if name == "set" && f.to.format < 10 {
+		if name == "set" && f.target.rdbVersion < 10 {
 			args, expire = withoutPXAT(args)
 		}
 		f.add(slot, db, args)
@@ -226,8 +228,8 @@ func (f *follower) processWrite(row *cmdtable.Row, name string, args [][]byte) e
 	return nil
 }
 
-// withoutPXAT splits SET key value PXAT time into SET and PEXPIREAT. Redis 7.0 propagates every SET with a TTL in that
-// form, which servers before 6.2 do not support.
+// withoutPXAT splits "SET key value PXAT time" into SET and PEXPIREAT. Redis 7.0 propagates every SET with a TTL in the
+// PXAT form, which servers before 6.2 do not support.
 func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	at := len(args) - 2
 	if at < 3 || !bytes.EqualFold(args[at], []byte("PXAT")) {
@@ -236,9 +238,9 @@ func withoutPXAT(args [][]byte) (set, expire [][]byte) {
 	return args[:at], [][]byte{[]byte("PEXPIREAT"), args[1], args[at+1]}
 }
 
-// withoutIdempotency removes IDMP or IDMPAUTO from a replicated XADD, because only a master may send these options with
-// an explicit ID. It returns nil if the ID is still "*", which means that the source detected a duplicate and added
-// nothing.
+// withoutIdempotency removes the IDMP or IDMPAUTO option from a replicated XADD, because the target accepts these
+// options with an explicit ID only from its own master. It returns nil if the ID is still "*", which means that the
+// source detected a duplicate and added nothing.
 func withoutIdempotency(args [][]byte) [][]byte {
 	from, to := 0, 0
 	for i := 2; i < len(args); i++ {
@@ -295,7 +297,7 @@ func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) 
 	}
 	for i := 1; i+step <= len(args); i += step {
 		if f.scope.includes(args[i]) {
-			f.add(f.to.slot(args[i]), db, append([][]byte{args[0]}, args[i:i+step]...))
+			f.add(f.target.slot(args[i]), db, append([][]byte{args[0]}, args[i:i+step]...))
 		}
 	}
 }
@@ -304,8 +306,8 @@ func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) 
 func (f *follower) processKeyless(db int, name string, args [][]byte) {
 	switch {
 	case name == "publish":
-		f.add(f.to.slot(args[1]), db, args)
-	case !f.to.isCluster() && f.scope.Match == "":
+		f.add(f.target.slot(args[1]), db, args)
+	case !f.target.isCluster() && f.scope.Match == "":
 		f.add(0, db, args)
 	default:
 		f.report.problem("%s was skipped: it has no keys, so its effect is unknown", args[0])
@@ -315,16 +317,16 @@ func (f *follower) processKeyless(db int, name string, args [][]byte) {
 // processSwapDB handles SWAPDB.
 func (f *follower) processSwapDB(args [][]byte) {
 	var targetDB [2]int
-	wanted := 0
+	numInScope := 0
 	for i := range targetDB {
 		from, _ := strconv.Atoi(string(args[i+1])) // valid, because the source executed it
 		db, ok := f.scope.db(from)
 		targetDB[i] = db
 		if ok {
-			wanted++
+			numInScope++
 		}
 	}
-	switch wanted {
+	switch numInScope {
 	case 2:
 		f.add(0, 0, [][]byte{args[0], strconv.AppendInt(nil, int64(targetDB[0]), 10),
 			strconv.AppendInt(nil, int64(targetDB[1]), 10)})
@@ -359,7 +361,7 @@ func (f *follower) remapDBArg(name string, args [][]byte) bool {
 
 // add queues a command for a slot, unless an earlier run has already applied it.
 func (f *follower) add(slot, db int, args [][]byte) {
-	if f.at <= f.slotOffsets[slot] {
+	if f.cmdEnd <= f.slotOffsets[slot] {
 		return
 	}
 	l := f.queues[slot]
@@ -385,8 +387,8 @@ func (f *follower) markDirty(row *cmdtable.Row, args [][]byte) {
 			continue
 		}
 		f.dirty[entry] = true
-		slot := f.to.slot(key)
-		f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.to.isCluster())), []byte(entry)})
+		slot := f.target.slot(key)
+		f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.target.isCluster())), []byte(entry)})
 	}
 }
 
@@ -400,15 +402,14 @@ func (f *follower) usesDirty(keys []cmdtable.KeyRef, args [][]byte) bool {
 }
 
 // processFlush handles FLUSHDB and FLUSHALL. It deletes keys individually, because the target may hold keys from other
-// sources. It is safe to interrupt: the next run repeats the flush, which also removes any earlier changes that are
-// replayed.
+// sources. It is safe to interrupt: the next run replays the stream from the checkpoint, including the flush.
 func (f *follower) processFlush(all bool) error {
 	if !f.inTx {
 		if err := f.flush(); err != nil {
 			return err
 		}
 	}
-	dbs, err := f.to.databases()
+	dbs, err := f.target.databases()
 	for db := range dbs {
 		from, ok := f.scope.source(db)
 		if !ok || !all && from != f.db {
@@ -417,9 +418,9 @@ func (f *follower) processFlush(all bool) error {
 		for _, l := range f.queues {
 			l.drop(from)
 		}
-		clear(f.slotOffsets) // the changes that those slots had already applied are deleted too
-		err := f.to.scan(db, f.scope.Match, func(keys []string) error {
-			return f.to.remove(db, slices.DeleteFunc(keys, func(key string) bool { return !f.owns(key) }))
+		clear(f.slotOffsets) // the flush also deletes the changes of slots that were ahead of the checkpoint
+		err := f.target.scan(db, f.scope.Match, func(keys []string) error {
+			return f.target.remove(db, slices.DeleteFunc(keys, func(key string) bool { return !f.owns(key) }))
 		})
 		if err != nil {
 			return err
@@ -438,7 +439,7 @@ func (l *slotQueue) drop(db int) {
 	old, at := *l, 0
 	*l = slotQueue{}
 	for _, c := range old.changes {
-		if c.from != db {
+		if c.srcDB != db {
 			l.text = append(l.text, old.text[at:at+c.size]...)
 			l.changes = append(l.changes, c)
 		}
@@ -446,8 +447,8 @@ func (l *slotQueue) drop(db int) {
 	}
 }
 
-// processFunction handles FUNCTION and SCRIPT, which are sent to every master. They may be repeated after an
-// interruption.
+// processFunction handles FUNCTION and SCRIPT commands, which are sent to every master. It must tolerate a command
+// being replayed after an interruption.
 func (f *follower) processFunction(name string, args [][]byte) error {
 	words := make([]string, len(args))
 	for i, a := range args {
@@ -456,7 +457,7 @@ func (f *follower) processFunction(name string, args [][]byte) error {
 	if name == "function" && strings.EqualFold(words[1], "load") && len(words) == 3 {
 		words = []string{"FUNCTION", "LOAD", "REPLACE", words[2]}
 	}
-	err := f.to.broadcast(0, words...)
+	err := f.target.broadcast(0, words...)
 	if reply, ok := err.(replyError); ok && !reply.isFatal() {
 		if !strings.Contains(string(reply), "not found") { // "not found" means already deleted
 			f.report.problem("%s %s: %s", words[0], words[1], reply)

@@ -20,7 +20,7 @@ func (f *follower) flush() error {
 	if f.link != nil {
 		f.checkpoint.ID, _ = f.link.position()
 	}
-	if !f.to.isCluster() && f.queues[0] == nil {
+	if !f.target.isCluster() && f.queues[0] == nil {
 		f.queues[0], f.order = &slotQueue{}, []int{0} // an empty queue still saves the checkpoint
 	}
 	for len(f.order) > 0 {
@@ -30,20 +30,20 @@ func (f *follower) flush() error {
 			batches[i] = f.newBatch(slot, f.queues[slot])
 			reqs[i] = &batches[i].request
 		}
-		if err := f.to.do(0, reqs...); err != nil {
+		if err := f.target.do(0, reqs...); err != nil {
 			return err
 		}
 		f.report.changes.Add(int64(f.count))
 		clear(f.queues)
 		f.order, f.bytes, f.count = f.order[:0], 0, 0
 		for _, b := range batches {
-			f.acked[b.once.key] = b.once.value
+			f.acked[b.marker.key] = b.marker.value
 			if err := f.repair(b); err != nil {
 				return err
 			}
 		}
 	}
-	if f.to.isCluster() {
+	if f.target.isCluster() {
 		if err := f.saveCheckpoint(); err != nil {
 			return err
 		}
@@ -59,26 +59,27 @@ func (f *follower) flush() error {
 	return nil
 }
 
-// saveCheckpoint writes the global checkpoint by itself.
+// saveCheckpoint writes the global checkpoint outside any transaction.
 func (f *follower) saveCheckpoint() error {
 	key, value := f.state.checkpoint(), f.checkpoint.String()
-	_, err := f.to.run(0, key, "SET", key, value)
+	_, err := f.target.run(0, key, "SET", key, value)
 	f.acked[key] = value
 	return err
 }
 
 // verifyTarget returns an error if another process has taken over or the target has lost acknowledged writes. Writes
 // are lost when a server restarts from older data or fails over to a lagging replica. A standalone target can then
-// resume from its own checkpoint. A cluster must be copied again, because its other masters are further ahead.
+// resume from its own checkpoint. A cluster must be copied again, because its other masters are ahead of the one that
+// lost writes.
 func (f *follower) verifyTarget() error {
-	f.to.verify = nil
-	defer func() { f.to.verify = f.verifyTarget }()
+	f.target.verify = nil
+	defer func() { f.target.verify = f.verifyTarget }()
 	keys := slices.Collect(maps.Keys(f.acked))
 	reqs := make([]*request, len(keys))
 	for i, key := range keys {
-		reqs[i] = f.to.command(key, "GET", key)
+		reqs[i] = f.target.command(key, "GET", key)
 	}
-	if err := f.to.do(0, reqs...); err != nil {
+	if err := f.target.do(0, reqs...); err != nil {
 		return err
 	}
 	lost := false
@@ -92,7 +93,7 @@ func (f *follower) verifyTarget() error {
 	if !lost {
 		return nil
 	}
-	if f.to.isCluster() {
+	if f.target.isCluster() {
 		f.checkpoint.Copied = false
 		if err := f.saveCheckpoint(); err != nil {
 			return err
@@ -104,8 +105,8 @@ func (f *follower) verifyTarget() error {
 // batch is a slotQueue encoded as a transaction.
 type batch struct {
 	request
-	queue *slotQueue
-	reply []int // for each command, its index in the queue, or -1 for commands that the follower added
+	queue         *slotQueue
+	changeIndexes []int // index of each command in queue.changes; -1 for MULTI and other added commands
 }
 
 // newBatch encodes a queue as a transaction. The transaction starts and ends in database 0, which holds the state keys.
@@ -113,7 +114,7 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 	b := &batch{queue: l}
 	add := func(change int, text []byte) {
 		b.text = append(b.text, text...)
-		b.reply = append(b.reply, change)
+		b.changeIndexes = append(b.changeIndexes, change)
 		b.n++
 	}
 	add(-1, resp.AppendCommand(nil, "MULTI"))
@@ -130,30 +131,30 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 		add(-1, resp.AppendCommand(nil, "SELECT", "0"))
 	}
 	f.checkpoint.Seq++
-	b.slot, b.once = slot, &marker{f.state.checkpoint(), f.checkpoint.String()}
-	if f.to.isCluster() {
-		b.once = &marker{f.state.slot(slot),
+	b.slot, b.marker = slot, &marker{f.state.checkpoint(), f.checkpoint.String()}
+	if f.target.isCluster() {
+		b.marker = &marker{f.state.slot(slot),
 			fmt.Sprint(f.checkpoint.Copy, " ", f.checkpoint.Offset, " ", f.checkpoint.Seq)}
 	}
-	add(-1, resp.AppendCommand(nil, "SET", b.once.key, b.once.value))
+	add(-1, resp.AppendCommand(nil, "SET", b.marker.key, b.marker.value))
 	add(-1, resp.AppendCommand(nil, "EXEC"))
 	return b
 }
 
-// repair marks the keys of rejected changes as dirty. If a rejection aborted the whole transaction, the other changes
-// are queued again.
+// repair marks the keys of rejected changes as dirty, so that they are copied again at the end. If a rejection aborted
+// the whole transaction, the other changes are queued again.
 func (f *follower) repair(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
 	entry := func(reply int, v resp.Value) {
 		if v.IsError() {
-			failed[b.reply[reply]] = v.Str
+			failed[b.changeIndexes[reply]] = v.Str
 		}
 	}
 	for i, v := range b.replies {
 		switch {
-		case b.at[i] < b.n-1:
-			entry(b.at[i], v)
+		case b.replyIndexes[i] < b.n-1:
+			entry(b.replyIndexes[i], v)
 		case v.IsError():
 			aborted = v.Str
 		default:
@@ -162,14 +163,14 @@ func (f *follower) repair(b *batch) error {
 			}
 		}
 	}
-	if text, src := failed[-1]; src || aborted != "" && len(failed) == 0 {
+	if text, addedFailed := failed[-1]; addedFailed || aborted != "" && len(failed) == 0 {
 		return fmt.Errorf("the target rejected a transaction: %s%s", text, aborted)
 	}
 	if len(failed) == 0 {
 		return nil
 	}
-	stream, at := f.db, 0
-	defer func() { f.db = stream }()
+	savedDB, at := f.db, 0
+	defer func() { f.db = savedDB }()
 	for i, c := range b.queue.changes {
 		text := b.queue.text[at : at+c.size]
 		at += c.size
@@ -181,7 +182,7 @@ func (f *follower) repair(b *batch) error {
 		if err != nil {
 			return err
 		}
-		f.db = c.from
+		f.db = c.srcDB
 		if !bad {
 			f.add(b.slot, c.db, args)
 			continue

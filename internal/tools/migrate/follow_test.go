@@ -21,7 +21,7 @@ func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string 
 	if cluster {
 		to.slots = make([]string, crc.Slots)
 	}
-	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{to: to, state: "n"})
+	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{target: to, state: "n"})
 	f.dbs = map[int]bool{0: true, 1: true, 2: true}
 	var text []byte
 	for _, line := range lines {
@@ -38,7 +38,7 @@ func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string 
 		}
 	}
 	if f.inTx == (f.checkpoint.Offset == int64(len(text))) {
-		t.Errorf("the place is %d", f.checkpoint.Offset)
+		t.Errorf("unexpected checkpoint offset %d", f.checkpoint.Offset)
 	}
 	var got []string
 	for slot, l := range f.queues {

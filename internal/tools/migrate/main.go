@@ -37,9 +37,9 @@ Options:
 
 // Exit codes.
 const (
-	exitError    = 1 // the error was printed; running the same command again resumes
+	exitError    = 1 // the migration failed; running the same command again resumes it
 	exitUsage    = 2
-	exitProblems = 3 // some keys differ from the source; they were listed
+	exitProblems = 3 // the migration finished, but some keys differ from the source
 	exitStopped  = 130
 )
 

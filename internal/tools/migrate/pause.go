@@ -8,10 +8,10 @@ import (
 )
 
 // pause blocks writes on the source with CLIENT PAUSE during the cutover, and for a further period in which
-// applications switch to the target. It works like a lease: each CLIENT PAUSE covers one period and is renewed well
-// before it expires, so the source resumes by itself if the tool is killed.
+// applications switch to the target. It works like a lease: each CLIENT PAUSE lasts for the --pause duration and is
+// renewed well before it expires, so the source resumes by itself if the tool is killed.
 type pause struct {
-	from   *client
+	source *client
 	length time.Duration
 	report *report
 
@@ -20,7 +20,7 @@ type pause struct {
 	renewal sync.WaitGroup
 }
 
-// pauseSource pauses writes on the source, if --pause is set and they are not paused yet.
+// pauseSource pauses writes on the source if --pause is set. It does nothing if writes are already paused.
 func (m *migration) pauseSource() error {
 	if m.Pause == 0 || m.pause != nil {
 		return nil
@@ -29,7 +29,7 @@ func (m *migration) pauseSource() error {
 	if err != nil {
 		return err
 	}
-	p := &pause{from: from, length: m.Pause, report: m.report, stop: make(chan struct{})}
+	p := &pause{source: from, length: m.Pause, report: m.report, stop: make(chan struct{})}
 	if err := p.extend(); err != nil {
 		from.close()
 		return err
@@ -43,7 +43,7 @@ func (m *migration) pauseSource() error {
 // extend pauses writes for one full period from now.
 func (p *pause) extend() error {
 	requested := time.Now()
-	if err := p.from.broadcast(0, "CLIENT", "PAUSE", strconv.FormatInt(p.length.Milliseconds(), 10),
+	if err := p.source.broadcast(0, "CLIENT", "PAUSE", strconv.FormatInt(p.length.Milliseconds(), 10),
 		"WRITE"); err != nil {
 		return fmt.Errorf("CLIENT PAUSE: %w", err)
 	}
@@ -64,20 +64,20 @@ func (p *pause) renew() {
 			return
 		case <-tick.C:
 			if err := p.extend(); err != nil {
-				p.report.logf("%v", err) // if the pause lapses, the next extend reports it
+				p.report.logf("%v", err) // if the pause lapses, the next successful renewal reports a problem
 			}
 		}
 	}
 }
 
-// finishPause stops renewing the pause after one last full period, in which applications switch to the target.
+// finishPause renews the pause one last time, so that applications have a full period to switch to the target.
 func (m *migration) finishPause() error {
 	p := m.pause
 	if p == nil {
 		return nil
 	}
 	m.pause = nil
-	defer p.from.close()
+	defer p.source.close()
 	p.endRenewal()
 	if err := p.extend(); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (m *migration) abortPause() {
 	if p := m.pause; p != nil {
 		m.pause = nil
 		p.endRenewal()
-		p.from.close()
+		p.source.close()
 	}
 }
 

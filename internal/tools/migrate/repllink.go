@@ -14,7 +14,7 @@ import (
 )
 
 // replLink is a replication connection to a source master. It writes the snapshot and then the replication stream to a
-// spool. After a disconnect, it resumes with a partial resynchronization.
+// spool (a buffer on disk). After a disconnect, it resumes with a partial resynchronization.
 type replLink struct {
 	shard        shard
 	spool        *spool
@@ -31,7 +31,7 @@ type replLink struct {
 	closed   bool
 }
 
-// arrival records when the stream up to offset was received.
+// arrival records when the stream was received up to a given offset.
 type arrival struct {
 	offset int64
 	at     time.Time
@@ -40,9 +40,9 @@ type arrival struct {
 // arrivalResolution is the granularity of the recorded arrival times.
 const arrivalResolution = 100 * time.Millisecond
 
-// errHistory means that the source cannot resume from the checkpoint, because its replication ID has changed or its
-// backlog no longer covers the offset.
-var errHistory = errors.New("the source cannot resume from the checkpoint: use --flush to empty the target and " +
+// errCannotResume means that the source cannot resume from the checkpoint, because its replication ID has changed or
+// its backlog no longer covers the offset.
+var errCannotResume = errors.New("the source cannot resume from the checkpoint: use --flush to empty the target and " +
 	"copy again")
 
 // errSnapshot means that the snapshot transfer failed.
@@ -59,7 +59,7 @@ func (e errNoPSYNC) Error() string {
 }
 
 // open starts replication and a goroutine that receives the data. It requests a partial resynchronization from l.id and
-// l.received, or a full one if l.id is "". partial reports which kind the master granted.
+// l.received, or a full one if l.id is "". It reports whether the master granted a partial resynchronization.
 func (l *replLink) open() (partial bool, err error) {
 	o, err := l.connect()
 	if err != nil {
@@ -119,7 +119,7 @@ func (l *replLink) connect() (o replication.Outcome, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed { // close was called during the handshake and did not see this connection
+	if l.closed { // the link was closed during the handshake, before it had this connection
 		c.Close()
 		return o, errClosed
 	}
@@ -141,13 +141,13 @@ func (l *replLink) receive(snapshot bool) {
 			return
 		}
 	}
-	go l.ackLoop() // not earlier, because an ACK tells the master that the snapshot has arrived
+	go l.ackLoop() // start only now, because an ACK tells the master that the snapshot has arrived
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := l.conn.in.Read(buf)
 		l.limit.wait(n)
-		if _, full := l.spool.Write(buf[:n]); full != nil {
-			l.spool.end(full)
+		if _, spoolErr := l.spool.Write(buf[:n]); spoolErr != nil {
+			l.spool.end(spoolErr)
 			return
 		}
 		l.recordArrival(n)
@@ -174,7 +174,7 @@ func (l *replLink) recordArrival(n int) {
 	l.arrivals = append(l.arrivals, arrival{l.received, now})
 }
 
-// age returns the time since the command that ends at offset was received.
+// age returns how long ago the stream was received up to the given offset.
 func (l *replLink) age(offset int64) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -205,7 +205,7 @@ func (l *replLink) fetch() error {
 }
 
 // reconnect resumes replication from the master, or from its successor after a failover.
-func (l *replLink) reconnect(why error) error {
+func (l *replLink) reconnect(cause error) error {
 	l.mu.Lock()
 	l.conn.Close()
 	l.conn = nil
@@ -213,7 +213,7 @@ func (l *replLink) reconnect(why error) error {
 	if l.isClosed() {
 		return io.EOF
 	}
-	l.logf("%s: replication connection lost (%v)", l.shard, why)
+	l.logf("%s: replication connection lost (%v)", l.shard, cause)
 	for began := time.Now(); !l.isClosed(); time.Sleep(retryAfter) {
 		o, err := l.connect()
 		switch {
@@ -222,7 +222,7 @@ func (l *replLink) reconnect(why error) error {
 			return nil
 		case err == nil:
 			l.close()
-			return errHistory
+			return errCannotResume
 		case time.Since(began) > l.retryTimeout || errors.Is(err, errMoved):
 			return err
 		}

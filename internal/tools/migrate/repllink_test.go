@@ -52,10 +52,10 @@ func TestLinkAge(t *testing.T) {
 	l.arrivals[0].at = time.Now().Add(-time.Hour)
 	l.recordArrival(50)
 	if old, late := l.age(100), l.age(101); old < time.Hour || late >= time.Hour {
-		t.Errorf("waited %v and %v", old, late)
+		t.Errorf("got ages %v and %v, want only the first to be at least an hour", old, late)
 	}
 	l.setApplied(100)
 	if len(l.arrivals) != 1 {
-		t.Errorf("%d arrivals are kept", len(l.arrivals))
+		t.Errorf("got %d arrivals, want 1", len(l.arrivals))
 	}
 }

@@ -27,7 +27,7 @@ type report struct {
 	problems int
 	notices  int
 	lastLine time.Time // time of the last progress line
-	done     int64     // amount done at the last progress line
+	done     int64     // progress count when the last progress line was printed
 }
 
 // logf prints a line with a timestamp.
@@ -54,7 +54,8 @@ func (r *report) problem(format string, args ...any) {
 	}
 }
 
-// notice prints a condition that the tool handles by itself. Only the first problemsShown notices are printed.
+// notice prints a warning about something that the tool corrects automatically. At most problemsShown notices are
+// printed.
 func (r *report) notice(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

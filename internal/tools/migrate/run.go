@@ -25,7 +25,7 @@ type Options struct {
 	Verify  float64 // fraction of the keys to compare at the end, from 0 to 1
 	Compare bool    // only compare; do not migrate
 
-	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for Cutover
+	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for the Cutover channel
 	Pause      time.Duration // how long writes on the source stay paused after the cutover
 
 	KeysPerSecond, BytesPerSecond int64         // 0 means no limit
@@ -42,7 +42,7 @@ const copyWorkers = 3
 type migration struct {
 	*Options
 	report  *report
-	from    *client // nil if the source is a file
+	source  *client // nil if the source is a file
 	owner   string
 	streams []*stream
 	keys    int64  // number of keys in the source at the start
@@ -54,7 +54,7 @@ type migration struct {
 type stream struct {
 	shard
 	state      stateKeys
-	to         *client // the follower's client
+	target     *client // client of the target, used to replay changes
 	link       *replLink
 	checkpoint checkpoint
 	copied     chan struct{} // closed when the initial copy is complete
@@ -71,10 +71,10 @@ func Run(o *Options) error {
 		return m.result(m.migrateFiles())
 	}
 	var err error
-	if m.from, err = newClient(o.From, "", o.RetryTimeout, m.report.logf); err != nil {
+	if m.source, err = newClient(o.From, "", o.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("source: %w", err)
 	}
-	defer m.from.close()
+	defer m.source.close()
 	if err := m.countKeys(); err != nil {
 		return err
 	}
@@ -92,8 +92,9 @@ func Run(o *Options) error {
 		if time.Since(began) > o.RetryTimeout {
 			attempt = 1 // reset the count after a long healthy run
 		}
-		again := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) || errors.Is(err, errHistory) && o.Flush
-		if !again || attempt == maxAttempts {
+		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) ||
+			errors.Is(err, errCannotResume) && o.Flush
+		if !retry || attempt == maxAttempts {
 			return m.result(err)
 		}
 		m.report.logf("%v", err)
@@ -114,13 +115,13 @@ func (m *migration) result(err error) error {
 
 // countKeys counts the source's keys in the selected databases.
 func (m *migration) countKeys() error {
-	dbs, err := m.from.databases()
+	dbs, err := m.source.databases()
 	if err != nil {
 		return err
 	}
-	for db, has := range dbs {
+	for db, size := range dbs {
 		if _, ok := m.Scope.db(db); ok {
-			m.keys += has.keys
+			m.keys += size.keys
 		}
 	}
 	return nil
@@ -142,7 +143,7 @@ func (m *migration) follow() error {
 	for _, sh := range shards {
 		s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope), copied: make(chan struct{})}
 		m.streams = append(m.streams, s)
-		if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
+		if s.target, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 			return fmt.Errorf("target: %w", err)
 		}
 	}
@@ -181,8 +182,8 @@ func (s *stream) close() {
 		s.link.close()
 		s.link.spool.close()
 	}
-	if s.to != nil {
-		s.to.close()
+	if s.target != nil {
+		s.target.close()
 	}
 }
 
@@ -190,7 +191,7 @@ func (s *stream) close() {
 func (m *migration) resume() (ok bool, err error) {
 	ok = true
 	for _, s := range m.streams {
-		v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+		v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 		if err != nil {
 			return false, err
 		}
@@ -198,7 +199,7 @@ func (m *migration) resume() (ok bool, err error) {
 		s.checkpoint, known = parseCheckpoint(v.Str)
 		s.checkpoint.Owner = m.owner
 		if known {
-			if _, err := s.to.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
+			if _, err := s.target.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
 				s.checkpoint.String()); err != nil {
 				return false, err
 			}
@@ -230,16 +231,16 @@ func (m *migration) newLink(s *stream) *replLink {
 		retryTimeout: m.RetryTimeout, logf: m.report.logf}
 }
 
-// begin starts a new copy. If live is set, it first requests a snapshot from each source master, so that the target is
-// not modified unless replication works.
-func (m *migration) begin(live bool) error {
-	to := m.streams[0].to
-	full, err := m.checkTarget(to)
+// begin starts a new copy. If replicate is set, it first requests a snapshot from each source master, so that the
+// target is not modified unless replication works.
+func (m *migration) begin(replicate bool) error {
+	to := m.streams[0].target
+	toFlush, err := m.checkTarget(to)
 	if err != nil {
 		return err
 	}
 	for _, s := range m.streams {
-		if !live {
+		if !replicate {
 			continue
 		}
 		s.link = m.newLink(s)
@@ -247,7 +248,7 @@ func (m *migration) begin(live bool) error {
 			return err
 		}
 	}
-	for _, db := range full {
+	for _, db := range toFlush {
 		if err := to.broadcast(db, "FLUSHDB"); err != nil {
 			return fmt.Errorf("FLUSHDB: %w", err)
 		}
@@ -258,7 +259,8 @@ func (m *migration) begin(live bool) error {
 	}
 	for _, s := range m.streams {
 		s.checkpoint = checkpoint{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.empty, Evicted: evicted}
-		if _, err := s.to.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(), s.checkpoint.String()); err != nil {
+		if _, err := s.target.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
+			s.checkpoint.String()); err != nil {
 			return err
 		}
 	}
@@ -266,7 +268,7 @@ func (m *migration) begin(live bool) error {
 }
 
 func (m *migration) newFollower(s *stream) *follower {
-	return &follower{to: s.to, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
+	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
 		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, queues: map[int]*slotQueue{},
 		dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{}}
 }
@@ -287,7 +289,7 @@ func (m *migration) run(s *stream) error {
 		changes = in.Rest()
 	}
 	f := m.newFollower(s)
-	s.to.verify = f.verifyTarget
+	s.target.verify = f.verifyTarget
 	if err := f.saveCheckpoint(); err != nil {
 		return err
 	}
@@ -299,7 +301,7 @@ func (m *migration) run(s *stream) error {
 	if err := f.loadState(); err != nil {
 		return err
 	}
-	s.link.spool.idle = f.flush
+	s.link.spool.onIdle = f.flush
 	err := f.run(aof.NewReader(changes, s.checkpoint.Offset))
 	if err == io.EOF {
 		return nil
@@ -309,7 +311,7 @@ func (m *migration) run(s *stream) error {
 
 // verifyCopy checks that the target has not lost the copied data and that no other process has taken over.
 func (s *stream) verifyCopy() error {
-	v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 	if err != nil {
 		return err
 	}
@@ -322,7 +324,7 @@ func (s *stream) verifyCopy() error {
 	return nil
 }
 
-// copy copies a snapshot.
+// copy writes the keys and functions of an RDB snapshot to the target.
 func (m *migration) copy(s *stream, in *rdb.Reader) error {
 	c, err := m.newCopier(s.state, !m.Once)
 	if err != nil {
@@ -336,15 +338,15 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 // newCopier starts a copier to the target.
 func (m *migration) newCopier(n stateKeys, extendTTLs bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
-		read: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs}
+		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {
 			c.close()
 			return nil, fmt.Errorf("target: %w", err)
 		}
-		to.strict = true
-		c.to = append(c.to, to)
+		to.failOnRestart = true
+		c.clients = append(c.clients, to)
 	}
 	c.start()
 	return c, nil

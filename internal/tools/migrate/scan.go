@@ -8,19 +8,19 @@ import (
 )
 
 // scan migrates with SCAN and DUMP, for sources that do not allow replication. INFO shows whether any key has changed,
-// but not which. scan therefore repeats full passes until one completes without writes on the source; the target is
-// then identical.
+// but not which one. Full passes are therefore repeated until a pass completes without writes on the source; the target
+// is then identical to the source.
 func (m *migration) scan() error {
 	sh := shard{endpoint: m.From}
 	s := &stream{shard: sh, state: stateKeysFor(sh, m.Scope)}
 	m.streams = []*stream{s}
 	var err error
-	if s.to, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
+	if s.target, err = newClient(m.To, string(s.state), m.RetryTimeout, m.report.logf); err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
 	defer m.abortPause()
-	v, err := s.to.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
 	if err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (m *migration) scan() error {
 	}
 }
 
-// awaitCutover waits briefly before the next pass and reports whether it is time to cut over. If so, it also pauses the
-// source, if --pause is set.
+// awaitCutover waits briefly before the next pass and reports whether it is time to cut over. In that case it also
+// pauses the source when --pause is set.
 func (m *migration) awaitCutover() (requested bool, err error) {
 	select {
 	case <-m.Cutover:
@@ -76,8 +76,8 @@ func (m *migration) awaitCutover() (requested bool, err error) {
 // sourceFingerprint returns a string that changes with every write to the source, except for expiration and eviction.
 func (m *migration) sourceFingerprint() (string, error) {
 	var all strings.Builder
-	for _, host := range m.from.masters() {
-		info, err := m.from.info(host)
+	for _, host := range m.source.masters() {
+		info, err := m.source.info(host)
 		if err != nil {
 			return "", err
 		}
@@ -91,7 +91,7 @@ func (m *migration) sourceFingerprint() (string, error) {
 	return all.String(), nil
 }
 
-// scanPass copies all keys and deletes from the target those that the source no longer has.
+// scanPass copies all keys, and deletes the target's keys that no longer exist in the source.
 func (m *migration) scanPass(s *stream) error {
 	began, before := time.Now(), m.report.keys.Load()
 	c, err := m.newCopier(s.state, false)
@@ -99,19 +99,19 @@ func (m *migration) scanPass(s *stream) error {
 		return err
 	}
 	defer c.close()
-	dbs, err := m.from.databases()
+	dbs, err := m.source.databases()
 	for db := range dbs {
 		if _, ok := m.Scope.db(db); !ok {
 			continue
 		}
-		err = errors.Join(err, m.from.scan(db, m.Scope.Match, func(keys []string) error {
+		err = errors.Join(err, m.source.scan(db, m.Scope.Match, func(keys []string) error {
 			m.report.showProgress("copying", "keys", m.report.keys.Load()-before, m.keys)
-			return c.copyKeys(m.from, db, keys)
+			return c.copyKeys(m.source, db, keys)
 		}))
 	}
 	err = errors.Join(err, m.copyLibraries(c), c.finish())
 	if err == nil && m.empty {
-		err = m.prune(s.to)
+		err = m.prune(s.target)
 	}
 	m.report.endPhase()
 	if err == nil {
@@ -123,13 +123,13 @@ func (m *migration) scanPass(s *stream) error {
 
 // copyLibraries copies the source's function libraries.
 func (m *migration) copyLibraries(c *copier) error {
-	v, err := m.from.run(0, "", "FUNCTION", "LIST", "WITHCODE")
-	var refused replyError
+	v, err := m.source.run(0, "", "FUNCTION", "LIST", "WITHCODE")
+	var rejection replyError
 	switch {
-	case errors.As(err, &refused) && strings.Contains(string(refused), "unknown command"): // before Redis 7.0
+	case errors.As(err, &rejection) && strings.Contains(string(rejection), "unknown command"): // before Redis 7.0
 		return nil
-	case errors.As(err, &refused):
-		m.report.problem("functions were not copied: FUNCTION LIST: %s", refused)
+	case errors.As(err, &rejection):
+		m.report.problem("functions were not copied: FUNCTION LIST: %s", rejection)
 		return nil
 	case err != nil:
 		return err
@@ -149,40 +149,40 @@ func (m *migration) prune(to *client) error {
 	return m.eachMissing(to, func(db, _ int, keys []string) error { return to.remove(db, keys) })
 }
 
-// eachMissing calls do with batches of keys that exist only in the target. db is the target database, and from is the
+// eachMissing calls fn with batches of keys that exist only in the target. db is the target database, and srcDB is the
 // corresponding source database.
-func (m *migration) eachMissing(to *client, do func(db, from int, keys []string) error) error {
+func (m *migration) eachMissing(to *client, fn func(db, srcDB int, keys []string) error) error {
 	dbs, err := to.databases()
 	for db := range dbs {
-		from, ok := m.Scope.source(db)
+		srcDB, ok := m.Scope.source(db)
 		if !ok {
 			continue
 		}
 		err = errors.Join(err, to.scan(db, m.Scope.Match, func(keys []string) error {
-			missing, err := m.missing(from, keys)
+			missing, err := m.missing(srcDB, keys)
 			if err != nil {
 				return err
 			}
-			return do(db, from, missing)
+			return fn(db, srcDB, missing)
 		}))
 	}
 	return err
 }
 
-// missing returns those of keys that do not exist in source database db.
+// missing returns the keys in the list that do not exist in source database db.
 func (m *migration) missing(db int, keys []string) (missing []string, err error) {
 	var names []string
 	var reqs []*request
 	for _, key := range keys {
 		if m.Scope.includes([]byte(key)) {
 			names = append(names, key)
-			reqs = append(reqs, m.from.command(key, "EXISTS", key))
+			reqs = append(reqs, m.source.command(key, "EXISTS", key))
 		}
 	}
 	if len(reqs) == 0 {
 		return nil, nil
 	}
-	err = m.from.do(db, reqs...)
+	err = m.source.do(db, reqs...)
 	for i, req := range reqs {
 		if err == nil && req.replies[0].Int == 0 && !req.replies[0].IsError() {
 			missing = append(missing, names[i])

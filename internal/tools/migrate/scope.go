@@ -17,28 +17,28 @@ type Scope struct {
 }
 
 // db returns the target database for a source database, and whether it is in scope.
-func (s *Scope) db(from int) (db int, wanted bool) {
+func (s *Scope) db(srcDB int) (db int, ok bool) {
 	if s.DBs == nil {
-		return from, true
+		return srcDB, true
 	}
-	db, wanted = s.DBs[from]
-	return db, wanted
+	db, ok = s.DBs[srcDB]
+	return db, ok
 }
 
 // source returns the source database for a target database, and whether it is in scope.
-func (s *Scope) source(db int) (from int, wanted bool) {
+func (s *Scope) source(db int) (srcDB int, ok bool) {
 	if s.DBs == nil {
 		return db, true
 	}
-	for from, to := range s.DBs {
+	for srcDB, to := range s.DBs {
 		if to == db {
-			return from, true
+			return srcDB, true
 		}
 	}
 	return 0, false
 }
 
-// includes reports whether a key is in scope. The state keys of migrations never are.
+// includes reports whether a key is in scope. The keys in which migrations store their own state are always excluded.
 func (s *Scope) includes(key []byte) bool {
 	return (s.Match == "" || glob.Match([]byte(s.Match), key, false)) && !bytes.HasPrefix(key, []byte(stateKeyPrefix))
 }

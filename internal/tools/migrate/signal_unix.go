@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// cutoverSignals lists the signals that request the cutover.
+// cutoverSignals lists the signals that request the cutover (the switch to the target).
 var cutoverSignals = []os.Signal{syscall.SIGUSR1}

@@ -14,15 +14,15 @@ import (
 type spool struct {
 	dir         string
 	segmentSize int64        // size of each file, in bytes
-	idle        func() error // optional; Read calls it before blocking
+	onIdle      func() error // if not nil, called by Read before it blocks
 
-	mu       sync.Mutex
-	more     sync.Cond
-	segments []*os.File // oldest first
-	written  int64
-	read     int64
-	err      error // returned by Read after the last byte
-	closed   bool
+	mu        sync.Mutex
+	dataReady sync.Cond
+	segments  []*os.File // oldest first
+	written   int64
+	read      int64
+	err       error // returned by Read after the last byte
+	closed    bool
 }
 
 // errSpool means that writing to the spool failed.
@@ -30,7 +30,7 @@ var errSpool = errors.New("cannot buffer data on disk (see --spool)")
 
 func newSpool(dir string) *spool {
 	s := &spool{dir: dir, segmentSize: 64 << 20}
-	s.more.L = &s.mu
+	s.dataReady.L = &s.mu
 	return s
 }
 
@@ -60,7 +60,7 @@ func (s *spool) Write(p []byte) (n int, err error) {
 		s.mu.Lock()
 		s.written += int64(part)
 		s.mu.Unlock()
-		s.more.Signal()
+		s.dataReady.Signal()
 	}
 	return n, nil
 }
@@ -70,7 +70,7 @@ func (s *spool) grow() error {
 	if err != nil {
 		return err
 	}
-	os.Remove(f.Name()) // where open files can be unlinked, a killed process leaves no files behind
+	os.Remove(f.Name()) // unlink it now, if the OS allows, so that a killed process leaves no files behind
 	s.segments = append(s.segments, f)
 	return nil
 }
@@ -87,16 +87,16 @@ func (s *spool) drop() {
 func (s *spool) Read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.read == s.written && s.err == nil && s.idle != nil {
+	if s.read == s.written && s.err == nil && s.onIdle != nil {
 		s.mu.Unlock()
-		err := s.idle()
+		err := s.onIdle()
 		s.mu.Lock()
 		if err != nil {
 			return 0, err
 		}
 	}
 	for s.read == s.written && s.err == nil {
-		s.more.Wait()
+		s.dataReady.Wait()
 	}
 	if s.read == s.written {
 		return 0, s.err
@@ -124,7 +124,7 @@ func (s *spool) end(err error) {
 		s.err = err
 	}
 	s.mu.Unlock()
-	s.more.Signal()
+	s.dataReady.Signal()
 }
 
 // close deletes the files. The reader must have finished. Later writes return an error.

@@ -36,7 +36,7 @@ func TestSpool(t *testing.T) {
 	}
 	s.close()
 	if left, _ := os.ReadDir(s.dir); len(left) > 0 {
-		t.Errorf("%d files are left", len(left))
+		t.Errorf("got %d spool files, want none", len(left))
 	}
 }
 
@@ -46,7 +46,7 @@ func TestSpoolIdle(t *testing.T) {
 	defer s.close()
 	stop := errors.New("stop")
 	calls := 0
-	s.idle = func() error {
+	s.onIdle = func() error {
 		calls++
 		if calls == 2 {
 			return stop

@@ -12,11 +12,11 @@ import (
 
 // checkTarget verifies that a copy can start: the target has the required databases, and they are empty unless --flush
 // or --replace is set. It returns the databases to flush.
-func (m *migration) checkTarget(to *client) (full []int, err error) {
+func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 	if err := m.checkDatabases(to); err != nil {
 		return nil, err
 	}
-	taken, err := m.nonEmptyDBs(to)
+	nonEmpty, err := m.nonEmptyDBs(to)
 	if err != nil {
 		return nil, err
 	}
@@ -26,29 +26,29 @@ func (m *migration) checkTarget(to *client) (full []int, err error) {
 		interrupted = interrupted || s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty
 		lost = lost || s.checkpoint.Copied
 	}
-	m.empty = len(taken) == 0 || interrupted || m.Flush
+	m.empty = len(nonEmpty) == 0 || interrupted || m.Flush
 	switch {
-	case len(taken) == 0 || m.Replace && !m.Flush:
+	case len(nonEmpty) == 0 || m.Replace && !m.Flush:
 		return nil, nil
 	case interrupted && !lost:
 		m.report.logf("an earlier copy was interrupted: emptying the target and starting over")
 	case m.Flush:
 		m.report.logf("emptying the target")
 	case lost:
-		return nil, errHistory
+		return nil, errCannotResume
 	default:
 		return nil, fmt.Errorf("the target has keys in database %d: --flush removes them, --replace keeps those "+
-			"that the source does not have", taken[0])
+			"that the source does not have", nonEmpty[0])
 	}
-	return taken, nil
+	return nonEmpty, nil
 }
 
 // checkDatabases verifies that the target has the databases that the source uses.
 func (m *migration) checkDatabases(to *client) error {
-	if m.from == nil {
+	if m.source == nil {
 		return nil
 	}
-	dbs, err := m.from.databases()
+	dbs, err := m.source.databases()
 	for from := range dbs {
 		db, ok := m.Scope.db(from)
 		if !ok {
@@ -63,8 +63,8 @@ func (m *migration) checkDatabases(to *client) error {
 	return err
 }
 
-// nonEmptyDBs returns the target databases in scope that contain keys other than state keys.
-func (m *migration) nonEmptyDBs(to *client) (taken []int, err error) {
+// nonEmptyDBs returns the selected target databases that contain user keys, ignoring the migration's own state keys.
+func (m *migration) nonEmptyDBs(to *client) (nonEmpty []int, err error) {
 	dbs, err := to.databases()
 	for db := range dbs {
 		if _, ok := m.Scope.source(db); !ok {
@@ -77,24 +77,25 @@ func (m *migration) nonEmptyDBs(to *client) (taken []int, err error) {
 			return nil
 		})
 		if errors.Is(err, errFound) {
-			taken = append(taken, db)
+			nonEmpty = append(nonEmpty, db)
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	slices.Sort(taken)
-	return taken, err
+	slices.Sort(nonEmpty)
+	return nonEmpty, err
 }
 
 // errFound stops a scan early.
 var errFound = errors.New("found")
 
-// finish runs after the last change. It copies the dirty keys again, after which applications can use the target. It
-// then restores the TTLs, compares the keys if requested, and deletes the state keys.
+// finish runs after the last change. It recopies the dirty keys, which are those modified by commands that could not be
+// replayed. From then on, applications can use the target. It then restores the TTLs, compares the keys if requested,
+// and deletes the migration's state keys.
 func (m *migration) finish() error {
-	held := false
+	extended := false
 	for _, s := range m.streams {
-		held = held || s.checkpoint.TTLExtended
+		extended = extended || s.checkpoint.TTLExtended
 		if err := m.recopyDirty(s); err != nil {
 			return err
 		}
@@ -107,8 +108,8 @@ func (m *migration) finish() error {
 	}
 	m.report.logf("the target is complete: %d keys copied, %d changes replicated", m.report.keys.Load(),
 		m.report.changes.Load())
-	if held {
-		if err := m.restoreTTLs(m.streams[0].to); err != nil {
+	if extended {
+		if err := m.restoreTTLs(m.streams[0].target); err != nil {
 			return err
 		}
 	}
@@ -118,7 +119,7 @@ func (m *migration) finish() error {
 		}
 	}
 	for _, s := range m.streams {
-		if err := s.to.deleteState(s.state); err != nil {
+		if err := s.target.deleteState(s.state); err != nil {
 			return err
 		}
 	}
@@ -134,7 +135,7 @@ func (e errEvicted) Error() string {
 
 // checkEvictions returns errEvicted if the target has evicted keys since the copy began.
 func (s *stream) checkEvictions() error {
-	evicted, err := s.to.evicted()
+	evicted, err := s.target.evicted()
 	if n := evicted - s.checkpoint.Evicted; err == nil && n > 0 {
 		return errEvicted(n)
 	}
@@ -157,8 +158,8 @@ func (c *client) evicted() (n int64, err error) {
 // restoreTTLs removes ttlExtension from the keys of all databases in scope.
 func (m *migration) restoreTTLs(to *client) error {
 	dbs, err := to.databases()
-	for db, has := range dbs {
-		if _, ok := m.Scope.source(db); ok && has.expires > 0 {
+	for db, size := range dbs {
+		if _, ok := m.Scope.source(db); ok && size.expires > 0 {
 			if err := to.restoreTTLs(db); err != nil {
 				return err
 			}
@@ -191,7 +192,7 @@ func (c *client) dirtyKeys(n stateKeys) (all []string, err error) {
 
 // recopyDirty copies the dirty keys from the source again.
 func (m *migration) recopyDirty(s *stream) error {
-	all, err := s.to.dirtyKeys(s.state)
+	all, err := s.target.dirtyKeys(s.state)
 	names := map[int][]string{}
 	for _, entry := range all {
 		number, name, _ := strings.Cut(entry, " ")
@@ -201,7 +202,7 @@ func (m *migration) recopyDirty(s *stream) error {
 	if err != nil {
 		return err
 	}
-	if m.from == nil && len(all) > 0 {
+	if m.source == nil && len(all) > 0 {
 		m.report.problem("%d keys are incorrect: they were modified by commands that cannot be replayed, and a "+
 			"file source cannot supply their final values", len(all))
 		return nil
@@ -217,8 +218,8 @@ func (m *migration) recopyDirty(s *stream) error {
 	for db, all := range names {
 		m.report.logf("copying %d keys of database %d again: they were modified by commands that cannot be replayed",
 			len(all), db)
-		for some := range slices.Chunk(all, 100) {
-			err = errors.Join(err, c.copyKeys(m.from, db, some))
+		for chunk := range slices.Chunk(all, 100) {
+			err = errors.Join(err, c.copyKeys(m.source, db, chunk))
 		}
 	}
 	return errors.Join(err, c.finish())
@@ -234,7 +235,7 @@ func (c *client) deleteState(n stateKeys) error {
 		return c.remove(0, append(names, n.checkpoint()))
 	}
 	dbs, err := c.databases()
-	for db := range dbs { // SWAPDB may have moved them
+	for db := range dbs { // SWAPDB may have moved the state keys to any database
 		if err := c.remove(db, []string{n.dirtySet(0, false), n.chunkMarker(0, false), n.checkpoint()}); err != nil {
 			return err
 		}

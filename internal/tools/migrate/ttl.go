@@ -10,19 +10,21 @@ import (
 	"vermilion/internal/base/num"
 )
 
-// ttlExtension is added to every expiration time in the target until the cutover. Changes can reach the target hours
-// late, after a long copy or an interruption. Without the extension, a session key that the source renewed in time
-// could already have expired in the target, and the next HSET would recreate it with only some of its fields. As on a
-// replica, only the source expires keys, by sending DEL. restoreTTLs removes the extension at the end. Applications do
-// not set TTLs this long, so extended keys can be recognized.
+// ttlExtension is added to every expiration time in the target until the cutover, so that only the source expires keys,
+// by sending DEL as it would to a replica. restoreTTLs removes the extension at the end. Applications do not set TTLs
+// this long, so extended keys can be recognized.
+//
+// The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
+// session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
+// recreate it with only some of its fields.
 const ttlExtension = 100 * 365 * 24 * time.Hour
 
-// extendTTL adds ttlExtension to the expiration time in a command's arguments. Redis before 7.0 propagates relative
-// TTLs unchanged, so waited, the time since the command was received, is subtracted from those.
-func extendTTL(name string, args [][]byte, waited time.Duration) {
-	add := func(at int, unit, more time.Duration) {
+// extendTTL adds ttlExtension to the expiration time in a command's arguments. age is the time since the command was
+// received. It is subtracted from relative TTLs, which Redis before 7.0 propagates unchanged.
+func extendTTL(name string, args [][]byte, age time.Duration) {
+	add := func(at int, unit, delta time.Duration) {
 		if n, ok := num.ParseInt(args[at]); ok && n > 0 {
-			args[at] = num.AppendInt(nil, n+int64(more/unit))
+			args[at] = num.AppendInt(nil, n+int64(delta/unit))
 		}
 	}
 	switch name {
@@ -31,9 +33,9 @@ func extendTTL(name string, args [][]byte, waited time.Duration) {
 	case "expireat":
 		add(2, time.Second, ttlExtension)
 	case "pexpire", "psetex":
-		add(2, time.Millisecond, ttlExtension-waited)
+		add(2, time.Millisecond, ttlExtension-age)
 	case "expire", "setex":
-		add(2, time.Second, ttlExtension-waited)
+		add(2, time.Second, ttlExtension-age)
 	case "set", "getex":
 		options := 2
 		if name == "set" {
@@ -42,11 +44,11 @@ func extendTTL(name string, args [][]byte, waited time.Duration) {
 		for i := options; i+1 < len(args); i++ {
 			switch string(bytes.ToUpper(args[i])) {
 			case "PX":
-				add(i+1, time.Millisecond, ttlExtension-waited)
+				add(i+1, time.Millisecond, ttlExtension-age)
 			case "PXAT":
 				add(i+1, time.Millisecond, ttlExtension)
 			case "EX":
-				add(i+1, time.Second, ttlExtension-waited)
+				add(i+1, time.Second, ttlExtension-age)
 			case "EXAT":
 				add(i+1, time.Second, ttlExtension)
 			default:
@@ -72,8 +74,8 @@ const restoreTTLBatch = 100
 // restoreTTLs removes ttlExtension from all keys of a database.
 func (c *client) restoreTTLs(db int) error {
 	return c.scan(db, "", func(keys []string) error {
-		for some := range slices.Chunk(keys, restoreTTLBatch) {
-			if err := c.restoreKeyTTLs(db, some); err != nil {
+		for chunk := range slices.Chunk(keys, restoreTTLBatch) {
+			if err := c.restoreKeyTTLs(db, chunk); err != nil {
 				return fmt.Errorf("restoring TTLs: %w", err)
 			}
 		}

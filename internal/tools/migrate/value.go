@@ -17,23 +17,23 @@ type writer struct {
 	capabilities      // the features that the target supports
 	noRestore    bool // never use RESTORE
 
-	script  commands.Buffer
-	value   commands.Value
-	dec     rdb.Decoder
-	key     []byte
-	expire  int64
-	kind    rdb.Kind
-	old     bool // the stream was written by Redis 5 or 6
-	pending map[rdb.StreamID]delivery
-	spill   func() error // optional; called to send and reset script when it has grown large
+	script    commands.Buffer
+	value     commands.Value
+	dec       rdb.Decoder
+	key       []byte
+	expire    int64
+	kind      rdb.Kind
+	oldStream bool // the stream was written by Redis 5 or 6
+	pending   map[rdb.StreamID]delivery
+	spill     func() error // if not nil, called to send and reset the buffered commands when they reach spillSize
 
 	losses // data that the target cannot represent
 }
 
 // capabilities lists the features that a server supports, or that all masters of a cluster support.
 type capabilities struct {
-	format  int  // RDB version
-	members bool // set members can expire
+	rdbVersion int  // RDB version
+	memberTTLs bool // set members can expire
 }
 
 // losses counts the data that was dropped because the target does not support it.
@@ -43,6 +43,7 @@ type losses struct {
 	released int64 // pending entries without a consumer
 }
 
+// reportLosses reports a problem for each kind of dropped data.
 func (l *losses) reportLosses(r *report) {
 	for _, part := range []struct {
 		count int64
@@ -58,6 +59,7 @@ func (l *losses) reportLosses(r *report) {
 	}
 }
 
+// delivery holds the last delivery time and the delivery count of a pending stream entry.
 type delivery struct {
 	ms    int64
 	count uint64
@@ -66,8 +68,8 @@ type delivery struct {
 // spillSize is the chunk size for large values, in bytes.
 const spillSize = 1 << 20
 
-// formatOf returns the RDB version that a server supports, derived from the version in INFO.
-func formatOf(info fields) int {
+// rdbVersionOf returns the RDB version that a server supports, derived from the version in INFO.
+func rdbVersionOf(info fields) int {
 	if major, _ := versionOf(info["valkey_version"]); major >= 9 {
 		return rdb.VersionValkey
 	}
@@ -105,18 +107,19 @@ func versionOf(text string) (major, minor int) {
 	return parts[0], parts[1]
 }
 
-// minRestoreFormat is the oldest RDB version for which RESTORE is used. Before Redis 3.2, not every server supports
+// minRestoreVersion is the oldest RDB version for which RESTORE is used. Before Redis 3.2, not every server supports
 // RESTORE with REPLACE.
-const minRestoreFormat = 7
+const minRestoreVersion = 7
 
 // restorable reports whether the target can RESTORE a payload of type t.
 func (w *writer) restorable(t rdb.Type) bool {
 	expiring := t == rdb.TypeSetTTL || t == rdb.TypeSetPackTTL
-	return !w.noRestore && w.format >= minRestoreFormat && t.In(w.format) && (w.capabilities.members || !expiring)
+	return !w.noRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion) &&
+		(w.capabilities.memberTTLs || !expiring)
 }
 
-// record appends the commands for a key to script. The commands replace any existing value, so they are idempotent as a
-// group.
+// record appends the commands for a key to w.script. The commands replace any existing value, so they are idempotent as
+// a group.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
 	if r.Type.Kind() == rdb.KindString || !w.restorable(r.Type) {
@@ -128,11 +131,11 @@ func (w *writer) record(r *rdb.Record) error {
 		return nil
 	}
 	payload := append(make([]byte, 0, len(r.Raw)+11), r.Type.Byte())
-	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), minRestoreFormat-1))
+	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), minRestoreVersion-1))
 	switch {
 	case r.Expire < 0:
 		w.script.Add("RESTORE", r.Name, []byte("0"), payload, []byte("REPLACE"))
-	case w.format >= 9:
+	case w.rdbVersion >= 9:
 		w.script.Add("RESTORE", r.Name, num.AppendInt(nil, r.Expire), payload, []byte("REPLACE"), []byte("ABSTTL"))
 	default:
 		w.script.Add("RESTORE", r.Name, []byte("0"), payload, []byte("REPLACE"))
@@ -141,24 +144,25 @@ func (w *writer) record(r *rdb.Record) error {
 	return nil
 }
 
-// streamed encodes a value that is too large to buffer. It decodes the value with read, and calls spill for each chunk
-// of commands.
-func (w *writer) streamed(r *rdb.Record, read func(rdb.Visitor) error, spill func() error) error {
+// writeStreamed encodes a value that is too large to buffer. It decodes the value with readValue, and calls sendChunk
+// for each chunk of commands.
+func (w *writer) writeStreamed(r *rdb.Record, readValue func(rdb.Visitor) error, sendChunk func() error) error {
 	w.begin(r)
 	w.clear()
-	w.spill = spill
+	w.spill = sendChunk
 	defer func() { w.spill = nil }()
-	if err := read((*visitor)(w)); err != nil {
+	if err := readValue((*visitor)(w)); err != nil {
 		return err
 	}
 	w.end()
-	return spill()
+	return sendChunk()
 }
 
 func (w *writer) begin(r *rdb.Record) {
 	w.key, w.kind, w.expire = append(w.key[:0], r.Name...), r.Type.Kind(), r.Expire
 	w.pending = nil
-	w.value.Old, w.value.NoRelease = w.format < 10, w.format < rdb.TypeStream5.Since() || w.format >= rdb.VersionValkey
+	w.value.Old, w.value.NoRelease = w.rdbVersion < 10, w.rdbVersion < rdb.TypeStream5.Since() ||
+		w.rdbVersion >= rdb.VersionValkey
 	w.value.Begin(&w.script, w.key, w.kind)
 }
 
@@ -189,7 +193,7 @@ func (v *visitor) spillIfFull() error {
 
 // Text implements rdb.Visitor.
 func (v *visitor) Text(b []byte) error {
-	if v.expire >= 0 && v.format >= 10 {
+	if v.expire >= 0 && v.rdbVersion >= 10 {
 		v.script.Add("SET", v.key, b, []byte("PXAT"), num.AppendInt(nil, v.expire))
 		v.expire = -1
 		return nil
@@ -239,7 +243,7 @@ func (v *visitor) Element(b []byte) error {
 
 // ArrayLast implements rdb.Visitor.
 func (v *visitor) ArrayLast(i uint64) error {
-	if !rdb.TypeArray.In(v.format) {
+	if !rdb.TypeArray.In(v.rdbVersion) {
 		return errors.New("the target does not support arrays")
 	}
 	v.value.Last(i)
@@ -261,14 +265,14 @@ func (v *visitor) Member(member []byte, score float64) error {
 // Field implements rdb.Visitor. The element's expiration time is kept if the target supports it.
 func (v *visitor) Field(name, value []byte, expireMs int64) error {
 	if v.kind == rdb.KindSet {
-		if expireMs != 0 && !v.capabilities.members {
+		if expireMs != 0 && !v.capabilities.memberTTLs {
 			v.losses.members++
 			expireMs = 0
 		}
 		v.value.Element(name, expireMs)
 		return v.spillIfFull()
 	}
-	if expireMs != 0 && v.format < rdb.TypeHashTTL.Since() {
+	if expireMs != 0 && v.rdbVersion < rdb.TypeHashTTL.Since() {
 		v.fields++
 		expireMs = 0
 	}
@@ -295,7 +299,7 @@ func (v *visitor) StreamPack(master rdb.StreamID, pack []byte) error {
 
 // StreamInfo implements rdb.Visitor.
 func (v *visitor) StreamInfo(i rdb.StreamInfo) error {
-	v.old = i.Old
+	v.oldStream = i.Old
 	v.value.Info(i)
 	return nil
 }
@@ -303,7 +307,7 @@ func (v *visitor) StreamInfo(i rdb.StreamInfo) error {
 // StreamGroup implements rdb.Visitor.
 func (v *visitor) StreamGroup(g rdb.StreamGroup) error {
 	v.pending = map[rdb.StreamID]delivery{}
-	v.value.Group(g, v.old)
+	v.value.Group(g, v.oldStream)
 	return nil
 }
 

@@ -99,7 +99,7 @@ func TestOrdinaryCommands(t *testing.T) {
 		{value(rdb.TypeZSet2, func(w *rdb.Writer) { w.Len(1); texts(w, "m"); w.Score(-2) }), 6, "DEL k; ZADD k -2 m"},
 		{value(rdb.TypeStream2, oneEntry), 9, "DEL k; XADD k 5-1 a b; XSETID k 5-1; XGROUP CREATE k g 5-1; XCLAIM k g me 0 5-1 TIME 77 RETRYCOUNT 3 JUSTID FORCE"},
 	} {
-		w := &writer{capabilities: capabilities{format: c.format}}
+		w := &writer{capabilities: capabilities{rdbVersion: c.format}}
 		if err := w.record(c.r); err != nil {
 			t.Errorf("%s: %v", c.r.Type, err)
 		}
@@ -107,7 +107,7 @@ func TestOrdinaryCommands(t *testing.T) {
 			t.Errorf("%s for format %d:\n%s\nwant\n%s", c.r.Type, c.format, got, c.want)
 		}
 	}
-	w := &writer{capabilities: capabilities{format: 10}}
+	w := &writer{capabilities: capabilities{rdbVersion: 10}}
 	if err := w.record(hash); err != nil || !strings.HasPrefix(script(t, w), "RESTORE k 0 ") {
 		t.Errorf("%v, %q", err, script(t, w))
 	}
@@ -122,16 +122,16 @@ func TestLargeValue(t *testing.T) {
 			texts(w, fmt.Sprintf("member %040d", i))
 		}
 	})
-	w, parts, count := &writer{capabilities: capabilities{format: 10}}, 0, 0
+	w, parts, count := &writer{capabilities: capabilities{rdbVersion: 10}}, 0, 0
 	var d rdb.Decoder
-	err := w.streamed(r, func(v rdb.Visitor) error { return d.Record(r, v) }, func() error {
+	err := w.writeStreamed(r, func(v rdb.Visitor) error { return d.Record(r, v) }, func() error {
 		parts++
 		count += strings.Count(string(w.script.Buf), "member")
 		w.script.Buf, w.script.N = nil, 0
 		return nil
 	})
 	if err != nil || parts < 2 || count != elements {
-		t.Errorf("%d parts with %d elements, %v", parts, count, err)
+		t.Errorf("got %d chunks with %d elements, error %v; want at least 2 chunks with all elements", parts, count, err)
 	}
 }
 
@@ -169,7 +169,7 @@ func TestDigest(t *testing.T) {
 		for _, r := range group {
 			n := sum(r)
 			if other, ok := seen[n]; ok && other != i {
-				t.Errorf("%s of group %d is taken for one of group %d", r.Type, i, other)
+				t.Errorf("%s of group %d has the same digest as a value of group %d", r.Type, i, other)
 			}
 			seen[n] = i
 			if n != sum(group[0]) {

@@ -34,16 +34,17 @@ type source struct {
 type scan struct {
 	*checker
 	source
-	name       string // the file name used in most messages
-	path       string // the full path, used in the other messages
-	last       bool   // this is the last file, the only one that may be truncated
-	file       *os.File
-	itemOffset int64 // offset of the item being parsed, for error messages
-	multi      int   // MULTI nesting depth: 0, 1, or -1 after an unmatched EXEC
-	good       int64 // offset up to which the file is well-formed
+	name        string // file name as listed in the manifest or given on the command line
+	path        string // full path; as in Redis, some messages show the path and others the name
+	isLast      bool   // this is the last file, the only one that may be truncated
+	file        *os.File
+	itemOffset  int64 // offset of the item being parsed, for error messages
+	multiDepth  int   // MULTI nesting depth: 0, 1, or -1 after an unmatched EXEC
+	validOffset int64 // offset up to which the file is well-formed
 }
 
-func (c *checker) checkFile(name, path string, last, preamble bool) (result, error) {
+// checkFile checks one AOF file, and truncates it if requested. Only the last file may be truncated.
+func (c *checker) checkFile(name, path string, isLast, hasPreamble bool) (result, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return 0, fatalf("Cannot open file %s: %s, aborting...\n", path, logfile.Strerror(err))
@@ -56,16 +57,16 @@ func (c *checker) checkFile(name, path string, last, preamble bool) (result, err
 	if info.Size() == 0 {
 		return empty, nil
 	}
-	s := &scan{checker: c, name: name, path: path, last: last, file: f}
+	s := &scan{checker: c, name: name, path: path, isLast: isLast, file: f}
 	c.bar.Start(progress.Bytes, info.Size())
 	defer c.bar.End()
-	if preamble {
-		if err := s.preamble(); err != nil {
+	if hasPreamble {
+		if err := s.checkPreamble(); err != nil {
 			return 0, err
 		}
 	}
 	s.in = bufio.NewReaderSize(f, 1<<20)
-	cut, err := s.records()
+	cut, err := s.readRecords()
 	if err != nil {
 		return 0, err
 	}
@@ -75,8 +76,8 @@ func (c *checker) checkFile(name, path string, last, preamble bool) (result, err
 	return s.conclude(info.Size())
 }
 
-// preamble checks the RDB preamble and seeks past it.
-func (s *scan) preamble() error {
+// checkPreamble checks the RDB preamble and seeks past it.
+func (s *scan) checkPreamble() error {
 	if s.CheckPreamble == nil {
 		return fatalf("AOF %s begins with an RDB file, which this program cannot check\n", s.name)
 	}
@@ -92,12 +93,13 @@ func (s *scan) preamble() error {
 	return nil
 }
 
-// records reads commands and annotations until the end of the file or the first error, which it records in s.good and
-// s.failure. truncated reports whether the file was truncated at a timestamp.
-func (s *scan) records() (truncated bool, err error) {
+// readRecords reads commands and annotations until the end of the file or the first error. It leaves the length of the
+// valid prefix in s.validOffset, and any error text in s.failure. It reports whether it truncated the file at a
+// timestamp.
+func (s *scan) readRecords() (truncated bool, err error) {
 	for {
-		if s.multi == 0 {
-			s.good = s.offset
+		if s.multiDepth == 0 {
+			s.validOffset = s.offset
 		}
 		s.bar.Set(s.offset)
 		first, err := s.in.Peek(1)
@@ -110,11 +112,11 @@ func (s *scan) records() (truncated bool, err error) {
 		}
 		switch first[0] {
 		case '#':
-			if truncated, err := s.annotation(); truncated || err != nil {
+			if truncated, err := s.readAnnotation(); truncated || err != nil {
 				return truncated, err
 			}
 		case '*':
-			if !s.command() {
+			if !s.readCommand() {
 				return false, nil
 			}
 		default:
@@ -127,8 +129,8 @@ func (s *scan) records() (truncated bool, err error) {
 // annotationLimit is the maximum number of bytes read for an annotation.
 const annotationLimit = 1023
 
-// annotation reads an annotation. It truncates the file at the first timestamp after --truncate-to-timestamp.
-func (s *scan) annotation() (truncated bool, err error) {
+// readAnnotation reads an annotation. It truncates the file at the first timestamp after --truncate-to-timestamp.
+func (s *scan) readAnnotation() (truncated bool, err error) {
 	at := s.offset
 	s.itemOffset = at
 	line := s.readLine(annotationLimit)
@@ -136,7 +138,7 @@ func (s *scan) annotation() (truncated bool, err error) {
 		return false, fatalf("Failed to read annotations from AOF %s, aborting...\n", s.path)
 	}
 	stamp, isTime := strings.CutPrefix(string(line), "#TS:")
-	if s.until == 0 || !isTime {
+	if s.truncateAt == 0 || !isTime {
 		return false, nil
 	}
 	time, rest, inRange := strtol(stamp)
@@ -144,53 +146,54 @@ func (s *scan) annotation() (truncated bool, err error) {
 		return false, fatalError("Invalid timestamp annotation\n")
 	}
 	switch {
-	case time <= s.until:
+	case time <= s.truncateAt:
 		return false, nil
 	case at == 0:
-		return false, fatalf("AOF %s has nothing before timestamp %d, aborting...\n", s.path, s.until)
-	case !s.last:
+		return false, fatalf("AOF %s has nothing before timestamp %d, aborting...\n", s.path, s.truncateAt)
+	case !s.isLast:
 		return false, fatalf("Failed to truncate AOF %s to timestamp %d to offset %d because it is not the last "+
 			"file.\n"+
 			"If you insist, please delete all files after this file according to the manifest "+
 			"file and delete the corresponding records in manifest file manually. Then re-run redis-check-aof.\n",
-			s.path, s.until, at)
+			s.path, s.truncateAt, at)
 	}
 	if s.file.Truncate(at) != nil {
-		return false, fatalf("Failed to truncate AOF %s to timestamp %d\n", s.path, s.until)
+		return false, fatalf("Failed to truncate AOF %s to timestamp %d\n", s.path, s.truncateAt)
 	}
 	return true, nil
 }
 
 // conclude prints the result, and truncates the file if --fix is set and the user confirms.
 func (s *scan) conclude(size int64) (result, error) {
-	if s.eof && s.multi != 0 && s.failure == "" {
+	if s.eof && s.multiDepth != 0 && s.failure == "" {
 		s.fail("Reached EOF before reading EXEC for MULTI")
 	}
 	if s.failure != "" {
 		s.printf("%s\n", s.failure)
 	}
-	bad := size - s.good
-	if bad == 0 && s.until != 0 {
-		s.printf("Truncate nothing in AOF %s to timestamp %d\n", s.name, s.until)
+	bad := size - s.validOffset
+	if bad == 0 && s.truncateAt != 0 {
+		s.printf("Truncate nothing in AOF %s to timestamp %d\n", s.name, s.truncateAt)
 		return valid, nil
 	}
 	s.printf("AOF analyzed: filename=%s, size=%d, ok_up_to=%d, ok_up_to_line=%d, diff=%d\n",
-		s.name, size, s.good, s.line, bad)
+		s.name, size, s.validOffset, s.line, bad)
 	switch {
 	case bad <= 0:
 		return valid, nil
 	case !s.fix:
 		return 0, fatalf("AOF %s is not valid. Use the --fix option to try fixing it.\n", s.name)
-	case !s.last:
+	case !s.isLast:
 		return 0, fatalf("Failed to truncate AOF %s because it is not the last file\n", s.name)
 	}
-	s.printf("This will shrink the AOF %s from %d bytes, with %d bytes, to %d bytes\n", s.name, size, bad, s.good)
+	s.printf("This will shrink the AOF %s from %d bytes, with %d bytes, to %d bytes\n", s.name, size, bad,
+		s.validOffset)
 	s.printf("Continue? [y/N]: ")
 	var answer [1]byte
 	if _, err := io.ReadFull(s.In, answer[:]); err != nil || answer[0]|0x20 != 'y' {
 		return 0, fatalError("Aborting...\n")
 	}
-	if s.file.Truncate(s.good) != nil {
+	if s.file.Truncate(s.validOffset) != nil {
 		return 0, fatalf("Failed to truncate AOF %s\n", s.name)
 	}
 	return truncated, nil
@@ -205,14 +208,14 @@ func (c *scan) fail(format string, args ...any) {
 	c.failure = fmt.Sprintf("0x%16x: %s", c.itemOffset, text[:min(len(text), maxFailure)])
 }
 
-// command reads one command and reports whether it is well-formed.
-func (s *scan) command() bool {
-	count, ok := s.number('*')
+// readCommand reads one command and reports whether it is well-formed.
+func (s *scan) readCommand() bool {
+	count, ok := s.readNumber('*')
 	if !ok {
 		return false
 	}
 	for i := range count {
-		head, ok := s.argument()
+		head, ok := s.readArgument()
 		if !ok {
 			return false
 		}
@@ -229,14 +232,14 @@ func (s *scan) trackMulti(head []byte) bool {
 	name, _, _ := bytes.Cut(head, []byte{0})
 	switch {
 	case bytes.EqualFold(name, []byte("multi")):
-		s.multi++
-		if s.multi != 1 {
+		s.multiDepth++
+		if s.multiDepth != 1 {
 			s.fail("Unexpected MULTI in AOF %s", s.path)
 			return false
 		}
 	case bytes.EqualFold(name, []byte("exec")):
-		s.multi--
-		if s.multi != 0 {
+		s.multiDepth--
+		if s.multiDepth != 0 {
 			s.fail("Unexpected EXEC in AOF %s", s.path)
 			return false
 		}
@@ -247,8 +250,8 @@ func (s *scan) trackMulti(head []byte) bool {
 // numberLimit is the maximum number of bytes read for a line that holds a number.
 const numberLimit = 127
 
-// number reads a line that consists of prefix and a number.
-func (s *scan) number(prefix byte) (n int64, ok bool) {
+// readNumber reads a line that consists of the given prefix byte and a number.
+func (s *scan) readNumber(prefix byte) (n int64, ok bool) {
 	s.itemOffset = s.offset
 	line := s.readLine(numberLimit)
 	if line == nil {
@@ -276,12 +279,12 @@ func (s *scan) expectCRLF(b []byte) bool {
 	return false
 }
 
-// headLength is the number of bytes kept of each argument, enough to recognize MULTI and EXEC.
+// headLength is the number of leading bytes kept from each argument, enough to recognize MULTI and EXEC.
 const headLength = 8
 
-// argument reads an argument and returns its first headLength bytes.
-func (s *scan) argument() (head []byte, ok bool) {
-	length, ok := s.number('$')
+// readArgument reads an argument and returns its first headLength bytes.
+func (s *scan) readArgument() (head []byte, ok bool) {
+	length, ok := s.readNumber('$')
 	if !ok {
 		return nil, false
 	}

@@ -116,17 +116,17 @@ func TestAsRedis(t *testing.T) {
 			cmd := exec.Command(oracletest.Need(t, oracletest.Redis8, "redis-check-aof"), r.args...)
 			cmd.Args[0] = "redis-check-aof"
 			cmd.Stdin = strings.NewReader(r.stdin)
-			out, _ := cmd.CombinedOutput()
-			return string(out), cmd.ProcessState.ExitCode()
+			w, _ := cmd.CombinedOutput()
+			return string(w), cmd.ProcessState.ExitCode()
 		})
 		got := r.inDir(t, func() (string, int) {
-			var out strings.Builder
+			var w strings.Builder
 			p := Program{
-				Args: append([]string{"redis-check-aof"}, r.args...), In: strings.NewReader(r.stdin), Out: &out,
+				Args: append([]string{"redis-check-aof"}, r.args...), In: strings.NewReader(r.stdin), Out: &w,
 				CheckPreamble: checkEmptyRDB,
 			}
 			code := p.Run()
-			return out.String(), code
+			return w.String(), code
 		})
 		if got != want {
 			t.Errorf("%q, files %q:\n%s\nredis-check-aof:\n%s", r.args, r.files, got, want)
@@ -141,7 +141,7 @@ var (
 )
 
 // inDir calls f in a new directory with the run's files, and returns a description of the output, exit code and files.
-func (r run) inDir(t *testing.T, f func() (out string, code int)) string {
+func (r run) inDir(t *testing.T, f func() (w string, code int)) string {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	for name, text := range r.files {
@@ -152,9 +152,9 @@ func (r run) inDir(t *testing.T, f func() (out string, code int)) string {
 			t.Fatal(err)
 		}
 	}
-	out, code := f()
-	out = logPrefix.ReplaceAllString(out, "# ")
-	out = beyond.ReplaceAllString(out, "got: 00")
+	w, code := f()
+	w = logPrefix.ReplaceAllString(w, "# ")
+	w = beyond.ReplaceAllString(w, "got: 00")
 	left := map[string]string{}
 	for name := range r.files {
 		text, err := os.ReadFile(name)
@@ -163,16 +163,16 @@ func (r run) inDir(t *testing.T, f func() (out string, code int)) string {
 		}
 		left[name] = string(text)
 	}
-	return fmt.Sprintf("%s\nexit code %d, files %q", out, code, left)
+	return fmt.Sprintf("%s\nexit code %d, files %q", w, code, left)
 }
 
 // checkEmptyRDB is a CheckPreamble stub for the only RDB file in these tests.
-func checkEmptyRDB(name string, r io.Reader, out io.Writer, _ func(int64)) (int64, error) {
+func checkEmptyRDB(name string, r io.Reader, w io.Writer, _ func(int64)) (int64, error) {
 	head := make([]byte, len(rdb))
 	if _, err := io.ReadFull(r, head); err != nil || string(head) != rdb {
 		return 0, errors.New("another RDB file")
 	}
-	fmt.Fprintf(out, "[offset 0] Checking RDB file %s\n"+
+	fmt.Fprintf(w, "[offset 0] Checking RDB file %s\n"+
 		"[offset 18] RDB file was saved with checksum disabled: no check performed.\n"+
 		"[offset 18] \\o/ RDB looks OK! \\o/\n[info] 0 keys read\n[info] 0 expires\n[info] 0 already expired\n[info] 0 subexpires\n", name)
 	return int64(len(rdb)), nil
@@ -188,10 +188,10 @@ func TestBadPreamble(t *testing.T) {
 		{nil, "Start checking Old-Style AOF\nAOF f begins with an RDB file, which this program cannot check\n"},
 	} {
 		got := r.inDir(t, func() (string, int) {
-			var out strings.Builder
-			p := Program{Args: []string{"x", "f"}, Out: &out, CheckPreamble: c.check}
+			var w strings.Builder
+			p := Program{Args: []string{"x", "f"}, Out: &w, CheckPreamble: c.check}
 			code := p.Run()
-			return out.String(), code
+			return w.String(), code
 		})
 		if want := c.want + "\nexit code 1,"; !strings.HasPrefix(got, want) {
 			t.Errorf("got %s, want %s", got, want)
@@ -213,10 +213,10 @@ func FuzzProgram(f *testing.F) {
 			return
 		}
 		// A repaired file must be valid.
-		var out strings.Builder
-		p = Program{Args: []string{"redis-check-aof", "f"}, Out: &out}
+		var w strings.Builder
+		p = Program{Args: []string{"redis-check-aof", "f"}, Out: &w}
 		if p.Run() != 0 {
-			t.Errorf("after --fix: %s", out.String())
+			t.Errorf("after --fix: %s", w.String())
 		}
 	})
 }

@@ -21,9 +21,9 @@ type Program struct {
 	In   io.Reader
 	Out  io.Writer
 	// CheckPreamble checks the RDB data at the start of r and returns the offset where it ends. It writes
-	// redis-check-rdb's output for the named file to out, and calls progress with the number of bytes checked. If
+	// redis-check-rdb's output for the named file to w, and calls onProgress with the number of bytes checked. If
 	// CheckPreamble is nil, files with a preamble are rejected.
-	CheckPreamble func(name string, r io.Reader, out io.Writer, progress func(int64)) (end int64, err error)
+	CheckPreamble func(name string, r io.Reader, w io.Writer, onProgress func(int64)) (end int64, err error)
 }
 
 // Run runs the program and returns its exit code.
@@ -47,12 +47,12 @@ func fatalf(format string, args ...any) error { return fatalError(fmt.Sprintf(fo
 // checker is the state of a run.
 type checker struct {
 	*Program
-	out     io.Writer
-	fix     bool
-	until   int64  // --truncate-to-timestamp; 0 if not given
-	line    int64  // current line number, starting at 1 and counted across all files
-	failure string // the error found in the current file
-	bar     progress.Bar
+	out        io.Writer
+	fix        bool
+	truncateAt int64  // --truncate-to-timestamp; 0 if not given
+	line       int64  // current line number, starting at 1 and counted across all files
+	failure    string // the error found in the current file
+	bar        progress.Bar
 }
 
 func (c *checker) printf(format string, args ...any) {
@@ -71,11 +71,11 @@ func (c *checker) run() error {
 	if manifest {
 		return c.checkMultiPart(name)
 	}
-	preamble, err := isRDB(name)
+	hasPreamble, err := isRDB(name)
 	if err != nil {
 		return err
 	}
-	return c.checkOldStyle(name, preamble)
+	return c.checkOldStyle(name, hasPreamble)
 }
 
 // parseArgs parses the command line and returns the file name.
@@ -91,7 +91,7 @@ func (c *checker) parseArgs() (name string, err error) {
 		if rest != "" || !inRange {
 			return "", fatalError("Invalid timestamp, aborting...\n")
 		}
-		c.until = n
+		c.truncateAt = n
 		return args[2], nil
 	}
 	return "", fatalf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", c.Args[0])
@@ -168,9 +168,10 @@ func isRDB(name string) (bool, error) {
 	return persist.BeginsWithRDB(header[:]), nil
 }
 
-func (c *checker) checkOldStyle(name string, preamble bool) error {
+// checkOldStyle checks a single-file AOF, the format used before Redis 7.0.
+func (c *checker) checkOldStyle(name string, hasPreamble bool) error {
 	c.printf("Start checking Old-Style AOF\n")
-	result, err := c.checkFile(name, name, true, preamble)
+	result, err := c.checkFile(name, name, true, hasPreamble)
 	if err != nil {
 		return err
 	}
@@ -186,7 +187,7 @@ func (c *checker) report(kind, name string, result result) {
 	case empty:
 		c.printf("%s %s is empty\n", kind, name)
 	case truncatedToTime:
-		c.printf("Successfully truncated AOF %s to timestamp %d\n", name, c.until)
+		c.printf("Successfully truncated AOF %s to timestamp %d\n", name, c.truncateAt)
 	case truncated:
 		c.printf("Successfully truncated AOF %s\n", name)
 	}
@@ -202,16 +203,16 @@ func (c *checker) checkMultiPart(name string) error {
 	dir := dirname(name)
 	if m.Base != nil {
 		path := dir + "/" + m.Base.Name
-		preamble, err := isRDB(path)
+		hasPreamble, err := isRDB(path)
 		if err != nil {
 			return err
 		}
 		format := "RESP"
-		if preamble {
+		if hasPreamble {
 			format = "RDB"
 		}
 		c.printf("Start to check BASE AOF (%s format).\n", format)
-		result, err := c.checkFile(m.Base.Name, path, len(m.Incr) == 0, preamble)
+		result, err := c.checkFile(m.Base.Name, path, len(m.Incr) == 0, hasPreamble)
 		if err != nil {
 			return err
 		}

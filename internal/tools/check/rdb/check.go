@@ -15,16 +15,17 @@ import (
 	"vermilion/internal/persist/snapshot"
 )
 
+// checker is the state of the check of one RDB file.
 type checker struct {
-	out      io.Writer
-	progress func(int64) // receives the number of bytes checked
-	reader   *file.Reader
-	visitor  *duplicates
-	names    *duplicates // detects duplicate keys within a database
-	loader   *snapshot.Validator
+	out        io.Writer
+	onProgress func(int64) // receives the number of bytes checked
+	reader     *file.Reader
+	visitor    *duplicates
+	names      *duplicates // detects duplicate keys within a database
+	loader     *snapshot.Validator
 
-	// duplicateKey is reported only at the end of the file, because other corruption can look like duplicate keys
-	// before it is detected.
+	// duplicateKey is the error for the first duplicate key. It is reported only at the end of the file, because the
+	// duplicate may be a symptom of other corruption that is detected later.
 	duplicateKey error
 
 	keys, expires, expired, subexpires uint64
@@ -55,12 +56,12 @@ func (c *checker) info(text string) {
 	fmt.Fprintf(c.out, "[offset %d] %s\n", c.offset(), truncateMessage([]byte(text)))
 }
 
-func (c *checker) looksOK() {
+func (c *checker) printOK() {
 	c.info(`\o/ RDB looks OK! \o/`)
-	c.counts()
+	c.printCounts()
 }
 
-func (c *checker) counts() {
+func (c *checker) printCounts() {
 	fmt.Fprintf(c.out, "[info] %d keys read\n[info] %d expires\n[info] %d already expired\n[info] %d subexpires\n",
 		c.keys, c.expires, c.expired, c.subexpires)
 }
@@ -91,10 +92,11 @@ func (c *checker) check(in io.Reader) error {
 		if err != nil {
 			return err
 		}
-		c.progress(c.reader.Consumed())
+		c.onProgress(c.reader.Consumed())
 	}
 }
 
+// record checks and counts one record. now is the current Unix time in milliseconds.
 func (c *checker) record(rec *file.Record, now int64) error {
 	switch rec.Kind {
 	case file.RecordSelectDB:
@@ -157,15 +159,15 @@ func (c *checker) checkKey(rec *file.Record) error {
 }
 
 // invalid returns the error for a key that is well-formed, but that the server would refuse.
-func (c *checker) invalid(rec *file.Record, why string) error {
+func (c *checker) invalid(rec *file.Record, detail string) error {
 	return &file.Error{
-		Offset: c.offset(), Doing: file.DoingReadValue, Reason: file.ReasonValue, Detail: why,
+		Offset: c.offset(), Doing: file.DoingReadValue, Reason: file.ReasonValue, Detail: detail,
 		HasKey: true, Key: string(rec.Name), Type: rec.Type,
 	}
 }
 
-// knownModules skips the values of module types that Vermilion does not implement. Redis's tool skips all module
-// values.
+// knownModules is a Visitor that skips the values of module types that Vermilion does not implement. Redis's tool skips
+// all module values.
 type knownModules struct{ file.Visitor }
 
 // Module implements file.Visitor.
@@ -185,7 +187,7 @@ func (c *checker) printCorruption(e *file.Error) {
 	case line > 0:
 		text = fmt.Appendf(nil, "Internal error in RDB reading offset 0, function at rdb.c:%d -> %s", line,
 			cString(text))
-	case !reported[e.Reason]:
+	case !reportedDirectly[e.Reason]:
 		text = []byte("Unexpected EOF reading RDB file")
 	}
 	fmt.Fprintf(c.out, "--- RDB ERROR DETECTED ---\n[offset %d] %s\n[additional info] While doing: %s\n", e.Offset,
@@ -196,7 +198,7 @@ func (c *checker) printCorruption(e *file.Error) {
 	if c.noKeyRead || e.HasKey || e.Doing == file.DoingReadKey {
 		fmt.Fprintf(c.out, "[additional info] Reading type %d (%s)\n", e.Type.Byte(), e.Type)
 	}
-	c.counts()
+	c.printCounts()
 	if line > 0 {
 		fmt.Fprintf(c.out, "%d:C %s # Terminating server after rdb file reading failure.\n", os.Getpid(),
 			time.Now().Format("02 Jan 2006 15:04:05.000"))
@@ -219,7 +221,8 @@ func newDuplicates() *duplicates {
 	return &duplicates{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: map[[2]uint64]struct{}{}}
 }
 
-// Up to these limits, Redis loads an element-by-element encoding into an intset or a listpack.
+// Redis loads a set or hash into an intset or a listpack if it is within these limits. Its error messages for
+// duplicates depend on that encoding.
 const (
 	smallElements = 512 // set-max-intset-entries, hash-max-listpack-entries
 	smallBytes    = 64  // hash-max-listpack-value

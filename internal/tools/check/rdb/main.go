@@ -39,18 +39,18 @@ func Main(name string, args []string, stdout, stderr *os.File) int {
 	}
 	var bar progress.Bar
 	defer bar.End()
-	c := checker{out: bar.Wrap(out), progress: bar.Set, visitor: newDuplicates()}
+	c := checker{out: bar.Wrap(out), onProgress: bar.Set, visitor: newDuplicates()}
 	c.info("Checking RDB file " + args[0])
 	f, size, err := open(args[0])
 	if err != nil {
-		return 1 // silently, like Redis's tool
+		return 1 // exit without a message, like Redis's tool
 	}
 	defer f.Close()
 	bar.Start(progress.Bytes, size)
 	if err := c.check(f); err != nil {
 		return 1
 	}
-	c.looksOK()
+	c.printOK()
 	return 0
 }
 
@@ -65,16 +65,16 @@ func open(name string) (f *os.File, size int64, err error) {
 	return f, size, nil
 }
 
-// Check validates the RDB data at the start of in, such as an AOF preamble, and returns the offset where it ends. It
-// writes redis-check-rdb's output to out, including any error that it returns. It calls progress with the number of
+// Check validates the RDB data at the start of r, such as an AOF preamble, and returns the offset where it ends. It
+// writes redis-check-rdb's output to w, including any error that it returns. It calls onProgress with the number of
 // bytes checked.
-func Check(out io.Writer, name string, in io.Reader, progress func(int64)) (end int64, err error) {
-	c := checker{out: out, progress: progress, visitor: newDuplicates()}
+func Check(w io.Writer, name string, r io.Reader, onProgress func(int64)) (end int64, err error) {
+	c := checker{out: w, onProgress: onProgress, visitor: newDuplicates()}
 	c.info("Checking RDB file " + name)
-	if err := c.check(in); err != nil {
+	if err := c.check(r); err != nil {
 		return 0, err
 	}
-	c.looksOK()
+	c.printOK()
 	return c.reader.Consumed(), nil
 }
 
@@ -115,6 +115,7 @@ func (o *statsOptions) parse(args []string) error {
 	return nil
 }
 
+// statsMain implements --stats and returns the exit code.
 func statsMain(name string, args []string, out io.Writer, stderr *os.File) int {
 	o := statsOptions{separator: ":", top: 10}
 	if err := o.parse(args); err != nil {

@@ -254,6 +254,6 @@ func TestExpiredLikeRedis(t *testing.T) {
 	}
 	f = append(f, "\xfd\x01\x00\x00\x00\x00\x01z\x01v"...)
 	if !compare(t, tool(t), append(f, noChecksum...)) {
-		t.Error("not compared")
+		t.Error("the file was not compared with Redis's tool")
 	}
 }

@@ -2,16 +2,17 @@ package rdb
 
 import file "vermilion/internal/persist/rdb"
 
-// reported lists the reasons that Redis's tool reports directly, with the text of file.Reason. It reports any reason
-// that is in neither this map nor sourceLines as an unexpected EOF.
-var reported = map[file.Reason]bool{
+// reportedDirectly lists the corruption reasons for which Redis's tool prints a specific message. A reason that is in
+// neither this map nor sourceLines is printed as an unexpected EOF.
+var reportedDirectly = map[file.Reason]bool{
 	file.ReasonEOF: true, file.ReasonSignature: true, file.ReasonVersion: true, file.ReasonChecksum: true,
 	file.ReasonType: true, file.ReasonFunction: true, file.ReasonModuleAux: true,
 	file.ReasonModuleOpcode: true, file.ReasonValue: true,
 }
 
-// sourceLines maps each reason for which Redis's loader aborts to its line number in rdb.c of Debian's Redis 7.0.15.
-// Other builds differ by a few lines.
+// sourceLines holds the rdb.c line numbers that Redis prints when its loader aborts on a corrupt file. They are
+// reproduced so that the output matches. The numbers come from Debian's Redis 7.0.15; other builds differ by a few
+// lines.
 var sourceLines = map[file.Reason]int{
 	file.ReasonLength:                  236,
 	file.ReasonLZF:                     413,

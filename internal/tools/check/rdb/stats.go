@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
+// statsOptions holds the options of --stats, which summarizes the contents of an RDB file.
 type statsOptions struct {
 	json      bool
 	separator string
@@ -21,7 +22,8 @@ type statsOptions struct {
 	file      string
 }
 
-// maxPrefixes is the maximum number of distinct prefixes. Keys with further prefixes are counted together.
+// maxPrefixes is the maximum number of distinct key prefixes to track. Keys with any other prefix are counted under
+// otherPrefixes.
 const maxPrefixes = 100_000
 
 const otherPrefixes = "(other prefixes)"
@@ -76,7 +78,7 @@ type stats struct {
 
 	opt      statsOptions
 	now      int64 // unix time in ms
-	groups   [groupings]map[string]*totals
+	groups   [numGroupings]map[string]*totals
 	elements elementCounter
 }
 
@@ -87,11 +89,12 @@ const (
 	byDB
 	byExpiry
 	byPrefix
-	groupings
+	numGroupings
 )
 
-// collect reads a file and returns its statistics. On error, they cover the part before the error.
-func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error) {
+// collect reads a file and returns its statistics. If it also returns an error, the statistics cover the part of the
+// file before the error.
+func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, error) {
 	s := &stats{Aux: map[string]string{}, opt: o, now: time.Now().UnixMilli(), Biggest: []bigKey{}}
 	for i := range s.groups {
 		s.groups[i] = map[string]*totals{}
@@ -116,7 +119,7 @@ func collect(in io.Reader, o statsOptions, progress func(int64)) (*stats, error)
 				err = nil
 			}
 		}
-		progress(r.Consumed())
+		onProgress(r.Consumed())
 	}
 	s.Version, s.FileBytes, s.Complete = r.Version(), r.Offset(), err == io.EOF
 	s.finish()
@@ -144,11 +147,11 @@ func (s *stats) addKey(rec *file.Record, size uint64) {
 	s.addBigKey(rec, size)
 }
 
-func (s *stats) group(by int, name string, a totals) {
-	g := s.groups[by][name]
+func (s *stats) group(grouping int, name string, a totals) {
+	g := s.groups[grouping][name]
 	if g == nil {
 		g = &totals{}
-		s.groups[by][name] = g
+		s.groups[grouping][name] = g
 	}
 	g.add(a)
 }
@@ -221,9 +224,9 @@ func (s *stats) finish() {
 }
 
 // sorted returns the groups of one grouping, largest first.
-func (s *stats) sorted(by int) []namedTotals {
-	list := make([]namedTotals, 0, len(s.groups[by]))
-	for name, a := range s.groups[by] {
+func (s *stats) sorted(grouping int) []namedTotals {
+	list := make([]namedTotals, 0, len(s.groups[grouping]))
+	for name, a := range s.groups[grouping] {
 		list = append(list, namedTotals{name, *a})
 	}
 	slices.SortFunc(list, func(a, b namedTotals) int {

@@ -125,7 +125,7 @@ func TestBiggest(t *testing.T) {
 				}
 			}
 			if larger > i || i > 0 && s.Biggest[i-1].Bytes < k.Bytes {
-				t.Errorf("top %d: key %d of %d bytes, but %d are larger", top, i, k.Bytes, larger)
+				t.Errorf("top %d: key at rank %d has %d bytes, but %d keys are larger", top, i, k.Bytes, larger)
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 type LoadPlan struct {
 	// Steps move each slot at most once. They are grouped by source and target.
 	Steps []Step
-	// Masters has an entry for each share, in the same order.
+	// Masters has an entry for each Share passed to BalanceLoad, in the same order.
 	Masters []MasterLoad
 	// Hot lists the slots that would overload any master that owns them, heaviest first.
 	Hot []HotSlot
@@ -24,24 +24,27 @@ type MasterLoad struct {
 	*Node
 	Before, After float64 // the master's load
 	SlotsAfter    int
-	Share         float64 // the load that corresponds to the master's weight
-	Noise         float64 // sampling margin of error of the difference between Before and the target
+	Share         float64 // the master's fair share of the total load, by weight
+	Noise         float64 // margin of error, due to sampling, of the master's initial distance from its target load
 }
 
-// HotSlot is a slot that is too heavy to be balanced, with its owner after the plan.
+// HotSlot is a slot that is too heavy to be balanced. Owner is its master after the plan is executed.
 type HotSlot struct {
 	Slot  int
 	Owner *Node
 }
 
 // BalanceLoad plans moves that give each master load in proportion to its weight, using a greedy bin-packing heuristic.
-// The masters in shares must own all slots that have load, and at least one weight must be positive. The nodes are not
+// The given masters must own all slots that have load, and at least one weight must be positive. The nodes are not
 // modified.
 //
-// A master with weight 0 gives away all its slots. A slot with more load than any master's share is hot. A hot slot
-// moves only away from another hot slot or to a master with more weight; other slots move to compensate for it. If a
-// master is then more than threshold percent away from its target, the heaviest slots that fit move until all masters
-// are within half the threshold. This hysteresis keeps small changes in load from causing new moves.
+// A master with weight 0 gives away all its slots. A slot is hot if its load exceeds every master's fair share. A hot
+// slot moves only to separate it from another hot slot, or to reach a master with more weight; otherwise, lighter slots
+// move to compensate for it.
+//
+// Balancing starts if any master is more than threshold percent away from its target load. The heaviest slots that fit
+// then move until all masters are within half the threshold. This hysteresis keeps small changes in load from causing
+// new moves.
 //
 // Planning ends only when no further move is possible or needed, so a second plan for the same load is empty.
 func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
@@ -50,17 +53,18 @@ func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
 	b.separateHot()
 	b.setTargets()
 	if slices.ContainsFunc(b.active, (*bin).unbalanced) {
-		b.level()
+		b.equalize()
 	}
 	if !drained && !slices.ContainsFunc(b.active, (*bin).changed) {
-		// Moving many light slots is not worth a gain that is too small to notice.
+		// Discard the moves: they would change no master's load noticeably.
 		b = newBalancer(shares, load, threshold/100)
 		b.setTargets()
 	}
 	result := LoadPlan{Steps: b.steps(), Hot: b.hotSlots()}
 	for _, m := range b.bins {
 		result.Masters = append(result.Masters, MasterLoad{
-			Node: m.node, Before: m.before, After: m.load, SlotsAfter: len(m.slots), Share: m.share, Noise: m.noise,
+			Node: m.node, Before: m.initialLoad, After: m.load, SlotsAfter: len(m.slots), Share: m.share,
+			Noise: m.noise,
 		})
 	}
 	return result
@@ -68,15 +72,15 @@ func BalanceLoad(shares []Share, load *Load, threshold float64) LoadPlan {
 
 // bin is the state of a master during planning.
 type bin struct {
-	node         *Node
-	index        int // index in shares
-	weight       float64
-	slots        []int // sorted by balancer.compare
-	before, load float64
-	hot          float64 // the part of load that is in hot slots
+	node              *Node
+	index             int // index in balancer.bins
+	weight            float64
+	slots             []int // sorted by balancer.compare
+	initialLoad, load float64
+	hot               float64 // combined load of the master's hot slots
 
 	share     float64 // the master's part of the total load, by weight
-	target    float64 // share, corrected for hot slots
+	target    float64 // the fair share, adjusted for hot slots
 	tolerance float64 // the threshold in units of load
 	noise     float64
 }
@@ -90,7 +94,7 @@ func (m *bin) unbalanced() bool { return math.Abs(m.excess()) > m.tolerance+m.no
 func (m *bin) settled() bool { return math.Abs(m.excess()) <= m.tolerance/2 }
 
 // changed reports whether the moves so far make a noticeable difference to the master.
-func (m *bin) changed() bool { return math.Abs(m.load-m.before) > m.tolerance/2+m.noise }
+func (m *bin) changed() bool { return math.Abs(m.load-m.initialLoad) > m.tolerance/2+m.noise }
 
 // balancer is the state of BalanceLoad.
 type balancer struct {
@@ -98,7 +102,7 @@ type balancer struct {
 	total     float64
 	weight    float64 // total weight of all masters
 	threshold float64 // as a fraction
-	hotAbove  float64 // a slot with more load is hot
+	hotAbove  float64 // slots with more load than this are hot
 	bins      []*bin
 	active    []*bin // the bins with a positive weight
 	owner     [crc.Slots]*bin
@@ -110,8 +114,8 @@ func newBalancer(shares []Share, load *Load, threshold float64) *balancer {
 		b.weight += float64(s.Weight)
 	}
 	for i, s := range shares {
-		m := &bin{node: s.Node, index: i, weight: float64(s.Weight), before: load.Of(&s.Slots)}
-		m.load = m.before
+		m := &bin{node: s.Node, index: i, weight: float64(s.Weight), initialLoad: load.Of(&s.Slots)}
+		m.load = m.initialLoad
 		m.share = b.total * m.weight / b.weight
 		m.slots = slices.SortedFunc(s.Slots.All(), b.compare)
 		b.hotAbove = max(b.hotAbove, m.share*(1+threshold))
@@ -148,18 +152,19 @@ func (b *balancer) countUpTo(m *bin, load float64) int {
 	return sort.Search(len(m.slots), func(i int) bool { return b.load.Slots[m.slots[i]] > load })
 }
 
-func (b *balancer) move(slot int, to *bin) {
-	from := b.owner[slot]
-	i, _ := slices.BinarySearchFunc(from.slots, slot, b.compare)
-	from.slots = slices.Delete(from.slots, i, i+1)
-	from.load = max(0, from.load-b.load.Slots[slot]) // rounding must not make it negative
-	from.hot -= b.hotLoad(slot)
+// move reassigns a slot and updates the loads of both masters.
+func (b *balancer) move(slot int, dst *bin) {
+	src := b.owner[slot]
+	i, _ := slices.BinarySearchFunc(src.slots, slot, b.compare)
+	src.slots = slices.Delete(src.slots, i, i+1)
+	src.load = max(0, src.load-b.load.Slots[slot]) // clamp, because rounding errors could make the load negative
+	src.hot -= b.hotLoad(slot)
 
-	i, _ = slices.BinarySearchFunc(to.slots, slot, b.compare)
-	to.slots = slices.Insert(to.slots, i, slot)
-	to.load += b.load.Slots[slot]
-	to.hot += b.hotLoad(slot)
-	b.owner[slot] = to
+	i, _ = slices.BinarySearchFunc(dst.slots, slot, b.compare)
+	dst.slots = slices.Insert(dst.slots, i, slot)
+	dst.load += b.load.Slots[slot]
+	dst.hot += b.hotLoad(slot)
+	b.owner[slot] = dst
 }
 
 // drain moves all slots of the masters with weight 0, and reports whether there were any.
@@ -179,18 +184,18 @@ func (b *balancer) drain() bool {
 	// Assign the heaviest slots first. A master keeps receiving slots while they fit, so that equally loaded slots stay
 	// contiguous.
 	slices.SortFunc(loaded, b.compare)
-	var to *bin
+	var dst *bin
 	for _, slot := range slices.Backward(loaded) {
 		load := b.load.Slots[slot]
-		if to == nil || to.load+load > to.share {
-			to = slices.MinFunc(b.active, func(x, y *bin) int {
+		if dst == nil || dst.load+load > dst.share {
+			dst = slices.MinFunc(b.active, func(x, y *bin) int {
 				return cmp.Compare((x.load+load)/x.weight, (y.load+load)/y.weight)
 			})
 		}
-		b.move(slot, to)
+		b.move(slot, dst)
 	}
 
-	// Slots without load are divided by weight.
+	// Distribute the slots without load in proportion to the masters' weights.
 	weight := b.weight
 	for i, m := range b.active {
 		count := len(idle)
@@ -206,22 +211,22 @@ func (b *balancer) drain() bool {
 	return drained
 }
 
-// separateHot moves hot slots where that lowers the hot load per weight by more than the threshold. Other load is not
-// considered, because it can move instead.
+// separateHot spreads hot slots over the masters. It moves a hot slot if the receiver's hot load per unit of weight
+// stays below the source's by more than the threshold. It ignores the other slots, because they are balanced later.
 func (b *balancer) separateHot() {
 	for moved := true; moved; {
 		moved = false
-		for slot, from := range b.owner {
+		for slot, src := range b.owner {
 			load := b.hotLoad(slot)
-			if load == 0 || len(from.slots) == 1 {
+			if load == 0 || len(src.slots) == 1 {
 				continue
 			}
-			with := func(m *bin) float64 { return (m.hot + load) / m.weight }
-			to := slices.MinFunc(b.active, func(x, y *bin) int {
-				return cmp.Or(cmp.Compare(with(x), with(y)), cmp.Compare(x.load, y.load))
+			hotRatioAfter := func(m *bin) float64 { return (m.hot + load) / m.weight }
+			dst := slices.MinFunc(b.active, func(x, y *bin) int {
+				return cmp.Or(cmp.Compare(hotRatioAfter(x), hotRatioAfter(y)), cmp.Compare(x.load, y.load))
 			})
-			if with(to)*(1+b.threshold) < from.hot/from.weight*minGain {
-				b.move(slot, to)
+			if hotRatioAfter(dst)*(1+b.threshold) < src.hot/src.weight*minGain {
+				b.move(slot, dst)
 				moved = true
 			}
 		}
@@ -231,7 +236,8 @@ func (b *balancer) separateHot() {
 // minGain keeps rounding errors from making a move and its reverse both look like improvements.
 const minGain = 0.999
 
-// setTargets divides the load by weight, except that no master can have less than its hot slots (water-filling).
+// setTargets divides the total load among the masters by weight. A master's target is never less than the load of its
+// hot slots (water-filling).
 func (b *balancer) setTargets() {
 	bins := slices.Clone(b.active)
 	slices.SortStableFunc(bins, func(x, y *bin) int { return cmp.Compare(y.hot/y.weight, x.hot/x.weight) })
@@ -247,30 +253,30 @@ func (b *balancer) setTargets() {
 	}
 }
 
-// level moves slots from masters above their target to masters below it. It ends because each move lowers the sum of
-// the squared distances from the targets.
-func (b *balancer) level() {
+// equalize moves slots from masters above their target to masters below it. It terminates because each move lowers the
+// sum of the squared distances from the targets.
+func (b *balancer) equalize() {
 	for {
-		if !b.pass(b.fitting) && !b.pass(b.oversized) {
+		if !b.runPass(b.pickFitting) && !b.runPass(b.pickOversized) {
 			return
 		}
 	}
 }
 
-// pass makes the moves that pick finds for each pair of masters, starting with the masters furthest from their targets.
-// It reports whether any slot moved.
-func (b *balancer) pass(pick func(from, to *bin) (slot int, ok bool)) (moved bool) {
+// runPass visits each pair of masters, starting with those farthest from their targets, and moves the slots that
+// pickSlot selects. It reports whether any slot moved.
+func (b *balancer) runPass(pickSlot func(src, dst *bin) (slot int, ok bool)) (moved bool) {
 	bins := slices.Clone(b.active)
 	slices.SortStableFunc(bins, func(x, y *bin) int { return cmp.Compare(x.excess(), y.excess()) })
-	for _, from := range slices.Backward(bins) {
-		for _, to := range bins {
+	for _, src := range slices.Backward(bins) {
+		for _, dst := range bins {
 			// A master that loses its last slot would become a replica.
-			for from.excess() > 0 && to.excess() < 0 && len(from.slots) > 1 && !(from.settled() && to.settled()) {
-				slot, ok := pick(from, to)
+			for src.excess() > 0 && dst.excess() < 0 && len(src.slots) > 1 && !(src.settled() && dst.settled()) {
+				slot, ok := pickSlot(src, dst)
 				if !ok {
 					break
 				}
-				b.move(slot, to)
+				b.move(slot, dst)
 				moved = true
 			}
 		}
@@ -278,48 +284,51 @@ func (b *balancer) pass(pick func(from, to *bin) (slot int, ok bool)) (moved boo
 	return moved
 }
 
-// fitting picks the heaviest slot that takes neither master beyond its target by more than half the tolerance.
-func (b *balancer) fitting(from, to *bin) (slot int, ok bool) {
-	limit := min(from.excess()+from.tolerance/2, to.tolerance/2-to.excess())
-	limit = min(limit, (from.excess()-to.excess())*minGain, b.hotAbove)
-	count := b.countUpTo(from, limit)
+// pickFitting returns the heaviest slot whose move makes neither master overshoot its target by more than half the
+// tolerance.
+func (b *balancer) pickFitting(src, dst *bin) (slot int, ok bool) {
+	limit := min(src.excess()+src.tolerance/2, dst.tolerance/2-dst.excess())
+	limit = min(limit, (src.excess()-dst.excess())*minGain, b.hotAbove)
+	count := b.countUpTo(src, limit)
 	if count == 0 {
 		return 0, false
 	}
-	slot = from.slots[count-1]
+	slot = src.slots[count-1]
 	return slot, b.load.Slots[slot] > 0
 }
 
-// oversized picks the lightest slot with load, if the receiver is then clearly less overloaded than the source is now.
-// Without that margin a heavy slot would go back and forth between two masters whenever their other load changes.
-func (b *balancer) oversized(from, to *bin) (slot int, ok bool) {
-	idle := b.countUpTo(from, 0)
-	if idle == len(from.slots) {
+// pickOversized is the fallback when no slot fits. It returns the source's lightest non-idle slot, provided that the
+// move leaves the receiver clearly less overloaded than the source is now. Without that margin, a heavy slot would go
+// back and forth between two masters whenever their other load changes.
+func (b *balancer) pickOversized(src, dst *bin) (slot int, ok bool) {
+	idle := b.countUpTo(src, 0)
+	if idle == len(src.slots) {
 		return 0, false
 	}
-	slot = from.slots[idle]
+	slot = src.slots[idle]
 	load := b.load.Slots[slot]
-	improves := load+from.tolerance+from.noise < (from.excess()-to.excess())*minGain
+	improves := load+src.tolerance+src.noise < (src.excess()-dst.excess())*minGain
 	// The same excess load matters more on a master with less weight.
-	bearable := (to.load+load)/to.weight < from.load/from.weight
-	return slot, improves && bearable && b.hotLoad(slot) == 0
+	lowersRatio := (dst.load+load)/dst.weight < src.load/src.weight
+	return slot, improves && lowersRatio && b.hotLoad(slot) == 0
 }
 
 // steps returns a step for each slot that has a new owner.
 func (b *balancer) steps() []Step {
 	var steps, last []Step
-	for _, from := range b.bins {
+	for _, src := range b.bins {
 		var leaving []int
-		for slot := range from.node.Slots.All() {
-			if b.owner[slot] != from {
+		for slot := range src.node.Slots.All() {
+			if b.owner[slot] != src {
 				leaving = append(leaving, slot)
 			}
 		}
 		slices.SortStableFunc(leaving, func(x, y int) int { return cmp.Compare(b.owner[x].index, b.owner[y].index) })
 		for i, slot := range leaving {
-			step := Step{Action: MoveSlot, Slot: slot, Node: from.node, To: b.owner[slot].node}
-			if from.weight > 0 && i+1 == from.node.Slots.Len() {
-				// A master that exchanges all its slots must receive some first, or it would become a replica.
+			step := Step{Action: MoveSlot, Slot: slot, Node: src.node, To: b.owner[slot].node}
+			if src.weight > 0 && i+1 == src.node.Slots.Len() {
+				// A master that exchanges all its slots must receive a slot before giving up its last one, or it would
+				// become a replica.
 				last = append(last, step)
 			} else {
 				steps = append(steps, step)
@@ -329,7 +338,8 @@ func (b *balancer) steps() []Step {
 	return append(steps, last...)
 }
 
-// hotSlots returns the hot slots, plus any slot that exceeds half the share of a master that remains overloaded.
+// hotSlots returns the hot slots. For a master that remains overloaded, it also includes any slot that exceeds half of
+// the master's fair share.
 func (b *balancer) hotSlots() (hot []HotSlot) {
 	for slot, m := range b.owner {
 		if m == nil {

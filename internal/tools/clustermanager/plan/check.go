@@ -20,7 +20,7 @@ func Signature(view []*Node) string {
 	return strings.Join(owners, "|")
 }
 
-// Knows reports whether view contains all of nodes with a completed handshake.
+// Knows reports whether a node's view of the cluster contains all the given nodes, with their handshakes completed.
 func Knows(view, nodes []*Node) bool {
 	met := make(map[string]bool)
 	for _, n := range view {
@@ -92,8 +92,8 @@ func ByPrefix(nodes []*Node, prefix string) *Node {
 	return find(nodes, func(n *Node) bool { return strings.HasPrefix(n.ID, prefix) })
 }
 
-func find(nodes []*Node, wanted func(*Node) bool) *Node {
-	if i := slices.IndexFunc(nodes, wanted); i >= 0 {
+func find(nodes []*Node, pred func(*Node) bool) *Node {
+	if i := slices.IndexFunc(nodes, pred); i >= 0 {
 		return nodes[i]
 	}
 	return nil

@@ -11,13 +11,15 @@ type Action int
 
 // The actions of a Step. Node and To refer to the fields of Step.
 const (
-	Print    Action = iota // print Text
-	Own                    // Node takes the slot with a new highest epoch; other owners then delete their keys
-	Assign                 // set the slot's owner to To in Node's view
-	Yield                  // Node gives up the slot to To, leaving it open so that its keys can be moved
-	MoveSlot               // migrate the slot and its keys from Node to To
-	MoveKeys               // migrate only the keys from Node to To
-	Close                  // set the slot to stable on Node
+	Print Action = iota // print Text
+	// Node takes the slot with a new highest epoch; previous owners then delete their keys in the slot
+	Own
+	Assign // set the slot's owner to To in Node's view
+	// Node gives up the slot to To, but marks it as importing so that its keys can still be moved
+	Yield
+	MoveSlot // migrate the slot and its keys from Node to To
+	MoveKeys // migrate only the keys from Node to To
+	Close    // set the slot to stable on Node
 )
 
 // Level is the severity of a message.
@@ -67,8 +69,8 @@ func (s *steps) add(action Action, node, to *Node) {
 }
 
 // Cover plans the assignment of uncovered slots. Each slot goes to the master with the most keys in it, and the other
-// masters' keys move there. If a slot has no keys, fallback chooses the master. The key moves come last, because nodes
-// refuse to migrate keys while any slot is uncovered.
+// masters' keys move there. If a slot has no keys, the fallback function chooses the master. The key moves come last,
+// because nodes refuse to migrate keys while any slot is uncovered.
 func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) (cover []Step) {
 	var move []Step
 	for slot := range slots.All() {
@@ -97,7 +99,8 @@ func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node
 	return append(cover, move...)
 }
 
-// gather moves the keys of a master that has given up the slot to owner, and closes the slot on that master.
+// gather adds the steps for a master that has given up the slot: its keys move to the owner, and its slot state is
+// reset to stable.
 func (s *steps) gather(from Holder, owner *Node) {
 	if from.Keys > 0 {
 		s.add(MoveKeys, from.Node, owner)
@@ -131,8 +134,8 @@ func Owners(slot int, masters []Holder) []Holder {
 	return slices.DeleteFunc(slices.Clone(masters), func(m Holder) bool { return !m.Slots.Has(slot) && m.Keys == 0 })
 }
 
-// FixOpen plans the repair of a slot that was left open. It completes or rolls back the migration, depending on where
-// the keys are.
+// FixOpen plans the repair of a slot that was left in migrating or importing state. It completes or rolls back the
+// migration, depending on where the keys are.
 func FixOpen(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
 	owners := Owners(slot, masters)
@@ -159,7 +162,7 @@ func FixOpen(slot int, masters []Holder) []Step {
 		}
 		s.add(Own, owner, nil)
 	}
-	// Only an owner can be migrating, so migrating now holds at most the owner.
+	// Only an owner can be migrating the slot, so the migrating list is now empty or contains just the owner.
 	switch {
 	case len(migrating) == 0 && len(importing) > 0:
 		s.printf(Info, ">>> Case 2: Moving all the %d slot keys to its owner %s\n", slot, owner.Addr())

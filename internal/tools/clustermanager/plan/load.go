@@ -47,9 +47,9 @@ type Rates [Intervals][crc.Slots]float64
 // Estimate returns the expected load of the masters' slots, given sampled rates.
 //
 // Using each slot's mean would give a biased plan. In a short sample, the busiest slots are partly busy by chance, so a
-// plan that picks them moves less load than expected (the winner's curse). Estimate therefore splits the sample: the
-// even intervals rank a master's slots, and the odd intervals measure the load at each rank. A slot that is busy in
-// both halves keeps its load, while slots that differ only by chance get equal estimates.
+// plan that picks them moves less load than expected (the winner's curse). Estimate therefore splits the sample: it
+// ranks a master's slots using the even intervals, and measures the load at each rank using the odd intervals. A slot
+// that is busy in both halves keeps its load, while slots that differ only by chance get equal estimates.
 func Estimate(masters []*Node, rates *Rates) *Load {
 	load := &Load{intervals: make(map[*Node][]float64)}
 	for _, n := range masters {
@@ -69,7 +69,7 @@ func Estimate(masters []*Node, rates *Rates) *Load {
 	return load
 }
 
-// slotSample has two independent measurements of a slot.
+// slotSample holds two independent measurements of a slot: one to rank it and one to estimate its load.
 type slotSample struct {
 	slot        int
 	rank, value float64
@@ -123,9 +123,9 @@ func isotonic(samples []slotSample) (pools []pool) {
 	return pools
 }
 
-// noise returns the sampling margin of error of the difference between a master's load and the given fraction of the
-// total. It is the margin of a paired t-test, so traffic that rises and falls on all masters together does not count as
-// noise.
+// noise returns the margin of error, due to sampling, of a master's distance from its target load. The target is the
+// given fraction of the total load. It is computed as in a paired t-test, so traffic that rises and falls on all
+// masters together does not count as noise.
 func (l *Load) noise(n *Node, fraction float64) float64 {
 	differences := slices.Clone(l.intervals[n])
 	if differences == nil {

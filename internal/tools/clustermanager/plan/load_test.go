@@ -9,11 +9,11 @@ import (
 )
 
 // sample simulates the given number of requests per interval, on slots chosen by pick.
-func sample(nodes []*Node, requests int, pick func() int) *Load {
+func sample(nodes []*Node, requests int, pickSlot func() int) *Load {
 	rates := new(Rates)
 	for i := range rates {
 		for range requests {
-			rates[i][pick()]++
+			rates[i][pickSlot()]++
 		}
 	}
 	return Estimate(nodes, rates)

@@ -14,7 +14,8 @@ type Move struct {
 	From *Node
 }
 
-// Take chooses count slots from the sources, in proportion to each source's number of slots, lowest slots first.
+// Take chooses the given number of slots to move away from the sources. Each source contributes in proportion to the
+// number of slots that it owns, starting with its lowest slots.
 func Take(sources []*Node, count int) (moves []Move) {
 	total := 0
 	for _, n := range sources {
@@ -88,9 +89,9 @@ func Steps(transfers []Transfer) (steps []Step) {
 }
 
 // Balance returns the transfers that give each master slots in proportion to its weight. It sets Excess in each share
-// and sorts shares by Excess. needed is false if every master is within threshold percent of its target, relative to
-// its current number of slots.
-func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bool) {
+// and sorts the shares by Excess. needsRebalance is false if no master's slot count would change by more than threshold
+// percent.
+func Balance(shares []Share, threshold float32) (transfers []Transfer, needsRebalance bool) {
 	var weight float32
 	for _, s := range shares {
 		weight += s.Weight
@@ -102,23 +103,23 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bo
 	for i := range shares {
 		s := &shares[i]
 		expected := int(float32(crc.Slots) / weight * s.Weight)
-		has := s.Slots.Len()
-		s.Excess = has - expected
+		current := s.Slots.Len()
+		s.Excess = current - expected
 		sum += s.Excess
 		switch {
 		case threshold <= 0:
-		case has == 0:
-			needed = needed || expected > 1
+		case current == 0:
+			needsRebalance = needsRebalance || expected > 1
 		default:
-			needed = needed || float32(math.Abs(100-100*float64(expected)/float64(has))) > threshold
+			needsRebalance = needsRebalance || float32(math.Abs(100-100*float64(expected)/float64(current))) > threshold
 		}
 	}
-	if !needed {
+	if !needsRebalance {
 		return nil, false
 	}
 	// The targets were rounded down. Give the remainder to masters that receive slots anyway.
-	for before := 0; sum > 0 && sum != before; {
-		before = sum
+	for prevSum := 0; sum > 0 && sum != prevSum; {
+		prevSum = sum
 		for i := range shares {
 			if shares[i].Excess <= 0 && sum > 0 {
 				shares[i].Excess--
@@ -132,21 +133,21 @@ func Balance(shares []Share, threshold float32) (transfers []Transfer, needed bo
 
 // match pairs the masters with the largest deficit with the masters with the largest surplus.
 func match(shares []Share) (transfers []Transfer) {
-	lacks, spare := make([]int, len(shares)), make([]int, len(shares))
+	deficit, surplus := make([]int, len(shares)), make([]int, len(shares))
 	for i, s := range shares {
-		lacks[i], spare[i] = max(0, -s.Excess), max(0, s.Excess)
+		deficit[i], surplus[i] = max(0, -s.Excess), max(0, s.Excess)
 	}
 	to, from := 0, len(shares)-1
 	for to < from {
-		if count := min(lacks[to], spare[from]); count > 0 {
+		if count := min(deficit[to], surplus[from]); count > 0 {
 			transfers = append(transfers, Transfer{shares[from].Node, shares[to].Node, count})
-			lacks[to] -= count
-			spare[from] -= count
+			deficit[to] -= count
+			surplus[from] -= count
 		}
-		if lacks[to] == 0 {
+		if deficit[to] == 0 {
 			to++
 		}
-		if spare[from] == 0 {
+		if surplus[from] == 0 {
 			from--
 		}
 	}

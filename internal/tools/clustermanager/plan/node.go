@@ -20,7 +20,7 @@ type Node struct {
 	Flags         []string // flags from CLUSTER NODES, without "myself"
 	Master        string   // a replica's master ID, or "-" if it has none; "" for a master
 	Epoch         uint64   // config epoch
-	Linked        bool     // the queried node is connected to this node
+	Linked        bool     // the node that sent CLUSTER NODES has a bus connection to this node
 	Slots         Slots
 
 	// Migrating and Importing list the open slots in ascending order.
@@ -42,7 +42,7 @@ func (n *Node) IsReplica() bool { return n.Master != "" }
 // HasFlag reports whether the node has a flag.
 func (n *Node) HasFlag(flag string) bool { return slices.Contains(n.Flags, flag) }
 
-// openPeer returns the ID of the other node in slot's migration, if slot is in open.
+// openPeer looks up a slot in a list of open slots, and returns the ID of the other node in its migration.
 func openPeer(open []OpenSlot, slot int) (other string, found bool) {
 	i := slices.IndexFunc(open, func(o OpenSlot) bool { return o.Slot == slot })
 	if i < 0 {
@@ -54,7 +54,7 @@ func openPeer(open []OpenSlot, slot int) (other string, found bool) {
 // ErrReply is returned for a malformed CLUSTER NODES reply.
 var ErrReply = errors.New("invalid CLUSTER NODES reply")
 
-// Parse parses a CLUSTER NODES reply. myself is the element of nodes that sent the reply.
+// Parse parses a CLUSTER NODES reply. It returns all nodes, and separately the node that sent the reply.
 func Parse(reply string) (nodes []*Node, myself *Node, err error) {
 	for line := range strings.Lines(reply) {
 		n, isMyself, err := parseNode(strings.Fields(line))

@@ -12,7 +12,7 @@ import (
 type Placement struct {
 	Masters     []*Node // in the order of their slots
 	Assignments []Assignment
-	Extra       int // number of trailing Assignments beyond the requested number of replicas
+	Extra       int // number of entries at the end of Assignments that exceed the requested number of replicas
 }
 
 // Assignment pairs a replica with its master.
@@ -27,10 +27,10 @@ func Place(nodes []*Node, replicas int) (p Placement) {
 	p.Masters = order[:count]
 	allocateSlots(p.Masters)
 	free := order[count:]
-	if len(free) > 0 { // the next node is on the first master's host, so rotate it to the end
+	if len(free) > 0 { // the first unassigned node may be on the first master's host, so move it to the end
 		free = append(free[1:len(free):len(free)], free[0])
 	}
-	follow := func(master *Node) {
+	addReplica := func(master *Node) {
 		i := max(0, slices.IndexFunc(free, func(n *Node) bool { return n.Host != master.Host }))
 		replica := free[i]
 		free = slices.Delete(free, i, i+1)
@@ -39,12 +39,12 @@ func Place(nodes []*Node, replicas int) (p Placement) {
 	}
 	for _, master := range p.Masters {
 		for range replicas {
-			follow(master)
+			addReplica(master)
 		}
 	}
 	p.Extra = len(free)
 	for i := 0; len(free) > 0; i++ {
-		follow(p.Masters[i%count])
+		addReplica(p.Masters[i%count])
 	}
 	return p
 }
@@ -52,17 +52,17 @@ func Place(nodes []*Node, replicas int) (p Placement) {
 // interleave orders nodes so that adjacent nodes are on different hosts where possible.
 func interleave(nodes []*Node) (order []*Node) {
 	var hosts []string
-	on := make(map[string][]*Node)
+	byHost := make(map[string][]*Node)
 	for _, n := range nodes {
-		if on[n.Host] == nil {
+		if byHost[n.Host] == nil {
 			hosts = append(hosts, n.Host)
 		}
-		on[n.Host] = append(on[n.Host], n)
+		byHost[n.Host] = append(byHost[n.Host], n)
 	}
 	for len(order) < len(nodes) {
 		for _, host := range hosts {
-			if queue := on[host]; len(queue) > 0 {
-				order, on[host] = append(order, queue[0]), queue[1:]
+			if queue := byHost[host]; len(queue) > 0 {
+				order, byHost[host] = append(order, queue[0]), queue[1:]
 			}
 		}
 	}
@@ -97,8 +97,8 @@ const (
 	WithMaster              // a replica shares a host with its master
 )
 
-// masterPenalty is the cost of a replica on its master's host, relative to a replica that shares a host with another
-// replica of the same master.
+// masterPenalty is the cost of placing a replica on its master's host. Sharing a host with another replica of the same
+// master costs 1.
 const masterPenalty = 10000
 
 // affinity counts the replicas of each master on each host, and scores the placement.
@@ -111,9 +111,9 @@ type affinity struct {
 type replicaGroup struct{ master, host string }
 
 // cost returns the penalty for the replicas of one master on one host.
-func (c *affinity) cost(at replicaGroup) int {
-	switch count := c.count[at]; {
-	case c.host[at.master] == at.host:
+func (c *affinity) cost(group replicaGroup) int {
+	switch count := c.count[group]; {
+	case c.host[group.master] == group.host:
 		return masterPenalty * count
 	case count > 1:
 		return count
@@ -122,10 +122,10 @@ func (c *affinity) cost(at replicaGroup) int {
 }
 
 func (c *affinity) add(n *Node, change int) {
-	at := replicaGroup{n.Master, n.Host}
-	c.score -= c.cost(at)
-	c.count[at] += change
-	c.score += c.cost(at)
+	group := replicaGroup{n.Master, n.Host}
+	c.score -= c.cost(group)
+	c.count[group] += change
+	c.score += c.cost(group)
 }
 
 // exchange swaps the masters of two replicas.
@@ -148,8 +148,8 @@ func (c *affinity) colocation() Colocation {
 }
 
 // OptimizeAntiAffinity swaps the masters of replicas to minimize the number of related nodes that share a host. It
-// returns the worst colocation before and after.
-func OptimizeAntiAffinity(nodes []*Node) (before, after Colocation) {
+// returns the worst kind of colocation in the initial and in the optimized placement.
+func OptimizeAntiAffinity(nodes []*Node) (initial, optimized Colocation) {
 	c := affinity{host: make(map[string]string), count: make(map[replicaGroup]int)}
 	var replicas []*Node
 	for _, n := range nodes {
@@ -163,7 +163,7 @@ func OptimizeAntiAffinity(nodes []*Node) (before, after Colocation) {
 			c.add(n, 1)
 		}
 	}
-	before = c.colocation()
+	initial = c.colocation()
 	// Randomized local search. Swaps that keep the score equal are accepted, because an improvement may be several
 	// swaps away.
 	rng := rand.New(rand.NewPCG(1, 1))
@@ -188,7 +188,7 @@ func OptimizeAntiAffinity(nodes []*Node) (before, after Colocation) {
 	for i, n := range replicas {
 		n.Master = best[i]
 	}
-	return before, c.colocation()
+	return initial, c.colocation()
 }
 
 func mastersOf(replicas []*Node) (ids []string) {

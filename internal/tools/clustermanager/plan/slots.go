@@ -45,14 +45,14 @@ func (s *Slots) String() string { return string(s.ranges('-')) }
 // JSON lists the ranges as arrays: "[0,5460],[7000]".
 func (s *Slots) JSON() string { return string(s.ranges(',')) }
 
-func (s *Slots) ranges(to byte) (text []byte) {
+func (s *Slots) ranges(sep byte) (text []byte) {
 	for first, last := range s.Ranges() {
 		if text != nil {
 			text = append(text, ',')
 		}
 		text = strconv.AppendInt(append(text, '['), int64(first), 10)
 		if last > first {
-			text = strconv.AppendInt(append(text, to), int64(last), 10)
+			text = strconv.AppendInt(append(text, sep), int64(last), 10)
 		}
 		text = append(text, ']')
 	}
