@@ -23,7 +23,7 @@ func TestParseBenchmark(t *testing.T) {
 	}
 	for _, bad := range []string{"", "Error from server: ERR unknown command", "Summary:\n"} {
 		if got, err := parseBenchmark(bad); err == nil {
-			t.Errorf("%q is read as %+v", bad, got)
+			t.Errorf("parseBenchmark(%q) = %+v, want an error", bad, got)
 		}
 	}
 }

@@ -32,19 +32,19 @@ func TestEviction(t *testing.T) {
 	eval(t, a, &fakeHost{}, number(1001))
 	eval(t, a, &fakeHost{}, number(1002))
 	if !known(0) || !known(1) || known(2) || known(3) || !known(4) || !known(1002) {
-		t.Errorf("the wrong ones were evicted")
+		t.Errorf("the evicted scripts are not the least recently used")
 	}
 	if e.Evicted() != 2 || e.Count() != maxEvalScripts+1 {
 		t.Errorf("%d scripts, %d evicted", e.Count(), e.Evicted())
 	}
 	if got := eval(t, b, &fakeHost{}, number(2)); got != ":2\r\n" {
-		t.Errorf("a script that comes back replied %q", got)
+		t.Errorf("reloaded script replied %q, want :2", got)
 	}
 	for i := range 10 * maxEvalScripts {
 		eval(t, a, &fakeHost{}, number(2000+i))
 	}
 	if len(a.local) > 3*maxEvalScripts {
-		t.Errorf("an interpreter remembers %d scripts", len(a.local))
+		t.Errorf("local cache holds %d scripts, want it pruned", len(a.local))
 	}
 }
 
@@ -64,25 +64,25 @@ func TestEvictionByBytes(t *testing.T) {
 		run(n, limit/10)
 	}
 	if e.Count() != 1+9 || e.Evicted() != 21 || len(i.local) > 9+10 {
-		t.Errorf("%d scripts, %d evicted, an interpreter remembers %d", e.Count(), e.Evicted(), len(i.local))
+		t.Errorf("got %d scripts, %d evicted, %d in the local cache", e.Count(), e.Evicted(), len(i.local))
 	}
 	e.LimitEval(limit / 4)
 	if e.Count() != 1+2 {
-		t.Errorf("%d scripts with a lower limit", e.Count())
+		t.Errorf("got %d scripts after lowering the limit, want 3", e.Count())
 	}
 	run(30, limit)
 	if e.Count() != 1+1 {
-		t.Errorf("%d scripts with one that is larger than the limit", e.Count())
+		t.Errorf("got %d scripts after loading an oversized script, want 2", e.Count())
 	}
 	run(31, 0)
 	if e.Count() != 1+1 {
-		t.Errorf("%d scripts after one that is larger than the limit", e.Count())
+		t.Errorf("got %d scripts after replacing the oversized script, want 2", e.Count())
 	}
 	e.LimitEval(0)
 	for n := range 30 {
 		run(n, limit/10)
 	}
 	if e.Count() != 1+1+30 {
-		t.Errorf("%d scripts without a limit", e.Count())
+		t.Errorf("got %d scripts without a limit, want 32", e.Count())
 	}
 }

@@ -213,7 +213,7 @@ func FuzzKeyScoped(f *testing.F) {
 		h := &watchedHost{fakeHost: fakeHost{out: &out, killAt: 1000}}
 		i.Eval(s, &Run{Host: h, Out: &out, Keys: [][]byte{[]byte("given:1"), []byte("given:2")}, Args: [][]byte{[]byte(arg), []byte("x"), []byte("5")}})
 		if h.strange != nil || h.interrupts >= 1000 {
-			t.Errorf("%s\ncalls %s, looks %d", code, h.strange, h.interrupts)
+			t.Errorf("%s\nunexpected calls: %s; %d interrupts", code, h.strange, h.interrupts)
 		}
 	})
 }

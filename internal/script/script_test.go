@@ -123,7 +123,7 @@ func TestLimitsRaiseErrors(t *testing.T) {
 		end
 		return t[19900]`) // any result is acceptable
 	if got := eval(t, e, &fakeHost{}, "return 5"); got != ":5\r\n" {
-		t.Errorf("afterwards: %q", got)
+		t.Errorf("next script replied %q, want :5", got)
 	}
 }
 
@@ -195,7 +195,7 @@ func TestLongFunctionsAreInterruptible(t *testing.T) {
 			return h.interrupts
 		}
 		if without, with := asked(c.before), asked(c.before+c.call); with < without+5 {
-			t.Errorf("%s asks %d times", c.call, with-without)
+			t.Errorf("%s called Interrupt %d times, want at least 5", c.call, with-without)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestReplyTree(t *testing.T) {
 			t.Errorf("%q: got %s, want %s", c.wire, r, c.want)
 		}
 		if next, err := ReadReply(in); err != nil || string(next.Text) != "next" {
-			t.Errorf("%q: the reply behind it is %s, %v", c.wire, next, err)
+			t.Errorf("%q: following reply is %s, %v; want next", c.wire, next, err)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestReplyGarbage(t *testing.T) {
 		"*2\r\n:1\r\n", "*1\r\nfoo\r\n", "%1\r\n:1\r\n", "|1\r\n:1\r\n:2\r\n", "$9999999999999\r\n",
 	} {
 		if r, err := ReadReply(bufio.NewReader(strings.NewReader(wire))); err == nil {
-			t.Errorf("%q was read as %s", wire, r)
+			t.Errorf("ReadReply(%q) = %s, want an error", wire, r)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestStartBothTransports(t *testing.T) {
 			t.Errorf("PING over %s: %q", s.Network, r.Raw)
 		}
 		if r := c.Must(t, "CONFIG", "GET", "databases"); string(r.Elems[1].Text) != "3" {
-			t.Errorf("the option did not arrive: %s", r)
+			t.Errorf("CONFIG GET databases = %s, want 3", r)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestFailuresAreReported(t *testing.T) {
 	real := Real(t)
 	_, err := Launch(real, t.TempDir(), Options{Args: []string{"--no-such-option", "1"}})
 	if err == nil || !strings.Contains(err.Error(), "FATAL CONFIG FILE ERROR") {
-		t.Errorf("start with a wrong option: %v", err)
+		t.Errorf("start with an invalid option: got %v, want a config error", err)
 	}
 	launch := func() (*Server, *Client) {
 		s, err := Launch(real, t.TempDir(), Options{Args: []string{"--crash-log-enabled", "yes", "--crash-memcheck-enabled", "no"}})
@@ -87,15 +87,15 @@ func TestFailuresAreReported(t *testing.T) {
 	s, _ := launch()
 	s.Kill()
 	if err := s.Stop(); err == nil || !strings.Contains(err.Error(), "exited unexpectedly") {
-		t.Errorf("stop of a killed server: %v", err)
+		t.Errorf("Stop after a kill: got %v, want an unexpected exit", err)
 	}
 	s, c := launch()
 	if _, err := c.Do("DEBUG", "PANIC"); err == nil {
-		t.Error("DEBUG PANIC was answered")
+		t.Error("DEBUG PANIC got a reply, want a closed connection")
 	}
 	s.Wait()
 	if s.Check() == nil {
-		t.Error("a bug report in the log was overlooked")
+		t.Error("Check missed the bug report in the log")
 	}
 	s.removeSocket()
 }

@@ -57,6 +57,6 @@ func TestInstallServersChecksVersions(t *testing.T) {
 	wantOutput(t, output, "the tests need version 8.0 of redis8, but it is: Redis v=8.2.1")
 	left, _ := os.ReadDir(dir)
 	if len(left) > 0 {
-		t.Errorf("it left %v", left)
+		t.Errorf("files left behind: %v", left)
 	}
 }

@@ -95,7 +95,7 @@ func TestEveryKindOfFailureIsReported(t *testing.T) {
 	none := testRun{flags: []string{"-run=NoSuchTest"}, packages: []string{"./passes"}}
 	output, passed := runAndReport(t, phase{name: "all", run: all.run}, phase{name: "none", run: none.run})
 	if passed {
-		t.Error("the run passed")
+		t.Error("the run passed, want a failure")
 	}
 	wantOutput(t, output,
 		"ok  \tvermilion/passes", "no such program: passes TestB", "wrong reply", "panic: in a goroutine",

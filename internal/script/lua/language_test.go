@@ -99,7 +99,7 @@ func TestSubstringDoesNotRetainString(t *testing.T) {
 	s, before := newState(), heap()
 	run(s, "t = {} for i = 1, 20 do local s = ('a'):rep(2^23) while #s > 1500 do s = s:sub(1, math.ceil(#s / 3)) end t[i] = s end")
 	if kept := heap() - before; kept > 4<<20 {
-		t.Errorf("20 texts of at most 1500 bytes take %d bytes", kept)
+		t.Errorf("20 short strings retain %d bytes, want at most 4 MiB", kept)
 	}
 	runtime.KeepAlive(s)
 }
@@ -128,7 +128,7 @@ func TestInterrupt(t *testing.T) {
 			t.Errorf("%s: %.100s", code, got)
 		}
 		if got := run(s, "return 5"); asked > 102 || s.calls != 0 {
-			t.Errorf("%s: asked %d times, then %s", code, asked, got)
+			t.Errorf("%s: Interrupt called %d times; next script returned %s", code, asked, got)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func FuzzProgram(f *testing.F) {
 		}
 		s.Interrupt = nil
 		if got := run(s, "return 5"); got != "5" && s.Globals.Field("_G").AsTable() == s.Globals {
-			t.Errorf("%q: afterwards %s", code, got)
+			t.Errorf("%q: next script returned %s, want 5", code, got)
 		}
 	})
 }

@@ -80,7 +80,7 @@ end`
 // TestOfficial runs the official Lua test suite, which is available from lua.org.
 func TestOfficial(t *testing.T) {
 	if *officialFlag == "" {
-		t.Skip("no folder is given: go test ./internal/script/lua -run Official -official DIR")
+		t.Skip("needs -official DIR, the directory of the official Lua test suite")
 	}
 	names, err := filepath.Glob(filepath.Join(*officialFlag, "*.lua"))
 	if err != nil || len(names) == 0 {
@@ -118,7 +118,7 @@ func removeSkippedSections(t *testing.T, name, code string) string {
 		}
 		end := strings.Index(code[begin:], part.end)
 		if end < 0 {
-			t.Fatalf("%q has no end %q", part.begin, part.end)
+			t.Fatalf("section %q lacks the end marker %q", part.begin, part.end)
 		}
 		end += begin + len(part.end)
 		lines := strings.Repeat("\n", strings.Count(code[begin:end], "\n"))

@@ -43,6 +43,6 @@ func TestDebuggedOnCopyOfCluster(t *testing.T) {
 	c.Send("continue")
 	c.Receive()
 	if v := c.Receive(); v.Str != "1" {
-		t.Errorf("the script returns %s", v)
+		t.Errorf("script returned %s, want 1", v)
 	}
 }

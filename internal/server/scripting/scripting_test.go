@@ -67,10 +67,10 @@ func TestSlowScriptsAreKilled(t *testing.T) {
 			}
 			other.Want("SCRIPT KILL", "OK")
 			if v := c.Receive(); !strings.Contains(v.Str, "killed by user") {
-				t.Errorf("%s, killed from %d: %s", name, i, v)
+				t.Errorf("%s, killed by client %d: got %s, want the kill error", name, i, v)
 			}
 			if v := c.Receive(); v.Str != "behind" {
-				t.Errorf("%s: behind it comes %s", name, v)
+				t.Errorf("%s: next pipelined reply is %s, want behind", name, v)
 			}
 			for _, o := range others {
 				o.Want("PING", "PONG")
@@ -79,7 +79,7 @@ func TestSlowScriptsAreKilled(t *testing.T) {
 		}
 	}
 	if v := others[0].Do("SCRIPT", "KILL"); !strings.HasPrefix(v.Str, "NOTBUSY") {
-		t.Errorf("with nothing to kill: %s", v)
+		t.Errorf("SCRIPT KILL with no script: got %s, want NOTBUSY", v)
 	}
 }
 
@@ -140,16 +140,16 @@ func TestDataIsUnchangedWhileScriptIsSuspended(t *testing.T) {
 	awaitBusy(others[0])
 	for _, o := range others {
 		if v := o.Do("SCRIPT", "KILL"); !strings.HasPrefix(v.Str, "UNKILLABLE") {
-			t.Errorf("killed after it has written: %s", v)
+			t.Errorf("SCRIPT KILL after a write: got %s, want UNKILLABLE", v)
 		}
 	}
 	time.Sleep(2 * engine.CronPeriod) // long enough for active expiry to run
 	others[1].Do("HELLO", "2", "SETNAME", "enough")
 	if v := a.Receive(); v.Int != 500 {
-		t.Errorf("the script sees %s of its 500 keys", v)
+		t.Errorf("script found %s keys, want 500", v)
 	}
 	if v := waiter.Receive(); servertest.Flat(v) != "*[$list $second ]" {
-		t.Errorf("served %s", servertest.Flat(v))
+		t.Errorf("blocked client got %s, want [list second]", servertest.Flat(v))
 	}
 }
 
@@ -175,7 +175,7 @@ func TestSlowScriptsInTransactions(t *testing.T) {
 			t.Errorf("EXEC replied %s", v)
 		}
 		if v := c.Receive(); v.Str != "4" {
-			t.Errorf("then %s", v)
+			t.Errorf("next reply is %s, want 4", v)
 		}
 	}
 }
@@ -289,7 +289,7 @@ func TestScriptsInOldAOF(t *testing.T) {
 	c.Want("GET a", "6")
 	c.Want("FCALL f 1 a", "7")
 	if log, err := os.ReadFile(ts.LogFile); err != nil || !strings.Contains(string(log), "Slow script detected") {
-		t.Errorf("no word of a slow script in the log: %v", err)
+		t.Errorf("log does not mention the slow script: %v", err)
 	}
 }
 
@@ -325,7 +325,7 @@ func TestDebuggedScripts(t *testing.T) {
 				t.Errorf("%s: %s", last, got)
 			}
 			if v := c.Receive(); v.IsError() != (last == "abort") || !c.Closed() {
-				t.Errorf("%s: %s, and the connection stays", last, v)
+				t.Errorf("%s: wrong reply or connection still open; got %s", last, v)
 			}
 		}
 		c.Conn.Close()
@@ -366,7 +366,7 @@ func TestScriptDebuggedOnCopy(t *testing.T) {
 			t.Error(got)
 		}
 		if got := servertest.Flat(c.Receive()); got != "*[:8 :1000 ]" || !c.Closed() {
-			t.Errorf("%s, or the connection stays", got)
+			t.Errorf("wrong reply or connection still open; got %s", got)
 		}
 		other.Want("GET n", "7")
 	}
@@ -392,11 +392,11 @@ func TestDebugCopiesAreBounded(t *testing.T) {
 	}
 	first, refused := debug()
 	if refused {
-		t.Fatal("the first session is refused")
+		t.Fatal("the first session was refused")
 	}
 	for sessions := 1; !refused; sessions++ {
 		if sessions > 4 {
-			t.Fatalf("%d sessions run", sessions)
+			t.Fatalf("got %d concurrent sessions, want at most 4", sessions)
 		}
 		_, refused = debug()
 	}

@@ -32,7 +32,7 @@ func TestMigrationStatusIsNotAWrite(t *testing.T) {
 		"CLUSTER MIGRATION IMPORT 1 2": true, "CLUSTER MIGRATION CANCEL ALL": true, "CLUSTER MIGRATION": true,
 	} {
 		if got := command(strings.Fields(text)).isWrite(); got != want {
-			t.Errorf("%s: changes is %t", text, got)
+			t.Errorf("%s: isWrite() = %t", text, got)
 		}
 	}
 }

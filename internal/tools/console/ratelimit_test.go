@@ -37,7 +37,7 @@ func TestLoginLimiter(t *testing.T) {
 		a.acquire(netip.PrefixFrom(netip.AddrFrom4(ip), 32), now)
 	}
 	if len(a.fullAt) > maxTrackedAddresses {
-		t.Errorf("%d addresses are remembered", len(a.fullAt))
+		t.Errorf("limiter tracks %d addresses, more than its limit", len(a.fullAt))
 	}
 	if a.acquire(guesser, now) == 0 {
 		t.Error("a blocked address was evicted before addresses with attempts left")

@@ -86,6 +86,6 @@ func TestClusterHosts(t *testing.T) {
 	}
 	moved := resp.Value{Type: resp.TypeError, Str: "MOVED 5 :7001"}
 	if got := parseRedirection(moved, "10.0.0.1:7000"); got.host != "10.0.0.1:7001" {
-		t.Errorf("a node without an address points to %q", got.host)
+		t.Errorf("redirection without a host: got %q, want 10.0.0.1:7001", got.host)
 	}
 }

@@ -108,7 +108,7 @@ func TestTooManySessions(t *testing.T) {
 		add("reader")
 	}
 	if s.find(admin) == nil || len(s.all) != maxSessions {
-		t.Errorf("of %d sessions none is the admin's", len(s.all))
+		t.Errorf("got %d sessions, want maxSessions including the admin's", len(s.all))
 	}
 }
 

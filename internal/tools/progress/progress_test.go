@@ -33,15 +33,15 @@ func TestBar(t *testing.T) {
 					return screen.String()
 				}
 				if got := step(100); got != "" {
-					t.Errorf("short work shows %q", got)
+					t.Errorf("short job printed %q, want no output", got)
 				}
 				if got := step(300); !strings.Contains(got, c.want) {
-					t.Errorf("%q does not show %q", got, c.want)
+					t.Errorf("got %q, want it to contain %q", got, c.want)
 				}
 				screen.Reset()
 				fmt.Fprint(out, "line\n")
 				if got := screen.String(); got != "\x1b[2K\rline\n" {
-					t.Errorf("output beside the bar is %q", got)
+					t.Errorf("got %q, want the bar erased before the line", got)
 				}
 				b.End()
 				screen.Reset()

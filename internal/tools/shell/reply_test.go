@@ -50,7 +50,7 @@ func TestDocument(t *testing.T) {
 func TestPathCompletions(t *testing.T) {
 	ask := func(args ...string) (resp.Value, error) {
 		if strings.Join(args, " ") != "JSON.OBJKEYS doc $.a" {
-			t.Errorf("the server is asked %q", args)
+			t.Errorf("got query %q, want JSON.OBJKEYS doc $.a", args)
 		}
 		names := resp.Value{Type: resp.TypeArray}
 		for _, name := range []string{"name", "number", "other", "n n"} {

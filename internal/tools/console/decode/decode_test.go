@@ -147,7 +147,7 @@ func FuzzDecode(f *testing.F) {
 		r := Decode(data)
 		if n := len(r.Steps); n > 0 && r.Steps[n-1] != "hex" && strings.Contains("java pickle php msgpack protobuf", r.Steps[n-1]) &&
 			!json.Valid([]byte(r.Text)) {
-			t.Errorf("%q is no JSON", r.Text)
+			t.Errorf("%q is not valid JSON", r.Text)
 		}
 	})
 }
