@@ -19,9 +19,9 @@ func (s *Server) Dump() string {
 		return ""
 	}
 	var text strings.Builder
-	s.srv.Read(func(ask func(db int, args ...string) (resp.Value, error)) {
+	s.srv.Read(func(do func(db int, args ...string) (resp.Value, error)) {
 		for db := range s.srv.Space.Databases() {
-			d := dump{do: func(args ...string) []string { return flatten(ask(db, args...)) }}
+			d := dump{do: func(args ...string) []string { return flatten(do(db, args...)) }}
 			keys := d.do("KEYS", "*")
 			if len(keys) != 0 && db != 0 {
 				d.line("SELECT", strconv.Itoa(db))
@@ -95,7 +95,7 @@ func quoted(word string) string {
 	return word
 }
 
-// sortedBy sorts groups of n words by the first of each.
+// sortedBy splits words into groups of n and sorts the groups by their first word.
 func sortedBy(n int, words []string) (sorted []string) {
 	groups := slices.Collect(slices.Chunk(words, n))
 	slices.SortFunc(groups, func(a, b []string) int { return cmp.Compare(a[0], b[0]) })

@@ -24,8 +24,8 @@ type Server struct {
 	log    *logfile.Logger
 
 	mu          sync.Mutex
-	srv         *server.Server // nil: stopped
-	ended       *sync.Once     // ensures that srv is stopped once, by Stop or by a client's SHUTDOWN
+	srv         *server.Server // nil while stopped
+	stopped     *sync.Once     // ensures that srv is stopped once, by Stop or by a client's SHUTDOWN
 	clockOffset time.Duration  // offset of the server's clock from the system clock
 	seed        *uint64        // nil for a random seed
 
@@ -119,8 +119,8 @@ func (s *Server) startOnFreePort(config []string) error {
 		}
 		ln.Close()
 		s.config = fmt.Sprintf(defaults, ln.Addr().(*net.TCPAddr).Port) + strings.Join(config, "\n")
-		var taken *listen.ListenError
-		if err = s.start(); err == nil || tries == 10 || !errors.As(err, &taken) {
+		var listenErr *listen.ListenError
+		if err = s.start(); err == nil || tries == 10 || !errors.As(err, &listenErr) {
 			return err
 		}
 	}
@@ -155,7 +155,7 @@ func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	_ = s.stop(false) // there is nothing to save, so nothing fails
+	_ = s.stop(false) // cannot fail, because nothing is saved
 	os.RemoveAll(s.dir)
 }
 
@@ -163,7 +163,7 @@ func (s *Server) Close() {
 func (s *Server) FastForward(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.moveClock(s.clockOffset + d + time.Millisecond) // a key lives to the end of its last millisecond
+	s.moveClock(s.clockOffset + d + time.Millisecond) // a key is still valid in the millisecond of its expiry time
 }
 
 // SetTime sets the server's clock, which keeps running from t.

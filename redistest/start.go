@@ -28,9 +28,9 @@ func (s *Server) start() error {
 	if err != nil {
 		return err
 	}
-	ended := new(sync.Once)
+	stopped := new(sync.Once)
 	srv.Guest = true
-	srv.Exit = func() { stopOnce(srv, ended) }
+	srv.Exit = func() { stopOnce(srv, stopped) }
 	srv.Process.OnCrash = func() { fmt.Fprint(os.Stderr, s.Log()) }
 	if err = applyDirectives(srv, cfg.Directives); err == nil {
 		err = srv.Start()
@@ -39,15 +39,15 @@ func (s *Server) start() error {
 		srv.Release()
 		return err
 	}
-	srv.MoveClock(s.clockOffset) // set the clock before loading, so that keys expire by it
+	srv.MoveClock(s.clockOffset) // set the clock first, so that loading uses it to drop expired keys
 	if err := srv.LoadData(); err != nil {
-		stopOnce(srv, ended)
+		stopOnce(srv, stopped)
 		return err
 	}
 	if s.seed != nil {
 		srv.Seed(*s.seed)
 	}
-	s.srv, s.ended = srv, ended
+	s.srv, s.stopped = srv, stopped
 	if s.addr == "" { // set once, because Addr reads it without the lock
 		s.addr = address(cfg)
 	}
@@ -115,7 +115,7 @@ func (s *Server) stop(save bool) error {
 	if !s.srv.Shutdown(save) && save {
 		return errors.New("redistest: the server can't save its data")
 	}
-	stopOnce(s.srv, s.ended)
+	stopOnce(s.srv, s.stopped)
 	s.srv = nil
 	return nil
 }

@@ -10,6 +10,6 @@ import (
 )
 
 func main() {
-	signal.Ignore(syscall.SIGHUP) // a long run outlives its terminal
+	signal.Ignore(syscall.SIGHUP) // keep running if the terminal is closed
 	os.Exit(benchmark.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

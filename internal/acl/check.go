@@ -26,13 +26,14 @@ const (
 // rebuildSelectors recomputes u.selectors and u.unrestricted. It must be called after the rules of the user, or of one
 // of its roles, have changed.
 func (u *User) rebuildSelectors() {
-	u.selectors = u.own
+	u.selectors = u.ownPermissions
 	if len(u.roles) != 0 {
 		u.selectors = nil
 		for _, r := range u.roles {
 			u.selectors = append(u.selectors, r.permissions...)
 		}
-		u.selectors = append(u.selectors, u.own...) // last: users with a role often have no rules of their own
+		// checked last, because users with a role often have no rules of their own
+		u.selectors = append(u.selectors, u.ownPermissions...)
 	}
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool {
 		return s.allCommands && s.allKeys && s.allChannels && !s.databases.restricted
@@ -42,8 +43,9 @@ func (u *User) rebuildSelectors() {
 // Unrestricted reports whether the user may run any command on any key, channel and database.
 func (u *User) Unrestricted() bool { return u.unrestricted }
 
-// Check decides whether the user may run a command with database db selected. If a key, a channel or another database
-// is denied, pos is its index in argv.
+// Check decides whether the user may run the command line argv while database db is selected. row is the command's
+// entry in the command table. If access to a key, a channel or another database is denied, pos is the index of that
+// argument in argv.
 func (u *User) Check(row *cmdtable.Row, argv [][]byte, db int) (v Verdict, pos int) {
 	if u.unrestricted {
 		return Allowed, 0
@@ -67,6 +69,7 @@ func (u *User) check(row *cmdtable.Row, argv [][]byte, db int) (worst Verdict, p
 	return worst, pos
 }
 
+// check is like User.Check for a single selector. keys are the key arguments of argv.
 func (s *selector) check(row *cmdtable.Row, argv [][]byte, keys []cmdtable.KeyRef, db int) (v Verdict, pos int) {
 	if s.databases.restricted {
 		if ok, pos := s.databases.check(row, argv, len(keys) != 0, db); !ok {
@@ -130,13 +133,13 @@ func (u *User) AllowsChannel(name []byte, pattern bool) bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsChannel(name, pattern) })
 }
 
-// AllowsPrefixes reports whether one selector allows a command line while the database db is selected, and also allows
-// the access to every key that begins with one of the prefixes.
+// AllowsPrefixes reports whether a single selector allows the command line in database db and also grants access a to
+// all keys with any of the given prefixes.
 func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes []string, a Access) bool {
 	return u.allowsWith(row, argv, db, func(s *selector) bool {
 		for _, prefix := range prefixes {
-			for _, how := range [...]Access{Read, Write} {
-				if a&how != 0 && !s.allowsPrefix([]byte(prefix), how) {
+			for _, access := range [...]Access{Read, Write} {
+				if a&access != 0 && !s.allowsPrefix([]byte(prefix), access) {
 					return false
 				}
 			}
@@ -145,7 +148,7 @@ func (u *User) AllowsPrefixes(row *cmdtable.Row, argv [][]byte, db int, prefixes
 	})
 }
 
-// allowsWith reports whether one selector both allows a command line and meets a further condition.
+// allowsWith reports whether a single selector both allows the command line and satisfies condition.
 func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition func(s *selector) bool) bool {
 	if u.unrestricted {
 		return true
@@ -162,18 +165,18 @@ func (u *User) allowsWith(row *cmdtable.Row, argv [][]byte, db int, condition fu
 	return false
 }
 
-// allowsPrefix reports whether a single pattern grants the access to all keys with the prefix. Such a pattern must end
-// with an unescaped '*'.
-func (s *selector) allowsPrefix(prefix []byte, how Access) bool {
+// allowsPrefix reports whether a single pattern grants access to all keys with the prefix. Such a pattern must end with
+// an unescaped '*'.
+func (s *selector) allowsPrefix(prefix []byte, access Access) bool {
 	return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {
 		text, ok := strings.CutSuffix(p.pattern, "*")
 		escapes := len(text) - len(strings.TrimRight(text, `\`))
-		return ok && escapes%2 == 0 && p.access&how != 0 && glob.Match([]byte(p.pattern), prefix, false)
+		return ok && escapes%2 == 0 && p.access&access != 0 && glob.Match([]byte(p.pattern), prefix, false)
 	})
 }
 
-// ReadsAllKeys reports whether one selector allows the command in database db and also allows reading every key.
-// Commands that read keys which they do not name (SORT ... BY, GET) require this.
+// ReadsAllKeys reports whether a single selector allows the command in database db and also allows reading every key.
+// This is required for commands that read keys not named in their arguments, such as SORT with BY or GET.
 func (u *User) ReadsAllKeys(row *cmdtable.Row, argv [][]byte, db int) bool {
 	return u.allowsWith(row, argv, db, func(s *selector) bool {
 		return s.allKeys || slices.ContainsFunc(s.keys, func(p keyPattern) bool {

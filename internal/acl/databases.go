@@ -55,8 +55,8 @@ func parseDatabases(text string) (d databases, err error) {
 	return d, nil
 }
 
-// check reports whether a command line stays within the databases. db is the selected database. If it does not, pos
-// is the argument that names a forbidden database, or 0 if there is no such argument.
+// check reports whether a command line accesses only allowed databases. db is the selected database. If the check
+// fails, pos is the index of the argument that names a forbidden database, or 0 if there is no such argument.
 func (d databases) check(row *cmdtable.Row, argv [][]byte, hasKeys bool, db int) (ok bool, pos int) {
 	if row.DBs&cmdtable.DBAll != 0 {
 		return !d.restricted, 0

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Flags returns the user's flags in the order of ACL GETUSER. brief omits the default flag sanitize-payload, as Valkey
-// does.
+// Flags returns the user's flags in the order of ACL GETUSER. If brief is set, the default flag sanitize-payload is
+// omitted, as in Valkey.
 func (u *User) Flags(brief bool) (words []string) {
 	if u.enabled {
 		words = append(words, "on")
@@ -43,7 +43,7 @@ func (u *User) line(brief bool) string {
 	for _, p := range u.passwords {
 		words = append(words, "#"+p)
 	}
-	words = append(words, u.own.String())
+	words = append(words, u.ownPermissions.String())
 	if len(u.roles) != 0 {
 		words = append(words, "role="+strings.Join(u.Roles(), ","))
 	}
@@ -100,7 +100,7 @@ func (p permissions) String() string {
 type Selector struct{ Commands, Keys, Channels, Databases string }
 
 // Selectors returns the user's own selectors, root selector first, without those of its roles.
-func (u *User) Selectors() []Selector { return u.own.Selectors() }
+func (u *User) Selectors() []Selector { return u.ownPermissions.Selectors() }
 
 // Selectors returns the text form of each selector, root selector first.
 func (p permissions) Selectors() []Selector {

@@ -16,5 +16,6 @@
 // Rules are words such as "on", ">password", "~key:*", "+@read" and "(%R~a* +get)". A list of rules is applied
 // atomically. Roles accept only the permission rules, not those for passwords, flags or roles.
 //
-// Only Log has a lock. Users may be read concurrently, and are changed only while the gate is held exclusively.
+// Only Log has a lock. Users may be read concurrently, and are changed only while the gate (the global big-reader lock)
+// is held exclusively.
 package acl

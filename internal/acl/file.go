@@ -16,12 +16,12 @@ type Declaration struct {
 	Rules []string
 }
 
-// Declare parses and validates a user or role line. earlier holds the preceding declarations, to detect duplicates.
-// Unknown commands and roles are accepted here and rejected later by Load. On error, bad is the index of the invalid
-// word.
-func Declare(earlier []Declaration, words []string) (d Declaration, bad int, err error) {
+// Declare parses and validates a user or role line. previous holds the preceding declarations and is used to detect
+// duplicates. Unknown commands and roles are accepted here and rejected later by Load. On error, badIndex is the index
+// of the invalid word.
+func Declare(previous []Declaration, words []string) (d Declaration, badIndex int, err error) {
 	d = Declaration{Kind: words[0], Name: words[1]}
-	if slices.ContainsFunc(earlier, func(e Declaration) bool { return e.Kind == d.Kind && e.Name == d.Name }) {
+	if slices.ContainsFunc(previous, func(e Declaration) bool { return e.Kind == d.Kind && e.Name == d.Name }) {
 		return d, 1, errDuplicate(d.Kind)
 	}
 	if d.Kind == "role" {
@@ -29,12 +29,12 @@ func Declare(earlier []Declaration, words []string) (d Declaration, bad int, err
 			return d, 1, err
 		}
 	}
-	rules, open := joinSelectors(words[2:])
-	if open != "" {
+	rules, unmatched := joinSelectors(words[2:])
+	if unmatched != "" {
 		return d, 2, RuleError("Wrong format")
 	}
-	trial := NewUsers(cmdtable.ServerTable(), false)
-	apply, _ := trial.begin(d.Kind, d.Name)
+	scratch := NewUsers(cmdtable.ServerTable(), false)
+	apply, _ := scratch.begin(d.Kind, d.Name)
 	for i, rule := range rules {
 		if err := apply(rule); err != nil && !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrNoRole) {
 			return d, min(i+2, len(words)-1), err
@@ -48,7 +48,8 @@ func errDuplicate(kind string) error {
 	return RuleError("Duplicate " + kind + " found. A " + kind + " can only be defined once in config files")
 }
 
-// begin creates a user or role without rules. apply applies one rule to it, and commit adds it to us.
+// begin creates a user or role without rules and returns two functions. The first applies one rule to the new user or
+// role, and the second stores it.
 func (us *Users) begin(kind, name string) (apply func(rule string) error, commit func()) {
 	if kind == "role" {
 		r := us.newRole(name)
@@ -61,7 +62,8 @@ func (us *Users) begin(kind, name string) (apply func(rule string) error, commit
 	}
 }
 
-// Load creates the declared roles and users at startup. disabled lists the users that are off, which may be unintended.
+// Load creates the declared roles and users at startup. It returns the names of the disabled users, because declaring a
+// user without "on" may be a mistake.
 func (us *Users) Load(all []Declaration) (disabled []string, err error) {
 	for _, kind := range kinds {
 		for _, d := range all {
@@ -93,21 +95,21 @@ var kinds = [...]string{"role", "user"}
 // Normalize converts the words of a user or role line to the form that Lines returns. It returns "" for an invalid
 // line.
 func (us *Users) Normalize(words []string) string {
-	trial := &Users{map[string]*User{}, us.roles, us.table, us.allChannels}
+	scratch := &Users{map[string]*User{}, us.roles, us.table, us.allChannels}
 	d, _, err := Declare(nil, words)
 	if err == nil {
 		if d.Kind == "role" {
-			trial.roles = map[string]*Role{} // the roles of us must not change
+			scratch.roles = map[string]*Role{} // use a separate map, so that the real roles stay unchanged
 		}
-		_, err = trial.Load([]Declaration{d})
+		_, err = scratch.Load([]Declaration{d})
 	}
 	switch {
 	case err != nil:
 		return ""
 	case d.Kind == "role":
-		return trial.roles[d.Name].line()
+		return scratch.roles[d.Name].line()
 	}
-	return trial.byName[d.Name].line(false)
+	return scratch.byName[d.Name].line(false)
 }
 
 // put stores u under its name. An existing user is overwritten in place, so that sessions' pointers stay valid.
@@ -177,8 +179,8 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 	if kind == "role" && us.roles[name] != nil || kind == "user" && us.byName[name] != nil {
 		return fmt.Sprintf("WARNING: Duplicate %s '%s' found on line %d. ", kind, name, n)
 	}
-	rules, open := joinSelectors(words[2:])
-	if open != "" {
+	rules, unmatched := joinSelectors(words[2:])
+	if unmatched != "" {
 		return fmt.Sprintf("%s:%d: Unmatched parenthesis in selector definition.", path, n)
 	}
 	apply, commit := us.begin(kind, name)
@@ -187,7 +189,8 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 		rule = strings.Trim(rule, "\t\r\n")
 		err := apply(rule)
 		switch {
-		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole): // such a rule contains no password
+		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole):
+			// these rules cannot contain a password, so they are safe to quote
 			errs += fmt.Sprintf("%s:%d: Error in applying operation '%s': %s. ", path, n, rule, err)
 		case err != nil && !reported:
 			if kind == "role" {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Context is where a command was denied.
+// Context is where a denied command ran: at top level, in a transaction or in a script.
 type Context uint8
 
 // Values of the context field in ACL LOG.

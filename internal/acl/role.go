@@ -91,8 +91,8 @@ func (us *Users) UsersWithRole(r *Role) []*User {
 	return slices.DeleteFunc(us.All(), func(u *User) bool { return !slices.Contains(u.roles, r) })
 }
 
-// DeleteRoles deletes roles and returns how many existed. If any of them is assigned to a user, nothing is deleted and
-// the error text is the ACL DELROLE reply.
+// DeleteRoles deletes the named roles and returns the number deleted. If any of the roles is assigned to a user,
+// nothing is deleted and the error text is the ACL DELROLE reply.
 func (us *Users) DeleteRoles(names []string) (deleted int, err error) {
 	used := map[*Role]bool{}
 	for _, u := range us.byName {

@@ -36,7 +36,7 @@ func truncateAtNul(rule string) string {
 	return rule
 }
 
-// ValidName reports whether name is a valid user name, that is, contains no white space or zero byte.
+// ValidName reports whether name is a valid user name. A valid name contains no white space and no zero byte.
 func ValidName(name string) bool { return !strings.ContainsAny(name, " \t\n\v\f\r\x00") }
 
 // Set applies rules to a user, creating it if necessary. Either all rules are applied or none; the error text is the
@@ -57,9 +57,9 @@ func (us *Users) Set(name string, rules []string) error {
 
 // applyAll applies the rules given to a command, stopping at the first invalid rule.
 func applyAll(command string, words []string, apply func(rule string) error) error {
-	rules, open := joinSelectors(words)
-	if open != "" {
-		return RuleError("Unmatched parenthesis in acl selector starting at '" + truncateAtNul(open) + "'.")
+	rules, unmatched := joinSelectors(words)
+	if unmatched != "" {
+		return RuleError("Unmatched parenthesis in acl selector starting at '" + truncateAtNul(unmatched) + "'.")
 	}
 	for _, rule := range rules {
 		if err := apply(rule); err != nil {
@@ -70,8 +70,8 @@ func applyAll(command string, words []string, apply func(rule string) error) err
 }
 
 // joinSelectors joins the words of each parenthesized selector into a single rule. If a parenthesis is never closed,
-// open is the word that opened it.
-func joinSelectors(words []string) (rules []string, open string) {
+// unmatched is the word that contains it.
+func joinSelectors(words []string) (rules []string, unmatched string) {
 	start := -1
 	for i, w := range words {
 		closed := strings.HasSuffix(w, ")")
@@ -92,7 +92,7 @@ func joinSelectors(words []string) (rules []string, open string) {
 	return rules, ""
 }
 
-// apply changes u by one rule.
+// apply applies one rule to u.
 func (us *Users) apply(u *User, rule string) error {
 	switch word := strings.ToLower(rule); word {
 	case "on", "off":
@@ -112,7 +112,7 @@ func (us *Users) apply(u *User, rule string) error {
 		case strings.HasPrefix(word, "role="):
 			return us.setRoles(u, rule[len("role="):])
 		}
-		return us.applyPermission(&u.own, rule)
+		return us.applyPermission(&u.ownPermissions, rule)
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (us *Users) applyPermission(p *permissions, rule string) error {
 		*p = (*p)[:1]
 	case rule[0] == '(' && strings.HasSuffix(rule, ")"):
 		s := us.newSelector()
-		rules, _ := words.Strings(rule[1 : len(rule)-1]) // unbalanced quotes: no words, as in Redis
+		rules, _ := words.Strings(rule[1 : len(rule)-1]) // as in Redis, unbalanced quotes yield no rules
 		for _, rule := range rules {
 			if err := s.apply(rule); err != nil {
 				return err
@@ -161,7 +161,7 @@ func (u *User) setPassword(op byte, text string) error {
 	return nil
 }
 
-// apply changes the selector by one rule.
+// apply applies one rule to the selector.
 func (s *selector) apply(rule string) error {
 	switch word := strings.ToLower(rule); word {
 	case "allkeys", "~*":

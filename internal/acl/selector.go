@@ -30,19 +30,19 @@ func (p permissions) clone() permissions {
 // selector is a set of command, key, channel and database rules that must be satisfied together.
 type selector struct {
 	table          *cmdtable.Table
-	commands       bitmap           // by row ID
+	commands       bitmap           // allowed commands, by command ID
 	futureCommands bool             // future commands are allowed: the rules began with +@all
 	allCommands    bool             // the rules allow all commands, without an exception
 	rules          []string         // command rules since the last +@all or -@all
-	firstArgs      map[int][]string // allowed first arguments, by row ID
+	firstArgs      map[int][]string // allowed first arguments, by command ID
 	allKeys        bool
 	keys           []keyPattern
 	allChannels    bool
 	channels       []string
-	databases      databases // replaced, never changed
+	databases      databases // its list is never modified in place, so copies can share it
 }
 
-// Access is what may be done with a key.
+// Access is the permission to read a key, write it, or both.
 type Access uint8
 
 // The kinds of access, which can be combined.
@@ -60,13 +60,13 @@ func (s *selector) clone() selector {
 	c := *s
 	c.commands = slices.Clone(s.commands)
 	c.rules = slices.Clone(s.rules)
-	c.firstArgs = maps.Clone(s.firstArgs) // the lists are replaced, never changed
+	c.firstArgs = maps.Clone(s.firstArgs) // a shallow copy suffices, because the lists are never modified in place
 	c.keys = slices.Clone(s.keys)
 	c.channels = slices.Clone(s.channels)
 	return c
 }
 
-// bitmap is a set of row IDs.
+// bitmap is a set of command IDs.
 type bitmap []uint64
 
 func (b bitmap) has(id int) bool { return id/64 < len(b) && b[id/64]>>(id%64)&1 != 0 }
@@ -121,7 +121,7 @@ func (s *selector) setCategory(cat cmdtable.Category, on bool) {
 	}
 }
 
-// Commands yields the commands and subcommands of a table that are in a category, a command before its subcommands.
+// Commands yields the commands and subcommands that belong to a category. Each command precedes its subcommands.
 func Commands(table *cmdtable.Table, cat cmdtable.Category) func(yield func(*cmdtable.Row) bool) {
 	return func(yield func(*cmdtable.Row) bool) {
 		for row := range rows(table) {

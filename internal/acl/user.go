@@ -11,30 +11,30 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// DefaultName is the user of connections that have not logged in.
+// DefaultName is the name of the user of unauthenticated connections.
 const DefaultName = "default"
 
 // User is an ACL user. Sessions keep a *User, and rule changes update it in place.
 type User struct {
-	Name         string
-	enabled      bool
-	nopass       bool
-	skipSanitize bool     // skip deep validation of RESTORE payloads (skip-sanitize-payload)
-	passwords    []string // SHA-256, in hexadecimal
-	own          permissions
-	roles        []*Role
+	Name           string
+	enabled        bool
+	nopass         bool
+	skipSanitize   bool     // skip deep validation of RESTORE payloads (skip-sanitize-payload)
+	passwords      []string // SHA-256, in hexadecimal
+	ownPermissions permissions
+	roles          []*Role
 
 	// The following fields are computed by rebuildSelectors.
-	selectors    []selector // the selectors of the roles and the user's own: one of them must allow a command
+	selectors    []selector // the selectors of the user and its roles; at least one must allow a command
 	unrestricted bool       // everything is allowed, so checks can be skipped
 }
 
-// Superuser is the unrestricted user of the connection to a master. Clients cannot authenticate as it, and commands
-// show only its name.
+// Superuser is the unrestricted user of a replica's connection to its master. Clients cannot authenticate as this user,
+// and it appears in replies only by name.
 var Superuser = &User{Name: "(superuser)", unrestricted: true}
 
-// ClusterNode is the user of other nodes of the cluster, which log in with the cluster's secret to run distributed
-// searches. It may define and query any index, and do nothing else. It has the name that Redis shows for them.
+// ClusterNode is the user as which other cluster nodes authenticate, with the cluster secret, to run distributed
+// searches. It may only define and query search indexes. Its name is the one that Redis shows for such connections.
 var ClusterNode = newClusterNode()
 
 func newClusterNode() *User {
@@ -43,13 +43,13 @@ func newClusterNode() *User {
 		// This leaves out FT.CONFIG, _FT.DEBUG and the commands on keys, which nodes never send each other.
 		s.setCommand(row, row.DBs == cmdtable.DBZero && row.Flags&cmdtable.Protected == 0)
 	}
-	u := &User{Name: Superuser.Name, own: permissions{s}}
+	u := &User{Name: Superuser.Name, ownPermissions: permissions{s}}
 	u.rebuildSelectors()
 	return u
 }
 
 func (us *Users) newUser(name string) *User {
-	return &User{Name: name, own: us.newPermissions()}
+	return &User{Name: name, ownPermissions: us.newPermissions()}
 }
 
 // AllowsAnonymous reports whether the user is enabled and needs no password.
@@ -85,7 +85,7 @@ func hashPassword(password []byte) string {
 func (u *User) clone() *User {
 	c := *u
 	c.passwords = slices.Clone(u.passwords)
-	c.own = u.own.clone()
+	c.ownPermissions = u.ownPermissions.clone()
 	return &c
 }
 
@@ -97,7 +97,7 @@ type Users struct {
 	allChannels bool            // new users may use all channels (acl-pubsub-default)
 }
 
-// NewUsers returns the users of a new server: default, which may do everything without a password.
+// NewUsers returns the users of a new server. The only user is "default", which has all permissions and no password.
 func NewUsers(table *cmdtable.Table, allChannels bool) *Users {
 	us := &Users{map[string]*User{}, map[string]*Role{}, table, allChannels}
 	us.byName[DefaultName] = us.newDefault()

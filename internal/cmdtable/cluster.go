@@ -31,7 +31,7 @@ var clusterRows = []*Row{
 		Complexity: "O(N), N reports"},
 	{Name: "cluster|countkeysinslot", Arity: 3, Syntax: "slot",
 		Flags: Stale,
-		// In cluster mode each slot is one partition, and so lies in one shard.
+		// In cluster mode, the keys of a slot are in one hash table, so only one shard has to be locked.
 		Lock:  LockSelf,
 		DBs:   DBSelected,
 		Since: "3.0.0", Summary: "Count the keys this node holds in a slot", Complexity: "O(1)"},

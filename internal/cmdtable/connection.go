@@ -37,7 +37,7 @@ var connectionRows = []*Row{
 			[IDLE@9.0.0 idle:integer] | [FLAGS@9.0.0 flags] | [LIB-NAME@9.0.0 lib-name] | [LIB-VER@9.0.0 lib-ver] |
 			[DB@9.0.0 db] | [CAPA@9.0.0 capa] | [IP@9.0.0 ip]>...>`,
 		Flags: Admin | NoScript | Loading | Stale | Sentinel,
-		// It reads the state of connections, which belongs to their event loops.
+		// The command reads the state of connections on all event loops.
 		Lock:  LockWorld,
 		Since: "2.4.0", Summary: "Close the connections that match all conditions given",
 		Complexity: "O(N), N connections",
@@ -53,7 +53,7 @@ var connectionRows = []*Row{
 	{Name: "client|list", Arity: -2, Syntax: `[TYPE@5.0.0 <normal_master_replica_pubsub: NORMAL | MASTER | REPLICA |
 			PUBSUB>] [ID@6.2.0 <id: client-id...>]`,
 		Flags: Admin | NoScript | Loading | Stale | Sentinel, Tips: "nondeterministic_output",
-		// It reads the state of connections, which belongs to their event loops.
+		// The command reads the state of connections on all event loops.
 		Lock:  LockWorld,
 		Since: "2.4.0", Summary: "Describe all connections, one per line", Complexity: "O(N), N connections",
 		History: []Change{

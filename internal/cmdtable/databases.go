@@ -2,25 +2,26 @@ package cmdtable
 
 import "strconv"
 
-// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. A row that declares
-// nothing gets DBSelected if its categories say that it is about data, or else DBOfKeys if it locks keys.
+// DBUse says which databases a command reads or changes. The ACL rule db= is checked against it. A Row that leaves it
+// unset gets DBSelected if the command is in the ACL category keyspace, read or write. Otherwise it gets DBOfKeys if
+// the command locks keys.
 type DBUse uint8
 
 // Ways in which a command accesses databases.
 const (
 	DBSelected DBUse = 1 << iota // the selected database
-	DBOfKeys                     // the selected database, in command lines that have keys: EXEC with conditions
-	DBZero                       // always database 0, the only one that is indexed
+	DBOfKeys                     // the selected database, but only if the command line has keys (EXEC with conditions)
+	DBZero                       // always database 0, the only one with search indexes
 	DBArg1                       // the database whose number is argument 1
 	DBArg2                       // the database whose number is argument 2
 	DBOption                     // the databases named by DB options, from argument 3 on
 	DBAll                        // every key of every database
 )
 
-// DBRef is one database of a command line.
+// DBRef is a database that a command line accesses.
 type DBRef struct {
 	DB  int
-	Pos int // index in argv of its number, or 0 if the command line does not name it
+	Pos int // index in argv of the database number, or 0 if the database is implicit
 }
 
 // Databases appends the databases that a command line accesses to dst. selected is the current database, and hasKeys is

@@ -63,10 +63,10 @@
 // # Lock classes
 //
 // LockKeys is the default for commands with keys. LockNone is for commands that do not use the keyspace. With LockSelf,
-// the handler locks one shard at a time (SCAN, KEYS, DBSIZE). LockWorld holds the gate exclusively, for infrequent
-// commands such as FLUSHALL, SWAPDB, CONFIG SET and INFO. A comment on the row explains the choice where it is not
-// obvious. Some arguments need a stronger class than the row declares: SORT with BY or GET reads keys that are not
-// arguments, so Row.LockFor returns LockWorld.
+// the handler locks one shard at a time (SCAN, KEYS, DBSIZE). LockWorld holds the gate (the global big-reader lock)
+// exclusively, for infrequent commands such as FLUSHALL, SWAPDB, CONFIG SET and INFO. A comment on the row explains the
+// choice where it is not obvious. Some arguments need a stronger class than the row declares: SORT with BY or GET reads
+// keys that are not arguments, so Row.LockFor returns LockWorld.
 //
 // # Lookup
 //

@@ -1,7 +1,7 @@
 package cmdtable
 
-// Flags specifies how the server treats a command. The order of the constants up to ScriptRunner is the order
-// in which COMMAND prints their names; those after it are never printed.
+// Flags specifies how the server treats a command. COMMAND prints the flags up to ScriptRunner, in the order of their
+// declaration. The later flags are never printed.
 type Flags uint32
 
 const (
@@ -23,19 +23,20 @@ const (
 	NoMandatoryKeys                    // all its keys are optional
 	NoAsyncLoading                     // refused while a replica loads with diskless swapdb
 	NoMulti                            // not allowed inside MULTI
-	MovableKeys                        // first/last/step does not cover all keys (computed)
+	MovableKeys                        // first/last/step does not cover all keys (set at initialization)
 	AllowBusy                          // allowed while a long script runs
 	ScriptRunner                       // runs a script or function
-	MayReplicate                       // may send something to replicas without being a Write
+	MayReplicate                       // may propagate to replicas even though Write is not set
 	Sentinel                           // exists in Sentinel mode
 	OnlySentinel                       // exists in Sentinel mode only
 	Protected                          // off by default: enable-debug-command, enable-module-command
-	TouchesArbitrary                   // may touch, hence expire, keys that are not arguments
+	TouchesArbitrary                   // may access keys that are not arguments, and thereby expire them
 	AllowSubscribed                    // allowed on a RESP2 connection that has subscriptions
 	Prepares                           // has a preparation step that runs before its keys are locked
 	RunsTask                           // may suspend itself while a task runs without locks
-	MayPostpone                        // a subsystem may postpone it until the data that it needs is ready (computed)
-	Broadcast                          // in a cluster, the node that receives it runs it on all masters (computed)
+	MayPostpone                        // may be postponed until the data that it needs is ready (set at initialization)
+	// in a cluster, the receiving node runs it on all masters (set at initialization)
+	Broadcast
 )
 
 var flagNames = []string{
@@ -97,9 +98,9 @@ func LookupCategory(name []byte) Category {
 	return 0
 }
 
-// implied returns the declared categories plus those implied by the flags. Scripting commands do not get CatRead:
-// EVAL_RO is flagged readonly, but the script need not be a simple read.
-func implied(f Flags, declared Category) Category {
+// impliedCategories returns the declared categories plus those implied by the flags. Scripting commands do not get
+// CatRead, even though EVAL_RO is flagged readonly, because a script can do more than a simple read.
+func impliedCategories(f Flags, declared Category) Category {
 	if declared == CatNone {
 		return 0
 	}
@@ -197,7 +198,7 @@ const (
 
 var argFlagNames = []string{"optional", "multiple", "multiple_token"}
 
-// SpecRef names the entry of Row.Keys that finds an argument; zero means that none does.
+// SpecRef identifies the key spec in Row.Keys that locates an argument. Zero means that there is none.
 type SpecRef uint8
 
 const (
@@ -217,7 +218,7 @@ const (
 	LockKeys
 	// LockSelf lets the handler lock one shard at a time, so its result is not a point-in-time view.
 	LockSelf
-	// LockWorld holds the gate exclusively, so no other command runs.
+	// LockWorld holds the gate (the global big-reader lock) exclusively, so no other command runs.
 	LockWorld
 )
 
@@ -232,6 +233,6 @@ const (
 	// PropagateVerbatim propagates the command as the client sent it.
 	PropagateVerbatim
 	// PropagateRewrite lets the handler propagate other commands instead, because the effect depends on the clock,
-	// randomness, key contents or blocking. A comment on the row names those commands.
+	// randomness, key contents or blocking. A comment in the command table names those commands.
 	PropagateRewrite
 )

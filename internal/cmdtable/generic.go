@@ -40,12 +40,14 @@ var genericRows = []*Row{
 		History: []Change{{"3.0.3", "More than one key can be asked about"}}},
 	{Name: "expire", Arity: -3, Syntax: "key seconds [condition@7.0.0: NX | XX | GT | LT]",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // PEXPIREAT; DEL or UNLINK if in the past
+		// propagated as PEXPIREAT, or as DEL or UNLINK if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "1.0.0", Summary: "Set the TTL of a key in seconds", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Conditions `NX`, `XX`, `GT` and `LT`"}}},
 	{Name: "expireat", Arity: -3, Syntax: "key unix-time-seconds [condition@7.0.0: NX | XX | GT | LT]",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // PEXPIREAT; DEL or UNLINK if in the past
+		// propagated as PEXPIREAT, or as DEL or UNLINK if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "1.2.0", Summary: "Set the expiry of a key to a Unix time in seconds", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Conditions `NX`, `XX`, `GT` and `LT`"}}},
 	{Name: "expiretime", Arity: 2, Syntax: "key",
@@ -65,7 +67,7 @@ var genericRows = []*Row{
 		},
 		Search: SearchMigrate, Tips: "nondeterministic_output",
 		// The keys stay locked until the target has replied, so that the move is atomic.
-		Lock: LockKeys, Propagate: PropagateRewrite, // DEL of the keys that were moved
+		Lock: LockKeys, Propagate: PropagateRewrite, // propagated as DEL of the keys that were moved
 		Since: "2.6.0", Summary: "Move keys to another server, or copy them",
 		Complexity: "DUMP and DEL here, RESTORE there, and the transfer of N bytes in between",
 		History: []Change{
@@ -100,12 +102,14 @@ var genericRows = []*Row{
 		Since: "2.2.0", Summary: "Remove the expiry of a key", Complexity: "O(1)"},
 	{Name: "pexpire", Arity: -3, Syntax: "key milliseconds [condition@7.0.0: NX | XX | GT | LT]",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // PEXPIREAT; DEL or UNLINK if in the past
+		// propagated as PEXPIREAT, or as DEL or UNLINK if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "2.6.0", Summary: "Set the TTL of a key in milliseconds", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Conditions `NX`, `XX`, `GT` and `LT`"}}},
 	{Name: "pexpireat", Arity: -3, Syntax: "key unix-time-milliseconds [condition@7.0.0: NX | XX | GT | LT]",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // PEXPIREAT; DEL or UNLINK if in the past
+		// propagated as PEXPIREAT, or as DEL or UNLINK if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "2.6.0", Summary: "Set the expiry of a key to a Unix time in milliseconds", Complexity: "O(1)",
 		History: []Change{{"7.0.0", "Conditions `NX`, `XX`, `GT` and `LT`"}}},
 	{Name: "pexpiretime", Arity: 2, Syntax: "key",
@@ -128,7 +132,7 @@ var genericRows = []*Row{
 	{Name: "restore", Arity: -4, Syntax: `key ttl serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0]
 			[IDLETIME@5.0.0 seconds] [FREQ@5.0.0 frequency]`,
 		Flags: Write | DenyOOM, Cats: CatKeyspace | CatDangerous, Keys: keysAt(1, OW|Update),
-		Propagate: PropagateRewrite, // TTL made absolute, ABSTTL appended; DEL if it is past
+		Propagate: PropagateRewrite, // propagated with an absolute TTL and ABSTTL, or as DEL if the time has passed
 		Since:     "2.6.0", Summary: "Create a key from a value serialized by DUMP",
 		Complexity: "O(N*M), N elements of average size M, times log(N) for a sorted set; small strings O(1)",
 		History: []Change{
@@ -150,8 +154,8 @@ var genericRows = []*Row{
 			{Flags: OW | Update, Notes: "STORE can appear anywhere among the options"},
 		},
 		Search: SearchSort,
-		// BY and GET with a pattern read keys that are known only from the elements: unless the pattern is
-		// constant (no '*', as in BY nosort), LockFor returns LockWorld instead.
+		// A BY or GET pattern with a '*' reads keys whose names depend on the sorted elements. For such a command line,
+		// LockFor returns LockWorld instead.
 		Lock: LockKeys, Propagate: PropagateVerbatim,
 		Since: "1.0.0", Summary: "Return the elements of a collection in order, or store them as a list",
 		Complexity: "O(N+M*log(M)), N elements, M of them returned; O(N) without sorting"},
@@ -162,7 +166,7 @@ var genericRows = []*Row{
 			{Flags: RO | Access, Notes: "The keys that BY and GET read follow from the elements of the collection"},
 		},
 		Search: SearchSortRO,
-		// As SORT: LockFor returns LockWorld for BY and GET with a pattern.
+		// As for SORT, LockFor returns LockWorld if a BY or GET pattern has a '*'.
 		Lock:  LockKeys,
 		Since: "7.0.0", Summary: "Return the elements of a collection in order",
 		Complexity: "O(N+M*log(M)), N elements, M of them returned; O(N) without sorting"},

@@ -5,7 +5,7 @@ var geoRows = []*Row{
 	{Name: "geoadd", Arity: -5, Syntax: `key [condition@6.2.0: NX | XX] [change: CH@6.2.0]
 			<data: longitude latitude member>...`,
 		Flags: Write | DenyOOM,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // ZADD with the encoded positions as scores
+		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // propagated as ZADD, with geohashes as scores
 		Since: "3.2.0", Summary: "Add members with a longitude and a latitude, or move them",
 		Complexity: "O(log(N)) per member, N members in the sorted set",
 		History:    []Change{{"6.2.0", "Options `CH`, `NX` and `XX`"}}},

@@ -11,12 +11,14 @@ var hashRows = []*Row{
 		Since: "2.0.0", Summary: "Check whether a hash has a field", Complexity: "O(1)"},
 	{Name: "hexpire", Arity: -6, Syntax: "key seconds [condition: NX | XX | GT | LT] FIELDS <numfields field...>",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // HPEXPIREAT; HDEL if in the past
+		// propagated as HPEXPIREAT, or as HDEL if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "7.4.0", Summary: "Set the TTL of fields of a hash in seconds", Complexity: "O(N), N fields given"},
 	{Name: "hexpireat", Arity: -6, Syntax: `key unix-time-seconds [condition: NX | XX | GT | LT]
 			FIELDS <numfields field...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // HPEXPIREAT; HDEL if in the past
+		// propagated as HPEXPIREAT, or as HDEL if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "7.4.0", Summary: "Set the expiry of fields of a hash to a Unix time in seconds",
 		Complexity: "O(N), N fields given"},
 	{Name: "hexpiretime", Arity: -5, Syntax: "key FIELDS <numfields field...>",
@@ -30,12 +32,13 @@ var hashRows = []*Row{
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Tips: "nondeterministic_output_order",
 		Since: "2.0.0", Summary: "Get a whole hash", Complexity: "O(N), N fields in the hash"},
 	{Name: "hgetdel", Arity: -5, Syntax: "key FIELDS <numfields field...>",
-		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete), Propagate: PropagateRewrite, // HDEL
+		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete), Propagate: PropagateRewrite, // propagated as HDEL
 		Since: "8.0.0", Summary: "Get fields of a hash and remove them", Complexity: "O(N), N fields given"},
 	{Name: "hgetex", Arity: -5, Syntax: `key [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds |
 			PXAT unix-time-milliseconds | PERSIST] FIELDS <numfields field...>`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Update),
-		Propagate: PropagateRewrite, // HPEXPIREAT, HPERSIST, or HDEL if the time is past; else nothing
+		// propagated as HPEXPIREAT or HPERSIST, or as HDEL if the time has passed; not propagated without an option
+		Propagate: PropagateRewrite,
 		Since:     "8.0.0", Summary: "Get fields of a hash and set or remove their expiry",
 		Complexity: "O(N), N fields given"},
 	{Name: "himport", Arity: -2, Cats: CatHash,
@@ -52,7 +55,8 @@ var hashRows = []*Row{
 		Complexity: "O(N*log(N)), N fields"},
 	{Name: "himport|set", Arity: -5, Syntax: "key fieldset-name value...",
 		Flags: Write | DenyOOM,
-		Keys:  keysAt(2, OW|Update), Propagate: PropagateRewrite, // HSET, and DEL before it if the key was there
+		// propagated as HSET, preceded by DEL if the key existed
+		Keys: keysAt(2, OW|Update), Propagate: PropagateRewrite,
 		Since: "8.10.0", Summary: "Create a hash from a fieldset and one value per field",
 		Complexity: "O(N), N fields"},
 	{Name: "hincrby", Arity: 4, Syntax: "key field increment",
@@ -60,7 +64,7 @@ var hashRows = []*Row{
 		Since: "2.0.0", Summary: "Add an integer to the number in a hash field", Complexity: "O(1)"},
 	{Name: "hincrbyfloat", Arity: 4, Syntax: "key field increment:double",
 		Flags: Write | DenyOOM | Fast,
-		Keys:  keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // HSET key field result
+		Keys:  keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // propagated as HSET key field result
 		Since: "2.6.0", Summary: "Add a decimal number to the number in a hash field", Complexity: "O(1)"},
 	{Name: "hkeys", Arity: 2, Syntax: "key",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access), Tips: "nondeterministic_output_order",
@@ -81,13 +85,15 @@ var hashRows = []*Row{
 	{Name: "hpexpire", Arity: -6, Syntax: `key milliseconds [condition: NX | XX | GT | LT]
 			FIELDS <numfields field...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // HPEXPIREAT; HDEL if in the past
+		// propagated as HPEXPIREAT, or as HDEL if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "7.4.0", Summary: "Set the TTL of fields of a hash in milliseconds",
 		Complexity: "O(N), N fields given"},
 	{Name: "hpexpireat", Arity: -6, Syntax: `key unix-time-milliseconds [condition: NX | XX | GT | LT]
 			FIELDS <numfields field...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // HPEXPIREAT; HDEL if in the past
+		// propagated as HPEXPIREAT, or as HDEL if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "7.4.0", Summary: "Set the expiry of fields of a hash to a Unix time in milliseconds",
 		Complexity: "O(N), N fields given"},
 	{Name: "hpexpiretime", Arity: -5, Syntax: "key FIELDS <numfields field...>",
@@ -113,7 +119,8 @@ var hashRows = []*Row{
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
 			FIELDS <numfields <data: field value>...>`,
 		Flags: Write | DenyOOM | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // with PXAT, or HDEL if the time is past
+		// propagated with PXAT, or as HDEL if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.0.0", Summary: "Set fields of a hash and their expiry", Complexity: "O(N), N fields given"},
 	{Name: "hsetnx", Arity: 4, Syntax: "key field value",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Insert), Propagate: PropagateVerbatim,

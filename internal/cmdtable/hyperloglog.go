@@ -1,6 +1,6 @@
 package cmdtable
 
-// hyperloglogRows are the commands on HyperLogLogs, kept in strings.
+// hyperloglogRows are the HyperLogLog commands. A HyperLogLog is stored as a string.
 var hyperloglogRows = []*Row{
 	{Name: "pfadd", Arity: -2, Syntax: "key [element...]",
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Insert), Propagate: PropagateVerbatim,
@@ -10,7 +10,7 @@ var hyperloglogRows = []*Row{
 			{Flags: RW | Access, Index: 1, Last: -1,
 				Notes: "Writes the cached estimate back into the value, which replicas must see"},
 		},
-		Propagate: PropagateVerbatim, // if the cached count was refreshed
+		Propagate: PropagateVerbatim, // propagated only if the cached count was refreshed
 		Since:     "2.8.9", Summary: "Estimate the cardinality of the union of HyperLogLogs",
 		Complexity: "O(1) for one key, mostly from a cache; O(N) and slow for N keys"},
 	{Name: "pfdebug", Arity: 3, Syntax: "subcommand key",

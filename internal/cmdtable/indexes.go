@@ -2,8 +2,8 @@ package cmdtable
 
 import "bytes"
 
-// searchRow returns the row of a search index command. As in RediSearch, the arity is -1 and the handler checks the
-// arguments. Read-only commands take their own locks.
+// searchRow returns the row (command table entry) of a search index command. As in RediSearch, the arity is -1 and the
+// handler checks the arguments. Read-only commands take their own locks.
 func searchRow(name, syntax string, flags Flags, cats Category, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: -1, Syntax: syntax, Flags: flags, Cats: CatSearch | cats, Lock: LockSelf, DBs: DBZero,
@@ -21,8 +21,8 @@ func (r *Row) DefinesIndexes() bool {
 	return r.Cats&CatSearch != 0 && r.Flags&Write != 0 && len(r.Keys) == 0 && r.Flags&Admin == 0
 }
 
-// LookupPropagated resolves a name from a master or an AOF that Lookup did not find. Redis 8.8 propagates the commands
-// that define indexes under internal names with a leading underscore.
+// LookupPropagated is a fallback for command names that come from a master or an AOF and that Lookup does not find.
+// Redis 8.8 propagates index definition commands under internal names with a leading underscore.
 func (t *Table) LookupPropagated(name []byte) *Row {
 	public, ok := bytes.CutPrefix(name, []byte("_"))
 	if row := t.Lookup(public); ok && row != nil && row.DefinesIndexes() {
@@ -31,7 +31,7 @@ func (t *Table) LookupPropagated(name []byte) *Row {
 	return nil
 }
 
-// Definition specifies what a command that defines indexes changes, and so which arguments name indexes.
+// Definition classifies the commands for which DefinesIndexes is true. It determines which arguments are index names.
 type Definition uint8
 
 // The kinds of definitions.
@@ -157,7 +157,7 @@ func cursorRow(name, syntax, tips, summary, complexity string) *Row {
 	return r
 }
 
-// searchRows are the search index commands. Redis uses those that begin with "ft._" for replication.
+// searchRows are the search index commands. Redis uses the commands with the prefix "ft._" for replication.
 var searchRows = []*Row{
 	catalogRow("_ft.apply", Write, "Apply index definitions sent by another cluster node"),
 	catalogRow("_ft.catalog", ReadOnly, "Return the versions of index definitions to another node"),

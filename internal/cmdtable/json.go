@@ -1,6 +1,7 @@
 package cmdtable
 
-// jsonRow returns the row of a JSON command. The key flags and propagation follow from the Write flag.
+// jsonRow returns the row (command table entry) of a JSON command. The key flags and the propagation rule are derived
+// from the Write flag.
 func jsonRow(name string, arity int, syntax string, flags Flags, summary, complexity string) *Row {
 	key := RO | Access
 	if flags&Write != 0 {

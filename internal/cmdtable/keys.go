@@ -19,16 +19,16 @@ func (e Error) Error() string { return string(e) }
 
 // Errors of KeyIndexes, and of COMMAND GETKEYS, which sends their texts after "ERR ".
 const (
-	ErrInvalidCommand   Error = "Invalid command specified" // no such command; for callers of Resolve
+	ErrInvalidCommand   Error = "Invalid command specified" // unknown command; for use when Resolve returns nil
 	ErrNoKeyArguments   Error = "The command has no key arguments"
 	ErrInvalidArity     Error = "Invalid number of arguments specified for command"
 	ErrInvalidArguments Error = "Invalid arguments specified for command"
 )
 
-// KeyIndexes appends the keys of a command line, with their flags, to dst. argv[0] is the command name. The result is
-// that of COMMAND GETKEYS: key specs take precedence if their flags are reliable, and keys in a line that fits no spec
-// have no flags. For unusual lines, such as GEORADIUS with several STORE options, the result can differ from the keys
-// that the command touches; use RoutingKeys for those.
+// KeyIndexes appends the keys of a command line, with their flags, to dst. argv[0] is the command name. The result
+// matches COMMAND GETKEYS. Key specs take precedence over the KeySearch function if their flags are reliable. If the
+// command line does not match the specs, its keys have no flags. For unusual lines, such as GEORADIUS with several
+// STORE options, the result can differ from the keys that the command accesses; use RoutingKeys to get those.
 //
 // KeyIndexes returns dst unchanged and an error if the command never has keys, if the arity is wrong, or if required
 // keys are missing. It does not allocate if dst has enough capacity.
@@ -53,9 +53,9 @@ func (r *Row) KeyIndexes(argv [][]byte, dst []KeyRef) ([]KeyRef, error) {
 	}
 	if !ok {
 		dst = r.keysBySearch(argv, dst)
-		if !r.Search.knowsFlags() {
-			// The flags come from the specs, which do not fit. The line is malformed, so the command will not use its
-			// keys.
+		if !r.Search.determinesFlags() {
+			// Clear the flags, because they came from specs that the command line does not match. Such a line is
+			// malformed, so the command will not use its keys.
 			for i := base; i < len(dst); i++ {
 				dst[i].Flags = 0
 			}
@@ -91,12 +91,12 @@ func (r *Row) RoutingKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// CheckedKeys appends the keys that the ACL must allow to dst. These are the keys that the handler uses (RoutingKeys)
-// and the keys that Redis checks (KeyIndexes), so nothing that Redis denies is allowed. A key may be appended twice.
-// CheckedKeys does not allocate if dst has capacity for both lists.
+// CheckedKeys appends the keys that the ACL must check to dst. These are the keys that the handler uses (RoutingKeys)
+// and the keys that Redis checks (KeyIndexes), so every command line that Redis denies is denied here too. A key may be
+// appended twice. CheckedKeys does not allocate if dst has capacity for both lists.
 func (r *Row) CheckedKeys(argv [][]byte, dst []KeyRef) []KeyRef {
 	base := len(dst)
-	dst, _ = r.KeyIndexes(argv, dst) // a line without keys is no error here
+	dst, _ = r.KeyIndexes(argv, dst) // a command line without keys is not an error here
 	if !r.ambiguous || !r.Accepts(argv) {
 		return dst
 	}
@@ -114,7 +114,8 @@ func (r *Row) FixedKeys() (first, last, step int, ok bool) {
 	return r.plain.first, r.plain.last, r.plain.step, r.plain.first > 0 && r.Lock == LockKeys
 }
 
-// plainKeys appends the keys of a row with a plain range, none if the range does not fit.
+// plainKeys appends the keys of a command whose keys form a single fixed range. It appends nothing if the range extends
+// past the last argument.
 func (r *Row) plainKeys(argc int, dst []KeyRef) []KeyRef {
 	last := r.plain.lastIn(argc)
 	if last >= argc {
@@ -126,8 +127,7 @@ func (r *Row) plainKeys(argc int, dst []KeyRef) []KeyRef {
 	return dst
 }
 
-// keyRange is a range of arguments in the form of COMMAND's first, last and step: last is an index, from
-// the end if negative.
+// keyRange is a range of key arguments in the first/last/step form of COMMAND. A negative last counts from the end.
 type keyRange struct{ first, last, step int }
 
 // lastIn returns the index of the last key in a command line of argc words. The index may be out of range.
@@ -138,7 +138,7 @@ func (k keyRange) lastIn(argc int) int {
 	return k.last
 }
 
-// keyRange returns the range of a spec that is a plainRange.
+// keyRange returns the range of the spec's keys. s.plainRange must be true.
 func (s *KeySpec) keyRange() keyRange {
 	if s.Last < 0 {
 		return keyRange{s.Index, s.Last, s.Step}
@@ -146,9 +146,9 @@ func (s *KeySpec) keyRange() keyRange {
 	return keyRange{s.Index, s.Index + s.Last, s.Step}
 }
 
-// legacyOf merges key specs into a single first/last/step range. Only adjacent plain ranges are merged. movable reports
-// whether any keys were left out.
-func legacyOf(specs []KeySpec) (l keyRange, movable bool) {
+// legacyRange merges key specs into a single first/last/step range. Only adjacent ranges with fixed positions are
+// merged. movable reports whether any keys were left out.
+func legacyRange(specs []KeySpec) (l keyRange, movable bool) {
 	if len(specs) == 1 && specs[0].plainRange() {
 		s := &specs[0]
 		return s.keyRange(), s.Flags&Incomplete != 0
@@ -174,17 +174,17 @@ func legacyOf(specs []KeySpec) (l keyRange, movable bool) {
 
 // specsReliable reports whether the specs take precedence over the KeySearch.
 func (r *Row) specsReliable() bool {
-	real := false
+	hasRealKey := false
 	for i := range r.Keys {
 		if r.Keys[i].Flags&VariableFlags != 0 {
 			return false
 		}
-		real = real || r.Keys[i].Flags&NotKey == 0
+		hasRealKey = hasRealKey || r.Keys[i].Flags&NotKey == 0
 	}
-	return real
+	return hasRealKey
 }
 
-// keysBySpecs appends the keys that the specs find. If a spec is unknown, incomplete or does not fit argv, it returns
+// keysBySpecs appends the keys that the specs find. If a spec is unknown, incomplete or does not match argv, it returns
 // dst unchanged and false. A missing keyword is not a failure.
 func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) {
 	base := len(dst)
@@ -217,7 +217,7 @@ func (r *Row) keysBySpecs(argv [][]byte, dst []KeyRef) (keys []KeyRef, ok bool) 
 	return dst, true
 }
 
-// begin returns the argument at which the spec begins, 0 if its keyword is not there.
+// begin returns the index of the argument at which the spec begins, or 0 if its keyword is missing.
 func (s *KeySpec) begin(argv [][]byte) int {
 	if s.Index > 0 {
 		return s.Index

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// keysBySearch appends the keys that the row's KeySearch finds. For a malformed line, which the command will reject, it
-// appends only the keys that are certain.
+// keysBySearch appends the keys found by the command's KeySearch function (getkeys_proc in Redis). For a malformed
+// command line, which the handler will reject, it appends only the arguments that are certain to be keys.
 func (r *Row) keysBySearch(argv [][]byte, dst []KeyRef) []KeyRef {
 	switch r.Search {
 	case SearchNumKeys1:
@@ -111,6 +111,7 @@ func (r *Row) LockFor(argv [][]byte) LockClass {
 	return r.Lock
 }
 
+// sortsByPattern reports whether a SORT command line has a BY or GET pattern that contains '*'.
 func sortsByPattern(argv [][]byte) bool {
 	for i := 2; i+1 < len(argv); i++ {
 		switch a := argv[i]; {

@@ -36,7 +36,7 @@ func keysAt(index int, flags ...KeyFlags) []KeySpec {
 	return specs
 }
 
-// known reports whether the spec can find keys without code.
+// known reports whether the spec locates its keys by itself, without a KeySearch function.
 func (s *KeySpec) known() bool { return s.Index > 0 || s.Keyword != "" }
 
 // plainRange reports whether the key positions are independent of the argument values.
@@ -52,20 +52,20 @@ const (
 	SearchNumPairs1                  // cmd numkeys key value ...
 	SearchNumKeys2                   // cmd x numkeys key ...: EVAL, BLMPOP
 	SearchStore                      // cmd destination numkeys key ...: ZUNIONSTORE
-	SearchInto                       // like SearchStore, but the destination comes first: CMS.MERGE
+	SearchInto                       // like SearchStore, but the destination is reported first: CMS.MERGE
 	SearchSort                       // first argument, and the last STORE
 	SearchSortRO                     // first argument
 	SearchMigrate                    // third argument, or all after KEYS
 	SearchGeoRadius                  // first argument, and the last STORE or STOREDIST
-	SearchXRead                      // first half of what follows STREAMS
-	SearchSet                        // first argument; read as well if GET or a condition on the value is there
-	SearchDelex                      // first argument; read as well if there is a condition on the value
-	SearchBitField                   // first argument; only read if all operations are GET
+	SearchXRead                      // the first half of the arguments after STREAMS
+	SearchSet                        // first argument; flagged as read if GET or a value condition is given
+	SearchDelex                      // first argument; flagged as read if a value condition is given
+	SearchBitField                   // first argument; flagged read-only if all operations are GET
 	SearchExec                       // the keys of EXEC's conditions
 )
 
-// knowsFlags reports whether the search also determines the key flags, not only the positions.
-func (k KeySearch) knowsFlags() bool {
+// determinesFlags reports whether the search determines the key flags as well as the positions.
+func (k KeySearch) determinesFlags() bool {
 	switch k {
 	case SearchSort, SearchSortRO, SearchMigrate, SearchSet, SearchDelex, SearchBitField, SearchExec:
 		return true

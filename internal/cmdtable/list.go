@@ -4,35 +4,37 @@ package cmdtable
 var listRows = []*Row{
 	{Name: "blmove", Arity: 6, Syntax: "source destination <wherefrom: LEFT | RIGHT> <whereto: LEFT | RIGHT> timeout",
 		Flags: Write | DenyOOM | Blocking,
-		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // LMOVE
+		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // propagated as LMOVE
 		Since:      "6.2.0",
 		Summary:    "Move an element from an end of one list to an end of another, blocking if needed",
 		Complexity: "O(1)"},
 	{Name: "blmovem", Arity: -6, Syntax: `source destination <wherefrom: LEFT | RIGHT> <whereto: LEFT | RIGHT>
 			timeout [how-many: <selector: COUNT count | EXACTLY exactly:integer> <ordering: OBO | BULK>]`,
 		Flags: Write | DenyOOM | Blocking,
-		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // LMOVEM
+		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // propagated as LMOVEM
 		Since:      "8.10.0",
 		Summary:    "Move elements from an end of one list to an end of another, blocking if needed",
 		Complexity: "O(N), N elements moved"},
 	{Name: "blmpop", Arity: -5, Syntax: "timeout numkeys key... <where: LEFT | RIGHT> [COUNT count]",
 		Flags: Write | Blocking, Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 2, FirstKey: 1}},
-		Search: SearchNumKeys2, Propagate: PropagateRewrite, // LPOP or RPOP key count
+		Search: SearchNumKeys2, Propagate: PropagateRewrite, // propagated as LPOP or RPOP with a count
 		Since: "7.0.0", Summary: "Pop elements from the first non-empty list, blocking if needed",
 		Complexity: "O(N+M), N keys, M elements returned"},
 	{Name: "blpop", Arity: -3, Syntax: "key... timeout",
 		Flags: Write | Blocking,
-		Keys:  []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite, // LPOP key
+		// propagated as LPOP
+		Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite,
 		Since: "2.0.0", Summary: "Pop the first element of the first non-empty list, blocking if needed",
 		Complexity: "O(N), N keys", History: []Change{{"6.0.0", "The timeout may have decimals"}}},
 	{Name: "brpop", Arity: -3, Syntax: "key... timeout",
 		Flags: Write | Blocking,
-		Keys:  []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite, // RPOP key
+		// propagated as RPOP
+		Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite,
 		Since: "2.0.0", Summary: "Pop the last element of the first non-empty list, blocking if needed",
 		Complexity: "O(N), N keys", History: []Change{{"6.0.0", "The timeout may have decimals"}}},
 	{Name: "brpoplpush", Arity: 4, Syntax: "source destination timeout",
 		Flags: Write | DenyOOM | Blocking,
-		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // RPOPLPUSH
+		Keys:  keysAt(1, RW|Access|Delete, RW|Insert), Propagate: PropagateRewrite, // propagated as RPOPLPUSH
 		Since: "2.2.0", Summary: "Move the last element of a list to the front of another, blocking if needed",
 		Complexity: "O(1)", DeprecatedSince: "6.2.0", ReplacedBy: "`BLMOVE` with the `RIGHT` and `LEFT` arguments",
 		History: []Change{{"6.0.0", "The timeout may have decimals"}}},
@@ -57,7 +59,7 @@ var listRows = []*Row{
 		Complexity: "O(N), N elements moved"},
 	{Name: "lmpop", Arity: -4, Syntax: "numkeys key... <where: LEFT | RIGHT> [COUNT count]",
 		Flags: Write, Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, FirstKey: 1}},
-		Search: SearchNumKeys1, Propagate: PropagateRewrite, // LPOP or RPOP key count
+		Search: SearchNumKeys1, Propagate: PropagateRewrite, // propagated as LPOP or RPOP with a count
 		Since: "7.0.0", Summary: "Pop elements from the first non-empty list",
 		Complexity: "O(N+M), N keys, M elements returned"},
 	{Name: "lpop", Arity: -2, Syntax: "key [count@6.2.0]",

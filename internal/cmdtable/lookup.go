@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// name24 is a name of at most 24 bytes, folded to lower case and packed so that comparing two names is
-// comparing three words. The words overlap in short names; with the length they are still unambiguous.
+// name24 is a command name of at most 24 bytes, converted to lower case and packed into three 64-bit words for fast
+// comparison. The words can cover overlapping bytes of the name, so the length is stored too.
 type name24 struct {
 	first, mid, last uint64
 	n                int
@@ -38,8 +38,8 @@ func pack(b []byte) (p name24, ok bool) {
 	return p, true
 }
 
-// foldWord turns the bytes A-Z of a word to lower case, all eight at once: the carry into the top bit of
-// each byte shows whether it is at least 'A', and whether it is above 'Z'.
+// foldWord converts the ASCII letters in all eight bytes of w to lower case at once (SWAR). Two additions set the top
+// bit of each byte that is at least 'A' and of each byte that is above 'Z', respectively.
 func foldWord(w uint64) uint64 {
 	const ones = 0x0101010101010101
 	low7 := w & (0x7f * ones)
@@ -55,8 +55,8 @@ func (p *name24) hash() uint64 {
 	return bits.RotateLeft64(h, 32) ^ h
 }
 
-// index finds rows by name: an open-addressed table, at most a quarter full, of positions in entries.
-// Two bytes per slot keep the index of all commands in 2 KiB.
+// index is an open-addressing hash table from command names to rows (command table entries). Its load factor is at most
+// 1/4. Each slot holds a 16-bit position in entries, so the slots for all commands take 2 KiB.
 type index struct {
 	slots   []uint16 // position in entries plus one; 0 is an empty slot; length is a power of two
 	entries []indexEntry

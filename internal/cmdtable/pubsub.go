@@ -1,6 +1,6 @@
 package cmdtable
 
-// pubsubRows are the commands of publish/subscribe.
+// pubsubRows are the Pub/Sub commands.
 var pubsubRows = []*Row{
 	{Name: "psubscribe", Arity: -2, Syntax: "pattern...",
 		Flags:    DenyOOM | PubSub | NoScript | Loading | Stale | Sentinel | AllowSubscribed,
@@ -9,7 +9,7 @@ var pubsubRows = []*Row{
 		Complexity: "O(N), N patterns the client has"},
 	{Name: "publish", Arity: 3, Syntax: "channel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate | Sentinel, Channels: Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // to replicas; a cluster uses its bus instead
+		Propagate: PropagateVerbatim, // propagated to replicas only; a cluster uses its bus instead
 		Since:     "2.0.0", Summary: "Send a message to the subscribers of a channel",
 		Complexity: "O(N+M), N subscribers of the channel, M patterns of all clients"},
 	{Name: "pubsub", Arity: -2,
@@ -40,7 +40,7 @@ var pubsubRows = []*Row{
 	{Name: "spublish", Arity: 3, Syntax: "shardchannel message",
 		Flags: PubSub | Loading | Stale | Fast | MayReplicate, Keys: keysAt(1, NotKey),
 		Channels:  Channels{ChannelPublish, 1, 1},
-		Propagate: PropagateVerbatim, // to replicas; a cluster uses its bus instead
+		Propagate: PropagateVerbatim, // propagated to replicas only; a cluster uses its bus instead
 		Since:     "7.0.0", Summary: "Send a message to the subscribers of a shard channel",
 		Complexity: "O(N), N subscribers"},
 	{Name: "ssubscribe", Arity: -2, Syntax: "shardchannel...",

@@ -8,8 +8,8 @@ import (
 	"vermilion/internal/net/resp"
 )
 
-// WriteInfo appends the row as COMMAND and COMMAND INFO show it: ten elements, the last being the rows of
-// the subcommands.
+// WriteInfo appends the command's entry in the reply to COMMAND or COMMAND INFO. The entry has ten elements; the last
+// holds the entries of the subcommands.
 func (r *Row) WriteInfo(w *resp.Writer) {
 	w.Array(10)
 	w.BulkString(r.fullName)
@@ -38,7 +38,7 @@ func (r *Row) WriteInfo(w *resp.Writer) {
 	}
 }
 
-// writeCategories appends the set of the row's ACL categories, as "@name".
+// writeCategories appends the command's ACL categories as a set of "@name" strings.
 func (r *Row) writeCategories(w *resp.Writer) {
 	w.Set(bits.OnesCount32(uint32(r.Cats)))
 	for i, name := range categoryNames {
@@ -48,10 +48,10 @@ func (r *Row) writeCategories(w *resp.Writer) {
 	}
 }
 
-// Write appends the set of names of key flags, as COMMAND GETKEYSANDFLAGS shows them.
+// Write appends the names of the key flags as a set, as in COMMAND GETKEYSANDFLAGS.
 func (f KeyFlags) Write(w *resp.Writer) { writeNames(w, uint32(f), keyFlagNames) }
 
-// writeNames appends the set of names of the bits in flags that have one.
+// writeNames appends the names of the bits set in flags, as a RESP set. Bits without a name are ignored.
 func writeNames(w *resp.Writer, flags uint32, names []string) {
 	w.Set(bits.OnesCount32(flags & (1<<len(names) - 1)))
 	for i, name := range names {
@@ -122,7 +122,7 @@ func writeText(w *resp.Writer, name, text string) {
 	w.BulkString(text)
 }
 
-// WriteDocs appends the row's documentation, the value that COMMAND DOCS shows under its full name.
+// WriteDocs appends the command's documentation map, as in the reply to COMMAND DOCS.
 func (r *Row) WriteDocs(w *resp.Writer) {
 	m := mapWriter{w: w, mark: w.Mark()}
 	m.text("summary", r.Summary)
@@ -205,7 +205,7 @@ func (m *mapWriter) key(name string) {
 	m.n++
 }
 
-// text appends an entry, unless the text is empty.
+// text appends a map entry with a string value, unless the value is empty.
 func (m *mapWriter) text(name, text string) {
 	if text != "" {
 		m.key(name)

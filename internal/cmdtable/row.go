@@ -1,25 +1,26 @@
 package cmdtable
 
-// Row holds the metadata of one command or subcommand.
+// Row is an entry of the command table. It holds the metadata of one command or subcommand.
 //
-// The first three groups of fields are declared in the family files. The rest are computed during package
-// initialization. After that, rows are read-only and shared by all goroutines.
+// The first three groups of fields are declared in the file for the command's family, such as string.go. The rest are
+// computed during package initialization. After that, rows are read-only and shared by all goroutines.
 type Row struct {
 	Name      string     // lower case; for a subcommand, only its own name ("list" for CLIENT LIST)
 	Arity     int        // number of arguments including the name; -n means n or more
 	Flags     Flags      // declared flags, plus computed ones such as MovableKeys
-	Cats      Category   // declared ACL categories, or that of the family, plus those that follow from Flags
+	Cats      Category   // ACL categories: those declared (default: the family's) plus those implied by Flags
 	Keys      []KeySpec  // where the keys are; nil if the command has none
 	Search    KeySearch  // finds the keys where Keys is insufficient
 	Channels  Channels   // which arguments are pub/sub channels
-	Lock      LockClass  // LockKeys need not be declared
+	Lock      LockClass  // defaults to LockKeys for commands with keys
 	DBs       DBUse      // the databases that the command accesses
 	Defines   Definition // the kind of change, if DefinesIndexes is true
 	Propagate Propagation
 	Tips      string // hints for clients and proxies, as COMMAND prints them, separated by blanks
 
-	// Extension reports whether the arguments beyond a fixed Arity form an option that Redis does not have. If not, the
-	// command is rejected before it runs or is queued, as in Redis. Extension is nil for most rows.
+	// Extension lets a command with a fixed Arity accept an option that Redis does not have. It is called with the
+	// surplus arguments. If it returns false, the command is rejected before it runs or is queued, as in Redis.
+	// Extension is nil for most rows.
 	Extension func(extra [][]byte) bool
 
 	// Documentation, for COMMAND DOCS and the help of the tools.
@@ -27,22 +28,22 @@ type Row struct {
 	Summary         string // one line, no full stop
 	Since           string // version of Redis that introduced the command
 	Complexity      string
-	DocFlags        DocFlags // declared ones, plus Deprecated
+	DocFlags        DocFlags // the declared flags, plus Deprecated if DeprecatedSince is set
 	DeprecatedSince string
 	ReplacedBy      string
 	History         []Change
 
-	Group  string // as COMMAND DOCS prints it, "sorted-set"
+	Group  string // group name in COMMAND DOCS, such as "sorted-set"
 	Sub    []*Row // subcommands sorted by name; nil if the command is not a container
 	Parent *Row   // the container of a subcommand, else nil
 	ID     int    // dense: 0 <= ID < Count(); indexes statistics arrays and ACL bitmaps
 
 	fullName   string
 	legacy     keyRange // returned by FirstLastStep
-	plain      keyRange // the keys if they form a single plain range, otherwise zero
+	plain      keyRange // the key positions if they form a single fixed range, otherwise zero
 	plainFlags KeyFlags
 	ambiguous  bool  // KeyIndexes may miss a key that RoutingKeys finds
-	sub        index // of Sub
+	sub        index // looks up Sub by name
 }
 
 // Change is one line of a command's history.
@@ -57,7 +58,7 @@ type Arg struct {
 	Shown           string // the display name, if it differs from Name
 	Type            ArgType
 	Key             SpecRef // which key spec finds this argument; zero if none
-	Token           string  // literal word in front of the value; the whole of a TokenArg
+	Token           string  // keyword that precedes the value; for a TokenArg, the argument itself
 	Since           string  // set if the argument was added after its command
 	DeprecatedSince string
 	Flags           ArgFlags
@@ -86,7 +87,7 @@ func oneKeyword(keyword string) func(extra [][]byte) bool {
 	return func(extra [][]byte) bool { return len(extra) == 1 && equalFold(extra[0], keyword) }
 }
 
-// ArityOK is Accepts for a command line of argc words that does not use the row's Extension.
+// ArityOK reports whether argc arguments satisfy Arity. Unlike Accepts, it ignores Extension.
 func (r *Row) ArityOK(argc int) bool {
 	return argc == r.Arity || r.Arity < 0 && argc >= -r.Arity
 }

@@ -1,7 +1,7 @@
 package cmdtable
 
-// scriptingRows are the commands that run scripts and functions, and manage them. A script may use any key,
-// so it holds the gate exclusively unless the server can confine it to its declared keys.
+// scriptingRows are the commands that run and manage scripts and functions. A script may use any key, so it holds the
+// gate (the global big-reader lock) exclusively unless the server can confine it to its declared keys.
 var scriptingRows = []*Row{
 	{Name: "eval", Arity: -3, Syntax: "script numkeys [key...] [arg...]",
 		Flags: NoScript | Stale | SkipMonitor | NoMandatoryKeys | ScriptRunner | MayReplicate, Keys: []KeySpec{

@@ -71,7 +71,7 @@ var serverRows = []*Row{
 		Since: "6.0.0", Summary: "List the names of all users", Complexity: "O(N), N users"},
 	{Name: "acl|whoami", Arity: 2, Flags: NoScript | Loading | Stale | Sentinel,
 		Since: "6.0.0", Summary: "Return the user of this connection", Complexity: "O(1)"},
-	// All subcommands but HELP read or change the server's single backup.
+	// All BACKUP subcommands except HELP read or change the state of the server's single backup.
 	{Name: "backup", Arity: -2,
 		Since: "8.10.0", Summary: "Commands for online backups",
 		Complexity: "See the subcommands"},
@@ -90,7 +90,7 @@ var serverRows = []*Row{
 	{Name: "backup|status", Arity: 2, Flags: Admin | Loading | Stale, Lock: LockWorld,
 		Since: "8.10.0", Summary: "Show the progress of a backup", Complexity: "O(1)"},
 	{Name: "bgrewriteaof", Arity: 1, Flags: Admin | NoScript | NoAsyncLoading,
-		// The gate is held exclusively only while the snapshot starts.
+		// The gate (the global big-reader lock) is held exclusively only while the snapshot starts.
 		Lock:  LockWorld,
 		Since: "1.0.0", Summary: "Compact the append-only file in the background", Complexity: "O(1)"},
 	{Name: "bgsave", Arity: -1, Syntax: "[operation: SCHEDULE@3.2.2 | CANCEL@8.1.0]",
@@ -155,7 +155,7 @@ var serverRows = []*Row{
 		Complexity: "O(N), N parameters asked for"},
 	{Name: "config|resetstat", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
 		Tips: "request_policy:all_nodes response_policy:all_succeeded",
-		// Counters belong to the event loops.
+		// The command resets the counters of all event loops.
 		Lock:  LockWorld,
 		Since: "2.0.0", Summary: "Reset the statistics of INFO", Complexity: "O(1)"},
 	{Name: "config|rewrite", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
@@ -196,7 +196,7 @@ var serverRows = []*Row{
 			{"4.0.0", "`ASYNC` releases memory in the background"},
 			{"6.2.0", "`SYNC` releases memory before the reply"},
 		}},
-	// The subcommands read and change state owned by the event loops.
+	// The HOTKEYS subcommands read and change state owned by the event loops.
 	{Name: "hotkeys", Arity: -2,
 		Since: "8.6.0", Summary: "Commands for hot key tracking",
 		Complexity: "See the subcommands"},
@@ -307,7 +307,7 @@ var serverRows = []*Row{
 	{Name: "restore-asking", Arity: -4, Syntax: `key ttl serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0]
 			[IDLETIME@5.0.0 seconds] [FREQ@5.0.0 frequency]`,
 		Flags: Write | DenyOOM | Asking, Cats: CatKeyspace | CatDangerous, Keys: keysAt(1, OW|Update),
-		Propagate: PropagateRewrite, // TTL made absolute, ABSTTL appended; DEL if it is past
+		Propagate: PropagateRewrite, // propagated with an absolute TTL and ABSTTL, or as DEL if the time has passed
 		Since:     "3.0.0", Summary: "RESTORE with an implicit ASKING; sent during slot migration",
 		Complexity: "O(N*M), N elements of average size M, times log(N) for a sorted set; small strings O(1)",
 		DocFlags:   SysCmd,
@@ -367,7 +367,8 @@ var serverRows = []*Row{
 		Since: "2.6.0", Summary: "Return the server's clock, in seconds and microseconds", Complexity: "O(1)"},
 	{Name: "trimslots", Arity: -5,
 		Syntax: "RANGES <ranges: numranges:integer <slots: startslot:integer endslot:integer>...>",
-		Flags:  Write, Cats: CatKeyspace | CatDangerous, Lock: LockWorld, Propagate: PropagateRewrite, // DEL
+		// propagated as DEL
+		Flags: Write, Cats: CatKeyspace | CatDangerous, Lock: LockWorld, Propagate: PropagateRewrite,
 		DBs:   DBAll,
 		Since: "8.4.0", Summary: "Delete the keys of slots that this node of a cluster does not serve",
 		Complexity: "O(N), N keys in the slots"},

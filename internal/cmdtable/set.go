@@ -9,7 +9,8 @@ var setRows = []*Row{
 	{Name: "saddex", Arity: -5, Syntax: `key [condition: MNX | MXX] [expiration: EX seconds | PX milliseconds |
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] MEMBERS <nummembers member...>`,
 		Flags: Write | DenyOOM | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // with PXAT, or SREM if the time is past
+		// propagated with PXAT, or as SREM if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Add members to a set and set their expiry", Complexity: "O(N), N members given"},
 	{Name: "scard", Arity: 2, Syntax: "key",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO),
@@ -31,13 +32,15 @@ var setRows = []*Row{
 		Complexity: "O(N), N members of all sets"},
 	{Name: "sexpire", Arity: -6, Syntax: "key seconds [condition: NX | XX | GT | LT] MEMBERS <nummembers member...>",
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // SPEXPIREAT; SREM if in the past
+		// propagated as SPEXPIREAT, or as SREM if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Set the TTL of members of a set in seconds",
 		Complexity: "O(N), N members given"},
 	{Name: "sexpireat", Arity: -6, Syntax: `key unix-time-seconds [condition: NX | XX | GT | LT]
 			MEMBERS <nummembers member...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // SPEXPIREAT; SREM if in the past
+		// propagated as SPEXPIREAT, or as SREM if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Set the expiry of members of a set to a Unix time in seconds",
 		Complexity: "O(N), N members given"},
 	{Name: "sexpiretime", Arity: -5, Syntax: "key MEMBERS <nummembers member...>",
@@ -79,13 +82,15 @@ var setRows = []*Row{
 	{Name: "spexpire", Arity: -6, Syntax: `key milliseconds [condition: NX | XX | GT | LT]
 			MEMBERS <nummembers member...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // SPEXPIREAT; SREM if in the past
+		// propagated as SPEXPIREAT, or as SREM if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Set the TTL of members of a set in milliseconds",
 		Complexity: "O(N), N members given"},
 	{Name: "spexpireat", Arity: -6, Syntax: `key unix-time-milliseconds [condition: NX | XX | GT | LT]
 			MEMBERS <nummembers member...>`,
 		Flags: Write | Fast,
-		Keys:  keysAt(1, RW|Update), Propagate: PropagateRewrite, // SPEXPIREAT; SREM if in the past
+		// propagated as SPEXPIREAT, or as SREM if the time has passed
+		Keys: keysAt(1, RW|Update), Propagate: PropagateRewrite,
 		Since: "8.12.0", Summary: "Set the expiry of members of a set to a Unix time in milliseconds",
 		Complexity: "O(N), N members given"},
 	{Name: "spexpiretime", Arity: -5, Syntax: "key MEMBERS <nummembers member...>",
@@ -94,7 +99,8 @@ var setRows = []*Row{
 		Complexity: "O(N), N members given"},
 	{Name: "spop", Arity: -2, Syntax: "key [count@3.2.0]",
 		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete),
-		Tips: "nondeterministic_output", Propagate: PropagateRewrite, // SREM of the popped members, or DEL
+		// propagated as SREM of the popped members, or as DEL
+		Tips: "nondeterministic_output", Propagate: PropagateRewrite,
 		Since: "1.0.0", Summary: "Remove and return random members of a set",
 		Complexity: "O(1) for one, O(N) for N members",
 		History:    []Change{{"3.2.0", "More than one member can be taken"}}},

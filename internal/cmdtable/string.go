@@ -15,11 +15,11 @@ var stringRows = []*Row{
 	{Name: "delex", Arity: -2, Syntax: `key [condition: IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest |
 			IFDNE ifdne-digest]`,
 		Flags: Write | Fast, Keys: keysAt(1, RW|Delete|VariableFlags),
-		Search: SearchDelex, Propagate: PropagateRewrite, // with a condition DEL
+		Search: SearchDelex, Propagate: PropagateRewrite, // propagated as DEL if it has a condition
 		Since: "8.4.0", Summary: "Delete a key, optionally only if its value or digest matches a condition",
 		Complexity: "O(1), with IFDEQ and IFDNE O(N), N bytes of the string"},
 	{Name: "delifeq", Arity: 3, Syntax: "key value",
-		Flags: Write | Fast, Keys: keysAt(1, RM|Delete), Propagate: PropagateRewrite, // DEL
+		Flags: Write | Fast, Keys: keysAt(1, RM|Delete), Propagate: PropagateRewrite, // propagated as DEL
 		Since: "9.0.0", Summary: "Delete a string if it equals a value, as in Valkey", Complexity: "O(1)"},
 	{Name: "digest", Arity: 2, Syntax: "key",
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
@@ -28,7 +28,8 @@ var stringRows = []*Row{
 		Flags: ReadOnly | Fast, Keys: keysAt(1, RO|Access),
 		Since: "1.0.0", Summary: "Get a string", Complexity: "O(1)"},
 	{Name: "getdel", Arity: 2, Syntax: "key",
-		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete), Propagate: PropagateRewrite, // DEL or UNLINK
+		// propagated as DEL or UNLINK
+		Flags: Write | Fast, Keys: keysAt(1, RW|Access|Delete), Propagate: PropagateRewrite,
 		Since: "6.2.0", Summary: "Get a string and delete it", Complexity: "O(1)"},
 	{Name: "getex", Arity: -2, Syntax: `key [expiration: EX seconds | PX milliseconds | EXAT unix-time-seconds |
 			PXAT unix-time-milliseconds | PERSIST]`,
@@ -36,13 +37,16 @@ var stringRows = []*Row{
 			{Flags: RW | Access | Update, Index: 1,
 				Notes: "Counts as a write because it may set or remove the expiry"},
 		},
-		Propagate: PropagateRewrite, // PEXPIREAT, PERSIST, or DEL/UNLINK if past; else nothing
+		// propagated as PEXPIREAT or PERSIST, or as DEL or UNLINK if the time has passed; not propagated without an
+		// option
+		Propagate: PropagateRewrite,
 		Since:     "6.2.0", Summary: "Get a string and set or remove its expiry", Complexity: "O(1)"},
 	{Name: "getrange", Arity: 4, Syntax: "key start end",
 		Flags: ReadOnly, Keys: keysAt(1, RO|Access),
 		Since: "2.4.0", Summary: "Get a part of a string", Complexity: "O(N), N bytes returned"},
 	{Name: "getset", Arity: 3, Syntax: "key value",
-		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // SET
+		// propagated as SET
+		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update), Propagate: PropagateRewrite,
 		Since: "1.0.0", Summary: "Set a string and return its old value", Complexity: "O(1)",
 		DeprecatedSince: "6.2.0", ReplacedBy: "`SET` with the `!GET` argument"},
 	{Name: "incr", Arity: 2, Syntax: "key",
@@ -53,13 +57,13 @@ var stringRows = []*Row{
 		Since: "1.0.0", Summary: "Add an integer to a number", Complexity: "O(1)"},
 	{Name: "incrbyfloat", Arity: 3, Syntax: "key increment:double",
 		Flags: Write | DenyOOM | Fast,
-		Keys:  keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // SET key result KEEPTTL
+		Keys:  keysAt(1, RW|Access|Update), Propagate: PropagateRewrite, // propagated as SET key result KEEPTTL
 		Since: "2.6.0", Summary: "Add a decimal number to a number", Complexity: "O(1)"},
 	{Name: "increx", Arity: -2, Syntax: `key [increment: BYFLOAT float:double | BYINT integer:integer] [SATURATE]
 			[LBOUND lowerbound] [UBOUND upperbound] [expiration: EX seconds | PX milliseconds |
 			EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] [ENX]`,
 		Flags: Write | DenyOOM | Fast, Keys: keysAt(1, RW|Access|Update),
-		Propagate: PropagateRewrite, // SET key result, or DEL if its expiry is past
+		Propagate: PropagateRewrite, // propagated as SET key result, or as DEL if the expiry time has passed
 		Since:     "8.8.0", Summary: "Increment a number, optionally within bounds, and set or remove its expiry",
 		Complexity: "O(1)"},
 	{Name: "lcs", Arity: -3, Syntax: `key1:key key2:key [LEN] [IDX] [MINMATCHLEN min-match-len:integer]
@@ -80,7 +84,7 @@ var stringRows = []*Row{
 			KEEPTTL]`,
 		Flags: Write | DenyOOM, Keys: []KeySpec{{Flags: OW | Update, Index: 1, FirstKey: 1, Step: 2}},
 		Search: SearchNumPairs1, Tips: "request_policy:multi_shard response_policy:all_succeeded",
-		Propagate: PropagateRewrite, // with PXAT instead of EX or PX
+		Propagate: PropagateRewrite, // propagated with PXAT instead of EX or PX
 		Since:     "8.4.0", Summary: "Set several strings at once, with optional conditions and a common expiry",
 		Complexity: "O(N), N keys"},
 	{Name: "msetnx", Arity: -3, Syntax: "<data: key value>...",
@@ -89,7 +93,8 @@ var stringRows = []*Row{
 		Since: "1.0.1", Summary: "Set several strings at once, unless one of the keys exists",
 		Complexity: "O(N), N keys"},
 	{Name: "psetex", Arity: 4, Syntax: "key milliseconds value",
-		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite, // SET key value PXAT ms
+		// propagated as SET key value PXAT ms
+		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite,
 		Since: "2.6.0", Summary: "Set a string with a TTL in milliseconds", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `PX` argument"},
 	{Name: "set", Arity: -3, Syntax: `key value [condition@2.6.12: NX | XX | IFEQ@8.4.0 ifeq-value |
@@ -100,7 +105,7 @@ var stringRows = []*Row{
 			{Flags: RW | Access | Update | VariableFlags, Index: 1,
 				Notes: "The key is read only if GET or a condition on its value is given"},
 		},
-		Search: SearchSet, Propagate: PropagateRewrite, // with an expiry SET key value PXAT ms; GET is left out
+		Search: SearchSet, Propagate: PropagateRewrite, // propagated without GET, and with any expiry converted to PXAT
 		Since: "1.0.0", Summary: "Set a string, with optional conditions and expiry",
 		Complexity: "O(1)",
 		History: []Change{
@@ -111,7 +116,8 @@ var stringRows = []*Row{
 			{"8.4.0", "Options `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE`"},
 		}},
 	{Name: "setex", Arity: 4, Syntax: "key seconds value",
-		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite, // SET key value PXAT ms
+		// propagated as SET key value PXAT ms
+		Flags: Write | DenyOOM, Keys: keysAt(1, OW|Update), Propagate: PropagateRewrite,
 		Since: "2.0.0", Summary: "Set a string with a TTL in seconds", Complexity: "O(1)",
 		DeprecatedSince: "2.6.12", ReplacedBy: "`SET` with the `EX` argument"},
 	{Name: "setnx", Arity: 3, Syntax: "key value",

@@ -19,7 +19,7 @@ var wordTypes = map[ArgType]string{
 	UnixTimeArg: "unix-time-milliseconds unix-time-seconds",
 }
 
-// typeOfWord is wordTypes by word.
+// typeOfWord returns the inverse of wordTypes, which maps each argument name to its type.
 var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	types := map[string]ArgType{}
 	for t, words := range wordTypes {
@@ -30,7 +30,7 @@ var typeOfWord = sync.OnceValue(func() map[string]ArgType {
 	return types
 })
 
-// args parses the row's syntax. The result is not cached, because only documentation commands need it.
+// args parses r.Syntax into an argument tree. The result is not cached, because only documentation commands need it.
 func (r *Row) args() []Arg {
 	args, err := parseSyntax(r.Syntax, len(r.Keys))
 	if err != nil {
@@ -40,11 +40,11 @@ func (r *Row) args() []Arg {
 }
 
 // parseSyntax parses the notation described in the package comment. specs is the command's number of key specs.
-func parseSyntax(syntax string, specs int) ([]Arg, error) {
+func parseSyntax(syntax string, numSpecs int) ([]Arg, error) {
 	if syntax == "" {
 		return nil, nil
 	}
-	p := syntaxParser{rest: syntax, specs: specs}
+	p := syntaxParser{rest: syntax, numSpecs: numSpecs}
 	args := p.sequence()
 	if p.peek() != 0 {
 		p.fail("brackets are missing")
@@ -52,11 +52,12 @@ func parseSyntax(syntax string, specs int) ([]Arg, error) {
 	return args, p.err
 }
 
+// syntaxParser is a recursive-descent parser for Row.Syntax.
 type syntaxParser struct {
-	rest  string
-	specs int // key specs of the command
-	found int // 1-based index of the key spec referenced last
-	err   error
+	rest     string
+	numSpecs int // number of key specs of the command
+	lastSpec int // 1-based index of the key spec referenced last
+	err      error
 }
 
 // fail records the first error and stops parsing.
@@ -78,7 +79,7 @@ func (p *syntaxParser) peek() byte {
 	return p.rest[0]
 }
 
-// accept skips s if that comes next.
+// accept consumes s if the remaining input starts with it, and reports whether it did.
 func (p *syntaxParser) accept(s string) (ok bool) {
 	p.peek()
 	p.rest, ok = strings.CutPrefix(p.rest, s)
@@ -132,7 +133,7 @@ func (p *syntaxParser) argument() (a Arg) {
 	return a
 }
 
-// isToken reports whether word is a literal token, that is, has no lower-case letters.
+// isToken reports whether word is a literal token. Tokens have no lower-case letters.
 func isToken(word string) bool {
 	return word != "" && !strings.ContainsFunc(word, func(c rune) bool { return 'a' <= c && c <= 'z' })
 }
@@ -176,13 +177,13 @@ func (p *syntaxParser) value() (a Arg) {
 	}
 	switch {
 	case hasSpec:
-		p.found = 1 + strings.Index("012", spec)
+		p.lastSpec = 1 + strings.Index("012", spec)
 	case a.Type == KeyArg:
-		p.found = min(p.found+1, p.specs)
+		p.lastSpec = min(p.lastSpec+1, p.numSpecs)
 	default:
 		return a
 	}
-	a.Key = SpecRef(p.found)
+	a.Key = SpecRef(p.lastSpec)
 	return a
 }
 
@@ -211,7 +212,7 @@ func (p *syntaxParser) group(closing string) Arg {
 	return group
 }
 
-// renamed returns the argument with the name that the brackets around it have, if any.
+// renamed returns a with the name of the bracketed group that encloses it. If the group has no name, a is unchanged.
 func (a Arg) renamed(brackets Arg) Arg {
 	if brackets.Name == "" {
 		return a

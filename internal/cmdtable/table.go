@@ -11,7 +11,7 @@ import (
 type Table struct {
 	rows    []*Row
 	idx     index
-	renamed map[string]*Row // replaces idx if not nil: new names may be longer than an index can hold
+	renamed map[string]*Row // used instead of idx after rename-command, because new names may exceed maxName
 }
 
 // Errors of Renamed.
@@ -20,7 +20,8 @@ const (
 	ErrRenameTaken   Error = "Target command name already exists"
 )
 
-// family holds the rows of one file. group is its name in COMMAND DOCS, and cats is the default ACL category.
+// family holds the rows (command table entries) declared in one file. group is the family's name in COMMAND DOCS, and
+// cats is its default ACL category.
 type family struct {
 	group string
 	cats  Category
@@ -57,7 +58,7 @@ var all, count = build([]family{
 
 var server = newTable(all, func(r *Row) bool { return r.Flags&OnlySentinel == 0 })
 
-// sentinel shares no rows with server: its containers have fewer subcommands.
+// sentinel returns the command table of a Sentinel. Its rows are copies, because a Sentinel supports fewer subcommands.
 var sentinel = sync.OnceValue(func() *Table {
 	var rows []*Row
 	for _, r := range all {
@@ -81,8 +82,8 @@ func Count() int { return count }
 // ServerTable returns the commands of a server.
 func ServerTable() *Table { return server }
 
-// SentinelTable returns the commands of a Sentinel. Its rows are copies, with the same IDs, of those rows
-// that are flagged Sentinel; a container has only the subcommands that are flagged as well.
+// SentinelTable returns the commands of a Sentinel, which are the commands and subcommands with the Sentinel flag. Its
+// rows are copies that keep the original IDs.
 func SentinelTable() *Table { return sentinel() }
 
 // Lookup returns the row with the given name, ignoring case, or nil. It allocates only in a Renamed table.
@@ -215,7 +216,7 @@ func build(families []family) (rows []*Row, ids int) {
 func (r *Row) complete(id int) int {
 	r.ID = id
 	id++
-	r.Cats = implied(r.Flags, r.Cats)
+	r.Cats = impliedCategories(r.Flags, r.Cats)
 	if r.Cats&CatSearch != 0 {
 		r.Flags |= MayPostpone
 	}
@@ -245,13 +246,14 @@ func (r *Row) complete(id int) int {
 	return id
 }
 
+// completeKeys computes the fields that are derived from the key specs.
 func (r *Row) completeKeys() {
 	for i := range r.Keys {
 		if s := &r.Keys[i]; s.known() {
 			s.Step = max(s.Step, 1)
 		}
 	}
-	legacy, movable := legacyOf(r.Keys)
+	legacy, movable := legacyRange(r.Keys)
 	r.legacy = legacy
 	if movable {
 		r.Flags |= MovableKeys
@@ -259,7 +261,7 @@ func (r *Row) completeKeys() {
 	if len(r.Keys) == 1 && r.Search == SearchSpecs && r.Keys[0].plainRange() && r.Keys[0].Flags&NotKey == 0 {
 		r.plain, r.plainFlags = legacy, r.Keys[0].Flags
 	}
-	onlySearched := !r.specsReliable() && r.Search.knowsFlags()
+	onlySearched := !r.specsReliable() && r.Search.determinesFlags()
 	r.ambiguous = r.hasKeys() && r.plain.first == 0 && !onlySearched
 }
 

@@ -182,7 +182,7 @@ func TestKeySpecs(t *testing.T) {
 			if !s.plainRange() && r.Search == SearchSpecs {
 				t.Errorf("%s: spec %d needs a search", r.FullName(), i)
 			}
-			if (!s.known() || s.Flags&(Incomplete|VariableFlags) != 0) && !r.Search.knowsFlags() {
+			if (!s.known() || s.Flags&(Incomplete|VariableFlags) != 0) && !r.Search.determinesFlags() {
 				t.Errorf("%s: nobody knows the keys or flags of spec %d", r.FullName(), i)
 			}
 		}

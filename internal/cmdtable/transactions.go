@@ -1,6 +1,6 @@
 package cmdtable
 
-// transactionsRows are the commands of transactions.
+// transactionsRows are the transaction commands.
 var transactionsRows = []*Row{
 	{Name: "discard", Arity: 1, Flags: NoScript | Loading | Stale | Fast | AllowBusy,
 		Since: "2.0.0", Summary: "Discard a transaction and its queued commands",
@@ -10,8 +10,8 @@ var transactionsRows = []*Row{
 		Extension: beginsWithCondition,
 		Flags:     NoScript | Loading | Stale | SkipSlowlog | NoMandatoryKeys,
 		Keys:      []KeySpec{{Flags: RO | Access, Notes: "Each condition has its key"}}, Search: SearchExec,
-		// The keys of all queued commands are also locked before the first one runs. If any queued command has
-		// LockSelf or LockWorld, EXEC uses LockWorld.
+		// The keys of all queued commands are also locked before the first one runs. If any queued command has LockSelf
+		// or LockWorld, EXEC uses LockWorld.
 		Lock:  LockKeys,
 		Since: "1.2.0", Summary: "Run the queued commands, unless a watched key has changed or a condition fails",
 		Complexity: "The sum of the commands, and O(1) per condition", History: []Change{{"9.2.0", "Conditions"}}},
@@ -25,7 +25,8 @@ var transactionsRows = []*Row{
 		Complexity: "O(1) per key"},
 }
 
-// beginsWithCondition reports whether the arguments of EXEC are meant as conditions. EXEC checks their syntax itself.
+// beginsWithCondition reports whether the arguments of EXEC start with a condition keyword. The handler checks the rest
+// of the syntax.
 func beginsWithCondition(args [][]byte) bool {
 	first := args[0]
 	return equalFold(first, "ifeq") || equalFold(first, "ifne") || equalFold(first, "nx") || equalFold(first, "xx")

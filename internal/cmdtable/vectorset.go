@@ -1,6 +1,7 @@
 package cmdtable
 
-// vectorRow returns the row of a vector set command. As in Redis, the key is flagged RW even for reads.
+// vectorRow returns the row (command table entry) of a vector set command. As in Redis, the key is flagged RW even for
+// reads.
 func vectorRow(name string, arity int, syntax string, flags Flags, since, summary, complexity string) *Row {
 	r := &Row{
 		Name: name, Arity: arity, Syntax: syntax, Flags: flags, Keys: keysAt(1, RW|Access|Update),

@@ -4,24 +4,26 @@ package cmdtable
 var zsetRows = []*Row{
 	{Name: "bzmove", Arity: -5, Syntax: "source destination <where: MIN | MAX> timeout [COUNT count]",
 		Flags: Write | DenyOOM | Blocking,
-		Keys:  keysAt(1, RW|Access|Delete, RW|Update), Propagate: PropagateRewrite, // ZMOVE
+		Keys:  keysAt(1, RW|Access|Delete, RW|Update), Propagate: PropagateRewrite, // propagated as ZMOVE
 		Since:      "8.12.0",
 		Summary:    "Move the lowest or highest members to another sorted set, blocking if needed",
 		Complexity: "O(K*(log(N)+log(M))), K members moved, N in the source, M in the destination"},
 	{Name: "bzmpop", Arity: -5, Syntax: "timeout numkeys key... <where: MIN | MAX> [COUNT count]",
 		Flags: Write | Blocking, Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 2, FirstKey: 1}},
-		Search: SearchNumKeys2, Propagate: PropagateRewrite, // ZPOPMIN or ZPOPMAX key count
+		Search: SearchNumKeys2, Propagate: PropagateRewrite, // propagated as ZPOPMIN or ZPOPMAX with a count
 		Since: "7.0.0", Summary: "Pop members from the first non-empty sorted set, blocking if needed",
 		Complexity: "O(K)+O(M*log(N)), K keys, N members in the sorted set, M taken"},
 	{Name: "bzpopmax", Arity: -3, Syntax: "key... timeout",
 		Flags: Write | Blocking | Fast,
-		Keys:  []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite, // ZPOPMAX key
+		// propagated as ZPOPMAX
+		Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite,
 		Since: "5.0.0", Summary: "Pop the highest-scoring member of the first non-empty sorted set, blocking if needed",
 		Complexity: "O(log(N)), N members in the sorted set",
 		History:    []Change{{"6.0.0", "The timeout may have decimals"}}},
 	{Name: "bzpopmin", Arity: -3, Syntax: "key... timeout",
 		Flags: Write | Blocking | Fast,
-		Keys:  []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite, // ZPOPMIN key
+		// propagated as ZPOPMIN
+		Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, Last: -2}}, Propagate: PropagateRewrite,
 		Since: "5.0.0", Summary: "Pop the lowest-scoring member of the first non-empty sorted set, blocking if needed",
 		Complexity: "O(log(N)), N members in the sorted set",
 		History:    []Change{{"6.0.0", "The timeout may have decimals"}}},
@@ -90,7 +92,7 @@ var zsetRows = []*Row{
 		Complexity: "O(K*(log(N)+log(M))), K names, N in the source, M in the destination"},
 	{Name: "zmpop", Arity: -4, Syntax: "numkeys key... <where: MIN | MAX> [COUNT count]",
 		Flags: Write, Keys: []KeySpec{{Flags: RW | Access | Delete, Index: 1, FirstKey: 1}},
-		Search: SearchNumKeys1, Propagate: PropagateRewrite, // ZPOPMIN or ZPOPMAX key count
+		Search: SearchNumKeys1, Propagate: PropagateRewrite, // propagated as ZPOPMIN or ZPOPMAX with a count
 		Since: "7.0.0", Summary: "Pop members from the first non-empty sorted set",
 		Complexity: "O(K)+O(M*log(N)), K keys, N members in the sorted set, M taken"},
 	{Name: "zmscore", Arity: -3, Syntax: "key member...",

@@ -27,9 +27,9 @@ func IsSentinel(args []string) bool {
 
 // parseCommandLine turns "--port 6380 --maxmemory 1gb" into the lines "port 6380" and "maxmemory 1gb".
 //
-// An argument that starts with -- is an option name, unless it directly follows a name, in which case it is that
-// option's value. A single argument may hold both name and value ("--port 6380"). --save and --sentinel may be given
-// without a value, because Redis before 7.0 allowed that.
+// An argument that starts with -- is an option name. The exception is an argument that directly follows an option name,
+// which is always that option's value. A single argument may hold both name and value ("--port 6380"). --save and
+// --sentinel may be given without a value, because Redis before 7.0 allowed that.
 func parseCommandLine(args []string) commandLine {
 	var cl commandLine
 	var options []byte

@@ -38,9 +38,8 @@ func (v saveValue) set(args []string) (bool, error) {
 	return err == nil, err
 }
 
-// parseSave parses pairs of seconds and changes. none reports that the only argument was the empty string, which clears
-// the list.
-func parseSave(args []string) (points []SavePoint, none bool, err error) {
+// parseSave parses pairs of seconds and changes. clearList is true if the only argument is the empty string.
+func parseSave(args []string) (points []SavePoint, clearList bool, err error) {
 	if len(args) == 1 && args[0] == "" {
 		return nil, true, nil
 	}
@@ -231,17 +230,17 @@ const (
 	NotifyExpired                             // x
 	NotifyEvicted                             // e
 	NotifyStream                              // t
-	NotifyKeyMiss                             // m: not in A
+	NotifyKeyMiss                             // m: not included in A
 	NotifyModule                              // d
-	NotifyNew                                 // n: not in A
-	NotifyOverwritten                         // o: not in A
-	NotifyTypeChanged                         // c: not in A
+	NotifyNew                                 // n: not included in A
+	NotifyOverwritten                         // o: not included in A
+	NotifyTypeChanged                         // c: not included in A
 	NotifyArray                               // a
 
 	// Channels for subkey notifications, which include the names of the affected elements, such as hash fields.
 	NotifySubkeyspace      // S: __subkeyspace@db__:key
 	NotifySubkeyevent      // T: __subkeyevent@db__:event
-	NotifySubkeyspaceItem  // I: __subkeyspaceitem@db__:key, a line feed, and the name
+	NotifySubkeyspaceItem  // I: __subkeyspaceitem@db__:key\nelement
 	NotifySubkeyspaceEvent // V: __subkeyspaceevent@db__:event|key
 
 	NotifyAll = NotifyGeneric | NotifyString | NotifyList | NotifySet | NotifyHash | NotifyZset |
@@ -425,8 +424,8 @@ func (v percentilesValue) get() string {
 	return strings.Join(words, " ")
 }
 
-// FormatPercentile writes a percentile with up to six decimals and no trailing zeros, as CONFIG GET and
-// INFO latencystats do.
+// FormatPercentile formats a percentile with up to six decimals and no trailing zeros, as CONFIG GET and INFO
+// latencystats do.
 func FormatPercentile(f float64) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(f, 'f', 6, 64), "0"), ".")
 }

@@ -5,8 +5,8 @@ import "vermilion/internal/base/collation"
 // Config holds the current value of every parameter. Each field is named after its parameter (maxmemory-policy is
 // MaxmemoryPolicy); docs/configuration.md describes them in full. Use Defaults or Load to create a Config.
 //
-// Fields are written only by Load, before the server starts, and by Set, while the gate is held exclusively. Event
-// loops can therefore read them without locks or atomics.
+// Fields are written only by Load, before the server starts, and by Set, while the gate (the global big-reader lock) is
+// held exclusively. Event loops can therefore read them without locks or atomics.
 type Config struct {
 	// Results of Load other than parameters.
 
@@ -123,7 +123,7 @@ type Config struct {
 	UseExitOnPanic                 bool           // exit instead of aborting on a failed invariant
 	EnableDebugAssert              bool           // enable expensive invariant checks
 	DebugContext                   string         // free text included in crash reports
-	WatchdogPeriod                 int            // ms after which a stuck event loop is reported; 0 never
+	WatchdogPeriod                 int            // ms after which a stuck event loop is reported; 0 for never
 	SlowlogLogSlowerThan           int64          // slow log threshold in µs; -1 logs nothing, 0 everything
 	SlowlogMaxLen                  int            // maximum entries in the slow log
 	SlowlogEntryMaxArgc            int            // maximum arguments stored per entry
@@ -162,8 +162,9 @@ type Config struct {
 	ClientQueryBufferLimit  int                              // maximum bytes of unparsed input
 	ProtoMaxBulkLen         int                              // maximum bytes of one argument
 	TrackingTableMaxKeys    int                              // maximum keys in the tracking table; 0 for no limit
-	BusyReplyThreshold      int64                            // ms a script runs before others see BUSY; 0 never
-	NotifyKeyspaceEvents    NotifyFlags                      // classes of keyspace events that are published
+	// ms a script runs before other clients get BUSY; 0 for never
+	BusyReplyThreshold   int64
+	NotifyKeyspaceEvents NotifyFlags // classes of keyspace events that are published
 
 	// Connections.
 
@@ -182,7 +183,7 @@ type Config struct {
 	// limit on cached EVAL scripts in bytes; -n means n% of maxmemory; 0 for no limit
 	MaxmemoryScripts              int64
 	LfuLogFactor                  int   // how slowly the LFU counter grows
-	LfuDecayTime                  int   // minutes after which the LFU counter falls by one; 0 never
+	LfuDecayTime                  int   // minutes after which the LFU counter is decremented; 0 for never
 	ActiveExpireEffort            int   // effort spent on active expiration
 	LazyexpireNestedArbitraryKeys bool  // scripts may delete expired keys that they did not declare
 	ImportMode                    bool  // keep expired keys during a data import
@@ -204,48 +205,50 @@ type Config struct {
 
 	// Encodings.
 
-	HashMaxListpackEntries                  int       // maximum fields of a listpack hash
-	HashMaxListpackValue                    int       // maximum bytes per field or value of a listpack hash
-	HashMinTemplateEntries                  int       // minimum fields for a hash to use a template; 0 for never
-	HashMaxTemplateEntries                  int       // maximum fields for a hash to use a template; 0 for no limit
-	HashRdbLoadMinTemplateEntries           int       // HashMinTemplateEntries while an older RDB file is loaded
-	HashRdbLoadMaxTemplateEntries           int       // HashMaxTemplateEntries while an older RDB file is loaded
-	HashRdbLoadTemplateDisassemblyThreshold int       // minimum hashes per template to keep the template after loading
-	ListMaxListpackSize                     int       // elements of a list node, or -1..-5 = 4..64 KiB
-	ListCompressDepth                       int       // uncompressed nodes at each end of a list; 0 for all
-	SetMaxIntsetEntries                     int       // maximum members of an intset
-	SetMaxListpackEntries                   int       // maximum members of a listpack set
-	SetMaxListpackValue                     int       // maximum bytes per member of a listpack set
-	ZsetMaxListpackEntries                  int       // maximum members of a listpack sorted set
-	ZsetMaxListpackValue                    int       // maximum bytes per member of a listpack sorted set
-	HllSparseMaxBytes                       int       // maximum bytes of a sparse HyperLogLog
-	StreamNodeMaxBytes                      int       // maximum bytes per stream node; 0 for no limit
-	StreamNodeMaxEntries                    int64     // maximum entries per stream node; 0 for no limit
-	StreamIdmpDuration                      int       // seconds that a stream retains idempotent IDs
-	StreamIdmpMaxsize                       int       // idempotent IDs retained per producer
-	ArraySliceSize                          int       // elements per array slice, a power of two
-	ArraySparseKmax                         int       // maximum elements of a sparse slice
-	ArraySparseKmin                         int       // elements below which a dense slice becomes sparse
-	BitmapDefaultRoaring                    bool      // new bitmaps are compressed
-	ShardMaxSize                            int64     // maximum bytes of data in a shard; see package keyspace
-	VsetForceSingleThreadedExecution        bool      // vector sets use one thread only
-	SearchDefaultDialect                    int       // dialect of queries without DIALECT
-	SearchPrintProfileClock                 bool      // FT.PROFILE reports timings
-	SearchDefaultScorer                     Scorer    // scorer of queries without SCORER
-	SearchTimeout                           int       // query timeout in ms; 0 for none
-	SearchOnTimeout                         OnTimeout // reply to a query that times out
-	SearchOnOom                             OnOOM     // reply to a query while maxmemory is exceeded
-	SearchMinPrefix                         int       // minimum bytes of a prefix query
-	SearchMaxPrefixExpansions               int       // maximum terms that a prefix expands to
-	SearchMaxSearchResults                  int       // maximum documents per FT.SEARCH reply
-	SearchMaxAggregateResults               int       // maximum rows per FT.AGGREGATE reply
-	SearchMinStemLen                        int       // minimum bytes of a stemmed word, for new indexes
-	SearchMinPhoneticTermLen                int       // minimum bytes of a word with a phonetic code, for new indexes
-	SearchMultiTextSlop                     int       // position gap between the values of a multi-value text field
-	SearchBm25stdTanhFactor                 int       // divisor of the BM25STD.TANH scorer
-	SearchCursorMaxIdle                     int       // ms after which an idle cursor is deleted
-	SearchIndexCursorLimit                  int       // maximum cursors per index
-	SearchWorkers                           int       // only decides which total FT.AGGREGATE reports in RESP2
+	HashMaxListpackEntries int // maximum fields of a listpack hash
+	HashMaxListpackValue   int // maximum bytes per field or value of a listpack hash
+	// minimum fields for a hash to share its field names through a template; 0 for never
+	HashMinTemplateEntries                  int
+	HashMaxTemplateEntries                  int // maximum fields for a hash to use a template; 0 for no limit
+	HashRdbLoadMinTemplateEntries           int // HashMinTemplateEntries while an older RDB file is loaded
+	HashRdbLoadMaxTemplateEntries           int // HashMaxTemplateEntries while an older RDB file is loaded
+	HashRdbLoadTemplateDisassemblyThreshold int // minimum hashes per template to keep the template after loading
+	ListMaxListpackSize                     int // elements of a list node, or -1..-5 = 4..64 KiB
+	// uncompressed nodes at each end of a list; 0 disables compression
+	ListCompressDepth                int
+	SetMaxIntsetEntries              int       // maximum members of an intset
+	SetMaxListpackEntries            int       // maximum members of a listpack set
+	SetMaxListpackValue              int       // maximum bytes per member of a listpack set
+	ZsetMaxListpackEntries           int       // maximum members of a listpack sorted set
+	ZsetMaxListpackValue             int       // maximum bytes per member of a listpack sorted set
+	HllSparseMaxBytes                int       // maximum bytes of a sparse HyperLogLog
+	StreamNodeMaxBytes               int       // maximum bytes per stream node; 0 for no limit
+	StreamNodeMaxEntries             int64     // maximum entries per stream node; 0 for no limit
+	StreamIdmpDuration               int       // seconds that a stream retains idempotent IDs
+	StreamIdmpMaxsize                int       // idempotent IDs retained per producer
+	ArraySliceSize                   int       // elements per array slice, a power of two
+	ArraySparseKmax                  int       // maximum elements of a sparse slice
+	ArraySparseKmin                  int       // elements below which a dense slice becomes sparse
+	BitmapDefaultRoaring             bool      // new bitmaps are compressed
+	ShardMaxSize                     int64     // maximum bytes of data in a shard; see package keyspace
+	VsetForceSingleThreadedExecution bool      // vector sets use one thread only
+	SearchDefaultDialect             int       // dialect of queries without DIALECT
+	SearchPrintProfileClock          bool      // FT.PROFILE reports timings
+	SearchDefaultScorer              Scorer    // scorer of queries without SCORER
+	SearchTimeout                    int       // query timeout in ms; 0 for none
+	SearchOnTimeout                  OnTimeout // reply to a query that times out
+	SearchOnOom                      OnOOM     // reply to a query while maxmemory is exceeded
+	SearchMinPrefix                  int       // minimum bytes of a prefix query
+	SearchMaxPrefixExpansions        int       // maximum terms that a prefix expands to
+	SearchMaxSearchResults           int       // maximum documents per FT.SEARCH reply
+	SearchMaxAggregateResults        int       // maximum rows per FT.AGGREGATE reply
+	SearchMinStemLen                 int       // minimum bytes of a stemmed word, for new indexes
+	SearchMinPhoneticTermLen         int       // minimum bytes of a word with a phonetic code, for new indexes
+	SearchMultiTextSlop              int       // position gap between the values of a multi-value text field
+	SearchBm25stdTanhFactor          int       // divisor of the BM25STD.TANH scorer
+	SearchCursorMaxIdle              int       // ms after which an idle cursor is deleted
+	SearchIndexCursorLimit           int       // maximum cursors per index
+	SearchWorkers                    int       // affects only the total that FT.AGGREGATE reports in RESP2
 
 	// RediSearch parameters that are accepted but have no effect. See unusedNumbers.
 	SearchUnused         [len(unusedNumbers)]int
@@ -253,23 +256,24 @@ type Config struct {
 
 	// Snapshots.
 
-	Save                              []SavePoint     // conditions for automatic background saves; empty for none
-	Dbfilename                        string          // name of the RDB file in dir
-	RdbVersion                        int             // RDB version to write: 10 to 14, 80 for Valkey's, 0 for auto
-	Rdbcompression                    bool            // compress strings in RDB files
-	Rdbchecksum                       bool            // write and check the checksum of RDB files
-	RdbSkipInvalidKeys                bool            // skip invalid keys when loading a file
-	RdbVersionCheck                   RdbVersionCheck // whether RDB files of later versions are tried
-	RdbSaveIncrementalFsync           bool            // fsync an RDB file incrementally while writing it
-	RdbDelSyncFiles                   bool            // delete RDB files of replication when persistence is off
-	RdbKeySaveDelay                   int             // µs slept per key saved, for tests; -n: 1 µs per n keys
-	KeyLoadDelay                      int             // µs slept per key loaded, for tests; -n: 1 µs per n keys
-	LoadingProcessEventsIntervalBytes int64           // bytes loaded between polls for client requests
-	StopWritesOnBgsaveError           bool            // refuse writes after a failed background save
-	SanitizeDumpPayload               SanitizeDump    // deep checks of RDB and RESTORE payloads
-	Backupdirname                     string          // directory of BACKUP's files, in dir
-	BackupSealedTtl                   int             // seconds that a sealed backup is kept; 0 for no limit
-	PreloadFile                       string          // file to load at startup instead of the files in dir
+	Save                    []SavePoint     // conditions for automatic background saves; empty for none
+	Dbfilename              string          // name of the RDB file in dir
+	RdbVersion              int             // RDB version to write: 10 to 14, 80 for Valkey's, 0 for auto
+	Rdbcompression          bool            // compress strings in RDB files
+	Rdbchecksum             bool            // write and check the checksum of RDB files
+	RdbSkipInvalidKeys      bool            // skip invalid keys when loading a file
+	RdbVersionCheck         RdbVersionCheck // whether to try loading RDB files of newer versions
+	RdbSaveIncrementalFsync bool            // fsync an RDB file incrementally while writing it
+	// delete the RDB files created for replication when persistence is off
+	RdbDelSyncFiles                   bool
+	RdbKeySaveDelay                   int          // µs slept per key saved, for tests; -n: 1 µs per n keys
+	KeyLoadDelay                      int          // µs slept per key loaded, for tests; -n: 1 µs per n keys
+	LoadingProcessEventsIntervalBytes int64        // bytes loaded between polls for client requests
+	StopWritesOnBgsaveError           bool         // refuse writes after a failed background save
+	SanitizeDumpPayload               SanitizeDump // deep checks of RDB and RESTORE payloads
+	Backupdirname                     string       // directory of BACKUP's files, in dir
+	BackupSealedTtl                   int          // seconds that a sealed backup is kept; 0 for no limit
+	PreloadFile                       string       // file to load at startup instead of the files in dir
 
 	// Append only file.
 
@@ -278,11 +282,11 @@ type Config struct {
 	Appenddirname              string      // directory of the AOF's files, in dir
 	Appendfsync                FsyncPolicy // when the AOF is synced
 	NoAppendfsyncOnRewrite     bool        // do not sync while a save or rewrite runs
-	AutoAofRewritePercentage   int         // growth that starts a rewrite, percent; 0 never
+	AutoAofRewritePercentage   int         // growth in percent that triggers a rewrite; 0 for never
 	AutoAofRewriteMinSize      int64       // minimum AOF size for an automatic rewrite
-	AofLoadTruncated           bool        // load an AOF whose end is cut off
+	AofLoadTruncated           bool        // load a truncated AOF
 	AofLoadCorruptTailMaxSize  int64       // maximum bytes of a corrupt tail to truncate on load; 0 for none
-	AofUseRdbPreamble          bool        // a rewritten AOF starts as an RDB file
+	AofUseRdbPreamble          bool        // a rewritten AOF starts with an RDB preamble
 	AofTimestampEnabled        bool        // write time annotations
 	AofRewriteIncrementalFsync bool        // fsync a rewritten AOF incrementally
 	AofDisableAutoGc           bool        // keep replaced AOF files
@@ -325,7 +329,7 @@ type Config struct {
 	// Cluster.
 
 	ClusterEnabled                  bool         // run in cluster mode
-	ClusterConfigFile               string       // file of the node's view of the cluster
+	ClusterConfigFile               string       // path of nodes.conf
 	ClusterPort                     int          // port of the bus; 0 for port + 10000
 	ClusterNodeTimeout              int64        // ms of silence after which a node counts as failing
 	ClusterReplicaValidityFactor    int          // bounds the data age of a replica that may fail over; 0 for no limit
@@ -335,7 +339,7 @@ type Config struct {
 	ClusterReplicaNoFailover        bool         // never start an automatic failover
 	ClusterAllowReadsWhenDown       bool         // serve reads while the cluster is down
 	ClusterAllowPubsubshardWhenDown bool         // serve sharded pub/sub while the cluster is down
-	ClusterLinkSendbufLimit         uint64       // bytes pending on a link of the bus; 0 no limit
+	ClusterLinkSendbufLimit         uint64       // maximum bytes queued on a cluster bus link; 0 for no limit
 	ClusterAnnounceIp               string       // announced address; empty for the detected address
 	ClusterAnnounceHostname         string       // announced host name
 	ClusterAnnouncePort             int          // announced port; 0 for the listening port
@@ -368,7 +372,7 @@ type Config struct {
 	ClusterSlotMigrationLogMaxLen              int   // finished migrations that are kept, for Valkey's commands
 	SlotMigrationMaxFailoverReplBytes          int64 // maximum lag in bytes, for Valkey's commands; -1 for no limit
 
-	startDir string            // the working directory before the first line was read
+	startDir string            // the working directory before the configuration was loaded
 	includes map[string]string // maps the path of each include line to its absolute path
 
 	params []*Param          // every parameter bound to the fields above, in the table's order

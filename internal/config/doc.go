@@ -15,9 +15,9 @@
 // # Reading and writing values
 //
 // Other packages read the fields directly. This needs no lock, because fields change only in Load, before anything else
-// runs, and in Set, while the gate is held exclusively. A subsystem that must react to a change, for example by
-// listening on another port, registers a hook with OnChange. Set stores all values and then calls the hooks. If a hook
-// fails, Set restores the old values and calls the hooks again.
+// runs, and in Set, while the gate (the global big-reader lock) is held exclusively. A subsystem that must react to a
+// change, for example by listening on another port, registers a hook with OnChange. Set stores all values and then
+// calls the hooks. If a hook fails, Set restores the old values and calls the hooks again.
 //
 // # Compatibility with Redis
 //

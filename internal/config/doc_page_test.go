@@ -176,7 +176,7 @@ var readWithoutEffect = []string{
 // TestEffects compares what the page, the default file and the code say about which parameters have an effect.
 func TestEffects(t *testing.T) {
 	rows, read := readPage(t), fieldsRead(t)
-	none := func(name string) bool { return strings.Contains(rows[name].meaning, noEffect) }
+	hasNoEffect := func(name string) bool { return strings.Contains(rows[name].meaning, noEffect) }
 	exempt := func(list []string, name string) bool {
 		for _, n := range list {
 			if n == name {
@@ -188,20 +188,20 @@ func TestEffects(t *testing.T) {
 	for _, p := range Params() {
 		where := read[fieldName(p.Name)]
 		switch {
-		case none(p.Name) && exempt(effectHere, p.Name):
+		case hasNoEffect(p.Name) && exempt(effectHere, p.Name):
 			t.Errorf("%s has an effect within the package config; the page denies it", p.Name)
-		case none(p.Name) && where != "" && !exempt(readWithoutEffect, p.Name):
+		case hasNoEffect(p.Name) && where != "" && !exempt(readWithoutEffect, p.Name):
 			t.Errorf("%s is read at %s. If that has an effect, say in %s and %s what it does; if not, name it in readWithoutEffect",
 				p.Name, where, page, defaultFile)
-		case !none(p.Name) && where == "" && !exempt(effectHere, p.Name):
+		case !hasNoEffect(p.Name) && where == "" && !exempt(effectHere, p.Name):
 			t.Errorf("%s: nobody reads it, but the page does not say %q", p.Name, noEffect)
-		case exempt(readWithoutEffect, p.Name) && (!none(p.Name) || where == ""):
+		case exempt(readWithoutEffect, p.Name) && (!hasNoEffect(p.Name) || where == ""):
 			t.Errorf("%s: its place in readWithoutEffect is out of date", p.Name)
 		}
 	}
 	for _, s := range readSettings(t) {
-		if Lookup(s.name) != nil && s.noEffect != none(s.name) {
-			t.Errorf("%s has no effect: %v in %s, %v in %s", s.name, s.noEffect, defaultFile, none(s.name), page)
+		if Lookup(s.name) != nil && s.noEffect != hasNoEffect(s.name) {
+			t.Errorf("%s has no effect: %v in %s, %v in %s", s.name, s.noEffect, defaultFile, hasNoEffect(s.name), page)
 		}
 	}
 }

@@ -18,9 +18,9 @@ var valkeyEnumAliases = map[string]string{"flush-before-load": "flushdb"}
 // unlistedEnumNames are values that Redis lacks. They are accepted but not listed in error messages.
 var unlistedEnumNames = []string{"safe", "failover"}
 
-// parse returns the value of a single name or, if bits is set, the bitwise OR of any number of names.
-func (ns enumNames[T]) parse(words []string, bits bool) (v T, ok bool) {
-	if len(words) == 0 || !bits && len(words) != 1 {
+// parse returns the value of a single name. If isBitmask is set, it accepts several names and returns their bitwise OR.
+func (ns enumNames[T]) parse(words []string, isBitmask bool) (v T, ok bool) {
+	if len(words) == 0 || !isBitmask && len(words) != 1 {
 		return 0, false
 	}
 	for _, w := range words {
@@ -43,14 +43,14 @@ func (ns enumNames[T]) parse(words []string, bits bool) (v T, ok bool) {
 }
 
 // format is the inverse of parse.
-func (ns enumNames[T]) format(v T, bits bool) string {
+func (ns enumNames[T]) format(v T, isBitmask bool) string {
 	var words []string
 	rest := v
 	for _, n := range ns {
 		if v == n.value {
 			return n.word
 		}
-		if bits && n.value != 0 && rest&n.value == n.value {
+		if isBitmask && n.value != 0 && rest&n.value == n.value {
 			words = append(words, n.word)
 			rest &^= n.value
 		}
@@ -61,24 +61,24 @@ func (ns enumNames[T]) format(v T, bits bool) string {
 	return strings.Join(words, " ")
 }
 
-// enumValue implements a parameter that takes one of a set of names or, if bits is set, several of them.
+// enumValue implements a parameter that takes one name from a fixed set, or several names if isBitmask is set.
 type enumValue[T ~int] struct {
-	field *T
-	names enumNames[T]
-	def   T
-	bits  bool
-	check func(T) error // nil accepts every combination
+	field     *T
+	names     enumNames[T]
+	def       T
+	isBitmask bool
+	check     func(T) error // nil accepts every combination
 	// errPrefix precedes the list of valid names in the error for an unknown name.
 	errPrefix string
 }
 
 func enum[T ~int](name string, f Flags, field *T, ns enumNames[T], def T, check ...func(T) error) *Param {
-	v := &enumValue[T]{field: field, names: ns, def: def, bits: f.Has(MultiArg)}
+	v := &enumValue[T]{field: field, names: ns, def: def, isBitmask: f.Has(MultiArg)}
 	if len(check) > 0 {
 		v.check = check[0]
 	}
 	kind := Enum
-	if v.bits {
+	if v.isBitmask {
 		kind = BitEnum
 	}
 	return &Param{Name: name, Kind: kind, Flags: f, val: v}
@@ -97,8 +97,8 @@ func (e *enumValue[T]) words() (list []string) {
 	return list
 }
 
-// listed returns the names that error messages list.
-func (e *enumValue[T]) listed() (list []string) {
+// listedNames returns the names that are shown in error messages.
+func (e *enumValue[T]) listedNames() (list []string) {
 	for _, n := range e.names {
 		if !slices.Contains(unlistedEnumNames, n.word) {
 			list = append(list, n.word)
@@ -108,10 +108,10 @@ func (e *enumValue[T]) listed() (list []string) {
 }
 
 func (e *enumValue[T]) set(args []string) (bool, error) {
-	v, ok := e.names.parse(args, e.bits)
+	v, ok := e.names.parse(args, e.isBitmask)
 	if !ok {
 		return false, reason(e.errPrefix + "argument(s) must be one of the following: " +
-			strings.Join(e.listed(), ", "))
+			strings.Join(e.listedNames(), ", "))
 	}
 	if e.check != nil {
 		if err := e.check(v); err != nil {
@@ -123,7 +123,7 @@ func (e *enumValue[T]) set(args []string) (bool, error) {
 	return changed, nil
 }
 
-func (e *enumValue[T]) get() string            { return e.names.format(*e.field, e.bits) }
+func (e *enumValue[T]) get() string            { return e.names.format(*e.field, e.isBitmask) }
 func (e *enumValue[T]) reset()                 { *e.field = e.def }
 func (e *enumValue[T]) snapshot() func() error { return snapshotField(e.field) }
 
@@ -260,7 +260,7 @@ func checkShutdown(f ShutdownFlags) error {
 	return nil
 }
 
-// DisklessLoad specifies when a replica loads a snapshot straight from its master's connection.
+// DisklessLoad specifies when a replica loads a snapshot directly from the socket instead of through a file.
 type DisklessLoad int
 
 // Values of repl-diskless-load.
@@ -325,7 +325,7 @@ type SanitizeDump int
 const (
 	SanitizeNo SanitizeDump = iota
 	SanitizeYes
-	SanitizeClients // RESTORE by clients other than masters, not RDB files
+	SanitizeClients // only RESTORE payloads from ordinary clients, not those from a master or RDB files
 )
 
 var sanitizeNames = enumNames[SanitizeDump]{{"no", SanitizeNo}, {"yes", SanitizeYes}, {"clients", SanitizeClients}}
@@ -426,7 +426,7 @@ type LogTimestamp int
 const (
 	LogTimestampLegacy       LogTimestamp = iota
 	LogTimestampISO8601                   // with the offset of the time zone
-	LogTimestampMilliseconds              // since 1970
+	LogTimestampMilliseconds              // Unix time
 )
 
 var logTimestampNames = enumNames[LogTimestamp]{

@@ -38,7 +38,7 @@ func (c *Config) find(patterns []string, visit func(name string, e *entry)) {
 			}
 			continue
 		}
-		names := c.match(pattern, c.listed)
+		names := c.match(pattern, c.nativeNames)
 		if names == nil {
 			names = c.match(pattern, (*Param).names)
 		}
@@ -63,8 +63,8 @@ func (c *Config) match(pattern string, names func(*Param) []string) (found []str
 	return found
 }
 
-// listed returns the names that a parameter has in the imitated server.
-func (c *Config) listed(p *Param) []string {
+// nativeNames returns the names that a parameter has in the imitated server.
+func (c *Config) nativeNames(p *Param) []string {
 	absent := Extra | ValkeyOnly
 	if c.Compatibility == ValkeyCompatible {
 		absent = Extra | Module | RedisOnly

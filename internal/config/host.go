@@ -21,7 +21,7 @@ func (c *Config) Identity() (name, number string) {
 	return "valkey", version.Valkey
 }
 
-// Allocator is what INFO and --version name as the memory allocator.
+// Allocator is the memory allocator name that INFO and --version report.
 const Allocator = "arena"
 
 // Host provides the process environment for loading and changing a configuration. The zero Host uses the real working
@@ -34,19 +34,19 @@ type Host struct {
 	// read so far; its Logfile is the destination for the warning.
 	Warn func(c *Config, text string)
 
-	// RenameCommand applies a rename-command line; an empty to removes the command. It may return ErrNoSuchCommand or
-	// ErrCommandExists. If it is nil, such lines are only recorded in Config.Directives.
-	RenameCommand func(from, to string) error
+	// RenameCommand applies a rename-command line. An empty newName removes the command. The function may return
+	// ErrNoSuchCommand or ErrCommandExists. If it is nil, such lines are only recorded in Config.Directives.
+	RenameCommand func(oldName, newName string) error
 
-	// ACL validates and applies a user or role line, whose first word is "user" or "role". On error, bad is the index
+	// ACL validates and applies a configuration line that starts with "user" or "role". On error, badIndex is the index
 	// of the invalid word.
-	ACL func(words []string) (bad int, err error)
+	ACL func(words []string) (badIndex int, err error)
 
 	// Chdir and Getwd, if set, provide a virtual working directory for an embedded server.
 	Chdir func(dir string) error
 	Getwd func() (string, error)
 
-	// Umask is the process's file mode mask; a rewritten file gets the mode 0644 without these bits.
+	// Umask is the process's file mode creation mask. A file created by CONFIG REWRITE gets mode 0644 &^ Umask.
 	Umask os.FileMode
 }
 

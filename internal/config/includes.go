@@ -10,27 +10,27 @@ import (
 	"vermilion/internal/base/words"
 )
 
-// A rewritten file keeps its include lines, but the included files may contradict the running configuration: they may
-// set a value that CONFIG SET has reset to its default, or name a former master or a deleted user. In that case Redis
-// writes a file that starts a differently configured server, or fails to load. To avoid this, a file with includes is
-// parsed again before it is written, and the first of these candidates that reproduces the running configuration is
-// used:
+// CONFIG REWRITE keeps include lines, but the included files may contradict the running configuration. For example,
+// they may set a value that CONFIG SET has reset to its default, or name a former master or a deleted user. In that
+// case Redis writes a file that fails to load or yields a different configuration. To avoid this, a file with includes
+// is parsed again before it is written. The following candidates are tried in order, until one reproduces the running
+// configuration:
 //
 //   - the file as Redis would write it;
 //   - that file with the conflicting parameters moved to the end;
 //   - that file with the included files inlined.
 
-// Rewritten returns the new contents of a configuration file whose current contents are old.
+// Rewritten returns the new contents of the configuration file, given its old contents.
 func (c *Config) Rewritten(old string, o RewriteOptions) string {
 	write := func(w *Rewriter) { c.rewrite(w, o) }
 	text := RewriteText(old, write)
 	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return includePath(line) != "" }) {
 		return text
 	}
-	again, err := c.readBack(text)
+	reloaded, err := c.readBack(text)
 	if err == nil {
-		atEnd := c.differingParams(again)
-		kept, ok := o.withoutIncluded(again.Directives)
+		atEnd := c.differingParams(reloaded)
+		kept, ok := o.withoutIncluded(reloaded.Directives)
 		if ok && len(atEnd) == 0 && len(kept.ACL) == len(o.ACL) {
 			return text
 		}
@@ -38,7 +38,7 @@ func (c *Config) Rewritten(old string, o RewriteOptions) string {
 			w.atEnd = atEnd
 			c.rewrite(w, kept)
 		})
-		if again, err = c.readBack(text); ok && err == nil && len(c.differingParams(again)) == 0 {
+		if reloaded, err = c.readBack(text); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
 			return text
 		}
 	}
@@ -78,10 +78,10 @@ func includePath(line string) string {
 	return ""
 }
 
-// differingParams returns the names of the parameters whose values differ between c and again.
-func (c *Config) differingParams(again *Config) (names []string) {
+// differingParams returns the names of the parameters whose values differ between c and reloaded.
+func (c *Config) differingParams(reloaded *Config) (names []string) {
 	for i, p := range c.params {
-		if paramLines(p) != paramLines(again.params[i]) {
+		if paramLines(p) != paramLines(reloaded.params[i]) {
 			names = append(names, p.Name)
 		}
 	}
@@ -98,8 +98,8 @@ func paramLines(p *Param) string {
 
 // readBack parses text as a new process would, starting in this process's initial working directory.
 func (c *Config) readBack(text string) (*Config, error) {
-	again, dir := defaultsFor(c.Sentinel), c.startDir
-	again.Host = Host{
+	reloaded, dir := defaultsFor(c.Sentinel), c.startDir
+	reloaded.Host = Host{
 		Getwd: func() (string, error) { return dir, nil },
 		Chdir: func(to string) error {
 			if !filepath.IsAbs(to) {
@@ -115,7 +115,7 @@ func (c *Config) readBack(text string) (*Config, error) {
 			return err
 		},
 	}
-	return again, newLoader(again).parse(dropZeros(text))
+	return reloaded, newLoader(reloaded).parse(dropZeros(text))
 }
 
 // inlineIncludes returns text with each include line commented out and followed by the included file's contents.
@@ -128,8 +128,8 @@ func (c *Config) inlineIncludes(text string, depth int) string {
 			continue
 		}
 		b.WriteString("# " + strings.TrimSpace(line) + "\n")
-		if from, ok := c.includes[path]; ok {
-			path = from
+		if absPath, ok := c.includes[path]; ok {
+			path = absPath
 		}
 		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes { // otherwise there is nothing to inline
 			b.WriteString(strings.TrimSuffix(c.inlineIncludes(inner, depth+1), "\n") + "\n")

@@ -102,13 +102,13 @@ type loader struct {
 
 	// saveSeen is set after the first save line, so that further save lines append.
 	saveSeen bool
-	// included is set after an included file ends. As in Redis, later save lines replace the list.
-	included bool
-	depth    int
-	given    map[*Param]bool // the parameters that a line has set
+	// includeEnded is set after an included file ends. As in Redis, later save lines then replace the list.
+	includeEnded  bool
+	depth         int
+	explicitlySet map[*Param]bool // the parameters that a line has set
 }
 
-func newLoader(c *Config) *loader { return &loader{c: c, given: map[*Param]bool{}} }
+func newLoader(c *Config) *loader { return &loader{c: c, explicitlySet: map[*Param]bool{}} }
 
 // maxIncludes limits the nesting depth of includes. Redis has no limit, so a file that includes itself exhausts its
 // stack or file descriptors.
@@ -181,7 +181,7 @@ func dropZeros(text string) string {
 
 // parse applies the lines of text and then checks the constraints between parameters.
 func (l *loader) parse(text string) error {
-	l.included = false
+	l.includeEnded = false
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.Trim(line, " \t\r\n")
 		if err := l.line(line, i+1); err != nil {
@@ -193,7 +193,7 @@ func (l *loader) parse(text string) error {
 			return &FileError{i + 1, line, err.Error()}
 		}
 	}
-	l.included = true
+	l.includeEnded = true
 	if l.depth == 0 && l.c.Compatibility == ValkeyCompatible {
 		l.applyValkeyDefaults()
 	}
@@ -203,12 +203,13 @@ func (l *loader) parse(text string) error {
 // applyValkeyDefaults gives Valkey's defaults to the parameters that no line has set.
 func (l *loader) applyValkeyDefaults() {
 	for _, p := range l.c.params {
-		if p.ValkeyDefault != "" && !l.given[p] {
-			_, _ = p.set([]string{p.ValkeyDefault}) // a default is never refused
+		if p.ValkeyDefault != "" && !l.explicitlySet[p] {
+			_, _ = p.set([]string{p.ValkeyDefault}) // a default is always valid
 		}
 	}
 }
 
+// check validates the settings that can be checked only after all lines have been read.
 func (l *loader) check() error {
 	c := l.c
 	if c.Logfile != "" {
@@ -244,6 +245,7 @@ func (l *loader) line(line string, number int) error {
 	return l.directive(Directive{words, number, line, l.depth > 0})
 }
 
+// param applies a line that sets the parameter p.
 func (l *loader) param(p *Param, args []string) error {
 	switch {
 	case !p.Flags.Has(MultiArg):
@@ -257,21 +259,21 @@ func (l *loader) param(p *Param, args []string) error {
 	if v, ok := p.val.(saveValue); ok {
 		return l.save(v, args)
 	}
-	l.given[p] = true
+	l.explicitlySet[p] = true
 	_, err := p.set(args)
 	return err
 }
 
 // save applies a save line. The first line replaces the defaults, and later lines append.
 func (l *loader) save(v saveValue, args []string) error {
-	points, none, err := parseSave(args)
+	points, clearList, err := parseSave(args)
 	if err != nil {
 		return err
 	}
-	if none || l.included || !l.saveSeen {
+	if clearList || l.includeEnded || !l.saveSeen {
 		v.c.Save = nil
 	}
-	if !l.included {
+	if !l.includeEnded {
 		l.saveSeen = true
 	}
 	v.c.Save = append(v.c.Save, points...)
@@ -337,7 +339,7 @@ func (l *loader) include(path string) error {
 	return l.parse(text)
 }
 
-// lower is tolower of the C locale: ASCII only.
+// lower converts the ASCII letters of s to lower case, like tolower in the C locale.
 func lower(s string) string {
 	b := []byte(s)
 	for i, c := range b {

@@ -25,10 +25,11 @@ type numberValue struct {
 	check    func(int64) error // additional validation after the bounds check; may be nil
 }
 
+// number declares a numeric parameter with the bounds lo and hi and the default def.
 func number[T int | int64 | uint64](
 	name string, f Flags, kind Kind, unsigned bool, field *T, lo, hi, def int64,
 ) *Param {
-	if int64(T(hi)) != hi { // a 32-bit int
+	if int64(T(hi)) != hi { // T is a 32-bit int, which cannot hold hi
 		hi = math.MaxInt32
 	}
 	return &Param{Name: name, Kind: kind, Flags: f, val: &numberValue{
@@ -56,10 +57,12 @@ func octal(name string, f Flags, field *int, lo, hi, def int64) *Param {
 	return number(name, f, Octal, true, field, lo, hi, def)
 }
 
+// memory declares a signed byte count, which accepts units such as "mb".
 func memory[T int | int64](name string, f Flags, field *T, lo, hi, def int64) *Param {
 	return number(name, f, Memory, false, field, lo, hi, def)
 }
 
+// size is like memory, but the value and its bounds are compared as unsigned numbers.
 func size[T int | int64 | uint64](name string, f Flags, field *T, lo, hi, def int64) *Param {
 	return number(name, f, Memory, true, field, lo, hi, def)
 }
@@ -215,7 +218,7 @@ func (c *Config) checkArraySparseKmin(n int64) error {
 	return nil
 }
 
-// formatSize writes bytes with the largest unit that divides them.
+// formatSize formats a byte count with the largest unit (kb, mb or gb) that divides it evenly.
 func formatSize(n uint64) string {
 	switch {
 	case n != 0 && n%(1<<30) == 0:

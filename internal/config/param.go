@@ -28,22 +28,23 @@ type Flags uint16
 
 // Parameter flags.
 const (
-	Immutable   Flags = 1 << iota // cannot be changed by CONFIG SET
-	Protected                     // CONFIG SET needs enable-protected-configs
-	Sensitive                     // a secret: never shown in logs, SLOWLOG or MONITOR
-	Hidden                        // for tests: CONFIG GET shows it by its exact name only
-	RedisOnly                     // Valkey 9.1 does not have it
-	ValkeyOnly                    // Redis 8.8 does not have it
-	Extra                         // neither has it: specific to this server, or from a newer version
-	Module                        // Redis 8.8 has it through a bundled module, Valkey 9.1 not at all
-	DenyLoading                   // CONFIG SET refuses it while the data set is loading
-	MultiArg                      // takes several words
-	Volatile                      // hooks run even if the value is unchanged, so that files are reloaded
-	Debug                         // included in crash reports
+	Immutable  Flags = 1 << iota // cannot be changed by CONFIG SET
+	Protected                    // CONFIG SET needs enable-protected-configs
+	Sensitive                    // a secret that is never shown in logs, SLOWLOG or MONITOR
+	Hidden                       // CONFIG GET shows it only when given its exact name; used for test parameters
+	RedisOnly                    // Valkey 9.1 does not have it
+	ValkeyOnly                   // Redis 8.8 does not have it
+	// in neither Redis 8.8 nor Valkey 9.1; specific to this server or from a newer version
+	Extra
+	Module      // belongs to a module bundled with Redis 8.8; not in Valkey 9.1
+	DenyLoading // CONFIG SET refuses it while the data set is loading
+	MultiArg    // takes several words
+	Volatile    // hooks run even if the value is unchanged, so that files are reloaded
+	Debug       // included in crash reports
 )
 
-// Has reports whether all of want are set.
-func (f Flags) Has(want Flags) bool { return f&want == want }
+// Has reports whether all flags in mask are set.
+func (f Flags) Has(mask Flags) bool { return f&mask == mask }
 
 // A Param declares one parameter of redis.conf. It is read-only.
 type Param struct {
@@ -127,7 +128,7 @@ type entry struct {
 	*Param
 }
 
-// declare builds the table bound to c.
+// declare builds the parameter table and binds it to the fields of c.
 func (c *Config) declare() {
 	for _, group := range [][]*Param{
 		c.networkParams(), c.tlsParams(), c.processParams(), c.loggingParams(), c.commandLogParams(),
@@ -167,7 +168,7 @@ func (c *Config) LoadCollation() {
 		c.Collation = collation.FromEnvironment()
 		return
 	}
-	c.Collation, _ = collation.Load(c.LocaleCollate) // it was checked when it was set
+	c.Collation, _ = collation.Load(c.LocaleCollate) // the locale was validated when the parameter was set
 }
 
 // clampHz clamps hz to 1..500. Both CONFIG SET and files accept values outside that range.
@@ -196,7 +197,7 @@ func (c *Config) Copy() *Config {
 	return d
 }
 
-// table is a default Config, used to look up declarations when no Config is at hand.
+// table returns a default Config, which is used to look up declarations without a server's Config.
 var table = sync.OnceValue(func() *Config {
 	c := Defaults()
 	for _, p := range c.params {

@@ -21,16 +21,16 @@ type hook struct {
 	names []string
 }
 
-// OnChange registers apply to be called when Set changes any of the named parameters. apply is called once per Set,
-// after all new values are stored. If it returns an error, Set restores the old values, calls apply again and includes
-// the error text in its reply.
-func (c *Config) OnChange(apply func() error, names ...string) {
+// OnChange registers fn to be called when Set changes any of the named parameters. fn is called once per Set, after all
+// new values are stored. If it returns an error, Set restores the old values, calls fn again and includes the error
+// text in its reply.
+func (c *Config) OnChange(fn func() error, names ...string) {
 	for _, n := range names {
 		if e := c.lookup(n); e == nil || e.name != e.Name {
 			panic("BUG: hook for unknown parameter " + n)
 		}
 	}
-	c.hooks = append(c.hooks, &hook{apply, names})
+	c.hooks = append(c.hooks, &hook{fn, names})
 }
 
 // Set implements CONFIG SET. It applies either all pairs or none. The error text is the reply without the leading '-'.
@@ -56,8 +56,8 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 			return setError(e.name, err)
 		}
 		for _, h := range c.hooks {
-			known := slices.ContainsFunc(hooks, func(a applied) bool { return a.hook == h })
-			if changed && !known && slices.Contains(h.names, e.Name) {
+			alreadyQueued := slices.ContainsFunc(hooks, func(a applied) bool { return a.hook == h })
+			if changed && !alreadyQueued && slices.Contains(h.names, e.Name) {
 				hooks = append(hooks, applied{h, e.name})
 			}
 		}
@@ -70,8 +70,8 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 		c.warn("Failed applying new configuration. Possibly related to new " + h.name +
 			" setting. Restoring previous settings.")
 		c.restore(entries, undo)
-		for _, back := range hooks {
-			if err := back.apply(); err != nil {
+		for _, queued := range hooks {
+			if err := queued.apply(); err != nil {
 				c.warn("Failed applying restored failed CONFIG SET command: " + err.Error())
 			}
 		}

@@ -76,7 +76,7 @@ func (c *Config) snapshotsParams() []*Param {
 		special("dir", Protected|DenyLoading, dirValue{c}),
 		text("dbfilename", Protected, &c.Dbfilename, "dump.rdb", checkDbfilename),
 		enum("rdb-version", Extra, &c.RdbVersion, rdbVersions, 0),
-		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"), // of Valkey 9.2
+		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"), // accepted by Valkey 9.2
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
 		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),
@@ -90,7 +90,7 @@ func (c *Config) snapshotsParams() []*Param {
 		enum("sanitize-dump-payload", RedisOnly|Debug, &c.SanitizeDumpPayload, sanitizeNames, SanitizeNo),
 		text("backupdirname", Extra|Immutable, &c.Backupdirname, "backupdir", checkBackupdirname),
 		integer("backup-sealed-ttl", Extra, &c.BackupSealedTtl, 0, math.MaxInt64, 0),
-		once("preload-file", Extra|Immutable, &c.PreloadFile, checkPreloadFile),
+		oneShot("preload-file", Extra|Immutable, &c.PreloadFile, checkPreloadFile),
 	}
 }
 

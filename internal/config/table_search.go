@@ -93,8 +93,9 @@ var unusedSwitches = [...]struct {
 	{"raw-docid-encoding", false},
 }
 
-// unusedFlags returns the flags of an unused parameter. Those that are immutable in Redis are also hidden from CONFIG
-// GET *, because programs that feed that reply to CONFIG SET skip only the immutable parameters of the Redis core.
+// unusedFlags returns the flags of an unused parameter. Parameters that are immutable in Redis are also hidden from
+// CONFIG GET *. Some programs pass that reply back to CONFIG SET, and they know to skip only the immutable parameters
+// of the Redis core.
 func unusedFlags(name string) Flags {
 	switch name {
 	case "_simulate-in-flex", "bg-index-sleep-gap", "io-threads", "max-doctablesize", "no-gc", "no-mem-pools",
@@ -114,7 +115,7 @@ type OnTimeout int
 const (
 	OnTimeoutFail   OnTimeout = iota // an error
 	OnTimeoutReturn                  // partial results
-	OnTimeoutStrict                  // partial results; in Redis it differs only in how soon the reply comes
+	OnTimeoutStrict                  // partial results, like OnTimeoutReturn; in Redis the two differ only in timing
 )
 
 var onTimeoutNames = enumNames[OnTimeout]{

@@ -18,6 +18,7 @@ type boolValue struct {
 	synonyms []string         // synonyms for yes
 }
 
+// yesNo declares a boolean parameter with the default def and an optional validation function.
 func yesNo(name string, f Flags, field *bool, def bool, check ...func(bool) error) *Param {
 	v := &boolValue{field: field, def: def}
 	if len(check) > 0 {
@@ -76,11 +77,12 @@ type textValue struct {
 	field    *string
 	def      string
 	optional bool // empty means unset, and CONFIG REWRITE writes no line
-	binary   bool // may contain zero bytes, at which other strings are truncated
-	once     bool // applies to one startup; CONFIG REWRITE keeps its line, or removes it if the value is empty
+	binary   bool // may contain zero bytes; other strings are truncated at the first one
+	oneShot  bool // applies to a single startup; CONFIG REWRITE keeps its line, or removes it if the value is empty
 	check    func(string) error
 }
 
+// text declares a string parameter with the default def and an optional validation function.
 func text(name string, f Flags, field *string, def string, check ...func(string) error) *Param {
 	v := &textValue{field: field, def: def}
 	if len(check) > 0 {
@@ -96,10 +98,10 @@ func optional(name string, f Flags, field *string, check ...func(string) error) 
 	return p
 }
 
-// once declares an optional string parameter that applies to one startup and is cleared after use.
-func once(name string, f Flags, field *string, check func(string) error) *Param {
+// oneShot declares an optional string parameter that applies to a single startup and is cleared after use.
+func oneShot(name string, f Flags, field *string, check func(string) error) *Param {
 	p := optional(name, f, field, check)
-	p.val.(*textValue).once = true
+	p.val.(*textValue).oneShot = true
 	return p
 }
 
@@ -134,7 +136,7 @@ func (v *textValue) rewrite(w *Rewriter, name string) {
 	case v.optional && *v.field == "":
 		w.Processed(name)
 		return
-	case v.once:
+	case v.oneShot:
 		return
 	}
 	w.Line(name, string(words.AppendQuoted([]byte(name+" "), *v.field)), v.optional || *v.field != v.def)
@@ -170,7 +172,7 @@ func checkAppendfilename(s string) error {
 
 func checkAppenddirname(s string) error { return checkDirname("appenddirname", s) }
 func checkBackupdirname(s string) error {
-	if s == "." || s == ".." { // BACKUP CLEANUP removes files there
+	if s == "." || s == ".." { // rejected because BACKUP CLEANUP deletes the files in this directory
 		return reason("backupdirname can't be a path, just a dirname")
 	}
 	return checkDirname("backupdirname", s)

@@ -6,8 +6,8 @@ import (
 	"vermilion/internal/base/process"
 )
 
-// Title expands proc-title-template; title is the program's name, or what the process is doing.
-// ok is false for a template that names an unknown variable or is not well formed.
+// Title expands proc-title-template. title is the value of {title}, which is the program name or its current activity.
+// ok is false if the template is malformed or names an unknown variable.
 func (c *Config) Title(title string) (text string, ok bool) {
 	return c.expandTitle(c.ProcTitleTemplate, title)
 }

@@ -1,8 +1,8 @@
 // Package hotkeys finds the keys that account for the most CPU time or network traffic (HOTKEYS).
 //
 // A [Session] runs from HOTKEYS START until it is stopped or times out. Each event loop adds the cost of its commands
-// to its own [Tally], so recording takes no lock. Results are the sum of all tallies, computed while the gate is held
-// exclusively.
+// to its own [Tally], so recording takes no lock. Results are the sum of all tallies, computed while the gate (the
+// global big-reader lock) is held exclusively.
 //
 // # Approximate top-k counting
 //

@@ -11,8 +11,8 @@ import (
 // Options are the arguments of HOTKEYS START.
 type Options struct {
 	CPU, Net bool
-	Count    int   // keys in the result
-	Sample   int   // sample one in Sample commands, at random
+	Count    int   // number of keys in the result
+	Sample   int   // sample 1 of every Sample commands, at random
 	Slots    []int // cluster slots to track, ascending; nil for all
 }
 
@@ -30,7 +30,7 @@ func (s *Session) Active(now int64) bool { return s.Ends == 0 || now < s.Ends }
 // Cost is the CPU time and network traffic of commands.
 type Cost struct {
 	Ns    int64
-	Bytes int64 // of requests and replies
+	Bytes int64 // request and reply bytes
 }
 
 func (c *Cost) add(o Cost) {
@@ -42,9 +42,9 @@ func (c *Cost) add(o Cost) {
 type Tally struct {
 	session *Session
 
-	All      Cost // of all commands with keys
-	Selected Cost // of commands in the selected slots
-	Sampled  Cost // of sampled commands
+	All      Cost // cost of all commands with keys
+	Selected Cost // cost of the commands in the selected slots
+	Sampled  Cost // cost of the sampled commands
 
 	OverheadNs int64 // time spent on tracking, in ns
 
@@ -85,7 +85,7 @@ func (t *Tally) Add(keys [][]byte, cost Cost) {
 // retainedKeys is the number of counters that remain after pruning. Pruning happens at twice this number.
 const retainedKeys = 2048
 
-// counts adds up a cost by key.
+// counts maps keys to their accumulated cost.
 type counts map[string]*int64
 
 func (c counts) add(key []byte, n int64) {
@@ -144,19 +144,19 @@ func (s *Session) ByTime() []Key { return s.top(func(t *Tally) counts { return t
 // ByBytes is like ByTime, but ranks by the bytes of requests and replies.
 func (s *Session) ByBytes() []Key { return s.top(func(t *Tally) counts { return t.bytes }, 1) }
 
-// top sums one kind of cost over all tallies and returns the top keys, with costs divided by unit. Keys that cost less
-// than one unit are omitted.
-func (s *Session) top(of func(t *Tally) counts, unit int64) []Key {
+// top returns the keys with the highest total cost over all tallies. countsOf selects the kind of cost. Costs are
+// divided by divisor, and keys whose cost rounds down to zero are omitted.
+func (s *Session) top(countsOf func(t *Tally) counts, divisor int64) []Key {
 	sums := map[string]int64{}
 	for _, t := range s.Tallies {
-		for key, n := range of(t) {
+		for key, n := range countsOf(t) {
 			sums[key] += *n
 		}
 	}
 	keys := make([]Key, 0, len(sums))
 	for key, n := range sums {
-		if n >= unit {
-			keys = append(keys, Key{key, n / unit})
+		if n >= divisor {
+			keys = append(keys, Key{key, n / divisor})
 		}
 	}
 	slices.SortFunc(keys, func(a, b Key) int {

@@ -9,13 +9,13 @@ import (
 
 // RateTracker samples key accesses continuously, in windows of equal length. It reports the last completed window.
 type RateTracker struct {
-	top     int   // keys in the result
-	percent int   // percentage of accesses that are sampled
-	length  int64 // of a window, in ms
-	began   int64 // start of the first window, in Unix ms
-	flushes int64 // flush count at the start; see RateTally.Add
-	before  []KeyRate
-	tallies []*RateTally
+	topK          int   // number of keys in the result
+	percent       int   // percentage of accesses that are sampled
+	windowMs      int64 // window length in ms
+	began         int64 // start of the first window, in Unix ms
+	flushCount    int64 // flush count at the start; see RateTally.Add
+	initialResult []KeyRate
+	tallies       []*RateTally
 }
 
 // KeyRate is a key and its estimated accesses per second.
@@ -25,27 +25,28 @@ type KeyRate struct {
 	PerSecond int64
 }
 
-// NewRateTracker returns a tracker that samples percent of all accesses in windows of the given length. before is the
-// result to report until the first window completes. For flushes, see [RateTally.Add].
-func NewRateTracker(top, percent, seconds int, now, flushes int64, before []KeyRate) *RateTracker {
+// NewRateTracker returns a tracker that samples the given percentage of all accesses, in windows of the given number of
+// seconds, and reports the topK most accessed keys. It reports initialResult until the first window completes. For
+// flushCount, see [RateTally.Add].
+func NewRateTracker(topK, percent, seconds int, nowMs, flushCount int64, initialResult []KeyRate) *RateTracker {
 	return &RateTracker{
-		top: top, percent: percent, length: int64(seconds) * 1000, began: now, flushes: flushes,
-		before: before[:min(len(before), top)],
+		topK: topK, percent: percent, windowMs: int64(seconds) * 1000, began: nowMs, flushCount: flushCount,
+		initialResult: initialResult[:min(len(initialResult), topK)],
 	}
 }
 
 // RateTally holds the access counts of one event loop. Only that loop records into it.
 type RateTally struct {
-	tracker    *RateTracker
-	window     int64 // index of the current window
-	flushes    int64
-	live, last counts // counts of the current and the previous window
-	name       []byte // scratch: a database and a key
+	tracker           *RateTracker
+	window            int64 // index of the current window
+	flushCount        int64
+	current, previous counts // counts of the current and the previous window
+	name              []byte // scratch buffer for a database number followed by a key
 }
 
 // NewTally adds a tally.
 func (u *RateTracker) NewTally() *RateTally {
-	t := &RateTally{tracker: u, flushes: u.flushes, live: counts{}, last: counts{}}
+	t := &RateTally{tracker: u, flushCount: u.flushCount, current: counts{}, previous: counts{}}
 	u.tallies = append(u.tallies, t)
 	return t
 }
@@ -55,55 +56,55 @@ func (t *RateTally) ShouldSample() bool {
 	return t.tracker.percent == 100 || rand.IntN(100) < t.tracker.percent
 }
 
-// Add records an access at a Unix time in ms. flushes is the number of database flushes so far; when it changes,
-// earlier counts are discarded.
-func (t *RateTally) Add(now, flushes int64, db int, key []byte) {
-	t.advance(now, flushes)
+// Add records an access to a key. nowMs is the Unix time in ms. flushCount is the number of database flushes so far;
+// when it changes, earlier counts are discarded.
+func (t *RateTally) Add(nowMs, flushCount int64, db int, key []byte) {
+	t.advance(nowMs, flushCount)
 	t.name = append(binary.BigEndian.AppendUint32(t.name[:0], uint32(db)), key...)
-	t.live.add(t.name, 1)
+	t.current.add(t.name, 1)
 }
 
 // advance starts a new window if the current one has ended.
-func (t *RateTally) advance(now, flushes int64) {
-	if flushes != t.flushes {
-		t.flushes = flushes
-		clear(t.live)
-		clear(t.last)
+func (t *RateTally) advance(nowMs, flushCount int64) {
+	if flushCount != t.flushCount {
+		t.flushCount = flushCount
+		clear(t.current)
+		clear(t.previous)
 	}
-	window := (now - t.tracker.began) / t.tracker.length
+	window := (nowMs - t.tracker.began) / t.tracker.windowMs
 	if window == t.window {
 		return
 	}
-	t.live, t.last = t.last, t.live
-	clear(t.live)
+	t.current, t.previous = t.previous, t.current
+	clear(t.current)
 	if window != t.window+1 { // the loop was idle for a whole window, or the clock changed
-		clear(t.last)
+		clear(t.previous)
 	}
 	t.window = window
 }
 
-// Result returns the most accessed keys of the last window completed at now (Unix ms), in descending order. The event
-// loops must be paused.
-func (u *RateTracker) Result(now, flushes int64) []KeyRate {
-	if now < u.began+u.length && flushes == u.flushes {
-		return u.before
+// Result returns the most accessed keys of the last completed window, in descending order. nowMs is the Unix time in
+// ms. The event loops must be paused.
+func (u *RateTracker) Result(nowMs, flushCount int64) []KeyRate {
+	if nowMs < u.began+u.windowMs && flushCount == u.flushCount {
+		return u.initialResult
 	}
 	sums := map[string]int64{}
 	for _, t := range u.tallies {
-		t.advance(now, flushes)
-		for name, n := range t.last {
+		t.advance(nowMs, flushCount)
+		for name, n := range t.previous {
 			sums[name] += *n
 		}
 	}
-	used := make([]KeyRate, 0, len(sums))
+	rates := make([]KeyRate, 0, len(sums))
 	for name, n := range sums {
-		used = append(used, KeyRate{
+		rates = append(rates, KeyRate{
 			Name: name[4:], DB: int(binary.BigEndian.Uint32([]byte(name))),
-			PerSecond: n * 100 * 1000 / (int64(u.percent) * u.length),
+			PerSecond: n * 100 * 1000 / (int64(u.percent) * u.windowMs),
 		})
 	}
-	slices.SortFunc(used, func(a, b KeyRate) int {
+	slices.SortFunc(rates, func(a, b KeyRate) int {
 		return cmp.Or(cmp.Compare(b.PerSecond, a.PerSecond), cmp.Compare(a.Name, b.Name), cmp.Compare(a.DB, b.DB))
 	})
-	return used[:min(len(used), u.top)]
+	return rates[:min(len(rates), u.topK)]
 }

@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/keyspace"
 )
 
-// Writer builds the text of INFO. It is used while the gate is held exclusively.
+// Writer builds the text of INFO. It is used while the gate (the global big-reader lock) is held exclusively.
 type Writer struct {
 	Worker *keyspace.Worker
 	Text   []byte
@@ -36,10 +36,10 @@ func (i *Writer) Nums(n int64, names ...string) {
 
 // Row writes a numbered field with one value per label, such as "db0:keys=7,expires=2".
 func (i *Writer) Row(name string, number int, labels []string, values ...int64) {
-	text, before := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
+	text, separator := num.AppendInt(append(i.Text, name...), int64(number)), byte(':')
 	for n, label := range labels {
-		text = num.AppendInt(append(append(append(text, before), label...), '='), values[n])
-		before = ','
+		text = num.AppendInt(append(append(append(text, separator), label...), '='), values[n])
+		separator = ','
 	}
 	i.Text = append(text, "\r\n"...)
 }

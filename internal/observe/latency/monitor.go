@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The events that are measured, by their names in Redis.
+// Names of the measured events. They match Redis.
 const (
 	Command       = "command"
 	FastCommand   = "fast-command"
@@ -22,7 +22,7 @@ type Monitor struct {
 	events []*Event // in the order in which they were first seen
 }
 
-// Event is the history of one event type, with one sample for each recent second in which it had a spike.
+// Event is the history of one event type. It has one sample for each recent second with a latency spike.
 type Event struct {
 	Name    string
 	Worst   int64    // all-time maximum, in ms

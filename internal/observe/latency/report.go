@@ -10,7 +10,7 @@ import (
 	"vermilion/internal/config"
 )
 
-// graphWidth is the number of samples per row of a graph, and graphHeight the number of text lines per row.
+// A graph is wrapped into rows of graphWidth samples. Each row is graphHeight text lines high.
 const (
 	graphWidth  = 80
 	graphHeight = 4
@@ -19,7 +19,7 @@ const (
 // graphShades are the characters for the three levels within one text line.
 var graphShades = []byte("_o#")
 
-// Graph draws the samples as columns, each with its age written downwards below it.
+// Graph returns the ASCII graph of LATENCY GRAPH. Each sample is a column, and its age is written vertically below it:
 //
 //	  #o
 //	_#||
@@ -97,7 +97,7 @@ func age(sec int64) string {
 	return strconv.FormatInt(sec/(24*3600), 10) + "d"
 }
 
-// advice is what LATENCY DOCTOR says about an event.
+// advice maps each event to its advice in LATENCY DOCTOR.
 var advice = map[string]string{
 	Command: "Some non-constant-time commands were slow. SLOWLOG GET lists them, provided that " +
 		"slowlog-log-slower-than is not above the latency threshold. Split large keys, and delete them with UNLINK.",

@@ -13,7 +13,7 @@ func (s *Set) Info(text string, databases int) {
 	for line := range strings.SplitSeq(text, "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			r.fields[name] = value
-			r.field(name, value)
+			r.addField(name, value)
 		}
 	}
 	for n := range databases {
@@ -22,7 +22,7 @@ func (s *Set) Info(text string, databases int) {
 			r.Add("redis_db_keys_expiring", Gauge, "0", "db", db)
 		}
 	}
-	r.instance()
+	r.addInstanceInfo()
 }
 
 // infoParser converts the fields of an INFO text to metrics.
@@ -31,8 +31,9 @@ type infoParser struct {
 	fields map[string]string // the fields parsed so far
 }
 
-// field adds the metrics of one field. Values that are not numbers are left out, or used by instance.
-func (r *infoParser) field(name, value string) {
+// addField adds the metrics of one INFO field. Non-numeric fields are skipped here; addInstanceInfo exports some of
+// them as labels.
+func (r *infoParser) addField(name, value string) {
 	for _, g := range groups {
 		if rest, ok := strings.CutPrefix(name, g.prefix); ok && g.add(r, rest, value) {
 			return
@@ -122,7 +123,7 @@ func (r *infoParser) database(index, value string) bool {
 
 func (r *infoParser) replica(index, value string) bool {
 	if _, err := strconv.Atoi(index); err != nil {
-		return false // slave_priority and the like
+		return false // another field with this prefix, such as slave_priority
 	}
 	v := parsePairs(value)
 	labels := []string{"slave_ip", v["ip"], "slave_port", v["port"], "slave_state", v["state"]}
@@ -131,8 +132,8 @@ func (r *infoParser) replica(index, value string) bool {
 	return true
 }
 
-// instance adds the fields that are text, as labels of a metric that is always 1.
-func (r *infoParser) instance() {
+// addInstanceInfo exports the text fields as labels of metrics whose value is always 1.
+func (r *infoParser) addInstanceInfo() {
 	texts := func(names ...string) (labels []string) {
 		for _, name := range names {
 			labels = append(labels, name, r.fields[name])

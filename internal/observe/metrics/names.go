@@ -9,7 +9,7 @@ import (
 type metricSpec struct {
 	metric string
 	kind   Kind
-	master bool // labelled with the master's address
+	master bool // labeled with the master's address
 }
 
 // specs maps numeric INFO fields to their metrics. The map is built on the first scrape, since most servers are never
@@ -30,7 +30,8 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 	return all
 })
 
-// In the following tables, each line has an INFO field and, if different, the metric name without its "redis_" prefix.
+// In the following tables, each line starts with an INFO field. If the metric has a different name, that name follows,
+// without its "redis_" prefix.
 
 const masterLinkGauges = `
 master_link_status master_link_up

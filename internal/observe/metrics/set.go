@@ -59,8 +59,8 @@ func (s *Set) add(name, suffix string, kind Kind, value string, labels []string)
 	m.text = append(append(append(b, ' '), value...), '\n')
 }
 
-// labelText escapes a label value. Invalid UTF-8 would make Prometheus reject the whole scrape, and clients control
-// some values: the first word of a script's error reply becomes a label.
+// labelText escapes a label value. It also escapes invalid UTF-8, which would make Prometheus reject the whole scrape.
+// Clients can supply such values, because the first word of a script's error reply becomes a label.
 func labelText(value string) string {
 	if !utf8.ValidString(value) {
 		value = strings.Trim(strconv.Quote(value), `"`)

@@ -8,16 +8,16 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// Log is one of the logs of commands that were slow or large.
+// Log is a bounded log of commands that were slow or had a large request or reply.
 type Log struct {
 	mu     sync.Mutex
 	list   []Entry // oldest first
 	nextID int64
 }
 
-// Entry is a command that was slow or large.
+// Entry is a logged command.
 type Entry struct {
-	ID    int64    // ascending from 0, also after a reset; Add sets it
+	ID    int64    // set by Add; starts at 0 and keeps increasing after a reset
 	Unix  int64    // completion time, in Unix seconds
 	Value int64    // duration in microseconds, or request or reply size in bytes
 	CPU   int64    // upper bound on the CPU time in microseconds; 0 if unknown
@@ -70,17 +70,17 @@ func (l *Log) Latest(n int) []Entry {
 	return list
 }
 
-// CopyArgs copies a command's arguments for an Entry. It redacts secrets, keeps at most limit arguments and truncates
-// each to the given number of bytes.
-func CopyArgs(row *cmdtable.Row, args [][]byte, limit, bytes int) []string {
+// CopyArgs copies a command's arguments for an Entry. It redacts secrets, keeps at most maxArgs arguments and truncates
+// each to maxBytes.
+func CopyArgs(row *cmdtable.Row, args [][]byte, maxArgs, maxBytes int) []string {
 	args = Redacted(row, args)
-	shown := make([]string, 0, min(len(args), limit)+1)
+	shown := make([]string, 0, min(len(args), maxArgs)+1)
 	for i, a := range args {
 		switch {
-		case i == limit-1 && len(args) > limit:
+		case i == maxArgs-1 && len(args) > maxArgs:
 			return append(shown, fmt.Sprintf("... (%d more arguments)", len(args)-i))
-		case len(a) > bytes:
-			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", a[:bytes], len(a)-bytes))
+		case len(a) > maxBytes:
+			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", a[:maxBytes], len(a)-maxBytes))
 		default:
 			shown = append(shown, string(a))
 		}

@@ -40,8 +40,8 @@ func (a *Admin) aclHandlers() map[string]engine.Handler {
 }
 
 // LoadACLFile replaces the users with those in the ACL file. It disconnects the clients of deleted users, and clients
-// subscribed to channels that they may no longer use. me is the session running the command, or nil at startup.
-func (a *Admin) LoadACLFile(me *engine.Session) error {
+// subscribed to channels that they may no longer use. caller is the session running the command, or nil at startup.
+func (a *Admin) LoadACLFile(caller *engine.Session) error {
 	path := a.Cfg.Aclfile
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -52,20 +52,20 @@ func (a *Admin) LoadACLFile(me *engine.Session) error {
 		return err
 	}
 	for _, u := range deleted {
-		a.disconnectUser(me, u)
+		a.disconnectUser(caller, u)
 	}
-	a.disconnectDeniedSubscribers(me, nil)
+	a.disconnectDeniedSubscribers(caller, nil)
 	a.ApplyAcceptLimits()
 	return nil
 }
 
-// disconnectUser closes the connections of a deleted user. The calling session me still receives its reply. The gate
-// must be held exclusively.
-func (a *Admin) disconnectUser(me *engine.Session, u *acl.User) {
+// disconnectUser closes the connections of a deleted user. The calling session still receives its reply. The gate (the
+// global big-reader lock) must be held exclusively.
+func (a *Admin) disconnectUser(caller *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
 		if client.User == u {
 			client.User, client.Auth.Authenticated = a.Users.Default(), false
-			client.KillOnBehalfOf(me, errUserDeleted)
+			client.KillOnBehalfOf(caller, errUserDeleted)
 		}
 	}
 }
@@ -90,12 +90,12 @@ func (a *Admin) aclSetUser(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// disconnectDeniedSubscribers closes the connections of user u, or of all users if u is nil, that have a subscription
-// which the ACL no longer allows. The gate must be held exclusively.
-func (a *Admin) disconnectDeniedSubscribers(me *engine.Session, u *acl.User) {
+// disconnectDeniedSubscribers closes the connections that have a subscription which the ACL no longer allows. It checks
+// the connections of user u, or all connections if u is nil. The gate must be held exclusively.
+func (a *Admin) disconnectDeniedSubscribers(caller *engine.Session, u *acl.User) {
 	for _, client := range a.Clients() {
 		if (u == nil || client.User == u) && client.Class == config.ClientPubsub && !a.subscriptionsAllowed(client) {
-			client.KillOnBehalfOf(me, errSubscriptionDenied)
+			client.KillOnBehalfOf(caller, errSubscriptionDenied)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func aclList(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-// aclDigest implements ACL DIGEST: the checksum of what ACL LIST replies.
+// aclDigest implements ACL DIGEST, which returns a checksum of the ACL LIST reply.
 func aclDigest(s *engine.Session, c *command.Ctx) {
 	c.BulkString(s.Loop.Engine.Users.Digest(c.Cfg.Compatibility == config.ValkeyCompatible))
 }
@@ -343,16 +343,16 @@ func aclDryRun(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR wrong number of arguments for '" + row.FullName() + "' command")
 		return
 	}
-	no := "User " + u.Name + " has no permissions to "
+	prefix := "User " + u.Name + " has no permissions to "
 	switch v, pos := u.Check(row, argv, s.DB.Index); v {
 	case acl.Allowed:
 		c.OK()
 	case acl.DeniedKey:
-		c.BulkString(no + "access the '" + engine.ArgText(argv[pos]) + "' key")
+		c.BulkString(prefix + "access the '" + engine.ArgText(argv[pos]) + "' key")
 	case acl.DeniedDatabase:
-		c.BulkString(no + "access database " + engine.ArgText(argv[pos]))
+		c.BulkString(prefix + "access database " + engine.ArgText(argv[pos]))
 	case acl.DeniedChannel:
-		c.BulkString(no + "access the '" + engine.ArgText(argv[pos]) + "' channel")
+		c.BulkString(prefix + "access the '" + engine.ArgText(argv[pos]) + "' channel")
 	default:
 		c.BulkString(engine.DenialText(v, u, row))
 	}

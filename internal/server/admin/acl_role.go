@@ -30,7 +30,7 @@ func aclGetRole(s *engine.Session, c *command.Ctx) {
 		c.Null()
 		return
 	}
-	const fields = 4 // of a selector
+	const fields = 4 // number of fields per selector
 	c.Map(2 + fields)
 	replySelectors(c, r.Selectors(), fields)
 	var names []string

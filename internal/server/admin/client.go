@@ -26,12 +26,12 @@ var clientHandlers = map[string]engine.Handler{
 	"client|unpause":       engine.ClientUnpause,
 }
 
-// clientType is the kind of client by which CLIENT LIST and CLIENT KILL select.
+// clientType is a value of the TYPE filter of CLIENT LIST and CLIENT KILL.
 type clientType uint8
 
 const (
 	normalClient clientType = iota
-	masterClient            // our link to a master
+	masterClient            // this replica's connection to its master
 	replicaClient
 	pubsubClient
 )
@@ -116,22 +116,22 @@ func clientReply(s *engine.Session, c *command.Ctx) {
 	}
 }
 
-func clientNoEvict(s *engine.Session, c *command.Ctx) { switchArg(c, s.SetNoEvict) }
+func clientNoEvict(s *engine.Session, c *command.Ctx) { applyOnOff(c, s.SetNoEvict) }
 
-func clientNoTouch(s *engine.Session, c *command.Ctx) { switchArg(c, s.SetNoTouch) }
+func clientNoTouch(s *engine.Session, c *command.Ctx) { applyOnOff(c, s.SetNoTouch) }
 
 func clientImportSource(s *engine.Session, c *command.Ctx) {
 	if !s.Loop.Engine.Cfg.ImportMode && !c.Is(2, "off") {
 		c.Error("ERR Server is not in import mode")
 		return
 	}
-	switchArg(c, s.SetImportSource)
+	applyOnOff(c, s.SetImportSource)
 }
 
-// switchArg parses the ON|OFF argument of a subcommand, passes it to set and replies.
-func switchArg(c *command.Ctx, set func(on bool)) {
+// applyOnOff parses the ON|OFF argument of a subcommand, calls fn with the value and writes the reply.
+func applyOnOff(c *command.Ctx, fn func(on bool)) {
 	if on := c.Is(2, "on"); on || c.Is(2, "off") {
-		set(on)
+		fn(on)
 		c.OK()
 		return
 	}
@@ -175,7 +175,8 @@ func clientInfo(s *engine.Session, c *command.Ctx) {
 	c.Verbatim("txt", append(s.AppendInfo(nil, c.Now(), c.Args), '\n'))
 }
 
-// clientList implements CLIENT LIST, with optional filters. It runs with the gate held exclusively.
+// clientList implements CLIENT LIST, with optional filters. It runs with the gate (the global big-reader lock) held
+// exclusively.
 func clientList(s *engine.Session, c *command.Ctx) {
 	var f clientFilter
 	if len(c.Args) == 3 {

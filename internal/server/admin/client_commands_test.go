@@ -174,7 +174,7 @@ func TestClientNoTouch(t *testing.T) {
 
 func TestClientKill(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	me := ts.Dial()
+	caller := ts.Dial()
 	var others []*servertest.Client
 	for range 6 {
 		others = append(others, ts.Dial())
@@ -182,29 +182,29 @@ func TestClientKill(t *testing.T) {
 	}
 	id := func(c *servertest.Client) string { return strconv.FormatInt(c.Do("CLIENT", "ID").Int, 10) }
 	for _, c := range others[:2] { // one on each loop
-		if n := me.Do("CLIENT", "KILL", "ID", id(c), "TYPE", "normal", "USER", "default").Int; n != 1 {
+		if n := caller.Do("CLIENT", "KILL", "ID", id(c), "TYPE", "normal", "USER", "default").Int; n != 1 {
 			t.Errorf("killed %d", n)
 		}
 		if !c.Closed() {
 			t.Error("a killed client got a reply")
 		}
 	}
-	if got := me.InfoField("connected_clients"); got != "5" {
+	if got := caller.InfoField("connected_clients"); got != "5" {
 		t.Errorf("connected_clients %s, want 5", got)
 	}
-	me.Want("client kill skipme yes", "4")
+	caller.Want("client kill skipme yes", "4")
 	for _, c := range others[2:] {
 		if !c.Closed() {
 			t.Error("a killed client got a reply")
 		}
 	}
-	me.Want("client kill addr "+ts.Socket+":0 laddr "+ts.Socket+":0 skipme no", "1")
-	if !me.Closed() {
+	caller.Want("client kill addr "+ts.Socket+":0 laddr "+ts.Socket+":0 skipme no", "1")
+	if !caller.Closed() {
 		t.Error("the client that killed itself is still connected")
 	}
-	me = ts.Dial()
-	me.Want("client kill "+ts.Socket+":0", "OK")
-	if !me.Closed() {
+	caller = ts.Dial()
+	caller.Want("client kill "+ts.Socket+":0", "OK")
+	if !caller.Closed() {
 		t.Error("the client that killed itself by address is still connected")
 	}
 }
@@ -272,20 +272,20 @@ func TestClientReply(t *testing.T) {
 
 func TestKilledClientsMemoryIsReturned(t *testing.T) {
 	ts := servertest.Start(t, 2)
-	me := ts.Dial()
-	me.Want("ping", "PONG")
-	before := me.InfoField("mem_clients_normal")
+	caller := ts.Dial()
+	caller.Want("ping", "PONG")
+	before := caller.InfoField("mem_clients_normal")
 	for i := range 20 {
 		ts.Dial().Do("ECHO", strings.Repeat("x", 100*i))
 	}
-	if n := me.Do("CLIENT", "KILL", "SKIPME", "yes").Int; n != 20 {
+	if n := caller.Do("CLIENT", "KILL", "SKIPME", "yes").Int; n != 20 {
 		t.Errorf("killed %d", n)
 	}
-	me.Want("ping", "PONG")
-	if after := me.InfoField("mem_clients_normal"); after != before {
+	caller.Want("ping", "PONG")
+	if after := caller.InfoField("mem_clients_normal"); after != before {
 		t.Errorf("mem_clients_normal %s, want %s", after, before)
 	}
-	if got := fmt.Sprint(len(strings.Split(strings.TrimSpace(me.Do("CLIENT", "LIST").Str), "\n"))); got != "1" {
+	if got := fmt.Sprint(len(strings.Split(strings.TrimSpace(caller.Do("CLIENT", "LIST").Str), "\n"))); got != "1" {
 		t.Errorf("%s clients", got)
 	}
 }

@@ -20,7 +20,7 @@ func (a *Admin) commandHandlers() map[string]engine.Handler {
 	}
 }
 
-// implementedCommands returns the top-level commands and subcommands for which this server has handlers.
+// implementedCommands returns the rows (command table entries) of the commands and subcommands that have handlers.
 func (a *Admin) implementedCommands() (rows []*cmdtable.Row) {
 	for _, row := range a.Commands.All() {
 		if a.Implements(row) {
@@ -41,9 +41,9 @@ func (a *Admin) withImplementedSubs(row *cmdtable.Row) *cmdtable.Row {
 	if len(subs) == len(row.Sub) {
 		return row
 	}
-	cut := *row
-	cut.Sub = subs
-	return &cut
+	filtered := *row
+	filtered.Sub = subs
+	return &filtered
 }
 
 // find returns the row for "command" or "container|subcommand", or nil if it is unknown or has no handler.

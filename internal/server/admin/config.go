@@ -28,7 +28,7 @@ type Subsystems struct {
 // Admin implements the administrative commands.
 type Admin struct {
 	Subsystems
-	files sync.Mutex // held while a file is generated and replaced, so that the newest content wins
+	fileMu sync.Mutex // serializes file rewrites, so that older contents cannot overwrite newer ones
 }
 
 // New returns an Admin and registers its command handlers.
@@ -74,8 +74,8 @@ func configInfo(s *engine.Session, c *command.Ctx) {
 	c.Array(len(list))
 	for _, d := range list {
 		n, mark := 0, c.Mark()
-		words := func(name string, words []string, must bool) {
-			if words == nil && !must {
+		words := func(name string, words []string, required bool) {
+			if words == nil && !required {
 				return
 			}
 			c.BulkString(name)

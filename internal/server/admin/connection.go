@@ -101,7 +101,7 @@ func reset(s *engine.Session, c *command.Ctx) {
 	c.Status("RESET")
 }
 
-// timeNow implements TIME. The time is frozen within a script or transaction.
+// timeNow implements TIME. The time does not advance within a script or transaction.
 func timeNow(s *engine.Session, c *command.Ctx) {
 	now := c.W.Space().Now()
 	if !c.MayBlock() {
@@ -117,12 +117,13 @@ const (
 	errNoPass    = "ERR AUTH <password> called without any password configured for the default user. Are you " +
 		"sure your " +
 		"configuration is correct?"
-	// An internal connection must not become a client: it has not passed the checks of the client port.
+	// A connection from another node through the cluster bus port must not become an ordinary client, because it has
+	// not passed the admission checks of the client port.
 	errInternalUser = "NOPERM An internal connection cannot change its user"
 )
 
 func auth(s *engine.Session, c *command.Ctx) {
-	defer endWatchesOf(s, s.User)
+	defer endLiveQueriesIfUserChanged(s, s.User)
 	switch len(c.Args) {
 	case 2:
 		if s.Loop.Engine.Users.Default().NoPassword() {
@@ -146,13 +147,13 @@ func auth(s *engine.Session, c *command.Ctx) {
 const peerUserName = "internal connection"
 
 // isClusterSecret reports whether password is the secret shared by the nodes of this cluster.
-func isClusterSecret(e *engine.Engine, password []byte) (is bool) {
+func isClusterSecret(e *engine.Engine, password []byte) (ok bool) {
 	if e.Hooks.ReadCluster != nil {
 		e.Hooks.ReadCluster(func(s *cluster.State) {
-			is = subtle.ConstantTimeCompare([]byte(s.Secret), password) == 1
+			ok = subtle.ConstantTimeCompare([]byte(s.Secret), password) == 1
 		})
 	}
-	return is
+	return ok
 }
 
 // authenticate returns the user identified by name and password, or nil.
@@ -184,10 +185,11 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 	return true
 }
 
-// endWatchesOf ends the session's live queries if its user is no longer previous, because they reveal data under that
-// user's permissions. It runs after the login, so that the notification uses the newly negotiated protocol.
-func endWatchesOf(s *engine.Session, previous *acl.User) {
-	if s.User != previous && s.Roles.Subscriber != nil {
+// endLiveQueriesIfUserChanged cancels the session's live queries (FT.WATCH) if its user differs from oldUser, because
+// they reveal data under oldUser's permissions. It runs after the login, so that the notification uses the newly
+// negotiated protocol.
+func endLiveQueriesIfUserChanged(s *engine.Session, oldUser *acl.User) {
+	if s.User != oldUser && s.Roles.Subscriber != nil {
 		s.Roles.Subscriber.RevokeDataSubscriptions("The connection has another user")
 	}
 }
@@ -195,7 +197,7 @@ func endWatchesOf(s *engine.Session, previous *acl.User) {
 // hello implements HELLO [protover [AUTH username password] [SETNAME clientname]]. If any option fails, none takes
 // effect.
 func hello(s *engine.Session, c *command.Ctx) {
-	defer endWatchesOf(s, s.User)
+	defer endLiveQueriesIfUserChanged(s, s.User)
 	proto := int64(0)
 	next := 1
 	if len(c.Args) > 1 {

@@ -25,8 +25,9 @@ type debugSubcommand struct {
 	run              engine.Handler
 }
 
-// debugCommands lists the DEBUG subcommands with their minimum and maximum argument counts (-1 for no limit). They have
-// no rows in the command table, because Redis treats DEBUG as a single command. All run with the gate held exclusively.
+// debugCommands lists the DEBUG subcommands with their minimum and maximum argument counts (-1 for no limit). They are
+// not in the command table, because Redis treats DEBUG as a single command. All run with the gate (the global
+// big-reader lock) held exclusively.
 func (a *Admin) debugCommands() []debugSubcommand {
 	return []debugSubcommand{
 		{"allocsize-slots-assert", 1, 1, debugCheckCounts},
@@ -312,7 +313,8 @@ func (a *Admin) debugSlotMigration(_ *engine.Session, c *command.Ctx) {
 
 func (a *Admin) debugRewriteAll(s *engine.Session, c *command.Ctx) {
 	if c.Cfg.ConfigFile == "" {
-		c.Error("ERR CONFIG-REWRITE-FORCE-ALL failed: Bad address") // Redis's reason when there is no file
+		// the error that Redis reports without a config file
+		c.Error("ERR CONFIG-REWRITE-FORCE-ALL failed: Bad address")
 		return
 	}
 	a.replaceFile(s, c, func() error { return a.rewriteConfig(true) }, func(err error) string {
@@ -320,8 +322,8 @@ func (a *Admin) debugRewriteAll(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// debugCheckCounts accepts subcommands that verify Redis's incrementally maintained statistics. This server computes
-// those statistics on demand, so there is nothing to verify.
+// debugCheckCounts implements the subcommands with which Redis verifies its incrementally maintained statistics. This
+// server computes those statistics on demand, so there is nothing to verify.
 func debugCheckCounts(_ *engine.Session, c *command.Ctx) {
 	if _, ok := c.IntArg(2); ok {
 		c.OK()
@@ -337,20 +339,20 @@ func debugPackedThreshold(_ *engine.Session, c *command.Ctx) {
 }
 
 func debugReplyBuffer(s *engine.Session, c *command.Ctx) {
-	set := &s.Loop.Engine.Debug
+	settings := &s.Loop.Engine.Debug
 	switch {
 	case c.Is(2, "peak-reset-time") && c.Is(3, "never"):
-		set.PeakResetMs = -1
+		settings.PeakResetMs = -1
 	case c.Is(2, "peak-reset-time") && c.Is(3, "reset"):
-		set.PeakResetMs = engine.DefaultPeakReset
+		settings.PeakResetMs = engine.DefaultPeakReset
 	case c.Is(2, "peak-reset-time"):
 		ms, ok := c.IntArg(3)
 		if !ok {
 			return
 		}
-		set.PeakResetMs = ms
+		settings.PeakResetMs = ms
 	case c.Is(2, "resizing"):
-		set.NoReplyBufferResize = !boolArg(c, 3)
+		settings.NoReplyBufferResize = !boolArg(c, 3)
 	default:
 		c.WrongSubcommandArity()
 		return

@@ -15,7 +15,7 @@ import (
 // clientFilter selects the clients for CLIENT LIST and CLIENT KILL. A client must satisfy all conditions.
 type clientFilter struct {
 	ids, notIDs []int64              // nil: no condition
-	conditions  map[string]condition // by lower-case filter name; the last of repeated filters wins
+	conditions  map[string]condition // by lower-case filter name; if a filter is repeated, the last one wins
 	skipMe      bool
 
 	forKill bool // CLIENT KILL requires positive IDs; CLIENT LIST accepts any number
@@ -42,12 +42,12 @@ func (f *clientFilter) parse(s *engine.Session, c *command.Ctx, i int) (ok bool)
 			f.skipMe = c.Is(i, "yes")
 			i++
 		default:
-			applies, text := parseCondition(s, word, c.Args[i])
+			matches, text := parseCondition(s, word, c.Args[i])
 			if text != "" {
 				c.Error(text)
 				return false
 			}
-			f.conditions[word] = applies
+			f.conditions[word] = matches
 			i++
 		}
 		if c.Errors != 0 {
@@ -93,48 +93,48 @@ func isFilterWord(arg []byte) bool {
 }
 
 // parseCondition returns the condition for a filter name and value, or the text of an error reply.
-func parseCondition(me *engine.Session, word string, arg []byte) (applies condition, text string) {
+func parseCondition(caller *engine.Session, word string, arg []byte) (matches condition, errText string) {
 	kind, negated := strings.CutPrefix(word, "not-")
 	if negatable, known := filterWords[kind]; !known || negated && !negatable {
 		return nil, command.ErrSyntax
 	}
 	value := string(arg)
-	is := func(of func(s *engine.Session) string) condition {
-		return func(s *engine.Session) bool { return value != "" && of(s) == value }
+	fieldEquals := func(fieldOf func(s *engine.Session) string) condition {
+		return func(s *engine.Session) bool { return value != "" && fieldOf(s) == value }
 	}
 	switch kind {
 	case "addr":
-		applies = is(func(s *engine.Session) string { return s.Conn.RemoteAddr() })
+		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.RemoteAddr() })
 	case "laddr":
-		applies = is(func(s *engine.Session) string { return s.Conn.LocalAddr() })
+		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.LocalAddr() })
 	case "ip":
-		applies = is(func(s *engine.Session) string { return s.Conn.Remote.Addr().String() })
+		matches = fieldEquals(func(s *engine.Session) string { return s.Conn.Remote.Addr().String() })
 	case "name":
-		applies = is(func(s *engine.Session) string { return string(s.Settings.Name) })
+		matches = fieldEquals(func(s *engine.Session) string { return string(s.Settings.Name) })
 	case "lib-name":
-		applies = is(func(s *engine.Session) string { return s.Settings.Lib.Name })
+		matches = fieldEquals(func(s *engine.Session) string { return s.Settings.Lib.Name })
 	case "lib-ver":
-		applies = is(func(s *engine.Session) string { return s.Settings.Lib.Version })
+		matches = fieldEquals(func(s *engine.Session) string { return s.Settings.Lib.Version })
 	case "type":
-		applies, text = typeCondition(arg)
+		matches, errText = typeCondition(arg)
 	case "user":
-		applies, text = userCondition(me, value)
+		matches, errText = userCondition(caller, value)
 	case "db":
-		applies, text = dbCondition(me, word, arg)
+		matches, errText = dbCondition(caller, word, arg)
 	case "maxage":
-		applies, text = secondsCondition(me, word, arg, (*engine.Session).Age)
+		matches, errText = secondsCondition(caller, word, arg, (*engine.Session).Age)
 	case "idle":
-		applies, text = secondsCondition(me, word, arg, (*engine.Session).Idle)
+		matches, errText = secondsCondition(caller, word, arg, (*engine.Session).Idle)
 	case "flags":
-		applies, text = lettersCondition(word, value, engine.FlagLetters, (*engine.Session).Flags)
+		matches, errText = lettersCondition(word, value, engine.FlagLetters, (*engine.Session).Flags)
 	case "capa":
-		applies, text = lettersCondition(word, value, engine.CapabilityLetters, (*engine.Session).Capabilities)
+		matches, errText = lettersCondition(word, value, engine.CapabilityLetters, (*engine.Session).Capabilities)
 	}
-	if negated && text == "" {
-		asked := applies
-		applies = func(s *engine.Session) bool { return !asked(s) }
+	if negated && errText == "" {
+		positive := matches
+		matches = func(s *engine.Session) bool { return !positive(s) }
 	}
-	return applies, text
+	return matches, errText
 }
 
 func typeCondition(arg []byte) (condition, string) {
@@ -146,17 +146,17 @@ func typeCondition(arg []byte) (condition, string) {
 	return nil, "ERR Unknown client type '" + engine.ArgText(arg) + "'"
 }
 
-func userCondition(me *engine.Session, name string) (condition, string) {
-	user := me.Loop.Engine.Users.Get(name)
+func userCondition(caller *engine.Session, name string) (condition, string) {
+	user := caller.Loop.Engine.Users.Get(name)
 	if user == nil {
 		return nil, "ERR No such user '" + engine.ArgText([]byte(name)) + "'"
 	}
 	return func(s *engine.Session) bool { return s.User == user }, ""
 }
 
-func dbCondition(me *engine.Session, word string, arg []byte) (condition, string) {
+func dbCondition(caller *engine.Session, word string, arg []byte) (condition, string) {
 	n, ok := num.ParseInt(arg)
-	count := int64(me.Loop.Engine.Space.Databases())
+	count := int64(caller.Loop.Engine.Space.Databases())
 	switch {
 	case !ok || n != int64(int32(n)):
 		return nil, "ERR " + strings.ToUpper(word) + " is not an integer or out of range"
@@ -166,9 +166,9 @@ func dbCondition(me *engine.Session, word string, arg []byte) (condition, string
 	return func(s *engine.Session) bool { return int64(s.DB.Index) == n }, ""
 }
 
-// secondsCondition matches clients whose age or idle time, as returned by of, is at least arg seconds.
+// secondsCondition matches clients for which secondsOf returns at least arg seconds. It implements MAXAGE and IDLE.
 func secondsCondition(
-	me *engine.Session, word string, arg []byte, of func(s *engine.Session, nowMs int64) int64,
+	caller *engine.Session, word string, arg []byte, secondsOf func(s *engine.Session, nowMs int64) int64,
 ) (condition, string) {
 	minSeconds, ok := num.ParseInt(arg)
 	switch {
@@ -177,13 +177,15 @@ func secondsCondition(
 	case minSeconds <= 0:
 		return nil, "ERR " + word + " should be greater than 0"
 	}
-	now := me.Loop.Worker.Now
-	return func(s *engine.Session) bool { return of(s, now) >= minSeconds }, ""
+	now := caller.Loop.Worker.Now
+	return func(s *engine.Session) bool { return secondsOf(s, now) >= minSeconds }, ""
 }
 
 // lettersCondition matches clients that have all of the given flag or capability letters.
-func lettersCondition(word, letters, known string, of func(s *engine.Session) string) (condition, string) {
-	if strings.Trim(letters, known) != "" {
+func lettersCondition(
+	word, letters, validLetters string, lettersOf func(s *engine.Session) string,
+) (condition, string) {
+	if strings.Trim(letters, validLetters) != "" {
 		where := "provided"
 		if strings.HasPrefix(word, "not-") {
 			where = strings.ToUpper(word)
@@ -193,15 +195,15 @@ func lettersCondition(word, letters, known string, of func(s *engine.Session) st
 			engine.ArgText([]byte(letters)))
 	}
 	return func(s *engine.Session) bool {
-		has := of(s)
+		has := lettersOf(s)
 		return !strings.ContainsFunc(letters, func(r rune) bool { return !strings.ContainsRune(has, r) })
 	}, ""
 }
 
-// clients returns the matching clients, in connection order or in the order of the given IDs. The gate must be held
-// exclusively.
-func (f *clientFilter) clients(me *engine.Session) []*engine.Session {
-	list := me.Loop.Engine.Clients()
+// clients returns the matching clients, in connection order or in the order of the given IDs. The gate (the global
+// big-reader lock) must be held exclusively.
+func (f *clientFilter) clients(caller *engine.Session) []*engine.Session {
+	list := caller.Loop.Engine.Clients()
 	slices.Sort(f.notIDs)
 	if f.ids != nil {
 		all := list
@@ -214,11 +216,11 @@ func (f *clientFilter) clients(me *engine.Session) []*engine.Session {
 		}
 	}
 	return slices.DeleteFunc(list, func(s *engine.Session) bool {
-		if _, denied := slices.BinarySearch(f.notIDs, s.ID); denied || s == me && f.skipMe {
+		if _, denied := slices.BinarySearch(f.notIDs, s.ID); denied || s == caller && f.skipMe {
 			return true
 		}
-		for _, applies := range f.conditions {
-			if !applies(s) {
+		for _, matches := range f.conditions {
+			if !matches(s) {
 				return true
 			}
 		}

@@ -5,7 +5,8 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// clientKill implements CLIENT KILL addr and CLIENT KILL with filters. It runs with the gate held exclusively.
+// clientKill implements CLIENT KILL addr and CLIENT KILL with filters. It runs with the gate (the global big-reader
+// lock) held exclusively.
 func clientKill(s *engine.Session, c *command.Ctx) {
 	if len(c.Args) > 3 {
 		if f := (clientFilter{forKill: true, skipMe: true}); f.parse(s, c, 2) {
@@ -24,10 +25,11 @@ func clientKill(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// kill closes clients and returns how many there were. s itself gets its reply first.
+// kill closes the given clients and returns the number closed. If the calling session s is among them, it receives its
+// reply before it is closed.
 func kill(s *engine.Session, clients []*engine.Session) (killed int64) {
 	for _, client := range clients {
-		if client.IsClosed() || client == s && s.Closing { // its ID was given twice
+		if client.IsClosed() || client == s && s.Closing { // the same ID was given twice
 			continue
 		}
 		killed++

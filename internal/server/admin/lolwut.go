@@ -9,11 +9,11 @@ import (
 
 var lolwutHandlers = map[string]engine.Handler{"lolwut": lolwut}
 
-// A picture is at most this many characters wide and high, so that drawing it takes no noticeable time.
+// The picture size in characters is limited, so that drawing takes no noticeable time.
 const lolwutMaxColumns, lolwutMaxRows = 200, 100
 
-// lolwut implements LOLWUT [VERSION version [argument ...]]. It replies with the server version. For versions 5 and 6,
-// where Redis draws a picture, it first draws its own random picture of the same size.
+// lolwut implements LOLWUT [VERSION version [argument ...]]. It replies with the server version. Redis draws a picture
+// for versions 5 and 6, so for these the reply starts with a different random picture of the same size.
 func lolwut(_ *engine.Session, c *command.Ctx) {
 	var text []byte
 	if len(c.Args) >= 3 && c.Is(1, "version") {
@@ -57,15 +57,15 @@ func lolwutSize(c *command.Ctx, version int64) (columns, rows int, ok bool) {
 		}
 		size[i] = min(max(size[i], 1), lolwutMaxColumns)
 	}
-	high := size[1]
-	if version == 5 { // squares with a margin around them, in dots: a character is 2 wide and 4 high
+	height := size[1]
+	if version == 5 { // Redis draws a grid of squares with a margin, at 2x4 dots per character
 		margin := int64(0)
 		if size[0] > 2 {
 			margin = 2
 		}
-		high = ((2*size[0]-2*margin)*size[2]/size[1] + 2*margin + 3) / 4
+		height = ((2*size[0]-2*margin)*size[2]/size[1] + 2*margin + 3) / 4
 	}
-	return int(size[0]), int(min(high, lolwutMaxRows)), true
+	return int(size[0]), int(min(height, lolwutMaxRows)), true
 }
 
 // drawPond appends ASCII art of ripples: the sum of circular waves around a few random points.

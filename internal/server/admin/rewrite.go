@@ -12,15 +12,18 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// replaceFile runs replace in the background and blocks only the calling client until it finishes. failed builds the
-// error reply. When a script is the caller, which requires a DEBUG setting, errors appear only in the log.
-func (a *Admin) replaceFile(s *engine.Session, c *command.Ctx, replace func() error, failed func(err error) string) {
+// replaceFile runs writeFile in the background and blocks only the calling client until it finishes. errorReply
+// converts an error to the reply text. If the caller is a script, which is possible only after DEBUG
+// SET-DISABLE-DENY-SCRIPTS, errors appear only in the log.
+func (a *Admin) replaceFile(
+	s *engine.Session, c *command.Ctx, writeFile func() error, errorReply func(err error) string,
+) {
 	s.Loop.DeferReplyFunc(c, func() []byte {
-		a.files.Lock()
-		defer a.files.Unlock()
+		a.fileMu.Lock()
+		defer a.fileMu.Unlock()
 		var w resp.Writer
-		if err := replace(); err != nil {
-			w.Error(failed(err))
+		if err := writeFile(); err != nil {
+			w.Error(errorReply(err))
 		} else {
 			w.OK()
 		}
@@ -33,7 +36,7 @@ func (a *Admin) AwaitFiles() {
 	locked := make(chan struct{})
 	go func() {
 		defer crash.Guard()
-		a.files.Lock()
+		a.fileMu.Lock()
 		close(locked)
 	}()
 	select {
@@ -58,13 +61,13 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 	}, func(err error) string { return "ERR Rewriting config file: " + err.Error() })
 }
 
-// rewriteConfig rewrites the configuration file. It must be called outside the gate. If all is set, parameters at their
-// default are written too.
-func (a *Admin) rewriteConfig(all bool) error {
+// rewriteConfig rewrites the configuration file. The caller must not hold the gate (the global big-reader lock). If
+// includeDefaults is set, parameters that have their default value are written too.
+func (a *Admin) rewriteConfig(includeDefaults bool) error {
 	return a.Cfg.Rewrite(func(old string) (text string, err error) {
 		err = a.WithGate(func(*keyspace.Worker) {
 			o := a.RewriteOptions()
-			o.All = all
+			o.All = includeDefaults
 			text = a.Cfg.Rewritten(old, o)
 		})
 		return text, err

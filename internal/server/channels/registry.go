@@ -26,8 +26,8 @@ const (
 type Registry struct {
 	stripes  [Pattern][stripes]stripe // by kind, except Pattern, and hash of the name
 	patterns patternSet
-	counts   [Kinds]atomic.Int64 // of different names
-	loops    int
+	counts   [Kinds]atomic.Int64 // number of distinct subscribed names, by kind
+	numLoops int
 	seed     maphash.Seed
 }
 
@@ -42,7 +42,7 @@ type stripe struct {
 type patternSet struct {
 	mu    sync.RWMutex
 	list  []*pattern
-	index map[string]int // in list
+	index map[string]int // position in list, by pattern
 }
 
 type pattern struct {
@@ -50,69 +50,71 @@ type pattern struct {
 	loopCounts
 }
 
-// loopCounts counts a topic's subscribers per event loop. The common case of a single loop needs no slice.
+// loopCounts counts the subscribers of a channel or pattern per event loop. The common case of a single loop needs no
+// slice.
 type loopCounts struct {
-	total int32
-	loop  int32    // the only loop with subscribers, if loops is nil
-	loops *[]int32 // subscribers by loop index
+	total   int32
+	loop    int32    // the only loop with subscribers, if perLoop is nil
+	perLoop *[]int32 // subscribers by loop index
 }
 
-// add changes the subscriber count of a loop by delta. loops is the total number of loops.
-func (in *loopCounts) add(loop int, delta int32, loops int) {
-	had := in.total
-	in.total += delta
+// add changes the subscriber count of a loop by delta. numLoops is the number of event loops.
+func (subs *loopCounts) add(loop int, delta int32, numLoops int) {
+	oldTotal := subs.total
+	subs.total += delta
 	switch {
-	case in.loops != nil:
-		(*in.loops)[loop] += delta
-	case had == 0:
-		in.loop = int32(loop)
-	case int(in.loop) != loop:
-		counts := make([]int32, loops)
-		counts[in.loop], counts[loop] = had, delta
-		in.loops = &counts
+	case subs.perLoop != nil:
+		(*subs.perLoop)[loop] += delta
+	case oldTotal == 0:
+		subs.loop = int32(loop)
+	case int(subs.loop) != loop:
+		counts := make([]int32, numLoops)
+		counts[subs.loop], counts[loop] = oldTotal, delta
+		subs.perLoop = &counts
 	}
 }
 
 // countOn returns the number of subscribers on a loop, or 0 if loop is -1.
-func (in *loopCounts) countOn(loop int) int32 {
+func (subs *loopCounts) countOn(loop int) int32 {
 	switch {
-	case loop < 0 || in.loops == nil && int(in.loop) != loop:
+	case loop < 0 || subs.perLoop == nil && int(subs.loop) != loop:
 		return 0
-	case in.loops == nil:
-		return in.total
+	case subs.perLoop == nil:
+		return subs.total
 	}
-	return (*in.loops)[loop]
+	return (*subs.perLoop)[loop]
 }
 
-// LoopSet is a set of loops by index.
+// LoopSet is a bit set of event loop indexes.
 type LoopSet [2]uint64 // io-threads is at most 128
 
-// Each visits the loops, ascending.
-func (set *LoopSet) Each(visit func(index int)) {
+// Each calls fn for each loop index in the set, in ascending order.
+func (set *LoopSet) Each(fn func(index int)) {
 	for word, b := range set {
 		for ; b != 0; b &= b - 1 {
-			visit(word*64 + bits.TrailingZeros64(b))
+			fn(word*64 + bits.TrailingZeros64(b))
 		}
 	}
 }
 
-// New makes a registry for a number of loops, at most 128.
+// New returns a registry for the given number of event loops, which must be at most 128.
 func New(loops int) *Registry {
-	return &Registry{loops: loops, seed: maphash.MakeSeed(), patterns: patternSet{index: map[string]int{}}}
+	return &Registry{numLoops: loops, seed: maphash.MakeSeed(), patterns: patternSet{index: map[string]int{}}}
 }
 
-// others adds the loops other than own to set and returns how many subscribers they have.
-func (in *loopCounts) others(own int, set *LoopSet) (n int) {
-	if in.loops == nil && int(in.loop) != own {
-		set[in.loop/64] |= 1 << (in.loop % 64)
-	} else if in.loops != nil {
-		for i, count := range *in.loops {
-			if count != 0 && i != own {
+// addOtherLoops adds all loops with subscribers, except callerLoop, to set. It returns the number of subscribers on the
+// added loops.
+func (subs *loopCounts) addOtherLoops(callerLoop int, set *LoopSet) (n int) {
+	if subs.perLoop == nil && int(subs.loop) != callerLoop {
+		set[subs.loop/64] |= 1 << (subs.loop % 64)
+	} else if subs.perLoop != nil {
+		for i, count := range *subs.perLoop {
+			if count != 0 && i != callerLoop {
 				set[i/64] |= 1 << (i % 64)
 			}
 		}
 	}
-	return int(in.total - in.countOn(own))
+	return int(subs.total - subs.countOn(callerLoop))
 }
 
 func (r *Registry) stripe(kind Kind, name []byte) *stripe {
@@ -129,20 +131,20 @@ func (r *Registry) Add(kind Kind, name []byte, loop int, delta int32) {
 	st := r.stripe(kind, name)
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	in, known := st.topics[string(name)]
+	subs, known := st.topics[string(name)]
 	if !known {
 		if st.topics == nil {
 			st.topics = map[string]loopCounts{}
 		}
 		r.counts[kind].Add(1)
 	}
-	in.add(loop, delta, r.loops)
-	if in.total == 0 {
+	subs.add(loop, delta, r.numLoops)
+	if subs.total == 0 {
 		delete(st.topics, string(name))
 		r.counts[kind].Add(-1)
 		return
 	}
-	st.topics[unsafe.String(unsafe.SliceData(name), len(name))] = in
+	st.topics[unsafe.String(unsafe.SliceData(name), len(name))] = subs
 }
 
 func (r *Registry) addPattern(name []byte, loop int, delta int32) {
@@ -156,9 +158,9 @@ func (r *Registry) addPattern(name []byte, loop int, delta int32) {
 		ps.list = append(ps.list, &pattern{name: name})
 		r.counts[Pattern].Add(1)
 	}
-	in := ps.list[i]
-	in.add(loop, delta, r.loops)
-	if in.total == 0 {
+	subs := ps.list[i]
+	subs.add(loop, delta, r.numLoops)
+	if subs.total == 0 {
 		last := len(ps.list) - 1
 		ps.list[i] = ps.list[last]
 		ps.index[string(ps.list[i].name)] = i
@@ -169,25 +171,25 @@ func (r *Registry) addPattern(name []byte, loop int, delta int32) {
 	}
 }
 
-// Others returns the event loops, other than own, that must receive a message on channel, and their number of
-// receivers. own is -1 if the publisher is not an event loop. A session counts once for a subscription to the channel
-// and once for each matching pattern.
-func (r *Registry) Others(own int, kind Kind, channel []byte) (set LoopSet, receivers int) {
+// Others returns the event loops, except callerLoop, that must receive a message on channel, and the number of
+// receivers on those loops. callerLoop is -1 if the publisher is not an event loop. A session counts once for a
+// subscription to the channel and once for each matching pattern.
+func (r *Registry) Others(callerLoop int, kind Kind, channel []byte) (set LoopSet, receivers int) {
 	if r.counts[kind].Load() != 0 {
 		st := r.stripe(kind, channel)
 		st.mu.Lock()
-		if in, known := st.topics[string(channel)]; known {
-			receivers = in.others(own, &set)
+		if subs, known := st.topics[string(channel)]; known {
+			receivers = subs.addOtherLoops(callerLoop, &set)
 		}
 		st.mu.Unlock()
 	}
 	if kind == Channel && r.counts[Pattern].Load() != 0 {
 		r.patterns.mu.RLock()
-		for _, in := range r.patterns.list {
-			if in.total == in.countOn(own) || !glob.Match(in.name, channel, false) {
+		for _, subs := range r.patterns.list {
+			if subs.total == subs.countOn(callerLoop) || !glob.Match(subs.name, channel, false) {
 				continue
 			}
-			receivers += in.others(own, &set)
+			receivers += subs.addOtherLoops(callerLoop, &set)
 		}
 		r.patterns.mu.RUnlock()
 	}

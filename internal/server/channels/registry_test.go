@@ -35,7 +35,7 @@ func TestRegistryModel(t *testing.T) {
 			}
 			r.Add(k.kind, []byte(k.name), l, delta)
 		}
-		for own := -1; own < loops; own++ {
+		for callerLoop := -1; callerLoop < loops; callerLoop++ {
 			for _, kind := range []Kind{Channel, ShardChannel} {
 				channel := []byte(rapid.SampledFrom(names).Draw(t, "channel"))
 				wantSet, want, exact := LoopSet{}, 0, 0
@@ -46,14 +46,14 @@ func TestRegistryModel(t *testing.T) {
 						if k.kind == kind && k.name == string(channel) {
 							exact += n[l]
 						}
-						if match && l != own && n[l] > 0 {
+						if match && l != callerLoop && n[l] > 0 {
 							want += n[l]
 							wantSet[0] |= 1 << l
 						}
 					}
 				}
-				if set, n := r.Others(own, kind, channel); n != want || set != wantSet {
-					t.Fatalf("kind %d %s without loop %d: %b, %d; want %b, %d", kind, channel, own, set[0], n, wantSet[0], want)
+				if set, n := r.Others(callerLoop, kind, channel); n != want || set != wantSet {
+					t.Fatalf("kind %d %s without loop %d: %b, %d; want %b, %d", kind, channel, callerLoop, set[0], n, wantSet[0], want)
 				}
 				if n := r.Subscribers(kind, channel); n != exact {
 					t.Fatalf("%d subscribers of %s, want %d", n, channel, exact)

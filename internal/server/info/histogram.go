@@ -10,7 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate held exclusively.
+// latencyHistogram implements LATENCY HISTOGRAM. It runs with the gate (the global big-reader lock) held exclusively.
 func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 	stats := o.CommandStats()
 	n, mark := 0, c.Mark()
@@ -30,7 +30,7 @@ func (o *Observer) latencyHistogram(s *engine.Session, c *command.Ctx) {
 	c.SetMap(mark, n)
 }
 
-// histogramRows returns the rows of the named commands, or all rows if names is empty.
+// histogramRows returns the rows (command table entries) of the named commands, or of all commands if names is empty.
 func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	if len(names) == 0 {
 		return cmdtable.All()
@@ -43,8 +43,9 @@ func (o *Observer) histogramRows(names [][]byte) (rows []*cmdtable.Row) {
 	return rows
 }
 
-// The reported buckets (steps) are powers of two, from 1024 ns to about a second. Each step also includes the HDR
-// histogram bucket that starts at its bound, which is 1/128 of the bound wide.
+// LATENCY HISTOGRAM reports coarser buckets than the HDR histogram records; they are called steps here. Step n ends
+// just above 2^n ns, because it also includes the HDR bucket that starts at 2^n, whose width is 2^n/128. The steps
+// range from about a microsecond to about a second.
 const (
 	firstStep = 10
 	lastStep  = 30
@@ -72,12 +73,12 @@ func replyDistribution(c *command.Ctx, h *hdrhistogram.Histogram) {
 	c.BulkString("calls")
 	c.Int(h.TotalCount())
 	c.BulkString("histogram_usec")
-	n, mark, before := 0, c.Mark(), int64(0)
+	n, mark, prevCount := 0, c.Mark(), int64(0)
 	for _, step := range distribution(h) {
-		if step.Count == before {
+		if step.Count == prevCount {
 			continue
 		}
-		before = step.Count
+		prevCount = step.Count
 		c.Int(step.UpTo)
 		c.Int(step.Count)
 		n++

@@ -109,13 +109,13 @@ func (o *Observer) sessionArgs(c *command.Ctx, session *hotkeys.Session, i int) 
 	return true
 }
 
-// slotsArg parses SLOTS n slot ... starting at argument i.
-func (o *Observer) slotsArg(c *command.Ctx, i int, again bool) (slots []int, ok bool) {
+// slotsArg parses SLOTS n slot ... starting at argument i. isDuplicate is true if SLOTS was already given.
+func (o *Observer) slotsArg(c *command.Ctx, i int, isDuplicate bool) (slots []int, ok bool) {
 	switch {
 	case o.Slots == nil:
 		c.Error("ERR SLOTS parameter cannot be used in non-cluster mode")
 		return nil, false
-	case again:
+	case isDuplicate:
 		c.Error("ERR SLOTS parameter already specified")
 		return nil, false
 	}
@@ -180,7 +180,7 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 		c.Error("ERR hotkey tracking session in progress, stop tracking first")
 		return
 	}
-	o.SetHotKeySearch(nil) // some event loops may not have noticed that the session expired
+	o.SetHotKeySearch(nil) // some event loops may still be recording into the expired session
 	o.Diagnostics.HotKeys = nil
 	c.OK()
 }
@@ -189,9 +189,9 @@ func (o *Observer) resetHotKeys(c *command.Ctx) {
 // other nodes. With hotkeys-top-k, the reply has Valkey's format, one map per key.
 func (o *Observer) getHotKeys(c *command.Ctx) {
 	if o.Diagnostics.KeyUses != nil {
-		used := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)
-		c.Array(len(used))
-		for _, k := range used {
+		rates := o.Diagnostics.KeyUses.Result(c.Now(), o.Space.Flushes)
+		c.Array(len(rates))
+		for _, k := range rates {
 			c.Map(3)
 			c.BulkString("key")
 			c.BulkString(k.Name)
@@ -228,12 +228,12 @@ func (o *Observer) getHotKeys(c *command.Ctx) {
 	num("sample-ratio", int64(s.Sample), true)
 	field("selected-slots")
 	o.replySlots(c, s.Slots)
-	some, sampling := s.Slots != nil, s.Slots != nil && s.Sample > 1
+	hasSlots, sampling := s.Slots != nil, s.Slots != nil && s.Sample > 1
 	num("sampled-commands-selected-slots-us", sampled.Ns/1000, sampling)
-	num("all-commands-selected-slots-us", selected.Ns/1000, some)
+	num("all-commands-selected-slots-us", selected.Ns/1000, hasSlots)
 	num("all-commands-all-slots-us", all.Ns/1000, true)
 	num("net-bytes-sampled-commands-selected-slots", sampled.Bytes, sampling)
-	num("net-bytes-all-commands-selected-slots", selected.Bytes, some)
+	num("net-bytes-all-commands-selected-slots", selected.Bytes, hasSlots)
 	num("net-bytes-all-commands-all-slots", all.Bytes, true)
 	num("collection-start-time-unix-ms", s.Began, true)
 	num("collection-duration-ms", end-s.Began, true)

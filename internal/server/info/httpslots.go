@@ -9,14 +9,14 @@ import (
 
 // Time limits for a connection while other connections are waiting for a slot.
 const (
-	httpGrace      = 25 * time.Millisecond // to send its request
-	httpReplyGrace = time.Second           // to read the reply
+	httpGrace      = 25 * time.Millisecond // time to send the request
+	httpReplyGrace = time.Second           // time to read the reply
 )
 
-// httpSlots limits the number of HTTP connections that are served at a time. When all slots are taken, the oldest
-// connection has to finish, so that idle connections cannot keep a health check waiting.
+// httpSlots is a semaphore that limits the number of concurrently served HTTP connections. When all slots are taken,
+// the oldest connection is forced to finish, so that idle connections cannot keep a health check waiting.
 type httpSlots struct {
-	taken chan struct{} // a semaphore
+	taken chan struct{} // holds one element per occupied slot
 
 	mu   sync.Mutex
 	open []httpConn // oldest first; excludes connections passed to finishOldest
@@ -31,7 +31,7 @@ func newHTTPSlots(n int) *httpSlots { return &httpSlots{taken: make(chan struct{
 
 // acquire waits for a slot for conn.
 func (s *httpSlots) acquire(conn net.Conn) {
-	for timeout := s.graceLeft(); !s.take(timeout); timeout = httpReplyGrace {
+	for timeout := s.graceLeft(); !s.tryAcquire(timeout); timeout = httpReplyGrace {
 		s.finishOldest()
 	}
 	s.mu.Lock()
@@ -39,12 +39,12 @@ func (s *httpSlots) acquire(conn net.Conn) {
 	s.open = append(s.open, httpConn{conn, time.Now()})
 }
 
-// take takes a slot, and reports whether one became free in time.
-func (s *httpSlots) take(timeout time.Duration) bool {
+// tryAcquire waits up to timeout for a free slot and reports whether it got one.
+func (s *httpSlots) tryAcquire(timeout time.Duration) bool {
 	select {
 	case s.taken <- struct{}{}:
 		return true
-	default: // a free slot must win over a zero timeout
+	default: // try without the timer first, since a select with an expired timer could miss a free slot
 	}
 	select {
 	case s.taken <- struct{}{}:
@@ -72,7 +72,8 @@ func (s *httpSlots) release(conn net.Conn) {
 	<-s.taken
 }
 
-// finishOldest stops waiting for the oldest connection. A request that has already arrived is still answered.
+// finishOldest closes the read side of the oldest connection and sets its write deadline. A request that has already
+// arrived is still answered.
 func (s *httpSlots) finishOldest() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -44,24 +44,24 @@ type Observer struct {
 	pid             int
 	execPath        string
 	system          string // operating system name
-	memory          int64  // of the machine, in bytes; 0 if unknown
+	memory          int64  // physical memory of the machine, in bytes; 0 if unknown
 	sections        []Section
 	text            []byte // buffer reused by each INFO
 	metrics         metricsEndpoint
 	hotKeysStartCPU cpuTime    // CPU time at the start of the hot key session
-	estimates       []estimate // by database
+	estimates       []estimate // cached INFO keysizes text, by database
 	process         processMemory
 }
 
 // New returns an Observer and registers its command handlers.
-func New(about Subsystems) *Observer {
+func New(subsystems Subsystems) *Observer {
 	o := &Observer{
-		Subsystems: about, runID: replication.NewID(), estimates: make([]estimate, about.Space.Databases()),
+		Subsystems: subsystems, runID: replication.NewID(), estimates: make([]estimate, subsystems.Space.Databases()),
 		pid: os.Getpid(), execPath: executable(), system: systemName(), memory: systemMemory(),
 	}
 	o.sections = o.infoSections()
 	o.Hooks.CrashInfo = o.infoAtCrash
-	about.Cfg.OnChange(func() error {
+	subsystems.Cfg.OnChange(func() error {
 		if o.Poll == nil || o.ListenMetrics() == nil {
 			return nil
 		}
@@ -82,7 +82,7 @@ type Section struct {
 	write        func(i *infotext.Writer)
 	valkey       bool // exists only in Valkey mode
 	explicitOnly bool // shown only if INFO names it
-	search       bool // it belongs to Redis's search module
+	search       bool // belongs to the search module in Redis
 }
 
 // infoSections returns all sections in output order.
@@ -121,7 +121,7 @@ func (o *Observer) infoSections() []Section {
 	return sections
 }
 
-// infoCommand implements INFO [section ...]. It runs with the gate held exclusively.
+// infoCommand implements INFO [section ...]. It runs with the gate (the global big-reader lock) held exclusively.
 func (o *Observer) infoCommand(s *engine.Session, c *command.Ctx) {
 	o.text = o.appendInfo(o.text[:0], c.W, wantedSections(c.Args[1:]))
 	c.Verbatim("txt", o.text)
@@ -160,16 +160,16 @@ func wantedSections(words [][]byte) func(*Section) bool {
 	}
 }
 
-// Info returns the text of the sections selected by want. w must hold the gate exclusively.
-func (o *Observer) Info(w *keyspace.Worker, want func(*Section) bool) []byte {
-	return o.appendInfo(nil, w, want)
+// Info returns the text of the sections for which filter returns true. w must hold the gate exclusively.
+func (o *Observer) Info(w *keyspace.Worker, filter func(*Section) bool) []byte {
+	return o.appendInfo(nil, w, filter)
 }
 
-func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, want func(*Section) bool) []byte {
+func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, filter func(*Section) bool) []byte {
 	i := &infotext.Writer{Worker: w, Text: text}
 	for n := range o.sections {
 		s := &o.sections[n]
-		if !want(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
+		if !filter(s) || s.valkey && o.Cfg.Compatibility != config.ValkeyCompatible {
 			continue
 		}
 		if len(i.Text) != 0 {
@@ -184,8 +184,8 @@ func (o *Observer) appendInfo(text []byte, w *keyspace.Worker, want func(*Sectio
 // infoAtCrash returns INFO for a crash report. Unless w holds the gate exclusively, other event loops are still
 // running, so only the sections that are safe to read concurrently are included.
 func (o *Observer) infoAtCrash(w *keyspace.Worker) string {
-	alone := w != nil && w.GateClosed()
-	return string(o.Info(w, func(s *Section) bool { return alone || needsNoGate(s) }))
+	exclusive := w != nil && w.GateClosed()
+	return string(o.Info(w, func(s *Section) bool { return exclusive || needsNoGate(s) }))
 }
 
 // needsNoGate reports whether a section reads no state owned by the event loops.

@@ -17,7 +17,7 @@ import (
 // sizeHistogram is a histogram with power-of-two buckets: 0, 1, 2-3, 4-7 and so on.
 type sizeHistogram [65]int
 
-func (s *sizeHistogram) add(n, times int) { s[bits.Len(uint(n))] += times }
+func (s *sizeHistogram) add(n, weight int) { s[bits.Len(uint(n))] += weight }
 
 // String lists the non-empty buckets as lower bound and count, such as "1=7,4=1,2K=3".
 func (s *sizeHistogram) String() string {
@@ -96,17 +96,17 @@ func (o *Observer) infoKeysizes(i *infotext.Writer) {
 	}
 }
 
-// writeSizes writes the rows of INFO keysizes about database n.
+// writeSizes writes the INFO keysizes lines for database n.
 func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 	lengths, memory := o.valueSizes(o.Space.DB(n))
-	for t, of := range sizedTypes {
+	for t, sized := range sizedTypes {
 		if text := lengths[t].String(); text != "" {
-			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, of.plural, of.unit), text)
+			i.Word(fmt.Sprintf("db%d_distrib_%s_%s", n, sized.plural, sized.unit), text)
 		}
 	}
-	for t, of := range sizedTypes[1:] {
+	for t, sized := range sizedTypes[1:] {
 		if text := memory[t+1].String(); text != "" {
-			i.Word(fmt.Sprintf("db%d_distrib_%s_sizes", n, of.plural), text)
+			i.Word(fmt.Sprintf("db%d_distrib_%s_sizes", n, sized.plural), text)
 		}
 	}
 }
@@ -115,23 +115,23 @@ func (o *Observer) writeSizes(i *infotext.Writer, n int) {
 func (o *Observer) valueSizes(db *keyspace.DB) (lengths, memory []sizeHistogram) {
 	lengths, memory = make([]sizeHistogram, len(sizedTypes)), make([]sizeHistogram, len(sizedTypes))
 	measured := engine.TracksKeyMemory(o.Cfg)
-	sampleValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, times int) {
-		for t, of := range sizedTypes {
-			if of.Type != e.Type() {
+	sampleValues(db, func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int) {
+		for t, sized := range sizedTypes {
+			if sized.Type != e.Type() {
 				continue
 			}
-			lengths[t].add(of.len(a, e), times)
+			lengths[t].add(sized.len(a, e), weight)
 			if measured {
-				memory[t].add(a.Size(r)+types.MemoryUsage(a, e, usageSamples), times)
+				memory[t].add(a.Size(r)+types.MemoryUsage(a, e, usageSamples), weight)
 			}
 		}
 	})
 	return lengths, memory
 }
 
-// sampleValues visits the keys of a database, or a sample if there are more than maxSampledKeys. times is the number of
-// keys that each visited key represents.
-func sampleValues(db *keyspace.DB, visit func(a *arena.Arena, r arena.Ref, e entry.Entry, times int)) {
+// sampleValues calls fn for each key of a database, or for a sample if there are more than maxSampledKeys. weight is
+// the number of keys that each visited key represents.
+func sampleValues(db *keyspace.DB, fn func(a *arena.Arena, r arena.Ref, e entry.Entry, weight int)) {
 	all := 0
 	db.Tables(func(keys, _ *table.Table, _ *arena.Arena) { all += keys.Len() })
 	step, next := 1+all/maxSampledKeys, 0 // next is a bucket index in the current table
@@ -140,7 +140,7 @@ func sampleValues(db *keyspace.DB, visit func(a *arena.Arena, r arena.Ref, e ent
 		for ; next < keys.Buckets(); next += step {
 			refs = keys.Bucket(a, next, refs[:0])
 			for _, r := range refs {
-				visit(a, r, entry.At(a, r), step)
+				fn(a, r, entry.At(a, r), step)
 			}
 		}
 		next -= keys.Buckets()

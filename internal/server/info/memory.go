@@ -35,7 +35,7 @@ func memoryPurge(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
-// memoryStats implements MEMORY STATS. It runs with the gate held exclusively.
+// memoryStats implements MEMORY STATS. It runs with the gate (the global big-reader lock) held exclusively.
 func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	m := o.collectMemory(c.W)
 	fields, mark := 0, c.Mark()
@@ -61,8 +61,8 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 	num("clients.slaves", m.replicas)
 	num("clients.normal", m.clients)
 	if o.Cfg.Compatibility != config.ValkeyCompatible {
-		num("clients.normal.shared", m.shared)
-		num("clients.normal.unshared", m.kept)
+		num("clients.normal.shared", m.pinned)
+		num("clients.normal.unshared", m.pinnedOnly)
 	}
 	num("cluster.links", o.Membership.ClusterMemory())
 	num("aof.buffer", m.aofBuffer)
@@ -85,7 +85,7 @@ func (o *Observer) memoryStats(s *engine.Session, c *command.Ctx) {
 		c.Int(int64(d.expiryTables))
 	}
 	num("overhead.db.hashtable.lut", int64(tables))
-	num("overhead.db.hashtable.rehashing", 0) // tables grow by single buckets
+	num("overhead.db.hashtable.rehashing", 0) // hash tables grow one bucket at a time, without a rehashing phase
 	num("overhead.total", m.overhead)
 	num("db.dict.rehashing.count", 0)
 	num("keys.count", int64(m.keys))
@@ -118,13 +118,13 @@ func memoryMallocStats(s *engine.Session, c *command.Ctx) {
 
 // finding is a problem that MEMORY DOCTOR can detect.
 type finding struct {
-	found  func(m *memoryReport, clients int) bool
+	detect func(m *memoryReport, clients int) bool
 	advice string
 }
 
 const (
 	doctorMin   = 5 << 20  // minimum memory use for a diagnosis
-	doctorWaste = 10 << 20 // waste below this does not matter
+	doctorWaste = 10 << 20 // overhead below this is not reported
 )
 
 var findings = []finding{
@@ -164,7 +164,7 @@ func diagnose(m *memoryReport, clients int) []byte {
 	}
 	var text []byte
 	for _, f := range findings {
-		if f.found(m, clients) {
+		if f.detect(m, clients) {
 			text = append(text, " * "+f.advice+"\n\n"...)
 		}
 	}

@@ -13,27 +13,28 @@ import (
 // memoryReport is a breakdown of memory use. Sizes are in bytes.
 type memoryReport struct {
 	processMemory
-	used, peak, startup   int64 // used_memory, its peak, and its value at startup
-	clients               int64
-	shared, kept          int64 // pinned by zero-copy replies; kept is the part that only replies still reference
+	used, peak, startup int64 // used_memory, its peak, and its value at startup
+	clients             int64
+	// memory pinned by zero-copy replies, and the part of it that only replies still reference
+	pinned, pinnedOnly    int64
 	backlog, replicas     int64 // the replication backlog; replica connections and their buffers
 	syncBuffer            int64 // replication stream buffered during a full synchronization
-	overhead, dataset     int64 // used, split into server overhead and data
+	overhead, dataset     int64 // used_memory, split into server overhead and data
 	notEvictable          int64 // not counted toward maxmemory
 	aofBuffer             int64 // not yet written to the AOF
 	keys                  int
-	dbs                   []dbSize // by index
+	dbs                   []dbSize // by database index
 	datasetPerc, peakPerc float64
 	bytesPerKey           int64
 }
 
-// collectMemory builds a memory report. The gate must be held exclusively.
+// collectMemory builds a memory report. The gate (the global big-reader lock) must be held exclusively.
 func (o *Observer) collectMemory(w *keyspace.Worker) (m memoryReport) {
 	m.used = o.UsedMemory()
 	m.peak, m.startup = o.PeakMemory(m.used), o.Counters.StartMemory
 	m.overhead = m.startup
 	m.clients, _ = o.ClientMemory()
-	m.shared, m.kept = o.PinnedBytes()
+	m.pinned, m.pinnedOnly = o.PinnedBytes()
 	m.notEvictable = o.NotCountedMemory()
 	if o.Replicas.Count() != 0 {
 		m.replicas = o.ReplicaBufferMemory()
@@ -74,8 +75,8 @@ type processMemory struct {
 	measured  time.Time
 	rss       int64 // resident set size
 	resident  int64 // resident memory of the arenas and the Go heap
-	active    int64 // slabs of arenas and spans of the heap
-	allocated int64 // blocks of arenas and objects of the heap
+	active    int64 // size of the arena slabs and Go heap spans
+	allocated int64 // size of the allocated arena blocks and Go heap objects
 }
 
 // processMemoryTTL is how long a processMemory measurement is reused, because many clients run INFO on every connect.
@@ -105,13 +106,13 @@ func ratio(a, b int64) float64 {
 
 func (o *Observer) infoMemory(i *infotext.Writer) {
 	cfg, m := o.Cfg, o.collectMemory(i.Worker)
-	both := func(name string, n int64) {
+	writeSize := func(name string, n int64) {
 		i.Num(name, n)
 		i.Human(name+"_human", n)
 	}
-	both("used_memory", m.used)
-	both("used_memory_rss", m.rss)
-	both("used_memory_peak", m.peak)
+	writeSize("used_memory", m.used)
+	writeSize("used_memory_rss", m.rss)
+	writeSize("used_memory_peak", m.peak)
 	i.Num("used_memory_peak_time", o.Counters.PeakTime.Load())
 	i.Float("used_memory_peak_perc", m.peakPerc, "%")
 	i.Num("used_memory_overhead", m.overhead)
@@ -121,8 +122,8 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("allocator_allocated", m.allocated)
 	i.Num("allocator_active", m.active)
 	i.Num("allocator_resident", m.resident)
-	i.Num("allocator_muzzy", 0) // a state that only jemalloc's pages have
-	both("total_system_memory", o.memory)
+	i.Num("allocator_muzzy", 0) // specific to jemalloc
+	writeSize("total_system_memory", o.memory)
 	engine := o.Scripts.Lua
 	code := engine.Memory()
 	i.Nums(code.ScriptsVM, "used_memory_lua", "used_memory_vm_eval")
@@ -132,10 +133,10 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	i.Num("number_of_functions", int64(engine.FunctionCount()))
 	i.Num("number_of_libraries", int64(engine.LibraryCount()))
 	i.Num("used_memory_vm_functions", code.FunctionsVM)
-	both("used_memory_vm_total", code.ScriptsVM+code.FunctionsVM)
+	writeSize("used_memory_vm_total", code.ScriptsVM+code.FunctionsVM)
 	i.Num("used_memory_functions", code.Functions)
-	both("used_memory_scripts", code.Scripts+code.Functions)
-	both("maxmemory", int64(cfg.Maxmemory))
+	writeSize("used_memory_scripts", code.Scripts+code.Functions)
+	writeSize("maxmemory", int64(cfg.Maxmemory))
 	i.Word("maxmemory_policy", cfg.MaxmemoryPolicy.String())
 	i.Float("allocator_frag_ratio", ratio(m.active, m.allocated), "")
 	i.Num("allocator_frag_bytes", m.active-m.allocated)
@@ -155,12 +156,12 @@ func (o *Observer) infoMemory(i *infotext.Writer) {
 	}
 	i.Num("mem_clients_slaves", m.replicas)
 	i.Num("mem_clients_normal", m.clients)
-	i.Num("mem_clients_normal_shared", m.shared)
-	i.Num("mem_clients_normal_unshared", m.kept)
+	i.Num("mem_clients_normal_shared", m.pinned)
+	i.Num("mem_clients_normal_unshared", m.pinnedOnly)
 	i.Num("mem_cluster_links", o.Membership.ClusterMemory())
 	i.Num("mem_aof_buffer", m.aofBuffer)
 	i.Word("mem_allocator", config.Allocator)
-	i.Num("mem_overhead_db_hashtable_rehashing", 0) // tables grow by single buckets
+	i.Num("mem_overhead_db_hashtable_rehashing", 0) // hash tables grow one bucket at a time, without a rehashing phase
 	i.Num("active_defrag_running", 0)
 	i.Num("lazyfree_pending_objects", o.Space.LazyFreePending())
 	i.Num("lazyfreed_objects", o.Space.Totals().LazyFreed)

@@ -54,7 +54,7 @@ func (m *metricsEndpoint) close() {
 	}
 }
 
-// StopMetrics shuts down the endpoint permanently. It must be called outside the gate.
+// StopMetrics shuts down the endpoint permanently. The caller must not hold the gate (the global big-reader lock).
 func (o *Observer) StopMetrics() {
 	_ = o.WithGate(func(w *keyspace.Worker) { // fails only if already stopped
 		w.CloseGate()
@@ -120,7 +120,7 @@ func (o *Observer) page(path string) (status string, body []byte) {
 			return unavailable, []byte(err.Error() + "\n")
 		}
 		return ok, f.text()
-	case "/healthz": // enters the gate, so a stuck server fails the check
+	case "/healthz": // takes the gate in shared mode, so that a stuck server fails the check
 		err := o.WithGate(func(*keyspace.Worker) {})
 		switch {
 		case err != nil:
@@ -135,35 +135,35 @@ func (o *Observer) page(path string) (status string, body []byte) {
 
 // metricsSnapshot is the data that a scrape copies while it holds the gate exclusively. It is formatted afterwards.
 type metricsSnapshot struct {
-	started   time.Time
-	databases int
-	info      infotext.Writer // all sections except the slow-to-format ones
-	config    []config.Pair
-	limits    string // client-output-buffer-limit
-	commands  engine.CommandStats
-	tracked   []float64 // latency percentiles to report
-	events    []latency.Event
-	slow      slowlog.Entry // the latest slow log entry, or zero
-	slowCount int
-	loops     []loopLoad
-	indexes   []registry.Metrics
-	vectors   types.VectorTotals
-	found     int64         // for vector search recall: true nearest neighbors found
-	expected  int64         // for vector search recall: true nearest neighbors in total
-	closed    time.Duration // how long the gate was held exclusively
+	started        time.Time
+	databases      int
+	info           infotext.Writer // all INFO sections except those that are slow to format
+	config         []config.Pair
+	limits         string // client-output-buffer-limit
+	commands       engine.CommandStats
+	percentiles    []float64 // latency percentiles to report
+	events         []latency.Event
+	slow           slowlog.Entry // the latest slow log entry, or zero
+	slowCount      int
+	loops          []loopLoad
+	indexes        []registry.Metrics
+	vectors        types.VectorTotals
+	recallFound    int64         // for vector search recall: true nearest neighbors found
+	recallExpected int64         // for vector search recall: true nearest neighbors in total
+	pause          time.Duration // how long the gate was held exclusively
 }
 
 // loopLoad is the load of one event loop.
 type loopLoad struct{ clients, commands int64 }
 
-// scrape calls takeSnapshot, with rate limiting so that scrapes do not affect command latency.
+// scrape takes a snapshot of the metrics. Snapshots pause the event loops, so they are rate-limited.
 func (o *Observer) scrape() (metricsSnapshot, error) {
 	m := &o.metrics
 	m.scraping.Lock()
 	defer m.scraping.Unlock()
 	time.Sleep(time.Until(m.nextScrape))
 	f, err := o.takeSnapshot()
-	m.nextScrape = time.Now().Add(scrapeGapFactor * f.closed)
+	m.nextScrape = time.Now().Add(scrapeGapFactor * f.pause)
 	return f, err
 }
 
@@ -179,7 +179,7 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 		})
 		f.commands = o.CommandStats().Clone()
 		if o.Cfg.LatencyTracking {
-			f.tracked = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
+			f.percentiles = slices.Clone(o.Cfg.LatencyTrackingInfoPercentiles)
 		}
 		f.config = o.Cfg.Get("io-threads", "maxclients", "maxmemory", "repl-backlog-size")
 		f.limits = o.Cfg.Get("client-output-buffer-limit")[0].Value
@@ -188,9 +188,9 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 		}
 		f.indexes = o.Search.Indexes.Metrics()
 		o.Space.EachArena(func(a *arena.Arena) { f.vectors.Add(types.VectorTotalsOf(a)) })
-		f.closed = time.Since(began)
+		f.pause = time.Since(began)
 	})
-	f.found, f.expected = o.Vectors.Recall()
+	f.recallFound, f.recallExpected = o.Vectors.Recall()
 	f.events = o.Diagnostics.Latency.All()
 	f.slowCount = o.Diagnostics.SlowLog.Len()
 	if last := o.Diagnostics.SlowLog.Latest(1); len(last) != 0 {
@@ -211,7 +211,7 @@ func (f *metricsSnapshot) text() []byte {
 	gauge("redis_up", 1)
 	gauge("redis_start_time_seconds", f.started.Unix())
 	infoCommands(&f.info, f.commands, false)
-	infoLatencies(&f.info, f.commands, f.tracked)
+	infoLatencies(&f.info, f.commands, f.percentiles)
 	set.Info(string(f.info.Text), f.databases)
 	for _, p := range f.config {
 		set.Add("redis_config_"+strings.ReplaceAll(p.Name, "-", "_"), metrics.Gauge, p.Value)
@@ -258,9 +258,9 @@ func (f *metricsSnapshot) text() []byte {
 	gauge("vermilion_vector_elements", int64(f.vectors.Elements))
 	gauge("vermilion_vector_graph_bytes", int64(f.vectors.Bytes))
 	gauge("vermilion_vectors_waiting", int64(hnsw.TotalPending()))
-	set.Add("vermilion_vector_hits_expected_total", metrics.Counter, strconv.FormatInt(f.expected, 10))
-	set.Add("vermilion_vector_hits_found_total", metrics.Counter, strconv.FormatInt(f.found, 10))
-	seconds("vermilion_scrape_pause_seconds", f.closed)
+	set.Add("vermilion_vector_hits_expected_total", metrics.Counter, strconv.FormatInt(f.recallExpected, 10))
+	set.Add("vermilion_vector_hits_found_total", metrics.Counter, strconv.FormatInt(f.recallFound, 10))
+	seconds("vermilion_scrape_pause_seconds", f.pause)
 	return set.Text()
 }
 
@@ -272,9 +272,9 @@ type metricsEndpoint struct {
 	nextScrape time.Time  // earliest time at which a scrape may pause the event loops again
 }
 
-// Any program that reaches the port may send requests, so their cost for the server is limited.
+// Limits on HTTP requests. Any program that can reach the port may send requests, so their cost must be bounded.
 const (
-	httpTimeout     = 10 * time.Second // for the request, and again for the reply
+	httpTimeout     = 10 * time.Second // applies separately to reading the request and writing the reply
 	httpMaxHead     = 16 << 10         // maximum request size in bytes
 	httpMaxConns    = 8                // concurrent connections; fits in the server's reserved descriptors
 	scrapeGapFactor = 20               // minimum gap between scrapes, as a multiple of the last pause

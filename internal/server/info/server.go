@@ -22,10 +22,10 @@ func (o *Observer) infoServer(i *infotext.Writer) {
 		i.Word("redis_version", version.Redis)
 	}
 	i.Word("vermilion_version", version.Vermilion)
-	from := version.Built()
-	i.Word("redis_git_sha1", from.Commit)
-	i.Word("redis_git_dirty", from.Modified)
-	i.Word("redis_build_id", from.Time)
+	build := version.Built()
+	i.Word("redis_git_sha1", build.Commit)
+	i.Word("redis_git_dirty", build.Modified)
+	i.Word("redis_build_id", build.Time)
 	i.Word(mode, o.Mode())
 	i.Word("os", o.system)
 	i.Num("arch_bits", strconv.IntSize)
@@ -70,14 +70,14 @@ func (o *Observer) infoValkey(i *infotext.Writer) (mode string) {
 // infoTLS writes the serial numbers and remaining lifetimes of the certificates in use.
 func (o *Observer) infoTLS(i *infotext.Writer) {
 	certificates := o.Ports.Certificates()
-	for n, whose := range []string{"server", "client", "ca"} {
+	for n, kind := range []string{"server", "client", "ca"} {
 		serial, left := "none", int64(0)
 		if c := certificates[n]; c != nil {
 			serial = fmt.Sprintf("%X", c.SerialNumber.Bytes())
 			left = max(0, int64(time.Until(c.NotAfter)/time.Second))
 		}
-		i.Word("tls_"+whose+"_cert_serial", serial)
-		i.Num("tls_"+whose+"_cert_expires_in_seconds", left)
+		i.Word("tls_"+kind+"_cert_serial", serial)
+		i.Num("tls_"+kind+"_cert_expires_in_seconds", left)
 	}
 }
 
@@ -135,7 +135,7 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 			active++
 		}
 	}
-	awaited, awaitedLost, watched := o.Space.CountAwaitedKeys()
+	awaited, awaitedOnDelete, watched := o.Space.CountAwaitedKeys()
 	i.Num("connected_clients", int64(clients-o.Replicas.Count()))
 	if o.Cfg.PrioritySubnets != "" {
 		i.Num("connected_priority_clients", o.Ports.Preferred.Load())
@@ -152,7 +152,7 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 	i.Num("active_clients", int64(active))
 	i.Num("total_watched_keys", int64(watched))
 	i.Num("total_blocking_keys", int64(awaited))
-	i.Num("total_blocking_keys_on_nokey", int64(awaitedLost))
+	i.Num("total_blocking_keys_on_nokey", int64(awaitedOnDelete))
 	if o.Cfg.Compatibility == config.ValkeyCompatible {
 		why, what, ms := o.DescribePause(now)
 		i.Word("paused_reason", why)
@@ -175,7 +175,7 @@ func (o *Observer) infoReplication(i *infotext.Writer) {
 func (o *Observer) infoCPU(i *infotext.Writer) {
 	times := cpuTimes()
 	if main := o.Poll.Loops()[0].CPUTime(); main != 0 {
-		times = append(times, times[0].share("_main_thread", main))
+		times = append(times, times[0].splitLike("_main_thread", main))
 	}
 	for _, u := range times {
 		i.Seconds("used_cpu_sys"+u.suffix, u.sys)
@@ -193,17 +193,17 @@ func (o *Observer) infoCPU(i *infotext.Writer) {
 	}
 }
 
-// cpuTime is processor time of the process, its children or a thread; suffix is for the names of INFO's fields.
+// cpuTime is the CPU time of the process, its children or a thread. suffix is appended to the INFO field names.
 type cpuTime struct {
 	suffix    string
 	sys, user time.Duration
 }
 
-// share splits a thread's CPU time into system and user time in the same proportion as t. The kernel reports the exact
-// split only to the thread itself.
-func (t cpuTime) share(suffix string, part time.Duration) cpuTime {
-	sys := time.Duration(float64(part) * float64(t.sys) / float64(max(1, t.sys+t.user)))
-	return cpuTime{suffix, sys, part - sys}
+// splitLike splits a thread's total CPU time into system and user time in the same proportion as t. The kernel reports
+// the exact split only to the thread itself.
+func (t cpuTime) splitLike(suffix string, total time.Duration) cpuTime {
+	sys := time.Duration(float64(total) * float64(t.sys) / float64(max(1, t.sys+t.user)))
+	return cpuTime{suffix, sys, total - sys}
 }
 
 func (o *Observer) infoCluster(i *infotext.Writer) {

@@ -8,14 +8,14 @@ import (
 
 var slowlogHandlers = map[string]engine.Handler{
 	"commandlog|get":   commandlogGet,
-	"commandlog|len":   onLog(func(c *command.Ctx, g *slowlog.Log) { c.Int(int64(g.Len())) }),
-	"commandlog|reset": onLog(emptyLog),
+	"commandlog|len":   withLog(func(c *command.Ctx, g *slowlog.Log) { c.Int(int64(g.Len())) }),
+	"commandlog|reset": withLog(resetLog),
 	"commandlog|help":  commandlogHelp,
 	"slowlog|get":      slowlogGet,
 	"slowlog|len": func(s *engine.Session, c *command.Ctx) {
 		c.Int(int64(s.Loop.Engine.Diagnostics.SlowLog.Len()))
 	},
-	"slowlog|reset": func(s *engine.Session, c *command.Ctx) { emptyLog(c, &s.Loop.Engine.Diagnostics.SlowLog) },
+	"slowlog|reset": func(s *engine.Session, c *command.Ctx) { resetLog(c, &s.Loop.Engine.Diagnostics.SlowLog) },
 	"slowlog|help":  slowlogHelp,
 }
 
@@ -34,16 +34,16 @@ func logArg(s *engine.Session, c *command.Ctx, i int) *slowlog.Log {
 	return nil
 }
 
-// onLog returns a handler that calls do with the log named by the last argument.
-func onLog(do func(c *command.Ctx, g *slowlog.Log)) engine.Handler {
+// withLog returns a handler that calls fn with the log named by the last argument.
+func withLog(fn func(c *command.Ctx, g *slowlog.Log)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if g := logArg(s, c, 2); g != nil {
-			do(c, g)
+			fn(c, g)
 		}
 	}
 }
 
-func emptyLog(c *command.Ctx, g *slowlog.Log) {
+func resetLog(c *command.Ctx, g *slowlog.Log) {
 	g.Resize(0)
 	c.OK()
 }
@@ -85,14 +85,15 @@ func countArg(c *command.Ctx) (n int64, ok bool) {
 	return n, ok
 }
 
-// replyEntries writes the n newest entries of a log, or all if n is -1. An entry has 6 fields as in Redis 8.8 or, if
-// full is set, 8 as in Redis 8.12. Clients written before Redis 8.10 misparse entries with more than 6 fields.
-func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, full bool) {
+// replyEntries writes the n newest entries of a log, or all if n is -1. An entry has 6 fields, as in Redis 8.8. If
+// extended is set, it has 8, as in Redis 8.12. Clients written before Redis 8.10 misparse entries with more than 6
+// fields.
+func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, extended bool) {
 	if all := int64(g.Len()); n < 0 || n > all {
 		n = all
 	}
 	fields := 6
-	if full {
+	if extended {
 		fields = 8
 	}
 	list := g.Latest(int(n))
@@ -109,7 +110,7 @@ func replyEntries(c *command.Ctx, g *slowlog.Log, n int64, full bool) {
 		}
 		c.BulkString(e.Addr)
 		c.BulkString(e.Name)
-		if full {
+		if extended {
 			c.Int(int64(e.Argc))
 			c.Int(e.CPU)
 		}

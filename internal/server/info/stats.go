@@ -145,7 +145,8 @@ func (o *Observer) infoDebug(i *infotext.Writer) {
 	i.Num("eventloop_duration_max", sum.MaxTurnNs/1000)
 	i.Num("eventloop_cmd_per_cycle_max", sum.MaxTurnCommands)
 	for _, name := range []string{"allocator_allocated_lua", "allocator_active_lua", "allocator_resident_lua"} {
-		i.Num(name, lua.ScriptsVM+lua.FunctionsVM) // the Go heap does not distinguish these
+		// the Go heap has no separate allocated, active and resident sizes for Lua
+		i.Num(name, lua.ScriptsVM+lua.FunctionsVM)
 	}
 	i.Num("allocator_frag_bytes_lua", 0)
 }
@@ -168,8 +169,8 @@ func (o *Observer) infoCommandStats(i *infotext.Writer) {
 	infoCommands(i, o.CommandStats(), o.Cfg.Compatibility == config.RedisCompatible)
 }
 
-// infoCommands writes the per-command statistics, including slow log statistics if slow is set.
-func infoCommands(i *infotext.Writer, stats engine.CommandStats, slow bool) {
+// infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.
+func infoCommands(i *infotext.Writer, stats engine.CommandStats, withSlowlog bool) {
 	stats.Each(func(row *cmdtable.Row, t *engine.RowStats) {
 		if t.Calls == 0 && t.Failed == 0 && t.Rejected == 0 {
 			return
@@ -180,7 +181,7 @@ func infoCommands(i *infotext.Writer, stats engine.CommandStats, slow bool) {
 		}
 		text := fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 			t.Calls, usec, perCall, t.Rejected, t.Failed)
-		if s := t.Slow; slow && s.Count != 0 {
+		if s := t.Slow; withSlowlog && s.Count != 0 {
 			text += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%.2f,slowlog_time_ms_max=%.2f",
 				s.Count, float64(s.SumUs)/1000, float64(s.MaxUs)/1000)
 		}
@@ -241,13 +242,13 @@ type dbSize struct {
 	keys, volatile          int
 	keyTables, expiryTables int     // bytes
 	averageTTL              int64   // ms, estimated from a sample of the keys with an expiry if there are many
-	stale                   float64 // keys that have expired, estimated likewise
+	stale                   float64 // estimated number of keys that have expired but are not yet deleted
 }
 
-// ttlSamples is the number of keys sampled per partition for averageTTL.
+// ttlSamples is the number of keys sampled for averageTTL from each partition (hash table) of a database.
 const ttlSamples = 8
 
-// measureDB collects the statistics of a database. The gate must be held exclusively.
+// measureDB collects the statistics of a database. The gate (the global big-reader lock) must be held exclusively.
 func measureDB(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
 	// Partitions differ in size, so their samples are weighted.
 	weighted := 0.0
@@ -277,7 +278,7 @@ func measureDB(w *keyspace.Worker, db *keyspace.DB) (d dbSize) {
 			return
 		}
 		var refs [ttlSamples]arena.Ref
-		for b := range expires.Buckets() { // visit all of the few keys, since sampling could repeat one
+		for b := range expires.Buckets() { // there are few keys, so visit them all; sampling could pick one twice
 			for _, r := range expires.Bucket(a, b, refs[:0]) {
 				add(r)
 			}

@@ -24,9 +24,9 @@ func (o *Observer) infoStreams(i *infotext.Writer) {
 	}
 	for n := range o.Space.Databases() {
 		var all streamSizes
-		sampleValues(o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, times int) {
+		sampleValues(o.Space.DB(n), func(a *arena.Arena, _ arena.Ref, e entry.Entry, weight int) {
 			if e.Type() == entry.Stream {
-				all.add(types.StreamOf(a, e), times)
+				all.add(types.StreamOf(a, e), weight)
 			}
 		})
 		for _, row := range []struct {
@@ -43,18 +43,18 @@ func (o *Observer) infoStreams(i *infotext.Writer) {
 	}
 }
 
-// add counts a sampled stream with the weight times.
-func (z *streamSizes) add(s types.Stream, times int) {
-	about, lag := s.Info(), int64(-1)
-	z.groups.add(s.Groups(), times)
+// add counts a sampled stream, which represents weight streams.
+func (z *streamSizes) add(s types.Stream, weight int) {
+	streamInfo, lag := s.Info(), int64(-1)
+	z.groups.add(s.Groups(), weight)
 	s.EachGroup(func(g types.Group) {
-		z.pending.add(g.Len(), times)
-		z.consumers.add(g.Consumers(), times)
+		z.pending.add(g.Len(), weight)
+		z.consumers.add(g.Consumers(), weight)
 		if read := g.EntriesRead(); read >= 0 {
-			lag = max(lag, 0, int64(about.Added)-read)
+			lag = max(lag, 0, int64(streamInfo.Added)-read)
 		}
 	})
 	if lag >= 0 {
-		z.lag.add(int(min(lag, int64(about.Length))), times)
+		z.lag.add(int(min(lag, int64(streamInfo.Length))), weight)
 	}
 }

@@ -13,7 +13,7 @@ const multiplexing = "go-netpoll"
 // residentMemory is not implemented on these systems and returns zeros.
 func residentMemory() (all, anonymous int64) { return 0, 0 }
 
-// systemMemory is the machine's memory in bytes; 0 if unknown.
+// systemMemory returns the machine's physical memory in bytes, or 0 if unknown.
 func systemMemory() int64 {
 	name := "hw.physmem"
 	if runtime.GOOS == "darwin" {

@@ -43,7 +43,7 @@ func residentMemory() (all, anonymous int64) {
 	return resident * page, (resident - shared) * page
 }
 
-// systemMemory is the machine's memory in bytes; 0 if unknown.
+// systemMemory returns the machine's physical memory in bytes, or 0 if unknown.
 func systemMemory() int64 {
 	var info unix.Sysinfo_t
 	if unix.Sysinfo(&info) != nil {

@@ -25,6 +25,6 @@ func cpuTimes() []cpuTime {
 
 func usage(suffix string, who int) cpuTime {
 	var ru unix.Rusage
-	_ = unix.Getrusage(who, &ru) // fails only if who is unknown
+	_ = unix.Getrusage(who, &ru) // fails only for an invalid RUSAGE constant
 	return cpuTime{suffix, time.Duration(ru.Stime.Nano()), time.Duration(ru.Utime.Nano())}
 }

@@ -13,7 +13,7 @@ import (
 type acceptLimits struct {
 	maxclients   int64
 	maxOrdinary  int64          // limit on clients outside priority-subnets; at least 1
-	overReserved bool           // maxOrdinary was raised to 1
+	overReserved bool           // maxclients-reserved left no room for other clients, so maxOrdinary was raised to 1
 	preferred    []netip.Prefix // priority-subnets
 	protected    bool           // protected mode is on and there is no password
 	clientAuth   tls.ClientAuthType
@@ -21,7 +21,7 @@ type acceptLimits struct {
 }
 
 // ApplyLimits publishes the current connection limits. noPassword is true if the default user has no password. The gate
-// must be held exclusively.
+// (the global big-reader lock) must be held exclusively.
 func (p *Ports) ApplyLimits(noPassword bool) {
 	preferred, _ := config.ParseSubnets(p.Cfg.PrioritySubnets) // validated when the parameter was set
 	others := int64(p.Cfg.Maxclients)
@@ -29,7 +29,7 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 		others -= int64(p.Cfg.MaxclientsReserved)
 	}
 	overReserved := others < 1
-	if before := p.limits.Load(); overReserved && (before == nil || !before.overReserved) {
+	if old := p.limits.Load(); overReserved && (old == nil || !old.overReserved) {
 		p.Log.Warningf("maxclients-reserved (%d) reserves all of maxclients (%d), so only one client from "+
 			"outside priority-subnets can connect. Reserve fewer connections.", p.Cfg.MaxclientsReserved,
 			p.Cfg.Maxclients)
@@ -45,7 +45,8 @@ func (p *Ports) ApplyLimits(noPassword bool) {
 	})
 }
 
-// Admit decides whether to accept a new connection. If not, msg is the error reply. It runs on the accepting goroutine.
+// Admit decides whether to accept a new connection. If it is rejected, msg is the error reply. Admit runs on the
+// accepting goroutine.
 func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 	lim := p.limits.Load()
 	if !p.reserveSlot(lim, info) {
@@ -67,8 +68,8 @@ func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 // limited only by maxclients. Other clients must leave maxclients-reserved connections free, but one is always
 // admitted, so that a wrong setting cannot lock out the operator.
 func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
-	from := info.Remote.Addr().Unmap()
-	info.Preferred = slices.ContainsFunc(lim.preferred, func(n netip.Prefix) bool { return n.Contains(from) })
+	addr := info.Remote.Addr().Unmap()
+	info.Preferred = slices.ContainsFunc(lim.preferred, func(n netip.Prefix) bool { return n.Contains(addr) })
 	clients := p.Connected.Add(1)
 	if info.Preferred {
 		p.Preferred.Add(1)
@@ -77,7 +78,7 @@ func (p *Ports) reserveSlot(lim *acceptLimits, info *netpoll.Info) bool {
 	return clients <= lim.maxclients && clients-p.Preferred.Load() <= lim.maxOrdinary
 }
 
-// Release stops counting a client that Admit counted.
+// Release removes a client from the counters that Admit incremented.
 func (p *Ports) Release(info *netpoll.Info) {
 	p.Connected.Add(-1)
 	if info.Preferred {
@@ -86,10 +87,10 @@ func (p *Ports) Release(info *netpoll.Info) {
 }
 
 // Protects reports whether protected mode refuses connections from an address.
-func (p *Ports) Protects(from netip.Addr) bool { return p.limits.Load().protects(from) }
+func (p *Ports) Protects(addr netip.Addr) bool { return p.limits.Load().protects(addr) }
 
-func (lim *acceptLimits) protects(from netip.Addr) bool {
-	return lim.protected && !from.Unmap().IsLoopback()
+func (lim *acceptLimits) protects(addr netip.Addr) bool {
+	return lim.protected && !addr.Unmap().IsLoopback()
 }
 
 // checkProtectedMode reports whether protected mode admits a client. If not, it counts the rejection.

@@ -14,23 +14,24 @@ type certReloader struct {
 	checking atomic.Bool
 }
 
-// RefreshCertificates starts a background check of the certificate files if one is due. The cron calls it inside the
-// gate. Reloaded certificates apply to new connections. If the files are invalid, the old certificates stay in use and
-// each check logs a warning.
+// RefreshCertificates starts a background check of the certificate files if one is due. The cron calls it while holding
+// the gate (the global big-reader lock). Reloaded certificates apply to new connections. If the files are invalid, the
+// old certificates stay in use and each check logs a warning.
 func (p *Ports) RefreshCertificates(now time.Time) {
-	every := time.Duration(p.Cfg.TlsAutoReloadInterval) * time.Second
-	if every == 0 || !p.usesTLS() || now.Sub(p.files.last) < every || p.files.checking.Swap(true) {
+	interval := time.Duration(p.Cfg.TlsAutoReloadInterval) * time.Second
+	if interval == 0 || !p.usesTLS() || now.Sub(p.reloader.last) < interval || p.reloader.checking.Swap(true) {
 		return
 	}
-	p.files.last = now
+	p.reloader.last = now
 	old, o := p.endpoint.Load(), p.tlsOptions()
 	go func() { // disk I/O may be slow
 		defer crash.Guard()
-		defer p.files.checking.Store(false)
+		defer p.reloader.checking.Store(false)
 		p.refresh(old, o)
 	}()
 }
 
+// refresh reloads the certificates if their files have changed since old was loaded.
 func (p *Ports) refresh(old *tlsconf.Endpoint, o *tlsconf.Options) {
 	if old == nil || o.Stamp() == old.Stamp {
 		return

@@ -20,15 +20,15 @@ type Link struct {
 	PeerAlive func() bool
 	DB        int64 // the database selected on the connection; maintained by the caller
 
-	address string
-	replies *resp.Reader
-	release func() bool
-	used    time.Time
+	address  string
+	replies  *resp.Reader
+	release  func() bool
+	lastUsed time.Time
 }
 
-// InternalGreeting begins an internal connection, which a node of a cluster opens at the bus port of another one in
-// order to send it commands. No bus message begins like this. The cluster's secret follows, and the reply is +OK or an
-// error. After +OK the connection speaks RESP.
+// InternalGreeting is the first thing that a cluster node sends when it connects to another node's bus port in order to
+// run commands there. It cannot be mistaken for the start of a bus message. The greeting is followed by the cluster
+// secret, and the reply is +OK or an error. After +OK, the connection uses RESP.
 const InternalGreeting = "VRMLRESP"
 
 // Dial connects to a server, using TLS if encrypted is set. source is the local IP address, or "" for any. The link is
@@ -142,7 +142,7 @@ func (ls *LinkPool) Take(address string) *Link {
 func (ls *LinkPool) Put(l *Link) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	l.used = time.Now()
+	l.lastUsed = time.Now()
 	ls.idle = append(ls.idle, l)
 	if ls.MaxIdle != 0 && len(ls.idle) > ls.MaxIdle {
 		ls.idle[0].Close()
@@ -151,11 +151,11 @@ func (ls *LinkPool) Put(l *Link) {
 }
 
 // CloseUnused closes the links that have not been used since the given time.
-func (ls *LinkPool) CloseUnused(after time.Time) {
+func (ls *LinkPool) CloseUnused(since time.Time) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.idle = slices.DeleteFunc(ls.idle, func(l *Link) bool {
-		unused := !l.used.After(after)
+		unused := !l.lastUsed.After(since)
 		if unused {
 			l.Close()
 		}

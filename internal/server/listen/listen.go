@@ -24,9 +24,9 @@ type Ports struct {
 	Log  *logfile.Logger
 	poll *netpoll.Poll // nil until Listen is called
 
-	Connected atomic.Int64 // clients
-	Preferred atomic.Int64 // connected clients from priority-subnets
-	Received  atomic.Int64 // connections
+	Connected atomic.Int64 // number of connected clients
+	Preferred atomic.Int64 // number of connected clients from priority-subnets
+	Received  atomic.Int64 // total number of accepted connections
 	Rejected  atomic.Int64
 	limits    atomic.Pointer[acceptLimits]
 
@@ -38,12 +38,12 @@ type Ports struct {
 	tlsState
 }
 
-// ListenError specifies why the server cannot listen; its text is the last line of the log.
+// ListenError reports why the server cannot listen. Its text is logged just before the server exits.
 type ListenError struct{ Text string }
 
 func (e *ListenError) Error() string { return e.Text }
 
-// tcpPort is port or tls-port: a listener for each address of bind.
+// tcpPort holds the listeners of port or tls-port, one for each bind address.
 type tcpPort struct {
 	number    *int // points to the Config field
 	listen    func(network, addr string) (*netpoll.Listener, error)
@@ -124,7 +124,7 @@ func BindAll[L io.Closer](
 			continue
 		}
 		for _, open := range lns {
-			_ = open.Close() // it has accepted no connection
+			_ = open.Close() // no connection has been accepted yet, so the error does not matter
 		}
 		return nil, err
 	}
@@ -147,26 +147,26 @@ func (p *Ports) binding(port *tcpPort) string {
 	return fmt.Sprintf("%s,port=%d", &text, *port.number)
 }
 
-// Listeners calls field with an INFO field for each open listener, such as "listener0" and
+// Listeners calls fn with the INFO field name and value of each open listener, such as "listener0" and
 // "name=tcp,bind=::1,port=6379".
-func (p *Ports) Listeners(field func(name, value string)) {
+func (p *Ports) Listeners(fn func(name, value string)) {
 	p.listening.Lock()
 	defer p.listening.Unlock()
 	if len(p.plain.listeners) != 0 {
-		field("listener0", "name=tcp"+p.plain.boundTo)
+		fn("listener0", "name=tcp"+p.plain.boundTo)
 	}
 	if path := p.Cfg.Unixsocket; path != "" {
-		field("listener1", "name=unix,bind="+path)
+		fn("listener1", "name=unix,bind="+path)
 	}
 	if len(p.encrypted.listeners) != 0 {
-		field("listener2", "name=tls"+p.encrypted.boundTo)
+		fn("listener2", "name=tls"+p.encrypted.boundTo)
 	}
 }
 
 // rebind replaces the listeners whose port or addresses have changed. It closes all of them first, because a new
-// listener may need the port of an old one. On failure some listeners stay closed until CONFIG SET rolls back and calls
-// rebind again.
-func (p *Ports) rebind(failed string) error {
+// listener may need the port of an old one. On failure it returns errText as the error, and some listeners stay closed
+// until CONFIG SET rolls back and calls rebind again.
+func (p *Ports) rebind(errText string) error {
 	if p.poll == nil {
 		return nil
 	}
@@ -183,7 +183,7 @@ func (p *Ports) rebind(failed string) error {
 		err := p.bindPort(port)
 		if err != nil || len(port.listeners) == 0 && *port.number != 0 && len(p.Cfg.Bind) != 0 {
 			port.boundTo = "" // make the rollback reopen the old listeners
-			return errors.New(failed)
+			return errors.New(errText)
 		}
 	}
 	return nil

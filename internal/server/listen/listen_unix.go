@@ -11,9 +11,10 @@ import (
 
 // unknownFamily reports whether err means that the address family is unsupported, as when IPv6 is disabled.
 func unknownFamily(err error) bool {
-	for _, no := range []syscall.Errno{unix.ENOPROTOOPT, unix.EPROTONOSUPPORT, unix.ESOCKTNOSUPPORT, unix.EPFNOSUPPORT,
+	for _, errno := range []syscall.Errno{unix.ENOPROTOOPT, unix.EPROTONOSUPPORT, unix.ESOCKTNOSUPPORT,
+		unix.EPFNOSUPPORT,
 		unix.EAFNOSUPPORT} {
-		if errors.Is(err, no) {
+		if errors.Is(err, errno) {
 			return true
 		}
 	}

@@ -27,7 +27,7 @@ const HandshakeTimeout = 30 * time.Second
 // tlsState holds the TLS configuration. Its endpoint is nil until a parameter enables TLS.
 type tlsState struct {
 	endpoint atomic.Pointer[tlsconf.Endpoint]
-	files    certReloader
+	reloader certReloader
 }
 
 var errNoTLS = errors.New("TLS is not configured")
@@ -46,14 +46,14 @@ func (e *tlsState) Connect(ctx context.Context, nc net.Conn) (net.Conn, error) {
 }
 
 func (e *tlsState) handshake(
-	ctx context.Context, nc net.Conn, side func(*tlsconf.Endpoint) *tls.Conn,
+	ctx context.Context, nc net.Conn, newConn func(*tlsconf.Endpoint) *tls.Conn,
 ) (net.Conn, error) {
 	p := e.endpoint.Load()
 	if p == nil {
 		nc.Close()
 		return nil, errNoTLS
 	}
-	c := side(p)
+	c := newConn(p)
 	if err := c.HandshakeContext(ctx); err != nil {
 		nc.Close()
 		return nil, err
@@ -104,8 +104,9 @@ func (p *Ports) tlsOptions() *tlsconf.Options {
 	}
 }
 
-// CertifiedNames lists the candidate user names from the client certificate field selected by tls-auth-clients-user, in
-// certificate order. If there are any, they are the connection's UserData in engine.Engine.Open.
+// CertifiedNames lists the user names found in a client certificate, in certificate order. tls-auth-clients-user
+// selects the certificate field that is used. A non-empty list is passed to engine.Engine.Open as the connection's
+// UserData.
 type CertifiedNames []string
 
 func certifiedNames(c net.Conn, field config.TLSClientUser) any {

@@ -23,7 +23,7 @@ const logo = `
 
 `
 
-// showLogo prints the logo to a terminal, or always with always-show-logo; else the log gets one line.
+// showLogo prints the logo if the log goes to a terminal or always-show-logo is set. Otherwise it logs a single line.
 func (n *node) showLogo() {
 	mode := "standalone"
 	switch {

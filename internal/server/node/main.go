@@ -18,7 +18,7 @@ import (
 	"vermilion/internal/server/sentinelserver"
 )
 
-// Main runs redis-server with a command line, the program's name first, and returns the exit status.
+// Main runs redis-server and returns the exit status. args is the command line, including the program name.
 func Main(args []string) int {
 	if len(args) == 2 {
 		if status, done := runInfoOption(args); done {
@@ -27,7 +27,7 @@ func Main(args []string) int {
 	}
 	log := logfile.New()
 	log.SetRole('C')
-	stdin := &recorder{from: os.Stdin}
+	stdin := &recorder{src: os.Stdin}
 	dir, _ := os.Getwd() // used only to daemonize; on error the daemon starts in the root directory
 	detached := process.Detached()
 	names := renames{all: cmdtable.ServerTable()}
@@ -40,11 +40,11 @@ func Main(args []string) int {
 		Stdin:         stdin,
 		RenameCommand: names.add,
 		ACL: func(words []string) (int, error) {
-			d, bad, err := acl.Declare(declared, words)
+			d, badIndex, err := acl.Declare(declared, words)
 			if err == nil {
 				declared = append(declared, d)
 			}
-			return bad, err
+			return badIndex, err
 		},
 		Warn: func(c *config.Config, text string) {
 			log.SetFile(c.Logfile)
@@ -108,9 +108,9 @@ var supervisors = map[config.Supervised]process.Supervisor{
 func runInfoOption(args []string) (status int, done bool) {
 	switch args[1] {
 	case "-v", "--version":
-		from := version.Built()
+		build := version.Built()
 		fmt.Printf("Redis server v=%s sha=%s:%s malloc=%s bits=64 build=%s\n",
-			version.Redis, from.Commit, from.Modified, config.Allocator, from.Time)
+			version.Redis, build.Commit, build.Modified, config.Allocator, build.Time)
 		return 0, true
 	case "-h", "--help":
 		fmt.Fprint(os.Stderr, usage)
@@ -162,12 +162,12 @@ func useLog(log *logfile.Logger, cfg *config.Config) {
 
 // recorder keeps a copy of everything read, so that standard input can be replayed to the daemon process.
 type recorder struct {
-	from io.Reader
-	buf  bytes.Buffer
+	src io.Reader
+	buf bytes.Buffer
 }
 
 func (r *recorder) Read(p []byte) (int, error) {
-	n, err := r.from.Read(p)
+	n, err := r.src.Read(p)
 	r.buf.Write(p[:n])
 	return n, err
 }

@@ -28,7 +28,7 @@ import (
 type node struct {
 	cfg        *config.Config
 	log        *logfile.Logger
-	name       string // of the program
+	name       string // program name
 	commands   *cmdtable.Table
 	users      []acl.Declaration
 	supervisor process.Supervisor
@@ -50,9 +50,9 @@ const gcBallast = 12 << 20
 
 func (n *node) announce(noConfig bool) {
 	n.log.Noticef("oO0OoO0OoO0Oo Redis is starting oO0OoO0OoO0Oo")
-	from := version.Built()
+	build := version.Built()
 	n.log.Noticef("Redis version=%s, bits=64, commit=%s, modified=%s, pid=%d, just started",
-		version.Redis, from.Commit, from.Modified, os.Getpid())
+		version.Redis, build.Commit, build.Modified, os.Getpid())
 	if noConfig {
 		n.log.Warningf("Warning: no config file specified, using the default config. In order to specify a config "+
 			"file use "+
@@ -64,7 +64,7 @@ func (n *node) announce(noConfig bool) {
 }
 
 // reduceClients lowers maxclients to what the open file limit allows. maxclients-reserved is scaled in proportion, so
-// that connections remain for other clients.
+// that some connections remain for clients outside priority-subnets.
 func (n *node) reduceClients(allowed int) {
 	if reserved := n.cfg.MaxclientsReserved; reserved != 0 && allowed < n.cfg.Maxclients {
 		n.cfg.MaxclientsReserved = reserved * allowed / n.cfg.Maxclients
@@ -91,25 +91,12 @@ func (n *node) run() int {
 		return 1
 	}
 	crash.SetReporter(n.srv.ReportGoroutinePanic)
-	// An event loop blocked in a raw system call keeps its P, so three extra Ps are reserved: for a snapshot, the
-	// garbage collector and other goroutines. With fewer, a loop that has waited for a lock could wait for a P for
-	// whole scheduler time slices of 10 ms.
+	// An event loop blocked in a raw system call keeps its P (Go scheduler processor). Reserve three extra Ps for a
+	// snapshot, the garbage collector and other goroutines. With fewer, a loop that wakes up from a lock could have to
+	// wait for a P, in scheduler time slices of 10 ms.
 	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(n.srv.Loops)+3))
 	n.srv.Commands = n.commands
-	n.srv.UpdateTitle = n.setTitle
-	n.srv.Exit = func() { close(n.exit) }
-	n.srv.AllowClients = func(want int) int {
-		allowed, err := process.AllowClients(want, n.log)
-		if err != nil {
-			return 0
-		}
-		return allowed
-	}
-	if n.supervisor == process.Systemd {
-		n.srv.Process.NotifySupervisor = func(state string) { process.NotifySystemd(state+"\n", n.log) }
-	}
-	n.oomScore = process.NewOOMScore()
-	n.srv.Process.AdjustOOM = n.adjustOOM
+	n.installHooks()
 	_ = n.adjustOOM() // the error is logged and, as in Redis, not fatal
 	n.setTitle()
 	n.watchSignals()
@@ -151,9 +138,27 @@ func (n *node) run() int {
 		}
 		n.ready()
 		<-n.exit
-	case <-n.exit: // while the data was being loaded
+	case <-n.exit: // shutdown was requested during loading
 	}
 	return n.finish()
+}
+
+// installHooks sets the callbacks through which the server controls the process.
+func (n *node) installHooks() {
+	n.srv.UpdateTitle = n.setTitle
+	n.srv.Exit = func() { close(n.exit) }
+	n.srv.AllowClients = func(want int) int {
+		allowed, err := process.AllowClients(want, n.log)
+		if err != nil {
+			return 0
+		}
+		return allowed
+	}
+	if n.supervisor == process.Systemd {
+		n.srv.Process.NotifySupervisor = func(state string) { process.NotifySystemd(state+"\n", n.log) }
+	}
+	n.oomScore = process.NewOOMScore()
+	n.srv.Process.AdjustOOM = n.adjustOOM
 }
 
 // startLoading loads the data in the background. The channel delivers the outcome.
@@ -166,8 +171,8 @@ func (n *node) startLoading() <-chan error {
 	return loaded
 }
 
-// maxAutoLoops limits the number of event loops when io-threads is not set. The default is one loop per usable CPU;
-// more than this showed no benefit.
+// maxAutoLoops limits the number of event loops when io-threads is not set. The default is one loop per usable CPU, up
+// to this limit. More loops showed no benefit.
 const maxAutoLoops = 8
 
 // applyCPUList sets the CPU affinity from server-cpulist and returns the number of usable CPUs. As in Redis, an invalid
@@ -185,8 +190,8 @@ func (n *node) applyCPUList() int {
 	return cpus
 }
 
-// adjustOOM sets the process's OOM score according to oom-score-adj. It is called at startup or with the gate held
-// exclusively.
+// adjustOOM sets the process's OOM score according to oom-score-adj. It is called at startup or with the gate (the
+// global big-reader lock) held exclusively.
 func (n *node) adjustOOM() error {
 	if n.cfg.OomScoreAdj == config.OomScoreAdjNo {
 		return n.oomScore.Restore(n.log)
@@ -210,7 +215,7 @@ func (n *node) ready() {
 	}
 }
 
-// warnNoAuth logs from where clients can use the server without a password.
+// warnNoAuth logs a warning that says which hosts can connect without a password.
 func (n *node) warnNoAuth() {
 	everywhere := slices.ContainsFunc(n.startCfg.Bind, func(address string) bool {
 		switch strings.TrimPrefix(address, "-") {
@@ -317,7 +322,7 @@ func (n *node) handleShutdownSignal(sig os.Signal) {
 	n.srv.ScheduleShutdown(interrupt)
 }
 
-// signalLine logs as Redis's signal handlers do: the time in seconds, no level.
+// signalLine logs text in the format of Redis's signal handlers, with the Unix time in seconds and no log level.
 func (n *node) signalLine(text string) {
 	n.log.Raw(logfile.Warning, fmt.Sprintf("%d:signal-handler (%d) %s\n", os.Getpid(), time.Now().Unix(), text))
 }

@@ -8,19 +8,19 @@ import (
 )
 
 // Publish sends a message to all subscribers of a channel and returns their number. l is the calling event loop, which
-// must be inside the gate, or nil if the caller is not an event loop. Publish never blocks, so it may be called under
-// shard locks.
+// must hold the gate (the global big-reader lock); it is nil if the caller is not an event loop. Publish never blocks,
+// so it may be called under shard locks.
 func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []byte) (receivers int64) {
-	own := -1
+	callerLoop := -1
 	if l != nil {
-		own = l.Index
+		callerLoop = l.Index
 		l.DrainMailbox() // deliver earlier messages first
 		receivers = int64(b.topicsOf(l).deliver(kind, channel, payload))
 	}
 	if len(b.Loops) == 1 && l != nil {
 		return receivers
 	}
-	set, others := b.Pubsub.Others(own, kind, channel)
+	set, others := b.Pubsub.Others(callerLoop, kind, channel)
 	if others != 0 {
 		set.Each(func(i int) {
 			b.Loops[i].Mail(engine.Message{Deliver: deliverMessage[kind], Arg: b.topics[i]}, channel, payload)
@@ -29,16 +29,17 @@ func (b *Broker) Publish(l *engine.Loop, kind channels.Kind, channel, payload []
 	return receivers + int64(others)
 }
 
-// deliverMessage holds the mailbox callback for each kind of channel.
-var deliverMessage = [channels.Kinds]func(l *engine.Loop, about any, channel, payload []byte){
-	channels.Channel: func(_ *engine.Loop, about any, channel, payload []byte) {
-		about.(*topics).deliver(channels.Channel, channel, payload)
+// deliverMessage holds, for each kind of channel, the callback that delivers a message received through an event loop's
+// mailbox.
+var deliverMessage = [channels.Kinds]func(l *engine.Loop, arg any, channel, payload []byte){
+	channels.Channel: func(_ *engine.Loop, arg any, channel, payload []byte) {
+		arg.(*topics).deliver(channels.Channel, channel, payload)
 	},
-	channels.ShardChannel: func(_ *engine.Loop, about any, channel, payload []byte) {
-		about.(*topics).deliver(channels.ShardChannel, channel, payload)
+	channels.ShardChannel: func(_ *engine.Loop, arg any, channel, payload []byte) {
+		arg.(*topics).deliver(channels.ShardChannel, channel, payload)
 	},
-	channels.Query: func(_ *engine.Loop, about any, watch, payload []byte) {
-		about.(*topics).deliver(channels.Query, watch, payload)
+	channels.Query: func(_ *engine.Loop, arg any, watch, payload []byte) {
+		arg.(*topics).deliver(channels.Query, watch, payload)
 	},
 }
 

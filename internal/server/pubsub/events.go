@@ -10,21 +10,21 @@ import (
 	"vermilion/internal/server/channels"
 )
 
-// hookEvents installs or removes the keyspace's notification hooks according to notify-keyspace-events. The gate must
-// be held exclusively.
+// hookEvents installs or removes the keyspace's notification hooks according to notify-keyspace-events. The gate (the
+// global big-reader lock) must be held exclusively.
 func (b *Broker) hookEvents() {
-	const where = config.NotifyKeyspace | config.NotifyKeyevent
-	const elements = config.NotifySubkeyspace | config.NotifySubkeyevent | config.NotifySubkeyspaceItem |
+	const keyChannels = config.NotifyKeyspace | config.NotifyKeyevent
+	const subkeyChannels = config.NotifySubkeyspace | config.NotifySubkeyevent | config.NotifySubkeyspaceItem |
 		config.NotifySubkeyspaceEvent
 	b.Space.Hooks.Notify, b.Space.Hooks.NotifyElements = nil, nil
 	flags := b.Cfg.NotifyKeyspaceEvents
-	if flags&^(where|elements) == 0 {
+	if flags&^(keyChannels|subkeyChannels) == 0 {
 		return
 	}
-	if flags&where != 0 {
+	if flags&keyChannels != 0 {
 		b.Space.Hooks.Notify = b.notifyEvent
 	}
-	if flags&elements != 0 {
+	if flags&subkeyChannels != 0 {
 		b.Space.Hooks.NotifyElements = b.notifyElements
 	}
 }
@@ -49,8 +49,9 @@ func (b *Broker) notifyEvent(w *keyspace.Worker, class config.NotifyFlags, event
 	}
 }
 
-// notifyElements is like notifyEvent, but publishes subkey notifications. It skips a notification that would be
-// ambiguous because a name contains the separator.
+// notifyElements is like notifyEvent, but publishes subkey notifications, which name the affected elements, such as
+// hash fields. It skips the subkeyspaceitem notification if the key contains a newline, which is the separator in that
+// channel's name.
 func (b *Broker) notifyElements(
 	w *keyspace.Worker, class config.NotifyFlags, event string, db int, key []byte, names [][]byte,
 ) {
@@ -58,9 +59,9 @@ func (b *Broker) notifyElements(
 	if flags&class == 0 {
 		return
 	}
-	publish := func(kind string, of, message []byte) {
+	publish := func(kind string, suffix, message []byte) {
 		channel := append(num.AppendInt([]byte("__"+kind+"@"), int64(db)), "__:"...)
-		b.Publish(b.LoopOf(w), channels.Channel, append(channel, of...), message)
+		b.Publish(b.LoopOf(w), channels.Channel, append(channel, suffix...), message)
 	}
 	var list []byte
 	for i, name := range names {
@@ -69,20 +70,20 @@ func (b *Broker) notifyElements(
 		}
 		list = appendName(list, name)
 	}
-	what := []byte(event)
+	eventName := []byte(event)
 	if flags&config.NotifySubkeyspace != 0 {
-		publish("subkeyspace", key, slices.Concat(what, []byte("|"), list))
+		publish("subkeyspace", key, slices.Concat(eventName, []byte("|"), list))
 	}
 	if flags&config.NotifySubkeyevent != 0 {
-		publish("subkeyevent", what, slices.Concat(appendName(nil, key), []byte("|"), list))
+		publish("subkeyevent", eventName, slices.Concat(appendName(nil, key), []byte("|"), list))
 	}
 	if flags&config.NotifySubkeyspaceItem != 0 && !bytes.ContainsRune(key, '\n') {
 		for _, name := range names {
-			publish("subkeyspaceitem", slices.Concat(key, []byte("\n"), name), what)
+			publish("subkeyspaceitem", slices.Concat(key, []byte("\n"), name), eventName)
 		}
 	}
 	if flags&config.NotifySubkeyspaceEvent != 0 {
-		publish("subkeyspaceevent", slices.Concat(what, []byte("|"), key), list)
+		publish("subkeyspaceevent", slices.Concat(eventName, []byte("|"), key), list)
 	}
 }
 

@@ -55,11 +55,11 @@ type Broker struct {
 	*engine.Engine
 	Pubsub *channels.Registry
 	topics []*topics // by loop
-	// forwards to the other cluster nodes; may be nil
+	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
 	ForwardToCluster func(kind channels.Kind, channel, payload []byte)
 
-	// MayWatch reports whether a user may receive the events of a live query. It is called with the gate held
-	// exclusively.
+	// MayWatch reports whether a user may receive the events of a live query. It is called with the gate (the global
+	// big-reader lock) held exclusively.
 	MayWatch func(u *acl.User, watch string) bool
 }
 
@@ -79,7 +79,7 @@ func New(e *engine.Engine) *Broker {
 	return b
 }
 
-// topics holds the subscriptions of one event loop, which owns it.
+// topics holds the subscriptions of one event loop. It is owned by that loop.
 type topics struct {
 	*engine.Loop
 	broker   *Broker
@@ -92,10 +92,12 @@ type topics struct {
 
 // topic is a channel or pattern with its subscribers on one loop.
 type topic struct {
-	Name      []byte
-	members   []*subscription
-	index     int32  // index in topics.patterns
-	lossCount uint32 // for a shard channel, its slot's LossCount at creation; see [engine.SlotMap]
+	Name    []byte
+	members []*subscription
+	index   int32 // index in topics.patterns
+	// for a shard channel, the number of times this node had lost the slot when the topic was created; see
+	// [engine.SlotMap]
+	lossCount uint32
 	kind      channels.Kind
 }
 
@@ -114,7 +116,7 @@ type subscription struct {
 type subscriber struct {
 	*engine.Session
 	broker *Broker
-	of     [channels.Kinds]map[string]*subscription
+	byKind [channels.Kinds]map[string]*subscription
 	seq    uint32
 	memory int64
 }
@@ -150,7 +152,7 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 }
 
 // Count implements Subscriber.
-func (s *subscriber) Count(kind channels.Kind) int { return len(s.of[kind]) }
+func (s *subscriber) Count(kind channels.Kind) int { return len(s.byKind[kind]) }
 
 // Bytes implements Subscriber.
 func (s *subscriber) Bytes() int64 { return s.memory }
@@ -164,7 +166,7 @@ func (s *subscriber) confirmedCount(kind channels.Kind) int64 {
 }
 
 func (b *Broker) subscribeCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
-	// for example in MULTI, where SUBSCRIBE and PSUBSCRIBE are allowed
+	// SSUBSCRIBE is refused where blocking is denied, as in MULTI. SUBSCRIBE and PSUBSCRIBE are allowed there.
 	if kind == channels.ShardChannel && !c.MayBlock() {
 		c.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 		return
@@ -181,14 +183,14 @@ func (b *Broker) subscribeCommand(s *engine.Session, c *command.Ctx, kind channe
 func (b *Broker) unsubscribeCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
 	word, sub := unsubscribedWord[kind], b.AsSubscriber(s)
 	for _, name := range c.Args[1:] {
-		sub.unsubscribe(sub.of[kind][string(name)])
+		sub.unsubscribe(sub.byKind[kind][string(name)])
 		sub.confirm(c, word, kind, name)
 	}
 	if len(c.Args) == 1 {
 		list := sub.Subscriptions(kind)
-		for _, one := range list {
-			sub.unsubscribe(one)
-			sub.confirm(c, word, kind, one.Topic.Name)
+		for _, entry := range list {
+			sub.unsubscribe(entry)
+			sub.confirm(c, word, kind, entry.Topic.Name)
 		}
 		if len(list) == 0 {
 			sub.confirm(c, word, kind, nil)
@@ -199,7 +201,7 @@ func (b *Broker) unsubscribeCommand(s *engine.Session, c *command.Ctx, kind chan
 
 // exitIfUnsubscribed takes the session out of Pub/Sub mode if it has no subscriptions left.
 func (s *subscriber) exitIfUnsubscribed() {
-	for _, subscriptions := range s.of {
+	for _, subscriptions := range s.byKind {
 		if len(subscriptions) != 0 {
 			return
 		}
@@ -212,7 +214,7 @@ func (s *subscriber) exitIfUnsubscribed() {
 
 // Subscriptions returns the session's subscriptions of a kind, oldest first.
 func (s *subscriber) Subscriptions(kind channels.Kind) (list []*subscription) {
-	for _, sub := range s.of[kind] {
+	for _, sub := range s.byKind[kind] {
 		list = append(list, sub)
 	}
 	slices.SortFunc(list, func(a, b *subscription) int { return cmp.Compare(a.seq, b.seq) })
@@ -243,8 +245,8 @@ func (s *subscriber) confirm(c *command.Ctx, word string, kind channels.Kind, na
 
 // subscribe adds a subscription unless the session has it.
 func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
-	mine := &s.of[kind]
-	if (*mine)[string(name)] != nil {
+	byName := &s.byKind[kind]
+	if (*byName)[string(name)] != nil {
 		return
 	}
 	b := s.broker
@@ -252,16 +254,16 @@ func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 	s.seq++
 	sub := &subscription{subscriber: s, Topic: t, index: int32(len(t.members)), seq: s.seq}
 	t.members = append(t.members, sub)
-	if *mine == nil {
-		*mine = map[string]*subscription{}
+	if *byName == nil {
+		*byName = map[string]*subscription{}
 	}
-	(*mine)[t.key()] = sub
+	(*byName)[t.key()] = sub
 	s.memory += subscriptionMemory + int64(len(name))
 	b.Pubsub.Add(kind, t.Name, s.Loop.Index, 1)
 }
 
-// unsubscribe cancels a subscription, which may be nil. It must be called on the session's event loop inside the gate,
-// or with the gate held exclusively.
+// unsubscribe cancels a subscription, which may be nil. The caller must either be the session's event loop and hold the
+// gate in shared mode, or hold the gate exclusively.
 func (s *subscriber) unsubscribe(sub *subscription) {
 	if sub == nil {
 		return
@@ -275,15 +277,15 @@ func (s *subscriber) unsubscribe(sub *subscription) {
 	if last == 0 {
 		b.topicsOf(s.Loop).drop(t)
 	}
-	delete(s.of[t.kind], string(t.Name))
+	delete(s.byKind[t.kind], string(t.Name))
 	s.memory -= subscriptionMemory + int64(len(t.Name))
 	b.Pubsub.Add(t.kind, t.Name, s.Loop.Index, -1)
 }
 
 // Leave implements Subscriber. It cancels all subscriptions without sending confirmations.
 func (s *subscriber) Leave() {
-	for kind := range s.of {
-		for _, sub := range s.of[kind] {
+	for kind := range s.byKind {
+		for _, sub := range s.byKind[kind] {
 			s.unsubscribe(sub)
 		}
 	}
@@ -301,6 +303,7 @@ func (b *Broker) leaveShardChannels() {
 	}
 }
 
+// leaveChannelsOf does the work of leaveShardChannels for one event loop. It runs on that loop.
 func (b *Broker) leaveChannelsOf(l *engine.Loop) {
 	l.Enter()
 	defer l.Leave()

@@ -20,9 +20,9 @@ const (
 // eventWords are the first words of the messages.
 var eventWords = [...]string{Match: "match", Unmatch: "unmatch", Unwatch: "unwatch"}
 
-// PublishEvent publishes a live query event. about is the key or, for Unwatch, the reason. See Publish for l.
-func (b *Broker) PublishEvent(l *engine.Loop, watch string, e Event, about []byte) {
-	b.Publish(l, channels.Query, []byte(watch), append([]byte{byte(e)}, about...))
+// PublishEvent publishes a live query event. detail is the key, or the reason for an Unwatch event. See Publish for l.
+func (b *Broker) PublishEvent(l *engine.Loop, watch string, e Event, detail []byte) {
+	b.Publish(l, channels.Query, []byte(watch), append([]byte{byte(e)}, detail...))
 }
 
 // deliverEvent sends an event to this loop's subscribers of t, which may be nil, and returns their number.
@@ -43,7 +43,8 @@ func (ts *topics) deliverEvent(t *topic, payload []byte) (receivers int) {
 	return receivers
 }
 
-// Watch subscribes a session to a live query. It must be called on the session's event loop inside the gate.
+// Watch subscribes a session to a live query. It must be called on the session's event loop, while holding the gate
+// (the global big-reader lock).
 func (b *Broker) Watch(s *engine.Session, watch string) {
 	b.AsSubscriber(s).subscribe(channels.Query, []byte(watch))
 	s.Class = config.ClientPubsub
@@ -55,12 +56,12 @@ func (b *Broker) Unwatch(s *engine.Session, watches [][]byte) (n int) {
 	defer sub.exitIfUnsubscribed()
 	before := sub.Count(channels.Query)
 	if len(watches) == 0 {
-		for _, one := range sub.Subscriptions(channels.Query) {
-			sub.unsubscribe(one)
+		for _, entry := range sub.Subscriptions(channels.Query) {
+			sub.unsubscribe(entry)
 		}
 	}
 	for _, name := range watches {
-		sub.unsubscribe(sub.of[channels.Query][string(name)])
+		sub.unsubscribe(sub.byKind[channels.Query][string(name)])
 	}
 	return before - sub.Count(channels.Query)
 }

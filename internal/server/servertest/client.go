@@ -16,10 +16,10 @@ import (
 const Timeout = time.Minute
 
 // Await waits until the channel yields a value or is closed. It fails the test after Timeout.
-func Await[T any](t testing.TB, what string, from <-chan T) {
+func Await[T any](t testing.TB, what string, ch <-chan T) {
 	t.Helper()
 	select {
-	case <-from:
+	case <-ch:
 	case <-time.After(Timeout):
 		t.Fatalf("timed out waiting for: %s", what)
 	}
@@ -29,7 +29,7 @@ func Await[T any](t testing.TB, what string, from <-chan T) {
 type Client struct {
 	T      testing.TB
 	Conn   net.Conn
-	Reader *resp.Reader // of Conn
+	Reader *resp.Reader // reads from Conn
 }
 
 // NewClient returns a Client for conn. Tests that act as a master or peer use it to read what the server sends.
@@ -67,14 +67,15 @@ func (c *Client) Do(args ...string) resp.Value {
 	return c.Receive()
 }
 
-// Line runs a command line of words; "..." may hold spaces.
+// Line splits a command line with Words, runs it and returns the reply.
 func (c *Client) Line(line string) resp.Value {
 	c.T.Helper()
 	return c.Do(Words(line)...)
 }
 
-// Want runs a command line and compares the reply with want, which is the text of a status or bulk string, the digits
-// of an integer, "-" and an error text, or the Flat form of any other reply.
+// Want runs a command line and fails the test unless the reply matches want. A status or bulk string is compared as its
+// text, an integer as its digits, and an error as "-" followed by its text. Other replies are compared in the form
+// returned by Flat.
 func (c *Client) Want(line, want string) {
 	c.T.Helper()
 	if got := strings.TrimLeft(Flat(c.Line(line)), "+:$"); got != want {
@@ -115,7 +116,7 @@ func (c *Client) Await(what string, ok func() bool) {
 	}
 }
 
-// AwaitField waits until a field of INFO has a value.
+// AwaitField waits until a field of INFO has the wanted value.
 func (c *Client) AwaitField(name, want string) {
 	c.T.Helper()
 	c.Await(name+":"+want, func() bool { return c.InfoField(name) == want })

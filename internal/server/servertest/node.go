@@ -10,13 +10,13 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// StartNode starts a node of a cluster that serves all slots.
+// StartNode starts a cluster node that serves all slots.
 func StartNode(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
 	t.Helper()
 	return StartNodeOf(t, loops, 1, prepare...)
 }
 
-// StartNodeOf is StartNode for a cluster with several databases.
+// StartNodeOf is like StartNode, but sets the number of databases.
 func StartNodeOf(t testing.TB, loops, databases int, prepare ...func(*server.Server)) *Server {
 	t.Helper()
 	port, err := oracletest.FreePort()

@@ -17,14 +17,14 @@ import (
 // Server is an in-process server that listens on a unix socket. It stops when its test ends.
 type Server struct {
 	*server.Server
-	T       testing.TB
-	Socket  string // path
-	LogFile string // path
-	end     sync.Once
+	T        testing.TB
+	Socket   string // path of the unix socket
+	LogFile  string // path of the log file
+	stopOnce sync.Once
 }
 
 // Stop stops the server. It may be called more than once.
-func (ts *Server) Stop() { ts.end.Do(ts.Server.Stop) }
+func (ts *Server) Stop() { ts.stopOnce.Do(ts.Server.Stop) }
 
 // Start starts a server with the given number of event loops. The prepare functions run just before it starts.
 func Start(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
@@ -32,7 +32,8 @@ func Start(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
 	return StartConfigured(t, loops, func(*config.Config) {}, prepare...)
 }
 
-// StartWithAOF starts a server with an append-only file on disk and loads the existing data.
+// StartWithAOF starts a server that keeps its append-only file on the given fault-injecting file system, and loads the
+// existing data.
 func StartWithAOF(t testing.TB, disk *faulty.FS, configure ...func(*config.Config)) *Server {
 	t.Helper()
 	return Start(t, 2, func(s *server.Server) {
@@ -57,7 +58,8 @@ func StartConfigured(t testing.TB, loops int, configure func(*config.Config), pr
 // StartEmpty is like StartConfigured, but does not load data. The server replies LOADING until the test calls LoadData.
 func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	// A waiting event loop keeps its P for up to 10 ms, so the test's goroutines need extra Ps.
+	// A waiting event loop keeps its P (Go scheduler processor) for up to 10 ms, so the test's goroutines need extra
+	// Ps.
 	before := runtime.GOMAXPROCS(0)
 	runtime.GOMAXPROCS(max(before, loops+2))
 	t.Cleanup(func() { runtime.GOMAXPROCS(before) })

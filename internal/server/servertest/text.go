@@ -8,7 +8,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-// Words returns the words of a command line; "..." may hold spaces.
+// Words splits a command line at spaces. Double quotes group text that contains spaces into one word.
 func Words(line string) (list []string) {
 	for i, part := range strings.Split(line, `"`) {
 		if i%2 == 1 {

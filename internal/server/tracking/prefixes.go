@@ -12,11 +12,11 @@ import (
 
 // prefixSet maps each BCAST prefix to its clients. Its mutex is a leaf lock.
 type prefixSet struct {
-	Count atomic.Int64 // of different prefixes
+	Count atomic.Int64 // number of distinct prefixes
 
 	mu      sync.RWMutex
 	byName  map[string]*prefix
-	lengths []prefixLength // ascending: a key is looked up once for each
+	lengths []prefixLength // distinct prefix lengths, ascending; a key is looked up once per length
 }
 
 type prefixLength struct{ bytes, prefixes int }
@@ -27,9 +27,9 @@ type prefix struct {
 	members []*tracker // copy-on-write, under the set's lock
 }
 
-// pending holds, by prefix, the keys changed in the current iteration. Each key maps to the session that changed it
-// last, or nil. Each event loop and the cron has its own.
-type pending map[*prefix]map[string]*tracker
+// pendingKeys holds the keys changed in the current event loop iteration, grouped by prefix. Each key maps to the
+// session that changed it last, or nil. There is one pendingKeys for each event loop and one for the cron.
+type pendingKeys map[*prefix]map[string]*tracker
 
 func byLength(l prefixLength, bytes int) int { return cmp.Compare(l.bytes, bytes) }
 
@@ -72,9 +72,9 @@ func (ps *prefixSet) remove(name string, t *tracker) {
 	ps.Count.Add(-1)
 }
 
-// recordChange adds a changed key to turn under each matching prefix. by is the session that changed the key, for
-// NOLOOP, or nil.
-func (ps *prefixSet) recordChange(turn pending, key []byte, by *tracker) {
+// recordChange adds a changed key to batch under each matching prefix. writer is the session that changed the key, or
+// nil; it is needed for NOLOOP.
+func (ps *prefixSet) recordChange(batch pendingKeys, key []byte, writer *tracker) {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
 	for _, l := range ps.lengths {
@@ -85,10 +85,10 @@ func (ps *prefixSet) recordChange(turn pending, key []byte, by *tracker) {
 		if p == nil {
 			continue
 		}
-		if turn[p] == nil {
-			turn[p] = map[string]*tracker{}
+		if batch[p] == nil {
+			batch[p] = map[string]*tracker{}
 		}
-		turn[p][string(key)] = by
+		batch[p][string(key)] = writer
 	}
 }
 
@@ -98,8 +98,8 @@ func (ps *prefixSet) membersOf(p *prefix) []*tracker {
 	return p.members
 }
 
-// broadcastTurn sends the BCAST invalidations at the end of an event loop iteration.
-func (k *Tracking) broadcastTurn(l *engine.Loop) {
+// flushBroadcasts sends the BCAST invalidations at the end of an event loop iteration.
+func (k *Tracking) flushBroadcasts(l *engine.Loop) {
 	if pending := k.loops[l.Index].changed; len(pending) != 0 {
 		l.Enter()
 		k.broadcast(l, pending)
@@ -108,13 +108,13 @@ func (k *Tracking) broadcastTurn(l *engine.Loop) {
 	}
 }
 
-// broadcast sends the changed keys of each prefix to its clients and clears turn. l is the calling event loop, which
-// must be inside the gate, or nil for the cron.
-func (k *Tracking) broadcast(l *engine.Loop, turn pending) {
-	for _, p := range slices.SortedFunc(maps.Keys(turn), func(a, b *prefix) int {
+// broadcast sends the changed keys of each prefix to its clients and clears batch. l is the calling event loop, which
+// must hold the gate (the global big-reader lock); it is nil for the cron.
+func (k *Tracking) broadcast(l *engine.Loop, batch pendingKeys) {
+	for _, p := range slices.SortedFunc(maps.Keys(batch), func(a, b *prefix) int {
 		return cmp.Compare(a.name, b.name)
 	}) {
-		changed := turn[p]
+		changed := batch[p]
 		names := slices.Sorted(maps.Keys(changed))
 		all := appendNames(nil, names)
 		for _, t := range k.Prefixes.membersOf(p) {
@@ -131,5 +131,5 @@ func (k *Tracking) broadcast(l *engine.Loop, turn pending) {
 			}
 		}
 	}
-	clear(turn)
+	clear(batch)
 }

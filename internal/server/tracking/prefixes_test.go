@@ -29,10 +29,10 @@ func TestPrefixSetModel(t *testing.T) {
 				model[name] = append(model[name], by)
 			}
 			key := rapid.StringMatching("[ab]{0,4}").Draw(t, "key")
-			turn := pending{}
-			set.recordChange(turn, []byte(key), by)
+			batch := pendingKeys{}
+			set.recordChange(batch, []byte(key), by)
 			got := map[string][]*tracker{}
-			for p, changed := range turn {
+			for p, changed := range batch {
 				if who, ok := changed[key]; !ok || who != by || len(changed) != 1 {
 					t.Fatalf("%q: %v", key, changed)
 				}

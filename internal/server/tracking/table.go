@@ -17,8 +17,8 @@ import (
 // The table uses lock striping. Each stripe's mutex is a leaf lock.
 type trackingTable struct {
 	Keys  atomic.Int64
-	Items atomic.Int64 // sessions, over all keys
-	bytes atomic.Int64 // an estimate of the memory
+	Items atomic.Int64 // number of (key, session) pairs
+	bytes atomic.Int64 // estimated memory use
 
 	seed    maphash.Seed
 	stripes [trackingStripes]trackingStripe
@@ -34,8 +34,8 @@ type trackingStripe struct {
 
 // readers is the set of sessions that may have cached a key. The common case of a single session needs no map.
 type readers struct {
-	one  *tracker
-	more map[*tracker]struct{}
+	first  *tracker
+	others map[*tracker]struct{}
 }
 
 // trackedKeyBytes estimates the size of an entry with one session: a map slot at typical load, plus the rounding of the
@@ -51,12 +51,12 @@ func moreReadersBytes(n int) int64 {
 }
 
 // size returns the number of sessions.
-func (r *readers) size() int { return 1 + len(r.more) }
+func (r *readers) size() int { return 1 + len(r.others) }
 
 // each calls visit for every session.
 func (r *readers) each(visit func(t *tracker)) {
-	visit(r.one)
-	for t := range r.more {
+	visit(r.first)
+	for t := range r.others {
 		visit(t)
 	}
 }
@@ -66,29 +66,29 @@ func (t *trackingTable) stripe(key []byte) *trackingStripe {
 }
 
 // add records that a session has read a key.
-func (t *trackingTable) add(key []byte, by *tracker) {
+func (t *trackingTable) add(key []byte, reader *tracker) {
 	st := t.stripe(key)
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	r, ok := st.keys[string(key)]
-	switch _, again := r.more[by]; {
+	switch _, seen := r.others[reader]; {
 	case !ok:
 		if st.keys == nil {
 			st.keys = map[string]readers{}
 		}
-		st.keys[string(key)] = readers{one: by}
-		t.count(1, 1, trackedKeyBytes+int64(len(key)))
-	case again || r.one == by:
-	case r.more == nil:
-		st.keys[string(key)] = readers{r.one, map[*tracker]struct{}{by: {}}}
-		t.count(0, 1, moreReadersBytes(2))
+		st.keys[string(key)] = readers{first: reader}
+		t.addToCounters(1, 1, trackedKeyBytes+int64(len(key)))
+	case seen || r.first == reader:
+	case r.others == nil:
+		st.keys[string(key)] = readers{r.first, map[*tracker]struct{}{reader: {}}}
+		t.addToCounters(0, 1, moreReadersBytes(2))
 	default:
-		r.more[by] = struct{}{}
-		t.count(0, 1, moreReadersBytes(r.size())-moreReadersBytes(r.size()-1))
+		r.others[reader] = struct{}{}
+		t.addToCounters(0, 1, moreReadersBytes(r.size())-moreReadersBytes(r.size()-1))
 	}
 }
 
-func (t *trackingTable) count(keys, items, bytes int64) {
+func (t *trackingTable) addToCounters(keys, items, bytes int64) {
 	t.Keys.Add(keys)
 	t.Items.Add(items)
 	t.bytes.Add(bytes)
@@ -101,7 +101,7 @@ func (t *trackingTable) take(key []byte) (r readers, ok bool) {
 	defer st.mu.Unlock()
 	if r, ok = st.keys[string(key)]; ok {
 		delete(st.keys, string(key))
-		t.taken(len(key), &r)
+		t.countRemoval(len(key), &r)
 	}
 	return r, ok
 }
@@ -114,7 +114,7 @@ func (t *trackingTable) takeAny() (key string, r readers, ok bool) {
 		st.mu.Lock()
 		for key, r = range st.keys {
 			delete(st.keys, key)
-			t.taken(len(key), &r)
+			t.countRemoval(len(key), &r)
 			st.mu.Unlock()
 			return key, r, true
 		}
@@ -123,11 +123,11 @@ func (t *trackingTable) takeAny() (key string, r readers, ok bool) {
 	return "", readers{}, false
 }
 
-func (t *trackingTable) taken(keyLen int, r *readers) {
-	t.count(-1, -int64(r.size()), -(trackedKeyBytes + int64(keyLen) + moreReadersBytes(r.size())))
+func (t *trackingTable) countRemoval(keyLen int, r *readers) {
+	t.addToCounters(-1, -int64(r.size()), -(trackedKeyBytes + int64(keyLen) + moreReadersBytes(r.size())))
 }
 
-// clear empties the table. The gate must be held exclusively.
+// clear empties the table. The gate (the global big-reader lock) must be held exclusively.
 func (t *trackingTable) clear() {
 	for i := range t.stripes {
 		t.stripes[i].keys = nil
@@ -137,26 +137,26 @@ func (t *trackingTable) clear() {
 	t.bytes.Store(0)
 }
 
-// trackingEffort is the number of keys evicted per call from a table that exceeds its limit.
+// trackingEffort is the base number of keys that one call of limitTracking may evict.
 const trackingEffort = 100
 
-// limitTracking evicts up to effort keys while the table has more than limit keys (0 for no limit), and reports whether
-// the table is now within the limit. Evicted keys are invalidated, even for NOLOOP clients, because later changes to
-// them would go unreported.
-func (k *Tracking) limitTracking(l *engine.Loop, limit, effort int) bool {
+// limitTracking evicts keys while the table has more than maxKeys (0 for no limit), but at most maxEvictions of them.
+// It reports whether the table is now within the limit. Evicted keys are invalidated, even for NOLOOP clients, because
+// later changes to them would go unreported.
+func (k *Tracking) limitTracking(l *engine.Loop, maxKeys, maxEvictions int) bool {
 	table := &k.Table
-	if limit == 0 {
+	if maxKeys == 0 {
 		return true
 	}
-	for ; table.Keys.Load() > int64(limit); effort-- {
-		if effort == 0 {
+	for ; table.Keys.Load() > int64(maxKeys); maxEvictions-- {
+		if maxEvictions == 0 {
 			return false
 		}
 		key, r, ok := table.takeAny()
 		if !ok {
 			break // another thread emptied the table
 		}
-		names := oneName([]byte(key))
+		names := singleKeyArray([]byte(key))
 		r.each(func(t *tracker) {
 			if m := t.mode.Load(); m != nil && !m.bcast {
 				k.invalidate(l, t, m, names)
@@ -166,30 +166,30 @@ func (k *Tracking) limitTracking(l *engine.Loop, limit, effort int) bool {
 	return true
 }
 
-// oneName returns a RESP array that holds one key name.
-func oneName(key []byte) []byte {
+// singleKeyArray returns a RESP array that holds one key name.
+func singleKeyArray(key []byte) []byte {
 	b := make([]byte, 0, len(key)+32)
 	return resp.AppendBulk(resp.AppendArray(b, 1), key)
 }
 
 // Changed implements keyspace.Listener.
-func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.Key, asked bool) {
+func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.Key, byCommand bool) {
 	key := changed.Name
 	if k.Clients.Load() == 0 && k.Table.Keys.Load() == 0 {
 		return
 	}
 	l := k.LoopOf(w)
-	var by *tracker
+	var writer *tracker
 	if l != nil {
-		by = currentWriter(l)
+		writer = currentWriter(l)
 	}
 	if k.Prefixes.Count.Load() != 0 {
 		pending := k.pending
 		if l != nil {
 			pending = k.loops[l.Index].changed
 		}
-		if asked {
-			k.Prefixes.recordChange(pending, key, by)
+		if byCommand {
+			k.Prefixes.recordChange(pending, key, writer)
 		} else {
 			k.Prefixes.recordChange(pending, key, nil)
 		}
@@ -201,11 +201,11 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 	var names []byte
 	r.each(func(t *tracker) {
 		m := t.mode.Load()
-		if m == nil || m.bcast || m.noloop && t == by {
+		if m == nil || m.bcast || m.noloop && t == writer {
 			return
 		}
 		if names == nil {
-			names = oneName(key)
+			names = singleKeyArray(key)
 		}
 		k.invalidate(l, t, m, names)
 	})
@@ -218,7 +218,8 @@ func (k *Tracking) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
 func (k *Tracking) Loaded(*keyspace.Worker) {}
 
 // Flushed implements keyspace.Listener. It invalidates all keys, because the table does not distinguish databases. The
-// null in the message uses the tracking session's protocol, even if the message is redirected.
+// message has a null in place of the key list. That null is encoded for the tracking session's RESP version, even if
+// the message is redirected to another session.
 func (k *Tracking) Flushed(w *keyspace.Worker, _ []*keyspace.DB) {
 	if l := k.LoopOf(w); l != nil {
 		l.BeforeReply(func() { k.invalidateAll(l) })

@@ -31,23 +31,23 @@ var clientRow = cmdtable.Lookup([]byte("client"))
 type Tracking struct {
 	*engine.Engine
 
-	Clients  atomic.Int64 // in tracking mode
+	Clients  atomic.Int64 // number of clients with tracking enabled
 	Table    trackingTable
 	Prefixes prefixSet
 
 	loops   []trackingLoop
-	pending pending // BCAST keys changed by the cron
-	effort  int     // eviction effort of the cron, see limitTracking; protected by the gate
+	pending pendingKeys // BCAST keys changed by the cron
+	effort  int         // maximum evictions in the next cron run; protected by the gate (the global big-reader lock)
 }
 
 // New returns a Tracking and registers its command handlers.
 func New(e *engine.Engine) *Tracking {
-	k := &Tracking{Engine: e, effort: trackingEffort, pending: pending{}}
+	k := &Tracking{Engine: e, effort: trackingEffort, pending: pendingKeys{}}
 	k.Table.seed = maphash.MakeSeed()
 	for range e.Loops {
-		k.loops = append(k.loops, trackingLoop{changed: pending{}})
+		k.loops = append(k.loops, trackingLoop{changed: pendingKeys{}})
 	}
-	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, k.broadcastTurn)
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, k.flushBroadcasts)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, k.TrackingCron)
 	e.Hooks.Memory = append(e.Hooks.Memory, k.Table.bytes.Load)
 	e.Cfg.OnChange(func() error {
@@ -60,7 +60,7 @@ func New(e *engine.Engine) *Tracking {
 }
 
 // TrackingCron broadcasts the keys that the cron has expired or evicted, and shrinks the tracking table if it exceeds
-// its limit. The eviction effort grows with each run that leaves the table too large.
+// its limit. The number of evictions per run grows with each run that leaves the table too large.
 func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 	if len(k.pending) != 0 {
 		k.broadcast(nil, k.pending)
@@ -79,8 +79,8 @@ func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
 
 // trackingLoop is the tracking state owned by one event loop.
 type trackingLoop struct {
-	changed     pending         // BCAST keys changed in this iteration
-	afterServed []*notification // to send after the reply of the blocked client being served
+	changed     pendingKeys     // BCAST keys changed in this iteration
+	afterServed []*notification // notifications to send after the reply to the client that is being unblocked
 	message     []byte          // scratch
 }
 
@@ -90,7 +90,7 @@ type tracker struct {
 	id       int64
 	tracking *Tracking
 	loop     *engine.Loop
-	mode     atomic.Pointer[trackingMode] // nil: off
+	mode     atomic.Pointer[trackingMode] // nil if tracking is off
 	broken   atomic.Bool                  // an invalidation found the redirection target closed
 	closed   atomic.Bool                  // the session is closed
 
@@ -110,8 +110,8 @@ type trackingMode struct {
 	prefixes []string // BCAST prefixes, sorted
 }
 
-// asTracker returns the session's tracker, creating it if necessary. It must be called on the session's event loop
-// inside the gate, or with the gate held exclusively.
+// asTracker returns the session's tracker, creating it if necessary. The caller must either be the session's event loop
+// and hold the gate in shared mode, or hold the gate exclusively.
 func (k *Tracking) asTracker(s *engine.Session) *tracker {
 	if t, ok := s.Roles.Tracking.(*tracker); ok {
 		return t
@@ -228,18 +228,18 @@ func (k *Tracking) trackingOptions(c *command.Ctx) (m *trackingMode, ok bool) {
 // conflict returns an error text if m is inconsistent or incompatible with the previous mode, and "" otherwise. old is
 // nil if tracking is off.
 func (m *trackingMode) conflict(old *trackingMode) string {
-	const first = " before disabling tracking for this client, and then re-enabling it with a different mode."
+	const switchHint = " before disabling tracking for this client, and then re-enabling it with a different mode."
 	switch {
 	case !m.bcast && len(m.prefixes) != 0:
 		return "ERR PREFIX option requires BCAST mode to be enabled"
 	case old != nil && old.bcast != m.bcast:
-		return "ERR You can't switch BCAST mode on/off" + first
+		return "ERR You can't switch BCAST mode on/off" + switchHint
 	case m.bcast && (m.optin || m.optout):
 		return "ERR OPTIN and OPTOUT are not compatible with BCAST"
 	case m.optin && m.optout:
 		return "ERR You can't specify both OPTIN mode and OPTOUT mode"
 	case old != nil && (m.optin && old.optout || m.optout && old.optin):
-		return "ERR You can't switch OPTIN/OPTOUT mode" + first
+		return "ERR You can't switch OPTIN/OPTOUT mode" + switchHint
 	}
 	for i, name := range m.prefixes {
 		if old != nil {
@@ -297,8 +297,8 @@ func StopTracking(s *engine.Session) {
 	}
 }
 
-// stop disables tracking. The session's table entries are removed lazily, when their keys change. It must be called on
-// the session's event loop inside the gate, or with the gate held exclusively.
+// stop disables tracking. The session's table entries are removed lazily, when their keys change. The locking
+// requirement is the same as for asTracker.
 func (t *tracker) stop() {
 	m := t.mode.Swap(nil)
 	if m == nil {
@@ -433,12 +433,12 @@ func (t *tracker) Served(l *engine.Loop) {
 type notification struct {
 	to             *tracker
 	redirectedFrom *tracker // the tracking session if the message is redirected, otherwise nil
-	broken         int64    // ID of the closed redirection target; 0 for an invalidation
-	keys           []byte   // an array of names, or null for all keys, in RESP
+	brokenTargetID int64    // ID of the closed redirection target; 0 for an invalidation
+	keys           []byte   // RESP-encoded array of key names, or a RESP null for all keys
 }
 
-// invalidate sends an invalidation for keys to t, which is in mode m. l is the calling event loop, which must be inside
-// the gate, or nil if the caller is not an event loop. invalidate never blocks, so it may be called under shard locks.
+// invalidate sends an invalidation for keys to t, which is in mode m. l is the calling event loop, which must hold the
+// gate; it is nil if the caller is not an event loop. invalidate never blocks, so it may be called under shard locks.
 func (k *Tracking) invalidate(l *engine.Loop, t *tracker, m *trackingMode, keys []byte) {
 	if l != nil {
 		l.DrainMailbox() // deliver earlier messages first
@@ -456,25 +456,25 @@ func (k *Tracking) invalidate(l *engine.Loop, t *tracker, m *trackingMode, keys 
 // redirectionBroken notifies t that its redirection target has closed.
 func (k *Tracking) redirectionBroken(l *engine.Loop, t, target *tracker) {
 	t.broken.Store(true)
-	k.route(l, &notification{to: t, broken: target.id})
+	k.route(l, &notification{to: t, brokenTargetID: target.id})
 }
 
-// currentWriter returns the tracker of the session that is changing data on l, or nil. That is the blocked client being
-// served or else the session whose command is running.
+// currentWriter returns the tracker of the session that is changing data on l, or nil. If a client is being unblocked,
+// that client is the writer. Otherwise it is the session whose command is running.
 func currentWriter(l *engine.Loop) *tracker {
-	var by engine.TrackingClient
+	var writer engine.TrackingClient
 	switch {
 	case l.Served != nil:
-		by = l.Served.Tracking
+		writer = l.Served.Tracking
 	case l.Running != nil:
-		by = l.Running.Roles.Tracking
+		writer = l.Running.Roles.Tracking
 	}
-	t, _ := by.(*tracker)
+	t, _ := writer.(*tracker)
 	return t
 }
 
-// route sends a notification to its session's event loop. A notification for the blocked client being served is delayed
-// until after that client's reply.
+// route sends a notification to its session's event loop. A notification for a client that is being unblocked is
+// delayed until after that client's reply.
 func (k *Tracking) route(l *engine.Loop, n *notification) {
 	if l != nil && l.Served != nil && l.Served.Tracking == engine.TrackingClient(n.to) &&
 		(n.redirectedFrom == nil || n.redirectedFrom == n.to) {
@@ -489,8 +489,8 @@ func (k *Tracking) route(l *engine.Loop, n *notification) {
 	n.to.loop.Mail(engine.Message{Deliver: deliverNotification, Arg: n}, nil, nil)
 }
 
-func deliverNotification(_ *engine.Loop, about any, _, _ []byte) {
-	n := about.(*notification)
+func deliverNotification(_ *engine.Loop, arg any, _, _ []byte) {
+	n := arg.(*notification)
 	n.to.tracking.deliverNotification(n)
 }
 
@@ -518,9 +518,9 @@ func (k *Tracking) writeNotification(s *engine.Session, n *notification) {
 	tl := &k.loops[s.Loop.Index]
 	b := tl.message[:0]
 	switch {
-	case s.Proto == 3 && n.broken != 0:
+	case s.Proto == 3 && n.brokenTargetID != 0:
 		b = append(b, ">2\r\n$21\r\ntracking-redir-broken\r\n"...)
-		b = resp.AppendInt(b, n.broken)
+		b = resp.AppendInt(b, n.brokenTargetID)
 	case s.Proto == 3:
 		b = append(append(b, ">2\r\n$10\r\ninvalidate\r\n"...), n.keys...)
 	case n.redirectedFrom != nil && s.Class == config.ClientPubsub:
